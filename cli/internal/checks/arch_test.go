@@ -65,7 +65,8 @@ share/internal/catalog <- share/internal/bitfield share/names share/report share
 share/internal/watch   <- share/internal/catalog share/internal/disk share/names share/report share/content node
 share/internal/peertest <- share/internal/sharetest share/internal/manifest share/internal/bitfield share/internal/wire share/internal/disk share/report share/names share/content node
 share/internal/fetch/picker <- share/internal/bitfield share/content
-share/internal/fetch   <- share/internal/fetch/picker share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node/pace node node/patience
+share/internal/fetch/webfile <- share/internal/disk share/report share/names share/content node
+share/internal/fetch   <- share/internal/fetch/webfile share/internal/fetch/picker share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node/pace node node/patience
 share/internal/resolve <- share/seal share/internal/fetch share/internal/catalog share/internal/trust share/internal/manifest share/internal/wire share/report share/names share/content node/patience node
 share/internal/search  <- share/internal/resolve share/internal/fetch share/internal/catalog share/internal/trust share/internal/manifest share/internal/wire share/report share/names share/content node node/patience
 share/internal/listing <- share/internal/fetch share/internal/catalog share/internal/disk share/internal/bitfield share/names share/content node
@@ -171,7 +172,7 @@ var exclusiveImports = []struct{ imported, only string }{
 	{"filippo.io/age", "share/seal"},
 	{"github.com/spf13/cobra", "cli cli/internal/console cli/internal/config cli/internal/service cli/internal/help cli/internal/connect cli/internal/grouping cli/internal/sending cli/internal/syncing cli/internal/sharing cli/internal/running"},
 	{"github.com/BurntSushi/toml", "cli/internal/config/toml.go"},
-	{"net/http", "cli/control cli/control/access cli/control/localfiles cli/control/api cli/control/folder cli/control/groups cli/control/links cli/control/offers cli/control/jobs cli/fault cli/gateway share/internal/fetch/mirror.go share/internal/fetch/mirror_ask.go share/internal/fetch/mirror_retry.go share/internal/fetch/mirror_sequential.go node/internal/portmap/upnp.go"},
+	{"net/http", "cli/control cli/control/access cli/control/localfiles cli/control/api cli/control/folder cli/control/groups cli/control/links cli/control/offers cli/control/jobs cli/fault cli/gateway share/internal/fetch/webfile node/internal/portmap/upnp.go"},
 }
 
 // pure lists packages that only compute: they use no goroutines, clocks, files, sockets, locks or loggers.

@@ -26,7 +26,7 @@ var errBusyTooLong = fmt.Errorf("it has been busy for %s: %w", busyMax, report.E
 
 func busyRetryDelay(s Source, err error) time.Duration {
 	if m, ok := s.(*mirror); ok {
-		return m.remainingPause()
+		return m.RemainingPause()
 	}
 	rest := BusyRetry
 	if said, ok := errors.AsType[*BusyError](err); ok && said.After > 0 {
@@ -39,7 +39,7 @@ func busyRetryDelay(s Source, err error) time.Duration {
 func (ss *SourceSet) reportBusy(s Source, retryIn time.Duration) {
 	who := s.Peer().String()
 	if m, ok := s.(*mirror); ok {
-		who = names.Escape(m.url)
+		who = names.Escape(m.URL())
 	}
 	ss.Meter.Queued(fmt.Sprintf("%s is busy; next attempt in %.0f s", who, math.Ceil(retryIn.Seconds())))
 }

@@ -5,7 +5,7 @@
 //	fetch.go         a [Fetch] downloads one file or listing from its SourceSet into a [Sink];
 //	                 an [Engine] has the common state of all downloads of this peer
 //	remote*.go       another peer as a [Source]; lane*.go has its connections
-//	mirror*.go       an HTTP server as a [Source]
+//	mirror.go        an HTTP server as a [Source]; package webfile sends the requests
 //	prove.go         gets the size and the outboard (hash tree) before the download
 //	picker           decides which source is asked for which chunk groups
 //	drive.go         sends these requests until the content is complete

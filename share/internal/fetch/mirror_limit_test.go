@@ -17,13 +17,14 @@ func TestMirrorKeepsToTheLimit(t *testing.T) {
 	id, _ := peertest.HashOf(t, data)
 	synctest.Test(t, func(t *testing.T) {
 		m := pipedMirror(t, id, peertest.HonestMirror(data))
-		if err := m.probeSize(t.Context()); err != nil {
+		if err := m.ProbeSize(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		m.down = &Limiter{}
+		down := &Limiter{}
+		m.Limit = mirrorLimit{down, m.URL()}
 		const rate = 512 << 10
-		m.down.SetRate(rate)
-		m.stall = 200 * time.Millisecond
+		down.SetRate(rate)
+		m.Stall = 200 * time.Millisecond
 		begun := time.Now()
 		err := m.Span(t.Context(), id, int64(len(data)), content.Span{Count: 2}, func(int64, []byte) error { return nil })
 		if err != nil {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/fetch/webfile"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -57,8 +58,8 @@ func pipedMirror(t *testing.T, id content.ID, h http.HandlerFunc) *mirror {
 	s := &http.Server{Handler: h, ReadHeaderTimeout: time.Hour}
 	var serving sync.WaitGroup
 	serving.Go(func() { s.Serve(p) })
-	m := mirrorAt(t, "http://mirror.example/file", id, true)
-	m.client.Transport.(*http.Transport).DialContext = p.dial
+	m := mirrorAt(t, "http://mirror.example/file", id)
+	m.Client.Transport.(*http.Transport).DialContext = p.dial
 	t.Cleanup(func() { m.Close(); s.Close(); serving.Wait() })
 	return m
 }
@@ -67,9 +68,9 @@ func pipedMirror(t *testing.T, id content.ID, h http.HandlerFunc) *mirror {
 func fetchBeside(t *testing.T, m *mirror, data []byte) (took time.Duration, notes []string, err error) {
 	t.Helper()
 	id, o := peertest.HashOf(t, data)
-	m.notify = func(line string) { notes = append(notes, line) }
+	m.Notify = func(line string) { notes = append(notes, line) }
 	begun := time.Now()
-	if err := m.probeUntilNotBusy(t.Context(), func(_ *mirror, rest func()) { rest() }); err != nil {
+	if err := m.ProbeUntilNotBusy(t.Context(), func(rest func()) { rest() }); err != nil {
 		return time.Since(begun), notes, err
 	}
 	sink := &peertest.Memory{}
@@ -156,7 +157,7 @@ func TestMirrorPermanentFailures(t *testing.T) {
 	}{
 		{404, 1, "", 0}, {403, 1, "", 0}, {410, 1, "", 0}, {401, 1, "", 0}, {451, 1, "", 0}, {404, 1, "5", 0},
 		{503, 1, "3600", 0},
-		{500, mirrorTries, "", 2 * time.Minute},
+		{500, webfile.TriesMax, "", 2 * time.Minute},
 		{503, 14, "", busyMax + time.Minute},
 		{429, 601, "0", busyMax + time.Minute},
 	} {
@@ -191,7 +192,7 @@ func TestOtherSourcesDeliverWhileMirrorIsPaused(t *testing.T) {
 			}
 			peertest.HonestMirror(data)(w, r)
 		})
-		if err := m.probeSize(t.Context()); err != nil {
+		if err := m.ProbeSize(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		sink, begun := &peertest.Memory{}, time.Now()
@@ -324,13 +325,13 @@ func TestMirrorWithHTTP2(t *testing.T) {
 	s.EnableHTTP2 = true
 	s.StartTLS()
 	defer s.Close()
-	m := mirrorAt(t, s.URL, id, true)
-	m.client.Transport.(*http.Transport).TLSClientConfig.RootCAs = s.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
-	if err := m.probeSize(t.Context()); err != nil || m.total != 1000 {
-		t.Errorf("probeSize = %v, %d bytes", err, m.total)
+	m := mirrorAt(t, s.URL, id)
+	m.Client.Transport.(*http.Transport).TLSClientConfig.RootCAs = s.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
+	if err := m.ProbeSize(t.Context()); err != nil || m.ReportedSize() != 1000 {
+		t.Errorf("ProbeSize = %v, %d bytes", err, m.ReportedSize())
 	}
-	stranger := mirrorAt(t, s.URL, id, true) // this client does not trust the certificate
-	if err := stranger.probeSize(t.Context()); err == nil || errors.Is(err, ErrBusy) {
+	stranger := mirrorAt(t, s.URL, id) // this client does not trust the certificate
+	if err := stranger.ProbeSize(t.Context()); err == nil || errors.Is(err, ErrBusy) {
 		t.Errorf("open of a server without a valid certificate = %v, want a permanent failure", err)
 	}
 }
@@ -344,7 +345,7 @@ func TestSmallFileWithoutRanges(t *testing.T) {
 			http.NewResponseController(w).Flush()
 			w.Write(data)
 		})
-		if err := m.probeSize(t.Context()); err != nil {
+		if err := m.ProbeSize(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		sink := &peertest.Memory{}

@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/fetch/webfile"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -45,11 +46,23 @@ func (s treeSource) Span(ctx context.Context, id content.ID, size int64, span co
 	return ErrNotHeld
 }
 
+// mirrorAt returns a mirror with this URL, which may have a private address.
+func mirrorAt(t *testing.T, text string, id content.ID) *mirror {
+	t.Helper()
+	u, err := names.ParseMirror(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := newMirror(u, id, true)
+	t.Cleanup(m.Close)
+	return m
+}
+
 // openedMirror returns a mirror that has answered its first request.
 func openedMirror(t *testing.T, url string, id content.ID) *mirror {
 	t.Helper()
-	m := mirrorAt(t, url, id, true)
-	if err := m.probeSize(t.Context()); err != nil {
+	m := mirrorAt(t, url, id)
+	if err := m.ProbeSize(t.Context()); err != nil {
 		t.Fatalf("open: %v", err)
 	}
 	return m
@@ -210,16 +223,16 @@ func TestMirrorsThatLie(t *testing.T) {
 			cr, body := true1(r)
 			part(w, cr, -1, body[:len(body)-1])
 		}},
-		{"silence", errMirrorStalls.Error(), false, true, func(w http.ResponseWriter, r *http.Request) {
+		{"silence", webfile.ErrStalled.Error(), false, true, func(w http.ResponseWriter, r *http.Request) {
 			<-r.Context().Done()
 		}},
-		{"silence in the middle", errMirrorStalls.Error(), false, true, func(w http.ResponseWriter, r *http.Request) {
+		{"silence in the middle", webfile.ErrStalled.Error(), false, true, func(w http.ResponseWriter, r *http.Request) {
 			cr, body := true1(r)
 			part(w, cr, int64(len(body)), body[:content.GroupSize/2])
 			w.(http.Flusher).Flush()
 			<-r.Context().Done()
 		}},
-		{"a drop at a time", errMirrorStalls.Error(), false, true, func(w http.ResponseWriter, r *http.Request) {
+		{"a drop at a time", webfile.ErrStalled.Error(), false, true, func(w http.ResponseWriter, r *http.Request) {
 			cr, body := true1(r)
 			part(w, cr, int64(len(body)), nil)
 			for i := range body {
@@ -264,13 +277,13 @@ func TestMirrorsThatLie(t *testing.T) {
 				tt.lie(w, r)
 			})
 			m := openedMirror(t, s.URL, id)
-			m.pause = time.Millisecond
+			m.Pause = time.Millisecond
 			want := int64(1)
 			if tt.passes {
-				want = mirrorTries
+				want = webfile.TriesMax
 			}
-			if tt.reason == errMirrorStalls.Error() {
-				m.stall = 300 * time.Millisecond * patience.Factor
+			if tt.reason == webfile.ErrStalled.Error() {
+				m.Stall = 300 * time.Millisecond * patience.Factor
 			}
 			c, sink := SourceSetOf(id, m, treeSource{&madeSource{id: "peer", data: data, outboard: o}}), &peertest.Memory{}
 			c.mirrors = []*mirror{m}
@@ -339,7 +352,7 @@ func BenchmarkMirror(b *testing.B) {
 	}
 	m := newMirror(u, id, true)
 	defer m.Close()
-	if err := m.probeSize(b.Context()); err != nil {
+	if err := m.ProbeSize(b.Context()); err != nil {
 		b.Fatal(err)
 	}
 	b.SetBytes(size)

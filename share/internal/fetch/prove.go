@@ -226,7 +226,7 @@ func (f *Fetch) proveSize(ctx context.Context, s Source, size int64) (*proof, er
 // CorruptError returns the error for a source that sent data that does not match the ID.
 func (f *Fetch) CorruptError(s Source, reason string) error {
 	if m, ok := s.(*mirror); ok {
-		return m.verificationError(reason)
+		return m.VerificationError(reason)
 	}
 	return &report.CorruptError{ID: f.ID, Peer: s.Peer(), Reason: reason, Stale: true}
 }

@@ -178,7 +178,7 @@ func (ss *SourceSet) moveSourceToEnd(s Source) {
 func (ss *SourceSet) CountReceived(s Source, bytes int64) {
 	if m, ok := s.(*mirror); ok {
 		m.usedBytes.Add(bytes)
-		ss.Meter.Gave(report.SourceKey{Mirror: m.url}, report.ViaMirror, bytes)
+		ss.Meter.Gave(report.SourceKey{Mirror: m.URL()}, report.ViaMirror, bytes)
 		return
 	}
 	ss.mu.Lock()
@@ -201,7 +201,7 @@ func (ss *SourceSet) Report() (stats []report.SourceStat, corrupt []peer.ID, mir
 	defer ss.mu.Unlock()
 	for _, m := range ss.mirrors {
 		if n := m.usedBytes.Load(); n > 0 {
-			stats = append(stats, report.SourceStat{Mirror: m.url, Bytes: n, Via: report.ViaMirror})
+			stats = append(stats, report.SourceStat{Mirror: m.URL(), Bytes: n, Via: report.ViaMirror})
 		}
 	}
 	for _, s := range ss.stats {

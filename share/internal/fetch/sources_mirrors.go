@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/fetch/webfile"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -26,17 +27,17 @@ func (ss *SourceSet) TryMirror(ctx context.Context, u *url.URL, id content.ID, s
 func (ss *SourceSet) startProbingMirror(ctx context.Context, m *mirror) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	same := func(o *mirror) bool { return o.url == m.url && o.id == m.id }
+	same := func(o *mirror) bool { return o.URL() == m.URL() && o.id == m.id }
 	if ss.closed || len(ss.mirrors) == names.MirrorsMax || slices.ContainsFunc(ss.mirrors, same) {
 		return
 	}
 	if ss.engine != nil {
-		m.down = &ss.engine.Down
+		m.Limit = mirrorLimit{&ss.engine.Down, m.URL()}
 	}
-	m.notify = ss.Meter.NoteOnce
+	m.Notify = ss.Meter.NoteOnce
 	ss.mirrors = append(ss.mirrors, m)
 	ss.startAddingSources(func(func()) {
-		if err := m.probeUntilNotBusy(ctx, ss.waitForMirror); err == nil {
+		if err := m.ProbeUntilNotBusy(ctx, func(sleep func()) { ss.waitForMirror(m, sleep) }); err == nil {
 			ss.addMirror(m)
 		} else if ctx.Err() == nil {
 			ss.Drop(m, err)
@@ -53,7 +54,7 @@ func (ss *SourceSet) waitForMirror(m *mirror, sleep func()) {
 	}
 	ss.mu.Lock()
 	ss.failedDials++
-	ss.dialErr = report.Worse(ss.dialErr, fmt.Errorf("mirror %s: %w", m.displayURL(), ErrBusy))
+	ss.dialErr = report.Worse(ss.dialErr, fmt.Errorf("mirror %s: %w", m.DisplayURL(), ErrBusy))
 	ss.pending--
 	ss.changed.Ring()
 	ss.mu.Unlock()
@@ -76,17 +77,17 @@ func (ss *SourceSet) addMirror(m *mirror) {
 // counts as unreachable. The caller does not hold ss.mu.
 func (ss *SourceSet) closeAndReportMirror(m *mirror, err error) {
 	m.Close()
-	err = addCertOrDNSHint(err)
+	err = webfile.AddCertOrDNSHint(err)
 	reason := err.Error()
 	if bad, ok := errors.AsType[*report.CorruptError](err); ok {
 		reason = bad.Reason
 	} else {
 		ss.mu.Lock()
 		ss.failedDials++
-		ss.dialErr = fmt.Errorf("mirror %s: %w", m.displayURL(), err)
+		ss.dialErr = fmt.Errorf("mirror %s: %w", m.DisplayURL(), err)
 		ss.mu.Unlock()
 	}
-	ss.Meter.NoteOnce(fmt.Sprintf("mirror %s is no longer used: %s", m.displayURL(), names.Escape(reason)))
+	ss.Meter.NoteOnce(fmt.Sprintf("mirror %s is no longer used: %s", m.DisplayURL(), names.Escape(reason)))
 }
 
 // hasMirrorWithoutOutboard reports whether there is a mirror of id that can't be used because the outboard is missing.
@@ -94,7 +95,7 @@ func (ss *SourceSet) closeAndReportMirror(m *mirror, err error) {
 func (ss *SourceSet) hasMirrorWithoutOutboard(id content.ID) bool {
 	return slices.ContainsFunc(ss.live, func(s Source) bool {
 		m, ok := s.(*mirror)
-		return ok && m.id == id && m.total > content.GroupSize
+		return ok && m.id == id && m.ReportedSize() > content.GroupSize
 	})
 }
 

@@ -1,4 +1,4 @@
-package fetch
+package webfile
 
 import (
 	"crypto/x509"

@@ -1,4 +1,4 @@
-package fetch
+package webfile
 
 import (
 	"context"
@@ -10,8 +10,6 @@ import (
 	"net/url"
 	"strconv"
 	"time"
-
-	"github.com/libp2p/go-libp2p/core/peer"
 )
 
 // Values of Accept-Encoding. Google Cloud Storage decompresses files that were stored with gzip, and then
@@ -28,17 +26,16 @@ type mirrorAnswer struct {
 	timer  *time.Timer // cancels the request; runs only while waiting for the mirror
 
 	ctx context.Context // context of the request
-	of  *mirror
+	of  *File
 }
 
 // readFull fills data. Time spent waiting for the rate limit does not count as a delay of the mirror.
 func (a *mirrorAnswer) readFull(data []byte) error {
-	left := a.of.stall // remaining time to fill the whole slice
+	left := a.of.Stall // remaining time to fill the whole slice
 	for len(data) > 0 {
 		piece := data
-		limited := a.of.down != nil && a.of.down.Limits()
-		if limited {
-			piece = data[:min(len(data), a.of.down.Piece())]
+		if a.of.Limit != nil {
+			piece = data[:a.of.Limit.ReadMax(len(data))]
 		}
 		begun := time.Now()
 		a.timer.Reset(left)
@@ -47,45 +44,42 @@ func (a *mirrorAnswer) readFull(data []byte) error {
 		if err != nil {
 			return err
 		}
-		if a.of.down != nil {
-			a.of.down.moved.Add(int64(len(piece)))
-		}
 		left = max(left-time.Since(begun), 1)
-		if limited {
-			a.of.down.awaitTurn(a.ctx.Done(), peer.ID(a.of.url), len(piece))
+		if a.of.Limit != nil {
+			a.of.Limit.AwaitRead(a.ctx, len(piece))
 		}
 		data = data[len(piece):]
 	}
 	return nil
 }
 
-// errMirrorStalls is the context's cause when a timer has cancelled a request.
-var errMirrorStalls = errors.New("it did not send the requested data")
+// ErrStalled is returned if the server is silent for too long. It is also the cause of the request's context.
+var ErrStalled = errors.New("it did not send the requested data")
 
 // requestBytes requests a range of bytes. It calls fn with the response if the headers announce exactly this range or
-// the beginning of it. The caller holds m.turn.
-func (m *mirror) requestBytes(ctx context.Context, first, length int64, fn func(*mirrorAnswer) error) error {
-	if m.sequential == nil {
-		err := m.sendRangeRequest(ctx, first, length, fn)
+// the beginning of it. The caller holds f.turn.
+func (f *File) requestBytes(ctx context.Context, first, length int64, fn func(*mirrorAnswer) error) error {
+	if f.sequential == nil {
+		err := f.sendRangeRequest(ctx, first, length, fn)
 		if !errors.Is(err, errNoRanges) {
 			return err
 		}
-		m.sequential = &sequentialFile{}
+		f.sequential = &sequentialFile{}
 	}
-	return m.readWithoutRanges(ctx, first, fn)
+	return f.readWithoutRanges(ctx, first, fn)
 }
 
-func (m *mirror) sendRangeRequest(ctx context.Context, first, length int64, fn func(*mirrorAnswer) error) error {
+func (f *File) sendRangeRequest(ctx context.Context, first, length int64, fn func(*mirrorAnswer) error) error {
 	asked, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	timer := time.AfterFunc(m.stall, func() { cancel(errMirrorStalls) })
+	timer := time.AfterFunc(f.Stall, func() { cancel(ErrStalled) })
 	defer timer.Stop()
-	r, err := m.sendWithGzipFallback(asked, first, length)
+	r, err := f.sendWithGzipFallback(asked, first, length)
 	if err == nil {
 		defer r.Body.Close()
 		timer.Stop()
-		a := &mirrorAnswer{body: r.Body, timer: timer, ctx: asked, of: m}
-		if a.total, a.length, err = m.checkHeaders(r, first, length); err == nil {
+		a := &mirrorAnswer{body: r.Body, timer: timer, ctx: asked, of: f}
+		if a.total, a.length, err = f.checkHeaders(r, first, length); err == nil {
 			err = fn(a)
 		}
 	}
@@ -103,7 +97,7 @@ func requestError(ctx, requestCtx context.Context, err error) error {
 	case context.Cause(requestCtx) != nil:
 		return context.Cause(requestCtx)
 	case errors.As(err, &wrapped) && wrapped.Timeout() && !errors.As(err, new(*net.OpError)):
-		return errMirrorStalls
+		return ErrStalled
 	case errors.As(err, &wrapped): // the caller adds the URL, so strip it here
 		return wrapped.Err
 	}
@@ -112,18 +106,18 @@ func requestError(ctx, requestCtx context.Context, err error) error {
 
 // sendWithGzipFallback sends a request. If the server may have stored the file with gzip, sendWithGzipFallback repeats
 // the request and accepts gzip.
-func (m *mirror) sendWithGzipFallback(ctx context.Context, first, length int64) (*http.Response, error) {
-	r, err := m.sendRequest(ctx, m.encoding, first, length)
-	if err != nil || m.encoding != asStored || r.StatusCode != http.StatusOK && r.StatusCode != http.StatusNotAcceptable {
+func (f *File) sendWithGzipFallback(ctx context.Context, first, length int64) (*http.Response, error) {
+	r, err := f.sendRequest(ctx, f.encoding, first, length)
+	if err != nil || f.encoding != asStored || r.StatusCode != http.StatusOK && r.StatusCode != http.StatusNotAcceptable {
 		return r, err
 	}
 	r.Body.Close() // the next request needs the only connection that the transport permits
-	stored, err := m.sendRequest(ctx, asStoredGzip, first, length)
+	stored, err := f.sendRequest(ctx, asStoredGzip, first, length)
 	if err != nil {
 		return nil, err
 	}
 	if stored.StatusCode == http.StatusPartialContent {
-		m.encoding = asStoredGzip
+		f.encoding = asStoredGzip
 		return stored, nil
 	}
 	stored.Body.Close()
@@ -132,8 +126,8 @@ func (m *mirror) sendWithGzipFallback(ctx context.Context, first, length int64) 
 
 // sendRequest requests a part of the file, or the whole file if length is 0. It always uses the mirror's own URL,
 // because the target of a redirect may expire within minutes.
-func (m *mirror) sendRequest(ctx context.Context, encoding string, first, length int64) (*http.Response, error) {
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, m.url, nil)
+func (f *File) sendRequest(ctx context.Context, encoding string, first, length int64) (*http.Response, error) {
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, f.url, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -142,38 +136,38 @@ func (m *mirror) sendRequest(ctx context.Context, encoding string, first, length
 	}
 	q.Header.Set("Accept-Encoding", encoding)
 	q.Header.Set("User-Agent", "p2pshare")
-	return m.client.Do(q)
+	return f.Client.Do(q)
 }
 
 // checkHeaders validates the headers of a response. It returns the size of the complete file, or -1, and how many of
 // the requested bytes follow. A status other than 206 does not count as corrupt data, because many servers
 // support no ranges, and the file may have been deleted. A Content-Encoding is also accepted, because servers
 // use it for files such as .tar.gz that are sent as they are stored.
-func (m *mirror) checkHeaders(r *http.Response, first, length int64) (total, follows int64, err error) {
+func (f *File) checkHeaders(r *http.Response, first, length int64) (total, follows int64, err error) {
 	switch r.StatusCode {
 	case http.StatusPartialContent:
 		version := r.Header.Get("ETag") + r.Header.Get("Last-Modified")
-		m.changed = m.changed || m.version != "" && version != m.version
-		m.version = version
+		f.changed = f.changed || f.version != "" && version != f.version
+		f.version = version
 	case http.StatusOK:
 		return 0, 0, errNoRanges
 	default:
-		return 0, 0, newHTTPStatusError(r, m.url)
+		return 0, 0, newHTTPStatusError(r, f.url)
 	}
 	values := r.Header.Values("Content-Range")
 	if len(values) != 1 {
-		return 0, 0, m.corruptError("it sent %d Content-Range headers", len(values))
+		return 0, 0, f.corruptError("it sent %d Content-Range headers", len(values))
 	}
 	got, ok := parseContentRange(values[0])
 	if !ok || got.first != first || got.last > first+length-1 {
-		return 0, 0, m.corruptError("it sent another range than requested")
+		return 0, 0, f.corruptError("it sent another range than requested")
 	}
 	follows = got.last - first + 1
 	if r.ContentLength >= 0 && r.ContentLength != follows {
 		if e := r.Header.Get("Content-Encoding"); e != "" && e != asStored {
-			return 0, 0, m.corruptError("it sent compressed data, although uncompressed data was requested")
+			return 0, 0, f.corruptError("it sent compressed data, although uncompressed data was requested")
 		}
-		return 0, 0, m.corruptError("it sent %d bytes instead of %d", r.ContentLength, follows)
+		return 0, 0, f.corruptError("it sent %d bytes instead of %d", r.ContentLength, follows)
 	}
 	return got.total, follows, nil
 }

@@ -1,4 +1,4 @@
-package fetch
+package webfile
 
 import (
 	"context"
@@ -42,11 +42,11 @@ func (w *sequentialFile) closeResponse() {
 }
 
 // readWithoutRanges is like requestBytes, but for a server without range support.
-func (m *mirror) readWithoutRanges(ctx context.Context, first int64, fn func(*mirrorAnswer) error) error {
-	w := m.sequential
+func (f *File) readWithoutRanges(ctx context.Context, first int64, fn func(*mirrorAnswer) error) error {
+	w := f.sequential
 	if w.answer == nil || w.at > first {
 		w.closeResponse()
-		if err := m.requestWholeFile(ctx); err != nil {
+		if err := f.requestWholeFile(ctx); err != nil {
 			return err
 		}
 	}
@@ -58,7 +58,7 @@ func (m *mirror) readWithoutRanges(ctx context.Context, first int64, fn func(*mi
 		err = fn(w.answer)
 	}
 	if errors.Is(err, context.Canceled) && ctx.Err() == nil { // cancelled by the timer
-		err = errMirrorStalls
+		err = ErrStalled
 	}
 	if !within() || err != nil {
 		w.closeResponse()
@@ -68,15 +68,15 @@ func (m *mirror) readWithoutRanges(ctx context.Context, first int64, fn func(*mi
 
 // requestWholeFile requests the complete file. After the headers have arrived, ctx no longer cancels the
 // request.
-func (m *mirror) requestWholeFile(ctx context.Context) error {
+func (f *File) requestWholeFile(ctx context.Context) error {
 	asked, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	within := context.AfterFunc(ctx, func() { cancel(ctx.Err()) })
-	timer := time.AfterFunc(m.stall, func() { cancel(errMirrorStalls) })
-	r, err := m.sendRequest(asked, m.encoding, 0, 0)
+	timer := time.AfterFunc(f.Stall, func() { cancel(ErrStalled) })
+	r, err := f.sendRequest(asked, f.encoding, 0, 0)
 	timer.Stop()
 	if err == nil && r.StatusCode != http.StatusOK {
 		r.Body.Close()
-		err = newHTTPStatusError(r, m.url)
+		err = newHTTPStatusError(r, f.url)
 	}
 	if err != nil {
 		within()
@@ -84,10 +84,10 @@ func (m *mirror) requestWholeFile(ctx context.Context) error {
 		cancel(nil)
 		return err
 	}
-	*m.sequential = sequentialFile{body: r.Body, cancel: cancel}
-	m.sequential.answer = &mirrorAnswer{total: r.ContentLength, length: 1 << 62, body: m.sequential, timer: timer, of: m}
+	*f.sequential = sequentialFile{body: r.Body, cancel: cancel}
+	f.sequential.answer = &mirrorAnswer{total: r.ContentLength, length: 1 << 62, body: f.sequential, timer: timer, of: f}
 	if !within() { // ctx has ended
-		m.sequential.closeResponse()
+		f.sequential.closeResponse()
 		return ctx.Err()
 	}
 	return nil

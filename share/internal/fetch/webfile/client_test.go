@@ -1,4 +1,4 @@
-package fetch
+package webfile
 
 import (
 	"context"
@@ -16,13 +16,13 @@ import (
 )
 
 // mirrorAt returns a mirror with this URL.
-func mirrorAt(t *testing.T, text string, id content.ID, anywhere bool) *mirror {
+func mirrorAt(t *testing.T, text string, id content.ID, anywhere bool) *File {
 	t.Helper()
 	u, err := names.ParseMirror(text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := newMirror(u, id, anywhere)
+	m := New(u, id, anywhere)
 	t.Cleanup(m.Close)
 	return m
 }
@@ -44,7 +44,7 @@ func TestMirrorsAtPrivateAddressesAreNotDialled(t *testing.T) {
 			t.Logf("%s does not resolve: %v", host, err)
 			continue
 		}
-		if err := mirrorAt(t, "http://"+host+":"+portOf(s)+"/", content.ID{}, false).probeSize(t.Context()); !errors.Is(err, errPrivateAddress) {
+		if err := mirrorAt(t, "http://"+host+":"+portOf(s)+"/", content.ID{}, false).ProbeSize(t.Context()); !errors.Is(err, errPrivateAddress) {
 			t.Errorf("open of a mirror at %s = %v, want errPrivateAddress", host, err)
 		}
 	}
@@ -52,7 +52,7 @@ func TestMirrorsAtPrivateAddressesAreNotDialled(t *testing.T) {
 		t.Errorf("the server had %d connections, want none", n)
 	}
 	for _, host := range []string{"127.0.0.1", "localhost"} { // the user may enter these
-		if err := mirrorAt(t, "http://"+host+":"+portOf(s)+"/", content.ID{}, true).probeSize(t.Context()); err != nil {
+		if err := mirrorAt(t, "http://"+host+":"+portOf(s)+"/", content.ID{}, true).ProbeSize(t.Context()); err != nil {
 			t.Errorf("open of a mirror at %s given by the user: %v", host, err)
 		}
 	}
@@ -60,7 +60,7 @@ func TestMirrorsAtPrivateAddressesAreNotDialled(t *testing.T) {
 
 // A proxy from the environment would bypass the check for private addresses.
 func TestMirrorsAreNotAskedThroughAProxy(t *testing.T) {
-	if mirrorClient("").Transport.(*http.Transport).Proxy != nil {
+	if newClient("").Transport.(*http.Transport).Proxy != nil {
 		t.Error("a proxy is used")
 	}
 }
@@ -115,21 +115,21 @@ func TestMirrorRedirects(t *testing.T) {
 		{"/loop", "more than 10 times"}, {"/;", "more than 10 times"}, {"/scheme", "invalid mirror URL"}, {"/user", "invalid mirror URL"},
 		{"/long", "invalid mirror URL"}, {"/number", "invalid mirror URL"},
 	} {
-		err := mirrorAt(t, s.URL+tt.path, content.ID{}, true).probeSize(t.Context())
+		err := mirrorAt(t, s.URL+tt.path, content.ID{}, true).ProbeSize(t.Context())
 		if err == nil || !strings.Contains(err.Error(), tt.reason) {
 			t.Errorf("%s: open = %v, want an error that says %q", tt.path, err, tt.reason)
 		}
 	}
 	m := mirrorAt(t, secure.URL+"/insecure", content.ID{}, true)
-	m.client.Transport.(*http.Transport).TLSClientConfig.RootCAs = secure.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
-	if err := m.probeSize(t.Context()); err == nil || !strings.Contains(err.Error(), "from https to http") {
+	m.Client.Transport.(*http.Transport).TLSClientConfig.RootCAs = secure.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
+	if err := m.ProbeSize(t.Context()); err == nil || !strings.Contains(err.Error(), "from https to http") {
 		t.Errorf("/insecure: open = %v, want that it is refused", err)
 	}
 	if n := conns.Load(); n != 0 {
 		t.Errorf("the target of the redirects had %d connections, want none", n)
 	}
 	for _, path := range []string{"/same-host", "/:"} {
-		if err := mirrorAt(t, s.URL+path, content.ID{}, true).probeSize(t.Context()); err != nil {
+		if err := mirrorAt(t, s.URL+path, content.ID{}, true).ProbeSize(t.Context()); err != nil {
 			t.Errorf("%s: open = %v", path, err)
 		}
 	}
@@ -145,7 +145,7 @@ func TestDialledAddressIsChecked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dial := mirrorClient("named.example").Transport.(*http.Transport).DialContext
+	dial := newClient("named.example").Transport.(*http.Transport).DialContext
 	for _, address := range []string{u.Host, "localhost:" + u.Port()} {
 		c, err := dial(context.Background(), "tcp", address)
 		if err == nil {

@@ -1,4 +1,4 @@
-package fetch
+package webfile
 
 import (
 	"context"
@@ -19,11 +19,13 @@ import (
 // A mirror that is busy or has a temporary failure is asked again later, while the download continues with
 // other sources. The delay doubles each time, unless the mirror specifies one.
 const (
-	mirrorPause    = BusyRetry
+	mirrorPause    = 3 * time.Second
 	mirrorPauseMax = time.Minute
-	// mirrorTries is the maximum number of consecutive failures, which take about a minute and a half. A busy
+	// TriesMax is the maximum number of consecutive failures, which take about a minute and a half. A busy
 	// mirror is retried for up to busyMax instead.
-	mirrorTries = 6
+	TriesMax = 6
+	// busyMax is how long a mirror may be busy and send nothing.
+	busyMax = 10 * time.Minute
 	// mirrorDials is the maximum number of failures of a mirror that has never answered.
 	mirrorDials = 3
 )
@@ -36,23 +38,24 @@ type mirrorFailures struct {
 	until    time.Time // time of the next attempt
 }
 
-func (m *mirror) remainingPause() time.Duration {
-	m.turn <- struct{}{}
-	defer func() { <-m.turn }()
-	return max(0, time.Until(m.failures.until))
+// RemainingPause returns the time until the server may be asked again.
+func (f *File) RemainingPause() time.Duration {
+	f.turn <- struct{}{}
+	defer func() { <-f.turn }()
+	return max(0, time.Until(f.failures.until))
 }
 
 // requestWithRetries calls try(), which sends a request and reports whether any data arrived. If the connection broke,
-// it repeats the call once. It returns ErrBusy if the mirror should be asked again later. The caller holds
-// m.turn.
-func (m *mirror) requestWithRetries(ctx context.Context, try func() (gotData bool, err error)) error {
-	if time.Until(m.failures.until) > 0 {
-		return ErrBusy
+// it repeats the call once. It returns ErrPaused if the mirror should be asked again later. The caller holds
+// f.turn.
+func (f *File) requestWithRetries(ctx context.Context, try func() (gotData bool, err error)) error {
+	if time.Until(f.failures.until) > 0 {
+		return ErrPaused
 	}
 	for {
 		moved, err := try()
 		if moved {
-			m.failures = mirrorFailures{answered: true}
+			f.failures = mirrorFailures{answered: true}
 		}
 		var by handlerError
 		switch {
@@ -60,16 +63,16 @@ func (m *mirror) requestWithRetries(ctx context.Context, try func() (gotData boo
 			return nil
 		case errors.As(err, &by):
 			return by.error
-		case ctx.Err() != nil && context.Cause(ctx) != errMirrorStalls:
+		case ctx.Err() != nil && context.Cause(ctx) != ErrStalled:
 			return ctx.Err()
 		}
-		pause, final := m.failures.recordFailure(err, time.Now(), m.pause)
+		pause, final := f.failures.recordFailure(err, time.Now(), f.Pause)
 		if final != nil {
 			return final
 		}
 		if pause > 0 {
-			m.reportPause(err, pause)
-			return ErrBusy
+			f.reportPause(err, pause)
+			return ErrPaused
 		}
 	}
 }
@@ -82,7 +85,7 @@ func (f *mirrorFailures) recordFailure(err error, now time.Time, firstPause time
 		f.since = now
 	}
 	f.answered = f.answered || errors.As(err, new(*statusError))
-	tries := mirrorTries
+	tries := TriesMax
 	if !f.answered {
 		tries = mirrorDials
 	}
@@ -131,7 +134,7 @@ func classifyFailure(err error) (kind failureKind, after time.Duration) {
 			return failurePermanent, 0
 		}
 		return failureTemporary, 0
-	case errors.Is(err, errMirrorStalls), errors.As(err, &timeout) && timeout.Timeout():
+	case errors.Is(err, ErrStalled), errors.As(err, &timeout) && timeout.Timeout():
 		return failureTemporary, 0
 	case errors.As(err, new(*net.OpError)), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return failureBroken, 0
@@ -170,15 +173,15 @@ func retryAfter(h http.Header, now time.Time) time.Duration {
 	return max(at.Sub(now), time.Second)
 }
 
-func (m *mirror) reportPause(err error, pause time.Duration) {
-	if m.notify == nil {
+func (f *File) reportPause(err error, pause time.Duration) {
+	if f.Notify == nil {
 		return
 	}
 	if kind, _ := classifyFailure(err); kind == failureBusy {
-		m.notify(fmt.Sprintf("mirror %s is busy; next attempt in %s", m.displayURL(), pauseText(pause)))
+		f.Notify(fmt.Sprintf("mirror %s is busy; next attempt in %s", f.DisplayURL(), pauseText(pause)))
 		return
 	}
-	m.notify(fmt.Sprintf("mirror %s failed; next attempt in %s: %s", m.displayURL(), pauseText(pause), names.Escape(addCertOrDNSHint(err).Error())))
+	f.Notify(fmt.Sprintf("mirror %s failed; next attempt in %s: %s", f.DisplayURL(), pauseText(pause), names.Escape(AddCertOrDNSHint(err).Error())))
 }
 
 func pauseText(d time.Duration) string {
@@ -188,5 +191,5 @@ func pauseText(d time.Duration) string {
 	return fmt.Sprintf("%d min", int(d.Round(time.Minute)/time.Minute))
 }
 
-// displayURL returns the mirror's URL for messages. It shortens long URLs, which are usually signed.
-func (m *mirror) displayURL() string { return names.EscapeCut(m.url, 200) }
+// DisplayURL returns the mirror's URL for messages. It shortens long URLs, which are usually signed.
+func (f *File) DisplayURL() string { return names.EscapeCut(f.url, 200) }
