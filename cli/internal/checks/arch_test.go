@@ -56,9 +56,10 @@ share/internal/bitfield <-
 share/internal/cpace   <-
 share/names            <- share/content
 share/seal             <- share/names share/content node
+share/internal/compression <- share/seal share/content
 share/report           <- share/seal share/names share/content node
 share/internal/disk    <- share/internal/bitfield share/names share/report share/content node node/patience
-share/internal/wire    <- share/names share/report share/content node
+share/internal/wire    <- share/internal/compression share/names share/report share/content node
 share/internal/trust   <- share/report share/names share/content node
 share/internal/manifest <- share/internal/wire share/report share/names share/content node
 share/internal/catalog <- share/internal/bitfield share/names share/report share/internal/disk share/content node
@@ -66,7 +67,7 @@ share/internal/watch   <- share/internal/catalog share/internal/disk share/names
 share/internal/peertest <- share/internal/sharetest share/internal/manifest share/internal/bitfield share/internal/wire share/internal/disk share/report share/names share/content node
 share/internal/fetch/picker <- share/internal/bitfield share/content
 share/internal/fetch/webfile <- share/internal/disk share/report share/names share/content node
-share/internal/fetch   <- share/internal/fetch/webfile share/internal/fetch/picker share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node/pace node node/patience
+share/internal/fetch   <- share/internal/compression share/internal/fetch/webfile share/internal/fetch/picker share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node/pace node node/patience
 share/internal/resolve <- share/seal share/internal/fetch share/internal/catalog share/internal/trust share/internal/manifest share/internal/wire share/report share/names share/content node/patience node
 share/internal/search  <- share/internal/resolve share/internal/fetch share/internal/catalog share/internal/trust share/internal/manifest share/internal/wire share/report share/names share/content node node/patience
 share/internal/listing <- share/internal/fetch share/internal/catalog share/internal/disk share/internal/bitfield share/names share/content node
@@ -76,7 +77,7 @@ share/internal/reader  <- share/seal share/internal/access share/internal/resolv
 share/internal/saving  <- share/seal share/internal/listing share/internal/fetch share/internal/catalog share/internal/disk share/report share/names share/content share/internal/bitfield node/errno node
 share/internal/replicas <- share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/disk share/report share/names share/content share/internal/bitfield node
 share/internal/local   <- share/internal/access share/internal/replicas share/internal/saving share/internal/watch share/internal/publish share/internal/trust share/internal/fetch share/internal/catalog share/internal/disk share/report share/names share/content node
-share/internal/serve   <- share/internal/local share/internal/access share/internal/replicas share/internal/publish share/internal/manifest share/internal/trust share/internal/fetch share/internal/wire share/internal/catalog share/internal/disk share/report share/names share/content node
+share/internal/serve   <- share/internal/compression share/internal/local share/internal/access share/internal/replicas share/internal/publish share/internal/manifest share/internal/trust share/internal/fetch share/internal/wire share/internal/catalog share/internal/disk share/report share/names share/content node
 share/internal/add     <- share/internal/local share/internal/access share/internal/watch share/internal/publish share/internal/manifest share/internal/listing share/internal/catalog share/internal/disk share/report share/names share/content node
 share/internal/offer   <- share/seal share/internal/cpace share/internal/wire share/report share/names share/content node node/patience
 share/internal/download <- share/seal share/internal/offer share/internal/reader share/internal/local share/internal/access share/internal/publish share/internal/resolve share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/disk share/report share/names share/content node
@@ -169,6 +170,7 @@ var exclusiveImports = []struct{ imported, only string }{
 	{"github.com/hashicorp/raft-wal", "coord/internal/raftlog"},
 	{"lukechampine.com/blake3", "share/content share/content/internal/wide"},
 	{"github.com/gtank/ristretto255", "share/internal/cpace"},
+	{"github.com/klauspost/compress", "share/internal/compression"},
 	{"filippo.io/age", "share/seal"},
 	{"github.com/spf13/cobra", "cli cli/internal/console cli/internal/config cli/internal/service cli/internal/help cli/internal/connect cli/internal/grouping cli/internal/sending cli/internal/syncing cli/internal/sharing cli/internal/running"},
 	{"github.com/BurntSushi/toml", "cli/internal/config/toml.go"},

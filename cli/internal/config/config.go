@@ -64,6 +64,8 @@ type Settings struct {
 	Sync       bool
 	Timeout    time.Duration // 0: none
 
+	NoCompression bool
+
 	apiToken string // token set by the user; ReadAPIToken also reads the setting api_token_file
 }
 

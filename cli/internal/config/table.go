@@ -75,6 +75,8 @@ var settingTable = []setting{
 		"How many bytes of files this peer sends in a second, shared fairly between the receivers. p2pshare limits changes it until the peer stops."},
 	{"max_down", textSetting, "receive at most `RATE` bytes of files a second (default: no limit)",
 		"How many bytes of files this peer receives in a second. p2pshare limits changes it until the peer stops."},
+	{"no_compression", boolSetting, "send and receive files without compression",
+		"By default, files are compressed on their way between two peers while the line is the bottleneck and the data shrinks. With this setting the peer neither sends nor receives compressed data. That saves processor time, and the amount of traffic no longer shows how well a file compresses."},
 	{"max_repair", textSetting, "download at most `RATE` bytes a second for the copies of groups (default 100M)",
 		"How many bytes this peer downloads in a second for the copies that it keeps for groups, apart from max_down. A lower rate leaves more of the network to people. A higher rate replaces lost copies sooner."},
 	{"scrub", textSetting, "verify each copy for groups at least every `SPAN`, for example 7d or 12h (default 7d)",

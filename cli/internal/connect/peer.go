@@ -88,7 +88,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 	if s.ReceivesOffers && inbox == share.InboxOff {
 		inbox = share.InboxAsk
 	}
-	if p.Library, err = share.Open(p.Node, share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, CacheMax: s.CacheMax, KeepOld: s.KeepOld,
+	if p.Library, err = share.Open(p.Node, share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, NoCompression: s.NoCompression, CacheMax: s.CacheMax, KeepOld: s.KeepOld,
 		Inbox: inbox, Sync: s.Sync, AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith,
 		NoWatch: !serving, Paused: !need.shares, IsMember: p.isInGroupWith, Log: log}); err != nil {
 		return nil, err

@@ -226,6 +226,8 @@ type Engine struct {
 	Down       Limiter      // limits the rate of all downloads
 	Transfers  Transfers    // content that is partly on this machine
 	Distrusted DistrustList // peers that sent invalid data
+	// NoCompression makes this peer request all content uncompressed. Set it before the first download.
+	NoCompression bool
 
 	node    *node.Node
 	blocked func(peer.ID) bool

@@ -14,6 +14,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/compression"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -37,6 +38,9 @@ type lane struct {
 	pendingBytes atomic.Int64   // size of all requested chunk groups and chaining values
 	in           patientReader
 	busy         atomic.Bool // the peer has answered that it is busy, so the next request is sent after a pause
+
+	gauge   *compression.Gauge  // shared by the lanes to one peer; nil: the peer must not compress
+	decoder compression.Decoder // only used by the reading goroutine
 
 	writing sync.Mutex // held while writing frames
 
@@ -62,9 +66,9 @@ type request struct {
 	ended  func(error) // if set, gets the result instead of the channel; mu is held during the call, so the function must not wait for the request
 }
 
-// newLane starts reading from s. The caller must close the lane.
-func newLane(s node.Stream) *lane {
-	l := &lane{stream: s, done: make(chan struct{}), pending: map[uint32]*request{}, in: patientReader{stream: s, begun: time.Now()}}
+// newLane starts reading from s. gauge is nil if the peer must not compress. The caller must close the lane.
+func newLane(s node.Stream, gauge *compression.Gauge) *lane {
+	l := &lane{stream: s, gauge: gauge, done: make(chan struct{}), pending: map[uint32]*request{}, in: patientReader{stream: s, begun: time.Now()}}
 	go func() { // close() ends this goroutine and waits for it
 		defer close(l.done)
 		l.resetAndFailRequests(l.readFrames())
@@ -81,6 +85,7 @@ func (l *lane) readFrames() error {
 	in := bufio.NewReaderSize(&l.in, 32<<10)
 	var buf []byte // starts small, because a peer without the content sends only short answers
 	for {
+		ready := time.Now()
 		if err := l.awaitFrame(in); err != nil {
 			return err
 		}
@@ -99,7 +104,7 @@ func (l *lane) readFrames() error {
 		if err != nil {
 			return err
 		}
-		if err := l.deliverFrame(h.Tag, a); err != nil {
+		if err := l.deliverAndMeasure(h, a, ready); err != nil {
 			return err
 		}
 		if l.isRetiredAndDrained() {
@@ -144,6 +149,35 @@ func (l *lane) waitingForDataSince() time.Time {
 		return l.in.begun.Add(time.Duration(began))
 	}
 	return time.Now()
+}
+
+// deliverAndMeasure expands a compressed frame and delivers it. For the gauge, it measures how long the frame took to
+// arrive after the time ready, and how long it took to process.
+func (l *lane) deliverAndMeasure(h wire.Header, a wire.DataAnswer, ready time.Time) (err error) {
+	switch {
+	case l.gauge == nil && a.Compressed:
+		return fmt.Errorf("%w: compressed data was not requested", wire.ErrMalformed)
+	case l.gauge == nil || len(a.Data) == 0 && !a.Compressed:
+		return l.deliverFrame(h.Tag, a)
+	}
+	arrived := time.Now()
+	asked, _ := l.waitingForAnswerSince()
+	waited := max(0, min(arrived.Sub(ready), arrived.Sub(asked)))
+	if a.Compressed {
+		if a.Data, err = l.decoder.Expand(a.Data); err != nil {
+			return fmt.Errorf("%w: %w", wire.ErrMalformed, err)
+		}
+	}
+	defer func() { l.gauge.Record(wire.HeaderLen+h.Length, waited, time.Since(arrived)) }()
+	return l.deliverFrame(h.Tag, a)
+}
+
+// allowCompression returns the request q for chunk groups with the permission to compress them, if l may give it.
+func (l *lane) allowCompression(q wire.DataRequest) wire.DataRequest {
+	if l.gauge != nil {
+		q.Compress, q.LineRate = true, uint32(l.gauge.Rate().LimitedTo(lowestRateLimit(l.stream)))
+	}
+	return q
 }
 
 // deliverFrame passes a frame to its request. It drops frames of cancelled requests. A frame without a request is
@@ -288,6 +322,7 @@ func (l *lane) exchangeFrames(ctx context.Context, q wire.DataRequest, onData fu
 	p := &request{onData: onData, frames: max(1, q.Count) + 1, bytes: 32 * q.Count, sent: time.Now(), result: make(chan error, 1)}
 	if q.Kind == wire.FrameSpan {
 		p.span, p.bytes = true, q.Count*content.GroupSize
+		q = l.allowCompression(q)
 	}
 	asked := []*request{p}
 	first, err := l.registerRequests(asked)
@@ -378,8 +413,10 @@ func (l *lane) requestSmallFiles(files []*SmallFile, passedOn bool, answer small
 		return func() {}
 	}
 	frames := make([]byte, 0, len(files)*(wire.HeaderLen+wire.RequestMax))
+	q := l.allowCompression(wire.DataRequest{Kind: wire.FrameSpan, Count: 1, PassedOn: passedOn})
 	for i, f := range files {
-		frames = wire.DataRequest{Kind: wire.FrameSpan, ID: f.Entry.ID, Count: 1, PassedOn: passedOn}.Append(frames, first+uint32(i))
+		q.ID = f.Entry.ID
+		frames = q.Append(frames, first+uint32(i))
 	}
 	l.writeFrames(frames)
 	return func() { l.cancelRequests(asked, first) }

@@ -101,6 +101,18 @@ func awaitRateLimit(s node.Stream, n int) (waited time.Duration) {
 	return waited
 }
 
+// lowestRateLimit returns the lowest limit for reads from s, in bytes per second; 0: there is none.
+func lowestRateLimit(s node.Stream) (lowest int64) {
+	if p, ok := s.(*pacedStream); ok {
+		for _, l := range p.down {
+			if rate := l.Rate(); rate > 0 && (lowest == 0 || rate < lowest) {
+				lowest = rate
+			}
+		}
+	}
+	return lowest
+}
+
 // Write writes at most Piece bytes at a time, and waits for the rate limit before each part.
 func (p *pacedStream) Write(b []byte) (written int, err error) {
 	if p.up == nil {

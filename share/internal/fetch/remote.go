@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/compression"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -75,9 +77,15 @@ func (e *Engine) OpenRemote(ctx context.Context, p peer.ID, pace *Limiter) (*Rem
 	}
 	paced := func(s node.Stream) node.Stream { return paceDownload(s, limits...) }
 	w := &streamOpener{node: e.node, to: p, paced: paced, reopening: make(chan struct{}, 1)}
+	if !e.NoCompression {
+		w.gauge = &compression.Gauge{}
+	}
 	l, err := w.openStreamWithRetries(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if w.gauge != nil {
+		w.gauge.SameMachine = l.stream.Via() == node.ViaLAN && slices.ContainsFunc(l.addrs, manet.IsIPLoopback)
 	}
 	r := &Remote{id: p, opener: w, openBulk: func(ctx context.Context) (node.Stream, error) {
 		s, err := e.node.OpenBulk(ctx, p, wire.DataProtocol)
@@ -95,7 +103,7 @@ func (e *Engine) OpenRemote(ctx context.Context, p peer.ID, pace *Limiter) (*Rem
 // NewRemote returns the peer at the other end of s as a source. openBulk opens a bulk connection; it is nil
 // if the peer has none. Tests call NewRemote with a pipe.
 func NewRemote(p peer.ID, s node.Stream, openBulk func(context.Context) (node.Stream, error)) *Remote {
-	return &Remote{id: p, main: newLane(s), openBulk: openBulk}
+	return &Remote{id: p, main: newLane(s, nil), openBulk: openBulk}
 }
 
 func (r *Remote) Peer() peer.ID { return r.id }
@@ -318,7 +326,7 @@ func (r *Remote) openLane(ctx context.Context, id content.ID) *lane {
 	if err != nil {
 		return nil // the main connection still works
 	}
-	l := newLane(s)
+	l := newLane(s, r.opener.gaugeIfSupported())
 	ctx, cancel := context.WithTimeout(ctx, RequestWrite)
 	defer cancel()
 	err = l.askAndWait(ctx, wire.DataRequest{Kind: wire.FrameInfo, ID: id}, func(wire.DataAnswer) error { return nil })

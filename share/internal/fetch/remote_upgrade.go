@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/compression"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 )
 
@@ -34,6 +35,17 @@ type streamOpener struct {
 	to        peer.ID
 	paced     func(node.Stream) node.Stream
 	reopening chan struct{} // capacity 1; full while a lost connection is being replaced
+
+	gauge *compression.Gauge // measures all lanes to the peer; nil: compression is turned off
+}
+
+// gaugeIfSupported returns the gauge for a new lane, or nil if the peer must not compress. Call it after a stream was
+// opened, because only then are the peer's protocols known. w may be nil.
+func (w *streamOpener) gaugeIfSupported() *compression.Gauge {
+	if w == nil || !w.node.Speaks(w.to, wire.CompressionProtocol) {
+		return nil
+	}
+	return w.gauge
 }
 
 // lockReopening waits until no other goroutine replaces a lost connection. It returns false if ctx ends first.
@@ -64,7 +76,7 @@ func (w *streamOpener) openBestLane(ctx context.Context, o node.OpenOptions) (*l
 	if err != nil {
 		return nil, err
 	}
-	l := newLane(w.paced(node.StreamOf(s)))
+	l := newLane(w.paced(node.StreamOf(s)), w.gaugeIfSupported())
 	l.addrs = []ma.Multiaddr{s.Conn().RemoteMultiaddr()}
 	if l.stream.Via() != node.ViaRelay || l.pingWithin(ctx, relayAnswerMax) {
 		return l, nil
@@ -73,7 +85,7 @@ func (w *streamOpener) openBestLane(ctx context.Context, o node.OpenOptions) (*l
 	if s, err = w.node.Open(ctx, w.to, wire.DataProtocol, node.OpenOptions{}); err != nil {
 		return nil, fmt.Errorf("%w, which it does not accept for file data: %w", node.ErrRelayOnly, err)
 	}
-	return newLane(w.paced(node.StreamOf(s))), nil
+	return newLane(w.paced(node.StreamOf(s)), w.gaugeIfSupported()), nil
 }
 
 // openOverLAN returns a stream over the local network, or nil. The peer may have joined the local network while
@@ -83,7 +95,7 @@ func (w *streamOpener) openOverLAN(ctx context.Context) *lane {
 	if err != nil {
 		return nil
 	}
-	l := newLane(w.paced(s))
+	l := newLane(w.paced(s), w.gaugeIfSupported())
 	if !l.pingWithin(ctx, relayAnswerMax) { // only an answer shows that the peer has accepted the stream
 		l.close()
 		return nil

@@ -194,26 +194,14 @@ func (d *dataServer) answerSpan(ctx context.Context, q taggedRequest, size int64
 				return err
 			}
 		}
-		if err := d.ensureBufferSpace(wire.HeaderLen + wire.AnswerMax); err != nil {
+		buf, err := d.reserveGroup()
+		if err != nil {
 			return err
 		}
-		// Read the chunk group directly into its frame. If that fails, the next frame overwrites the
-		// incomplete one.
-		const head = wire.HeaderLen + 8
-		n := content.GroupLen(size, i)
-		if err := d.readGroup(ctx, i, (*[content.GroupSize]byte)(d.out[d.used+head:])); err != nil {
+		if err := d.readGroup(ctx, i, buf); err != nil {
 			return err
 		}
-		kind := wire.FrameData
-		if i == span.End()-1 {
-			kind = wire.FrameLast
-			d.releaseTag(q.tag)
-		}
-		b := wire.AppendHeader(d.out[:d.used], kind, q.tag, 8+n)
-		binary.BigEndian.PutUint64(d.out[len(b):], uint64(i))
-		d.used += head + n
-		d.server.uploads.countSent(d.stream.Peer(), d.id, n)
-		d.server.uploads.servingReports.countSent(d.stream.Peer(), d.stream.Via(), d.id, n)
+		d.queueGroup(q, i, content.GroupLen(size, i))
 	}
 	return nil
 }

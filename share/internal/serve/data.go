@@ -3,6 +3,7 @@ package serve
 import (
 	"bufio"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/compression"
 	"github.com/p2pshare/p2pshare/share/internal/local"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"golang.org/x/sync/errgroup"
@@ -39,8 +41,13 @@ type dataServer struct {
 	batch []taggedRequest
 	found map[content.ID]catalog.Holders // the files and shares that have the requested contents; nil: not looked up yet; see locateContent
 
-	out  *[serveBatch]byte // buffer for the frames of the next write; nil while there are none
-	used int               // number of bytes in the buffer out
+	out   *[serveBatch]byte // buffer for the frames of the next write; nil while there are none
+	used  int               // number of bytes in the buffer out
+	saved int               // number of bytes by which compression has shortened the frames in out
+
+	compressor *compression.Sender
+	lineRate   atomic.Uint32 // DataRequest.LineRate of the newest request, which may still be in the queue
+	workBegan  time.Time     // end of the last wait, write or chunk group; the time since then was spent on the next group
 
 	sending atomic.Bool               // true while the buffer is being written to the stream
 	sent    atomic.Pointer[time.Time] // time of the last write; before the first write, the start of the stream
@@ -62,6 +69,7 @@ func (s *Server) ServeData(ctx context.Context, stream node.Stream) error {
 	d := &dataServer{
 		server: s, stream: stream, allow: s.Access.MayDownload(s.Access.Asker(stream.Peer(), stream.Via())),
 		queue: make(chan taggedRequest, wire.RequestsOpenMax), open: map[uint32]bool{},
+		compressor: compression.NewSender(s.encoders),
 	}
 	d.sent.Store(new(time.Now()))
 	defer d.releaseBuffer()
@@ -109,6 +117,9 @@ func (d *dataServer) readRequests(ctx context.Context) error {
 		}
 		if q.Kind == wire.FrameCancel {
 			continue
+		}
+		if q.Compress {
+			d.lineRate.Store(q.LineRate)
 		}
 		if err := node.Send(ctx, d.queue, taggedRequest{h.Tag, q}); err != nil {
 			return err
@@ -185,7 +196,7 @@ func (d *dataServer) answerQueuedRequests(ctx context.Context) error {
 		if len(d.batch) == 0 {
 			return d.flush()
 		}
-		d.found = nil
+		d.found, d.workBegan = nil, time.Now()
 		for _, q := range d.batch {
 			err := d.answerRequest(ctx, q)
 			if refused, ok := errors.AsType[*refusal](err); ok {
@@ -257,11 +268,48 @@ func (d *dataServer) queueFrame(kind wire.FrameType, tag uint32, head, body []by
 	return nil
 }
 
+// groupOffset is the position of a chunk group in its frame, after the header and the index.
+const groupOffset = wire.HeaderLen + 8
+
+// reserveGroup returns the place of the chunk group in the next frame, so that the group can be read without a copy.
+// Unless queueGroup follows, the next frame overwrites it.
+func (d *dataServer) reserveGroup() (*[content.GroupSize]byte, error) {
+	if err := d.ensureBufferSpace(groupOffset + content.GroupSize); err != nil {
+		return nil, err
+	}
+	return (*[content.GroupSize]byte)(d.out[d.used+groupOffset:]), nil
+}
+
+// queueGroup adds a frame to the next write, with the chunk group of n bytes that is in the place from reserveGroup.
+func (d *dataServer) queueGroup(q taggedRequest, index int64, n int) {
+	kind, length := wire.FrameData, n
+	if index == q.First+q.Count-1 {
+		kind = wire.FrameLast
+		d.releaseTag(q.tag)
+	}
+	if q.Compress && !d.server.NoCompression {
+		rate := compression.Rate(d.lineRate.Load()).LimitedTo(d.server.Limit.Rate())
+		length = d.compressor.Shrink(d.out[d.used+groupOffset:][:n], rate, d.workBegan)
+		d.workBegan = time.Now()
+	}
+	if length < n {
+		kind |= wire.FrameCompressed
+	}
+	b := wire.AppendHeader(d.out[:d.used], kind, q.tag, 8+length)
+	binary.BigEndian.PutUint64(d.out[len(b):], uint64(index))
+	d.used += groupOffset + length
+	d.saved += n - length
+	d.server.uploads.countSent(d.stream.Peer(), d.id, n)
+	d.server.uploads.servingReports.countSent(d.stream.Peer(), d.stream.Via(), d.id, n)
+}
+
+// ensureBufferSpace sends the buffer unless n more bytes fit into it. Compressed frames count with their original
+// size, so that the line does not wait while many of them are made.
 func (d *dataServer) ensureBufferSpace(n int) error {
 	if d.out == nil {
 		d.out = serveBatches.Get().(*[serveBatch]byte)
 	}
-	if d.used+n > serveBatch {
+	if d.used+d.saved+n > serveBatch {
 		return d.flush()
 	}
 	return nil
@@ -278,7 +326,7 @@ func (d *dataServer) flush() error {
 	_, err := d.stream.Write(d.out[:d.used])
 	d.sent.Store(new(time.Now()))
 	d.sending.Store(false)
-	d.used = 0
+	d.used, d.saved, d.workBegan = 0, 0, time.Now()
 	return err
 }
 

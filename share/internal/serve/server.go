@@ -21,6 +21,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/compression"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/local"
 	"github.com/p2pshare/p2pshare/share/internal/publish"
@@ -39,6 +40,8 @@ type Config struct {
 	Publisher *publish.Publisher
 	Store     *replicas.Store
 	Limit     *fetch.Limiter // limits the rate at which content is sent
+	// NoCompression makes this peer send all content uncompressed.
+	NoCompression bool
 	// Visitor is true if this peer serves only the content that it is downloading.
 	Visitor bool
 	// Serving, if set, receives reports about the downloads of other peers; see share.Config.
@@ -50,6 +53,7 @@ type Config struct {
 type Server struct {
 	Config
 	uploads  uploads
+	encoders *compression.Encoders
 	cursors  cursorMaker
 	lists    throttle // creates pages of the list of shares one at a time
 	searches throttle // runs searches one at a time
@@ -58,7 +62,7 @@ type Server struct {
 
 // New returns a Server. It answers no requests before Handle is called.
 func New(c Config) *Server {
-	return &Server{Config: c,
+	return &Server{Config: c, encoders: compression.NewEncoders(),
 		uploads: uploads{servingReports: newServingReports(c.Serving), byPeer: map[peer.ID]*upload{}},
 		cursors: newCursorMaker(), lists: newThrottle(), searches: newThrottle(), asking: recentAskers{byID: map[content.ID][]askedAt{}}}
 }
@@ -99,7 +103,11 @@ const (
 func (s *Server) Handle() {
 	s.Node.Handle(wire.MetaProtocol, node.HandlerConfig{PerPeer: MetaStreamsMax, Busy: answerMetaBusy}, s.serveMeta)
 	s.Node.HandleBulk(wire.DataProtocol, node.HandlerConfig{PerPeer: DataStreamsMax, Busy: answerDataBusy}, node.HandlerConfig{PerPeer: BulkConnsMax, Sure: bulkConnsSure, Total: bulkConnsInAll}, s.ServeData)
-	s.Node.Handle(wire.PassedOnProtocol, node.HandlerConfig{}, func(context.Context, network.Stream) error { return report.ErrRefused })
+	refuse := func(context.Context, network.Stream) error { return report.ErrRefused }
+	s.Node.Handle(wire.PassedOnProtocol, node.HandlerConfig{}, refuse)
+	if !s.NoCompression {
+		s.Node.Handle(wire.CompressionProtocol, node.HandlerConfig{}, refuse)
+	}
 }
 
 // Matches answers a neighbor's request on the local network. It reports whether the shares that the neighbor

@@ -70,8 +70,8 @@ func (u *uploads) takeEnded() []report.Upload {
 	return ended
 }
 
-// countSent counts bytes that were sent to p, which has a stream open. The parameter id is the ID of the content
-// to which they belong.
+// countSent counts bytes that were sent to p, which has a stream open, with their size before compression. The
+// parameter id is the ID of the content to which they belong.
 func (u *uploads) countSent(p peer.ID, id content.ID, bytes int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"flag"
+	"fmt"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -93,6 +94,16 @@ func Bytes(n int, seed string) []byte {
 	b := make([]byte, n)
 	rand.NewChaCha8(sha256.Sum256([]byte(seed))).Read(b)
 	return b
+}
+
+// Table returns n bytes of CSV that depend only on seed. They shrink to about a quarter when they are compressed.
+func Table(n int, seed string) []byte {
+	r := rand.New(rand.NewChaCha8(sha256.Sum256([]byte(seed))))
+	var b []byte
+	for row := 0; len(b) < n; row++ {
+		b = fmt.Appendf(b, "%d,2026-%02d-%02d,customer-%d,%d.00\n", row, 1+r.IntN(12), 1+r.IntN(28), r.IntN(100), r.IntN(100))
+	}
+	return b[:n]
 }
 
 // NumberID returns a content ID that is different for each n.

@@ -69,9 +69,10 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// start runs the peer. It has a new port each time, and dials the others at the addresses that it has stored.
+// start runs the peer. It has a new port each time, and dials the others at the addresses that it has stored. It does not
+// compress, because tests use rate limits to keep the download of a repeated text running.
 func (d *device) start() {
-	d.Peer, d.stop = librarytest.StartWith(d.t, node.Config{Dir: d.home, Alias: d.name, NoDHT: true}, share.Config{DeleteAfter: d.deleteAfter})
+	d.Peer, d.stop = librarytest.StartWith(d.t, node.Config{Dir: d.home, Alias: d.name, NoDHT: true}, share.Config{DeleteAfter: d.deleteAfter, NoCompression: true})
 }
 
 func (d *device) invite() names.Code {

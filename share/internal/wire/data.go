@@ -23,6 +23,9 @@ const (
 
 	// framePassedOn is added to the type of a request with DataRequest.PassedOn set.
 	framePassedOn FrameType = 0x10
+	// FrameCompressed is added to FrameSpan if DataRequest.Compress is set, and to FrameData and FrameLast if their
+	// data is compressed.
+	FrameCompressed FrameType = 0x20
 
 	FrameSize  FrameType = 0x81
 	FrameData  FrameType = 0x82
@@ -33,7 +36,7 @@ const (
 // Limits of the data protocol.
 const (
 	HeaderLen        = 9
-	RequestMax       = 32 + 1 + 8 + 4         // payload of the largest request
+	RequestMax       = 32 + 8 + 4 + 4         // payload of the largest request
 	AnswerMax        = 8 + content.GroupSize  // payload of the largest answer
 	OutboardCountMax = 1 << 16                // chaining values per request
 	SpanCountMax     = 64                     // chunk groups per request
@@ -113,18 +116,26 @@ type DataRequest struct {
 	// PassedOn means that the client will share the content with others, so it does not want restricted
 	// content. Only peers that support PassedOnProtocol understand it.
 	PassedOn bool
+	// Compress allows compressed answers to a FrameSpan. Only peers that support CompressionProtocol understand it.
+	Compress bool
+	// LineRate is the speed of the connection, as a compression.Rate. It is only sent with Compress.
+	LineRate uint32
 }
 
 // requestLen is the length of the payload of each request, in bytes.
-var requestLen = map[FrameType]int{FrameInfo: 32, FrameOutboard: 45, FrameSpan: 44, FrameCancel: 0}
+var requestLen = map[FrameType]int{FrameInfo: 32, FrameOutboard: 45, FrameSpan: 44, FrameSpan | FrameCompressed: 48, FrameCancel: 0}
 
 // Append appends the complete frame for q with this tag.
 func (q DataRequest) Append(b []byte, tag uint32) []byte {
 	kind := q.Kind
+	if q.Compress {
+		kind |= FrameCompressed
+	}
+	length := requestLen[kind]
 	if q.PassedOn {
 		kind |= framePassedOn
 	}
-	b = AppendHeader(b, kind, tag, requestLen[q.Kind])
+	b = AppendHeader(b, kind, tag, length)
 	if q.Kind == FrameCancel {
 		return b
 	}
@@ -136,7 +147,11 @@ func (q DataRequest) Append(b []byte, tag uint32) []byte {
 		b = append(b, q.Level)
 	}
 	b = binary.BigEndian.AppendUint64(b, uint64(q.First))
-	return binary.BigEndian.AppendUint32(b, uint32(q.Count))
+	b = binary.BigEndian.AppendUint32(b, uint32(q.Count))
+	if q.Compress {
+		b = binary.BigEndian.AppendUint32(b, q.LineRate)
+	}
+	return b
 }
 
 // DecodeDataRequest decodes and validates a request's payload. The server must check whether the range lies
@@ -175,6 +190,9 @@ func DecodeDataRequest(kind FrameType, p []byte) (DataRequest, error) {
 		return q, fmt.Errorf("%w: range of %d from %d", ErrMalformed, q.Count, first)
 	}
 	q.First = int64(first)
+	if kind == FrameSpan|FrameCompressed {
+		q.Kind, q.Compress, q.LineRate = FrameSpan, true, binary.BigEndian.Uint32(p[12:])
+	}
 	return q, nil
 }
 
@@ -186,12 +204,17 @@ type DataAnswer struct {
 	Data  []byte // only in FrameData and FrameLast
 	Code  ErrorCode
 	Text  string // only in FrameError; untrusted
+
+	Compressed bool // Data is a zstd frame; Kind does not include FrameCompressed
 }
 
 // DecodeDataAnswer decodes an answer's payload. The client must verify the data.
 func DecodeDataAnswer(kind FrameType, p []byte) (DataAnswer, error) {
 	a := DataAnswer{Kind: kind}
-	switch kind {
+	if kind == FrameData|FrameCompressed || kind == FrameLast|FrameCompressed {
+		a.Kind, a.Compressed = kind&^FrameCompressed, true
+	}
+	switch a.Kind {
 	case FrameSize:
 		if len(p) != 8 {
 			return a, fmt.Errorf("%w: size of %d bytes", ErrMalformed, len(p))

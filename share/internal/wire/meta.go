@@ -21,6 +21,9 @@ const (
 	// PassedOnProtocol is a protocol that peers announce to show that they support DataRequest.PassedOn. No
 	// stream uses this protocol.
 	PassedOnProtocol protocol.ID = "/p2pshare/data/1/passed-on"
+	// CompressionProtocol is a protocol that peers announce to show that they support DataRequest.Compress. No
+	// stream uses this protocol.
+	CompressionProtocol protocol.ID = "/p2pshare/data/1/zstd"
 )
 
 // Limits of the meta protocol.

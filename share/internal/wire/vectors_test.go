@@ -9,6 +9,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/compression"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 )
@@ -196,6 +197,14 @@ func decodeFrame(t *testing.T, f string, answers bool) error {
 	return err
 }
 
+// compressedGroupHex is the first chunk group of counted, as the program zstd compresses it.
+const compressedGroupHex = "28b52ffda0000004002c0800b40f000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f20212223" +
+	"2425262728292a2b2c2d2e2f303132333435363738393a3b3c3d3e3f404142434445464748494a4b4c4d4e4f505152535455" +
+	"565758595a5b5c5d5e5f606162636465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f8081828384858687" +
+	"88898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9" +
+	"babbbcbdbebfc0c1c2c3c4c5c6c7c8c9cacbcccdcecfd0d1d2d3d4d5d6d7d8d9dadbdcdddedfe0e1e2e3e4e5e6e7e8e9eaeb" +
+	"ecedeeeff0f1f2f3f4f5f6f7f8f9fa01007b817f7f6ea44d000008320100fcff391002"
+
 func TestVectorsOfData(t *testing.T) {
 	t.Parallel()
 	data := counted(content.GroupSize + 5)
@@ -207,6 +216,10 @@ func TestVectorsOfData(t *testing.T) {
 	}
 	number := func(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 	count := func(n uint32) []byte { return binary.BigEndian.AppendUint32(nil, n) }
+	compressedGroup := refused{Hex: compressedGroupHex}.bytes(t)
+	if group, err := new(compression.Decoder).Expand(compressedGroup); !bytes.Equal(group, data[:content.GroupSize]) {
+		t.Errorf("the compressed group expands to other bytes: %v", err)
+	}
 	vectors := struct {
 		About       string  `json:"about"`
 		Requests    []frame `json:"requests"`
@@ -221,6 +234,7 @@ func TestVectorsOfData(t *testing.T) {
 			ask("span, 1 chunk group from 1 on", 3, wire.DataRequest{Kind: wire.FrameSpan, First: 1, Count: 1}),
 			ask("cancel tag 3", 3, wire.DataRequest{Kind: wire.FrameCancel}),
 			ask("span, to be given on", 4294967295, wire.DataRequest{Kind: wire.FrameSpan, First: 1, Count: 1, PassedOn: true}),
+			ask("span that may be compressed, at 2,500,000 bytes per second", 7, wire.DataRequest{Kind: wire.FrameSpan, Count: 1, Compress: true, LineRate: 2_500_000}),
 		},
 		Answers: []frame{
 			frameOf("size 262149", wire.FrameSize, 1, number(262149)),
@@ -229,6 +243,7 @@ func TestVectorsOfData(t *testing.T) {
 			frameOf("not held here", wire.FrameError, 4, []byte{byte(wire.CodeNotHeld)}, []byte("not held here")),
 			frameOf("busy", wire.FrameError, 5, []byte{byte(wire.CodeBusy)}, []byte("busy: ask again in 4 s")),
 			frameOf("an error of a later version", wire.FrameError, 6, []byte{99}),
+			frameOf("chunk group 0, compressed, the last", wire.FrameLast|wire.FrameCompressed, 7, number(0), compressedGroup),
 		},
 		BadRequests: []frame{
 			frameOf("an unknown type", 0x05, 1, id[:]),
@@ -239,10 +254,12 @@ func TestVectorsOfData(t *testing.T) {
 			frameOf("an outboard of level 2", wire.FrameOutboard, 1, id[:], []byte{2}, number(0), count(1)),
 			frameOf("a chunk group beyond 1 PiB", wire.FrameSpan, 1, id[:], number(1<<32+1), count(1)),
 			frameOf("a cancel with a payload", wire.FrameCancel, 1, id[:]),
-			frameOf("too much", wire.FrameInfo, 1, make([]byte, 46)),
+			frameOf("a span that may be compressed, without a rate", wire.FrameSpan|wire.FrameCompressed, 1, id[:], number(0), count(1)),
+			frameOf("too much", wire.FrameInfo, 1, make([]byte, 49)),
 		},
 		BadAnswers: []frame{
 			frameOf("an unknown type", 0x85, 1),
+			frameOf("a compressed size", wire.FrameSize|wire.FrameCompressed, 1, number(1)),
 			frameOf("a request", wire.FrameInfo, 1, id[:]),
 			frameOf("a size of 7 bytes", wire.FrameSize, 1, number(1)[1:]),
 			frameOf("more than 1 PiB", wire.FrameSize, 1, number(1<<50+1)),

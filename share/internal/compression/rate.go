@@ -1,0 +1,79 @@
+package compression
+
+import (
+	"math"
+	"sync"
+	"time"
+)
+
+// Rate is the speed of one connection, in bytes on the wire per second. Its values are part of the data protocol.
+type Rate uint32
+
+const (
+	// RateUnknown means that too little data has arrived to measure the rate.
+	RateUnknown Rate = 0
+	// RateAmple means that the connection delivers more than the receiver can process.
+	RateAmple Rate = math.MaxUint32
+)
+
+// LimitedTo returns the rate that results from a user's limit in bytes per second; 0: no limit.
+func (r Rate) LimitedTo(limit int64) Rate {
+	if limit <= 0 || limit >= int64(fastLevelBelow) || r != RateUnknown && int64(r) < limit {
+		return r
+	}
+	return Rate(limit)
+}
+
+const (
+	// The rate is known after measuredBytesMin or after measuredTimeMin. Fewer bytes may pass a slow line as one burst.
+	measuredBytesMin = 192 << 10
+	measuredTimeMin  = 100 * time.Millisecond
+	// settledAfter is the measured time after which a single pause of the receiver no longer makes it the bottleneck.
+	settledAfter = 250 * time.Millisecond
+	// gaugeMemory is the measured time at which a Gauge halves its sums, so that recent data counts most.
+	gaugeMemory = time.Second
+	// sameMachineWaits is how many times as long as it works a receiver must wait for a sender on the same machine.
+	sameMachineWaits = 9
+)
+
+// Gauge measures the connections from one sender. The zero value is ready for use. Its methods are safe for
+// concurrent use.
+type Gauge struct {
+	// SameMachine means that the sender has a loopback address. Both peers then probably share the processors, so the
+	// rate is RateAmple until the measurement clearly shows a slow line, such as a tunnel. Set it before calling Rate.
+	SameMachine bool
+
+	mu     sync.Mutex // guards the sums below
+	bytes  int64
+	waited time.Duration
+	worked time.Duration
+}
+
+// Record adds a piece that had this many bytes on the wire. The receiver has waited for the piece, and then worked to
+// verify and save it. Time without a pending request counts for neither.
+func (g *Gauge) Record(bytes int, waited, worked time.Duration) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.waited+g.worked >= gaugeMemory {
+		g.bytes, g.waited, g.worked = g.bytes/2, g.waited/2, g.worked/2
+	}
+	g.bytes += int64(bytes)
+	g.waited += waited
+	g.worked += worked
+}
+
+// Rate returns the average rate of one connection.
+func (g *Gauge) Rate() Rate {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	took := g.waited + g.worked
+	settled := took >= settledAfter
+	switch {
+	case g.SameMachine && (!settled || g.waited < sameMachineWaits*g.worked), settled && g.waited < g.worked:
+		return RateAmple
+	case g.bytes < measuredBytesMin && took < measuredTimeMin:
+		return RateUnknown
+	}
+	perSecond := float64(g.bytes) / max(took, time.Microsecond).Seconds()
+	return Rate(min(max(perSecond, 1), float64(RateAmple)))
+}
