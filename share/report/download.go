@@ -82,11 +82,14 @@ type Got struct {
 	Path         string        `json:"path,omitempty"` // absolute path where the download was saved
 	Size         int64         `json:"size"`           // bytes; for a directory, the total of its files
 	Files        int64         `json:"files"`          // number of files; 1 for a file
-	BytesFetched int64         `json:"bytes_fetched"`  // bytes that were downloaded from other peers or mirrors
+	BytesFetched int64         `json:"bytes_fetched"`  // bytes of files that were downloaded from other peers or mirrors
 	Took         time.Duration `json:"took,omitempty"`
 	Already      bool          `json:"already,omitempty"` // true: the same content was already at this path, so nothing was written
 	Sources      []SourceStat  `json:"sources"`           // sources of the download, most bytes first
 	Corrupt      []peer.ID     `json:"corrupt,omitempty"` // peers that sent wrong data and are not used any more
+
+	// bytes that came over the network, after compression and with hashes and framing; left out: none, or not known
+	BytesReceived int64 `json:"bytes_received,omitempty"`
 
 	CorruptMirrors []string `json:"corrupt_mirrors,omitempty"` // URLs of mirrors that sent wrong data and are not used any more
 

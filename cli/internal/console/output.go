@@ -111,6 +111,9 @@ func (c *Console) PrintSaved(d *api.Done, stream bool) {
 	}
 }
 
+// The line of a download shows its traffic if compression or existing data has saved 1/savingWorthShowing of its size.
+const savingWorthShowing = 20
+
 func downloadLine(d *api.Done, where string) string {
 	if d.Already {
 		return "have      " + where + "  " + human.ContentSize(d.Kind, d.Size, d.Files) + ": the same bytes were here already"
@@ -125,6 +128,9 @@ func downloadLine(d *api.Done, where string) string {
 	}
 	if len(d.Sources) > 0 {
 		line += " from " + human.Sources(d.Sources)
+	}
+	if d.BytesReceived > 0 && d.BytesReceived < d.Size-d.Size/savingWorthShowing && d.BytesFetched > 0 {
+		line += ", " + human.Size(d.BytesReceived) + " over the network"
 	}
 	return line
 }

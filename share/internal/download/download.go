@@ -113,6 +113,8 @@ type Download struct {
 	inHome     bool                                // the target may be in the data directory
 	sealedFile *saving.SealedSource                // see saving.File.Sealed
 	openPlain  func(content.ID, int64) io.ReaderAt // see saving.Job.Plain
+
+	readsThroughCache bool // sealed data comes from package reader, whose traffic is not counted for one download
 }
 
 // patienceDefault is the default of Options.Patience. It is long enough for a source to restart, or to
@@ -295,6 +297,9 @@ func (d *Download) addSourcesToResult(got *Got) {
 		}
 	}
 	got.BytesFetched = d.sources.FetchedBytes()
+	if !d.readsThroughCache {
+		got.BytesReceived = d.sources.Received.Load()
+	}
 	if d.options.Tried != nil {
 		d.sources.Trail.Gave(got.Sources, d.sources.Faults())
 		for _, t := range d.sources.Trail.All() {

@@ -67,6 +67,7 @@ func (s *sealedKind) downloadDir(ctx context.Context, c resolve.Candidate) (Got,
 
 // openDecryptedData sets s.plain, which can be read until the caller closes the result.
 func (s *sealedKind) openDecryptedData(ctx context.Context) (data *reader.Reader, err error) {
+	s.d.readsThroughCache = true
 	s.plain, data, err = s.d.Opener.OpenData(ctx, s.head, s.data, reader.Options{StallMax: s.d.sources.Patience})
 	return data, err
 }

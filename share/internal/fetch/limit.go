@@ -40,6 +40,8 @@ type pacedStream struct {
 	up   *Limiter   // nil: no limit
 	down []*Limiter // limits that the caller of Read applies with awaitRateLimit
 
+	received *atomic.Int64 // counts the bytes that are read; may be nil
+
 	ended func() // closes the channel done; may be called twice
 	done  chan struct{}
 
@@ -83,7 +85,11 @@ func (p *pacedStream) Read(b []byte) (int, error) {
 			b = b[:min(len(b), l.Piece())]
 		}
 	}
-	return p.Stream.Read(b)
+	n, err := p.Stream.Read(b)
+	if p.received != nil {
+		p.received.Add(int64(n))
+	}
+	return n, err
 }
 
 // awaitRateLimit waits until the rate limits of s allow the n bytes that were just read. It returns how long it waited.

@@ -61,8 +61,9 @@ func (m *mirror) Span(ctx context.Context, id content.ID, size int64, span conte
 
 // mirrorLimit applies a Limiter to the mirror with this URL. It implements webfile.Limiter.
 type mirrorLimit struct {
-	limiter *Limiter
-	url     string
+	limiter  *Limiter
+	url      string
+	received *atomic.Int64 // counts the bytes that are read
 }
 
 func (l mirrorLimit) ReadMax(wanted int) int {
@@ -73,6 +74,7 @@ func (l mirrorLimit) ReadMax(wanted int) int {
 }
 
 func (l mirrorLimit) AwaitRead(ctx context.Context, bytes int) {
+	l.received.Add(int64(bytes))
 	l.limiter.moved.Add(int64(bytes))
 	if l.limiter.Limits() {
 		l.limiter.awaitTurn(ctx.Done(), peer.ID(l.url), bytes)

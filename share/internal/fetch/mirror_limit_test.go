@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,7 +22,7 @@ func TestMirrorKeepsToTheLimit(t *testing.T) {
 			t.Fatal(err)
 		}
 		down := &Limiter{}
-		m.Limit = mirrorLimit{down, m.URL()}
+		m.Limit = mirrorLimit{down, m.URL(), new(atomic.Int64)}
 		const rate = 512 << 10
 		down.SetRate(rate)
 		m.Stall = 200 * time.Millisecond

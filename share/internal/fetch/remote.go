@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -71,11 +72,20 @@ const (
 // OpenRemote opens a data stream to a peer that is connected or has known addresses. Downloads are limited by
 // e.Down and by the argument pace, which may be nil. The caller must close the result.
 func (e *Engine) OpenRemote(ctx context.Context, p peer.ID, pace *Limiter) (*Remote, error) {
+	return e.openCountedRemote(ctx, p, pace, nil)
+}
+
+// openCountedRemote is like OpenRemote, and adds the bytes that arrive to received, which may be nil.
+func (e *Engine) openCountedRemote(ctx context.Context, p peer.ID, pace *Limiter, received *atomic.Int64) (*Remote, error) {
 	limits := []*Limiter{&e.Down}
 	if pace != nil {
 		limits = append(limits, pace)
 	}
-	paced := func(s node.Stream) node.Stream { return paceDownload(s, limits...) }
+	paced := func(s node.Stream) node.Stream {
+		down := paceDownload(s, limits...)
+		down.received = received
+		return down
+	}
 	w := &streamOpener{node: e.node, to: p, paced: paced, reopening: make(chan struct{}, 1)}
 	if !e.NoCompression {
 		w.gauge = &compression.Gauge{}

@@ -39,6 +39,10 @@ type SourceSet struct {
 	// AcceptScoped.
 	Scoped atomic.Bool
 
+	// Received counts the bytes that this download has read from peers and mirrors, as they were on the wire. Code that
+	// reads from a stream of its own must add to it.
+	Received atomic.Int64
+
 	engine   *Engine     // nil in tests that use only the initial sources
 	unscoped atomic.Bool // see LeaveOutScoped
 

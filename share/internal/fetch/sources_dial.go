@@ -204,7 +204,7 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 	err := ss.engine.node.Connect(bounded, p)
 	var r *Remote
 	if err == nil {
-		r, err = ss.engine.OpenRemote(ctx, p.ID, ss.Pace)
+		r, err = ss.engine.openCountedRemote(ctx, p.ID, ss.Pace, &ss.Received)
 	}
 	if err == nil {
 		r.lanes, r.wasUseful, r.removed = ss.bulkConnsPerSource, wasUseful, make(chan struct{})

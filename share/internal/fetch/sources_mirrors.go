@@ -32,7 +32,7 @@ func (ss *SourceSet) startProbingMirror(ctx context.Context, m *mirror) {
 		return
 	}
 	if ss.engine != nil {
-		m.Limit = mirrorLimit{&ss.engine.Down, m.URL()}
+		m.Limit = mirrorLimit{&ss.engine.Down, m.URL(), &ss.Received}
 	}
 	m.Notify = ss.Meter.NoteOnce
 	ss.mirrors = append(ss.mirrors, m)
