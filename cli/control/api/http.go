@@ -141,6 +141,14 @@ func CloseConnection(r *http.Request) {
 	}
 }
 
+// enlargeSendBuffer lets the Unix socket of a request hold several data events. By default it holds less than one, so
+// the peer and the client would take turns instead of working at the same time. TCP adjusts its buffers automatically.
+func enlargeSendBuffer(r *http.Request) {
+	if c, ok := r.Context().Value(connKey{}).(*net.UnixConn); ok {
+		c.SetWriteBuffer(4 * frameMax) // a smaller buffer is only slower
+	}
+}
+
 // PatientBody returns the body of an upload. It can be read for as long as data arrives, even after the
 // deadline that Serve sets for bodies.
 func PatientBody(w http.ResponseWriter, r *http.Request) io.Reader {

@@ -46,6 +46,8 @@ type Stream struct {
 	mu    sync.Mutex // held while a line and its raw bytes are written
 	w     http.ResponseWriter
 	begun bool // Begin was called
+
+	enlarge sync.Once // calls enlargeSendBuffer before the first raw bytes
 }
 
 func NewStream(w http.ResponseWriter, r *http.Request, contentType string) *Stream {
@@ -106,6 +108,7 @@ func (s *Stream) writeAndFlush(line, data []byte) error {
 
 // Write sends p as data events with raw bytes.
 func (s *Stream) Write(p []byte) (n int, err error) {
+	s.enlarge.Do(func() { enlargeSendBuffer(s.r) })
 	for len(p) > 0 {
 		frame := p[:min(len(p), frameMax)]
 		line, err := EncodeEvent(&Data{Bytes: int64(len(frame))})
@@ -304,7 +307,8 @@ func WriteJSON(w http.ResponseWriter, v any) {
 
 // LineReader reads the lines of an answer, of at most LineMax bytes each, and the raw bytes between them.
 type LineReader struct {
-	r *bufio.Reader
+	r    *bufio.Reader
+	data []byte // buffer for the raw bytes of one data event; nil before the first one
 	// Take, if set, is called by RunLines with each line. If it returns true, RunLines skips the line.
 	Take func(line []byte) bool
 }
@@ -337,24 +341,20 @@ func (l *LineReader) Next(ctx context.Context) ([]byte, error) {
 // Buffered returns the number of bytes that have arrived but were not read yet.
 func (l *LineReader) Buffered() int { return l.r.Buffered() }
 
-// copyData copies the next n bytes to out. It returns write errors unchanged, because they come from the
+// copyData copies the next n bytes to out, in one write. It returns write errors unchanged, because they come from the
 // caller's output, for example from a full disk or a closed pipe.
 func (l *LineReader) copyData(ctx context.Context, out io.Writer, n int64) error {
 	if n < 0 || n > frameMax || out == nil {
 		return errors.New("the running peer sent unrequested data")
 	}
-	for left := int(n); left > 0; {
-		if _, err := l.r.Peek(1); err == io.EOF { // Peek waits until data has arrived
-			return GoneUnlessDone(ctx, io.ErrUnexpectedEOF)
-		} else if err != nil {
-			return GoneUnlessDone(ctx, err)
-		}
-		data, _ := l.r.Peek(min(left, l.r.Buffered())) // can't fail: these bytes are in the buffer
-		if _, err := out.Write(data); err != nil {
-			return err
-		}
-		l.r.Discard(len(data))
-		left -= len(data)
+	if l.data == nil {
+		l.data = make([]byte, frameMax)
 	}
-	return nil
+	if _, err := io.ReadFull(l.r, l.data[:n]); err == io.EOF {
+		return GoneUnlessDone(ctx, io.ErrUnexpectedEOF)
+	} else if err != nil {
+		return GoneUnlessDone(ctx, err)
+	}
+	_, err := out.Write(l.data[:n])
+	return err
 }

@@ -30,6 +30,9 @@ func (r *ResumingWriter) Write(p []byte) (int, error) {
 	if skipped == len(p) {
 		return skipped, nil
 	}
+	if r.Written == 0 {
+		enlargePipe(r.w)
+	}
 	n, err := r.w.Write(p[skipped:])
 	r.Written += int64(n)
 	return skipped + n, err
