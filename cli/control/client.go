@@ -70,7 +70,7 @@ func (c *Client) Add(ctx context.Context, req AddRequest, on func(api.Event)) (*
 // Get downloads a file or directory. It calls on(e) for progress and notes. If req.Stream is true, the data
 // is written to out.
 func (c *Client) Get(ctx context.Context, req jobs.GetRequest, out io.Writer, on func(api.Event)) (*api.Done, error) {
-	return api.Run[*api.Done](ctx, c.Client, http.MethodPost, jobs.PathTransfers, req, on, out)
+	return api.RunWithOutput[*api.Done](ctx, c.Client, http.MethodPost, jobs.PathTransfers, req, on, out)
 }
 
 // GetDetached starts a download in the background, and returns when the peer has accepted it.

@@ -119,6 +119,9 @@ func (c *Client) sendRequest(ctx context.Context, method, path string, payload [
 	if c.Own {
 		r.Header.Set(ownHeader, "1")
 	}
+	if token, ok := ctx.Value(directTokenKey{}).(string); ok {
+		r.Header.Set(directHeader, token)
+	}
 	setTimeoutHeader(r)
 	r.Header.Set("Date", time.Now().UTC().Format(http.TimeFormat)) // the server compares it with its own clock, see groups.clockOffsetFromClient
 	answer, err := c.HTTP.Do(r)

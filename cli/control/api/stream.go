@@ -16,6 +16,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -106,22 +107,27 @@ func (s *Stream) writeAndFlush(line, data []byte) error {
 	return http.NewResponseController(s.w).Flush()
 }
 
-// Write sends p as data events with raw bytes.
+// Write sends p as data events with raw bytes, or directly to a client in this process.
 func (s *Stream) Write(p []byte) (n int, err error) {
-	s.enlarge.Do(func() { enlargeSendBuffer(s.r) })
-	for len(p) > 0 {
-		frame := p[:min(len(p), frameMax)]
-		line, err := EncodeEvent(&Data{Bytes: int64(len(frame))})
-		if err != nil {
-			return n, err
-		}
-		if err := s.writeAndFlush(line, frame); err != nil {
+	for frame := range slices.Chunk(p, frameMax) {
+		if err := s.sendData(frame); err != nil {
 			return n, err
 		}
 		n += len(frame)
-		p = p[len(frame):]
 	}
 	return n, nil
+}
+
+func (s *Stream) sendData(frame []byte) error {
+	if d := findDirectOutput(s.r); d != nil {
+		return d.send(s.r.Context(), frame)
+	}
+	s.enlarge.Do(func() { enlargeSendBuffer(s.r) })
+	line, err := EncodeEvent(&Data{Bytes: int64(len(frame))})
+	if err != nil {
+		return err
+	}
+	return s.writeAndFlush(line, frame)
 }
 
 func (s *Stream) Progress(p share.Progress) { s.Send(NewProgress(p)) }
