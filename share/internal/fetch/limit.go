@@ -40,6 +40,8 @@ type pacedStream struct {
 	up   *Limiter   // nil: no limit
 	down []*Limiter // limits that the caller of Read applies with awaitRateLimit
 
+	received *atomic.Int64 // counts the bytes that are read; may be nil
+
 	ended func() // closes the channel done; may be called twice
 	done  chan struct{}
 
@@ -83,7 +85,11 @@ func (p *pacedStream) Read(b []byte) (int, error) {
 			b = b[:min(len(b), l.Piece())]
 		}
 	}
-	return p.Stream.Read(b)
+	n, err := p.Stream.Read(b)
+	if p.received != nil {
+		p.received.Add(int64(n))
+	}
+	return n, err
 }
 
 // awaitRateLimit waits until the rate limits of s allow the n bytes that were just read. It returns how long it waited.
@@ -99,6 +105,18 @@ func awaitRateLimit(s node.Stream, n int) (waited time.Duration) {
 		}
 	}
 	return waited
+}
+
+// lowestRateLimit returns the lowest limit for reads from s, in bytes per second; 0: there is none.
+func lowestRateLimit(s node.Stream) (lowest int64) {
+	if p, ok := s.(*pacedStream); ok {
+		for _, l := range p.down {
+			if rate := l.Rate(); rate > 0 && (lowest == 0 || rate < lowest) {
+				lowest = rate
+			}
+		}
+	}
+	return lowest
 }
 
 // Write writes at most Piece bytes at a time, and waits for the rate limit before each part.

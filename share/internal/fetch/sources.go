@@ -39,6 +39,10 @@ type SourceSet struct {
 	// AcceptScoped.
 	Scoped atomic.Bool
 
+	// Received counts the bytes that this download has read from peers and mirrors, as they were on the wire. Code that
+	// reads from a stream of its own must add to it.
+	Received atomic.Int64
+
 	engine   *Engine     // nil in tests that use only the initial sources
 	unscoped atomic.Bool // see LeaveOutScoped
 
@@ -178,7 +182,7 @@ func (ss *SourceSet) moveSourceToEnd(s Source) {
 func (ss *SourceSet) CountReceived(s Source, bytes int64) {
 	if m, ok := s.(*mirror); ok {
 		m.usedBytes.Add(bytes)
-		ss.Meter.Gave(report.SourceKey{Mirror: m.url}, report.ViaMirror, bytes)
+		ss.Meter.Gave(report.SourceKey{Mirror: m.URL()}, report.ViaMirror, bytes)
 		return
 	}
 	ss.mu.Lock()
@@ -201,7 +205,7 @@ func (ss *SourceSet) Report() (stats []report.SourceStat, corrupt []peer.ID, mir
 	defer ss.mu.Unlock()
 	for _, m := range ss.mirrors {
 		if n := m.usedBytes.Load(); n > 0 {
-			stats = append(stats, report.SourceStat{Mirror: m.url, Bytes: n, Via: report.ViaMirror})
+			stats = append(stats, report.SourceStat{Mirror: m.URL(), Bytes: n, Via: report.ViaMirror})
 		}
 	}
 	for _, s := range ss.stats {
