@@ -67,6 +67,7 @@ type fakeStore struct {
 	peakBytes int64                     // guarded by mu: largest total size so far
 	usages    int                       // guarded by mu: number of calls of Usage
 	attempts  int                       // guarded by mu: number of downloads that were started
+	previous  content.ID                // guarded by mu: HoldOptions.Previous of the last download
 }
 
 func (s *fakeStore) used() (n int64) {
@@ -111,6 +112,7 @@ func (s *fakeStore) Hold(ctx context.Context, id content.ID, o share.HoldOptions
 		return share.Held{}, share.ErrOverQuota
 	}
 	s.attempts++
+	s.previous = o.Previous
 	lies, rate := s.lies, s.rate
 	s.mu.Unlock()
 	wait := time.Millisecond + time.Duration(float64(o.Size)/float64(rate)*float64(time.Second))

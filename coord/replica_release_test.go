@@ -332,6 +332,29 @@ func TestNewVersionHasRoomBesideTheOld(t *testing.T) {
 	})
 }
 
+func TestNewVersionIsBuiltFromTheOld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		id := w.createGroup(1)[0].ID()
+		store := w.stores.store(w.peers[0].n.ID())
+		o, want := pinOf("film"), content.ID{}
+		for _, version := range []string{"first", "second", "third"} {
+			o.ID = content.Root([]byte(version))
+			w.stores.offer(o.ID, true)
+			if _, err := w.peers[0].Client(id).Pin(t.Context(), o); err != nil {
+				t.Fatal(err)
+			}
+			w.eventually("the version has its replica", func() bool { return store.has(o.ID) })
+			store.mu.Lock()
+			if store.previous != want {
+				t.Errorf("the %s version was downloaded with Previous = %s, want %s", version, store.previous, want)
+			}
+			store.mu.Unlock()
+			want = o.ID
+		}
+	})
+}
+
 func TestLeftoversAreListedAndDroppedOnRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 2)

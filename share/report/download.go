@@ -86,7 +86,7 @@ type Got struct {
 	Took         time.Duration `json:"took,omitempty"`
 	Already      bool          `json:"already,omitempty"` // true: the same content was already at this path, so nothing was written
 	Sources      []SourceStat  `json:"sources"`           // sources of the download, most bytes first
-	Corrupt      []peer.ID     `json:"corrupt,omitempty"` // peers that sent wrong data and are not used any more
+	Corrupt      []peer.ID     `json:"corrupt,omitempty"` // peers that sent wrong data; they are not used any more, unless they only described the changes in a file wrongly
 
 	CorruptMirrors []string `json:"corrupt_mirrors,omitempty"` // URLs of mirrors that sent wrong data and are not used any more
 

@@ -143,6 +143,16 @@ func (m *Meter) Add(bytes int64) {
 	})
 	if m.parent != nil && fetched {
 		m.parent.Add(bytes)
+	} else if m.parent != nil {
+		m.parent.Checked(bytes)
+	}
+}
+
+// Checked counts bytes that were read from files on this machine, but do not count for Progress.Done.
+func (m *Meter) Checked(bytes int64) {
+	m.changeAndReport(func() bool { m.current.Checked += bytes; m.recordActivity(time.Now()); return false })
+	if m.parent != nil {
+		m.parent.Checked(bytes)
 	}
 }
 
@@ -292,6 +302,10 @@ type Progress struct {
 	Files   int64            `json:"files,omitempty"` // for a directory: number of completed files
 	Name    string           `json:"name,omitempty"`  // name of the current file; untrusted text: escape it before showing
 	Waits   string           `json:"waits,omitempty"` // in the phase queued: reason for waiting
+
+	// Checked counts bytes of local files that were read without raising Done, such as the old version of one file of a
+	// directory. It shows that an operation has not stalled.
+	Checked int64 `json:"-"`
 }
 
 // SourceStat is the contribution of one source to a completed download.

@@ -33,10 +33,24 @@ func (r *Replicator) startFetches(ctx context.Context) {
 			continue // another group of this peer is already downloading this content
 		}
 		o := share.HoldOptions{Kind: share.Kind(pin.Kind.String()), Size: pin.Size, Sources: r.listDownloadSources(r.State, r.plan, pin), Adopt: r.Member.Adopts() || r.Copies.isAdoptionPending(id)}
+		o.Previous = r.findPreviousVersion(id)
 		fetchCtx, cancel := context.WithCancel(ctx)
 		r.active[id] = cancel
 		r.fetches.Go(func() { r.fetchReplica(fetchCtx, id, o, m) })
 	}
+}
+
+// findPreviousVersion returns the latest content that had one of the names of id, and of which this member has a replica. It
+// returns the zero ID if there is none.
+func (r *Replicator) findPreviousVersion(id content.ID) content.ID {
+	for name := range r.State.NamesOf(id) {
+		for _, b := range r.State.History(name) {
+			if b.ID != id && r.Copies.Has(b.ID) {
+				return b.ID
+			}
+		}
+	}
+	return content.ID{}
 }
 
 func (r *Replicator) fetchReplica(ctx context.Context, id content.ID, o share.HoldOptions, m *share.Progress) {
@@ -44,10 +58,10 @@ func (r *Replicator) fetchReplica(ctx context.Context, id content.ID, o share.Ho
 	defer cancel()
 	stall := time.AfterFunc(fetchStall, cancel)
 	defer stall.Stop()
-	var done int64
+	var done, checked int64
 	o.Progress = func(p share.Progress) {
-		if p.Done != done { // this needs no lock, because Progress is not called concurrently
-			done = p.Done
+		if p.Done != done || p.Checked != checked { // this needs no lock, because Progress is not called concurrently
+			done, checked = p.Done, p.Checked
 			stall.Reset(fetchStall)
 		}
 		r.Copies.setProgress(m, p)

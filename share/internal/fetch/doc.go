@@ -15,6 +15,7 @@
 //	                 can already download it
 //	copy.go          lets other downloads of this peer copy from a Transfer
 //	small*.go        a [SmallFetch] downloads many small files of a directory at a time
+//	recipes.go       what package recipe needs to download only the changes in a file
 //	limit.go         a [Limiter] limits the transfer rate
 //
 // A Sink only receives data that was verified against the content ID.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -34,8 +35,8 @@ type Sink interface {
 // Prover is a Sink that may already have the last chunk group. This group then proves the size without a
 // download.
 type Prover interface {
-	// Proof returns the verified last chunk group, or nil.
-	Proof(size int64, o *content.Outboard) ([]byte, error)
+	// Proof returns the verified last chunk group, or nil. from is the source that claims this size.
+	Proof(ctx context.Context, from Source, size int64, o *content.Outboard) ([]byte, error)
 }
 
 // SizeMax is the maximum size of content to download. The list of chunk group hashes (the outboard) takes 128
@@ -126,6 +127,11 @@ func (f *Fetch) downloadFromSources(ctx context.Context) error {
 	}
 	if err := f.prepareSink(); err != nil {
 		return err
+	}
+	if a, ok := f.Sink.(Assembler); ok && f.Outboard != nil {
+		if err := a.Assemble(ctx, opener, f.Outboard, f.Have); err != nil {
+			return err
+		}
 	}
 	if err := f.startPicker(); err != nil {
 		return err
@@ -226,6 +232,7 @@ type Engine struct {
 	Down       Limiter      // limits the rate of all downloads
 	Transfers  Transfers    // content that is partly on this machine
 	Distrusted DistrustList // peers that sent invalid data
+	Log        *slog.Logger // nil: nothing is logged
 
 	node    *node.Node
 	blocked func(peer.ID) bool

@@ -203,7 +203,7 @@ func (f *Fetch) proveSize(ctx context.Context, s Source, size int64) (*proof, er
 		}
 	}
 	if p, ok := f.Sink.(Prover); ok && o != nil {
-		if last, err = p.Proof(size, o); err != nil {
+		if last, err = p.Proof(ctx, s, size, o); err != nil {
 			return nil, sizeError{err}
 		}
 		if last != nil {

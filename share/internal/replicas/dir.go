@@ -54,6 +54,7 @@ func (h *replicaDownload) downloadDir(ctx context.Context) error {
 		return err
 	}
 	defer h.written.Close()
+	h.pairChangedFiles(ctx, list)
 	if err := h.downloadMissingFiles(ctx, t, missing.Bytes); err != nil {
 		return err
 	}

@@ -114,6 +114,9 @@ func (s *Store) fetchReplica(ctx context.Context, id content.ID, o Options) (_ r
 		Sources: sources, Meter: m, Note: func(string, ...any) {}, Here: s.Here, System: disk.SystemOf(runtime.GOOS),
 		Shared: &report.Scope{Unlisted: true}, Kept: serving.Keep,
 	}}
+	if !o.Previous.IsZero() {
+		h.job.Previous = map[content.ID]content.ID{id: o.Previous}
+	}
 	var ticking sync.WaitGroup
 	ticking.Go(func() { m.TickUntil(ctx) })
 	s.forgetIncompleteSize(id)

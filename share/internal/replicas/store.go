@@ -49,6 +49,7 @@ type Options struct {
 	Size     int64
 	Sources  []peer.AddrInfo
 	Adopt    bool
+	Previous content.ID
 	Progress func(report.Progress)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/recipe"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -34,6 +35,11 @@ type Job struct {
 	Plain func(id content.ID, size int64) io.ReaderAt
 
 	Catalog *catalog.Catalog // records a directory's files as they are saved; may be nil
+
+	// Previous maps the IDs of wanted files to the IDs of their old versions, which Here may have. May be nil.
+	Previous map[content.ID]content.ID
+
+	searchBudget recipe.Budget // limits the search for moved data in old versions
 }
 
 // Copies finds content that is already on this machine, so that it is copied instead of downloaded. The

@@ -29,6 +29,7 @@ import (
 var (
 	_ fetch.Sink         = (*partialFile)(nil)
 	_ fetch.Prover       = (*partialFile)(nil)
+	_ fetch.Assembler    = (*partialFile)(nil)
 	_ fetch.ReadableSink = (*partialFile)(nil)
 )
 
@@ -231,11 +232,14 @@ func (p *partialFile) checkSpaceForRest(size, valid int64) error {
 }
 
 // Proof implements fetch.Prover.
-func (p *partialFile) Proof(size int64, o *content.Outboard) ([]byte, error) {
+func (p *partialFile) Proof(ctx context.Context, from fetch.Source, size int64, o *content.Outboard) ([]byte, error) {
 	if p.local == nil {
 		return nil, nil
 	}
-	return p.local.findLastGroup(size, o)
+	if last, err := p.local.findLastGroup(size, o); last != nil || err != nil {
+		return last, err
+	}
+	return p.local.assembleLastGroup(ctx, from, o), nil
 }
 
 // downloadContext returns the context of the download, because the methods of fetch.Sink have none.

@@ -4,23 +4,31 @@ import (
 	"context"
 	"io/fs"
 	"os"
+	"path"
+	"path/filepath"
 	"sync"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/bitfield"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/recipe"
 )
 
 // localGroups finds chunk groups of the wanted file that are already on this machine, so that they are copied
 // instead of downloaded. It searches the files that this peer shares, the file to be replaced, and the
 // directories in Seeds. It looks for each group at its original offset and verifies it like data from another
-// peer.
+// peer. One of the files counts as the old version, in which oldversion.go also finds data that has moved.
 type localGroups struct {
 	target *File
 	ctx    context.Context // context of the download, because the methods of fetch.Sink have no parameter for it
 
 	mu    sync.Mutex
-	files []*os.File // guarded by mu: local files that may contain parts of the wanted content; nil until opened
+	files []*os.File    // guarded by mu: local files that may contain parts of the wanted content; nil until opened
+	last  *recipe.Group // guarded by mu until the size is proved: the last chunk group, if it was built from the old version
+
+	old           *os.File // one of files, set together with them; nil: there is no old version
+	oldSize       int64
+	copiedFromOld int64 // number of bytes that the old version had at the same offset
 }
 
 // openCandidateFiles opens the files that may have matching chunk groups. size is the expected size of the content. The
@@ -37,16 +45,32 @@ func (s *localGroups) openCandidateFiles(size int64) ([]*os.File, error) {
 			s.files = append(s.files, f)
 		}
 	}
+	addVersion := func(f *os.File, _ fs.FileInfo, err error) {
+		if add(f, nil, err); err != nil || s.old != nil {
+			return
+		}
+		if info, err := f.Stat(); err == nil && info.Size() > 0 {
+			s.old, s.oldSize = f, info.Size()
+		}
+	}
 	v := s.target
 	f, err := v.Job.Here.Open(s.ctx, v.ID)
 	add(f, nil, err)
-	add(seedFile{v.Root, v.Name}.open())
+	addVersion(seedFile{v.Root, v.Name}.open())
+	if previous, ok := v.Job.Previous[v.ID]; ok {
+		f, err := v.Job.Here.Open(s.ctx, previous)
+		addVersion(f, nil, err)
+	}
 	if v.duplicate != "" {
 		add(seedFile{v.Root, v.duplicate}.open())
 	}
 	similar, err := v.Job.Seeds.similarFiles(s.ctx, v.Path, size)
 	for _, seed := range similar {
-		add(seed.open())
+		if filepath.Base(seed.path) == path.Base(string(v.Path)) {
+			addVersion(seed.open())
+		} else { // it only has the same size, and the source must not learn about unrelated files
+			add(seed.open())
+		}
 	}
 	return s.files, err
 }
@@ -87,6 +111,9 @@ func (s *localGroups) copyMissingGroups(p *partialFile, size int64, o *content.O
 		copied, err := s.copyMatchingGroups(p, f, size, o, have)
 		if err != nil {
 			return err
+		}
+		if f == s.old {
+			s.copiedFromOld = copied
 		}
 		if copied > 0 {
 			s.target.Job.countCopied(copied)

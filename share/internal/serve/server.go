@@ -3,7 +3,8 @@
 // protocols.
 //
 // It does not decide which peers may download a share: package access does. Begin with Server.Handle. data.go
-// reads and writes a data stream, and content.go answers one request.
+// reads and writes a data stream, and content.go answers one request. recipes.go answers peers that have an old version
+// of a file.
 package serve
 
 import (
@@ -54,6 +55,7 @@ type Server struct {
 	lists    throttle // creates pages of the list of shares one at a time
 	searches throttle // runs searches one at a time
 	asking   recentAskers
+	recipes  recipeCache
 }
 
 // New returns a Server. It answers no requests before Handle is called.
@@ -97,6 +99,7 @@ const (
 
 // Handle registers the handlers of the protocols with the node.
 func (s *Server) Handle() {
+	s.handleRecipes()
 	s.Node.Handle(wire.MetaProtocol, node.HandlerConfig{PerPeer: MetaStreamsMax, Busy: answerMetaBusy}, s.serveMeta)
 	s.Node.HandleBulk(wire.DataProtocol, node.HandlerConfig{PerPeer: DataStreamsMax, Busy: answerDataBusy}, node.HandlerConfig{PerPeer: BulkConnsMax, Sure: bulkConnsSure, Total: bulkConnsInAll}, s.ServeData)
 	s.Node.Handle(wire.PassedOnProtocol, node.HandlerConfig{}, func(context.Context, network.Stream) error { return report.ErrRefused })
