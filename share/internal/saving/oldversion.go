@@ -49,12 +49,11 @@ func (p *partialFile) Assemble(ctx context.Context, prover fetch.Source, o *cont
 		}
 		if reused := int64(len(g.Data)) - g.Received; reused > 0 {
 			s.target.Job.countCopied(reused)
-			p.meter.Held(reused)
 		}
 		if g.Received > 0 {
 			s.target.Job.Sources.CountReceived(g.From, g.Received)
-			p.meter.Add(g.Received)
 		}
+		p.meter.Add(int64(len(g.Data))) // reused bytes count for the rate, because the remaining time depends on them too
 		return nil
 	}
 	if s.last != nil && have.Set(s.last.Index) {
