@@ -86,7 +86,7 @@ type Got struct {
 	Took         time.Duration `json:"took,omitempty"`
 	Already      bool          `json:"already,omitempty"` // true: the same content was already at this path, so nothing was written
 	Sources      []SourceStat  `json:"sources"`           // sources of the download, most bytes first
-	Corrupt      []peer.ID     `json:"corrupt,omitempty"` // peers that sent wrong data and are not used any more
+	Corrupt      []peer.ID     `json:"corrupt,omitempty"` // peers that sent wrong data; they are not used any more, unless they only described the changes in a file wrongly
 
 	// bytes that came over the network, after compression and with hashes and framing; left out: none, or not known
 	BytesReceived int64 `json:"bytes_received,omitempty"`
