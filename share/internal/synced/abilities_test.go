@@ -33,7 +33,7 @@ func TestUnknownFieldsAreStoredAndPassedOn(t *testing.T) {
 	next, text := openText("")
 	next.WriteMessage(messages.Summary{}, members.Set{}, j.LoadState(root, "folder").NewsFor(index.Known{}, 0))
 	sent := text.String()
-	if got, err := next.ReadMessage(1); err != nil || !strings.Contains(sent, later) || got.IndexNews.Versions["dir/a"] != m.IndexNews.Versions["dir/a"] {
+	if got, err := next.ReadMessage(1); err != nil || !strings.Contains(sent, later) || got.IndexNews.Versions.Get("dir/a") != m.IndexNews.Versions.Get("dir/a") {
 		t.Errorf("the next device gets %s (%v), want the fields %s", sent, err, later)
 	}
 

@@ -101,17 +101,18 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 // findDifferences returns the paths that must be removed, children first, and those that must be saved, parents first. It leaves
 // out what is excluded on this device.
 func (u *update) findDifferences() (gone, wanted []names.Path) {
-	for p, v := range u.state.All() {
-		if was := u.state.Here[p]; p == folderEntry {
+	for p := range u.state.Differing() {
+		v, was := u.state.Get(p), u.state.Here.Get(p)
+		if p == folderEntry {
 			if v.ID == index.Dir && u.hasOtherMode(v, was) {
 				wanted = append(wanted, p)
 			}
-		} else if !v.ID.IsZero() && (v.ID != was.ID || u.hasOtherMode(v, was)) && u.isIncluded(p, v.ID) {
+			continue
+		}
+		if !v.ID.IsZero() && (v.ID != was.ID || u.hasOtherMode(v, was)) && u.isIncluded(p, v.ID) {
 			wanted = append(wanted, p)
 		}
-	}
-	for p, was := range u.state.Here {
-		if id := u.state.Get(p).ID; p != folderEntry && (id.IsZero() || !was.ID.IsZero() && index.IsFile(id) != index.IsFile(was.ID)) && u.isIncluded(p, was.ID) {
+		if (v.ID.IsZero() || !was.ID.IsZero() && index.IsFile(v.ID) != index.IsFile(was.ID)) && u.isIncluded(p, was.ID) {
 			gone = append(gone, p)
 		}
 	}
@@ -131,7 +132,7 @@ func (u *update) isIncluded(p names.Path, id content.ID) bool {
 func (u *update) mustWait(p names.Path) bool {
 	_, asked := u.vanished.asked[p]
 	_, restored := u.restoredFiles[p]
-	return asked && u.state.Get(p).ID == u.state.Here[p].ID || restored || u.readings.has(u.state.FindLocalPath(p))
+	return asked && u.state.Get(p).ID == u.state.Here.Get(p).ID || restored || u.readings.has(u.state.FindLocalPath(p))
 }
 
 // carryOut renames directories, and then saves and removes entries. It returns the differences that the renames have left.
@@ -219,7 +220,7 @@ func (u *update) splitRemovals(gone, wanted []names.Path) (first, last []names.P
 		}
 	}
 	for _, p := range gone {
-		if id := u.state.Here[p].ID; index.IsFile(id) && contents[id] || index.IsAtOrBelowAny(p, inTheWay) {
+		if id := u.state.Here.Get(p).ID; index.IsFile(id) && contents[id] || index.IsAtOrBelowAny(p, inTheWay) {
 			first = append(first, p)
 		} else {
 			last = append(last, p)
@@ -292,7 +293,7 @@ func (u *update) isDirIntact(dir names.Path) bool {
 	if known {
 		return usable
 	}
-	if u.state.Here[dir].ID == index.Dir && u.isDirIntact(index.Parent(dir)) {
+	if u.state.Here.Get(dir).ID == index.Dir && u.isDirIntact(index.Parent(dir)) {
 		local := u.state.FindLocalPath(dir)
 		info, err := u.Root.Lstat(local)
 		if usable = err == nil && info.IsDir() && !u.isMountPoint(local); !usable {
@@ -305,7 +306,7 @@ func (u *update) isDirIntact(dir names.Path) bool {
 
 // removeEntry moves a file to the old versions, or removes a directory.
 func (u *update) removeEntry(ctx context.Context, p names.Path) error {
-	local, was := u.state.FindLocalPath(p), u.state.Here[p]
+	local, was := u.state.FindLocalPath(p), u.state.Here.Get(p)
 	switch {
 	case was.ID.IsZero() || u.isBehindLink(local): // it is not on the disk
 	case !u.isDirIntact(index.Parent(p)) || was.ID == index.Dir && !u.isDirIntact(p):
@@ -420,7 +421,7 @@ func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
 	if _, restored := u.restoredFiles[p]; restored || !u.isDirIntact(index.Parent(p)) || !u.reserveName(p) {
 		return errLater
 	}
-	v, local, was := u.state.Get(p), u.state.FindLocalPath(p), u.state.Here[p]
+	v, local, was := u.state.Get(p), u.state.FindLocalPath(p), u.state.Here.Get(p)
 	switch {
 	case v.ID == was.ID:
 		return u.changeMode(p, local)
@@ -436,7 +437,7 @@ func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
 
 // prepareTarget checks that the file at p can be saved now, and returns its target.
 func (u *update) prepareTarget(ctx context.Context, p names.Path, local string) (*placing.Target, error) {
-	v, was := u.state.Get(p), u.state.Here[p]
+	v, was := u.state.Get(p), u.state.Here.Get(p)
 	if !u.isDirIntact(index.Parent(p)) || u.mustWait(p) || u.awaitsOtherRules(p) || v.ID == index.Dir || was.ID == index.Dir { // the last two: it could not be removed
 		return nil, errLater
 	}
@@ -454,7 +455,7 @@ func (u *update) prepareTarget(ctx context.Context, p names.Path, local string) 
 }
 
 func (u *update) createDir(ctx context.Context, p names.Path, local string, v index.Version) error {
-	name := u.state.Here[p].Name
+	name := u.state.Here.Get(p).Name
 	if name != "" { // see reserveName
 		if err := u.fsyncAndSaveState(ctx); err != nil {
 			return err
@@ -484,7 +485,7 @@ func (u *update) countDone(local string) {
 // recordSaved implements placing.Batch.Saved.
 func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, origin catalog.Origin) {
 	p, absolute := u.paths[t], u.makeAbsolute(t.Local)
-	now := state.LocalFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.Here[p].Name, Own: origin != catalog.Written}
+	now := state.LocalFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.Here.Get(p).Name, Own: origin != catalog.Written}
 	u.setLocalFile(p, state.WithModes(now, u.state.Get(p), t.Mode))
 	u.shared = append(u.shared, catalog.HashedFile{Path: absolute, Record: catalog.FileRecord{ID: t.Entry.ID, Identity: t.Identity}, Outboard: outboard})
 	if delete(u.dropped, absolute); u.fetches && u.Leaving[t.Local] == nil {
@@ -518,7 +519,7 @@ func (u *update) recordMovedAway() {
 		if s := u.Leaving[t.Local]; s == nil || t.Identity != (disk.Identity{}) {
 			continue
 		} else if s.At != s.Path {
-			u.setLocalFile(p, state.LocalFile{Name: u.state.Here[p].Name})
+			u.setLocalFile(p, state.LocalFile{Name: u.state.Here.Get(p).Name})
 			u.dropped[u.makeAbsolute(t.Local)] = true
 		} else if s.Edited {
 			u.rescan[t.Local] = true

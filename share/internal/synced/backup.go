@@ -71,12 +71,12 @@ func (s *scan) isSameFile(was disk.Identity, at place) (same, certain bool) {
 // isOtherCopy reports whether another directory, with most of the files but without a journal, has taken the folder's place. Its
 // differences may be older than the records, so it is scanned like the folder of a joining device.
 func (s *scan) isOtherCopy() bool {
-	was := s.state.Here[folderEntry].Identity.Ino
+	was := s.state.Here.Get(folderEntry).Identity.Ino
 	if was == 0 || was == disk.IdentityOf(s.rootInfo).Ino || s.inFolder.Mark != (state.JournalMark{}) {
 		return false
 	}
 	present := int64(0)
-	for p, file := range s.state.Here {
+	for p, file := range s.state.Here.All() {
 		if !state.CountsAsLossIfGone(p, file) {
 			continue
 		}
@@ -121,13 +121,13 @@ func (u *update) findRestoredFiles() doubts {
 		return nil
 	}
 	files := doubts{}
-	for p, was := range u.state.Here {
-		if v := u.state.Get(p); index.IsFile(was.ID) && v.ID != was.ID && v.Time < at && u.isIncluded(p, was.ID) {
+	for p := range u.state.Differing() {
+		if v, was := u.state.Get(p), u.state.Here.Get(p); index.IsFile(was.ID) && v.ID != was.ID && v.Time < at && u.isIncluded(p, was.ID) {
 			files[p] = true
 		}
 	}
-	for p, v := range u.state.All() {
-		if len(files) > 0 && !v.ID.IsZero() && u.state.Here[p].ID.IsZero() && v.Time < at && p != folderEntry && u.isIncluded(p, v.ID) {
+	for p := range u.state.Differing() {
+		if v := u.state.Get(p); len(files) > 0 && !v.ID.IsZero() && u.state.Here.Get(p).ID.IsZero() && v.Time < at && p != folderEntry && u.isIncluded(p, v.ID) {
 			files[p] = index.IsFile(v.ID)
 		}
 	}

@@ -35,6 +35,7 @@
 // The packages below this one know nothing of a running folder:
 //
 //	index                  the versions that the folder should have, and how those of two devices are merged
+//	pathtree               stores values by path in little memory, and knows the children of each directory
 //	state                  what a device remembers about a folder, and the journal that stores it
 //	members                the signed changes of the set of devices, and the abilities of a release
 //	messages               the lines of the protocol

@@ -343,7 +343,7 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 	u.fetches = true
 	for _, file := range r.staged {
 		p, id := r.job.paths[file.Target], file.Target.Entry.ID
-		if u.state.Get(p).ID != id || u.state.Here[p].ID == id || !u.isIncluded(p, id) {
+		if u.state.Get(p).ID != id || u.state.Here.Get(p).ID == id || !u.isIncluded(p, id) {
 			continue
 		}
 		local := u.state.FindLocalPath(p)
@@ -407,7 +407,7 @@ func (u *update) cleanStaging(wanted []names.Path) {
 		keep = slices.AppendSeq(keep, maps.Keys(j.paths))
 	}
 	for _, p := range wanted {
-		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here[p].ID && !u.downloads.has(p, v.ID) {
+		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here.Get(p).ID && !u.downloads.has(p, v.ID) {
 			keep = append(keep, &placing.Target{Local: u.state.FindLocalPath(p), Entry: names.Entry{ID: v.ID, Size: v.Size}})
 		}
 	}

@@ -64,7 +64,7 @@ func (s *scan) enterChanges(whole bool) error {
 			s.keepOutdatedForEver()
 		}
 	})
-	if len(s.state.Unsaved) > 0 || s.answering != "" {
+	if s.state.Unsaved.Len() > 0 || s.answering != "" {
 		s.applyAt = time.Now()
 	}
 	if err := s.saveState(s.root); err != nil {
@@ -94,8 +94,8 @@ func (s *scan) enterChanges(whole bool) error {
 
 // keepOutdatedForEver marks the files of a joining device that the index replaces or deletes. The caller holds mu.
 func (s *scan) keepOutdatedForEver() {
-	for p, was := range s.state.Here {
-		if index.IsFile(was.ID) && was.ID != s.state.Get(p).ID {
+	for p := range s.state.Differing() {
+		if was := s.state.Here.Get(p); index.IsFile(was.ID) && was.ID != s.state.Get(p).ID {
 			was.Own = true
 			s.state.SetLocalFile(p, was)
 		}
@@ -108,10 +108,10 @@ func (s *scan) keepOutdatedForEver() {
 func (s *scan) markRenamedCopiesGone() {
 	arrived := map[content.ID]bool{}
 	for _, e := range s.found {
-		arrived[e.now.ID] = arrived[e.now.ID] || index.IsFile(e.now.ID) && e.now.ID != s.state.Here[e.path].ID
+		arrived[e.now.ID] = arrived[e.now.ID] || index.IsFile(e.now.ID) && e.now.ID != s.state.Here.Get(e.path).ID
 	}
 	for _, p := range s.state.Copies() {
-		was, local := s.state.Here[p], s.state.FindLocalPath(p)
+		was, local := s.state.Here.Get(p), s.state.FindLocalPath(p)
 		if !arrived[was.ID] || s.joining || s.state.Get(p).ID != was.ID || slices.ContainsFunc(s.gone, func(g goneFile) bool { return g.path == p }) {
 			continue
 		}
@@ -137,8 +137,8 @@ func (s *scan) findIgnoredInGoneDirs() (ignored []names.Path) {
 	}
 	shared := disk.NewRules(s.root, s.system, nil, func(report.Problem) {})
 	shared.Original = findOriginal
-	for p, v := range s.state.All() {
-		if !v.ID.IsZero() && index.IsAtOrBelowAny(index.Parent(p), dirs) {
+	for p, v := range s.state.BelowAny(dirs) {
+		if !v.ID.IsZero() {
 			if excluded, err := shared.Excludes(string(p), v.ID == index.Dir); excluded && err == nil {
 				ignored = append(ignored, p)
 			}
@@ -161,7 +161,7 @@ func (s *scan) inheritNameAndMode() {
 	}
 	for _, e := range s.found {
 		g := cmp.Or(moved[likeness{e.now.ID, e.info.Name()}], moved[likeness{e.now.ID, ""}])
-		if g.path == "" || !s.state.Here[e.path].ID.IsZero() {
+		if g.path == "" || !s.state.Here.Get(e.path).ID.IsZero() {
 			continue
 		}
 		e.inherited = g.was
@@ -178,7 +178,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 	for _, e := range s.found {
 		if index.IsFile(e.now.ID) {
 			arrived[e.now.ID], files[e.path] = true, true
-		} else if e.unread == errReading && s.state.Here[e.path].ID.IsZero() {
+		} else if e.unread == errReading && s.state.Here.Get(e.path).ID.IsZero() {
 			unread.Add(e.path, true)
 		}
 	}
@@ -232,7 +232,7 @@ func (f *folder) newDeletionVersion(was content.ID) index.Version {
 // enterFound enters a file or directory whose content or mode has changed. inIndex returns the contents that the index wants.
 // The caller holds mu.
 func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
-	was, now, wanted := s.state.Here[e.path], e.now, s.state.Get(e.path)
+	was, now, wanted := s.state.Here.Get(e.path), e.now, s.state.Get(e.path)
 	if now.ID.IsZero() {
 		s.enterModeOfUnread(e)
 		return
@@ -271,18 +271,18 @@ func isOutdatedCopy(e *foundFile, wanted index.Version, inIndex func() map[conte
 // local paths of the files that the catalog lacks, because the scan had to skip them.
 func (s *scan) compareWithCatalog() (stale []string, unshared map[string]bool) {
 	present, unshared := map[string]names.Path{}, map[string]bool{}
-	for p := range s.state.Here {
+	for p := range s.state.Here.All() {
 		present[s.makeAbsolute(s.state.FindLocalPath(p))] = p
 	}
 	for file, err := range s.syncer.Catalog.FilesOfShare(s.key) {
 		if p, has := present[file.Path]; err == nil && !has {
 			stale = append(stale, file.Path)
-		} else if err == nil && file.ID == s.state.Here[p].ID {
+		} else if err == nil && file.ID == s.state.Here.Get(p).ID {
 			delete(present, file.Path)
 		}
 	}
 	for _, p := range present {
-		if index.IsFile(s.state.Here[p].ID) {
+		if index.IsFile(s.state.Here.Get(p).ID) {
 			unshared[s.state.FindLocalPath(p)] = true
 		}
 	}

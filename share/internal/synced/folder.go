@@ -324,7 +324,7 @@ func (f *folder) mergeReceivedNews() (heard bool) {
 				f.state.Run = state.NewRandomRunID()
 			}
 			f.state.Learn(d.news)
-			f.reclaimGivenUp(maps.All(d.news.Versions))
+			f.reclaimGivenUp(d.news.Versions.All())
 			f.heard, f.settled = true, false
 		}
 		close(d.merged)

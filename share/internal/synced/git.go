@@ -28,7 +28,7 @@ const refreshMax = 100 * time.Millisecond
 // replaces them.
 func (f *folder) readUnknownGitIndexes(root *os.Root) {
 	for p := range f.state.GitIndexes {
-		if here, v := f.state.Here[p], f.state.Get(p); here.Git.Staged == 0 && index.IsFile(here.ID) {
+		if here, v := f.state.Here.Get(p), f.state.Get(p); here.Git.Staged == 0 && index.IsFile(here.ID) {
 			if staged, err := digestStaged(root, f.state.FindLocalPath(p), here.Identity); err == nil {
 				if here.Git = (state.GitWork{Staged: staged, Time: here.Identity.Mtime}); v.ID == here.ID {
 					here.Git.Since = v.Origin()
@@ -59,7 +59,7 @@ func digestStaged(root *os.Root, local string, was disk.Identity) (uint64, error
 // examineGitFiles sets the field Git of the files that were read. An index that git has replaced meanwhile waits for the next scan.
 func (s *scan) examineGitFiles() {
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
-		was := s.state.Here[e.path]
+		was := s.state.Here.Get(e.path)
 		if e.now.ID == was.ID {
 			e.now.Git = was.Git
 		}

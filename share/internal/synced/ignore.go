@@ -32,7 +32,7 @@ func findOriginal(local string) string { return string(index.FindOriginal(names.
 // or whether another one is still to arrive.
 func (s *scan) isIgnoreFileChanging(in *os.Root, dir names.Path) bool {
 	return slices.ContainsFunc(s.state.IgnoreFiles[dir], func(p names.Path) bool {
-		was, wanted := s.state.Here[p], s.state.Get(p).ID
+		was, wanted := s.state.Here.Get(p), s.state.Get(p).ID
 		if wanted.IsZero() {
 			return false
 		}
@@ -47,7 +47,7 @@ func (s *scan) isIgnoreFileChanging(in *os.Root, dir names.Path) bool {
 func (s *scan) holdBackUnsureEdits() {
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
 		id := e.now.ID
-		if !e.unsure || !index.IsFile(id) || id == s.state.Here[e.path].ID || id == s.state.Get(e.path).ID || s.vanished.answered[e.path] == Restore {
+		if !e.unsure || !index.IsFile(id) || id == s.state.Here.Get(e.path).ID || id == s.state.Get(e.path).ID || s.vanished.answered[e.path] == Restore {
 			return false
 		}
 		s.holdsBack = true
@@ -83,7 +83,7 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 	return func() {
 		var doomed []names.Path
 		for p, was := range before {
-			here, v, dir := s.Here[p], s.Get(p), s.Get(index.Parent(p))
+			here, v, dir := s.Here.Get(p), s.Get(p), s.Get(index.Parent(p))
 			if !index.IsFile(here.ID) || v.ID == here.ID || dir.ID != index.Dir && index.Parent(p) != "." {
 				continue
 			}
@@ -102,7 +102,7 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 		slices.Sort(doomed)
 		for _, p := range doomed {
 			v := f.newVersionFromLocalFile(p)
-			v.Was, v.Time = content.ID{}, s.Here[p].Identity.Mtime // as a new file, it conflicts with a replacement
+			v.Was, v.Time = content.ID{}, s.Here.Get(p).Identity.Mtime // as a new file, it conflicts with a replacement
 			s.Edit(p, v)
 		}
 	}
@@ -111,10 +111,10 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 // awaitsOtherRules reports whether p is an ignore file that must stay until a new one beside it has arrived. That may be the
 // conflict copy with its rules.
 func (u *update) awaitsOtherRules(p names.Path) bool {
-	own := u.state.Here[p].ID
+	own := u.state.Here.Get(p).ID
 	return excludes.IsIgnoreFile(p) && index.IsFile(own) && slices.ContainsFunc(u.state.IgnoreFiles[index.Parent(p)], func(other names.Path) bool {
 		id := u.state.Get(other).ID
-		return index.IsFile(id) && id != own && u.state.Here[other].ID.IsZero() && index.FindOriginal(other) != other
+		return index.IsFile(id) && id != own && u.state.Here.Get(other).ID.IsZero() && index.FindOriginal(other) != other
 	})
 }
 
@@ -122,7 +122,7 @@ func (u *update) awaitsOtherRules(p names.Path) bool {
 // that it excludes would be sent if the directory can't be removed.
 func (u *update) leavesWithItsDir(p names.Path) bool {
 	dir := index.Parent(p)
-	return excludes.IsIgnoreFile(p) && index.IsFile(u.state.Here[p].ID) && u.state.Here[dir].ID == index.Dir && u.state.Get(dir).ID != index.Dir &&
+	return excludes.IsIgnoreFile(p) && index.IsFile(u.state.Here.Get(p).ID) && u.state.Here.Get(dir).ID == index.Dir && u.state.Get(dir).ID != index.Dir &&
 		!u.isBehindLink(u.state.FindLocalPath(p))
 }
 
@@ -147,7 +147,7 @@ func (u *update) removeIgnoreFiles(ctx context.Context, dir names.Path) error {
 // know when its files have vanished. The user may have deleted them to gain space, which must not reach the other devices when the
 // rule ends. The mark ends when the directory is entered again; see WasExcluded.
 func (s *scan) markExcluded(p names.Path) {
-	if was := s.state.Here[p]; was.ID == index.Dir && !was.Excluded {
+	if was := s.state.Here.Get(p); was.ID == index.Dir && !was.Excluded {
 		was.Excluded = true
 		s.setLocalFile(p, was)
 	}

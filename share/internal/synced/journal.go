@@ -8,7 +8,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
-	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // A folder has two journals; see state.Journal.
@@ -20,7 +19,7 @@ func (f *folder) saveState(root *os.Root) error {
 	journals, roots := [...]*state.Journal{&f.inFolder, &f.inHome}, [...]*os.Root{root, f.home}
 	f.setAsideJournal(&f.inFolder, root)
 	f.setAsideJournal(&f.inHome, f.home)
-	if len(f.state.Unsaved) > 0 {
+	if f.state.Unsaved.Len() > 0 {
 		f.state.Commit++
 	}
 	var stored [2]bool
@@ -42,7 +41,7 @@ func (f *folder) saveState(root *os.Root) error {
 			j.Mark, j.Current = j.ReadMark(roots[i], f.id), false
 		}
 	}
-	f.state.Unsaved = map[names.Path]bool{}
+	f.withLock(f.state.Unsaved.Clear) // it changes the tree of paths
 	return nil
 }
 

@@ -34,7 +34,7 @@ func TestJournalHasWholeCommits(t *testing.T) {
 		if err = j.StoreState(root, "folder", s); err == nil {
 			text, err = root.ReadFile(j.Name)
 		}
-		if clear(s.Unsaved); err != nil {
+		if s.Unsaved.Clear(); err != nil {
 			t.Fatal(err)
 		}
 		return text
@@ -53,7 +53,7 @@ func TestJournalHasWholeCommits(t *testing.T) {
 			t.Fatalf("with %d of %d bytes: state %+v, appendable: %t; want the first commit, and a new file", cut, len(second), got, j.Current)
 		}
 	}
-	if got, j := loadText(second, "folder"); got == nil || got.Digest != s.Digest || !maps.Equal(got.Here, s.Here) || !maps.Equal(got.Known, s.Known) || !j.Current {
+	if got, j := loadText(second, "folder"); got == nil || got.Digest != s.Digest || !maps.Equal(maps.Collect(got.Here.All()), maps.Collect(s.Here.All())) || !maps.Equal(got.Known, s.Known) || !j.Current {
 		t.Errorf("state = %+v, want %+v", got, s)
 	}
 	if got, _ := loadText(first[:len(first)-2], "folder"); got != nil {

@@ -15,7 +15,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
-	"github.com/p2pshare/p2pshare/share/internal/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -39,7 +38,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 	}
 	waiting := maps.Clone(missing)
 	for _, p := range wanted { // a renamed file is among the old versions while its new place is not ready
-		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here[p].ID {
+		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here.Get(p).ID {
 			waiting[v.ID] = v.Size
 		}
 	}
@@ -69,7 +68,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 // newVersionFromLocalFile returns the file at p on this disk, or its absence, as the version that replaces the
 // one in the index.
 func (f *folder) newVersionFromLocalFile(p names.Path) index.Version {
-	wanted, here := f.state.Get(p), f.state.Here[p]
+	wanted, here := f.state.Get(p), f.state.Here.Get(p)
 	v := f.newDeletionVersion(wanted.ID)
 	if v.Mode = wanted.Mode; index.IsFile(here.ID) {
 		v.ID, v.Size, v.Mode = here.ID, here.Identity.Size, modes.SetExecutable(cmp.Or(here.Mode, wanted.Mode, 0o644), here.Executable)
@@ -87,10 +86,10 @@ func (f *folder) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
 	for p := range versions {
 		v, at := f.state.Get(p), p
 		id := v.FindGivenUp()
-		if f.state.Here[p].ID != id && v.GivenUp {
+		if f.state.Here.Get(p).ID != id && v.GivenUp {
 			at = displaced()[id]
 		}
-		if !index.IsFile(id) || f.state.Here[at].ID != id {
+		if !index.IsFile(id) || f.state.Here.Get(at).ID != id {
 			f.keepPredecessor(p)
 			continue
 		}
@@ -107,7 +106,7 @@ func (f *folder) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
 // has deleted the file. The caller holds mu.
 func (f *folder) keepPredecessor(p names.Path) {
 	v, dir := f.state.Get(p), index.Parent(p)
-	if v.GivenUp && v.ID.IsZero() && index.IsFile(f.state.Here[p].ID) && (dir == "." || f.state.Get(dir).ID == index.Dir) {
+	if v.GivenUp && v.ID.IsZero() && index.IsFile(f.state.Here.Get(p).ID) && (dir == "." || f.state.Get(dir).ID == index.Dir) {
 		own := f.newVersionFromLocalFile(p)
 		own.Was, own.GivenUp, own.Time = v.Was, true, v.Time
 		f.state.Enter(p, own)
@@ -118,8 +117,8 @@ func (f *folder) keepPredecessor(p names.Path) {
 // copies of them while this one was away. The caller holds mu.
 func (f *folder) findDisplacedFiles() map[content.ID]names.Path {
 	displaced := map[content.ID]names.Path{}
-	for p, file := range f.state.Here {
-		if index.IsFile(file.ID) && f.state.Get(p).ID != file.ID {
+	for p := range f.state.Differing() {
+		if file := f.state.Here.Get(p); index.IsFile(file.ID) && f.state.Get(p).ID != file.ID {
 			displaced[file.ID] = p
 		}
 	}
@@ -131,8 +130,8 @@ func (f *folder) listLost() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var lost []names.Path
-	for p, v := range f.state.All() {
-		if v.GivenUp && v.Time > f.record.LostSeen {
+	for p := range f.state.GivenUp() {
+		if v := f.state.Get(p); v.Time > f.record.LostSeen {
 			lost, f.lostAt = append(lost, p), max(f.lostAt, v.Time)
 		}
 	}
@@ -201,11 +200,12 @@ func (f *folder) forgetUnservedOldVersions() {
 // askWhichAreLost returns those of the contents that no device has. It returns none unless all devices are online, have
 // looked at their disks, and know exactly what this one knows.
 func (u *update) askWhichAreLost(ctx context.Context, ids []content.ID) []content.ID {
-	var before members.Set
+	before, online := u.getMembers(), u.listOnline()
+	if len(online) != len(before.ByPeer)-1 {
+		return nil
+	}
 	var had []content.ID
-	u.withLock(func() { before, had = u.members, u.selectPresent(ids) })
-	online := u.listOnline()
-	if len(had) == len(ids) || len(online) != len(before.ByPeer)-1 {
+	if u.withLock(func() { had = u.selectPresent(ids) }); len(had) == len(ids) {
 		return nil
 	}
 	for _, p := range online {
@@ -230,7 +230,7 @@ func (f *folder) selectPresent(ids []content.ID) []content.ID {
 	for _, id := range ids {
 		present[id] = f.inOld[id] != ""
 	}
-	for _, file := range f.state.Here {
+	for _, file := range f.state.Here.All() {
 		if _, asked := present[file.ID]; asked {
 			present[file.ID] = true
 		}

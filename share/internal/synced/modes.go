@@ -83,7 +83,7 @@ func (s *scan) limitToDisk(mode fs.FileMode, info fs.FileInfo) fs.FileMode {
 
 // recordModes sets the modes in the new record of an entry, and returns the mode that the index gets.
 func (s *scan) recordModes(e *foundFile, now *state.LocalFile) fs.FileMode {
-	was, wanted, isDir := cmp.Or(e.inherited, s.state.Here[e.path]), s.state.Get(e.path), e.info.IsDir()
+	was, wanted, isDir := cmp.Or(e.inherited, s.state.Here.Get(e.path)), s.state.Get(e.path), e.info.IsDir()
 	if was.ID.IsZero() || isDir != (was.ID == index.Dir) {
 		was = state.LocalFile{}
 	}
@@ -122,7 +122,7 @@ func isMoreOpen(e *foundFile, was state.LocalFile) bool {
 
 // enterModeOfUnread enters the mode of a file whose content has to wait, unless that would open its last content. The caller holds mu.
 func (s *scan) enterModeOfUnread(e *foundFile) {
-	now := s.state.Here[e.path]
+	now := s.state.Here.Get(e.path)
 	if index.IsFile(now.ID) && index.IsFile(s.state.Get(e.path).ID) && now.DiskMode != 0 && now.DiskMode != modes.OnDisk(e.info) && !isMoreOpen(e, now) {
 		s.state.ChangeMode(e.path, s.recordModes(e, &now))
 		s.state.SetLocalFile(e.path, now)
@@ -131,7 +131,7 @@ func (s *scan) enterModeOfUnread(e *foundFile) {
 
 // enterFolderMode enters a change of the mode of the folder itself. The caller holds mu.
 func (s *scan) enterFolderMode() {
-	was, wanted, now := s.state.Here[folderEntry], s.state.Get(folderEntry), disk.IdentityOf(s.rootInfo)
+	was, wanted, now := s.state.Here.Get(folderEntry), s.state.Get(folderEntry), disk.IdentityOf(s.rootInfo)
 	if was.Identity.Ino != now.Ino || s.answering != "" { // the folder may have been made again
 		was = state.LocalFile{}
 	}
@@ -154,7 +154,7 @@ func (s *scan) enterFolderMode() {
 
 // carryTakenRights repeats at the new path of an entry a chmod that the device which has renamed it did not know of.
 func (u *update) carryTakenRights(m renames.Move) {
-	deletion, was, v := u.state.Get(m.From), u.state.Here[m.From], u.state.Get(m.To)
+	deletion, was, v := u.state.Get(m.From), u.state.Here.Get(m.From), u.state.Get(m.To)
 	if taken := modes.WithRightToRun(deletion.Mode&^was.Mode&0o077, was.ID == index.Dir) &^ was.Mode; deletion.ID.IsZero() && was.Mode != 0 && v.Mode&taken != 0 {
 		u.withLock(func() { u.state.ChangeMode(m.To, v.Mode&^taken) })
 	}
@@ -163,7 +163,7 @@ func (u *update) carryTakenRights(m renames.Move) {
 // keepRestoredDirClosed repeats a chmod of a directory that another device had deleted. A new entry has brought the directory back
 // with the mode that it had before.
 func (u *update) keepRestoredDirClosed(p names.Path) {
-	v, was := u.state.Get(p), u.state.Here[p]
+	v, was := u.state.Get(p), u.state.Here.Get(p)
 	if restored := v.ID == index.Dir && v.Was != index.Dir && v.By == ""; restored && was.Mode != 0 && u.system.HasModes() {
 		u.withLock(func() { u.state.ChangeMode(p, v.Mode&(was.Mode|0o700)) })
 	}
@@ -179,7 +179,7 @@ func (f *folder) chooseDirMode(dir string) fs.FileMode {
 	for name := range strings.SplitSeq(dir, "/") {
 		p = f.state.FindIndexPath(p, names.Name(names.Normalize(name)))
 	}
-	return cmp.Or(f.state.Here[p].DiskMode, 0o777)
+	return cmp.Or(f.state.Here.Get(p).DiskMode, 0o777)
 }
 
 // hasOtherMode reports whether the mode of v is not on the disk yet.
@@ -191,7 +191,7 @@ func (u *update) hasOtherMode(v index.Version, was state.LocalFile) bool {
 // may have edited the file while its mode was changed.
 func (u *update) changeMode(p names.Path, local string) error {
 	u.keepRestoredDirClosed(p)
-	v, now := u.state.Get(p), u.state.Here[p]
+	v, now := u.state.Get(p), u.state.Here.Get(p)
 	info, err := u.Root.Lstat(local)
 	if err != nil || info.IsDir() != (v.ID == index.Dir) || !info.IsDir() && !info.Mode().IsRegular() || now.DiskMode != modes.OnDisk(info) {
 		return problems.ErrUnscanned

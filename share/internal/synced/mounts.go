@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -40,8 +39,8 @@ func (s *scan) checkSameMount(dir, at place) error {
 
 // listKnownEntries returns the local paths of the entries that a directory had when it was last scanned.
 func (s *scan) listKnownEntries(dir names.Path) (locals []string) {
-	for p, was := range s.state.Here {
-		if !was.ID.IsZero() && index.Parent(p) == dir {
+	for p, was := range s.state.Here.In(dir) {
+		if !was.ID.IsZero() {
 			locals = append(locals, s.state.FindLocalPath(p))
 		}
 	}

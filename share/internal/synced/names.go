@@ -22,15 +22,13 @@ func (u *update) nameKey(dir names.Path, name string) string {
 func (u *update) collectTakenNames(wanted []names.Path) {
 	dirs := map[names.Path]bool{}
 	for _, p := range wanted {
-		if u.state.Here[p] == (state.LocalFile{}) && (u.system.FoldCase || len(u.state.Renamed) > 0) {
+		if u.state.Here.Get(p) == (state.LocalFile{}) && (u.system.FoldCase || len(u.state.Renamed) > 0) {
 			dirs[index.Parent(p)] = true
 		}
 	}
-	if u.taken = map[string]names.Path{}; len(dirs) == 0 {
-		return
-	}
-	for p := range u.state.Here {
-		if dir := index.Parent(p); dirs[dir] {
+	u.taken = map[string]names.Path{}
+	for dir := range dirs {
+		for p := range u.state.Here.In(dir) {
 			u.taken[u.nameKey(dir, u.state.FindLocalName(p))] = p
 		}
 	}
@@ -40,7 +38,7 @@ func (u *update) collectTakenNames(wanted []names.Path) {
 // is saved, so that the entry never looks like a new one. The result is false if the name is still used by an entry that is about
 // to be removed.
 func (u *update) reserveName(p names.Path) (reserved bool) {
-	if u.state.Here[p] != (state.LocalFile{}) {
+	if u.state.Here.Get(p) != (state.LocalFile{}) {
 		return true
 	}
 	dir := index.Parent(p)

@@ -159,7 +159,7 @@ func (s *scan) countPresent(held int64) int64 {
 		clear(v.emptied)
 	}
 	maps.DeleteFunc(v.emptied, func(p names.Path, _ bool) bool {
-		return s.state.Here[p].ID.IsZero() || s.state.Here[p].Identity.Size > 0
+		return s.state.Here.Get(p).ID.IsZero() || s.state.Here.Get(p).Identity.Size > 0
 	})
 	present := s.state.Counted - held - int64(len(v.emptied))
 	if present >= v.most || time.Since(v.mostAt) > mostFor {
@@ -224,7 +224,7 @@ func (v *vanishings) newQuestion(key, format string) error {
 // hasLostItsData reports whether a file was emptied but has kept its time. Programs do not do that, but a crash does.
 func (s *scan) hasLostItsData() bool {
 	return slices.ContainsFunc(s.found, func(e *foundFile) bool {
-		was := s.state.Here[e.path]
+		was := s.state.Here.Get(e.path)
 		_, asked := s.vanished.asked[e.path]
 		return isEmptied(e, was) && disk.IdentityOf(e.info).Mtime == was.Identity.Mtime && was.Identity.Ctime != disk.CtimeUnknown && !asked &&
 			!s.isBeingSaved(e)
@@ -251,7 +251,7 @@ func (f *folder) noteDownloaded(p names.Path) {
 	v := &f.vanished
 	if v.added == nil {
 		v.added = map[names.Path]bool{}
-		f.setAddedSince(f.state.Here[p].Identity.Ctime)
+		f.setAddedSince(f.state.Here.Get(p).Identity.Ctime)
 	}
 	v.added[p], v.taken = true, false
 }
@@ -279,7 +279,7 @@ func (s *scan) wasEmptiedDuringDownload(all doubts) bool {
 	}
 	earlier, lost := s.state.Counted, all.countLost()
 	for p := range added {
-		if state.CountsAsLossIfGone(p, s.state.Here[p]) {
+		if state.CountsAsLossIfGone(p, s.state.Here.Get(p)) {
 			earlier--
 		}
 		if all[p] {
@@ -302,7 +302,7 @@ func (s *scan) findDoubts() (all doubts, outdated int64) {
 	all = doubts{}
 	arrived, leftByMove := map[likeness]int{}, map[names.Path]bool{}
 	for _, e := range s.found {
-		was, now := s.state.Here[e.path], likeness{e.info.Size(), e.info.ModTime().UnixNano()}
+		was, now := s.state.Here.Get(e.path), likeness{e.info.Size(), e.info.ModTime().UnixNano()}
 		if now != (likeness{was.Identity.Size, was.Identity.Mtime}) {
 			arrived[now]++
 		}
@@ -329,7 +329,7 @@ func (s *scan) findDoubts() (all doubts, outdated int64) {
 func (s *scan) delayEmptiedFiles() (due func(names.Path) bool) {
 	vanished := map[names.Path]bool{}
 	for _, e := range s.found {
-		if isEmptied(e, s.state.Here[e.path]) && !s.predatesJoin(e.local) {
+		if isEmptied(e, s.state.Here.Get(e.path)) && !s.predatesJoin(e.local) {
 			vanished[e.path] = true
 		}
 	}

@@ -118,7 +118,7 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 		return file, err
 	}
 	s.read.files, s.read.bytes = s.read.files+1, s.read.bytes+now.Size
-	if file.Record.ID != s.state.Here[e.path].ID && isRecent(now) {
+	if file.Record.ID != s.state.Here.Get(e.path).ID && isRecent(now) {
 		s.read.recent = append(s.read.recent, e.local)
 	}
 	return file, nil

@@ -37,16 +37,16 @@ func (s *scan) findExcludedInRenamedDirs(ignored []names.Path) (carried []rename
 			count.AddFile(g.path)
 		}
 	}
-	renamed := map[names.Path]renames.Move{}
+	renamed, from := map[names.Path]renames.Move{}, map[names.Path]bool{}
 	for _, m := range count.ListRenamedDirs(func(m renames.Move) bool { return goneDirs[m.From] && s.state.Get(m.To).ID.IsZero() }) {
-		renamed[m.From] = m
+		renamed[m.From], from[m.From] = m, true
 	}
 	if len(renamed) == 0 {
 		return nil
 	}
 	slices.Sort(ignored)
-	for p, v := range s.state.All() {
-		if _, isIgnored := slices.BinarySearch(ignored, p); v.ID.IsZero() || isIgnored || !s.state.Here[p].ID.IsZero() {
+	for p, v := range s.state.BelowAny(from) {
+		if _, isIgnored := slices.BinarySearch(ignored, p); v.ID.IsZero() || isIgnored || !s.state.Here.Get(p).ID.IsZero() {
 			continue
 		}
 		for dir := index.Parent(p); dir != "."; dir = index.Parent(dir) {
@@ -82,17 +82,17 @@ func (u *update) renameDirs(ctx context.Context, gone, wanted []names.Path) (ren
 		id   content.ID
 		name string
 	}
-	if !slices.ContainsFunc(gone, func(p names.Path) bool { return u.state.Here[p].ID == index.Dir }) {
+	if !slices.ContainsFunc(gone, func(p names.Path) bool { return u.state.Here.Get(p).ID == index.Dir }) {
 		return false, nil
 	}
 	added, count := map[likeness][]names.Path{}, renames.NewMoveCount()
 	for _, p := range wanted {
-		if key := (likeness{u.state.Get(p).ID, path.Base(string(p))}); u.state.Here[p].ID.IsZero() && len(added[key]) < candidatesMax {
+		if key := (likeness{u.state.Get(p).ID, path.Base(string(p))}); u.state.Here.Get(p).ID.IsZero() && len(added[key]) < candidatesMax {
 			added[key] = append(added[key], p)
 		}
 	}
 	for _, p := range gone {
-		v, id := u.state.Get(p), u.state.Here[p].ID
+		v, id := u.state.Get(p), u.state.Here.Get(p).ID
 		if to := added[likeness{cmp.Or(u.state.Get(v.Next).ID, id), path.Base(string(p))}]; slices.Contains(to, v.Next) {
 			count.AddFile(p, v.Next)
 		} else if index.IsFile(id) {
@@ -101,7 +101,7 @@ func (u *update) renameDirs(ctx context.Context, gone, wanted []names.Path) (ren
 	}
 	moves := count.ListRenamedDirs(func(m renames.Move) bool {
 		_, isWanted := slices.BinarySearch(wanted, m.To)
-		return u.state.Get(m.From).ID.IsZero() && isWanted && u.state.Get(m.To).ID == index.Dir && u.state.Here[m.To].ID.IsZero()
+		return u.state.Get(m.From).ID.IsZero() && isWanted && u.state.Get(m.To).ID == index.Dir && u.state.Here.Get(m.To).ID.IsZero()
 	})
 	if len(moves) == 0 {
 		return false, nil
@@ -124,13 +124,8 @@ func (u *update) renameDirs(ctx context.Context, gone, wanted []names.Path) (ren
 func (u *update) listEntriesBelow(moves []renames.Move) map[names.Path][]names.Path {
 	below := map[names.Path][]names.Path{}
 	for _, m := range moves {
-		below[m.From] = nil
-	}
-	for p := range u.state.Here {
-		for dir := index.Parent(p); dir != "."; dir = index.Parent(dir) {
-			if entries, moves := below[dir]; moves {
-				below[dir] = append(entries, p)
-			}
+		for p := range u.state.Here.Below(m.From) {
+			below[m.From] = append(below[m.From], p)
 		}
 	}
 	return below
@@ -138,15 +133,15 @@ func (u *update) listEntriesBelow(moves []renames.Move) map[names.Path][]names.P
 
 func (u *update) createParents(ctx context.Context, p names.Path) (exist bool) {
 	dir := index.Parent(p)
-	if dir != "." && u.state.Here[dir].ID.IsZero() && u.state.Get(dir).ID == index.Dir && (!u.createParents(ctx, dir) || u.applyOrQueueEntry(ctx, dir) != nil) {
+	if dir != "." && u.state.Here.Get(dir).ID.IsZero() && u.state.Get(dir).ID == index.Dir && (!u.createParents(ctx, dir) || u.applyOrQueueEntry(ctx, dir) != nil) {
 		return false
 	}
 	return u.isDirIntact(dir)
 }
 
 func (u *update) renameDir(ctx context.Context, m renames.Move, entries []names.Path) (renamed bool) {
-	from, was := u.state.FindLocalPath(m.From), u.state.Here[m.From]
-	if !u.isDirIntact(m.From) || u.mustWait(m.To) || !u.state.Here[m.To].ID.IsZero() || slices.ContainsFunc(entries, func(p names.Path) bool { return u.mustWait(p) }) {
+	from, was := u.state.FindLocalPath(m.From), u.state.Here.Get(m.From)
+	if !u.isDirIntact(m.From) || u.mustWait(m.To) || !u.state.Here.Get(m.To).ID.IsZero() || slices.ContainsFunc(entries, func(p names.Path) bool { return u.mustWait(p) }) {
 		return false
 	}
 	if slices.ContainsFunc(entries, func(p names.Path) bool { return u.getsOtherRules(m, p) }) {
@@ -160,7 +155,7 @@ func (u *update) renameDir(ctx context.Context, m renames.Move, entries []names.
 			u.setLocalFile(m.To, state.LocalFile{})
 		}
 	}()
-	if !u.reserveName(m.To) || u.state.Here[m.To].Name != "" && u.fsyncAndSaveState(ctx) != nil {
+	if !u.reserveName(m.To) || u.state.Here.Get(m.To).Name != "" && u.fsyncAndSaveState(ctx) != nil {
 		return false
 	}
 	to := u.state.FindLocalPath(m.To)
@@ -173,7 +168,7 @@ func (u *update) renameDir(ctx context.Context, m renames.Move, entries []names.
 	u.MarkChanged(path.Dir(from))
 	u.MarkChanged(path.Dir(to))
 	u.moveRecords(m, entries)
-	was.Name = u.state.Here[m.To].Name
+	was.Name = u.state.Here.Get(m.To).Name
 	u.setLocalFile(m.To, was)
 	u.setLocalFile(m.From, state.LocalFile{})
 	clear(u.usable)
@@ -187,14 +182,14 @@ func (u *update) renameDir(ctx context.Context, m renames.Move, entries []names.
 func (u *update) moveRecords(m renames.Move, entries []names.Path) {
 	from, to := u.state.FindLocalPath(m.From), u.state.FindLocalPath(m.To)
 	for _, p := range entries {
-		if was, local := u.state.Here[p], u.state.FindLocalPath(p); index.IsFile(was.ID) {
+		if was, local := u.state.Here.Get(p), u.state.FindLocalPath(p); index.IsFile(was.ID) {
 			u.dropped[u.makeAbsolute(local)] = true
 			u.shared = append(u.shared, catalog.HashedFile{Path: u.makeAbsolute(to + local[len(from):]), Record: catalog.FileRecord{ID: was.ID, Identity: was.Identity}})
 		}
 	}
 	for _, p := range entries {
 		next, _ := m.FindNewPath(p)
-		was := u.state.Here[p]
+		was := u.state.Here.Get(p)
 		if u.setLocalFile(p, state.LocalFile{}); messages.IsValidPath(next) {
 			u.setLocalFile(next, was)
 		}
@@ -205,7 +200,7 @@ func (u *update) moveRecords(m renames.Move, entries []names.Path) {
 // unrelated and only have equal files. Its ignore file then lacks these rules.
 func (u *update) getsOtherRules(m renames.Move, p names.Path) bool {
 	to, _ := m.FindNewPath(p)
-	return excludes.IsIgnoreFile(p) && index.IsFile(u.state.Here[p].ID) && u.state.Get(to).ID != u.state.Here[p].ID
+	return excludes.IsIgnoreFile(p) && index.IsFile(u.state.Here.Get(p).ID) && u.state.Get(to).ID != u.state.Here.Get(p).ID
 }
 
 // staysExcluded reports whether all that is excluded below the directory from would be excluded below to as well. A rule may name

@@ -193,11 +193,11 @@ func (s *scan) findChanges(whole bool) error {
 		return err
 	}
 	s.noteRestoredBackup()
-	for p, was := range s.state.Here {
+	for p, was := range s.state.ListInScope(s.scope) {
 		if s.seen[p] || was.ID.IsZero() {
 			continue
 		}
-		if local := s.state.FindLocalPath(p); index.IsAtOrBelowAny(local, s.scope) && !index.IsAtOrBelowAny(p, s.kept) {
+		if local := s.state.FindLocalPath(p); !index.IsAtOrBelowAny(p, s.kept) {
 			excluded, err := s.rules.Excludes(local, was.ID == index.Dir)
 			s.gone = append(s.gone, goneFile{path: p, local: local, was: was, deleted: err == nil && !excluded && !s.state.WasExcluded(p) && !s.joining && s.state.Get(p).ID == was.ID})
 		}

@@ -33,7 +33,7 @@ func (s *scan) findSuccessors() {
 		}
 		g.next = e
 		moved := path.Base(g.local) == e.info.Name() || now.Size == g.was.Identity.Size && now.Mtime == g.was.Identity.Mtime
-		if e.unread != nil && moved && (g.was.DiskMode == 0 || !isMoreOpen(e, g.was)) && s.state.Here[e.path].ID.IsZero() && s.state.Get(e.path).ID.IsZero() {
+		if e.unread != nil && moved && (g.was.DiskMode == 0 || !isMoreOpen(e, g.was)) && s.state.Here.Get(e.path).ID.IsZero() && s.state.Get(e.path).ID.IsZero() {
 			e.now.ID, e.now.Identity = g.was.ID, g.was.Identity
 		}
 	}
@@ -50,7 +50,7 @@ type awaited struct {
 func (u *update) collectAwaited(wanted []names.Path) awaited {
 	a := awaited{map[names.Path]bool{}, map[content.ID]bool{}, map[string]renames.Likenesses{}, map[string]bool{}}
 	for _, p := range wanted {
-		v, was := u.state.Get(p), u.state.Here[p]
+		v, was := u.state.Get(p), u.state.Here.Get(p)
 		if !index.IsFile(v.ID) || v.ID == was.ID {
 			continue
 		}
@@ -71,7 +71,7 @@ const renamesMax = 100
 
 // lacksSuccessor reports whether the deleted file at p may live on in one that has not arrived.
 func (u *update) lacksSuccessor(p names.Path, a awaited) bool {
-	v, was := u.state.Get(p), u.state.Here[p]
+	v, was := u.state.Get(p), u.state.Here.Get(p)
 	if !index.IsFile(was.ID) {
 		return false
 	}

@@ -60,7 +60,7 @@ func (s *scan) walkDir(dir place) error {
 		}
 		parsed, badName := names.ParseName(name)
 		at.path = s.state.FindIndexPath(dir.path, parsed)
-		if other := s.state.FindLocalName(at.path); badName == nil && (s.seen[at.path] || other != name && !s.state.Here[at.path].ID.IsZero() && slices.Contains(entries, other)) {
+		if other := s.state.FindLocalName(at.path); badName == nil && (s.seen[at.path] || other != name && !s.state.Here.Get(at.path).ID.IsZero() && slices.Contains(entries, other)) {
 			badName = problems.ErrSameName
 		}
 		if badName != nil {
@@ -79,7 +79,7 @@ func (s *scan) walkDir(dir place) error {
 func (s *scan) visitEntry(dir, at place, unusable error) error {
 	isDir := at.info != nil && at.info.IsDir()
 	excluded, err := s.rules.Excludes(at.local, isDir)
-	was, wanted := s.state.Here[at.path], s.state.Get(at.path)
+	was, wanted := s.state.Here.Get(at.path), s.state.Get(at.path)
 	switch {
 	case !isDir && s.visitDatabaseLog(at.local) || excluded:
 		s.kept[at.path] = true

@@ -129,13 +129,20 @@ func (t *Tree) Enter(local string) {
 		return
 	}
 	dir := filepath.Join(t.root, filepath.FromSlash(local))
-	if now, _ := disk.Identify(dir); !t.sifted && !now.SameFile(t.dirs.found[dir]) {
+	if now, _ := disk.Identify(dir); !t.sifted && t.mayBeWatchedWrongly(dir, now) {
 		t.unwatchStaleDirs()
 	}
 	err := t.dirs.Add(dir, t.dirs.uses[dir] == 0)
 	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) { // the scan can't read these either
 		t.partial = err != nil || t.dirs.IsRemote(dir) || !t.dirs.IsReported(dir)
 	}
+}
+
+// mayBeWatchedWrongly reports whether another directory was watched at this path, or this one at another path. A directory that is
+// simply new is no reason to look at all others.
+func (t *Tree) mayBeWatchedWrongly(dir string, now disk.Identity) bool {
+	was, known := t.dirs.found[dir]
+	return !now.SameFile(was) && (known || now.Ino == 0 || t.dirs.named[dirDeviceAndInode(now)] != "")
 }
 
 // unwatchStaleDirs ends the notifications for the directories that were moved, replaced or removed.

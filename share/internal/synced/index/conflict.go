@@ -60,15 +60,17 @@ func (x *Index) enterConflictCopy(p names.Path, v Version) {
 	if !IsFile(v.ID) || original == "" {
 		return
 	}
-	for other, id := range x.copies {
-		if id == v.ID && other != p && findOriginal(other) == original {
-			return
-		}
+	equal := x.copyCounts[copyKind{original, v.ID}]
+	if x.copies[p] == v.ID && findOriginal(p) == original { // the loser itself
+		equal--
+	}
+	if equal > 0 {
+		return
 	}
 	for attempt := 0; ; attempt++ {
 		name := makeCopyPath(original, v, attempt)
-		switch taken, exists := x.versions[name]; {
-		case !exists:
+		switch taken := x.Get(name); {
+		case taken == Version{}:
 			v.Was, v.GivenUp, v.Staged, v.Since = content.ID{}, false, 0, Stamp{}
 			x.Enter(name, v)
 			return

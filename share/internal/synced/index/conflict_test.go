@@ -39,10 +39,10 @@ func meetAll(t *testing.T, all ...*Index) []names.Path {
 	}
 	for _, x := range all {
 		if x.Digest != all[0].Digest || !maps.Equal(x.Known, all[0].Known) {
-			t.Fatalf("the devices do not agree:\n%v\n%v", x.versions, all[0].versions)
+			t.Fatalf("the devices do not agree:\n%v\n%v", maps.Collect(x.All()), maps.Collect(all[0].All()))
 		}
 	}
-	return slices.DeleteFunc(sortPaths(all[0].versions), func(p names.Path) bool { return all[0].Get(p).ID.IsZero() })
+	return slices.DeleteFunc(sortPaths(maps.Collect(all[0].All())), func(p names.Path) bool { return all[0].Get(p).ID.IsZero() })
 }
 
 func TestAllDevicesMakeTheSameCopy(t *testing.T) {

@@ -34,9 +34,9 @@ func TestDevicesAgreeAboutGitWithAnEarlierVersion(t *testing.T) {
 		r, all := rand.New(rand.NewPCG(seed, 8)), []*Index{New(1), New(2), New(3)}
 		earlier := all[0]
 		earlier.Changed = func(p names.Path) {
-			if v, exists := earlier.versions[p]; exists {
+			if v := earlier.Get(p); v != (Version{}) {
 				v.Staged, v.Since = 0, Stamp{}
-				earlier.versions[p] = v
+				earlier.versions.Set(p, v)
 			}
 		}
 		for step := range uint64(30) {

@@ -72,33 +72,31 @@ type Index struct {
 	// Changed is called with each path whose version has changed.
 	Changed func(names.Path)
 
-	versions map[names.Path]Version
-	copies   map[names.Path]content.ID // the conflict copies
+	versions Versions
+	lookups
 }
 
 // New returns an empty index that enters changes in the given run.
 func New(run uint64) *Index {
-	return &Index{Known: Known{}, Forgot: Known{}, Run: run, Changed: func(names.Path) {},
-		versions: map[names.Path]Version{}, copies: map[names.Path]content.ID{}}
+	return &Index{Known: Known{}, Forgot: Known{}, Run: run, Changed: func(names.Path) {}, versions: newVersions(), lookups: newLookups()}
 }
 
-func (x *Index) Get(p names.Path) Version { return x.versions[p] }
+func (x *Index) Get(p names.Path) Version { return x.versions.Get(p) }
 
 // All yields all versions, in no particular order.
-func (x *Index) All() iter.Seq2[names.Path, Version] { return maps.All(x.versions) }
+func (x *Index) All() iter.Seq2[names.Path, Version] { return x.versions.All() }
 
 // Len returns the number of versions, including deletions.
-func (x *Index) Len() int { return len(x.versions) }
+func (x *Index) Len() int { return x.versions.Len() }
 
 // Put sets the version of a path without any rule, to load a stored index. The zero version removes the path.
 func (x *Index) Put(p names.Path, v Version) {
-	x.Digest ^= hashEntry(p, x.versions[p].ID) ^ hashEntry(p, v.ID)
-	if x.versions[p] = v; v == (Version{}) {
-		delete(x.versions, p)
+	was := x.Get(p)
+	if was.ID != v.ID {
+		x.Digest ^= hashEntry(p, was.ID) ^ hashEntry(p, v.ID)
 	}
-	if delete(x.copies, p); IsFile(v.ID) && findOriginal(p) != p {
-		x.copies[p] = v.ID
-	}
+	x.versions.Set(p, v)
+	x.updateLookups(p, was, v)
 	x.Changed(p)
 }
 
@@ -106,13 +104,13 @@ func hashEntry(p names.Path, id content.ID) uint64 {
 	if id.IsZero() {
 		return 0
 	}
-	sum := sha256.Sum256(append(id[:], p...))
+	sum := sha256.Sum256(append(append(make([]byte, 0, 256), id[:]...), p...)) // most paths fit on the stack
 	return binary.BigEndian.Uint64(sum[:])
 }
 
 // Enter makes v the version of p, with a new stamp. It replaces the present version on all devices.
 func (x *Index) Enter(p names.Path, v Version) {
-	v.Stamp, v.Lacks = x.takeNextStamp(), x.versions[p].FindGivenUp()
+	v.Stamp, v.Lacks = x.takeNextStamp(), x.Get(p).FindGivenUp()
 	if v.Lacks == v.ID {
 		v.Lacks = content.ID{}
 	}
@@ -138,7 +136,7 @@ func limitMode(mode, other fs.FileMode) fs.FileMode {
 
 // ChangeMode gives the present version of p another mode.
 func (x *Index) ChangeMode(p names.Path, mode fs.FileMode) {
-	if v := x.versions[p]; !v.ID.IsZero() && v.Mode != mode {
+	if v := x.Get(p); !v.ID.IsZero() && v.Mode != mode {
 		v.Mode, v.Was = mode, cmp.Or(v.Was, v.ID) // a deletion that has not seen the new mode still counts
 		x.Enter(p, v)
 	}
@@ -156,7 +154,7 @@ func (x *Index) takeNextStamp() Stamp {
 // The index may have a version that the user has not seen, because it is not on the disk yet. Then a deletion is ignored,
 // and an edit is a conflict.
 func (x *Index) Edit(p names.Path, v Version) {
-	switch current := x.versions[p]; {
+	switch current := x.Get(p); {
 	case current.ID == v.Was:
 		x.Enter(p, v)
 	case current.ID == v.ID || v.ID == v.Was || v.ID.IsZero():
@@ -176,14 +174,20 @@ func (x *Index) Edit(p names.Path, v Version) {
 // or replaced it by a file, while another one has added something to it.
 func (x *Index) RestoreParents() {
 	orphaned := map[names.Path]Version{} // a child of each missing directory
-	for p, v := range x.versions {
-		if dir := Parent(p); !v.ID.IsZero() && dir != "." && x.versions[dir].ID != Dir && v.Time >= orphaned[dir].Time {
-			orphaned[dir] = v
+	for dir := range x.unsure {
+		if x.Get(dir).ID == Dir {
+			continue
+		}
+		for p := range x.Tree().Children(dir) {
+			if v := x.Get(p); !v.ID.IsZero() && v.Time >= orphaned[dir].Time {
+				orphaned[dir] = v
+			}
 		}
 	}
+	x.unsure = map[names.Path]bool{}
 	for _, p := range slices.Sorted(maps.Keys(orphaned)) {
-		for dir := p; dir != "." && x.versions[dir].ID != Dir; dir = Parent(dir) {
-			replaced := x.versions[dir]
+		for dir := p; dir != "." && x.Get(dir).ID != Dir; dir = Parent(dir) {
+			replaced := x.Get(dir)
 			x.enterConflictCopy(dir, replaced)
 			mode := fs.FileMode(0o700) // it may have been private
 			if replaced.ID.IsZero() && replaced.Was == Dir {
@@ -207,7 +211,7 @@ func Parent(p names.Path) names.Path {
 // deleted. A device that has missed one of these deletions gets the complete index once. A path stays if its content was
 // given up, because a device that has left may bring it back.
 func (x *Index) ForgetDeletions(before int64) {
-	for p, v := range x.versions {
+	for p, v := range x.All() {
 		if v.ID.IsZero() && v.Time < before && v.FindGivenUp().IsZero() {
 			x.Forgot.Add(v.Stamp)
 			x.Put(p, Version{})

@@ -9,23 +9,28 @@ import (
 
 // News is what one device reports to another one.
 type News struct {
-	Versions      map[names.Path]Version // those that the other device does not know
-	Complete      bool                   // Versions has the whole index
-	Known, Forgot Known                  // of the device that reports
+	Versions      Versions // those that the other device does not know
+	Complete      bool     // Versions has the whole index
+	Known, Forgot Known    // of the device that reports
 }
 
 // NewsFor returns the news for a device with these stamps and this Index.Digest. They are complete if the device has missed
 // a deletion that is forgotten here, or if it knows the same stamps but has other files; see
 // treatDifferencesAsConflicts.
 func (x *Index) NewsFor(known Known, digest uint64) News {
-	n := News{Versions: map[names.Path]Version{}, Known: maps.Clone(x.Known), Forgot: maps.Clone(x.Forgot)}
+	n := News{Known: maps.Clone(x.Known), Forgot: maps.Clone(x.Forgot)}
 	n.Complete = !known.Covers(x.Forgot) || digest != x.Digest && maps.Equal(known, x.Known)
 	if !n.Complete && known.Covers(x.Known) {
 		return n
 	}
-	for p, v := range x.versions {
-		if n.Complete || !known.Has(v.Stamp) {
-			n.Versions[p] = v
+	if n.Complete {
+		known = nil
+	}
+	for first, paths := range x.listGroupsBeyond(known) {
+		for _, p := range paths {
+			if v := x.Get(p); isSameGroup(v.Stamp, first) && (n.Complete || !known.Has(v.Stamp)) {
+				n.Versions.Set(p, v)
+			}
 		}
 	}
 	return n
@@ -41,17 +46,17 @@ func (x *Index) Learn(n News) {
 		return
 	}
 	if n.Complete {
-		for p, own := range x.versions {
-			if _, listed := n.Versions[p]; !listed && n.Known.Has(own.Stamp) {
+		for p, own := range x.All() {
+			if n.Versions.Get(p) == (Version{}) && n.Known.Has(own.Stamp) {
 				x.Put(p, Version{})
 			}
 		}
 	}
 	var conflicts []names.Path
-	for p, other := range n.Versions {
-		switch own, exists := x.versions[p]; {
+	for p, other := range n.Versions.All() {
+		switch own := x.Get(p); {
 		case x.Known.Has(other.Stamp):
-		case !exists || n.Known.Has(own.Stamp):
+		case own == Version{} || n.Known.Has(own.Stamp):
 			x.Put(p, other)
 		case own.ID != other.ID:
 			conflicts = append(conflicts, p)
@@ -62,8 +67,8 @@ func (x *Index) Learn(n News) {
 	// Conflicts come last, because the other device may have made their copies already, or even deleted them.
 	slices.Sort(conflicts)
 	for _, p := range conflicts {
-		if !x.settleRefresh(p, x.versions[p], n.Versions[p], n.Known) {
-			x.resolveConflict(p, x.versions[p], n.Versions[p])
+		if !x.settleRefresh(p, x.Get(p), n.Versions.Get(p), n.Known) {
+			x.resolveConflict(p, x.Get(p), n.Versions.Get(p))
 		}
 	}
 	x.Known.Add(n.Known.Beyond(x.Known)...)
@@ -83,10 +88,10 @@ func (x *Index) mergeEqualContents(p names.Path, own, other Version) {
 // treatDifferencesAsConflicts treats each file that another device lacks, or has with other content, as a conflict.
 // Both know the same stamps, so neither would ever learn the other's version. This is rare: two devices have created
 // the same file, a third one has deleted one of the two, and the deletion was forgotten before it met the other.
-func (x *Index) treatDifferencesAsConflicts(other map[names.Path]Version) {
-	for _, p := range slices.Sorted(maps.Keys(x.versions)) {
-		if own := x.versions[p]; !own.ID.IsZero() && own.ID != other[p].ID {
-			x.resolveConflict(p, own, other[p])
+func (x *Index) treatDifferencesAsConflicts(other Versions) {
+	for _, p := range slices.Sorted(x.versions.usual.Paths()) {
+		if own := x.Get(p); !own.ID.IsZero() && own.ID != other.Get(p).ID {
+			x.resolveConflict(p, own, other.Get(p))
 		}
 	}
 	x.RestoreParents()

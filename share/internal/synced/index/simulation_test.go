@@ -60,9 +60,12 @@ func sortPaths[V any](m map[names.Path]V) []names.Path { return slices.Sorted(ma
 func pickOne[T any](w *world, list []T) T { return list[w.IntN(len(list))] }
 
 func (d *device) clone() *device {
-	c, x := *d, *d.Index
-	x.Known, x.Forgot, x.versions, x.copies = maps.Clone(x.Known), maps.Clone(x.Forgot), maps.Clone(x.versions), maps.Clone(x.copies)
-	c.Index, c.disk, c.here, c.times, c.old = &x, maps.Clone(d.disk), maps.Clone(d.here), maps.Clone(d.times), maps.Clone(d.old)
+	c, x := *d, New(d.Run)
+	x.Known, x.Forgot = maps.Clone(d.Known), maps.Clone(d.Forgot)
+	for p, v := range d.All() {
+		x.Put(p, v)
+	}
+	c.Index, c.disk, c.here, c.times, c.old = x, maps.Clone(d.disk), maps.Clone(d.here), maps.Clone(d.times), maps.Clone(d.old)
 	return &c
 }
 
@@ -240,7 +243,7 @@ func (d *device) applyIndex(sources []*device, changes int) (missing []names.Pat
 		}
 		filled[Parent(p)] = filled[Parent(p)] || !d.disk[p].IsZero()
 	}
-	for _, p := range sortPaths(d.versions) {
+	for _, p := range sortPaths(maps.Collect(d.All())) {
 		switch v := d.Get(p); {
 		case v.ID.IsZero() || v.ID == d.disk[p] || d.disk[p] == Dir || Parent(p) != "." && d.disk[Parent(p)] != Dir:
 		case available[v.ID] || d.old[v.ID]:

@@ -142,7 +142,7 @@ func (c *Conn) WriteMessage(end Summary, m members.Set, news index.News) (err er
 		c.sent.Forgot.Add(stamps...)
 		write(Line{Forgot: stamps})
 	}
-	for p, v := range news.Versions {
+	for p, v := range news.Versions.All() {
 		write(Line{Path: p, Version: &v})
 	}
 	end.Complete = news.Complete
@@ -152,7 +152,7 @@ func (c *Conn) WriteMessage(end Summary, m members.Set, news index.News) (err er
 
 // ReadMessage reads and checks a message that has at most the given number of versions. It returns a refusal as its error.
 func (c *Conn) ReadMessage(versions int) (m Message, err error) {
-	m.IndexNews.Versions, c.read = map[names.Path]index.Version{}, 0
+	c.read = 0
 	for range versions + members.AllChangesMax + 2*runsMax/StampsPerLine + 1 {
 		l, err := c.ReadLine()
 		switch {
@@ -173,10 +173,10 @@ func (c *Conn) ReadMessage(versions int) (m Message, err error) {
 		case l.Member != nil || !c.Admitted || len(c.got.Known) > runsMax || len(c.got.Forgot) > runsMax:
 			return m, ErrMalformed
 		case l.Version != nil:
-			if len(m.IndexNews.Versions) == versions || !IsValidEntry(l.Path, *l.Version) || !c.got.Known.Has(l.Version.Stamp) {
+			if m.IndexNews.Versions.Len() == versions || !IsValidEntry(l.Path, *l.Version) || !c.got.Known.Has(l.Version.Stamp) {
 				return m, fmt.Errorf("%w: the version of \"%s\"", ErrMalformed, names.EscapeCut(string(l.Path), 80))
 			}
-			m.IndexNews.Versions[l.Path] = *l.Version
+			m.IndexNews.Versions.Set(l.Path, *l.Version)
 		default:
 			c.got.Known.Add(l.Known...)
 			c.got.Forgot.Add(l.Forgot...)

@@ -26,7 +26,7 @@ func (s *Folder) withGitWork(p names.Path, f LocalFile) LocalFile {
 		return f
 	}
 	if v := s.Get(p); v.ID == f.ID && v.Staged != 0 {
-		f.Git = GitWork{Staged: v.Staged, Since: v.Origin(), Time: v.Time, Before: s.Here[p].Git.Staged}
+		f.Git = GitWork{Staged: v.Staged, Since: v.Origin(), Time: v.Time, Before: s.Here.Get(p).Git.Staged}
 	} else if f.Git.Staged == 0 {
 		s.GitIndexes[p] = true
 	}

@@ -28,9 +28,9 @@ func (s specialPaths) noteIfSpecial(p names.Path) {
 // WasEmptied reports whether other devices have deleted most entries that a directory has on this disk, besides its ignore files.
 func (s *Folder) WasEmptied(dir names.Path) bool {
 	deleted, left := 0, 0
-	for p, was := range s.Here {
+	for p, was := range s.Here.In(dir) {
 		switch {
-		case index.Parent(p) != dir || was.ID.IsZero() || excludes.IsIgnoreFile(p):
+		case was.ID.IsZero() || excludes.IsIgnoreFile(p):
 		case s.Get(p).ID.IsZero():
 			deleted++
 		default:
@@ -43,7 +43,7 @@ func (s *Folder) WasEmptied(dir names.Path) bool {
 // WasExcluded reports whether p is below a directory that was excluded when this device last looked.
 func (s *Folder) WasExcluded(p names.Path) bool {
 	for dir := index.Parent(p); dir != "."; dir = index.Parent(dir) {
-		if s.Here[dir].Excluded {
+		if s.Here.Get(dir).Excluded {
 			return true
 		}
 	}

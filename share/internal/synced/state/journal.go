@@ -170,7 +170,7 @@ func (j *Journal) LoadState(root *os.Root, folder string) *Folder {
 		text, err := wire.ReadLine(in)
 		if offset >= committed && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
 			j.Current, j.stamps = err == io.EOF && offset == committed, s.copyStamps()
-			s.Unsaved = map[names.Path]bool{}
+			s.Unsaved.Clear()
 			return s
 		}
 		offset += int64(len(text)) + 1
@@ -235,7 +235,7 @@ func (s *Folder) listAllPaths(yield func(names.Path) bool) {
 			return
 		}
 	}
-	for p := range s.Here {
+	for p := range s.Here.All() {
 		if s.Get(p) == (index.Version{}) && !yield(p) {
 			return
 		}
@@ -253,7 +253,7 @@ func (j *Journal) StoreState(root *os.Root, folder string, s *Folder) error {
 			return err
 		}
 	}
-	if len(s.Unsaved) == 0 && j.stamps.Known.Covers(s.Known) {
+	if s.Unsaved.Len() == 0 && j.stamps.Known.Covers(s.Known) {
 		return nil
 	}
 	f, err := root.OpenFile(j.Name, os.O_WRONLY, 0)
@@ -262,7 +262,7 @@ func (j *Journal) StoreState(root *os.Root, folder string, s *Folder) error {
 	}
 	defer f.Close()
 	if _, err = f.Seek(j.Mark.Size, io.SeekStart); err == nil {
-		err = j.appendCommit(f, s, maps.Keys(s.Unsaved))
+		err = j.appendCommit(f, s, s.Unsaved.Paths())
 	}
 	if err != nil && f.Truncate(j.Mark.Size) != nil {
 		j.Current = false
@@ -308,7 +308,7 @@ func (j *Journal) appendCommit(f *os.File, s *Folder, paths iter.Seq[names.Path]
 		write(l)
 	}
 	for p := range paths {
-		if write(JournalLine{Path: p, Version: s.Get(p), Here: s.Here[p]}); err != nil {
+		if write(JournalLine{Path: p, Version: s.Get(p), Here: s.Here.Get(p)}); err != nil {
 			return err
 		}
 	}

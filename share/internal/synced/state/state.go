@@ -10,11 +10,13 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"path"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
+	"github.com/p2pshare/p2pshare/share/internal/synced/pathtree"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -43,9 +45,12 @@ type LocalFile struct {
 type Folder struct {
 	*index.Index
 	specialPaths
-	Here    map[names.Path]LocalFile
+	Here    LocalFiles
 	Renamed map[names.Path]names.Path // the directory of a path and its LocalFile.Name, in NFC -> the path
-	Unsaved map[names.Path]bool       // the paths whose records are not in the journal yet
+	Unsaved *pathtree.Map[bool]       // the paths whose records are not in the journal yet
+
+	differing   *pathtree.Map[bool]         // see Differing
+	byLocalName map[names.Path][]names.Path // like Renamed, but by the exact name, and with all paths that have it
 
 	Commit int64 // see JournalLine.Commit
 
@@ -55,15 +60,15 @@ type Folder struct {
 
 // New returns the state of a folder without files, with a new run.
 func New() *Folder {
-	s := &Folder{Index: index.New(NewRandomRunID()), Here: map[names.Path]LocalFile{}, Renamed: map[names.Path]names.Path{}, Unsaved: map[names.Path]bool{}}
-	s.specialPaths = newSpecialPaths()
-	s.Changed = func(p names.Path) { s.Unsaved[p] = true; s.noteIfSpecial(p) }
+	s := &Folder{Index: index.New(NewRandomRunID()), specialPaths: newSpecialPaths(), Renamed: map[names.Path]names.Path{}, byLocalName: map[names.Path][]names.Path{}}
+	s.Here, s.Unsaved, s.differing = newLocalFiles(s.Tree()), pathtree.NewMap[bool](s.Tree()), pathtree.NewMap[bool](s.Tree())
+	s.Changed = func(p names.Path) { s.noteChange(p); s.noteIfSpecial(p) }
 	return s
 }
 
 // SetLocalFile records what is on the disk at p.
 func (s *Folder) SetLocalFile(p names.Path, now LocalFile) {
-	was := s.Here[p]
+	was := s.Here.Get(p)
 	if now = s.withGitWork(p, now); now == was {
 		return
 	}
@@ -71,13 +76,18 @@ func (s *Folder) SetLocalFile(p names.Path, now LocalFile) {
 	s.countFile(p, now, 1)
 	if was.Name != "" {
 		delete(s.Renamed, index.JoinPath(index.Parent(p), names.Normalize(was.Name)))
+		key := index.JoinPath(index.Parent(p), was.Name)
+		if s.byLocalName[key] = slices.DeleteFunc(s.byLocalName[key], func(other names.Path) bool { return other == p }); len(s.byLocalName[key]) == 0 {
+			delete(s.byLocalName, key)
+		}
 	}
 	if now.Name != "" {
 		s.Renamed[index.JoinPath(index.Parent(p), names.Normalize(now.Name))] = p
+		key := index.JoinPath(index.Parent(p), now.Name)
+		s.byLocalName[key] = append(s.byLocalName[key], p)
 	}
-	if s.Here[p], s.Unsaved[p] = now, true; now == (LocalFile{}) {
-		delete(s.Here, p)
-	}
+	s.Here.set(p, now)
+	s.noteChange(p)
 }
 
 func (s *Folder) countFile(p names.Path, f LocalFile, sign int64) {
@@ -99,7 +109,7 @@ func (s *Folder) FindLocalPath(p names.Path) string {
 
 // FindLocalName returns the last name of p on this disk.
 func (s *Folder) FindLocalName(p names.Path) string {
-	return cmp.Or(s.Here[p].Name, path.Base(string(p)))
+	return cmp.Or(s.Here.Get(p).Name, path.Base(string(p)))
 }
 
 // FindIndexPath returns the path in the index for a name on the disk, which is in NFC.
@@ -147,7 +157,7 @@ func (s *Folder) ListAddedSince(ctime int64) map[names.Path]bool {
 		return nil
 	}
 	added := map[names.Path]bool{}
-	for p, file := range s.Here {
+	for p, file := range s.Here.All() {
 		if file.Identity.Ctime >= ctime {
 			added[p] = true
 		}

@@ -1,0 +1,55 @@
+package synced_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/share/internal/synced/pathtree"
+)
+
+func makeManyFiles(count int) tree {
+	files := tree{}
+	for i := range count {
+		files[fmt.Sprintf("%d/%d", i/20, i)] = fmt.Sprint("file ", i)
+	}
+	return files
+}
+
+// The test is not parallel, because the visits of all folders are counted together.
+func TestChangeVisitsFewFiles(t *testing.T) {
+	const count = 1000
+	files := makeManyFiles(count)
+	ann, bob := startPair(t, files)
+	for what, change := range map[string]func(try int) tree{
+		"an edit":         func(try int) tree { return tree{"7/140": fmt.Sprint("edit ", try)} },
+		"a new directory": func(try int) tree { return tree{fmt.Sprintf("new %d/a", try): fmt.Sprint("new ", try)} },
+		"a deletion":      func(try int) tree { return tree{fmt.Sprint("9/", 180+try): ""} },
+		"a renamed directory": func(try int) tree {
+			changes := tree{}
+			for i := 400 + 20*try; i < 420+20*try; i++ {
+				changes[fmt.Sprintf("%d/%d", i/20, i)], changes[fmt.Sprintf("renamed %d/%d", try, i)] = "", fmt.Sprint("file ", i)
+			}
+			ann.rename(fmt.Sprint(20+try), fmt.Sprint("renamed ", try))
+			return changes
+		},
+	} {
+		visits := int64(count)
+		for try := 0; try < 5 && visits >= count; try++ { // a regular scan of the whole folder may fall into a try
+			before := pathtree.Visits.Load()
+			changes := change(try)
+			for local, text := range changes {
+				if len(changes) == 1 && text == "" {
+					ann.remove(local)
+				} else if len(changes) == 1 {
+					ann.write(changes)
+				}
+			}
+			files = with(files, changes)
+			awaitFiles(t, files, ann, bob)
+			visits = pathtree.Visits.Load() - before
+		}
+		if t.Logf("%s: %d visits", what, visits); visits >= count {
+			t.Errorf("%s visits %d paths on two devices with %d files", what, visits, count)
+		}
+	}
+}

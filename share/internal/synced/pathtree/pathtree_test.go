@@ -1,0 +1,70 @@
+package pathtree
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+func TestMapsBehaveLikeGoMaps(t *testing.T) {
+	r, tree := rand.New(rand.NewPCG(1, 2)), NewTree()
+	got, want := []*Map[int]{NewMap[int](tree), NewMap[int](tree)}, []map[names.Path]int{{}, {}}
+	pickPath := func() names.Path {
+		p := fmt.Sprint(r.IntN(9))
+		for range r.IntN(4) {
+			p += fmt.Sprint("/", r.IntN(9))
+		}
+		return names.Path(p)
+	}
+	for step := range 30_000 {
+		i, p, v := r.IntN(2), pickPath(), r.IntN(3)
+		if got[i].Set(p, v); v == 0 {
+			delete(want[i], p)
+		} else {
+			want[i][p] = v
+		}
+		if r.IntN(5000) == 0 {
+			got[i].Clear()
+			clear(want[i])
+		}
+		if p = pickPath(); got[i].Get(p) != want[i][p] || got[i].Len() != len(want[i]) {
+			t.Fatalf("step %d: %s has %d among %d paths, want %d among %d", step, p, got[i].Get(p), got[i].Len(), want[i][p], len(want[i]))
+		}
+		if step%200 != 0 {
+			continue
+		}
+		if !maps.Equal(maps.Collect(got[i].All()), want[i]) {
+			t.Fatalf("step %d: All yields other values", step)
+		}
+		dir, below, children := path.Dir(string(p)), map[names.Path]bool{}, map[names.Path]bool{}
+		for _, m := range want {
+			for p := range m {
+				for at := string(p); at != "." && (dir == "." || strings.HasPrefix(at, dir+"/")); at = path.Dir(at) {
+					if below[names.Path(at)] = true; path.Dir(at) == dir {
+						children[names.Path(at)] = true
+					}
+				}
+			}
+		}
+		if got := slices.Sorted(tree.Below(names.Path(dir))); !slices.Equal(got, slices.Sorted(maps.Keys(below))) {
+			t.Fatalf("step %d: below %s: %q, want %v", step, dir, got, below)
+		}
+		if got := slices.Sorted(tree.Children(names.Path(dir))); !slices.Equal(got, slices.Sorted(maps.Keys(children))) {
+			t.Fatalf("step %d: in %s: %q, want %v", step, dir, got, children)
+		}
+	}
+	for _, m := range got {
+		for p := range m.All() {
+			m.Set(p, 0)
+		}
+	}
+	if len(tree.numbers) != 1 {
+		t.Errorf("the tree of empty maps has %d paths, want only the root", len(tree.numbers))
+	}
+}
