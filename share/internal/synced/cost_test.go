@@ -1,7 +1,9 @@
 package synced_test
 
 import (
+	"bytes"
 	"fmt"
+	"path/filepath"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/internal/synced/pathtree"
@@ -50,6 +52,27 @@ func TestChangeVisitsFewFiles(t *testing.T) {
 		}
 		if t.Logf("%s: %d visits", what, visits); visits >= count {
 			t.Errorf("%s visits %d paths on two devices with %d files", what, visits, count)
+		}
+	}
+}
+
+func TestStartRewritesNoJournal(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	ann.stop()
+	journals, err := filepath.Glob(filepath.Join(ann.home, "synced", "*.journal"))
+	must(t, err)
+	before := map[string][]byte{}
+	for _, path := range []string{journals[0], ann.path(".p2pshare-old/.sync")} {
+		before[path], err = readFile(path)
+		must(t, err)
+	}
+	ann.start()
+	ann.write(tree{"1": "edited"})
+	awaitFiles(t, with(filler, tree{"1": "edited"}), ann, bob)
+	for path, start := range before {
+		if now, err := readFile(path); err != nil || !bytes.HasPrefix(now, start) || len(now) == len(start) {
+			t.Errorf("the edit was not appended to %s (%v)", path, err)
 		}
 	}
 }

@@ -57,9 +57,9 @@ func (f *folder) loadStateIfNeeded(root *os.Root) error {
 		if loaded == nil && f.inFolder.Fault == nil {
 			f.inFolder.Failed, f.journalGone = time.Now(), true // the user may be deleting the folder, which a new file would prevent
 		} else if loaded != nil {
-			f.inHome.CheckFile(f.home, f.id)
+			f.inHome.ResumeIfEqual(f.home, f.id, loaded)
 			last := f.inHome.ReadLastCommit(f.home)
-			f.restored, f.inHome.Current = loaded.Commit < last, false
+			f.restored = loaded.Commit < last
 			loaded.Commit = max(loaded.Commit, last)
 		}
 	}

@@ -105,3 +105,40 @@ func TestLinesWithoutCommitAreNotKeptInMemory(t *testing.T) {
 		t.Errorf("state = %v, with %d bytes allocated for each line; a growing slice needs five times the size of a line", s, each)
 	}
 }
+
+func TestOnlyAnEqualJournalIsResumed(t *testing.T) {
+	root, err := os.OpenRoot(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer root.Close()
+	storeState := func(name string, change func(*state.Folder)) {
+		s, j := state.New(), &state.Journal{Name: name}
+		s.Run = 1
+		for staged := range uint64(2) {
+			s.Enter(".git/index", index.Version{ID: content.ID{1, byte(staged)}, Staged: 1 + staged})
+			s.SetLocalFile(".git/index", state.LocalFile{ID: content.ID{1, byte(staged)}})
+		}
+		s.Enter("a", index.Version{ID: content.ID{1}})
+		if change(s); j.StoreState(root, "folder", s) != nil {
+			t.Fatal("the journal can't be written")
+		}
+	}
+	storeState("first", func(*state.Folder) {})
+	for difference, change := range map[string]func(*state.Folder){
+		"":              func(*state.Folder) {},
+		"a version":     func(s *state.Folder) { s.Put("a", index.Version{Stamp: s.Get("a").Stamp}) },
+		"a record":      func(s *state.Folder) { s.SetLocalFile("a", state.LocalFile{ID: content.ID{1}}) },
+		"one more path": func(s *state.Folder) { s.SetLocalFile("b", state.LocalFile{ID: content.ID{1}}) },
+		"one path less": func(s *state.Folder) { s.Put("a", index.Version{}) },
+		"a stamp":       func(s *state.Folder) { s.Known[2] = 1 },
+		"a deletion":    func(s *state.Folder) { s.Forgot[1] = 1 },
+		"the commit":    func(s *state.Folder) { s.Commit = 2 },
+	} {
+		storeState("second", change)
+		j := &state.Journal{Name: "second"}
+		if j.ResumeIfEqual(root, "folder", (&state.Journal{Name: "first"}).LoadState(root, "folder")); j.Current != (difference == "") {
+			t.Errorf("a journal that differs in %q is resumed: %t", difference, j.Current)
+		}
+	}
+}

@@ -22,6 +22,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/pathtree"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -155,32 +156,67 @@ func newCommitLine(commit int64, sum uint32) JournalLine {
 
 // LoadState returns the state after the last commit, or nil if the journal is missing or can't be used; see CheckFile.
 func (j *Journal) LoadState(root *os.Root, folder string) *Folder {
+	s := New()
+	if !j.readCommitted(root, folder, s.applyLine) {
+		return nil
+	}
+	s.Unsaved.Clear()
+	return s
+}
+
+// ResumeIfEqual is called with a state that was just loaded from the other journal. If this journal has the same state, further
+// changes are appended to it. Otherwise StoreState rewrites it. Equal numbers of commits would prove nothing, because the two
+// journals may come from different backups.
+func (j *Journal) ResumeIfEqual(root *os.Root, folder string, s *Folder) {
+	if j.ReadLastCommit(root) != s.Commit {
+		j.CheckFile(root, folder)
+		j.Current = false
+		return
+	}
+	differs := pathtree.NewMap[bool](s.Tree())
+	defer differs.Clear()
+	for p := range s.listAllPaths {
+		differs.Set(p, true)
+	}
+	j.readCommitted(root, folder, func(l JournalLine) {
+		if l.Path != "" {
+			here := s.Here.Get(l.Path)
+			here.Git.Before = l.Here.Git.Before // loading changes it; see withGitWork
+			differs.Set(l.Path, l.Version != s.Get(l.Path) || l.Here != here)
+		}
+	})
+	j.Current = j.Current && differs.Len() == 0 && maps.Equal(j.stamps.Known, s.Known) && maps.Equal(j.stamps.Forgot, s.Forgot)
+}
+
+// readCommitted calls apply with each line up to the last commit, and reports whether the journal can be used.
+func (j *Journal) readCommitted(root *os.Root, folder string, apply func(JournalLine)) (usable bool) {
 	j.Mark, j.Current, j.Lines = j.ReadMark(root, folder), false, 0
 	committed := j.CheckFile(root, folder)
 	if committed == 0 {
-		return nil
+		return false
 	}
 	f, _, err := inuse.OpenFile(root, j.Name)
 	if err != nil {
-		return nil
+		return false
 	}
 	defer f.Close()
-	s, in := New(), wire.NewLineReader(f)
+	stamps, in := index.News{Known: index.Known{}, Forgot: index.Known{}}, wire.NewLineReader(f)
 	for offset := int64(0); ; j.Lines++ {
 		text, err := wire.ReadLine(in)
 		if offset >= committed && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
-			j.Current, j.stamps = err == io.EOF && offset == committed, s.copyStamps()
-			s.Unsaved.Clear()
-			return s
+			j.Current, j.stamps = err == io.EOF && offset == committed, stamps
+			return true
 		}
 		offset += int64(len(text)) + 1
 		l, valid := decodeJournalLine(text)
 		if !valid || offset > committed && l.CRC != nil {
 			j.Fault = ErrDamaged
-			return nil
+			return false
 		}
 		if offset <= committed {
-			s.applyLine(l)
+			stamps.Known.Add(l.Known...)
+			stamps.Forgot.Add(l.Forgot...)
+			apply(l)
 		}
 	}
 }
