@@ -38,6 +38,9 @@ const (
 	// tidyEvery is how often old versions and the versions of deletions expire, and deletionsFor how long the latter stay.
 	tidyEvery    = time.Hour
 	deletionsFor = 90 * 24 * time.Hour
+	// Of more than deletionsMax deletions, the oldest stay only for surplusFor. That is long enough for the devices that are online.
+	deletionsMax = 100_000
+	surplusFor   = 24 * time.Hour
 	// jumpMin is the smallest jump of the clock that begins a new run. A virtual machine may have been set back to a snapshot.
 	jumpMin = time.Minute
 )
@@ -352,10 +355,15 @@ func (f *folder) expireOld(root *os.Root) {
 	other := findOtherSyncProgram(f.dir)
 	f.withLock(func() {
 		f.record.AlsoSyncedBy = other
-		f.state.ForgetDeletions(time.Now().Add(-deletionsFor).UnixNano())
+		forgetOldDeletions(f.state.Index, time.Now())
 		f.record.OldVersions = cloneOld(f.old)
 		f.saveRecord()
 	})
+}
+
+func forgetOldDeletions(x *index.Index, now time.Time) {
+	surplus := min(x.FindTimeOfDeletion(deletionsMax), now.Add(-surplusFor).UnixNano())
+	x.ForgetDeletions(max(surplus, now.Add(-deletionsFor).UnixNano()))
 }
 
 // deleteOldVersionsIfFull deletes the oldest old versions after the disk was too full for the journal.

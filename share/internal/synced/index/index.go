@@ -218,3 +218,18 @@ func (x *Index) ForgetDeletions(before int64) {
 		}
 	}
 }
+
+// FindTimeOfDeletion returns the time of the n-th newest deletion, or 0 if there are fewer.
+func (x *Index) FindTimeOfDeletion(n int) int64 {
+	var times []int64
+	for _, v := range x.All() {
+		if v.ID.IsZero() {
+			times = append(times, v.Time)
+		}
+	}
+	if len(times) < n {
+		return 0
+	}
+	slices.Sort(times)
+	return times[len(times)-n]
+}
