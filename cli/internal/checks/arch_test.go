@@ -86,14 +86,15 @@ share/internal/synced/index <- share/internal/synced/pathtree share/names share/
 share/internal/synced/gitfile <-
 share/internal/synced/stignore <- share/names
 share/internal/synced/members <- node
-share/internal/synced/messages <- share/internal/synced/index share/internal/synced/members share/internal/disk share/internal/wire share/content share/names node
+share/internal/synced/plainjson <- share/internal/synced/index share/content
+share/internal/synced/messages <- share/internal/synced/plainjson share/internal/synced/index share/internal/synced/members share/internal/disk share/internal/wire share/content share/names node
 share/internal/synced/inuse <- share/internal/synced/index share/internal/disk share/report
 share/internal/synced/excludes <- share/internal/synced/stignore share/internal/disk share/report
 share/internal/synced/renames <- share/internal/synced/index share/names
 share/internal/synced/modes <- share/internal/synced/index
 share/internal/synced/problems <- share/internal/disk share/names share/report
 share/internal/synced/kept <- share/internal/disk share/internal/placing share/names
-share/internal/synced/state <- share/internal/synced/pathtree share/internal/synced/excludes share/internal/synced/index share/internal/synced/inuse share/internal/synced/messages share/internal/synced/modes share/internal/catalog share/internal/disk share/internal/wire share/content share/names share/report node
+share/internal/synced/state <- share/internal/synced/plainjson share/internal/synced/pathtree share/internal/synced/excludes share/internal/synced/index share/internal/synced/inuse share/internal/synced/messages share/internal/synced/modes share/internal/catalog share/internal/disk share/internal/wire share/content share/names share/report node
 share/internal/synced  <- share/internal/synced/members share/internal/synced/messages share/internal/synced/inuse share/internal/synced/excludes share/internal/synced/renames share/internal/synced/modes share/internal/synced/problems share/internal/synced/kept share/internal/synced/state share/internal/synced/index share/internal/synced/gitfile share/internal/synced/stignore share/internal/placing share/internal/download share/internal/fetch share/internal/saving share/internal/watch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content node node/errno node/patience
 share/internal/sealing <- share/seal share/internal/disk share/report share/names node
 share                  <- share/internal/synced share/internal/download share/seal share/internal/sealing share/internal/follow share/internal/reader share/internal/search share/internal/resolve share/internal/offer share/internal/replicas share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node share/internal/watch share/internal/publish share/internal/access share/internal/local share/internal/serve share/internal/add node/patience node/errno

@@ -6,6 +6,7 @@ package messages
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/synced/plainjson"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -118,14 +120,14 @@ func NewConn(s network.Stream) *Conn {
 
 // WriteMessage sends a message, with those changes of m that the other device may lack.
 func (c *Conn) WriteMessage(end Summary, m members.Set, news index.News) (err error) {
-	out := bufio.NewWriter(c)
+	out := bufio.NewWriter(timedStream{c.Stream})
 	write := func(l Line) {
 		unknown := ""
 		if l.Version != nil {
 			unknown = l.Version.Unknown
 		}
 		if err == nil {
-			err = cmp.Or(c.SetWriteDeadline(time.Now().Add(LineWait)), WriteLine(out, l, unknown))
+			err = WriteLine(out, l, unknown)
 		}
 	}
 	for _, change := range m.Changes {
@@ -142,12 +144,28 @@ func (c *Conn) WriteMessage(end Summary, m members.Set, news index.News) (err er
 		c.sent.Forgot.Add(stamps...)
 		write(Line{Forgot: stamps})
 	}
+	var plain []byte
 	for p, v := range news.Versions.All() {
-		write(Line{Path: p, Version: &v})
+		if plainjson.IsPlain(v) {
+			plain = appendPlainLine(plain[:0], p, v)
+			out.Write(plain) // Flush returns the error
+		} else {
+			write(Line{Path: p, Version: new(v)})
+		}
 	}
 	end.Complete = news.Complete
 	write(Line{End: &end})
 	return cmp.Or(err, out.Flush())
+}
+
+// timedStream gives each write a deadline.
+type timedStream struct{ network.Stream }
+
+func (s timedStream) Write(b []byte) (int, error) {
+	if err := s.SetWriteDeadline(time.Now().Add(LineWait)); err != nil {
+		return 0, err
+	}
+	return s.Stream.Write(b)
 }
 
 // ReadMessage reads and checks a message that has at most the given number of versions. It returns a refusal as its error.
@@ -190,17 +208,26 @@ var ErrMalformed = errors.New("it sends an invalid message")
 
 // ReadLine reads one line. It checks the size and the JSON, but not the values.
 func (c *Conn) ReadLine() (l Line, err error) {
-	if err := c.SetReadDeadline(time.Now().Add(LineWait)); err != nil {
-		return l, err
+	if buffered, _ := c.in.Peek(c.in.Buffered()); bytes.IndexByte(buffered, '\n') < 0 { // only then the line has to be awaited
+		if err := c.SetReadDeadline(time.Now().Add(LineWait)); err != nil {
+			return l, err
+		}
 	}
 	text, err := wire.ReadLine(c.in)
 	if c.read += int64(len(text)); c.read > answerBytesMax || c.read > helloBytesMax && !c.Admitted && !c.Familiar {
 		return l, ErrMalformed
 	}
-	if err == nil {
-		err = node.DecodeStrict(text, &l)
+	if err != nil {
+		return l, err
 	}
-	if err == nil && l.Version != nil {
+	if plain, ok := decodePlainLine(text); ok {
+		return plain, nil
+	}
+	return decodeLine(text)
+}
+
+func decodeLine(text []byte) (l Line, err error) {
+	if err = node.DecodeStrict(text, &l); err == nil && l.Version != nil {
 		l.Version.Unknown, err = FindUnknownFields(text)
 	}
 	return l, err

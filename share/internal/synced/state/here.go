@@ -40,12 +40,20 @@ func (l *LocalFiles) unpack(p names.Path, u usualFields) LocalFile {
 	if u.rare {
 		return l.rare[p]
 	}
+	return u.unpack()
+}
+
+func (u usualFields) unpack() LocalFile {
 	return LocalFile{ID: u.id, Identity: u.identity, Mode: u.mode, DiskMode: u.diskMode, Executable: u.executable, SeemExecutable: u.seemExecutable, Own: u.own}
 }
 
+func packLocalFile(f LocalFile) usualFields {
+	return usualFields{id: f.ID, identity: f.Identity, mode: f.Mode, diskMode: f.DiskMode, executable: f.Executable, seemExecutable: f.SeemExecutable, own: f.Own}
+}
+
 func (l *LocalFiles) set(p names.Path, f LocalFile) {
-	u := usualFields{id: f.ID, identity: f.Identity, mode: f.Mode, diskMode: f.DiskMode, executable: f.Executable, seemExecutable: f.SeemExecutable, own: f.Own}
-	if u.rare = l.unpack(p, u) != f; u.rare {
+	u := packLocalFile(f)
+	if u.rare = u.unpack() != f; u.rare {
 		l.rare[p] = f
 	} else {
 		delete(l.rare, p)

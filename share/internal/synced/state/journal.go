@@ -222,11 +222,18 @@ func (j *Journal) readCommitted(root *os.Root, folder string, apply func(Journal
 }
 
 func decodeJournalLine(text []byte) (l JournalLine, valid bool) {
+	if l, valid = decodePlainLine(text); !valid {
+		l, valid = decodeAnyLine(text)
+	}
+	return l, valid && (l.Path == "" || isValidJournalLine(l))
+}
+
+func decodeAnyLine(text []byte) (l JournalLine, valid bool) {
 	err := json.Unmarshal(text, &l)
 	if err == nil && l.Version != (index.Version{}) {
 		l.Version.Unknown, err = messages.FindUnknownFields(text)
 	}
-	return l, err == nil && (l.Path == "" || isValidJournalLine(l))
+	return l, err == nil
 }
 
 // ReadLastCommit returns the number of the commit with which the file ends, or 0.
@@ -245,9 +252,15 @@ func (j *Journal) ReadLastCommit(root *os.Root) int64 {
 
 // isValidJournalLine checks a line, because anybody may have written the journal on a removable disk.
 func isValidJournalLine(l JournalLine) bool {
-	_, badName := names.ParseName(l.Here.Name)
-	return messages.IsValidPath(l.Path) && (l.Version == index.Version{} || messages.IsValidEntry(l.Path, l.Version)) &&
-		(l.Here.Name == "" || badName == nil && !disk.HasPartialName(l.Here.Name))
+	if l.Here.Name != "" {
+		if _, err := names.ParseName(l.Here.Name); err != nil || disk.HasPartialName(l.Here.Name) {
+			return false
+		}
+	}
+	if l.Version == (index.Version{}) {
+		return messages.IsValidPath(l.Path)
+	}
+	return messages.IsValidEntry(l.Path, l.Version)
 }
 
 func (s *Folder) applyLine(l JournalLine) {
@@ -343,8 +356,16 @@ func (j *Journal) appendCommit(f *os.File, s *Folder, paths iter.Seq[names.Path]
 	for _, l := range head {
 		write(l)
 	}
+	plain := make([]byte, 0, 1<<10)
 	for p := range paths {
-		if write(JournalLine{Path: p, Version: s.Get(p), Here: s.Here.Get(p)}); err != nil {
+		v, here := s.Get(p), s.Here.Get(p)
+		if text, ok := appendPlainLine(plain, p, v, here); ok && err == nil {
+			lines++
+			_, err = summed.Write(text)
+		} else {
+			write(JournalLine{Path: p, Version: v, Here: here})
+		}
+		if err != nil {
 			return err
 		}
 	}
