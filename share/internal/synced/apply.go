@@ -132,7 +132,7 @@ func (u *update) isIncluded(p names.Path, id content.ID) bool {
 func (u *update) mustWait(p names.Path) bool {
 	_, asked := u.vanished.asked[p]
 	_, restored := u.restoredFiles[p]
-	return asked && u.state.Get(p).ID == u.state.Here.Get(p).ID || restored || u.readings.has(u.state.FindLocalPath(p))
+	return asked && u.state.Get(p).ID == u.state.Here.Get(p).ID || restored || u.readings.Has(u.state.FindLocalPath(p))
 }
 
 // carryOut renames directories, and then saves and removes entries. It returns the differences that the renames have left.

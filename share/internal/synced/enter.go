@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
+	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
 	"github.com/p2pshare/p2pshare/share/internal/synced/renames"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -83,7 +84,7 @@ func (s *scan) enterChanges(whole bool) error {
 	}
 	s.verified, s.restored = s.verified || whole, false
 	s.compared = true
-	if err := s.startReader(s.ctx, s.root); err != nil || !s.getRecord().Joining || s.readings.areRunning() {
+	if err := s.startReader(s.ctx, s.root); err != nil || !s.getRecord().Joining || !s.readings.IsEmpty() {
 		return err
 	}
 	s.mu.Lock()
@@ -178,7 +179,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 	for _, e := range s.found {
 		if index.IsFile(e.now.ID) {
 			arrived[e.now.ID], files[e.path] = true, true
-		} else if e.unread == errReading && s.state.Here.Get(e.path).ID.IsZero() {
+		} else if e.unread == readings.ErrReading && s.state.Here.Get(e.path).ID.IsZero() {
 			unread.Add(e.path, true)
 		}
 	}

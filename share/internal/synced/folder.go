@@ -21,6 +21,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/kept"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -93,7 +94,8 @@ type loopFields struct {
 
 	modes modeProbe
 
-	readings  *readings
+	readings  *readings.Queue
+	readers   *sync.WaitGroup
 	downloads *downloads
 	answering Answer // the user's answer that this update applies
 
@@ -135,14 +137,14 @@ type delivery struct {
 func (f *folder) keepInSync(ctx context.Context) {
 	f.loopFields = loopFields{tree: watch.NewTree(f.dir), inFolder: state.Journal{Name: state.JournalInFolder}, inHome: state.Journal{Name: f.id + journalSuffix},
 		rescan: map[string]bool{}, late: map[string]bool{}, unscanned: map[string]report.Problem{}, unapplied: new(report.Problems), looked: time.Now(),
-		readings: new(readings), downloads: newDownloads()}
+		readings: new(readings.Queue), readers: new(sync.WaitGroup), downloads: newDownloads()}
 	f.withLock(func() { f.old, f.watched = cloneOld(f.record.OldVersions), f.tree })
 	var running sync.WaitGroup
 	running.Go(func() { f.tree.Run(ctx) })
 	running.Go(func() { f.keepPullingAll(ctx) })
 	f.keepUpdated(ctx)
 	f.downloads.stop()
-	f.readings.running.Wait()
+	f.readers.Wait()
 	running.Wait()
 	f.withLock(func() {
 		f.record.OldVersions = cloneOld(f.old)
@@ -260,7 +262,7 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 func (f *folder) isApplyDue() bool { return !f.applyAt.IsZero() && !time.Now().Before(f.applyAt) }
 
 // isWorking reports whether files are read or downloaded beside the loop.
-func (f *folder) isWorking() bool { return len(f.downloads.jobs) > 0 || f.readings.areRunning() }
+func (f *folder) isWorking() bool { return len(f.downloads.jobs) > 0 || !f.readings.IsEmpty() }
 
 // openRootAndLoadState opens the folder, and loads the state if necessary. The caller closes the root, even
 // after an error.

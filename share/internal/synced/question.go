@@ -146,7 +146,7 @@ func (s *scan) forgetEnteredAnswers() {
 	maps.DeleteFunc(v.answered, func(p names.Path, _ Answer) bool {
 		local := s.state.FindLocalPath(p)
 		_, held := s.unscanned[local]
-		return !held && !s.readings.has(local) && !index.IsAtOrBelowAny(local, s.rescan)
+		return !held && !s.readings.Has(local) && !index.IsAtOrBelowAny(local, s.rescan)
 	})
 	s.setQuestionPending(len(v.asked) > 0 || v.isRestoring())
 }

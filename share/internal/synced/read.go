@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -29,7 +30,7 @@ func (s *scan) hashAndShareFound() error {
 		if e.info.IsDir() {
 			e.now.ID = index.Dir
 		} else if file, err := s.lookUpOrHashFile(e, moved); err != nil {
-			e.unread, waiting[e.local] = err, err == errReading
+			e.unread, waiting[e.local] = err, err == readings.ErrReading
 			s.reportProblem(e.local, err)
 		} else {
 			e.now.ID, e.now.Identity, batch = file.Record.ID, file.Record.Identity, append(batch, file)
@@ -41,7 +42,7 @@ func (s *scan) hashAndShareFound() error {
 			batch = nil
 		}
 	}
-	s.readings.forget(func(local string) bool { return !waiting[local] && index.IsAtOrBelowAny(local, s.scope) })
+	s.readings.Forget(s.scope, waiting)
 	fsyncFiles(s.root, s.read.recent)
 	return s.ctx.Err()
 }
@@ -88,10 +89,10 @@ func (f *folder) shareFiles(ctx context.Context, files []catalog.HashedFile) err
 	return disk.NoSpace(placing.ShareFiles(ctx, files, func(files []catalog.HashedFile) error { return f.syncer.Catalog.ChangeSynced(f.key, files, nil) }))
 }
 
-// lookUpOrHashFile hashes a file, unless it was only moved, or was hashed before. If that would take long, it returns errReading.
+// lookUpOrHashFile hashes a file, unless it was only moved, or was hashed before. If that would take long, it returns readings.ErrReading.
 func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID) (catalog.HashedFile, error) {
 	now := disk.IdentityOf(e.info)
-	if file, ok, err := s.readings.take(e.local, now); ok {
+	if file, ok, err := s.readings.Take(e.local, now); ok {
 		return file, err
 	}
 	file := catalog.HashedFile{Path: s.makeAbsolute(e.local), Record: catalog.FileRecord{Identity: now}}
@@ -110,8 +111,8 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 				return file, err
 			}
 		}
-		s.readings.add(e.local, now)
-		return file, errReading
+		s.readings.Add(&readings.File{Local: e.local, Found: now})
+		return file, readings.ErrReading
 	}
 	file, err := s.hashFound(e)
 	if err != nil {

@@ -140,7 +140,7 @@ func (f *folder) reportUpdateResult(err error) {
 	s := &f.status
 	s.Missing, s.Held, s.Problems, s.ProblemCount = f.missing, held.Count, listed.First, listed.Count
 	s.ScanEvery = int64(f.polledEvery / time.Second)
-	f.settled, f.working, f.reads = err == nil && !due && len(f.downloads.jobs) == 0, false, f.readings.areRunning()
+	f.settled, f.working, f.reads = err == nil && !due && len(f.downloads.jobs) == 0, false, !f.readings.IsEmpty()
 	switch {
 	case asked != nil && f.answer == "":
 		s.State, s.Err = report.FollowAsking, asked

@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
+	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -128,7 +129,7 @@ func (s *scan) mayHaveChanged(at place, was state.LocalFile) bool {
 	if !s.verified {
 		s.countRewrite(at, was.Identity)
 	}
-	if chmod || !placing.IsSame(was.Identity, now) || s.scope[at.local] && now.Settable() || s.readings.has(at.local) {
+	if chmod || !placing.IsSame(was.Identity, now) || s.scope[at.local] && now.Settable() || s.readings.Has(at.local) {
 		return true
 	}
 	if s.verified && !s.unshared[at.local] {
@@ -141,11 +142,11 @@ func (s *scan) mayHaveChanged(at place, was state.LocalFile) bool {
 // reportProblem records why the entry at a local path is not synced. An entry that may become usable without a notification
 // is scanned again soon.
 func (s *scan) reportProblem(local string, err error) {
-	if err != errReading {
+	if err != readings.ErrReading {
 		s.unscanned[local] = problems.Describe(local, err)
 	}
-	if err == errReading || errors.Is(err, inuse.ErrInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, problems.ErrNoRules) {
-		if err != errReading { // see scheduleReadings
+	if err == readings.ErrReading || errors.Is(err, inuse.ErrInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, problems.ErrNoRules) {
+		if err != readings.ErrReading { // see scheduleReadings
 			s.rescan[local] = s.scope[local]
 		}
 		if s.predatesJoin(local) {
