@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/synced/pathtree"
 )
 
@@ -74,5 +76,25 @@ func TestStartRewritesNoJournal(t *testing.T) {
 		if now, err := readFile(path); err != nil || !bytes.HasPrefix(now, start) || len(now) == len(start) {
 			t.Errorf("the edit was not appended to %s (%v)", path, err)
 		}
+	}
+}
+
+// The folder has more files than a scan keeps in full, and than a part of the index has.
+func TestLargeFolderIsSentAndRenamed(t *testing.T) {
+	testset.Long(t, "it syncs 7,000 files")
+	t.Parallel()
+	before, after := tree{}, tree{}
+	for local, text := range makeManyFiles(7000) {
+		before["before/"+local], after["after/"+local] = text, text
+	}
+	ann := newDevice(t, "ann", before)
+	ann.invite()
+	ann.awaitStatus("all files", func(s share.Synced) bool { return s.Files == 7000 })
+	bob := newDevice(t, "bob", nil)
+	bob.join(ann, share.SyncOptions{})
+	awaitFiles(t, before, ann, bob)
+	ann.rename("before", "after")
+	if awaitFiles(t, after, ann, bob); bob.listOld() != "" {
+		t.Errorf("the rename has left old versions: %.200s", bob.listOld())
 	}
 }

@@ -55,7 +55,7 @@ func (s *scan) enterChanges(whole bool) error {
 			s.enterFound(e, inIndex)
 		}
 		if s.joining || len(s.skipped) > 0 { // the news have arrived before these files were known
-			s.reclaimGivenUp(s.state.All())
+			s.reclaimGivenUp(s.state.GivenUp())
 		}
 		s.enterFolderMode()
 		if entered = s.state.Known[s.state.Run] != before; entered {

@@ -130,8 +130,8 @@ func (f *folder) listLost() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var lost []names.Path
-	for p := range f.state.GivenUp() {
-		if v := f.state.Get(p); v.Time > f.record.LostSeen {
+	for p, v := range f.state.GivenUp() {
+		if v.GivenUp && v.Time > f.record.LostSeen {
 			lost, f.lostAt = append(lost, p), max(f.lostAt, v.Time)
 		}
 	}

@@ -42,6 +42,12 @@ func (s *scan) hashAndShareFound() error {
 			batch = nil
 		}
 	}
+	for _, e := range s.surplus {
+		if waiting[e.file.Local] = true; !s.readings.Has(e.file.Local) {
+			s.readings.Add(e.file)
+		}
+		s.reportProblem(e.file.Local, readings.ErrReading)
+	}
 	s.readings.Forget(s.scope, waiting)
 	fsyncFiles(s.root, s.read.recent)
 	return s.ctx.Err()

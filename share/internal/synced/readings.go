@@ -5,8 +5,13 @@ import (
 	"os"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
+	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -21,6 +26,38 @@ const (
 	// resultsMax is the number of results that one scan takes.
 	resultsMax = 4000
 )
+
+// surplusFile is a new small file of a scan that has found foundMax others already. It would be read beside the loop in any case,
+// so the scan keeps only a fifth of a foundFile.
+type surplusFile struct {
+	file   *readings.File
+	path   names.Path
+	unsure bool
+}
+
+const foundMax = quickFiles + resultsMax
+
+// addToSurplus reports whether it has taken an entry that would otherwise be added to s.found.
+func (s *scan) addToSurplus(at place, was state.LocalFile) bool {
+	_, named := s.scope[at.local]
+	if len(s.found) < foundMax || named || was != (state.LocalFile{}) || at.info.IsDir() || at.info.Size() > quickFileBytes || s.wasHeld[at.local] || excludes.IsIgnoreFile(at.local) {
+		return false
+	}
+	s.surplus = append(s.surplus, surplusFile{&readings.File{Local: at.local, Found: disk.IdentityOf(at.info)}, at.path, at.unsure})
+	return true
+}
+
+// moveSurplusToFound is called if files are gone, because any new file may be one of them under another name.
+func (s *scan) moveSurplusToFound() {
+	for _, e := range s.surplus {
+		if info, err := disk.LstatIn(s.root, e.file.Local); err == nil && osfile.IsRegular(info) {
+			s.found = append(s.found, &foundFile{place: place{path: e.path, local: e.file.Local, info: info, unsure: e.unsure}})
+		} else {
+			s.reportProblem(e.file.Local, errChangedMeanwhile)
+		}
+	}
+	s.surplus = nil
+}
 
 // scheduleReadings adds the files that were read to the next scan. While deletions wait, it adds all, because any of them may be
 // the successor of a deleted file.

@@ -30,10 +30,11 @@ type scan struct {
 	scope   map[string]bool // the local paths to visit, with all that is below them; see watch.Tree.Take
 	parents map[string]bool // their parent directories
 
-	seen  map[names.Path]bool // exists, and is synced
-	kept  map[names.Path]bool // exists, but is excluded or can't be read, so nothing at or below it is a deletion
-	found []*foundFile
-	gone  []goneFile // children before their parents
+	seen    map[names.Path]bool // exists, and is synced
+	kept    map[names.Path]bool // exists, but is excluded or can't be read, so nothing at or below it is a deletion
+	found   []*foundFile
+	gone    []goneFile // children before their parents
+	surplus []surplusFile
 
 	rootInfo  fs.FileInfo
 	wasHeld   map[string]bool // the paths of the scope that had a problem before
@@ -203,5 +204,8 @@ func (s *scan) findChanges(whole bool) error {
 		}
 	}
 	slices.SortFunc(s.gone, func(a, b goneFile) int { return cmp.Compare(b.path, a.path) })
+	if len(s.gone) > 0 {
+		s.moveSurplusToFound()
+	}
 	return nil
 }

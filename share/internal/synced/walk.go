@@ -107,7 +107,7 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 		return err
 	}
 	s.seen[at.path] = true
-	if s.mayHaveChanged(at, was) {
+	if s.mayHaveChanged(at, was) && !s.addToSurplus(at, was) {
 		s.found = append(s.found, &foundFile{place: at})
 	}
 	if !isDir {

@@ -2,7 +2,6 @@ package index
 
 import (
 	"iter"
-	"maps"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -15,7 +14,7 @@ type lookups struct {
 	byStamp    map[uint64]map[uint64]*stampGroup // by the run, and by the number divided by stampGroupLen
 	copies     map[names.Path]content.ID         // the conflict copies
 	copyCounts map[copyKind]int
-	givenUp    map[names.Path]bool // the paths with Version.GivenUp
+	givenUp    map[names.Path]bool // see GivenUp
 	// unsure has the paths that may have children, although they are no directories. RestoreParents empties it.
 	unsure map[names.Path]bool
 }
@@ -53,7 +52,7 @@ func (x *Index) updateLookups(p names.Path, was, now Version) {
 	if original := findOriginal(p); original != p {
 		x.updateCopies(p, original, now.ID)
 	}
-	if delete(x.givenUp, p); now.GivenUp {
+	if delete(x.givenUp, p); now.GivenUp || !now.Lacks.IsZero() {
 		x.givenUp[p] = true
 	}
 	if was.ID == Dir && now.ID != Dir {
@@ -133,8 +132,16 @@ func (x *Index) listGroupsBeyond(known Known) iter.Seq2[Stamp, []names.Path] {
 	}
 }
 
-// GivenUp yields the paths whose versions have GivenUp set, in no particular order.
-func (x *Index) GivenUp() iter.Seq[names.Path] { return maps.Keys(x.givenUp) }
+// GivenUp yields the versions that have GivenUp or Lacks set, in no particular order. The caller may change the index meanwhile.
+func (x *Index) GivenUp() iter.Seq2[names.Path, Version] {
+	return func(yield func(names.Path, Version) bool) {
+		for p := range x.givenUp {
+			if !yield(p, x.Get(p)) {
+				return
+			}
+		}
+	}
+}
 
 // BelowAny yields the versions below the keys of dirs, each once. The index must not change meanwhile.
 func (x *Index) BelowAny(dirs map[names.Path]bool) iter.Seq2[names.Path, Version] {

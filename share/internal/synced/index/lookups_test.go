@@ -73,7 +73,7 @@ func compareLookups(x, asker *Index) error {
 		if IsFile(v.ID) && findOriginal(p) != p {
 			counts[copyKind{findOriginal(p), v.ID}]++
 		}
-		if v.GivenUp {
+		if v.GivenUp || !v.Lacks.IsZero() {
 			givenUp = append(givenUp, p)
 		}
 	}
@@ -84,8 +84,8 @@ func compareLookups(x, asker *Index) error {
 		return fmt.Errorf("BelowAny yields other versions than %v", below)
 	case !maps.Equal(x.copyCounts, counts):
 		return fmt.Errorf("the copies are %v, want %v", x.copyCounts, counts)
-	case !slices.Equal(slices.Sorted(x.GivenUp()), givenUp):
-		return fmt.Errorf("given up: %q, want %q", slices.Sorted(x.GivenUp()), givenUp)
+	case !slices.Equal(sortPaths(maps.Collect(x.GivenUp())), givenUp):
+		return fmt.Errorf("given up: %q, want %q", sortPaths(maps.Collect(x.GivenUp())), givenUp)
 	}
 	return nil
 }
