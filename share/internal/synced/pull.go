@@ -51,6 +51,28 @@ type device struct {
 	runsPaid time.Time     // see admitRuns
 }
 
+// begunNews are the parts of a device's news that have arrived. They outlast a stream.
+type begunNews struct {
+	index.Parts
+	state *state.Folder // for which they were requested
+	added time.Time
+}
+
+// partsFor is how long the parts are kept while their device is offline.
+const partsFor = 24 * time.Hour
+
+func (b *begunNews) addPart(known index.Known, part index.News) (index.News, error) {
+	news, err := b.Add(known, part)
+	switch b.added = time.Now(); {
+	case err == index.ErrPartsOutdated:
+		return news, messages.ErrBusy
+	case err != nil || max(b.Len(), news.Versions.Len()) > messages.VersionsMax:
+		b.Parts = index.Parts{}
+		return news, messages.ErrMalformed
+	}
+	return news, nil
+}
+
 // lastingErrors are shown beside a device. After other errors, it only counts as offline.
 var lastingErrors = []error{messages.ErrUnknown, messages.ErrMalformed, errTooManyRuns, messages.ErrOutdated, messages.ErrOutdatedHere}
 
@@ -83,10 +105,13 @@ func (f *folder) keepPullingAll(ctx context.Context) {
 }
 
 func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
-	n := f.syncer.Node
+	n, begun := f.syncer.Node, new(begunNews)
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: redialMin, Max: redialMax, Jitter: true}, n.Moved, d.appeared.Next) {
 		changes := len(f.getMembers().Changes)
-		err := f.pullFrom(ctx, p, d)
+		if time.Since(begun.added) > partsFor {
+			*begun = begunNews{}
+		}
+		err := f.pullFrom(ctx, p, d, begun)
 		f.syncer.Log.Debug("a device of a synced folder is offline", "dir", f.dir, "peer", p, "err", err)
 		f.withLock(func() {
 			if _, removed := errors.AsType[messages.RemovedError](err); removed && len(f.members.Changes) != changes {
@@ -112,7 +137,7 @@ func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
 }
 
 // pullFrom asks a device for news whenever it has some, until the stream breaks.
-func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device) error {
+func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device, begun *begunNews) error {
 	var addr peer.AddrInfo
 	f.withLock(func() { addr = d.ToAddrInfo(p) })
 	c, closeConn, err := f.dialAndGreetDevice(ctx, addr)
@@ -136,11 +161,20 @@ func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device) error {
 			if asked != nil && asked == f.state {
 				own, digest = index.News{Known: maps.Clone(asked.Known)}, asked.Digest
 			}
+			if begun.state != asked || !slices.Contains(d.Can, members.CanParts) {
+				*begun = begunNews{state: asked}
+			}
 		})
 		if own.Known == nil {
 			return messages.ErrBusy // the state is not loaded, or was replaced
 		}
-		answer, err := f.askDevice(c, messages.Summary{Op: messages.OpPull, Digest: digest}, own, messages.VersionsMax)
+		answer, err := f.askDevice(c, messages.Summary{Op: messages.OpPull, Digest: digest, Got: begun.Got}, own, messages.VersionsMax)
+		if err == nil {
+			answer.IndexNews, err = begun.addPart(own.Known, answer.IndexNews)
+		}
+		if err == nil && answer.More {
+			continue
+		}
 		if err == nil {
 			err = f.checkNewRuns(d, own.Known, answer.IndexNews.Known)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -62,17 +63,21 @@ func (f *folder) serveDevice(ctx context.Context, c *messages.Conn, request mess
 		}
 	}
 	var served *state.Folder
+	partLen := math.MaxInt
+	if slices.Contains(request.Can, members.CanParts) {
+		partLen = messages.PartVersions
+	}
 	for {
 		if err := f.mergeMembersAndAuthorize(p, request.Members); err != nil {
 			return err
 		}
 		c.Admitted = true
 		changed := f.news.Next()
-		answer, news, err := f.answerRequest(c, request, &served)
+		answer, news, err := f.answerRequest(c, request, partLen, &served)
 		if err == nil && request.Op != messages.OpWait {
 			err = c.WriteMessage(answer, f.getMembers(), news)
 		}
-		if err == nil && request.Op == messages.OpPull {
+		if err == nil && request.Op == messages.OpPull && !news.More {
 			err = awaitChangeAndNotify(ctx, c, changed)
 		}
 		if err == nil {
@@ -86,7 +91,7 @@ func (f *folder) serveDevice(ctx context.Context, c *messages.Conn, request mess
 
 // answerRequest returns the answer to a member. served is the state that earlier answers on this stream came from. If the state
 // was replaced since, the result is messages.ErrBusy.
-func (f *folder) answerRequest(c *messages.Conn, request messages.Message, served **state.Folder) (answer messages.Summary, news index.News, err error) {
+func (f *folder) answerRequest(c *messages.Conn, request messages.Message, partLen int, served **state.Folder) (answer messages.Summary, news index.News, err error) {
 	switch p := c.Conn().RemotePeer(); request.Op {
 	case messages.OpHello:
 		f.storeAddrs(p, request.Addrs)
@@ -108,7 +113,7 @@ func (f *folder) answerRequest(c *messages.Conn, request messages.Message, serve
 		answer.Behind = f.measureProgress().behind
 		answer.Waits, answer.Asks = f.announced.waits, f.announced.asks
 		f.announced.behind = f.announced.behind || answer.Behind
-		return answer, f.state.NewsFor(request.IndexNews.Known, request.Digest), nil
+		return answer, f.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, partLen), nil
 	case request.Op == messages.OpHas && len(request.IDs) <= messages.AskedMax:
 		return messages.Summary{IDs: f.selectPresent(request.IDs)}, index.News{Known: maps.Clone(f.state.Known)}, nil
 	}

@@ -2,6 +2,7 @@ package synced
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // textStream is a stream that reads and writes a buffer.
@@ -80,6 +82,52 @@ func TestStampsAreSentOnce(t *testing.T) {
 		}
 		if m, err := c.ReadMessage(0); err != nil || !maps.Equal(m.IndexNews.Known, known) {
 			t.Errorf("message %d has %d runs (%v), want all", i, len(m.IndexNews.Known), err)
+		}
+	}
+}
+
+// Each part comes on a new stream, and every second stream breaks in the middle of its answer.
+func TestLongAnswerResumesOnANewStream(t *testing.T) {
+	sender, x, begun := index.New(1), index.New(2), new(begunNews)
+	const files = 3 * messages.PartVersions
+	for i := range files {
+		sender.Enter(names.Path(fmt.Sprint(i)), index.Version{ID: content.ID{1}})
+	}
+	received := 0
+	for stream := 0; x.Len() == 0 && stream < 10; stream++ {
+		c, text := openText("")
+		c.WriteMessage(messages.Summary{Op: messages.OpPull, Got: begun.Got}, members.Set{}, index.News{})
+		request, err := c.ReadMessage(0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.WriteMessage(messages.Summary{}, members.Set{}, sender.NewsPartFor(x.Known, x.Digest, request.Got, messages.PartVersions))
+		if stream%2 == 1 {
+			text.Truncate(text.Len() / 2)
+		}
+		answer, err := c.ReadMessage(messages.VersionsMax)
+		if err != nil {
+			continue
+		}
+		received += answer.IndexNews.Versions.Len()
+		if news, err := begun.addPart(x.Known, answer.IndexNews); err != nil {
+			t.Fatal(err)
+		} else if !news.More {
+			x.Learn(news)
+		}
+	}
+	if x.Digest != sender.Digest || received != files {
+		t.Errorf("the index has %d versions after %d have arrived, want %d", x.Len(), received, files)
+	}
+}
+
+func TestPartWithoutProgressIsRefused(t *testing.T) {
+	begun, part := new(begunNews), strings.Replace(validAnswer, `"end":{}`, `"end":{"more":true}`, 1)
+	for _, want := range []error{nil, messages.ErrMalformed} {
+		c, _ := openText(part)
+		answer, _ := c.ReadMessage(1)
+		if _, err := begun.addPart(nil, answer.IndexNews); err != want {
+			t.Errorf("addPart = %v, want %v", err, want)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package index
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/names"
@@ -11,6 +12,7 @@ import (
 type News struct {
 	Versions      Versions // those that the other device does not know
 	Complete      bool     // Versions has the whole index
+	More          bool     // this is only a part, which Parts must put together with the next ones
 	Known, Forgot Known    // of the device that reports
 }
 
@@ -18,17 +20,23 @@ type News struct {
 // a deletion that is forgotten here, or if it knows the same stamps but has other files; see
 // treatDifferencesAsConflicts.
 func (x *Index) NewsFor(known Known, digest uint64) News {
+	return x.NewsPartFor(known, digest, nil, math.MaxInt)
+}
+
+// NewsPartFor is like NewsFor, but ends soon after limit versions, and then sets News.More. got is empty for the first part, and
+// Parts.Got for the others.
+func (x *Index) NewsPartFor(known Known, digest uint64, got Known, limit int) News {
 	n := News{Known: maps.Clone(x.Known), Forgot: maps.Clone(x.Forgot)}
 	n.Complete = !known.Covers(x.Forgot) || digest != x.Digest && maps.Equal(known, x.Known)
-	if !n.Complete && known.Covers(x.Known) {
-		return n
+	if len(got) == 0 && !n.Complete {
+		got = known
 	}
-	if n.Complete {
-		known = nil
-	}
-	for first, paths := range x.listGroupsBeyond(known) {
+	for first, paths := range x.listGroupsBeyond(got) {
+		if n.More = n.Versions.Len() >= limit; n.More {
+			break
+		}
 		for _, p := range paths {
-			if v := x.Get(p); isSameGroup(v.Stamp, first) && (n.Complete || !known.Has(v.Stamp)) {
+			if v := x.Get(p); isSameGroup(v.Stamp, first) && !got.Has(v.Stamp) {
 				n.Versions.Set(p, v)
 			}
 		}
@@ -36,7 +44,7 @@ func (x *Index) NewsFor(known Known, digest uint64) News {
 	return n
 }
 
-// Learn merges the news of another device. n must be one whole result of NewsFor, requested with stamps that x knows. If a part
+// Learn merges the news of another device. n must be one whole result of NewsFor or Parts.Add, requested with stamps that x knows. If a part
 // of it were left out, the missing paths would look like deletions.
 func (x *Index) Learn(n News) {
 	if x.Known.Covers(n.Known) {

@@ -8,10 +8,11 @@ const (
 	CanReadNeeds   = "needs"          // see Change.Needs
 	CanManyChanges = "many_changes"   // accepts more than FirstChangesMax changes of the members
 	CanManyRuns    = "many_runs"      // accepts more than FirstRunsMax runs
+	CanParts       = "index_parts"    // see index.Parts
 )
 
 // Abilities lists all that this release can do.
-var Abilities = []string{canPassFields, CanReadNeeds, CanManyChanges, CanManyRuns}
+var Abilities = []string{canPassFields, CanReadNeeds, CanManyChanges, CanManyRuns, CanParts}
 
 const (
 	// FirstChangesMax and FirstRunsMax are the limits of the first release.

@@ -35,6 +35,7 @@ const (
 	StampsPerLine  = 1000
 	runsMax        = 1_000_000 // in a set of stamps
 	VersionsMax    = 5_000_000 // in one answer
+	PartVersions   = 5000      // from which an answer is split, if the other device can put it together
 	AskedMax       = 500       // content IDs in one request
 	AddrsMax       = 8         // of one device
 )
@@ -54,6 +55,7 @@ type Line struct {
 	Member  *node.Envelope `json:"member,omitempty"`
 	Known   []index.Stamp  `json:"known,omitempty"`
 	Forgot  []index.Stamp  `json:"forgot,omitempty"`
+	Got     []index.Stamp  `json:"got,omitempty"` // see Summary.Got
 	Path    names.Path     `json:"path,omitempty"`
 	Version *index.Version `json:"version,omitempty"`
 	End     *Summary       `json:"end,omitempty"` // the last line
@@ -74,10 +76,13 @@ type Summary struct {
 
 	Digest   uint64 `json:"digest,omitempty,string"` // in OpPull: see index.Index.Digest
 	Complete bool   `json:"complete,omitempty"`      // in its answer: see index.News
+	More     bool   `json:"more,omitempty"`          // in its answer: see index.News
 	Behind   bool   `json:"behind,omitempty"`        // in its answer: the disk lacks changes that the index has
 	Waits    bool   `json:"waits,omitempty"`         // in its answer: changes of the user can't be sent yet
 	Asks     bool   `json:"asks,omitempty"`          // in its answer: changes wait for an answer of the user
 	News     bool   `json:"news,omitempty"`          // in the message after that answer: something has changed; otherwise it is a heartbeat
+
+	Got index.Known `json:"-"` // in OpPull: see index.Parts; it has lines of its own, which count only for this message
 
 	IDs []content.ID `json:"ids,omitempty"` // in OpHas; in its answer: those that the device has
 }
@@ -144,6 +149,9 @@ func (c *Conn) WriteMessage(end Summary, m members.Set, news index.News) (err er
 		c.sent.Forgot.Add(stamps...)
 		write(Line{Forgot: stamps})
 	}
+	for stamps := range slices.Chunk(end.Got.Beyond(nil), StampsPerLine) {
+		write(Line{Got: stamps})
+	}
 	var plain []byte
 	for p, v := range news.Versions.All() {
 		if plainjson.IsPlain(v) {
@@ -153,7 +161,7 @@ func (c *Conn) WriteMessage(end Summary, m members.Set, news index.News) (err er
 			write(Line{Path: p, Version: new(v)})
 		}
 	}
-	end.Complete = news.Complete
+	end.Complete, end.More = news.Complete, news.More
 	write(Line{End: &end})
 	return cmp.Or(err, out.Flush())
 }
@@ -171,7 +179,8 @@ func (s timedStream) Write(b []byte) (int, error) {
 // ReadMessage reads and checks a message that has at most the given number of versions. It returns a refusal as its error.
 func (c *Conn) ReadMessage(versions int) (m Message, err error) {
 	c.read = 0
-	for range versions + members.AllChangesMax + 2*runsMax/StampsPerLine + 1 {
+	got := index.Known{}
+	for range versions + members.AllChangesMax + 3*runsMax/StampsPerLine + 1 {
 		l, err := c.ReadLine()
 		switch {
 		case err != nil:
@@ -184,11 +193,12 @@ func (c *Conn) ReadMessage(versions int) (m Message, err error) {
 			return m, ErrMalformed
 		case l.End != nil:
 			m.Summary = *l.End
+			m.Got, m.IndexNews.More = got, m.More
 			m.IndexNews.Complete, m.IndexNews.Known, m.IndexNews.Forgot = m.Complete, maps.Clone(c.got.Known), maps.Clone(c.got.Forgot)
 			return m, nil
 		case l.Member != nil && len(m.Members) < members.AllChangesMax && len(l.Member.Content) <= members.ChangeBytesMax:
 			m.Members, c.exchanged[members.IdentifyChange(*l.Member)] = append(m.Members, *l.Member), true
-		case l.Member != nil || !c.Admitted || len(c.got.Known) > runsMax || len(c.got.Forgot) > runsMax:
+		case l.Member != nil || !c.Admitted || len(c.got.Known) > runsMax || len(c.got.Forgot) > runsMax || len(got) > runsMax:
 			return m, ErrMalformed
 		case l.Version != nil:
 			if m.IndexNews.Versions.Len() == versions || !IsValidEntry(l.Path, *l.Version) || !c.got.Known.Has(l.Version.Stamp) {
@@ -198,6 +208,7 @@ func (c *Conn) ReadMessage(versions int) (m Message, err error) {
 		default:
 			c.got.Known.Add(l.Known...)
 			c.got.Forgot.Add(l.Forgot...)
+			got.Add(l.Got...)
 		}
 	}
 	return m, ErrMalformed
