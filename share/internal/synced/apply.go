@@ -63,7 +63,7 @@ func (f *folder) newUpdate(root *os.Root) *update {
 // are counted in f.missing, and are tried again later.
 func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 	u, d := f.newUpdate(root), f.downloads
-	if len(d.failed) > 0 && !time.Now().Before(d.retryAt) {
+	if len(d.failed) > 0 && !time.Now().Before(d.retryAt) && (f.backlog.known == nil || len(d.failed) < downloadsMax) { // or some would never be tried
 		clear(d.failed)
 		clear(d.problems)
 	}
@@ -76,6 +76,7 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 		gone, wanted, err = u.carryOut(ctx, gone, wanted)
 	}
 	f.missing, f.fromBackup, f.applyAt = int64(len(gone)+len(wanted))-u.done, int(u.restoredFiles.countLost()), time.Time{}
+	f.backlog.restUntil = time.Now().Add(time.Duration(f.missing) * restPerFile)
 	f.unapplied, f.succeeded, f.firstUnavailable = &u.Problems, u.succeeded, ""
 	for p := range u.unavailable {
 		f.firstUnavailable = min(cmp.Or(f.firstUnavailable, p), p)
@@ -167,6 +168,7 @@ func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.
 	if err := u.removeEntries(ctx, first, awaited{}); err != nil && ctx.Err() == nil {
 		return err
 	}
+	unclaimed, postponed := u.postponeSurplus(unclaimed)
 	placingCtx := ctx
 	if len(u.Leaving) > 0 { // renamed files are among the old versions now, and must not stay there if the user stops syncing
 		placingCtx = context.WithoutCancel(ctx)
@@ -179,6 +181,11 @@ func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.
 	}
 	if len(last) == 0 {
 		return nil
+	}
+	for _, p := range postponed {
+		if len(u.tooLarge) > 0 { // the disk is full for these as well
+			u.tooLarge[p] = true
+		}
 	}
 	return u.removeEntries(ctx, last, u.collectAwaited(wanted))
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/synced"
 	"github.com/p2pshare/p2pshare/share/internal/synced/pathtree"
 )
 
@@ -97,4 +98,9 @@ func TestLargeFolderIsSentAndRenamed(t *testing.T) {
 	if awaitFiles(t, after, ann, bob); bob.listOld() != "" {
 		t.Errorf("the rename has left old versions: %.200s", bob.listOld())
 	}
+}
+
+func TestPostponedFilesArrive(t *testing.T) {
+	synced.LimitDownloads(t, 70)
+	startPair(t, makeManyFiles(400))
 }

@@ -15,6 +15,7 @@
 //	question.go, backup.go holds some of them back if most files have vanished, or a backup was restored
 //	apply.go               makes the disk like the index, with package placing
 //	download.go            downloads beside the loop
+//	backlog.go             limits the time and memory that a large number of missing files takes
 //	modes.go               permissions, in both directions
 //	rename.go              renames directories as a whole
 //	successor.go           keeps a deleted file until its successor has arrived

@@ -117,6 +117,7 @@ type loopFields struct {
 	unscanned      map[string]report.Problem // by local path
 
 	applyAt          time.Time // when the index is applied again; zero: it is applied completely
+	backlog          backlog
 	pause            time.Duration
 	missing          int64
 	unapplied        *report.Problems
@@ -211,7 +212,7 @@ func (f *folder) choosePause(err error) time.Duration {
 	}
 	pause := min(time.Until(f.scanAt), messages.Heartbeat) // the system does not report that a disk was removed
 	if !f.applyAt.IsZero() {
-		pause = min(pause, time.Until(f.applyAt))
+		pause = min(pause, time.Until(f.findApplyTime()))
 	}
 	if len(f.rescan) > 0 {
 		pause = min(pause, max(retryMin, restFactor*f.scanTook), f.syncer.DeleteAfter)
@@ -259,7 +260,9 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 	return f.applyIndex(ctx, root)
 }
 
-func (f *folder) isApplyDue() bool { return !f.applyAt.IsZero() && !time.Now().Before(f.applyAt) }
+func (f *folder) isApplyDue() bool {
+	return !f.applyAt.IsZero() && !time.Now().Before(f.findApplyTime())
+}
 
 // isWorking reports whether files are read or downloaded beside the loop.
 func (f *folder) isWorking() bool { return len(f.downloads.jobs) > 0 || !f.readings.IsEmpty() }
