@@ -170,7 +170,10 @@ func (u *update) startDownloads(ctx context.Context) error {
 		groups[g] = append(groups[g], t)
 	}
 	clear(d.resumes)
-	for _, targets := range groups {
+	for g, targets := range groups {
+		if !g.large { // the files that are placed together are then in few directories, each of which has to be listed
+			slices.SortFunc(targets, func(a, b *placing.Target) int { return cmp.Compare(a.Local, b.Local) })
+		}
 		if err := u.startJob(ctx, targets); err != nil {
 			return err
 		}

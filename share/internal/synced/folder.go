@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/kept"
@@ -357,7 +358,7 @@ func (f *folder) expireOld(root *os.Root) {
 	if err := placing.ExpireOld(&f.old, root, time.Now(), ran, f.syncer.KeepOld); err != nil {
 		f.syncer.Log.Warn("deleting old versions failed", "dir", f.dir, "err", err)
 	}
-	other := findOtherSyncProgram(f.dir)
+	other := excludes.FindOtherSyncProgram(f.dir)
 	f.withLock(func() {
 		f.record.AlsoSyncedBy = other
 		forgetOldDeletions(f.state.Index, time.Now())

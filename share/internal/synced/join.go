@@ -125,7 +125,7 @@ func (s *Syncer) Begin(dir string, exclude []string) error {
 }
 
 func (s *Syncer) createFolder(id string, r state.Record) error {
-	r.AlsoSyncedBy, r.Exclude = findOtherSyncProgram(r.Dir), excludes.WithoutEmpty(r.Exclude)
+	r.AlsoSyncedBy, r.Exclude = excludes.FindOtherSyncProgram(r.Dir), excludes.WithoutEmpty(r.Exclude)
 	f, err := s.newFolder(id, r)
 	if err == nil {
 		err = os.MkdirAll(s.Dir, 0o700)

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -310,20 +308,4 @@ func (f *folder) awaitsNews() bool {
 		}
 	}
 	return len(f.inbox) > 0 || !f.settled
-}
-
-// findOtherSyncProgram returns the name of another program that syncs dir, or "". Each of the two would see the other's
-// work as changes by the user.
-func findOtherSyncProgram(dir string) string {
-	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if name := filepath.Base(dir); name == "OneDrive" || strings.HasPrefix(name, "OneDrive -") || strings.HasPrefix(name, "OneDrive-") {
-			return "OneDrive"
-		}
-		for marker, program := range map[string]string{".stfolder": "Syncthing", ".dropbox.cache": "Dropbox"} {
-			if _, err := os.Lstat(filepath.Join(dir, marker)); err == nil {
-				return program
-			}
-		}
-	}
-	return ""
 }

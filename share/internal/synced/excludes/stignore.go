@@ -6,6 +6,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 	"syscall"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -34,4 +35,20 @@ func ReadStignore(folder, at string) (lines []string, exists bool, err error) {
 	}
 	lines, err = stignore.Read(file, disk.ReadIgnoreText)
 	return lines, true, err
+}
+
+// FindOtherSyncProgram returns the name of another program that syncs dir, or "". Each of the two would see the other's
+// work as changes by the user.
+func FindOtherSyncProgram(dir string) string {
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if name := filepath.Base(dir); name == "OneDrive" || strings.HasPrefix(name, "OneDrive -") || strings.HasPrefix(name, "OneDrive-") {
+			return "OneDrive"
+		}
+		for marker, program := range map[string]string{".stfolder": "Syncthing", ".dropbox.cache": "Dropbox"} {
+			if _, err := os.Lstat(filepath.Join(dir, marker)); err == nil {
+				return program
+			}
+		}
+	}
+	return ""
 }
