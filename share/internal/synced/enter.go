@@ -75,7 +75,7 @@ func (s *scan) enterChanges(whole bool) error {
 		s.withLock(s.announceProgress)
 	}
 	if whole && !s.verified {
-		dropped, s.unshared = s.compareWithCatalog()
+		dropped, s.unshared = s.state.CompareWithCatalog(s.syncer.Catalog, s.key, s.dir)
 	}
 	for batch := range slices.Chunk(dropped, catalog.BatchMax) {
 		if err := s.syncer.Catalog.ChangeSynced(s.key, nil, batch); err != nil {
@@ -266,26 +266,4 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 func isOutdatedCopy(e *foundFile, wanted index.Version, inIndex func() map[content.ID]bool) bool {
 	return wanted.Was == e.now.ID && wanted.ID != e.now.ID && !wanted.GivenUp && !excludes.IsIgnoreFile(e.path) &&
 		(!wanted.ID.IsZero() || e.now.ID == index.Dir || index.IsInGitDir(e.path) || inIndex()[e.now.ID])
-}
-
-// compareWithCatalog returns the paths that the catalog has for this folder, although they are not on the disk. It also returns the
-// local paths of the files that the catalog lacks, because the scan had to skip them.
-func (s *scan) compareWithCatalog() (stale []string, unshared map[string]bool) {
-	present, unshared := map[string]names.Path{}, map[string]bool{}
-	for p := range s.state.Here.All() {
-		present[s.makeAbsolute(s.state.FindLocalPath(p))] = p
-	}
-	for file, err := range s.syncer.Catalog.FilesOfShare(s.key) {
-		if p, has := present[file.Path]; err == nil && !has {
-			stale = append(stale, file.Path)
-		} else if err == nil && file.ID == s.state.Here.Get(p).ID {
-			delete(present, file.Path)
-		}
-	}
-	for _, p := range present {
-		if index.IsFile(s.state.Here.Get(p).ID) {
-			unshared[s.state.FindLocalPath(p)] = true
-		}
-	}
-	return stale, unshared
 }

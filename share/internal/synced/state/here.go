@@ -123,7 +123,7 @@ func (s *Folder) findIndexPaths(locals map[string]bool) (found []names.Path) {
 
 // findByLocalPath is the reverse of FindLocalPath. Two records may have the same local name for a while.
 func (s *Folder) findByLocalPath(local string) (found []names.Path) {
-	if len(s.Renamed) == 0 || local == "." {
+	if len(s.Renamed) == 0 || local == "." || local == "/" {
 		return []names.Path{names.Path(local)}
 	}
 	name := path.Base(local)
