@@ -21,6 +21,8 @@ type Rules struct {
 	// Foreign, if set, is called once with each directory that is not excluded. It returns the rules that other programs have for
 	// the paths below it. Neither they nor the ignore files can bring back what the other excludes.
 	Foreign func(dir string) ([]Filter, error)
+	// Names, if set, lists the directories.
+	Names *NameCache
 
 	walker   Walker
 	foldCase bool
@@ -113,7 +115,11 @@ func (r *Rules) listEntries(dir string) ([]string, error) {
 	if info, err := r.walker.Root.Stat(dir); err != nil || !info.IsDir() {
 		return nil, nil
 	}
-	entries, err := ReadNames(r.walker.Root, dir)
+	read := ReadNames
+	if r.Names != nil {
+		read = r.Names.ReadNames
+	}
+	entries, err := read(r.walker.Root, dir)
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

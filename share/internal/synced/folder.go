@@ -93,7 +93,8 @@ type loopFields struct {
 	old              catalog.OldVersions
 	oldMeasureAt     time.Time // when tendOldVersions runs again
 
-	modes modeProbe
+	modes    modeProbe
+	dirNames disk.NameCache // a scan of the whole folder empties it
 
 	readings  *readings.Queue
 	readers   *sync.WaitGroup

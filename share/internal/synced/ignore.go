@@ -21,7 +21,7 @@ import (
 // newRules returns all rules that apply on this device. Only the loop calls it.
 func (f *folder) newRules(root *os.Root, problem func(report.Problem)) *disk.Rules {
 	rules := disk.NewRules(root, f.system, f.exclude, problem)
-	rules.Original = findOriginal
+	rules.Original, rules.Names = findOriginal, &f.dirNames
 	rules.Foreign = func(dir string) ([]disk.Filter, error) { return f.loadStignores(dir, problem) }
 	return rules
 }

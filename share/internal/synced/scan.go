@@ -78,6 +78,9 @@ func (f *folder) scanChanges(ctx context.Context, root *os.Root) error {
 	}
 	s := f.newScan(ctx, root)
 	_, whole := s.scope["."]
+	if whole {
+		f.dirNames = disk.NameCache{}
+	}
 	start := time.Now()
 	err := s.findChanges(whole)
 	f.scanTook = time.Since(start)

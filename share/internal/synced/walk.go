@@ -41,7 +41,7 @@ func (s *scan) walkDir(dir place) error {
 		return err
 	}
 	defer in.Close()
-	entries, err := disk.ReadNames(in, ".")
+	entries, err := s.dirNames.ReadNames(in, ".")
 	if err != nil {
 		return err
 	}
