@@ -63,7 +63,7 @@ func (f *folder) newUpdate(root *os.Root) *update {
 // are counted in f.missing, and are tried again later.
 func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 	u, d := f.newUpdate(root), f.downloads
-	if len(d.failed) > 0 && !time.Now().Before(d.retryAt) {
+	if len(d.failed) > 0 && !time.Now().Before(d.retryAt) && (f.backlog.known == nil || len(d.failed) < downloadsMax) { // or some would never be tried
 		clear(d.failed)
 		clear(d.problems)
 	}
@@ -76,6 +76,7 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 		gone, wanted, err = u.carryOut(ctx, gone, wanted)
 	}
 	f.missing, f.fromBackup, f.applyAt = int64(len(gone)+len(wanted))-u.done, int(u.restoredFiles.countLost()), time.Time{}
+	f.backlog.restUntil = time.Now().Add(time.Duration(f.missing) * restPerFile)
 	f.unapplied, f.succeeded, f.firstUnavailable = &u.Problems, u.succeeded, ""
 	for p := range u.unavailable {
 		f.firstUnavailable = min(cmp.Or(f.firstUnavailable, p), p)
@@ -101,17 +102,18 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 // findDifferences returns the paths that must be removed, children first, and those that must be saved, parents first. It leaves
 // out what is excluded on this device.
 func (u *update) findDifferences() (gone, wanted []names.Path) {
-	for p, v := range u.state.All() {
-		if was := u.state.Here[p]; p == folderEntry {
+	for p := range u.state.Differing() {
+		v, was := u.state.Get(p), u.state.Here.Get(p)
+		if p == folderEntry {
 			if v.ID == index.Dir && u.hasOtherMode(v, was) {
 				wanted = append(wanted, p)
 			}
-		} else if !v.ID.IsZero() && (v.ID != was.ID || u.hasOtherMode(v, was)) && u.isIncluded(p, v.ID) {
+			continue
+		}
+		if !v.ID.IsZero() && (v.ID != was.ID || u.hasOtherMode(v, was)) && u.isIncluded(p, v.ID) {
 			wanted = append(wanted, p)
 		}
-	}
-	for p, was := range u.state.Here {
-		if id := u.state.Get(p).ID; p != folderEntry && (id.IsZero() || !was.ID.IsZero() && index.IsFile(id) != index.IsFile(was.ID)) && u.isIncluded(p, was.ID) {
+		if (v.ID.IsZero() || !was.ID.IsZero() && index.IsFile(v.ID) != index.IsFile(was.ID)) && u.isIncluded(p, was.ID) {
 			gone = append(gone, p)
 		}
 	}
@@ -131,7 +133,7 @@ func (u *update) isIncluded(p names.Path, id content.ID) bool {
 func (u *update) mustWait(p names.Path) bool {
 	_, asked := u.vanished.asked[p]
 	_, restored := u.restoredFiles[p]
-	return asked && u.state.Get(p).ID == u.state.Here[p].ID || restored || u.readings.has(u.state.FindLocalPath(p))
+	return asked && u.state.Get(p).ID == u.state.Here.Get(p).ID || restored || u.readings.Has(u.state.FindLocalPath(p))
 }
 
 // carryOut renames directories, and then saves and removes entries. It returns the differences that the renames have left.
@@ -166,6 +168,7 @@ func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.
 	if err := u.removeEntries(ctx, first, awaited{}); err != nil && ctx.Err() == nil {
 		return err
 	}
+	unclaimed, postponed := u.postponeSurplus(unclaimed)
 	placingCtx := ctx
 	if len(u.Leaving) > 0 { // renamed files are among the old versions now, and must not stay there if the user stops syncing
 		placingCtx = context.WithoutCancel(ctx)
@@ -178,6 +181,11 @@ func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.
 	}
 	if len(last) == 0 {
 		return nil
+	}
+	for _, p := range postponed {
+		if len(u.tooLarge) > 0 { // the disk is full for these as well
+			u.tooLarge[p] = true
+		}
 	}
 	return u.removeEntries(ctx, last, u.collectAwaited(wanted))
 }
@@ -219,7 +227,7 @@ func (u *update) splitRemovals(gone, wanted []names.Path) (first, last []names.P
 		}
 	}
 	for _, p := range gone {
-		if id := u.state.Here[p].ID; index.IsFile(id) && contents[id] || index.IsAtOrBelowAny(p, inTheWay) {
+		if id := u.state.Here.Get(p).ID; index.IsFile(id) && contents[id] || index.IsAtOrBelowAny(p, inTheWay) {
 			first = append(first, p)
 		} else {
 			last = append(last, p)
@@ -292,7 +300,7 @@ func (u *update) isDirIntact(dir names.Path) bool {
 	if known {
 		return usable
 	}
-	if u.state.Here[dir].ID == index.Dir && u.isDirIntact(index.Parent(dir)) {
+	if u.state.Here.Get(dir).ID == index.Dir && u.isDirIntact(index.Parent(dir)) {
 		local := u.state.FindLocalPath(dir)
 		info, err := u.Root.Lstat(local)
 		if usable = err == nil && info.IsDir() && !u.isMountPoint(local); !usable {
@@ -305,7 +313,7 @@ func (u *update) isDirIntact(dir names.Path) bool {
 
 // removeEntry moves a file to the old versions, or removes a directory.
 func (u *update) removeEntry(ctx context.Context, p names.Path) error {
-	local, was := u.state.FindLocalPath(p), u.state.Here[p]
+	local, was := u.state.FindLocalPath(p), u.state.Here.Get(p)
 	switch {
 	case was.ID.IsZero() || u.isBehindLink(local): // it is not on the disk
 	case !u.isDirIntact(index.Parent(p)) || was.ID == index.Dir && !u.isDirIntact(p):
@@ -420,7 +428,7 @@ func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
 	if _, restored := u.restoredFiles[p]; restored || !u.isDirIntact(index.Parent(p)) || !u.reserveName(p) {
 		return errLater
 	}
-	v, local, was := u.state.Get(p), u.state.FindLocalPath(p), u.state.Here[p]
+	v, local, was := u.state.Get(p), u.state.FindLocalPath(p), u.state.Here.Get(p)
 	switch {
 	case v.ID == was.ID:
 		return u.changeMode(p, local)
@@ -436,7 +444,7 @@ func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
 
 // prepareTarget checks that the file at p can be saved now, and returns its target.
 func (u *update) prepareTarget(ctx context.Context, p names.Path, local string) (*placing.Target, error) {
-	v, was := u.state.Get(p), u.state.Here[p]
+	v, was := u.state.Get(p), u.state.Here.Get(p)
 	if !u.isDirIntact(index.Parent(p)) || u.mustWait(p) || u.awaitsOtherRules(p) || v.ID == index.Dir || was.ID == index.Dir { // the last two: it could not be removed
 		return nil, errLater
 	}
@@ -454,7 +462,7 @@ func (u *update) prepareTarget(ctx context.Context, p names.Path, local string) 
 }
 
 func (u *update) createDir(ctx context.Context, p names.Path, local string, v index.Version) error {
-	name := u.state.Here[p].Name
+	name := u.state.Here.Get(p).Name
 	if name != "" { // see reserveName
 		if err := u.fsyncAndSaveState(ctx); err != nil {
 			return err
@@ -484,7 +492,7 @@ func (u *update) countDone(local string) {
 // recordSaved implements placing.Batch.Saved.
 func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, origin catalog.Origin) {
 	p, absolute := u.paths[t], u.makeAbsolute(t.Local)
-	now := state.LocalFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.Here[p].Name, Own: origin != catalog.Written}
+	now := state.LocalFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.Here.Get(p).Name, Own: origin != catalog.Written}
 	u.setLocalFile(p, state.WithModes(now, u.state.Get(p), t.Mode))
 	u.shared = append(u.shared, catalog.HashedFile{Path: absolute, Record: catalog.FileRecord{ID: t.Entry.ID, Identity: t.Identity}, Outboard: outboard})
 	if delete(u.dropped, absolute); u.fetches && u.Leaving[t.Local] == nil {
@@ -518,7 +526,7 @@ func (u *update) recordMovedAway() {
 		if s := u.Leaving[t.Local]; s == nil || t.Identity != (disk.Identity{}) {
 			continue
 		} else if s.At != s.Path {
-			u.setLocalFile(p, state.LocalFile{Name: u.state.Here[p].Name})
+			u.setLocalFile(p, state.LocalFile{Name: u.state.Here.Get(p).Name})
 			u.dropped[u.makeAbsolute(t.Local)] = true
 		} else if s.Edited {
 			u.rescan[t.Local] = true

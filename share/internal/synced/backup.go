@@ -72,7 +72,7 @@ func (s *scan) isSameFile(was disk.Identity, at place) (same, certain bool) {
 
 // isOtherDir reports whether another directory has taken the folder's place since the last scan.
 func (f *folder) isOtherDir(root fs.FileInfo) bool {
-	was := f.state.Here[folderEntry].Identity.Ino
+	was := f.state.Here.Get(folderEntry).Identity.Ino
 	return was != 0 && was != disk.IdentityOf(root).Ino
 }
 
@@ -83,7 +83,7 @@ func (s *scan) isOtherCopy() bool {
 		return false
 	}
 	present := int64(0)
-	for p, file := range s.state.Here {
+	for p, file := range s.state.Here.All() {
 		if !state.CountsAsLossIfGone(p, file) {
 			continue
 		}
@@ -128,13 +128,13 @@ func (u *update) findRestoredFiles() doubts {
 		return nil
 	}
 	files := doubts{}
-	for p, was := range u.state.Here {
-		if v := u.state.Get(p); index.IsFile(was.ID) && v.ID != was.ID && v.Time < at && u.isIncluded(p, was.ID) {
+	for p := range u.state.Differing() {
+		if v, was := u.state.Get(p), u.state.Here.Get(p); index.IsFile(was.ID) && v.ID != was.ID && v.Time < at && u.isIncluded(p, was.ID) {
 			files[p] = true
 		}
 	}
-	for p, v := range u.state.All() {
-		if len(files) > 0 && !v.ID.IsZero() && u.state.Here[p].ID.IsZero() && v.Time < at && p != folderEntry && u.isIncluded(p, v.ID) {
+	for p := range u.state.Differing() {
+		if v := u.state.Get(p); len(files) > 0 && !v.ID.IsZero() && u.state.Here.Get(p).ID.IsZero() && v.Time < at && p != folderEntry && u.isIncluded(p, v.ID) {
 			files[p] = index.IsFile(v.ID)
 		}
 	}

@@ -15,6 +15,7 @@
 //	question.go, backup.go holds some of them back if most files have vanished, or a backup was restored
 //	apply.go               makes the disk like the index, with package placing
 //	download.go            downloads beside the loop
+//	backlog.go             limits the time and memory that a large number of missing files takes
 //	modes.go               permissions, in both directions
 //	rename.go              renames directories as a whole
 //	successor.go           keeps a deleted file until its successor has arrived
@@ -35,9 +36,12 @@
 // The packages below this one know nothing of a running folder:
 //
 //	index                  the versions that the folder should have, and how those of two devices are merged
+//	pathtree               stores values by path in little memory, and knows the children of each directory
 //	state                  what a device remembers about a folder, and the journal that stores it
 //	members                the signed changes of the set of devices, and the abilities of a release
 //	messages               the lines of the protocol
+//	plainjson              writes and reads the most common lines of messages and journals quickly
+//	readings               the queue of the files that are hashed beside the loop
 //	inuse                  finds writers, lock files, the logs of SQLite, and files that are still growing
 //	excludes, stignore     read the patterns of a device, and the ignore files of Syncthing
 //	gitfile                reads the index and the logs of git

@@ -170,7 +170,10 @@ func (u *update) startDownloads(ctx context.Context) error {
 		groups[g] = append(groups[g], t)
 	}
 	clear(d.resumes)
-	for _, targets := range groups {
+	for g, targets := range groups {
+		if !g.large { // the files that are placed together are then in few directories, each of which has to be listed
+			slices.SortFunc(targets, func(a, b *placing.Target) int { return cmp.Compare(a.Local, b.Local) })
+		}
 		if err := u.startJob(ctx, targets); err != nil {
 			return err
 		}
@@ -343,7 +346,7 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 	u.fetches = true
 	for _, file := range r.staged {
 		p, id := r.job.paths[file.Target], file.Target.Entry.ID
-		if u.state.Get(p).ID != id || u.state.Here[p].ID == id || !u.isIncluded(p, id) {
+		if u.state.Get(p).ID != id || u.state.Here.Get(p).ID == id || !u.isIncluded(p, id) {
 			continue
 		}
 		local := u.state.FindLocalPath(p)
@@ -407,7 +410,7 @@ func (u *update) cleanStaging(wanted []names.Path) {
 		keep = slices.AppendSeq(keep, maps.Keys(j.paths))
 	}
 	for _, p := range wanted {
-		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here[p].ID && !u.downloads.has(p, v.ID) {
+		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here.Get(p).ID && !u.downloads.has(p, v.ID) {
 			keep = append(keep, &placing.Target{Local: u.state.FindLocalPath(p), Entry: names.Entry{ID: v.ID, Size: v.Size}})
 		}
 	}

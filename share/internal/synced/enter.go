@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
+	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
 	"github.com/p2pshare/p2pshare/share/internal/synced/renames"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -54,7 +55,7 @@ func (s *scan) enterChanges(whole bool) error {
 			s.enterFound(e, inIndex)
 		}
 		if s.joining || len(s.skipped) > 0 { // the news have arrived before these files were known
-			s.reclaimGivenUp(s.state.All())
+			s.reclaimGivenUp(s.state.GivenUp())
 		}
 		s.enterFolderMode()
 		if entered = s.state.Known[s.state.Run] != before; entered {
@@ -64,7 +65,7 @@ func (s *scan) enterChanges(whole bool) error {
 			s.keepOutdatedForEver()
 		}
 	})
-	if len(s.state.Unsaved) > 0 || s.answering != "" {
+	if s.state.Unsaved.Len() > 0 || s.answering != "" {
 		s.applyAt = time.Now()
 	}
 	if err := s.saveState(s.root); err != nil {
@@ -74,7 +75,7 @@ func (s *scan) enterChanges(whole bool) error {
 		s.withLock(s.announceProgress)
 	}
 	if whole && !s.verified {
-		dropped, s.unshared = s.compareWithCatalog()
+		dropped, s.unshared = s.state.CompareWithCatalog(s.syncer.Catalog, s.key, s.dir)
 	}
 	for batch := range slices.Chunk(dropped, catalog.BatchMax) {
 		if err := s.syncer.Catalog.ChangeSynced(s.key, nil, batch); err != nil {
@@ -83,7 +84,7 @@ func (s *scan) enterChanges(whole bool) error {
 	}
 	s.verified, s.restored = s.verified || whole, false
 	s.compared = true
-	if err := s.startReader(s.ctx, s.root); err != nil || !s.getRecord().Joining || s.readings.areRunning() {
+	if err := s.startReader(s.ctx, s.root); err != nil || !s.getRecord().Joining || !s.readings.IsEmpty() {
 		return err
 	}
 	s.mu.Lock()
@@ -94,8 +95,8 @@ func (s *scan) enterChanges(whole bool) error {
 
 // keepOutdatedForEver marks the files of a joining device that the index replaces or deletes. The caller holds mu.
 func (s *scan) keepOutdatedForEver() {
-	for p, was := range s.state.Here {
-		if index.IsFile(was.ID) && was.ID != s.state.Get(p).ID {
+	for p := range s.state.Differing() {
+		if was := s.state.Here.Get(p); index.IsFile(was.ID) && was.ID != s.state.Get(p).ID {
 			was.Own = true
 			s.state.SetLocalFile(p, was)
 		}
@@ -108,10 +109,10 @@ func (s *scan) keepOutdatedForEver() {
 func (s *scan) markRenamedCopiesGone() {
 	arrived := map[content.ID]bool{}
 	for _, e := range s.found {
-		arrived[e.now.ID] = arrived[e.now.ID] || index.IsFile(e.now.ID) && e.now.ID != s.state.Here[e.path].ID
+		arrived[e.now.ID] = arrived[e.now.ID] || index.IsFile(e.now.ID) && e.now.ID != s.state.Here.Get(e.path).ID
 	}
 	for _, p := range s.state.Copies() {
-		was, local := s.state.Here[p], s.state.FindLocalPath(p)
+		was, local := s.state.Here.Get(p), s.state.FindLocalPath(p)
 		if !arrived[was.ID] || s.joining || s.state.Get(p).ID != was.ID || slices.ContainsFunc(s.gone, func(g goneFile) bool { return g.path == p }) {
 			continue
 		}
@@ -137,8 +138,8 @@ func (s *scan) findIgnoredInGoneDirs() (ignored []names.Path) {
 	}
 	shared := disk.NewRules(s.root, s.system, nil, func(report.Problem) {})
 	shared.Original = findOriginal
-	for p, v := range s.state.All() {
-		if !v.ID.IsZero() && index.IsAtOrBelowAny(index.Parent(p), dirs) {
+	for p, v := range s.state.BelowAny(dirs) {
+		if !v.ID.IsZero() {
 			if excluded, err := shared.Excludes(string(p), v.ID == index.Dir); excluded && err == nil {
 				ignored = append(ignored, p)
 			}
@@ -161,7 +162,7 @@ func (s *scan) inheritNameAndMode() {
 	}
 	for _, e := range s.found {
 		g := cmp.Or(moved[likeness{e.now.ID, e.info.Name()}], moved[likeness{e.now.ID, ""}])
-		if g.path == "" || !s.state.Here[e.path].ID.IsZero() {
+		if g.path == "" || !s.state.Here.Get(e.path).ID.IsZero() {
 			continue
 		}
 		e.inherited = g.was
@@ -178,7 +179,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 	for _, e := range s.found {
 		if index.IsFile(e.now.ID) {
 			arrived[e.now.ID], files[e.path] = true, true
-		} else if e.unread == errReading && s.state.Here[e.path].ID.IsZero() {
+		} else if e.unread == readings.ErrReading && s.state.Here.Get(e.path).ID.IsZero() {
 			unread.Add(e.path, true)
 		}
 	}
@@ -232,7 +233,7 @@ func (f *folder) newDeletionVersion(was content.ID) index.Version {
 // enterFound enters a file or directory whose content or mode has changed. inIndex returns the contents that the index wants.
 // The caller holds mu.
 func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
-	was, now, wanted := s.state.Here[e.path], e.now, s.state.Get(e.path)
+	was, now, wanted := s.state.Here.Get(e.path), e.now, s.state.Get(e.path)
 	if now.ID.IsZero() {
 		s.enterModeOfUnread(e)
 		return
@@ -265,26 +266,4 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 func isOutdatedCopy(e *foundFile, wanted index.Version, inIndex func() map[content.ID]bool) bool {
 	return wanted.Was == e.now.ID && wanted.ID != e.now.ID && !wanted.GivenUp && !excludes.IsIgnoreFile(e.path) &&
 		(!wanted.ID.IsZero() || e.now.ID == index.Dir || index.IsInGitDir(e.path) || inIndex()[e.now.ID])
-}
-
-// compareWithCatalog returns the paths that the catalog has for this folder, although they are not on the disk. It also returns the
-// local paths of the files that the catalog lacks, because the scan had to skip them.
-func (s *scan) compareWithCatalog() (stale []string, unshared map[string]bool) {
-	present, unshared := map[string]names.Path{}, map[string]bool{}
-	for p := range s.state.Here {
-		present[s.makeAbsolute(s.state.FindLocalPath(p))] = p
-	}
-	for file, err := range s.syncer.Catalog.FilesOfShare(s.key) {
-		if p, has := present[file.Path]; err == nil && !has {
-			stale = append(stale, file.Path)
-		} else if err == nil && file.ID == s.state.Here[p].ID {
-			delete(present, file.Path)
-		}
-	}
-	for _, p := range present {
-		if index.IsFile(s.state.Here[p].ID) {
-			unshared[s.state.FindLocalPath(p)] = true
-		}
-	}
-	return stale, unshared
 }

@@ -16,11 +16,13 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/kept"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -38,6 +40,9 @@ const (
 	// tidyEvery is how often old versions and the versions of deletions expire, and deletionsFor how long the latter stay.
 	tidyEvery    = time.Hour
 	deletionsFor = 90 * 24 * time.Hour
+	// Of more than deletionsMax deletions, the oldest stay only for surplusFor. That is long enough for the devices that are online.
+	deletionsMax = 100_000
+	surplusFor   = 24 * time.Hour
 	// jumpMin is the smallest jump of the clock that begins a new run. A virtual machine may have been set back to a snapshot.
 	jumpMin = time.Minute
 )
@@ -88,9 +93,11 @@ type loopFields struct {
 	old              catalog.OldVersions
 	oldMeasureAt     time.Time // when tendOldVersions runs again
 
-	modes modeProbe
+	modes    modeProbe
+	dirNames disk.NameCache // a scan of the whole folder empties it
 
-	readings  *readings
+	readings  *readings.Queue
+	readers   *sync.WaitGroup
 	downloads *downloads
 	answering Answer // the user's answer that this update applies
 
@@ -112,6 +119,7 @@ type loopFields struct {
 	unscanned      map[string]report.Problem // by local path
 
 	applyAt          time.Time // when the index is applied again; zero: it is applied completely
+	backlog          backlog
 	pause            time.Duration
 	missing          int64
 	unapplied        *report.Problems
@@ -132,14 +140,14 @@ type delivery struct {
 func (f *folder) keepInSync(ctx context.Context) {
 	f.loopFields = loopFields{tree: watch.NewTree(f.dir), inFolder: state.Journal{Name: state.JournalInFolder}, inHome: state.Journal{Name: f.id + journalSuffix},
 		rescan: map[string]bool{}, late: map[string]bool{}, unscanned: map[string]report.Problem{}, unapplied: new(report.Problems), looked: time.Now(),
-		readings: new(readings), downloads: newDownloads()}
+		readings: new(readings.Queue), readers: new(sync.WaitGroup), downloads: newDownloads()}
 	f.withLock(func() { f.old, f.watched = cloneOld(f.record.OldVersions), f.tree })
 	var running sync.WaitGroup
 	running.Go(func() { f.tree.Run(ctx) })
 	running.Go(func() { f.keepPullingAll(ctx) })
 	f.keepUpdated(ctx)
 	f.downloads.stop()
-	f.readings.running.Wait()
+	f.readers.Wait()
 	running.Wait()
 	f.withLock(func() {
 		f.record.OldVersions = cloneOld(f.old)
@@ -206,7 +214,7 @@ func (f *folder) choosePause(err error) time.Duration {
 	}
 	pause := min(time.Until(f.scanAt), messages.Heartbeat) // the system does not report that a disk was removed
 	if !f.applyAt.IsZero() {
-		pause = min(pause, time.Until(f.applyAt))
+		pause = min(pause, time.Until(f.findApplyTime()))
 	}
 	if len(f.rescan) > 0 {
 		pause = min(pause, max(retryMin, restFactor*f.scanTook), f.syncer.DeleteAfter)
@@ -254,10 +262,12 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 	return f.applyIndex(ctx, root)
 }
 
-func (f *folder) isApplyDue() bool { return !f.applyAt.IsZero() && !time.Now().Before(f.applyAt) }
+func (f *folder) isApplyDue() bool {
+	return !f.applyAt.IsZero() && !time.Now().Before(f.findApplyTime())
+}
 
 // isWorking reports whether files are read or downloaded beside the loop.
-func (f *folder) isWorking() bool { return len(f.downloads.jobs) > 0 || f.readings.areRunning() }
+func (f *folder) isWorking() bool { return len(f.downloads.jobs) > 0 || !f.readings.IsEmpty() }
 
 // openRootAndLoadState opens the folder, and loads the state if necessary. The caller closes the root, even
 // after an error.
@@ -324,7 +334,7 @@ func (f *folder) mergeReceivedNews() (heard bool) {
 				f.state.Run = state.NewRandomRunID()
 			}
 			f.state.Learn(d.news)
-			f.reclaimGivenUp(maps.All(d.news.Versions))
+			f.reclaimGivenUp(d.news.Versions.All())
 			f.heard, f.settled = true, false
 		}
 		close(d.merged)
@@ -349,13 +359,18 @@ func (f *folder) expireOld(root *os.Root) {
 	if err := placing.ExpireOld(&f.old, root, time.Now(), ran, f.syncer.KeepOld); err != nil {
 		f.syncer.Log.Warn("deleting old versions failed", "dir", f.dir, "err", err)
 	}
-	other := findOtherSyncProgram(f.dir)
+	other := excludes.FindOtherSyncProgram(f.dir)
 	f.withLock(func() {
 		f.record.AlsoSyncedBy = other
-		f.state.ForgetDeletions(time.Now().Add(-deletionsFor).UnixNano())
+		forgetOldDeletions(f.state.Index, time.Now())
 		f.record.OldVersions = cloneOld(f.old)
 		f.saveRecord()
 	})
+}
+
+func forgetOldDeletions(x *index.Index, now time.Time) {
+	surplus := min(x.FindTimeOfDeletion(deletionsMax), now.Add(-surplusFor).UnixNano())
+	x.ForgetDeletions(max(surplus, now.Add(-deletionsFor).UnixNano()))
 }
 
 // deleteOldVersionsIfFull deletes the oldest old versions after the disk was too full for the journal.

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 	"unsafe"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -34,7 +35,7 @@ func TestJournalHasWholeCommits(t *testing.T) {
 		if err = j.StoreState(root, "folder", s); err == nil {
 			text, err = root.ReadFile(j.Name)
 		}
-		if clear(s.Unsaved); err != nil {
+		if s.Unsaved.Clear(); err != nil {
 			t.Fatal(err)
 		}
 		return text
@@ -53,7 +54,7 @@ func TestJournalHasWholeCommits(t *testing.T) {
 			t.Fatalf("with %d of %d bytes: state %+v, appendable: %t; want the first commit, and a new file", cut, len(second), got, j.Current)
 		}
 	}
-	if got, j := loadText(second, "folder"); got == nil || got.Digest != s.Digest || !maps.Equal(got.Here, s.Here) || !maps.Equal(got.Known, s.Known) || !j.Current {
+	if got, j := loadText(second, "folder"); got == nil || got.Digest != s.Digest || !maps.Equal(maps.Collect(got.Here.All()), maps.Collect(s.Here.All())) || !maps.Equal(got.Known, s.Known) || !j.Current {
 		t.Errorf("state = %+v, want %+v", got, s)
 	}
 	if got, _ := loadText(first[:len(first)-2], "folder"); got != nil {
@@ -103,5 +104,57 @@ func TestLinesWithoutCommitAreNotKeptInMemory(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	if each := (after.TotalAlloc - before.TotalAlloc) / lines; s == nil || each > 4*uint64(unsafe.Sizeof(state.JournalLine{})) {
 		t.Errorf("state = %v, with %d bytes allocated for each line; a growing slice needs five times the size of a line", s, each)
+	}
+}
+
+func TestOnlyAnEqualJournalIsResumed(t *testing.T) {
+	root, err := os.OpenRoot(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer root.Close()
+	storeState := func(name string, change func(*state.Folder)) {
+		s, j := state.New(), &state.Journal{Name: name}
+		s.Run = 1
+		for staged := range uint64(2) {
+			s.Enter(".git/index", index.Version{ID: content.ID{1, byte(staged)}, Staged: 1 + staged})
+			s.SetLocalFile(".git/index", state.LocalFile{ID: content.ID{1, byte(staged)}})
+		}
+		s.Enter("a", index.Version{ID: content.ID{1}})
+		if change(s); j.StoreState(root, "folder", s) != nil {
+			t.Fatal("the journal can't be written")
+		}
+	}
+	storeState("first", func(*state.Folder) {})
+	for difference, change := range map[string]func(*state.Folder){
+		"":              func(*state.Folder) {},
+		"a version":     func(s *state.Folder) { s.Put("a", index.Version{Stamp: s.Get("a").Stamp}) },
+		"a record":      func(s *state.Folder) { s.SetLocalFile("a", state.LocalFile{ID: content.ID{1}}) },
+		"one more path": func(s *state.Folder) { s.SetLocalFile("b", state.LocalFile{ID: content.ID{1}}) },
+		"one path less": func(s *state.Folder) { s.Put("a", index.Version{}) },
+		"a stamp":       func(s *state.Folder) { s.Known[2] = 1 },
+		"a deletion":    func(s *state.Folder) { s.Forgot[1] = 1 },
+		"the commit":    func(s *state.Folder) { s.Commit = 2 },
+	} {
+		storeState("second", change)
+		j := &state.Journal{Name: "second"}
+		if j.ResumeIfEqual(root, "folder", (&state.Journal{Name: "first"}).LoadState(root, "folder")); j.Current != (difference == "") {
+			t.Errorf("a journal that differs in %q is resumed: %t", difference, j.Current)
+		}
+	}
+}
+
+func TestDeletionsAreLimitedByAgeAndNumber(t *testing.T) {
+	x, now := index.New(1), time.Now()
+	for i := range deletionsMax + 10 {
+		x.Enter(names.Path(fmt.Sprint(i)), index.Version{Time: now.UnixNano() + int64(i)})
+	}
+	for _, c := range []struct {
+		later time.Duration
+		left  int
+	}{{time.Hour, deletionsMax + 10}, {2 * surplusFor, deletionsMax}, {2 * deletionsFor, 0}} {
+		if forgetOldDeletions(x, now.Add(c.later)); x.Len() != c.left || c.left == deletionsMax && x.Get("9") != (index.Version{}) {
+			t.Errorf("after %v, %d deletions are left, want the newest %d", c.later, x.Len(), c.left)
+		}
 	}
 }

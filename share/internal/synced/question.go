@@ -160,7 +160,7 @@ func (s *scan) forgetEnteredAnswers() {
 	maps.DeleteFunc(v.answered, func(p names.Path, _ Answer) bool {
 		local := s.state.FindLocalPath(p)
 		_, held := s.unscanned[local]
-		return !held && !s.readings.has(local) && !index.IsAtOrBelowAny(local, s.rescan)
+		return !held && !s.readings.Has(local) && !index.IsAtOrBelowAny(local, s.rescan)
 	})
 	s.setQuestionPending(len(v.asked) > 0 || v.isRestoring())
 }
@@ -173,7 +173,7 @@ func (s *scan) countPresent(held int64) int64 {
 		clear(v.emptied)
 	}
 	maps.DeleteFunc(v.emptied, func(p names.Path, _ bool) bool {
-		return s.state.Here[p].ID.IsZero() || s.state.Here[p].Identity.Size > 0
+		return s.state.Here.Get(p).ID.IsZero() || s.state.Here.Get(p).Identity.Size > 0
 	})
 	present := s.state.Counted - held - int64(len(v.emptied))
 	if present >= v.most || time.Since(v.mostAt) > mostFor {
@@ -241,7 +241,7 @@ func (v *vanishings) newQuestion(key, format string) error {
 // hasLostItsData reports whether a file was emptied but has kept its time. Programs do not do that, but a crash does.
 func (s *scan) hasLostItsData() bool {
 	return slices.ContainsFunc(s.found, func(e *foundFile) bool {
-		was := s.state.Here[e.path]
+		was := s.state.Here.Get(e.path)
 		_, asked := s.vanished.asked[e.path]
 		return isEmptied(e, was) && disk.IdentityOf(e.info).Mtime == was.Identity.Mtime && was.Identity.Ctime != disk.CtimeUnknown && !asked &&
 			!s.isBeingSaved(e)
@@ -268,7 +268,7 @@ func (f *folder) noteDownloaded(p names.Path) {
 	v := &f.vanished
 	if v.added == nil {
 		v.added = map[names.Path]bool{}
-		f.setAddedSince(f.state.Here[p].Identity.Ctime)
+		f.setAddedSince(f.state.Here.Get(p).Identity.Ctime)
 	}
 	v.added[p], v.taken = true, false
 }
@@ -296,7 +296,7 @@ func (s *scan) wasEmptiedDuringDownload(all doubts) bool {
 	}
 	earlier, lost := s.state.Counted, all.countLost()
 	for p := range added {
-		if state.CountsAsLossIfGone(p, s.state.Here[p]) {
+		if state.CountsAsLossIfGone(p, s.state.Here.Get(p)) {
 			earlier--
 		}
 		if all[p] {
@@ -319,7 +319,7 @@ func (s *scan) findDoubts() (all doubts, outdated int64) {
 	all = doubts{}
 	arrived, leftByMove := map[likeness]int{}, map[names.Path]bool{}
 	for _, e := range s.found {
-		was, now := s.state.Here[e.path], likeness{e.info.Size(), e.info.ModTime().UnixNano()}
+		was, now := s.state.Here.Get(e.path), likeness{e.info.Size(), e.info.ModTime().UnixNano()}
 		if now != (likeness{was.Identity.Size, was.Identity.Mtime}) {
 			arrived[now]++
 		}
@@ -346,7 +346,7 @@ func (s *scan) findDoubts() (all doubts, outdated int64) {
 func (s *scan) delayEmptiedFiles() (due func(names.Path) bool) {
 	vanished := map[names.Path]bool{}
 	for _, e := range s.found {
-		if isEmptied(e, s.state.Here[e.path]) && !s.predatesJoin(e.local) {
+		if isEmptied(e, s.state.Here.Get(e.path)) && !s.predatesJoin(e.local) {
 			vanished[e.path] = true
 		}
 	}

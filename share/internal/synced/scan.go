@@ -30,10 +30,11 @@ type scan struct {
 	scope   map[string]bool // the local paths to visit, with all that is below them; see watch.Tree.Take
 	parents map[string]bool // their parent directories
 
-	seen  map[names.Path]bool // exists, and is synced
-	kept  map[names.Path]bool // exists, but is excluded or can't be read, so nothing at or below it is a deletion
-	found []*foundFile
-	gone  []goneFile // children before their parents
+	seen    map[names.Path]bool // exists, and is synced
+	kept    map[names.Path]bool // exists, but is excluded or can't be read, so nothing at or below it is a deletion
+	found   []*foundFile
+	gone    []goneFile // children before their parents
+	surplus []surplusFile
 
 	rootInfo  fs.FileInfo
 	wasHeld   map[string]bool // the paths of the scope that had a problem before
@@ -77,6 +78,9 @@ func (f *folder) scanChanges(ctx context.Context, root *os.Root) error {
 	}
 	s := f.newScan(ctx, root)
 	_, whole := s.scope["."]
+	if whole {
+		f.dirNames = disk.NameCache{}
+	}
 	start := time.Now()
 	err := s.findChanges(whole)
 	f.scanTook = time.Since(start)
@@ -196,15 +200,18 @@ func (s *scan) findChanges(whole bool) error {
 		return err
 	}
 	s.noteRestoredBackup()
-	for p, was := range s.state.Here {
+	for p, was := range s.state.ListInScope(s.scope) {
 		if s.seen[p] || was.ID.IsZero() {
 			continue
 		}
-		if local := s.state.FindLocalPath(p); index.IsAtOrBelowAny(local, s.scope) && !index.IsAtOrBelowAny(p, s.kept) {
+		if local := s.state.FindLocalPath(p); !index.IsAtOrBelowAny(p, s.kept) {
 			excluded, err := s.rules.Excludes(local, was.ID == index.Dir)
 			s.gone = append(s.gone, goneFile{path: p, local: local, was: was, deleted: err == nil && !excluded && !s.state.WasExcluded(p) && !s.joining && s.state.Get(p).ID == was.ID})
 		}
 	}
 	slices.SortFunc(s.gone, func(a, b goneFile) int { return cmp.Compare(b.path, a.path) })
+	if len(s.gone) > 0 {
+		s.moveSurplusToFound()
+	}
 	return nil
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -140,7 +138,7 @@ func (f *folder) reportUpdateResult(err error) {
 	s := &f.status
 	s.Missing, s.Held, s.Problems, s.ProblemCount = f.missing, held.Count, listed.First, listed.Count
 	s.ScanEvery = int64(f.polledEvery / time.Second)
-	f.settled, f.working, f.reads = err == nil && !due && len(f.downloads.jobs) == 0, false, f.readings.areRunning()
+	f.settled, f.working, f.reads = err == nil && !due && len(f.downloads.jobs) == 0, false, !f.readings.IsEmpty()
 	switch {
 	case asked != nil && f.answer == "":
 		s.State, s.Err = report.FollowAsking, asked
@@ -310,20 +308,4 @@ func (f *folder) awaitsNews() bool {
 		}
 	}
 	return len(f.inbox) > 0 || !f.settled
-}
-
-// findOtherSyncProgram returns the name of another program that syncs dir, or "". Each of the two would see the other's
-// work as changes by the user.
-func findOtherSyncProgram(dir string) string {
-	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if name := filepath.Base(dir); name == "OneDrive" || strings.HasPrefix(name, "OneDrive -") || strings.HasPrefix(name, "OneDrive-") {
-			return "OneDrive"
-		}
-		for marker, program := range map[string]string{".stfolder": "Syncthing", ".dropbox.cache": "Dropbox"} {
-			if _, err := os.Lstat(filepath.Join(dir, marker)); err == nil {
-				return program
-			}
-		}
-	}
-	return ""
 }

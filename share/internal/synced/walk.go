@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
+	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -40,7 +41,7 @@ func (s *scan) walkDir(dir place) error {
 		return err
 	}
 	defer in.Close()
-	entries, err := disk.ReadNames(in, ".")
+	entries, err := s.dirNames.ReadNames(in, ".")
 	if err != nil {
 		return err
 	}
@@ -60,7 +61,7 @@ func (s *scan) walkDir(dir place) error {
 		}
 		parsed, badName := names.ParseName(name)
 		at.path = s.state.FindIndexPath(dir.path, parsed)
-		if other := s.state.FindLocalName(at.path); badName == nil && (s.seen[at.path] || other != name && !s.state.Here[at.path].ID.IsZero() && slices.Contains(entries, other)) {
+		if other := s.state.FindLocalName(at.path); badName == nil && (s.seen[at.path] || other != name && !s.state.Here.Get(at.path).ID.IsZero() && slices.Contains(entries, other)) {
 			badName = problems.ErrSameName
 		}
 		if badName != nil {
@@ -79,7 +80,7 @@ func (s *scan) walkDir(dir place) error {
 func (s *scan) visitEntry(dir, at place, unusable error) error {
 	isDir := at.info != nil && at.info.IsDir()
 	excluded, err := s.rules.Excludes(at.local, isDir)
-	was, wanted := s.state.Here[at.path], s.state.Get(at.path)
+	was, wanted := s.state.Here.Get(at.path), s.state.Get(at.path)
 	switch {
 	case !isDir && s.visitDatabaseLog(at.local) || excluded:
 		s.kept[at.path] = true
@@ -106,7 +107,7 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 		return err
 	}
 	s.seen[at.path] = true
-	if s.mayHaveChanged(at, was) {
+	if s.mayHaveChanged(at, was) && !s.addToSurplus(at, was) {
 		s.found = append(s.found, &foundFile{place: at})
 	}
 	if !isDir {
@@ -128,7 +129,7 @@ func (s *scan) mayHaveChanged(at place, was state.LocalFile) bool {
 	if !s.verified {
 		s.countRewrite(at, was.Identity)
 	}
-	if chmod || !placing.IsSame(was.Identity, now) || s.scope[at.local] && now.Settable() || s.readings.has(at.local) {
+	if chmod || !placing.IsSame(was.Identity, now) || s.scope[at.local] && now.Settable() || s.readings.Has(at.local) {
 		return true
 	}
 	if s.verified && !s.unshared[at.local] {
@@ -141,11 +142,11 @@ func (s *scan) mayHaveChanged(at place, was state.LocalFile) bool {
 // reportProblem records why the entry at a local path is not synced. An entry that may become usable without a notification
 // is scanned again soon.
 func (s *scan) reportProblem(local string, err error) {
-	if err != errReading {
+	if err != readings.ErrReading {
 		s.unscanned[local] = problems.Describe(local, err)
 	}
-	if err == errReading || errors.Is(err, inuse.ErrInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, problems.ErrNoRules) {
-		if err != errReading { // see scheduleReadings
+	if err == readings.ErrReading || errors.Is(err, inuse.ErrInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, problems.ErrNoRules) {
+		if err != readings.ErrReading { // see scheduleReadings
 			s.rescan[local] = s.scope[local]
 		}
 		if s.predatesJoin(local) {

@@ -6,6 +6,7 @@ package messages
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/synced/plainjson"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -33,6 +35,7 @@ const (
 	StampsPerLine  = 1000
 	runsMax        = 1_000_000 // in a set of stamps
 	VersionsMax    = 5_000_000 // in one answer
+	PartVersions   = 5000      // from which an answer is split, if the other device can put it together
 	AskedMax       = 500       // content IDs in one request
 	AddrsMax       = 8         // of one device
 )
@@ -52,6 +55,7 @@ type Line struct {
 	Member  *node.Envelope `json:"member,omitempty"`
 	Known   []index.Stamp  `json:"known,omitempty"`
 	Forgot  []index.Stamp  `json:"forgot,omitempty"`
+	Got     []index.Stamp  `json:"got,omitempty"` // see Summary.Got
 	Path    names.Path     `json:"path,omitempty"`
 	Version *index.Version `json:"version,omitempty"`
 	End     *Summary       `json:"end,omitempty"` // the last line
@@ -72,10 +76,13 @@ type Summary struct {
 
 	Digest   uint64 `json:"digest,omitempty,string"` // in OpPull: see index.Index.Digest
 	Complete bool   `json:"complete,omitempty"`      // in its answer: see index.News
+	More     bool   `json:"more,omitempty"`          // in its answer: see index.News
 	Behind   bool   `json:"behind,omitempty"`        // in its answer: the disk lacks changes that the index has
 	Waits    bool   `json:"waits,omitempty"`         // in its answer: changes of the user can't be sent yet
 	Asks     bool   `json:"asks,omitempty"`          // in its answer: changes wait for an answer of the user
 	News     bool   `json:"news,omitempty"`          // in the message after that answer: something has changed; otherwise it is a heartbeat
+
+	Got index.Known `json:"-"` // in OpPull: see index.Parts; it has lines of its own, which count only for this message
 
 	IDs []content.ID `json:"ids,omitempty"` // in OpHas; in its answer: those that the device has
 }
@@ -118,14 +125,14 @@ func NewConn(s network.Stream) *Conn {
 
 // WriteMessage sends a message, with those changes of m that the other device may lack.
 func (c *Conn) WriteMessage(end Summary, m members.Set, news index.News) (err error) {
-	out := bufio.NewWriter(c)
+	out := bufio.NewWriter(timedStream{c.Stream})
 	write := func(l Line) {
 		unknown := ""
 		if l.Version != nil {
 			unknown = l.Version.Unknown
 		}
 		if err == nil {
-			err = cmp.Or(c.SetWriteDeadline(time.Now().Add(LineWait)), WriteLine(out, l, unknown))
+			err = WriteLine(out, l, unknown)
 		}
 	}
 	for _, change := range m.Changes {
@@ -142,18 +149,38 @@ func (c *Conn) WriteMessage(end Summary, m members.Set, news index.News) (err er
 		c.sent.Forgot.Add(stamps...)
 		write(Line{Forgot: stamps})
 	}
-	for p, v := range news.Versions {
-		write(Line{Path: p, Version: &v})
+	for stamps := range slices.Chunk(end.Got.Beyond(nil), StampsPerLine) {
+		write(Line{Got: stamps})
 	}
-	end.Complete = news.Complete
+	var plain []byte
+	for p, v := range news.Versions.All() {
+		if plainjson.IsPlain(v) {
+			plain = appendPlainLine(plain[:0], p, v)
+			out.Write(plain) // Flush returns the error
+		} else {
+			write(Line{Path: p, Version: new(v)})
+		}
+	}
+	end.Complete, end.More = news.Complete, news.More
 	write(Line{End: &end})
 	return cmp.Or(err, out.Flush())
 }
 
+// timedStream gives each write a deadline.
+type timedStream struct{ network.Stream }
+
+func (s timedStream) Write(b []byte) (int, error) {
+	if err := s.SetWriteDeadline(time.Now().Add(LineWait)); err != nil {
+		return 0, err
+	}
+	return s.Stream.Write(b)
+}
+
 // ReadMessage reads and checks a message that has at most the given number of versions. It returns a refusal as its error.
 func (c *Conn) ReadMessage(versions int) (m Message, err error) {
-	m.IndexNews.Versions, c.read = map[names.Path]index.Version{}, 0
-	for range versions + members.AllChangesMax + 2*runsMax/StampsPerLine + 1 {
+	c.read = 0
+	got := index.Known{}
+	for range versions + members.AllChangesMax + 3*runsMax/StampsPerLine + 1 {
 		l, err := c.ReadLine()
 		switch {
 		case err != nil:
@@ -166,20 +193,22 @@ func (c *Conn) ReadMessage(versions int) (m Message, err error) {
 			return m, ErrMalformed
 		case l.End != nil:
 			m.Summary = *l.End
+			m.Got, m.IndexNews.More = got, m.More
 			m.IndexNews.Complete, m.IndexNews.Known, m.IndexNews.Forgot = m.Complete, maps.Clone(c.got.Known), maps.Clone(c.got.Forgot)
 			return m, nil
 		case l.Member != nil && len(m.Members) < members.AllChangesMax && len(l.Member.Content) <= members.ChangeBytesMax:
 			m.Members, c.exchanged[members.IdentifyChange(*l.Member)] = append(m.Members, *l.Member), true
-		case l.Member != nil || !c.Admitted || len(c.got.Known) > runsMax || len(c.got.Forgot) > runsMax:
+		case l.Member != nil || !c.Admitted || len(c.got.Known) > runsMax || len(c.got.Forgot) > runsMax || len(got) > runsMax:
 			return m, ErrMalformed
 		case l.Version != nil:
-			if len(m.IndexNews.Versions) == versions || !IsValidEntry(l.Path, *l.Version) || !c.got.Known.Has(l.Version.Stamp) {
+			if m.IndexNews.Versions.Len() == versions || !IsValidEntry(l.Path, *l.Version) || !c.got.Known.Has(l.Version.Stamp) {
 				return m, fmt.Errorf("%w: the version of \"%s\"", ErrMalformed, names.EscapeCut(string(l.Path), 80))
 			}
-			m.IndexNews.Versions[l.Path] = *l.Version
+			m.IndexNews.Versions.Set(l.Path, *l.Version)
 		default:
 			c.got.Known.Add(l.Known...)
 			c.got.Forgot.Add(l.Forgot...)
+			got.Add(l.Got...)
 		}
 	}
 	return m, ErrMalformed
@@ -190,17 +219,26 @@ var ErrMalformed = errors.New("it sends an invalid message")
 
 // ReadLine reads one line. It checks the size and the JSON, but not the values.
 func (c *Conn) ReadLine() (l Line, err error) {
-	if err := c.SetReadDeadline(time.Now().Add(LineWait)); err != nil {
-		return l, err
+	if buffered, _ := c.in.Peek(c.in.Buffered()); bytes.IndexByte(buffered, '\n') < 0 { // only then the line has to be awaited
+		if err := c.SetReadDeadline(time.Now().Add(LineWait)); err != nil {
+			return l, err
+		}
 	}
 	text, err := wire.ReadLine(c.in)
 	if c.read += int64(len(text)); c.read > answerBytesMax || c.read > helloBytesMax && !c.Admitted && !c.Familiar {
 		return l, ErrMalformed
 	}
-	if err == nil {
-		err = node.DecodeStrict(text, &l)
+	if err != nil {
+		return l, err
 	}
-	if err == nil && l.Version != nil {
+	if plain, ok := decodePlainLine(text); ok {
+		return plain, nil
+	}
+	return decodeLine(text)
+}
+
+func decodeLine(text []byte) (l Line, err error) {
+	if err = node.DecodeStrict(text, &l); err == nil && l.Version != nil {
 		l.Version.Unknown, err = FindUnknownFields(text)
 	}
 	return l, err

@@ -22,6 +22,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/pathtree"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -155,42 +156,84 @@ func newCommitLine(commit int64, sum uint32) JournalLine {
 
 // LoadState returns the state after the last commit, or nil if the journal is missing or can't be used; see CheckFile.
 func (j *Journal) LoadState(root *os.Root, folder string) *Folder {
+	s := New()
+	if !j.readCommitted(root, folder, s.applyLine) {
+		return nil
+	}
+	s.Unsaved.Clear()
+	return s
+}
+
+// ResumeIfEqual is called with a state that was just loaded from the other journal. If this journal has the same state, further
+// changes are appended to it. Otherwise StoreState rewrites it. Equal numbers of commits would prove nothing, because the two
+// journals may come from different backups.
+func (j *Journal) ResumeIfEqual(root *os.Root, folder string, s *Folder) {
+	if j.ReadLastCommit(root) != s.Commit {
+		j.CheckFile(root, folder)
+		j.Current = false
+		return
+	}
+	differs := pathtree.NewMap[bool](s.Tree())
+	defer differs.Clear()
+	for p := range s.listAllPaths {
+		differs.Set(p, true)
+	}
+	j.readCommitted(root, folder, func(l JournalLine) {
+		if l.Path != "" {
+			here := s.Here.Get(l.Path)
+			here.Git.Before = l.Here.Git.Before // loading changes it; see withGitWork
+			differs.Set(l.Path, l.Version != s.Get(l.Path) || l.Here != here)
+		}
+	})
+	j.Current = j.Current && differs.Len() == 0 && maps.Equal(j.stamps.Known, s.Known) && maps.Equal(j.stamps.Forgot, s.Forgot)
+}
+
+// readCommitted calls apply with each line up to the last commit, and reports whether the journal can be used.
+func (j *Journal) readCommitted(root *os.Root, folder string, apply func(JournalLine)) (usable bool) {
 	j.Mark, j.Current, j.Lines = j.ReadMark(root, folder), false, 0
 	committed := j.CheckFile(root, folder)
 	if committed == 0 {
-		return nil
+		return false
 	}
 	f, _, err := inuse.OpenFile(root, j.Name)
 	if err != nil {
-		return nil
+		return false
 	}
 	defer f.Close()
-	s, in := New(), wire.NewLineReader(f)
+	stamps, in := index.News{Known: index.Known{}, Forgot: index.Known{}}, wire.NewLineReader(f)
 	for offset := int64(0); ; j.Lines++ {
 		text, err := wire.ReadLine(in)
 		if offset >= committed && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
-			j.Current, j.stamps = err == io.EOF && offset == committed, s.copyStamps()
-			s.Unsaved = map[names.Path]bool{}
-			return s
+			j.Current, j.stamps = err == io.EOF && offset == committed, stamps
+			return true
 		}
 		offset += int64(len(text)) + 1
 		l, valid := decodeJournalLine(text)
 		if !valid || offset > committed && l.CRC != nil {
 			j.Fault = ErrDamaged
-			return nil
+			return false
 		}
 		if offset <= committed {
-			s.applyLine(l)
+			stamps.Known.Add(l.Known...)
+			stamps.Forgot.Add(l.Forgot...)
+			apply(l)
 		}
 	}
 }
 
 func decodeJournalLine(text []byte) (l JournalLine, valid bool) {
+	if l, valid = decodePlainLine(text); !valid {
+		l, valid = decodeAnyLine(text)
+	}
+	return l, valid && (l.Path == "" || isValidJournalLine(l))
+}
+
+func decodeAnyLine(text []byte) (l JournalLine, valid bool) {
 	err := json.Unmarshal(text, &l)
 	if err == nil && l.Version != (index.Version{}) {
 		l.Version.Unknown, err = messages.FindUnknownFields(text)
 	}
-	return l, err == nil && (l.Path == "" || isValidJournalLine(l))
+	return l, err == nil
 }
 
 // ReadLastCommit returns the number of the commit with which the file ends, or 0.
@@ -209,9 +252,15 @@ func (j *Journal) ReadLastCommit(root *os.Root) int64 {
 
 // isValidJournalLine checks a line, because anybody may have written the journal on a removable disk.
 func isValidJournalLine(l JournalLine) bool {
-	_, badName := names.ParseName(l.Here.Name)
-	return messages.IsValidPath(l.Path) && (l.Version == index.Version{} || messages.IsValidEntry(l.Path, l.Version)) &&
-		(l.Here.Name == "" || badName == nil && !disk.HasPartialName(l.Here.Name))
+	if l.Here.Name != "" {
+		if _, err := names.ParseName(l.Here.Name); err != nil || disk.HasPartialName(l.Here.Name) {
+			return false
+		}
+	}
+	if l.Version == (index.Version{}) {
+		return messages.IsValidPath(l.Path)
+	}
+	return messages.IsValidEntry(l.Path, l.Version)
 }
 
 func (s *Folder) applyLine(l JournalLine) {
@@ -235,7 +284,7 @@ func (s *Folder) listAllPaths(yield func(names.Path) bool) {
 			return
 		}
 	}
-	for p := range s.Here {
+	for p := range s.Here.All() {
 		if s.Get(p) == (index.Version{}) && !yield(p) {
 			return
 		}
@@ -253,7 +302,7 @@ func (j *Journal) StoreState(root *os.Root, folder string, s *Folder) error {
 			return err
 		}
 	}
-	if len(s.Unsaved) == 0 && j.stamps.Known.Covers(s.Known) {
+	if s.Unsaved.Len() == 0 && j.stamps.Known.Covers(s.Known) {
 		return nil
 	}
 	f, err := root.OpenFile(j.Name, os.O_WRONLY, 0)
@@ -262,7 +311,7 @@ func (j *Journal) StoreState(root *os.Root, folder string, s *Folder) error {
 	}
 	defer f.Close()
 	if _, err = f.Seek(j.Mark.Size, io.SeekStart); err == nil {
-		err = j.appendCommit(f, s, maps.Keys(s.Unsaved))
+		err = j.appendCommit(f, s, s.Unsaved.Paths())
 	}
 	if err != nil && f.Truncate(j.Mark.Size) != nil {
 		j.Current = false
@@ -307,8 +356,16 @@ func (j *Journal) appendCommit(f *os.File, s *Folder, paths iter.Seq[names.Path]
 	for _, l := range head {
 		write(l)
 	}
+	plain := make([]byte, 0, 1<<10)
 	for p := range paths {
-		if write(JournalLine{Path: p, Version: s.Get(p), Here: s.Here[p]}); err != nil {
+		v, here := s.Get(p), s.Here.Get(p)
+		if text, ok := appendPlainLine(plain, p, v, here); ok && err == nil {
+			lines++
+			_, err = summed.Write(text)
+		} else {
+			write(JournalLine{Path: p, Version: v, Here: here})
+		}
+		if err != nil {
 			return err
 		}
 	}
