@@ -1,6 +1,7 @@
 package synced
 
 import (
+	"io/fs"
 	"os"
 	"path"
 	"strings"
@@ -12,17 +13,22 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// checkReadyToSend returns an error that matches inuse.ErrInUse if a file may be incomplete now. Call it before and after the file is
-// read. It is safe for concurrent use.
+// checkReadyToSend returns an error that matches inuse.ErrInUse if a file may be incomplete now. It is safe for concurrent use.
 func (f *folder) checkReadyToSend(root *os.Root, local string) error {
-	if strings.HasPrefix(local, disk.OldDir+"/") {
-		return nil
-	}
 	file, info, err := inuse.OpenFile(root, local)
 	if err != nil {
 		return nil // reading reports the error
 	}
 	defer file.Close()
+	return f.checkOpenFile(root, local, file, info)
+}
+
+// checkOpenFile is checkReadyToSend for a file that is open for reading, and may have been moved since. Call it before and after
+// the file is read. info must be current.
+func (f *folder) checkOpenFile(root *os.Root, local string, file *os.File, info fs.FileInfo) error {
+	if strings.HasPrefix(local, disk.OldDir+"/") {
+		return nil
+	}
 	if disk.HasWriter(file) || disk.IsLockedForWriting(file) {
 		// Office programs keep a document open, but write it only while they save it.
 		if lock, _ := inuse.FindLockFile(root, local); lock == "" || time.Since(info.ModTime()).Abs() < watch.Quiet {

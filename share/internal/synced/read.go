@@ -143,15 +143,18 @@ func (f *folder) hashFile(ctx context.Context, root *os.Root, local string, mete
 	}
 	defer file.Close()
 	before, start := disk.IdentityOf(info), time.Now()
-	if err := f.checkReadyToSend(root, local); err != nil {
+	if err := f.checkOpenFile(root, local, file, info); err != nil {
 		return h, err
 	}
 	h.Path, h.Record.Identity = f.makeAbsolute(local), before.SettledInPlace(false, start)
 	if h.Record.ID, h.Outboard, err = disk.Hash(ctx, file, before.Size, true, func(n int) { meter.Add(int64(n)) }); err != nil {
 		return h, err
 	}
-	if info, err = disk.StatOpen(file); err == nil && disk.IdentityOf(info) != before {
+	if info, err = disk.StatOpen(file); err != nil {
+		return h, err
+	}
+	if disk.IdentityOf(info) != before {
 		err = errChangedMeanwhile
 	}
-	return h, cmp.Or(err, f.checkReadyToSend(root, local))
+	return h, cmp.Or(err, f.checkOpenFile(root, local, file, info))
 }
