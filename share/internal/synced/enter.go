@@ -189,11 +189,15 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 		return arrived[g.was.ID] || due(g.path) && !unread.Has(g.path) && (!s.holdsBack || excludes.IsIgnoreFile(g.local))
 	}
 	waits, deleted := map[names.Path]bool{}, map[names.Path]bool{}
+	s.goneRules = map[names.Path]bool{}
 	for _, g := range s.gone {
 		dir := index.Parent(g.path)
 		withDir := excludes.IsIgnoreFile(g.local) && dir != "." && (!s.seen[dir] || files[dir])
 		if waits[g.path] || withDir && waits[dir] || g.deleted && g.was.ID != index.Dir && !index.IsAtOrBelowAny(g.path, files) && !isDue(g) {
 			waits[dir], s.rescan[g.local], s.delayed = true, false, true
+			if withDir && s.holdsBack {
+				s.goneRules[g.path] = true
+			}
 			continue
 		}
 		if g.deleted {

@@ -313,3 +313,34 @@ func TestAcceptedBackupEndsNoRule(t *testing.T) {
 		})
 	}
 }
+
+// Each device holds a new file back until an ignore file arrives. The other device has deleted that, but holds the deletion back, because
+// its own new file may be a renamed one.
+func TestDevicesDoNotWaitForRulesThatBothHaveDeleted(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"ann/first": "ann's", "bob/first": "bob's"}))
+	ann.stop()
+	bob.stop()
+	for _, d := range []*device{ann, bob} {
+		files := tree{d.name + "/.p2pignore": d.name + ".key\n"}
+		for i := range 10 { // so many that a question keeps the deletions from being entered
+			files[fmt.Sprint(d.name, "/", i)] = fmt.Sprint(d.name, i)
+		}
+		d.write(files)
+		d.start()
+		d.awaitStatus("the scan", func(s share.Synced) bool { return s.Files == int64(len(filler)+2+len(files)) })
+		d.stop()
+		d.remove(d.name)
+	}
+	ann.start()
+	bob.start()
+	must(t, bob.Node.Connect(t.Context(), ann.AddrInfo())) // both have new ports
+	for d, other := range map[*device]string{ann: "bob", bob: "ann"} {
+		d.awaitStatus("the news", func(s share.Synced) bool { return s.State == share.FollowAsking && s.Missing >= 11 })
+		d.write(tree{other + "/new": "from " + d.name})
+		d.awaitStatus("the new file", func(s share.Synced) bool { return s.Held > 0 })
+	}
+	ann.answer(share.SyncAccept)
+	bob.answer(share.SyncAccept)
+	awaitFiles(t, with(filler, tree{"ann/new": "from bob", "bob/new": "from ann"}), ann, bob)
+}

@@ -230,8 +230,8 @@ func (f *folder) selectPresent(ids []content.ID) []content.ID {
 	for _, id := range ids {
 		present[id] = f.inOld[id] != ""
 	}
-	for _, file := range f.state.Here {
-		if _, asked := present[file.ID]; asked {
+	for p, file := range f.state.Here {
+		if _, asked := present[file.ID]; asked && !f.goneRules[p] { // or two devices could wait for each other's rules
 			present[file.ID] = true
 		}
 	}
