@@ -13,8 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// checkReadyToSend returns an error that matches inuse.ErrInUse if a file may be incomplete now. Call it before and after the file is
-// read. It is safe for concurrent use.
+// checkReadyToSend returns an error that matches inuse.ErrInUse if a file may be incomplete now. It is safe for concurrent use.
 func (f *folder) checkReadyToSend(root *os.Root, local string) error {
 	file, info, err := inuse.OpenFile(root, local)
 	if err != nil {
@@ -24,7 +23,8 @@ func (f *folder) checkReadyToSend(root *os.Root, local string) error {
 	return f.checkOpenFile(root, local, file, info)
 }
 
-// checkOpenFile is checkReadyToSend for a file that is open for reading. info must be current.
+// checkOpenFile is checkReadyToSend for a file that is open for reading, and may have been moved since. Call it before and after
+// the file is read. info must be current.
 func (f *folder) checkOpenFile(root *os.Root, local string, file *os.File, info fs.FileInfo) error {
 	if strings.HasPrefix(local, disk.OldDir+"/") {
 		return nil
