@@ -11,15 +11,20 @@ func Exchange(root *os.Root, a, b string) error {
 	if !CanExchange {
 		return errors.ErrUnsupported
 	}
-	dirA, err := root.Open(path.Dir(a))
+	return callInParents(root, a, b, exchangeAt)
+}
+
+// callInParents calls fn with the open parent directories of a and b, and with the names in them.
+func callInParents(root *os.Root, a, b string, fn func(dirA int, a string, dirB int, b string) error) error {
+	dirA, err := root.OpenFile(path.Dir(a), os.O_RDONLY|OpenNonblock, 0)
 	if err != nil {
 		return err
 	}
 	defer dirA.Close()
-	dirB, err := root.Open(path.Dir(b))
+	dirB, err := root.OpenFile(path.Dir(b), os.O_RDONLY|OpenNonblock, 0)
 	if err != nil {
 		return err
 	}
 	defer dirB.Close()
-	return exchangeAt(int(dirA.Fd()), path.Base(a), int(dirB.Fd()), path.Base(b))
+	return fn(int(dirA.Fd()), path.Base(a), int(dirB.Fd()), path.Base(b))
 }

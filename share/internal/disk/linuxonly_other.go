@@ -33,3 +33,5 @@ func writeXattrs(*os.File, []byte, map[string][]byte) (sameACL bool) { return tr
 
 // compactInfo returns info.
 func compactInfo(info fs.FileInfo) fs.FileInfo { return info }
+
+func tryRenameNew(*os.Root, string, string) (renamed bool) { return false }

@@ -77,9 +77,12 @@ func limitGroupAndOtherBits(mode, was fs.FileMode) fs.FileMode {
 	return kept | mode&(kept&0o044>>2)
 }
 
-// RenameNew renames a file, or returns fs.ErrExist if the new name is in use. It uses a hard link, because a
-// hard link never overwrites a file on any system. If the disk has no hard links, it uses a plain rename.
+// RenameNew renames a file, or returns fs.ErrExist if the new name is in use. If the system can't do that in one step,
+// RenameNew uses a hard link, which never overwrites a file. If the disk has no hard links, it uses a plain rename.
 func RenameNew(root *os.Root, from, to string) error {
+	if tryRenameNew(root, from, to) {
+		return nil
+	}
 	err := root.Link(from, to)
 	switch {
 	case err == nil:
