@@ -392,6 +392,9 @@ func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string
 // checkReplaceable returns a file that is about to be replaced or removed, or nil if it is missing. It returns an error
 // unless the file is as the last scan has found it, and no program uses it.
 func (u *update) checkReplaceable(ctx context.Context, local string, was state.LocalFile) (*placing.Source, error) {
+	if u.fetches && was.ID.IsZero() && !u.mayHaveLogs(local) {
+		return nil, nil // placing a file never overwrites one
+	}
 	info, err := disk.LstatIn(u.Root, local)
 	if err == nil || u.mayHaveLogs(local) {
 		if err := inuse.CheckReadyToReplace(u.Root, local); err != nil {

@@ -23,8 +23,7 @@ func (f *folder) checkReadyToSend(root *os.Root, local string) error {
 	return f.checkOpenFile(root, local, file, info)
 }
 
-// checkOpenFile is checkReadyToSend for a file that is open for reading, and may have been moved since. Call it before and after
-// the file is read. info must be current.
+// checkOpenFile is checkReadyToSend for a file that is open for reading, and may have been moved since. info must be current.
 func (f *folder) checkOpenFile(root *os.Root, local string, file *os.File, info fs.FileInfo) error {
 	if strings.HasPrefix(local, disk.OldDir+"/") {
 		return nil

@@ -150,8 +150,10 @@ func (f *folder) hashFile(ctx context.Context, root *os.Root, local string, mete
 	}
 	defer file.Close()
 	before, start := disk.IdentityOf(info), time.Now()
-	if err := f.checkOpenFile(root, local, file, info); err != nil {
-		return h, err
+	if before.Size > content.GroupSize || disk.HasWriter(file) { // for other files, the check after reading is enough
+		if err := f.checkOpenFile(root, local, file, info); err != nil {
+			return h, err
+		}
 	}
 	h.Path, h.Record.Identity = f.makeAbsolute(local), before.SettledInPlace(false, start)
 	if h.Record.ID, h.Outboard, err = disk.Hash(ctx, file, before.Size, true, func(n int) { meter.Add(int64(n)) }); err != nil {
