@@ -3,12 +3,12 @@
 //
 // The line is the bottleneck if both peers mostly wait for it, and each peer can only see that for itself:
 //
-//   - The receiver's [Gauge] measures how fast data arrives, and whether the receiver keeps up with it. The
-//     receiver sends the resulting [Rate] with each request. The sender could not measure this rate, because its
-//     socket buffers accept the first megabytes at once, even on a slow line.
+//   - The receiver's [Gauge] measures how long each piece takes from its first byte to its last. Pauses between
+//     pieces do not count, so a slow sender does not look like a slow line. The receiver sends the resulting [Rate]
+//     with each request. The sender could not measure this rate, because its socket buffers accept the first
+//     megabytes at once, even on a slow line.
 //   - The [Sender] chooses a level for this rate. It stops compressing if its own work takes more than half of
-//     the time that the line needs. Otherwise compression could slow down a fast line, which would then look like a
-//     reason to compress.
+//     the time that the line would need for the uncompressed data.
 //
 // Each piece is compressed alone, so that its size on the wire depends on no other piece. A [Decoder] restores it.
 //

@@ -28,7 +28,7 @@ const (
 	// The rate is known after measuredBytesMin or after measuredTimeMin. Fewer bytes may pass a slow line as one burst.
 	measuredBytesMin = 192 << 10
 	measuredTimeMin  = 100 * time.Millisecond
-	// settledAfter is the measured time after which a single pause of the receiver no longer makes it the bottleneck.
+	// settledAfter is the measured time after which a single pause of the machine no longer looks like a slow line.
 	settledAfter = 250 * time.Millisecond
 	// gaugeMemory is the measured time at which a Gauge halves its sums, so that recent data counts most.
 	gaugeMemory = time.Second
@@ -49,12 +49,12 @@ type Gauge struct {
 	worked time.Duration
 }
 
-// Record adds a piece that had this many bytes on the wire. The receiver has waited for the piece, and then worked to
-// verify and save it. Time without a pending request counts for neither.
+// Record adds a piece that had this many bytes on the wire. The receiver has waited from the piece's first byte to its
+// last, and then worked to verify and save it. A receiver that is the bottleneck hardly waits, so it measures a high rate.
 func (g *Gauge) Record(bytes int, waited, worked time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.waited+g.worked >= gaugeMemory {
+	if g.waited >= gaugeMemory {
 		g.bytes, g.waited, g.worked = g.bytes/2, g.waited/2, g.worked/2
 	}
 	g.bytes += int64(bytes)
@@ -66,14 +66,12 @@ func (g *Gauge) Record(bytes int, waited, worked time.Duration) {
 func (g *Gauge) Rate() Rate {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	took := g.waited + g.worked
-	settled := took >= settledAfter
 	switch {
-	case g.SameMachine && (!settled || g.waited < sameMachineWaits*g.worked), settled && g.waited < g.worked:
+	case g.SameMachine && g.waited < max(settledAfter, sameMachineWaits*g.worked):
 		return RateAmple
-	case g.bytes < measuredBytesMin && took < measuredTimeMin:
+	case g.bytes < measuredBytesMin && g.waited < measuredTimeMin:
 		return RateUnknown
 	}
-	perSecond := float64(g.bytes) / max(took, time.Microsecond).Seconds()
+	perSecond := float64(g.bytes) / max(g.waited, time.Microsecond).Seconds()
 	return Rate(min(max(perSecond, 1), float64(RateAmple)))
 }

@@ -21,16 +21,10 @@ const (
 
 	// workShare is the part of the line's time that a Sender may spend on reading and compressing.
 	workShare = 0.5
-	// A Sender compresses only while it has credit, and uses levelStrong from strongCreditMin on. It starts with little
-	// credit, so that it soon sends an uncompressed piece if it is the bottleneck. That piece shows the receiver how fast
-	// the line really is. creditMax covers a short pause of the sender, and debtMax limits the effect of a long one.
-	firstCredit     = PieceMax / 4
-	strongCreditMin = PieceMax / 2
-	creditMax       = 4 * PieceMax
-	debtMax         = 8 * PieceMax
-	// One late piece may be a pause of the machine, but two in a row show that the Sender is the bottleneck. Each further
-	// delay then costs lateFactor times as much credit.
-	lateFactor = 6
+	// A Sender uses a level only while it has credit for it. creditMax covers a short pause of the sender, and debtMax
+	// limits the effect of a long one.
+	creditMax = 4 * PieceMax
+	debtMax   = 2 * PieceMax
 
 	// pieceMin is the size of the smallest piece that is worth compressing.
 	pieceMin = 512
@@ -41,13 +35,15 @@ const (
 // Sender compresses the pieces for one connection. It is not safe for concurrent use.
 type Sender struct {
 	encoders *Encoders
-	// credit is how much of workShare the Sender has not used, as the number of bytes that the line carries in that time.
-	credit float64
-	late   bool // the last piece with a level took more than its share
+	// The credits are how much of workShare the Sender has not used, as the number of bytes that the line carries in that
+	// time. levelFast must only be faster than sending uncompressed data. levelStrong must keep the line busy.
+	fastCredit, strongCredit float64
 }
 
 // NewSender returns a Sender that uses these encoders.
-func NewSender(e *Encoders) *Sender { return &Sender{encoders: e, credit: firstCredit} }
+func NewSender(e *Encoders) *Sender {
+	return &Sender{encoders: e, fastCredit: creditMax, strongCredit: PieceMax / 4}
+}
 
 // Shrink compresses a piece of at most PieceMax bytes in place, if that is worth it at this rate. It returns the new
 // length, which is less than len(piece) exactly if the piece was compressed. workBegan is the time when the caller
@@ -58,7 +54,7 @@ func (s *Sender) Shrink(piece []byte, rate Rate, workBegan time.Time) (length in
 	if l != levelNone && length >= pieceMin && !looksRandom(piece) {
 		length = s.encoders.compressInPlace(piece, l, length-length/savingFraction)
 	}
-	s.recordPiece(l, length, time.Since(workBegan), rate)
+	s.recordPiece(len(piece), length, time.Since(workBegan), rate)
 	return length
 }
 
@@ -66,27 +62,22 @@ func (s *Sender) chooseLevel(rate Rate) level {
 	switch {
 	case rate == RateUnknown: // a wrong guess costs milliseconds on a fast line, but seconds on a slow one
 		return levelFast
-	case rate < strongLevelBelow && s.credit >= strongCreditMin:
+	case rate < strongLevelBelow && s.strongCredit > 0:
 		return levelStrong
-	case rate < fastLevelBelow && s.credit > 0:
+	case rate < fastLevelBelow && s.fastCredit > 0:
 		return levelFast
 	}
 	return levelNone
 }
 
-// recordPiece updates the credit after the work for a piece that has this many bytes on the wire.
-func (s *Sender) recordPiece(l level, bytes int, work time.Duration, rate Rate) {
+// recordPiece updates the credits after the work for a piece of this size, of which onWire bytes are sent.
+func (s *Sender) recordPiece(size, onWire int, work time.Duration, rate Rate) {
 	if rate == RateUnknown || rate >= fastLevelBelow {
 		return
 	}
-	earned := float64(bytes) - work.Seconds()/workShare*float64(rate)
-	if l != levelNone {
-		if s.late && earned < 0 && l == levelFast {
-			earned *= lateFactor
-		}
-		s.late = earned < 0
-	}
-	s.credit = min(max(s.credit+earned, -debtMax), creditMax)
+	cost := work.Seconds() / workShare * float64(rate)
+	s.fastCredit = min(max(s.fastCredit+float64(size)-cost, -debtMax), creditMax)
+	s.strongCredit = min(max(s.strongCredit+float64(onWire)-cost, -debtMax), creditMax)
 }
 
 const (

@@ -107,8 +107,8 @@ func (c simulation) run() (relativeTime float64, used map[level]int) {
 		}
 		work, saving := PieceMax/speeds[l]*c.slowdown, PieceMax/c.receiver
 		took := max(work, size/c.line, saving)
-		sender.recordPiece(l, int(size), seconds(work), rates[i])
-		gauge.Record(int(size), seconds(took-saving), seconds(saving))
+		sender.recordPiece(PieceMax, int(size), seconds(work), rates[i])
+		gauge.Record(int(size), seconds(min(size/c.line, took-saving)), seconds(saving))
 		rates, total = append(rates, gauge.Rate()), total+took
 	}
 	return total / (pieces * PieceMax / min(c.line, c.receiver, speeds[levelNone]/c.slowdown)), used
@@ -123,6 +123,8 @@ func TestLevelFollowsTheBottleneck(t *testing.T) {
 		"20 Mbit/s":                  {simulation{2.5e6, 1e9, 1, 4, false}, 0.26, levelStrong},
 		"20 Mbit/s, a slow sender":   {simulation{2.5e6, 1e9, 5, 4, false}, 0.30, levelFast},
 		"20 Mbit/s through a tunnel": {simulation{2.5e6, 1e9, 1, 4, true}, 0.26, levelStrong},
+		"20 Mbit/s, a busy sender":   {simulation{2.5e6, 1e9, 15, 6, false}, 0.30, levelFast},
+		"20 Mbit/s, zeros":           {simulation{2.5e6, 1e9, 5, 5000, false}, 0.10, levelFast},
 		"100 Mbit/s":                 {simulation{12.5e6, 1e9, 1, 4, false}, 0.26, levelFast},
 		"1 Gbit/s":                   {simulation{125e6, 1e9, 1, 4, false}, 1.01, levelNone},
 		"1 Gbit/s, a slow sender":    {simulation{125e6, 1e9, 5, 4, false}, 1.10, levelNone},

@@ -85,10 +85,10 @@ func (l *lane) readFrames() error {
 	in := bufio.NewReaderSize(&l.in, 32<<10)
 	var buf []byte // starts small, because a peer without the content sends only short answers
 	for {
-		ready := time.Now()
 		if err := l.awaitFrame(in); err != nil {
 			return err
 		}
+		began := time.Now()
 		h, err := wire.ReadHeader(in, wire.AnswerMax)
 		if err != nil {
 			return err
@@ -104,7 +104,7 @@ func (l *lane) readFrames() error {
 		if err != nil {
 			return err
 		}
-		if err := l.deliverAndMeasure(h, a, ready); err != nil {
+		if err := l.deliverAndMeasure(h, a, began); err != nil {
 			return err
 		}
 		if l.isRetiredAndDrained() {
@@ -152,8 +152,8 @@ func (l *lane) waitingForDataSince() time.Time {
 }
 
 // deliverAndMeasure expands a compressed frame and delivers it. For the gauge, it measures how long the frame took to
-// arrive after the time ready, and how long it took to process.
-func (l *lane) deliverAndMeasure(h wire.Header, a wire.DataAnswer, ready time.Time) (err error) {
+// arrive after it began, and how long it took to process.
+func (l *lane) deliverAndMeasure(h wire.Header, a wire.DataAnswer, began time.Time) (err error) {
 	switch {
 	case l.gauge == nil && a.Compressed:
 		return fmt.Errorf("%w: compressed data was not requested", wire.ErrMalformed)
@@ -161,14 +161,12 @@ func (l *lane) deliverAndMeasure(h wire.Header, a wire.DataAnswer, ready time.Ti
 		return l.deliverFrame(h.Tag, a)
 	}
 	arrived := time.Now()
-	asked, _ := l.waitingForAnswerSince()
-	waited := max(0, min(arrived.Sub(ready), arrived.Sub(asked)))
 	if a.Compressed {
 		if a.Data, err = l.decoder.Expand(a.Data); err != nil {
 			return fmt.Errorf("%w: %w", wire.ErrMalformed, err)
 		}
 	}
-	defer func() { l.gauge.Record(wire.HeaderLen+h.Length, waited, time.Since(arrived)) }()
+	defer func() { l.gauge.Record(wire.HeaderLen+h.Length, arrived.Sub(began), time.Since(arrived)) }()
 	return l.deliverFrame(h.Tag, a)
 }
 
