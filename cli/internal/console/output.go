@@ -123,16 +123,21 @@ func downloadLine(d *api.Done, where string) string {
 		verb = "streamed  "
 	}
 	line := verb + where + "  " + human.ContentSize(d.Kind, d.Size, d.Files) + " in " + human.Span(d.Seconds)
-	if rate := human.Speed(d.BytesFetched, d.Seconds); rate != "" {
-		line += " (" + rate + ")"
-	}
+	from := ""
 	if len(d.Sources) > 0 {
-		line += " from " + human.Sources(d.Sources)
+		from = " from " + human.Sources(d.Sources)
 	}
 	if d.BytesReceived > 0 && d.BytesReceived < d.Size-d.Size/savingWorthShowing && d.BytesFetched > 0 {
-		line += ", " + human.Size(d.BytesReceived) + " over the network"
+		return line + from + ", " + human.Size(d.BytesReceived) + " over the network" + speedInBrackets(d.BytesReceived, d.Seconds)
 	}
-	return line
+	return line + speedInBrackets(d.BytesFetched, d.Seconds) + from
+}
+
+func speedInBrackets(bytes int64, seconds float64) string {
+	if rate := human.Speed(bytes, seconds); rate != "" {
+		return " (" + rate + ")"
+	}
+	return ""
 }
 
 // NotePeerWords prints a note with the words of a peer, if a person reads the output. Scripts don't wait for them.
