@@ -200,6 +200,7 @@ func namesWhatIsHeldBack(t *testing.T, w *way) {
 	switch original := album["a.txt"]; {
 	case err == nil && string(text) != original && string(text) != strings.ToUpper(original):
 		t.Errorf("a.txt has %q, which Ann never had", text)
+	case err != nil && !got.ok && strings.Contains(got.screen, " in 0 files; waits"): // Ann has replaced the version that Bob asked for
 	case err != nil && (got.ok || !strings.Contains(got.screen, "a.txt")):
 		t.Errorf("a.txt is missing, and Bob is not told:\n%s", got.screen)
 	}
