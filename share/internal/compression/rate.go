@@ -28,6 +28,10 @@ const (
 	// The rate is known after measuredBytesMin or after measuredTimeMin. Fewer bytes may pass a slow line as one burst.
 	measuredBytesMin = 192 << 10
 	measuredTimeMin  = 100 * time.Millisecond
+	// A rate at which nothing is compressed is only believed after pieces with fastSizeMin bytes before compression. Even a
+	// slow line lets short bursts pass, and a receiver that is busy with its start finds the first pieces in its buffers. On a
+	// fast line this costs a twentieth of a second.
+	fastSizeMin = 8 << 20
 	// settledAfter is the measured time after which a single pause of the machine no longer looks like a slow line.
 	settledAfter = 250 * time.Millisecond
 	// gaugeMemory is the measured time at which a Gauge halves its sums, so that recent data counts most.
@@ -44,19 +48,21 @@ type Gauge struct {
 	SameMachine bool
 
 	mu     sync.Mutex // guards the sums below
+	size   int64      // before compression; it is never halved
 	bytes  int64
 	waited time.Duration
 	worked time.Duration
 }
 
-// Record adds a piece that had this many bytes on the wire. The receiver has waited from the piece's first byte to its
+// Record adds a piece of this size that had fewer or as many bytes on the wire. The receiver has waited from the piece's first byte to its
 // last, and then worked to verify and save it. A receiver that is the bottleneck hardly waits, so it measures a high rate.
-func (g *Gauge) Record(bytes int, waited, worked time.Duration) {
+func (g *Gauge) Record(size, bytes int, waited, worked time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.waited >= gaugeMemory {
 		g.bytes, g.waited, g.worked = g.bytes/2, g.waited/2, g.worked/2
 	}
+	g.size += int64(size)
 	g.bytes += int64(bytes)
 	g.waited += waited
 	g.worked += worked
@@ -66,12 +72,12 @@ func (g *Gauge) Record(bytes int, waited, worked time.Duration) {
 func (g *Gauge) Rate() Rate {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	perSecond := float64(g.bytes) / max(g.waited, time.Microsecond).Seconds()
 	switch {
 	case g.SameMachine && g.waited < max(settledAfter, sameMachineWaits*g.worked):
 		return RateAmple
-	case g.bytes < measuredBytesMin && g.waited < measuredTimeMin:
+	case g.bytes < measuredBytesMin && g.waited < measuredTimeMin, g.size < fastSizeMin && perSecond >= float64(fastLevelBelow):
 		return RateUnknown
 	}
-	perSecond := float64(g.bytes) / max(g.waited, time.Microsecond).Seconds()
 	return Rate(min(max(perSecond, 1), float64(RateAmple)))
 }

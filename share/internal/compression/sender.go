@@ -26,6 +26,10 @@ const (
 	creditMax = 4 * PieceMax
 	debtMax   = 2 * PieceMax
 
+	// guessedMax is how many bytes of small files get levelStrong while the rate is unknown. A receiver asks for many of them
+	// before it has measured anything, and they gain most from that level. On a fast line this costs a tenth of a second.
+	guessedMax = 3 << 20
+
 	// pieceMin is the size of the smallest piece that is worth compressing.
 	pieceMin = 512
 	// A compressed piece must be smaller by at least 1/savingFraction to be worth the receiver's work.
@@ -38,6 +42,7 @@ type Sender struct {
 	// The credits are how much of workShare the Sender has not used, as the number of bytes that the line carries in that
 	// time. levelFast must only be faster than sending uncompressed data. levelStrong must keep the line busy.
 	fastCredit, strongCredit float64
+	guessed                  int // see guessedMax
 }
 
 // NewSender returns a Sender that uses these encoders.
@@ -51,6 +56,9 @@ func NewSender(e *Encoders) *Sender {
 func (s *Sender) Shrink(piece []byte, rate Rate, workBegan time.Time) (length int) {
 	length = len(piece)
 	l := s.chooseLevel(rate)
+	if rate == RateUnknown && length < PieceMax && s.guessed < guessedMax {
+		l, s.guessed = levelStrong, s.guessed+length
+	}
 	if l != levelNone && length >= pieceMin && !looksRandom(piece) {
 		length = s.encoders.compressInPlace(piece, l, length-length/savingFraction)
 	}

@@ -108,7 +108,7 @@ func (c simulation) run() (relativeTime float64, used map[level]int) {
 		work, saving := PieceMax/speeds[l]*c.slowdown, PieceMax/c.receiver
 		took := max(work, size/c.line, saving)
 		sender.recordPiece(PieceMax, int(size), seconds(work), rates[i])
-		gauge.Record(int(size), seconds(min(size/c.line, took-saving)), seconds(saving))
+		gauge.Record(PieceMax, int(size), seconds(min(size/c.line, took-saving)), seconds(saving))
 		rates, total = append(rates, gauge.Rate()), total+took
 	}
 	return total / (pieces * PieceMax / min(c.line, c.receiver, speeds[levelNone]/c.slowdown)), used
@@ -127,9 +127,9 @@ func TestLevelFollowsTheBottleneck(t *testing.T) {
 		"20 Mbit/s, zeros":           {simulation{2.5e6, 1e9, 5, 5000, false}, 0.10, levelFast},
 		"100 Mbit/s":                 {simulation{12.5e6, 1e9, 1, 4, false}, 0.26, levelFast},
 		"1 Gbit/s":                   {simulation{125e6, 1e9, 1, 4, false}, 1.01, levelNone},
-		"1 Gbit/s, a slow sender":    {simulation{125e6, 1e9, 5, 4, false}, 1.10, levelNone},
+		"1 Gbit/s, a slow sender":    {simulation{125e6, 1e9, 5, 4, false}, 1.15, levelNone},
 		"1 Gbit/s, a slow receiver":  {simulation{125e6, 20e6, 1, 4, false}, 1.01, levelNone},
-		"4 Gbit/s":                   {simulation{500e6, 1e9, 1, 4, false}, 1.05, levelNone},
+		"4 Gbit/s":                   {simulation{500e6, 1e9, 1, 4, false}, 1.11, levelNone},
 		"4 Gbit/s, repetitive logs":  {simulation{500e6, 1e9, 1, 20, false}, 1.15, levelNone},
 		"loopback":                   {simulation{2e9, 1e9, 1, 4, true}, 1.001, levelNone},
 		"loopback, a very slow disk": {simulation{2e9, 5e6, 1, 4, true}, 1.001, levelNone},
@@ -140,11 +140,21 @@ func TestLevelFollowsTheBottleneck(t *testing.T) {
 	}
 }
 
+func TestGaugeDoubtsAFastStart(t *testing.T) {
+	var g Gauge
+	if g.Record(fastSizeMin/2, PieceMax, 0, 0); g.Rate() != RateUnknown {
+		t.Errorf("Rate = %d after some data from a buffer, want it to be unknown", g.Rate())
+	}
+	if g.Record(fastSizeMin/2, PieceMax, time.Millisecond, 0); g.Rate() < fastLevelBelow {
+		t.Errorf("Rate = %d after more fast data, want a high one", g.Rate())
+	}
+}
+
 func TestGaugeFollowsALineThatChanges(t *testing.T) {
 	var g Gauge
 	for _, want := range []Rate{100e6, 1e6, 100e6} {
 		for range 1500 { // 15 s
-			g.Record(int(want/100), 10*time.Millisecond, 0)
+			g.Record(int(want/100), int(want/100), 10*time.Millisecond, 0)
 		}
 		if got := g.Rate(); got < want*9/10 || got > want/10*11 {
 			t.Errorf("Rate = %d, want about %d", got, want)

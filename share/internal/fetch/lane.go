@@ -166,7 +166,7 @@ func (l *lane) deliverAndMeasure(h wire.Header, a wire.DataAnswer, began time.Ti
 			return fmt.Errorf("%w: %w", wire.ErrMalformed, err)
 		}
 	}
-	defer func() { l.gauge.Record(wire.HeaderLen+h.Length, arrived.Sub(began), time.Since(arrived)) }()
+	defer func() { l.gauge.Record(len(a.Data), wire.HeaderLen+h.Length, arrived.Sub(began), time.Since(arrived)) }()
 	return l.deliverFrame(h.Tag, a)
 }
 
