@@ -71,12 +71,15 @@ func Sources(sources []share.SourceStat) string {
 
 func sourcesText(sources []share.SourceProgress) string {
 	var mirrors []string
+	peers := 0
 	for _, s := range sources {
 		if s.Mirror != "" {
 			mirrors = append(mirrors, share.Escape(s.Mirror))
+		} else if s.Via != share.ViaLocal {
+			peers++
 		}
 	}
-	if peers := len(sources) - len(mirrors); peers > 0 || len(mirrors) == 0 {
+	if peers > 0 || len(mirrors) == 0 {
 		return strings.Join(append([]string{peersViaText(peers, countRelayed(sources))}, mirrors...), ", ")
 	}
 	return strings.Join(mirrors, ", ")

@@ -22,4 +22,7 @@ func TestLocalFilesAreNoSources(t *testing.T) {
 			t.Errorf("Sources(%v) = %q, want %q", via, got, want)
 		}
 	}
+	if got := sourcesText([]share.SourceProgress{{Via: share.ViaLocal}, {Via: node.ViaLAN}}); got != "1 peer" {
+		t.Errorf("a running download is from %q, want 1 peer", got)
+	}
 }
