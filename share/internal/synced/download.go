@@ -248,14 +248,14 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 	}
 	ctx, j.cancel = context.WithCancel(ctx)
 	d.jobs[j] = true
-	f, system := u.folder, u.system
+	f, how := u.folder, saving.Job{System: u.system, Previous: u.pairWithRivals(targets)}
 	meter, end := f.newMeter(report.PhaseFetching, size)
 	d.running.Go(func() {
 		send := func(r jobResult) {
 			d.results[j.many] <- r // the loop takes all results, also when it ends
 			f.wakeUp()
 		}
-		problems, err := f.stageTargets(ctx, dir, system, meter, targets, func(files []placing.Staged) error {
+		problems, err := f.stageTargets(ctx, dir, &how, meter, targets, func(files []placing.Staged) error {
 			send(jobResult{job: j, staged: files})
 			return nil
 		})
@@ -266,9 +266,28 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 	return nil
 }
 
+// pairWithRivals returns saving.Job.Previous for the large files that are in a conflict. This disk has the other version under
+// another name.
+func (u *update) pairWithRivals(targets []*placing.Target) map[content.ID]content.ID {
+	if !targets[0].IsLarge() {
+		return nil
+	}
+	rivals, previous := map[names.Path]content.ID{}, map[content.ID]content.ID{} // rivals: by the path of the original
+	for _, p := range u.state.Copies() {
+		original := index.FindOriginal(p)
+		rivals[original] = cmp.Or(u.state.Here.Get(original).ID, u.state.Here.Get(p).ID, rivals[original])
+	}
+	for _, t := range targets {
+		if id := rivals[index.FindOriginal(u.paths[t])]; index.IsFile(id) {
+			previous[t.Entry.ID] = id
+		}
+	}
+	return previous
+}
+
 // stageTargets copies what is on this machine, also the unchanged parts of a file's earlier version, and gets the rest from the
 // devices that are online. No other peer learns about it.
-func (f *folder) stageTargets(ctx context.Context, dir *os.Root, system disk.System, meter *report.Meter, targets []*placing.Target, handOver func([]placing.Staged) error) ([]report.Problem, error) {
+func (f *folder) stageTargets(ctx context.Context, dir *os.Root, how *saving.Job, meter *report.Meter, targets []*placing.Target, handOver func([]placing.Staged) error) ([]report.Problem, error) {
 	seeds, size := saving.SeedsForUpdate(f.dir), int64(0)
 	defer seeds.Close()
 	if err := seeds.Open(); err != nil {
@@ -295,7 +314,8 @@ func (f *folder) stageTargets(ctx context.Context, dir *os.Root, system disk.Sys
 			f.offerDevices(ctx, crowd, offered)
 		}
 	})
-	tree := saving.NewTree(&saving.Job{Sources: crowd, Meter: meter, Note: meter.Note, Seeds: seeds, Here: copies, System: system})
+	how.Sources, how.Meter, how.Note, how.Seeds, how.Here = crowd, meter, meter.Note, seeds, copies
+	tree := saving.NewTree(how)
 	err := placing.Stage(ctx, dir, tree, targets, handOver)
 	return tree.Problems.First, err
 }

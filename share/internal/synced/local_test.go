@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -118,6 +119,19 @@ func TestOnlyChangedPartsAreDownloaded(t *testing.T) {
 	await(t, countSent)
 	if countSent(); sent == 0 || sent > 300<<10 {
 		t.Errorf("%d bytes were sent, want one chunk group", sent)
+	}
+
+	bob.stop()
+	anns, bobs := "ann's line"+string(large), string(large[:2<<20])+"bob's line"+string(large[2<<20:])
+	bob.write(tree{"copy": bobs})
+	bob.backdate("copy", time.Minute/2)
+	ann.write(tree{"copy": anns})
+	sent = 0
+	bob.start()
+	awaitFiles(t, with(files, tree{"copy": anns, "copy (bob *)": bobs}), ann, bob)
+	await(t, countSent)
+	if countSent(); sent > 1<<20 {
+		t.Errorf("%d bytes were sent after a conflict, want the changes", sent)
 	}
 }
 
