@@ -42,6 +42,7 @@ type device struct {
 	ending   members.Ending // with messages.ErrRemoved
 	known    index.Known
 	expected bool // it has invited this device a moment ago
+	answers  bool // it has answered the greeting of the open stream; its news may take long to arrive
 	behind   bool
 	waits    bool
 	asks     bool
@@ -145,6 +146,9 @@ func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device, begun *begu
 		return err
 	}
 	defer closeConn()
+	f.withLock(func() { d.answers = true })
+	defer f.withLock(func() { d.answers = false })
+	f.wakeUp()
 	var checking sync.WaitGroup
 	defer checking.Wait()
 	ctx, cancel := context.WithCancel(ctx)

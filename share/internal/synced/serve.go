@@ -168,6 +168,9 @@ func (f *folder) mergeMembersAndAuthorize(p peer.ID, changes []node.Envelope) er
 	}
 	switch {
 	case f.members.IncludesDevice(p):
+		if d := f.devices[p]; d != nil && d.refusal == messages.ErrUnknown { // it was asked before it had stored the folder
+			d.refusal, d.Seen = nil, time.Now().UTC().Truncate(time.Second)
+		}
 		return nil
 	case more.Unclear[p].Add != "":
 		return messages.ErrOutdated

@@ -191,7 +191,7 @@ func (f *folder) announceProgress() {
 // mayDeviceAnswerSoon reports whether a device may answer soon. The caller holds mu.
 func (f *folder) mayDeviceAnswerSoon() bool {
 	for _, d := range f.devices {
-		if d.online || !d.tried {
+		if d.online || d.answers || !d.tried {
 			return true
 		}
 	}
@@ -256,6 +256,9 @@ func (f *folder) describeFolder() report.Synced {
 		shown := report.SyncedDevice{Peer: p, Name: f.nameDevice(p), Seen: d.Seen, Online: d.online}
 		shown.Current = d.online && !d.behind && f.state != nil && d.known.Covers(f.state.Known)
 		shown.Waits, shown.Asks = d.online && d.waits, d.online && d.asks
+		if d.answers && f.record.Joining && !f.heard { // its index is arriving, and this device has nothing to offer yet
+			shown.Online, shown.Current = true, true
+		}
 		if d.refusal != nil {
 			shown.Problem, removed = d.refusal.Error(), removed || d.refusal == messages.ErrRemoved
 		}
