@@ -266,19 +266,14 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 	return nil
 }
 
-// pairWithRivals returns saving.Job.Previous for the large files that are in a conflict. This disk has the other version under
-// another name.
+// pairWithRivals returns saving.Job.Previous for the large files that are in a conflict.
 func (u *update) pairWithRivals(targets []*placing.Target) map[content.ID]content.ID {
 	if !targets[0].IsLarge() {
 		return nil
 	}
-	rivals, previous := map[names.Path]content.ID{}, map[content.ID]content.ID{} // rivals: by the path of the original
-	for _, p := range u.state.Copies() {
-		original := index.FindOriginal(p)
-		rivals[original] = cmp.Or(u.state.Here.Get(original).ID, u.state.Here.Get(p).ID, rivals[original])
-	}
+	findRival, previous := u.state.ListRivals(), map[content.ID]content.ID{}
 	for _, t := range targets {
-		if id := rivals[index.FindOriginal(u.paths[t])]; index.IsFile(id) {
+		if id := findRival(u.paths[t]); index.IsFile(id) {
 			previous[t.Entry.ID] = id
 		}
 	}

@@ -37,12 +37,8 @@ const (
 	pollEvery = 3 * time.Second
 	// restFactor limits the time that repeated scans take: the pause is that many times as long as the scan.
 	restFactor = 20
-	// tidyEvery is how often old versions and the versions of deletions expire, and deletionsFor how long the latter stay.
-	tidyEvery    = time.Hour
-	deletionsFor = 90 * 24 * time.Hour
-	// Of more than deletionsMax deletions, the oldest stay only for surplusFor. That is long enough for the devices that are online.
-	deletionsMax = 100_000
-	surplusFor   = 24 * time.Hour
+	// tidyEvery is how often old versions and the versions of deletions expire.
+	tidyEvery = time.Hour
 	// jumpMin is the smallest jump of the clock that begins a new run. A virtual machine may have been set back to a snapshot.
 	jumpMin = time.Minute
 )
@@ -362,15 +358,10 @@ func (f *folder) expireOld(root *os.Root) {
 	other := excludes.FindOtherSyncProgram(f.dir)
 	f.withLock(func() {
 		f.record.AlsoSyncedBy = other
-		forgetOldDeletions(f.state.Index, time.Now())
+		f.state.ForgetOldDeletions(time.Now())
 		f.record.OldVersions = cloneOld(f.old)
 		f.saveRecord()
 	})
-}
-
-func forgetOldDeletions(x *index.Index, now time.Time) {
-	surplus := min(x.FindTimeOfDeletion(deletionsMax), now.Add(-surplusFor).UnixNano())
-	x.ForgetDeletions(max(surplus, now.Add(-deletionsFor).UnixNano()))
 }
 
 // deleteOldVersionsIfFull deletes the oldest old versions after the disk was too full for the journal.

@@ -9,7 +9,6 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 	"unsafe"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -140,21 +139,6 @@ func TestOnlyAnEqualJournalIsResumed(t *testing.T) {
 		j := &state.Journal{Name: "second"}
 		if j.ResumeIfEqual(root, "folder", (&state.Journal{Name: "first"}).LoadState(root, "folder")); j.Current != (difference == "") {
 			t.Errorf("a journal that differs in %q is resumed: %t", difference, j.Current)
-		}
-	}
-}
-
-func TestDeletionsAreLimitedByAgeAndNumber(t *testing.T) {
-	x, now := index.New(1), time.Now()
-	for i := range deletionsMax + 10 {
-		x.Enter(names.Path(fmt.Sprint(i)), index.Version{Time: now.UnixNano() + int64(i)})
-	}
-	for _, c := range []struct {
-		later time.Duration
-		left  int
-	}{{time.Hour, deletionsMax + 10}, {2 * surplusFor, deletionsMax}, {2 * deletionsFor, 0}} {
-		if forgetOldDeletions(x, now.Add(c.later)); x.Len() != c.left || c.left == deletionsMax && x.Get("9") != (index.Version{}) {
-			t.Errorf("after %v, %d deletions are left, want the newest %d", c.later, x.Len(), c.left)
 		}
 	}
 }

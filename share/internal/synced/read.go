@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"runtime"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -49,7 +48,7 @@ func (s *scan) hashAndShareFound() error {
 		s.reportProblem(e.file.Local, readings.ErrReading)
 	}
 	s.readings.Forget(s.scope, waiting)
-	fsyncFiles(s.root, s.read.recent)
+	inuse.FsyncFiles(s.root, s.read.recent)
 	return s.ctx.Err()
 }
 
@@ -57,37 +56,6 @@ func (s *scan) hashAndShareFound() error {
 type readByScan struct {
 	files, bytes int64
 	recent       []string // the local paths of those that were just written
-}
-
-// writtenWithin is longer than systems keep written data only in memory.
-const writtenWithin = time.Minute
-
-func isRecent(file disk.Identity) bool {
-	return time.Since(time.Unix(0, cmp.Or(file.Ctime, file.Mtime))) < writtenWithin
-}
-
-// fsyncFiles waits until files that were just written are on the disk. Otherwise a power failure could leave them damaged,
-// which would look like a later edit, and would replace the complete copies on the other devices. It ignores errors: a file that
-// this disk can't store is better off on the other devices.
-//
-// Windows flushes a file only for a program that has it open for writing. Most other programs could not open or start the file
-// meanwhile, so fsyncFiles does nothing there.
-func fsyncFiles(root *os.Root, locals []string) {
-	if len(locals) == 0 || runtime.GOOS == "windows" {
-		return
-	}
-	flush, err := disk.OpenTreeSync(root, int64(len(locals)))
-	if err != nil {
-		return
-	}
-	defer flush.Close()
-	for _, local := range locals {
-		if file, _, err := inuse.OpenFile(root, local); err == nil {
-			flush.Written(file)
-			file.Close()
-		}
-	}
-	flush.Sync()
 }
 
 // shareFiles lets the other devices download these files.
@@ -125,7 +93,7 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 		return file, err
 	}
 	s.read.files, s.read.bytes = s.read.files+1, s.read.bytes+now.Size
-	if file.Record.ID != s.state.Here.Get(e.path).ID && isRecent(now) {
+	if file.Record.ID != s.state.Here.Get(e.path).ID && inuse.IsRecent(now) {
 		s.read.recent = append(s.read.recent, e.local)
 	}
 	return file, nil

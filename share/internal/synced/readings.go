@@ -9,6 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
+	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -113,13 +114,13 @@ func (f *folder) readFiles(ctx context.Context, root *os.Root, files []*readings
 		} else if err == nil {
 			file, err = f.hashFile(ctx, root, one.Local, meter)
 		}
-		if one.Hashed, one.Err = &file, err; err == nil && isRecent(one.Found) {
+		if one.Hashed, one.Err = &file, err; err == nil && inuse.IsRecent(one.Found) {
 			recent = append(recent, one.Local)
 		}
 		if i+1 < len(files) && files[i+1].Found.Size <= quickFileBytes && i+1-first < resultsMax && time.Since(since) < retryMin {
 			continue
 		}
-		fsyncFiles(root, recent)
+		inuse.FsyncFiles(root, recent)
 		f.readings.Finish(files[first : i+1])
 		clear(files[first : i+1]) // the scans free them
 		f.wakeUp()
