@@ -109,8 +109,8 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 	}
 }
 
-// A user who accepts a backup, or the loss of many files, has not thought of the rules, and does not know what they exclude on other
-// devices. So an ignore file that is missing or empty comes back, and one with other rules makes a conflict.
+// The answer Accept never removes an ignore rule, because the rule may protect files on other devices. A missing or empty ignore file
+// is downloaded again. An ignore file with different rules causes a conflict, so that both versions apply.
 
 // lacksRules reports whether p is an ignore file of the index that is missing or empty in a directory on this disk.
 func (f *folder) lacksRules(root *os.Root, p names.Path) bool {

@@ -39,7 +39,7 @@ type activity struct {
 	ignorable map[string]bool                   // local paths whose notifications are no changes of the user
 	working   bool                              // an update runs, or files are read or downloaded; not only a deletion waits
 	reads     bool                              // files are read beside the loop, so this device does not know yet what it has
-	goneRules map[names.Path]bool               // the ignore files whose deletion waits until another ignore file has arrived
+	goneRules map[names.Path]bool               // ignore files that the user has deleted, but that scan.holdsBack keeps in the index
 	lostAt    int64                             // the time of the newest version that was given up
 }
 
