@@ -53,6 +53,14 @@ func WithHint(err error, hint string, onlyForCodes ...fault.Code) error {
 	return err
 }
 
+// WithResumeHint tells the user how to continue a download that has ended early. One that was streamed to stdout can't resume.
+func WithResumeHint(err error, streamed bool) error {
+	if streamed {
+		return WithHint(err, "free some space and run the same command again", fault.NoSpace)
+	}
+	return WithHint(err, "the partial file is kept; run the same command again to resume", fault.Interrupted, fault.Timeout)
+}
+
 // UsageError returns the error for an invalid command line, with exit code 2. Its hint names the help of cmd.
 func UsageError(cmd *cobra.Command, format string, args ...any) *fault.Error {
 	e := GeneralUsageError(format, args...)

@@ -159,7 +159,7 @@ func receiveOffer(ctx context.Context, con *console.Console, s *config.Settings,
 		return err
 	}
 	if err != nil {
-		return console.WithHint(err, "the partial file is kept; run the same command again to resume", fault.Interrupted, fault.Timeout)
+		return console.WithResumeHint(err, req.Stream)
 	}
 	show.printReceived(received)
 	return nil

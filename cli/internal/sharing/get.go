@@ -162,11 +162,7 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) e
 	if isIncompleteCode(what) && !f.Literal {
 		err = console.WithHint(err, "if this is a code, it is incomplete: type all words after its number", fault.NotFound)
 	}
-	if req.Stream {
-		return err
-	}
-	return console.WithHint(err, "the partial file is kept; run the same command again to resume",
-		fault.Interrupted, fault.Timeout)
+	return console.WithResumeHint(err, req.Stream)
 }
 
 // isIncompleteCode reports whether the text is the beginning of a code, with at least one word.
