@@ -356,11 +356,15 @@ func (l *LineReader) copyData(ctx context.Context, out io.Writer, n int64) error
 	if l.data == nil {
 		l.data = make([]byte, frameMax)
 	}
-	if _, err := io.ReadFull(l.r, l.data[:n]); err == io.EOF {
-		return GoneUnlessDone(ctx, io.ErrUnexpectedEOF)
-	} else if err != nil {
+	got, err := io.ReadFull(l.r, l.data[:n])
+	if _, err := out.Write(l.data[:got]); err != nil {
+		return err
+	}
+	if err == io.EOF {
+		err = io.ErrUnexpectedEOF
+	}
+	if err != nil {
 		return GoneUnlessDone(ctx, err)
 	}
-	_, err := out.Write(l.data[:n])
-	return err
+	return nil
 }
