@@ -11,7 +11,8 @@ import (
 // By default, Go lets the heap grow to twice the live data before it collects garbage. This doubles the memory use of a
 // daemon with the index of a large group. A daemon therefore collects garbage when its heap reaches heapGoal, but always
 // allows at least garbageMin of garbage. With a group of a million pins (240 MB), it collects after every 50 MB of
-// allocations, which takes 0.2 seconds on one core. Smaller heaps are collected as often as by default.
+// allocations, which takes 0.2 seconds on one core. Smaller heaps are collected as often as by default. A heap that is far above the
+// goal, as with a synced folder of a million files, gets more room, or collecting would take most of the daemon's time.
 const (
 	heapGoal   = 280 << 20
 	garbageMin = 32 << 20
@@ -41,10 +42,10 @@ func LimitHeapGrowth() {
 }
 
 // gcPercentForHeap returns the GC percentage (GOGC) for this amount of live data: at most Go's default of 100,
-// and at least 10, because heaps of gigabytes would otherwise be collected too often.
+// and at least 10.
 func gcPercentForHeap(live uint64) int {
 	garbage := int64(heapGoal) - int64(live)
-	garbage = max(garbage, garbageMin, int64(live/10))
+	garbage = max(garbage, garbageMin, int64(live/10), -garbage*2/3)
 	return int(min(100, 100*garbage/max(1, int64(live))))
 }
 
