@@ -62,7 +62,7 @@ type syncProgram struct {
 var ourSync = syncProgram{"p2pshare sync", func(l *syncLine, from, to string) syncRun {
 	ann, bob := l.startDevices(from, to)
 	return syncRun{
-		join:  func() { joinDevices(ann, bob) },
+		join:  func() { l.joinDevices(ann, bob) },
 		nudge: func() {},
 		stop:  func() { ann.turnOff(syscall.SIGTERM); bob.turnOff(syscall.SIGTERM) },
 	}
@@ -75,6 +75,11 @@ func (l *syncLine) startDevices(from, to string) (ann, bob *syncDevice) {
 	bob.turnOn()
 	lab.SeeEachOther(l, ann.daemon, bob.daemon)
 	return ann, bob
+}
+
+// joinDevices has no time limit, because each command waits until its device has all files.
+func (l *syncLine) joinDevices(ann, bob *syncDevice) {
+	l.run(bob.Peer, "sync", l.run(ann.Peer, "sync", ann.folder).last.Text("code"), bob.folder)
 }
 
 // rsync reads from a daemon, without encryption. Only rsyncAndWait waits for the disk, as p2pshare does.

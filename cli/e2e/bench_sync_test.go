@@ -198,7 +198,7 @@ func rowSyncMillion(x *trial) {
 		awaitRest := func() {
 			l.await("the devices to rest", time.Second, func() bool { return describeUnrest(ann, bob) == "" && bob.readStatus().Files == count })
 		}
-		took, _ := l.measure(func() { joinDevices(ann, bob); awaitRest() })
+		took, _ := l.measure(func() { l.joinDevices(ann, bob); awaitRest() })
 
 		annBefore, bobBefore := ann.daemon.CPU(x), bob.daemon.CPU(x)
 		for i := range changes {
