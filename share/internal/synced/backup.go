@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -18,40 +17,16 @@ import (
 // follow the backup, and in the second case the backup must follow them. Only the user knows which it is. So no file of a restored
 // folder is replaced by a change from before the restore, and no file that it lacks is deleted, until the user has answered.
 
-// rewriteCount recognizes a folder that was restored, together with the data directory, while this peer did not run.
-type rewriteCount struct {
-	untouched int   // files with the recorded ctime
-	rewritten int   // files that may have been written again, with the same size
-	replaced  int   // those of them that are certainly new files
-	first     int64 // the earliest ctime of those
-}
-
-// rewrittenMin is the number of files from which a folder can look restored.
-const rewrittenMin = 3
-
-// countFile compares a file with its record. If the record has no ctime, because the file was read right after a change,
-// another inode or mtime still proves that the file was written again.
-func (c *rewriteCount) countFile(was, now disk.Identity) {
-	if was.Ctime == now.Ctime || was.Ctime == 0 { // earlier versions have recorded no ctime on Windows
-		c.untouched++
-	} else if was.Size == now.Size && !placing.IsSame(was, now.Like(was)) {
-		c.rewritten++
-	}
-}
-
-// looksRestored reports whether no file is untouched, and some were written again.
-func (c rewriteCount) looksRestored() bool { return c.untouched == 0 && c.rewritten >= rewrittenMin }
-
 // countRewrite counts a file for s.rewrites. chown -R and chmod -R change all ctimes as well, but leave the same files.
 func (s *scan) countRewrite(at place, was disk.Identity) {
 	c, now := &s.rewrites, disk.IdentityOf(at.info)
-	if c.untouched > 0 || was == (disk.Identity{}) {
+	if c.Untouched > 0 || was == (disk.Identity{}) {
 		return
 	}
 	same, certain := s.isSameFile(was, at)
-	if before := c.rewritten; was.Ctime == now.Ctime || !same || !certain {
-		if c.countFile(was, now); c.rewritten > before && !same {
-			c.replaced, c.first = c.replaced+1, min(cmp.Or(c.first, now.Ctime), now.Ctime)
+	if before := c.Rewritten; was.Ctime == now.Ctime || !same || !certain {
+		if c.CountFile(was, now); c.Rewritten > before && !same {
+			c.Replaced, c.First = c.Replaced+1, min(cmp.Or(c.First, now.Ctime), now.Ctime)
 		}
 	}
 }
@@ -101,9 +76,9 @@ func (s *scan) noteRestoredBackup() {
 		s.restored = false
 	case s.restored:
 		s.setRestoredAt(time.Now().UnixNano())
-	case c.looksRestored():
-		if s.restored = true; c.replaced >= rewrittenMin {
-			s.setRestoredAt(c.first)
+	case c.LooksRestored():
+		if s.restored = true; c.Replaced >= state.RewrittenMin {
+			s.setRestoredAt(c.First)
 		}
 	}
 }

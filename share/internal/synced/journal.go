@@ -57,7 +57,7 @@ func (f *folder) loadStateIfNeeded(root *os.Root) error {
 		if loaded == nil && f.inFolder.Fault == nil {
 			f.inFolder.Failed, f.journalGone = time.Now(), true // the user may be deleting the folder, which a new file would prevent
 		} else if loaded != nil {
-			f.inHome.ResumeIfEqual(f.home, f.id, loaded)
+			f.inHome.ResumeIfEqual(f.home, f.id, loaded, &f.inFolder)
 			last := f.inHome.ReadLastCommit(f.home)
 			f.restored = loaded.Commit < last
 			loaded.Commit = max(loaded.Commit, last)

@@ -2,6 +2,7 @@ package synced
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -136,9 +137,20 @@ func TestOnlyAnEqualJournalIsResumed(t *testing.T) {
 		"the commit":    func(s *state.Folder) { s.Commit = 2 },
 	} {
 		storeState("second", change)
-		j := &state.Journal{Name: "second"}
-		if j.ResumeIfEqual(root, "folder", (&state.Journal{Name: "first"}).LoadState(root, "folder")); j.Current != (difference == "") {
+		first, j := &state.Journal{Name: "first"}, &state.Journal{Name: "second"}
+		if j.ResumeIfEqual(root, "folder", first.LoadState(root, "folder"), first); j.Current != (difference == "") {
 			t.Errorf("a journal that differs in %q is resumed: %t", difference, j.Current)
 		}
+	}
+
+	first, second := &state.Journal{Name: "first"}, &state.Journal{Name: "second"}
+	s := first.LoadState(root, "folder")
+	s.Commit++
+	s.Enter("a", index.Version{ID: content.ID{2}})
+	if err := errors.Join(first.StoreState(root, "folder", s), second.StoreState(root, "folder", s)); err != nil {
+		t.Fatal(err)
+	}
+	if second.ResumeIfEqual(root, "folder", first.LoadState(root, "folder"), first); !second.Current {
+		t.Error("a journal with the same state in fewer lines is not resumed")
 	}
 }

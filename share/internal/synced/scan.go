@@ -40,7 +40,7 @@ type scan struct {
 	wasHeld   map[string]bool // the paths of the scope that had a problem before
 	ignorable map[string]bool // the paths of the scope that are excluded
 	read      readByScan
-	rewrites  rewriteCount
+	rewrites  state.RewriteCount
 	holdsBack bool // new files wait for an ignore file, so a file that is gone may only have been renamed
 
 	skipped map[string]bool // folder.late before this scan
@@ -188,6 +188,7 @@ func (s *scan) findChanges(whole bool) error {
 	files := s.state.Files
 	if !s.verified {
 		files = math.MaxInt32 // not known yet
+		_, s.unshared = s.state.CompareWithCatalog(s.syncer.Catalog, s.key, s.dir)
 	}
 	s.tree.BeginScan(whole, files)
 	info, err := disk.StatIn(s.root, ".")

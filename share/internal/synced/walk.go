@@ -132,7 +132,7 @@ func (s *scan) mayHaveChanged(at place, was state.LocalFile) bool {
 	if chmod || !placing.IsSame(was.Identity, now) || s.scope[at.local] && now.Settable() || s.readings.Has(at.local) {
 		return true
 	}
-	if s.verified && !s.unshared[at.local] {
+	if !s.unshared[at.local] {
 		return false
 	}
 	shared, ok, _ := s.syncer.Catalog.File(s.key, s.makeAbsolute(at.local)) // after an error, the file counts as changed

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"hash/crc32"
+	"hash/maphash"
 	"io"
 	"iter"
 	"maps"
@@ -41,6 +42,7 @@ type Journal struct {
 	Current bool        // the file has the state as it was last saved, so that changes can be appended
 	Lines   int
 	stamps  index.News // the stamps that the file has
+	changes uint64     // see verifyCommits; as CheckFile has last seen the file
 	Failed  time.Time  // when the file could not be written
 	Fault   error      // why the file can't be used; nil after it was set aside
 }
@@ -114,7 +116,7 @@ func (j *Journal) CheckFile(root *os.Root, folder string) (committed int64) {
 	default:
 		if f, _, err := inuse.OpenFile(root, j.Name); err == nil {
 			defer f.Close()
-			committed = verifyCommits(f)
+			committed, j.changes = verifyCommits(f)
 		}
 		if committed == 0 || head.Folder == "" {
 			j.Fault = ErrDamaged
@@ -126,26 +128,34 @@ func (j *Journal) CheckFile(root *os.Root, folder string) (committed int64) {
 	return committed
 }
 
-// verifyCommits returns the offset after the last commit, or 0 if a checksum is wrong. It decodes only the commits.
-func verifyCommits(r io.Reader) (committed int64) {
+var changesSeed = maphash.MakeSeed()
+
+// verifyCommits returns the offset after the last commit, or 0 if a checksum is wrong. It decodes only the commits. changes is a hash
+// of the committed lines, without the head and the commits, which differ between two journals that were written together.
+func verifyCommits(r io.Reader) (committed int64, changes uint64) {
 	var offset int64
 	var sum uint32
+	var lines maphash.Hash
+	lines.SetSeed(changesSeed)
 	for in := wire.NewLineReader(r); ; {
 		text, err := in.ReadSlice('\n')
 		if err == io.EOF {
-			return committed
+			return committed, changes
 		} else if err != nil {
-			return 0
+			return 0, 0
 		}
+		isHead := offset == 0
 		if offset += int64(len(text)); !bytes.HasPrefix(text, []byte(`{"commit":`)) {
-			sum = crc32.Update(sum, crc32.IEEETable, text)
+			if sum = crc32.Update(sum, crc32.IEEETable, text); !isHead {
+				lines.Write(text)
+			}
 			continue
 		}
 		var l JournalLine
 		if json.Unmarshal(text, &l) != nil || l.CRC != nil && *l.CRC != *newCommitLine(l.Commit, sum).CRC {
-			return 0
+			return 0, 0
 		}
-		committed, sum = offset, 0
+		committed, changes, sum = offset, lines.Sum64(), 0
 	}
 }
 
@@ -164,13 +174,17 @@ func (j *Journal) LoadState(root *os.Root, folder string) *Folder {
 	return s
 }
 
-// ResumeIfEqual is called with a state that was just loaded from the other journal. If this journal has the same state, further
+// ResumeIfEqual is called with a state that was just loaded from the journal other. If this journal has the same state, further
 // changes are appended to it. Otherwise StoreState rewrites it. Equal numbers of commits would prove nothing, because the two
 // journals may come from different backups.
-func (j *Journal) ResumeIfEqual(root *os.Root, folder string, s *Folder) {
-	if j.ReadLastCommit(root) != s.Commit {
-		j.CheckFile(root, folder)
+func (j *Journal) ResumeIfEqual(root *os.Root, folder string, s *Folder, other *Journal) {
+	mark, committed := j.ReadMark(root, folder), j.CheckFile(root, folder)
+	if committed == 0 || j.ReadLastCommit(root) != s.Commit {
 		j.Current = false
+		return
+	}
+	if j.changes == other.changes && committed == mark.Size { // the usual case, which needs no decoding
+		j.Mark, j.Current, j.Lines, j.stamps = mark, true, other.Lines, s.copyStamps()
 		return
 	}
 	differs := pathtree.NewMap[bool](s.Tree())
