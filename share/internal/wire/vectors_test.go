@@ -226,6 +226,9 @@ func TestVectorsOfData(t *testing.T) {
 		Answers     []frame `json:"answers"`
 		BadRequests []frame `json:"bad_requests"`
 		BadAnswers  []frame `json:"bad_answers"`
+
+		CompressedRequests []frame `json:"requests_with_compression"`
+		CompressedAnswers  []frame `json:"answers_with_compression"`
 	}{
 		About: "Frames of /p2pshare/data/1 about the content of 262149 bytes of which byte i is i mod 251. The first three answers are those to the first three requests. A bad frame ends the stream.",
 		Requests: []frame{
@@ -234,7 +237,6 @@ func TestVectorsOfData(t *testing.T) {
 			ask("span, 1 chunk group from 1 on", 3, wire.DataRequest{Kind: wire.FrameSpan, First: 1, Count: 1}),
 			ask("cancel tag 3", 3, wire.DataRequest{Kind: wire.FrameCancel}),
 			ask("span, to be given on", 4294967295, wire.DataRequest{Kind: wire.FrameSpan, First: 1, Count: 1, PassedOn: true}),
-			ask("span that may be compressed, at 2,500,000 bytes per second", 7, wire.DataRequest{Kind: wire.FrameSpan, Count: 1, Compress: true, LineRate: 2_500_000}),
 		},
 		Answers: []frame{
 			frameOf("size 262149", wire.FrameSize, 1, number(262149)),
@@ -243,7 +245,6 @@ func TestVectorsOfData(t *testing.T) {
 			frameOf("not held here", wire.FrameError, 4, []byte{byte(wire.CodeNotHeld)}, []byte("not held here")),
 			frameOf("busy", wire.FrameError, 5, []byte{byte(wire.CodeBusy)}, []byte("busy: ask again in 4 s")),
 			frameOf("an error of a later version", wire.FrameError, 6, []byte{99}),
-			frameOf("chunk group 0, compressed, the last", wire.FrameLast|wire.FrameCompressed, 7, number(0), compressedGroup),
 		},
 		BadRequests: []frame{
 			frameOf("an unknown type", 0x05, 1, id[:]),
@@ -268,12 +269,21 @@ func TestVectorsOfData(t *testing.T) {
 			frameOf("an error with a text of 201 bytes", wire.FrameError, 1, make([]byte, 202)),
 			{"more than a chunk group, in its header", hex.EncodeToString(wire.AppendHeader(nil, wire.FrameData, 1, 8+content.GroupSize+1))},
 		},
+		CompressedRequests: []frame{
+			ask("span that may be compressed, at 2,500,000 bytes per second", 7, wire.DataRequest{Kind: wire.FrameSpan, Count: 1, Compress: true, LineRate: 2_500_000}),
+		},
+		CompressedAnswers: []frame{
+			frameOf("chunk group 0, compressed, the last", wire.FrameLast|wire.FrameCompressed, 7, number(0), compressedGroup),
+		},
 	}
 	sharetest.Vectors(t, "data.json", vectors)
 	for _, c := range []struct {
 		frames       []frame
 		answers, bad bool
-	}{{vectors.Requests, false, false}, {vectors.Answers, true, false}, {vectors.BadRequests, false, true}, {vectors.BadAnswers, true, true}} {
+	}{
+		{vectors.Requests, false, false}, {vectors.Answers, true, false}, {vectors.BadRequests, false, true}, {vectors.BadAnswers, true, true},
+		{vectors.CompressedRequests, false, false}, {vectors.CompressedAnswers, true, false},
+	} {
 		for _, f := range c.frames {
 			if err := decodeFrame(t, f.Hex, c.answers); (err != nil) != c.bad {
 				t.Errorf("%s: %v, want it refused: %t", f.What, err, c.bad)
