@@ -17,7 +17,7 @@ const RewrittenMin = 3
 // another inode or mtime still proves that the file was written again.
 func (c *RewriteCount) CountFile(was, now disk.Identity) {
 	like := now.Like(was)
-	like.Dev = was.Dev // it may change when a disk is mounted again
+	like.Dev = was.Dev                            // it may change when a disk is mounted again
 	if was.Ctime == now.Ctime || was.Ctime == 0 { // earlier versions have recorded no ctime on Windows
 		c.Untouched++
 	} else if was.Size == now.Size && was != like {
