@@ -87,7 +87,7 @@ func (s *scan) recordModes(e *foundFile, now *state.LocalFile) fs.FileMode {
 	if was.ID.IsZero() || isDir != (was.ID == index.Dir) {
 		was = state.LocalFile{}
 	}
-	if wanted.ID.IsZero() || isDir != (wanted.ID == index.Dir) {
+	if movedOntoOther := !e.inherited.ID.IsZero() && e.inherited.ID != wanted.ID; movedOntoOther || wanted.ID.IsZero() || isDir != (wanted.ID == index.Dir) {
 		wanted = index.Version{}
 	}
 	now.Executable, now.SeemExecutable, now.DiskMode = was.Executable, !isDir && e.info.Mode()&0o100 != 0, modes.OnDisk(e.info)

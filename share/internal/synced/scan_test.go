@@ -3,8 +3,10 @@ package synced
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -91,5 +93,19 @@ func TestOtherDirectoryIsScannedAsAWhole(t *testing.T) {
 		if _, whole := f.newScan(t.Context(), root).scope["."]; whole != want {
 			t.Errorf("the directory is %d and was %d: whole = %v, want %v", now, recorded, whole, want)
 		}
+	}
+}
+
+func TestMovedFileDoesNotGetTheModeOfAnotherFile(t *testing.T) {
+	own, other := content.ID{1}, content.ID{2}
+	info, err := fs.Stat(fstest.MapFS{"a": {Mode: 0o600}}, "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &scan{folder: &folder{state: state.New(), loopFields: loopFields{system: disk.SystemOf("linux")}}}
+	s.state.Enter("a", index.Version{ID: other, Mode: 0o444}) // of another device, and not on this disk yet
+	moved := &foundFile{place: place{path: "a", info: info}, inherited: state.LocalFile{ID: own, Mode: 0o640, DiskMode: 0o600}}
+	if mode := s.recordModes(moved, &state.LocalFile{ID: own}); mode != 0o640 {
+		t.Errorf("the moved file gets the mode %o, want its own, 640", mode)
 	}
 }
