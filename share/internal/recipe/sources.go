@@ -25,6 +25,7 @@ const (
 
 var (
 	errFalseRecipes = errors.New("too many recipes were false")
+	errOffline      = errors.New("the peer is offline")
 	errTooSlow      = errors.New("the peer is too slow")
 )
 
@@ -47,12 +48,13 @@ func (s *search) searchWithAnyPeer(ctx context.Context, first fetch.Source) {
 		peer, hadGroups, hadIndex := peers[0].(*fetch.Remote), s.have.Count(), s.old.index != nil
 		err := s.searchWithPeer(ctx, peer, s.searchAllGroups)
 		advanced := s.have.Count() > hadGroups || !hadIndex && s.old.index != nil
-		switch {
-		case err == nil || s.saveErr != nil || ctx.Err() != nil:
+		if err == nil || s.saveErr != nil || ctx.Err() != nil {
 			return
+		}
+		switch err = s.explainFailure(ctx, peer, err); {
 		case errors.Is(err, fetch.ErrBusy) && !slices.ContainsFunc(peers, func(other fetch.Source) bool { return other != peers[0] }):
 			s.Sources.AwaitBusy(ctx, peer, err)
-		case isAboutAnswers(err) || s.dropIfOffline(ctx, peer) || !advanced:
+		case isAboutAnswers(err) || err == errOffline || !advanced:
 			failed = append(failed, peer)
 		default: // a peer resets a stream that was idle during a long copy, so open another one
 		}
@@ -70,14 +72,21 @@ func isAboutAnswers(err error) bool {
 		func(target error) bool { return errors.Is(err, target) })
 }
 
-// dropIfOffline drops a peer that does not answer on its data stream either, so that the download waits for its return.
-func (s *search) dropIfOffline(ctx context.Context, peer *fetch.Remote) (dropped bool) {
+// explainFailure asks a peer on its data stream why the stream for recipes has broken. A peer that is about to stop says that it is
+// busy. One that does not answer is dropped, so that the download waits for its return.
+func (s *search) explainFailure(ctx context.Context, peer *fetch.Remote, failure error) error {
+	if isAboutAnswers(failure) {
+		return failure
+	}
 	_, err := peer.Size(ctx, s.ID)
-	if err == nil || isAboutAnswers(err) || ctx.Err() != nil {
-		return false
+	switch {
+	case errors.Is(err, fetch.ErrBusy):
+		return err
+	case err == nil || isAboutAnswers(err) || ctx.Err() != nil:
+		return failure
 	}
 	s.Sources.Drop(peer, err)
-	return true
+	return errOffline
 }
 
 func (s *search) searchWithPeer(ctx context.Context, peer *fetch.Remote, fn func(context.Context) error) error {
