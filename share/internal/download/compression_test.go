@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -66,6 +67,17 @@ func TestLargeAndSmallFilesAreCompressedUnderALimit(t *testing.T) {
 				t.Errorf("%d bytes were sent for %d, want them compressed: %t", sent, size, test.compressed)
 			}
 		})
+	}
+}
+
+func TestUploadLimitAlsoSlowsDataThatShrinksToNothing(t *testing.T) {
+	t.Parallel()
+	sharer, _ := librarytest.StartWith(t, node.Config{NoDHT: true}, share.Config{UpMax: slowLine})
+	getter, _ := librarytest.StartWith(t, node.Config{NoDHT: true}, share.Config{})
+	link := sharer.Lib.Link(sharer.Add(t, sharer.Write(t, "zeros", make([]byte, 8*slowLine)), share.AddOptions{}))
+	began := time.Now()
+	if _, err := getter.Get(t, link.String(), share.GetOptions{}); err != nil || time.Since(began) < time.Second {
+		t.Errorf("Get = %v after %v; at four times the limit it takes 2 s", err, time.Since(began))
 	}
 }
 

@@ -119,6 +119,29 @@ func lowestRateLimit(s node.Stream) (lowest int64) {
 	return lowest
 }
 
+// unsentWaitMax is the longest wait of AwaitUpload. It is far below answerStall, because the other peer hears nothing meanwhile.
+const unsentWaitMax = 4 * time.Second
+
+// AwaitUpload waits as if n bytes were written to s, which PaceUp has returned.
+func AwaitUpload(s node.Stream, n int) {
+	p, ok := s.(*pacedStream)
+	if !ok || n <= 0 || !p.up.Limits() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), unsentWaitMax)
+	defer cancel()
+	for ; n > 0 && p.up.Limits(); n -= p.up.Piece() {
+		select {
+		case <-p.done:
+			return
+		case <-ctx.Done():
+			return
+		default:
+			p.up.awaitTurn(ctx.Done(), p.Peer(), min(n, p.up.Piece()))
+		}
+	}
+}
+
 // Write writes at most Piece bytes at a time, and waits for the rate limit before each part.
 func (p *pacedStream) Write(b []byte) (written int, err error) {
 	if p.up == nil {

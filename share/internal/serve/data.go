@@ -17,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/compression"
 	"github.com/p2pshare/p2pshare/share/internal/local"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"golang.org/x/sync/errgroup"
 )
@@ -309,16 +310,21 @@ func (d *dataServer) ensureBufferSpace(n int) error {
 	if d.out == nil {
 		d.out = serveBatches.Get().(*[serveBatch]byte)
 	}
-	if d.used+d.saved+n > serveBatch {
+	if d.used+d.saved+n > serveBatch || d.saved > content.GroupSize/2 && d.server.Limit.Limits() {
 		return d.flush()
 	}
 	return nil
 }
 
+// limitedGainMax is how many times faster than the upload limit compressed files may be sent. The limit then also bounds the
+// work for data that shrinks to almost nothing.
+const limitedGainMax = 4
+
 func (d *dataServer) flush() error {
 	if d.used == 0 {
 		return nil
 	}
+	fetch.AwaitUpload(d.stream, (d.used+d.saved)/limitedGainMax-d.used)
 	if err := d.stream.SetWriteDeadline(time.Now().Add(writeStall + time.Duration(d.used)*time.Second/writeRate)); err != nil {
 		return err
 	}
