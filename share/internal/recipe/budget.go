@@ -94,7 +94,7 @@ func (b *Budget) measureLine(download func() bool, received func() int64) {
 		if !download() {
 			return
 		}
-		if took := time.Since(start); float64(received()-before) >= fastRate*took.Seconds() {
+		if took := time.Since(start); float64(received()-before) > fastRate*took.Seconds() {
 			fast++
 		} else {
 			slow += took
