@@ -53,6 +53,12 @@ type bootstrapperConfig struct {
 	Key     crypto.PrivKey
 	Peers   []peer.AddrInfo // see Config.Bootstrap
 	Checker *liveness.Checker
+	Dir     string // the data directory, or ""
+	Proxy   *Proxy
+	// IDChanged is Config.BootstrapChanged.
+	IDChanged func(BootstrapChange)
+	// CompareKeys returns a KeyMismatch if a connected peer is in another network.
+	CompareKeys func(context.Context, peer.ID) error
 	// UntilMove returns a context that ends when this machine moves to another network.
 	UntilMove func() context.Context
 	// Entered is called when a bootstrap peer that is a known member of a DHT is connected again.
@@ -74,12 +80,15 @@ type bootstrapper struct {
 	untried int             // guarded by mu
 	tried   chan struct{}   // closed when each bootstrap peer has been tried once
 
-	resolved map[string]bool // guarded by mu: see markResolved
-	notInDNS map[string]bool // guarded by mu: see recordLookup
+	resolved map[string]bool   // guarded by mu: see markResolved
+	failures map[string]error  // guarded by mu: see recordAttempt
+	changes  []BootstrapChange // guarded by mu: see checkID
+
+	remembering sync.Mutex // held while BootstrapIDsFile is read and written
 }
 
 func newBootstrapper(c bootstrapperConfig) *bootstrapper {
-	e := &bootstrapper{bootstrapperConfig: c, untried: len(c.Peers), tried: make(chan struct{}), notInDNS: map[string]bool{}}
+	e := &bootstrapper{bootstrapperConfig: c, untried: len(c.Peers), tried: make(chan struct{}), failures: map[string]error{}}
 	if e.untried == 0 {
 		close(e.tried)
 	}
@@ -175,7 +184,11 @@ func (b *bootstrapper) identifyPeers(ctx context.Context, addrs []ma.Multiaddr, 
 		var found []ma.Multiaddr
 		for _, a := range addrs {
 			answers, err := b.completeAddr(ctx, a)
-			b.recordLookup(a, errors.As(err, new(lookupError)) || len(answers) == 0 && netaddr.Has(a, ma.P_DNSADDR))
+			if len(answers) == 0 && netaddr.Has(a, ma.P_DNSADDR) {
+				b.recordAttempt(a, lookupError("no address"))
+			} else {
+				b.recordAttempt(a, err)
+			}
 			if err != nil {
 				b.logFailedDial(ctx, attempt.Number == 1, "addr", a, "err", err)
 			}
@@ -206,7 +219,7 @@ func (b *bootstrapper) completeAddr(ctx context.Context, a ma.Multiaddr) ([]ma.M
 	if err != nil {
 		return nil, err
 	}
-	id, err := dialAndIdentifyPeer(ctx, b.Key, network, address)
+	id, err := dialAndIdentifyPeer(ctx, b.Key, b.Proxy, network, address)
 	if err != nil {
 		return nil, learnFailureCause(ctx, err)
 	}
@@ -257,6 +270,15 @@ func (b *bootstrapper) redialUntilKeyChanges(ctx context.Context, p peer.AddrInf
 		err := b.dialPeer(ctx, p)
 		if other, ok := errors.AsType[sec.ErrPeerIDMismatch](err); ok {
 			return other.Actual
+		}
+		if len(p.Addrs) > 0 {
+			b.recordAttempt(p.Addrs[0], err)
+		}
+		if err == nil {
+			b.checkID(p)
+			if mismatch := b.CompareKeys(ctx, p.ID); mismatch != nil { // stay connected, because a new key needs a restart
+				b.Log.Warn("a bootstrap peer can't be used", "peer", p.ID, "err", mismatch)
+			}
 		}
 		if err == nil || place.Err() == nil { // otherwise a move has cancelled the dial, and the next one follows at once
 			markTried()
@@ -386,6 +408,6 @@ func (b *bootstrapper) isBootstrapPeer(p peer.ID) bool {
 // this peer.
 func (b *bootstrapper) hasPublicBootstrapConn() bool {
 	return slices.ContainsFunc(b.Host.Network().Conns(), func(c network.Conn) bool {
-		return b.isBootstrapPeer(c.RemotePeer()) && netaddr.Punchable(c.RemoteMultiaddr())
+		return b.isBootstrapPeer(c.RemotePeer()) && netaddr.IsOnInternet(c.RemoteMultiaddr())
 	})
 }

@@ -81,7 +81,7 @@ func (n *Node) BrowserAddrs() []peer.AddrInfo {
 	known := n.reachableAddrs()
 	addrs := webrtc.AddrsFor(known, n.webrtc.Certhash())
 	for relay := range groupByRelay(known) {
-		if hash := n.relayCerthash(relay); hash != nil {
+		if hash := n.relayCerthash(relay); hash != nil && !n.InClosedNetwork() { // a page is an outsider, which the relay refuses
 			circuit := ma.StringCast("/p2p/" + relay.String() + "/p2p-circuit")
 			for _, a := range webrtc.AddrsFor(n.host.Peerstore().Addrs(relay), hash) {
 				addrs = append(addrs, ma.Join(a, circuit))

@@ -28,6 +28,9 @@ func PlainText(err error) string {
 
 // dialFailureCause returns the most telling cause among those of all addresses.
 func dialFailureCause(dial *swarm.DialError) string {
+	if proxy, ok := errors.AsType[*ProxyError](dial); ok {
+		return proxy.Error()
+	}
 	switch {
 	case errors.As(dial, new(sec.ErrPeerIDMismatch)):
 		return "another peer listens at its address"

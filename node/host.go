@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -22,6 +23,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/ipfs"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/internal/membership"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/transports"
 	"github.com/prometheus/client_golang/prometheus"
@@ -34,6 +36,9 @@ const dialTimeout = 5 * time.Second
 // newHost creates the libp2p host without listeners, because the handlers must be set before other peers can
 // connect.
 func (n *Node) newHost() (host.Host, error) {
+	if n.cfg.Host != nil && n.InClosedNetwork() {
+		return n.cfg.Host, errors.New("node: Config.NetworkKey can't guard the streams of Config.Host")
+	}
 	if n.cfg.Host != nil {
 		return n.cfg.Host, nil
 	}
@@ -41,6 +46,10 @@ func (n *Node) newHost() (host.Host, error) {
 	resources, err := limits.newResourceManager()
 	if err != nil {
 		return nil, err
+	}
+	if n.InClosedNetwork() {
+		n.gate = membership.New(n.cfg.NetworkKey, n.streams)
+		resources = n.gate.GuardStreams(resources)
 	}
 	conns, err := connmgr.NewConnManager(limits.connsLow, limits.connsHigh, connmgr.WithGracePeriod(30*time.Second))
 	if err != nil {
@@ -79,7 +88,10 @@ func (n *Node) newHost() (host.Host, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start libp2p host: %w", err)
 	}
-	return h, nil
+	if n.gate != nil {
+		err = n.gate.Attach(h)
+	}
+	return h, err
 }
 
 func metricsOption(r prometheus.Registerer) libp2p.Option {

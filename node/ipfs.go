@@ -34,7 +34,7 @@ func (n *Node) createIPFSClient(ctx context.Context) error {
 
 // UseIPFS makes a running peer a client of the public IPFS DHT until it closes. Unlike with Config.IPFS, the peer
 // announces nothing there that it announced before this call. It returns ErrNoDHT if Config.NoDHT or Config.Offline is
-// set.
+// set, and ErrClosedNetwork if Config.NetworkKey is.
 func (n *Node) UseIPFS(ctx context.Context) (err error) {
 	ctx, end, err := n.life.Use(ctx)
 	if err != nil {
@@ -43,6 +43,9 @@ func (n *Node) UseIPFS(ctx context.Context) (err error) {
 	defer end(&err)
 	if n.dht == nil {
 		return ErrNoDHT
+	}
+	if n.InClosedNetwork() {
+		return ErrClosedNetwork
 	}
 	n.joining.Lock()
 	defer n.joining.Unlock()

@@ -21,7 +21,7 @@
 // leaves either the old or the new file.
 //
 // Start reading at New and Run. host.go configures the libp2p host, bootstrap.go dials the bootstrap peers,
-// and way.go decides which connection content uses. Parts that can be read separately are in packages below
+// way.go decides which connection content uses, and closed.go has closed networks. Parts that can be read separately are in packages below
 // internal: the DHTs are in kademlia and ipfs, the local network is in neighbors, hole punching is in punch,
 // transports and bulk connections are in transports, and the data directory is in home.
 package node
@@ -52,6 +52,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/kademlia"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/liveness"
+	"github.com/p2pshare/p2pshare/node/internal/membership"
 	"github.com/p2pshare/p2pshare/node/internal/neighbors"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/punch"
@@ -101,6 +102,18 @@ type Config struct {
 	// each dial. A peer without an ID must have dnsaddr addresses, or one address as for Learn. Its ID is
 	// looked up repeatedly until there is an answer.
 	Bootstrap []peer.AddrInfo
+
+	// BootstrapChanged, if not nil, is called when a bootstrap peer answers with an unexpected ID; see BootstrapChanges.
+	BootstrapChanged func(BootstrapChange)
+
+	// NetworkKey, unless it is zero, makes this peer a member of a closed network. Only peers with the same key can then
+	// see it on the local network, and use its DHTs, its relay and its protocols; see AdmitOutsiders. It excludes IPFS
+	// and Host.
+	NetworkKey NetworkKey
+
+	// Proxy carries all connections that this peer opens to the internet. These then use neither QUIC nor hole
+	// punching. Nil: there is none; see ProxyFromEnv.
+	Proxy *Proxy
 
 	// IPFS makes this peer a client of the public IPFS DHT. There it finds relays, and peers that use other
 	// bootstrap peers. The servers of that DHT belong to strangers. They see this peer's address, that it
@@ -169,6 +182,9 @@ type Node struct {
 	ipfs  atomic.Pointer[ipfs.Client]       // nil while this peer does not use the public IPFS DHT
 	lan   atomic.Pointer[neighbors.Network] // nil before Run has joined the local network, or if that failed
 
+	gate     *membership.Gate // nil in an open network
+	excluded atomic.Pointer[exclusion]
+
 	joining    sync.Mutex           // held by UseIPFS
 	joinedIPFS chan struct{}        // closed when ipfs is set
 	autoRelay  *autorelay.AutoRelay // nil while this peer looks for no relays; set by New, or under joining
@@ -230,6 +246,9 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	n.outside.announced = cfg.Announce
 	n.moves.init()
 
+	if n.InClosedNetwork() && cfg.IPFS {
+		return nil, ErrClosedNetwork
+	}
 	if cfg.Dir != "" {
 		if n.home, err = home.Open(cfg.Dir); err != nil {
 			return nil, err
@@ -239,15 +258,16 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if n.key, err = loadOrCreateKey(cfg.Host, n.home); err != nil {
 		return nil, err
 	}
-	n.transports = transports.New(n.key)
+	n.transports = transports.New(n.key, cfg.Proxy)
 	if n.host, err = n.newHost(); err != nil {
 		return nil, err
 	}
 	if n.bulk, err = transports.NewBulk(n.host, n.key, n.transports, n.streams, n.log); err != nil {
 		return nil, err
 	}
-	n.checker = liveness.New(n.host, cfg.Host != nil, n.bulk.MovesContent, n.log)
+	n.checker = liveness.New(n.host, cfg.Host != nil, cfg.Proxy, n.bulk.MovesContent, n.log)
 	n.bootstrapper = newBootstrapper(bootstrapperConfig{Host: n.host, Key: n.key, Peers: cfg.Bootstrap, Checker: n.checker, UntilMove: n.moves.contextUntilNextMove,
+		Dir: n.home.Dir(), Proxy: cfg.Proxy, IDChanged: cfg.BootstrapChanged, CompareKeys: n.awaitKeyComparison,
 		Entered: n.signalJoined, Changed: n.NextChange, Log: n.log})
 	n.punch = punch.New(n.host, n.transports, n.webrtc, n.streams, n.bulk.MovesContent, n.log)
 	if cfg.Host == nil {
@@ -512,6 +532,7 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 		return fmt.Errorf("connect to %s: it is this peer itself", p.ID)
 	}
 	p.Addrs = slices.Concat(p.Addrs, n.lan.Load().Addrs(p.ID))
+	defer n.recordExclusion(ctx, p.ID)
 	if n.Connected(p.ID) {
 		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
 	}

@@ -24,10 +24,17 @@ type Absent struct {
 	NoDHT     bool            // IPFS is true because Config.NoDHT overrides Config.IPFS
 	LAN       bool            // see LANBlocked
 	Neighbors []Neighbor
+
+	// Cause is why Bootstrap[0] can't be used, if that is more than silence: a KeyMismatch, a *ProxyError or ErrNotPeer.
+	Cause error
+	// Excluded names another peer that was just dialled, and hides its shares from this one. It matches a KeyMismatch.
+	Excluded error
 }
 
 // Any reports whether something is absent.
-func (a Absent) Any() bool { return len(a.Bootstrap) > 0 || a.IPFS || a.LAN || len(a.Neighbors) > 0 }
+func (a Absent) Any() bool {
+	return len(a.Bootstrap) > 0 || a.IPFS || a.LAN || len(a.Neighbors) > 0 || a.Excluded != nil
+}
 
 // callAgain has the pauses between two calls of the neighbors that have not answered, because datagrams get lost.
 var callAgain = retry.Plan{Min: 20 * time.Millisecond, Max: 500 * time.Millisecond}
@@ -41,13 +48,14 @@ func (n *Node) RollCall(ctx context.Context) (a Absent) {
 	defer cancel()
 	a = n.absentByConfig()
 	var g sync.WaitGroup
-	g.Go(func() { a.Bootstrap, a.NotInDNS = n.bootstrapper.asConfigured(n.callBootstrapPeers(ctx)) })
+	g.Go(func() { n.setAbsentBootstrapPeers(&a, n.callBootstrapPeers(ctx)) })
 	g.Go(func() { a.LAN, a.Neighbors = n.callNeighbors(ctx) })
 	if client := n.ipfs.Load(); client != nil {
 		client.Wait(ctx)
 		a.IPFS = client.PeerCount() == 0
 	}
 	g.Wait()
+	a.Excluded = n.recentExclusion()
 	return a
 }
 
@@ -55,7 +63,7 @@ func (n *Node) RollCall(ctx context.Context) (a Absent) {
 func (n *Node) CallBootstrapPeers(ctx context.Context) (a Absent) {
 	ctx, cancel := n.life.Within(ctx)
 	defer cancel()
-	a.Bootstrap, a.NotInDNS = n.bootstrapper.asConfigured(n.callBootstrapPeers(ctx))
+	n.setAbsentBootstrapPeers(&a, n.callBootstrapPeers(ctx))
 	return a
 }
 
@@ -64,7 +72,9 @@ func (n *Node) absentByConfig() Absent {
 	return Absent{IPFS: off, NoDHT: off}
 }
 
-// callBootstrapPeers returns the bootstrap peers that are not connected, or whose connection is dead.
+func (n *Node) canUseBootstrapPeer(p peer.ID) bool { return n.Connected(p) && n.compareKeys(p) == nil }
+
+// callBootstrapPeers returns the bootstrap peers that are not connected, are in another network, or whose connection is dead.
 func (n *Node) callBootstrapPeers(ctx context.Context) []peer.AddrInfo {
 	if n.dht == nil {
 		return nil
@@ -74,7 +84,7 @@ func (n *Node) callBootstrapPeers(ctx context.Context) []peer.AddrInfo {
 	present := make([]bool, len(peers))
 	var g sync.WaitGroup
 	for i, p := range peers {
-		g.Go(func() { present[i] = n.Connected(p.ID) && n.answersInTime(ctx, p.ID) })
+		g.Go(func() { present[i] = n.canUseBootstrapPeer(p.ID) && n.answersInTime(ctx, p.ID) })
 	}
 	g.Wait()
 	var absent []peer.AddrInfo
@@ -138,8 +148,8 @@ func (n *Node) Disconnected() (a Absent, dialling bool) {
 	if n.dht == nil {
 		return n.absentByConfig(), false
 	}
-	if peers := n.bootstrapper.otherPeers(); !slices.ContainsFunc(peers, func(p peer.AddrInfo) bool { return n.Connected(p.ID) }) {
-		a.Bootstrap, a.NotInDNS = n.bootstrapper.asConfigured(peers)
+	if peers := n.bootstrapper.otherPeers(); !slices.ContainsFunc(peers, func(p peer.AddrInfo) bool { return n.canUseBootstrapPeer(p.ID) }) {
+		n.setAbsentBootstrapPeers(&a, peers)
 		dialling = len(peers) > 0 && !lifecycle.IsClosed(n.bootstrapper.tried)
 	}
 	if client := n.ipfs.Load(); client != nil && client.PeerCount() == 0 {
@@ -171,24 +181,43 @@ func (b *bootstrapper) markResolved(p peer.AddrInfo) {
 	b.resolved[p.String()] = true
 }
 
-// recordLookup records whether the last lookup of the name in a has failed.
-func (b *bootstrapper) recordLookup(a ma.Multiaddr, failed bool) {
+// recordAttempt records the result of the last attempt to reach the bootstrap peer at a.
+func (b *bootstrapper) recordAttempt(a ma.Multiaddr, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.notInDNS[a.String()] = failed
+	b.failures[a.String()] = err
 }
 
-// asConfigured removes from peers the IDs that the configuration does not have, so that the user recognizes them. It
-// also reports whether the name of the first one is not in the DNS.
-func (b *bootstrapper) asConfigured(peers []peer.AddrInfo) (_ []peer.AddrInfo, notInDNS bool) {
-	for _, set := range b.Peers {
+func (b *bootstrapper) lastFailure(p peer.AddrInfo) error {
+	if len(p.Addrs) == 0 {
+		return nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.failures[p.Addrs[0].String()]
+}
+
+// setAbsentBootstrapPeers stores peers in a, with the reason why the first one is absent. It removes the IDs that the
+// configuration does not have, so that the user recognizes the peers.
+func (n *Node) setAbsentBootstrapPeers(a *Absent, peers []peer.AddrInfo) {
+	if len(peers) == 0 {
+		return
+	}
+	failure := n.bootstrapper.lastFailure(peers[0])
+	a.NotInDNS = errors.As(failure, new(lookupError))
+	if proxy, ok := errors.AsType[*ProxyError](failure); ok {
+		a.Cause = proxy
+	} else if errors.Is(failure, ErrNotPeer) {
+		a.Cause = ErrNotPeer
+	} else if n.Connected(peers[0].ID) {
+		a.Cause = n.compareKeys(peers[0].ID)
+	}
+	for _, set := range n.cfg.Bootstrap {
 		for i, p := range peers {
 			if set.ID == "" && slices.EqualFunc(set.Addrs, p.Addrs, ma.Multiaddr.Equal) {
 				peers[i] = set
 			}
 		}
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return peers, len(peers) > 0 && len(peers[0].Addrs) > 0 && b.notInDNS[peers[0].Addrs[0].String()]
+	a.Bootstrap = peers
 }

@@ -61,6 +61,9 @@ func (n *Node) Open(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOpt
 		return nil, err
 	}
 	defer end(&err)
+	if err := n.explainExclusion(p); err != nil && !n.Speaks(p, proto) {
+		return nil, err
+	}
 	if o.Redial {
 		ctx = network.WithForceDirectDial(ctx, "redial")
 	}

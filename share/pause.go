@@ -8,6 +8,9 @@ func (l *Library) PauseShares() { l.publisher.SetPaused(true) }
 // ResumeShares ends PauseShares or Config.Paused. To announce the shares in the public IPFS DHT as well, then call UseIPFS.
 func (l *Library) ResumeShares() { l.publisher.SetPaused(false) }
 
+// EndPassingOn ends the effect of GetOptions.PassOn for all downloads so far.
+func (l *Library) EndPassingOn() { l.access.EndPassingOn() }
+
 // SharesPaused reports whether the shares are hidden from other peers.
 func (l *Library) SharesPaused() bool { return l.publisher.IsPaused() }
 

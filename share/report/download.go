@@ -60,6 +60,8 @@ type GetOptions struct {
 	// NoServe does not share the download, neither while it runs nor afterwards. A node with node.RoleVisitor
 	// shares a download only while it runs, even without NoServe.
 	NoServe bool
+	// PassOn serves the finished download even while the shares are paused, until Library.EndPassingOn.
+	PassOn bool
 	// Sync has no effect any more: Get always returns after the data was written to the disk.
 	Sync bool
 	// Progress, if set, is called from one goroutine at a time.

@@ -59,11 +59,18 @@ func Unanswered(p peer.ID, err error) error {
 // DescribeAbsent returns a sentence for each kind of absence, safe for a terminal.
 func DescribeAbsent(a node.Absent) (who []string) {
 	if len(a.Bootstrap) > 0 {
-		name, why := names.Escape(bootstrapName(a.Bootstrap[0])), "does not answer"
-		if a.NotInDNS {
+		name, why := names.Escape(BootstrapName(a.Bootstrap[0])), "does not answer"
+		if mismatch, ok := errors.AsType[node.KeyMismatch](a.Cause); ok {
+			why = string(mismatch)
+		} else if a.Cause != nil {
+			why = "can't be used: " + names.Escape(a.Cause.Error())
+		} else if a.NotInDNS {
 			why = "is not in the DNS"
 		}
 		who = append(who, "the bootstrap peer "+name+" "+why+andMore(len(a.Bootstrap)-1, "bootstrap peer"))
+	}
+	if a.Excluded != nil {
+		who = append(who, a.Excluded.Error())
 	}
 	if a.NoDHT {
 		who = append(who, "the IPFS network is not used, because the DHT is switched off")
@@ -81,8 +88,8 @@ func DescribeAbsent(a node.Absent) (who []string) {
 	return who
 }
 
-// bootstrapName returns the address of a bootstrap peer as the user has written it, but without its ID.
-func bootstrapName(p peer.AddrInfo) string {
+// BootstrapName returns the address of a bootstrap peer as the user has written it, but without its ID.
+func BootstrapName(p peer.AddrInfo) string {
 	if len(p.Addrs) == 0 {
 		return p.ID.String()
 	}

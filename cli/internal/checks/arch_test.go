@@ -37,16 +37,18 @@ node/internal/portmap  <-
 node/internal/relay    <- node/limit node/pace node/internal/lifecycle node/internal/netaddr
 node/internal/home     <-
 node/internal/envelope <-
-node/internal/neighbors <- node/internal/lan node/internal/envelope node/internal/lifecycle node/internal/netaddr
 node/internal/serving  <-
+node/internal/proxy    <- node/internal/netaddr
+node/internal/membership <- node/internal/lifecycle node/internal/netaddr node/internal/serving node/patience
+node/internal/neighbors <- node/internal/membership node/internal/lan node/internal/envelope node/internal/lifecycle node/internal/netaddr
 node/internal/webrtc   <- node/internal/lifecycle node/internal/netaddr
-node/internal/transports <- node/internal/lifecycle node/internal/netaddr node/internal/serving
+node/internal/transports <- node/internal/proxy node/internal/lifecycle node/internal/netaddr node/internal/serving
 node/internal/kademlia <- node/internal/lifecycle node/internal/netaddr node/patience node/errno
 node/internal/ipfstest <-
 node/internal/ipfs     <- node/internal/home node/internal/kademlia node/internal/lifecycle node/internal/netaddr
 node/internal/punch    <- node/internal/lifecycle node/internal/netaddr node/internal/serving node/internal/transports node/internal/webrtc node/patience
-node/internal/liveness <- node/errno node/patience node/internal/kademlia node/internal/lifecycle node/internal/netaddr node/internal/transports
-node                   <- node/internal/lan node/internal/portmap node/internal/relay node/internal/home node/internal/envelope node/internal/lifecycle node/internal/netaddr node/internal/neighbors node/internal/serving node/internal/transports node/internal/webrtc node/internal/kademlia node/internal/ipfs node/internal/punch node/internal/liveness node/patience node/errno
+node/internal/liveness <- node/internal/proxy node/errno node/patience node/internal/kademlia node/internal/lifecycle node/internal/netaddr node/internal/transports
+node                   <- node/internal/membership node/internal/proxy node/internal/lan node/internal/portmap node/internal/relay node/internal/home node/internal/envelope node/internal/lifecycle node/internal/netaddr node/internal/neighbors node/internal/serving node/internal/transports node/internal/webrtc node/internal/kademlia node/internal/ipfs node/internal/punch node/internal/liveness node/patience node/errno
 node/nodetest          <- node node/internal/ipfstest
 
 share/content/internal/wide <-

@@ -234,8 +234,7 @@ func mayEnterWANTable(d any, p peer.ID) bool {
 	}
 	h, ok := d.(*dht.IpfsDHT)
 	return ok && slices.ContainsFunc(h.Host().Network().ConnsToPeer(p), func(c network.Conn) bool {
-		s, _, direct := netaddr.ScopeOf(c.RemoteMultiaddr())
-		return direct && s == netaddr.ScopePublic && c.Stat().Direction == network.DirOutbound
+		return netaddr.IsOnInternet(c.RemoteMultiaddr()) && c.Stat().Direction == network.DirOutbound
 	})
 }
 

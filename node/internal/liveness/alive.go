@@ -26,6 +26,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/kademlia"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/proxy"
 	"github.com/p2pshare/p2pshare/node/internal/transports"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"golang.org/x/sync/errgroup"
@@ -52,6 +53,8 @@ type Checker struct {
 	host host.Host
 	log  *slog.Logger
 	mock bool // the host is on a mock network, so addresses can't be dialled directly
+	// proxy covers addresses that must not be dialled directly. Its own answers would say nothing about a peer's machine.
+	proxy *proxy.Proxy
 	// movesContent reports whether a connection moves content, and so has more time to answer.
 	movesContent func(network.Conn) bool
 	silences     silenceProbes // dials without any answer
@@ -61,8 +64,8 @@ type Checker struct {
 	used map[network.Conn]bool // guarded by mu: connections that had a request since the last check for idle ones; nil unless CloseIdle runs
 }
 
-func New(h host.Host, mock bool, movesContent func(network.Conn) bool, log *slog.Logger) *Checker {
-	return &Checker{host: h, log: log, mock: mock, movesContent: movesContent}
+func New(h host.Host, mock bool, through *proxy.Proxy, movesContent func(network.Conn) bool, log *slog.Logger) *Checker {
+	return &Checker{host: h, log: log, mock: mock, proxy: through, movesContent: movesContent}
 }
 
 // CheckAllConns closes all dead connections.

@@ -80,7 +80,7 @@ func (n *Checker) oldConnsAndProbeAddrs(since time.Time, to peer.AddrInfo) (old 
 			addrs = append(addrs, c.RemoteMultiaddr())
 		}
 	}
-	return old, slices.DeleteFunc(addrs, func(a ma.Multiaddr) bool { return !netaddr.IsPlainTCP(a) })
+	return old, slices.DeleteFunc(addrs, func(a ma.Multiaddr) bool { return !netaddr.IsPlainTCP(a) || n.proxy.CoversAddr(a) })
 }
 
 func (n *Checker) closeOldConns(since time.Time, to peer.AddrInfo) {

@@ -128,7 +128,7 @@ func (n *Checker) SlowRecently(p peer.ID) bool { return n.slow.wasSilentRecently
 // DialAndExplain calls dial(), which connects to p at some of addrs. If dial() fails, DialAndExplain adds the reason to the
 // error: ErrNoAnswer, ErrElsewhere or ErrSlow.
 func (n *Checker) DialAndExplain(ctx context.Context, p peer.ID, addrs []ma.Multiaddr, dial func() error) error {
-	s, begun := startReachabilityProbe(ctx, addrs), time.Now()
+	s, begun := startReachabilityProbe(ctx, slices.DeleteFunc(slices.Clone(addrs), n.proxy.CoversAddr)), time.Now()
 	err := dial()
 	silent := s.stopProbes()
 	switch {

@@ -23,6 +23,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/lan"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/internal/membership"
 )
 
 const (
@@ -42,6 +43,8 @@ type Config struct {
 	Key     crypto.PrivKey
 	Alias   string // at most 64 bytes; see CutAlias
 	Visitor bool   // this peer asks questions, but never becomes a neighbor itself
+	// NetworkKey encrypts all datagrams, unless it is zero.
+	NetworkKey membership.Key
 	// Listens returns the addresses on which this peer accepts connections.
 	Listens func() []ma.Multiaddr
 	// Match reports whether this peer provides a key to the asking peer. prefix has the first 8 bytes of the
@@ -187,12 +190,12 @@ func (l *Network) fillAndSignPresence(p presence, link lan.Link, max int) []byte
 		p.Alias = l.config.Alias
 		p.Addrs = l.dialableAddrsOnLink(link)
 	}
-	data, err := p.signDroppingExcessAddrs(l.config.Key, max)
+	data, err := p.signDroppingExcessAddrs(l.config.Key, max-l.config.NetworkKey.Overhead())
 	if err != nil {
 		l.config.Log.Warn("sign a datagram", "err", err)
 		return nil
 	}
-	return data
+	return l.config.NetworkKey.Seal(data)
 }
 
 func (l *Network) processReceivedDatagram(d lan.Datagram) {
@@ -207,7 +210,11 @@ func (l *Network) processReceivedDatagram(d lan.Datagram) {
 	if !l.limits.admitDatagram(d.From.Addr(), known, now) {
 		return
 	}
-	sender, p, err := verifyAndDecodePresence(d.Data)
+	data, ok := l.config.NetworkKey.Open(d.Data)
+	if !ok {
+		return
+	}
+	sender, p, err := verifyAndDecodePresence(data)
 	if err != nil {
 		return
 	}

@@ -71,6 +71,18 @@ func IsPlainTCP(a ma.Multiaddr) bool {
 	return len(p) == 2 && (p[0].Code == ma.P_IP4 || p[0].Code == ma.P_IP6) && p[1].Code == ma.P_TCP
 }
 
+// HasHostName reports whether an address begins with a host name instead of an IP address.
+func HasHostName(a ma.Multiaddr) bool {
+	return len(a) > 0 && slices.Contains([]int{ma.P_DNS, ma.P_DNS4, ma.P_DNS6}, a[0].Code())
+}
+
+// IsOnInternet reports whether the remote address of a connection belongs to the internet, without a relay. Only a
+// connection through a proxy has a host name.
+func IsOnInternet(remote ma.Multiaddr) bool {
+	s, _, direct := ScopeOf(remote)
+	return direct && s == ScopePublic || HasHostName(remote) && !Relayed(remote)
+}
+
 // OnlyLoopback reports whether all listen addresses are loopback addresses. It returns false for an empty
 // list, which stands for the default addresses.
 func OnlyLoopback(listen []ma.Multiaddr) bool {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
@@ -30,7 +31,14 @@ func (s *observedAddrs) askRelayForOwnAddr(ctx context.Context, relay peer.AddrI
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", relay.Addrs[0], err)
 	}
+	var refusing sync.WaitGroup
+	defer refusing.Wait()
 	defer c.Close()
+	refusing.Go(func() { // a relay in a closed network answers only after its handshake has failed
+		for s, err := c.AcceptStream(); err == nil; s, err = c.AcceptStream() {
+			s.Reset()
+		}
+	})
 	if !s.usesListenPort(c.LocalMultiaddr()) {
 		return nil, errors.New("the listener's port could not be dialled from")
 	}

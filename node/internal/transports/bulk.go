@@ -250,8 +250,7 @@ func (b *Bulk) dialAddr(ctx context.Context, p peer.ID, proto protocol.ID, addr 
 	if err := scope.SetPeer(p); err != nil {
 		return nil, err
 	}
-	d := manet.Dialer{Dialer: net.Dialer{KeepAliveConfig: bulkKeepAlive}}
-	c, err := d.DialContext(ctx, addr)
+	c, err := b.transports.proxy.DialAddr(ctx, &net.Dialer{KeepAliveConfig: bulkKeepAlive}, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -356,7 +355,7 @@ type BulkConn struct {
 
 // handshakeBulkConn performs the handshake as one side, tls.Client or tls.Server. If it fails, the caller must
 // close tcp.
-func handshakeBulkConn(ctx context.Context, tcp net.Conn, side func(net.Conn, *tls.Config) *tls.Conn, config *tls.Config, key <-chan crypto.PubKey) (*BulkConn, error) {
+func handshakeBulkConn(ctx context.Context, tcp manet.Conn, side func(net.Conn, *tls.Config) *tls.Conn, config *tls.Config, key <-chan crypto.PubKey) (*BulkConn, error) {
 	// By default crypto/tls starts with small records that fit one packet, and uses them again after each second
 	// without data.
 	config.DynamicRecordSizingDisabled = true
@@ -366,11 +365,7 @@ func handshakeBulkConn(ctx context.Context, tcp net.Conn, side func(net.Conn, *t
 	if err != nil {
 		return nil, err
 	}
-	addr, err := manet.FromNetAddr(below.RemoteAddr())
-	if err != nil {
-		return nil, err
-	}
-	return &BulkConn{tls: c, below: below, peer: id, via: netaddr.ViaAddr(addr), free: func() {}}, nil
+	return &BulkConn{tls: c, below: below, peer: id, via: netaddr.ViaAddr(tcp.RemoteMultiaddr()), free: func() {}}, nil
 }
 
 func (c *BulkConn) Peer() peer.ID                       { return c.peer }

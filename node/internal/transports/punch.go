@@ -12,6 +12,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/proxy"
 )
 
 // In a hole punch of libp2p, one side acts as the client and the other as the server. This fails if only the
@@ -20,7 +21,10 @@ import (
 
 // quicTransport is libp2p's QUIC transport, except that both sides dial in a hole punch. This may open two
 // connections, because QUIC does not merge simultaneous dials.
-type quicTransport struct{ transport.Transport }
+type quicTransport struct {
+	transport.Transport
+	proxy *proxy.Proxy
+}
 
 // ListenOrder makes QUIC listen before other transports on the same port, as in libp2p.
 func (t *quicTransport) ListenOrder() int { return quic.ListenOrder }
@@ -48,6 +52,8 @@ const otherPortAfter = 750 * time.Millisecond
 func (t *sharedTCP) DialWithUpdates(ctx context.Context, a ma.Multiaddr, p peer.ID, updates chan<- transport.DialUpdate) (transport.CapableConn, error) {
 	punch, client, _ := network.GetSimultaneousConnect(ctx)
 	switch {
+	case t.proxy.CoversAddr(a):
+		return t.dialThroughProxy(ctx, a, p)
 	case !punch:
 	case !netaddr.Punchable(a):
 		return nil, errNotPunched

@@ -10,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
+	manet "github.com/multiformats/go-multiaddr/net"
 )
 
 // tlsPair returns both ends of a TLS connection over recordConns.
@@ -32,7 +33,12 @@ func tlsPair(t *testing.T) (a, b *BulkConn) {
 			return nil
 		}
 		config, keys := identity.ConfigForPeer("")
-		conn, err := handshakeBulkConn(t.Context(), c, side, config, keys)
+		addressed, err := manet.WrapNetConn(c)
+		if err != nil {
+			t.Error(err)
+			return nil
+		}
+		conn, err := handshakeBulkConn(t.Context(), addressed, side, config, keys)
 		if err != nil {
 			t.Error(err)
 		}

@@ -3,7 +3,8 @@
 // choose addresses or peers.
 //
 // Start with Set in transports.go, which creates the transports, and Bulk in bulk.go. The layers of a TCP
-// connection are in tls.go, record.go and muxer.go. The dials of a hole punch are in punch.go.
+// connection are in tls.go, record.go and muxer.go. The dials of a hole punch are in punch.go, and those
+// through a proxy in proxied.go.
 package transports
 
 import (
@@ -34,18 +35,21 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/transport/tcpreuse"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+	"github.com/p2pshare/p2pshare/node/internal/proxy"
 )
 
 // Set creates the TCP and QUIC transports of one libp2p host. It stays empty if node.Config.Host is set.
 type Set struct {
-	key  crypto.PrivKey
-	quic *quicreuse.ConnManager
-	tcp  *sharedTCP
+	key   crypto.PrivKey
+	proxy *proxy.Proxy
+	quic  *quicreuse.ConnManager
+	tcp   *sharedTCP
 
 	upgrader transport.Upgrader
 }
 
-func New(key crypto.PrivKey) *Set { return &Set{key: key} }
+// New returns an empty Set. through is nil if there is no proxy.
+func New(key crypto.PrivKey, through *proxy.Proxy) *Set { return &Set{key: key, proxy: through} }
 
 // NewTCP creates the TCP transport. It is an argument of libp2p.Transport.
 func (s *Set) NewTCP(u transport.Upgrader, rm network.ResourceManager, shared *tcpreuse.ConnMgr) (*sharedTCP, error) {
@@ -54,7 +58,7 @@ func (s *Set) NewTCP(u transport.Upgrader, rm network.ResourceManager, shared *t
 		shared = tcpreuse.NewConnMgr(tcpreuse.EnvReuseportVal, u)
 	}
 	plain, err := tcp.NewTCPTransport(u, rm, shared)
-	t := &sharedTCP{TcpTransport: plain, upgrader: u, resources: rm, shared: shared, listeners: map[string]*tcpreuse.ConnMgr{}}
+	t := &sharedTCP{TcpTransport: plain, upgrader: u, resources: rm, proxy: s.proxy, shared: shared, listeners: map[string]*tcpreuse.ConnMgr{}}
 	if shared != nil {
 		s.tcp = t
 	}
@@ -70,7 +74,7 @@ func (s *Set) NewQUIC(key crypto.PrivKey, m *quicreuse.ConnManager, psk pnet.PSK
 		s.quic = m
 	}
 	t, err := newQUICTransport(key, m, psk, g, rm)
-	return &quicTransport{t}, err
+	return &quicTransport{t, s.proxy}, err
 }
 
 // listenForBulkConns returns a listener for bulk connections to one of the host's listen addresses, or nil if that
@@ -93,6 +97,7 @@ type sharedTCP struct {
 	*tcp.TcpTransport
 	upgrader  transport.Upgrader
 	resources network.ResourceManager
+	proxy     *proxy.Proxy
 	shared    *tcpreuse.ConnMgr
 
 	mu        sync.Mutex
@@ -124,6 +129,9 @@ func (t *sharedTCP) Listen(a ma.Multiaddr) (transport.Listener, error) {
 func (s *Set) NewTemporaryTransport(code int) (transport.Transport, error) {
 	if s.quic == nil || s.tcp == nil {
 		return nil, errors.New("this peer has a host of its own")
+	}
+	if s.proxy != nil {
+		return nil, errors.New("a dial from a listener's port would bypass the proxy")
 	}
 	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
 	if err != nil {

@@ -11,8 +11,8 @@
 //     another peer shares only with this peer is not re-shared until the user adds it.
 //   - A restriction outlives its share. The catalog remembers it by path and by content, until the
 //     owner adds the file again: Rules.KeepRestriction.
-//   - While the shares are paused, other peers get none of them. A peer behind a port proxy is not on the local
-//     network: Asker.Allows.
+//   - While the shares are paused, other peers get none of them, except after Rules.PassOn. A peer behind a port proxy is not on the local
+//     network. In a closed network, an outsider gets only the shares for itself: Asker.Allows.
 //
 // The package does not check whether a peer or a content is blocked. Its callers do that first (package
 // trust). Package add decides about files that were restricted before and are added again, because it can
@@ -71,6 +71,7 @@ type Config struct {
 type Rules struct {
 	Config
 	arriving arrivingPaths
+	passed   passedOn
 }
 
 func New(c Config) *Rules {
@@ -98,7 +99,7 @@ func (ru *Rules) ScopeFor(id content.ID, from Asker) (*report.Scope, error) {
 	if scope := combineShareScopes(shares, from.Allows); scope != nil {
 		return scope, nil
 	}
-	if _, stored, err := ru.Catalog.Replicas.GetStored(id); stored || err != nil {
+	if _, stored, err := ru.Catalog.Replicas.GetStored(id); stored && !from.IsOutsider || err != nil {
 		return &report.Scope{Unlisted: true}, err // this is a replica for a group; report it as unlisted, because the members know its ID
 	}
 	if t := ru.FindTransfer(id, from.Allows); t != nil {

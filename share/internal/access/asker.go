@@ -1,6 +1,7 @@
 package access
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -12,18 +13,22 @@ import (
 type Asker struct {
 	ID  peer.ID
 	Via node.Via
+	// IsOutsider is true if this peer belongs to a closed network, and the asker does not. It then gets only what was
+	// shared with it by name.
+	IsOutsider bool
 
 	// Each function may be nil, which means false. They are called only when needed, because two of them may wait.
 	isPaused  func() bool // the shares are paused
 	isProxied func() bool // the connection seems local, but comes through a port proxy
 	isMember  func() bool // the peer is in a group with this one
+	passed    *passedOn   // may be nil
 	knowsID   bool        // see ByID
 }
 
 // Asker returns the asker for a request that has arrived over a connection.
 func (ru *Rules) Asker(p peer.ID, via node.Via) Asker {
 	a := ru.NeighborAsker(p)
-	a.Via = via
+	a.Via, a.IsOutsider = via, ru.Node.IsOutsider(p)
 	a.isProxied = sync.OnceValue(func() bool { return !ru.Node.IsLocal(p) })
 	a.isMember = sync.OnceValue(func() bool { return ru.IsMember != nil && ru.IsMember(p) })
 	return a
@@ -31,7 +36,7 @@ func (ru *Rules) Asker(p peer.ID, via node.Via) Asker {
 
 // NeighborAsker returns the asker for a request that has arrived by multicast.
 func (ru *Rules) NeighborAsker(p peer.ID) Asker {
-	return Asker{ID: p, Via: node.ViaLAN, isPaused: ru.IsPaused}
+	return Asker{ID: p, Via: node.ViaLAN, isPaused: ru.IsPaused, passed: &ru.passed}
 }
 
 // ByID returns the asker for a request that names a content ID. The members of this peer's groups get answers to such
@@ -43,7 +48,7 @@ func (a Asker) ByID() Asker {
 
 // Allows reports whether the asker may learn that a share exists.
 func (a Asker) Allows(r catalog.Record) bool {
-	if r.Stage != stageDownloading && a.seesNoShares() {
+	if r.Stage != stageDownloading && a.seesNoShares() && !a.passed.has(r.Path) || a.IsOutsider && r.Scope.To == "" {
 		return false
 	}
 	return r.Scope.Allows(a.ID, a.Via) && (!r.Scope.LANOnly || a.isLocal())
@@ -57,6 +62,9 @@ func (a Asker) Audiences() []catalog.Audience {
 	to := []catalog.Audience{{}, {To: a.ID}}
 	if a.isLocal() {
 		to = append(to, catalog.Audience{LAN: true}, catalog.Audience{LAN: true, To: a.ID})
+	}
+	if a.IsOutsider {
+		return slices.DeleteFunc(to, func(audience catalog.Audience) bool { return audience.To == "" })
 	}
 	return to
 }

@@ -77,6 +77,9 @@ const unrecordedNote = "the disk of the data directory is full, so the download 
 // catalog already, under the key r.Key; otherwise r.Key is 0. The argument rest lists the files that are not in
 // the catalog yet. wrote is false if the download wrote nothing, because the target already had this content.
 func (d *Download) reshareCopy(r catalog.Record, wrote bool, rest []catalog.HashedFile) error {
+	if d.options.PassOn {
+		d.Access.PassOn(r.Path)
+	}
 	entered, err := d.addToCatalog(r, wrote, rest)
 	if err != nil && r.Key != 0 {
 		err = errors.Join(err, d.Catalog.Remove(r.Key))

@@ -27,8 +27,8 @@ type mirror struct {
 
 // newMirror returns a mirror without contacting it. The parameter allowPrivateAddr allows the host in u to have a
 // non-public address.
-func newMirror(u *url.URL, id content.ID, allowPrivateAddr bool) *mirror {
-	return &mirror{File: webfile.New(u, id, allowPrivateAddr), id: id}
+func newMirror(u *url.URL, id content.ID, allowPrivateAddr bool, proxy *node.Proxy) *mirror {
+	return &mirror{File: webfile.New(u, id, allowPrivateAddr, proxy), id: id}
 }
 
 func (m *mirror) Peer() peer.ID { return "" }

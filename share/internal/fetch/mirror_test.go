@@ -53,7 +53,7 @@ func mirrorAt(t *testing.T, text string, id content.ID) *mirror {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := newMirror(u, id, true)
+	m := newMirror(u, id, true, nil)
 	t.Cleanup(m.Close)
 	return m
 }
@@ -350,7 +350,7 @@ func BenchmarkMirror(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	m := newMirror(u, id, true)
+	m := newMirror(u, id, true, nil)
 	defer m.Close()
 	if err := m.ProbeSize(b.Context()); err != nil {
 		b.Fatal(err)

@@ -19,7 +19,7 @@ import (
 // have the outboard, the list of hashes that verifies each chunk group. So a mirror can't provide more than one
 // chunk group without the help of a peer. The download does not wait for a busy mirror that needs this help.
 func (ss *SourceSet) TryMirror(ctx context.Context, u *url.URL, id content.ID, size int64, anywhere bool) {
-	m := newMirror(u, id, anywhere)
+	m := newMirror(u, id, anywhere, ss.engine.node.Proxy())
 	m.needsTree = size > content.GroupSize
 	ss.startProbingMirror(ctx, m)
 }

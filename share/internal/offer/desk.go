@@ -76,6 +76,7 @@ func (d *Desk) Serve() {
 	if d.cfg.Node.Role() == node.RoleVisitor {
 		return
 	}
+	d.cfg.Node.AdmitOutsiders(Protocol, CodeProtocol)
 	d.cfg.Node.Handle(Protocol, node.HandlerConfig{}, d.serveOffers)
 	d.cfg.Node.Handle(CodeProtocol, node.HandlerConfig{PerPeer: 4, Total: 64}, d.serveCode)
 }

@@ -99,7 +99,7 @@ func (d *dataServer) openIfAllowed(ctx context.Context, id content.ID) (size int
 	if err != nil {
 		return 0, &refusal{wire.CodeInternal, "can't be looked up"}
 	}
-	h, err := d.server.Files.OpenForPeer(ctx, id, found, d.mayDownload)
+	h, err := d.server.openForPeer(ctx, id, found, d.from, d.mayDownload)
 	switch {
 	case errors.Is(err, local.ErrRereading):
 		return 0, errReading

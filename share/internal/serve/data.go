@@ -14,6 +14,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/compression"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
@@ -27,6 +28,7 @@ import (
 type dataServer struct {
 	server *Server
 	stream node.Stream
+	from   access.Asker
 	allow  func(catalog.Record) bool
 	queue  chan taggedRequest
 
@@ -67,8 +69,9 @@ func (s *Server) ServeData(ctx context.Context, stream node.Stream) error {
 	defer s.uploads.endStream(stream.Peer())
 	stream, stop := s.Limit.PaceUp(ctx, stream)
 	defer stop()
+	from := s.Access.Asker(stream.Peer(), stream.Via())
 	d := &dataServer{
-		server: s, stream: stream, allow: s.Access.MayDownload(s.Access.Asker(stream.Peer(), stream.Via())),
+		server: s, stream: stream, from: from, allow: s.Access.MayDownload(from),
 		queue: make(chan taggedRequest, wire.RequestsOpenMax), open: map[uint32]bool{},
 		compressor: compression.NewSender(s.encoders),
 	}

@@ -40,7 +40,7 @@ func (s *Server) answerAvailabilityRequest(ctx context.Context, w io.Writer, q w
 	if t, ok := c.(local.Download); ok {
 		t.OfferAsker(from.ID)
 	}
-	if scope, err := s.Access.ScopeFor(id, from); err != nil || scope == nil || scope.To != "" {
+	if scope, err := s.Access.ScopeFor(id, from); err != nil || scope == nil || scope.To != "" || from.IsOutsider {
 		return errors.Join(err, wire.WriteLine(w, a)) // do not reveal which other peers may have the content
 	}
 	for _, p := range s.asking.recordAsker(id, from.ID, time.Now()) {
@@ -83,7 +83,7 @@ func (s *Server) openIfAllowed(ctx context.Context, id content.ID, from access.A
 	if err != nil {
 		return nil, err
 	}
-	return s.Files.OpenForPeer(ctx, id, found[id], from.Allows)
+	return s.openForPeer(ctx, id, found[id], from, from.Allows)
 }
 
 const (

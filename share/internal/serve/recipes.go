@@ -83,7 +83,8 @@ func (s *Server) serveRecipes(ctx context.Context, stream node.Stream) error {
 	defer s.uploads.endStream(stream.Peer())
 	stream, stop := s.Limit.PaceUp(ctx, stream)
 	defer stop()
-	d := &dataServer{server: s, stream: stream, allow: s.Access.MayDownload(s.Access.Asker(stream.Peer(), stream.Via()))}
+	from := s.Access.Asker(stream.Peer(), stream.Via())
+	d := &dataServer{server: s, stream: stream, from: from, allow: s.Access.MayDownload(from)}
 	defer d.closeContent()
 	in, buf := bufio.NewReader(stream), make([]byte, wire.RecipeRequestMax)
 	for {

@@ -14,6 +14,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -103,6 +104,7 @@ const (
 
 // Handle registers the handlers of the protocols with the node.
 func (s *Server) Handle() {
+	s.Node.AdmitOutsiders(wire.MetaProtocol, wire.DataProtocol, wire.RecipeProtocol, wire.PassedOnProtocol, wire.CompressionProtocol)
 	s.handleRecipes()
 	s.Node.Handle(wire.MetaProtocol, node.HandlerConfig{PerPeer: MetaStreamsMax, Busy: answerMetaBusy}, s.serveMeta)
 	s.Node.HandleBulk(wire.DataProtocol, node.HandlerConfig{PerPeer: DataStreamsMax, Busy: answerDataBusy}, node.HandlerConfig{PerPeer: BulkConnsMax, Sure: bulkConnsSure, Total: bulkConnsInAll}, s.ServeData)
@@ -111,6 +113,14 @@ func (s *Server) Handle() {
 	if !s.NoCompression {
 		s.Node.Handle(wire.CompressionProtocol, node.HandlerConfig{}, refuse)
 	}
+}
+
+// openForPeer opens content that a peer may download. Anyone who knows its ID may download a replica, except an outsider.
+func (s *Server) openForPeer(ctx context.Context, id content.ID, found catalog.Holders, from access.Asker, allow func(catalog.Record) bool) (local.Content, error) {
+	if from.IsOutsider && !slices.ContainsFunc(found.Shares, allow) {
+		return nil, report.ErrNotShared
+	}
+	return s.Files.OpenForPeer(ctx, id, found, allow)
 }
 
 // Matches answers a neighbor's request on the local network. It reports whether the shares that the neighbor

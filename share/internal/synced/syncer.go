@@ -73,6 +73,7 @@ func Open(c Config) (*Syncer, error) {
 		}
 	}
 	if c.Node.Role() != node.RoleVisitor {
+		c.Node.AdmitOutsiders(Protocol)
 		c.Node.Handle(Protocol, node.HandlerConfig{PerPeer: 256}, s.serveStream)
 	}
 	return s, nil

@@ -39,8 +39,8 @@ const (
 var errPrivateAddress = errors.New("its address is not public")
 
 // newClient returns the HTTP client for one mirror, with one connection per host. It only connects to
-// public addresses, except for trustedHost, which the user has entered.
-func newClient(trustedHost string) *http.Client {
+// public addresses, except for trustedHost, which the user has entered. proxy may be nil.
+func newClient(trustedHost string, proxy *node.Proxy) *http.Client {
 	t := &http.Transport{
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			host, _, err := net.SplitHostPort(address)
@@ -48,7 +48,11 @@ func newClient(trustedHost string) *http.Client {
 				return nil, err
 			}
 			d := net.Dialer{Timeout: mirrorConnectMax}
-			if trustedHost == "" || !strings.EqualFold(host, trustedHost) {
+			trusted := trustedHost != "" && strings.EqualFold(host, trustedHost)
+			if proxy.Covers(host) {
+				return dialThroughProxy(ctx, proxy, address, trusted)
+			}
+			if !trusted {
 				d.Control = refusePrivateAddr
 			}
 			return d.DialContext(ctx, network, address)
@@ -64,6 +68,24 @@ func newClient(trustedHost string) *http.Client {
 		ReadBufferSize:         64 << 10,
 	}
 	return &http.Client{Transport: t, CheckRedirect: checkRedirect}
+}
+
+// dialThroughProxy connects to a mirror. It resolves an untrusted name itself, because the proxy might find a private address.
+func dialThroughProxy(ctx context.Context, proxy *node.Proxy, address string, trusted bool) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, mirrorConnectMax)
+	defer cancel()
+	if !trusted {
+		host, port, _ := net.SplitHostPort(address) // the caller has checked the form
+		ips, err := net.DefaultResolver.LookupHost(ctx, host)
+		if err != nil {
+			return nil, err
+		}
+		address = net.JoinHostPort(ips[0], port)
+		if err := refusePrivateAddr("tcp", address, nil); err != nil {
+			return nil, err
+		}
+	}
+	return proxy.Tunnel(ctx, new(net.Dialer), address)
 }
 
 // checkRedirect implements http.Client.CheckRedirect.

@@ -22,7 +22,7 @@ func mirrorAt(t *testing.T, text string, id content.ID, anywhere bool) *File {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := New(u, id, anywhere)
+	m := New(u, id, anywhere, nil)
 	t.Cleanup(m.Close)
 	return m
 }
@@ -60,7 +60,7 @@ func TestMirrorsAtPrivateAddressesAreNotDialled(t *testing.T) {
 
 // A proxy from the environment would bypass the check for private addresses.
 func TestMirrorsAreNotAskedThroughAProxy(t *testing.T) {
-	if newClient("").Transport.(*http.Transport).Proxy != nil {
+	if newClient("", nil).Transport.(*http.Transport).Proxy != nil {
 		t.Error("a proxy is used")
 	}
 }
@@ -145,7 +145,7 @@ func TestDialledAddressIsChecked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dial := newClient("named.example").Transport.(*http.Transport).DialContext
+	dial := newClient("named.example", nil).Transport.(*http.Transport).DialContext
 	for _, address := range []string{u.Host, "localhost:" + u.Port()} {
 		c, err := dial(context.Background(), "tcp", address)
 		if err == nil {

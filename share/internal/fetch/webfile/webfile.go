@@ -63,13 +63,13 @@ const (
 )
 
 // New returns the file at u, which should have the content with this ID. It does not contact the server. The
-// parameter allowPrivateAddr allows the host in u to have a non-public address. The caller must close the File.
-func New(u *url.URL, id content.ID, allowPrivateAddr bool) *File {
+// parameter allowPrivateAddr allows the host in u to have a non-public address. proxy may be nil. The caller must close the File.
+func New(u *url.URL, id content.ID, allowPrivateAddr bool, proxy *node.Proxy) *File {
 	trustedHost := ""
 	if allowPrivateAddr {
 		trustedHost = u.Hostname()
 	}
-	return &File{url: u.String(), id: id, Client: newClient(trustedHost), turn: make(chan struct{}, 1), Stall: stallMax, Pause: mirrorPause,
+	return &File{url: u.String(), id: id, Client: newClient(trustedHost, proxy), turn: make(chan struct{}, 1), Stall: stallMax, Pause: mirrorPause,
 		total: -1, encoding: asStored}
 }
 

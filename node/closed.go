@@ -1,0 +1,115 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
+	"github.com/p2pshare/p2pshare/node/internal/membership"
+)
+
+// NetworkKey is the secret of a closed network; see Config.NetworkKey. The zero value stands for an open network. Its
+// method Reveal returns the secret, and String a fingerprint that may be shown.
+type NetworkKey = membership.Key
+
+// NetworkKeyPrefix begins the text of every NetworkKey.
+const NetworkKeyPrefix = membership.KeyPrefix
+
+// NewNetworkKey returns the key for a new closed network.
+func NewNetworkKey() NetworkKey { return membership.NewKey() }
+
+// ParseNetworkKey parses the result of NetworkKey.Reveal. Its error does not contain the text.
+func ParseNetworkKey(text string) (NetworkKey, error) { return membership.ParseKey(text) }
+
+// ErrClosedNetwork is returned by New and UseIPFS for a peer with a NetworkKey, which must not use the public IPFS network.
+var ErrClosedNetwork = errors.New("a member of a closed network does not use the public IPFS network")
+
+// KeyMismatch says why another peer is not in the same network as this one. Its text continues a sentence about that peer.
+type KeyMismatch string
+
+const (
+	KeyDiffers  KeyMismatch = "has another network key"
+	KeyMissing  KeyMismatch = "belongs to a closed network, and this peer lacks the key"
+	KeyUnwanted KeyMismatch = "has no network key, and this peer belongs to a closed network"
+)
+
+func (m KeyMismatch) Error() string { return string(m) }
+
+// InClosedNetwork reports whether this peer has a NetworkKey.
+func (n *Node) InClosedNetwork() bool { return !n.cfg.NetworkKey.IsZero() }
+
+// AdmitOutsiders lets peers without the NetworkKey use protocols. Their handlers must check what a peer may get; see
+// IsOutsider. It has no effect in an open network. Call it before Run.
+func (n *Node) AdmitOutsiders(protos ...protocol.ID) {
+	if n.gate != nil {
+		n.gate.AdmitOutsiders(protos...)
+	}
+}
+
+// IsOutsider reports whether this peer has a NetworkKey that the connected peer p has not proved. It may wait some seconds
+// for a peer that has just connected.
+func (n *Node) IsOutsider(p peer.ID) bool {
+	return n.gate != nil && p != n.ID() && !n.gate.IsMember(p)
+}
+
+// compareKeys returns a KeyMismatch if the connected peer p is known to be in another network, and otherwise nil.
+func (n *Node) compareKeys(p peer.ID) error {
+	if n.gate == nil {
+		if n.Speaks(p, membership.Protocol) {
+			return KeyMissing
+		}
+		return nil
+	}
+	switch n.gate.Standing(p) {
+	case membership.OtherKey:
+		return KeyDiffers
+	case membership.NoKey:
+		return KeyUnwanted
+	}
+	return nil
+}
+
+// awaitKeyComparison is like compareKeys, but waits for the handshake of a new connection.
+func (n *Node) awaitKeyComparison(ctx context.Context, p peer.ID) error {
+	if n.gate != nil {
+		n.gate.AwaitStanding(ctx, p)
+	}
+	return n.compareKeys(p)
+}
+
+// explainExclusion returns an error if p treats this peer as an outsider.
+func (n *Node) explainExclusion(p peer.ID) error {
+	if err := n.compareKeys(p); err != nil && err != KeyUnwanted {
+		return fmt.Errorf("the peer %s %w", p, err)
+	}
+	return nil
+}
+
+// exclusion is the last time that this peer has connected to a peer that treats it as an outsider.
+type exclusion struct {
+	err error
+	at  time.Time
+}
+
+// exclusionAge is how long a roll call reports an exclusion. It covers the search that has dialled the peer.
+const exclusionAge = 15 * time.Second
+
+// recordExclusion remembers if p, which was just dialled, hides its shares from this peer.
+func (n *Node) recordExclusion(ctx context.Context, p peer.ID) {
+	if n.awaitKeyComparison(ctx, p) == nil || n.bootstrapper.isBootstrapPeer(p) {
+		return
+	}
+	if err := n.explainExclusion(p); err != nil {
+		n.excluded.Store(&exclusion{err, time.Now()})
+	}
+}
+
+func (n *Node) recentExclusion() error {
+	if e := n.excluded.Load(); e != nil && time.Since(e.at) < exclusionAge {
+		return e.err
+	}
+	return nil
+}
