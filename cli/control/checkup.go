@@ -72,7 +72,7 @@ func withoutRelayAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
 }
 
 // examineDHT checks whether this peer can find names and peers beyond the local network.
-func examineDHT(hasDHT bool, bootstrapPeers, dhtPeers int, role node.Role) Finding {
+func examineDHT(hasDHT bool, bootstrapPeers, dhtPeers int) Finding {
 	f := Finding{Check: "dht", Subject: "peers", State: OK, Message: fmt.Sprintf("%d connected peers are members of a DHT", dhtPeers),
 		Key: "doctor.dht", Values: share.Values{"n": dhtPeers}}
 	if dhtPeers == 1 {
@@ -83,35 +83,16 @@ func examineDHT(hasDHT bool, bootstrapPeers, dhtPeers int, role node.Role) Findi
 		f.State, f.Message = Warn, "the DHT is disabled: shares are found only on the local network and through links"
 		f.Key = "doctor.dht_off"
 		f.Remedy = "run the peer without --no-dht (no_dht in config.toml)"
-	case dhtPeers == 0 && bootstrapPeers == 0 && role == node.RoleHelper: // peers behind NATs use it without becoming members
-		f.Message = "this is a bootstrap peer: others name it with --bootstrap and an address that p2pshare id prints"
-		f.Key = "doctor.is_bootstrap"
 	case dhtPeers == 0 && bootstrapPeers == 0:
 		f.State, f.Message = Warn, "no bootstrap peer is configured and no DHT peer is connected: names are found only on the local network"
 		f.Key = "doctor.only_nearby"
-		f.Remedy = "set a bootstrap peer with --bootstrap MULTIADDR (bootstrap in config.toml); to run one: p2pshare bootstrap on a machine with a public address"
+		f.Remedy = "run p2pshare bootstrap on a machine with a public address, and type the line that it prints here"
 	case dhtPeers == 0:
 		f.State, f.Message = Fail, fmt.Sprintf("none of %d bootstrap peers could be reached", bootstrapPeers)
 		f.Key = "doctor.no_bootstrap"
 		f.Remedy = fault.BootstrapRemedy
 	}
 	return f
-}
-
-// examineBootstrapPeers names the bootstrap peers that do not answer. If no DHT is reached at all, examineDHT says so.
-func (s *Server) examineBootstrapPeers(ctx context.Context) (findings []Finding) {
-	if s.cfg.Node.DHTPeers() == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, enterMax)
-	defer cancel()
-	absent := s.cfg.Node.CallBootstrapPeers(ctx)
-	for i := range absent.Bootstrap {
-		one := node.Absent{Bootstrap: absent.Bootstrap[i : i+1], NotInDNS: i == 0 && absent.NotInDNS}
-		findings = append(findings, Finding{Check: "dht", Subject: "bootstrap", State: Warn, Key: "doctor.bootstrap_silent",
-			Message: share.DescribeAbsent(one)[0], Remedy: fault.BootstrapRemedy})
-	}
-	return findings
 }
 
 func examineNAT(r network.Reachability, hasDHT bool, addrs []ma.Multiaddr, isDaemon bool) Finding {

@@ -18,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -31,23 +32,24 @@ const listenPortName = "port"
 
 // lostWith says what the user misses after a file was set aside, by the name of the file.
 var lostWith = map[string]string{
-	"catalog.db":         "shares and followed folders may be missing",
-	"trust.txt":          "petnames and blocks may be missing",
-	"offers.json":        "earlier codes have ended, and the inbox was emptied",
-	"follow.json":        "a group is no longer followed",
-	jobs.TransfersName:   "background downloads have to be started again",
-	links.LinkSharesName: "files of ended links may still be listed as shared with this peer",
-	access.SessionsName:  "browsers have to log in again",
-	labelsName:           "blocked devices are listed without their names",
-	listenPortName:       "this peer gets a new port, which firewall rules and saved addresses do not have",
-	homesName:            "shares are not found again if your home directory has moved",
+	"catalog.db":          "shares and followed folders may be missing",
+	"trust.txt":           "petnames and blocks may be missing",
+	"offers.json":         "earlier codes have ended, and the inbox was emptied",
+	"follow.json":         "a group is no longer followed",
+	jobs.TransfersName:    "background downloads have to be started again",
+	links.LinkSharesName:  "files of ended links may still be listed as shared with this peer",
+	access.SessionsName:   "browsers have to log in again",
+	labelsName:            "blocked devices are listed without their names",
+	listenPortName:        "this peer gets a new port, which firewall rules and saved addresses do not have",
+	node.BootstrapIDsFile: "an earlier change of a bootstrap peer's ID is no longer reported",
+	homesName:             "shares are not found again if your home directory has moved",
 }
 
 // setAsideDamagedLists checks the files that a peer reads only when it needs them. So the peer of a short command, such as
 // status, finds the same damage as a daemon.
 func setAsideDamagedLists(home string) {
 	const sizeMax = 64 << 20 // at least the limit of each reader
-	for _, name := range []string{jobs.TransfersName, access.SessionsName, labelsName, homesName} {
+	for _, name := range []string{jobs.TransfersName, access.SessionsName, labelsName, homesName, node.BootstrapIDsFile} {
 		osfile.LoadJSON[json.RawMessage](filepath.Join(home, name), sizeMax) // findDamage reports the result
 	}
 }

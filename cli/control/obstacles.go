@@ -98,6 +98,9 @@ func (s *Server) listObstacles(reach share.LinkReach) (all []api.Obstacle) {
 	if absent, dialling := s.cfg.Node.Disconnected(); reach == share.LinkNetwork && !dialling {
 		all = append(all, describeDisconnected(absent)...)
 	}
+	if s.cfg.Node.InClosedNetwork() {
+		all = append(all, api.Obstacle{Message: "for devices with the network key", Key: api.KeyClosed})
+	}
 	return all
 }
 
@@ -109,7 +112,7 @@ func (s *Server) findShareObstacles(ctx context.Context, sh share.Share, reach s
 	}
 	all := s.findObstacles(ctx, reach)
 	if sh.Scope.LANOnly {
-		return slices.DeleteFunc(all, func(o api.Obstacle) bool { return !o.Local })
+		return slices.DeleteFunc(all, func(o api.Obstacle) bool { return !o.Local && o.Key != api.KeyClosed })
 	}
 	if absent, dialling := s.cfg.Node.Disconnected(); reach == share.LinkNetwork && dialling {
 		for _, o := range describeDisconnected(absent) {
@@ -121,10 +124,11 @@ func (s *Server) findShareObstacles(ctx context.Context, sh share.Share, reach s
 
 func describeDisconnected(a node.Absent) (all []api.Obstacle) {
 	if len(a.Bootstrap) > 0 {
-		all = append(all, api.Obstacle{Message: share.DescribeAbsent(node.Absent{Bootstrap: a.Bootstrap, NotInDNS: a.NotInDNS})[0], Remedy: fault.BootstrapRemedy, Key: "doctor.no_bootstrap"})
+		key, remedy := fault.ExplainAbsentBootstrap(a, "doctor.no_bootstrap")
+		all = append(all, api.Obstacle{Message: share.DescribeAbsent(a)[0], Remedy: remedy, Key: key})
 	}
 	if a.NoDHT {
-		all = append(all, api.Obstacle{Message: share.DescribeAbsent(a)[0], Remedy: fault.NoDHTRemedy, Key: "doctor.dht_off"})
+		all = append(all, api.Obstacle{Message: share.DescribeAbsent(node.Absent{NoDHT: true})[0], Remedy: fault.NoDHTRemedy, Key: "doctor.dht_off"})
 	} else if a.IPFS {
 		all = append(all, api.Obstacle{Message: share.DescribeAbsent(node.Absent{IPFS: true})[0], Remedy: fault.IPFSRemedy, Key: "doctor.ipfs_silent"})
 	}
@@ -159,6 +163,9 @@ func (s *Server) addLANHint(err error, e *fault.Error) *fault.Error {
 		return e
 	}
 	if e.Kind == "not_found" && len(n.LANStatus().MainLinks()) > 0 && len(n.Neighbors()) == 0 && n.DHTPeers()+n.IPFSPeers() == 0 {
+		if n.InClosedNetwork() {
+			return e.AddHint("no other peer with the same network key was seen on this network; p2pshare config network_key shows the fingerprint of a key")
+		}
 		return e.AddHint(isolationHint)
 	}
 	return e

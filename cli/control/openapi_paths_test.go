@@ -171,6 +171,8 @@ var describedOperations = map[string]describedOperation{
 	"GET " + pathSettings: {id: "getSettings", tag: "peer", about: "Return the settings that the web interface can change.", answer: Settings{}},
 	"POST " + pathSettings: {id: "changeSettings", tag: "peer", about: "Change settings, now and for later runs.",
 		body: SettingsRequest{}, answer: SettingsChanged{}, lines: []any{SettingsChanged{}}},
+	"POST " + pathNetwork: {id: "joinNetwork", tag: "peer", about: "Try the line of a bootstrap peer, and save it for the next start.",
+		body: JoinRequest{}, answer: NetworkSaved{}, lines: []any{NetworkSaved{}}},
 	"POST " + pathRestart: {id: "restart", tag: "peer", about: "Stop this peer, and start it again with its saved settings.",
 		body: StopRequest{}, answer: Restarting{}, lines: []any{Restarting{}}},
 	"POST " + pathQuit:   {id: "quit", tag: "peer", about: "Stop this peer.", body: StopRequest{}, answer: Quitting{}, lines: []any{Quitting{}}},

@@ -24,6 +24,7 @@ const (
 	pathLimits    = "/api/v1/limits"
 	pathIPFS      = "/api/v1/ipfs"
 	pathSettings  = "/api/v1/settings"
+	pathNetwork   = "/api/v1/network"
 	pathRestart   = "/api/v1/restart"
 	pathQuit      = "/api/v1/quit"
 	pathAnswers   = "/api/v1/answers"

@@ -50,3 +50,9 @@ func (s *Server) stopAfterAnswer(r *http.Request, restart bool) error {
 	}
 	return err
 }
+
+// Restart makes a daemon stop, and start again with its saved settings. It does not wait for that.
+func (c *Client) Restart(ctx context.Context) error {
+	_, err := api.Call[*Restarting](ctx, c.Client, http.MethodPost, pathRestart, StopRequest{})
+	return err
+}

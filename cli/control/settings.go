@@ -23,7 +23,8 @@ import (
 
 // SettingsStore saves the user's settings for later runs. The server makes one call at a time.
 type SettingsStore interface {
-	// Read returns the fields IPFS, Autostart, Locked and File. The server knows the others.
+	// Read returns the fields IPFS, Autostart, Bootstrap, ClosedNetwork, Locked and File. It sets NeedsRestart if the
+	// saved network differs from that of the peer. The server knows the others.
 	Read() (*Settings, error)
 	// Save saves the settings in the request. The server has checked their values. Save changes nothing if
 	// one of them is locked.
@@ -49,6 +50,9 @@ type Settings struct {
 	IPFS      bool   `json:"ipfs"`      // true: the user has chosen to use the public IPFS network
 	Autostart bool   `json:"autostart"` // true: a daemon starts when the user logs in, or with the machine
 
+	Bootstrap     []string `json:"bootstrap,omitempty"`      // the saved bootstrap peers; POST /network changes them
+	ClosedNetwork bool     `json:"closed_network,omitempty"` // true: a network key is saved
+
 	Locked       SettingLocks `json:"locked"`
 	NeedsRestart bool         `json:"needs_restart,omitempty"` // true: a setting takes effect only after POST /restart
 	CanRestart   bool         `json:"can_restart"`             // true: POST /restart and POST /quit work
@@ -70,6 +74,7 @@ type SettingLocks struct {
 	MaxDown   SettingLock `json:"max_down,omitzero"`
 	IPFS      SettingLock `json:"ipfs,omitzero"`
 	Autostart SettingLock `json:"autostart,omitzero"`
+	Bootstrap SettingLock `json:"bootstrap,omitzero"`
 }
 
 // SettingLock is the reason why a setting can't be changed.
@@ -106,7 +111,7 @@ func (s *Server) describeSettings(r *http.Request) (now *Settings, err error) {
 	}
 	now.Folder, now.Language = s.folder.Path(), *s.language.Load()
 	now.MaxUp, now.MaxDown = s.cfg.Library.Limits()
-	now.NeedsRestart = now.IPFS != s.cfg.Node.HasIPFS() && s.cfg.Node.HasDHT()
+	now.NeedsRestart = now.NeedsRestart || now.IPFS != s.cfg.Node.HasIPFS() && s.cfg.Node.HasDHT()
 	now.CanRestart, now.Local = s.cfg.PrepareStop != nil, access.IsLocalClient(r)
 	now.CanShow = now.Local && s.cfg.ShowFile != nil
 	return now, nil
@@ -155,6 +160,9 @@ func (s *Server) checkAndCleanSettings(req SettingsRequest) error {
 	}
 	if req.IPFS != nil && *req.IPFS && !s.cfg.Node.HasDHT() {
 		return errNoDHT
+	}
+	if req.IPFS != nil && *req.IPFS && s.cfg.Node.InClosedNetwork() {
+		return node.ErrClosedNetwork
 	}
 	if req.Folder == nil || *req.Folder == "" {
 		return nil
@@ -231,3 +239,8 @@ func (s *Server) withConfiguredLanguage(next http.Handler) http.Handler {
 }
 
 func isSupportedLanguage(tag string) bool { return language.Of(tag).Say("lang") == tag }
+
+// ChangeSettings changes settings of the peer, now and for later runs.
+func (c *Client) ChangeSettings(ctx context.Context, req SettingsRequest) (*SettingsChanged, error) {
+	return api.Call[*SettingsChanged](ctx, c.Client, http.MethodPost, pathSettings, req)
+}

@@ -26,6 +26,8 @@ type StayRequest struct {
 	Shares   bool   `json:"shares,omitempty"`  // true: serve the shares meanwhile
 	IPFS     bool   `json:"ipfs,omitempty"`    // true: use the public IPFS network; with shares, also announce them there
 	Reports  bool   `json:"reports,omitempty"` // true: report uploads, and changes of the shares and of their reach
+	// true: serve the downloads that have the option pass_on meanwhile
+	PassesOn bool `json:"passes_on,omitempty" older:"omit"`
 }
 
 // Staying is sent when POST /stay has taken effect, and again whenever a command comes or goes.
@@ -126,6 +128,9 @@ func (s *Server) changeStays(change func([]*StayRequest) []*StayRequest) {
 	defer s.stays.mu.Unlock()
 	s.stays.open = change(s.stays.open)
 	s.stays.changed.Ring()
+	if !slices.ContainsFunc(s.stays.open, func(req *StayRequest) bool { return req.PassesOn }) {
+		s.cfg.Library.EndPassingOn()
+	}
 	switch {
 	case !s.cfg.Temporary:
 	case slices.ContainsFunc(s.stays.open, isSharing):

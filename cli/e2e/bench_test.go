@@ -39,6 +39,8 @@ var rows = []struct {
 	{"four-limited", rowFourLimited},
 	{"crowd", rowCrowd},
 	{"crowd-limited", rowCrowdLimited},
+	{"fleet", rowFleet},
+	{"thousand", rowThousand},
 	{"many", rowMany},
 	{"tiny", rowTiny},
 	{"idle", rowIdle},

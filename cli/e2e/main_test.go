@@ -42,6 +42,9 @@ var roles = map[string]func() error{
 	"hostile-provider": hostileProviderRole,
 	"besieger":         openStreamsRole,
 	"liar":             liarRole,
+	"household":        runCrowdRole(runHousehold),
+	"await-names":      runCrowdRole(awaitNames),
+	"find-names":       runCrowdRole(findNames),
 	"tunnel":           tunnelRole,
 }
 

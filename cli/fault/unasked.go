@@ -2,8 +2,10 @@ package fault
 
 import (
 	"cmp"
+	"errors"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -18,14 +20,38 @@ const (
 	peerRemedy = "a peer that does not answer may be offline, busy or behind a firewall: try again, or keep searching with --timeout"
 )
 
+// LeaveClosedNetwork is the remedy for what a member of a closed network can't do.
+const LeaveClosedNetwork = "to leave the closed network, run p2pshare config unset network_key"
+
+const (
+	joinRemedy  = "ask a member for the line that p2pshare bootstrap --line prints on the bootstrap peer, and type it here"
+	proxyRemedy = "check the proxy in HTTPS_PROXY, ALL_PROXY or the setting proxy, and restart a running daemon; NO_PROXY lists hosts that need no proxy"
+)
+
+// ExplainAbsentBootstrap returns the message key and the remedy for the first bootstrap peer in a. silentKey is the key
+// for a peer that just does not answer.
+func ExplainAbsentBootstrap(a node.Absent, silentKey string) (key, remedy string) {
+	switch {
+	case errors.Is(a.Cause, node.KeyUnwanted):
+		return "network.no_key", "give it the key of your closed network; or, " + LeaveClosedNetwork
+	case errors.As(a.Cause, new(node.KeyMismatch)):
+		return "network.other_key", joinRemedy
+	case errors.As(a.Cause, new(*node.ProxyError)):
+		return "network.proxy", proxyRemedy
+	}
+	return silentKey, BootstrapRemedy
+}
+
 // explainUnasked gives e a remedy for each part of the network that a search could not ask, and the key of the first.
 func (e *Error) explainUnasked(u *share.UnaskedError) {
 	var hints []string
+	bootstrapKey, bootstrapRemedy := ExplainAbsentBootstrap(u.Absent, "unasked.bootstrap")
 	for _, part := range []struct {
 		absent      bool
 		key, remedy string
 	}{
-		{len(u.Absent.Bootstrap) > 0, "unasked.bootstrap", BootstrapRemedy},
+		{len(u.Absent.Bootstrap) > 0, bootstrapKey, bootstrapRemedy},
+		{u.Absent.Excluded != nil, "network.other_key", joinRemedy},
 		{u.Absent.NoDHT, "doctor.dht_off", NoDHTRemedy},
 		{u.Absent.IPFS && !u.Absent.NoDHT, "unasked.ipfs", IPFSRemedy},
 		{u.Absent.LAN, "unasked.lan", LANRemedy},

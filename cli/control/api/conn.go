@@ -273,6 +273,9 @@ type Hello struct {
 	// true: the peer runs only for commands such as send or sync, so other peers can't download its shares
 	SharesPaused bool   `json:"shares_paused,omitempty"`
 	Activity     string `json:"activity,omitempty"` // for a temporary peer: what it works on, for example "sending photo.jpg"
+
+	Bootstrap bool      `json:"bootstrap,omitempty"` // true: it is a bootstrap peer
+	Started   time.Time `json:"started,omitzero"`    // time at which the peer started; a restart changes it
 }
 
 // ServesShares reports whether other peers can download the shares.

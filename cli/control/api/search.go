@@ -57,5 +57,8 @@ type Obstacle struct {
 // KeyOnlyLoopback is the key of the obstacle that only programs on this machine can connect to this peer.
 const KeyOnlyLoopback = "doctor.only_loopback"
 
+// KeyClosed is the key of the obstacle that only members of a closed network find this peer.
+const KeyClosed = "reach.closed"
+
 // SameObstacle reports whether a and b tell the user the same.
 func SameObstacle(a, b Obstacle) bool { return a.Message == b.Message }

@@ -49,6 +49,8 @@ type GetRequest struct {
 	NoServe  bool     `json:"no_serve,omitempty"` // true: do not share the download with other peers, neither while it runs nor afterwards
 	Detached bool     `json:"detached,omitempty"` // true: answer immediately, and download in the background, even if the peer restarts
 	Sync     bool     `json:"sync,omitempty"`     // has no effect any more: the answer always comes after the data was written to the disk
+	// true: a temporary peer serves the finished download while a request POST /stay with passes_on is open
+	PassOn bool `json:"pass_on,omitempty" older:"omit"`
 
 	AnyMirrors   bool       `json:"any_mirrors,omitempty"`   // true: also download from mirrors that only unknown publishers name
 	AcceptChange bool       `json:"accept_change,omitempty"` // true: download what the name refers to now, even if the user chose different content for it earlier
@@ -214,7 +216,7 @@ func (s *Server) parseGet(req GetRequest) (what share.What, o share.GetOptions, 
 		}
 	}
 	o = share.GetOptions{Dir: req.Dir, Target: req.Target, Force: req.Force, SeedFrom: req.SeedFrom,
-		Include: req.Include, Strict: req.Strict, Any: req.Any, NoServe: req.NoServe, Sync: req.Sync,
+		Include: req.Include, Strict: req.Strict, Any: req.Any, NoServe: req.NoServe, PassOn: req.PassOn, Sync: req.Sync,
 		AcceptChange: req.AcceptChange, Pick: req.Pick,
 		Mirrors: req.Mirrors, AnyMirrors: req.AnyMirrors}
 	if req.From != "" {

@@ -108,9 +108,9 @@ func (s *Server) OpenRequestOnPage(r share.Offer) string {
 }
 
 // ShareOnPage returns the link that opens a share on a web page, or "". The page is chosen as in OfferOnPage.
-// A share for one peer has no such link.
+// A share for one peer has no such link, and neither has one in a closed network.
 func (s *Server) ShareOnPage(sh share.Share, page string) string {
-	if page = cmp.Or(page, s.Cfg.WebPage); page == "" || sh.Scope.To != "" {
+	if page = cmp.Or(page, s.Cfg.WebPage); page == "" || sh.Scope.To != "" || s.Cfg.Contents.Node.InClosedNetwork() {
 		return ""
 	}
 	if peers := s.Cfg.Contents.Node.BrowserAddrs(); len(peers) > 0 {

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -12,6 +13,22 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 )
+
+// parseListenOrPort is like parseListen. A port alone stands for all interfaces, with TCP and QUIC.
+func parseListenOrPort(text string) (addrs []ma.Multiaddr, err error) {
+	if strings.Trim(text, "0123456789") != "" {
+		a, err := parseListen(text)
+		return []ma.Multiaddr{a}, err
+	}
+	port, err := parsePort(text)
+	if err != nil {
+		return nil, err
+	}
+	for _, form := range []string{"/ip4/0.0.0.0/tcp/%d", "/ip6/::/tcp/%d", "/ip4/0.0.0.0/udp/%d/quic-v1", "/ip6/::/udp/%d/quic-v1"} {
+		addrs = append(addrs, ma.StringCast(fmt.Sprintf(form, port)))
+	}
+	return addrs, nil
+}
 
 // parseListen parses an address to listen on. Its errors name neither the setting nor the value, because the caller adds
 // both. The same holds for the other parsers in this package.

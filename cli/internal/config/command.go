@@ -21,14 +21,14 @@ import (
 func Command(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "config [KEY…]",
-		Short: "Show all settings and where they come from, or explain some",
+		Short: "Show, explain or change the settings",
 		Long: `A setting comes from its flag, otherwise from its environment variable, otherwise
 from config.toml in the data directory. Without any of them it has its default. With
 KEYs the command explains these settings; with -q it prints only their values.`,
-		Example: "  p2pshare config\n  p2pshare config max_up scrub",
+		Example: "  p2pshare config\n  p2pshare config max_up scrub\n  p2pshare config set max_up 10M",
 		Args:    console.ExpectArgs("KEYs of settings", 0, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 1 && slices.Contains([]string{"set", "get", "show"}, args[0]) { // accept these words, because git config has them
+			if len(args) > 1 && slices.Contains([]string{"get", "show"}, args[0]) { // accept these words, because git config has them
 				if args = args[1:]; len(args) == 2 {
 					args = []string{args[0] + "=" + args[1]}
 				}
@@ -72,11 +72,12 @@ KEYs the command explains these settings; with -q it prints only their values.`,
 	}
 	AddDaemonAndRelayFlags(cmd)
 	HideFlags(cmd)
+	cmd.AddCommand(setCommand(con), unsetCommand(con), applyCommand(con))
 	return cmd
 }
 
 // parseSettingKey returns the key of a setting. The user may name it by its key, its flag or its environment
-// variable. For KEY=VALUE it returns an error with a hint, because config does not change settings.
+// variable. For KEY=VALUE it returns an error with a hint, because only config set changes settings.
 func parseSettingKey(cmd *cobra.Command, text string) (string, error) {
 	keys := append([]string{"home"}, Keys()...)
 	text, value, sets := strings.Cut(text, "=")
@@ -86,7 +87,7 @@ func parseSettingKey(cmd *cobra.Command, text string) (string, error) {
 	case known && !sets:
 		return key, nil
 	case known:
-		return "", console.UsageError(cmd, "config shows settings and does not change them").WithHint("%s", howToSetHint(key, value))
+		return "", console.UsageError(cmd, "config KEY only shows a setting").WithHint("%s", howToSetHint(key, value))
 	}
 	e := console.UsageError(cmd, "unknown key %q", text)
 	if near := fault.Nearest(key, keys); len(near) > 0 {
@@ -98,12 +99,12 @@ func parseSettingKey(cmd *cobra.Command, text string) (string, error) {
 func howToSetHint(key, value string) string {
 	i := slices.IndexFunc(settingTable, func(s setting) bool { return s.key == key })
 	if i < 0 { // the data directory can't be set in the settings file, because it contains that file
-		return "name it with --home DIR or P2PSHARE_HOME"
+		return homeHint
 	}
 	if value == "" || settingTable[i].kind == secretSetting { // don't print a secret, because terminals keep their output
-		value = "…"
+		value = "-"
 	}
-	return fmt.Sprintf("write %s into the file that p2pshare config names, and restart the peer", fileLine(settingTable[i], []string{value}))
+	return "to change it: p2pshare config set " + key + " " + fault.QuoteForShell(value)
 }
 
 func printSetting(con *console.Console, row setting, s *Settings) {
@@ -169,7 +170,7 @@ func (s *Settings) valueOrDefaultText(row setting) string {
 
 func noteConfigFile(con *console.Console, s *Settings) {
 	if !con.JSON {
-		con.PrintNote("to keep a setting, write it into %s, for example max_up = \"10M\"; p2pshare config KEY explains one", share.Escape(s.FilePath()))
+		con.PrintNote("p2pshare config set KEY VALUE saves a setting in %s; p2pshare config KEY explains one", share.Escape(s.FilePath()))
 	}
 }
 

@@ -1,10 +1,12 @@
-// Package config reads, checks and saves the user's settings, and has the command config. It starts no peer.
+// Package config reads, checks and saves the user's settings, and has the command config. It starts no peer, except a
+// temporary one that tries a bootstrap peer.
 //
 // A setting comes from its flag, otherwise from its environment variable, otherwise from config.toml in the data directory.
 // A command adds the flags with [AddNetworkFlags], and calls [Read] when it runs.
 //
 // table.go lists the settings. A new one needs a row there, a field in [Settings], and a line in parse.go. running.go
-// compares the settings of a command with those of a peer that is running already.
+// compares the settings of a command with those of a peer that is running already. set.go and apply.go change
+// settings, and join.go has the line with which a device joins the network of a bootstrap peer.
 package config
 
 import (
@@ -32,6 +34,7 @@ type Settings struct {
 	Announce   []ma.Multiaddr
 	Bootstrap  []ma.Multiaddr  // each ends in /p2p/ID, except for dnsaddr addresses
 	Peers      []peer.AddrInfo // the ID may be empty; it is then learned when connecting
+	NetworkKey node.NetworkKey // zero: the network is open
 	NoLAN      bool
 	LANPort    int // 0: the default
 	NoDHT      bool
@@ -74,6 +77,7 @@ type CommandOptions struct {
 	Recovery *seal.Recovery // opens sealed files instead of this peer's key; nil: see sealed.Config
 
 	SharesNothing  bool // with --ipfs, a daemon may join the IPFS network for this command, because the command announces no shares
+	AddsShares     bool // the command adds shares, even if it needs no network
 	Stays          bool // the command runs until Ctrl-C; see connect.RunAndStay
 	ReceivesOffers bool // the command waits for offers, even if the setting inbox turns them off
 
@@ -87,8 +91,9 @@ type CommandOptions struct {
 
 // Value is a setting as the user has written it, and its origin.
 type Value struct {
-	Texts []string // at most one value, except for a list
-	from  string   // "flag --x", "environment P2PSHARE_X", "config.toml" or "default"
+	Texts  []string // at most one value, except for a list
+	from   string   // "flag --x", "environment P2PSHARE_X", "config.toml" or "default"
+	secret string   // the value of a secretSetting, for which Texts has a placeholder
 }
 
 // Text returns the value as one text. The entries of a list are separated by commas.
@@ -123,5 +128,5 @@ func (s *Settings) TakeWebPageForRequest() string {
 // LacksWANChoice reports whether the user has not yet chosen how to find peers on other networks. A command may then ask
 // whether to use IPFS.
 func (s *Settings) LacksWANChoice() bool {
-	return s.Values["ipfs"].from == "default" && len(s.Bootstrap) == 0 && len(s.Peers) == 0 && !s.NoDHT
+	return s.Values["ipfs"].from == "default" && len(s.Bootstrap) == 0 && len(s.Peers) == 0 && !s.NoDHT && !s.IsClosed()
 }

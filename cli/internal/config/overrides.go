@@ -17,13 +17,16 @@ func ReadOverrides(con *console.Console, cmd *cobra.Command, home string) (*Sett
 	for _, row := range settingTable {
 		s.Values[row.key] = readSettingValue(con, cmd, row, nil)
 	}
-	s.hideSecrets()
 	return s, s.parseValues()
 }
 
 // OverridesAsVariables returns the settings that come from flags and variables, as P2PSHARE_KEY=VALUE, with absolute
 // paths. It leaves out secrets.
 func (s *Settings) OverridesAsVariables() (variables []string, err error) {
+	if s.Values["network_key"].IsExplicit() {
+		return nil, fault.Errorf(fault.Refused, "P2PSHARE_NETWORK_KEY can't be written into a file that others can read, and without it the network would be open").
+			WithHint("save the key with p2pshare config set network_key -, and remove the variable")
+	}
 	for _, row := range settingTable {
 		v := s.Values[row.key]
 		if len(v.Texts) == 0 || v.from == FileName || row.usage == "" { // secrets and the settings of other commands have no usage

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -31,8 +32,11 @@ func (s *Settings) parseValues() error {
 	s.Inbox = share.InboxAsk
 	s.Relay = node.RelayConfig{Rate: relayRate, Daily: relayDaily, Unlisted: s.Values["relay"].Text() == ""}
 	s.Peers, _ = share.ParsePeers(s.Values["peer"].Texts) // ignore the error, because parseList also parses these addresses and returns it
+	var listen [][]ma.Multiaddr
+	defer func() { s.Listen = slices.Concat(listen...) }()
 	return cmp.Or(
-		parseList(s, "listen", &s.Listen, parseListen),
+		s.checkNoKeyExposed(), // first, because other errors print the value
+		parseList(s, "listen", &listen, parseListenOrPort),
 		parseList(s, "announce", &s.Announce, parseAnnounce),
 		parseList(s, "bootstrap", &s.Bootstrap, parseBootstrap),
 		parseList(s, "peer", new([]peer.AddrInfo), share.ParsePeer),
@@ -68,6 +72,7 @@ func (s *Settings) parseValues() error {
 		parseSetting(s, "inbox", &s.Inbox, parseInbox),
 		parseSetting(s, "accept_left", &s.AcceptLeft, sizeParserWithMin(1)),
 		parseSetting(s, "timeout", &s.Timeout, human.ParseSpan),
+		s.parseSecrets(),
 	)
 }
 

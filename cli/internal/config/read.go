@@ -16,20 +16,30 @@ import (
 // Read reads and checks all settings. The flag takes precedence over the environment, config.toml and
 // the default, in this order. The error for an invalid value names the setting and its origin.
 func Read(con *console.Console, cmd *cobra.Command) (*Settings, error) {
-	s := &Settings{Values: map[string]Value{}}
-	var err error
-	if s.Values["home"], err = findDataDirectory(con, cmd); err != nil {
+	return readExcept(con, cmd, nil)
+}
+
+// readExcept is like Read, but ignores some keys of config.toml, so that a wrong value does not prevent its replacement.
+func readExcept(con *console.Console, cmd *cobra.Command, ignored []string) (*Settings, error) {
+	home, err := findDataDirectory(con, cmd)
+	if err != nil {
 		return nil, err
 	}
-	s.Home = s.Values["home"].Text()
+	return readInHome(con, cmd, home, ignored)
+}
+
+func readInHome(con *console.Console, cmd *cobra.Command, home Value, ignored []string) (*Settings, error) {
+	s := &Settings{Home: home.Text(), Values: map[string]Value{"home": home}}
 	file, err := readFile(s.FilePath())
 	if err != nil {
 		return nil, err
 	}
+	for _, key := range ignored {
+		delete(file, key)
+	}
 	for _, row := range settingTable {
 		s.Values[row.key] = readSettingValue(con, cmd, row, file)
 	}
-	s.hideSecrets()
 	for _, key := range pathKeys {
 		for _, text := range s.Values[key].Texts {
 			if _, err := con.ExpandHome(text); err != nil {
@@ -52,7 +62,7 @@ func Reread(con *console.Console, s *Settings) *Settings {
 	}
 	values := maps.Clone(s.Values)
 	for _, row := range settingTable {
-		if !values[row.key].IsExplicit() && row.kind != secretSetting {
+		if !values[row.key].IsExplicit() {
 			values[row.key] = readSettingValue(con, new(cobra.Command), row, file)
 		}
 	}
@@ -68,7 +78,7 @@ func Reread(con *console.Console, s *Settings) *Settings {
 
 // withValues returns settings for the same command with other values.
 func (s *Settings) withValues(values map[string]Value) (*Settings, error) {
-	next := &Settings{Home: s.Home, Values: values, CommandOptions: s.CommandOptions, apiToken: s.apiToken, Folder: s.Folder}
+	next := &Settings{Home: s.Home, Values: values, CommandOptions: s.CommandOptions, Folder: s.Folder}
 	return next, next.parseValues()
 }
 
@@ -82,24 +92,24 @@ func readSettingValue(con *console.Console, cmd *cobra.Command, row setting, fil
 			}
 		}
 	}
-	return v
+	return hideSecret(row, v)
 }
 
 func readRawSetting(con *console.Console, cmd *cobra.Command, row setting, file map[string][]string) Value {
 	if f := cmd.Flags().Lookup(row.flagName()); f != nil && f.Changed {
-		return Value{trimAndDropEmpty(console.FlagValues(f)), "flag --" + row.flagName()}
+		return Value{Texts: trimAndDropEmpty(console.FlagValues(f)), from: "flag --" + row.flagName()}
 	}
 	if text := con.IO.Env(row.envName()); text != "" {
 		texts := []string{text}
 		if row.kind == listSetting {
 			texts = strings.Split(text, ",")
 		}
-		return Value{trimAndDropEmpty(texts), "environment " + row.envName()}
+		return Value{Texts: trimAndDropEmpty(texts), from: "environment " + row.envName()}
 	}
 	if texts, ok := file[row.key]; ok {
-		return Value{trimAndDropEmpty(texts), FileName}
+		return Value{Texts: trimAndDropEmpty(texts), from: FileName}
 	}
-	return Value{nil, "default"}
+	return Value{from: "default"}
 }
 
 func trimAndDropEmpty(texts []string) []string {

@@ -37,6 +37,10 @@ func (s *Settings) isForPeer(row setting) bool {
 		return !s.peersInRequest
 	case "web_page":
 		return !s.webPageInRequest
+	case "network_key": // its placeholder has a fingerprint
+		return true
+	case "ipfs":
+		return !s.IsClosed()
 	}
 	return row.kind != secretSetting && !slices.Contains(commandSettings, row.key)
 }
@@ -147,7 +151,9 @@ func (s *Settings) HowToApply(keys []string, running PeerSettings, temporary boo
 	}
 	var lines, overrides []string
 	for _, key := range keys {
-		if v := s.Values[key]; v.IsExplicit() {
+		if v := s.Values[key]; v.IsExplicit() && key == "network_key" {
+			lines = append(lines, `network_key = "…"`)
+		} else if v.IsExplicit() {
 			lines = append(lines, fileLine(findSetting(key), v.Texts))
 		}
 		if theirs := (Value{from: running[key].From}); theirs.IsExplicit() {
@@ -159,9 +165,9 @@ func (s *Settings) HowToApply(keys []string, running PeerSettings, temporary boo
 		how = fmt.Sprintf("write %s into %s and restart it", strings.Join(lines, " and "), share.Escape(s.FilePath()))
 	}
 	if len(overrides) > 0 {
-		how += " without " + strings.Join(overrides, " and ")
+		return how + " without " + strings.Join(overrides, " and ")
 	}
-	return how
+	return how + ", for example with p2pshare config apply"
 }
 
 // FindTakeoverObstacle returns the setting because of which this command must not replace a temporary peer, as a part of
@@ -173,6 +179,8 @@ func (s *Settings) FindTakeoverObstacle(running PeerSettings, daemon bool) strin
 		theirs, known := running[row.key]
 		switch {
 		case !known || s.includesValue(row, mine.Texts, theirs.Values):
+		case theirs.Needed && row.kind == secretSetting: // the next peer can't inherit it
+			with = append(with, row.envName())
 		case theirs.Needed && (daemon || mine.IsExplicit() && row.kind != listSetting):
 			with = append(with, flagWithValues(row, theirs))
 		case !daemon && !theirs.Needed && mine.IsExplicit() && slices.Contains(limitingSettings, row.key):
@@ -213,14 +221,14 @@ func (s *Settings) InheritSettings(earlier PeerSettings) (next *Settings, flags 
 	values := maps.Clone(s.Values)
 	for _, row := range settingTable {
 		mine, theirs := s.Values[row.key], earlier[row.key]
-		if !theirs.Needed || row.key == "ipfs" || s.includesValue(row, mine.Texts, theirs.Values) || mine.IsExplicit() && row.kind != listSetting {
+		if !theirs.Needed || row.key == "ipfs" || row.kind == secretSetting || s.includesValue(row, mine.Texts, theirs.Values) || mine.IsExplicit() && row.kind != listSetting {
 			continue
 		}
 		texts := theirs.Values
 		if row.kind == listSetting {
 			texts = slices.Concat(mine.Texts, slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return slices.Contains(mine.Texts, text) }))
 		}
-		values[row.key], flags = Value{texts, theirs.From}, append(flags, flagWithValues(row, theirs))
+		values[row.key], flags = Value{Texts: texts, from: theirs.From}, append(flags, flagWithValues(row, theirs))
 	}
 	if len(flags) == 0 {
 		return s, nil, nil

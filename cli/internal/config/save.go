@@ -26,6 +26,9 @@ import (
 // SwitchIPFS saves on as the setting ipfs. If on is nil, it only reads the setting. It returns whether the peer
 // will use the public IPFS network after its next start.
 func (s *Settings) SwitchIPFS(on *bool) (onAtNextStart bool, err error) {
+	if s.IsClosed() && on != nil && *on {
+		return false, node.ErrClosedNetwork
+	}
 	if on != nil {
 		values := map[string]any{"ipfs": *on}
 		if err := s.CheckNotOverridden(values); err != nil {
@@ -38,11 +41,11 @@ func (s *Settings) SwitchIPFS(on *bool) (onAtNextStart bool, err error) {
 	}
 	file, err := readFile(s.FilePath())
 	onAtNextStart, _ = strconv.ParseBool(strings.Join(file["ipfs"], "")) // false if it is not set
-	return onAtNextStart, err
+	return onAtNextStart && file["network_key"] == nil, err
 }
 
 // Save changes values in a settings file. It keeps everything else: the comments, the order of the lines, the
-// line endings and the encoding. Each value is a string or a bool.
+// line endings and the encoding. Each value is a string, a []string, a bool, or nil to remove the key.
 func Save(path string, values map[string]any) error {
 	if len(values) == 0 {
 		return nil
@@ -73,7 +76,14 @@ func editFile(path string, values map[string]any) error {
 	case !exists:
 		return node.WriteFile(path, now)
 	}
+	if info, err := os.Stat(path); err == nil && hasSecret(values) && info.Mode()&0o077 != 0 {
+		os.Chmod(path, info.Mode()&0o700) // if another user owns the file, the data directory still protects it
+	}
 	return rewriteUserFile(path, old, now)
+}
+
+func hasSecret(values map[string]any) bool {
+	return slices.ContainsFunc(settingTable, func(row setting) bool { return row.kind == secretSetting && values[row.key] != nil })
 }
 
 // rewriteUserFile changes the content of a file from old to now, and keeps its owner, group and mode. It replaces the file
@@ -137,14 +147,22 @@ func editContent(data []byte, values map[string]any) ([]byte, error) {
 		return nil, err
 	}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if want[key] == values[key] {
+		if values[key] == nil {
+			text = removeKey(text, key)
+			delete(want, key)
 			continue
 		}
 		literal, err := encodeTOMLValue(values[key])
 		if err != nil {
 			return nil, err
 		}
-		text, want[key] = setValue(text, key, literal), values[key]
+		decoded, err := decodeTOML("v = " + literal)
+		if err != nil {
+			return nil, err
+		}
+		if !reflect.DeepEqual(want[key], decoded["v"]) {
+			text, want[key] = setValue(text, key, literal), decoded["v"]
+		}
 	}
 	if got, err := decodeTOML(text); err != nil || !reflect.DeepEqual(got, want) {
 		return nil, errors.New("the changed file would have other values")
@@ -152,9 +170,9 @@ func editContent(data []byte, values map[string]any) ([]byte, error) {
 	return encodeInOriginalEncoding(data, text), nil
 }
 
-// setValue replaces the value of a key in a TOML text. If the key is missing, it appends a line. The TOML parser
-// decides where a value begins and ends, because a string can contain lines that look like settings.
-func setValue(text, key, literal string) string {
+// findAssignment returns where the line with a key begins in a TOML text, and where its value begins and ends. The TOML
+// parser decides that, because a string can contain lines that look like settings.
+func findAssignment(text, key string) (line, begin, end int, found bool) {
 	assignment := regexp.MustCompile(`(?m)^[ \t]*["']?` + regexp.QuoteMeta(key) + `["']?[ \t]*=[ \t]*`)
 	for _, at := range assignment.FindAllStringIndex(text, -1) {
 		if _, err := decodeTOML(text[:at[0]]); err != nil {
@@ -165,9 +183,26 @@ func setValue(text, key, literal string) string {
 				continue
 			}
 			if _, err := decodeTOML(text[at[0]:end]); err == nil {
-				return text[:at[1]] + literal + text[len(strings.TrimRight(text[:end], " \t")):]
+				return at[0], at[1], len(strings.TrimRight(text[:end], " \t")), true
 			}
 		}
+	}
+	return 0, 0, 0, false
+}
+
+// removeKey removes the lines of a key from a TOML text. A comment after the value stays.
+func removeKey(text, key string) string {
+	line, _, end, found := findAssignment(text, key)
+	if !found {
+		return text
+	}
+	return text[:line] + strings.TrimPrefix(strings.TrimLeft(text[end:], " \t\r"), "\n")
+}
+
+// setValue replaces the value of a key in a TOML text. If the key is missing, it appends a line.
+func setValue(text, key, literal string) string {
+	if _, begin, end, found := findAssignment(text, key); found {
+		return text[:begin] + literal + text[end:]
 	}
 	lineEnd := "\n"
 	if strings.Contains(text, "\r\n") {

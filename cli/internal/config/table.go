@@ -41,12 +41,16 @@ func (s setting) envName() string { return "P2PSHARE_" + strings.ToUpper(s.key) 
 // settingTable lists the settings in display order. --timeout is a global flag. The flags of the other
 // settings are added to commands by AddNetworkFlags, AddDaemonFlags and AddDaemonAndRelayFlags.
 var settingTable = []setting{
-	{"listen", listSetting, "listen on this `MULTIADDR` (repeatable; default: all interfaces)",
-		"The addresses on which other peers reach this one. By default it listens on all interfaces, for TCP and QUIC on one port, which is chosen at the first start and then kept. With port 0 the port is chosen at each start. With a loopback address only this machine reaches the peer."},
+	{"listen", listSetting, "listen on this `PORT` or multiaddr (repeatable; default: all interfaces)",
+		"The addresses on which other peers reach this one. By default it listens on all interfaces, for TCP and QUIC on one port, which is chosen at the first start and then kept. A port alone means all interfaces, for TCP and QUIC. With port 0 the port is chosen at each start. With a loopback address only this machine reaches the peer."},
 	{"announce", listSetting, "tell others to reach this peer at this `MULTIADDR` (repeatable)",
 		"Addresses that a peer can't detect, for example when a router forwards a port by a manual rule. A bootstrap peer in a cloud learns its public address from the peers that call it."},
 	{"bootstrap", listSetting, "join the DHT through this `PEER`: HOST:PORT or a multiaddr (repeatable)",
 		"Peers with known addresses, through which this one joins the DHT: HOST:PORT, multiaddrs that end in /p2p/ID, or a dnsaddr, which is looked up in the DNS. None is built in. Without any, others are found on the local network, by links, and by the setting peer."},
+	{"network_key", secretSetting, "",
+		"The key of a closed network. Only peers with the same key then find this one, and get its public shares. The line that p2pshare bootstrap --closed prints saves it, and p2pshare config set network_key new makes another. It turns ipfs off. Only its fingerprint is shown, and it has no flag, because other users could read it in the list of processes."},
+	{"proxy", secretSetting, "",
+		"A proxy for connections to the internet, for example http://USER:PASSWORD@HOST:3128 or socks5h://HOST:1080. It replaces the variables HTTPS_PROXY and ALL_PROXY, which a service does not have. NO_PROXY still applies. It is never shown, because it may have a password."},
 	{"peer", listSetting, "ask this `PEER` first: IP:PORT or a multiaddr (repeatable)",
 		"Peers to connect to at the start, and to ask first for every name and ID. An address is IP:PORT, or a multiaddr. If it does not end in /p2p/ID, the peer that answers there is accepted."},
 	{"no_lan", boolSetting, "do not use multicast on the local network",
@@ -128,6 +132,8 @@ var settingTable = []setting{
 var defaults = map[string]string{
 	"listen":      "all interfaces, on a port that is kept",
 	"lan_port":    "42042",
+	"network_key": "none: the network is open",
+	"proxy":       "HTTPS_PROXY or ALL_PROXY, if one is set",
 	"open_router": "with ipfs or bootstrap",
 	"relay":       "512K",
 	"relay_daily": "50G",

@@ -10,17 +10,6 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
-const secretPlaceholder = "set, and not shown"
-
-// hideSecrets moves the API token out of s.Values, so that code that prints the values can't reveal it.
-func (s *Settings) hideSecrets() {
-	v := s.Values["api_token"]
-	if s.apiToken = v.Text(); s.apiToken != "" {
-		v.Texts = []string{secretPlaceholder}
-		s.Values["api_token"] = v
-	}
-}
-
 // tokenMaxBytes limits the size of a token file. A larger file is probably the wrong one.
 const tokenMaxBytes = 4096
 

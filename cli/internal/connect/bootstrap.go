@@ -2,6 +2,7 @@ package connect
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -9,8 +10,10 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	madns "github.com/multiformats/go-multiaddr-dns"
 
+	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/node"
 )
 
 // resolveTimeout limits the DNS lookups of bootstrap addresses without a peer ID. The other addresses are
@@ -62,4 +65,12 @@ func resolveBootstrap(ctx context.Context, con *console.Console, addrs []ma.Mult
 		panic(err)
 	}
 	return append(peers, unknown...)
+}
+
+// noteBootstrapChange warns that a bootstrap peer has an unexpected ID. The node calls it from a goroutine of its own, so it
+// writes to stderr directly.
+func noteBootstrapChange(con *console.Console, c node.BootstrapChange) {
+	if !con.Quiet {
+		fmt.Fprintf(con.IO.Err, "warning: %s: %s\n", control.DescribeBootstrapChange(c), control.BootstrapChangeRemedy)
+	}
 }

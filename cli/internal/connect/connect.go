@@ -63,8 +63,10 @@ func Run(ctx context.Context, con *console.Console, s *config.Settings, need Nee
 				return err
 			}
 		} else {
-			earlier = reconcileSettings(ctx, con, use, need.service == api.ServiceHome && !need.checks)
-			err = fn(ctx, use)
+			if err = checkNetworkKey(ctx, use, need); err == nil {
+				earlier = reconcileSettings(ctx, con, use, need.service == api.ServiceHome && !need.checks)
+				err = fn(ctx, use)
+			}
 			use.Close()
 			replaced = errors.Is(err, errPeerReplaced)
 		}
@@ -131,7 +133,11 @@ func RunInBackground(ctx context.Context, con *console.Console, s *config.Settin
 		return console.GeneralUsageError("--background needs a running daemon").WithHint("start one with p2pshare daemon")
 	}
 	defer client.Close()
-	reconcileSettings(ctx, con, &Session{Client: client, Settings: s}, false)
+	use := &Session{Client: client, Settings: s}
+	if err := checkNetworkKey(ctx, use, NeedServing); err != nil {
+		return err
+	}
+	reconcileSettings(ctx, con, use, false)
 	if client.Hello().Temporary {
 		con.PrintNote("this pauses when process %d ends, until a peer runs again; to continue in the background, run p2pshare daemon", client.Hello().PID)
 	}

@@ -69,6 +69,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		Listen: s.Listen, Announce: s.Announce, Bootstrap: entries, NoDHT: s.NoDHT, NoMulticast: s.NoLAN,
 		NoRelay: s.NoRelay, Relay: s.Relay, NoBrowsers: s.NoBrowsers, Router: s.Router,
 		IPFS: s.IPFS && (!s.NoDHT || s.Values["ipfs"].IsFromFlag()), IPFSPeers: s.IPFSPeers,
+		NetworkKey: s.NetworkKey, Proxy: s.FindProxy(con), BootstrapChanged: func(c node.BootstrapChange) { noteBootstrapChange(con, c) },
 		LANPort: s.LANPort, Alias: s.Alias, Values: share.ValueRecords(),
 		UserAgent: "p2pshare/" + con.Version, Metrics: registerer, Log: log})
 	if err != nil {
@@ -112,12 +113,13 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 			return nil, err
 		}
 	}
+	store := settingsStore{s, con, need == NeedHelper}
 	p.Control, err = control.Listen(control.Config{
 		Home: s.Home, Node: p.Node, Library: p.Library, Coord: p.Coord, Sealed: p.Sealed,
 		Service: need.service, Temporary: !need.stays, PrepareStop: s.PrepareStop,
 		TCP: serving, API: s.API, Hosts: s.APIHosts, Token: token,
 		Metrics: gatherer, MetricsAddr: metricsAddr, Pprof: s.Pprof,
-		Values: s.DescribeForPeer(need.stays), Settings: settingsStore{s, con, need == NeedHelper},
+		Values: s.DescribeForPeer(need.stays), Settings: store, TryNetwork: store.tryNetwork,
 		Peers: s.Peers, Bootstrap: s.Values["bootstrap"].Texts,
 		IPFSPeers: s.Values["ipfs_peer"].Texts, SwitchIPFS: s.SwitchIPFS, AskIPFS: s.LacksWANChoice(),
 		Folder: s.Folder, DefaultFolder: config.DefaultFolder(con), UserHome: con.UserHome(), ShowFile: con.FindFileManager(),

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -42,6 +43,19 @@ func reconcileSettings(ctx context.Context, con *console.Console, use *Session, 
 	return running
 }
 
+// checkNetworkKey returns an error if the command would use the network through a peer that lacks its network key.
+func checkNetworkKey(ctx context.Context, use *Session, need Need) error {
+	s, hello := use.Settings, use.Hello()
+	if !s.IsClosed() || hello.Service == api.ServiceHome || need.service == api.ServiceHome && !s.AddsShares {
+		return nil
+	}
+	running, err := use.Config(ctx)
+	if err != nil && !errors.Is(err, api.ErrNotOffered) {
+		return err
+	}
+	return s.CheckNetworkKey(running, hello.PID, hello.Temporary)
+}
+
 // settingsStore saves what the user changes in the web interface: in config.toml, and in the file by which the
 // system starts a daemon.
 type settingsStore struct {
@@ -70,8 +84,35 @@ func (st settingsStore) Read() (*control.Settings, error) {
 		MaxDown:   st.FindOverride("max_down"),
 		IPFS:      st.FindOverride("ipfs"),
 		Autostart: start.Lock,
+		Bootstrap: cmp.Or(st.FindOverride("bootstrap"), st.FindOverride("network_key")),
 	}
-	return &control.Settings{IPFS: ipfs, Autostart: start.IsEnabled(), File: st.FilePath(), Locked: locked}, nil
+	saved := config.Reread(st.con, st.Settings)
+	bootstrap := saved.Values["bootstrap"].Texts
+	return &control.Settings{IPFS: ipfs, Autostart: start.IsEnabled(), Bootstrap: bootstrap, ClosedNetwork: saved.IsClosed(), File: st.FilePath(), Locked: locked,
+		NeedsRestart: !slices.Equal(bootstrap, st.Values["bootstrap"].Texts) || saved.NetworkKey.String() != st.NetworkKey.String()}, nil
+}
+
+// tryNetwork implements control.Config.TryNetwork.
+func (st settingsStore) tryNetwork(ctx context.Context, line string) (attempt control.JoinAttempt, err error) {
+	if err := st.CheckNotOverridden(map[string]any{"bootstrap": nil, "network_key": nil}); err != nil {
+		return attempt, err
+	}
+	if strings.TrimSpace(line) == "" {
+		return control.JoinAttempt{Save: func() error { return config.Save(st.FilePath(), map[string]any{"bootstrap": nil}) }}, nil
+	}
+	j, err := config.ParseJoin(line)
+	if err != nil {
+		return attempt, err
+	}
+	attempt.Save = func() error {
+		if err := config.Save(st.FilePath(), j.Values()); err != nil {
+			return err
+		}
+		_, err := j.RememberPeers(st.Home)
+		return err
+	}
+	attempt.Silent, err = j.Try(ctx, st.con, config.Reread(st.con, st.Settings))
+	return attempt, err
 }
 
 func (st settingsStore) Save(req control.SettingsRequest) error {

@@ -11,9 +11,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
-	ma "github.com/multiformats/go-multiaddr"
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control"
@@ -36,36 +36,20 @@ func DaemonCommand(con *console.Console) *cobra.Command {
 		Long: `It runs until Ctrl-C or SIGTERM. It serves your shares, keeps them announced, and does
 the work of all other commands with the same data directory (--home).`,
 		Args: console.ExpectArgs("", 0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runDaemon(con, cmd, connect.NeedDaemon) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return runDaemon(con, cmd) },
 	}
 	config.AddDaemonFlags(cmd)
 	return cmd
 }
 
-// BootstrapCommand returns the command p2pshare bootstrap.
-func BootstrapCommand(con *console.Console) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "bootstrap",
-		Short: "Run a public peer through which others find each other",
-		Long: `It runs until Ctrl-C or SIGTERM. It is a DHT server, and tests for others whether they
-can be reached. Others name it with --bootstrap. It also carries files between peers
-that can't connect directly, 512 KiB a second unless --relay says otherwise.`,
-		Example: "  p2pshare bootstrap --listen /ip4/0.0.0.0/tcp/4001\n  p2pshare bootstrap --relay 10M --relay-daily 20G",
-		Args:    console.ExpectArgs("", 0, 0),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runDaemon(con, cmd, connect.NeedHelper) },
-	}
-	config.AddDaemonAndRelayFlags(cmd)
-	return cmd
-}
-
 // runDaemon returns nil if the running peer is interrupted, because this is the normal way to stop it.
-func runDaemon(con *console.Console, cmd *cobra.Command, need connect.Need) error {
+func runDaemon(con *console.Console, cmd *cobra.Command) error {
 	return connect.RunWithRestarts(con, cmd, func(ctx context.Context, s *config.Settings, again bool) (bool, error) {
-		return runDaemonUntilRestart(ctx, con, s, need, again)
+		return runDaemonUntilRestart(ctx, con, s, connect.NeedDaemon, again, func(ready *control.Ready) { printReady(con, ready) })
 	})
 }
 
-func runDaemonUntilRestart(ctx context.Context, con *console.Console, s *config.Settings, need connect.Need, restarted bool) (started bool, err error) {
+func runDaemonUntilRestart(ctx context.Context, con *console.Console, s *config.Settings, need connect.Need, restarted bool, onReady func(*control.Ready)) (started bool, err error) {
 	if s.LogFile != "" {
 		if err := share.CheckMounted(s.Home, filepath.Dir(s.LogFile)); err != nil {
 			return false, err
@@ -86,13 +70,9 @@ func runDaemonUntilRestart(ctx context.Context, con *console.Console, s *config.
 	}
 	defer service.ScheduleStartupMemoryRelease()()
 	err = connect.RunOwnPeer(ctx, con, s, own, func(ctx context.Context, use *connect.Session) error {
-		ready := use.Own.ReadyEvent()
-		printReady(con, ready)
+		onReady(use.Own.ReadyEvent())
 		noteTakenPort(con, use.Own)
 		noteExposedAPI(con, s, use.Own)
-		if need == connect.NeedHelper && use.Own.Node.HasDHT() {
-			noteIfAddrsPrivate(con, ready)
-		}
 		if err := use.Own.Node.LANStatus().Err; err != nil && !errors.Is(err, node.ErrNoLAN) {
 			con.PrintNote("the local network can't be used, see p2pshare doctor: %s", fault.OneLine(err.Error()))
 		}
@@ -110,6 +90,9 @@ func runDaemonUntilRestart(ctx context.Context, con *console.Console, s *config.
 		con.Logger().Warn("peer did not stop cleanly", "err", err)
 		return started, nil
 	}
+	if errors.Is(err, node.ErrListen) && strings.Contains(err.Error(), "permission denied") { // libp2p keeps only the text
+		return started, fault.Of(err).WithHint("ports below 1024 need privileges: run sudo p2pshare service install --system, or choose another port with --listen")
+	}
 	return started, err
 }
 
@@ -117,16 +100,6 @@ func noteTakenPort(con *console.Console, p *connect.OwnPeer) {
 	if port := p.Control.TakenPort(); port != 0 {
 		con.PrintNote("another program uses port %d, so the web interface and the API are at %s for this run; bookmarks and drives with the old address work again when that port is free", port, p.Control.URL())
 	}
-}
-
-func noteIfAddrsPrivate(con *console.Console, r *control.Ready) {
-	for _, addr := range r.Addrs {
-		m, err := ma.NewMultiaddr(addr)
-		if ip, ok := node.IPOf(m); err != nil || !ok || !ip.IsPrivate() {
-			return
-		}
-	}
-	con.PrintNote("these addresses are private: if this machine also has a public one, for example in a cloud, others must use that instead")
 }
 
 func printReady(con *console.Console, r *control.Ready) {

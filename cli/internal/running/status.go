@@ -51,6 +51,12 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 	if st.Running {
 		fmt.Fprintf(con.Out, "network  %s, %d of the DHT; %s\n", human.Plural(st.Peers, "peer"), st.DHTPeers, human.Plural(st.Neighbors, "neighbor"))
 	}
+	if st.ClosedNetwork {
+		fmt.Fprintf(con.Out, "closed   only devices with the network key find this peer\n")
+	}
+	for _, f := range st.BootstrapChanges {
+		fmt.Fprintf(con.Out, "problem  %s: p2pshare doctor\n", f.Message)
+	}
 	if st.Running && st.IPFS {
 		fmt.Fprintf(con.Out, "ipfs     a client, connected to %s\n", human.Plural(st.IPFSPeers, "server"))
 	}

@@ -16,18 +16,24 @@ import (
 )
 
 func installCommand(con *console.Console) *cobra.Command {
-	var print, noStart bool
+	var print, noStart, closed bool
 	cmd := &cobra.Command{
-		Use:   "install",
+		Use:   "install [bootstrap]",
 		Short: "Install the service, and start it now and at each boot",
 		Long: `The service gets the settings that this command has from its flags and from the
 environment. Like every daemon it also reads config.toml in its data directory.
-Install it again to change the settings, or after you have replaced the program.`,
-		Example: "  p2pshare service install --ipfs --max-up 10M\n  sudo p2pshare service install --system\n  p2pshare service install --print",
-		Args:    console.ExpectArgs("", 0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error {
+Install it again to change the settings, or after you have replaced the program.
+
+With the word bootstrap, the service is a bootstrap peer. The command then prints
+the line to type on each device.`,
+		Example: "  p2pshare service install --ipfs --max-up 10M\n  sudo p2pshare service install --system\n  sudo p2pshare service install --system bootstrap --closed --listen 443",
+		Args:    console.ExpectArgs("nothing, or the word bootstrap", 0, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
 			inst, err := installationFromFlags(con, cmd)
 			if err != nil {
+				return err
+			}
+			if inst.command, err = chooseCommand(cmd, args, closed); err != nil {
 				return err
 			}
 			if err := copySettings(con, cmd, &inst); err != nil {
@@ -58,9 +64,30 @@ Install it again to change the settings, or after you have replaced the program.
 	}
 	cmd.Flags().BoolVar(&print, "print", false, "print the unit file, and change nothing")
 	cmd.Flags().BoolVar(&noStart, "no-start", false, "write the unit file, and do not call systemctl")
-	config.AddDaemonFlags(cmd)
-	config.HideFlags(cmd, "ipfs", "folder")
+	config.AddClosedFlag(cmd, &closed)
+	config.AddDaemonAndRelayFlags(cmd)
+	config.HideFlags(cmd, "ipfs", "folder", "listen", "relay")
 	return cmd
+}
+
+// chooseCommand returns the command that the service runs, and its flags that are no settings.
+func chooseCommand(cmd *cobra.Command, args []string, closed bool) ([]string, error) {
+	switch role := strings.Join(args, ""); {
+	case role == "bootstrap" && closed && cmd.Flags().Changed("ipfs"):
+		return nil, console.UsageError(cmd, "--closed and --ipfs exclude each other")
+	case role == "bootstrap" && closed:
+		return []string{role, "--closed"}, nil
+	case role == "bootstrap":
+		return args, nil
+	case role != "" && role != "daemon":
+		return nil, console.UsageError(cmd, "a service runs daemon or bootstrap, not %q", role)
+	}
+	for _, key := range append([]string{"closed"}, config.RelayKeys...) {
+		if flag := strings.ReplaceAll(key, "_", "-"); cmd.Flags().Changed(flag) {
+			return nil, console.UsageError(cmd, "--%s is only for a bootstrap peer", flag).WithHint("add the word bootstrap after install")
+		}
+	}
+	return nil, nil
 }
 
 // copySettings gives the service the settings that this command has from flags and from the environment.
@@ -71,6 +98,9 @@ func copySettings(con *console.Console, cmd *cobra.Command, inst *installation) 
 	}
 	if s.IsSet("api_token") {
 		con.PrintNote("P2PSHARE_API_TOKEN is not written into the unit file, which others can read: write api_token into %s", share.Escape(s.FilePath()))
+	}
+	if s.FindProxy(con) != nil {
+		con.PrintNote("the proxy is not written into the unit file, which others can read: if the service needs it, write proxy = \"URL\" into %s", share.Escape(s.FilePath()))
 	}
 	if inst.settings, err = s.OverridesAsVariables(); err == nil && s.IsSet("folder") {
 		inst.folder, err = console.AbsolutePath(s.Values["folder"].Text())
@@ -120,10 +150,13 @@ func installService(ctx context.Context, con *console.Console, inst installation
 		con.PrintNote("process %d runs a peer with this data directory: the service starts when that process ends", pid)
 		return runSystemctl(ctx, con, inst, "restart", "--no-block", unitName)
 	}
-	return runSystemctl(ctx, con, inst, "restart", unitName) // also starts a stopped service
+	if err := runSystemctl(ctx, con, inst, "restart", unitName); err != nil || inst.command == nil { // also starts a stopped service
+		return err
+	}
+	return config.PrintLineOfBootstrapPeer(ctx, con, inst.home)
 }
 
-// noteReplacedService prints a note if the new unit replaces a service with another data directory.
+// noteReplacedService prints a note if the new unit replaces a service with another data directory or command.
 func noteReplacedService(con *console.Console, inst installation, unit string) {
 	old, err := os.ReadFile(inst.path)
 	if err != nil {

@@ -33,9 +33,10 @@ const systemUnits = "/etc/systemd/system"
 
 // installation is one service of systemd: where its unit file is, and what that file says.
 type installation struct {
-	system bool // true: a system service; false: a service of this user
-	path   string
-	home   string // data directory; empty for the program's default
+	system  bool // true: a system service; false: a service of this user
+	path    string
+	home    string   // data directory; empty for the program's default
+	command []string // the command of a bootstrap peer; nil: daemon
 	// packaged means that the unit file is part of a package, not made by "service install".
 	packaged bool
 	settings []string // environment variables, as P2PSHARE_KEY=VALUE
@@ -65,9 +66,12 @@ func (inst installation) unitText(program string) (string, error) {
 		writeLine("Wants=network-online.target\nAfter=network-online.target")
 	}
 	writeLine("\n[Service]\nType=notify")
-	args := []string{"daemon"}
+	args := inst.command
+	if args == nil {
+		args = []string{"daemon"}
+	}
 	if inst.home != "" {
-		args = []string{"--home", inst.home, "daemon"}
+		args = slices.Concat([]string{"--home", inst.home}, args)
 	}
 	writeLine("ExecStart=" + quoteUnitValue(program) + " " + human.QuoteWords(args, quoteForUnit))
 	for _, set := range inst.settings {
@@ -86,6 +90,9 @@ func (inst installation) unitText(program string) (string, error) {
 			}
 			writeLine("ExecStartPre=+chown --recursive --no-dereference --reference=" + systemHome + "/. -- " + human.QuoteWords(inst.writes, quoteForUnit))
 		}
+	}
+	if inst.system && inst.command != nil { // for port 443; these lines add to the empty ones above
+		writeLine("CapabilityBoundingSet=CAP_NET_BIND_SERVICE\nAmbientCapabilities=CAP_NET_BIND_SERVICE")
 	}
 	writeLine("\n[Install]\nWantedBy=" + wanted)
 	return b.String(), nil

@@ -101,6 +101,7 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 	for _, req := range requests {
 		added[req.Path] = true
 	}
+	s.AddsShares = true
 	adder := &pathAdder{con: con, settings: s, pending: requests}
 	if f.exit {
 		return connect.Run(cmd.Context(), con, s, connect.NeedHome, adder.addPending)

@@ -130,7 +130,7 @@ func (p *pathAdder) printAdded(e *control.Added, wantsWebLink bool, trust share.
 		return
 	}
 	text := fmt.Sprintf("added  %s  %s  %s\nfor    %s\nlink   %s", share.Escape(string(e.Name)), e.ID, human.ContentSize(e.Kind, e.Size, e.Files),
-		e.Scope.WhoNamed(human.PeerNamer(trust)), share.Escape(e.Link))
+		p.settings.DescribeAudience(e.Scope, e.Scope.WhoNamed(human.PeerNamer(trust))), share.Escape(e.Link))
 	if wantsWebLink && e.WebLink != "" {
 		text += "\nbrowser  " + e.WebLink
 	}

@@ -29,6 +29,7 @@ type getFlags struct {
 	output     string
 	seedFrom   []string
 	background bool
+	serve      string
 }
 
 // GetCommand returns the command p2pshare get.
@@ -88,6 +89,7 @@ and the exit code is 12.`,
 	console.AddListFlag(cmd, &f.Mirrors, "mirror", "also download from this `URL` of the file (repeatable)")
 	flags.BoolVar(&f.AnyMirrors, "mirrors", false, "also download from mirrors that only strangers name")
 	flags.BoolVar(&f.NoServe, "no-serve", false, "do not share the download from the daemon")
+	flags.StringVar(&f.serve, "serve", "", "stay, and pass it on until nobody has asked for this `DURATION`, for example 30s")
 	flags.BoolVar(&f.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
 	config.AddObsoleteSyncFlag(cmd)
 	config.AddPartialOKFlag(cmd)
@@ -121,7 +123,7 @@ func askCode(con *console.Console, cmd *cobra.Command) ([]string, error) {
 // flagsNotForCodes lists the flags of the command "p2pshare get" that can't be used with the code of an
 // offer. They select content or limit whom to trust, and the code determines both.
 var flagsNotForCodes = []string{"seed-from", "from", "path", "include", "strict", "any", "accept-change", "explain",
-	"mirror", "mirrors", "no-serve"}
+	"mirror", "mirrors", "no-serve", "serve"}
 
 func getByCode(con *console.Console, cmd *cobra.Command, code string, f getFlags) error {
 	for _, name := range flagsNotForCodes {
@@ -141,7 +143,11 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) e
 	if err != nil {
 		return console.ExplainUnmountedTarget(s.Home, f.output, err)
 	}
-	s.SharesNothing = true
+	idle, err := f.parseServeFlag(cmd)
+	if err != nil {
+		return err
+	}
+	s.SharesNothing, req.PassOn = true, idle > 0
 	req.Peers, req.Sync = s.TakePeersForRequest(), s.Sync
 	timeout := s.Timeout
 	if f.Explain && timeout > 0 { // the peer applies the timeout itself, so that it can still report what it has tried
@@ -153,7 +159,18 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) e
 		if f.background {
 			return getInBackground(ctx, con, s, req)
 		}
-		return connect.Run(ctx, con, s, connect.NeedNetwork, newDownloadAttempt(con, s, req))
+		download := newDownloadAttempt(con, s, req)
+		if req.PassOn { // the timeout limits only the download
+			return downloadAndPassOn(cmd.Context(), con, s, idle, func(running context.Context, use *connect.Session) (bool, error) {
+				running, cancel := connect.WithTimeout(running, timeout)
+				defer cancel()
+				return download(running, use)
+			})
+		}
+		return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+			_, err := download(ctx, use)
+			return err
+		})
 	}
 	err = attempt()
 	if req.Pick, err = askWhichCandidate(cmd.Context(), con, err); err == nil && !req.Pick.IsZero() {
@@ -219,26 +236,26 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what stri
 // newDownloadAttempt returns a function that runs one download attempt. If the daemon stops during a download, the next
 // attempt resumes from the partial file. For a stream, the next attempt skips the bytes that were already written. A stream
 // is resumed only if it was requested by content ID, because a name might now mean other content.
-func newDownloadAttempt(con *console.Console, s *config.Settings, req jobs.GetRequest) func(context.Context, *connect.Session) error {
+func newDownloadAttempt(con *console.Console, s *config.Settings, req jobs.GetRequest) func(context.Context, *connect.Session) (shared bool, _ error) {
 	out := console.NewResumingWriter(con.IO.Out)
-	return func(ctx context.Context, use *connect.Session) error {
+	return func(ctx context.Context, use *connect.Session) (bool, error) {
 		out.SkipWritten()
 		show := con.NewProgress()
 		show.Streaming = req.Stream
 		got, err := use.Get(ctx, req, out, show.PrintEvent)
 		show.EraseBar()
 		if connect.IsDaemonStopped(err) && out.Written > 0 && !isRequestByID(req) {
-			return fault.Errorf(fault.Failed, "the running peer stopped in the middle of the stream").
+			return false, fault.Errorf(fault.Failed, "the running peer stopped in the middle of the stream").
 				WithHint("run the same command again; a download by b3:HASH would have continued")
 		}
 		if err != nil {
-			return err
+			return false, err
 		}
-		printDownload(con, req, got, use.Hello().ServesShares())
+		printDownload(con, s, req, got, use.Hello().ServesShares())
 		if got.ProblemCount > 0 {
 			con.ReportPartial(share.Escape(got.Path), got.Unsaved(), "the other files are saved; run the same command again to retry these", s.PartialOK)
 		}
-		return nil
+		return got.Shared != nil, nil
 	}
 }
 
@@ -261,7 +278,7 @@ func getInBackground(ctx context.Context, con *console.Console, s *config.Settin
 }
 
 // printDownload prints the result of a download, and whether others can now download it from this peer.
-func printDownload(con *console.Console, req jobs.GetRequest, d *api.Done, peerServes bool) {
+func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest, d *api.Done, peerServes bool) {
 	con.PrintSaved(d, req.Stream)
 	if req.Stream || con.JSON || d.ProblemCount > 0 { // a partial directory has another ID and is not re-shared
 		return
@@ -270,10 +287,10 @@ func printDownload(con *console.Console, req jobs.GetRequest, d *api.Done, peerS
 	switch {
 	case d.Kept:
 		con.PrintInfo("kept      for you only; p2pshare add %s shares it with everybody", fault.QuoteForShell(console.RelativePath(d.Path)))
-	case d.Shared != nil && !peerServes:
-		con.PrintInfo("unshared  for now; add, daemon, bootstrap and ui would share it with %s", d.Shared.Who())
+	case d.Shared != nil && !peerServes && !req.PassOn:
+		con.PrintInfo("unshared  for now; add, daemon, bootstrap and ui would share it with %s", s.DescribeAudience(*d.Shared, d.Shared.Who()))
 	case d.Shared != nil:
-		con.PrintInfo("shared    with %s", d.Shared.Who())
+		con.PrintInfo("shared    with %s", s.DescribeAudience(*d.Shared, d.Shared.Who()))
 	case !peerServes || req.NoServe || req.Path != "" || len(req.Include) > 0: // print this only if it is certain, because earlier versions of the daemon do not report what they share
 		con.PrintInfo("unshared  others can't download it from you")
 	}

@@ -6,6 +6,7 @@ import { $, act, ask, h, setText, tell } from './dom.js'
 import { setFolder } from './here.js'
 import { languages, t } from './lang.js'
 import { forgetLogin } from './session.js'
+import { said } from './words.js'
 
 const megabyte = 1e6
 const rates = ['max_up', 'max_down']
@@ -22,7 +23,8 @@ export function start() {
   for (const name of switches) field(name).addEventListener('change', act(() => save({ [name]: field(name).checked })))
   $('limits').addEventListener('submit', act(() => save(Object.fromEntries(rates.filter(name => !field(name).disabled)
     .map(name => [name, Math.round((Number(field(name).value) || 0) * megabyte)])))))
-  for (const name of rates) field(name).addEventListener('input', () => edited.add(name))
+  $('network').addEventListener('submit', act(joinNetwork))
+  for (const name of [...rates, 'bootstrap']) field(name).addEventListener('input', () => edited.add(name))
   $('restart').addEventListener('click', act(() => ask(t.restartAsk, t.restartMeans, t.restart, () => post('restart'))))
   $('quit').addEventListener('click', act(() => ask(t.quitAsk, t.quitMeans, t.quit, () => post('quit'))))
   $('logout').addEventListener('click', act(async () => {
@@ -31,13 +33,30 @@ export function start() {
   }))
 }
 
-const edited = new Set() // limits that the user has typed, and not saved yet
+const edited = new Set() // fields in which the user has typed, and that are not saved yet
 
 export const shown = async () => draw(await one('settings'))
 
 async function chooseFolder() {
   const chosen = await browse(t.savesIn)
   if (chosen) await save({ folder: chosen.path })
+}
+
+/**
+ * joinNetwork saves the line of a bootstrap peer, and shows whether that peer has answered.
+ * @returns {Promise<void>}
+ */
+async function joinNetwork() {
+  const line = field('bootstrap').value.trim()
+  setText($('server-state'), line ? t.tryingServer : '')
+  const now = await post('network', { line }).catch(async error => {
+    await shown().catch(() => {}) // the first error is the one to report
+    throw error
+  })
+  edited.delete('bootstrap')
+  draw(now)
+  if (line) setText($('server-state'), [now.problem ? said(now.problem) : t.serverAnswered, now.closed_network ? t.inClosedNetwork : ''].join(' ').trim())
+  tell(now.needs_restart ? t.afterRestart : t.settingSaved)
 }
 
 // save changes some settings. If that fails, the fields show the previous ones again.
@@ -58,7 +77,11 @@ function draw(now) {
   field('language').value = now.language ?? ''
   for (const name of switches) field(name).checked = !!now[name]
   for (const name of rates) if (!edited.has(name)) field(name).value = now[name] ? String(+(now[name] / megabyte).toFixed(3)) : ''
-  for (const name of ['folder', 'language', ...switches, ...rates]) drawLock(field(name), now.locked[name])
+  if (!edited.has('bootstrap')) field('bootstrap').value = (now.bootstrap ?? []).join(' ')
+  setText($('server-state'), now.closed_network ? t.inClosedNetwork : '')
+  for (const name of ['folder', 'language', 'bootstrap', ...switches, ...rates]) drawLock(field(name), now.locked[name])
+  $('save-server').disabled = field('bootstrap').disabled
+  field('ipfs').disabled ||= !!now.closed_network
   setText($('needs-restart'), now.needs_restart ? t.afterRestart : '')
   $('restart').hidden = $('quit').hidden = !now.can_restart
   $('restart').className = now.needs_restart ? 'main' : ''

@@ -1,0 +1,264 @@
+package config
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// This file saves changed settings, and brings them to a running peer.
+
+func applyCommand(con *console.Console) *cobra.Command {
+	return &cobra.Command{
+		Use:   "apply",
+		Short: "Restart the daemon, so that it reads config.toml again",
+		Long:  `Downloads continue afterwards. Open codes and links may end.`,
+		Args:  console.ExpectArgs("", 0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, err := Read(con, cmd)
+			if err != nil {
+				return err
+			}
+			client, err := control.Connect(cmd.Context(), s.Home)
+			if errors.Is(err, api.ErrNoPeer) {
+				con.PrintNote("no daemon is running; the next one reads the settings when it starts")
+				return nil
+			} else if err != nil {
+				return err
+			}
+			defer client.Close()
+			return restartPeer(cmd.Context(), con, s, client)
+		},
+	}
+}
+
+// changeSettings saves values, calls saved unless it is nil, and makes a running peer use the values if that is possible.
+func changeSettings(con *console.Console, cmd *cobra.Command, values map[string]any, saved func() error) error {
+	home, err := FindHome(con, cmd)
+	if err != nil {
+		return err
+	}
+	if err := createHome(home); err != nil {
+		return err
+	}
+	path := filepath.Join(home, FileName)
+	before, err := readFile(path)
+	if err != nil {
+		return err
+	}
+	client, err := control.Connect(cmd.Context(), home)
+	if err != nil && !errors.Is(err, api.ErrNoPeer) {
+		return err
+	}
+	if client != nil {
+		defer client.Close()
+	}
+	keys := slices.Sorted(maps.Keys(values))
+	applied, err := applyAtOnce(cmd.Context(), client, values) // first, because the peer may refuse a value
+	if err != nil {
+		return err
+	}
+	if err := Save(path, values); err != nil {
+		return err
+	}
+	for _, key := range keys {
+		printSaved(con, findSetting(key), values[key], before[key])
+	}
+	if saved != nil {
+		if err := saved(); err != nil {
+			return err
+		}
+	}
+	if len(applied) > 0 {
+		printApplied(con, false, "the running peer uses it now")
+	}
+	if client == nil || client.Hello().Service == api.ServiceHome {
+		return nil
+	}
+	return applyByRestart(con, cmd, client, slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(applied, key) }))
+}
+
+// createHome creates the data directory if it does not exist.
+func createHome(dir string) error {
+	if err := share.CheckMounted(dir, dir); err != nil || node.IsHome(dir) {
+		return err
+	}
+	home, err := node.OpenHome(dir)
+	if errors.Is(err, node.ErrHomeLocked) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return home.Close()
+}
+
+func printSaved(con *console.Console, row setting, value any, before []string) {
+	result := struct {
+		Event string `json:"event"`
+		Key   string `json:"key"`
+		Value any    `json:"value,omitempty"`
+	}{"saved", row.key, value}
+	text := "saved    " + row.key
+	switch {
+	case value == nil && before == nil:
+		result.Event, text = "removed", "unset    "+row.key+" was not set in "+FileName
+	case value == nil:
+		result.Event, text = "removed", "removed  "+row.key
+	case row.kind == secretSetting:
+		result.Value = nil
+	default:
+		literal, _ := encodeTOMLValue(value) // Save has encoded it before
+		text += " = " + literal
+	}
+	if list, ok := value.([]string); ok && slices.ContainsFunc(before, func(old string) bool { return !slices.Contains(list, old) }) {
+		text += ", instead of " + strings.Join(before, ", ")
+	}
+	con.PrintResult(result, "%s", share.Escape(text))
+	if con.IO.Env(row.envName()) != "" {
+		con.PrintNote("warning: the variable %s overrides %s in this shell", row.envName(), FileName)
+	}
+	if row.key == "network_key" && value == nil && before != nil {
+		con.PrintNote("warning: your public shares are no longer limited to the closed network; p2pshare ls lists them")
+	}
+}
+
+func printApplied(con *console.Console, restarted bool, text string) {
+	con.PrintResult(struct {
+		Event     string `json:"event"`
+		Restarted bool   `json:"restarted"`
+	}{"applied", restarted}, "applied  %s", text)
+}
+
+// applyAtOnce sends the values that a peer can change while it runs, and returns their keys. client may be nil.
+func applyAtOnce(ctx context.Context, client *control.Client, values map[string]any) (applied []string, err error) {
+	if client == nil || client.Hello().Service < api.ServiceServing {
+		return nil, nil
+	}
+	var req control.SettingsRequest
+	for key, value := range values {
+		text, _ := value.(string)        // empty for the default
+		rate, _ := human.ParseRate(text) // 0 for the default
+		switch {
+		case key == "folder":
+			req.Folder = &text
+		case key == "language":
+			req.Language = &text
+		case key == "max_up":
+			req.MaxUp = &rate
+		case key == "max_down":
+			req.MaxDown = &rate
+		case key == "ipfs" && value == true && !client.Hello().Temporary:
+			req.IPFS = new(true)
+		default:
+			continue
+		}
+		applied = append(applied, key)
+	}
+	if len(applied) == 0 {
+		return nil, nil
+	}
+	_, err = client.ChangeSettings(ctx, req)
+	if err != nil && (errors.Is(err, api.ErrNotOffered) || errors.Is(err, fault.ErrGone) || fault.Of(err).Kind == "setting_locked") {
+		return nil, nil // applyByRestart explains what to do
+	}
+	return applied, err
+}
+
+// applyByRestart restarts the peer for a new network, and otherwise says what it needs to use the saved keys.
+func applyByRestart(con *console.Console, cmd *cobra.Command, client *control.Client, keys []string) error {
+	s, err := Read(con, cmd)
+	if err != nil {
+		return err
+	}
+	hello := client.Hello()
+	running, _ := client.Config(cmd.Context()) // nil for an earlier version, or if the peer has stopped
+	keys = slices.DeleteFunc(keys, func(key string) bool {
+		row := findSetting(key)
+		theirs, known := running[key]
+		if v := (Value{from: theirs.From}); v.IsExplicit() {
+			con.PrintNote("warning: the running peer (process %d) does not use it, because it was started with %s", hello.PID, sourceName(v.from))
+			return true
+		}
+		return slices.Contains(commandSettings, key) || known && s.isForPeer(row) && key != "bootstrap" && !s.differsFromPeer(row, theirs)
+	})
+	if len(keys) == 0 {
+		return nil
+	}
+	how := "p2pshare config apply restarts it"
+	if hello.Temporary {
+		how = "end the commands that use it, and run them again"
+	} else if slices.Contains(keys, "bootstrap") || slices.Contains(keys, "network_key") {
+		err := restartPeer(cmd.Context(), con, s, client)
+		if err == nil || fault.Of(err).Kind != "no_restart" {
+			return err
+		}
+		how = fault.Of(err).Message + "; when that has ended, run p2pshare config apply"
+	}
+	con.PrintNote("warning: the running peer (process %d) uses %s only after a restart: %s", hello.PID, strings.Join(keys, " and "), how)
+	return nil
+}
+
+// restartMax is how long a daemon may take to stop and to start again.
+const restartMax = 2 * time.Minute
+
+// restartPeer restarts the peer, and checks that it has the settings of config.toml afterwards.
+func restartPeer(ctx context.Context, con *console.Console, s *Settings, old *control.Client) error {
+	if err := old.Restart(ctx); err != nil && !errors.Is(err, fault.ErrGone) {
+		return err
+	}
+	waiting, cancel := context.WithTimeout(ctx, restartMax)
+	defer cancel()
+	for range retry.Attempts(waiting, retry.Plan{Min: 10 * time.Millisecond, Max: 250 * time.Millisecond}) {
+		running, restarted := askRestartedPeer(waiting, s.Home, old.Hello())
+		if !restarted {
+			continue
+		}
+		ignored := slices.DeleteFunc(s.ListIgnoredSettings(running, false), func(key string) bool {
+			return s.Values[key].IsExplicit() || (Value{from: running[key].From}).IsExplicit()
+		})
+		if len(ignored) == 0 {
+			printApplied(con, true, "the daemon has restarted")
+			if s.FindProxy(con) != nil && running["proxy"].Values == nil {
+				con.PrintNote("the daemon uses the proxy of this shell only if it was started with the same variables; p2pshare doctor shows that")
+			}
+			return nil
+		}
+		if !old.Hello().Started.IsZero() { // an earlier version does not reveal whether it has restarted yet
+			return fault.Errorf(fault.Failed, "the daemon could not start with %s, and keeps its earlier settings", strings.Join(s.NameSources(ignored), ", ")).
+				WithHint("its output says why; correct the setting, and run p2pshare config apply")
+		}
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return fault.Errorf(fault.Failed, "the daemon has not come back with the new settings").WithHint("its output says why; stop it, and start it again")
+}
+
+// askRestartedPeer returns the settings of the running peer, unless that is still the old one.
+func askRestartedPeer(ctx context.Context, home string, old api.Hello) (running PeerSettings, restarted bool) {
+	client, err := control.Connect(ctx, home)
+	if err != nil {
+		return nil, false
+	}
+	defer client.Close()
+	if now := client.Hello(); now.Temporary || !old.Started.IsZero() && now.Started.Equal(old.Started) {
+		return nil, false
+	}
+	running, err = client.Config(ctx)
+	return running, err == nil
+}

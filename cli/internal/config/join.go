@@ -1,0 +1,160 @@
+package config
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
+
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// A bootstrap peer prints one line, which makes a device use it. This file writes that line, reads it, and tries it.
+
+// JoinLine returns the command that saves bootstrap addresses and a network key, either of which may be missing. The key
+// goes through echo, which is part of the shell, because all users of a machine can read the arguments of a program.
+func JoinLine(bootstrap []string, key node.NetworkKey) string {
+	addrs := human.QuoteWords(bootstrap, fault.QuoteForShell)
+	switch {
+	case key.IsZero():
+		return "p2pshare config set bootstrap " + addrs
+	case addrs == "":
+		return "echo " + key.Reveal() + " | p2pshare config set network_key -"
+	}
+	return "echo " + addrs + " " + key.Reveal() + " | p2pshare config set bootstrap -"
+}
+
+// ChooseJoinAddr returns the one of a bootstrap peer's addresses that most devices can reach, as HOST:PORT if possible. The
+// addresses end in /p2p/ID.
+func ChooseJoinAddr(addrs []string) []string {
+	var all []ma.Multiaddr
+	for _, text := range addrs {
+		if a, err := ma.NewMultiaddr(text); err == nil && len(a) > 2 && !HasProtocol(a, ma.P_CIRCUIT) && !HasProtocol(a, ma.P_WEBRTC_DIRECT) {
+			all = append(all, a)
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	best := slices.MinFunc(all, func(a, b ma.Multiaddr) int {
+		return cmp.Or(cmp.Compare(rankHost(a), rankHost(b)), cmp.Compare(rankPort(a), rankPort(b)))
+	})
+	if best[1].Code() != ma.P_TCP {
+		return []string{best.String()}
+	}
+	return []string{net.JoinHostPort(best[0].Value(), best[1].Value())}
+}
+
+func rankHost(a ma.Multiaddr) int {
+	ip, isIP := node.IPOf(a)
+	return slices.Index([]bool{!isIP, node.IsPublic(ip) && ip.Is4(), node.IsPublic(ip), ip == node.HomeAddr(), ip.Is4() && !ip.IsLoopback(), true}, true)
+}
+
+// rankPort prefers port 443, because strict networks allow no other.
+func rankPort(a ma.Multiaddr) int {
+	isTCP := a[1].Code() == ma.P_TCP
+	return slices.Index([]bool{isTCP && a[1].Value() == "443", isTCP, true}, true)
+}
+
+// Join is what a JoinLine contains.
+type Join struct {
+	Bootstrap []string
+	Key       node.NetworkKey // zero: the device keeps its key, if it has one
+
+	peers  []peer.AddrInfo
+	usable []peer.AddrInfo // set by Try
+}
+
+// ParseJoin parses addresses and a key. It skips the other words of a JoinLine, because users paste all of it.
+func ParseJoin(text string) (*Join, error) {
+	j := new(Join)
+	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return r <= ' ' || strings.ContainsRune("\u00a0,|'\"`", r) }) {
+		if slices.Contains([]string{"join", "$", "echo", "p2pshare", "config", "set", "bootstrap", "network_key", "-"}, word) {
+			continue
+		}
+		if hasNetworkKey(word) {
+			key, err := node.ParseNetworkKey(word)
+			if err != nil {
+				return nil, console.GeneralUsageError("the network key is incomplete, or has a typo").WithHint("copy the whole line from the bootstrap peer").WithKey("network.bad_line", nil)
+			}
+			j.Key = key
+			continue
+		}
+		a, err := parseBootstrap(word)
+		if err != nil {
+			return nil, console.GeneralUsageError("bootstrap %q: %s", word, fault.OneLine(err.Error())).
+				WithHint("copy the line that p2pshare bootstrap has printed, or give HOST:PORT").WithKey("network.bad_line", nil)
+		}
+		p := peer.AddrInfo{Addrs: []ma.Multiaddr{a}}
+		if withID, err := peer.AddrInfoFromP2pAddr(a); err == nil {
+			p = *withID
+		}
+		if !slices.Contains(j.Bootstrap, word) {
+			j.Bootstrap, j.peers = append(j.Bootstrap, word), append(j.peers, p)
+		}
+	}
+	if len(j.Bootstrap) == 0 && j.Key.IsZero() {
+		return nil, console.GeneralUsageError("the address of the bootstrap peer is missing").
+			WithHint("copy the line that p2pshare bootstrap has printed, or give HOST:PORT").WithKey("network.bad_line", nil)
+	}
+	return j, nil
+}
+
+// tryMax limits Try. It is longer than the time after which one dial fails.
+const tryMax = 8 * time.Second
+
+// Try connects to the bootstrap peers, as a peer with the settings s would after Save. silent is why one of them has not
+// answered. An error means that the line is wrong for this device, and must not replace its settings.
+func (j *Join) Try(ctx context.Context, con *console.Console, s *Settings) (silent *fault.Error, err error) {
+	trying, cancel := context.WithTimeout(ctx, tryMax)
+	defer cancel()
+	var absent node.Absent
+	j.usable, absent, err = node.TryBootstrapPeers(trying, node.Config{Bootstrap: j.peers, NetworkKey: cmp.Or(j.Key, s.NetworkKey), Proxy: s.FindProxy(con)})
+	if err = cmp.Or(ctx.Err(), err); err != nil || len(absent.Bootstrap) == 0 {
+		return nil, err
+	}
+	key, remedy := fault.ExplainAbsentBootstrap(absent, "network.silent")
+	if errors.As(absent.Cause, new(node.KeyMismatch)) {
+		return nil, fault.Errorf(fault.Refused, "nothing was saved: %s", share.DescribeAbsent(absent)[0]).WithHint("%s", remedy).WithKey(key, nil)
+	}
+	return fault.Errorf(fault.Unreachable, "%s", share.DescribeAbsent(absent)[0]).WithHint("%s", remedy).WithKey(key, nil), nil
+}
+
+// Values returns the changes of config.toml.
+func (j *Join) Values() map[string]any {
+	values := map[string]any{}
+	if len(j.Bootstrap) > 0 {
+		values["bootstrap"] = j.Bootstrap
+	}
+	if !j.Key.IsZero() {
+		values["network_key"] = j.Key.Reveal()
+	}
+	return values
+}
+
+// RememberPeers makes the IDs that have answered Try the expected ones. It returns those that differ from the first contact.
+func (j *Join) RememberPeers(home string) (changes []node.BootstrapChange, err error) {
+	for _, p := range j.usable {
+		if len(p.Addrs) == 0 {
+			continue
+		}
+		was, err := node.RememberBootstrapPeer(home, p)
+		if err != nil {
+			return changes, err
+		}
+		if was != "" && was != p.ID {
+			changes = append(changes, node.BootstrapChange{Addr: p.Addrs[0], Was: was, Now: p.ID})
+		}
+	}
+	return changes, nil
+}

@@ -1,0 +1,91 @@
+package running
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+)
+
+// BootstrapCommand returns the command p2pshare bootstrap.
+func BootstrapCommand(con *console.Console) *cobra.Command {
+	var closed, onlyLine bool
+	cmd := &cobra.Command{
+		Use:   "bootstrap",
+		Short: "Run a public peer through which others find each other",
+		Long: `It prints which port to open, and the line to type on each device. It runs until
+Ctrl-C or SIGTERM; p2pshare service install bootstrap starts it at each boot.
+
+It is a DHT server, and tests for others whether they can be reached. It also carries
+files between peers that can't connect directly, 512 KiB a second unless --relay says
+otherwise. Without --closed, everybody who knows its address can use it.`,
+		Example: "  p2pshare bootstrap --closed --listen 4001\n  p2pshare bootstrap --relay 10M --relay-daily 20G",
+		Args:    console.ExpectArgs("", 0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !onlyLine {
+				return runBootstrapPeer(con, cmd, closed)
+			}
+			home, err := config.FindHome(con, cmd)
+			if err != nil {
+				return err
+			}
+			return config.PrintLineOfBootstrapPeer(cmd.Context(), con, home)
+		},
+	}
+	config.AddClosedFlag(cmd, &closed)
+	cmd.Flags().BoolVar(&onlyLine, "line", false, "only print the line of the bootstrap peer that is running")
+	config.AddDaemonAndRelayFlags(cmd)
+	return cmd
+}
+
+func runBootstrapPeer(con *console.Console, cmd *cobra.Command, closed bool) error {
+	if closed {
+		if err := config.CloseNetwork(con, cmd); err != nil {
+			return err
+		}
+	}
+	return connect.RunWithRestarts(con, cmd, func(ctx context.Context, s *config.Settings, again bool) (bool, error) {
+		if closed && !s.IsClosed() {
+			return false, errors.New("it runs with --closed, and the network key was removed")
+		}
+		return runDaemonUntilRestart(ctx, con, s, connect.NeedHelper, again, func(ready *control.Ready) {
+			printBootstrapReady(con, s, ready, mayPrintKey(con, closed && !again))
+		})
+	})
+}
+
+// mayPrintKey reports whether a person reads the output, so that the network key does not end up in a log. The flag
+// --closed asks for the key, except in a service of systemd.
+func mayPrintKey(con *console.Console, asked bool) bool {
+	return console.IsTerminal(con.IO.Out) || asked && con.IO.Env("NOTIFY_SOCKET") == "" && con.IO.Env("SYSTEMD_EXEC_PID") != strconv.Itoa(os.Getpid())
+}
+
+func printBootstrapReady(con *console.Console, s *config.Settings, ready *control.Ready, withKey bool) {
+	if s.NoDHT {
+		printReady(con, ready)
+		return
+	}
+	if withKey || !s.IsClosed() {
+		ready.Join = config.JoinLine(config.ChooseJoinAddr(ready.Addrs), s.NetworkKey)
+	}
+	printReady(con, ready)
+	if s.IsClosed() {
+		con.PrintInfo("for    devices with the network key; keep it secret")
+	} else {
+		con.PrintInfo("for    everybody who knows the address; --closed keeps strangers out")
+	}
+	if ready.Join == "" {
+		con.PrintInfo("next   run p2pshare bootstrap --line; the line has the key, so it is not printed into a log")
+	} else {
+		config.PrintNextStep(con, ready.Addrs)
+		con.PrintInfo("join   %s", ready.Join)
+	}
+	config.NoteIfAddrsPrivate(con, ready.Addrs)
+}

@@ -1,0 +1,101 @@
+package sharing
+
+import (
+	"context"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// parseServeFlag returns the value of get --serve, or 0.
+func (f *getFlags) parseServeFlag(cmd *cobra.Command) (time.Duration, error) {
+	if !cmd.Flags().Changed("serve") {
+		return 0, nil
+	}
+	idle, err := human.ParseSpan(f.serve)
+	if err != nil || idle <= 0 {
+		return 0, console.UsageError(cmd, "--serve %q is not a duration like 30s or 5m", f.serve)
+	}
+	for _, name := range []string{"no-serve", "background", "path", "include"} {
+		if cmd.Flags().Changed(name) {
+			return 0, console.UsageError(cmd, "--serve and --%s exclude each other", name).WithHint("only a whole download is passed on, by a command that keeps running")
+		}
+	}
+	if f.output == console.ToStdout {
+		return 0, console.UsageError(cmd, "--serve and -o - exclude each other").WithHint("only a saved file is passed on")
+	}
+	return idle, nil
+}
+
+// downloadAndPassOn runs download, and then serves its result until no peer has requested data for the time idle. A daemon
+// shares the download anyway, so the command then returns at once. download reports whether there is something to serve.
+func downloadAndPassOn(ctx context.Context, con *console.Console, s *config.Settings, idle time.Duration, download func(context.Context, *connect.Session) (bool, error)) error {
+	show := &servingPrinter{con: con, progress: con.NewProgress(), trust: share.ReadTrust(s.Home)}
+	watched := false
+	return connect.RunAndStay(ctx, con, s, &connect.StayingCommand{
+		Need:    connect.NeedServing,
+		Request: control.StayRequest{Activity: "passing on a download", Reports: true, PassesOn: true},
+		Begin: func(ctx context.Context, use *connect.Session) error {
+			served, err := download(ctx, use)
+			if err == nil && !served {
+				return connect.ErrNothingToStayFor
+			}
+			return err
+		},
+		Notice: func(context.Context, *connect.Session) error {
+			con.PrintInfo("serving   until nobody has asked for %s, or Ctrl-C", human.Span(idle.Seconds()))
+			return nil
+		},
+		Watch: func(_ context.Context, _ *connect.Session, events <-chan api.Event) error {
+			if !watched && !show.printUploadsUntilIdle(events, idle) {
+				watched = true // the next peer does not know this download
+				return nil
+			}
+			return connect.ErrNothingToStayFor
+		},
+	})
+}
+
+// printUploadsUntilIdle prints the uploads until none has made progress for the time idle. It returns false if the events
+// end first.
+func (p *servingPrinter) printUploadsUntilIdle(events <-chan api.Event, idle time.Duration) (wasIdle bool) {
+	defer p.progress.EraseBar()
+	quiet := time.NewTimer(idle)
+	defer quiet.Stop()
+	sent := map[peer.ID]int64{}
+	for {
+		select {
+		case <-quiet.C:
+			return true
+		case e, open := <-events:
+			if !open {
+				return false
+			}
+			uploads, ok := e.(*control.Uploads)
+			if !ok {
+				continue
+			}
+			for _, u := range append(uploads.Ended, uploads.Running...) {
+				if sent[u.Peer] != u.Bytes {
+					quiet.Reset(idle)
+				}
+			}
+			clear(sent)
+			for _, u := range uploads.Running {
+				sent[u.Peer] = u.Bytes
+			}
+			if !p.con.JSON && !p.con.Quiet {
+				p.printUploads(uploads)
+			}
+		}
+	}
+}
