@@ -99,7 +99,8 @@ func (n *Node) HasDHT() bool { return n.dht != nil }
 func (n *Node) DHTPeers() int { return n.dht.CountConnected() }
 
 // KeepProviding adds keys to a queue. A node with the role RolePeer announces them in both DHTs soon, and
-// again before their records expire, also after a restart. Use Provide to wait for a first announcement.
+// again before their records expire, also after a restart. One with RoleHelper answers requests for them itself.
+// Use Provide to wait for a first announcement.
 func (n *Node) KeepProviding(keys ...mh.Multihash) error {
 	if err := n.life.Err(); err != nil {
 		return err

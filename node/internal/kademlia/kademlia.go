@@ -104,6 +104,7 @@ type DHT struct {
 	records datastore.Batching
 	addrs   *addrBook
 	sweep   *sweeper // nil unless Config.Role is Peer
+	own     ownKeys  // empty unless Config.Role is Server
 
 	joinOnce sync.Once
 	joined   chan struct{} // closed when the first peer enters a routing table
@@ -137,7 +138,10 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 		dht.Validator(validators),
 		dht.MaxRecordAge(valueAge),
 		dht.ProviderManagerOpts(records.ProvideValidity(recordAge), records.ProviderAddrTTL(providerAddrAge)),
-		dht.OnRequestHook(r.filterAndStoreProviderAddrs),
+		dht.OnRequestHook(func(ctx context.Context, s network.Stream, request *pb.Message) {
+			r.filterAndStoreProviderAddrs(ctx, s, request)
+			r.storeOwnRecord(ctx, request)
+		}),
 		dht.BootstrapPeersFunc(c.Entries),
 		// kad-dht would dial the members of an earlier run, although the user may have removed the bootstrap peer since.
 		dht.RoutingTablePersistence(0),

@@ -30,9 +30,12 @@ const (
 // ErrNoAddress is documented in package node.
 var ErrNoAddress = errors.New("no address yet that others can dial")
 
-// KeepProviding queues keys to be announced in both DHTs, soon and again before their records expire. It does
-// nothing unless Config.Role is Peer.
+// KeepProviding queues keys to be announced in both DHTs, soon and again before their records expire. A Server
+// only answers requests for them itself, and a Visitor does nothing.
 func (r *DHT) KeepProviding(keys []mh.Multihash) error {
+	if r != nil && r.Role == Server {
+		r.own.add(slices.Values(keys))
+	}
 	if r == nil || r.sweep == nil || len(keys) == 0 {
 		return nil
 	}
@@ -41,6 +44,9 @@ func (r *DHT) KeepProviding(keys []mh.Multihash) error {
 
 // StopProviding stops announcing keys. Records that were already sent expire within 48 hours.
 func (r *DHT) StopProviding(keys []mh.Multihash) error {
+	if r != nil {
+		r.own.remove(keys)
+	}
 	if r == nil || r.sweep == nil || len(keys) == 0 {
 		return nil
 	}
@@ -69,6 +75,11 @@ func (r *DHT) CountWaitingKeys(ctx context.Context) (waiting int64, err error) {
 // ResetProviding replaces the set of keys that KeepProviding has collected, including the keys of earlier
 // runs. If ctx ends early, the set is incomplete.
 func (r *DHT) ResetProviding(ctx context.Context, keys iter.Seq[mh.Multihash]) error {
+	if r != nil && r.Role == Server {
+		if r.own.keys.Clear(); keys != nil {
+			r.own.add(keys)
+		}
+	}
 	if r == nil || r.sweep == nil {
 		return nil
 	}
