@@ -41,8 +41,8 @@ func (m KeyMismatch) Error() string { return string(m) }
 // InClosedNetwork reports whether this peer has a NetworkKey.
 func (n *Node) InClosedNetwork() bool { return !n.cfg.NetworkKey.IsZero() }
 
-// AdmitOutsiders lets peers without the NetworkKey use protocols. Their handlers must check what a peer may get; see
-// IsOutsider. It has no effect in an open network. Call it before Run.
+// AdmitOutsiders allows streams with peers that lack the NetworkKey, in both directions, for some protocols. These must
+// check what a peer may get; see IsOutsider. It has no effect in an open network. Call it before Run.
 func (n *Node) AdmitOutsiders(protos ...protocol.ID) {
 	if n.gate != nil {
 		n.gate.AdmitOutsiders(protos...)
@@ -80,12 +80,13 @@ func (n *Node) awaitKeyComparison(ctx context.Context, p peer.ID) error {
 	return n.compareKeys(p)
 }
 
-// explainExclusion returns an error if p treats this peer as an outsider.
-func (n *Node) explainExclusion(p peer.ID) error {
-	if err := n.compareKeys(p); err != nil && err != KeyUnwanted {
-		return fmt.Errorf("the peer %s %w", p, err)
+// checkProtocolAllowed returns an error with a KeyMismatch if p is in another network, and proto is only for members.
+func (n *Node) checkProtocolAllowed(p peer.ID, proto protocol.ID) error {
+	err := n.compareKeys(p)
+	if err == nil || n.gate != nil && n.gate.AdmitsOutsiders(proto) || n.gate == nil && n.Speaks(p, proto) {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("the peer %s %w", p, err)
 }
 
 // exclusion is the last time that this peer has connected to a peer that treats it as an outsider.
@@ -99,11 +100,8 @@ const exclusionAge = 15 * time.Second
 
 // recordExclusion remembers if p, which was just dialled, hides its shares from this peer.
 func (n *Node) recordExclusion(ctx context.Context, p peer.ID) {
-	if n.awaitKeyComparison(ctx, p) == nil || n.bootstrapper.isBootstrapPeer(p) {
-		return
-	}
-	if err := n.explainExclusion(p); err != nil {
-		n.excluded.Store(&exclusion{err, time.Now()})
+	if err := n.awaitKeyComparison(ctx, p); err != nil && err != KeyUnwanted && !n.bootstrapper.isBootstrapPeer(p) {
+		n.excluded.Store(&exclusion{fmt.Errorf("the peer %s %w", p, err), time.Now()})
 	}
 }
 

@@ -43,6 +43,7 @@ const membersOnly, forOutsiders protocol.ID = "/p2pshare/test/members", "/p2psha
 
 // isServed reports whether a peer's handler gets a stream. It ignores what that peer has announced, as an intruder would.
 func isServed(t *testing.T, from *Node, to peer.ID, proto protocol.ID) bool {
+	from.AdmitOutsiders(proto) // so that only the other side can refuse it
 	s, err := from.host.NewStream(t.Context(), to, proto)
 	if err != nil {
 		return false
@@ -84,6 +85,9 @@ func TestOnlyMembersUseAClosedNetwork(t *testing.T) {
 				isMember := want == nil
 				if server.IsOutsider(client.ID()) == isMember {
 					t.Errorf("%v: IsOutsider = %v", want, isMember)
+				}
+				if _, err := client.Open(t.Context(), server.ID(), membersOnly, OpenOptions{}); !errors.Is(err, want) {
+					t.Errorf("Open = %v, want %v", err, want)
 				}
 				for _, proto := range append([]protocol.ID{membersOnly, relay.Protocol}, kademlia.Protocols...) {
 					if got := isServed(t, client, server.ID(), proto); got != isMember {

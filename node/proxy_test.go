@@ -75,9 +75,13 @@ func TestProxyLooksUpNames(t *testing.T) {
 		go func() { io.Copy(far, c); far.Close() }()
 		io.Copy(c, far)
 	})
-	usable, absent, err := TryBootstrapPeers(t.Context(), Config{Proxy: proxy, Bootstrap: []peer.AddrInfo{{Addrs: []ma.Multiaddr{ma.StringCast("/dns/boot.invalid/tcp/443")}}}})
+	byName := []peer.AddrInfo{{Addrs: []ma.Multiaddr{ma.StringCast("/dns/boot.invalid/tcp/443")}}}
+	usable, absent, err := TryBootstrapPeers(t.Context(), Config{Proxy: proxy, Bootstrap: byName})
 	if err != nil || len(usable) != 1 || usable[0].ID != server.ID() {
 		t.Errorf("TryBootstrapPeers = %v, %+v, %v, want the server", usable, absent, err)
+	}
+	if n, _ := start(t, Config{Proxy: proxy, Bootstrap: byName, Listen: loopback(0), NoMulticast: true}); !n.WaitDHT(t.Context()) {
+		t.Error("the server is no member of the DHT")
 	}
 }
 

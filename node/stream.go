@@ -61,7 +61,7 @@ func (n *Node) Open(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOpt
 		return nil, err
 	}
 	defer end(&err)
-	if err := n.explainExclusion(p); err != nil && !n.Speaks(p, proto) {
+	if err := n.checkProtocolAllowed(p, proto); err != nil {
 		return nil, err
 	}
 	if o.Redial {

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/localfiles"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/patience"
@@ -79,7 +80,7 @@ const connectTime = time.Minute
 // checkReachabilityAndDisk answers GET /answers.
 func (s *Server) checkReachabilityAndDisk(r *http.Request) (*Answers, error) {
 	n := s.cfg.Node
-	blocked := len(s.findObstacles(r.Context(), "")) > 0
+	blocked := slices.ContainsFunc(s.findObstacles(r.Context(), ""), func(o api.Obstacle) bool { return o.Local })
 	far := farState{hasDHT: n.HasDHT(), wanted: n.HasIPFS() || n.BootstrapPeers() > 0,
 		connected: n.IPFSPeers() > 0 || n.BootstrapPeers() > 0 && n.DHTPeers() > 0,
 		early:     time.Since(*s.joined.Load()) < connectTime, tested: n.Reachability(), addrs: n.Addrs()}

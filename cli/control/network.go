@@ -18,21 +18,24 @@ import (
 
 // JoinRequest is the body of POST /network.
 type JoinRequest struct {
-	Line string `json:"line"` // the line that a bootstrap peer has printed, or its HOST:PORT; empty: use no bootstrap peer
+	Line    string `json:"line"`               // the line that a bootstrap peer has printed, or its HOST:PORT; empty: use no bootstrap peer
+	TryOnly bool   `json:"try_only,omitempty"` // true: do not save it
 }
 
 // NetworkSaved is the answer of POST /network. The peer uses the saved settings after POST /restart.
 type NetworkSaved struct {
 	Settings
-	Problem *api.Obstacle `json:"problem,omitempty"` // why a bootstrap peer has not answered; left out: all have answered
+	Problem  *api.Obstacle `json:"problem,omitempty"`  // why a bootstrap peer has not answered; left out: all have answered
+	Answered []string      `json:"answered,omitempty"` // the bootstrap peers that have answered: multiaddrs that end in /p2p/PEERID
 }
 
 func (*NetworkSaved) Event() string { return "network" }
 
 // JoinAttempt is the result of Config.TryNetwork.
 type JoinAttempt struct {
-	Silent *fault.Error // why a bootstrap peer has not answered, or nil
-	Save   func() error // saves the line
+	Answered []peer.AddrInfo
+	Silent   *fault.Error // why a bootstrap peer has not answered, or nil
+	Save     func() error // saves the line
 }
 
 // joinNetwork answers POST /network.
@@ -46,18 +49,28 @@ func (s *Server) joinNetwork(r *http.Request, req JoinRequest) (api.Event, error
 	}
 	s.limiting.Lock()
 	defer s.limiting.Unlock()
-	if err := attempt.Save(); err != nil {
-		return nil, err
+	if !req.TryOnly {
+		if err := attempt.Save(); err != nil {
+			return nil, err
+		}
 	}
 	now, err := s.describeSettings(r)
 	if err != nil {
 		return nil, err
 	}
 	saved := &NetworkSaved{Settings: *now}
+	for _, p := range attempt.Answered {
+		saved.Answered = append(saved.Answered, FullAddrs(p)...)
+	}
 	if e := attempt.Silent; e != nil {
 		saved.Problem = &api.Obstacle{Message: e.Message, Remedy: e.Hint, Key: e.Key}
 	}
 	return saved, nil
+}
+
+// JoinNetwork makes the peer try the line of a bootstrap peer.
+func (c *Client) JoinNetwork(ctx context.Context, req JoinRequest) (*NetworkSaved, error) {
+	return api.Call[*NetworkSaved](ctx, c.Client, http.MethodPost, pathNetwork, req)
 }
 
 // DescribeBootstrapChange returns a sentence about a bootstrap peer with an unexpected ID.

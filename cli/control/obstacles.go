@@ -99,7 +99,11 @@ func (s *Server) listObstacles(reach share.LinkReach) (all []api.Obstacle) {
 		all = append(all, describeDisconnected(absent)...)
 	}
 	if s.cfg.Node.InClosedNetwork() {
-		all = append(all, api.Obstacle{Message: "for devices with the network key", Key: api.KeyClosed})
+		closed := api.Obstacle{Message: "for devices with the network key", Key: api.KeyClosed}
+		if addr := s.addrForNeighbors(); len(addr) > 0 {
+			closed.Remedy = "a device without the network key can use a code if it can dial this one: add --peer " + fault.QuoteForShell(addr[0]) + " there"
+		}
+		all = append(all, closed)
 	}
 	return all
 }
@@ -111,6 +115,11 @@ func (s *Server) findShareObstacles(ctx context.Context, sh share.Share, reach s
 		return nil
 	}
 	all := s.findObstacles(ctx, reach)
+	if i := slices.IndexFunc(all, func(o api.Obstacle) bool { return o.Key == api.KeyClosed }); i >= 0 && sh.Scope.To != "" {
+		all = slices.Delete(all, i, i+1) // its receivers need no key
+	} else if i >= 0 {
+		all[i].Remedy = "" // that is for codes
+	}
 	if sh.Scope.LANOnly {
 		return slices.DeleteFunc(all, func(o api.Obstacle) bool { return !o.Local && o.Key != api.KeyClosed })
 	}

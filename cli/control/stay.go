@@ -128,7 +128,7 @@ func (s *Server) changeStays(change func([]*StayRequest) []*StayRequest) {
 	defer s.stays.mu.Unlock()
 	s.stays.open = change(s.stays.open)
 	s.stays.changed.Ring()
-	if !slices.ContainsFunc(s.stays.open, func(req *StayRequest) bool { return req.PassesOn }) {
+	if !slices.ContainsFunc(s.stays.open, isPassingOn) {
 		s.cfg.Library.EndPassingOn()
 	}
 	switch {
@@ -140,7 +140,8 @@ func (s *Server) changeStays(change func([]*StayRequest) []*StayRequest) {
 	}
 }
 
-func isSharing(req *StayRequest) bool { return req.Shares }
+func isSharing(req *StayRequest) bool   { return req.Shares }
+func isPassingOn(req *StayRequest) bool { return req.PassesOn }
 
 func (st *stayRequests) countOpen(match func(*StayRequest) bool) (n int) {
 	st.mu.Lock()

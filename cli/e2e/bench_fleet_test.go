@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -14,12 +16,15 @@ import (
 // rowFleet lets many machines without daemons download one file by its name, from a sharer with a slow line.
 func rowFleet(x *trial) {
 	x.needs("tc")
-	lab.NeedNFT(x)
 	machines, size := int(x.scaled(20, 3)), x.scaled(200e6, 8e6)
 	network := lab.NewNetwork(x)
 	hosts := network.LAN(1 + machines)
 	network.RunIn(hosts[0], "tc", "qdisc", "replace", "dev", "eth0", "root", "tbf", "rate", "40mbit", "burst", "64k", "latency", "100ms")
-	network.CountTraffic(hosts[0])
+	countSent := func() float64 { // at the interface, because the packet filter also counts what the line's queue drops
+		bytes, err := strconv.ParseFloat(strings.TrimSpace(network.RunIn(hosts[0], "cat", "/sys/class/net/eth0/statistics/tx_bytes")), 64)
+		lab.NoError(x, err)
+		return bytes
+	}
 	sharer := lab.NewPeer(x)
 	sharer.Netns = hosts[0]
 	var sent values
@@ -30,9 +35,9 @@ func rowFleet(x *trial) {
 		lab.WriteRandom(x, path, size, name)
 		sharing := sharer.Serve(x, "add", name)
 		x.prepareWrite(int64(machines) * size)
-		before := network.Sent(hosts[0]).Total.Bytes
+		before := countSent()
 		took := x.getAndPassOn(hosts[1:], name, path)
-		sent = append(sent, float64(network.Sent(hosts[0]).Total.Bytes-before)/float64(size))
+		sent = append(sent, (countSent()-before)/float64(size))
 		sharing.End(x, syscall.SIGTERM)
 		return took
 	}})

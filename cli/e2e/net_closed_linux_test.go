@@ -156,10 +156,20 @@ func TestClosedNetworkOfAServerAndTwoHomes(t *testing.T) {
 	eve.typeLine(0, "p2pshare get "+offer.Text("code")+" --peer "+annAddr)
 	lab.CheckSameFile(t, filepath.Join(ann.Dir, "payroll.pdf"), filepath.Join(eve.Dir, "payroll.pdf"))
 
+	// So has an offer for one device. A group would reveal its members, so it needs the key, whoever invites.
+	eveDaemon := eve.Serve(t, "daemon", "--listen", "4002")
+	ann.typeLine(0, "p2pshare send payroll.pdf --background --to "+eveDaemon.ID()+" --peer "+home.Address(11)+":4002")
+	eve.AwaitLines(t, func(e lab.Event) bool { return e.Text("from") == annDaemon.ID() && e.Text("state") == "waiting" }, "inbox")
+	invitation := eve.typeLine(0, "p2pshare group create club >/dev/null 2>&1; p2pshare group invite 2>/dev/null | grep -o 'p2pshare-invite-.*' | head -1")
+	ann.expect(9, "p2pshare group join "+invitation, "has no network key")
+	ann.expect(9, "p2pshare config unset network_key", "including its downloads from other members")
+
 	// A new key shuts Bob out until he has it, too.
 	newLine := joinLineOn(t, server.expect(0, "p2pshare config set network_key new", "the daemon has restarted"))
 	bobDaemon.End(t, syscall.SIGTERM)
 	bob.expect(7, "p2pshare get other.pdf", "has another network key")
+	ann.AwaitLines(t, func(e lab.Event) bool { return strings.Contains(fmt.Sprint(e), "network.other_key") }, "status")
+	ann.expect(0, "p2pshare status", "problem  the bootstrap peer 44.0.0.10:443 has another network key")
 	bob.expect(1, "p2pshare doctor", "has another network key")
 	bob.expect(0, newLine, "has the same network key")
 	bob.expect(9, line, "nothing was saved")
@@ -195,6 +205,11 @@ func TestProxiesCarryConnectionsToTheInternet(t *testing.T) {
 			}
 		})
 	}
+	// The daemon tries the line, so the shell needs no proxy.
+	bob := newShellUser(t, office, "HTTPS_PROXY=http://bob:pass@"+router+":3128")
+	bob.Serve(t, "daemon")
+	bob.expect(0, "HTTPS_PROXY= p2pshare config set bootstrap 44.0.0.10:443", "has answered")
+
 	direct := newShellUser(t, inet.PublicHost("carol", "44.0.0.11"), "ALL_PROXY=socks5://127.0.0.1:1", "NO_PROXY=example.org,44.0.0.0/24")
 	direct.typeLine(0, "p2pshare get film.mkv --no-lan --bootstrap 44.0.0.10:4001")
 }
@@ -219,6 +234,14 @@ func TestChangedBootstrapIDIsReported(t *testing.T) {
 	if screen := ann.typeLine(0, "p2pshare doctor; p2pshare status"); strings.Contains(screen, "instead of") {
 		t.Errorf("the change is still reported after the line was typed again:\n%s", screen)
 	}
+}
+
+func TestSettingsAreSavedForTheOwnerAndNoneIsLost(t *testing.T) {
+	t.Parallel()
+	root := newShellUser(t, lab.NewNetwork(t).Host("server"))
+	root.typeLine(0, `p2pshare id && chown -R 1234 "$P2PSHARE_HOME"`)
+	root.typeLine(0, `for s in "network_key new" "max_down 2M" "scrub 3d" "keep_old 4d" "alias a" "max_up 1M"; do p2pshare config set $s & done; wait`)
+	root.expect(0, `cd "$P2PSHARE_HOME"; echo $(stat -c %u config.toml config.lock) $(wc -l <config.toml) lines`, "1234 1234 6 lines")
 }
 
 func TestKeyIsNotPrintedIntoALog(t *testing.T) {

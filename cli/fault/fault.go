@@ -234,6 +234,7 @@ var causes = []struct {
 	{share.ErrModified, Failed, "modified", "add it again when no program writes to it"},
 	{share.ErrNotShareable, Failed, "not_shareable", "only regular files and directories can be shared, and no data directory of p2pshare"},
 	{node.ErrClosedNetwork, Refused, "closed_network", LeaveClosedNetwork},
+	{node.KeyUnwanted, Refused, "closed_network", noKeyRemedy},
 	{node.KeyDiffers, Refused, "closed_network", joinRemedy},
 	{node.KeyMissing, Refused, "closed_network", joinRemedy},
 	{node.ErrListen, Failed, "", "this machine does not have that address, or another program uses it; choose another one with --listen"},

@@ -24,7 +24,8 @@ const (
 const LeaveClosedNetwork = "to leave the closed network, run p2pshare config unset network_key"
 
 const (
-	joinRemedy  = "ask a member for the line that p2pshare bootstrap --line prints on the bootstrap peer, and type it here"
+	joinRemedy  = "each device needs the current line of the bootstrap peer, which p2pshare bootstrap --line prints there"
+	noKeyRemedy = "give it the key of your closed network; or, " + LeaveClosedNetwork
 	proxyRemedy = "check the proxy in HTTPS_PROXY, ALL_PROXY or the setting proxy, and restart a running daemon; NO_PROXY lists hosts that need no proxy"
 )
 
@@ -33,7 +34,7 @@ const (
 func ExplainAbsentBootstrap(a node.Absent, silentKey string) (key, remedy string) {
 	switch {
 	case errors.Is(a.Cause, node.KeyUnwanted):
-		return "network.no_key", "give it the key of your closed network; or, " + LeaveClosedNetwork
+		return "network.no_key", noKeyRemedy
 	case errors.As(a.Cause, new(node.KeyMismatch)):
 		return "network.other_key", joinRemedy
 	case errors.As(a.Cause, new(*node.ProxyError)):

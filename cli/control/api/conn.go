@@ -274,6 +274,7 @@ type Hello struct {
 	SharesPaused bool   `json:"shares_paused,omitempty"`
 	Activity     string `json:"activity,omitempty"` // for a temporary peer: what it works on, for example "sending photo.jpg"
 
+	PassesOn  bool      `json:"passes_on,omitempty"` // true: it serves a download of get --serve, even if the shares are paused
 	Bootstrap bool      `json:"bootstrap,omitempty"` // true: it is a bootstrap peer
 	Started   time.Time `json:"started,omitzero"`    // time at which the peer started; a restart changes it
 }

@@ -39,6 +39,8 @@ type Config struct {
 	MeetNeighbors func(context.Context) error
 	// EnterNetwork waits until a peer that has just started is connected to others.
 	EnterNetwork func(context.Context)
+	// DialPeers connects to peers, as far as that is possible within some seconds.
+	DialPeers func(context.Context, []peer.AddrInfo)
 	// SearchesDHT reports whether this peer is connected to a DHT.
 	SearchesDHT func() bool
 	// Reach returns where receivers can find this peer by a code.

@@ -41,6 +41,8 @@ type SendRequest struct {
 	// URL of the web page that opens the offer in any browser; empty: the one in the settings of this peer, if
 	// there is one
 	WebPage string `json:"web_page,omitempty" older:"omit"`
+	// addresses at which the receiver or the storing peer may be: IP:PORT or multiaddrs
+	Peers []string `json:"peers,omitempty" older:"omit"`
 	// true: a daemon may replace this peer while the offer waits for its first receiver. The event "sent" then has the
 	// field moved. It has no effect over TCP
 	Movable bool `json:"movable,omitempty" older:"omit"`
@@ -325,10 +327,17 @@ func (s *Server) parseSendAndFindPeers(ctx context.Context, req SendRequest, not
 	if (req.To != "" || req.Leave) && expire == 0 {
 		expire = deviceExpire
 	}
+	named, err := share.ParsePeers(req.Peers)
+	if err != nil {
+		return o, err
+	}
+	if req.To != "" || req.Leave {
+		s.cfg.DialPeers(ctx, named)
+	}
 	o = share.SendOptions{Paths: req.Paths, Text: req.Text, Receivers: req.Receivers, Expire: expire, Keep: req.Detached, Leave: req.Leave}
 	switch {
 	case req.To != "":
-		o.To, err = s.findReceiver(ctx, req.To, note)
+		o.To, err = s.findReceiver(ctx, req.To, named, note)
 	case req.Leave:
 		o.LeaveAt, err = s.findPossibleHolders(ctx, req.At)
 	}
@@ -371,10 +380,10 @@ func listFriendsAndMembers(self peer.ID, friends []share.Friend, members []peer.
 }
 
 // findReceiver finds the peer that the user has named. The name may also be the code of a request for files.
-func (s *Server) findReceiver(ctx context.Context, name string, note func(string)) (peer.ID, error) {
+func (s *Server) findReceiver(ctx context.Context, name string, named []peer.AddrInfo, note func(string)) (peer.ID, error) {
 	_, err := s.cfg.Library.ResolveReceiver(name)
 	if link, noCode := share.ParseCodeLink(name); errors.Is(err, share.ErrNotFound) && noCode == nil {
-		request, err := s.Find(ctx, link.Code, share.ReceiveOptions{Peers: slices.Concat(link.Peers, s.cfg.Peers), Send: true}, note)
+		request, err := s.Find(ctx, link.Code, share.ReceiveOptions{Peers: slices.Concat(link.Peers, named, s.cfg.Peers), Send: true}, note)
 		return request.From, err
 	}
 	return s.FindDevice(ctx, name)

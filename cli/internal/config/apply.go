@@ -57,10 +57,7 @@ func changeSettings(con *console.Console, cmd *cobra.Command, values map[string]
 		return err
 	}
 	path := filepath.Join(home, FileName)
-	before, err := readFile(path)
-	if err != nil {
-		return err
-	}
+	before, _ := readFile(path) // Save reports an error that the change does not repair
 	client, err := control.Connect(cmd.Context(), home)
 	if err != nil && !errors.Is(err, api.ErrNoPeer) {
 		return err
@@ -90,7 +87,9 @@ func changeSettings(con *console.Console, cmd *cobra.Command, values map[string]
 	if client == nil || client.Hello().Service == api.ServiceHome {
 		return nil
 	}
-	return applyByRestart(con, cmd, client, slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(applied, key) }))
+	return applyByRestart(con, cmd, client, slices.DeleteFunc(keys, func(key string) bool {
+		return slices.Contains(applied, key) || values[key] == nil && before[key] == nil
+	}))
 }
 
 // createHome creates the data directory if it does not exist.
@@ -133,7 +132,7 @@ func printSaved(con *console.Console, row setting, value any, before []string) {
 		con.PrintNote("warning: the variable %s overrides %s in this shell", row.envName(), FileName)
 	}
 	if row.key == "network_key" && value == nil && before != nil {
-		con.PrintNote("warning: your public shares are no longer limited to the closed network; p2pshare ls lists them")
+		con.PrintNote("warning: your public shares, including downloads from other members, are no longer limited to the closed network; p2pshare ls lists them")
 	}
 }
 
@@ -200,18 +199,20 @@ func applyByRestart(con *console.Console, cmd *cobra.Command, client *control.Cl
 		return nil
 	}
 	how := "p2pshare config apply restarts it"
-	if hello.Temporary {
-		how = "end the commands that use it, and run them again"
-	} else if slices.Contains(keys, "bootstrap") || slices.Contains(keys, "network_key") {
+	if slices.Contains(keys, "bootstrap") || slices.Contains(keys, "network_key") {
 		err := restartPeer(cmd.Context(), con, s, client)
 		if err == nil || fault.Of(err).Kind != "no_restart" {
 			return err
 		}
-		how = fault.Of(err).Message + "; when that has ended, run p2pshare config apply"
+		how = fault.Of(err).Message + "; " + fault.Of(err).Hint
+	} else if hello.Temporary {
+		how = endCommandsHint
 	}
 	con.PrintNote("warning: the running peer (process %d) uses %s only after a restart: %s", hello.PID, strings.Join(keys, " and "), how)
 	return nil
 }
+
+const endCommandsHint = "end the commands that use it, and run them again"
 
 // restartMax is how long a daemon may take to stop and to start again.
 const restartMax = 2 * time.Minute
@@ -219,6 +220,12 @@ const restartMax = 2 * time.Minute
 // restartPeer restarts the peer, and checks that it has the settings of config.toml afterwards.
 func restartPeer(ctx context.Context, con *console.Console, s *Settings, old *control.Client) error {
 	if err := old.Restart(ctx); err != nil && !errors.Is(err, fault.ErrGone) {
+		switch e := fault.Of(err); {
+		case e.Kind == "no_restart" && old.Hello().Temporary:
+			return e.WithHint(endCommandsHint)
+		case e.Kind == "no_restart":
+			return e.WithHint("when that has ended, run p2pshare config apply")
+		}
 		return err
 	}
 	waiting, cancel := context.WithTimeout(ctx, restartMax)
@@ -233,9 +240,6 @@ func restartPeer(ctx context.Context, con *console.Console, s *Settings, old *co
 		})
 		if len(ignored) == 0 {
 			printApplied(con, true, "the daemon has restarted")
-			if s.FindProxy(con) != nil && running["proxy"].Values == nil {
-				con.PrintNote("the daemon uses the proxy of this shell only if it was started with the same variables; p2pshare doctor shows that")
-			}
 			return nil
 		}
 		if !old.Hello().Started.IsZero() { // an earlier version does not reveal whether it has restarted yet
@@ -256,7 +260,7 @@ func askRestartedPeer(ctx context.Context, home string, old api.Hello) (running 
 		return nil, false
 	}
 	defer client.Close()
-	if now := client.Hello(); now.Temporary || !old.Started.IsZero() && now.Started.Equal(old.Started) {
+	if now := client.Hello(); now.Service < old.Service || !old.Started.IsZero() && now.Started.Equal(old.Started) {
 		return nil, false
 	}
 	running, err = client.Config(ctx)

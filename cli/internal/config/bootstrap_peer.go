@@ -24,24 +24,24 @@ func AddClosedFlag(cmd *cobra.Command, closed *bool) {
 }
 
 // CloseNetwork saves a new network key, unless the settings have one. It leaves the settings of a running daemon alone.
-func CloseNetwork(con *console.Console, cmd *cobra.Command) error {
+func CloseNetwork(con *console.Console, cmd *cobra.Command) (made bool, _ error) {
 	s, err := Read(con, cmd)
 	if err != nil || s.IsClosed() {
-		return err
+		return false, err
 	}
 	if s.IPFS && s.Values["ipfs"].IsFromFlag() {
-		return console.UsageError(cmd, "--closed and --ipfs exclude each other")
+		return false, console.UsageError(cmd, "--closed and --ipfs exclude each other")
 	}
 	if client, err := control.Connect(cmd.Context(), s.Home); err == nil {
 		defer client.Close()
 		if !client.Hello().Temporary {
-			return fault.Of(&node.HomeLockedError{Dir: s.Home, PID: client.Hello().PID}).WithHint("p2pshare config set network_key new closes the network of that peer")
+			return false, fault.Of(&node.HomeLockedError{Dir: s.Home, PID: client.Hello().PID}).WithHint("p2pshare config set network_key new closes the network of that peer")
 		}
 	}
 	if err := createHome(s.Home); err != nil {
-		return err
+		return false, err
 	}
-	return Save(s.FilePath(), map[string]any{"network_key": node.NewNetworkKey().Reveal()})
+	return true, Save(s.FilePath(), map[string]any{"network_key": node.NewNetworkKey().Reveal()})
 }
 
 // PrintNextStep prints which ports a bootstrap peer with these addresses needs, and asks for the line that follows.
@@ -69,11 +69,18 @@ func PrintNextStep(con *console.Console, addrs []string) {
 
 // NoteIfAddrsPrivate prints a note if the JoinLine of a bootstrap peer with these addresses works only on its own network.
 func NoteIfAddrsPrivate(con *console.Console, addrs []string) {
+	onlyLoopback := true
 	for _, addr := range addrs {
 		m, err := ma.NewMultiaddr(addr)
-		if ip, ok := node.IPOf(m); err != nil || !ok || !ip.IsPrivate() {
+		ip, ok := node.IPOf(m)
+		if err != nil || !ok || !ip.IsPrivate() && !ip.IsLoopback() {
 			return
 		}
+		onlyLoopback = onlyLoopback && ip.IsLoopback()
+	}
+	if onlyLoopback {
+		con.PrintInfo("reach  this machine only, because it listens on loopback")
+		return
 	}
 	con.PrintNote("these addresses are private: if this machine also has a public one, for example in a cloud, others must use that instead")
 }
@@ -105,7 +112,7 @@ func PrintLineOfBootstrapPeer(ctx context.Context, con *console.Console, home st
 			WithHint("set P2PSHARE_NETWORK_KEY as for that peer, or restart it with p2pshare config apply")
 	}
 	PrintNextStep(con, hello.Addrs)
-	PrintJoinLine(con, "join   ", JoinLine(ChooseJoinAddr(hello.Addrs), s.NetworkKey))
+	PrintJoinLine(con, "join   ", JoinLine(s.JoinAddrs(hello.Addrs), s.NetworkKey))
 	NoteIfAddrsPrivate(con, hello.Addrs)
 	return nil
 }

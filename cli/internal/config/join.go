@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
+	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
@@ -34,9 +36,16 @@ func JoinLine(bootstrap []string, key node.NetworkKey) string {
 	return "echo " + addrs + " " + key.Reveal() + " | p2pshare config set bootstrap -"
 }
 
-// ChooseJoinAddr returns the one of a bootstrap peer's addresses that most devices can reach, as HOST:PORT if possible. The
+// JoinAddrs returns the addresses for the JoinLine of a bootstrap peer with these settings: one of its own, and those of
+// the bootstrap peers that it uses itself.
+func (s *Settings) JoinAddrs(own []string) []string {
+	addrs := chooseJoinAddr(own)
+	return append(addrs, slices.DeleteFunc(slices.Clone(s.Values["bootstrap"].Texts), func(a string) bool { return slices.Contains(addrs, a) })...)
+}
+
+// chooseJoinAddr returns the one of a bootstrap peer's addresses that most devices can reach, as HOST:PORT if possible. The
 // addresses end in /p2p/ID.
-func ChooseJoinAddr(addrs []string) []string {
+func chooseJoinAddr(addrs []string) []string {
 	var all []ma.Multiaddr
 	for _, text := range addrs {
 		if a, err := ma.NewMultiaddr(text); err == nil && len(a) > 2 && !HasProtocol(a, ma.P_CIRCUIT) && !HasProtocol(a, ma.P_WEBRTC_DIRECT) {
@@ -70,9 +79,9 @@ func rankPort(a ma.Multiaddr) int {
 type Join struct {
 	Bootstrap []string
 	Key       node.NetworkKey // zero: the device keeps its key, if it has one
+	Answered  []peer.AddrInfo // the bootstrap peers that can be used; set by Try
 
-	peers  []peer.AddrInfo
-	usable []peer.AddrInfo // set by Try
+	peers []peer.AddrInfo
 }
 
 // ParseJoin parses addresses and a key. It skips the other words of a JoinLine, because users paste all of it.
@@ -116,10 +125,13 @@ const tryMax = 8 * time.Second
 // Try connects to the bootstrap peers, as a peer with the settings s would after Save. silent is why one of them has not
 // answered. An error means that the line is wrong for this device, and must not replace its settings.
 func (j *Join) Try(ctx context.Context, con *console.Console, s *Settings) (silent *fault.Error, err error) {
+	if len(j.peers) == 0 {
+		return nil, nil
+	}
 	trying, cancel := context.WithTimeout(ctx, tryMax)
 	defer cancel()
 	var absent node.Absent
-	j.usable, absent, err = node.TryBootstrapPeers(trying, node.Config{Bootstrap: j.peers, NetworkKey: cmp.Or(j.Key, s.NetworkKey), Proxy: s.FindProxy(con)})
+	j.Answered, absent, err = node.TryBootstrapPeers(trying, node.Config{Bootstrap: j.peers, NetworkKey: cmp.Or(j.Key, s.NetworkKey), Proxy: s.FindProxy(con)})
 	if err = cmp.Or(ctx.Err(), err); err != nil || len(absent.Bootstrap) == 0 {
 		return nil, err
 	}
@@ -128,6 +140,32 @@ func (j *Join) Try(ctx context.Context, con *console.Console, s *Settings) (sile
 		return nil, fault.Errorf(fault.Refused, "nothing was saved: %s", share.DescribeAbsent(absent)[0]).WithHint("%s", remedy).WithKey(key, nil)
 	}
 	return fault.Errorf(fault.Unreachable, "%s", share.DescribeAbsent(absent)[0]).WithHint("%s", remedy).WithKey(key, nil), nil
+}
+
+// tryThroughDaemon is like Try, but leaves the attempt to a running daemon, which may have another proxy than this command.
+func (j *Join) tryThroughDaemon(ctx context.Context, con *console.Console, s *Settings) (silent *fault.Error, err error) {
+	client, err := control.Connect(ctx, s.Home)
+	if err != nil {
+		return j.Try(ctx, con, s)
+	}
+	defer client.Close()
+	if hello := client.Hello(); hello.Temporary || hello.Started.IsZero() { // an earlier version can't try it
+		return j.Try(ctx, con, s)
+	}
+	tried, err := client.JoinNetwork(ctx, control.JoinRequest{Line: strings.Join(j.Bootstrap, " ") + " " + j.Key.Reveal(), TryOnly: true})
+	if err != nil && fault.Of(err).Kind == "setting_locked" { // the line is for a later daemon
+		return j.Try(ctx, con, s)
+	} else if err != nil {
+		return nil, err
+	}
+	if j.Answered, err = share.ParsePeers(tried.Answered); err != nil || tried.Problem == nil {
+		return nil, err
+	}
+	silent = fault.Errorf(fault.Unreachable, "%s", tried.Problem.Message).WithHint("%s", tried.Problem.Remedy)
+	if s.FindProxy(con) != nil {
+		silent = silent.AddHint("the daemon may lack the proxy of this shell: p2pshare doctor shows which one it uses")
+	}
+	return silent, nil
 }
 
 // Values returns the changes of config.toml.
@@ -144,12 +182,12 @@ func (j *Join) Values() map[string]any {
 
 // RememberPeers makes the IDs that have answered Try the expected ones. It returns those that differ from the first contact.
 func (j *Join) RememberPeers(home string) (changes []node.BootstrapChange, err error) {
-	for _, p := range j.usable {
+	for _, p := range j.Answered {
 		if len(p.Addrs) == 0 {
 			continue
 		}
 		was, err := node.RememberBootstrapPeer(home, p)
-		if err != nil {
+		if err = cmp.Or(err, giveToOwnerOfDir(filepath.Join(home, node.BootstrapIDsFile))); err != nil {
 			return changes, err
 		}
 		if was != "" && was != p.ID {

@@ -2,6 +2,8 @@ package config
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/binary"
 	"errors"
 	"io/fs"
@@ -13,7 +15,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf16"
+
+	"github.com/gofrs/flock"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -50,6 +55,7 @@ func Save(path string, values map[string]any) error {
 	if len(values) == 0 {
 		return nil
 	}
+	defer lockSettings(filepath.Dir(path))()
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
@@ -60,8 +66,30 @@ func Save(path string, values map[string]any) error {
 	return nil
 }
 
+// lockSettings keeps other processes from changing the settings of a data directory at the same time. If there is no lock
+// within some seconds, for example in a read-only directory, the change is tried without one.
+func lockSettings(home string) (unlock func()) {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	lock := flock.New(filepath.Join(home, "config.lock"))
+	if locked, _ := lock.TryLockContext(ctx, 5*time.Millisecond); locked {
+		giveToOwnerOfDir(lock.Path())
+	}
+	return func() { lock.Close() }
+}
+
+// giveToOwnerOfDir makes a file that root has created in the data directory of another user readable for that user's daemon.
+func giveToOwnerOfDir(path string) error {
+	dir, err := os.Stat(filepath.Dir(path))
+	if err != nil || os.Geteuid() != 0 || console.FileOwnerUID(dir) == 0 {
+		return err
+	}
+	return console.CopyOwner(dir, path)
+}
+
 func editFile(path string, values map[string]any) error {
-	if _, err := readFile(path); err != nil {
+	onlyRemoves := !slices.ContainsFunc(slices.Collect(maps.Values(values)), func(v any) bool { return v != nil })
+	if _, err := readFile(path); err != nil && !onlyRemoves { // a removal may repair the file
 		return err
 	}
 	old, err := os.ReadFile(path)
@@ -74,7 +102,7 @@ func editFile(path string, values map[string]any) error {
 	case err != nil || bytes.Equal(now, old):
 		return err
 	case !exists:
-		return node.WriteFile(path, now)
+		return cmp.Or(node.WriteFile(path, now), giveToOwnerOfDir(path))
 	}
 	if info, err := os.Stat(path); err == nil && hasSecret(values) && info.Mode()&0o077 != 0 {
 		os.Chmod(path, info.Mode()&0o700) // if another user owns the file, the data directory still protects it

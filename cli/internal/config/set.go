@@ -5,6 +5,8 @@ import (
 	"context"
 	"io"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,23 +55,65 @@ and the exit code is 9. The VALUE new for network_key makes a new key.`,
 }
 
 func unsetCommand(con *console.Console) *cobra.Command {
-	return &cobra.Command{
+	var force bool
+	cmd := &cobra.Command{
 		Use:     "unset KEY…",
 		Short:   "Remove settings from config.toml, so that they have their defaults",
 		Example: "  p2pshare config unset max_up",
 		Args:    console.ExpectArgs("at least one KEY", 1, -1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			values := map[string]any{}
-			for _, arg := range args {
-				row, err := parseChangeableKey(cmd, arg)
-				if err != nil {
-					return err
-				}
-				values[row.key] = nil
-			}
-			return changeSettings(con, cmd, values, nil)
-		},
+		RunE:    func(cmd *cobra.Command, args []string) error { return runUnset(con, cmd, args, force) },
 	}
+	cmd.Flags().BoolVar(&force, "force", false, "remove network_key even if the running peer has shares, which are open afterwards")
+	return cmd
+}
+
+func runUnset(con *console.Console, cmd *cobra.Command, args []string, force bool) error {
+	home, err := FindHome(con, cmd)
+	if err != nil {
+		return err
+	}
+	values := map[string]any{}
+	for _, arg := range args {
+		row, err := parseChangeableKey(cmd, arg)
+		if err != nil && hasAssignment(filepath.Join(home, FileName), arg) { // a misspelt key, which stops every command
+			if err = Save(filepath.Join(home, FileName), map[string]any{arg: nil}); err == nil {
+				printSaved(con, setting{key: arg}, nil, []string{})
+				continue
+			}
+		}
+		if err != nil {
+			return err
+		}
+		values[row.key] = nil
+	}
+	if _, leaves := values["network_key"]; leaves && !force {
+		if err := checkNothingShared(cmd.Context(), home); err != nil {
+			return err
+		}
+	}
+	return changeSettings(con, cmd, values, nil)
+}
+
+func hasAssignment(path, key string) bool {
+	data, _ := os.ReadFile(path) // an unreadable file has none
+	text, _ := share.DecodeText(data)
+	_, _, _, found := findAssignment(string(text), key)
+	return found
+}
+
+// checkNothingShared returns an error if a running member of a closed network has shares. They include what it has
+// downloaded from other members, which its user may not think of.
+func checkNothingShared(ctx context.Context, home string) error {
+	client, err := control.Connect(ctx, home)
+	if err != nil {
+		return nil // nothing is served now
+	}
+	defer client.Close()
+	if st, err := client.Status(ctx); err != nil || !st.ClosedNetwork || st.Shares == 0 {
+		return err
+	}
+	return fault.Errorf(fault.Refused, "without the key, the public shares of this device are open to everybody, including its downloads from other members").
+		WithHint("check them with p2pshare ls, and remove some with p2pshare rm; then add --force")
 }
 
 func parseChangeableKey(cmd *cobra.Command, text string) (setting, error) {
@@ -159,7 +203,7 @@ func checkValue(con *console.Console, row setting, texts []string) (_ any, err e
 	}
 	s.Values[row.key] = hideSecret(row, Value{Texts: texts, from: "the new value"})
 	if err := s.parseValues(); err != nil {
-		return nil, err
+		return nil, fault.Of(err).AddHint("p2pshare config " + row.key + " explains the setting")
 	}
 	if _, err := s.ReadAPIToken(); err != nil {
 		return nil, err
@@ -183,7 +227,7 @@ func joinNetwork(con *console.Console, cmd *cobra.Command, line string) error {
 	if err != nil {
 		return err
 	}
-	silent, err := j.Try(cmd.Context(), con, s)
+	silent, err := j.tryThroughDaemon(cmd.Context(), con, s)
 	if err != nil {
 		return err
 	}
@@ -192,7 +236,7 @@ func joinNetwork(con *console.Console, cmd *cobra.Command, line string) error {
 		for _, c := range changes {
 			con.PrintNote("warning: %s; the new one is expected from now on", control.DescribeBootstrapChange(c))
 		}
-		for _, p := range j.usable {
+		for _, p := range j.Answered {
 			text := "has answered; its network is open to everybody"
 			if s.IsClosed() || !j.Key.IsZero() {
 				text = "has answered, and has the same network key"
@@ -221,7 +265,7 @@ func replaceNetworkKey(con *console.Console, cmd *cobra.Command) error {
 	var addrs []string // only those of this peer, because other bootstrap peers lack the key and would refuse the line
 	if client, err := control.Connect(cmd.Context(), home); err == nil {
 		if hello := client.Hello(); hello.Bootstrap {
-			addrs = ChooseJoinAddr(hello.Addrs)
+			addrs = chooseJoinAddr(hello.Addrs)
 		}
 		client.Close()
 	}

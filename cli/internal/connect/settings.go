@@ -112,6 +112,7 @@ func (st settingsStore) tryNetwork(ctx context.Context, line string) (attempt co
 		return err
 	}
 	attempt.Silent, err = j.Try(ctx, st.con, config.Reread(st.con, st.Settings))
+	attempt.Answered = j.Answered
 	return attempt, err
 }
 

@@ -19,7 +19,7 @@ func Reach(where share.LinkReach, obstacles []api.Obstacle) string {
 // QualifiedReach is like Reach, with the text plain for a peer without obstacles.
 func QualifiedReach(plain string, where share.LinkReach, obstacles []api.Obstacle) string {
 	if i := slices.IndexFunc(obstacles, func(o api.Obstacle) bool { return o.Key == api.KeyClosed }); i >= 0 {
-		return QualifiedReach(plain, where, slices.Delete(slices.Clone(obstacles), i, i+1)) + ", " + obstacles[i].Message
+		return QualifiedReach(plain+", "+obstacles[i].Message, where, slices.Delete(slices.Clone(obstacles), i, i+1))
 	}
 	var why []string
 	for _, o := range obstacles {

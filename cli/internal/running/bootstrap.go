@@ -2,7 +2,6 @@ package running
 
 import (
 	"context"
-	"errors"
 	"os"
 	"strconv"
 
@@ -45,38 +44,40 @@ otherwise. Without --closed, everybody who knows its address can use it.`,
 	return cmd
 }
 
-func runBootstrapPeer(con *console.Console, cmd *cobra.Command, closed bool) error {
+func runBootstrapPeer(con *console.Console, cmd *cobra.Command, closed bool) (err error) {
+	madeKey := false
 	if closed {
-		if err := config.CloseNetwork(con, cmd); err != nil {
+		if madeKey, err = config.CloseNetwork(con, cmd); err != nil {
 			return err
 		}
 	}
 	return connect.RunWithRestarts(con, cmd, func(ctx context.Context, s *config.Settings, again bool) (bool, error) {
-		if closed && !s.IsClosed() {
-			return false, errors.New("it runs with --closed, and the network key was removed")
-		}
 		return runDaemonUntilRestart(ctx, con, s, connect.NeedHelper, again, func(ready *control.Ready) {
-			printBootstrapReady(con, s, ready, mayPrintKey(con, closed && !again))
+			printBootstrapReady(con, s, ready, madeKey && !again)
 		})
 	})
 }
 
-// mayPrintKey reports whether a person reads the output, so that the network key does not end up in a log. The flag
-// --closed asks for the key, except in a service of systemd.
-func mayPrintKey(con *console.Console, asked bool) bool {
-	return console.IsTerminal(con.IO.Out) || asked && con.IO.Env("NOTIFY_SOCKET") == "" && con.IO.Env("SYSTEMD_EXEC_PID") != strconv.Itoa(os.Getpid())
+// mayPrintKey reports whether the output may have the network key, which must not end up in a log. A terminal gets it. A
+// script gets it only when the key is new, and a service of systemd never.
+func mayPrintKey(con *console.Console, isNew bool) bool {
+	isService := con.IO.Env("NOTIFY_SOCKET") != "" || con.IO.Env("SYSTEMD_EXEC_PID") == strconv.Itoa(os.Getpid())
+	return console.IsTerminal(con.IO.Out) || isNew && !isService
 }
 
-func printBootstrapReady(con *console.Console, s *config.Settings, ready *control.Ready, withKey bool) {
+func printBootstrapReady(con *console.Console, s *config.Settings, ready *control.Ready, isKeyNew bool) {
 	if s.NoDHT {
 		printReady(con, ready)
+		con.PrintNote("with no_dht, devices can't find each other through this peer")
 		return
 	}
-	if withKey || !s.IsClosed() {
-		ready.Join = config.JoinLine(config.ChooseJoinAddr(ready.Addrs), s.NetworkKey)
+	if !s.IsClosed() || mayPrintKey(con, isKeyNew) {
+		ready.Join = config.JoinLine(s.JoinAddrs(ready.Addrs), s.NetworkKey)
 	}
 	printReady(con, ready)
-	if s.IsClosed() {
+	if isKeyNew {
+		con.PrintInfo("for    devices with the network key, which is new; keep it secret")
+	} else if s.IsClosed() {
 		con.PrintInfo("for    devices with the network key; keep it secret")
 	} else {
 		con.PrintInfo("for    everybody who knows the address; --closed keeps strangers out")

@@ -3,6 +3,7 @@ package running
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -54,6 +55,11 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 	if st.ClosedNetwork {
 		fmt.Fprintf(con.Out, "closed   only devices with the network key find this peer\n")
 	}
+	for _, o := range st.Obstacles {
+		if strings.HasPrefix(o.Key, "network.") { // a wrong key or proxy, which waiting does not cure
+			fmt.Fprintf(con.Out, "problem  %s: p2pshare doctor\n", o.Message)
+		}
+	}
 	for _, f := range st.BootstrapChanges {
 		fmt.Fprintf(con.Out, "problem  %s: p2pshare doctor\n", f.Message)
 	}
@@ -67,7 +73,9 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 		fmt.Fprintf(con.Out, "problem  %s: p2pshare doctor\n", f.Message)
 	}
 	fmt.Fprintf(con.Out, "shares   %d, %s%s\n", st.Shares, human.Size(st.Bytes), problemCountText(st.ProblemCount))
-	if st.Running && st.Shares > 0 && !use.Hello().ServesShares() {
+	if hello := use.Hello(); hello.PassesOn && !hello.ServesShares() {
+		fmt.Fprintf(con.Out, "         only the download of get --serve is served now\n")
+	} else if st.Running && st.Shares > 0 && !use.Hello().ServesShares() {
 		fmt.Fprintf(con.Out, "         not served now; p2pshare daemon serves them\n")
 	}
 	if st.Followed > 0 {

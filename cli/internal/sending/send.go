@@ -103,6 +103,9 @@ func runSend(con *console.Console, cmd *cobra.Command, paths []string, f sendFla
 	if err != nil {
 		return err
 	}
+	if f.To != "" || f.Leave {
+		req.Peers = s.TakePeersForRequest()
+	}
 	if !f.noLink {
 		req.WebPage = s.TakeWebPageForRequest()
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/share"
@@ -137,6 +138,9 @@ func installService(ctx context.Context, con *console.Console, inst installation
 		return err
 	}
 	printDone(con, "installed", inst)
+	if !start && inst.command != nil {
+		con.PrintNote("when it runs, p2pshare --home %s bootstrap --line prints the line for each device", fault.QuoteForShell(inst.home))
+	}
 	if !start {
 		return nil
 	}

@@ -47,12 +47,16 @@ func downloadAndPassOn(ctx context.Context, con *console.Console, s *config.Sett
 		Begin: func(ctx context.Context, use *connect.Session) error {
 			served, err := download(ctx, use)
 			if err == nil && !served {
+				con.PrintNote("--serve has nothing to pass on, because this download is not shared")
 				return connect.ErrNothingToStayFor
 			}
 			return err
 		},
 		Notice: func(context.Context, *connect.Session) error {
-			con.PrintInfo("serving   until nobody has asked for %s, or Ctrl-C", human.Span(idle.Seconds()))
+			con.PrintResult(struct {
+				Event string  `json:"event"`
+				Idle  float64 `json:"idle_s"`
+			}{"serving", idle.Seconds()}, "serving   until nobody has asked for %s, or Ctrl-C", human.Span(idle.Seconds()))
 			return nil
 		},
 		Watch: func(_ context.Context, _ *connect.Session, events <-chan api.Event) error {
@@ -60,6 +64,7 @@ func downloadAndPassOn(ctx context.Context, con *console.Console, s *config.Sett
 				watched = true // the next peer does not know this download
 				return nil
 			}
+			con.PrintInfo("ended     this command no longer passes it on")
 			return connect.ErrNothingToStayFor
 		},
 	})

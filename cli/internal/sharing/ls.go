@@ -59,6 +59,8 @@ func listShares(ctx context.Context, con *console.Console, use *connect.Session,
 	defer func() {
 		if listed && use.Own != nil {
 			con.PrintNote("no peer is running, so nobody can download this now; p2pshare daemon shares it")
+		} else if hello := use.Hello(); forOthers && hello.PassesOn && !hello.ServesShares() {
+			con.PrintNote("the running peer serves only the download of get --serve; p2pshare daemon shares everything")
 		} else if forOthers && !use.Hello().ServesShares() {
 			con.PrintNote("the running peer serves no shares, so nobody can download this now; p2pshare daemon shares it")
 		}

@@ -152,9 +152,15 @@ type networkBucket struct {
 }
 
 func newDiversityFilter(h host.Host) *diversityFilter {
+	// Only the proxy knows the IP address behind a host name, and kad-dht refuses a peer without one.
+	unknownNetwork := ma.StringCast("/ip4/0.0.0.0")
 	connected := func(p peer.ID) (addrs []ma.Multiaddr) {
 		for _, c := range h.Network().ConnsToPeer(p) {
-			addrs = append(addrs, c.RemoteMultiaddr())
+			if netaddr.HasHostName(c.RemoteMultiaddr()) {
+				addrs = append(addrs, unknownNetwork)
+			} else {
+				addrs = append(addrs, c.RemoteMultiaddr())
+			}
 		}
 		return addrs
 	}

@@ -2,8 +2,8 @@
 // peers and one among peers on private addresses. It announces and finds provider records and values. It does
 // not connect to bootstrap peers, and it does not know what the keys mean.
 //
-// Start with DHT in kademlia.go. Announcements are in provide.go and sweep.go, their repetitions in again.go and
-// refill.go, lookups with a limited number of requests in lookup.go, and value records in value.go.
+// Start with DHT in kademlia.go. Announcements are in provide.go and sweep.go, their repetitions in again.go,
+// refill.go and repeats.go, lookups with a limited number of requests in lookup.go, and value records in value.go.
 package kademlia
 
 import (
@@ -12,15 +12,12 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/ipfs/go-datastore"
 	"github.com/ipfs/go-datastore/namespace"
-	dssync "github.com/ipfs/go-datastore/sync"
-	leveldb "github.com/ipfs/go-ds-leveldb"
 	dht "github.com/libp2p/go-libp2p-kad-dht"
 	"github.com/libp2p/go-libp2p-kad-dht/dual"
 	pb "github.com/libp2p/go-libp2p-kad-dht/pb"
@@ -30,10 +27,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
-	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
-	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
 // ProtocolPrefix is the beginning of both protocol IDs. It is set on each DHT separately, because
@@ -103,8 +98,9 @@ type DHT struct {
 	Dual    *dual.DHT
 	records datastore.Batching
 	addrs   *addrBook
-	sweep   *sweeper // nil unless Config.Role is Peer
-	own     ownKeys  // empty unless Config.Role is Server
+	sweep   *sweeper      // nil unless Config.Role is Peer
+	own     ownKeys       // empty unless Config.Role is Server
+	sent    recentDigests // see sendUnlessRepeated
 
 	joinOnce sync.Once
 	joined   chan struct{} // closed when the first peer enters a routing table
@@ -130,7 +126,7 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 	}
 	validators := record.NamespacedValidator{}
 	for ns, v := range c.Values {
-		validators[ns] = v
+		validators[ns] = &thriftyValidator{ValueValidator: v}
 	}
 	common := []dht.Option{
 		dht.Concurrency(lookupRequests),
@@ -180,35 +176,6 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 		}
 	}
 	return r, nil
-}
-
-// openOrReplaceStore opens the store for provider records, values and the state of the regular announcements (see
-// sweeper). kad-dht's default is a map that it scans completely on each miss, which is too slow for a server.
-// All data in the store can be recreated. So a store that can't be opened is moved aside and replaced. If the
-// disk is full, the records stay in memory until the next start.
-func (r *DHT) openOrReplaceStore() (datastore.Batching, error) {
-	inMemory := dssync.MutexWrap(datastore.NewMapDatastore())
-	if r.Dir == "" || r.Role == Visitor {
-		return inMemory, nil
-	}
-	dir := filepath.Join(r.Dir, "dht")
-	store, err := leveldb.NewDatastore(dir, nil)
-	if err == nil {
-		return store, nil
-	}
-	if errors.Is(err, errno.NoSpace) || errors.Is(err, errno.QuotaExceeded) { // the store itself is intact, so it is not replaced
-		r.Log.Warn("the disk is full: DHT records are kept in memory", "dir", dir, "err", err)
-		return inMemory, nil
-	}
-	r.Log.Warn("DHT store does not open, beginning a new one", "dir", dir, "err", err)
-	aside := dir + ".broken"
-	if err := errors.Join(osfile.RemoveAll(aside), osfile.Rename(dir, aside)); err != nil {
-		return nil, fmt.Errorf("put aside broken DHT store: %w", err)
-	}
-	if store, err = leveldb.NewDatastore(dir, nil); err != nil {
-		return nil, fmt.Errorf("open DHT store %s: %w", dir, err)
-	}
-	return store, nil
 }
 
 // mayEnterLANTable reports whether a peer may enter the LAN DHT's table. It must be connected over the local network

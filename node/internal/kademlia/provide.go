@@ -122,15 +122,18 @@ func ResetKeys(ctx context.Context, store *keystore.ResettableKeystore, keys ite
 // Provide announces a key in the DHTs given by reach; see node.Node.Provide for the details.
 func (r *DHT) Provide(ctx context.Context, key mh.Multihash, reach Reach) (sent int, err error) {
 	return r.sendToEachDHT(reach, func(d *dht.IpfsDHT) error {
-		if len(d.FilteredAddrs()) == 0 {
+		addrs := d.FilteredAddrs()
+		if len(addrs) == 0 {
 			return ErrNoAddress // servers silently drop a record without addresses
 		}
-		var early sync.WaitGroup
-		defer early.Wait()
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		early.Go(func() { r.sendToEntriesIfLate(ctx, d, key) })
-		return d.Provide(ctx, KeyCID(key), true)
+		return r.sendUnlessRepeated(ctx, d, string(key), addrs, func() error {
+			var early sync.WaitGroup
+			defer early.Wait()
+			ctx, cancel := context.WithCancel(ctx)
+			defer cancel()
+			early.Go(func() { r.sendToEntriesIfLate(ctx, d, key) })
+			return d.Provide(ctx, KeyCID(key), true)
+		})
 	})
 }
 

@@ -18,7 +18,9 @@ const valueAge = 31 * 24 * time.Hour
 
 // PutValue sends a value to the DHTs given by reach; see node.Node.PutValue for the details.
 func (r *DHT) PutValue(ctx context.Context, key string, value []byte, reach Reach) (sent int, err error) {
-	sent, err = r.sendToEachDHT(reach, func(d *dht.IpfsDHT) error { return d.PutValue(ctx, key, value) })
+	sent, err = r.sendToEachDHT(reach, func(d *dht.IpfsDHT) error {
+		return r.sendUnlessRepeated(ctx, d, key, value, func() error { return d.PutValue(ctx, key, value) })
+	})
 	if err != nil {
 		return 0, fmt.Errorf("put value: %w", err)
 	}

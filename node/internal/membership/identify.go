@@ -49,7 +49,7 @@ func findHandler(mux protocol.Switch, proto protocol.ID) (protocol.HandlerFunc, 
 func (g *Gate) answerOutsider(s network.Stream) error {
 	m := &pb.Identify{ObservedAddr: s.Conn().RemoteMultiaddr().Bytes(), AgentVersion: new("p2pshare")}
 	for _, proto := range g.host.Mux().Protocols() {
-		if g.admitsOutsiders(proto) {
+		if g.AdmitsOutsiders(proto) {
 			m.Protocols = append(m.Protocols, string(proto))
 		}
 	}

@@ -2,8 +2,6 @@ package membership
 
 import (
 	"errors"
-	"slices"
-	"strings"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -26,7 +24,7 @@ var harmlessProtocols = []protocol.ID{
 	"/libp2p/dcutr",            // hole punching
 }
 
-// AdmitOutsiders lets outsiders use protocols whose handlers check themselves what a peer may get.
+// AdmitOutsiders allows streams with outsiders, in both directions, for protocols that check themselves what a peer may get.
 func (g *Gate) AdmitOutsiders(protos ...protocol.ID) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -35,7 +33,8 @@ func (g *Gate) AdmitOutsiders(protos ...protocol.ID) {
 	}
 }
 
-func (g *Gate) admitsOutsiders(proto protocol.ID) bool {
+// AdmitsOutsiders reports whether outsiders may use a protocol.
+func (g *Gate) AdmitsOutsiders(proto protocol.ID) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.admitted[proto]
@@ -44,19 +43,12 @@ func (g *Gate) admitsOutsiders(proto protocol.ID) bool {
 // allowsStream reports whether a stream with p may use a protocol. It may wait for the handshake.
 func (g *Gate) allowsStream(p peer.ID, dir network.Direction, proto protocol.ID) bool {
 	switch {
-	case g.admitsOutsiders(proto), dir == network.DirOutbound && isRequestOfUser(proto):
+	case g.AdmitsOutsiders(proto), dir == network.DirOutbound && proto == circuit.ProtoIDv2Hop: // an outsider's link may name its relay
 		return true
 	case dir == network.DirOutbound && proto == identify.IDPush: // waiting would delay the updates for other peers
 		return g.Standing(p) == Member
 	}
 	return g.IsMember(p)
-}
-
-// isRequestOfUser reports whether this peer uses a protocol only with peers that its user has named, for example by a link.
-// The DHTs and libp2p's services choose among all connected peers.
-func isRequestOfUser(proto protocol.ID) bool {
-	parts := strings.Split(string(proto), "/")
-	return proto == circuit.ProtoIDv2Hop || len(parts) > 1 && parts[1] == "p2pshare" && !slices.Contains(parts, "kad")
 }
 
 // GuardStreams returns a resource manager that refuses the streams which outsiders must not have. libp2p reports the

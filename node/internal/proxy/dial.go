@@ -83,13 +83,24 @@ func (p *Proxy) Tunnel(ctx context.Context, d *net.Dialer, address string) (net.
 	}
 	c, err := request(ctx, toProxy, address)
 	if !stop() {
-		err = fmt.Errorf("has not connected to %s: %w", address, ctx.Err())
+		err = unansweredError{address, ctx.Err()}
 	}
 	if err != nil {
 		toProxy.Close()
 		return nil, &Error{p.String(), err}
 	}
 	return c, nil
+}
+
+// unansweredError is the error of a request whose context has ended.
+type unansweredError struct {
+	address string
+	cause   error
+}
+
+func (e unansweredError) Unwrap() error { return e.cause }
+func (e unansweredError) Error() string {
+	return "has not connected to " + e.address + " in time: that machine may be off, or the proxy's URL has the wrong scheme"
 }
 
 func withoutAddresses(err error) error {
@@ -161,7 +172,7 @@ func (p *Proxy) requestByHTTP(_ context.Context, c net.Conn, address string) (ne
 	case status == 407 || status == 401:
 		return nil, errPassword
 	case status == 403:
-		return nil, fmt.Errorf("forbids connections to %s; many proxies allow only port 443", address)
+		return nil, fmt.Errorf("forbids connections to %s; many proxies allow only port 443, where a bootstrap peer can listen with --listen 443", address)
 	case status/100 != 2:
 		return nil, fmt.Errorf("can't connect to %s: it answers with status %d", address, status)
 	}

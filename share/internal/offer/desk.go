@@ -73,10 +73,10 @@ func Open(cfg Config) (*Desk, error) {
 // Serve registers the handlers for offers and for codes. A node with node.RoleVisitor accepts no offers,
 // because it is online only for a moment. Call Serve before the node runs.
 func (d *Desk) Serve() {
+	d.cfg.Node.AdmitOutsiders(Protocol, CodeProtocol)
 	if d.cfg.Node.Role() == node.RoleVisitor {
 		return
 	}
-	d.cfg.Node.AdmitOutsiders(Protocol, CodeProtocol)
 	d.cfg.Node.Handle(Protocol, node.HandlerConfig{}, d.serveOffers)
 	d.cfg.Node.Handle(CodeProtocol, node.HandlerConfig{PerPeer: 4, Total: 64}, d.serveCode)
 }

@@ -200,7 +200,7 @@ func (s *search) notFoundError(w names.What) error {
 	case w.Prefix != "" && len(s.newest) > 0:
 		return fmt.Errorf("%s: %d publishers use this name, but no ID begins with this prefix: %w", what, len(s.newest), report.ErrNotFound)
 	}
-	if denied { // the silence of others does not matter
+	if denied && s.absent.Excluded == nil { // the silence of others does not matter
 		return fmt.Errorf("%s: %w: %w", what, ErrNotPublished, report.ErrNotFound)
 	}
 	return fmt.Errorf("%s: %w", what, report.NotFound(report.Searched(s.resolver.Node, r), s.absent, r.Unanswered))

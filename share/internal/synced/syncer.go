@@ -72,8 +72,8 @@ func Open(c Config) (*Syncer, error) {
 			}
 		}
 	}
+	c.Node.AdmitOutsiders(Protocol)
 	if c.Node.Role() != node.RoleVisitor {
-		c.Node.AdmitOutsiders(Protocol)
 		c.Node.Handle(Protocol, node.HandlerConfig{PerPeer: 256}, s.serveStream)
 	}
 	return s, nil
