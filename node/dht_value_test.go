@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ipfs/go-datastore"
+	"github.com/ipfs/go-datastore/query"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/testset"
 )
@@ -91,4 +93,41 @@ func TestNoValuesWithoutADHT(t *testing.T) {
 			t.Error("a value, alone in the DHT")
 		}
 	})
+}
+
+func TestRecordIsRepeatedOnlyOverANewConnection(t *testing.T) {
+	t.Parallel()
+	values := map[string]ValueValidator{"test": longest{}}
+	server, _ := start(t, Config{Role: RoleHelper, Values: values})
+	client, _ := start(t, Config{Role: RoleVisitor, Bootstrap: []peer.AddrInfo{server.AddrInfo()}, Values: values})
+	if !client.WaitDHT(t.Context()) {
+		t.Fatal("the client did not enter the DHT")
+	}
+	// putAndDelete reports whether the value has reached the server's store, and removes it from there.
+	putAndDelete := func() (arrived bool) {
+		if _, err := client.PutValue(t.Context(), "/test/key", []byte("value"), ReachAll); err != nil {
+			t.Fatal(err)
+		}
+		stored, err := server.dht.Store().Query(t.Context(), query.Query{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		entries, _ := stored.Rest()
+		for _, e := range entries {
+			if bytes.Contains(e.Value, []byte("/test/key")) {
+				arrived = server.dht.Store().Delete(t.Context(), datastore.NewKey(e.Key)) == nil
+			}
+		}
+		return arrived
+	}
+	if !putAndDelete() {
+		t.Fatal("the value has not arrived")
+	}
+	if putAndDelete() && putAndDelete() { // the first put may have been too slow to count
+		t.Error("the value is sent again and again")
+	}
+	client.host.Network().ClosePeer(server.ID())
+	if err := client.Connect(t.Context(), server.AddrInfo()); err != nil || !putAndDelete() {
+		t.Errorf("the value is not sent to a server that may have restarted: %v", err)
+	}
 }

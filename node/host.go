@@ -111,6 +111,8 @@ func (n *Node) reachabilityOptions() []libp2p.Option {
 		return []libp2p.Option{
 			libp2p.ForceReachabilityPublic(),
 			libp2p.EnableNATService(),
+			// By default only 30 peers a minute are tested. The others would ask again every two seconds, for ever.
+			libp2p.AutoNATServiceRateLimit(limitsForRole(RoleHelper).connsLow, 3, time.Minute),
 			libp2p.EnableAutoNATv2(),
 		}
 	}

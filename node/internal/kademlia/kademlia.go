@@ -101,6 +101,7 @@ type DHT struct {
 	sweep   *sweeper      // nil unless Config.Role is Peer
 	own     ownKeys       // empty unless Config.Role is Server
 	sent    recentDigests // see sendUnlessRepeated
+	lookups recentDigests // the servers that its last lookup has found
 
 	joinOnce sync.Once
 	joined   chan struct{} // closed when the first peer enters a routing table

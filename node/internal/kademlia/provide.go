@@ -10,6 +10,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 	dht "github.com/libp2p/go-libp2p-kad-dht"
+	pb "github.com/libp2p/go-libp2p-kad-dht/pb"
 	"github.com/libp2p/go-libp2p-kad-dht/provider/keystore"
 	kb "github.com/libp2p/go-libp2p-kbucket"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -126,15 +127,22 @@ func (r *DHT) Provide(ctx context.Context, key mh.Multihash, reach Reach) (sent 
 		if len(addrs) == 0 {
 			return ErrNoAddress // servers silently drop a record without addresses
 		}
-		return r.sendUnlessRepeated(ctx, d, string(key), addrs, func() error {
-			var early sync.WaitGroup
-			defer early.Wait()
-			ctx, cancel := context.WithCancel(ctx)
-			defer cancel()
-			early.Go(func() { r.sendToEntriesIfLate(ctx, d, key) })
-			return d.Provide(ctx, KeyCID(key), true)
+		return r.sendUnlessRepeated(ctx, d, outgoingRecord{key: string(key), content: addrs,
+			lookUpAndSend: func() error { return r.lookUpAndProvide(ctx, d, key) },
+			sendTo: func(m *pb.ProtocolMessenger, p peer.ID) error {
+				return m.PutProviderAddrs(ctx, p, key, peer.AddrInfo{ID: r.Host.ID(), Addrs: addrs})
+			},
 		})
 	})
+}
+
+func (r *DHT) lookUpAndProvide(ctx context.Context, d *dht.IpfsDHT, key mh.Multihash) error {
+	var early sync.WaitGroup
+	defer early.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	early.Go(func() { r.sendToEntriesIfLate(ctx, d, key) })
+	return d.Provide(ctx, KeyCID(key), true)
 }
 
 // sendToEntriesIfLate sends a record to the bootstrap peers among the closest servers, unless ctx ends within

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	dht "github.com/libp2p/go-libp2p-kad-dht"
+	pb "github.com/libp2p/go-libp2p-kad-dht/pb"
+	record "github.com/libp2p/go-libp2p-record"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 )
 
@@ -19,7 +22,12 @@ const valueAge = 31 * 24 * time.Hour
 // PutValue sends a value to the DHTs given by reach; see node.Node.PutValue for the details.
 func (r *DHT) PutValue(ctx context.Context, key string, value []byte, reach Reach) (sent int, err error) {
 	sent, err = r.sendToEachDHT(reach, func(d *dht.IpfsDHT) error {
-		return r.sendUnlessRepeated(ctx, d, key, value, func() error { return d.PutValue(ctx, key, value) })
+		return r.sendUnlessRepeated(ctx, d, outgoingRecord{key: key, content: value,
+			lookUpAndSend: func() error { return d.PutValue(ctx, key, value) },
+			sendTo: func(m *pb.ProtocolMessenger, p peer.ID) error {
+				return m.PutValue(ctx, p, record.MakePutRecord(key, value))
+			},
+		})
 	})
 	if err != nil {
 		return 0, fmt.Errorf("put value: %w", err)
