@@ -37,7 +37,8 @@ type circuit struct {
 	terms    circuitLimits
 	from, to circuitEnd
 	free     func()
-	carried  atomic.Int64 // bytes in both directions
+	carried  atomic.Int64              // bytes in both directions
+	used     atomic.Pointer[time.Time] // when it last carried more than a keep-alive; set by run
 }
 
 type circuitEnd struct {
@@ -52,7 +53,7 @@ func (r *Relay) openCircuit(ctx context.Context, s network.Stream, from asker, a
 	if err != nil {
 		return nil, pb.Status_MALFORMED_MESSAGE
 	}
-	status := r.admitCircuit(from.id, info.ID)
+	status := r.awaitAdmission(ctx, from.id, info.ID)
 	if status != pb.Status_OK {
 		return nil, status
 	}
@@ -72,7 +73,7 @@ func (r *Relay) admitCircuit(from, to peer.ID) pb.Status {
 	switch {
 	case !r.slots.hasSlot(to, time.Now()):
 		return pb.Status_NO_RESERVATION
-	case r.circuits[from] >= circuitsMax || r.circuits[to] >= circuitsMax:
+	case r.circuits[to] >= circuitsMax || !r.makeRoomForCircuit(from):
 		return pb.Status_RESOURCE_LIMIT_EXCEEDED
 	}
 	for _, p := range []peer.ID{from, to} {
@@ -163,6 +164,7 @@ func (c *circuit) run(ctx context.Context) error {
 	}()
 	ctx, cancel := context.WithTimeout(ctx, c.terms.lasts)
 	defer cancel()
+	defer c.relay.trackCircuit(c, cancel)()
 	stop := context.AfterFunc(ctx, c.resetStreams)
 	var idle, back sync.WaitGroup
 	idle.Go(func() { c.endWhenIdle(ctx) })
@@ -203,6 +205,9 @@ func (c *circuit) copyData(ctx context.Context, to, from circuitEnd) {
 			piece = min(piece, c.relay.pacer.Piece())
 		}
 		n, err := from.stream.Read(buf[:piece])
+		if n > keepAliveMax {
+			c.used.Store(new(time.Now()))
+		}
 		if n > 0 {
 			left -= int64(n)
 			c.relay.pacer.Wait(ctx.Done(), flow, string(to.id), n)

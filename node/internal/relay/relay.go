@@ -77,15 +77,16 @@ type Relay struct {
 	watch  *network.NotifyBundle
 
 	mu       sync.Mutex
-	slots    slots                  // guarded by mu
-	circuits limit.Counter[peer.ID] // guarded by mu: number of circuits of each peer
-	carrying networkQuota           // guarded by mu: counts the circuits that carry content
+	slots    slots                           // guarded by mu
+	circuits limit.Counter[peer.ID]          // guarded by mu: number of circuits of each peer
+	running  map[*circuit]context.CancelFunc // guarded by mu: see trackCircuit
+	carrying networkQuota                    // guarded by mu: counts the circuits that carry content
 }
 
 // New returns a relay on h. The caller must pass each inbound stream of the protocol to Serve, and finally
 // call Close.
 func New(h host.Host, c Config) *Relay {
-	r := &Relay{host: h, config: c, days: dailyTraffic{most: c.Daily}, slots: newSlots(), carrying: newNetworkQuota(maxContentCircuits(c.Rate))}
+	r := &Relay{host: h, config: c, days: dailyTraffic{most: c.Daily}, slots: newSlots(), running: map[*circuit]context.CancelFunc{}, carrying: newNetworkQuota(maxContentCircuits(c.Rate))}
 	r.pacer.SetRate(c.Rate)
 	r.watch = &network.NotifyBundle{DisconnectedF: r.onDisconnect}
 	h.Network().Notify(r.watch)
@@ -193,7 +194,7 @@ func (r *Relay) endReservation(p peer.ID) {
 const (
 	// StreamsPerPeer and Streams limit the streams to a relay, from one peer and in total. A peer needs one
 	// for each circuit, and some for reservations.
-	StreamsPerPeer = circuitsMax + 8
+	StreamsPerPeer = circuitsMax + circuitsEnding + 8
 	Streams        = 4096
 )
 
