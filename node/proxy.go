@@ -10,7 +10,8 @@ type (
 	// Proxy is a SOCKS5 or HTTP proxy for connections to the internet; see Config.Proxy. Its method String returns its
 	// URL without the password, and Covers reports whether it is used for a host.
 	Proxy = proxy.Proxy
-	// ProxyError is the reason why a connection through a Proxy could not be opened.
+	// ProxyError is the reason why a connection through a Proxy could not be opened. Its field Proxy is the URL without
+	// the password, and Err is the cause.
 	ProxyError = proxy.Error
 )
 

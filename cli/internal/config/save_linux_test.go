@@ -37,7 +37,7 @@ func TestMountedConfigIsSaved(t *testing.T) {
 	defer syscall.Unmount(path, 0)
 	err := Save(path, map[string]any{"ipfs": true})
 	got, _ := os.ReadFile(outside)
-	if beside, _ := os.ReadDir(filepath.Dir(path)); err != nil || string(got) != "ipfs = true\n" || len(beside) != 1 {
+	if beside, _ := os.ReadDir(filepath.Dir(path)); err != nil || string(got) != "ipfs = true\n" || len(beside) != 2 { // the file and its lock
 		t.Errorf("the file is %q, %v, and its directory has %v", got, err, beside)
 	}
 }
