@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"io"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,8 +28,10 @@ const (
 	// refillBatch records are sent, followed by refillPause: at most 500 a second, which is 1 to 2 Mbit/s.
 	refillBatch = 500
 	refillPause = time.Second
-	// refillWait is how long a server may take to confirm a batch.
-	refillWait = time.Minute
+	// A server must confirm the next confirmEvery records within refillWait. A limit for the whole batch would be missed by
+	// all of a thousand peers that send at once, and they would all begin again with the same records.
+	confirmEvery = 10
+	refillWait   = time.Minute
 )
 
 // Refill sends the server p the records of all keys of KeepProviding for which it is one of the closest servers. It does
@@ -93,35 +96,61 @@ func (r *DHT) sendRecords(ctx context.Context, d *dht.IpfsDHT, p peer.ID, keys [
 	if len(self.Addrs) == 0 {
 		return ErrNoAddress
 	}
-	ctx, cancel := patience.WithTimeout(ctx, refillWait)
+	opening, cancel := patience.WithTimeout(ctx, refillWait)
 	defer cancel()
 	proto := protocolWAN
 	if d == r.Dual.LAN {
 		proto = protocolLAN
 	}
-	s, err := r.Host.NewStream(network.WithNoDial(ctx, "refill"), p, proto)
+	s, err := r.Host.NewStream(network.WithNoDial(opening, "refill"), p, proto)
 	if err != nil {
 		return err
 	}
-	defer s.Reset()
-	defer context.AfterFunc(ctx, func() { s.Reset() })()
-	out := bufio.NewWriter(s)
-	record := pb.NewMessage(pb.Message_ADD_PROVIDER, nil, 0)
-	record.ProviderPeers = pb.RawPeerInfosToPBPeers([]peer.AddrInfo{self})
-	for _, record.Key = range keys {
-		if err := writeKadMessage(out, record); err != nil {
+	return sendWhileConfirmed(ctx, s, func() { s.Reset() }, self, keys)
+}
+
+// sendWhileConfirmed writes the records of self to s, for as long as the server makes progress. It calls abort, which must
+// end all reads and writes of s, at the latest when it returns.
+func sendWhileConfirmed(ctx context.Context, s io.ReadWriter, abort func(), self peer.AddrInfo, keys []mh.Multihash) error {
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	defer abort()
+	writing.Go(func() {
+		if writeRecords(s, self, keys) != nil {
+			abort()
+		}
+	})
+	in := bufio.NewReader(s)
+	for range slices.Chunk(keys, confirmEvery) {
+		wait, cancel := patience.WithTimeout(ctx, refillWait)
+		stop := context.AfterFunc(wait, abort)
+		_, err := readKadMessage(in)
+		stop()
+		cancel()
+		if err != nil {
 			return err
 		}
 	}
-	// Records have no answer, but a server handles the messages of a stream in order.
-	if err := writeKadMessage(out, pb.NewMessage(pb.Message_PING, nil, 0)); err != nil {
-		return err
+	return nil
+}
+
+// writeRecords writes a ping after every confirmEvery records. Records have no answer, but a server handles the messages of a
+// stream in order.
+func writeRecords(w io.Writer, self peer.AddrInfo, keys []mh.Multihash) error {
+	out := bufio.NewWriter(w)
+	record := pb.NewMessage(pb.Message_ADD_PROVIDER, nil, 0)
+	record.ProviderPeers = pb.RawPeerInfosToPBPeers([]peer.AddrInfo{self})
+	for some := range slices.Chunk(keys, confirmEvery) {
+		for _, record.Key = range some {
+			if err := writeKadMessage(out, record); err != nil {
+				return err
+			}
+		}
+		if err := writeKadMessage(out, pb.NewMessage(pb.Message_PING, nil, 0)); err != nil {
+			return err
+		}
 	}
-	if err := out.Flush(); err != nil {
-		return err
-	}
-	_, err = readKadMessage(bufio.NewReader(s))
-	return err
+	return out.Flush()
 }
 
 // refills has the running calls of sendAllRecords. The zero value is ready.
