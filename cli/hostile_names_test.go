@@ -76,6 +76,7 @@ var nameUses = []nameUse{
 	{"follow --stop %", "2 3", "3"}, {"follow %/x dir", "2", "2"},
 	{"sync ./no/%-", "1 2 3", "1 2 3"}, {"sync % dir", "2", "2"}, {"sync --stop %x", "2 3", "3"}, {"sync --restore %x", "2 3", "3"}, {"sync --remove % dir", "2 3", "3"},
 	{"inbox accept %", "2 3", "3"}, {"inbox decline %", "2 3", "3"}, {"inbox end %", "2 3", "3"},
+	{"config set % 1", "2", "2"}, {"config set max_up x%", "2", "2"}, {"config unset %", "2", "2"}, {"config help %", "2", "2"}, {"service install --print %", "2", "2"},
 	{"config %", "2", "2"}, {"man %", "2", "2"}, {"completion %", "2", "2"}, {"help %", "2", "2"}, {"group help %", "2", "2"}, {"service help %", "2", "2"}, {"inbox help %", "2", "2"}, {"transfers help %", "2", "2"}, {"lan --probe %-", "2", "2"},
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/kademlia"
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/relay"
 )
 
@@ -97,7 +96,7 @@ func TestOnlyMembersUseAClosedNetwork(t *testing.T) {
 				if !isServed(t, client, server.ID(), forOutsiders) {
 					t.Errorf("%v: the protocol for outsiders is refused", want)
 				}
-				if got := slices.ContainsFunc(client.host.Peerstore().Addrs(server.ID()), netaddr.Relayed); got != isMember {
+				if got := slices.ContainsFunc(client.host.Peerstore().Addrs(server.ID()), throughRelay.Equal); got != isMember {
 					t.Errorf("%v: it has learnt the address of another member: %v", want, got)
 				}
 				if _, err := server.host.NewStream(t.Context(), client.ID(), kademlia.Protocols[1]); (err == nil) != isMember {

@@ -123,7 +123,8 @@ func TestRecordIsRepeatedOnlyOverANewConnection(t *testing.T) {
 	if !putAndDelete() {
 		t.Fatal("the value has not arrived")
 	}
-	if putAndDelete() && putAndDelete() { // the first put may have been too slow to count
+	putAndDelete() // the first put may have been too slow to count
+	if putAndDelete() {
 		t.Error("the value is sent again and again")
 	}
 	client.host.Network().ClosePeer(server.ID())

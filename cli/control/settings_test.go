@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/folder"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/control/localfiles"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/seal"
@@ -32,6 +33,10 @@ type desk struct{ calls chan string }
 func (d desk) Read() (*Settings, error) { return &Settings{}, nil }
 
 func (d desk) Save(SettingsRequest) error { return d.record("save") }
+
+func (d desk) tryNetwork(_ context.Context, line string) (JoinAttempt, error) {
+	return JoinAttempt{Silent: &fault.Error{Message: "no answer"}, Save: func() error { return d.record("join " + line) }}, nil
+}
 
 func (d desk) showFile(_ context.Context, path string) error { return d.record("show " + path) }
 
@@ -109,6 +114,11 @@ func (l *live) settings(t *testing.T) {
 	}
 	askAnn[Settings](l, pathSettings, 200, SettingsRequest{Folder: &old, Language: new(""), MaxUp: new(int64(0))})
 	l.ann.wantCall(t, "save")
+	askAnn[NetworkSaved](l, pathNetwork, 200, JoinRequest{Line: "tried.example:4001", TryOnly: true})
+	if saved := askAnn[NetworkSaved](l, pathNetwork, 200, JoinRequest{Line: "saved.example:4001"}); saved.Problem == nil {
+		t.Error("the answer hides that the server is silent")
+	}
+	l.ann.wantCall(t, "join saved.example:4001")
 	for path, call := range map[string]string{pathRestart: "stop true", pathQuit: "stop false"} {
 		askAnn[struct{}](l, path, 200, StopRequest{})
 		l.ann.wantCall(t, call)
