@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/synced"
+	"github.com/p2pshare/p2pshare/share/internal/synced/requests"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -32,6 +33,8 @@ type SyncOptions struct {
 	Peers []peer.AddrInfo
 	// SearchMax is how long JoinSync searches for the device that has made the code; 0: until its context ends.
 	SearchMax time.Duration
+	// Only has paths in the folder. If it has any, JoinSync downloads nothing else; see Library.FetchSynced.
+	Only []string
 	// Parent is the absolute path of the directory in which JoinSync makes a new folder if it is given none.
 	Parent string
 }
@@ -80,6 +83,10 @@ func (l *Library) Sync(ctx context.Context, dir string, o SyncOptions) (Synced, 
 // is still valid.
 func (l *Library) JoinSync(ctx context.Context, code names.Code, dir string, o SyncOptions) (Synced, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) (Synced, error) {
+		only, err := requests.ParseOnly(o.Only)
+		if err != nil {
+			return Synced{}, err
+		}
 		if dir != "" {
 			dir = resolveLinks(filepath.Clean(dir))
 			if _, notSynced := l.syncer.Describe(dir); notSynced != nil { // the user need not wait for the search to learn this
@@ -95,7 +102,7 @@ func (l *Library) JoinSync(ctx context.Context, code names.Code, dir string, o S
 		if o.Progress != nil { // the search has ended
 			o.Progress(report.Progress{Phase: report.PhaseDialling})
 		}
-		dir, err := l.syncer.Join(ctx, found, dir, resolveLinks(filepath.Clean(o.Parent)), o.Exclude)
+		dir, err := l.syncer.Join(ctx, found, dir, resolveLinks(filepath.Clean(o.Parent)), o.Exclude, only)
 		if err != nil {
 			l.offers.Refuse(ctx, found) // let another peer use the code
 			return Synced{}, err

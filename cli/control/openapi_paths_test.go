@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
+	"github.com/p2pshare/p2pshare/cli/control/syncfiles"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -202,12 +203,28 @@ var describedOperations = map[string]describedOperation{
 		params: []object{needed(query("dir", "string", "absolute path of the local directory"))}, body: FollowRequest{}, answer: FollowedDir{}, lines: []any{FollowedDir{}}},
 	"GET " + pathFollow: {id: "listFollowed", tag: "transfers", about: "List the followed directories.",
 		answer: listAnswer{"FollowedList"}, lines: []any{FollowedDir{}}},
-	"POST " + pathSync: {id: "sync", tag: "transfers", about: "Begin to sync a folder or invite one more device, join a folder with a code, answer its question, or remove a device. The answer comes when the folder is up to date, waits or asks, or earlier if detached is true.",
+	"POST " + pathSync: {id: "sync", tag: "transfers", about: "Begin to sync a folder or invite one more device, join a folder with a code, answer its question, pause or resume it, or remove a device. The answer comes when the folder is up to date, waits or asks, or earlier if detached is true.",
 		body: SyncRequest{}, answer: SyncedDir{}, lines: []any{api.Progress{}, api.Note{}, SyncedDir{}}},
 	"DELETE " + pathSync: {id: "stopSync", tag: "transfers", about: "Stop syncing a folder on this device, and keep its files.",
 		params: []object{needed(query("dir", "string", "absolute path of the folder"))}, body: SyncRequest{}, answer: SyncedDir{}, lines: []any{SyncedDir{}}},
 	"GET " + pathSync: {id: "listSynced", tag: "transfers", about: "List the synced folders.",
 		answer: listAnswer{"SyncedList"}, lines: []any{SyncedDir{}}},
+	"GET " + syncfiles.PathHistory: {id: "listSyncSteps", tag: "transfers", about: "List the changes of a synced folder by steps, the newest first.",
+		params: []object{syncedPath}, answer: listAnswer{"SyncStepList"}, lines: []any{share.SyncStep{}}},
+	"POST " + syncfiles.PathUndo: {id: "undoSync", tag: "transfers", about: "Undo a step, or all changes since a time, on all devices.",
+		body: syncfiles.UndoRequest{}, answer: syncfiles.SyncOutcome{}, lines: []any{api.Progress{}, syncfiles.SyncOutcome{}}},
+	"GET " + syncfiles.PathConflicts: {id: "listSyncConflicts", tag: "transfers", about: "List the files that have conflict copies, with their versions.",
+		params: []object{syncedPath}, answer: listAnswer{"SyncConflictList"}, lines: []any{syncfiles.ComparedConflict{}}},
+	"POST " + syncfiles.PathKeep: {id: "keepSynced", tag: "transfers", about: "Settle conflicts on all devices. The other versions become old versions.",
+		body: syncfiles.KeepRequest{}, answer: syncfiles.SyncOutcome{}, lines: []any{api.Progress{}, syncfiles.SyncOutcome{}}},
+	"GET " + syncfiles.PathEntries: {id: "listSyncEntries", tag: "transfers", about: "List a directory of a synced folder, including what only other devices have.",
+		params: []object{syncedPath}, answer: listAnswer{"SyncEntryList"}, lines: []any{share.SyncEntry{}}},
+	"POST " + syncfiles.PathFetch: {id: "fetchSynced", tag: "transfers", about: "Download a part of a synced folder, and keep it on this device.",
+		body: syncfiles.FetchRequest{}, answer: syncfiles.SyncOutcome{}, lines: []any{api.Progress{}, syncfiles.SyncOutcome{}}},
+	"POST " + syncfiles.PathFree: {id: "freeSynced", tag: "transfers", about: "Delete a part of a synced folder on this device only, as far as another device verifies its copies.",
+		body: syncfiles.FreeRequest{}, answer: syncfiles.SyncOutcome{}, lines: []any{api.Progress{}, syncfiles.SyncOutcome{}}},
+	"GET " + syncfiles.PathSole: {id: "countSoleFiles", tag: "transfers", about: "Count the files that a synced folder may lose with a device. Ask before stopping or removing it.",
+		params: []object{syncedPath, query("device", "string", "its name or peer ID; left out: this device")}, answer: syncfiles.SoleFiles{}},
 	"GET " + pathNames: {id: "listNames", tag: "peer", about: "List the trust book.", answer: listAnswer{"NameList"}, lines: []any{TrustEntry{}}},
 	"POST " + pathNames + "/{op}": {id: "changeNames", tag: "peer", about: "Change the trust book.",
 		params: operations("trust", "untrust", "forget", "block", "unblock"), body: NamesRequest{}, answer: NamesChanged{}, lines: []any{NamesChanged{}}},
@@ -338,3 +355,5 @@ func sortedValues[T any](m map[string]T) (all []T) {
 	}
 	return all
 }
+
+var syncedPath = needed(query("path", "string", "absolute path of a synced folder, or of anything in it"))

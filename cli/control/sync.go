@@ -12,8 +12,8 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-// SyncRequest is the body of POST /sync and DELETE /sync. In POST, at most one of the fields code, answer and remove may be
-// set. Without them, the request begins to sync dir, or invites one more device.
+// SyncRequest is the body of POST /sync and DELETE /sync. In POST, at most one of the fields code, answer, remove, pause and
+// resume may be set. Without them, the request begins to sync dir, or invites one more device.
 type SyncRequest struct {
 	// absolute path of the folder on this device. With a code it need not exist, and if it is left out, a new directory in the
 	// folder of this peer is used.
@@ -28,6 +28,11 @@ type SyncRequest struct {
 	// In any state, dismiss clears the list of lost files.
 	Answer string `json:"answer,omitempty"`
 	Remove string `json:"remove,omitempty"` // name or peer ID of a device to remove from the folder
+
+	Only     []string `json:"only,omitempty"`    // with a code: download nothing but these paths in the folder
+	Pause    bool     `json:"pause,omitempty"`   // true: pause the folder
+	PauseFor float64  `json:"pause_s,omitempty"` // with pause: its length in seconds; 0: until a request with resume
+	Resume   bool     `json:"resume,omitempty"`  // true: end the pause
 }
 
 // SyncedDir reports the state of a synced folder. It is the last event of POST /sync, and the event of DELETE /sync.
@@ -94,11 +99,14 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 	if req.Remove != "" {
 		return s.removeSyncedDevice(r.Context(), req)
 	}
+	if req.Pause || req.Resume {
+		return s.setSyncPause(req)
+	}
 	if s.cfg.Service < api.ServiceServing {
 		return nil, fault.Errorf(fault.Refused, "this peer runs for one command only, and syncs nothing").WithHint("start p2pshare daemon")
 	}
 	api.DescribeTask(r.Context(), "syncing a folder", req.Code == "" && req.Answer == "") // a code and an answer work only once
-	o := share.SyncOptions{Exclude: req.Exclude, Detached: req.Detached, Expire: time.Duration(req.Expire * float64(time.Second)), Progress: out.Progress}
+	o := share.SyncOptions{Exclude: req.Exclude, Only: req.Only, Detached: req.Detached, Expire: time.Duration(req.Expire * float64(time.Second)), Progress: out.Progress}
 	var f share.Synced
 	var err error
 	switch {
@@ -108,7 +116,7 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 		out.Begin(api.ContentTypeLines)
 		f, err = s.cfg.Library.AnswerSync(r.Context(), req.Dir, share.SyncAnswer(req.Answer), o)
 		if e := fault.Of(err); e != nil && e.Key == "sync.no_question" && req.Answer == string(share.SyncRestore) {
-			err = e.WithHint("to get an old version back, copy it from %s in this folder on one of the other devices", oldVersionsDir)
+			err = e.WithHint("p2pshare sync --undo FILE brings a deleted or overwritten file back, and p2pshare sync --history DIR lists the changes")
 		}
 	default:
 		out.Begin(api.ContentTypeLines)
@@ -124,10 +132,14 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 }
 
 func (req SyncRequest) checkFields() error {
-	actions := slices.DeleteFunc([]string{req.Code, req.Answer, req.Remove}, func(text string) bool { return text == "" })
+	actions := slices.DeleteFunc([]bool{req.Code != "", req.Answer != "", req.Remove != "", req.Pause, req.Resume}, func(set bool) bool { return !set })
 	switch answer := share.SyncAnswer(req.Answer); {
 	case len(actions) > 1:
-		return fault.Errorf(fault.Usage, "code, answer and remove exclude each other")
+		return fault.Errorf(fault.Usage, "code, answer, remove, pause and resume exclude each other")
+	case len(req.Only) > 0 && req.Code == "" || req.PauseFor != 0 && !req.Pause:
+		return fault.Errorf(fault.Usage, "only needs code, and pause_s needs pause")
+	case req.PauseFor != 0 && (req.PauseFor < 1 || req.PauseFor > api.TimeoutMax.Seconds()):
+		return fault.Errorf(fault.Usage, "a pause lasts for a second to a year")
 	case answer != "" && answer != share.SyncAccept && answer != share.SyncRestore && answer != share.SyncDismiss:
 		return fault.Errorf(fault.Usage, "answer must be %q, %q or %q", share.SyncAccept, share.SyncRestore, share.SyncDismiss)
 	case req.Expire != 0 && (req.Expire < 1 || req.Expire > api.TimeoutMax.Seconds()):
@@ -159,6 +171,19 @@ func (s *Server) joinSyncedFolder(ctx context.Context, req SyncRequest, o share.
 		return err
 	})
 	return f, err
+}
+
+func (s *Server) setSyncPause(req SyncRequest) (_ api.Event, err error) {
+	var f share.Synced
+	if req.Pause {
+		f, err = s.cfg.Library.PauseSync(req.Dir, time.Duration(req.PauseFor*float64(time.Second)))
+	} else {
+		f, err = s.cfg.Library.ResumeSync(req.Dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.describeSynced(f), nil
 }
 
 func (s *Server) removeSyncedDevice(ctx context.Context, req SyncRequest) (api.Event, error) {

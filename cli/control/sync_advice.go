@@ -73,6 +73,8 @@ func (d *SyncedDir) Remedy(dir string) string {
 			text += "; if you have moved the folder, run p2pshare sync NEWPATH"
 		}
 		return text
+	case d.Paused:
+		return "p2pshare sync --resume " + dir + " continues"
 	case d.IsIdle():
 		return "p2pshare daemon syncs it, and p2pshare service install starts the daemon automatically"
 	case d.NamesRemedy():
@@ -91,6 +93,11 @@ func (d *SyncedDir) Remedy(dir string) string {
 		return "leave this device and the others on, because it is tried again automatically"
 	}
 	return "remove the cause, and syncing continues automatically"
+}
+
+// ConflictRemedy returns what the user can do about conflicts. dir stands for the folder in commands.
+func ConflictRemedy(dir string) string {
+	return "p2pshare sync --conflicts " + dir + " shows the versions, and --keep chooses one"
 }
 
 // KeptRemedy is what the user can do about the kept files of a folder.
@@ -165,7 +172,7 @@ func (d *SyncedDir) examineDevice(device share.SyncedDevice, now time.Time) []Fi
 		return []Finding{d.newFinding(Warn, "doctor.sync_device_asks", share.Values{"device": device.Name}, DeviceTrouble(device), askThere)}
 	case device.Waits:
 		return []Finding{d.newFinding(Warn, "doctor.sync_device_waits", share.Values{"device": device.Name}, DeviceTrouble(device), askThere)}
-	case !d.IsIdle() && !device.Online && !device.Seen.IsZero() && absent > absentAfter:
+	case !d.IsIdle() && !d.Paused && !device.Paused && !device.Online && !device.Seen.IsZero() && absent > absentAfter:
 		days := int(absent / (24 * time.Hour))
 		return []Finding{d.newFinding(Warn, "doctor.sync_absent", share.Values{"device": device.Name, "n": days},
 			fmt.Sprintf("%s has not been here for %d days", device.Name, days), "remove it if it is gone: p2pshare sync --remove DEVICE DIR")}
@@ -184,8 +191,7 @@ func (d *SyncedDir) examineFiles() (findings []Finding) {
 			fmt.Sprintf("files that are not synced: %d; %s: %s", n, first.Path, first.Why), "p2pshare sync lists them with their causes")
 	}
 	if d.Copies > 0 {
-		warn("doctor.sync_copies", share.Values{"n": d.Copies}, fmt.Sprintf("conflict copies: %d", d.Copies),
-			"p2pshare sync lists them: compare each with its original, and delete the version that you do not need")
+		warn("doctor.sync_copies", share.Values{"n": d.Copies}, fmt.Sprintf("conflict copies: %d", d.Copies), ConflictRemedy("DIR"))
 	}
 	if d.Kept > 0 {
 		warn("doctor.sync_kept", share.Values{"n": d.Kept}, fmt.Sprintf("files kept in %s: %d", oldVersionsDir, d.Kept), "p2pshare sync lists them; "+KeptRemedy)

@@ -2,6 +2,7 @@ package control
 
 import (
 	"errors"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
+	"github.com/p2pshare/p2pshare/cli/control/syncfiles"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -61,9 +63,10 @@ func (l *live) syncing(t *testing.T) {
 	if d := must(l.client.Sync(ctx, SyncRequest{Dir: joined.Dir, Answer: "restore"}, none))(t); d.Files != 1 {
 		t.Errorf("the restored folder is %+v", d)
 	}
-	if _, err := l.his.Sync(ctx, SyncRequest{Dir: notes, Answer: "restore"}, none); err == nil || !strings.Contains(fault.Of(err).Hint, ".p2pshare-old") {
-		t.Errorf("restore without a question: %+v, want a hint at the old versions", fault.Of(err))
+	if _, err := l.his.Sync(ctx, SyncRequest{Dir: notes, Answer: "restore"}, none); err == nil || !strings.Contains(fault.Of(err).Hint, "--undo") {
+		t.Errorf("restore without a question: %+v, want a hint at --undo", fault.Of(err))
 	}
+	l.changeSyncedFiles(t, joined.Dir)
 
 	for _, body := range []string{`{}`, `{"dir":"relative"}`, `{"dir":"relative","code":"` + begun.Code + `"}`, `{"code":"nonsense"}`,
 		`{"dir":"/a","answer":"maybe"}`, `{"dir":"/a","answer":"accept","remove":"bob"}`, `{"dir":"/a","expire_s":1e30}`} {
@@ -82,6 +85,49 @@ func (l *live) syncing(t *testing.T) {
 	must(l.his.StopSync(ctx, notes))(t)
 	if _, err := l.his.StopSync(ctx, notes); fault.Of(err).Kind != "not_synced" {
 		t.Errorf("a second stop: %v", err)
+	}
+}
+
+// changeSyncedFiles takes a folder with the file a.txt through the requests of package syncfiles.
+func (l *live) changeSyncedFiles(t *testing.T, dir string) {
+	ctx, client, at := t.Context(), l.client.Client, "?path="+url.QueryEscape(dir)
+	post := func(route string, req any) (*syncfiles.SyncOutcome, error) {
+		return api.Run[*syncfiles.SyncOutcome](ctx, client, "POST", route, req, func(api.Event) {}, nil)
+	}
+	if o := must(post(syncfiles.PathFree, syncfiles.FreeRequest{Path: dir}))(t); o.Freed != 1 {
+		t.Errorf("free: %+v", o)
+	}
+	var sole syncfiles.SoleFiles
+	err := client.Fetch(ctx, syncfiles.PathSole+at+"&device="+l.bob.node.ID().String(), &sole)
+	if e := listed(t, "entries", api.List[share.SyncEntry](ctx, client, syncfiles.PathEntries+at))[0]; e.Chosen != "none" || sole.Files != 1 {
+		t.Errorf("the freed file is %+v, and bob alone has %d files (%v)", e, sole.Files, err)
+	}
+	if o := must(post(syncfiles.PathFetch, syncfiles.FetchRequest{Path: dir}))(t); o.Files != 1 {
+		t.Errorf("fetch: %+v", o)
+	}
+
+	rival := filepath.Join(dir, "a.sync-conflict-20261220-140200-ABCDEFG.txt")
+	if err := os.WriteFile(rival, []byte("b\x1b[2J"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	kept := must(post(syncfiles.PathKeep, syncfiles.KeepRequest{Path: rival, Choice: share.KeepThis}))(t)
+	if step := listed(t, "steps", api.List[share.SyncStep](ctx, client, syncfiles.PathHistory+at))[0]; step.Number != kept.Step || step.Cause != "keep" {
+		t.Errorf("the last step is %+v, want that of %+v", step, kept)
+	}
+	must(post(syncfiles.PathUndo, syncfiles.UndoRequest{Path: dir}))(t)
+	c := listed(t, "conflicts", api.List[syncfiles.ComparedConflict](ctx, client, syncfiles.PathConflicts+at))[0]
+	if len(c.Differences) != 1 || !slices.Equal(c.Differences[0].Lines[1:], []string{"-a", share.Escape("+b\x1b[2J")}) {
+		t.Errorf("after the undo, the conflict is %+v", c)
+	}
+
+	paused := must(l.client.Sync(ctx, SyncRequest{Dir: dir, Pause: true, PauseFor: 3600}, func(api.Event) {}))(t)
+	if _, err := post(syncfiles.PathUndo, syncfiles.UndoRequest{Path: dir}); !paused.Paused || err == nil || !strings.Contains(fault.Of(err).Hint, "--resume") {
+		t.Errorf("an undo in %+v: %v, want how to resume", paused, err)
+	}
+	must(l.client.Sync(ctx, SyncRequest{Dir: dir, Resume: true}, func(api.Event) {}))(t)
+	for route, body := range map[string]string{syncfiles.PathUndo: `{"path":"/a","step":-1}`, syncfiles.PathKeep: `{"path":"/a"}`,
+		syncfiles.PathFetch: `{"path":"a"}`, syncfiles.PathFree: `{"path":"/a","older_s":1e30}`, pathSync: `{"dir":"/a","pause":true,"resume":true}`} {
+		l.ask(l.client.HTTP, "POST", route, 400, body)
 	}
 }
 

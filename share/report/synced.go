@@ -22,6 +22,14 @@ type Synced struct {
 	// the first 20 conflict copies, as paths in the folder
 	CopyPaths []names.Path `json:"copy_paths,omitempty"`
 
+	// number of files that the user has left to the other devices; they count neither as files nor as missing
+	Elsewhere int64 `json:"elsewhere,omitempty"`
+	// their total size in bytes
+	ElsewhereSize int64 `json:"elsewhere_size,omitempty"`
+
+	Paused      bool      `json:"paused,omitempty"`      // the user has paused the folder, so its state is waiting
+	PausedUntil time.Time `json:"paused_until,omitzero"` // when the pause ends; left out: when the user ends it
+
 	// number of changes on this device that can't be sent yet; problems has the causes
 	Held int64 `json:"held,omitempty"`
 	// number of files in .p2pshare-old that may be nowhere else, and so stay until the user moves or deletes them
@@ -73,4 +81,7 @@ type SyncedDevice struct {
 
 	Waits bool `json:"waits,omitempty"` // it is online, and has changes that it can't send yet
 	Asks  bool `json:"asks,omitempty"`  // it is online, and its user has to answer a question
+
+	Paused  bool `json:"paused,omitempty"`  // its user has paused the folder, so it does not count as online
+	Partial bool `json:"partial,omitempty"` // it keeps only the files that its user has chosen
 }

@@ -101,9 +101,11 @@ share/internal/synced/problems <- share/internal/disk share/names share/report
 share/internal/synced/kept <- share/internal/disk share/internal/placing share/names
 share/internal/synced/readings <- share/internal/synced/index share/internal/catalog share/internal/disk
 share/internal/synced/state <- share/internal/synced/plainjson share/internal/synced/pathtree share/internal/synced/excludes share/internal/synced/index share/internal/synced/inuse share/internal/synced/messages share/internal/synced/modes share/internal/catalog share/internal/disk share/internal/wire share/content share/names share/report node
-share/internal/synced  <- share/internal/synced/pathtree share/internal/synced/readings share/internal/synced/members share/internal/synced/messages share/internal/synced/inuse share/internal/synced/excludes share/internal/synced/renames share/internal/synced/modes share/internal/synced/problems share/internal/synced/kept share/internal/synced/state share/internal/synced/index share/internal/synced/gitfile share/internal/synced/stignore share/internal/placing share/internal/download share/internal/fetch share/internal/saving share/internal/watch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content node node/errno node/patience
+share/internal/synced/history <- share/internal/synced/state share/internal/synced/index share/internal/synced/messages share/internal/disk share/internal/wire share/content share/names share/report
+share/internal/synced  <- share/internal/synced/history share/internal/synced/pathtree share/internal/synced/readings share/internal/synced/members share/internal/synced/messages share/internal/synced/inuse share/internal/synced/excludes share/internal/synced/renames share/internal/synced/modes share/internal/synced/problems share/internal/synced/kept share/internal/synced/state share/internal/synced/index share/internal/synced/gitfile share/internal/synced/stignore share/internal/placing share/internal/download share/internal/fetch share/internal/saving share/internal/watch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content node node/errno node/patience
 share/internal/sealing <- share/seal share/internal/disk share/report share/names node
-share                  <- share/internal/synced share/internal/download share/seal share/internal/sealing share/internal/follow share/internal/reader share/internal/search share/internal/resolve share/internal/offer share/internal/replicas share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node share/internal/watch share/internal/publish share/internal/access share/internal/local share/internal/serve share/internal/add node/patience node/errno
+share/internal/synced/requests <- share/internal/synced share/internal/synced/history share/internal/synced/state share/internal/synced/index share/internal/synced/messages share/internal/synced/excludes share/internal/synced/problems share/internal/fetch share/content share/names share/report
+share                  <- share/internal/synced/requests share/internal/synced share/internal/download share/seal share/internal/sealing share/internal/follow share/internal/reader share/internal/search share/internal/resolve share/internal/offer share/internal/replicas share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node share/internal/watch share/internal/publish share/internal/access share/internal/local share/internal/serve share/internal/add node/patience node/errno
 share/internal/librarytest <- share share/report share/names share/internal/publish node node/patience
 
 coord/internal/enum    <-
@@ -136,7 +138,8 @@ cli/control/offers     <- cli/control/links cli/control/folder cli/control/api c
 cli/control/jobs       <- cli/control/offers cli/control/folder cli/control/api cli/fault share share/content node
 cli/control/access     <- cli/control/folder cli/control/api cli/fault cli/gateway share node node/errno
 cli/control/localfiles <- cli/control/api cli/fault cli/gateway share node
-cli/control            <- coord/sealed share/seal cli/page cli/language cli/control/access cli/control/localfiles cli/control/jobs cli/control/offers cli/control/links cli/control/folder cli/control/groups cli/control/api cli/fault cli/gateway coord share share/content node node/errno node/patience
+cli/control/syncfiles  <- cli/control/api cli/fault share share/content
+cli/control            <- cli/control/syncfiles coord/sealed share/seal cli/page cli/language cli/control/access cli/control/localfiles cli/control/jobs cli/control/offers cli/control/links cli/control/folder cli/control/groups cli/control/api cli/fault cli/gateway coord share share/content node node/errno node/patience
 cli/web                <-
 cli/manual             <-
 cli/internal/human     <- cli/control cli/control/api cli/control/jobs cli/fault share share/content node
@@ -147,7 +150,7 @@ cli/internal/help      <- cli/internal/config cli/internal/console cli/internal/
 cli/internal/connect   <- cli/internal/service cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/groups cli/fault cli/web coord coord/sealed share node
 cli/internal/grouping  <- cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control/api cli/control/groups cli/control/jobs cli/fault coord coord/sealed share share/seal node
 cli/internal/sending   <- cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/jobs cli/control/offers cli/fault share node/errno
-cli/internal/syncing   <- cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/offers cli/fault share
+cli/internal/syncing   <- cli/control/syncfiles cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/offers cli/fault share
 cli/internal/sharing   <- cli/internal/sending cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/jobs cli/control/links cli/control/offers cli/fault share share/content
 cli/internal/running   <- cli/internal/syncing cli/internal/sending cli/internal/connect cli/internal/service cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/fault cli/page share node
 cli/internal/checks    <-
@@ -180,7 +183,7 @@ var exclusiveImports = []struct{ imported, only string }{
 	{"filippo.io/age", "share/seal"},
 	{"github.com/spf13/cobra", "cli cli/internal/console cli/internal/config cli/internal/service cli/internal/help cli/internal/connect cli/internal/grouping cli/internal/sending cli/internal/syncing cli/internal/sharing cli/internal/running"},
 	{"github.com/BurntSushi/toml", "cli/internal/config/toml.go"},
-	{"net/http", "cli/control cli/control/access cli/control/localfiles cli/control/api cli/control/folder cli/control/groups cli/control/links cli/control/offers cli/control/jobs cli/fault cli/gateway share/internal/fetch/webfile node/internal/portmap/upnp.go"},
+	{"net/http", "cli/control cli/control/access cli/control/localfiles cli/control/syncfiles cli/control/api cli/control/folder cli/control/groups cli/control/links cli/control/offers cli/control/jobs cli/fault cli/gateway share/internal/fetch/webfile node/internal/portmap/upnp.go"},
 }
 
 // pure lists packages that only compute: they use no goroutines, clocks, files, sockets, locks or loggers.

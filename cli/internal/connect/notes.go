@@ -71,7 +71,7 @@ func NoteEarlierShares(ctx context.Context, con *console.Console, use *Session, 
 // this work, also for a command that is about something else.
 func NoteLastingFolders(con *console.Console, library *share.Library, own string) {
 	note := func(verb, command string, dirs []string) {
-		if dirs = slices.DeleteFunc(dirs, func(dir string) bool { return dir == own }); len(dirs) == 0 {
+		if dirs = slices.DeleteFunc(dirs, func(dir string) bool { return console.IsWithin(own, dir) }); len(dirs) == 0 {
 			return
 		}
 		what := con.TildePath(dirs[0])

@@ -61,7 +61,10 @@ func printSynced(con *console.Console, d *control.SyncedDir, text string) {
 }
 
 func folderSizeText(d *control.SyncedDir) string {
-	return human.Plural(int(d.Files), "file") + ", " + human.Size(d.Size)
+	if d.Elsewhere > 0 {
+		return amountText(d.Files, d.Size) + " here; " + amountText(d.Elsewhere, d.ElsewhereSize) + " elsewhere"
+	}
+	return amountText(d.Files, d.Size)
 }
 
 // syncStateText returns the state of a folder and of its devices in one line. If detailed is true, the line also has the
@@ -75,10 +78,12 @@ func syncStateText(d *control.SyncedDir, detailed bool) string {
 		switch {
 		case device.Problem != "":
 			others = append(others, device.Name+": "+device.Problem)
-		case device.Online && (device.Current || !detailed), d.IsIdle():
+		case device.Online && (device.Current || !detailed), d.IsIdle() || d.Paused:
 			with = append(with, device.Name)
 		case device.Online:
 			others = append(others, device.Name+" lacks changes")
+		case device.Paused:
+			others = append(others, device.Name+" is paused")
 		case !detailed:
 			others = append(others, device.Name+" is offline")
 		case device.Seen.IsZero():
@@ -100,6 +105,10 @@ func syncStateText(d *control.SyncedDir, detailed bool) string {
 // syncStateWords returns the state of a folder on this device.
 func syncStateWords(d *control.SyncedDir) string {
 	switch {
+	case d.Paused:
+		return "paused" + pauseEndText(d)
+	case d.State == share.FollowCurrent && d.Copies > 0:
+		return "up to date, but with " + human.Plural(int(d.Copies), "conflict")
 	case d.State == share.FollowCurrent:
 		return "up to date"
 	case d.State == share.FollowWaiting:
@@ -110,6 +119,13 @@ func syncStateWords(d *control.SyncedDir) string {
 		return fmt.Sprintf("updating, %s of %s", human.Size(d.Done), human.Size(d.Total))
 	}
 	return "updating"
+}
+
+func pauseEndText(d *control.SyncedDir) string {
+	if d.PausedUntil.IsZero() {
+		return ""
+	}
+	return " until " + offers.Clock(d.PausedUntil, time.Now())
 }
 
 func agoText(d time.Duration) string {
@@ -131,9 +147,11 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 	for _, p := range d.Problems {
 		problems = append(problems, p.Path+": "+p.Why)
 	}
-	lines := slices.Concat(remedyLines(d, dir),
-		fileListLines("conflict copy", "conflict copies", escapePaths(d.CopyPaths), d.Copies),
-		fileListLines("not synced", "not synced", problems, d.ProblemCount))
+	lines := slices.Concat(remedyLines(d, dir), fileListLines("conflict copy", "conflict copies", escapePaths(d.CopyPaths), d.Copies))
+	if d.Copies > 0 {
+		lines = append(lines, "do: "+control.ConflictRemedy(dir))
+	}
+	lines = append(lines, fileListLines("not synced", "not synced", problems, d.ProblemCount)...)
 	if d.Kept > 0 {
 		lines = append(append(lines, fileListLines("kept", "kept", d.KeptPaths, d.Kept)...), "do: "+control.KeptRemedy)
 	}

@@ -13,6 +13,9 @@ func PrintStatus(con *console.Console, st control.Status) {
 	if st.Synced > 0 {
 		fmt.Fprintf(con.Out, "syncs    %s%s: p2pshare sync\n", human.Plural(st.Synced, "folder"), waitingFoldersText(st.SyncedWaiting))
 	}
+	if st.SyncedConflicts > 0 {
+		fmt.Fprintf(con.Out, "         %s: %s\n", human.Plural(int(st.SyncedConflicts), "conflict"), control.ConflictRemedy("DIR"))
+	}
 	for _, f := range st.SyncedProblems {
 		verb := "waits"
 		if f.IsSyncQuestion() {

@@ -1,7 +1,7 @@
 // Package syncing has the command sync, and the lines about synced folders that status and the daemon print.
 //
-// sync.go sends the requests, show.go describes a folder, and watch.go prints its changes while the command runs. The peer
-// does the syncing, in package share.
+// sync.go sends the requests, show.go describes a folder, and watch.go prints its changes while the command runs. flags.go
+// reads the command line, and actions.go runs the flags for history, conflicts and chosen files. The peer does the syncing, in package share.
 package syncing
 
 import (
@@ -23,16 +23,6 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-type syncFlags struct {
-	stop, accept, restore, dismiss bool
-	remove                         string
-	exclude                        []string
-	expire                         time.Duration
-}
-
-// syncActions are the flags that act on a folder that is synced already.
-var syncActions = []string{"stop", "remove", "accept", "restore", "dismiss"}
-
 // Command returns the command p2pshare sync.
 func Command(con *console.Console) *cobra.Command {
 	f := syncFlags{expire: time.Hour}
@@ -44,8 +34,9 @@ device, sync CODE DIR joins it. Files that are in DIR already are merged with th
 others; without DIR, a new directory in the setting folder is used. From then on, a
 change on any device reaches all others. Without arguments it lists the folders.
 
-If two devices edit a file at the same time, both versions stay. Files that another
-device replaces or deletes are kept for up to 30 days in DIR/.p2pshare-old.
+If two devices edit a file at the same time, both versions stay until you --keep one.
+For up to 30 days, --undo brings back what was deleted or overwritten. PATH is a synced
+folder, or anything that is or was in it.
 
 A folder that is not up to date "waits", and names the file, the cause and the remedy.
 It "asks" if most files vanish, are emptied, or come from a backup. These changes do
@@ -53,66 +44,13 @@ not spread until you answer with --restore or --accept.
 
 The daemon does this, also after a restart. Without a daemon the command runs until
 Ctrl-C. See also p2pshare help syncing.`,
-		Example: "  p2pshare sync ~/notes\n  p2pshare sync 4821-guitar-river-lamp ~/notes\n  p2pshare sync\n  p2pshare sync --remove old-laptop ~/notes",
+		Example: "  p2pshare sync ~/notes\n  p2pshare sync 4821-guitar-river-lamp ~/notes\n  p2pshare sync\n  p2pshare sync --undo ~/notes/plan.txt\n  p2pshare sync --undo yesterday 18:00 ~/notes\n  p2pshare sync --remove old-laptop ~/notes",
 		Args:    f.checkArgs,
 		RunE:    func(cmd *cobra.Command, args []string) error { return runSync(con, cmd, args, f) },
 	}
-	flags := cmd.Flags()
-	console.AddListFlag(cmd, &f.exclude, "exclude", "on this device, leave out the files that match this `PATTERN` (repeatable; replaces earlier ones)")
-	console.AddSpanFlag(cmd, &f.expire, "expire", "end the code after this `SPAN`, for example 10m or 3d (default 1h)")
-	flags.BoolVar(&f.stop, "stop", false, "stop syncing DIR on this device, and keep its files")
-	flags.StringVar(&f.remove, "remove", "", "remove this `DEVICE` from DIR: its name or peer ID")
-	flags.BoolVar(&f.restore, "restore", false, "if DIR asks: get the files back from the other devices")
-	flags.BoolVar(&f.accept, "accept", false, "if DIR asks: make the other devices like this one")
-	flags.BoolVar(&f.dismiss, "dismiss", false, "clear the list of the lost files of DIR")
+	f.addTo(cmd)
 	config.AddNetworkFlags(cmd)
 	return cmd
-}
-
-func (f *syncFlags) checkArgs(cmd *cobra.Command, args []string) error {
-	changed := cmd.Flags().Changed
-	actions := slices.DeleteFunc(slices.Clone(syncActions), func(name string) bool { return !changed(name) })
-	switch {
-	case len(actions) > 1:
-		return console.UsageError(cmd, "--%s and --%s exclude each other", actions[0], actions[1])
-	case (changed("exclude") || changed("expire")) && (len(actions) > 0 || len(args) == 0):
-		return console.UsageError(cmd, "--exclude and --expire go with sync DIR, and --exclude also with sync CODE")
-	case changed("remove") && (f.remove == "" || len(args) != 1):
-		return console.UsageError(cmd, "--remove needs a DEVICE and a DIR").WithHint("p2pshare sync --remove old-laptop ~/notes")
-	case slices.Contains(args, ""):
-		return console.UsageError(cmd, "an empty argument")
-	case f.expire < time.Second:
-		return console.UsageError(cmd, "--expire %s is too short", f.expire)
-	case len(actions) > 0:
-		return console.ExpectArgs("one DIR", 1, 1)(cmd, args)
-	}
-	return nil
-}
-
-// splitSyncArgs separates the code, which may be several arguments, from the directory. One of them may be missing.
-func splitSyncArgs(cmd *cobra.Command, args []string) (code, dir string, err error) {
-	all, front, last := strings.Join(args, " "), strings.Join(args[:len(args)-1], " "), args[len(args)-1]
-	isCode := func(text string) bool {
-		link, err := share.ParseCodeLink(text)
-		return err == nil && !link.Code.Long()
-	}
-	switch {
-	case len(args) == 1 && (console.IsDir(last) || !share.LooksLikeCode(last)):
-		return "", last, nil
-	case isCode(all) && console.IsTypedCode(args) || share.LooksLikeCode(all) && !share.LooksLikeCode(front):
-		code = all
-	case front[0] >= '0' && front[0] <= '9' || share.LooksLikeCode(front):
-		code, dir = front, last
-	default:
-		if err := console.CheckUnquotedPath(cmd, args); err != nil {
-			return "", "", err
-		}
-		return "", "", console.UsageError(cmd, "sync takes one DIR, or a CODE and then a DIR").WithHint("p2pshare sync 4821-guitar-river-lamp ~/notes")
-	}
-	if _, err := share.ParseCodeLink(code); err != nil {
-		return "", "", fault.Of(err).WithHint("p2pshare sync DIR on the other device prints the code")
-	}
-	return code, dir, nil
 }
 
 func runSync(con *console.Console, cmd *cobra.Command, args []string, f syncFlags) (err error) {
@@ -121,7 +59,7 @@ func runSync(con *console.Console, cmd *cobra.Command, args []string, f syncFlag
 			return listSynced(ctx, con, use)
 		})
 	}
-	req := control.SyncRequest{Dir: args[0], Exclude: f.exclude, Remove: f.remove}
+	req := control.SyncRequest{Dir: args[len(args)-1], Exclude: f.exclude, Remove: f.remove}
 	switch {
 	case f.accept:
 		req.Answer = string(share.SyncAccept)
@@ -129,7 +67,7 @@ func runSync(con *console.Console, cmd *cobra.Command, args []string, f syncFlag
 		req.Answer = string(share.SyncDismiss)
 	case f.restore:
 		req.Answer = string(share.SyncRestore)
-	case !f.stop && f.remove == "":
+	case f.action == "":
 		if req.Code, req.Dir, err = splitSyncArgs(cmd, args); err != nil {
 			return err
 		}
@@ -142,30 +80,45 @@ func runSync(con *console.Console, cmd *cobra.Command, args []string, f syncFlag
 	switch {
 	case err != nil:
 		return err
+	case pathActions[f.action].run != nil:
+		return runAction(con, cmd, f.action, req.Dir, f)
+	case len(f.only) > 0 && req.Code == "" && (len(f.exclude) > 0 || cmd.Flags().Changed("expire")):
+		return console.UsageError(cmd, "without a code, --only goes with neither --exclude nor --expire")
+	case len(f.only) > 0 && req.Code == "":
+		return runAction(con, cmd, "only", req.Dir, f)
 	case f.stop: // with the network, so that the other devices learn of it
 		return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-			return stopSyncing(ctx, con, use, req.Dir)
+			return stopSyncing(ctx, con, use, req.Dir, f.yes)
 		})
 	case f.remove != "":
 		return connect.RunCommand(con, cmd, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
-			return removeDevice(ctx, con, use, req)
+			return removeDevice(ctx, con, use, req, f.yes)
 		})
 	case req.Code != "" && cmd.Flags().Changed("expire"):
 		return console.UsageError(cmd, "--expire is for the device that makes the code")
 	}
-	req.Expire = f.expire.Seconds()
+	req.Expire, req.Only = f.expire.Seconds(), relativeTo(req.Dir, f.only)
 	return startSyncing(con, cmd, req)
 }
 
-func stopSyncing(ctx context.Context, con *console.Console, use *connect.Session, dir string) error {
+func stopSyncing(ctx context.Context, con *console.Console, use *connect.Session, dir string, yes bool) error {
+	if err := confirmLeaving(ctx, con, use, dir, "", yes); err != nil {
+		return err
+	}
 	d, err := use.StopSync(ctx, dir)
 	if err == nil {
 		con.PrintResult(d, "stopped   %s; its files stay, here and on the other devices", con.TildePath(d.Dir))
+		if d.Elsewhere > 0 {
+			con.PrintNote("only the other devices have %s of it", amountText(d.Elsewhere, d.ElsewhereSize))
+		}
 	}
 	return err
 }
 
-func removeDevice(ctx context.Context, con *console.Console, use *connect.Session, req control.SyncRequest) error {
+func removeDevice(ctx context.Context, con *console.Console, use *connect.Session, req control.SyncRequest, yes bool) error {
+	if err := confirmLeaving(ctx, con, use, req.Dir, req.Remove, yes); err != nil {
+		return err
+	}
 	d, err := use.Sync(ctx, req, func(api.Event) {})
 	if err != nil {
 		return err
@@ -207,6 +160,7 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 			switch {
 			case req.Code != "":
 				printJoined(con, d)
+				warnOfUnknownChoices(ctx, con, use, d.Dir, req.Only)
 			case req.Answer != "":
 				printSynced(con, d, syncStateText(d, false))
 			default:
@@ -305,6 +259,10 @@ func listSynced(ctx context.Context, con *console.Console, use *connect.Session)
 		for _, line := range slices.Concat(attentionLines(con, d), syncSetupLines(d)) {
 			fmt.Fprintln(con.Out, line)
 		}
+	}
+	if len(dirs) > 0 && !con.JSON && con.IsInteractive() {
+		con.Out.Flush()
+		con.PrintNote("p2pshare sync --history %s lists the changes, which you can undo", con.FolderArgument(dirs[0].Dir))
 	}
 	return nil
 }

@@ -133,6 +133,9 @@ func (ss *SourceSet) LeaveOutScoped() {
 // UseOnly replaces the source of this peer's own files. Call it before the first TryPeer.
 func (ss *SourceSet) UseOnly(local Source) { ss.live[0] = local }
 
+// DropLocal makes ss ignore this peer's own files. Call it before the first TryPeer.
+func (ss *SourceSet) DropLocal() { ss.live = nil }
+
 // Restricted reports whether a source refused a request because it allows this peer to download the content,
 // but not to share it with others.
 func (ss *SourceSet) Restricted() bool { return ss.restricted.Load() }

@@ -96,13 +96,18 @@ func (b *Batch) listExpiring() (all []oldVersion) {
 func dayOfDir(dir string) string { return dir[:min(len(dir), len(time.DateOnly))] }
 
 // listDispensable returns the versions that may give way, in this order:
-//  1. those between the first and the newest version of a file on one day;
+//  1. those between the first and the newest version of a file on one day, except the last lasting one, which an undo would need;
 //  2. those that are older than ageMin, the oldest first;
 //  3. the newest one of a target, unless it is also the first of its day, because a newer one is about to follow.
 func (b *Batch) listDispensable(all []oldVersion, ageMin time.Duration) []oldVersion {
 	type fileAndDay struct{ local, day string }
 	first, newest, targets := map[fileAndDay]string{}, map[fileAndDay]string{}, map[string]bool{}
+	previous, lasting := map[string]oldVersion{}, map[string]string{}
 	for _, v := range all {
+		if before, has := previous[v.local]; has && v.info.ModTime().Sub(before.info.ModTime()).Abs() > briefLife {
+			lasting[v.local] = before.dir
+		}
+		previous[v.local] = v
 		key := fileAndDay{v.local, dayOfDir(v.dir)}
 		first[key], newest[key] = cmp.Or(first[key], v.dir), v.dir
 	}
@@ -112,11 +117,11 @@ func (b *Batch) listDispensable(all []oldVersion, ageMin time.Duration) []oldVer
 	var between, aged, superseded []oldVersion
 	for _, v := range all {
 		switch key := (fileAndDay{v.local, dayOfDir(v.dir)}); {
-		case v.dir != first[key] && v.dir != newest[key]:
+		case v.dir != first[key] && v.dir != newest[key] && v.dir != lasting[v.local]:
 			between = append(between, v)
 		case ageMin == 0 || b.Old.Clock.Sub(b.Old.Old[v.dir]) >= ageMin:
 			aged = append(aged, v)
-		case v.dir != first[key] && targets[v.local]:
+		case v.dir != first[key] && v.dir == newest[key] && targets[v.local]:
 			superseded = append(superseded, v)
 		}
 	}

@@ -18,6 +18,11 @@ const (
 	versionsMax      = 5 // for each file and day
 	largeVersionsMax = 3 // the same for a file that is larger than largeSize
 	largeSize        = 1 << 20
+
+	// A version that was current for longer than briefLife is what undoing a step brings back. A file may have lastingFactor times as
+	// many versions if they are of that kind.
+	briefLife     = time.Minute
+	lastingFactor = 4
 )
 
 // oldVersion is a file in a directory for old versions.
@@ -87,8 +92,15 @@ func (b *Batch) thinOutToday(local string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for len(kept) >= versionsMax || len(kept) >= largeVersionsMax && next.Size() > largeSize {
-		i := findShortestLived(kept, next.ModTime())
+	limit := versionsMax
+	if next.Size() > largeSize {
+		limit = largeVersionsMax
+	}
+	for len(kept) >= limit {
+		i, lived := findShortestLived(kept, next.ModTime())
+		if lived > briefLife && len(kept) < lastingFactor*limit {
+			break
+		}
 		if err := b.Root.Remove(oldPath(kept[i].dir, local)); err != nil {
 			return "", err
 		}
@@ -110,10 +122,13 @@ func (b *Batch) thinOutToday(local string) (string, error) {
 	return dirs[len(kept)], nil
 }
 
-// listVersionsOfToday returns the first versionsMax of today's directories that can have a version of local, and the versions in them.
+// listVersionsOfToday returns today's directories that can have a version of local, at least one of them free, and the versions in them.
 func (b *Batch) listVersionsOfToday(local string) (dirs []string, kept []oldVersion, err error) {
-	for number := 1; len(dirs) < versionsMax; number++ {
+	for number := 1; ; number++ {
 		dir := disk.NumberedName(b.Now.Format(time.DateOnly), number)
+		if _, exists := b.Old.Old[dir]; len(dirs) > len(kept) && len(dirs) >= versionsMax && (!exists || len(dirs) >= lastingFactor*versionsMax) {
+			return dirs, kept, nil
+		}
 		info, usable, err := b.lookAtOldPlace(dir, local)
 		if err != nil {
 			return nil, nil, err
@@ -125,13 +140,11 @@ func (b *Batch) listVersionsOfToday(local string) (dirs []string, kept []oldVers
 			kept = append(kept, oldVersion{dir, local, info})
 		}
 	}
-	return dirs, kept, nil
 }
 
 // findShortestLived returns the index of the version that its successor followed soonest, but never 0. next is the modification
 // time of the successor of the last one.
-func findShortestLived(kept []oldVersion, next time.Time) (shortest int) {
-	var least time.Duration
+func findShortestLived(kept []oldVersion, next time.Time) (shortest int, least time.Duration) {
 	for i := len(kept) - 1; i > 0; i-- {
 		written := kept[i].info.ModTime()
 		if lived := next.Sub(written).Abs(); shortest == 0 || lived <= least {
@@ -139,5 +152,5 @@ func findShortestLived(kept []oldVersion, next time.Time) (shortest int) {
 		}
 		next = written
 	}
-	return shortest
+	return shortest, least
 }

@@ -143,3 +143,27 @@ func TestEditAtTheLastMomentStays(t *testing.T) {
 		t.Errorf("placeFile = %v, the file has %q, old versions %q; want ErrBusy and the edit", err, got, listVersions(b))
 	}
 }
+
+func TestVersionsThatAnUndoNeedsStay(t *testing.T) {
+	b := openTestBatch(t)
+	var lasting []string
+	for minute := 0; minute < 100; minute += 10 {
+		keepVersion(t, b, "plan", "brief", 9, minute, false)
+		keepVersion(t, b, "plan", fmt.Sprint(minute), 9, minute, false)
+		lasting = append(lasting, fmt.Sprint(minute))
+	}
+	keepVersion(t, b, "plan", "garbage", 9, 100, false)
+	if got, want := listVersions(b), slices.Concat([]string{"brief"}, lasting, []string{"garbage"}); !slices.Equal(got, want) {
+		t.Errorf("old versions: %q, want %q", got, want)
+	}
+	b.deleteVersions(b.listDispensable(b.listExpiring(), RecentFor), 1<<20)
+	if got := strings.Join(listVersions(b), " "); got != "brief 90 garbage" {
+		t.Errorf("a full disk leaves %q, want the first, the newest, and the one that the last step has replaced", got)
+	}
+	for minute := 200; minute < 300; minute += 2 {
+		keepVersion(t, b, "plan", "later", 9, minute, false)
+	}
+	if got := len(listVersions(b)); got != lastingFactor*versionsMax {
+		t.Errorf("%d old versions, want %d", got, lastingFactor*versionsMax)
+	}
+}

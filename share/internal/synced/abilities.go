@@ -24,7 +24,7 @@ func (f *folder) noteAbilities(p peer.ID, hello messages.Summary) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if d := f.devices[p]; d != nil {
-		if d.greeted = true; !slices.Equal(d.Can, hello.Can) {
+		if d.greeted, d.paused = true, hello.Paused; !slices.Equal(d.Can, hello.Can) {
 			d.Can = hello.Can
 			f.saveRecord()
 		}

@@ -104,7 +104,7 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 func (u *update) findDifferences() (gone, wanted []names.Path) {
 	for p := range u.state.Differing() {
 		v, was := u.state.Get(p), u.state.Here.Get(p)
-		if p == folderEntry {
+		if p == state.FolderEntry {
 			if v.ID == index.Dir && u.hasOtherMode(v, was) {
 				wanted = append(wanted, p)
 			}
@@ -195,7 +195,7 @@ func (u *update) saveLocalEntries(ctx context.Context, wanted []names.Path) erro
 	u.collectTakenNames(wanted)
 	for _, p := range wanted {
 		local := u.state.FindLocalPath(p)
-		if p == folderEntry {
+		if p == state.FolderEntry {
 			local = "."
 		}
 		if err := cmp.Or(ctx.Err(), u.collectProblem(local, u.applyOrQueueEntry(ctx, p))); err != nil {
@@ -425,7 +425,7 @@ func (u *update) checkReplaceable(ctx context.Context, local string, was state.L
 
 // applyOrQueueEntry creates a directory or changes the mode of a file at once. A file with new content is added to u.Targets.
 func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
-	if p == folderEntry {
+	if p == state.FolderEntry {
 		return u.changeMode(p, ".")
 	}
 	if _, restored := u.restoredFiles[p]; restored || !u.isDirIntact(index.Parent(p)) || !u.reserveName(p) {

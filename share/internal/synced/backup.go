@@ -47,7 +47,7 @@ func (s *scan) isSameFile(was disk.Identity, at place) (same, certain bool) {
 
 // isOtherDir reports whether another directory has taken the folder's place since the last scan.
 func (f *folder) isOtherDir(root fs.FileInfo) bool {
-	was := f.state.Here.Get(folderEntry).Identity.Ino
+	was := f.state.Here.Get(state.FolderEntry).Identity.Ino
 	return was != 0 && was != disk.IdentityOf(root).Ino
 }
 
@@ -109,7 +109,7 @@ func (u *update) findRestoredFiles() doubts {
 		}
 	}
 	for p := range u.state.Differing() {
-		if v := u.state.Get(p); len(files) > 0 && !v.ID.IsZero() && u.state.Here.Get(p).ID.IsZero() && v.Time < at && p != folderEntry && u.isIncluded(p, v.ID) {
+		if v := u.state.Get(p); len(files) > 0 && !v.ID.IsZero() && u.state.Here.Get(p).ID.IsZero() && v.Time < at && p != state.FolderEntry && u.isIncluded(p, v.ID) {
 			files[p] = index.IsFile(v.ID)
 		}
 	}

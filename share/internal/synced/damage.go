@@ -83,6 +83,11 @@ func (f *folder) setAsideJournal(j *state.Journal, root *os.Root) {
 	j.Fault = nil
 }
 
+func (f *folder) setAsideHistory(why error) {
+	osfile.Rename(f.history.Path, f.history.Path+asideSuffix) // after an error, only the log names the file
+	f.noteSetAside(f.history.Path+asideSuffix, why)
+}
+
 func (f *folder) noteSetAside(path string, why error) {
 	f.syncer.Log.Warn("a file of a synced folder can't be used", "path", path, "err", why)
 	others := slices.DeleteFunc(f.listSetAside(), func(p report.SetAsideFile) bool { return p.Path == path })

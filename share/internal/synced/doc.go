@@ -31,13 +31,16 @@
 //	pull.go, serve.go      the two sides of the protocol
 //	abilities.go           what devices of other releases can do
 //	runs.go                limits how fast a device may enlarge the sets of stamps
+//	pause.go               pauses a folder
+//	handle.go, free.go     what package requests needs to undo changes, settle conflicts and free space
 //	status.go              decides the state that the user sees
 //
-// The packages below this one know nothing of a running folder:
+// Package requests imports this one. The other packages below it know nothing of a running folder:
 //
 //	index                  the versions that the folder should have, and how those of two devices are merged
 //	pathtree               stores values by path in little memory, and knows the children of each directory
 //	state                  what a device remembers about a folder, and the journal that stores it
+//	history                the changes of the index, by steps
 //	members                the signed changes of the set of devices, and the abilities of a release
 //	messages               the lines of the protocol
 //	plainjson              writes and reads the most common lines of messages and journals quickly

@@ -124,10 +124,11 @@ func (d *downloads) stop() {
 	clear(d.byPath)
 }
 
-// cancelOutdated cancels the jobs with a large file that is no longer wanted. wanted is sorted.
+// cancelOutdated cancels the jobs with a large file that is no longer wanted, or with any file that the user no longer wants here.
+// wanted is sorted.
 func (u *update) cancelOutdated(wanted []names.Path) {
 	for p, c := range u.downloads.byPath {
-		if _, isWanted := slices.BinarySearch(wanted, p); c.job.large && (!isWanted || u.state.Get(p).ID != c.target.Entry.ID) {
+		if _, isWanted := slices.BinarySearch(wanted, p); u.state.IsAway(p) || c.job.large && (!isWanted || u.state.Get(p).ID != c.target.Entry.ID) {
 			c.job.cancelled = true
 			c.job.cancel()
 		}
@@ -361,7 +362,7 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 	u.fetches = true
 	for _, file := range r.staged {
 		p, id := r.job.paths[file.Target], file.Target.Entry.ID
-		if u.state.Get(p).ID != id || u.state.Here.Get(p).ID == id || !u.isIncluded(p, id) {
+		if u.state.Get(p).ID != id || u.state.Here.Get(p).ID == id || u.state.IsAway(p) || !u.isIncluded(p, id) {
 			continue
 		}
 		local := u.state.FindLocalPath(p)

@@ -17,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
+	"github.com/p2pshare/p2pshare/share/internal/synced/history"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/kept"
@@ -53,27 +54,30 @@ type folder struct {
 	id, dir string
 	exclude []disk.Pattern
 	wake    chan struct{} // has a value when the loop has something to do; capacity 1
+	tasks   chan *task    // for the loop; unbuffered
 	news    node.Bell     // rings when the other devices should ask for news
 	end     func()        // guarded by Syncer.mu: ends the goroutines and waits for them; nil: they do not run
 
 	loopFields
 	growing inuse.GrowingFiles
 	kept    kept.Files
+	history history.Log
 
-	mu        sync.Mutex // guards the fields below; the loop reads state without it
-	record    state.Record
-	members   members.Set
-	devices   map[peer.ID]*device
-	state     *state.Folder // nil until it is loaded
-	inbox     []delivery
-	heard     bool                  // a device has answered since the state was loaded
-	retry     bool                  // a device may have content now that was missing
-	settled   bool                  // the last update has read the disk, and has tried all that the index wants
-	announced progress              // as the other devices know it
-	inOld     map[content.ID]string // wanted contents that were found among the old versions, with their absolute paths
-	answer    Answer                // the user's answer that the next update applies
-	stopped   bool                  // the user has stopped syncing the folder, so nothing about it is stored any more
-	status    report.Synced
+	mu         sync.Mutex // guards the fields below; the loop reads state without it
+	record     state.Record
+	members    members.Set
+	devices    map[peer.ID]*device
+	state      *state.Folder // nil until it is loaded
+	inbox      []delivery
+	heard      bool                  // a device has answered since the state was loaded
+	retry      bool                  // a device may have content now that was missing
+	settled    bool                  // the last update has read the disk, and has tried all that the index wants
+	announced  progress              // as the other devices know it
+	inOld      map[content.ID]string // wanted contents that were found among the old versions, with their absolute paths
+	disclaimed map[names.Path]int    // see Handle.Disclaim
+	answer     Answer                // the user's answer that the next update applies
+	stopped    bool                  // the user has stopped syncing the folder, so nothing about it is stored any more
+	status     report.Synced
 	activity
 }
 
@@ -96,6 +100,7 @@ type loopFields struct {
 	readers   *sync.WaitGroup
 	downloads *downloads
 	answering Answer // the user's answer that this update applies
+	task      *task  // that this update runs; may be nil
 
 	wholeScans     []time.Duration // how long the last ones took
 	polledEvery    time.Duration   // 0: the system reports changes
@@ -134,6 +139,9 @@ type delivery struct {
 
 // keepInSync runs the loop of the folder, watches its disk and asks its devices for news, until ctx ends.
 func (f *folder) keepInSync(ctx context.Context) {
+	if f.awaitEndOfPause(ctx) != nil {
+		return
+	}
 	f.loopFields = loopFields{tree: watch.NewTree(f.dir), inFolder: state.Journal{Name: state.JournalInFolder}, inHome: state.Journal{Name: f.id + journalSuffix},
 		rescan: map[string]bool{}, late: map[string]bool{}, unscanned: map[string]report.Problem{}, unapplied: new(report.Problems), looked: time.Now(),
 		readings: new(readings.Queue), readers: new(sync.WaitGroup), downloads: newDownloads()}
@@ -168,6 +176,7 @@ func (f *folder) withLock(fn func()) {
 func (f *folder) wakeUp() { node.TrySend(f.wake, struct{}{}) }
 
 func (f *folder) keepUpdated(ctx context.Context) {
+	defer f.endTask(context.Canceled)
 	for {
 		f.answering = f.getUserAnswer()
 		err := f.updateOnce(ctx)
@@ -178,13 +187,18 @@ func (f *folder) keepUpdated(ctx context.Context) {
 			f.withLock(func() { f.answer = "" })
 		}
 		f.reportUpdateResult(err)
+		if f.endTask(err); f.task != nil {
+			continue
+		}
 		if len(f.downloads.jobs) > 0 && time.Since(f.takenAt) > watch.Quiet && f.hasUnscannedChanges() {
 			f.takeNotifications() // the downloads may keep the folder from becoming quiet
-			continue
+			f.wakeUp()
 		}
 		select {
 		case <-f.tree.Quiet():
 			f.takeNotifications()
+		case t := <-f.tasks:
+			f.beginTask(t)
 		case <-f.wake:
 		case <-time.After(f.choosePause(err)):
 		case <-ctx.Done():
@@ -236,13 +250,14 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 	defer f.tendOldVersions(root)
 	defer func() { f.deleteOldVersionsIfFull(root, err) }()
 	f.beginRunIfClockJumped()
+	f.withLock(f.trackChanges)
 	f.expireOld(root)
 	f.readUnknownGitIndexes(root)
 	if f.getRecord().Joining && !f.mergeReceivedNews() {
 		return errNoAnswer // the files here must be compared with those of the others, and not be taken for new ones
 	}
 	if err := f.scanChanges(ctx, root); err != nil {
-		if _, asks := errors.AsType[question](err); asks {
+		if isQuestion(err) {
 			f.downloads.stop()
 			f.applyAt = time.Now()
 		}
@@ -252,6 +267,10 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 	if err := f.saveState(root); err != nil {
 		return err
 	}
+	if err := f.applyFirstChoice(root); err != nil {
+		return err
+	}
+	f.runTask(root)
 	if err := f.placeDownloads(ctx, root); err != nil || !f.isApplyDue() {
 		return err
 	}
@@ -340,10 +359,11 @@ func (f *folder) mergeReceivedNews() (heard bool) {
 		f.downloads.forgetFailures()
 	}
 	f.inbox, f.retry = nil, false
+	f.trackChanges()
 	return f.heard || len(f.devices) == 0
 }
 
-// expireOld lets old versions and the versions of deletions expire, at the start and then regularly.
+// expireOld lets old versions, the history and the versions of deletions expire, at the start and then regularly.
 func (f *folder) expireOld(root *os.Root) {
 	ran := time.Since(f.tidied)
 	if f.tidied.IsZero() {
@@ -352,7 +372,8 @@ func (f *folder) expireOld(root *os.Root) {
 		return
 	}
 	f.tidied = time.Now()
-	if err := placing.ExpireOld(&f.old, root, time.Now(), ran, f.syncer.KeepOld); err != nil {
+	err := placing.ExpireOld(&f.old, root, time.Now(), ran, f.syncer.KeepOld)
+	if err = errors.Join(err, f.history.Expire(f.old.Clock, f.syncer.KeepOld)); err != nil {
 		f.syncer.Log.Warn("deleting old versions failed", "dir", f.dir, "err", err)
 	}
 	other := excludes.FindOtherSyncProgram(f.dir)

@@ -148,6 +148,8 @@ func (s *Syncer) Invite(dir string, life time.Duration) error {
 	switch now := f.describeFolder(); {
 	case now.Err == errStoredByLater || errors.Is(now.Err, report.ErrRefused) && f.isRemoved():
 		return now.Err
+	case now.Paused:
+		return f.checkRunning()
 	case len(now.Devices)+1 >= members.DevicesMax:
 		return newRefusal("sync.full", "%s has %d devices already: remove one first", names.Escape(dir), members.DevicesMax)
 	default:
@@ -173,8 +175,8 @@ func (f *folder) isRemoved() bool {
 
 // Join accepts an invitation whose code this peer has proved, and returns the path of the folder. If dir is empty, it is a new
 // directory in parent. A device that has the folder already, for example because it was removed, keeps its path, unless the
-// folder is no longer there.
-func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, exclude []string) (_ string, err error) {
+// folder is no longer there. If only has paths, the device downloads nothing else.
+func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, exclude []string, only map[names.Path]bool) (_ string, err error) {
 	s.editing.Lock()
 	defer s.editing.Unlock()
 	known := members.Set{FolderID: o.Sync.ID}
@@ -224,10 +226,11 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 		}
 	}
 	if f != nil {
+		f.withLock(func() { f.record.Only = only })
 		f.signalDeviceSeen(o.From, "")
 		return dir, f.rejoinFolder(o.From, known)
 	}
-	return dir, s.createFolder(known.FolderID, state.Record{Dir: dir, Name: o.Sync.Name, Exclude: exclude, Members: known.ListEnvelopes(), Joining: true})
+	return dir, s.createFolder(known.FolderID, state.Record{Dir: dir, Name: o.Sync.Name, Exclude: exclude, Members: known.ListEnvelopes(), Joining: true, Only: only})
 }
 
 // askToJoin asks the inviting device to add this device to the folder. It returns the members, including this device.
@@ -283,21 +286,30 @@ func (s *Syncer) Remove(ctx context.Context, dir, which string) (report.SyncedDe
 	if err != nil {
 		return report.SyncedDevice{}, err
 	}
+	device, err := FindDevice(f.describeFolder(), which)
+	if err != nil {
+		return device, err
+	}
+	f.endInvitations(ctx)
+	return device, f.commitMemberChange(f.getMembers().NewRemoval(device.Peer)...)
+}
+
+// FindDevice returns the device of a folder that has this name or peer ID.
+func FindDevice(folder report.Synced, which string) (report.SyncedDevice, error) {
 	var found []report.SyncedDevice
 	var all []string
-	for _, d := range f.describeFolder().Devices {
+	for _, d := range folder.Devices {
 		if all = append(all, fmt.Sprintf("%s (%s)", d.Name, d.Peer)); strings.EqualFold(d.Name, which) || d.Peer.String() == which {
 			found = append(found, d)
 		}
 	}
 	switch listed := cmp.Or(strings.Join(all, ", "), "none"); {
 	case len(found) == 0:
-		return report.SyncedDevice{}, fmt.Errorf("%s has no device \"%s\"; it has %s: %w", names.Escape(dir), names.EscapeCut(which, names.WhatShownMax), listed, report.ErrNotFound)
+		return report.SyncedDevice{}, fmt.Errorf("%s has no device \"%s\"; it has %s: %w", names.Escape(folder.Dir), names.EscapeCut(which, names.WhatShownMax), listed, report.ErrNotFound)
 	case len(found) > 1:
 		return report.SyncedDevice{}, names.BadWho(fmt.Errorf("%d devices are called \"%s\": name one by its ID: %s", len(found), found[0].Name, tellApart(found)))
 	}
-	f.endInvitations(ctx)
-	return found[0], f.commitMemberChange(f.getMembers().NewRemoval(found[0].Peer)...)
+	return found[0], nil
 }
 
 // tellApart lists devices of the same name. The one that has been absent for the longest time comes first, because it is usually
@@ -356,7 +368,7 @@ func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
 // forgetFolder removes what the data directory has about a folder, after its record was removed.
 func (s *Syncer) forgetFolder(id, dir string) error {
 	s.changed.Ring()
-	for _, suffix := range []string{copySuffix, journalSuffix, recordSuffix + asideSuffix, journalSuffix + asideSuffix} {
+	for _, suffix := range []string{copySuffix, journalSuffix, historySuffix, recordSuffix + asideSuffix, journalSuffix + asideSuffix, historySuffix + asideSuffix} {
 		os.Remove(filepath.Join(s.Dir, id+suffix)) // ignore the error: the file may be missing, and does no harm
 	}
 	return s.removeFromCatalog(dir)

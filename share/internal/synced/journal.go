@@ -16,6 +16,7 @@ import (
 // it is removed, because it would look like a restored backup. The other one stays: even if it is outdated, it tells a folder whose
 // disk is missing from that of a new device.
 func (f *folder) saveState(root *os.Root) error {
+	f.recordChanges()
 	journals, roots := [...]*state.Journal{&f.inFolder, &f.inHome}, [...]*os.Root{root, f.home}
 	f.setAsideJournal(&f.inFolder, root)
 	f.setAsideJournal(&f.inHome, f.home)
@@ -43,6 +44,22 @@ func (f *folder) saveState(root *os.Root) error {
 	}
 	f.withLock(f.state.Unsaved.Clear) // it changes the tree of paths
 	return nil
+}
+
+// trackChanges begins the history when the folder has a second device, and this one has the first index. The caller holds mu.
+func (f *folder) trackChanges() {
+	f.state.TracksChanges = len(f.members.Changes) > 1 && (!f.record.Joining || f.state.Len() > 0)
+}
+
+// recordChanges adds the changes of the index to the history. Syncing continues if that fails.
+func (f *folder) recordChanges() {
+	var changes []state.Replaced
+	if f.withLock(func() { changes = f.state.SettleChanges() }); !f.state.TracksChanges {
+		return
+	}
+	if err := f.history.Record(f.state, changes, f.syncer.name, time.Now()); err != nil {
+		f.syncer.Log.Warn("storing the history of a synced folder failed", "dir", f.dir, "err", err)
+	}
 }
 
 // loadStateIfNeeded loads the state at the start. It loads the state again if the journal in the folder is not the one that this

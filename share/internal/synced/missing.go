@@ -37,7 +37,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 		missing[u.state.Get(p).ID] = u.state.Get(p).Size
 	}
 	waiting := maps.Clone(missing)
-	for _, p := range wanted { // a renamed file is among the old versions while its new place is not ready
+	for _, p := range slices.AppendSeq(slices.Clip(wanted), maps.Keys(u.state.UndoneAway)) { // a renamed file is among the old versions while its new place is not ready
 		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here.Get(p).ID {
 			waiting[v.ID] = v.Size
 		}
@@ -57,7 +57,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 			if id := u.state.Get(p).ID; slices.Contains(lost, id) {
 				u.syncer.Log.Warn("no device has this version any more", "dir", u.dir, "path", p, "id", id)
 				v := u.newVersionFromLocalFile(p)
-				v.GivenUp, v.Time = true, u.newDeletionVersion(id).Time
+				v.GivenUp, v.Time, v.Cause = true, u.newDeletionVersion(id).Time, u.state.Get(p).Cause
 				u.state.Enter(p, v)
 			}
 		}
@@ -82,7 +82,7 @@ func (f *folder) newVersionFromLocalFile(p names.Path) index.Version {
 // reclaimGivenUp enters the files again that other devices have given up while this one, or its disk, was away. If somebody
 // has edited such a file since, that is a conflict. The caller holds mu.
 func (f *folder) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
-	displaced := sync.OnceValue(f.findDisplacedFiles)
+	displaced := sync.OnceValue(f.state.FindDisplacedFiles)
 	for p := range versions {
 		v, at := f.state.Get(p), p
 		id := v.FindGivenUp()
@@ -108,21 +108,9 @@ func (f *folder) keepPredecessor(p names.Path) {
 	v, dir := f.state.Get(p), index.Parent(p)
 	if v.GivenUp && v.ID.IsZero() && index.IsFile(f.state.Here.Get(p).ID) && (dir == "." || f.state.Get(dir).ID == index.Dir) {
 		own := f.newVersionFromLocalFile(p)
-		own.Was, own.GivenUp, own.Time = v.Was, true, v.Time
+		own.Was, own.GivenUp, own.Time, own.Cause = v.Was, true, v.Time, v.Cause
 		f.state.Enter(p, own)
 	}
-}
-
-// findDisplacedFiles returns the files on this disk whose paths have other versions. The other devices may have made conflict
-// copies of them while this one was away. The caller holds mu.
-func (f *folder) findDisplacedFiles() map[content.ID]names.Path {
-	displaced := map[content.ID]names.Path{}
-	for p := range f.state.Differing() {
-		if file := f.state.Here.Get(p); index.IsFile(file.ID) && f.state.Get(p).ID != file.ID {
-			displaced[file.ID] = p
-		}
-	}
-	return displaced
 }
 
 // listLost shows the files whose newest version was given up.
@@ -131,7 +119,7 @@ func (f *folder) listLost() {
 	defer f.mu.Unlock()
 	var lost []names.Path
 	for p, v := range f.state.GivenUp() {
-		if v.GivenUp && v.Time > f.record.LostSeen {
+		if v.GivenUp && v.Time > f.record.LostSeen && v.Cause != index.ByUndo { // an undo has lost no newest version
 			lost, f.lostAt = append(lost, p), max(f.lostAt, v.Time)
 		}
 	}

@@ -20,9 +20,6 @@ import (
 // what the user has changed of a mode, and not the mode itself. Rights for the group and for others are taken from existing
 // copies, but never given to them.
 
-// folderEntry is the path in the index that has the mode of the folder itself. No device writes a file with such a name.
-const folderEntry names.Path = ".p2pshare-folder"
-
 // modeProbe is what a disk does with modes.
 type modeProbe struct {
 	done  bool
@@ -131,7 +128,7 @@ func (s *scan) enterModeOfUnread(e *foundFile) {
 
 // enterFolderMode enters a change of the mode of the folder itself. The caller holds mu.
 func (s *scan) enterFolderMode() {
-	was, wanted, now := s.state.Here.Get(folderEntry), s.state.Get(folderEntry), disk.IdentityOf(s.rootInfo)
+	was, wanted, now := s.state.Here.Get(state.FolderEntry), s.state.Get(state.FolderEntry), disk.IdentityOf(s.rootInfo)
 	if was.Identity.Ino != now.Ino || s.answering != "" { // the folder may have been made again
 		was = state.LocalFile{}
 	}
@@ -145,11 +142,11 @@ func (s *scan) enterFolderMode() {
 			agreed = modes.OfVersion(wanted)
 		}
 	case wanted.ID == index.Dir:
-		s.state.ChangeMode(folderEntry, entered)
+		s.state.ChangeMode(state.FolderEntry, entered)
 	default:
-		s.state.Enter(folderEntry, index.Version{ID: index.Dir, Mode: entered, By: s.syncer.name})
+		s.state.Enter(state.FolderEntry, index.Version{ID: index.Dir, Mode: entered, By: s.syncer.name})
 	}
-	s.state.SetLocalFile(folderEntry, state.LocalFile{Identity: disk.Identity{Ino: now.Ino}, Mode: agreed, DiskMode: modes.OnDisk(s.rootInfo)})
+	s.state.SetLocalFile(state.FolderEntry, state.LocalFile{Identity: disk.Identity{Ino: now.Ino}, Mode: agreed, DiskMode: modes.OnDisk(s.rootInfo)})
 }
 
 // carryTakenRights repeats at the new path of an entry a chmod that the device which has renamed it did not know of.
@@ -175,11 +172,7 @@ func (f *folder) chooseDirMode(dir string) fs.FileMode {
 	if strings.HasPrefix(dir, disk.OldDir+"/") {
 		return 0
 	}
-	p := names.Path(".")
-	for name := range strings.SplitSeq(dir, "/") {
-		p = f.state.FindIndexPath(p, names.Name(names.Normalize(name)))
-	}
-	return cmp.Or(f.state.Here.Get(p).DiskMode, 0o777)
+	return cmp.Or(f.state.Here.Get(f.state.ParseLocalPath(dir)).DiskMode, 0o777)
 }
 
 // hasOtherMode reports whether the mode of v is not on the disk yet.

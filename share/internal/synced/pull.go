@@ -46,10 +46,12 @@ type device struct {
 	behind   bool
 	waits    bool
 	asks     bool
+	paused   bool   // as its last greeting has said
 	conn     string // ID of the connection of the stream
 
-	merged   chan struct{} // of its last delivery
-	runsPaid time.Time     // see admitRuns
+	appearedAt time.Time     // when appeared has last rung for a sign of the device
+	merged     chan struct{} // of its last delivery
+	runsPaid   time.Time     // see admitRuns
 }
 
 // begunNews are the parts of a device's news that have arrived. They outlast a stream.
@@ -122,6 +124,7 @@ func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
 			if d.online || readySoon {
 				attempt.Pause, attempt.Next = redialMin, redialMin
 			}
+			d.paused = d.paused && errors.Is(err, messages.ErrBusy)
 			d.online, d.tried, d.expected = false, !readySoon, d.expected && readySoon
 			if removed, ok := errors.AsType[messages.RemovedError](err); ok {
 				d.refusal, d.ending = messages.ErrRemoved, removed.Ending
@@ -219,6 +222,10 @@ func (f *folder) deliverNews(d *device, c *messages.Conn, answer messages.Messag
 	}
 	d.online, d.refusal, d.known, d.behind, d.conn, d.Seen = true, nil, answer.IndexNews.Known, answer.Behind, c.Conn().ID(), time.Now().UTC().Truncate(time.Second)
 	d.waits, d.asks, d.expected = answer.Waits, answer.Asks, false
+	if d.Partial != answer.Partial {
+		d.Partial = answer.Partial
+		f.saveRecord()
+	}
 	if answer.Complete || !asked.Known.Covers(answer.IndexNews.Known) {
 		merged = make(chan struct{})
 		f.inbox, d.merged = append(f.inbox, delivery{answer.IndexNews, asked, merged}), merged

@@ -49,6 +49,11 @@ type question string
 
 func (q question) Error() string { return string(q) }
 
+func isQuestion(err error) bool {
+	_, is := errors.AsType[question](err)
+	return is
+}
+
 // mostFor is how long the largest number of files is remembered, because files may vanish in several steps.
 const mostFor = time.Hour
 
@@ -233,7 +238,7 @@ func (v *vanishings) newQuestion(key, format string) error {
 	of := max(v.of, lost)
 	text := fmt.Sprintf(format, lost, report.Count(int(of), "file"))
 	if v.before > 0 {
-		text += fmt.Sprintf("; %d more went shortly before, and are only in %s on the other devices", v.before, disk.OldDir)
+		text += fmt.Sprintf("; %d more went shortly before, and can be brought back from the history after your answer", v.before)
 	}
 	return report.WithKey(question(text), key, report.Values{"n": lost, "of": of})
 }

@@ -24,7 +24,7 @@ import (
 // The index has no renames. A directory counts as renamed if it is gone, and most of its files are in one new directory. It is
 // then renamed with all that is in it, also with the files that are not synced.
 
-// findExcludedInRenamedDirs returns the moves of the entries that only other devices have, because this one excludes them, and
+// findExcludedInRenamedDirs returns the moves of the entries that only other devices have, because this one leaves them out, and
 // whose directory the user has renamed.
 func (s *scan) findExcludedInRenamedDirs(ignored []names.Path) (carried []renames.Move) {
 	count, goneDirs := renames.NewMoveCount(), map[names.Path]bool{}
@@ -52,7 +52,7 @@ func (s *scan) findExcludedInRenamedDirs(ignored []names.Path) (carried []rename
 		for dir := index.Parent(p); dir != "."; dir = index.Parent(dir) {
 			if m, ok := renamed[dir]; ok {
 				to, _ := m.FindNewPath(p)
-				if excluded, _ := s.rules.Excludes(string(p), v.ID == index.Dir); excluded && messages.IsValidPath(to) && !s.seen[to] {
+				if excluded, _ := s.rules.Excludes(string(p), v.ID == index.Dir); (excluded || s.state.IsAway(p)) && messages.IsValidPath(to) && !s.seen[to] {
 					carried = append(carried, renames.Move{From: p, To: to})
 				}
 			}
@@ -66,7 +66,7 @@ func (s *scan) enterCarried(carried []renames.Move) {
 	for _, m := range carried {
 		v := s.state.Get(m.From)
 		gone := s.newDeletionVersion(v.ID)
-		v.Was, v.GivenUp, gone.Next, gone.Mode = content.ID{}, false, m.To, v.Mode
+		v.Was, v.GivenUp, v.Cause, gone.Next, gone.Mode = content.ID{}, false, "", m.To, v.Mode
 		s.state.Enter(m.To, v)
 		s.state.Enter(m.From, gone)
 	}

@@ -89,7 +89,7 @@ func TestOtherDirectoryIsScannedAsAWhole(t *testing.T) {
 	now := disk.IdentityOf(info).Ino
 	for recorded, want := range map[uint64]bool{now: false, now + 1: true} {
 		f := &folder{state: state.New(), loopFields: loopFields{rescan: map[string]bool{"a": true}}}
-		f.state.SetLocalFile(folderEntry, state.LocalFile{Identity: disk.Identity{Ino: recorded}, DiskMode: 0o755})
+		f.state.SetLocalFile(state.FolderEntry, state.LocalFile{Identity: disk.Identity{Ino: recorded}, DiskMode: 0o755})
 		if _, whole := f.newScan(t.Context(), root).scope["."]; whole != want {
 			t.Errorf("the directory is %d and was %d: whole = %v, want %v", now, recorded, whole, want)
 		}

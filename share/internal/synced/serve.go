@@ -74,14 +74,16 @@ func (f *folder) serveDevice(ctx context.Context, c *messages.Conn, request mess
 		c.Admitted = true
 		changed := f.news.Next()
 		answer, news, err := f.answerRequest(c, request, partLen, &served)
-		if err == nil && request.Op != messages.OpWait {
+		if err == nil && request.Op == messages.OpVerify {
+			err = f.answerVerify(ctx, c, maps.Collect(request.IndexNews.Versions.All()))
+		} else if err == nil && request.Op != messages.OpWait {
 			err = c.WriteMessage(answer, f.getMembers(), news)
 		}
 		if err == nil && request.Op == messages.OpPull && !news.More {
 			err = awaitChangeAndNotify(ctx, c, changed)
 		}
 		if err == nil {
-			request, err = c.ReadMessage(0)
+			request, err = c.ReadMessage(messages.AskedMax)
 		}
 		if err != nil {
 			return err
@@ -97,8 +99,8 @@ func (f *folder) answerRequest(c *messages.Conn, request messages.Message, partL
 		f.storeAddrs(p, request.Addrs)
 		f.signalDeviceSeen(p, c.Conn().ID())
 		f.noteAbilities(p, request.Summary) // ignore the error: the device may still ask, and this one learns of the error when it asks
-		return messages.Summary{Addrs: f.listAddrsToSend(p), Can: members.Abilities}, news, nil
-	case messages.OpWait:
+		return messages.Summary{Addrs: f.listAddrsToSend(p), Can: members.Abilities, Paused: f.getRecord().Paused}, news, nil
+	case messages.OpWait, messages.OpVerify:
 		return answer, news, nil
 	}
 	f.mu.Lock()
@@ -111,7 +113,7 @@ func (f *folder) answerRequest(c *messages.Conn, request messages.Message, partL
 		return answer, news, messages.ErrBusy
 	case request.Op == messages.OpPull:
 		answer.Behind = f.measureProgress().behind
-		answer.Waits, answer.Asks = f.announced.waits, f.announced.asks
+		answer.Waits, answer.Asks, answer.Partial = f.announced.waits, f.announced.asks, f.state.HasChoices()
 		f.announced.behind = f.announced.behind || answer.Behind
 		return answer, f.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, partLen), nil
 	case request.Op == messages.OpHas && len(request.IDs) <= messages.AskedMax:
@@ -140,6 +142,7 @@ func (f *folder) signalDeviceSeen(p peer.ID, conn string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if d := f.devices[p]; d != nil && (!d.online || d.conn != conn) {
+		d.appearedAt = time.Now()
 		d.appeared.Ring()
 	}
 }

@@ -130,7 +130,7 @@ func (f *folder) reportUpdateResult(err error) {
 	listed, held := f.collectProblems()
 	due, asked := f.isApplyDue(), f.findQuestion()
 	working := due || f.isWorking()
-	if _, asks := errors.AsType[question](err); asks {
+	if isQuestion(err) {
 		asked = err
 	}
 	defer f.syncer.changed.Ring()
@@ -166,6 +166,7 @@ type progress struct {
 	behind  bool // the disk may lack something that the index has
 	waits   bool // changes of the user can't be sent
 	asks    bool
+	partial bool
 }
 
 // measureProgress returns the present progress. The caller holds mu.
@@ -173,6 +174,7 @@ func (f *folder) measureProgress() progress {
 	now := progress{missing: f.status.Missing, behind: !f.settled || f.status.Missing > 0,
 		waits: f.status.Held > 0, asks: f.status.State == report.FollowAsking}
 	if f.state != nil {
+		now.partial = f.state.HasChoices()
 		for _, number := range f.state.Known {
 			now.stamps += number
 		}
@@ -243,8 +245,9 @@ func (f *folder) describeFolder() report.Synced {
 	}
 	s.Dir, s.Name, s.Exclude, s.AlsoSyncedBy = f.dir, f.record.Name, f.record.Exclude, f.record.AlsoSyncedBy
 	s.Files, s.Size, s.Devices, s.Problems = f.record.Files, f.record.Size, []report.SyncedDevice{}, append([]report.Problem{}, s.Problems...)
-	s.StignoreRules = f.record.CountStignoreRules()
+	s.StignoreRules, s.Elsewhere, s.ElsewhereSize = f.record.CountStignoreRules(), f.record.AwayFiles, f.record.AwaySize
 	if f.state != nil {
+		s.Elsewhere, s.ElsewhereSize = f.state.AwayFiles, f.state.AwaySize
 		copies := f.state.Copies()
 		s.Files, s.Size, s.Copies, s.CopyPaths = f.state.Files, f.state.Size, int64(len(copies)), copies[:min(len(copies), pathsShown)]
 	}
@@ -253,7 +256,7 @@ func (f *folder) describeFolder() report.Synced {
 	}
 	removed := !f.members.IncludesDevice(f.syncer.Node.ID())
 	for p, d := range f.devices {
-		shown := report.SyncedDevice{Peer: p, Name: f.nameDevice(p), Seen: d.Seen, Online: d.online}
+		shown := report.SyncedDevice{Peer: p, Name: f.nameDevice(p), Seen: d.Seen, Online: d.online, Paused: d.paused && !d.online, Partial: d.Partial}
 		shown.Current = d.online && !d.behind && f.state != nil && d.known.Covers(f.state.Known)
 		shown.Waits, shown.Asks = d.online && d.waits, d.online && d.asks
 		if d.answers && f.record.Joining && !f.heard { // its index is arriving, and this device has nothing to offer yet
@@ -268,6 +271,8 @@ func (f *folder) describeFolder() report.Synced {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Peer, b.Peer))
 	})
 	switch {
+	case f.record.IsPaused(time.Now()):
+		s.State, s.Err, s.Paused, s.PausedUntil = report.FollowWaiting, errPaused, true, f.record.PausedUntil
 	case s.State == report.FollowAsking:
 	case removed:
 		s.State, s.Err, s.Code, s.Expires = report.FollowWaiting, errRemovedHere, "", time.Time{}

@@ -53,6 +53,7 @@ const (
 	recordSuffix  = ".json"
 	copySuffix    = ".copy" // of the record
 	journalSuffix = ".journal"
+	historySuffix = ".history"
 )
 
 // Open reads the list of folders, and registers the protocol with the node.
@@ -86,7 +87,8 @@ func (s *Syncer) newFolder(id string, r state.Record) (*folder, error) {
 		return nil, err
 	}
 	f := &folder{syncer: s, id: id, dir: r.Dir, exclude: exclude, wake: make(chan struct{}, 1), record: r, devices: map[peer.ID]*device{},
-		inOld: map[content.ID]string{}, status: report.Synced{State: report.FollowUpdating}}
+		tasks: make(chan *task), disclaimed: map[names.Path]int{}, inOld: map[content.ID]string{}, status: report.Synced{State: report.FollowUpdating}}
+	f.history.Path, f.history.SetAside = filepath.Join(s.Dir, id+historySuffix), f.setAsideHistory
 	if s.Idle {
 		f.status = report.Synced{State: report.FollowWaiting, Err: errNotRunning}
 	}
@@ -125,7 +127,7 @@ func (f *folder) saveRecord() error {
 		r.Contacts[p.String()] = d.Contact
 	}
 	if f.state != nil {
-		r.Files, r.Size = f.state.Files, f.state.Size
+		r.Files, r.Size, r.AwayFiles, r.AwaySize = f.state.Files, f.state.Size, f.state.AwayFiles, f.state.AwaySize
 	}
 	if f.stopped {
 		return nil
@@ -245,10 +247,10 @@ func (s *Syncer) Describe(dir string) (report.Synced, error) {
 // Changed returns a channel that is closed when the result of List may have changed.
 func (s *Syncer) Changed() <-chan struct{} { return s.changed.Next() }
 
-// HasMember reports whether p is one of the devices of the folder at dir.
+// HasMember reports whether p is one of the devices of the folder at dir, and the folder is not paused.
 func (s *Syncer) HasMember(dir string, p peer.ID) bool {
 	f, err := s.findByDir(dir)
-	return err == nil && f.getMembers().IncludesDevice(p)
+	return err == nil && f.getMembers().IncludesDevice(p) && !f.getRecord().Paused
 }
 
 // Answer decides about the files that have vanished from the folder at dir. It returns ErrRefused if the folder does not ask.
@@ -263,7 +265,7 @@ func (s *Syncer) Answer(dir string, a Answer) error {
 	if a == Dismiss {
 		return f.forgetLost()
 	}
-	if f.status.State != report.FollowAsking {
+	if f.status.State != report.FollowAsking || f.record.Paused {
 		return newRefusal("sync.no_question", "%s: there is no question to answer", names.Escape(dir))
 	}
 	f.answer, f.status.State, f.status.Err = a.limitTo(f.status.Err), report.FollowUpdating, nil

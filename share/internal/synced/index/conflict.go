@@ -26,7 +26,7 @@ func (x *Index) resolveConflict(p names.Path, winner, loser Version) {
 		winner, loser = loser, winner
 	}
 	if IsFile(winner.ID) && IsFile(loser.ID) {
-		winner.Mode, loser.Mode = limitMode(winner.Mode, loser.Mode), limitMode(loser.Mode, winner.Mode)
+		winner.Mode, loser.Mode = LimitMode(winner.Mode, loser.Mode), LimitMode(loser.Mode, winner.Mode)
 	}
 	if !replaces(winner, loser) {
 		x.enterConflictCopy(p, loser)
@@ -71,7 +71,7 @@ func (x *Index) enterConflictCopy(p names.Path, v Version) {
 		name := makeCopyPath(original, v, attempt)
 		switch taken := x.Get(name); {
 		case taken == Version{}:
-			v.Was, v.GivenUp, v.Staged, v.Since = content.ID{}, false, 0, Stamp{}
+			v.Was, v.GivenUp, v.Staged, v.Since, v.Cause = content.ID{}, false, 0, Stamp{}, ""
 			x.Enter(name, v)
 			return
 		case taken.Was == v.ID && name != p: // a user has deleted or edited this copy already
@@ -101,6 +101,12 @@ func HasRoomForCopy(p names.Path) bool {
 // arguments, so that all devices choose the same one. The digits come from the stamp. The next attempt has
 // other digits.
 func makeCopyPath(original names.Path, v Version, attempt int) names.Path {
+	digits := sha256.Sum256(fmt.Appendf(nil, "%x.%d %d", v.Stamp.Run, v.Stamp.Number, attempt))
+	return AddDeviceToName(original, v.By, fmt.Sprintf(", %s %x", time.Unix(0, v.Time).UTC().Format(time.DateOnly), digits[:2]))
+}
+
+// AddDeviceToName returns a path such as "plan (ann).txt". The suffix follows the name of the device.
+func AddDeviceToName(original names.Path, by, suffix string) names.Path {
 	dir, name := path.Split(string(original))
 	ext := path.Ext(name)
 	if ext == name || len(ext) > extBytesMax {
@@ -111,9 +117,8 @@ func makeCopyPath(original names.Path, v Version, attempt int) names.Path {
 			return r
 		}
 		return '-'
-	}, names.NFC(v.By))
-	digits := sha256.Sum256(fmt.Appendf(nil, "%x.%d %d", v.Stamp.Run, v.Stamp.Number, attempt))
-	mark := fmt.Sprintf(" (%s, %s %x)", cmp.Or(cutText(device, deviceBytesMax), "-"), time.Unix(0, v.Time).UTC().Format(time.DateOnly), digits[:2])
+	}, names.NFC(by))
+	mark := " (" + cmp.Or(cutText(device, deviceBytesMax), "-") + suffix + ")"
 	return names.Path(dir + names.NFC(cutText(name[:len(name)-len(ext)], names.NameBytesMax-len(mark)-len(ext))+mark+ext))
 }
 

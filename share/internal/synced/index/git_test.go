@@ -33,7 +33,7 @@ func TestDevicesAgreeAboutGitWithAnEarlierVersion(t *testing.T) {
 	for seed := range uint64(200) {
 		r, all := rand.New(rand.NewPCG(seed, 8)), []*Index{New(1), New(2), New(3)}
 		earlier := all[0]
-		earlier.Changed = func(p names.Path) {
+		earlier.Changed = func(p names.Path, _ Version) {
 			if v := earlier.Get(p); v != (Version{}) {
 				v.Staged, v.Since = 0, Stamp{}
 				earlier.versions.Set(p, v)

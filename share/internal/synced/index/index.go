@@ -49,6 +49,8 @@ type Version struct {
 	Next names.Path `json:"next,omitempty"`
 	// WithDir is true in the deletion of an ignore file whose directory was gone as well.
 	WithDir bool `json:"with_dir,omitempty"`
+	// Cause is ByUndo or ByKeep if such a request has made the change, and empty if it was made on a disk.
+	Cause string `json:"cause,omitempty"`
 
 	// Staged is a digest of what an index of git stages; 0: it is another file, or that is unknown.
 	Staged uint64 `json:"staged,omitempty,string"`
@@ -58,6 +60,12 @@ type Version struct {
 	// Unknown has the fields of later releases as JSON, each followed by a comma. They are stored and passed on.
 	Unknown string `json:"-"`
 }
+
+// Values of Version.Cause.
+const (
+	ByUndo = "undo"
+	ByKeep = "keep"
+)
 
 // IsExecutable reports whether the version is a file that can be run.
 func (v Version) IsExecutable() bool { return IsFile(v.ID) && v.Mode&0o100 != 0 }
@@ -69,8 +77,8 @@ type Index struct {
 	Forgot Known // includes the stamps of all deletions whose versions were dropped; see ForgetDeletions
 	Run    uint64
 	Digest uint64 // of the paths and contents; see NewsFor
-	// Changed is called with each path whose version has changed.
-	Changed func(names.Path)
+	// Changed is called with each path whose version has changed, and with the version that it had.
+	Changed func(p names.Path, was Version)
 
 	versions Versions
 	lookups
@@ -78,7 +86,7 @@ type Index struct {
 
 // New returns an empty index that enters changes in the given run.
 func New(run uint64) *Index {
-	return &Index{Known: Known{}, Forgot: Known{}, Run: run, Changed: func(names.Path) {}, versions: newVersions(), lookups: newLookups()}
+	return &Index{Known: Known{}, Forgot: Known{}, Run: run, Changed: func(names.Path, Version) {}, versions: newVersions(), lookups: newLookups()}
 }
 
 func (x *Index) Get(p names.Path) Version { return x.versions.Get(p) }
@@ -97,7 +105,7 @@ func (x *Index) Put(p names.Path, v Version) {
 	}
 	x.versions.Set(p, v)
 	x.updateLookups(p, was, v)
-	x.Changed(p)
+	x.Changed(p, was)
 }
 
 func hashEntry(p names.Path, id content.ID) uint64 {
@@ -125,9 +133,9 @@ func (v Version) FindGivenUp() content.ID {
 	return v.Lacks
 }
 
-// limitMode returns mode without the rights of the group and of others that a concurrent version does not give. Only a file
+// LimitMode returns mode without the rights of the group and of others that a concurrent version does not give. Only a file
 // that can be run says something about the right to run it.
-func limitMode(mode, other fs.FileMode) fs.FileMode {
+func LimitMode(mode, other fs.FileMode) fs.FileMode {
 	if other&0o100 == 0 {
 		other |= other & 0o044 >> 2
 	}

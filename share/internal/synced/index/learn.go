@@ -16,6 +16,16 @@ type News struct {
 	Known, Forgot Known    // of the device that reports
 }
 
+// NewsOf returns news that only carry some versions to another device. They must not be learned.
+func NewsOf(versions map[names.Path]Version) News {
+	n := News{Known: Known{}}
+	for p, v := range versions {
+		n.Versions.Set(p, v)
+		n.Known.Add(v.Stamp)
+	}
+	return n
+}
+
 // NewsFor returns the news for a device with these stamps and this Index.Digest. They are complete if the device has missed
 // a deletion that is forgotten here, or if it knows the same stamps but has other files; see
 // treatDifferencesAsConflicts.
@@ -90,7 +100,7 @@ func (x *Index) mergeEqualContents(p names.Path, own, other Version) {
 		x.Put(p, other)
 		own, other = other, own
 	}
-	x.ChangeMode(p, limitMode(own.Mode, other.Mode))
+	x.ChangeMode(p, LimitMode(own.Mode, other.Mode))
 }
 
 // treatDifferencesAsConflicts treats each file that another device lacks, or has with other content, as a conflict.

@@ -9,10 +9,11 @@ const (
 	CanManyChanges = "many_changes"   // accepts more than FirstChangesMax changes of the members
 	CanManyRuns    = "many_runs"      // accepts more than FirstRunsMax runs
 	CanParts       = "index_parts"    // see index.Parts
+	CanVerify      = "verify"         // answers messages.OpVerify
 )
 
 // Abilities lists all that this release can do.
-var Abilities = []string{canPassFields, CanReadNeeds, CanManyChanges, CanManyRuns, CanParts}
+var Abilities = []string{canPassFields, CanReadNeeds, CanManyChanges, CanManyRuns, CanParts, CanVerify}
 
 const (
 	// FirstChangesMax and FirstRunsMax are the limits of the first release.

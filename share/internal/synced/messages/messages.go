@@ -36,16 +36,17 @@ const (
 	runsMax        = 1_000_000 // in a set of stamps
 	VersionsMax    = 5_000_000 // in one answer
 	PartVersions   = 5000      // from which an answer is split, if the other device can put it together
-	AskedMax       = 500       // content IDs in one request
+	AskedMax       = 500       // content IDs or versions in one request
 	AddrsMax       = 8         // of one device
 )
 
 // Values of Summary.Op.
 const (
-	OpHello = "hello" // begins a stream
-	OpPull  = "pull"  // asks for news
-	OpWait  = "wait"  // the last news are not merged yet; has no answer
-	OpHas   = "has"   // asks which of some contents the device has
+	OpHello  = "hello"  // begins a stream
+	OpPull   = "pull"   // asks for news
+	OpWait   = "wait"   // the last news are not merged yet; has no answer
+	OpHas    = "has"    // asks which of some contents the device has
+	OpVerify = "verify" // asks which of some versions the device can read at their paths
 )
 
 // Line is one line of a message. It has only one of the fields, except that Path and Version come together. Its content is
@@ -63,14 +64,15 @@ type Line struct {
 
 // Summary is the end of a message.
 type Summary struct {
-	Op    string `json:"op,omitempty"`    // only in requests
+	Op    string `json:"op,omitempty"`    // in requests; OpWait also before the answer to OpVerify
 	Error string `json:"error,omitempty"` // only in answers: a key of Refusals
 
-	Offer string              `json:"offer,omitempty"` // in OpHello: ID of the invitation whose code the device has proved
-	Name  string              `json:"name,omitempty"`  // with Offer: name of the new device
-	Addrs map[string][]string `json:"addrs,omitempty"` // in OpHello and its answer: addresses by peer ID
-	Can   []string            `json:"can,omitempty"`   // in OpHello and its answer: see members.Abilities
-	Needs []string            `json:"needs,omitempty"` // there too: the abilities without which the sender does not sync
+	Offer  string              `json:"offer,omitempty"`  // in OpHello: ID of the invitation whose code the device has proved
+	Name   string              `json:"name,omitempty"`   // with Offer: name of the new device
+	Addrs  map[string][]string `json:"addrs,omitempty"`  // in OpHello and its answer: addresses by peer ID
+	Can    []string            `json:"can,omitempty"`    // in OpHello and its answer: see members.Abilities
+	Needs  []string            `json:"needs,omitempty"`  // there too: the abilities without which the sender does not sync
+	Paused bool                `json:"paused,omitempty"` // in the answer to OpHello: the user has paused the folder
 
 	Ending members.Ending `json:"ending,omitzero"` // with the error "removed"
 
@@ -80,6 +82,7 @@ type Summary struct {
 	Behind   bool   `json:"behind,omitempty"`        // in its answer: the disk lacks changes that the index has
 	Waits    bool   `json:"waits,omitempty"`         // in its answer: changes of the user can't be sent yet
 	Asks     bool   `json:"asks,omitempty"`          // in its answer: changes wait for an answer of the user
+	Partial  bool   `json:"partial,omitempty"`       // in its answer: the device keeps only the files that its user has chosen
 	News     bool   `json:"news,omitempty"`          // in the message after that answer: something has changed; otherwise it is a heartbeat
 
 	Got index.Known `json:"-"` // in OpPull: see index.Parts; it has lines of its own, which count only for this message
@@ -247,7 +250,7 @@ func decodeLine(text []byte) (l Line, err error) {
 // IsValidEntry reports whether an index may have this version at this path.
 func IsValidEntry(p names.Path, v index.Version) bool {
 	return IsValidPath(p) && v.Stamp.Number > 0 && v.Size >= 0 && v.Size <= content.SizeMax && len(v.By) <= members.NameBytesMax &&
-		(v.Next == "" || IsValidPath(v.Next)) &&
+		len(v.Cause) <= members.NameBytesMax && (v.Next == "" || IsValidPath(v.Next)) &&
 		disk.Attrs{Mtime: v.Time, Mode: v.Mode}.Fits()
 }
 

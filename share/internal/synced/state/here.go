@@ -139,7 +139,8 @@ func (s *Folder) findByLocalPath(local string) (found []names.Path) {
 // noteChange is called after the version or the record of p has changed.
 func (s *Folder) noteChange(p names.Path) {
 	s.Unsaved.Set(p, true)
-	s.differing.Set(p, mayDiffer(s.Get(p), s.Here.Get(p)))
+	v := s.Get(p)
+	s.differing.Set(p, mayDiffer(v, s.Here.Get(p)) && (v.ID.IsZero() || !s.IsAway(p)))
 }
 
 // mayDiffer reports whether an update may have something to do at a path.
@@ -151,5 +152,5 @@ func mayDiffer(v index.Version, here LocalFile) bool {
 }
 
 // Differing yields the paths whose record has another content or mode than the index, or is left of an entry that the index lacks.
-// The caller may change the state meanwhile.
+// It leaves out the entries that are Away. The caller may change the state meanwhile.
 func (s *Folder) Differing() iter.Seq[names.Path] { return s.differing.Paths() }

@@ -62,6 +62,7 @@ type JournalLine struct {
 	Path    names.Path    `json:"path,omitempty"`
 	Version index.Version `json:"version,omitzero"`
 	Here    LocalFile     `json:"here,omitzero"`
+	Choice  Choice        `json:"choice,omitempty"`
 
 	Known  []index.Stamp `json:"known,omitempty"`
 	Forgot []index.Stamp `json:"forgot,omitempty"`
@@ -196,7 +197,7 @@ func (j *Journal) ResumeIfEqual(root *os.Root, folder string, s *Folder, other *
 		if l.Path != "" {
 			here := s.Here.Get(l.Path)
 			here.Git.Before = l.Here.Git.Before // loading changes it; see withGitWork
-			differs.Set(l.Path, l.Version != s.Get(l.Path) || l.Here != here)
+			differs.Set(l.Path, l.Version != s.Get(l.Path) || l.Here != here || l.Choice != s.ChoiceOf(l.Path))
 		}
 	})
 	j.Current = j.Current && differs.Len() == 0 && maps.Equal(j.stamps.Known, s.Known) && maps.Equal(j.stamps.Forgot, s.Forgot)
@@ -266,6 +267,9 @@ func (j *Journal) ReadLastCommit(root *os.Root) int64 {
 
 // isValidJournalLine checks a line, because anybody may have written the journal on a removable disk.
 func isValidJournalLine(l JournalLine) bool {
+	if l.Choice < Wanted || l.Choice > Partly || l.Choice == Away && l.Path == FolderEntry {
+		return false
+	}
 	if l.Here.Name != "" {
 		if _, err := names.ParseName(l.Here.Name); err != nil || disk.HasPartialName(l.Here.Name) {
 			return false
@@ -282,6 +286,7 @@ func (s *Folder) applyLine(l JournalLine) {
 	s.Forgot.Add(l.Forgot...)
 	if l.Path != "" {
 		s.Put(l.Path, l.Version)
+		s.setChoice(l.Path, l.Choice)
 		s.SetLocalFile(l.Path, l.Here)
 	}
 	s.Commit = cmp.Or(l.Commit, s.Commit)
@@ -302,6 +307,9 @@ func (s *Folder) listAllPaths(yield func(names.Path) bool) {
 		if s.Get(p) == (index.Version{}) && !yield(p) {
 			return
 		}
+	}
+	if s.ChoiceOf(".") != Wanted { // a disk without modes has no other record of it
+		yield(FolderEntry)
 	}
 }
 
@@ -372,12 +380,12 @@ func (j *Journal) appendCommit(f *os.File, s *Folder, paths iter.Seq[names.Path]
 	}
 	plain := make([]byte, 0, 1<<10)
 	for p := range paths {
-		v, here := s.Get(p), s.Here.Get(p)
-		if text, ok := appendPlainLine(plain, p, v, here); ok && err == nil {
+		v, here, choice := s.Get(p), s.Here.Get(p), s.ChoiceOf(p)
+		if text, ok := appendPlainLine(plain, p, v, here); ok && choice == Wanted && err == nil {
 			lines++
 			_, err = summed.Write(text)
 		} else {
-			write(JournalLine{Path: p, Version: v, Here: here})
+			write(JournalLine{Path: p, Version: v, Here: here, Choice: choice})
 		}
 		if err != nil {
 			return err

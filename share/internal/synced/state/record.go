@@ -15,9 +15,10 @@ import (
 
 // Contact is what the data directory stores about another device.
 type Contact struct {
-	Addrs []string  `json:"addrs,omitempty"`
-	Seen  time.Time `json:"seen,omitzero"`
-	Can   []string  `json:"can,omitempty"` // see members.Abilities
+	Addrs   []string  `json:"addrs,omitempty"`
+	Seen    time.Time `json:"seen,omitzero"`
+	Can     []string  `json:"can,omitempty"`     // see members.Abilities
+	Partial bool      `json:"partial,omitempty"` // see messages.Summary.Partial
 }
 
 // ToAddrInfo returns where to dial the device p.
@@ -70,6 +71,11 @@ type Record struct {
 	Stignores map[string][]string `json:"stignores,omitempty"`
 	// Joining is true until the files that were here before were compared with those of the other devices.
 	Joining bool `json:"joining,omitempty"`
+	// Only has the paths that the user has chosen when joining, until the journal has that choice.
+	Only map[names.Path]bool `json:"only,omitempty"`
+	// Paused is true from the beginning of a pause, which ends at PausedUntil unless that is zero.
+	Paused      bool      `json:"paused,omitempty"`
+	PausedUntil time.Time `json:"paused_until,omitzero"`
 	// Asked is true from the question about vanished files until all are back, or the user has answered.
 	Asked bool `json:"asked,omitempty"`
 	// AddedSince is the ctime of the first file that was downloaded since a scan has last known all changes;
@@ -79,10 +85,17 @@ type Record struct {
 	RestoredAt int64 `json:"restored_at,omitempty"`
 	// LostSeen is the time of the newest version that was given up, and that the user has taken off the list.
 	LostSeen int64 `json:"lost_seen,omitempty"`
-	// Files and Size are shown while the folder is not synced.
-	Files int64 `json:"files"`
-	Size  int64 `json:"size"`
+	// These numbers of Folder are shown while the folder is not synced.
+	Files     int64 `json:"files"`
+	Size      int64 `json:"size"`
+	AwayFiles int64 `json:"away_files,omitempty"`
+	AwaySize  int64 `json:"away_size,omitempty"`
 	// SetAside has the files that could not be used; see ../damage.go.
 	SetAside []report.SetAsideFile `json:"set_aside,omitempty"`
 	catalog.OldVersions
+}
+
+// IsPaused reports whether the folder is paused. The pause ends as soon as the wall clock or the monotonic clock says so.
+func (r Record) IsPaused(now time.Time) bool {
+	return r.Paused && (r.PausedUntil.IsZero() || now.Before(r.PausedUntil) && now.Round(0).Before(r.PausedUntil))
 }

@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -45,12 +46,16 @@ type LocalFile struct {
 type Folder struct {
 	*index.Index
 	specialPaths
+	selection
 	Here    LocalFiles
 	Renamed map[names.Path]names.Path // the directory of a path and its LocalFile.Name, in NFC -> the path
 	Unsaved *pathtree.Map[bool]       // the paths whose records are not in the journal yet
 
 	differing   *pathtree.Map[bool]         // see Differing
 	byLocalName map[names.Path][]names.Path // like Renamed, but by the exact name, and with all paths that have it
+
+	TracksChanges bool       // SettleChanges gets the changes; false while they would be the whole index
+	replaced      []Replaced // since the last call of SettleChanges
 
 	Commit int64 // see JournalLine.Commit
 
@@ -62,7 +67,8 @@ type Folder struct {
 func New() *Folder {
 	s := &Folder{Index: index.New(NewRandomRunID()), specialPaths: newSpecialPaths(), Renamed: map[names.Path]names.Path{}, byLocalName: map[names.Path][]names.Path{}}
 	s.Here, s.Unsaved, s.differing = newLocalFiles(s.Tree()), pathtree.NewMap[bool](s.Tree()), pathtree.NewMap[bool](s.Tree())
-	s.Changed = func(p names.Path) { s.noteChange(p); s.noteIfSpecial(p) }
+	s.selection = selection{choices: pathtree.NewMap[Choice](s.Tree()), UndoneAway: map[names.Path]bool{}}
+	s.Changed = s.noteVersion
 	return s
 }
 
@@ -88,6 +94,14 @@ func (s *Folder) SetLocalFile(p names.Path, now LocalFile) {
 	}
 	s.Here.set(p, now)
 	s.noteChange(p)
+	if !now.ID.IsZero() && s.IsAway(p) {
+		s.Choose(p, Partly)
+	}
+}
+
+// HasCurrent reports whether both the index and this disk have the given content at p.
+func (s *Folder) HasCurrent(p names.Path, id content.ID) bool {
+	return s.Get(p).ID == id && s.Here.Get(p).ID == id
 }
 
 func (s *Folder) countFile(p names.Path, f LocalFile, sign int64) {
@@ -116,6 +130,15 @@ func (s *Folder) FindLocalName(p names.Path) string {
 func (s *Folder) FindIndexPath(dir names.Path, name names.Name) names.Path {
 	p := index.JoinPath(dir, string(name))
 	return cmp.Or(s.Renamed[p], p)
+}
+
+// ParseLocalPath returns the path in the index for a local path, which need not exist.
+func (s *Folder) ParseLocalPath(local string) names.Path {
+	p := names.Path(".")
+	for name := range strings.SplitSeq(local, "/") {
+		p = s.FindIndexPath(p, names.Name(names.Normalize(name)))
+	}
+	return p
 }
 
 // NameIfOther returns the value of LocalFile.Name for the path p with this name on the disk.

@@ -1,0 +1,122 @@
+package syncing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"path"
+	"path/filepath"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/p2pshare/p2pshare/cli/control/syncfiles"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+func (a *action) printEntries(ctx context.Context) error {
+	table := tabwriter.NewWriter(a.con.Out, 0, 0, 2, ' ', 0)
+	defer table.Flush()
+	for e, err := range listAtPath[share.SyncEntry](ctx, a, syncfiles.PathEntries) {
+		switch name := share.Escape(path.Base(string(e.Path))); {
+		case err != nil:
+			return err
+		case a.con.JSON:
+			a.con.BufferJSON(e)
+		case e.IsDir:
+			fmt.Fprintf(table, "%s/\t%s\t%s\n", name, amountText(e.Files, e.Size), placeText(e))
+		default:
+			fmt.Fprintf(table, "%s\t%s\t%s\n", name, human.Size(e.Size), placeText(e))
+		}
+	}
+	return nil
+}
+
+func amountText(files, size int64) string {
+	return human.Plural(int(files), "file") + ", " + human.Size(size)
+}
+
+func placeText(e share.SyncEntry) string {
+	switch {
+	case e.Here == 0 && e.Chosen != "all":
+		return "elsewhere"
+	case e.Here == e.Files && e.Chosen == "all":
+		return "here"
+	case e.Here == 0:
+		return "not here"
+	}
+	return fmt.Sprintf("%d here", e.Here)
+}
+
+func (a *action) fetchFiles(ctx context.Context) error {
+	o, err := a.sendRequest(ctx, syncfiles.PathFetch, syncfiles.FetchRequest{Path: a.path})
+	if err == nil {
+		a.printOutcome(ctx, o, "fetched   "+amountText(o.Files, o.Size))
+	}
+	return err
+}
+
+func (a *action) freeFiles(ctx context.Context) error {
+	o, err := a.sendRequest(ctx, syncfiles.PathFree, syncfiles.FreeRequest{Path: a.path, Only: relativeTo(a.path, a.only), Older: a.older.Seconds()})
+	if err != nil {
+		return err
+	}
+	lines := []string{"freed     " + amountText(o.Freed, o.FreedSize)}
+	if o.Freed > 0 {
+		lines[0] += "; verified on " + strings.Join(o.Holders, ", ")
+		lines = append(lines, "get back  p2pshare sync --fetch "+a.con.FolderArgument(a.path))
+	}
+	if o.Files > 0 {
+		lines = append(lines, "fetched   "+amountText(o.Files, o.Size))
+	}
+	a.printOutcome(ctx, o, lines...)
+	return nil
+}
+
+// relativeTo makes the absolute ones among some paths relative to dir.
+func relativeTo(dir string, paths []string) (relative []string) {
+	for _, p := range paths {
+		if inside, err := filepath.Rel(dir, p); err == nil && filepath.IsAbs(p) && filepath.IsLocal(inside) {
+			p = inside
+		}
+		relative = append(relative, p)
+	}
+	return relative
+}
+
+// warnOfUnknownChoices names the paths in --only that a joined folder does not have.
+func warnOfUnknownChoices(ctx context.Context, con *console.Console, use *connect.Session, dir string, only []string) {
+	for _, local := range only {
+		for _, err := range listAtPath[share.SyncEntry](ctx, &action{use: use, path: filepath.Join(dir, local)}, syncfiles.PathEntries) {
+			if e := fault.Of(err); e != nil && e.Key == "sync.no_such_entry" {
+				con.PrintNote("warning: %v; p2pshare sync --list %s shows what --fetch can get", err, con.FolderArgument(dir))
+			}
+		}
+	}
+}
+
+// confirmLeaving asks before a device leaves a folder with files that the others may lack. device is empty for this one.
+func confirmLeaving(ctx context.Context, con *console.Console, use *connect.Session, dir, device string, yes bool) error {
+	var sole syncfiles.SoleFiles
+	if yes {
+		return nil
+	}
+	err := use.Fetch(ctx, syncfiles.PathSole+"?"+url.Values{"path": {dir}, "device": {device}}.Encode(), &sole)
+	if errors.Is(err, fault.ErrGone) {
+		return err
+	}
+	if sole.Files == 0 { // an earlier daemon frees no files, and the request itself reports other errors
+		return nil
+	}
+	warning := fmt.Sprintf("%s may be only on %s, because other devices keep only a part of the folder", human.Plural(int(sole.Files), "file"), share.Escape(cmp.Or(device, "this device")))
+	const remedy = "first run p2pshare sync --fetch DIR on a device that stays"
+	if !con.IsInteractive() {
+		return fault.Errorf(fault.Refused, "%s", warning).WithHint(remedy + ", or add --yes")
+	}
+	return askToContinue(ctx, con, warning+".\nTo keep them in the folder, "+remedy+". Continue without them?")
+}

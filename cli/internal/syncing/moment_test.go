@@ -1,0 +1,24 @@
+package syncing
+
+import (
+	"testing"
+	"time"
+)
+
+func TestParseMoment(t *testing.T) {
+	now := time.Date(2026, 12, 27, 15, 30, 0, 0, time.FixedZone("", 3600)) // a Sunday
+	for text, want := range map[string]string{
+		"2h": "today 13:30:00", "1d ago": "yesterday 15:30:00", "9:05": "today 09:05:00", "Today": "today 00:00:00",
+		"yesterday 18:00": "yesterday 18:00:00", "Monday 18:40": "2026-12-21 18:40:00", "sunday": "2026-12-20 00:00:00",
+		"2026-12-01T09:15:02.250": "2026-12-01 09:15:02", "2026-12-27T10:00:00Z": "today 11:00:00",
+		"": "", "0": "", "-2h": "", "25:00": "", "yesterday noon": "", "0001-01-01": "",
+	} {
+		got, ok := parseMoment(text, now)
+		if ok != (want != "") || ok && momentText(got, now) != want {
+			t.Errorf("parseMoment(%q) = %v, %t; want %q", text, got, ok, want)
+		}
+		if again, _ := parseMoment(want, now); ok && !again.Equal(got.Truncate(time.Second)) {
+			t.Errorf("the printed time %q is read as %v, want %v", want, again, got)
+		}
+	}
+}

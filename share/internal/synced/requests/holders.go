@@ -1,0 +1,131 @@
+package requests
+
+import (
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/synced"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+const (
+	// A device may take verifyMin to verify some files, and a further second for each verifyBytesPerSecond.
+	verifyMin            = 2 * time.Minute
+	verifyBytesPerSecond = 256 << 10
+	// askTries is how often a busy device is asked which contents it has.
+	askTries = 5
+)
+
+// findHolders returns, for each of the files, the name of another device that has just verified it.
+func findHolders(ctx context.Context, h synced.Handle, files synced.Files) map[names.Path]string {
+	holders, open := map[names.Path]string{}, maps.Clone(files)
+	for _, d := range listOnline(h.Describe()) {
+		if len(open) == 0 {
+			break
+		}
+		ctx, cancel := context.WithTimeout(ctx, verifyMin+time.Duration(sumSizes(open)/verifyBytesPerSecond)*time.Second)
+		verified, err := h.AskToVerify(ctx, d.Peer, open) // after other errors, the device has verified nothing
+		if errors.Is(err, messages.ErrOutdated) {
+			verified = verifyByDownload(ctx, h, d.Peer, open)
+		}
+		cancel()
+		for p, v := range open {
+			if verified[p].ID == v.ID {
+				holders[p] = d.Name
+				delete(open, p)
+			}
+		}
+	}
+	return holders
+}
+
+// verifyByDownload returns the files that a device of an earlier release sends whole. Such a device does not say at which path it has a
+// content. So equal files are left out: it may have only one of them, which a user may delete.
+func verifyByDownload(ctx context.Context, h synced.Handle, device peer.ID, files synced.Files) synced.Files {
+	paths := map[content.ID]int{}
+	for _, v := range files {
+		paths[v.ID] = 0
+	}
+	h.Read(func(s *state.Folder) { // after an error, no content has exactly one path
+		for _, v := range s.All() {
+			if n, asked := paths[v.ID]; asked {
+				paths[v.ID] = n + 1
+			}
+		}
+	})
+	present, verified := askWhichArePresent(ctx, h, device, slices.Collect(maps.Keys(paths))), synced.Files{}
+	sources := h.Syncer.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseFetching))
+	defer sources.Close()
+	sources.DropLocal()
+	sources.Private = true
+	sources.Scoped.Store(true)
+	sources.TryPeer(ctx, peer.AddrInfo{ID: device})
+	for p, v := range files {
+		if paths[v.ID] != 1 || !slices.Contains(present, v.ID) {
+			continue
+		}
+		download := &fetch.Fetch{Sources: sources, Meter: sources.Meter, ID: v.ID, Size: v.Size, Sink: &fetch.OrderedSink{Out: io.Discard}, Window: fetch.OrderedWindow}
+		if _, err := download.Run(ctx); err == nil {
+			verified[p] = v
+		}
+	}
+	return verified
+}
+
+// askWhichArePresent returns the contents that a device has by its records, as far as it answers.
+func askWhichArePresent(ctx context.Context, h synced.Handle, device peer.ID, ids []content.ID) (present []content.ID) {
+	for batch := range slices.Chunk(ids, messages.AskedMax) {
+		var had []content.ID
+		err := messages.ErrBusy
+		for range retry.Attempts(ctx, retry.Plan{Min: time.Second / 4, Max: time.Second, Tries: askTries}) {
+			if had, err = h.AskWhichArePresent(ctx, device, batch); !errors.Is(err, messages.ErrBusy) {
+				break
+			}
+		}
+		if err != nil {
+			break
+		}
+		present = append(present, had...)
+	}
+	return present
+}
+
+// CountSoleFiles returns how many files the folder may lose with a device, because the others have freed them or never fetched them.
+// Devices that are offline do not count as having them.
+func CountSoleFiles(ctx context.Context, h synced.Handle, leaving peer.ID) (int64, error) {
+	folder, isSelf := h.Describe(), leaving == h.Syncer.Node.ID()
+	staying := slices.DeleteFunc(folder.Devices, func(d report.SyncedDevice) bool { return d.Peer == leaving })
+	if slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Current && !d.Partial }) || !isSelf && folder.Elsewhere == 0 ||
+		isSelf && !slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Partial }) {
+		return 0, nil
+	}
+	files, count := map[content.ID]int64{}, int64(0)
+	err := h.Read(func(s *state.Folder) {
+		for p, v := range s.All() {
+			if index.IsFile(v.ID) && s.IsAway(p) != isSelf {
+				files[v.ID]++
+			}
+		}
+	})
+	for _, d := range listOnline(report.Synced{Devices: staying}) {
+		for _, id := range askWhichArePresent(ctx, h, d.Peer, slices.Collect(maps.Keys(files))) {
+			delete(files, id)
+		}
+	}
+	for _, n := range files {
+		count += n
+	}
+	return count, errors.Join(err, ctx.Err())
+}
