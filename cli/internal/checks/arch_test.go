@@ -139,7 +139,8 @@ cli/control/jobs       <- cli/control/offers cli/control/folder cli/control/api 
 cli/control/access     <- cli/control/folder cli/control/api cli/fault cli/gateway share node node/errno
 cli/control/localfiles <- cli/control/api cli/fault cli/gateway share node
 cli/control/syncfiles  <- cli/control/api cli/fault share share/content
-cli/control            <- cli/control/syncfiles coord/sealed share/seal cli/page cli/language cli/control/access cli/control/localfiles cli/control/jobs cli/control/offers cli/control/links cli/control/folder cli/control/groups cli/control/api cli/fault cli/gateway coord share share/content node node/errno node/patience
+cli/control/metrics    <- cli/control/jobs cli/control/groups share node
+cli/control            <- cli/control/metrics cli/control/syncfiles coord/sealed share/seal cli/page cli/language cli/control/access cli/control/localfiles cli/control/jobs cli/control/offers cli/control/links cli/control/folder cli/control/groups cli/control/api cli/fault cli/gateway coord share share/content node node/errno node/patience
 cli/web                <-
 cli/manual             <-
 cli/internal/human     <- cli/control cli/control/api cli/control/jobs cli/fault share share/content node
