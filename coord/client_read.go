@@ -242,6 +242,18 @@ func (cl *Client) MayRead(p peer.ID) (may bool) {
 	return may
 }
 
+// IsPinnedWith reports whether a group of this peer and p has pinned the content, as far as this member knows.
+func (c *Coord) IsPinnedWith(p peer.ID, id content.ID) (found bool) {
+	for _, g := range c.Groups() {
+		g.viewState(func(s *pinset.State) {
+			_, isMember := s.Member(pinset.Peer(p.String()))
+			_, isPinned := s.Pin(id)
+			found = found || isMember && isPinned
+		})
+	}
+	return found
+}
+
 // Log yields the changes after a log index, oldest first. The group keeps the last 10,000 changes.
 func (cl *Client) Log(ctx context.Context, after uint64, o ReadOptions) iter.Seq2[Change, error] {
 	return func(yield func(Change, error) bool) {

@@ -123,6 +123,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/ask"
 	"github.com/p2pshare/p2pshare/coord/internal/follower"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
@@ -133,6 +134,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -413,6 +415,9 @@ func (c *Coord) ownAddrs() []string {
 // the peer's Wait returns that error. If a disk hangs, Close and Wait also hang: see Failed.
 func Start(ctx context.Context, n node.Config, l share.Config, c Config) (*share.Peer, *Coord, error) {
 	var groups *Coord
+	if l.IsPinnedWith == nil {
+		l.IsPinnedWith = func(p peer.ID, id content.ID) bool { return groups.IsPinnedWith(p, id) }
+	}
 	p, err := share.Start(ctx, n, l, func(n *node.Node, library *share.Library) (share.Part, error) {
 		if c.Store == nil {
 			c.Store = library

@@ -14,6 +14,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/activity"
 	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -54,6 +55,9 @@ type SendOptions struct {
 	Leave bool
 	// LeaveAt lists the peers that may store a sealed offer. Send chooses the first one that has enough room.
 	LeaveAt []peer.ID
+	// ForLink marks an offer that is only a second way to download the file of a link. If it ends unused, it gets no row in the
+	// activity list.
+	ForLink bool
 	// Progress, if set, is called from one goroutine at a time while files are read.
 	Progress func(report.Progress)
 	Warn     func(string)
@@ -130,7 +134,7 @@ func (l *Library) Send(ctx context.Context, o SendOptions) (_ report.Offer, err 
 	if o.Leave {
 		return leftFiles{l}.sendSealedViaHolder(ctx, o)
 	}
-	made := report.Offer{To: o.To, Text: o.Text, Left: o.Receivers}
+	made := report.Offer{To: o.To, Text: o.Text, Left: o.Receivers, ForLink: o.ForLink}
 	if o.To != "" {
 		made.Left = 0
 	}
@@ -347,7 +351,11 @@ func openOfferDesk(l *Library) (err error) {
 		MayLeave: func(p peer.ID) bool {
 			return l.cfg.AcceptLeft > 0 && (friend(p) || l.cfg.MayLeave != nil && l.cfg.MayLeave(p))
 		},
-		Room: leftFiles{l}.measureSpaceForOffers, Store: leftFiles{l}.downloadSealedOffer,
+		Settled: func(o report.Offer, paths []string, to report.OfferTaker) {
+			l.recordActivity(activity.DescribeSent(o, paths, to))
+		},
+		TextArrived: func(o report.Offer) { l.recordActivity(activity.DescribeReceived(o, nil, nil)) },
+		Room:        leftFiles{l}.measureSpaceForOffers, Store: leftFiles{l}.downloadSealedOffer,
 		Blocked: func(p peer.ID) bool { return l.book.Blocked(p, zeroID) },
 		Items:   offeredFiles{l}.shareAndDescribeItems, Unchanged: offeredFiles{l}.describeItemsIfUnchanged, Release: offeredFiles{l}.unshareOfferPaths, Giving: func(p peer.ID) bool { return l.server.UploadsTo(p) },
 	})

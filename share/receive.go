@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/share/internal/activity"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -39,6 +40,15 @@ func (l *Library) Receive(dir, name string, in io.Reader, max int64) (saved stri
 	saved, size, err = saving.Receive(root, l.downloader.System, saving.IncomingFile{Path: names.Path(n), Size: -1, Max: max}, true, in)
 	if saved != "" {
 		saved = filepath.Join(dir, saved)
+	}
+	return saved, size, err
+}
+
+// ReceiveFromBrowser is like Receive, and adds the result to the activity list, with the IP address of the browser.
+func (l *Library) ReceiveFromBrowser(address, dir, name string, in io.Reader, max int64) (saved string, size int64, err error) {
+	saved, size, err = l.Receive(dir, name, in, max)
+	if !errors.Is(err, names.ErrBadName) { // such a name may have any length
+		l.activity.Add(activity.DescribeBrowserFile(address, cmp.Or(saved, filepath.Join(dir, name)), size, err))
 	}
 	return saved, size, err
 }

@@ -324,7 +324,7 @@ func writeSealedData(dir string, write func(io.Writer) error) error {
 func (x *Index) downloadSealedData(ctx context.Context, pinned share.Indexed, dir string) error {
 	return writeSealedData(dir, func(w io.Writer) error {
 		_, err := x.cfg.Library.Get(ctx, share.What{ID: pinned.ID, Kind: share.KindDir, Peers: pinned.Holders},
-			share.GetOptions{Path: share.SealedData, Output: w, NoServe: true})
+			share.GetOptions{Path: share.SealedData, Output: w, NoServe: true, NoActivity: true})
 		return err
 	})
 }

@@ -44,7 +44,8 @@ type Offer struct {
 	Max     int64  `json:"max,omitempty"`     // for a request: maximum total size in bytes of the files that are sent; 0: any size
 	Request string `json:"request,omitempty"` // only at the receiver: ID of the request for which it has accepted the offer automatically
 
-	Sync *OfferedFolder `json:"-"` // set for an invitation to a synced folder, which is in no list of offers
+	Sync    *OfferedFolder `json:"-"` // set for an invitation to a synced folder, which is in no list of offers
+	ForLink bool           `json:"-"` // see share.SendOptions.ForLink
 
 	// true: a long code opens the files and the text, and the peer that stores them can't read them. That peer
 	// knows only their encrypted size, and has the offer in the list of those that it has sent, with the ID of

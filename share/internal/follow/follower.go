@@ -48,6 +48,8 @@ type Config struct {
 	*download.Downloader
 	KeepOld time.Duration // how long replaced and removed files are kept
 	Log     *slog.Logger
+	// Updated, if set, is called after each attempt to save a new version, with the directory, its source and its size.
+	Updated func(report.Followed, error)
 }
 
 // Follower updates the followed directories while Run runs. Its methods are safe for concurrent use.

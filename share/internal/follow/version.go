@@ -81,7 +81,12 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 		fo.Log.Debug("following a directory", "dir", f.Dir, "note", text)
 	}})
 	d.Seeds = saving.SeedsForUpdate(f.Dir)
-	return d.Run(ctx, &followKind{PlainKind: download.PlainKind{Download: d}, record: f, root: root})
+	isNew := f.Tried != f.Version || f.Unfinished
+	got, err = d.Run(ctx, &followKind{PlainKind: download.PlainKind{Download: d}, record: f, root: root})
+	if isNew && fo.Updated != nil {
+		fo.Updated(report.Followed{Dir: f.Dir, Name: f.Name, Publisher: f.Publisher, Group: f.Group, Size: f.Size}, err)
+	}
+	return got, err
 }
 
 func notDirectoryError(f *catalog.Followed) error {

@@ -15,7 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// All fields of Config are required.
+// All fields of Config are required, except Settled and TextArrived.
 type Config struct {
 	Dir    string // directory for the file that stores the offers
 	Node   *node.Node
@@ -40,6 +40,12 @@ type Config struct {
 	Room     func() (most, free int64)
 	// Store downloads the files of a sealed offer, and calls Desk.MarkStored when it has them.
 	Store func(context.Context, report.Offer) error
+
+	// Settled is called when an offer of the files at paths has ended for one receiver, with the result in to.State. The
+	// receiver has neither an ID nor an alias if it is unknown. TextArrived is called for an offer without files that was
+	// accepted automatically. Both are called before the change is visible, and must not call the Desk.
+	Settled     func(o report.Offer, paths []string, to report.OfferTaker)
+	TextArrived func(report.Offer)
 }
 
 // Desk manages the offers from and to this peer. Its methods are safe for concurrent use.

@@ -66,6 +66,9 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 	if d.addToInbox(&inboxOffer{Offer: o}) != nil {
 		return message{Error: "the disk of the receiver is full"}
 	}
+	if o.State == report.OfferDelivered && d.cfg.TextArrived != nil {
+		d.cfg.TextArrived(o)
+	}
 	answer.State = o.State
 	return answer
 }

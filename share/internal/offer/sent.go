@@ -29,7 +29,8 @@ type sentOffer struct {
 	Former []report.OfferTaker `json:"former,omitempty"`
 	Stored *sealedFiles        `json:"stored,omitempty"` // what the holder of a sealed offer stores; nil: the offer is not sealed, or has ended
 
-	Folder *report.OfferedFolder `json:"folder,omitempty"` // stores Offer.Sync
+	Folder *report.OfferedFolder `json:"folder,omitempty"`  // stores Offer.Sync
+	OfLink bool                  `json:"of_link,omitempty"` // stores Offer.ForLink
 
 	Entries int  `json:"entries,omitempty"` // of a request: number of files and directories in the directories that were sent
 	Untold  bool `json:"untold,omitempty"`  // the sender has ended the sealed offer, and its holder may not know it
@@ -193,7 +194,7 @@ func (d *Desk) Create(o report.Offer, paths, shares []string, keep bool) (report
 func (d *Desk) newSentOffer(o report.Offer, paths, shares []string) *sentOffer {
 	o.ID, o.From, o.State = cmp.Or(o.ID, NewID()), d.cfg.Node.ID(), report.OfferWaiting
 	o.Made, o.Expires = makeTimestamp(), o.Expires.UTC().Round(0)
-	return &sentOffer{Offer: o, Paths: paths, Shares: shares, Folder: o.Sync, desk: d, clock: time.Now()}
+	return &sentOffer{Offer: o, Paths: paths, Shares: shares, Folder: o.Sync, OfLink: o.ForLink, desk: d, clock: time.Now()}
 }
 
 func (s *sentOffer) setItems(items []report.OfferItem) {
@@ -237,7 +238,10 @@ func (s *sentOffer) recordReceiverState(p peer.ID, alias string, state report.Of
 		t := s.findReceiver(p)
 		before := *t
 		t.Alias = cmp.Or(names.Escape(alias[:min(len(alias), aliasMax)]), t.Alias)
-		if end = s.asKind().applyReceiverState(t, state); end == "" && *t != before {
+		if end = s.asKind().applyReceiverState(t, state); t.State != before.State {
+			s.reportReceiver(*t)
+		}
+		if end == "" && *t != before {
 			s.desk.saveOffers()
 		}
 		return end
@@ -310,6 +314,7 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	if !s.canBeReceived() {
 		return nil
 	}
+	s.reportEnd(state)
 	s.State, s.Problem, s.ProblemKey, s.Stored, s.Hashing = state, "", "", nil, false
 	if state == report.OfferLeft {
 		s.Keep = true

@@ -117,6 +117,7 @@ func (d *Desk) RecordBrowserDownload(id, address string) error {
 	s.changeAndMaybeFinish(func() report.OfferState {
 		s.takeFreeOrIdleSlot() // without a slot, the browser has downloaded the offer in addition to the other receivers
 		s.Takers = append(s.Takers, report.OfferTaker{Alias: address, State: report.OfferDelivered, At: makeTimestamp()})
+		s.reportReceiver(s.Takers[len(s.Takers)-1])
 		d.saveOffers()
 		return s.endStateIfUsedUp()
 	})

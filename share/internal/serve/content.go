@@ -114,7 +114,7 @@ func (d *dataServer) openIfAllowed(ctx context.Context, id content.ID) (size int
 	case err != nil:
 		return 0, &refusal{wire.CodeInternal, "can't be read"}
 	}
-	d.content, d.id = h, id
+	d.content, d.id, d.tally = h, id, d.chooseTally(id, found)
 	return h.Size(), nil
 }
 
@@ -137,7 +137,7 @@ func (d *dataServer) locateContent(id content.ID) (catalog.Holders, error) {
 func (d *dataServer) closeContent() {
 	if d.content != nil {
 		d.content.Close()
-		d.content = nil
+		d.content, d.tally = nil, nil
 	}
 }
 

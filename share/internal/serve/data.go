@@ -41,6 +41,9 @@ type dataServer struct {
 	revision int64 // value of Publisher.Revision when the content was opened
 	passedOn bool  // true if the peer will share the content with other peers
 
+	tally   *tally // of the open content; nil: its bytes are not counted
+	tallies []*tally
+
 	batch []taggedRequest
 	found map[content.ID]catalog.Holders // the files and shares that have the requested contents; nil: not looked up yet; see locateContent
 
@@ -78,6 +81,7 @@ func (s *Server) ServeData(ctx context.Context, stream node.Stream) error {
 	d.sent.Store(new(time.Now()))
 	defer d.releaseBuffer()
 	defer d.closeContent()
+	defer d.reportTallies()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		defer close(d.queue)
@@ -303,6 +307,7 @@ func (d *dataServer) queueGroup(q taggedRequest, index int64, n int) {
 	binary.BigEndian.PutUint64(d.out[len(b):], uint64(index))
 	d.used += groupOffset + length
 	d.saved += n - length
+	d.tally.countQueued(n)
 	d.server.uploads.countSent(d.stream.Peer(), d.id, n)
 	d.server.uploads.servingReports.countSent(d.stream.Peer(), d.stream.Via(), d.id, n)
 }
@@ -335,6 +340,9 @@ func (d *dataServer) flush() error {
 	_, err := d.stream.Write(d.out[:d.used])
 	d.sent.Store(new(time.Now()))
 	d.sending.Store(false)
+	if err == nil {
+		d.countWritten()
+	}
 	d.used, d.saved, d.workBegan = 0, 0, time.Now()
 	return err
 }

@@ -86,6 +86,7 @@ func (s *Server) serveRecipes(ctx context.Context, stream node.Stream) error {
 	from := s.Access.Asker(stream.Peer(), stream.Via())
 	d := &dataServer{server: s, stream: stream, from: from, allow: s.Access.MayDownload(from)}
 	defer d.closeContent()
+	defer d.reportTallies()
 	in, buf := bufio.NewReader(stream), make([]byte, wire.RecipeRequestMax)
 	for {
 		if err := stream.SetReadDeadline(time.Now().Add(DataIdle)); err != nil {
@@ -126,7 +127,10 @@ func (d *dataServer) answerRecipeRequest(ctx context.Context, tag uint32, q wire
 	if err := d.stream.SetWriteDeadline(time.Now().Add(writeStall + time.Duration(len(frame))*time.Second/writeRate)); err != nil {
 		return err
 	}
-	_, err = d.stream.Write(frame)
+	if _, err = d.stream.Write(frame); err == nil && kind != wire.FrameError {
+		d.tally.countQueued(len(body))
+		d.countWritten()
+	}
 	return err
 }
 

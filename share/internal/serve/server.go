@@ -48,7 +48,9 @@ type Config struct {
 	Visitor bool
 	// Serving, if set, receives reports about the downloads of other peers; see share.Config.
 	Serving func(report.Serving)
-	Log     *slog.Logger
+	// Uploaded, if set, is called at the end of a stream, for each share of whose files the stream has sent bytes.
+	Uploaded func(to peer.ID, s report.Share, bytes int64)
+	Log      *slog.Logger
 }
 
 // Server answers the requests of other peers. Its methods are safe for concurrent use.

@@ -34,6 +34,7 @@ type upload struct {
 	streams int
 	askers  report.Window
 	sent    map[content.ID]bool
+	listing content.ID // the last directory whose listing the peer has requested
 }
 
 // beginStream records that a stream to p was opened, and endStream records that it was closed.

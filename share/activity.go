@@ -1,0 +1,147 @@
+package share
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/activity"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// ActivityFile is the name of the activity list in Config.Dir.
+const ActivityFile = activity.FileName
+
+// Activity returns the newest rows of the activity list, the newest first: what this peer has sent, received, uploaded and
+// synced. A limit of 0 returns all rows. It also works without Run.
+//
+// The list keeps 2,000 uploads and 2,000 other transfers, or fewer if they take more than 2 MiB. The rows of synced folders come
+// from the folders' own histories. Replicas, and the data that Readers download, have no rows.
+func (l *Library) Activity(ctx context.Context, limit int) ([]Activity, error) {
+	return runUntilClose(ctx, l, func(ctx context.Context) ([]Activity, error) {
+		rows, err := l.activity.Rows()
+		if err != nil {
+			return nil, err
+		}
+		slices.SortStableFunc(rows, func(a, b Activity) int { return b.Time.Compare(a.Time) })
+		l.addPeerNames(rows)
+		if limit > 0 {
+			rows = rows[:min(limit, len(rows))]
+		}
+		l.markGoneItems(ctx, rows)
+		return rows, nil
+	})
+}
+
+// CheckActivity returns an error if the activity list can't be read. If the file is only damaged, CheckActivity renames it to
+// ActivityFile + ".damaged-TIME", keeps the intact rows, and returns nil.
+func (l *Library) CheckActivity() error {
+	_, err := returnResultIfOpen(l, l.activity.Rows)
+	return err
+}
+
+// ActivityRevision returns a number that increases when the activity list changes. For the rows of synced folders, see
+// SyncingChanged.
+func (l *Library) ActivityRevision() int64 { return l.activity.Revision() }
+
+// ClearActivity empties the activity list. It changes neither files, nor offers, nor the histories of synced folders.
+func (l *Library) ClearActivity() error { return callIfOpen(l, l.activity.Clear) }
+
+// SwitchActivity starts or stops adding rows to the activity list, until Close; see Config.NoActivity.
+func (l *Library) SwitchActivity(on bool) error {
+	return callIfOpen(l, func() error { return l.activity.Switch(on) })
+}
+
+// RecordsActivity reports whether rows are added to the activity list.
+func (l *Library) RecordsActivity() bool { return l.activity.IsOn() }
+
+// RecordBrowserDownload adds to the activity list that the caller has sent bytes of s to the browser at an IP address. It uses
+// the fields Name, Kind, Size and Path of s. For an offer, call OfferLoaded instead.
+func (l *Library) RecordBrowserDownload(address string, s Share, bytes int64) {
+	l.activity.Add(activity.DescribeUpload("", address, s, bytes))
+}
+
+func (l *Library) recordActivity(a Activity) {
+	a.Alias = cmp.Or(a.Alias, l.findNeighborAlias(a.Peer))
+	l.activity.Put(a)
+}
+
+// recordUpload implements serve.Config.Uploaded. It leaves out encrypted data and replicas.
+func (l *Library) recordUpload(to peer.ID, s report.Share, bytes int64) {
+	if strings.HasPrefix(s.Path, filepath.Join(l.dir, "sealed")) || l.cfg.IsPinnedWith != nil && l.cfg.IsPinnedWith(to, s.ID) {
+		return
+	}
+	a := activity.DescribeUpload(to, "", s, bytes)
+	a.Alias = l.findNeighborAlias(to)
+	l.activity.Add(a)
+}
+
+func (l *Library) findNeighborAlias(p peer.ID) string {
+	for _, n := range l.node.Neighbors() {
+		if n.ID == p {
+			return n.Alias
+		}
+	}
+	return ""
+}
+
+// addPeerNames adds the current petnames. Downloads do not transmit aliases, so a row without one gets that of the newest
+// other row of its peer.
+func (l *Library) addPeerNames(rows []Activity) {
+	aliases := map[peer.ID]string{}
+	for _, a := range rows {
+		aliases[a.Peer] = cmp.Or(aliases[a.Peer], a.Alias)
+	}
+	trust, _ := l.book.View() // without the trust book, the rows have no petnames
+	for i, a := range rows {
+		if a.Peer != "" {
+			rows[i].Petname, rows[i].Alias = trust.Petname(a.Peer), cmp.Or(a.Alias, aliases[a.Peer])
+		}
+	}
+}
+
+// goneCheckMax is how long Activity waits for the disks of the listed files.
+const goneCheckMax = 2 * time.Second
+
+// markGoneItems sets ActivityItem.Gone, unless a disk does not respond. Only one check runs at a time, so that such a disk blocks
+// only one goroutine.
+func (l *Library) markGoneItems(ctx context.Context, rows []Activity) {
+	ctx, cancel := context.WithTimeout(ctx, goneCheckMax)
+	defer cancel()
+	byPath := map[string][]*ActivityItem{}
+	for _, a := range rows {
+		for i, item := range a.Items {
+			byPath[item.Path] = append(byPath[item.Path], &a.Items[i])
+		}
+	}
+	delete(byPath, "")
+	if node.Send(ctx, l.checkingGone, struct{}{}) != nil {
+		return
+	}
+	result := make(chan []*ActivityItem, 1)
+	go func() {
+		var gone []*ActivityItem
+		for path, items := range byPath {
+			if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+				gone = append(gone, items...)
+			}
+		}
+		<-l.checkingGone
+		result <- gone
+	}()
+	select {
+	case gone := <-result:
+		for _, item := range gone {
+			item.Gone = true
+		}
+	case <-ctx.Done():
+	}
+}

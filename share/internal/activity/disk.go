@@ -1,0 +1,251 @@
+package activity
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// FileName is a file of JSON lines that only its owner can read: a header, and then a line for each new or changed row.
+// When the file has doubled, it is rewritten with one line for each row that is within the limits.
+const FileName = "activity.jsonl"
+
+const (
+	version = 1
+	// rowsMax and rowBytesMax apply to uploads and to all other rows separately, so that strangers who download a public share
+	// can't displace what the user has sent and received.
+	rowsMax     = 2000
+	rowBytesMax = 2 << 20
+	growthMin   = 256 << 10 // bytes that may be appended to a short file before it is rewritten
+	fileMax     = 64 << 20  // bytes; a longer file is damaged
+	pausesMax   = 100
+)
+
+type header struct {
+	V        int       `json:"v"`
+	RowBytes int64     `json:"row_bytes,omitempty"` // length of the rows when the file was last rewritten
+	Cleared  time.Time `json:"cleared,omitzero"`
+	Pauses   []pause   `json:"pauses,omitempty"` // oldest first
+}
+
+// pause is a period in which the list was off.
+type pause struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to,omitzero"` // zero: the list is still off
+}
+
+func (h header) isPaused() bool { return len(h.Pauses) > 0 && h.Pauses[len(h.Pauses)-1].To.IsZero() }
+
+// withPause begins or ends a pause. If there are too many, it joins the oldest two, which hides more and never less.
+func (h header) withPause(paused bool, now time.Time) header {
+	switch h.Pauses = slices.Clone(h.Pauses); {
+	case paused == h.isPaused():
+	case paused:
+		h.Pauses = append(h.Pauses, pause{From: now})
+	default:
+		h.Pauses[len(h.Pauses)-1].To = now
+	}
+	if len(h.Pauses) > pausesMax {
+		h.Pauses[1].From = h.Pauses[0].From
+		h.Pauses = h.Pauses[1:]
+	}
+	return h
+}
+
+type line struct {
+	report.Activity
+	Adds bool `json:"adds,omitempty"` // see List.Add
+
+	length int // of the encoded row in bytes, or somewhat more
+}
+
+func (l *List) loadHeader() error {
+	f, err := osfile.Open(l.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	err = json.NewDecoder(io.LimitReader(f, fileMax)).Decode(&l.header)
+	if f.Close(); err != nil || l.header.V != version {
+		_, err = l.loadRows() // sets the file aside
+	}
+	return err
+}
+
+func (l *List) loadRows() ([]report.Activity, error) {
+	f, err := osfile.Open(l.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	data, err := io.ReadAll(io.LimitReader(f, fileMax))
+	if f.Close(); err != nil {
+		return nil, err
+	}
+	first, rest, _ := bytes.Cut(data, []byte("\n"))
+	lines, intact := decodeLines(rest)
+	if h := (header{}); json.Unmarshal(first, &h) != nil || h.V != version {
+		l.header, intact = l.newClearedHeader(), false // the periods that the user wanted to hide are unknown
+	}
+	rows := selectNewest(mergeLines(lines))
+	if intact {
+		return rows, nil
+	}
+	if err := osfile.SetAside(l.path); err != nil {
+		return nil, err
+	}
+	return rows, l.replaceFile(l.header, rows)
+}
+
+// decodeLines returns the valid lines, and reports whether there are no others.
+func decodeLines(data []byte) (lines []line, intact bool) {
+	intact = true
+	for text := range bytes.Lines(data) {
+		if next := (line{length: len(text)}); json.Unmarshal(text, &next) == nil && next.ID != "" {
+			lines = append(lines, next)
+		} else {
+			intact = false
+		}
+	}
+	return lines, intact
+}
+
+// mergeLines returns one line for each ID, in the order of their last changes. It overwrites its argument.
+func mergeLines(lines []line) []line {
+	latest := map[string]*line{}
+	for i := range lines {
+		next := &lines[i]
+		if old := latest[next.ID]; old != nil {
+			if old.Outcome == report.OutcomeDone && next.Outcome != report.OutcomeDone {
+				continue
+			}
+			if next.Adds {
+				next.addEarlier(old)
+			}
+		}
+		latest[next.ID] = next
+	}
+	var merged []line
+	for i := range lines {
+		if latest[lines[i].ID] == &lines[i] {
+			merged = append(merged, lines[i])
+		}
+	}
+	return merged
+}
+
+func (n *line) addEarlier(old *line) {
+	if n.Action == report.ActivityUpload {
+		n.Bytes += old.Bytes
+		n.Outcome = judgeUpload(n.Bytes, n.Size)
+		return
+	}
+	n.Count, n.Size = n.Count+old.Count, n.Size+old.Size
+	if len(old.Items)+len(n.Items) > report.OfferItemsShown {
+		n.Items, n.length = nil, 0
+	}
+	n.Items, n.length = append(old.Items, n.Items...), old.length+n.length
+}
+
+// selectNewest returns the rows that are within the limits, the last one first.
+func selectNewest(lines []line) (rows []report.Activity) {
+	var uploads, others struct{ rows, bytes int }
+	for _, next := range slices.Backward(lines) {
+		used := &others
+		if next.Action == report.ActivityUpload {
+			used = &uploads
+		}
+		if used.rows, used.bytes = used.rows+1, used.bytes+next.length; used.rows <= rowsMax && used.bytes <= rowBytesMax {
+			rows = append(rows, next.Activity)
+		}
+	}
+	return rows
+}
+
+// appendLine waits for the disk only if the row has a message, which may be stored nowhere else. So a power cut can lose
+// the other rows of the last seconds.
+func (l *List) appendLine(next line) error {
+	if !l.isAppendable() {
+		rows, err := l.loadRows()
+		if err != nil {
+			return err
+		}
+		if err := l.replaceFile(l.header, rows); err != nil {
+			return err
+		}
+	}
+	f, err := osfile.OpenFile(l.path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	end, err := f.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
+	}
+	if err := json.NewEncoder(f).Encode(next); err != nil {
+		return errors.Join(err, f.Truncate(end)) // a full disk must not leave half a line
+	}
+	if next.Text != "" {
+		return f.Sync()
+	}
+	return nil
+}
+
+// isAppendable reports whether the file ends with a whole line, and has not grown too long.
+func (l *List) isAppendable() bool {
+	f, err := osfile.Open(l.path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	var last [1]byte
+	at, err := f.Seek(-1, io.SeekEnd)
+	if err == nil {
+		_, err = f.Read(last[:])
+	}
+	return err == nil && last[0] == '\n' && at < 2*l.header.RowBytes+growthMin
+}
+
+// replaceFile writes the rows, which have the order of List.Rows. A crash leaves either the old or the new file.
+func (l *List) replaceFile(h header, rows []report.Activity) error {
+	var body bytes.Buffer
+	for _, a := range slices.Backward(rows) {
+		if err := json.NewEncoder(&body).Encode(a); err != nil {
+			return err
+		}
+	}
+	h.V, h.RowBytes = version, int64(body.Len())
+	first, err := json.Marshal(h)
+	if err == nil {
+		err = node.WriteFile(l.path, slices.Concat(first, []byte("\n"), body.Bytes()))
+	}
+	if err == nil {
+		l.header = h
+	}
+	return err
+}
+
+func (l *List) removeDamagedCopies() error {
+	dir := filepath.Dir(l.path)
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), FileName+osfile.DamagedMark) {
+			err = errors.Join(err, os.Remove(filepath.Join(dir, e.Name())))
+		}
+	}
+	return err
+}

@@ -1,0 +1,168 @@
+package activity
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// makeID returns the ID of the row that all transfers with the same parts belong to. It does not reveal the parts.
+func makeID(action report.ActivityAction, parts ...string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %q", action, parts))
+	return fmt.Sprintf("%x", sum[:12])
+}
+
+func formatDay(t time.Time) string { return t.Local().Format(time.DateOnly) }
+
+// reasons has the values of Activity.Reason. The texts of errors are not stored, because they may contain links.
+var reasons = []struct {
+	err  error
+	word string
+}{
+	{report.ErrNoSpace, "no_space"}, {report.ErrExists, "exists"}, {fs.ErrPermission, "no_permission"}, {report.ErrCorrupt, "integrity"},
+	{report.ErrUnreachable, "unreachable"}, {report.ErrNotFound, "not_found"}, {report.ErrRefused, "refused"}, {context.DeadlineExceeded, "timeout"},
+}
+
+// newRow returns the row of a transfer to this peer that has ended with err.
+func newRow(action report.ActivityAction, err error, idParts ...string) report.Activity {
+	a := report.Activity{ID: makeID(action, idParts...), Action: action, Outcome: report.OutcomeFailed, Count: 1}
+	switch {
+	case err == nil:
+		a.Outcome = report.OutcomeDone
+	case errors.Is(err, report.ErrPartial):
+		a.Outcome = report.OutcomePartial
+	case errors.Is(err, context.Canceled):
+		a.Outcome = report.OutcomeStopped
+	}
+	for _, r := range reasons {
+		if errors.Is(err, r.err) {
+			a.Reason = cmp.Or(a.Reason, r.word)
+		}
+	}
+	return a
+}
+
+func describeSaved(got report.Got) report.ActivityItem {
+	item := report.ActivityItem{Name: string(got.Name), Kind: got.Kind, Path: got.Path}
+	if item.Name == "" && got.Path != "" {
+		item.Name = filepath.Base(got.Path)
+	}
+	return item
+}
+
+// DescribeDownload returns the row of a download. All attempts of one day have the same row.
+func DescribeDownload(o report.GetOptions, got report.Got, err error) report.Activity {
+	a := newRow(report.ActivityDownload, err, got.ID.Hex(), string(got.Name), o.Dir, o.Target, string(o.Path), formatDay(time.Now()))
+	a.Items, a.Size = []report.ActivityItem{describeSaved(got)}, got.Size
+	if err != nil && a.Outcome != report.OutcomePartial {
+		a.Items[0].Path, a.Size = "", 0 // another file may be at that path
+	}
+	remote := slices.DeleteFunc(slices.Clone(got.Sources), func(s report.SourceStat) bool { return s.Via == report.ViaLocal })
+	if len(remote) == 0 {
+		a.Here = err == nil && len(got.Sources) > 0
+		return a
+	}
+	a.Peer, a.Others = remote[0].Peer, len(remote)-1
+	if mirror, err := url.Parse(remote[0].Mirror); err == nil {
+		a.Mirror = mirror.Hostname() // the rest of the URL may be secret
+	}
+	return a
+}
+
+// DescribeFollowed returns the row of an update of a followed directory. Each day has one row for complete updates, and one for
+// the others.
+func DescribeFollowed(f report.Followed, err error) report.Activity {
+	a := newRow(report.ActivityFollow, err, f.Dir, formatDay(time.Now()), fmt.Sprint(err == nil))
+	a.Items = []report.ActivityItem{{Name: string(f.Name), Kind: names.KindDir, Path: f.Dir}}
+	a.Peer, a.Group, a.Size = f.Publisher, f.Group, f.Size
+	return a
+}
+
+// DescribeReceived returns the row of an accepted offer, of which the items in saved were downloaded.
+func DescribeReceived(o report.Offer, saved []report.Got, err error) report.Activity {
+	if o.Count == 0 {
+		err = nil // the message has arrived with the offer
+	}
+	a := newRow(report.ActivityReceive, err, string(o.From), o.ID, o.Text) // a sender that uses an ID again must not replace its earlier message
+	a.Alias, a.Text, a.Count = o.Alias, o.Text, max(o.Count, len(saved))
+	if !o.Sealed { // otherwise From has only stored the files
+		a.Peer = o.From
+	}
+	for _, got := range saved {
+		a.Items, a.Size = append(a.Items, describeSaved(got)), a.Size+got.Size
+	}
+	slices.SortFunc(a.Items, func(x, y report.ActivityItem) int { return cmp.Compare(x.Name, y.Name) })
+	if err == nil {
+		return a
+	}
+	if a.Size = o.Size; len(saved) > 0 {
+		a.Outcome = report.OutcomePartial
+	}
+	for _, item := range o.Items {
+		if !slices.ContainsFunc(saved, func(got report.Got) bool { return got.Name == item.Name }) {
+			a.Items = append(a.Items, report.ActivityItem{Name: string(item.Name), Kind: item.Kind})
+		}
+	}
+	return a
+}
+
+var offerOutcomes = map[report.OfferState]report.ActivityOutcome{
+	report.OfferDelivered: report.OutcomeDone, report.OfferDeclined: report.OutcomeDeclined, report.OfferExpired: report.OutcomeExpired,
+	report.OfferLocked: report.OutcomeLocked, report.OfferEnded: report.OutcomeStopped, report.OfferLeft: report.OutcomeLeft,
+}
+
+// DescribeSent returns the row for one receiver of an offer. The arguments are those of offer.Config.Settled.
+func DescribeSent(o report.Offer, paths []string, to report.OfferTaker) report.Activity {
+	a := report.Activity{Action: report.ActivitySend, Outcome: offerOutcomes[to.State], Time: to.At, Peer: to.Peer, Alias: to.Alias,
+		Count: o.Count, Size: o.Size, Text: o.Text}
+	if to.Peer == "" {
+		a.Alias, a.Browser = "", to.Alias
+	}
+	if a.ID = makeID(a.Action, o.ID, string(a.Peer), a.Browser); o.Sealed {
+		a.ID, paths = makeID(a.Action, o.ID), nil // the paths are those of temporary encrypted files
+	}
+	for i, item := range o.Items {
+		if a.Items = append(a.Items, report.ActivityItem{Name: string(item.Name), Kind: item.Kind}); len(paths) == o.Count {
+			a.Items[i].Path = paths[i]
+		}
+	}
+	return a
+}
+
+// DescribeUpload returns a row for List.Add, for bytes of a share that were sent either to a peer or to a browser.
+func DescribeUpload(to peer.ID, browser string, s report.Share, bytes int64) report.Activity {
+	a := newRow(report.ActivityUpload, nil, string(to), browser, s.Path, string(s.Name), formatDay(time.Now()))
+	a.Items = []report.ActivityItem{{Name: string(s.Name), Kind: s.Kind, Path: s.Path}}
+	a.Peer, a.Browser, a.Size, a.Bytes, a.Outcome = to, browser, max(0, s.Size), bytes, judgeUpload(bytes, s.Size)
+	return a
+}
+
+func judgeUpload(bytes, size int64) report.ActivityOutcome {
+	if bytes < size {
+		return report.OutcomePartial
+	}
+	return report.OutcomeUnconfirmed
+}
+
+// DescribeBrowserFile returns a row for List.Add, for a file that a browser has sent. The files of one browser, directory and hour
+// have one row for each outcome.
+func DescribeBrowserFile(browser, path string, size int64, err error) report.Activity {
+	a := newRow(report.ActivityReceive, err)
+	a.ID = makeID(a.Action, browser, filepath.Dir(path), time.Now().Format("2006-01-02 15"), string(a.Outcome), a.Reason)
+	a.Browser, a.Items = browser, []report.ActivityItem{{Name: filepath.Base(path), Kind: names.KindFile}}
+	if err == nil {
+		a.Items[0].Path, a.Size = path, size
+	}
+	return a
+}
