@@ -84,6 +84,16 @@ func (c *Client) Transfers(ctx context.Context) iter.Seq2[jobs.Transfer, error] 
 	return api.List[jobs.Transfer](ctx, c.Client, jobs.PathTransfers)
 }
 
+// Activity lists the newest rows of the activity list, the newest first. A limit of 0 lists all.
+func (c *Client) Activity(ctx context.Context, limit int) iter.Seq2[share.Activity, error] {
+	return api.List[share.Activity](ctx, c.Client, jobs.PathActivity+"?limit="+strconv.Itoa(limit))
+}
+
+// ClearActivity empties the activity list.
+func (c *Client) ClearActivity(ctx context.Context) (*jobs.ActivityCleared, error) {
+	return api.Call[*jobs.ActivityCleared](ctx, c.Client, http.MethodDelete, jobs.PathActivity, jobs.ClearActivityRequest{})
+}
+
 // ChangeTransfer changes a transfer. op is "pause", "resume", "cancel", or "again", which restarts a failed
 // transfer.
 func (c *Client) ChangeTransfer(ctx context.Context, op string, req jobs.TransferRequest) (*jobs.TransferChanged, error) {

@@ -36,6 +36,7 @@ var lostWith = map[string]string{
 	"trust.txt":           "petnames and blocks may be missing",
 	"offers.json":         "earlier codes have ended, and the inbox was emptied",
 	"follow.json":         "a group is no longer followed",
+	share.ActivityFile:    "past transfers and messages may be missing from the activity list",
 	jobs.TransfersName:    "background downloads have to be started again",
 	links.LinkSharesName:  "files of ended links may still be listed as shared with this peer",
 	access.SessionsName:   "browsers have to log in again",
@@ -56,7 +57,7 @@ func setAsideDamagedLists(home string) {
 
 // findDamage returns a finding for each damaged file in the data directory. It asks no other peer.
 func (s *Server) findDamage() []Finding {
-	findings := slices.Concat(s.examineTrustBook(), findSetAsideFiles(s.cfg.Home), findMissingNotes(s.cfg.Home), s.findUnloadedSyncs(), s.findSetAsideSyncFiles())
+	findings := slices.Concat(s.examineTrustBook(), s.examineActivity(), findSetAsideFiles(s.cfg.Home), findMissingNotes(s.cfg.Home), s.findUnloadedSyncs(), s.findSetAsideSyncFiles())
 	if s.cfg.Sealed == nil {
 		return findings
 	}
@@ -87,6 +88,17 @@ func unreadableTrustFinding(err error) Finding {
 	return Finding{Check: "trust", Subject: "blocks", State: Fail, Key: "doctor.trust",
 		Message: "this peer refuses all uploads and downloads: " + fault.OneLine(err.Error()),
 		Remedy:  cmp.Or(fault.Of(err).Hint, "make trust.txt in the data directory readable for this peer")}
+}
+
+// examineActivity sets a damaged activity list aside for findSetAsideFiles, and reports one that can't be read at all.
+func (s *Server) examineActivity() []Finding {
+	err := s.cfg.Library.CheckActivity()
+	if err == nil {
+		return nil
+	}
+	at := filepath.Join(s.cfg.Home, share.ActivityFile)
+	return []Finding{{Check: "damage", Subject: share.ActivityFile, State: Warn, Key: "doctor.activity", Values: share.Values{"path": at},
+		Message: "the activity list can't be read: " + fault.OneLine(err.Error()), Remedy: "make " + share.Escape(at) + " readable, or delete it"}}
 }
 
 func findSetAsideFiles(home string) (findings []Finding) {

@@ -33,6 +33,7 @@ type SharesChanged struct {
 //
 //	event: hello      data: Hello, the first event
 //	event: transfers  data: Moving
+//	event: activity   data: ActivityChanged
 //	event: shares     data: SharesChanged
 //	event: neighbor   data: Neighbor, with its State
 //	event: groups     data: GroupsNow
@@ -72,6 +73,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	every(offersEvery, api.Changed(out, "follow", func() any { return &Following{s.followedDirs()} }))
 	every(offersEvery, api.Changed(out, "sync", func() any { return &Syncing{s.syncedDirs()} }))
+	every(offersEvery, api.Changed(out, "activity", func() any { return s.jobs.DescribeActivity() }))
 	every(linksEvery, api.Changed(out, "links", func() any { return &links.LinksNow{Links: s.links.Lines()} }))
 	every(offersEvery, api.Changed(out, "offers", func() any { return &offers.OffersNow{Offers: s.offers.Lines(s.cfg.Library.Offers())} }))
 	every(offersEvery, api.Changed(out, "inbox", func() any { return &offers.OffersNow{Offers: s.offers.Lines(s.cfg.Library.Inbox())} }))

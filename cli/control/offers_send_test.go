@@ -74,6 +74,9 @@ func TestABrowserIsAReceiver(t *testing.T) {
 	if diff := cmp.Diff([]api.Event{&offers.Delivered{Browser: "127.0.0.1"}}, delivered); diff != "" || err != nil {
 		t.Errorf("send: %v (-want +got):\n%s", err, diff)
 	}
+	if rows := listed(t, "activity", client.Activity(ctx, 0)); len(rows) != 1 || rows[0].Browser != "127.0.0.1" || rows[0].Outcome != share.OutcomeDone {
+		t.Errorf("activity = %+v, want one delivery to the browser", rows)
+	}
 	if page := b.awaitGone("de"); !strings.Contains(page, "Sie haben es schon.") || strings.Contains(page, "/file/") {
 		t.Errorf("after the end of the offer the page is:\n%s", page)
 	}

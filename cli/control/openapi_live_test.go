@@ -242,6 +242,8 @@ func (l *live) moving(t *testing.T) {
 			break
 		}
 	}
+	listed(t, "activity", l.client.Activity(ctx, 0))
+	must(l.client.ClearActivity(ctx))(t)
 	must(l.client.Collect(ctx, CollectRequest{}))(t)
 }
 
@@ -459,7 +461,7 @@ func (l *live) events(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	events, _ := follow(t, ctx, l.client)
-	for _, kind := range []string{"hello", "transfers", "shares", "groups", "pins", "follow", "sync", "links", "offers", "inbox", "neighbor"} {
+	for _, kind := range []string{"hello", "transfers", "activity", "shares", "groups", "pins", "follow", "sync", "links", "offers", "inbox", "neighbor"} {
 		again, _ := follow(t, ctx, l.client) // the events may come in any order
 		again.next(kind, new(json.RawMessage))
 	}

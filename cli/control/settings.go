@@ -39,6 +39,7 @@ type SettingsRequest struct {
 	MaxDown   *int64  `json:"max_down,omitempty"`  // bytes per second for downloads, at least 16384; 0: no limit
 	IPFS      *bool   `json:"ipfs,omitempty"`      // true: use the public IPFS network, from now on; false: not after the next start
 	Autostart *bool   `json:"autostart,omitempty"` // true: start a daemon when the user logs in
+	Activity  *bool   `json:"activity,omitempty"`  // false: add nothing to the activity list; the opposite of the setting no_activity
 }
 
 // Settings is the answer of GET /settings.
@@ -49,6 +50,7 @@ type Settings struct {
 	MaxDown   int64  `json:"max_down"`  // bytes per second for downloads; 0: no limit
 	IPFS      bool   `json:"ipfs"`      // true: the user has chosen to use the public IPFS network
 	Autostart bool   `json:"autostart"` // true: a daemon starts when the user logs in, or with the machine
+	Activity  bool   `json:"activity"`  // true: transfers are added to the activity list
 
 	Bootstrap     []string `json:"bootstrap,omitempty"`      // the saved bootstrap peers; POST /network changes them
 	ClosedNetwork bool     `json:"closed_network,omitempty"` // true: a network key is saved
@@ -75,6 +77,7 @@ type SettingLocks struct {
 	IPFS      SettingLock `json:"ipfs,omitzero"`
 	Autostart SettingLock `json:"autostart,omitzero"`
 	Bootstrap SettingLock `json:"bootstrap,omitzero"`
+	Activity  SettingLock `json:"activity,omitzero"`
 }
 
 // SettingLock is the reason why a setting can't be changed.
@@ -111,6 +114,7 @@ func (s *Server) describeSettings(r *http.Request) (now *Settings, err error) {
 	}
 	now.Folder, now.Language = s.folder.Path(), *s.language.Load()
 	now.MaxUp, now.MaxDown = s.cfg.Library.Limits()
+	now.Activity = s.cfg.Library.RecordsActivity()
 	now.NeedsRestart = now.NeedsRestart || now.IPFS != s.cfg.Node.HasIPFS() && s.cfg.Node.HasDHT()
 	now.CanRestart, now.Local = s.cfg.PrepareStop != nil, access.IsLocalClient(r)
 	now.CanShow = now.Local && s.cfg.ShowFile != nil
@@ -139,6 +143,11 @@ func (s *Server) changeSettings(r *http.Request, req SettingsRequest) (api.Event
 	}
 	up, down := s.cfg.Library.Limits()
 	s.cfg.Library.SetLimits(*cmp.Or(req.MaxUp, &up), *cmp.Or(req.MaxDown, &down))
+	if req.Activity != nil {
+		if err := s.cfg.Library.SwitchActivity(*req.Activity); err != nil {
+			return nil, err
+		}
+	}
 	if req.IPFS != nil && *req.IPFS {
 		if err := s.joinIPFS(r.Context(), s.cfg.Library.UseIPFS); err != nil {
 			return nil, err
@@ -239,6 +248,12 @@ func (s *Server) withConfiguredLanguage(next http.Handler) http.Handler {
 }
 
 func isSupportedLanguage(tag string) bool { return language.Of(tag).Say("lang") == tag }
+
+// ReadSettings returns the settings that ChangeSettings can change.
+func (c *Client) ReadSettings(ctx context.Context) (now Settings, err error) {
+	err = c.Fetch(ctx, pathSettings, &now)
+	return now, err
+}
 
 // ChangeSettings changes settings of the peer, now and for later runs.
 func (c *Client) ChangeSettings(ctx context.Context, req SettingsRequest) (*SettingsChanged, error) {

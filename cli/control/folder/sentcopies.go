@@ -27,6 +27,9 @@ const (
 	sentLook   = time.Hour
 )
 
+// IsSentCopy reports whether path is the temporary copy of a file or directory that was uploaded to be sent.
+func IsSentCopy(path string) bool { return filepath.Base(filepath.Dir(filepath.Dir(path))) == sentDir }
+
 // RemoveSentCopies regularly removes the uploaded copies of files that no offer needs any more, until ctx
 // ends.
 func (f *Folder) RemoveSentCopies(ctx context.Context) error {

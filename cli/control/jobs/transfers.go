@@ -4,7 +4,7 @@
 // offers lists and accepts the offers.
 //
 // Begin reading with state.go, which shows the states of a download, and with Server.serveDownloadRequest. restart.go
-// retries downloads, automatically or when a user asks for it.
+// retries downloads, automatically or when a user asks for it. activity.go serves the list of past transfers.
 package jobs
 
 import (
@@ -329,6 +329,7 @@ func (t *Transfer) sortRank() int {
 const (
 	PathTransfers = "/api/v1/transfers"
 	PathReceive   = "/api/v1/receive"
+	PathActivity  = "/api/v1/activity"
 )
 
 type Config struct {
@@ -379,6 +380,8 @@ func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
 		api.On("POST", PathTransfers+"/{op}", api.Answers(func(r *http.Request, req TransferRequest) (api.Event, error) {
 			return s.changeTransfer(ctx, g, r.PathValue("op"), req)
 		})),
+		api.On("GET", PathActivity, api.Lists(s.listActivity)).Listing("activity", ""),
+		api.On("DELETE", PathActivity, api.Answers(s.clearActivity)),
 		api.On("POST", PathReceive, api.Runs(func(r *http.Request, req ReceiveRequest, out *api.Stream) (api.Event, error) {
 			return s.receiveFiles(ctx, g, r, req, out)
 		})).Listing("saved", "done").Later("offered"),

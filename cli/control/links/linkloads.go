@@ -85,6 +85,26 @@ func (t *linkLoads) hasDownloadedAll(from netip.Addr) bool {
 	return t.by[from] != nil && t.by[from].told
 }
 
+// countBytesOfIncomplete returns how many bytes of item n were sent to each address that has not downloaded everything.
+func (t *linkLoads) countBytesOfIncomplete(n int, size int64) map[netip.Addr]int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	sent := map[netip.Addr]int64{}
+	for from, g := range t.by {
+		item, bytes := g.items[n], int64(0)
+		for _, r := range item.got {
+			bytes += r.end - r.first
+		}
+		if bytes = max(bytes, item.cut.end-item.cut.first); item.whole {
+			bytes = size
+		}
+		if !g.told && bytes > 0 {
+			sent[from] = bytes
+		}
+	}
+	return sent
+}
+
 func (t *linkLoads) hasConns() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

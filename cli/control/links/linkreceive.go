@@ -122,14 +122,14 @@ func (l *servedLink) saveUploadedFile(r *http.Request, name string, in io.Reader
 	if full {
 		return "", errLinkFull
 	}
-	saved, size, err := l.contents.Library.Receive(l.req.Receive, name, in, l.req.ReceiveBytes)
+	from, _, _ := net.SplitHostPort(r.RemoteAddr)
+	saved, size, err := l.contents.Library.ReceiveFromBrowser(from, l.req.Receive, name, in, l.req.ReceiveBytes)
 	if err != nil {
 		l.mu.Lock()
 		l.files--
 		l.mu.Unlock()
 		return "", err
 	}
-	from, _, _ := net.SplitHostPort(r.RemoteAddr)
 	l.mu.Lock()
 	l.received++
 	l.last = append(l.last, ReceivedFile{saved, size, from})

@@ -101,6 +101,18 @@ func (l *servedLink) serveArchive(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
+// recordIncompleteDownloads adds to the activity list what browsers have downloaded of an offer without completing it.
+func (l *servedLink) recordIncompleteDownloads() {
+	if l.taken == nil || l.hashing.Load() {
+		return
+	}
+	for n, m := range l.items {
+		for from, bytes := range l.taken.countBytesOfIncomplete(n, m.Size) {
+			l.contents.Library.RecordBrowserDownload(from.String(), share.Share{Name: m.Name, Kind: m.Kind, Size: m.Size}, bytes)
+		}
+	}
+}
+
 // newGateway serves the files of the link. The argument base is the beginning of the URLs in directory listings.
 func (l *servedLink) newGateway(base string) *gateway.Gateway {
 	c := l.contents

@@ -111,9 +111,9 @@ func (l *servedLink) listenAndAddRoutes(address string, port int) error {
 
 	l.mux.HandleFunc("GET /{$}", l.servePage)
 	l.mux.HandleFunc("POST /open", l.redeemToken)
-	l.mux.HandleFunc("GET /file", l.requireCookie(l.withHashingNotice(l.serveItem)))
-	l.mux.HandleFunc("GET /file/{n}", l.requireCookie(l.withHashingNotice(l.serveItem)))
-	l.mux.HandleFunc("GET /all.zip", l.requireCookie(l.withHashingNotice(l.serveArchive)))
+	l.mux.HandleFunc("GET /file", l.requireCookie(l.withHashingNotice(l.withActivity(l.serveItem))))
+	l.mux.HandleFunc("GET /file/{n}", l.requireCookie(l.withHashingNotice(l.withActivity(l.serveItem))))
+	l.mux.HandleFunc("GET /all.zip", l.requireCookie(l.withHashingNotice(l.withActivity(l.serveArchive))))
 	l.mux.HandleFunc("GET /qr.png", l.requireCookie(l.serveQR))
 	if l.offer != "" {
 		l.mux.HandleFunc("GET /page", l.serveEncryptedDownloadPage)
@@ -245,6 +245,25 @@ func (l *servedLink) withHashingNotice(h http.HandlerFunc) http.HandlerFunc {
 		}
 		w.Header().Set("Refresh", "2") // reload the page every two seconds
 		respondWithNotice(w, r, http.StatusServiceUnavailable, "notReady", "stillReading")
+	}
+}
+
+// withActivity returns a handler that adds the bytes of files that h sends to the activity list. An offer has its own rows.
+func (l *servedLink) withActivity(h http.HandlerFunc) http.HandlerFunc {
+	if l.offer != "" || len(l.items) == 0 {
+		return h
+	}
+	return func(w http.ResponseWriter, r *http.Request) {
+		counted := &loadWriter{ResponseWriter: w}
+		defer func() { // deferred because the gateway panics to abort a response
+			isFile := w.Header().Get("Content-Disposition") != "" // and not the page of a directory
+			if isFile && r.Method == http.MethodGet && counted.status < http.StatusMultipleChoices && counted.written > 0 {
+				from, _, _ := net.SplitHostPort(r.RemoteAddr)
+				m := l.items[0]
+				l.contents.Library.RecordBrowserDownload(from, share.Share{Name: m.Name, Kind: m.Kind, Size: m.Size, Path: l.path}, counted.written)
+			}
+		}()
+		h(counted, r)
 	}
 }
 

@@ -223,6 +223,7 @@ func (s *Server) RunLink(ctx context.Context, l *servedLink) error {
 	})
 	api.Serve(ctx, g, netutil.LimitListener(api.LimitAddresses(l.listener, linkConnsEach), LinkConns), l)
 	err := g.Wait()
+	l.recordIncompleteDownloads()
 	if l.offer != "" || l.unshared.Load() && l.req.Port == 0 { // a port that the user has chosen must be free for the next link
 		// If there are too many ended links, or this peer is stopping, browsers get no page which says that the link has ended.
 		node.TrySend(s.ended, l)

@@ -68,6 +68,7 @@ type Settings struct {
 	Timeout    time.Duration // 0: none
 
 	NoCompression bool
+	NoActivity    bool
 
 	apiToken string // token set by the user; ReadAPIToken also reads the setting api_token_file
 }

@@ -81,6 +81,8 @@ var settingTable = []setting{
 		"How many bytes of files this peer receives in a second. p2pshare limits changes it until the peer stops."},
 	{"no_compression", boolSetting, "send and receive files without compression",
 		"By default, files are compressed on their way between two peers while the line is the bottleneck and the data shrinks. With this setting the peer neither sends nor receives compressed data. That saves processor time, and the amount of traffic no longer shows how well a file compresses."},
+	{"no_activity", boolSetting, "add nothing to the list of past transfers and messages",
+		"By default, this peer saves what it has sent and received, and p2pshare transfers and the web interface show that list. With this setting the list gets no new rows. p2pshare transfers --clear-history deletes the existing ones."},
 	{"max_repair", textSetting, "download at most `RATE` bytes a second for the copies of groups (default 100M)",
 		"How many bytes this peer downloads in a second for the copies that it keeps for groups, apart from max_down. A lower rate leaves more of the network to people. A higher rate replaces lost copies sooner."},
 	{"scrub", textSetting, "verify each copy for groups at least every `SPAN`, for example 7d or 12h (default 7d)",

@@ -23,6 +23,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // OwnPeer is a peer in this process: a node, its library, its groups, and the control API, which this command
@@ -91,7 +92,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 	}
 	if p.Library, err = share.Open(p.Node, share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, NoCompression: s.NoCompression, CacheMax: s.CacheMax, KeepOld: s.KeepOld,
 		Inbox: inbox, Sync: s.Sync, AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith,
-		NoWatch: !serving, Paused: !need.shares, IsMember: p.isInGroupWith, Log: log}); err != nil {
+		NoWatch: !serving, NoActivity: s.NoActivity, Paused: !need.shares, IsMember: p.isInGroupWith, IsPinnedWith: p.isPinnedWith, Log: log}); err != nil {
 		return nil, err
 	}
 	if !offline || need.groups {
@@ -127,6 +128,10 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		Alias: s.Alias, Version: con.Version, Log: log,
 	})
 	return p, err
+}
+
+func (p *OwnPeer) isPinnedWith(q peer.ID, id content.ID) bool {
+	return p.Coord != nil && p.Coord.IsPinnedWith(q, id)
 }
 
 // isInGroupWith reports whether q is in a group that this peer is a member of.

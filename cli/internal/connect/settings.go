@@ -84,6 +84,7 @@ func (st settingsStore) Read() (*control.Settings, error) {
 		MaxDown:   st.FindOverride("max_down"),
 		IPFS:      st.FindOverride("ipfs"),
 		Autostart: start.Lock,
+		Activity:  st.FindOverride("no_activity"),
 		Bootstrap: cmp.Or(st.FindOverride("bootstrap"), st.FindOverride("network_key")),
 	}
 	saved := config.Reread(st.con, st.Settings)
@@ -127,6 +128,9 @@ func (st settingsStore) Save(req control.SettingsRequest) error {
 		if rate != nil {
 			values[key] = human.ExactRate(*rate)
 		}
+	}
+	if req.Activity != nil {
+		values["no_activity"] = !*req.Activity
 	}
 	if req.IPFS != nil {
 		values["ipfs"] = *req.IPFS

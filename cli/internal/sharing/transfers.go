@@ -2,39 +2,131 @@ package sharing
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
 )
 
 // TransfersCommand returns the command p2pshare transfers.
 func TransfersCommand(con *console.Console) *cobra.Command {
+	var history, clearHistory bool
 	cmd := &cobra.Command{
 		Use:   "transfers",
-		Short: "List, pause, resume and cancel transfers",
-		Long: `It lists the downloads of the running peer, and what others download from it. A
-download is paused and resumed by its ID, and its partial file is kept. Background
-downloads (get --background) resume when the daemon restarts; paused ones stay
-paused.`,
-		Example: "  p2pshare get --background talk.mp4\n  p2pshare transfers\n  p2pshare transfers pause 1",
+		Short: "List current and past transfers; pause, resume and cancel",
+		Long: `It lists what was last sent, received, uploaded and synced, also without a daemon,
+and then the running transfers. With --json it lists only the running ones, unless
+you add --history. A download is paused and resumed by its ID, and its partial file
+is kept. Background downloads (get --background) resume when the daemon restarts;
+paused ones stay paused.`,
+		Example: "  p2pshare get --background talk.mp4\n  p2pshare transfers\n  p2pshare transfers pause 1\n  p2pshare transfers --history",
 		Args:    console.RejectUnknownSubcommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return connect.RunWithDaemon(con, cmd, func(ctx context.Context, c *control.Client) error {
-				return console.PrintLines(con, c.Transfers(ctx), "there are no transfers", human.Transfer)
+			if history && clearHistory {
+				return console.UsageError(cmd, "--history can't be combined with --clear-history")
+			}
+			if con.JSON && !history && !clearHistory { // scripts take each line for a transfer of the daemon
+				return connect.RunWithDaemon(con, cmd, func(ctx context.Context, c *control.Client) error {
+					return console.PrintLines(con, c.Transfers(ctx), "", human.Transfer)
+				})
+			}
+			return connect.RunCommand(con, cmd, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
+				switch {
+				case clearHistory:
+					return clearActivity(ctx, con, use)
+				case history:
+					return printAllActivity(ctx, con, use)
+				}
+				return printRecentAndRunning(ctx, con, use)
 			})
 		},
 	}
+	cmd.Flags().BoolVar(&history, "history", false, "list all past transfers, with their files and messages")
+	cmd.Flags().BoolVar(&clearHistory, "clear-history", false, "delete the list of past transfers and messages")
 	cmd.AddCommand(
 		transferOpCommand(con, "pause", "Pause a download"),
 		transferOpCommand(con, "resume", "Continue a download that is paused or has failed"),
 		transferOpCommand(con, "cancel", "Stop a download; the partial file is kept"),
 	)
 	return cmd
+}
+
+// recentMax is how many past transfers are listed without --history.
+const recentMax = 20
+
+func printRecentAndRunning(ctx context.Context, con *console.Console, use *connect.Session) error {
+	rows, err := fetchActivity(ctx, con, use, recentMax+1)
+	switch {
+	case errors.Is(err, api.ErrNotOffered):
+		con.PrintNote("the running daemon is older, and keeps no list of past transfers")
+	case connect.IsDaemonStopped(err):
+		return err
+	case err != nil: // the running transfers can still be listed
+		con.ReportError(err)
+	case len(rows) > recentMax:
+		rows = rows[:recentMax]
+		con.PrintNote("p2pshare transfers --history also lists older transfers")
+	}
+	printActivity(con, rows, false)
+	noteIfEmpty, gap := "there are no transfers", ""
+	if len(rows) > 0 {
+		noteIfEmpty, gap = "", "\n"
+	}
+	return console.PrintLines(con, use.Transfers(ctx), noteIfEmpty, func(t jobs.Transfer) (line string) {
+		line, gap = gap+human.Transfer(t), ""
+		return line
+	})
+}
+
+func printAllActivity(ctx context.Context, con *console.Console, use *connect.Session) error {
+	rows, err := fetchActivity(ctx, con, use, 0)
+	if err == nil && len(rows) == 0 && !con.JSON {
+		con.PrintNote("the list of past transfers is empty")
+	}
+	printActivity(con, rows, true)
+	return err
+}
+
+// fetchActivity returns the newest rows of the activity list. It prints a note if the list is off.
+func fetchActivity(ctx context.Context, con *console.Console, use *connect.Session, limit int) (rows []share.Activity, err error) {
+	for a, err := range use.Activity(ctx, limit) {
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, a)
+	}
+	if settings, err := use.ReadSettings(ctx); err == nil && !settings.Activity && !con.JSON { // the rows are right without the note
+		con.PrintNote("new transfers are not recorded, because of the setting no_activity")
+	}
+	return rows, nil
+}
+
+// printActivity prints the newest row last, where a terminal shows it.
+func printActivity(con *console.Console, rows []share.Activity, whole bool) {
+	for _, a := range slices.Backward(rows) {
+		if con.JSON {
+			con.BufferJSON(a)
+		} else {
+			fmt.Fprintln(con.Out, human.Activity(a, whole, con.TildePath))
+		}
+	}
+}
+
+func clearActivity(ctx context.Context, con *console.Console, use *connect.Session) error {
+	cleared, err := use.ClearActivity(ctx)
+	if err == nil {
+		con.PrintResult(cleared, "cleared  the list of past transfers; your files are unchanged")
+	}
+	return err
 }
 
 func transferOpCommand(con *console.Console, op, short string) *cobra.Command {

@@ -1,0 +1,60 @@
+package control
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/links"
+	"github.com/p2pshare/p2pshare/cli/control/offers"
+)
+
+// awaitActivity waits until the activity list of p has exactly these rows, which are sorted.
+func awaitActivity(t *testing.T, p *running, want ...string) {
+	t.Helper()
+	var got []string
+	defer func() { t.Logf("activity: %q", got) }()
+	awaitThat(t, fmt.Sprintf("the activity is %q", want), func() bool {
+		got = nil
+		for _, a := range must(p.lib.Activity(t.Context(), 0))(t) {
+			got = append(got, fmt.Sprintf("%s %s %s %d/%d %s", a.Action, a.Outcome, a.Items[0].Name, a.Bytes, a.Size, a.Browser))
+		}
+		slices.Sort(got)
+		return slices.Equal(got, want)
+	})
+}
+
+func TestActivityListsBothDirectionsOfALink(t *testing.T) {
+	p := startRunning(t)
+	p.add(t, "talk.txt", []byte("0123456789"))
+	client := connect(t, p.home).Client
+	l := must(api.Run[*links.ServingLink](t.Context(), client, "POST", links.PathServeLink, links.ServeLinkRequest{Detached: true, Address: "127.0.0.1",
+		What: "talk.txt", Receive: t.TempDir(), ReceiveBytes: 5, WebPage: "http://localhost/"}, func(api.Event) {}, nil))(t)
+	b := newBrowser(t, l)
+	b.open(l.URL)
+	b.do("GET", "/file", "", nil, "Range", "bytes=0-3")
+	awaitActivity(t, p, "upload partial talk.txt 4/10 127.0.0.1")
+	b.do("GET", "/file", "", nil, "Range", "bytes=4-")
+	b.send("small.txt", []byte("abc"))
+	b.send("large.txt", []byte(strings.Repeat("x", 6)))
+	must(api.Call[*links.LinkExpired](t.Context(), client, "DELETE", links.PathServeLink, links.StopLinkRequest{URL: l.URL}))(t)
+	awaitThat(t, "the offer for the web page has ended", func() bool { return !p.lib.Offers()[0].State.Open() })
+	awaitActivity(t, p, "receive done small.txt 0/3 127.0.0.1", "receive failed large.txt 0/0 127.0.0.1", "upload unconfirmed talk.txt 10/10 127.0.0.1")
+}
+
+func TestActivityListsWhatABrowserTookOfAnOffer(t *testing.T) {
+	p := startRunning(t)
+	paths := []string{p.add(t, "a.txt", []byte("aa")).Path, p.add(t, "b.txt", []byte("bbb")).Path}
+	connect(t, p.home).Send(t.Context(), offers.SendRequest{Paths: paths, Link: true, Address: "127.0.0.1"}, func(e api.Event) {
+		if o, ok := e.(*offers.Offered); ok {
+			b := newBrowser(t, &links.ServingLink{URL: o.Link})
+			b.open(o.Link)
+			b.do("GET", "/file/1", "", nil)
+			awaitThat(t, "the browser has left", func() bool { return !p.server.links.IsInUse(o.ID) })
+			p.lib.EndOffer(t.Context(), o.ID)
+		}
+	})
+	awaitActivity(t, p, "send stopped a.txt 0/5 ", "upload unconfirmed b.txt 3/3 127.0.0.1")
+}

@@ -1,0 +1,147 @@
+package human
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// activityVerbs has the word for each action that has succeeded.
+var activityVerbs = map[share.ActivityAction]string{
+	share.ActivitySend: "delivered", share.ActivityReceive: "received", share.ActivityDownload: "downloaded",
+	share.ActivityUpload: "uploaded", share.ActivityFollow: "updated", share.ActivitySync: "changed",
+}
+
+var activityReasons = map[string]string{
+	"no_space": "the disk was full", "exists": "another file had that name", "no_permission": "permission was denied", "integrity": "damaged data arrived",
+	"unreachable": "the source stopped or was offline", "not_found": "no source had it", "refused": "it was refused", "timeout": "the time ran out",
+}
+
+// Activity returns a row of the activity list. If whole is true, further lines have the row's files and its complete message.
+// formatPath returns a path in a form that is safe for a terminal.
+func Activity(a share.Activity, whole bool, formatPath func(string) string) string {
+	verb := string(a.Outcome)
+	if a.Outcome == share.OutcomeDone || a.Action == share.ActivityUpload {
+		verb = cmp.Or(activityVerbs[a.Action], string(a.Action))
+	}
+	text := ""
+	if a.Text != "" {
+		text = `"` + Clip(share.Escape(a.Text), noteColumnsMax) + `"`
+	}
+	lines := []string{joinNonEmpty("  ", a.Time.Local().Format("2006-01-02 15:04"), fmt.Sprintf("%-10s", share.Escape(verb)),
+		formatItems(a), formatAmount(a), formatOtherSide(a), formatPlace(a.Items, formatPath), activityReasons[a.Reason], text)}
+	if whole && len(a.Items) > 1 {
+		for _, item := range a.Items {
+			lines = append(lines, joinNonEmpty("  ", Name(item.Name, item.Kind), formatPlace([]share.ActivityItem{item}, formatPath)))
+		}
+	}
+	if whole && (strings.Contains(a.Text, "\n") || Width(share.Escape(a.Text)) > noteColumnsMax) {
+		for line := range strings.Lines(a.Text) {
+			lines = append(lines, "| "+share.Escape(strings.TrimRight(line, "\r\n")))
+		}
+	}
+	return strings.Join(lines, "\n    ")
+}
+
+func joinNonEmpty(separator string, parts ...string) string {
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), separator)
+}
+
+func formatItems(a share.Activity) string {
+	if len(a.Items) == 0 {
+		return "a message"
+	}
+	name := Name(cmp.Or(a.Items[0].Name, "(no name)"), a.Items[0].Kind)
+	if a.Count > 1 {
+		return fmt.Sprintf("%s and %d more", name, a.Count-1)
+	}
+	return name
+}
+
+func formatAmount(a share.Activity) string {
+	switch {
+	case a.Action == share.ActivitySync:
+		return formatChanges(a.Changes)
+	case a.Action == share.ActivityUpload && a.Outcome == share.OutcomePartial:
+		return "a part, " + Size(a.Bytes) + " of " + Size(a.Size)
+	case a.Action == share.ActivityUpload:
+		return Size(a.Bytes)
+	case a.Size > 0:
+		return Size(a.Size)
+	}
+	return ""
+}
+
+func formatChanges(c share.ActivityChanges) string {
+	var counts, paths []string
+	words := []string{"added", "changed", "deleted", "renamed"}
+	for i, n := range []int64{c.Added, c.Changed, c.Deleted, c.Renamed} {
+		if n > 0 {
+			counts = append(counts, fmt.Sprint(n, " ", words[i]))
+		}
+	}
+	for _, p := range c.Paths {
+		paths = append(paths, share.Escape(string(p)))
+	}
+	return joinNonEmpty(", such as ", strings.Join(counts, ", "), strings.Join(paths, ", "))
+}
+
+// formatOtherSide returns a text such as "from ann". It marks an alias, so that a stranger can't pose as a contact.
+func formatOtherSide(a share.Activity) string {
+	who := share.Escape(cmp.Or(string(a.Petname), a.Mirror))
+	switch {
+	case who != "":
+	case a.Here:
+		who = "this device"
+	case a.Browser != "":
+		who = "a browser at " + share.Escape(a.Browser)
+	case a.Group != "":
+		who = "the group " + share.Escape(a.Group)
+	case a.Alias != "" && a.Peer != "":
+		who = Alias(a.Alias) + " (" + share.ShortPeer(a.Peer) + ")"
+	case a.Alias != "" && a.Action == share.ActivitySync:
+		who = Alias(a.Alias)
+	case a.Alias != "":
+		who = Alias(a.Alias) + " (not verified)"
+	case a.Peer != "":
+		who = share.ShortPeer(a.Peer)
+	case a.Action == share.ActivitySend:
+		return "offered by a code"
+	default:
+		return ""
+	}
+	switch {
+	case a.Others > 0:
+		return fmt.Sprintf("from %s and %d more", who, a.Others)
+	case a.Outcome == share.OutcomeLeft:
+		return "at " + who
+	case a.Action == share.ActivitySync:
+		return "on " + who
+	case a.Action == share.ActivitySend && a.Outcome != share.OutcomeDone:
+		return "offered to " + who
+	case a.Action == share.ActivitySend || a.Action == share.ActivityUpload:
+		return "to " + who
+	}
+	return "from " + who
+}
+
+// formatPlace returns the path of a single item, or the directory that contains all saved items.
+func formatPlace(items []share.ActivityItem, formatPath func(string) string) string {
+	if len(items) == 0 || items[0].Path == "" {
+		return ""
+	}
+	switch dir := filepath.Dir(items[0].Path); {
+	case len(items) == 1 && items[0].Gone:
+		return "no longer at " + formatPath(items[0].Path)
+	case len(items) == 1:
+		return formatPath(items[0].Path)
+	case slices.ContainsFunc(items, func(i share.ActivityItem) bool { return i.Gone || i.Path != "" && filepath.Dir(i.Path) != dir }):
+		return ""
+	default:
+		return "in " + formatPath(dir)
+	}
+}
