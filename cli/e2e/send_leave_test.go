@@ -234,10 +234,11 @@ func TestPageShowsWhatIsLeft(t *testing.T) {
 	setScreen(b, 1280, 720, false, "light")
 	openWeb(t, b, ann)
 	b.Run(`location.hash = 'send'`)
-	const row = `document.querySelector('#offers li, #offers-earlier li')`
+	const row = `document.querySelector('#offers li')`
 	b.Await("the offer", row+`?.querySelector('h3').textContent === 'film.mp4' && /a device that stays on/.test(`+row+`.querySelector('[role=status]').textContent)`)
 	b.Await("its code, without a QR code", row+`.querySelector('.code').textContent === '`+code+`' && !/QR/.test(`+row+`.textContent)`)
 	b.Run(row + `.scrollIntoView()`)
+	b.Await("that it is not called delivered", `/^Left at /.test(document.querySelector('#activity .result')?.textContent)`)
 	checkAllLooks(b, "left")
 	b.InTab(b.NewWindow(nas.RunPlain(t, "ui", "--no-browser").Events[0].Text("url")), func() {
 		b.Run(`location.hash = 'send'`)
@@ -246,5 +247,11 @@ func TestPageShowsWhatIsLeft(t *testing.T) {
 	})
 	b.Await("its end", `/^Ended/.test(`+row+`.querySelector('[role=status]').textContent)`)
 	awaitLeftFilesGone(t, nas.Peer, "ended in the web interface")
+	if rows := nas.RunPlain(t, "transfers", "--history").Events; len(rows) > 0 {
+		t.Errorf("the holder lists the files of others: %v", rows)
+	}
+	if rows := ann.RunPlain(t, "transfers", "--history").Events; len(rows) != 1 || rows[0].Text("outcome") != "stopped" {
+		t.Errorf("the sender lists %v, want one stopped offer", rows)
+	}
 	b.CheckNoProblems()
 }

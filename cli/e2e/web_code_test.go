@@ -57,10 +57,10 @@ func TestPageCorrectsACode(t *testing.T) {
 	b.Await("its end", `/saved as/.test(document.querySelector('#down .meta').textContent)`)
 	lab.CheckSameFile(t, photo, filepath.Join(folder, "photo.jpg"))
 
-	// The photo is shared with this device only, so it must remain in the list of downloads, and must not
+	// The photo is shared with this device only, so it must remain in the activity list, and must not
 	// appear as a share.
 	b.Run(`document.querySelector('#down [aria-label="Clear: photo.jpg"]').click()`)
-	b.Await("the photo for this device only", `document.querySelector('#private [aria-label="Open photo.jpg in a new tab"]') && !document.querySelector('#down li')`)
+	b.Await("the photo for this device only", `document.querySelector('#activity [aria-label="Open photo.jpg in a new tab"]') && !document.querySelector('#down li')`)
 	b.Run(`location.hash = 'shares'`)
 	b.Await("no share", `document.querySelector('#shares-list .none')?.textContent === 'Nothing shared yet.'`)
 }

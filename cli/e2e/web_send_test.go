@@ -52,8 +52,8 @@ func TestSendOnThePage(t *testing.T) {
 	lab.CheckSameFile(t, filepath.Join(tree, "day 1", "beach.jpg"), filepath.Join(folder, "holiday", "day 1", "beach.jpg"))
 	delivered := `/^Delivered to Bob's laptop$/.test(` + hers + `?.querySelector('[role=status]').textContent)`
 	b.Await("the delivery", delivered)
-	b.InTab(twin, func() { // a tab that has loaded only after the delivery lists it under Earlier
-		b.Await("the delivery in another tab", `document.querySelector(':is(#offers, #offers-earlier) > li [role=status]')?.textContent === "Delivered to Bob's laptop"`)
+	b.InTab(twin, func() {
+		b.Await("the delivery in another tab", `document.querySelector('#activity .result')?.textContent.startsWith("Delivered to Bob's laptop")`)
 	})
 
 	// Send to a device, which accepts it.

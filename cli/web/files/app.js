@@ -1,5 +1,6 @@
 // Starts the web interface, and passes the events of the peer to the modules that show them.
 
+import * as activity from './activity.js'
 import * as answers from './answers.js'
 import * as asked from './asked.js'
 import { clearNeighbors, updateNeighbor } from './devices.js'
@@ -30,7 +31,7 @@ import * as syncing from './syncing.js'
 import * as transfers from './transfers.js'
 
 async function start() {
-  for (const part of [send, receive, find, transfers, asked, inbox, sharing, shares, links, syncing, groups, people, names, settings, answers, status, files]) part.start()
+  for (const part of [send, receive, find, transfers, activity, asked, inbox, sharing, shares, links, syncing, groups, people, names, settings, answers, status, files]) part.start()
   links.onChange(shares.redraw)
   names.onChange(drawPeople)
   places.onChange(questions.draw)
@@ -41,7 +42,7 @@ async function start() {
     return send.add(dropped)
   })
   places.start({
-    send: [library.shown, names.load],
+    send: [library.shown, names.load, activity.load],
     shares: [library.shown, names.load],
     synced: [syncing.shown],
     groups: [library.shown, groups.shown],
@@ -103,7 +104,11 @@ function listen() {
     groups: groups.update,
     pins: groups.pinsNow,
     follow: followed.update,
-    sync: synced.update,
+    sync(now) {
+      synced.update(now)
+      activity.reload()
+    },
+    activity: activity.update,
     links: links.update,
     offers(now) {
       offers.update(now)

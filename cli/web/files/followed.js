@@ -23,9 +23,6 @@ export function update(now) {
   questions.update('followed', dirs)
 }
 
-// has reports whether a directory of this computer is kept up to date.
-export const has = path => dirs.some(dir => dir.dir === path)
-
 const source = dir => dir.group ? '@' + dir.group : dir.publisher
 
 // follower returns a button that begins to keep a folder up to date. from returns its

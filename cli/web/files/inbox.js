@@ -98,7 +98,7 @@ function makeNotice(o) {
 }
 
 // messageBox shows a message and a button that copies the visible text.
-function messageBox(text) {
+export function messageBox(text) {
   const seen = visibleText(text)
   return h('div', { class: 'sent-text' },
     h('div', { class: 'text-box', tabindex: 0, role: 'group', 'aria-label': t.theMessage, dir: 'auto' }, seen),

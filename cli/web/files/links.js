@@ -49,7 +49,7 @@ export function start() {
 // openLink returns the active browser link of a share, if there is one.
 export const openLink = share => served.find(l => l.id === share.id && l.name === share.name)
 
-const divide = topList(f => 'file ' + f.path, () => false, draw)
+const selectTop = topList(f => 'file ' + f.path, () => false, draw)
 
 // draw lists the links and the files received through them. The link of a share is shown in
 // the row of that share instead.
@@ -59,9 +59,7 @@ function draw() {
   $('links').hidden = !others.length
   keyed($('links-list'), others, l => l.url, makeRow)
   const newest = [...files.values()].reverse()
-  const [top, earlier] = divide(newest)
-  pages($('guest-files'), top, f => f.path, arrived, '', draw, 5)
-  pages($('guest-files-earlier'), earlier, f => f.path, arrived, '', draw, 5)
+  pages($('guest-files'), selectTop(newest), f => f.path, arrived, '', draw, 5)
   const shown = $('dialog').querySelector('.arriving')
   if (shown) keyed(shown, newest.filter(f => served.find(l => l.url === shown.getAttribute('data-url'))?.files?.some(of => of.path === f.path)), f => f.path, arrived, t.nothingArrived)
   changed()

@@ -41,10 +41,6 @@ export function update(now) {
   draw()
 }
 
-// offersOpenly reports whether a file is part of an offer. Such a file is shared only with
-// this device until somebody downloads it.
-export const offersOpenly = id => offers.some(o => o.items?.some(item => item.id === id))
-
 const news = { delivered: t.arrivedAt, declined: t.declinedBy }
 
 // moving updates the progress of offers from the list of all transfers.
@@ -56,12 +52,10 @@ export function moving({ transfers }) {
 }
 
 const isOpen = o => o.state === 'waiting' || o.state === 'accepted'
-const divide = topList(o => 'offer ' + o.id, o => isOpen(o) || o.state === 'left', () => told && draw())
+const selectTop = topList(o => 'offer ' + o.id, o => isOpen(o) || o.state === 'left', () => told && draw())
 
 function draw() {
-  const [top, earlier] = divide(offers)
-  pages($('offers'), top, o => o.id, makeRow, '', draw, 5)
-  pages($('offers-earlier'), earlier, o => o.id, makeRow, '', draw, 5)
+  pages($('offers'), selectTop(offers), o => o.id, makeRow, '', draw, 5)
 }
 
 // title returns the name of an offer: its first file, or the beginning of its message.

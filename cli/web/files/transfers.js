@@ -3,12 +3,11 @@
 import { post, remove } from './api.js'
 import { browse } from './browse.js'
 import { $, act, ask, button, h, keyed, pages, setText, tell } from './dom.js'
-import * as followed from './followed.js'
 import { here, lastName, opener, revealer, setTarget } from './here.js'
 import { t } from './lang.js'
 import * as library from './library.js'
 import { makeRoom, topList } from './now.js'
-import { offersOpenly, title as offerTitle } from './offers.js'
+import { title as offerTitle } from './offers.js'
 import { go, isShown } from './places.js'
 import { drawSources } from './sources.js'
 import { among, rate, size, span, visible, who } from './text.js'
@@ -59,17 +58,12 @@ function partsOf(one) {
     kept.find(share => share.name === item.name && share.size === item.size)).filter(Boolean)
 }
 
-const divide = topList(one => 'download ' + one.id, one => one.state !== 'done', draw)
+const selectTop = topList(one => 'download ' + one.id, one => one.state !== 'done', draw)
 
-// draw lists the current and finished downloads.
+// draw lists the downloads that run, have failed, or have just ended.
 function draw() {
   if (!down) return
-  const listed = new Set(down.flatMap(one => [one.path, ...partsOf(one).map(share => share.path)]))
-  const others = kept.filter(share => !listed.has(share.path) && !followed.has(share.path) && !offersOpenly(share.id))
-  const [top, earlier] = divide(down)
-  keyed($('down'), top, one => one.id, makeDown)
-  pages($('down-earlier'), earlier, one => one.id, makeDown, '', draw, 10)
-  pages($('private'), others, share => share.path, makeKept, '', draw, 10)
+  keyed($('down'), selectTop(down), one => one.id, makeDown)
 }
 
 export function updateOffers({ offers }) {
@@ -275,15 +269,6 @@ function candidate(one, c, change) {
       [size(c.size), by, c.reachable ? '' : t.noneAnswers, c.mixed ? t.mixes(c.mixed) : '', c.like ? t.looksLike(visible(c.like)) : ''].filter(Boolean).join(' · '))),
     button(t.getThis, t.getThisThing(visible(c.name), size(c.size), c.id.slice(3, 11)), () =>
       change('again', { pick: c.id, accept_change: true })))
-}
-
-// makeKept creates the row of a downloaded file that is not shared.
-function makeKept(share) {
-  const name = visible(share.name)
-  return { element: h('li', {}, h('div', { class: 'item' },
-    h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name)), h('p', { class: 'meta' }, [size(share.size), t.savedAs(visible(share.path)), t.forYouOnly].join(' · '))),
-    h('div', { class: 'acts' }, opener(share, name), revealer(() => share.path, name),
-      Object.assign(button(t.clear, t.onThing(t.clear, name), () => remove('shares', { what: share.path })), { className: 'plain' })))) }
 }
 
 function makeUp() {
