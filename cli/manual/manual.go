@@ -21,7 +21,7 @@ type Part struct {
 func Parts() []Part {
 	return []Part{
 		{"Begin", strings.Fields("first-steps install")},
-		{"Use", strings.Fields("sending sharing downloads syncing syncing-undo names web")},
+		{"Use", strings.Fields("sending sharing downloads syncing syncing-undo activity names web")},
 		{"Connect", strings.Fields("networks own-network daemon privacy troubleshooting")},
 		{"Groups", strings.Fields("groups recovery")},
 		{"Look up", strings.Fields("reference speed first-steps-fr")},
