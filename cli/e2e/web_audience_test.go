@@ -56,7 +56,7 @@ func TestPageSaysWhoCanDownload(t *testing.T) {
 
 	// The switch must also apply to the next download, even after a reload.
 	b.Must("Page.reload", nil, nil)
-	b.Await("the page again", `document.querySelector('#activity li')`)
+	b.Await("the page again", `document.querySelector('#activity li') && !document.querySelector('#down li') && document.getElementById('neighbors').textContent === '1'`)
 	receiveOnWeb(b, "plan.txt")
 	b.Await("the plan", `/saved as/.test(document.querySelector('#down li:has([aria-label="Clear: plan.txt"]) .meta')?.textContent)`)
 	if r := here.RunPlain(t, "ls"); len(r.Events) != 1 || r.Events[0].Text("name") != "photo.jpg" {

@@ -234,7 +234,7 @@ func (w *household) sendToDevice(t *testing.T) {
 
 	w.ann.chooseFiles("Choose files…", w.ann.write(t, 100, "advert.txt"))
 	w.ann.press("Bob")
-	w.bob.press("Decline")
+	w.bob.at("advert.txt").press("Decline")
 	w.ann.at("advert.txt").seesAtOnce("Declined")
 
 	w.ann.fill("Or write a message", "See you at six")
@@ -243,6 +243,8 @@ func (w *household) sendToDevice(t *testing.T) {
 	w.bob.misses("Decline")
 	w.bob.press("Got it")
 	w.ann.at("See you at six").seesAtOnce("Delivered to {}")
+	w.bob.misses("Got it")
+	w.bob.at("See you at six").sees("Received~")
 }
 
 // smallPDF is a PDF file with an empty page.
