@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -31,6 +32,11 @@ func (l *Library) Activity(ctx context.Context, limit int) ([]Activity, error) {
 		if err != nil {
 			return nil, err
 		}
+		for _, f := range l.Syncing() {
+			if history, err := l.SyncHistory(f.Dir); err == nil { // the user may have just stopped syncing the folder
+				rows = append(rows, l.activity.SummarizeSteps(history)...)
+			}
+		}
 		slices.SortStableFunc(rows, func(a, b Activity) int { return b.Time.Compare(a.Time) })
 		l.addPeerNames(rows)
 		if limit > 0 {
@@ -48,9 +54,27 @@ func (l *Library) CheckActivity() error {
 	return err
 }
 
-// ActivityRevision returns a number that increases when the activity list changes. For the rows of synced folders, see
-// SyncingChanged.
-func (l *Library) ActivityRevision() int64 { return l.activity.Revision() }
+// ActivityRevision returns a number that increases when the activity list may have changed.
+func (l *Library) ActivityRevision() int64 {
+	return l.activity.Revision() + l.syncChanges.count(l.SyncingChanged())
+}
+
+// changeCounter counts the changes that a method such as Library.SyncingChanged signals. It is safe for concurrent use.
+type changeCounter struct {
+	mu      sync.Mutex // guards the fields below
+	last    <-chan struct{}
+	changes int64
+}
+
+// count returns a number that has increased if next is not the channel of the last call.
+func (c *changeCounter) count(next <-chan struct{}) int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if next != c.last {
+		c.last, c.changes = next, c.changes+1
+	}
+	return c.changes
+}
 
 // ClearActivity empties the activity list. It changes neither files, nor offers, nor the histories of synced folders.
 func (l *Library) ClearActivity() error { return callIfOpen(l, l.activity.Clear) }

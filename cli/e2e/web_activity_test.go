@@ -53,6 +53,11 @@ func TestPageShowsActivity(t *testing.T) {
 	b.Run(`document.body.classList.add('desktop'); document.getElementById('activity').scrollIntoView()`)
 	checkAllLooks(b, "activity")
 
+	notes := t.TempDir()
+	ann.RunPlain(t, "sync", here.RunPlain(t, "sync", notes).Events[0].Text("code"), "notes")
+	lab.WriteRandom(t, filepath.Join(notes, "plan.txt"), 10, "plan")
+	b.Await("the change in a synced folder", `/^Synced folder, changed on this computer.*1 added · such as plan.txt/.test(`+texts("li p")+`)`)
+
 	b.Run(`location.hash = 'settings'`)
 	b.Await("the switch", `document.getElementById('set-activity').checked`)
 	b.Run(`document.getElementById('set-activity').click(); location.hash = 'send'`)

@@ -11,8 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-// ActivityChanged is the event "activity". It reports that GET /activity may return other rows. The rows of synced folders
-// change with the event "sync" instead.
+// ActivityChanged is the event "activity". It reports that GET /activity may return other rows.
 type ActivityChanged struct {
 	Rev int64 `json:"rev"`           // number that increases with each change; it starts again when the peer restarts
 	Off bool  `json:"off,omitempty"` // true: no rows are added, because of the setting no_activity

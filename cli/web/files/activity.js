@@ -56,7 +56,7 @@ export async function load() {
  * reload loads the list after a moment, if it is visible.
  * @type {() => void}
  */
-export const reload = soon(() => {
+const reload = soon(() => {
   if (isShown('send')) load().catch(error => { if ($('line').classList.contains('on')) alarm(error) }) // a stopped peer has its own notice
 }, 500)
 

@@ -104,10 +104,7 @@ function listen() {
     groups: groups.update,
     pins: groups.pinsNow,
     follow: followed.update,
-    sync(now) {
-      synced.update(now)
-      activity.reload()
-    },
+    sync: synced.update,
     activity: activity.update,
     links: links.update,
     offers(now) {

@@ -2,7 +2,7 @@
 // reports the transfers to it, and adds the changes of synced folders when the list is read.
 //
 // Begin with List in this file. disk.go has the file's format and limits, and rows.go turns the results of transfers
-// into rows.
+// into rows. synced.go does that for the history of a synced folder.
 package activity
 
 import (
