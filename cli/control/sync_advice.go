@@ -2,6 +2,7 @@ package control
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share"
@@ -79,6 +80,8 @@ func (d *SyncedDir) Remedy(dir string) string {
 		return "p2pshare daemon syncs it, and p2pshare service install starts the daemon automatically"
 	case d.NamesRemedy():
 		return "syncing continues automatically after that; p2pshare sync lists the files"
+	case d.ProblemKey == "sync.waits_for" && slices.ContainsFunc(d.Devices, func(device share.SyncedDevice) bool { return device.Paused }):
+		return "resume the folder on the device that is paused, or switch on another one that has these files"
 	case d.ProblemKey == "sync.waits_for":
 		return "switch on a device that has these files, and run p2pshare daemon there"
 	case d.ProblemKey == "sync.no_answer":

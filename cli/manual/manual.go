@@ -21,10 +21,10 @@ type Part struct {
 func Parts() []Part {
 	return []Part{
 		{"Begin", strings.Fields("first-steps install")},
-		{"Use", strings.Fields("sending sharing downloads syncing syncing-undo names web")},
+		{"Use", strings.Fields("sending sharing downloads syncing syncing-undo web")},
 		{"Connect", strings.Fields("networks own-network daemon privacy troubleshooting")},
 		{"Groups", strings.Fields("groups recovery")},
-		{"Look up", strings.Fields("reference speed activity first-steps-fr")},
+		{"Look up", strings.Fields("reference speed names activity first-steps-fr")},
 		{"For developers", strings.Fields(`developing testing embedding
 			protocols protocols-discovery protocols-offers protocols-sync protocols-recipes`)},
 	}

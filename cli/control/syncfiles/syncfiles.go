@@ -149,7 +149,7 @@ var hints = map[string]string{
 	"sync.no_conflict":     "p2pshare sync --conflicts DIR lists the conflicts",
 	"sync.no_such_version": "p2pshare sync --conflicts DIR lists the versions",
 	"sync.no_such_entry":   "p2pshare sync --list DIR shows what the devices have",
-	"sync.nobody_verifies": "switch on a device that has them, and run p2pshare daemon there",
+	"sync.nobody_verifies": "a device that has the files must run p2pshare daemon, and must not be paused",
 	"sync.no_answer":       "switch on another device of this folder, and run p2pshare daemon there",
 	"sync.answer_first":    "p2pshare sync --restore DIR gets the files back, and p2pshare sync explains the other answer",
 	"sync.resume_first":    "p2pshare sync --resume DIR",

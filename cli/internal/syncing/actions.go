@@ -60,8 +60,33 @@ func runAction(con *console.Console, cmd *cobra.Command, name, path string, f sy
 		need, s.SharesNothing, s.OwnFolder = connect.NeedServing, true, path
 	}
 	return connect.Run(ctx, con, s, need, func(ctx context.Context, use *connect.Session) error {
-		return pathActions[name].run(&action{f, con, use, path}, ctx)
+		a := &action{f, con, use, path}
+		err := pathActions[name].run(a, ctx)
+		if e := fault.Of(err); e != nil && strings.Contains(e.Hint, " DIR") {
+			if d := a.findFolder(ctx); d != nil {
+				return e.WithHint("%s", strings.ReplaceAll(e.Hint, " DIR", " "+con.FolderArgument(d.Dir)))
+			}
+		}
+		return err
 	})
+}
+
+// findFolder returns the synced folder that contains the path, or nil if that is not known.
+func (a *action) findFolder(ctx context.Context) *control.SyncedDir {
+	for d, err := range a.use.Synced(ctx) {
+		if err == nil && console.IsWithin(a.path, d.Dir) {
+			return &d
+		}
+	}
+	return nil
+}
+
+// noteIfOutdated follows a list that comes from the index, and not from the disk.
+func (a *action) noteIfOutdated(ctx context.Context) {
+	a.con.Out.Flush()
+	if d := a.findFolder(ctx); d != nil && d.State != share.FollowCurrent {
+		a.con.PrintNote("the folder is not up to date, so this list may lack its latest changes; p2pshare sync says why")
+	}
 }
 
 // listAtPath yields the lines that a route has for the path of a.
@@ -74,6 +99,9 @@ func (a *action) sendRequest(ctx context.Context, route string, req any) (*syncf
 	progress := a.con.NewProgress()
 	defer progress.EraseBar()
 	o, err := api.Run[*syncfiles.SyncOutcome](ctx, a.use.Client.Client, "POST", route, req, progress.PrintEvent, nil)
+	if connect.IsDaemonStopped(err) { // a second attempt would not know what the first one has done
+		return nil, fault.Errorf(fault.Failed, "the running peer stopped").WithHint("p2pshare daemon completes what was begun; p2pshare sync --history DIR and --list show the result")
+	}
 	return o, console.WithHint(err, "what was begun continues while p2pshare daemon runs, except that no further file is freed", fault.Interrupted, fault.Timeout)
 }
 

@@ -21,7 +21,6 @@ import (
 
 func (a *action) printEntries(ctx context.Context) error {
 	table := tabwriter.NewWriter(a.con.Out, 0, 0, 2, ' ', 0)
-	defer table.Flush()
 	for e, err := range listAtPath[share.SyncEntry](ctx, a, syncfiles.PathEntries) {
 		switch name := share.Escape(path.Base(string(e.Path))); {
 		case err != nil:
@@ -34,6 +33,8 @@ func (a *action) printEntries(ctx context.Context) error {
 			fmt.Fprintf(table, "%s\t%s\t%s\n", name, human.Size(e.Size), placeText(e))
 		}
 	}
+	table.Flush()
+	a.noteIfOutdated(ctx)
 	return nil
 }
 
@@ -114,9 +115,9 @@ func confirmLeaving(ctx context.Context, con *console.Console, use *connect.Sess
 		return nil
 	}
 	warning := fmt.Sprintf("%s may be only on %s, because other devices keep only a part of the folder", human.Plural(int(sole.Files), "file"), share.Escape(cmp.Or(device, "this device")))
-	const remedy = "first run p2pshare sync --fetch DIR on a device that stays"
+	const remedy = "first run p2pshare sync --fetch with the path of the folder on a device that stays"
 	if !con.IsInteractive() {
-		return fault.Errorf(fault.Refused, "%s", warning).WithHint(remedy + ", or add --yes")
+		return fault.Errorf(fault.Refused, "%s", warning).WithHint("%s, or add --yes", remedy)
 	}
 	return askToContinue(ctx, con, warning+".\nTo keep them in the folder, "+remedy+". Continue without them?")
 }

@@ -44,8 +44,10 @@ func (a *action) printConflict(c syncfiles.ComparedConflict, inFull bool) {
 	out := a.con.Out
 	fmt.Fprintln(out, share.Escape(string(c.Path)))
 	table, authors := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0), map[share.Path]string{}
-	for _, v := range c.Versions {
-		authors[v.Path] = cmp.Or(v.By, "?")
+	for i, v := range c.Versions {
+		if authors[v.Path] = cmp.Or(v.By, "?"); slices.ContainsFunc(c.Versions[:i], func(other share.SyncVersion) bool { return other.By == v.By }) {
+			authors[v.Path] += fmt.Sprintf(" (%d)", i+1)
+		}
 		fmt.Fprintf(table, "    %s\t%s\t%s\t%s\n", authors[v.Path], momentText(v.Time, time.Now()), human.Size(v.Size), share.Escape(path.Base(string(v.Path))))
 	}
 	table.Flush()

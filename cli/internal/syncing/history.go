@@ -9,9 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/syncfiles"
-	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -46,13 +44,8 @@ func (a *action) printHistory(ctx context.Context) error {
 	} else if !con.JSON {
 		con.PrintNote("p2pshare sync --undo %d %s undoes step %[1]d; a time in place of the number undoes all from then on", newest, con.FolderArgument(a.path))
 	}
-	dirs, err := readSynced(ctx, a.use)
-	if slices.ContainsFunc(dirs, func(d *control.SyncedDir) bool {
-		return console.IsWithin(a.path, d.Dir) && d.State != share.FollowCurrent
-	}) {
-		con.PrintNote("the folder is not up to date, so its latest changes may not be listed yet")
-	}
-	return err
+	a.noteIfOutdated(ctx)
+	return nil
 }
 
 // stepText says what a step has done.
@@ -148,7 +141,7 @@ func (a *action) undoChanges(ctx context.Context) error {
 }
 
 func planLines(o *syncfiles.SyncOutcome) []string {
-	lines := []string{fmt.Sprintf("plan      bring back %s (%s), and move %d to the old versions", human.Plural(int(o.Files), "file"), human.Size(o.Size), o.Removed)}
+	lines := []string{fmt.Sprintf("plan      bring back %s (%s) if a device still has them, and move %d to the old versions", human.Plural(int(o.Files), "file"), human.Size(o.Size), o.Removed)}
 	verbs := map[string]string{"added": "bring back", "changed": "set back", "deleted": "remove", "renamed": "rename"}
 	for _, c := range o.First {
 		lines = append(lines, "    "+verbs[c.Kind]+" "+changeText(c))

@@ -161,6 +161,9 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 	for _, file := range d.SetAside {
 		lines = append(lines, fmt.Sprintf("set aside: %s, because %s; if no file is missing, delete it", con.TildePath(file.Path), share.Escape(file.Why)))
 	}
+	if d.Elsewhere > 0 && len(d.Devices) == 0 {
+		lines = append(lines, "warning: no device is left that has the files which are not here; let one that had them join again")
+	}
 	if d.AlsoSyncedBy != "" {
 		lines = append(lines, "warning: "+d.AlsoSyncedBy+" also syncs this folder; let only one program do that")
 	}

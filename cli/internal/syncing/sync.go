@@ -107,9 +107,9 @@ func stopSyncing(ctx context.Context, con *console.Console, use *connect.Session
 	}
 	d, err := use.StopSync(ctx, dir)
 	if err == nil {
-		con.PrintResult(d, "stopped   %s; its files stay, here and on the other devices", con.TildePath(d.Dir))
+		con.PrintResult(d, "stopped   %s; its files stay where they are", con.TildePath(d.Dir))
 		if d.Elsewhere > 0 {
-			con.PrintNote("only the other devices have %s of it", amountText(d.Elsewhere, d.ElsewhereSize))
+			con.PrintNote("this device lacks %s of the folder", amountText(d.Elsewhere, d.ElsewhereSize))
 		}
 	}
 	return err
