@@ -52,12 +52,15 @@ func TestPageSyncsFolder(t *testing.T) {
 	ann.at("bob-pc").sees("has everything")
 	ann.misses(code)
 	for _, o := range []*owner{ann, bob} {
-		o.sees("Conflict copies")
-		o.sees("needs your attention")
+		o.sees("Keep this one")
+		o.sees("has conflicts")
 	}
-	copied := ann.seesMatch(`^<img .*"quotes" \(.+\)\.txt$`)
-	lab.CheckSameFile(t, ann.path("notes", copied), bob.path("work", copied))
-	ann.at(copied).open("Open", func() { b.Await("the file", `document.contentType === 'text/plain'`) })
+	ann.at("ann-laptop").open("Open", func() { b.Await("the file", `document.contentType === 'text/plain'`) })
+	ann.press("Keep both")
+	for _, o := range []*owner{ann, bob} {
+		o.misses("Keep this one")
+		o.seesMatch(`^` + o.translate("up to date") + `$`)
+	}
 
 	bob.press("Send and receive")
 	for _, name := range lost {

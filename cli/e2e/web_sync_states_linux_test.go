@@ -44,6 +44,11 @@ func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
 			Lost: 1, LostPaths: []share.Path{hostileName}}), false, []string{"needs your attention", "Kept files", "Lost versions", "Clear this list"}, nil},
 		{"others", current(share.Synced{Devices: []share.SyncedDevice{{Name: "ann", Online: true, Current: true, Waits: true}}}), false,
 			[]string{"has changes that wait"}, []string{"has everything"}},
+		{"resting", control.SyncedDir{Synced: share.Synced{State: share.FollowWaiting, Problem: "untranslated", Paused: true}}, false,
+			[]string{"Paused until you resume.", "Resume"}, []string{"needs your attention", "Add a device"}},
+		{"parts", current(share.Synced{Elsewhere: 2, Devices: []share.SyncedDevice{{Name: "ann", Online: true, Current: true, Partial: true}}}), true,
+			[]string{"keeps only a part", "{} ({}) elsewhere"}, []string{"has everything"}},
+		{"away", current(share.Synced{Devices: []share.SyncedDevice{{Name: "ann", Paused: true}}}), true, []string{"has paused this folder"}, []string{"offline"}},
 		{"backup", lostAndAsking, false, []string{"Get the newer files", "Use the backup everywhere", "Clear this list"}, []string{"Delete them everywhere"}},
 		{"emptied", blocked(share.FollowAsking, "sync.most_vanished", share.Values{"n": 4, "of": 6}), false,
 			[]string{"Do the same everywhere"}, []string{"This folder is not synced until you decide.*"}},
@@ -57,7 +62,7 @@ func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
 		u := first
 		if h != first.habit {
 			u = newUser(b, h, p.RunPlain(t, "ui", "--no-browser").Events[0].Text("url"))
-			u.sees("running")
+			u.seesMatch(`^` + u.translate("running") + `$`)
 		}
 		u.pressAll("My files", "Synced")
 		for _, c := range cases {

@@ -71,7 +71,7 @@ func newOwner(t *testing.T, b *lab.Chromium, h habit, p *lab.Peer, name string) 
 	o := &owner{peer: p, name: name}
 	o.start(t)
 	o.user = newUser(b, h, p.RunPlain(t, "ui", "--no-browser").Events[0].Text("url"))
-	o.sees("running")
+	o.seesMatch(`^` + o.translate("running") + `$`) // the German login page has this word in a sentence
 	return o
 }
 

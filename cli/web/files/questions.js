@@ -4,20 +4,30 @@ import * as attention from './attention.js'
 import { $, button, h, keyed } from './dom.js'
 import { t } from './lang.js'
 import { go, isShown } from './places.js'
+import { isUsable } from './syncparts.js'
 import { among } from './text.js'
 
-const asking = new Map() // lists of {id, text, view}, by view
+const asking = new Map() // lists of {id, text, view, path}, by view
+
+/** @type {(dir: {name: string, state: string, copies?: number}) => string} */
+function describeQuestion(dir) {
+  if (dir.state === 'asking') return t.folderAsks(among(dir.name))
+  return dir.copies && isUsable(dir) ? t.folderHasConflicts(among(dir.name)) : ''
+}
 
 // update sets the folders of a view.
 export function update(view, dirs) {
-  asking.set(view, dirs.filter(dir => dir.state === 'asking').map(dir => ({ id: view + ' ' + dir.dir, text: t.folderAsks(among(dir.name)), view })))
+  asking.set(view, dirs.filter(describeQuestion).map(dir => ({ id: [view, dir.state === 'asking', dir.dir].join(' '), text: describeQuestion(dir), view, path: dir.dir })))
   attention.ask(view, asking.get(view))
   draw()
 }
 
 export function draw() {
-  keyed($('questions'), [...asking.values()].flat().filter(q => !isShown(q.view)), q => q.id, ({ text, view }) => {
-    const show = button(t.show, t.onThing(t.show, text), () => go(view))
+  keyed($('questions'), [...asking.values()].flat().filter(q => !isShown(q.view)), q => q.id, ({ text, view, path }) => {
+    const show = button(t.show, t.onThing(t.show, text), () => {
+      go(view)
+      $(view + '-list').rows.get(path)?.element.scrollIntoView({ block: 'nearest' })
+    })
     show.className = 'main'
     return { element: h('li', { class: 'item short' }, h('p', { class: 'text' }, text), h('div', { class: 'acts' }, show)) }
   })

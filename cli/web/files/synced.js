@@ -1,11 +1,16 @@
 // The list of synced folders, with their devices, questions, and the files that need the user.
 
-import { all, post, remove } from './api.js'
+import { all, one, post, remove } from './api.js'
 import { $, ask, button, copier, h, keyed, setText, tell } from './dom.js'
-import { lastName, opener, pathIn, revealer } from './here.js'
+import { lastName, pathIn, revealer } from './here.js'
 import { codeReach } from './internet.js'
 import { t } from './lang.js'
 import * as questions from './questions.js'
+import { makeConflicts } from './syncconflicts.js'
+import { makeHistory } from './synchistory.js'
+import { plain } from './syncparts.js'
+import { makePause } from './syncpause.js'
+import { makeTree } from './synctree.js'
 import { ago, among, clock, shortPeer, size, visible } from './text.js'
 import { causeOf, said } from './words.js'
 
@@ -53,11 +58,33 @@ export function showFolder(dir) {
  */
 const needsAttention = dir => !!(dir.copies || dir.kept || dir.lost) || dir.devices.some(isInTrouble)
 
-/** @type {(device: {waits?: boolean, asks?: boolean, problem?: string}) => boolean} */
-const isInTrouble = device => !!(device.problem || device.waits || device.asks)
+/** @type {(device: {waits?: boolean, asks?: boolean, problem?: string, paused?: boolean}) => boolean} */
+const isInTrouble = device => !device.paused && !!(device.problem || device.waits || device.asks)
 
 const oldVersions = '.p2pshare-old'
-const plain = element => Object.assign(element, { className: 'plain' })
+
+const soleWaitMax = 10e3 // ms
+
+/**
+ * explainLeaving returns the text of a question, with a warning if the folder may lose files together with a device.
+ * @param {string} means
+ * @param {string} path
+ * @param {{peer: string, label: string}} [device] left out: this computer
+ * @returns {Promise<HTMLElement[]>}
+ */
+async function explainLeaving(means, path, device) {
+  const warning = await Promise.race([
+    one('sync/sole', { path, device: device?.peer }).then(({ files }) => files ? t.soleFiles(files, device?.label ?? t.thisComputer) : '', () => t.soleUnknown),
+    new Promise(resolve => setTimeout(resolve, soleWaitMax, t.soleUnknown)),
+  ])
+  return [warning && h('p', { class: 'notice warn' }, warning), h('p', {}, means)]
+}
+
+/** @type {(dir: any) => string} */
+function describeProblem(dir) {
+  if (dir.paused) return dir.paused_until ? t.pausedUntil(clock(dir.paused_until)) : t.pausedUntilResumed
+  return dir.problem ? visible(said({ key: dir.problem_key, kind: dir.kind, values: dir.problem_values, message: dir.problem })) : ''
+}
 
 function makeRow({ dir: path, name: given }) {
   const name = among(given)
@@ -70,29 +97,32 @@ function makeRow({ dir: path, name: given }) {
   const other = h('p', { class: 'meta warn' })
   const add = button(t.addDevice, t.onThing(t.addDevice, name), () => invite(path))
   const stop = plain(button(t.stopSyncing, t.onThing(t.stopSyncing, name), async () => {
-    if (await ask(t.stopSyncingAsk(name), t.stopSyncingMeans, t.stopSyncing, () => remove('sync', { dir: path }))) tell(t.notSyncedNow(name))
+    const means = await explainLeaving(t.stopSyncingMeans, path)
+    if (await ask(t.stopSyncingAsk(name), means, t.stopSyncing, () => remove('sync', { dir: path }))) tell(t.notSyncedNow(name))
   }))
-  const parts = [makeQuestion, makeCode, makeDevices, makeCopies, makeKept, makeLost, makeProblems, makeUpkeep].map(make => make(path, name))
+  const pause = makePause(path, name)
+  const parts = [makeQuestion, makeCode, makeConflicts, makeDevices, makeKept, makeLost, makeProblems, makeHistory, makeTree, makeUpkeep].map(make => make(path, name))
   return {
     element: h('li', {}, h('div', { class: 'item' },
-      h('div', { class: 'text' }, heading, bar, meta), h('div', { class: 'acts' }, add, revealer(() => path, name), stop)),
+      h('div', { class: 'text' }, heading, bar, meta), h('div', { class: 'acts' }, add, pause.element, revealer(() => path, name), stop)),
     problem, other, parts.map(part => part.element)),
     update(dir) {
       const focused = heading.closest('li').contains(document.activeElement) && /** @type {HTMLElement} */ (document.activeElement)
-      const shown = dir.problem_key === 'sync.removed' ? 'removed' : dir.state
+      const shown = dir.problem_key === 'sync.removed' ? 'removed' : dir.paused ? 'paused' : dir.state === 'current' && dir.copies ? 'conflicts' : dir.state
       const { done = 0, total } = dir
-      const blocked = ['waiting', 'asking'].includes(dir.state)
-      setText(state, { removed: t.removedHere, waiting: t.folderWaits }[shown] ?? t.followStates[shown] ?? shown)
-      attention.hidden = blocked || !needsAttention(dir)
-      state.className = 'tag ' + (blocked ? 'warn' : shown === 'current' && attention.hidden ? 'ok' : '')
+      const blocked = !dir.paused && ['waiting', 'asking'].includes(dir.state)
+      setText(state, { removed: t.removedHere, waiting: t.folderWaits, paused: t.syncPaused, conflicts: t.hasConflicts }[shown] ?? t.followStates[shown] ?? shown)
+      attention.hidden = blocked || shown === 'conflicts' || !needsAttention(dir)
+      state.className = 'tag ' + (blocked || shown === 'conflicts' ? 'warn' : shown === 'current' && attention.hidden ? 'ok' : '')
       bar.hidden = !total
       if (total) bar.value = done / total
-      setText(meta, [total && t.ofTotal(size(done), size(total)), t.files(dir.files), size(dir.size), among(path)].filter(Boolean).join(' · '))
+      const elsewhere = dir.elsewhere && t.filesElsewhere(t.files(dir.elsewhere), size(dir.elsewhere_size ?? 0))
+      setText(meta, [total && t.ofTotal(size(done), size(total)), t.files(dir.files), size(dir.size), elsewhere, among(path)].filter(Boolean).join(' · '))
       problem.className = blocked ? 'warn' : 'meta'
-      setText(problem, dir.problem ? visible(said({ key: dir.problem_key, kind: dir.kind, values: dir.problem_values, message: dir.problem })) : '')
+      setText(problem, describeProblem(dir))
       setText(other, dir.also_synced_by ? t.alsoSyncedBy(dir.also_synced_by) : '')
-      add.hidden = shown === 'removed' || asks(dir) || !!dir.code
-      for (const part of parts) part.element.hidden = !part.update(dir)
+      add.hidden = shown === 'removed' || asks(dir) || !!dir.code || !!dir.paused
+      for (const part of [pause, ...parts]) part.element.hidden = !part.update(dir)
       if (focused && !focused.offsetParent) heading.focus({ preventScroll: true }) // its control has disappeared
     },
   }
@@ -155,9 +185,9 @@ function makeDevices(path, name) {
   const none = h('p', { class: 'meta' })
   return {
     element: h('div', {}, h('h4', {}, t.otherDevices), list, none),
-    update({ devices, code }) {
+    update({ devices, code, paused }) {
       const label = device => among(device.name) + (devices.some(other => other !== device && other.name === device.name) ? ' ' + shortPeer(device.peer) : '')
-      keyed(list, devices.map(device => ({ ...device, label: label(device) })), device => device.peer, device => makeDevice(device, path, name))
+      keyed(list, devices.map(device => ({ ...device, label: label(device), pausedHere: paused })), device => device.peer, device => makeDevice(device, path, name))
       setText(none, code ? t.waitingForDevice : devices.length ? '' : t.noOtherDevice)
       return true
     },
@@ -169,7 +199,8 @@ function makeDevice(device, path, folder) {
   const state = h('p')
   const drop = plain(button(t.removeDevice, '', async () => {
     const { label, peer } = device
-    if (await ask(t.removeDeviceAsk(label, folder), t.removeDeviceMeans, t.remove, () => post('sync', { dir: path, remove: peer }))) tell(t.deviceRemoved(label, folder))
+    const means = await explainLeaving(t.removeDeviceMeans, path, device)
+    if (await ask(t.removeDeviceAsk(label, folder), means, t.remove, () => post('sync', { dir: path, remove: peer }))) tell(t.deviceRemoved(label, folder))
   }))
   return {
     element: h('li', { class: 'item' }, h('div', { class: 'text' }, h('p', {}, name), state), h('div', { class: 'acts' }, drop)),
@@ -185,36 +216,18 @@ function makeDevice(device, path, folder) {
 
 const longAgo = 2 * 86400e3 // ms
 
-function describeDevice({ online, current, seen, problem, waits, asks }) {
+function describeDevice({ online, current, seen, problem, waits, asks, paused, partial, pausedHere }) {
+  const lastSeen = seen ? t.lastSeen(Date.now() - new Date(seen).getTime() > longAgo ? ago(seen) : clock(seen)) : ''
+  if (pausedHere) return lastSeen // a paused folder does not know which devices are online
+  if (paused) return t.devicePaused
   if (problem) return t.deviceRefuses
   if (asks) return t.online + ' · ' + t.deviceAsks
   if (waits) return t.online + ' · ' + t.deviceWaits
-  if (online) return t.online + ' · ' + (current ? t.hasEverything : t.catchingUp)
-  return t.offline + (seen ? ' · ' + t.lastSeen(Date.now() - new Date(seen).getTime() > longAgo ? ago(seen) : clock(seen)) : '')
+  if (online) return t.online + ' · ' + (!current ? t.catchingUp : partial ? t.hasChosenPart : t.hasEverything)
+  return t.offline + (seen ? ' · ' + lastSeen : '')
 }
 
-// copyMark matches the end of a conflict copy's name, such as "plan (ann, 2026-12-20 3f9a).txt".
-const copyMark = / \([\p{L}\p{N}-]+, \d{4}-\d\d-\d\d [0-9a-f]{4}\)(\.[^./]*)?$/u
-
-function makeCopies(path, name) {
-  const list = h('ul', { class: 'inner', 'aria-label': t.onThing(t.conflictCopies, name) })
-  const more = h('p', { class: 'quiet' })
-  const version = (file, ...acts) => h('div', { class: 'item' }, h('p', { class: 'text' }, h('bdi', {}, visible(file))),
-    h('div', { class: 'acts' }, acts, opener({ path: pathIn(path, file), name: lastName(file), kind: 'file' }, visible(file))))
-  return {
-    element: h('div', {}, h('h4', { class: 'warn' }, t.conflictCopies), h('p', { class: 'meta' }, t.conflictMeans), list, more),
-    update(dir) {
-      const { copies, copy_paths: paths = [] } = dir
-      keyed(list, paths, copy => copy, copy => ({
-        element: h('li', {}, version(copy.replace(copyMark, '$1')), version(copy, revealer(() => pathIn(path, copy), visible(copy)))),
-      }))
-      setText(more, copies > paths.length ? t.moreFiles(copies - paths.length) : '')
-      return paths.length && !asks(dir) // the files may be among those that have vanished
-    },
-  }
-}
-
-/** @typedef {{element: HTMLElement, update: (dir: any) => unknown}} Part */
+/** @typedef {import('./syncparts.js').Part} Part */
 
 /**
  * makeFileList returns a list of files with a heading, an explanation and a button.

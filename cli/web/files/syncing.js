@@ -61,8 +61,10 @@ export function shown() {
 }
 
 async function join(code, on, signal) {
-  const dir = await post('sync', { code, ...(place && { dir: place }), detached: true }, on, signal)
+  const only = $('join').only.value.trim()
+  const dir = await post('sync', { code, ...(place && { dir: place }), ...(only && { only: [only] }), detached: true }, on, signal)
   setPlace('')
+  $('join').only.value = ''
   showFolder(dir)
   tell(t.folderJoined(among(lastName(dir.dir))))
 }

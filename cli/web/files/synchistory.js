@@ -1,0 +1,116 @@
+// The history of a synced folder, with buttons that undo a step, one of its files, or everything since it began.
+
+import { all } from './api.js'
+import { ask, h, keyed, pages, setText } from './dom.js'
+import { lastName, pathIn } from './here.js'
+import { t } from './lang.js'
+import { buttonFor, isUsable, listSkipped, makeLoader, makeOutcome, plain } from './syncparts.js'
+import { among, clock } from './text.js'
+
+/** @typedef {{path: string, kind: string, to?: string, is_dir?: boolean}} Change */
+/**
+ * @typedef {{number: number, began: string, ended: string, by: string, here?: boolean, cause?: string, added: number, changed: number,
+ *   deleted: number, renamed: number, within?: string, first: Change[]}} Step
+ */
+/** @typedef {{path: string, step?: number, time?: string}} UndoRequest */
+
+const unaskedMax = 20 // files
+const stepsPerPage = 10
+
+/** @type {(path: string, name: string) => import('./syncparts.js').Part} */
+export function makeHistory(path, name) {
+  const list = h('ul', { class: 'inner', 'aria-label': t.onThing(t.history, name) })
+  const pending = h('p', { class: 'meta' })
+  const outcome = makeOutcome()
+  /** @type {Step[]} */
+  let steps = []
+  const undo = request => undoChanges(request, outcome).finally(loader.refresh)
+  const draw = () => pages(list, steps, step => step.number, step => makeStep(step, path, undo), t.noHistory, draw, stepsPerPage)
+  const loader = makeLoader(async () => {
+    steps = await all('sync/history', { path }, Infinity)
+    draw()
+  }, () => element.open)
+  const element = h('details', { class: 'panel', ontoggle: loader.refresh },
+    h('summary', {}, t.history), pending, loader.element, outcome.element, list)
+  return {
+    element,
+    update(dir) {
+      setText(pending, dir.paused ? t.historyPaused : dir.state === 'updating' ? t.historyPending : t.undoMeans)
+      loader.refresh()
+      return isUsable(dir)
+    },
+  }
+}
+
+/**
+ * undoChanges asks before a large undo, and before going back to a time, which also undoes the other rows above.
+ * @param {UndoRequest} request
+ * @param {import('./syncparts.js').Outcome} outcome
+ */
+async function undoChanges(request, outcome) {
+  const plan = await outcome.run('sync/undo', { ...request, dry_run: true }, t.checkingUndo)
+  if (plan.files + (plan.removed ?? 0) > (request.time ? 0 : unaskedMax)) {
+    const texts = [request.time && t.goBackMeans, plan.files && t.willRestore(plan.files), plan.removed && t.willRemove(plan.removed), t.undoMeans]
+    const content = [...texts.filter(Boolean).map(text => h('p', {}, text)), ...listSkipped(plan)]
+    if (!await ask(request.time ? t.goBackAsk : t.undoAsk, content, request.time ? t.goBackYes : t.undo)) return
+  }
+  const result = await outcome.run('sync/undo', request, t.undoing)
+  const done = [result.files && t.filesRestored(result.files), result.removed && t.filesRemoved(result.removed)].filter(Boolean).join(' ')
+  outcome.show(result, done || (result.waiting || result.problems.length ? '' : result.step ? t.undone : t.nothingToUndo))
+}
+
+/** @type {(step: Step) => number} */
+const countChanges = step => step.added + step.changed + step.deleted + step.renamed || step.first.length
+
+/** @type {(change: Change) => string} */
+const describeChange = ({ path, kind, to, is_dir: isDir }) =>
+  t.onThing(t.changeKinds[kind] ?? kind, among(path) + (isDir ? '/' : '') + (to ? ' → ' + among(to) : ''))
+
+/** @type {(step: Step) => string} */
+function describeStep(step) {
+  if (step.cause === 'lost') return t.onThing(t.lostFiles, countChanges(step) === 1 ? among(step.first[0].path) : t.files(countChanges(step)))
+  if (countChanges(step) === 1) return describeChange(step.first[0])
+  return Object.entries(t.changeKinds).filter(([kind]) => step[kind]).map(([kind, text]) => t.onThing(text, t.files(step[kind]))).join(' · ') || t.foldersChanged
+}
+
+/**
+ * findScope returns the path to undo for a row. The peer changes an ignore file only if the request names it.
+ * @type {(step: Step, dir: string) => string}
+ */
+const findScope = (step, dir) => countChanges(step) === 1 && lastName(step.first[0].path) === '.p2pignore' ? pathIn(dir, step.first[0].path) : dir
+
+/**
+ * @param {Step} step
+ * @param {string} path of the folder
+ * @param {(request: UndoRequest) => Promise<void>} undo
+ */
+function makeStep(step, path, undo) {
+  const canUndo = step.cause !== 'lost'
+  const what = h('p')
+  const meta = h('p', { class: 'meta' })
+  const list = h('ul', { class: 'inner' })
+  const more = h('p', { class: 'quiet' })
+  const files = h('details', { class: 'changes' }, h('summary', {}, t.showChanges), list, more)
+  const buttons = canUndo ? [
+    plain(buttonFor(t.goBack, '', () => undo({ path, time: step.began }))),
+    buttonFor(t.undo, '', () => undo({ path: findScope(step, path), step: step.number })),
+  ] : []
+  const makeChange = (/** @type {Change} */ change) => ({
+    element: h('li', { class: 'item short' }, h('p', { class: 'text' }, canUndo ? describeChange(change) : among(change.path)), canUndo &&
+      h('div', { class: 'acts' }, plain(buttonFor(t.undo, describeChange(change), () => undo({ path: pathIn(path, change.path), step: step.number }))))),
+  })
+  return {
+    element: h('li', {}, h('div', { class: 'item' }, h('div', { class: 'text' }, what, meta), h('div', { class: 'acts' }, buttons)), files),
+    update(/** @type {Step} */ now) {
+      step = now
+      const count = countChanges(step)
+      const author = canUndo && (step.here ? t.thisComputer : among(step.by))
+      setText(what, describeStep(step))
+      setText(meta, [clock(step.ended), author, t.stepCauses[step.cause], count > 1 && step.within && among(step.within) + '/'].filter(Boolean).join(' · '))
+      for (const b of buttons) b.setAttribute('aria-label', t.onThing(b.textContent, what.textContent + ', ' + meta.textContent))
+      files.hidden = count < 2
+      keyed(list, files.hidden ? [] : step.first, describeChange, makeChange)
+      setText(more, count > step.first.length ? t.moreFiles(count - step.first.length) : '')
+    },
+  }
+}
