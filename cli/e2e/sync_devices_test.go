@@ -101,28 +101,39 @@ func (d *syncDevice) awaitText(local, text string) time.Duration {
 // command, and is also reached from another network namespace.
 func (d *syncDevice) callSync(method string, request any) []byte {
 	d.t.Helper()
-	socket, err := filepath.EvalSymlinks(filepath.Join(d.Home, "control.sock"))
+	data, err := d.callRoute(method, "", request)
 	if err != nil {
 		d.t.Fatalf("%s: %v\n%s", d.name, err, d.daemon.Stderr)
+	}
+	return data
+}
+
+// callRoute is like callSync, for a route below /api/v1/sync. Any goroutine may call it.
+func (d *syncDevice) callRoute(method, route string, request any) ([]byte, error) {
+	socket, err := filepath.EvalSymlinks(filepath.Join(d.Home, "control.sock"))
+	if err != nil {
+		return nil, err
 	}
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", socket)
 	}
 	var body bytes.Buffer
 	if request != nil {
-		lab.NoError(d.t, json.NewEncoder(&body).Encode(request))
+		if err := json.NewEncoder(&body).Encode(request); err != nil {
+			return nil, err
+		}
 	}
-	r, err := http.NewRequest(method, "http://localhost/api/v1/sync", &body)
-	lab.NoError(d.t, err)
+	r, err := http.NewRequest(method, "http://localhost/api/v1/sync"+route, &body)
+	if err != nil {
+		return nil, err
+	}
 	r.Header.Set("Content-Type", "application/json")
 	answer, err := (&http.Client{Timeout: lab.CommandMax, Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}).Do(r)
 	if err != nil {
-		d.t.Fatalf("%s: %v\n%s", d.name, err, d.daemon.Stderr)
+		return nil, err
 	}
 	defer answer.Body.Close()
-	data, err := io.ReadAll(answer.Body)
-	lab.NoError(d.t, err)
-	return data
+	return io.ReadAll(answer.Body)
 }
 
 func (d *syncDevice) readStatus() (s share.Synced) {

@@ -20,7 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-var syncSeeds = flag.String("sync-seed", "", "of TestSyncSurvivesFaults; several, with commas, run side by side; empty: a random one")
+var syncSeeds = flag.String("sync-seed", "", "of TestSyncSurvivesFaults and TestSyncSurvivesRequests; several, with commas, run side by side; empty: a random one")
 
 // TestSyncSurvivesFaults lets people work in a folder on three devices, while daemons are killed, disks fill up or go away,
 // clocks jump, backups are restored, and devices leave and join. After each step:
@@ -49,6 +49,10 @@ var syncSeeds = flag.String("sync-seed", "", "of TestSyncSurvivesFaults; several
 //	sync_faults_check_*.go       the checks
 func TestSyncSurvivesFaults(t *testing.T) {
 	t.Parallel()
+	runSyncSeeds(t, (*syncWorld).run)
+}
+
+func runSyncSeeds(t *testing.T, run func(*syncWorld)) {
 	for i, text := range strings.Split(cmp.Or(*syncSeeds, fmt.Sprint(rand.Uint64())), ",") {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		lab.NoError(t, err)
@@ -58,7 +62,7 @@ func TestSyncSurvivesFaults(t *testing.T) {
 		}
 		t.Run("seed "+text, func(t *testing.T) {
 			t.Parallel()
-			newSyncWorld(t, seed, earlier).run()
+			run(newSyncWorld(t, seed, earlier))
 		})
 	}
 }
@@ -130,7 +134,6 @@ func newSyncWorld(t *testing.T, seed uint64, earlier string) *syncWorld {
 	})
 	w.filling = make([]byte, filmSize+4*lab.ChunkGroup)
 	rand.NewChaCha8([32]byte{}).Read(w.filling)
-	w.beginFolder()
 	return w
 }
 
@@ -156,6 +159,7 @@ func (w *syncWorld) beginFolder() {
 }
 
 func (w *syncWorld) run() {
+	w.beginFolder()
 	steps, round := testset.Count(0, 120, 10_000), testset.Count(0, 120, 1000)
 	for w.step = 1; w.step <= steps && !w.t.Failed(); w.step++ {
 		w.takeStep()

@@ -1,0 +1,213 @@
+package e2e
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+)
+
+// This file has the checks of TestSyncSurvivesRequests.
+
+// awaitRest waits until the devices are at rest, their records agree with their disks, and there is no complaint.
+func (w *requestWorld) awaitRest(complaint func() string) {
+	w.t.Helper()
+	awaitNoComplaint(w.t, 50*time.Millisecond, func() string {
+		var unscanned string
+		for _, m := range w.machines {
+			w.acceptQuestion(m)
+			_, files, size := m.summarize()
+			if s := m.readStatus(); s.Files != files || s.Size != size { // an earlier version is "up to date" until it scans
+				unscanned = m.name + " has other files than it reports"
+			}
+		}
+		return cmp.Or(unscanned, describeUnrest(w.devices...), complaint(), describeUnrest(w.devices...))
+	}, w.devices...)
+}
+
+// findTextsOnDisks returns the texts that are whole in a folder or among its old versions, all at the same moment.
+func (w *requestWorld) findTextsOnDisks() map[text]bool {
+	for _, m := range w.machines {
+		defer m.haltDaemon()()
+	}
+	found := map[text]bool{}
+	for _, m := range w.machines {
+		filepath.WalkDir(m.folder, func(path string, _ fs.DirEntry, _ error) error {
+			data, _ := os.ReadFile(path) // fails for a directory
+			found[w.saved[sha256.Sum256(data)]] = true
+			return nil
+		})
+	}
+	return found
+}
+
+func (w *requestWorld) checkTextsAreOnDisks() {
+	found := w.findTextsOnDisks()
+	for n := range w.alive {
+		if !found[n] {
+			w.complain(n, "is on no disk, although no person has replaced or deleted it")
+			w.t.FailNow()
+		}
+	}
+}
+
+func (w *requestWorld) checkTextsAreInFolders() {
+	w.t.Helper()
+	w.checkTextsAreOnDisks()
+	w.awaitRest(func() string {
+		missing := maps.Clone(w.alive)
+		for _, m := range w.machines {
+			for _, sum := range m.readFolder() {
+				delete(missing, w.saved[sum])
+			}
+		}
+		for n := range missing {
+			if !w.isDraft[n] {
+				return fmt.Sprintf("step %d: text %d is in no folder%s", w.step, n, w.findInHistory(fmt.Sprintf("s %d ", n)))
+			}
+		}
+		return ""
+	})
+}
+
+// checkOneOtherDeviceSuffices makes nas the only device that can verify a file, and the only source of an undo.
+func (w *requestWorld) checkOneOtherDeviceSuffices() {
+	const local = photosDir + "/a.txt"
+	ann, bob, nas := w.machines[0], w.machines[1], w.machines[2]
+	before := w.noteMoment(ann)
+	w.pauseFolder(bob)
+	if r := w.mustRequest(ann, "free", draftsDir, lab.Event{}); r.Freed != int64(len(pathsInArea)) || !slices.Equal(r.Holders, []string{nas.name}) {
+		w.t.Fatalf("the result of freeing is %+v, want all drafts verified on nas", r)
+	}
+	ann.write(local, "a mistake")
+	nas.awaitText(local, "a mistake")
+	w.mustRequest(ann, "undo", local, lab.Event{"time": before.at})
+	ann.awaitText(local, before.files[local])
+	w.settleRequests()
+	w.fetchEverywhere(before)
+}
+
+// checkFreesAtOnce lets the devices free all files at once, when each of them could verify all files for the others.
+func (w *requestWorld) checkFreesAtOnce() {
+	before := w.noteMoment(w.machines[0])
+	for range 5 {
+		w.freeAtOnce(".")
+		w.settleRequests()
+		w.checkTextsAreOnDisks()
+		w.fetchEverywhere(before)
+	}
+}
+
+// deleteOldVersions keeps the old versions of many rounds from reaching the limit for one day.
+func (w *requestWorld) deleteOldVersions() {
+	for _, m := range w.machines {
+		days, err := filepath.Glob(m.path(lab.OldVersions + "/[0-9]*/*"))
+		lab.NoError(w.t, err)
+		for _, dir := range days {
+			lab.NoError(w.t, os.RemoveAll(dir))
+		}
+	}
+}
+
+// quietMoment is the whole folder at a time when all devices were at rest.
+type quietMoment struct {
+	at    time.Time
+	sums  lab.Sums
+	files map[string]string
+}
+
+// noteMoment reads the folder of a machine that has all files. From now on, exactly its texts must survive.
+func (w *requestWorld) noteMoment(m *machine) quietMoment {
+	q := quietMoment{time.Now(), m.readFolder(), map[string]string{}}
+	clear(w.alive)
+	for local, sum := range q.sums {
+		if data, err := os.ReadFile(m.path(local)); err == nil {
+			if q.files[local], w.alive[w.saved[sum]] = string(data), true; w.saved[sum] == 0 {
+				w.t.Fatalf("step %d: %s has a damaged text in %s", w.step, m.name, local)
+			}
+		}
+	}
+	return q
+}
+
+// checkGoingBack goes back to an earlier moment, and then undoes that, while devices have only parts of the folder.
+func (w *requestWorld) checkGoingBack(earlier quietMoment) {
+	m := pickOne(w.Rand, w.askers)
+	w.mustRequest(m, "fetch", ".", lab.Event{})
+	w.checkTextsAreInFolders()
+	w.supplyDestroyedTexts(m, earlier)
+	latest := w.noteMoment(m)
+	w.startRequest(m, "free", w.pickEntry(m, photosDir), lab.Event{})
+	w.settleRequests()
+	for _, q := range []quietMoment{earlier, latest} {
+		m = pickOne(w.Rand, w.askers)
+		r := w.startRequest(m, "undo", ".", lab.Event{"time": q.at})
+		w.disturbRequest(r)
+		if _, ok := r.awaitResult(); !ok {
+			w.mustRequest(m, "undo", ".", lab.Event{"time": q.at})
+		}
+		w.settleRequests()
+		w.checkTextsAreOnDisks()
+		w.awaitRest(func() string { return w.compareParts(q) })
+	}
+	w.fetchEverywhere(latest)
+	clear(w.deleted)
+}
+
+// supplyDestroyedTexts adds the texts of a moment to a machine's old versions if people have destroyed their only copies. No undo
+// could bring these back.
+func (w *requestWorld) supplyDestroyedTexts(m *machine, q quietMoment) {
+	found := w.findTextsOnDisks()
+	for local, data := range q.files {
+		if n := w.saved[q.sums[local]]; !found[n] && w.deleted[n] != nil {
+			m.write(fmt.Sprintf("%s/%s/text-%d", lab.OldVersions, q.at.Format(time.DateOnly), n), data)
+			w.record(m, "supplies %d as an old version", n)
+			w.count["only copies destroyed"]++
+		}
+	}
+}
+
+// compareParts returns "" if each device has a part of the folder of a moment and counts the rest, and each file is on some device.
+func (w *requestWorld) compareParts(q quietMoment) string {
+	missing, prefix := maps.Clone(q.files), fmt.Sprintf("step %d: after going back to %s,", w.step, q.at.Format("15:04:05.000"))
+	for _, m := range w.machines {
+		for local, sum := range m.readFolder() {
+			if want, ok := q.sums[local]; !ok || sum != want {
+				return fmt.Sprintf("%s %s has text %d in %s, want %d", prefix, m.name, w.saved[sum], local, w.saved[want])
+			}
+			delete(missing, local)
+		}
+	}
+	if len(missing) > 0 {
+		return fmt.Sprintf("%s no device has %q", prefix, slices.Sorted(maps.Keys(missing)))
+	}
+	for _, m := range w.machines {
+		if s := m.readStatus(); s.Files+s.Elsewhere != int64(len(q.files)) {
+			return fmt.Sprintf("%s %s counts %d files, want %d", prefix, m.name, s.Files+s.Elsewhere, len(q.files))
+		}
+	}
+	return ""
+}
+
+// fetchEverywhere fetches all files on all devices, which must then have the folder of a moment.
+func (w *requestWorld) fetchEverywhere(q quietMoment) {
+	w.t.Helper()
+	for _, m := range w.askers {
+		w.mustRequest(m, "fetch", ".", lab.Event{})
+	}
+	w.awaitRest(func() string {
+		for _, m := range w.machines {
+			if differ := lab.DifferentFiles(q.sums, m.readFolder()); len(differ) > 0 {
+				return fmt.Sprintf("step %d: after fetching all files, %s differs in %q", w.step, m.name, differ)
+			}
+		}
+		return ""
+	})
+}
