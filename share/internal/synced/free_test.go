@@ -184,3 +184,32 @@ func TestFreeingMostFilesAsksNoQuestion(t *testing.T) {
 	bob.remove("1")
 	awaitParts(t, ann, with(files, tree{"1": ""}), bob, with(filler, tree{"1": ""}))
 }
+
+func TestDeletingTheParentOfFreedFilesEndsNoRule(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "waits for several changes")
+	rules := tree{"2025/.p2pignore": "secret\n"}
+	ann, bob := startPair(t, with(photos, rules))
+	ann.write(tree{"2025/oslo/secret": "s"})
+	bob.free("2025/oslo", share.ChooseOptions{})
+	bob.remove("2025")
+	ann.awaitStatus("the deletion", func(share.Synced) bool { return readTree(ann.dir)["2025/rome/a"] == "" })
+	bob.fetch(".")
+	left := with(with(photos, rules), tree{"2025/rome/a": ""})
+	awaitParts(t, ann, with(left, tree{"2025/oslo/secret": "s"}), bob, left)
+}
+
+// Each device moves a file that only one of them has, so the index has it at two paths. A user may delete either as a duplicate.
+func TestFreedFileThatTwoDevicesMoveIsAtBothPaths(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "pauses a device")
+	ann, bob := startPair(t, photos)
+	bob.free("2025/oslo", share.ChooseOptions{})
+	ann.free(".", share.ChooseOptions{})
+	ann.pause(0)
+	bob.rename("2025", "2026/old")
+	bob.awaitStatus("the rename", func(share.Synced) bool { return len(bob.listSteps("2026/old/oslo")) > 0 })
+	ann.rename("2025/oslo/b", "b")
+	ann.resume()
+	ann.awaitText("2026/old/oslo/b", "fjord")
+}

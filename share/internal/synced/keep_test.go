@@ -87,3 +87,21 @@ func TestDifferentChoicesLeaveOneConflict(t *testing.T) {
 	ann.resume()
 	awaitFiles(t, files, ann, bob)
 }
+
+func TestKeepingBothIgnoreFilesEndsNoRule(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "pauses a device")
+	ann, bob := startPair(t, filler)
+	bob.pause(0)
+	ann.write(tree{".p2pignore": "diary\n"})
+	bob.write(tree{".p2pignore": "keys\n"})
+	must(t, os.Chtimes(bob.path(".p2pignore"), time.Time{}, time.Now().Add(time.Minute)))
+	bob.resume()
+	files := with(filler, tree{".p2pignore": "keys\n", ".p2pignore (ann *)": "diary\n"})
+	awaitFiles(t, files, ann, bob)
+	ann.write(tree{"diary": "private"})
+	r, err := bob.Lib.KeepSynced(t.Context(), bob.path(".p2pignore"), share.KeepOptions{Choice: share.KeepBoth})
+	must(t, err)
+	checkSkipped(t, r, ".p2pignore=both_have_rules")
+	awaitParts(t, ann, with(files, tree{"diary": "private"}), bob, files)
+}

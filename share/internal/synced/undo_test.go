@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 )
 
 func (d *device) undo(local string, o share.UndoOptions) share.SyncResult {
@@ -183,4 +186,40 @@ func TestDamagedHistoryIsNamed(t *testing.T) {
 	if s := bob.status(); len(s.SetAside) != 1 || len(bob.listSteps(".")) != 1 {
 		t.Errorf("set aside: %+v; the new history: %+v", s.SetAside, bob.listSteps("."))
 	}
+}
+
+func TestPastLeavesOutAnUndoThatACrashHasCutOff(t *testing.T) {
+	r := newRecorder(t)
+	r.enter(0, "ann", "a", 1)
+	r.enter(100, "ann", "a", 2)
+	stored := r.state.Get("a")
+	r.state.Enter("a", index.Version{ID: content.ID{1}, By: "ann", Cause: index.ByUndo})
+	must(t, r.Record(r.state, r.state.SettleChanges(), "ann", atSecond(200)))
+	r.state.Put("a", stored) // the undo is in the history, but not in the journal
+	r.state.SettleChanges()
+	r.enter(400, "bob", "a", 3)
+	if past, err := r.AtTime(atSecond(300), "."); err != nil || past["a"].ID != stored.ID {
+		t.Errorf("AtTime = %v, %v; want the second content", past, err)
+	}
+}
+
+func TestUndoOfAFreedFileSurvivesACrash(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "pauses both devices")
+	ann, bob := startPair(t, photos)
+	ann.change(photos, tree{"2025/oslo/b": "mistake"}, ann, bob)
+	ann.free("2025", share.ChooseOptions{})
+	bob.free("2026", share.ChooseOptions{})
+	bob.pause(0)
+	ann.undo("2025/oslo/b", share.UndoOptions{Detached: true})
+	ann.pause(0)
+	journals, _ := filepath.Glob(filepath.Join(ann.home, "synced", "*.journal"))
+	for _, path := range []string{journals[0], ann.path(".p2pshare-old/.sync")} { // only the first commit of the undo was stored
+		text, err := os.ReadFile(path)
+		must(t, err)
+		must(t, os.Truncate(path, int64(regexp.MustCompile(`(?s)"cause":"undo".*?"commit":.*?\n`).FindIndex(text)[1])))
+	}
+	ann.resume()
+	bob.resume()
+	ann.awaitText("2025/oslo/b", "fjord")
 }

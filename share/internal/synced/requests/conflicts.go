@@ -154,6 +154,8 @@ func (r *request) planKeep(e synced.Editor, c report.SyncConflict, choice string
 	switch {
 	case c.InGit:
 		return errInGit
+	case excludes.IsIgnoreFile(c.Path) && choice == KeepBoth:
+		return errBothHaveRules
 	case excludes.IsIgnoreFile(c.Path) && c.Path != findOriginal(named):
 		return errHasRules
 	case slices.ContainsFunc(c.Versions, func(v report.SyncVersion) bool { return e.IsUnread(v.Path) }):

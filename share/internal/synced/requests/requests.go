@@ -25,15 +25,16 @@ import (
 
 // Reasons why a request leaves a file as it is.
 var (
-	errChangedLater = report.WithKey(errors.New("it was changed again later"), "entry.changed_later", nil)
-	errUnread       = report.WithKey(errors.New("it is in use, or has a change that is not synced yet"), "entry.not_sent", nil)
-	errExcluded     = report.WithKey(errors.New("a rule excludes it on this device"), "entry.excluded_here", nil)
-	errHasRules     = report.WithKey(errors.New("its rules may keep files private; name this file itself to change it"), "entry.has_rules", nil)
-	errPlaceTaken   = report.WithKey(errors.New("a newer file or directory is in its place"), "entry.place_taken", nil)
-	errNobodyHas    = report.WithKey(errors.New("no device has that version any more"), "entry.nobody_has", nil)
-	errInGit        = report.WithKey(errors.New("it belongs to git; p2pshare help syncing says how to merge it"), "entry.in_git", nil)
-	errNoSuchAuthor = report.WithKey(errors.New("that device has made none of its versions, or several"), "entry.no_such_author", nil)
-	errOnlyHere     = report.WithKey(errors.New("no other device has verified that it has this file"), "entry.only_here", nil)
+	errChangedLater  = report.WithKey(errors.New("it was changed again later"), "entry.changed_later", nil)
+	errUnread        = report.WithKey(errors.New("it is in use, or has a change that is not synced yet"), "entry.not_sent", nil)
+	errExcluded      = report.WithKey(errors.New("a rule excludes it on this device"), "entry.excluded_here", nil)
+	errHasRules      = report.WithKey(errors.New("its rules may keep files private; name this file itself to change it"), "entry.has_rules", nil)
+	errBothHaveRules = report.WithKey(errors.New("the rules of a renamed copy would end; put all rules into one version, and keep that one"), "entry.both_have_rules", nil)
+	errPlaceTaken    = report.WithKey(errors.New("a newer file or directory is in its place"), "entry.place_taken", nil)
+	errNobodyHas     = report.WithKey(errors.New("no device has that version any more"), "entry.nobody_has", nil)
+	errInGit         = report.WithKey(errors.New("it belongs to git; p2pshare help syncing says how to merge it"), "entry.in_git", nil)
+	errNoSuchAuthor  = report.WithKey(errors.New("that device has made none of its versions, or several"), "entry.no_such_author", nil)
+	errOnlyHere      = report.WithKey(errors.New("no other device has verified that it has this file"), "entry.only_here", nil)
 )
 
 // failure is an error with its own text that matches one of package report.

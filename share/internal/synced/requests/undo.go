@@ -151,21 +151,13 @@ func (r *request) skipBlocked(s *state.Folder, scope names.Path) {
 // enterUndo enters r.changes. A restored file must reach some folder, because old versions expire. So this device takes the files
 // that it would leave out, unless another device keeps all files.
 func (r *request) enterUndo(e synced.Editor) error {
-	err := r.commitStep(e, func() {
+	keptElsewhere := slices.ContainsFunc(r.Describe().Devices, func(d report.SyncedDevice) bool { return d.Online && !d.Partial })
+	return r.commitStep(e, func() {
+		e.State.WantsChanges = !keptElsewhere // in the same commit, or a crash would leave files that no device wants
 		for _, p := range slices.Sorted(maps.Keys(r.changes)) {
 			v := newVersion(e, r.changes[p], index.ByUndo)
 			v.WithDir = v.ID.IsZero() && excludes.IsIgnoreFile(p) && r.changes[index.Parent(p)].Was.ID == index.Dir
 			e.State.Enter(p, v)
-		}
-	})
-	if err != nil || !e.State.HasChoices() || slices.ContainsFunc(r.Describe().Devices, func(d report.SyncedDevice) bool { return d.Online && !d.Partial }) {
-		return err
-	}
-	return e.Commit(func() {
-		for p, c := range r.changes {
-			if index.IsFile(c.Now.ID) {
-				e.State.Choose(p, state.Wanted)
-			}
 		}
 	})
 }
