@@ -40,6 +40,8 @@ type UndoOptions struct {
 	Step int64
 	// Time, instead of Step, undoes all changes that this device has seen from then on.
 	Time time.Time
+	// Through is SyncResult.Through of a plan that the user has agreed to. Files that have changed since stay as they are.
+	Through int64
 	// DryRun changes nothing, and returns the plan. The plan does not know whether a device still has the earlier versions.
 	DryRun bool
 	// Detached makes the call return before the files have arrived.

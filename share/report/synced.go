@@ -26,6 +26,8 @@ type Synced struct {
 	Elsewhere int64 `json:"elsewhere,omitempty"`
 	// their total size in bytes
 	ElsewhereSize int64 `json:"elsewhere_size,omitempty"`
+	// this device leaves files to the others, or will do so with new files at the top of the folder; known only while it syncs
+	Partial bool `json:"partial,omitempty"`
 
 	Paused      bool      `json:"paused,omitempty"`      // the user has paused the folder, so its state is waiting
 	PausedUntil time.Time `json:"paused_until,omitzero"` // when the pause ends; left out: when the user ends it
@@ -82,6 +84,7 @@ type SyncedDevice struct {
 	Waits bool `json:"waits,omitempty"` // it is online, and has changes that it can't send yet
 	Asks  bool `json:"asks,omitempty"`  // it is online, and its user has to answer a question
 
-	Paused  bool `json:"paused,omitempty"`  // its user has paused the folder, so it does not count as online
-	Partial bool `json:"partial,omitempty"` // it keeps only the files that its user has chosen
+	Paused     bool `json:"paused,omitempty"`      // its user has paused the folder, so it does not count as online
+	Partial    bool `json:"partial,omitempty"`     // it keeps only the files that its user has chosen
+	MayExclude bool `json:"may_exclude,omitempty"` // it has rules of its own that leave files out, or its release does not say
 }

@@ -33,6 +33,7 @@ type UndoRequest struct {
 	Path     string    `json:"path"`               // absolute path of a synced folder, or of anything that is or was in it
 	Step     int64     `json:"step,omitempty"`     // number of the step; files that were changed again later stay
 	Time     time.Time `json:"time,omitzero"`      // undo all changes from this time on
+	Through  int64     `json:"through,omitempty"`  // that field of the plan; files that have changed since then stay
 	DryRun   bool      `json:"dry_run,omitempty"`  // true: change nothing, and answer with the plan
 	Detached bool      `json:"detached,omitempty"` // true: answer before the files have arrived
 }
@@ -100,7 +101,7 @@ func (s server) undoChanges(r *http.Request, req UndoRequest, out *api.Stream) (
 	if req.Step < 0 || req.Step > 0 && !req.Time.IsZero() {
 		return nil, fault.Errorf(fault.Usage, "give a positive step, or a time, but not both")
 	}
-	return runAtPath(r, req.Path, s.UndoSync, share.UndoOptions{Step: req.Step, Time: req.Time, DryRun: req.DryRun, Detached: req.Detached, Progress: out.Progress})
+	return runAtPath(r, req.Path, s.UndoSync, share.UndoOptions{Step: req.Step, Time: req.Time, Through: req.Through, DryRun: req.DryRun, Detached: req.Detached, Progress: out.Progress})
 }
 
 func (s server) keepVersions(r *http.Request, req KeepRequest, out *api.Stream) (api.Event, error) {

@@ -129,7 +129,7 @@ func (a *action) undoChanges(ctx context.Context) error {
 			return err
 		}
 	}
-	req.DryRun = false
+	req.DryRun, req.Through = false, o.Through
 	if o, err = a.sendRequest(ctx, syncfiles.PathUndo, req); err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ async function undoChanges(request, outcome) {
     const content = [...texts.filter(Boolean).map(text => h('p', {}, text)), ...listSkipped(plan)]
     if (!await ask(request.time ? t.goBackAsk : t.undoAsk, content, request.time ? t.goBackYes : t.undo)) return
   }
-  const result = await outcome.run('sync/undo', request, t.undoing)
+  const result = await outcome.run('sync/undo', { ...request, through: plan.through }, t.undoing)
   const done = [result.files && t.filesRestored(result.files), result.removed && t.filesRemoved(result.removed)].filter(Boolean).join(' ')
   outcome.show(result, done || (result.waiting || result.problems.length ? '' : result.step ? t.undone : t.nothingToUndo))
 }

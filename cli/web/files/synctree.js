@@ -14,8 +14,9 @@ const entriesPerPage = 30
 
 /** @type {(path: string, name: string) => import('./syncparts.js').Part} */
 export function makeTree(dir, name) {
+  let partial = false
   const loader = makeLoader(async () => {
-    whole.update(sumEntries(await level.load()))
+    whole.update(sumEntries(await level.load(), partial))
     top.hidden = false
   }, () => element.open)
   const tree = { dir, name, outcome: makeOutcome(), refresh: loader.refresh }
@@ -27,16 +28,17 @@ export function makeTree(dir, name) {
   return {
     element,
     update(folder) {
+      partial = !!folder.partial
       loader.refresh()
       return isUsable(folder) && (folder.devices.length || folder.elsewhere)
     },
   }
 }
 
-/** @type {(entries: Entry[]) => Entry} */
-function sumEntries(entries) {
+/** @type {(entries: Entry[], partial: boolean) => Entry} */
+function sumEntries(entries, partial) {
   const sum = field => entries.reduce((total, entry) => total + entry[field], 0)
-  const chosen = ['all', 'none'].find(choice => entries.every(entry => entry.chosen === choice)) ?? 'some'
+  const chosen = !partial ? 'all' : entries.every(entry => entry.chosen === 'none') ? 'none' : 'some'
   return { path: '', is_dir: true, files: sum('files'), size: sum('size'), here: sum('here'), chosen }
 }
 

@@ -141,6 +141,8 @@ func TestChangesAroundFreedFiles(t *testing.T) {
 		"deleting the parent spares them": {func(_, bob *device) { bob.remove("2025") }, tree{"2025/oslo/b": "fjord"}, nil},
 		"the parent is renamed here":      {func(_, bob *device) { bob.rename("2025", "old") }, renamed, tree{"old/rome/a": "forum"}},
 		"the parent is renamed elsewhere": {func(ann, _ *device) { ann.rename("2025", "old") }, renamed, tree{"old/rome/a": "forum"}},
+		"one is moved into a wanted directory": {func(ann, _ *device) { ann.rename("2025/oslo/b", "2026/b") },
+			tree{"2025/rome/a": "forum", "2025/oslo/": "", "2026/b": "fjord"}, tree{"2025/rome/a": "forum", "2026/b": "fjord"}},
 		"a new file beside them is sent": {func(_, bob *device) { bob.write(tree{"2025/oslo/new": "new"}) },
 			with(photos, tree{"2025/oslo/new": "new"}), tree{"2025/rome/a": "forum", "2025/oslo/new": "new"}},
 		"a new file with the same name replaces none": {func(_, bob *device) { bob.write(tree{"2025/oslo/b": "other"}) },
@@ -212,4 +214,36 @@ func TestFreedFileThatTwoDevicesMoveIsAtBothPaths(t *testing.T) {
 	ann.rename("2025/oslo/b", "b")
 	ann.resume()
 	ann.awaitText("2026/old/oslo/b", "fjord")
+}
+
+func TestADeviceThatExcludesFilesDoesNotCountAsHavingThem(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "needs three devices")
+	ann, bob := startPair(t, photos)
+	nas := newDevice(t, "nas", nil)
+	nas.join(ann, share.SyncOptions{Exclude: []string{"2025"}})
+	bob.free("2025", share.ChooseOptions{})
+	ann.awaitStatus("the state of both", func(s share.Synced) bool { return s.Devices[0].Partial && s.Devices[1].Current })
+	if n, err := ann.Lib.CountSoleFiles(t.Context(), ann.dir, ""); n != 2 {
+		t.Errorf("ann alone has %d files (%v), want 2", n, err)
+	}
+}
+
+func TestRequestsBesideALongDownload(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "limits a download")
+	ann, bob := startPair(t, with(filler, tree{"film": strings.Repeat("x", 40<<20)}))
+	ann.write(tree{"1": "mistake"})
+	bob.awaitText("1", "mistake")
+	bob.free("film", share.ChooseOptions{})
+	ann.Lib.SetLimits(256<<10, 0)
+	fetched := make(chan share.SyncResult, 1)
+	go func() {
+		r, _ := bob.Lib.FetchSynced(t.Context(), bob.path("film"), share.ChooseOptions{})
+		fetched <- r
+	}()
+	bob.awaitStatus("the download", func(s share.Synced) bool { return s.Done > 0 })
+	checkSkipped(t, bob.undo("1", share.UndoOptions{}), "")
+	bob.free("film", share.ChooseOptions{})
+	checkSkipped(t, <-fetched, "film=freed_meanwhile")
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -60,6 +61,9 @@ func TestKeepSettlesConflicts(t *testing.T) {
 	}
 	ann.undo(".", share.UndoOptions{Time: quiet})
 	awaitFiles(t, files, ann, bob)
+	if again, err := bob.Lib.SyncConflicts(bob.dir); !reflect.DeepEqual(again, list) || bob.listSteps(".")[0].By != "ann" {
+		t.Errorf("after ann's undo %+v, the conflicts are %+v (%v), want %+v", bob.listSteps(".")[0], again, err, list)
+	}
 }
 
 func TestKeepIsRefusedAfterAnEdit(t *testing.T) {
@@ -104,4 +108,25 @@ func TestKeepingBothIgnoreFilesEndsNoRule(t *testing.T) {
 	must(t, err)
 	checkSkipped(t, r, ".p2pignore=both_have_rules")
 	awaitParts(t, ann, with(files, tree{"diary": "private"}), bob, files)
+}
+
+func TestKeepNeedsTheChosenVersionHere(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "pauses a device")
+	_, bob, _ := startWithConflicts(t, 1)
+	bob.free("plan0", share.ChooseOptions{})
+	r, err := bob.Lib.KeepSynced(t.Context(), bob.dir, share.KeepOptions{Choice: "bob"})
+	must(t, err)
+	checkSkipped(t, r, "plan0=not_here")
+}
+
+func TestKeepFindsTheOriginalOfAShortenedCopy(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "waits for a conflict")
+	name := strings.Repeat("語", 80) + ".txt"
+	ann, bob := newDevice(t, "ann", tree{name: "ann's"}), newDevice(t, "bob", tree{name: "bob's"})
+	bob.join(ann, share.SyncOptions{})
+	bob.awaitStatus("the conflict", func(s share.Synced) bool { return s.Files == 2 })
+	bob.keep(name, "ann")
+	awaitFiles(t, tree{name: "ann's"}, ann, bob)
 }

@@ -28,8 +28,15 @@ import (
 // recoverOrGiveUpMissing looks for the contents that were not downloaded among the old versions, and gives up those
 // that no device has. It reports whether the index must be applied again.
 func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path) (applyAgain bool) {
-	if len(u.downloads.jobs) > 0 {
-		return false // the end of each job leads to another update
+	wanted = slices.AppendSeq(slices.Clip(wanted), maps.Keys(u.state.UndoneAway))
+	if len(u.downloads.jobs) > 0 { // the end of each job leads to another update, but an undo must not wait for a long download
+		undone := map[content.ID]int64{}
+		for _, p := range wanted {
+			if v := u.state.Get(p); v.Cause == index.ByUndo && index.IsFile(v.ID) {
+				undone[v.ID] = v.Size
+			}
+		}
+		return len(undone) > 0 && u.findAndShareOldVersions(ctx, undone)
 	}
 	missing := map[content.ID]int64{} // with their sizes
 	unsaved := slices.Concat(slices.Collect(maps.Keys(u.unavailable)), slices.Collect(maps.Keys(u.tooLarge)))
@@ -37,7 +44,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 		missing[u.state.Get(p).ID] = u.state.Get(p).Size
 	}
 	waiting := maps.Clone(missing)
-	for _, p := range slices.AppendSeq(slices.Clip(wanted), maps.Keys(u.state.UndoneAway)) { // a renamed file is among the old versions while its new place is not ready
+	for _, p := range wanted { // a renamed file is among the old versions while its new place is not ready
 		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here.Get(p).ID {
 			waiting[v.ID] = v.Size
 		}
@@ -53,12 +60,15 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 	}
 	u.withLock(func() {
 		defer u.guardIgnoreFiles()()
+		keepFiles := sync.OnceFunc(u.keepFilesOfFailedUndo)
 		for _, p := range unsaved {
 			if id := u.state.Get(p).ID; slices.Contains(lost, id) {
 				u.syncer.Log.Warn("no device has this version any more", "dir", u.dir, "path", p, "id", id)
 				v := u.newVersionFromLocalFile(p)
 				v.GivenUp, v.Time, v.Cause = true, u.newDeletionVersion(id).Time, u.state.Get(p).Cause
-				u.state.Enter(p, v)
+				if u.state.Enter(p, v); isFailedUndo(v) {
+					keepFiles()
+				}
 			}
 		}
 	})
@@ -82,7 +92,7 @@ func (f *folder) newVersionFromLocalFile(p names.Path) index.Version {
 // reclaimGivenUp enters the files again that other devices have given up while this one, or its disk, was away. If somebody
 // has edited such a file since, that is a conflict. The caller holds mu.
 func (f *folder) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
-	displaced := sync.OnceValue(f.state.FindDisplacedFiles)
+	displaced, keepFiles := sync.OnceValue(f.state.FindDisplacedFiles), sync.OnceFunc(f.keepFilesOfFailedUndo)
 	for p := range versions {
 		v, at := f.state.Get(p), p
 		id := v.FindGivenUp()
@@ -90,7 +100,9 @@ func (f *folder) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
 			at = displaced()[id]
 		}
 		if !index.IsFile(id) || f.state.Here.Get(at).ID != id {
-			f.keepPredecessor(p)
+			if f.keepPredecessor(p); isFailedUndo(f.state.Get(p)) {
+				keepFiles()
+			}
 			continue
 		}
 		own := f.newVersionFromLocalFile(at)

@@ -45,6 +45,7 @@ type device struct {
 	answers  bool // it has answered the greeting of the open stream; its news may take long to arrive
 	behind   bool
 	waits    bool
+	excludes bool
 	asks     bool
 	paused   bool   // as its last greeting has said
 	conn     string // ID of the connection of the stream
@@ -222,6 +223,7 @@ func (f *folder) deliverNews(d *device, c *messages.Conn, answer messages.Messag
 	}
 	d.online, d.refusal, d.known, d.behind, d.conn, d.Seen = true, nil, answer.IndexNews.Known, answer.Behind, c.Conn().ID(), time.Now().UTC().Truncate(time.Second)
 	d.waits, d.asks, d.expected = answer.Waits, answer.Asks, false
+	d.excludes = answer.Excludes || d.lacks(members.CanVerify)
 	if d.Partial != answer.Partial {
 		d.Partial = answer.Partial
 		f.saveRecord()

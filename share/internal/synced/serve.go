@@ -114,6 +114,7 @@ func (f *folder) answerRequest(c *messages.Conn, request messages.Message, partL
 	case request.Op == messages.OpPull:
 		answer.Behind = f.measureProgress().behind
 		answer.Waits, answer.Asks, answer.Partial = f.announced.waits, f.announced.asks, f.state.HasChoices()
+		answer.Excludes = len(f.record.Exclude)+len(f.record.Stignores) > 0
 		f.announced.behind = f.announced.behind || answer.Behind
 		return answer, f.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, partLen), nil
 	case request.Op == messages.OpHas && len(request.IDs) <= messages.AskedMax:

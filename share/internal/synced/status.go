@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -248,6 +249,7 @@ func (f *folder) describeFolder() report.Synced {
 	s.StignoreRules, s.Elsewhere, s.ElsewhereSize = f.record.CountStignoreRules(), f.record.AwayFiles, f.record.AwaySize
 	if f.state != nil {
 		s.Elsewhere, s.ElsewhereSize = f.state.AwayFiles, f.state.AwaySize
+		s.Partial = s.Elsewhere > 0 || f.state.ChoiceOf(".") != state.Wanted
 		copies := f.state.Copies()
 		s.Files, s.Size, s.Copies, s.CopyPaths = f.state.Files, f.state.Size, int64(len(copies)), copies[:min(len(copies), pathsShown)]
 	}
@@ -256,7 +258,7 @@ func (f *folder) describeFolder() report.Synced {
 	}
 	removed := !f.members.IncludesDevice(f.syncer.Node.ID())
 	for p, d := range f.devices {
-		shown := report.SyncedDevice{Peer: p, Name: f.nameDevice(p), Seen: d.Seen, Online: d.online, Paused: d.paused && !d.online, Partial: d.Partial}
+		shown := report.SyncedDevice{Peer: p, Name: f.nameDevice(p), Seen: d.Seen, Online: d.online, Paused: d.paused && !d.online, Partial: d.Partial, MayExclude: d.excludes}
 		shown.Current = d.online && !d.behind && f.state != nil && d.known.Covers(f.state.Known)
 		shown.Waits, shown.Asks = d.online && d.waits, d.online && d.asks
 		if d.answers && f.record.Joining && !f.heard { // its index is arriving, and this device has nothing to offer yet

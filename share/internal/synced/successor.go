@@ -2,6 +2,7 @@ package synced
 
 import (
 	"path"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -45,10 +46,11 @@ type awaited struct {
 	contents map[content.ID]bool
 	alike    map[string]renames.Likenesses // of the new ones, by the device that has made them
 	offline  map[string]bool               // the devices that have made a new one which nobody can send now
+	undone   bool                          // an undo is to bring back a deleted one
 }
 
 func (u *update) collectAwaited(wanted []names.Path) awaited {
-	a := awaited{map[names.Path]bool{}, map[content.ID]bool{}, map[string]renames.Likenesses{}, map[string]bool{}}
+	a := awaited{map[names.Path]bool{}, map[content.ID]bool{}, map[string]renames.Likenesses{}, map[string]bool{}, false}
 	for _, p := range wanted {
 		v, was := u.state.Get(p), u.state.Here.Get(p)
 		if !index.IsFile(v.ID) || v.ID == was.ID {
@@ -61,6 +63,7 @@ func (u *update) collectAwaited(wanted []names.Path) awaited {
 			a.alike[v.By] = renames.Likenesses{}
 		}
 		a.alike[v.By].Add(p, !u.tooLarge[p]) // the user may be deleting similar files to make room
+		a.undone = a.undone || v.Cause == index.ByUndo
 		a.offline[v.By] = a.offline[v.By] || u.unavailable[p]
 	}
 	return a
@@ -80,5 +83,20 @@ func (u *update) lacksSuccessor(p names.Path, a awaited) bool {
 			return true
 		}
 	}
-	return a.contents[was.ID] || a.contents[v.Was] || a.offline[v.By] || a.alike[v.By].Has(p)
+	return a.contents[was.ID] || a.contents[v.Was] || a.offline[v.By] || a.alike[v.By].Has(p) || a.undone && v.Cause == index.ByUndo
 }
+
+// keepFilesOfFailedUndo enters the files on this disk again that an undo was about to remove. It is called when a deleted file can't
+// be brought back, because any of them may be what became of it. The caller holds mu.
+func (f *folder) keepFilesOfFailedUndo() {
+	for _, p := range slices.Sorted(f.state.Differing()) {
+		if v := f.state.Get(p); v.ID.IsZero() && v.Cause == index.ByUndo && index.IsFile(v.Was) && v.Was == f.state.Here.Get(p).ID {
+			own := f.newVersionFromLocalFile(p)
+			own.Cause, own.CausedBy = index.ByUndo, v.By
+			f.state.Enter(p, own)
+		}
+	}
+	f.state.RestoreParents()
+}
+
+func isFailedUndo(v index.Version) bool { return v.GivenUp && v.ID.IsZero() && v.Cause == index.ByUndo }

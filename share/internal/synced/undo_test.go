@@ -223,3 +223,28 @@ func TestUndoOfAFreedFileSurvivesACrash(t *testing.T) {
 	bob.resume()
 	ann.awaitText("2025/oslo/b", "fjord")
 }
+
+func TestNewerFilesStayIfAnEarlierOneIsLost(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "waits until a version is given up")
+	ann, bob := startPair(t, with(filler, tree{"draft.txt": "draft"}))
+	quiet := time.Now()
+	files := ann.change(filler, tree{"draft.txt": "", "new/final.md": "much better"}, ann, bob)
+	old, _ := filepath.Glob(bob.path(".p2pshare-old/*/draft.txt"))
+	must(t, os.Remove(old[0]))
+	checkSkipped(t, ann.undo(".", share.UndoOptions{Time: quiet}), "draft.txt=nobody_has new/final.md=may_be_renamed")
+	awaitFiles(t, files, ann, bob)
+}
+
+func TestUndoChangesNoMoreThanItsPlan(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "waits for several changes")
+	ann, bob := startPair(t, filler)
+	quiet := time.Now()
+	files := ann.change(filler, tree{"1": "mistake"}, ann, bob)
+	plan := bob.undo(".", share.UndoOptions{DryRun: true})
+	ann.change(files, tree{"2": "work"}, ann, bob)
+	checkSkipped(t, bob.undo(".", share.UndoOptions{Step: plan.Undone.Number}), "")
+	checkSkipped(t, bob.undo(".", share.UndoOptions{Time: quiet, Through: plan.Through}), "2=changed_later")
+	awaitFiles(t, with(filler, tree{"2": "work"}), ann, bob)
+}

@@ -51,6 +51,8 @@ type Version struct {
 	WithDir bool `json:"with_dir,omitempty"`
 	// Cause is ByUndo or ByKeep if such a request has made the change, and empty if it was made on a disk.
 	Cause string `json:"cause,omitempty"`
+	// CausedBy is the name of the device that has made that request, if By is the device that once saved the file; untrusted.
+	CausedBy string `json:"caused_by,omitempty"`
 
 	// Staged is a digest of what an index of git stages; 0: it is another file, or that is unknown.
 	Staged uint64 `json:"staged,omitempty,string"`

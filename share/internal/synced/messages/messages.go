@@ -83,6 +83,7 @@ type Summary struct {
 	Waits    bool   `json:"waits,omitempty"`         // in its answer: changes of the user can't be sent yet
 	Asks     bool   `json:"asks,omitempty"`          // in its answer: changes wait for an answer of the user
 	Partial  bool   `json:"partial,omitempty"`       // in its answer: the device keeps only the files that its user has chosen
+	Excludes bool   `json:"excludes,omitempty"`      // in its answer: the device has rules of its own that leave files out
 	News     bool   `json:"news,omitempty"`          // in the message after that answer: something has changed; otherwise it is a heartbeat
 
 	Got index.Known `json:"-"` // in OpPull: see index.Parts; it has lines of its own, which count only for this message
@@ -250,7 +251,7 @@ func decodeLine(text []byte) (l Line, err error) {
 // IsValidEntry reports whether an index may have this version at this path.
 func IsValidEntry(p names.Path, v index.Version) bool {
 	return IsValidPath(p) && v.Stamp.Number > 0 && v.Size >= 0 && v.Size <= content.SizeMax && len(v.By) <= members.NameBytesMax &&
-		len(v.Cause) <= members.NameBytesMax && (v.Next == "" || IsValidPath(v.Next)) &&
+		max(len(v.Cause), len(v.CausedBy)) <= members.NameBytesMax && (v.Next == "" || IsValidPath(v.Next)) &&
 		disk.Attrs{Mtime: v.Time, Mode: v.Mode}.Fits()
 }
 

@@ -96,6 +96,7 @@ func Fetch(ctx context.Context, h synced.Handle, o ChooseOptions) (report.SyncRe
 }
 
 func (r *request) startFetching(e synced.Editor, top names.Path) error {
+	r.fetches = true
 	for p, v := range e.State.AtAndBelow(top) {
 		switch {
 		case !index.IsFile(v.ID) || e.State.HasCurrent(p, v.ID):

@@ -1,16 +1,17 @@
 package requests
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/synced"
@@ -43,18 +44,34 @@ var syncthingMark = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`\.sync-conflict-\d{8}-\d{6}(?:-[A-Z0-9]{7})?(\.[^./]*)?$`)
 })
 
-func findOriginal(p names.Path) names.Path {
+// findOriginal returns the file of which p is a conflict copy, or p.
+func findOriginal(s *state.Folder, p names.Path) names.Path {
 	if strings.Contains(string(p), ".sync-conflict-") {
 		if original, err := names.ParsePath(syncthingMark().ReplaceAllString(string(p), "$1")); err == nil && original != p && index.Parent(original) == index.Parent(p) {
 			return original
 		}
 	}
-	return index.FindOriginal(p)
+	original := index.FindOriginal(p)
+	if original == p || len(path.Base(string(p))) <= names.NameBytesMax-utf8.UTFMax || index.IsFile(s.Get(original).ID) {
+		return original
+	}
+	ext := path.Ext(string(original))
+	var longer []names.Path // the name was shortened to make room for the mark
+	for other := range s.Tree().Children(index.Parent(p)) {
+		rest, begins := strings.CutPrefix(string(other), strings.TrimSuffix(string(original), ext))
+		if begins && strings.HasSuffix(rest, ext) && index.FindOriginal(other) == other && index.IsFile(s.Get(other).ID) {
+			longer = append(longer, other)
+		}
+	}
+	if len(longer) == 1 {
+		return longer[0]
+	}
+	return original
 }
 
 // ListConflicts returns the conflicts at or below the path of h, sorted by their paths.
 func ListConflicts(h synced.Handle) (list []report.SyncConflict, err error) {
-	err = h.Read(func(s *state.Folder) { list = findConflicts(s, h.Dir, findOriginal(s.ParseLocalPath(h.Local))) })
+	err = h.Read(func(s *state.Folder) { list = findConflicts(s, h.Dir, findOriginal(s, s.ParseLocalPath(h.Local))) })
 	for _, c := range list {
 		for i, v := range c.Versions {
 			c.Versions[i].By = h.NameAuthor(v.By)
@@ -66,7 +83,7 @@ func ListConflicts(h synced.Handle) (list []report.SyncConflict, err error) {
 func findConflicts(s *state.Folder, dir string, scope names.Path) []report.SyncConflict {
 	copies := map[names.Path][]names.Path{}
 	for p := range s.Tree().Below(index.Parent(scope)) {
-		if original := findOriginal(p); original != p && index.IsAtOrBelow(original, scope) && index.IsFile(s.Get(p).ID) {
+		if original := findOriginal(s, p); original != p && index.IsAtOrBelow(original, scope) && index.IsFile(s.Get(p).ID) {
 			copies[original] = append(copies[original], p)
 		}
 	}
@@ -156,7 +173,7 @@ func (r *request) planKeep(e synced.Editor, c report.SyncConflict, choice string
 		return errInGit
 	case excludes.IsIgnoreFile(c.Path) && choice == KeepBoth:
 		return errBothHaveRules
-	case excludes.IsIgnoreFile(c.Path) && c.Path != findOriginal(named):
+	case excludes.IsIgnoreFile(c.Path) && c.Path != findOriginal(e.State, named):
 		return errHasRules
 	case slices.ContainsFunc(c.Versions, func(v report.SyncVersion) bool { return e.IsUnread(v.Path) }):
 		return errUnread
@@ -166,6 +183,8 @@ func (r *request) planKeep(e synced.Editor, c report.SyncConflict, choice string
 		return r.planOrdinaryNames(e, c)
 	case len(chosen) != 1:
 		return errNoSuchAuthor
+	case chosen[0].File == "": // it may be on no device
+		return errNotHere
 	case e.State.Get(c.Path).ID == index.Dir:
 		return errPlaceTaken
 	}
@@ -214,7 +233,7 @@ func (r *request) enterKept(e synced.Editor) {
 	for p, c := range r.changes {
 		v := newVersion(e, c, index.ByKeep)
 		if !v.ID.IsZero() {
-			v.Was, v.By = content.ID{}, e.State.Get(cmp.Or(c.From, p)).By
+			v.Was = content.ID{}
 		}
 		versions[p] = v
 	}

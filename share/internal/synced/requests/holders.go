@@ -107,7 +107,7 @@ func askWhichArePresent(ctx context.Context, h synced.Handle, device peer.ID, id
 func CountSoleFiles(ctx context.Context, h synced.Handle, leaving peer.ID) (int64, error) {
 	folder, isSelf := h.Describe(), leaving == h.Syncer.Node.ID()
 	staying := slices.DeleteFunc(folder.Devices, func(d report.SyncedDevice) bool { return d.Peer == leaving })
-	if slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Current && !d.Partial }) || !isSelf && folder.Elsewhere == 0 ||
+	if slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Current && keepsAll(d) }) || !isSelf && folder.Elsewhere == 0 ||
 		isSelf && !slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Partial }) {
 		return 0, nil
 	}

@@ -32,6 +32,9 @@ var (
 	errBothHaveRules = report.WithKey(errors.New("the rules of a renamed copy would end; put all rules into one version, and keep that one"), "entry.both_have_rules", nil)
 	errPlaceTaken    = report.WithKey(errors.New("a newer file or directory is in its place"), "entry.place_taken", nil)
 	errNobodyHas     = report.WithKey(errors.New("no device has that version any more"), "entry.nobody_has", nil)
+	errMayBeRenamed  = report.WithKey(errors.New("it may be the successor of a file that can't be brought back"), "entry.may_be_renamed", nil)
+	errNotHere       = report.WithKey(errors.New("that version is not on this device; fetch it first"), "entry.not_here", nil)
+	errFreed         = report.WithKey(errors.New("it was freed meanwhile"), "entry.freed_meanwhile", nil)
 	errInGit         = report.WithKey(errors.New("it belongs to git; p2pshare help syncing says how to merge it"), "entry.in_git", nil)
 	errNoSuchAuthor  = report.WithKey(errors.New("that device has made none of its versions, or several"), "entry.no_such_author", nil)
 	errOnlyHere      = report.WithKey(errors.New("no other device has verified that it has this file"), "entry.only_here", nil)
@@ -57,6 +60,7 @@ type request struct {
 	result   report.SyncResult
 	problems report.Problems
 	changes  map[names.Path]history.Change // what is to happen on the disk
+	fetches  bool                          // the files must come to this device
 }
 
 func newRequest(h synced.Handle, progress func(report.Progress)) *request {
@@ -79,9 +83,9 @@ func findExisting(s *state.Folder, dir, local string) (names.Path, error) {
 
 // commitStep enters changes, and notes the step that they have become.
 func (r *request) commitStep(e synced.Editor, enter func()) error {
-	before := r.History.LastStep()
+	before := r.History.EndSteps()
 	err := e.Commit(enter)
-	if step := r.History.LastStep(); step > before {
+	if step := r.History.EndSteps(); step > before {
 		r.result.Step = step
 	}
 	return err
@@ -96,21 +100,25 @@ const (
 // awaitChanges waits until the changes are on the disk, or nothing can be done about them now. It leaves those that were made in
 // r.changes. If detached is true, it does not wait.
 func (r *request) awaitChanges(ctx context.Context, detached bool) error {
-	pending, moved := maps.Clone(r.changes), time.Now()
+	pending, moved, size := maps.Clone(r.changes), time.Now(), int64(0)
+	for _, c := range pending {
+		size += c.Now.Size
+	}
 	for {
 		start, before, folder := time.Now(), len(pending), r.Describe()
-		doneElsewhere := slices.ContainsFunc(folder.Devices, func(d report.SyncedDevice) bool { return d.Current && !d.Partial })
+		doneElsewhere := slices.ContainsFunc(folder.Devices, func(d report.SyncedDevice) bool { return d.Current && keepsAll(d) })
 		if err := r.Read(func(s *state.Folder) { r.dropDecided(s, pending, doneElsewhere) }); err != nil {
 			return err
 		}
-		if len(pending) < before || folder.Total > 0 && folder.Done > 0 {
+		downloads := folder.Done > 0 && folder.Total <= 2*size // a much larger download is not for this request
+		if len(pending) < before || downloads {
 			moved = start
 		}
 		isAlone := len(listOnline(folder)) == 0 && folder.State != report.FollowUpdating
 		if len(pending) == 0 || detached || isAlone || time.Since(moved) > stallMax {
 			break
 		}
-		if r.progress != nil && folder.Total > 0 {
+		if r.progress != nil && downloads {
 			r.progress(report.Progress{Phase: report.PhaseFetching, Done: folder.Done, Total: folder.Total})
 		}
 		select {
@@ -131,16 +139,24 @@ func (r *request) awaitChanges(ctx context.Context, detached bool) error {
 func (r *request) dropDecided(s *state.Folder, pending map[names.Path]history.Change, doneElsewhere bool) {
 	maps.DeleteFunc(pending, func(p names.Path, c history.Change) bool {
 		switch v := s.Get(p); {
+		case r.fetches && s.IsAway(p):
+			r.skipFile(p, errFreed)
 		case v.ID == c.Now.ID:
 			return s.Here.Get(p).ID == v.ID || s.IsAway(p) && doneElsewhere
+		case c.Describe().IsDir:
+			delete(r.changes, p)
 		case v.GivenUp:
 			r.skipFile(p, errNobodyHas)
+		case v.Cause == index.ByUndo && v.ID == c.Was.ID && c.Now.ID.IsZero():
+			r.skipFile(p, errMayBeRenamed)
 		default:
 			r.skipFile(p, errChangedLater)
 		}
 		return true
 	})
 }
+
+func keepsAll(d report.SyncedDevice) bool { return !d.Partial && !d.MayExclude }
 
 func listOnline(folder report.Synced) []report.SyncedDevice {
 	return slices.DeleteFunc(slices.Clone(folder.Devices), func(d report.SyncedDevice) bool { return !d.Online })
@@ -181,6 +197,7 @@ func newVersion(e synced.Editor, c history.Change, cause string) index.Version {
 		return v
 	}
 	v.ID, v.Size, v.Mode, v.Time = c.Now.ID, c.Now.Size, c.Now.Mode, c.Now.Time
+	v.By, v.CausedBy = cmp.Or(c.Now.By, v.By), v.By
 	for _, other := range []index.Version{current, e.State.Get(c.From)} {
 		if other.Mode != 0 && (cmp.Or(other.ID, other.Was) == index.Dir) == (v.ID == index.Dir) {
 			v.Mode = index.LimitMode(v.Mode, other.Mode)

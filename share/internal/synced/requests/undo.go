@@ -22,6 +22,7 @@ import (
 type UndoOptions struct {
 	Step     int64
 	Time     time.Time
+	Through  int64
 	DryRun   bool
 	Detached bool
 	Progress func(report.Progress)
@@ -55,7 +56,8 @@ func Undo(ctx context.Context, h synced.Handle, o UndoOptions) (report.SyncResul
 		if err != nil {
 			return err
 		}
-		if r.planUndo(e, past, scope, o.Time.IsZero()); o.DryRun || len(r.changes) == 0 {
+		r.result.Through = h.History.EndSteps()
+		if r.planUndo(e, past, scope, o); o.DryRun || len(r.changes) == 0 {
 			return nil
 		}
 		return r.enterUndo(e)
@@ -92,13 +94,13 @@ func (r *request) findPast(scope names.Path, o UndoOptions) (history.Past, error
 	return r.History.BeforeStep(list.Steps[i].Number, scope)
 }
 
-// planUndo sets r.changes. If sparesLater is true, it leaves out the files that were changed again.
-func (r *request) planUndo(e synced.Editor, past history.Past, scope names.Path, sparesLater bool) {
+// planUndo sets r.changes.
+func (r *request) planUndo(e synced.Editor, past history.Past, scope names.Path, o UndoOptions) {
 	for p, earlier := range past {
 		current := e.State.Get(p)
 		switch {
 		case current.ID == earlier.ID:
-		case sparesLater && current.ID != earlier.Replacement:
+		case o.Time.IsZero() && current.ID != earlier.Replacement, o.Through > 0 && earlier.LastStep > o.Through:
 			r.skipFile(p, errChangedLater)
 		case !e.IsIncluded(p, cmp.Or(earlier.ID, current.ID)):
 			r.skipFile(p, errExcluded)
@@ -151,7 +153,7 @@ func (r *request) skipBlocked(s *state.Folder, scope names.Path) {
 // enterUndo enters r.changes. A restored file must reach some folder, because old versions expire. So this device takes the files
 // that it would leave out, unless another device keeps all files.
 func (r *request) enterUndo(e synced.Editor) error {
-	keptElsewhere := slices.ContainsFunc(r.Describe().Devices, func(d report.SyncedDevice) bool { return d.Online && !d.Partial })
+	keptElsewhere := slices.ContainsFunc(r.Describe().Devices, func(d report.SyncedDevice) bool { return d.Online && keepsAll(d) })
 	return r.commitStep(e, func() {
 		e.State.WantsChanges = !keptElsewhere // in the same commit, or a crash would leave files that no device wants
 		for _, p := range slices.Sorted(maps.Keys(r.changes)) {
