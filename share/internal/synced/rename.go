@@ -66,7 +66,7 @@ func (s *scan) enterCarried(carried []renames.Move) {
 	for _, m := range carried {
 		v := s.state.Get(m.From)
 		gone := s.newDeletionVersion(v.ID)
-		v.Was, v.GivenUp, v.Cause, gone.Next, gone.Mode = content.ID{}, false, state.ByCarrying, m.To, v.Mode
+		v.Was, v.GivenUp, v.Cause, gone.Next, gone.Mode = content.ID{}, false, index.ByCarrying, m.To, v.Mode
 		s.state.Enter(m.To, v)
 		s.state.Enter(m.From, gone)
 	}

@@ -248,3 +248,15 @@ func TestUndoChangesNoMoreThanItsPlan(t *testing.T) {
 	checkSkipped(t, bob.undo(".", share.UndoOptions{Time: quiet, Through: plan.Through}), "2=changed_later")
 	awaitFiles(t, with(filler, tree{"2": "work"}), ann, bob)
 }
+
+func TestFreeDoesNotCancelAWaitingUndo(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "pauses a device")
+	ann, bob := startPair(t, filler)
+	ann.change(filler, tree{"1": ""}, ann, bob)
+	bob.pause(0)
+	ann.undo("1", share.UndoOptions{Detached: true})
+	ann.free("1", share.ChooseOptions{})
+	bob.resume()
+	awaitFiles(t, filler, ann, bob)
+}

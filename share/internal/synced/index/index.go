@@ -49,7 +49,7 @@ type Version struct {
 	Next names.Path `json:"next,omitempty"`
 	// WithDir is true in the deletion of an ignore file whose directory was gone as well.
 	WithDir bool `json:"with_dir,omitempty"`
-	// Cause is ByUndo or ByKeep if such a request has made the change, and empty if it was made on a disk.
+	// Cause is ByUndo or ByKeep if such a request has made the change, ByCarrying, or empty if it was made on a disk.
 	Cause string `json:"cause,omitempty"`
 	// CausedBy is the name of the device that has made that request, if By is the device that once saved the file; untrusted.
 	CausedBy string `json:"caused_by,omitempty"`
@@ -65,8 +65,9 @@ type Version struct {
 
 // Values of Version.Cause.
 const (
-	ByUndo = "undo"
-	ByKeep = "keep"
+	ByUndo     = "undo"
+	ByKeep     = "keep"
+	ByCarrying = "carry" // a device has moved the entry with its directory, without having it on its disk
 )
 
 // IsExecutable reports whether the version is a file that can be run.
