@@ -76,8 +76,11 @@ func (c *changeCounter) count(next <-chan struct{}) int64 {
 	return c.changes
 }
 
-// ClearActivity empties the activity list. It changes neither files, nor offers, nor the histories of synced folders.
-func (l *Library) ClearActivity() error { return callIfOpen(l, l.activity.Clear) }
+// ClearActivity empties the activity list, and erases the messages of ended offers, except received ones that may be unread.
+// It changes neither files nor the histories of synced folders.
+func (l *Library) ClearActivity() error {
+	return callIfOpen(l, func() error { return errors.Join(l.activity.Clear(), l.offers.EraseEndedTexts()) })
+}
 
 // SwitchActivity starts or stops adding rows to the activity list, until Close; see Config.NoActivity.
 func (l *Library) SwitchActivity(on bool) error {
@@ -135,8 +138,8 @@ func (l *Library) addPeerNames(rows []Activity) {
 // goneCheckMax is how long Activity waits for the disks of the listed files.
 const goneCheckMax = 2 * time.Second
 
-// markGoneItems sets ActivityItem.Gone, unless a disk does not respond. Only one check runs at a time, so that such a disk blocks
-// only one goroutine.
+// markGoneItems sets ActivityItem.Gone and Changed, unless a disk does not respond. Only one check runs at a time, so that such
+// a disk blocks only one goroutine.
 func (l *Library) markGoneItems(ctx context.Context, rows []Activity) {
 	ctx, cancel := context.WithTimeout(ctx, goneCheckMax)
 	defer cancel()
@@ -150,21 +153,24 @@ func (l *Library) markGoneItems(ctx context.Context, rows []Activity) {
 	if node.Send(ctx, l.checkingGone, struct{}{}) != nil {
 		return
 	}
-	result := make(chan []*ActivityItem, 1)
+	result := make(chan map[string]fs.FileInfo, 1)
 	go func() {
-		var gone []*ActivityItem
-		for path, items := range byPath {
-			if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
-				gone = append(gone, items...)
+		found := map[string]fs.FileInfo{} // nil: nothing is at the path
+		for path := range byPath {
+			if info, err := os.Stat(path); err == nil || errors.Is(err, fs.ErrNotExist) {
+				found[path] = info
 			}
 		}
 		<-l.checkingGone
-		result <- gone
+		result <- found
 	}()
 	select {
-	case gone := <-result:
-		for _, item := range gone {
-			item.Gone = true
+	case found := <-result:
+		for path, info := range found {
+			for _, item := range byPath[path] {
+				item.Gone = info == nil || info.IsDir() != (item.Kind == KindDir)
+				item.Changed = !item.Gone && item.Size != nil && *item.Size != info.Size()
+			}
 		}
 	case <-ctx.Done():
 	}

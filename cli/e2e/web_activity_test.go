@@ -53,10 +53,13 @@ func TestPageShowsActivity(t *testing.T) {
 	b.Run(`document.body.classList.add('desktop'); document.getElementById('activity').scrollIntoView()`)
 	checkAllLooks(b, "activity")
 
+	lab.WriteRandom(t, filepath.Join(here.Dir, "beach.jpg"), 7, "another file")
 	notes := t.TempDir()
 	ann.RunPlain(t, "sync", here.RunPlain(t, "sync", notes).Events[0].Text("code"), "notes")
 	lab.WriteRandom(t, filepath.Join(notes, "plan.txt"), 10, "plan")
 	b.Await("the change in a synced folder", `/^Synced folder, changed on this computer.*1 added · such as plan.txt/.test(`+texts("li p")+`)`)
+	b.Await("the link to its history", `document.querySelector('#activity a[href="#synced"]')`)
+	b.Await("no Open for a replaced file", `/changed or replaced at/.test(`+texts("li")+`) && !document.querySelector('#activity .inner a')`)
 
 	b.Run(`location.hash = 'settings'`)
 	b.Await("the switch", `document.getElementById('set-activity').checked`)

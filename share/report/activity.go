@@ -16,6 +16,8 @@ type Activity struct {
 	Outcome ActivityOutcome `json:"outcome"` // how it ended
 	// why a download is incomplete: no_space, unreachable, not_found, integrity, timeout, refused, exists or no_permission; left out: another reason
 	Reason string `json:"reason,omitempty"`
+	// for another reason: a short text, such as the message of the operating system; left out: unknown
+	Cause string `json:"cause,omitempty"`
 
 	Peer    peer.ID       `json:"peer,omitempty"`    // the other device; for a download, the source of the most bytes; left out: unknown, or no peer
 	Petname names.Petname `json:"petname,omitempty"` // name that the user has given to the other device
@@ -40,7 +42,11 @@ type ActivityItem struct {
 	Name string     `json:"name"` // empty: unknown; untrusted text: escape it before showing
 	Kind names.Kind `json:"kind"`
 	Path string     `json:"path,omitempty"` // absolute path on this machine at that time; left out: it was not saved, or the path is unknown
-	Gone bool       `json:"gone,omitempty"` // true: nothing exists at that path now
+	Gone bool       `json:"gone,omitempty"` // true: nothing of this kind exists at that path now
+
+	Size    *int64 `json:"size,omitempty"`    // bytes of a file when it was saved here; left out: it is not such a file
+	Changed bool   `json:"changed,omitempty"` // true: the file at that path has another size now, so it was edited or replaced
+	Target  string `json:"target,omitempty"`  // absolute path at which an unfinished download was to be saved
 }
 
 // ActivityChanges counts the changes in a synced folder. A file that was changed twice may count twice.

@@ -33,7 +33,7 @@ func Activity(a share.Activity, whole bool, formatPath func(string) string) stri
 		text = `"` + Clip(share.Escape(a.Text), noteColumnsMax) + `"`
 	}
 	lines := []string{joinNonEmpty("  ", a.Time.Local().Format("2006-01-02 15:04"), fmt.Sprintf("%-10s", share.Escape(verb)),
-		formatItems(a), formatAmount(a), formatOtherSide(a), formatPlace(a.Items, formatPath), activityReasons[a.Reason], text)}
+		formatItems(a), formatAmount(a), formatOtherSide(a), formatPlace(a.Items, formatPath), cmp.Or(activityReasons[a.Reason], share.Escape(a.Cause)), text)}
 	if whole && len(a.Items) > 1 {
 		for _, item := range a.Items {
 			lines = append(lines, joinNonEmpty("  ", Name(item.Name, item.Kind), formatPlace([]share.ActivityItem{item}, formatPath)))
@@ -68,6 +68,8 @@ func formatAmount(a share.Activity) string {
 		return formatChanges(a.Changes)
 	case a.Action == share.ActivityUpload && a.Outcome == share.OutcomePartial:
 		return "a part, " + Size(a.Bytes) + " of " + Size(a.Size)
+	case a.Action == share.ActivityUpload && len(a.Items) > 0 && a.Items[0].Kind == share.KindDir: // one file may have been sent many times
+		return "one or more of its files, " + Size(a.Bytes) + " sent"
 	case a.Action == share.ActivityUpload:
 		return Size(a.Bytes)
 	case a.Size > 0:
@@ -131,12 +133,17 @@ func formatOtherSide(a share.Activity) string {
 
 // formatPlace returns the path of a single item, or the directory that contains all saved items.
 func formatPlace(items []share.ActivityItem, formatPath func(string) string) string {
+	if len(items) == 1 && items[0].Target != "" {
+		return "meant for " + formatPath(items[0].Target)
+	}
 	if len(items) == 0 || items[0].Path == "" {
 		return ""
 	}
 	switch dir := filepath.Dir(items[0].Path); {
 	case len(items) == 1 && items[0].Gone:
 		return "no longer at " + formatPath(items[0].Path)
+	case len(items) == 1 && items[0].Changed:
+		return "changed or replaced at " + formatPath(items[0].Path)
 	case len(items) == 1:
 		return formatPath(items[0].Path)
 	case slices.ContainsFunc(items, func(i share.ActivityItem) bool { return i.Gone || i.Path != "" && filepath.Dir(i.Path) != dir }):

@@ -12,8 +12,8 @@ import { among, shortPeer, size, visible } from './text.js'
 
 /**
  * These types are ActivityItem and Activity in openapi.json.
- * @typedef {{name: string, kind: string, path?: string, gone?: boolean}} Item
- * @typedef {{id: string, time: string, action: string, outcome: string, reason?: string,
+ * @typedef {{name: string, kind: string, path?: string, gone?: boolean, changed?: boolean, target?: string}} Item
+ * @typedef {{id: string, time: string, action: string, outcome: string, reason?: string, cause?: string,
  *   peer?: string, petname?: string, alias?: string, browser?: string, mirror?: string, group?: string, others?: number, here?: boolean,
  *   items?: Item[], count: number, size: number, bytes?: number, text?: string,
  *   changes?: {added: number, changed: number, deleted: number, renamed: number, paths?: string[]}}} Row
@@ -121,7 +121,8 @@ function makeRow(row) {
     h('div', { class: 'text' },
       h('h4', { class: 'title', tabindex: -1 }, h('bdi', {}, title(row, t.messageTitle) || t.unknown)),
       h('p', { class: isFine ? 'result' : 'result warn' }, describeResult(row)),
-      h('p', { class: 'meta' }, joinFacts(time, describeAmount(row), only && describePlace(only)))),
+      h('p', { class: 'meta' }, joinFacts(time, describeAmount(row), only && describePlace(only))),
+      row.action === 'sync' && h('p', { class: 'meta' }, h('a', { href: '#synced' }, t.history))),
     only && makeButtons(only)),
   row.items?.length > 1 && makeItemList(row), row.text && messageBox(row.text)) }
 }
@@ -157,11 +158,18 @@ function makeButtons(item) {
   if (!item.path || item.gone) return
   const id = findFolderID(item)
   const name = visible(item.name)
-  return h('div', { class: 'acts' }, (item.kind !== 'dir' || id) && opener({ ...item, id }, name), revealer(() => item.path, name))
+  return h('div', { class: 'acts' }, !item.changed && (item.kind !== 'dir' || id) && opener({ ...item, id }, name), revealer(() => item.path, name))
 }
 
-/** @type {(item: Item) => string} */
-const describePlace = item => !item.path ? '' : item.gone ? t.noLongerAt(among(item.path)) : among(item.path)
+/**
+ * @param {Item} item
+ * @returns {string}
+ */
+function describePlace({ path, gone, changed, target }) {
+  if (!path) return target ? t.meantForPath(among(target)) : ''
+  if (gone) return t.noLongerAt(among(path))
+  return changed ? t.replacedAt(among(path)) : among(path)
+}
 
 /**
  * nameOtherSide returns an empty text if the other side is unknown. It marks an alias, so that a stranger can't pose as a contact.
@@ -182,10 +190,12 @@ function nameOtherSide(row) {
  */
 function describeResult(row) {
   const who = row.others ? t.andMore(nameOtherSide(row), row.others) : nameOtherSide(row)
+  if (row.outcome === 'unconfirmed' && row.items?.[0].kind === 'dir') return t.filesUploadedTo(who) // perhaps one file many times
   if (row.action === 'upload') return (row.outcome === 'partial' ? t.partlyUploadedTo : t.uploadedTo)(who)
   if (row.outcome === 'left') return t.leftAt(who)
   if (row.outcome !== 'done') {
-    return joinFacts(t.activityOutcomes[row.outcome], row.action === 'send' ? t.offeredTo(who) : who && t.fromAddress(who), t.activityReasons[row.reason])
+    return joinFacts(t.activityOutcomes[row.outcome], row.action === 'send' ? t.offeredTo(who) : who && t.fromAddress(who),
+      t.activityReasons[row.reason] ?? row.cause)
   }
   if (row.action === 'send') return who ? t.deliveredTo(who) : t.delivered
   return ({ follow: t.updatedFrom, sync: t.changedOn }[row.action] ?? t.receivedFrom)(who)

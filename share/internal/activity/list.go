@@ -33,6 +33,7 @@ type List struct {
 	closed   bool
 	failures map[string]report.Activity // recent rows of failed transfers, by ID and without times
 	messages map[string]bool            // IDs of the recent rows that are only a received message
+	running  limit.Counter[string]      // IDs of the rows that Rows hides; see PutIfKilled
 }
 
 // recentMax is the maximum size of List.failures and of List.messages.
@@ -60,6 +61,34 @@ func (l *List) Put(a report.Activity) { l.recordLine(line{Activity: a}) }
 
 // Add is like Put, but adds the bytes of an upload, or the items of another row, to those of the existing row.
 func (l *List) Add(a report.Activity) { l.recordLine(line{Activity: a, Adds: true}) }
+
+// unfinishedAfter is how long a transfer runs before PutIfKilled writes its row. Shorter transfers need no additional write.
+const unfinishedAfter = 2 * time.Second
+
+// PutIfKilled records the stopped row of a running transfer in advance, and hides it while the transfer runs. The caller must
+// call end, and then Put the result with the same ID.
+func (l *List) PutIfKilled(a report.Activity) (end func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, hasRow := l.failures[a.ID]; hasRow || a.Outcome != report.OutcomeStopped {
+		return func() {}
+	}
+	l.running.Add(a.ID)
+	written := make(chan struct{})
+	timer := time.AfterFunc(unfinishedAfter, func() {
+		defer close(written)
+		l.Put(a)
+	})
+	return func() {
+		if !timer.Stop() {
+			<-written
+		}
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.running.Leave(a.ID)
+		delete(l.failures, a.ID) // the result is no retry, even if it is the same row
+	}
+}
 
 func (l *List) recordLine(next line) {
 	l.mu.Lock()
@@ -99,7 +128,8 @@ func (l *List) isRetry(next line) bool {
 func (l *List) Rows() ([]report.Activity, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.loadRows()
+	rows, err := l.loadRows()
+	return slices.DeleteFunc(rows, func(a report.Activity) bool { return l.running[a.ID] > 0 && a.Outcome == report.OutcomeStopped }), err
 }
 
 // Revision returns a number that increases with each change.

@@ -1,12 +1,14 @@
 package activity
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -138,4 +140,42 @@ func TestDownloadRowHasNoSecrets(t *testing.T) {
 	if strings.Contains(fmt.Sprint(a), "secret") || a.Mirror != "files.example" || a.Reason != "integrity" {
 		t.Errorf("the row is %+v", a)
 	}
+}
+
+func TestFailedRowHasItsCause(t *testing.T) {
+	o := report.Offer{Count: 2}
+	if a := DescribeReceived(o, nil, &report.MissingError{First: report.ErrNoSpace}); a.Reason != "no_space" {
+		t.Errorf("a missing item: %+v", a)
+	}
+	if a := DescribeReceived(o, nil, fmt.Errorf("a secret link: %w", syscall.EROFS)); a.Cause != syscall.EROFS.Error() {
+		t.Errorf("an error of the system: %+v", a)
+	}
+}
+
+func TestStepThatContinuesAfterClearingHasARowWithoutDetails(t *testing.T) {
+	l := openList(t.TempDir(), true)
+	if err := l.Clear(); err != nil {
+		t.Fatal(err)
+	}
+	step := report.SyncStep{Began: time.Now().Add(-time.Minute), Ended: time.Now().Add(time.Second), Added: 2, First: []report.SyncChange{{Path: "secret"}}}
+	if rows := l.SummarizeSteps(report.SyncHistory{Steps: []report.SyncStep{step}}); len(rows) != 1 || rows[0].Changes.Paths != nil {
+		t.Errorf("got %+v", rows)
+	}
+}
+
+func TestOnlyTheNextProcessSeesAnUnfinishedTransfer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, o := t.TempDir(), report.Offer{Count: 1}
+		l := openList(dir, true)
+		end := l.PutIfKilled(DescribeReceived(o, nil, context.Canceled))
+		expectRows(t, openList(dir, true), 0)
+		time.Sleep(2 * unfinishedAfter)
+		expectRows(t, l, 0)
+		expectRows(t, openList(dir, true), 1)
+		end()
+		l.Put(DescribeReceived(o, nil, nil))
+		if a := expectRows(t, l, 1)[0]; a.Outcome != report.OutcomeDone {
+			t.Errorf("got %+v", a)
+		}
+	})
 }

@@ -6,10 +6,12 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/url"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -45,18 +47,41 @@ func newRow(action report.ActivityAction, err error, idParts ...string) report.A
 	case errors.Is(err, context.Canceled):
 		a.Outcome = report.OutcomeStopped
 	}
+	if missing := (*report.MissingError)(nil); errors.As(err, &missing) {
+		err = missing.First
+	}
 	for _, r := range reasons {
 		if errors.Is(err, r.err) {
 			a.Reason = cmp.Or(a.Reason, r.word)
 		}
 	}
+	if a.Reason == "" {
+		a.Cause = describeCause(err)
+	}
 	return a
+}
+
+// describeCause returns the innermost text of err if that is a constant, and otherwise "".
+func describeCause(err error) string {
+	for _, known := range []error{report.ErrNotMounted, report.ErrModified, report.ErrChanged, report.ErrOversize, report.ErrUnasked,
+		names.ErrBadListing, names.ErrBadName, io.ErrUnexpectedEOF, io.ErrClosedPipe} {
+		if errors.Is(err, known) {
+			return known.Error()
+		}
+	}
+	if errno := syscall.Errno(0); errors.As(err, &errno) {
+		return errno.Error()
+	}
+	return ""
 }
 
 func describeSaved(got report.Got) report.ActivityItem {
 	item := report.ActivityItem{Name: string(got.Name), Kind: got.Kind, Path: got.Path}
 	if item.Name == "" && got.Path != "" {
 		item.Name = filepath.Base(got.Path)
+	}
+	if got.Kind == names.KindFile && got.Path != "" {
+		item.Size = &got.Size
 	}
 	return item
 }
@@ -66,7 +91,7 @@ func DescribeDownload(o report.GetOptions, got report.Got, err error) report.Act
 	a := newRow(report.ActivityDownload, err, got.ID.Hex(), string(got.Name), o.Dir, o.Target, string(o.Path), formatDay(time.Now()))
 	a.Items, a.Size = []report.ActivityItem{describeSaved(got)}, got.Size
 	if err != nil && a.Outcome != report.OutcomePartial {
-		a.Items[0].Path, a.Size = "", 0 // another file may be at that path
+		a.Items[0].Path, a.Items[0].Size, a.Items[0].Target = "", nil, got.Path // another file may be at that path
 	}
 	remote := slices.DeleteFunc(slices.Clone(got.Sources), func(s report.SourceStat) bool { return s.Via == report.ViaLocal })
 	if len(remote) == 0 {
@@ -162,7 +187,7 @@ func DescribeBrowserFile(browser, path string, size int64, err error) report.Act
 	a.ID = makeID(a.Action, browser, filepath.Dir(path), time.Now().Format("2006-01-02 15"), string(a.Outcome), a.Reason)
 	a.Browser, a.Items = browser, []report.ActivityItem{{Name: filepath.Base(path), Kind: names.KindFile}}
 	if err == nil {
-		a.Items[0].Path, a.Size = path, size
+		a.Items[0].Path, a.Items[0].Size, a.Size = path, &size, size
 	}
 	return a
 }

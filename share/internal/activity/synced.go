@@ -17,7 +17,7 @@ const examplesMax = 3
 func (l *List) SummarizeSteps(h report.SyncHistory) (rows []report.Activity) {
 	indexes := map[string]int{}
 	for _, step := range h.Steps {
-		if step.Added+step.Changed+step.Deleted+step.Renamed == 0 || !l.Covers(step.Began) || !l.Covers(step.Ended) {
+		if step.Added+step.Changed+step.Deleted+step.Renamed == 0 || !l.Covers(step.Ended) {
 			continue
 		}
 		a := newRow(report.ActivitySync, nil, h.Dir, step.By, fmt.Sprint(step.Here), formatDay(step.Ended))
@@ -26,7 +26,9 @@ func (l *List) SummarizeSteps(h report.SyncHistory) (rows []report.Activity) {
 			a.Items = []report.ActivityItem{{Name: filepath.Base(h.Dir), Kind: names.KindDir, Path: h.Dir}}
 			indexes[a.ID], rows = len(rows), append(rows, a)
 		}
-		addStep(&rows[indexes[a.ID]].Changes, step)
+		if l.Covers(step.Began) { // otherwise its counts and names include changes that the user wants to hide
+			addStep(&rows[indexes[a.ID]].Changes, step)
+		}
 	}
 	return rows
 }

@@ -92,7 +92,7 @@ func (p PlainKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) 
 		return err
 	}
 	defer at.close()
-	got.Path = at.path
+	got.Path, got.Size = at.path, max(0, c.Size) // the expected size, in case the download fails
 	if err := p.RememberScope(at.path, c.ID, nil); err != nil {
 		return err
 	}

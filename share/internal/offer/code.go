@@ -85,7 +85,11 @@ func (d *Desk) serveCode(ctx context.Context, s network.Stream) error {
 	o.awaitSize(ctx)
 	var checking sync.WaitGroup
 	defer checking.Wait()
-	return wire.WriteLine(s, d.describeOffer(ctx, o.snapshotOffer(), code.Number, &checking))
+	answer := d.describeOffer(ctx, o.snapshotOffer(), code.Number, &checking)
+	if answer.Offer != nil {
+		o.recordListedSize(p, answer.Offer.Size)
+	}
+	return wire.WriteLine(s, answer)
 }
 
 // unchangedMax is how long the receiver waits for the check whether the offered files have changed. If the disk is

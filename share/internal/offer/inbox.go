@@ -145,6 +145,7 @@ func (d *Desk) Accept(id, dir string, always bool) (report.Offer, error) {
 	if t == nil || !t.State.Open() {
 		return report.Offer{}, errNoOffer
 	}
+	t.Seen = t.Seen || t.State == report.OfferWaiting
 	t.State, t.Dir, t.Problem = report.OfferAccepted, dir, ""
 	if always && !slices.Contains(d.store.Always, t.From) {
 		d.store.Always = append(d.store.Always, t.From)
@@ -261,7 +262,7 @@ func (d *Desk) AddToInbox(o report.Offer, dir string) (report.Offer, error) {
 		return t.Offer, nil
 	}
 	o.State, o.Dir = report.OfferAccepted, dir
-	if err := d.addToInbox(&inboxOffer{Offer: o, Note: d.notes[makeNoteKey(o)]}); err != nil {
+	if err := d.addToInbox(&inboxOffer{Offer: o, Seen: true, Note: d.notes[makeNoteKey(o)]}); err != nil {
 		return report.Offer{}, err
 	}
 	return o, nil

@@ -56,7 +56,8 @@ type sentOffer struct {
 
 	arriving int // for a request: number of running downloads
 
-	incomplete map[peer.ID]bool // receivers whose last list of the items had some that can't be sent; see recordMissingItems
+	incomplete  map[peer.ID]bool  // receivers whose last list of the items had some that can't be sent; see recordMissingItems
+	listedSizes map[peer.ID]int64 // total size of the last list of the items that each receiver got
 
 	watchers limit.Counter[peer.ID] // number of open streams of each receiver that downloads the offer; see WatchEnd
 }

@@ -113,6 +113,7 @@ func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p pee
 		return wire.WriteLine(stream, message{Error: "the offered files no longer exist"})
 	}
 	s.recordMissingItems(p, items)
+	s.recordListedSize(p, SumSizes(items))
 	out := bufio.NewWriter(stream)
 	for _, item := range items {
 		if err := errors.Join(stream.SetDeadline(time.Now().Add(exchangeMax)), wire.WriteLine(out, message{Item: &item})); err != nil {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -20,7 +21,11 @@ func (s *sentOffer) sendsOwnItems() bool {
 func (s *sentOffer) reportReceiver(t report.OfferTaker) {
 	if s.sendsOwnItems() && !s.Sealed && !t.State.Open() {
 		t.At = time.Now() // with fractions of a second, for the order of the activity list
-		s.desk.cfg.Settled(s.Offer, s.Paths, t)
+		o := s.Offer
+		if size, ok := s.listedSizes[t.Peer]; ok {
+			o.Size = size
+		}
+		s.desk.cfg.Settled(o, s.Paths, t)
 	}
 }
 
@@ -51,4 +56,38 @@ func (s *sentOffer) reportEnd(state report.OfferState) {
 		t.State, t.At = state, at
 		s.desk.cfg.Settled(s.Offer, s.Paths, t)
 	}
+}
+
+// recordListedSize locks desk.mu, and records the size of what p downloads, because the files may have changed since Create.
+func (s *sentOffer) recordListedSize(p peer.ID, size int64) {
+	s.desk.mu.Lock()
+	defer s.desk.mu.Unlock()
+	if s.listedSizes == nil {
+		s.listedSizes = map[peer.ID]int64{}
+	}
+	s.listedSizes[p] = size
+}
+
+// EraseEndedTexts erases the messages of ended offers. It keeps a received message unless the user has accepted or declined
+// its offer, because it may be unread.
+//
+// A sealed offer without files is removed as a whole, because it would look like one that is stored for another peer.
+func (d *Desk) EraseEndedTexts() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.store.Sent = slices.DeleteFunc(d.store.Sent, func(s *sentOffer) bool {
+		if s.Text == "" || s.canBeReceived() {
+			return false
+		}
+		s.Text = ""
+		return s.Sealed && len(s.Items) == 0 && !s.Untold
+	})
+	d.store.Inbox = slices.DeleteFunc(d.store.Inbox, func(t *inboxOffer) bool {
+		if t.State.Open() || !t.Seen && t.State != report.OfferDeclined {
+			return false
+		}
+		t.Text = ""
+		return t.Sealed && len(t.Items) == 0
+	})
+	return d.saveOffers()
 }

@@ -47,6 +47,7 @@ type inboxOffer struct {
 	// Off hides the offer from the list. The offer stays stored, because its sender may not know yet that the
 	// user has declined it, and may send it again.
 	Off     bool      `json:"off,omitempty"`
+	Seen    bool      `json:"seen,omitempty"`    // the user has accepted the offer, or entered its code
 	Used    int64     `json:"used,omitempty"`    // bytes by which the offer reduces what its request accepts
 	Entries int       `json:"entries,omitempty"` // how much this offer contributes to sentOffer.Entries of its request
 	Note    *note     `json:"note,omitempty"`    // for a sealed offer that is open
