@@ -14,6 +14,7 @@ import { causeOf, said } from './words.js'
  * @property {number} [removed]
  * @property {number} [waiting]
  * @property {number} [step]
+ * @property {number} [through]
  * @property {number} [freed]
  * @property {number} [freed_size]
  * @property {string[]} [holders]
