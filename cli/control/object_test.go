@@ -20,7 +20,7 @@ import (
 func (l *live) wholes(t *testing.T) {
 	album := filepath.Join(l.ann.dir, "album")
 	for path, methods := range described().Paths {
-		if methods["get"].ID == "" || path == pathEvents {
+		if methods["get"].ID == "" || path == pathEvents || strings.HasPrefix(path, pathSync+"/") { // changeSyncedFiles has the folder that these need
 			continue
 		}
 		query := map[string]string{pathEntries: "?what=album", pathLink: "?what=album", pathFind: "?q=album&explain=true", pathQR: "?text=x",

@@ -120,6 +120,11 @@ func (l *live) changeSyncedFiles(t *testing.T, dir string) {
 		t.Errorf("after the undo, the conflict is %+v", c)
 	}
 
+	for _, route := range []string{syncfiles.PathHistory, syncfiles.PathConflicts, syncfiles.PathEntries, syncfiles.PathSole} {
+		l.ask(l.client.HTTP, "GET", api.ObjectPrefix+route+at, 200, "")
+		l.ask(l.client.HTTP, "GET", route+at, 200, "", "Accept", "application/json")
+	}
+
 	paused := must(l.client.Sync(ctx, SyncRequest{Dir: dir, Pause: true, PauseFor: 3600}, func(api.Event) {}))(t)
 	if _, err := post(syncfiles.PathUndo, syncfiles.UndoRequest{Path: dir}); !paused.Paused || err == nil || !strings.Contains(fault.Of(err).Hint, "--resume") {
 		t.Errorf("an undo in %+v: %v, want how to resume", paused, err)

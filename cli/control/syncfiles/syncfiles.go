@@ -101,25 +101,25 @@ func (s server) undoChanges(r *http.Request, req UndoRequest, out *api.Stream) (
 	if req.Step < 0 || req.Step > 0 && !req.Time.IsZero() {
 		return nil, fault.Errorf(fault.Usage, "give a positive step, or a time, but not both")
 	}
-	return runAtPath(r, req.Path, s.UndoSync, share.UndoOptions{Step: req.Step, Time: req.Time, Through: req.Through, DryRun: req.DryRun, Detached: req.Detached, Progress: out.Progress})
+	return runAtPath(r, out, req.Path, s.UndoSync, share.UndoOptions{Step: req.Step, Time: req.Time, Through: req.Through, DryRun: req.DryRun, Detached: req.Detached, Progress: out.Progress})
 }
 
 func (s server) keepVersions(r *http.Request, req KeepRequest, out *api.Stream) (api.Event, error) {
 	if req.Choice == "" {
 		return nil, fault.Errorf(fault.Usage, "choice is missing")
 	}
-	return runAtPath(r, req.Path, s.KeepSynced, share.KeepOptions{Choice: req.Choice, Seen: req.Seen, Detached: req.Detached, Progress: out.Progress})
+	return runAtPath(r, out, req.Path, s.KeepSynced, share.KeepOptions{Choice: req.Choice, Seen: req.Seen, Detached: req.Detached, Progress: out.Progress})
 }
 
 func (s server) fetchFiles(r *http.Request, req FetchRequest, out *api.Stream) (api.Event, error) {
-	return runAtPath(r, req.Path, s.FetchSynced, share.ChooseOptions{Detached: req.Detached, Progress: out.Progress})
+	return runAtPath(r, out, req.Path, s.FetchSynced, share.ChooseOptions{Detached: req.Detached, Progress: out.Progress})
 }
 
 func (s server) freeFiles(r *http.Request, req FreeRequest, out *api.Stream) (api.Event, error) {
 	if req.Older != 0 && (req.Older < 1 || req.Older > ageMax.Seconds()) {
 		return nil, fault.Errorf(fault.Usage, "the age of files is a second to 200 years")
 	}
-	return runAtPath(r, req.Path, s.FreeSynced, share.ChooseOptions{Only: req.Only, Older: time.Duration(req.Older * float64(time.Second)), Detached: req.Detached, Progress: out.Progress})
+	return runAtPath(r, out, req.Path, s.FreeSynced, share.ChooseOptions{Only: req.Only, Older: time.Duration(req.Older * float64(time.Second)), Detached: req.Detached, Progress: out.Progress})
 }
 
 func (s server) countSoleFiles(r *http.Request) (SoleFiles, error) {
@@ -134,9 +134,12 @@ func listAtPath[T any](list func(path string) ([]T, error)) http.HandlerFunc {
 	return api.Lists(func(r *http.Request) ([]T, error) { return callAtPath(r.URL.Query().Get("path"), list) })
 }
 
-func runAtPath[O any](r *http.Request, path string, run func(context.Context, string, O) (share.SyncResult, error), options O) (api.Event, error) {
+func runAtPath[O any](r *http.Request, out *api.Stream, path string, run func(context.Context, string, O) (share.SyncResult, error), options O) (api.Event, error) {
 	api.DescribeTask(r.Context(), "changing a synced folder", false)
-	result, err := callAtPath(path, func(path string) (share.SyncResult, error) { return run(r.Context(), path, options) })
+	result, err := callAtPath(path, func(path string) (share.SyncResult, error) {
+		out.Begin(api.ContentTypeLines)
+		return run(r.Context(), path, options)
+	})
 	if err != nil {
 		return nil, err
 	}
