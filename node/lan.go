@@ -88,7 +88,7 @@ func (n *Node) openLAN() *neighbors.Network {
 		return nil
 	}
 	l, err := neighbors.Open(neighbors.Config{
-		Port: n.cfg.LANPort, Key: n.key, NetworkKey: n.cfg.NetworkKey, Alias: n.cfg.Alias, Visitor: n.cfg.Role == RoleVisitor,
+		Port: n.cfg.LANPort, Key: n.key, NetworkKey: n.cfg.NetworkKey, Alias: n.Alias(), Visitor: n.cfg.Role == RoleVisitor,
 		Listens: n.host.Network().ListenAddresses, Match: n.match, Log: n.log,
 	})
 	if err != nil {

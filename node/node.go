@@ -189,6 +189,7 @@ type Node struct {
 	joinedIPFS chan struct{}        // closed when ipfs is set
 	autoRelay  *autorelay.AutoRelay // nil while this peer looks for no relays; set by New, or under joining
 
+	alias  atomic.Pointer[string]
 	lanErr atomic.Pointer[error]                   // why the local network could not be opened
 	match  func(asker peer.ID, prefix []byte) bool // answers questions from the local network; set by HandleWant; may be nil
 
@@ -240,7 +241,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 			n.Close()
 		}
 	}()
-	n.cfg.Alias = neighbors.CutAlias(cfg.Alias)
+	n.SetAlias(cfg.Alias)
 	n.streams = serving.New(n.log)
 	n.ports.init(func() netip.Addr { return n.punch.IP4() })
 	n.outside.announced = cfg.Announce
@@ -492,7 +493,15 @@ func (n *Node) Key() crypto.PrivKey { return n.key }
 // Dir returns the data directory, or an empty string for a temporary peer.
 func (n *Node) Dir() string { return n.cfg.Dir }
 
-func (n *Node) Alias() string { return n.cfg.Alias }
+// Alias returns the name that this peer gives itself.
+func (n *Node) Alias() string { return *n.alias.Load() }
+
+// SetAlias replaces Config.Alias, and announces the new name to the neighbors.
+func (n *Node) SetAlias(alias string) {
+	alias = neighbors.CutAlias(alias)
+	n.alias.Store(&alias)
+	n.lan.Load().SetAlias(alias)
+}
 
 func (n *Node) Role() Role { return n.cfg.Role }
 

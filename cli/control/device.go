@@ -50,7 +50,7 @@ func (s *Server) describeDevice(r *http.Request) (*Device, error) {
 // findNeighborAlias returns the name that a peer gives itself on the local network, or "".
 func (s *Server) findNeighborAlias(p peer.ID) string {
 	if p == s.cfg.Node.ID() {
-		return s.cfg.Alias
+		return s.readAlias()
 	}
 	for _, n := range s.cfg.Node.Neighbors() {
 		if n.ID == p {

@@ -33,6 +33,7 @@ type SettingsStore interface {
 
 // SettingsRequest is the body of POST /settings. Settings that are left out stay the same.
 type SettingsRequest struct {
+	Alias     *string `json:"alias,omitempty"`     // name that this peer gives itself: one line of 1 to 64 bytes
 	Folder    *string `json:"folder,omitempty"`    // absolute path of the directory for downloads and uploads; empty: the default
 	Language  *string `json:"language,omitempty"`  // language of the web interface, such as "fr"; empty: that of the browser
 	MaxUp     *int64  `json:"max_up,omitempty"`    // bytes per second for uploads, at least 16384; 0: no limit
@@ -44,6 +45,7 @@ type SettingsRequest struct {
 
 // Settings is the answer of GET /settings.
 type Settings struct {
+	Alias     string `json:"alias"`     // name that this peer gives itself
 	Folder    string `json:"folder"`    // absolute path of the directory for downloads and uploads; empty: there is none
 	Language  string `json:"language"`  // language of the web interface; empty: that of the browser
 	MaxUp     int64  `json:"max_up"`    // bytes per second for uploads; 0: no limit
@@ -70,6 +72,7 @@ func (*SettingsChanged) Event() string { return "settings" }
 
 // SettingLocks has the settings that POST /settings can't change.
 type SettingLocks struct {
+	Alias     SettingLock `json:"alias,omitzero"`
 	Folder    SettingLock `json:"folder,omitzero"`
 	Language  SettingLock `json:"language,omitzero"`
 	MaxUp     SettingLock `json:"max_up,omitzero"`
@@ -97,6 +100,8 @@ const (
 
 var errNoSettings = fault.Errorf(fault.Refused, "this peer keeps no settings")
 
+func (s *Server) readAlias() string { return *cmp.Or(s.alias.Load(), &s.cfg.Alias) }
+
 // readSettings answers GET /settings.
 func (s *Server) readSettings(r *http.Request) (*Settings, error) {
 	s.limiting.Lock()
@@ -112,7 +117,7 @@ func (s *Server) describeSettings(r *http.Request) (now *Settings, err error) {
 			return nil, err
 		}
 	}
-	now.Folder, now.Language = s.folder.Path(), *s.language.Load()
+	now.Alias, now.Folder, now.Language = s.readAlias(), s.folder.Path(), *s.language.Load()
 	now.MaxUp, now.MaxDown = s.cfg.Library.Limits()
 	now.Activity = s.cfg.Library.RecordsActivity()
 	now.NeedsRestart = now.NeedsRestart || now.IPFS != s.cfg.Node.HasIPFS() && s.cfg.Node.HasDHT()
@@ -134,6 +139,10 @@ func (s *Server) changeSettings(r *http.Request, req SettingsRequest) (api.Event
 	}
 	if err := s.cfg.Settings.Save(req); err != nil {
 		return nil, err
+	}
+	if req.Alias != nil {
+		s.alias.Store(req.Alias)
+		s.cfg.Node.SetAlias(*req.Alias)
 	}
 	if req.Folder != nil {
 		s.setDownloadFolder(cmp.Or(*req.Folder, s.cfg.DefaultFolder))
@@ -161,7 +170,7 @@ func (s *Server) changeSettings(r *http.Request, req SettingsRequest) (api.Event
 }
 
 func (s *Server) checkAndCleanSettings(req SettingsRequest) error {
-	if err := checkRateLimits(req.MaxUp, req.MaxDown); err != nil {
+	if err := cmp.Or(checkRateLimits(req.MaxUp, req.MaxDown), api.CheckAlias(req.Alias)); err != nil {
 		return err
 	}
 	if tag := req.Language; tag != nil && *tag != "" && !isSupportedLanguage(*tag) {

@@ -87,8 +87,8 @@ type loginView struct {
 
 // machineName returns the name of this machine that users of other machines see.
 func (s *Server) machineName(r *http.Request) string {
-	if s.cfg.Alias != "" {
-		return share.Escape(s.cfg.Alias)
+	if s.readAlias() != "" {
+		return share.Escape(s.readAlias())
 	}
 	host, _, err := net.SplitHostPort(r.Host)
 	if err != nil {

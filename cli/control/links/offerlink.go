@@ -27,7 +27,7 @@ import (
 // OpenOfferLink returns an error if this machine has no private address. The offer then works without a link.
 func (s *Server) OpenOfferLink(o OfferLink) (l *servedLink, err error) {
 	l = s.newLink(o.Expires)
-	l.items, l.text, l.from, l.offer = withUniqueNames(o.Items), o.Text, s.Cfg.Alias, o.Offer
+	l.items, l.text, l.from, l.offer = withUniqueNames(o.Items), o.Text, s.Cfg.Alias(), o.Offer
 	l.taken = newLinkLoads(max(1, len(o.Items)), o.Taken)
 	port := 0
 	if o.URL != "" {

@@ -41,8 +41,8 @@ const PathServeLink = "/api/v1/serve-link"
 type Config struct {
 	// Contents configures the gateway that serves the files.
 	Contents gateway.Config
-	// Alias is the name of this peer on the pages. It may be empty.
-	Alias string
+	// Alias returns the name of this peer on the pages. It may be empty.
+	Alias func() string
 	// Home is the data directory.
 	Home string
 	// WebPage is the URL of the web page that opens links in any browser. It is empty if there is none.
@@ -269,7 +269,7 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 	l := s.newLink(time.Now().Add(req.expireDuration()))
 	l.req = req
 	if req.What == "" && req.Receive != "" {
-		l.from = s.Cfg.Alias
+		l.from = s.Cfg.Alias()
 		return l, l.listenAndAddRoutes(req.Address, req.Port)
 	}
 	if meant, end, found, err := s.shareForLink(ctx, req); err != nil {

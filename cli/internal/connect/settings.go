@@ -78,6 +78,7 @@ func (st settingsStore) Read() (*control.Settings, error) {
 	}
 	start := st.findAutostart()
 	locked := control.SettingLocks{
+		Alias:     st.FindOverride("alias"),
 		Folder:    st.FindOverride("folder"),
 		Language:  st.FindOverride("language"),
 		MaxUp:     st.FindOverride("max_up"),
@@ -119,7 +120,7 @@ func (st settingsStore) tryNetwork(ctx context.Context, line string) (attempt co
 
 func (st settingsStore) Save(req control.SettingsRequest) error {
 	values := map[string]any{}
-	for key, text := range map[string]*string{"folder": req.Folder, "language": req.Language} {
+	for key, text := range map[string]*string{"alias": req.Alias, "folder": req.Folder, "language": req.Language} {
 		if text != nil {
 			values[key] = *text
 		}

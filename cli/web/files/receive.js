@@ -54,6 +54,16 @@ async function offerToJoinGroup(token, explanation) {
   tell(t.joined)
 }
 
+/**
+ * prefill shows the first page with a text in the field. It makes no request.
+ * @param {string} text
+ */
+export function prefill(text) {
+  go('send')
+  $('get').what.value = text
+  $('get').what.focus()
+}
+
 // take searches for the sender with the code in the field.
 async function take() {
   if (!here.folder) throw new Error(t.noFolderToSave)

@@ -6,6 +6,7 @@ import { browse } from './browse.js'
 import { devices } from './devices.js'
 import { $, act, button, h, keyed, pages, setText, tell } from './dom.js'
 import { chooser, copyIn, missing, things, title, working } from './files.js'
+import { lastName } from './here.js'
 import { t } from './lang.js'
 import { makeRoom } from './now.js'
 import { made } from './offers.js'
@@ -46,6 +47,15 @@ function setReceiver(peer) {
   $('one-device').hidden = !peer
   $('receivers').hidden = !!peer
   setText($('send-to'), peer && t.sendTo(who(peer)))
+}
+
+/**
+ * preselect shows the first page with files of this computer as chosen. It sends nothing.
+ * @param {string[]} paths
+ */
+export function preselect(paths) {
+  go('send')
+  put(paths.filter(path => !chosen.some(thing => thing.path === path)).map(path => ({ path, name: lastName(path) })))
 }
 
 // add adds files that were dropped or chosen.

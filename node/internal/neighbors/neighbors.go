@@ -63,6 +63,7 @@ type Network struct {
 	boot     int64        // value of start in Unix milliseconds
 	count    atomic.Int64 // datagrams sent
 	rev      atomic.Int64
+	alias    atomic.Pointer[string]
 	secret   [sha256.Size]byte
 	requests chan presenceType // hellos and announcements to send earlier than planned; dropped if the channel is full
 	limits   datagramLimits
@@ -96,6 +97,7 @@ func Open(c Config) (*Network, error) {
 		table: newTable(), answered: map[peerRun]time.Time{},
 		wants: map[*wantCall]struct{}{},
 	}
+	l.alias.Store(&c.Alias)
 	l.limits.init()
 	rand.Read(l.secret[:]) // it never fails
 	l.beacon, err = lan.Open(c.Port, l.listensOn)
@@ -112,6 +114,14 @@ func (l *Network) Run(ctx context.Context) error {
 		l.sendPresenceToAll(presence{Type: presenceBye})
 	}
 	return l.beacon.Close()
+}
+
+// SetAlias replaces Config.Alias, and announces it soon. It also works on a nil Network.
+func (l *Network) SetAlias(alias string) {
+	if l != nil {
+		l.alias.Store(&alias)
+		l.OffersChanged()
+	}
 }
 
 func (l *Network) isAnnouncing() bool { return !l.config.Visitor }
@@ -187,7 +197,7 @@ func (l *Network) sendPresence(p presence, to netip.AddrPort, link lan.Link) {
 func (l *Network) fillAndSignPresence(p presence, link lan.Link, max int) []byte {
 	p.Boot, p.N, p.Time, p.Rev = l.boot, l.count.Add(1), time.Now(), l.rev.Load()
 	if l.isAnnouncing() {
-		p.Alias = l.config.Alias
+		p.Alias = *l.alias.Load()
 		p.Addrs = l.dialableAddrsOnLink(link)
 	}
 	data, err := p.signDroppingExcessAddrs(l.config.Key, max-l.config.NetworkKey.Overhead())
