@@ -23,7 +23,10 @@ type ConfigValue struct {
 func (s *Server) listConfig(*http.Request) (all []*ConfigValue, _ error) {
 	up, down := s.cfg.Library.Limits()
 	now := map[string]string{"max_up": strconv.FormatInt(up, 10), "max_down": strconv.FormatInt(down, 10),
-		"alias": s.readAlias(), "folder": s.folder.Path(), "language": *s.language.Load(), "no_activity": ""}
+		"folder": s.folder.Path(), "language": *s.language.Load(), "no_activity": ""}
+	if renamed := s.alias.Load(); renamed != nil {
+		now["alias"] = *renamed
+	}
 	if !s.cfg.Library.RecordsActivity() {
 		now["no_activity"] = "true"
 	}

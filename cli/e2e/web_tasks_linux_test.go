@@ -63,12 +63,15 @@ func (o *owner) write(t *testing.T, size int64, elements ...string) string {
 func (o *owner) start(t *testing.T) {
 	t.Helper()
 	o.peer.Env = []string{"HOME=" + o.peer.Dir, "DISPLAY=:99", "XDG_CONFIG_HOME=", "XDG_RUNTIME_DIR=", "DBUS_SESSION_BUS_ADDRESS="}
-	o.daemon = o.peer.Serve(t, "daemon", "--alias", o.name)
+	o.daemon = o.peer.Serve(t, "daemon")
 }
 
 func newOwner(t *testing.T, b *lab.Chromium, h habit, p *lab.Peer, name string) *owner {
 	t.Helper()
 	o := &owner{peer: p, name: name}
+	if r := p.RunPlain(t, "config", "set", "alias", name); r.Code != 0 {
+		t.Fatalf("config set: exit %d: %s", r.Code, r.Stderr)
+	}
 	o.start(t)
 	o.user = newUser(b, h, p.RunPlain(t, "ui", "--no-browser").Events[0].Text("url"))
 	o.seesMatch(`^` + o.translate("running") + `$`) // the German login page has this word in a sentence
@@ -149,10 +152,10 @@ const codePattern = `^\d{4,6}(-[a-z]+){3}$`
 func (w *household) giveToPhone(t *testing.T) {
 	photo := w.ann.write(t, 300*lab.KiB, "photo.jpg")
 	w.ann.seesAtOnce("Choose files…")
-	w.ann.seesAtOnce("Make a code")
+	w.ann.seesAtOnce("Code")
 	w.ann.check("first")
 	w.ann.chooseFiles("Choose files…", photo)
-	w.ann.press("Make a link")
+	w.ann.press("Link")
 	w.ann.seesAtOnce("Scan this with a phone’s camera, or open the link on any device of this network.")
 	w.ann.check("link-for-phone")
 	downloads := t.TempDir()
@@ -191,10 +194,10 @@ func (w *household) getFromPhone(t *testing.T) {
 func (w *household) sendByCode(t *testing.T) {
 	ticket := w.ann.write(t, 10*lab.KiB, "ticket.png")
 	w.ann.chooseFiles("Choose files…", ticket)
-	w.ann.press("Make a code")
+	w.ann.press("Code")
 	code := w.ann.seesMatch(codePattern)
 	w.ann.seesAtOnce("It works on this network.")
-	w.ann.check("send")
+	w.ann.check("code")
 	words := strings.Split(code, "-")
 	w.bob.fill("Code, link or file name", strings.Join([]string{words[0], words[2], words[3], words[1]}, " "))
 	w.bob.press("Receive")
@@ -224,9 +227,7 @@ func (w *household) nameFriend(t *testing.T) {
 
 func (w *household) sendToDevice(t *testing.T) {
 	notes := w.ann.write(t, 2000, "notes.txt")
-	w.ann.at("Bob").press("Send…")
-	w.ann.chooseFiles("Choose files…", notes)
-	w.ann.press("Send to {}")
+	w.ann.at("Bob").chooseFiles("Send…", notes)
 	w.bob.pressAll("Accept", "Send and receive")
 	w.bob.at("notes.txt").seesAtOnce("Show in folder")
 	lab.CheckSameFile(t, notes, w.bob.path("p2pshare", "notes.txt"))
@@ -372,7 +373,8 @@ func (w *household) pauseAndCancel(t *testing.T) {
 	film.seesAtOnce("Paused at*")
 	film.pressAll("Resume", "Cancel")
 	w.bob.press("Stop and delete")
-	w.bob.misses("film.mkv")
+	film.sees("Stopped") // in the activity list
+	w.bob.misses("Pause")
 	if lab.Exists(w.bob.path("p2pshare", "film.mkv")) {
 		t.Error("the cancelled film is there")
 	}
@@ -384,7 +386,8 @@ func (w *household) fillDisk(t *testing.T) {
 	bob := w.bob
 	stick := bob.path("Stick")
 	filler := filepath.Join(stick, "old.iso")
-	bob.pressAll("Send and receive", "Change…")
+	bob.press("Settings")
+	bob.at("Folder for received files").press("Change…")
 	bob.pressAll("Home folder", "Stick")
 	bob.sees("There is no other folder in it.")
 	bob.press("Choose “{}”")
@@ -408,7 +411,7 @@ func (w *household) keepCopies(t *testing.T) {
 	ann.fill("Name of a new group", "family")
 	ann.pressAll("Create", "Close", "Invite…", "Stores copies for the others.")
 	ann.check("invite")
-	ann.press("Make an invitation")
+	ann.press("Make an invitation to copy")
 	invitation := ann.seesMatch(`^p2pshare-invite-`)
 	ann.press("Close")
 	bob.pressAll("My files", "Copies in groups")
@@ -519,7 +522,7 @@ func sendToAnotherHome(t *testing.T, h habit) {
 		ann, bob := moveIn("ann"), moveIn("bob")
 		photo := ann.write(t, 3*lab.MiB, "photo.jpg")
 		ann.chooseFiles("Choose files…", photo)
-		ann.press("Make a code")
+		ann.press("Code")
 		code := ann.seesMatch(codePattern)
 		ann.seesAtOnce("It works on this network.")
 		ann.check("reach-send")

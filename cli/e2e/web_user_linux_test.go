@@ -197,6 +197,17 @@ func (u *user) chooseFiles(control string, paths ...string) {
 	u.b.Must("DOM.setFileInputFiles", lab.Event{"files": paths, "backendNodeId": u.b.AwaitFileChooser()}, nil)
 }
 
+// dropFiles drags files onto a control.
+func (u *user) dropFiles(control string, paths ...string) {
+	u.b.T.Helper()
+	u.turn().Await("the control "+control, `window.target = `+u.findControl(control))
+	var box struct{ X, Y, Width, Height float64 }
+	if err := u.b.Eval(`target.scrollIntoView({ block: 'center' }), target.getBoundingClientRect().toJSON()`, &box); err != nil {
+		u.b.T.Fatal(err)
+	}
+	u.b.DropFilesAt(box.X+box.Width/2, box.Y+box.Height/2, paths...)
+}
+
 // sees waits until a text is on the page, and returns the text of its element.
 func (u *user) sees(english string) string {
 	u.b.T.Helper()
@@ -263,8 +274,13 @@ func (u *user) check(name string) {
 		b.Run(showUsualHomes)
 		saveScreenshot(b, file)
 		b.Run(`for (const [text, data] of replaced) text.data = data`)
-	} else if *everyLook {
-		saveScreenshot(b, file+"-"+u.habit.language)
+	}
+	if *everyLook {
+		for _, l := range appearances {
+			checkLook(b, name, l)
+			saveScreenshot(b, name+"-"+l.name+"-"+u.habit.language)
+		}
+		checkLook(b, name, u.habit.appearance)
 	}
 	if found := runAxe(b); found != "" {
 		b.T.Errorf("%s: axe-core finds:\n%s", name, found)

@@ -90,9 +90,15 @@ func (b *Chromium) AwaitFileChooser() int {
 // DropFiles drags files and directories onto the page, as from a file manager.
 func (b *Chromium) DropFiles(paths ...string) {
 	b.T.Helper()
+	b.DropFilesAt(5, 250, paths...)
+}
+
+// DropFilesAt is like DropFiles, at a position in the window.
+func (b *Chromium) DropFilesAt(x, y float64, paths ...string) {
+	b.T.Helper()
 	b.Must("Page.bringToFront", nil, nil) // a tab in the background may ignore dropped files
 	data := Event{"items": []any{}, "files": paths, "dragOperationsMask": 1}
 	for _, kind := range []string{"dragEnter", "dragOver", "drop"} {
-		b.Must("Input.dispatchDragEvent", Event{"type": kind, "x": 600, "y": 250, "data": data}, nil)
+		b.Must("Input.dispatchDragEvent", Event{"type": kind, "x": x, "y": y, "data": data}, nil)
 	}
 }

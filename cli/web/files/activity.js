@@ -8,7 +8,7 @@ import { locale, t } from './lang.js'
 import * as library from './library.js'
 import { title } from './offers.js'
 import { isShown } from './places.js'
-import { among, shortPeer, size, visible } from './text.js'
+import { among, isInvitation, shortPeer, size, visible } from './text.js'
 
 /**
  * These types are ActivityItem and Activity in openapi.json.
@@ -120,11 +120,11 @@ function makeRow(row) {
   return { element: h('li', {}, h('div', { class: 'item' },
     h('div', { class: 'text' },
       h('h4', { class: 'title', tabindex: -1 }, h('bdi', {}, title(row, t.messageTitle) || t.unknown)),
-      h('p', { class: isFine ? 'result' : 'result warn' }, describeResult(row)),
+      h('p', { class: row.outcome === 'done' ? 'result good' : isFine ? 'result' : 'result warn' }, describeResult(row)),
       h('p', { class: 'meta' }, joinFacts(time, describeAmount(row), only && describePlace(only))),
       row.action === 'sync' && h('p', { class: 'meta' }, h('a', { href: '#synced' }, t.history))),
     only && makeButtons(only)),
-  row.items?.length > 1 && makeItemList(row), row.text && messageBox(row.text)) }
+  row.items?.length > 1 && makeItemList(row), row.text && !isInvitation(row.text) && messageBox(row.text)) }
 }
 
 /** @type {(...facts: (string | false | undefined)[]) => string} */

@@ -36,13 +36,13 @@ async function start() {
   names.onChange(drawPeople)
   places.onChange(questions.draw)
   transfers.onSearch(find.searchFor)
-  files.startDrop(dropped => {
+  files.startDrop((dropped, target) => {
     if (places.isShown('shares')) return sharing.take(dropped)
     places.go('send')
-    return send.add(dropped)
+    return send.takeDrop(dropped, target)
   })
   places.start({
-    send: [library.shown, names.load, activity.load],
+    send: [send.drawDevices, library.shown, names.load, activity.load],
     shares: [library.shown, names.load],
     synced: [syncing.shown],
     groups: [library.shown, groups.shown],

@@ -28,7 +28,7 @@ export function chooser(name, take, inPlace) {
   }
 }
 
-// startDrop calls take with files that are dropped anywhere on the page.
+// startDrop calls take with files that are dropped anywhere on the page, and with the element below them.
 export function startDrop(take) {
   let inside = 0
   const over = on => document.body.classList.toggle('over', on)
@@ -42,7 +42,7 @@ export function startDrop(take) {
     over(inside = 0)
     // The entries are only available until this listener returns, so get all of them first.
     const entries = [...event.dataTransfer.items].map(item => item.webkitGetAsEntry()).filter(Boolean)
-    take(async found => (await Promise.all(entries.map(entry => walk(entry, entry.name, found)))).flat()).catch(alarm)
+    take(async found => (await Promise.all(entries.map(entry => walk(entry, entry.name, found)))).flat(), event.target).catch(alarm)
   })
 }
 

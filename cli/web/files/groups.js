@@ -1,13 +1,15 @@
 // Lists the groups: their members, pins, and the state of the copies.
 
 import { post, remove } from './api.js'
+import { avatar } from './avatar.js'
 import { $, act, ask, button, copier, h, keyed, pages, setText, show, tell } from './dom.js'
 import { follower } from './followed.js'
 import { opener } from './here.js'
+import { invite } from './invitations.js'
 import { lang, t } from './lang.js'
 import { choosePin, pin } from './pins.js'
 import { isShown } from './places.js'
-import { ago, size, span, visible, who } from './text.js'
+import { ago, setAlias, size, span, visible, who } from './text.js'
 import { get } from './transfers.js'
 import * as library from './library.js'
 import { saidIn } from './words.js'
@@ -26,6 +28,7 @@ export function start() {
 
 export function update(now) {
   groups = now.groups
+  for (const m of groups.flatMap(g => g.members)) if (m.alias && !m.self) setAlias(m.peer, visible(m.alias))
   if (isShown('groups')) drawGroups()
 }
 
@@ -44,8 +47,9 @@ function makeNone() {
   const form = h('form', { class: 'row', onsubmit: act(async event => {
     const made = await post('groups/create', { group: event.target.elements.group.value.trim() })
     show(t.groupMade(visible(made.group)), h('p', {}, t.recoveryKey),
-      h('p', { class: 'mono' }, made.recovery_key),
-      h('p', {}, copier(made.recovery_key, t.keyCopied, t.copy, t.copyKey)))
+      h('p', { class: 'mono token' }, made.recovery_key),
+      h('p', { class: 'row' }, copier(made.recovery_key, t.keyCopied, t.copyKey),
+        Object.assign(button(t.nextInvite, '', () => invite({ group: made.group })), { className: 'main' })))
   }) }, h('label', { class: 'grow' }, t.newGroupName, h('input', { name: 'group', required: true, autocomplete: 'off', placeholder: t.groupExample })),
     h('button', { class: 'main' }, t.create))
   const join = h('form', { class: 'row', onsubmit: act(async event => {
@@ -99,30 +103,21 @@ function makeGroup(g) {
   }
 }
 
-// invite creates an invitation and shows it to the user.
-async function invite(g) {
-  const roles = h('fieldset', {}, h('legend', {}, t.theyMay), Object.entries(t.roles).map(([value, text], i) =>
-    h('label', { class: 'check' }, h('input', { type: 'radio', name: 'role', value, checked: i === 0 }), text)))
-  if (!await ask(t.inviteInto('@' + visible(g.group)), roles, t.makeInvitation)) return
-  const made = await post('groups/invite', { group: g.group, role: roles.querySelector(':checked').value, ttl_s: 86400 })
-  show(t.invitationInto(visible(g.group)), h('p', {}, t.invitationUse),
-    h('p', { class: 'mono token' }, made.token),
-    h('p', {}, copier(made.token, t.invitationCopied, t.copy, t.copyInvitation)))
-}
-
 // describeRoles returns a sentence about what a member does.
 function describeRoles(m) {
   const has = role => m.roles.split(',').includes(role)
-  const duties = [has('storage') && t.duties.storage, has('writer') && t.duties.writer, m.vote === 'voter' && t.duties.voter, has('admin') && t.duties.admin].filter(Boolean)
+  const duties = [has('storage') && t.duties.storage, has('writer') && t.duties.writer, has('admin') && t.duties.admin].filter(Boolean)
   return duties.length ? t.memberDoes(new Intl.ListFormat(lang).format(duties)) : t.roles.reader
 }
 
 function makeMember(m) {
+  const name = h('bdi')
   const state = h('span', { class: 'tag' })
   const meta = h('p', { class: 'meta' })
   return {
-    element: h('li', {}, h('h3', {}, m.self ? t.thisDevice(who(m.peer)) : who(m.peer), state), meta),
+    element: h('li', { class: 'item' }, avatar(m.peer), h('div', { class: 'text' }, h('h3', {}, name, state), meta)),
     update(m) {
+      setText(name, m.self ? t.thisDevice(who(m.peer)) : who(m.peer))
       setText(state, m.up ? t.online : t.offline)
       state.className = m.up ? 'tag ok' : 'tag bad'
       setText(meta, [describeRoles(m), m.lag ? t.catchingUp : '', saidIn(m, 'waiting')].filter(Boolean).join(' · '))

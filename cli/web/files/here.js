@@ -19,11 +19,14 @@ export async function loadHere() {
   one('status').then(showName, alarm)
   const settings = await one('settings')
   setFolder(settings.folder ?? '')
+  $('quit-top').hidden = !settings.can_restart
   document.body.classList.toggle('desktop', !!settings.can_show)
 }
 
 function showName(now) {
   setAlias(now.peer_id, now.alias)
+  $('rename').title = t.renameComputer
+  $('rename').setAttribute('aria-label', t.onThing(t.renameComputer, now.alias))
   setAll('#alias, .alias', now.alias ?? '')
   if (elsewhere) setAll('.host', now.alias || location.hostname)
   setText($('own-id'), now.peer_id)

@@ -5,11 +5,12 @@ import * as attention from './attention.js'
 import { post } from './api.js'
 import { $, alarm, button, copier, h, keyed, setText } from './dom.js'
 import { here } from './here.js'
+import { offerToJoinGroup } from './invitations.js'
 import { t } from './lang.js'
 import { makeRoom } from './now.js'
 import { title } from './offers.js'
 import { isShown } from './places.js'
-import { petname, setAlias, size, visible, visibleText, who } from './text.js'
+import { isInvitation, petname, setAlias, size, visible, visibleText, who } from './text.js'
 
 let offers = []
 let coming = [] // downloads
@@ -59,13 +60,15 @@ function makeNotice(o) {
   const from = h('span') // who isolates right-to-left names
   const meta = h('p', { class: 'meta' })
   const bar = h('progress', { max: 1, 'aria-label': title(o, t.aMessage) })
+  const invites = !o.items?.length && isInvitation(o.text)
   const take = more => async () => {
+    if (invites && !await offerToJoinGroup(o.text)) return
     if (isShown('send')) makeRoom()
     else taken.add(o.id)
     if (!o.items?.length) read.add(o.id)
     await post('inbox/accept', { id: o.id, ...more })
   }
-  const accept = button(o.items?.length ? t.accept : t.gotIt, '', take())
+  const accept = button(o.items?.length ? t.accept : invites ? t.join : t.gotIt, '', take())
   accept.classList.add('main')
   const always = button('', '', take({ always: true }))
   always.className = 'plain'
@@ -76,7 +79,7 @@ function makeNotice(o) {
   })
   return {
     element: h('li', {}, h('div', { class: 'item' }, h('div', { class: 'text' }, h('p', {}, h('strong', {}, from), ' ' + t.sendsYou + ' ', h('bdi', {}, title(o, t.aMessage))), bar, meta),
-      h('div', { class: 'acts' }, accept, decline, always)), o.text && messageBox(o.text)),
+      h('div', { class: 'acts' }, accept, decline, always)), o.text && !(invites && o.state === 'waiting') && messageBox(o.text)),
     update(now) {
       o = now
       const asks = o.state === 'waiting'
@@ -88,10 +91,10 @@ function makeNotice(o) {
       bar.value = load?.total ? load.done / load.total : 0
       accept.hidden = !asks
       always.hidden = !asks || !o.items?.length // a message is already complete
-      decline.hidden = asks && !o.items?.length // the user has read it already
+      decline.hidden = asks && !o.items?.length && !invites // the user has read it already
       setText(always, t.acceptAlways(who(o.from)))
       setText(decline, asks ? t.decline : t.dismiss)
-      accept.setAttribute('aria-label', (o.items?.length ? t.acceptThing : t.gotItFrom)(title(o, t.aMessage), who(o.from)))
+      if (!invites) accept.setAttribute('aria-label', (o.items?.length ? t.acceptThing : t.gotItFrom)(title(o, t.aMessage), who(o.from)))
       decline.setAttribute('aria-label', (asks ? t.declineThing : t.dismissFrom)(title(o, t.aMessage), who(o.from)))
     },
   }

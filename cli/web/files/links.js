@@ -30,7 +30,7 @@ const nameIn = path => visible(lastName(path))
 function arrived(f) {
   const name = nameIn(f.path)
   const look = opener({ path: f.path, name, kind: 'file' }, name)
-  return { element: h('li', {}, h('div', { class: 'item' },
+  return { element: h('li', { class: 'done' }, h('div', { class: 'item' },
     h('div', { class: 'text' }, h('p', { class: 'title' }, h('bdi', {}, name)),
       h('p', { class: 'meta' }, [size(f.size), t.fromAddress(f.from), t.savedAs(visible(f.path))].join(' · '))),
     h('div', { class: 'acts' }, look, revealer(() => f.path, name)))) }

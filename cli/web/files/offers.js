@@ -7,7 +7,7 @@ import { t } from './lang.js'
 import { anyBrowser, field, picture } from './links.js'
 import { topList } from './now.js'
 import { isShown } from './places.js'
-import { clock, setAlias, size, visible, who } from './text.js'
+import { clock, isInvitation, rate, setAlias, size, span, visible, who } from './text.js'
 import { saidIn } from './words.js'
 
 let offers = [] // newest first
@@ -47,6 +47,7 @@ const news = { delivered: t.arrivedAt, declined: t.declinedBy }
 export function moving({ transfers }) {
   const now = transfers.filter(moved => moved.direction === 'up')
   if (!now.length && !going.length) return
+  for (const upload of now) countBytes(upload)
   going = now
   if (offers.some(o => o.state === 'accepted' || o.takers?.some(taker => taker.state === 'accepted'))) draw()
 }
@@ -60,6 +61,7 @@ function draw() {
 
 // title returns the name of an offer: its first file, or the beginning of its message.
 export function title(o, text = o.text && '“' + begin(o.text) + '”') {
+  if (!o.items?.length && isInvitation(o.text)) return t.groupInvitation
   if (!o.items?.length) return text || (o.sealed ? t.encryptedFiles : text)
   const first = visible(o.items[0].name)
   return o.count > 1 ? t.andMore(first, o.count - 1) : first
@@ -79,27 +81,29 @@ function makeRow(o) {
   const meta = h('p', { class: 'meta' })
   const state = h('p', { role: 'status' })
   const bar = h('progress', { max: 1, hidden: true, 'aria-label': title(o) })
+  const numbers = h('p', { class: 'meta' })
   const code = h('div')
   const cancel = button(t.cancel, t.cancelSending(title(o)), async () => {
     await remove('offers', { id: o.id })
     tell(t.notOffered(title(o)))
   })
   cancel.className = 'plain'
+  const element = h('li', {}, h('div', { class: 'item short' },
+    h('div', { class: 'text' }, h('h3', { tabindex: -1 }, h('bdi', {}, title(o))), meta, state, bar, numbers), h('div', { class: 'acts' }, cancel)), code)
   return {
-    element: h('li', {}, h('div', { class: 'item short' },
-      h('div', { class: 'text' }, h('h3', { tabindex: -1 }, h('bdi', {}, title(o))), meta, state, bar), h('div', { class: 'acts' }, cancel)), code),
+    element,
     update(now) {
       o = now
       const open = isOpen(o)
       const lasts = open || o.state === 'left'
-      setText(meta, [o.to && t.to(who(o.to)), o.items?.length && (o.size || !o.hashing) ? size(o.size) : '', lasts ? t.untilTime(clock(o.expires)) : ''].filter(Boolean).join(' · '))
+      setText(meta, [o.to && o.state !== 'delivered' && t.to(who(o.to)), o.items?.length && (o.size || !o.hashing) ? size(o.size) : '', lasts ? t.untilTime(clock(o.expires)) : ''].filter(Boolean).join(' · '))
       const taking = (o.takers ?? []).filter(taker => taker.state === 'accepted')
       setText(state, describe(o, open, taking))
       state.className = o.state === 'locked' || o.problem ? 'warn' : o.state === 'delivered' ? 'good' : ''
       cancel.hidden = !lasts
-      const done = taking.length ? arrived(o, taking[0].peer) : 0
-      bar.hidden = !open || !taking.length
-      if (o.size) bar.value = Math.min(1, done / o.size)
+      element.className = o.state === 'delivered' ? 'done' : lasts ? 'running' : 'failed'
+      bar.hidden = numbers.hidden = !open || !taking.length
+      if (!bar.hidden) drawProgress(bar, numbers, o, taking)
       drawCode(code, lasts && o.code && o.left > 0 ? o : null)
     },
   }
@@ -118,15 +122,39 @@ function describe(o, open, taking) {
   ].filter(Boolean).join(' · ')
 }
 
-const most = new Map() // maximum number of bytes seen so far, by offer and peer
+const sentBytes = new Map() // by offer and peer; NaN if unknown
 
-// arrived returns how many bytes of an offer a peer has downloaded. It remembers the
-// maximum, because there is no transfer between two files.
-function arrived(o, peer) {
-  const key = o.id + ' ' + peer
-  const now = going.filter(moved => moved.peer === peer).reduce((sum, moved) => sum + moved.done, 0)
-  most.set(key, Math.max(most.get(key) ?? 0, now))
-  return most.get(key)
+/**
+ * countBytes adds the new bytes of an upload to its offer. Uploads are reported per peer, and start again at zero
+ * after a break. So the number is unknown if a peer downloads several offers at once.
+ * @param {{peer: string, done: number}} upload
+ */
+function countBytes({ peer, done }) {
+  const before = going.find(upload => upload.peer === peer)?.done ?? 0
+  const taken = offers.filter(o => isOpen(o) && o.items?.length && o.takers?.some(taker => taker.peer === peer && taker.state === 'accepted'))
+  for (const o of taken) {
+    const key = o.id + ' ' + peer
+    sentBytes.set(key, taken.length > 1 ? NaN : sentBytes.has(key) ? sentBytes.get(key) + (done < before ? done : done - before) : done)
+  }
+}
+
+/**
+ * drawProgress shows the bytes, the rate and the remaining time of the receivers that are downloading, together.
+ * @param {HTMLProgressElement} bar
+ * @param {HTMLElement} numbers
+ * @param {{id: string, size: number}} o
+ * @param {{peer: string}[]} taking
+ */
+function drawProgress(bar, numbers, o, taking) {
+  const total = o.size * taking.length
+  let done = 0, speed = 0
+  for (const { peer } of taking) {
+    done += Math.min(o.size, sentBytes.get(o.id + ' ' + peer) ?? 0)
+    speed += going.find(upload => upload.peer === peer)?.rate ?? 0
+  }
+  bar.value = done / total || 0
+  setText(numbers, [done && t.ofTotal(size(done), size(total)), speed && rate(speed),
+    speed && done < total && t.left(span((total - done) / speed))].filter(Boolean).join(' · '))
 }
 
 // drawCode shows the code of an offer, or its link with a QR code.

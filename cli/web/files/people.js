@@ -2,13 +2,14 @@
 // other peers, so they may be false.
 
 import { one } from './api.js'
+import { avatar } from './avatar.js'
 import { devices } from './devices.js'
 import { $, button, h, pages, setText, showFilter } from './dom.js'
 import { follower, publisherOf } from './followed.js'
 import { opener } from './here.js'
 import { t } from './lang.js'
 import * as names from './names.js'
-import { sendTo } from './send.js'
+import { chooseFor } from './send.js'
 import { showInside } from './shares.js'
 import { size, visible, who } from './text.js'
 import { get } from './transfers.js'
@@ -44,14 +45,14 @@ function makeCard(device) {
   const meta = h('p', { class: 'meta' })
   const shares = h('ul', { class: 'inner' })
   const called = () => device.name ? who(peer) : t.deviceCalled(who(peer))
-  const send = button(t.sendDots, '', () => sendTo(peer))
+  const send = button(t.sendDots, '', () => chooseFor({ to: peer }))
   const trust = button('', '', () => device.contact ? names.untrust(peer, called()) : names.trust(peer, called()))
   const block = button(t.block, '', () => names.block(peer, called()))
   send.className = 'main'
   block.className = 'plain'
   const drawShares = () => pages(shares, device.neighbor?.first ?? [], s => s.id + ' ' + s.name, s => makeShare(device.neighbor, s), '', drawShares, sharesFirst)
   return {
-    element: h('li', { class: 'card' }, h('div', { class: 'item' },
+    element: h('li', { class: 'card' }, h('div', { class: 'item' }, avatar(peer),
       h('div', { class: 'text' }, h('h3', {}, name, tag), meta), h('div', { class: 'acts' }, send, trust, block)), h('div', {}, shares)),
     update(now) {
       device = now

@@ -3,16 +3,16 @@
 
 import { post } from './api.js'
 import { codeSearch } from './codes.js'
-import { $, act, alarm, ask, remember, tell } from './dom.js'
+import { $, act, alarm, remember } from './dom.js'
 import { closeResults, searchFor } from './find.js'
 import { here } from './here.js'
+import { offerToJoinGroup } from './invitations.js'
 import { t } from './lang.js'
 import { makeRoom } from './now.js'
 import { go } from './places.js'
 import { offerToJoin } from './syncing.js'
 import { setAlias, visible } from './text.js'
 import { get } from './transfers.js'
-import { said } from './words.js'
 
 const search = codeSearch($('get').what, $('received'),
   { looking: t.lookingForSender, dht: t.stillLooking, dialling: t.reachingSender, elsewhere: t.senderElsewhere, cancel: t.cancelReceiving }, receive)
@@ -22,7 +22,7 @@ const partOfCode = /^(?!(19|20)\d\d\b)\d{4,6}([\s-]+[a-z]+)*$/i
 
 export function start() {
   const field = $('get').what
-  remember($('get').passOn)
+  remember($('pass-on'))
   $('get').addEventListener('submit', act(async event => {
     const what = field.value.trim()
     search.end()
@@ -31,7 +31,10 @@ export function start() {
     try {
       await (event.submitter === $('search') ? searchFor(what) : get({ what }))
     } catch (error) { // codes and invitations are secret, so the API refuses to search for them as names
-      if (error.key === 'error.is_invitation') return offerToJoinGroup(what, said(error))
+      if (error.key === 'error.is_invitation') {
+        if (await offerToJoinGroup(what)) field.value = ''
+        return
+      }
       if (error.key !== 'error.is_code' && (error.reason !== 'usage' || !/^(\S+#)?\d{4,6}(\D|$)/.test(what))) throw error
       closeResults()
       take().catch(alarm) // not awaited, because the next click may cancel it
@@ -40,18 +43,6 @@ export function start() {
     if (event.submitter === $('search')) return
     if (field.value.trim() === what) field.value = '' // otherwise the user is already typing the next one
   }))
-}
-
-/**
- * offerToJoinGroup asks before it uses an invitation, because a member stores the files of the others.
- * @param {string} token the invitation, as it was pasted
- * @param {string} explanation
- */
-async function offerToJoinGroup(token, explanation) {
-  if (!await ask(t.join, explanation, t.join, () => post('groups/join', { token }))) return
-  $('get').what.value = ''
-  go('groups')
-  tell(t.joined)
 }
 
 /**

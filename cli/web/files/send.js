@@ -2,9 +2,10 @@
 // offers.js.
 
 import { post } from './api.js'
+import { makeCircle } from './avatar.js'
 import { browse } from './browse.js'
 import { devices } from './devices.js'
-import { $, act, button, h, keyed, pages, setText, tell } from './dom.js'
+import { $, act, alarm, button, h, keyed, pages, setText, tell } from './dom.js'
 import { chooser, copyIn, missing, things, title, working } from './files.js'
 import { lastName } from './here.js'
 import { t } from './lang.js'
@@ -14,9 +15,11 @@ import { go } from './places.js'
 import { size, visible, who } from './text.js'
 import { said } from './words.js'
 
+/** @typedef {{to?: string, byLink?: boolean}} Receiver a device; without one, a person who gets a code or a link */
+
 let chosen = [] // things from files.js, or {path, name} for files on this computer
-let number = 0
-let receiver = '' // the device that the user has chosen before the files
+/** @type {Receiver} */
+let pressed // gets the files that the user is choosing in the browser's dialog
 const progress = new Map() // progress of preparing files, from 0 to 1, by device
 
 export function start() {
@@ -25,28 +28,46 @@ export function start() {
     if (thing) put([thing])
   })
   $('send-terms').addEventListener('submit', event => event.preventDefault())
-  $('send-code').addEventListener('click', act(() => send('')))
-  $('send-link').addEventListener('click', act(() => send('', true)))
-  $('send-to').addEventListener('click', act(() => send(receiver)))
-  $('send-other').addEventListener('click', () => {
-    setReceiver('')
-    $('receivers').querySelector('button').focus()
+  for (const id of ['send-code', 'send-link']) $(id).addEventListener('click', act(() => sendOrChoose(receiverOf($(id)))))
+  $('send-text').addEventListener('input', drawNextStep)
+  $('send-at-once').addEventListener('change', () => {
+    const files = [...$('send-at-once').files].map(file => ({ file, path: file.name }))
+    $('send-at-once').value = ''
+    sendOnly(pressed, () => files).catch(alarm)
   })
+  for (const type of ['dragover', 'dragleave', 'drop']) document.addEventListener(type, markDropTarget)
+  drawNextStep()
 }
 
-// sendTo opens the first page with a device as the receiver.
-export function sendTo(peer) {
-  go('send')
-  makeRoom()
-  setReceiver(peer)
-  $('choose-send-files').focus()
+/** @type {(circle: HTMLElement) => Receiver} */
+const receiverOf = circle => ({ to: circle.dataset.peer, byLink: circle.id === 'send-link' })
+
+/** @type {(target: any) => HTMLElement | undefined} */
+const findCircle = target => target.closest?.('#receivers .circle')
+
+/** @param {Event} event */
+function markDropTarget(event) {
+  const target = event.type === 'dragover' && findCircle(event.target)
+  for (const circle of $('receivers').querySelectorAll('.circle')) circle.classList.toggle('aimed', circle === target)
 }
 
-function setReceiver(peer) {
-  receiver = peer
-  $('one-device').hidden = !peer
-  $('receivers').hidden = !!peer
-  setText($('send-to'), peer && t.sendTo(who(peer)))
+/**
+ * takeDrop sends files that were dropped on a receiver, and adds other dropped files to the chosen ones.
+ * @param {Function} dropped
+ * @param {EventTarget} target
+ */
+export function takeDrop(dropped, target) {
+  const circle = findCircle(target)
+  return circle ? sendOnly(receiverOf(circle), dropped) : add(dropped)
+}
+
+/**
+ * chooseFor opens the browser's dialog for files, and then sends them.
+ * @param {Receiver} receiver
+ */
+export function chooseFor(receiver) {
+  pressed = receiver
+  $('send-at-once').click()
 }
 
 /**
@@ -59,19 +80,27 @@ export function preselect(paths) {
 }
 
 // add adds files that were dropped or chosen.
-export const add = async dropped => put(await things($('sending'), dropped))
+const add = async dropped => put(await things($('sending'), dropped))
+
+const listUnsent = () => chosen.filter(thing => !thing.sending)
+const hasDraft = () => listUnsent().length > 0 || $('send-text').value.trim() !== ''
 
 function put(more) {
-  chosen.push(...more.map(thing => ({ ...thing, key: ++number })))
+  chosen.push(...more)
   draw()
-  $(receiver ? 'one-device' : 'receivers').scrollIntoView({ block: 'nearest' }) // the next step
+  $('receivers').scrollIntoView({ block: 'nearest' }) // the next step
+}
+
+function drawNextStep() {
+  $('stage').classList.toggle('ready', hasDraft())
+  setText($('next-step'), hasDraft() ? t.pressToSend : matchMedia('(pointer: coarse)').matches ? t.tapReceiver : t.clickOrDrop)
 }
 
 // draw lists the files to send. Files that are being prepared have a progress row instead.
 function draw() {
-  $('choose-send-files').classList.toggle('main', !chosen.length)
-  keyed($('chosen'), chosen.filter(thing => !thing.sending), thing => thing.key, thing => {
-    const remove = button(t.remove, t.doNotSend(visible(thing.name)), async () => {
+  drawNextStep()
+  keyed($('chosen'), listUnsent(), thing => thing, thing => {
+    const remove = button(t.remove, t.onThing(t.remove, visible(thing.name)), async () => {
       chosen = chosen.filter(other => other !== thing)
       draw()
     })
@@ -83,48 +112,68 @@ function draw() {
 
 // drawDevices lists the possible receivers.
 export function drawDevices() {
-  if (!$('send').hidden) pages($('devices'), devices(), device => device.peer, makeDevice, '', drawDevices, 6)
+  if ($('send').hidden) return
+  const all = devices()
+  pages($('devices'), all, device => device.peer, makeDevice, '', drawDevices, 6)
+  $('no-devices').hidden = all.some(device => device.neighbor)
 }
 
 function makeDevice({ peer }) {
-  const name = h('bdi')
-  const meta = h('span', { class: 'meta' })
   const bar = h('progress', { max: 1 })
-  const tile = button('', '', () => send(peer))
-  tile.append(h('strong', {}, name), ' ', meta, bar)
+  const circle = makeCircle(peer, () => sendOrChoose({ to: peer }))
+  circle.element.append(bar)
   return {
-    element: h('li', {}, tile),
+    element: h('li', {}, circle.element),
     update(device) {
       const part = progress.get(peer)
-      const state = device.neighbor ? t.isNearby : t.isAway
-      setText(name, device.name ? who(peer) : t.nameless)
-      setText(meta, part !== undefined ? t.preparing(Math.floor(100 * part)) : state)
-      tile.setAttribute('aria-label', t.sendTo(name.textContent) + ', ' + state)
+      const name = device.name ? who(peer) : t.nameless
+      const state = part !== undefined ? t.preparing(Math.floor(100 * part)) : device.neighbor ? t.isNearby : t.isAway
+      circle.show({ name, state, action: t.sendTo(name), away: !device.neighbor })
       bar.hidden = part === undefined
       bar.value = part ?? 0
-      bar.setAttribute('aria-label', t.sendTo(name.textContent))
+      bar.setAttribute('aria-label', t.sendTo(name))
     },
   }
 }
 
-// send sends the chosen files and the message to a device. If to is empty, it creates a code and a
-// link, and shows the link if byLink is true.
-async function send(to, byLink) {
+/**
+ * sendOrChoose sends the chosen files and the message. Without any, it lets the user choose files.
+ * @param {Receiver} receiver
+ */
+async function sendOrChoose(receiver) {
+  if (!hasDraft()) return chooseFor(receiver)
   let text = $('send-text').value
   if (new Blob([text]).size > textMax) {
     await add(() => [{ path: t.textFile, file: new File([text], t.textFile) }])
     text = $('send-text').value = ''
     tell(t.textAsFile(t.textFile))
   }
-  const now = chosen.filter(thing => !thing.sending) // the user may choose more files meanwhile
-  if (!now.length && !text.trim()) {
-    $('choose-send-files').focus()
-    throw new Error(t.chooseFirst)
-  }
+  await send(receiver, listUnsent(), text)
+}
+
+/**
+ * sendOnly sends these files without the other chosen ones or the message, which may be meant for somebody else.
+ * @param {Receiver} receiver
+ * @param {Function} dropped
+ */
+async function sendOnly(receiver, dropped) {
+  go('send')
+  const now = await things($('sending'), dropped)
+  chosen.push(...now) // they stay chosen if sending fails
+  await send(receiver, now, '')
+}
+
+/**
+ * @param {Receiver} receiver
+ * @param {any[]} now the chosen things to send
+ * @param {string} text
+ */
+async function send({ to, byLink }, now, text) {
+  if (!now.length && !text.trim()) return
   makeRoom()
   const stop = new AbortController()
   const row = working($('sending'), now.length ? title(now) : t.yourMessage, () => stop.abort())
-  const mark = part => { // also show the progress on the pressed tile
+  const mark = part => { // also show the progress on the pressed device
     if (part === undefined) progress.delete(to)
     else progress.set(to, part)
     drawDevices()
@@ -139,13 +188,12 @@ async function send(to, byLink) {
   try {
     const failed = await copyIn(now.filter(thing => thing.files), row, stop.signal, () => {}, 'Sent ' + today())
     if (failed.length) {
-      row.fail(t.nothingSent(missing(failed)), failed, () => send(to, byLink))
+      row.fail(t.nothingSent(missing(failed)), failed, () => send({ to, byLink }, listUnsent().filter(thing => now.includes(thing)), text))
       return
     }
     const offered = await offer(to, now, text, row, stop.signal)
     chosen = chosen.filter(thing => !now.includes(thing))
     if ($('send-text').value === text) $('send-text').value = ''
-    if (receiver === to) setReceiver('')
     row.end()
     made(offered, byLink)
   } catch (error) {

@@ -3,7 +3,7 @@
 import { one, post } from './api.js'
 import { browse } from './browse.js'
 import { $, act, ask, h, setText, tell } from './dom.js'
-import { setFolder } from './here.js'
+import { loadHere, setFolder } from './here.js'
 import { languages, t } from './lang.js'
 import { forgetLogin } from './session.js'
 import { said } from './words.js'
@@ -19,14 +19,15 @@ export function start() {
     await save({ language: field('language').value })
     location.reload()
   }))
-  for (const id of ['set-folder', 'receive-folder']) $(id).addEventListener('click', act(chooseFolder))
+  for (const id of ['set-alias', 'rename']) $(id).addEventListener('click', act(rename))
+  field('folder').addEventListener('click', act(chooseFolder))
   for (const name of switches) field(name).addEventListener('change', act(() => save({ [name]: field(name).checked })))
   $('limits').addEventListener('submit', act(() => save(Object.fromEntries(rates.filter(name => !field(name).disabled)
     .map(name => [name, Math.round((Number(field(name).value) || 0) * megabyte)])))))
   $('network').addEventListener('submit', act(joinNetwork))
   for (const name of [...rates, 'bootstrap']) field(name).addEventListener('input', () => edited.add(name))
   $('restart').addEventListener('click', act(() => ask(t.restartAsk, t.restartMeans, t.restart, () => post('restart'))))
-  $('quit').addEventListener('click', act(() => ask(t.quitAsk, t.quitMeans, t.quit, () => post('quit'))))
+  for (const id of ['quit', 'quit-top']) $(id).addEventListener('click', act(() => ask(t.quitAsk, t.quitMeans, t.quit, () => post('quit'))))
   $('logout').addEventListener('click', act(async () => {
     await post('logout')
     forgetLogin()
@@ -36,6 +37,17 @@ export function start() {
 const edited = new Set() // fields in which the user has typed, and that are not saved yet
 
 export const shown = async () => draw(await one('settings'))
+
+/** @returns {Promise<void>} */
+async function rename() {
+  const { alias, locked } = await one('settings')
+  if (locked.alias) throw new Error(t.lockedAtStart(locked.alias.name))
+  const name = h('input', { name: 'alias', required: true, autocomplete: 'off', value: alias })
+  const renamed = ask(t.renameComputer, h('label', {}, t.nameOthersSee, name), t.save, () => save({ alias: name.value.trim() }))
+  name.focus()
+  name.select()
+  if (await renamed) await loadHere()
+}
 
 async function chooseFolder() {
   const chosen = await browse(t.savesIn)
@@ -79,7 +91,7 @@ function draw(now) {
   for (const name of rates) if (!edited.has(name)) field(name).value = now[name] ? String(+(now[name] / megabyte).toFixed(3)) : ''
   if (!edited.has('bootstrap')) field('bootstrap').value = (now.bootstrap ?? []).join(' ')
   setText($('server-state'), now.closed_network ? t.inClosedNetwork : '')
-  for (const name of ['folder', 'language', 'bootstrap', ...switches, ...rates]) drawLock(field(name), now.locked[name])
+  for (const name of ['alias', 'folder', 'language', 'bootstrap', ...switches, ...rates]) drawLock(field(name), now.locked[name])
   $('save-server').disabled = field('bootstrap').disabled
   field('ipfs').disabled ||= !!now.closed_network
   setText($('needs-restart'), now.needs_restart ? t.afterRestart : '')

@@ -34,6 +34,9 @@ export function clock(time) {
 // shortPeer returns the end of a peer ID, because all peer IDs begin alike.
 export const shortPeer = id => id ? '…' + id.slice(-8) : ''
 
+/** @type {(text?: string) => boolean} */
+export const isInvitation = text => /^p2pshare-invite-[\w=.-]+$/.test(text ?? '')
+
 const book = new Map()
 const blocked = new Set()
 export function setPetnames(entries) {

@@ -30,7 +30,7 @@ export function onSearch(f) { searchFor = f }
 export async function get({ name = undefined, ...request }) {
   if (!here.folder) throw new Error(t.noFolderToSave)
   makeRoom()
-  const accepted = await post('transfers', { ...request, dir: here.folder, detached: true, ...(!$('get').passOn.checked && { no_serve: true }) })
+  const accepted = await post('transfers', { ...request, dir: here.folder, detached: true, ...(!$('pass-on').checked && { no_serve: true }) })
   called.set(accepted.id, name ?? linked(request.what))
   if (accepted.note) tell(t.unverifiedShortcut)
   go('send')
@@ -99,6 +99,7 @@ function makeDown(one) {
   const reveal = revealer(() => one.path, title(one))
   const parts = h('ul', { class: 'inner', 'aria-label': t.arrivedFiles })
   const meta = h('p', { class: 'meta' })
+  const result = h('p', { class: 'good' }, t.receivedFrom(''))
   const problem = h('p', { class: 'bad', role: 'status', hidden: true })
   const choices = h('ul', { class: 'inner', hidden: true, 'aria-label': t.filesOfThatName })
   const picture = h('div')
@@ -120,7 +121,7 @@ function makeDown(one) {
     return { ...way, element }
   })
   const element = h('li', {}, h('div', { class: 'item' },
-    h('div', { class: 'text' }, h('h3', {}, name), bar, meta, problem, choices),
+    h('div', { class: 'text' }, h('h3', {}, name), result, bar, meta, problem, choices),
     h('div', { class: 'acts' }, look, reveal, pause, again.map(way => way.element), cancel)), h('div', {}, parts), onward.element, picture)
   return {
     element,
@@ -129,7 +130,8 @@ function makeDown(one) {
       one = now
       const live = one.state === 'running' || one.state === 'paused'
       setText(name, title(one))
-      element.classList.toggle('paused', one.state === 'paused')
+      element.className = one.state
+      result.hidden = one.state !== 'done'
       bar.hidden = !live
       bar.setAttribute('aria-label', title(one))
       if (one.total && one.phase !== 'lan' && one.phase !== 'dht') bar.value = one.done / one.total
@@ -185,8 +187,8 @@ function makeOnward() {
       box.checked = !on
       throw error
     }
-    $('get').passOn.checked = on
-    $('get').passOn.dispatchEvent(new Event('change'))
+    $('pass-on').checked = on
+    $('pass-on').dispatchEvent(new Event('change'))
   }) })
   const element = h('label', { class: 'check meta', hidden: true }, box, t.othersCanDownload)
   let shared
