@@ -4,6 +4,7 @@
 //	web          the web interface, cli/web
 //	messages     errors, warnings, problems and findings of the API, by their keys or kinds
 //	linkPage     the page that opens links, cli/page
+//	folderView   the view of a folder, on all pages
 //	serverPages  pages that are made in Go: the login, links for browsers, folders and errors of the gateway
 //
 // In a text, {name} is replaced by a value. A key names the values that its caller passes, as in

@@ -21,6 +21,7 @@ export const fill = filler(lang)
 
 // t contains the texts. Each is a string, a function that returns one, or a table of strings.
 export const t = textsOf(file.web, fill)
+export const folderWords = textsOf(file.folderView, fill)
 
 // put sets the text of an element. {} in the text marks the position of the element's only
 // child.
