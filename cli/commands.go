@@ -65,6 +65,8 @@ func commandTable() []commandRow {
 		{"ui", running.UICommand},
 		{"web", running.WebCommand},
 		{"daemon", running.DaemonCommand},
+		{"stop", running.StopCommand},
+		{"uninstall", running.UninstallCommand},
 		{"bootstrap", running.BootstrapCommand},
 		{"doctor", running.DoctorCommand},
 		{"repair", running.RepairCommand},
@@ -115,7 +117,7 @@ content ID, fetched from whoever has them, and every byte is verified.`,
 	flags.String("home", "", "data directory `DIR`, with this peer's identity (P2PSHARE_HOME)")
 	flags.BoolVar(&con.JSON, "json", false, "print JSON Lines on stdout, one object a line")
 	flags.BoolVarP(&con.Quiet, "quiet", "q", false, "print only errors; with --json only final lines")
-	flags.CountVarP(&con.Verbose, "verbose", "v", "log to stderr, with `(-vv)` in more detail")
+	flags.CountVarP(&con.Verbose, "verbose", "v", "show full IDs, and log to stderr; `(-vv)` logs more")
 	flags.String("timeout", "", "give up after this `DURATION`, for example 90s or 5m")
 	config.AddHiddenBoolFlags(root)
 	root.SetFlagErrorFunc(console.ExplainFlagError)

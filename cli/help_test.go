@@ -37,6 +37,16 @@ func TestHelpListsEachCommandOnce(t *testing.T) {
 	}
 }
 
+func TestHelpListsEachSubcommandOfGroup(t *testing.T) {
+	group, _, _ := newRootCommand(new(console.Console)).Find([]string{"group"})
+	text := runCommand(t, "help", "group")
+	for _, name := range console.SubcommandNames(group) {
+		if n := strings.Count(text, "\n  "+name+" "); n != 1 {
+			t.Errorf("%s is listed %d times", name, n)
+		}
+	}
+}
+
 func TestFirstScreenFitsASmallTerminal(t *testing.T) {
 	text := runCommand(t)
 	if lines := strings.Count(text, "\n"); lines > 23 { // the prompt takes one line

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control/access"
+	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -40,6 +41,7 @@ var lostWith = map[string]string{
 	jobs.TransfersName:    "background downloads have to be started again",
 	links.LinkSharesName:  "files of ended links may still be listed as shared with this peer",
 	access.SessionsName:   "browsers have to log in again",
+	aliases.FileName:      "devices have no names until they are online again",
 	labelsName:            "blocked devices are listed without their names",
 	listenPortName:        "this peer gets a new port, which firewall rules and saved addresses do not have",
 	node.BootstrapIDsFile: "an earlier change of a bootstrap peer's ID is no longer reported",

@@ -47,7 +47,7 @@ func (s *Server) describeDevice(r *http.Request) (*Device, error) {
 	return d, nil
 }
 
-// findNeighborAlias returns the name that a peer gives itself on the local network, or "".
+// findNeighborAlias returns the name that a peer gives itself on the local network, or its last known one, or "".
 func (s *Server) findNeighborAlias(p peer.ID) string {
 	if p == s.cfg.Node.ID() {
 		return s.readAlias()
@@ -57,7 +57,7 @@ func (s *Server) findNeighborAlias(p peer.ID) string {
 			return n.Alias
 		}
 	}
-	return ""
+	return s.cfg.Aliases.All()[p]
 }
 
 // suggestPetname returns a petname for a peer that calls itself name. The result never looks like an existing petname, because a

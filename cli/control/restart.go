@@ -56,3 +56,9 @@ func (c *Client) Restart(ctx context.Context) error {
 	_, err := api.Call[*Restarting](ctx, c.Client, http.MethodPost, pathRestart, StopRequest{})
 	return err
 }
+
+// Quit makes a daemon stop. It does not wait for that.
+func (c *Client) Quit(ctx context.Context) error {
+	_, err := api.Call[*Quitting](ctx, c.Client, http.MethodPost, pathQuit, StopRequest{})
+	return err
+}

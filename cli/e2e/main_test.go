@@ -14,6 +14,7 @@
 //	web_      the web interface
 //	link_     links for people without p2pshare, and the page that opens them
 //	promise_  the promises that hold for every way to move a file
+//	terminal_ styles, brief output and questions on a terminal
 //	manual_   the examples of the manual, and its pager
 //	bench_    the benchmarks
 //	lab_      the tools of package lab, which all subjects use

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
@@ -121,6 +123,8 @@ type Config struct {
 	Peers []peer.AddrInfo
 	// Expand replaces a short ID or the name of a device in a request.
 	Expand api.ExpandFunc
+	// Aliases has the names of the members. It may be nil.
+	Aliases *aliases.Book
 }
 
 // Server answers the operations on groups and their pins.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 )
@@ -59,6 +61,8 @@ type GroupMember struct {
 	DiskAway bool `json:"disk_away,omitempty"` // true: the disk with the member's replicas is not mounted, so none of them counts
 
 	DiskBroken bool `json:"disk_broken,omitempty"` // true: the disk with the member's replicas fails or is read-only, so some replicas are missing
+
+	Alias string `json:"alias,omitempty"` // last known name that the member gave itself; untrusted text: escape it before showing
 
 	WaitingKey string `json:"waiting_key,omitempty"` // key of Waiting, for programs that show their own messages
 }
@@ -147,6 +151,7 @@ func (s *Server) pollGroupStatus(ctx context.Context, g coord.Known) *GroupStatu
 	defer cancel()
 	answered := cl.Poll(polled, members)
 	line.addMembers(members, answered, coord.Peer(s.cfg.Node.ID().String()), stopped)
+	line.addAliases(s.cfg.Aliases.All())
 	line.LedElsewhere = !stopped && !g.Follows && line.Leader == "" && anyVoterHasLeader(members, answered)
 	if g.Follows && !slices.ContainsFunc(line.Members, func(m GroupMember) bool { return m.Up }) {
 		line.Leader, line.Unreachable = "", true
@@ -165,6 +170,14 @@ func (s *Server) pollGroupStatus(ctx context.Context, g coord.Known) *GroupStatu
 		line.addWarning("group.one_admin", "the group has only one admin: if that disk fails, changes to members need the recovery key; to add a second admin: p2pshare group grant PEER admin")
 	}
 	return line
+}
+
+func (line *GroupStatus) addAliases(known map[peer.ID]string) {
+	for i, m := range line.Members {
+		if p, err := peer.Decode(string(m.Peer)); err == nil {
+			line.Members[i].Alias = known[p]
+		}
+	}
 }
 
 func (line *GroupStatus) addWarning(key, text string) {

@@ -26,14 +26,14 @@ type Terminal struct {
 }
 
 // OnTerminal runs a command of p on a terminal, with its network flags. change may redirect some of its
-// streams.
+// streams, or switch the styles on.
 func (p *Peer) OnTerminal(t *testing.T, columns uint16, change func(*exec.Cmd), args ...string) *Terminal {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), CommandMax)
 	t.Cleanup(cancel)
 	c := p.Command(ctx, slices.Concat(args, p.Flags)...)
 	c.Args = slices.DeleteFunc(c.Args, func(a string) bool { return a == "--json" })
-	c.Env = append(c.Env, "TERM=xterm")
+	c.Env = append(c.Env, "TERM=xterm", "NO_COLOR=1")
 	master, slave := OpenTerminal(t, columns)
 	c.Stdin, c.Stdout, c.Stderr = slave, slave, slave
 	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}

@@ -132,7 +132,8 @@ cli/fault              <- coord share share/content node node/errno
 cli/language           <-
 cli/gateway            <- coord/sealed cli/language cli/fault coord share share/content node
 cli/control/api        <- cli/fault share share/content node
-cli/control/groups     <- coord/sealed share/seal cli/control/api cli/fault coord share share/content node
+cli/control/aliases    <- node
+cli/control/groups     <- cli/control/aliases coord/sealed share/seal cli/control/api cli/fault coord share share/content node
 cli/control/folder     <- cli/control/api cli/fault cli/gateway share node
 cli/control/links      <- cli/page cli/language cli/control/folder cli/control/api cli/fault cli/gateway share share/content node node/errno
 cli/control/offers     <- cli/control/links cli/control/folder cli/control/api cli/fault share
@@ -141,16 +142,16 @@ cli/control/access     <- cli/control/folder cli/control/api cli/fault cli/gatew
 cli/control/localfiles <- cli/control/api cli/fault cli/gateway share node
 cli/control/syncfiles  <- cli/control/api cli/fault share share/content
 cli/control/metrics    <- cli/control/jobs cli/control/groups share node
-cli/control            <- cli/control/metrics cli/control/syncfiles coord/sealed share/seal cli/page cli/language cli/control/access cli/control/localfiles cli/control/jobs cli/control/offers cli/control/links cli/control/folder cli/control/groups cli/control/api cli/fault cli/gateway coord share share/content node node/errno node/patience
+cli/control            <- cli/control/aliases cli/control/metrics cli/control/syncfiles coord/sealed share/seal cli/page cli/language cli/control/access cli/control/localfiles cli/control/jobs cli/control/offers cli/control/links cli/control/folder cli/control/groups cli/control/api cli/fault cli/gateway coord share share/content node node/errno node/patience
 cli/web                <-
 cli/manual             <-
 cli/internal/human     <- cli/control cli/control/api cli/control/jobs cli/fault share share/content node
-cli/internal/console   <- cli/internal/human cli/control/api cli/fault share share/content node
+cli/internal/console   <- cli/control/aliases cli/internal/human cli/control/api cli/fault share share/content node
 cli/internal/config    <- cli/internal/console cli/internal/human cli/control cli/control/api cli/fault coord share share/seal node node/errno
 cli/internal/service   <- cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/fault share node
 cli/internal/help      <- cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/groups cli/control/jobs cli/fault cli/manual share node/patience
-cli/internal/connect   <- cli/internal/service cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/groups cli/fault cli/web coord coord/sealed share share/content node
-cli/internal/grouping  <- cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control/api cli/control/groups cli/control/jobs cli/fault coord coord/sealed share share/seal node
+cli/internal/connect   <- cli/control/aliases cli/internal/service cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/groups cli/fault cli/web coord coord/sealed share share/content node
+cli/internal/grouping  <- cli/control cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control/api cli/control/groups cli/control/jobs cli/fault coord coord/sealed share share/seal node
 cli/internal/sending   <- cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/jobs cli/control/offers cli/fault share node/errno
 cli/internal/syncing   <- cli/control/syncfiles cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/offers cli/fault share
 cli/internal/sharing   <- cli/internal/sending cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/jobs cli/control/links cli/control/offers cli/fault share share/content

@@ -127,7 +127,7 @@ func printSaved(con *console.Console, row setting, value any, before []string) {
 	if list, ok := value.([]string); ok && slices.ContainsFunc(before, func(old string) bool { return !slices.Contains(list, old) }) {
 		text += ", instead of " + strings.Join(before, ", ")
 	}
-	con.PrintResult(result, "%s", share.Escape(text))
+	con.PrintResult(result, "%s", con.OutStyle().Rows(share.Escape(text)))
 	if con.IO.Env(row.envName()) != "" {
 		con.PrintNote("warning: the variable %s overrides %s in this shell", row.envName(), FileName)
 	}

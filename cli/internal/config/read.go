@@ -25,6 +25,9 @@ func readExcept(con *console.Console, cmd *cobra.Command, ignored []string) (*Se
 	if err != nil {
 		return nil, err
 	}
+	if con.Home == "" { // later calls may come from other goroutines
+		con.Home = home.Text()
+	}
 	return readInHome(con, cmd, home, ignored)
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/node"
 )
 
 // Session is a connection of a command to a peer.
@@ -63,6 +64,7 @@ func Run(ctx context.Context, con *console.Console, s *config.Settings, need Nee
 				return err
 			}
 		} else {
+			con.Self, con.OwnAliases = use.Hello().PeerID, nil
 			if err = checkNetworkKey(ctx, use, need); err == nil {
 				earlier = reconcileSettings(ctx, con, use, need.service == api.ServiceHome && !need.checks)
 				err = fn(ctx, use)
@@ -97,6 +99,10 @@ func RunOwnPeer(ctx context.Context, con *console.Console, s *config.Settings, p
 			return err
 		}
 		defer client.Close()
+		con.Self, con.OwnAliases = p.Node.ID(), p.Aliases
+		if con.IsBrief() && p.Node.Role() == node.RoleVisitor {
+			p.Node.Greet() // a visitor learns the names of neighbors only from their answers
+		}
 		return fn(ctx, &Session{Client: client, Own: p, Settings: s})
 	}, func(running context.Context) { awaitOtherCommands(running, con, p.Control) })
 }

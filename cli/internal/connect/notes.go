@@ -114,7 +114,7 @@ func PrintServingNotice(ctx context.Context, con *console.Console, use *Session)
 		}
 		ready.Addrs, ready.API = st.Addrs, st.API
 	}
-	con.PrintResult(ready, "serving as %s until Ctrl-C", ready.PeerID)
+	con.PrintResult(ready, "serving%s until Ctrl-C", con.Detail(" as %s", ready.PeerID))
 	return nil
 }
 

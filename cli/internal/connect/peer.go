@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
@@ -34,6 +35,7 @@ type OwnPeer struct {
 	Coord   *coord.Coord
 	Sealed  *sealed.Index
 	Control *control.Server
+	Aliases *aliases.Book
 
 	peers []peer.AddrInfo // dialed as soon as the peer is running
 	// runsGroups is true if the peer takes part in its groups.
@@ -108,6 +110,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		p.Library.SetSealed(p.Sealed.ByID)
 		p.Library.SetSearchIndex(p.Coord.Search)
 	}
+	p.Aliases = aliases.Open(aliases.Config{Home: s.Home, Node: p.Node, Members: p.listOtherMembers, Log: log})
 	token := ""
 	if serving {
 		if token, err = s.ReadAPIToken(); err != nil {
@@ -116,7 +119,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 	}
 	store := settingsStore{s, con, need == NeedHelper}
 	p.Control, err = control.Listen(control.Config{
-		Home: s.Home, Node: p.Node, Library: p.Library, Coord: p.Coord, Sealed: p.Sealed,
+		Home: s.Home, Node: p.Node, Library: p.Library, Coord: p.Coord, Sealed: p.Sealed, Aliases: p.Aliases,
 		Service: need.service, Temporary: !need.stays, PrepareStop: s.PrepareStop,
 		TCP: serving, API: s.API, Hosts: s.APIHosts, Token: token,
 		Metrics: gatherer, MetricsAddr: metricsAddr, Pprof: s.Pprof,
@@ -132,6 +135,14 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 
 func (p *OwnPeer) isPinnedWith(q peer.ID, id content.ID) bool {
 	return p.Coord != nil && p.Coord.IsPinnedWith(q, id)
+}
+
+// listOtherMembers returns nothing for a peer that does not run its groups, because it would have to ask other peers.
+func (p *OwnPeer) listOtherMembers(ctx context.Context) []peer.ID {
+	if !p.runsGroups {
+		return nil
+	}
+	return groups.OtherMembers(ctx, p.Node.ID(), p.Coord)
 }
 
 // isInGroupWith reports whether q is in a group that this peer is a member of.
@@ -152,6 +163,10 @@ func (p *OwnPeer) run(ctx context.Context, fn func(context.Context) error, finis
 	lasting, end := context.WithCancel(context.WithoutCancel(ctx))
 	g.Go(func() error { return p.Node.Run(lasting) })
 	g.Go(func() error { return p.Library.Run(lasting) })
+	g.Go(func() error {
+		p.Aliases.Run(answering)
+		return nil
+	})
 	if p.runsGroups {
 		g.Go(func() error { return p.Coord.Run(answering) })
 	}

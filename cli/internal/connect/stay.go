@@ -119,7 +119,7 @@ func explainEndOfStay(ctx context.Context, con *console.Console, use *Session, c
 		}
 		return ctx.Err()
 	case stay.end != nil && stay.end.Quit:
-		con.PrintNote("p2pshare was quit in the web interface")
+		con.PrintNote("p2pshare was quit, in the web interface or by p2pshare stop")
 		return nil
 	case stay.end != nil && stay.end.Replaced:
 		return errPeerReplaced

@@ -9,6 +9,8 @@
 // errors. With -q there is no progress, and results that only confirm an action are not printed. Requested data, such as a
 // listing or an ID, is always printed: commands write it to Console.Out, or use [PrintLines]. The caller escapes text from
 // other peers with share.Escape.
+//
+// A terminal gets emphasis (style.go) and fewer details (brief.go). The output for a pipe must stay as scripts know it.
 package console
 
 import (
@@ -16,6 +18,9 @@ import (
 	"io"
 	"log/slog"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/fault"
 )
 
@@ -41,13 +46,22 @@ type Console struct {
 	NoteRows int        // rows of a terminal that the notes take
 	ExitCode fault.Code // set by the first reported error
 
+	// These fields are for Devices. Package config sets the first one, and package connect the others.
+	Home       string        // the data directory
+	Self       peer.ID       // the peer that the command uses
+	OwnAliases *aliases.Book // nil unless that peer runs in this process
+
+	outStyle, errStyle Style
+	isOutTerminal      bool
+
 	log  *slog.Logger    // set by OpenLog or Logger
 	seen map[string]bool // see IsFirstTime
 }
 
 // New returns a console that uses these streams. The caller flushes Out at the end.
 func New(streams IO) *Console {
-	return &Console{IO: streams, Out: bufio.NewWriter(streams.Out), seen: map[string]bool{}}
+	return &Console{IO: streams, Out: bufio.NewWriter(streams.Out), seen: map[string]bool{}, isOutTerminal: IsTerminal(streams.Out),
+		outStyle: chooseStyle(streams.Out, streams.Env), errStyle: chooseStyle(streams.Err, streams.Env)}
 }
 
 // IsFirstTime reports whether this is the first call with this subject. A command uses it to print a note only once.

@@ -23,26 +23,30 @@ func (c *Console) ReportError(err error) {
 	if c.JSON {
 		c.EmitJSON(e.OfKind("")) // omit the kind of the error, which only the web interface needs
 	}
-	fmt.Fprintf(c.IO.Err, "p2pshare: %s\n", e.Message)
+	fmt.Fprintln(c.IO.Err, c.errStyle.Red("p2pshare: "+e.Message))
 	if len(e.Candidates) > 0 {
 		fmt.Fprint(c.IO.Err, human.CandidateTable(e.Candidates))
 	}
 	for hint := range strings.Lines(e.Hint) {
-		fmt.Fprintf(c.IO.Err, "hint: %s\n", strings.TrimSuffix(hint, "\n"))
+		c.printHint(strings.TrimSuffix(hint, "\n"))
 	}
+}
+
+func (c *Console) printHint(hint string) {
+	fmt.Fprintln(c.IO.Err, c.errStyle.Dim("hint:"), c.errStyle.styleHint(hint))
 }
 
 // ReportPartial reports that some files failed, also with -q. It sets the exit code Partial, unless an earlier error has set
 // another code or partialOK is true. It writes only to stderr, because a JSON result already contains the problems.
 func (c *Console) ReportPartial(what string, p api.Problems, hint string, partialOK bool) {
-	fmt.Fprintf(c.IO.Err, "p2pshare: %s: %s\n", what, human.Problems(p, human.ProblemsShown))
+	fmt.Fprintln(c.IO.Err, c.errStyle.Red("p2pshare: "+what+": "+human.Problems(p, human.ProblemsShown)))
 	if partialOK {
 		return
 	}
 	if c.ExitCode == fault.Done {
 		c.ExitCode = fault.Partial
 	}
-	fmt.Fprintf(c.IO.Err, "hint: %s; --partial-ok makes the exit code 0\n", hint)
+	c.printHint(hint + "; --partial-ok makes the exit code 0")
 }
 
 // WithHint replaces the hint of err if err has one of the given exit codes. Otherwise it returns err unchanged.

@@ -19,8 +19,25 @@ func (c *Console) PrintInfo(format string, args ...any) {
 	if c.Quiet || c.JSON {
 		return
 	}
-	fmt.Fprintf(c.Out, format+"\n", args...)
+	c.Printf(format+"\n", args...)
 	c.FlushUnlessMore()
+}
+
+// PrintRows is PrintInfo for finished lines that begin with labels; see Style.Rows.
+func (c *Console) PrintRows(lines ...string) {
+	for _, line := range lines {
+		c.PrintInfo("%s", c.outStyle.Rows(line))
+	}
+}
+
+// Printf prints requested data, also with -q. Like the other methods with a format, it applies Style.Sprintf.
+func (c *Console) Printf(format string, args ...any) {
+	c.Out.WriteString(c.outStyle.Sprintf(format, args...))
+}
+
+// PrintOnStderr prints a line on stderr, also with -q.
+func (c *Console) PrintOnStderr(format string, args ...any) {
+	fmt.Fprintln(c.IO.Err, c.errStyle.Sprintf(format, args...))
 }
 
 // PrintResult prints the result of a command: v with --json, otherwise a line that confirms an action.
@@ -51,7 +68,7 @@ func PrintLines[T any](c *Console, lines iter.Seq2[T, error], noteIfEmpty string
 		}
 	}
 	if !printed && noteIfEmpty != "" && !c.JSON {
-		c.PrintNote("%s", noteIfEmpty)
+		c.PrintNote("%s", c.errStyle.Commands(noteIfEmpty))
 	}
 	return nil
 }
@@ -65,8 +82,7 @@ func (c *Console) FlushUnlessMore() {
 
 // PrintNote prints a message that is not an error: on stderr or, with --json, as an event.
 func (c *Console) PrintNote(format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	c.PrintEventAsNote(&api.Note{Message: text}, text)
+	c.PrintEventAsNote(&api.Note{Message: fmt.Sprintf(format, args...)}, c.errStyle.Sprintf(format, args...))
 }
 
 // PrintEventAsNote prints text as a note or, with --json, the event that it describes.
@@ -76,17 +92,10 @@ func (c *Console) PrintEventAsNote(e api.Event, text string) {
 	case c.JSON:
 		c.EmitJSON(e)
 	default:
-		text = noteLine(text)
+		text = c.errStyle.noteLine(text)
 		c.NoteRows += human.CountRows([]string{text})
 		fmt.Fprintln(c.IO.Err, text)
 	}
-}
-
-func noteLine(text string) string {
-	if strings.HasPrefix(text, "warning: ") {
-		return text
-	}
-	return "note: " + text
 }
 
 // PrintRemedies prints the remedy for each obstacle, once for a command. It reports whether it has printed any. JSON
@@ -104,15 +113,21 @@ func (c *Console) PrintRemedies(obstacles []api.Obstacle) (printed bool) {
 // PrintSaved prints the line of a finished download. It writes to stderr if stdout receives the file.
 func (c *Console) PrintSaved(d *api.Done, stream bool) {
 	switch {
+	case !stream && c.IsBrief() && !d.Already && d.ProblemCount == 0:
+		c.PrintRows(c.briefDownloadLine(d, share.Escape(RelativePath(d.Path))))
 	case !stream:
-		c.PrintResult(d, "%s", downloadLine(d, share.Escape(RelativePath(d.Path))))
+		c.PrintResult(d, "%s", c.outStyle.Rows(downloadLine(d, share.Escape(RelativePath(d.Path)))))
 	case !c.Quiet && !c.JSON:
-		fmt.Fprintln(c.IO.Err, downloadLine(d, share.Escape(string(d.Name))))
+		fmt.Fprintln(c.IO.Err, c.errStyle.Rows(downloadLine(d, share.Escape(string(d.Name)))))
 	}
 }
 
 // The line of a download shows its traffic if compression or existing data has saved 1/savingWorthShowing of its size.
 const savingWorthShowing = 20
+
+func hasSavedTraffic(d *api.Done) bool {
+	return d.BytesReceived > 0 && d.BytesReceived < d.Size-d.Size/savingWorthShowing && d.BytesFetched > 0
+}
 
 func downloadLine(d *api.Done, where string) string {
 	if d.Already {
@@ -127,7 +142,7 @@ func downloadLine(d *api.Done, where string) string {
 	if len(d.Sources) > 0 {
 		from = " from " + human.Sources(d.Sources)
 	}
-	if d.BytesReceived > 0 && d.BytesReceived < d.Size-d.Size/savingWorthShowing && d.BytesFetched > 0 {
+	if hasSavedTraffic(d) {
 		return line + from + ", " + human.Size(d.BytesReceived) + " over the network" + speedInBrackets(d.BytesReceived, d.Seconds)
 	}
 	return line + speedInBrackets(d.BytesFetched, d.Seconds) + from

@@ -54,9 +54,9 @@ func (p *Progress) PrintEvent(e api.Event) {
 	case *api.Source:
 		p.PrintLine(human.TriedSource(e))
 	case *api.Note:
-		p.PrintLine(noteLine(e.Message))
+		p.PrintLine(p.con.errStyle.noteLine(p.con.shortenNote(e.Message)))
 	case *api.Warning:
-		p.PrintLine("warning: " + e.Message)
+		p.PrintLine(p.con.errStyle.noteLine("warning: " + e.Message))
 	}
 }
 

@@ -104,6 +104,7 @@ var foreignNames = map[string][]string{
 		"transfers resume: resume continue",
 		"transfers cancel: cancel abort",
 		"daemon: start run up server listen node background",
+		"stop: quit exit shutdown kill down halt end",
 		"id: whoami identity addr address addrs me key keys ip",
 		"ui: web gui browser open webui page gateway mount dav webdav",
 		"config: settings set options configure preferences prefs env",
@@ -119,7 +120,7 @@ var foreignNames = map[string][]string{
 		"group join: join",
 		"group leave: leave",
 		"service install: install enable autostart",
-		"service uninstall: uninstall disable",
+		"service uninstall: disable",
 		"version: --version about",
 		"help: usage manual docs commands",
 	},
@@ -140,19 +141,16 @@ var foreignNames = map[string][]string{
 
 // wordHints has the hints for unknown commands where the name of the right command is not enough.
 var wordHints = map[string]string{
-	"stop": "did you mean p2pshare rm? It stops sharing; a daemon ends with Ctrl-C where it runs, or by p2pshare service uninstall",
-	"quit": "a daemon ends with Ctrl-C where it runs, or by p2pshare service uninstall; p2pshare status names its process",
 	"update": "did you mean p2pshare add? Adding a path again shares it as it is now; p2pshare itself is updated by putting a new program " +
 		"in the place of the old one",
 	"login":   "there are no accounts: did you mean p2pshare id?",
 	"log":     "did you mean p2pshare transfers? A daemon logs with --log-file FILE",
-	"restart": "stop the daemon with Ctrl-C, and start it with p2pshare daemon; its downloads resume",
+	"restart": "run p2pshare stop, and then p2pshare daemon; its downloads resume",
 	"serve":   "did you mean p2pshare add? p2pshare serve-link is for people who have no p2pshare",
 	"edit":    "did you mean p2pshare config? It names the file of settings",
 	"rename":  "did you mean p2pshare add --name NAME PATH?",
 }
 
 // synonyms maps synonyms to the words of wordHints.
-var synonyms = map[string]string{"exit": "quit", "shutdown": "quit", "kill": "quit", "down": "quit", "halt": "quit", "end": "stop",
-	"upgrade": "update", "refresh": "update", "self-update": "update", "rescan": "update", "signup": "login", "register": "login", "logout": "login",
+var synonyms = map[string]string{"upgrade": "update", "refresh": "update", "self-update": "update", "rescan": "update", "signup": "login", "register": "login", "logout": "login",
 	"logs": "log", "reload": "restart", "mv": "rename", "name": "rename"}

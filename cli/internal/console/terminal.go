@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"golang.org/x/term"
@@ -78,6 +79,12 @@ func (c *Console) Ask(ctx context.Context, in *bufio.Reader, question string) (s
 		fmt.Fprintln(c.IO.Err) // add the missing line break after the question
 	}
 	return strings.TrimSpace(string(r.line)), r.err
+}
+
+// Confirm asks a question to which Enter means yes.
+func (c *Console) Confirm(ctx context.Context, question string) bool {
+	answer, err := c.Ask(ctx, bufio.NewReaderSize(c.IO.In, AnswerMax), question+" "+c.errStyle.Bold("[Y/n]")+" ")
+	return err == nil && slices.Contains([]string{"", "y", "yes"}, strings.ToLower(answer))
 }
 
 // ReadKeys returns the bytes that the user types. Its goroutine ends with the process, because a read from a terminal

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control/groups"
@@ -28,9 +27,10 @@ func GroupCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "group",
 		Short: "Create or join a group of peers that keeps copies of files",
-		Long: `The members of a group agree, by Raft, on which content a name means and on what is
-pinned. The members that vote must keep running: p2pshare daemon.`,
-		Example: "  p2pshare group create office\n  p2pshare group invite --role voter\n  p2pshare group join TOKEN",
+		Long: `The members of a group keep copies of the files that you pin, so that these stay
+available while you are offline. Each member runs a daemon; the commands offer to
+start it.`,
+		Example: "  p2pshare group create office\n  p2pshare group invite\n  p2pshare group join TOKEN\n  p2pshare pin report.pdf",
 		Args:    console.RejectUnknownSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -84,7 +84,7 @@ away from the members' disks.`,
 		Args: console.ExpectArgs("a NAME", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Group, req.Grace = args[0], grace.Seconds()
-			return runGroupOp(con, cmd, "create", req)
+			return enterGroup(con, cmd, "create", req)
 		},
 	}
 	addMemberFlags(cmd, &req)
@@ -107,7 +107,7 @@ does not wait for that.`,
 				return console.UsageError(cmd, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group invite prints one").OfKind("no_invitation")
 			}
 			req.Token = args[0]
-			return runGroupOp(con, cmd, "join", req)
+			return enterGroup(con, cmd, "join", req)
 		},
 	}
 	cmd.Flags().StringVar(&req.Group, "as", "", "local `NAME` of the group, instead of its own")
@@ -151,7 +151,7 @@ func memberOpCommand(con *console.Console, op, args, short string) *cobra.Comman
 				req.Everyone, req.Role = args[0] == everyone, args[1]
 			}
 			if !req.Everyone {
-				if req.Peer, err = parseMemberArgument(cmd, args[0]); err != nil {
+				if req.Peer, err = findMember(con, cmd, req.Group, args[0]); err != nil {
 					return err
 				}
 			}
@@ -159,7 +159,7 @@ func memberOpCommand(con *console.Console, op, args, short string) *cobra.Comman
 		},
 	}
 	if count > 1 {
-		cmd.Long = "PEER is a peer ID, or everyone for the role reader."
+		cmd.Long = "PEER is a peer ID, a petname, the name of a member, or everyone for the role reader."
 	}
 	addGroupFlag(cmd, &req.Group)
 	if op != "grant" {
@@ -171,18 +171,30 @@ func memberOpCommand(con *console.Console, op, args, short string) *cobra.Comman
 // The word everyone means all peers, as the PEER argument of the commands grant and revoke.
 const everyone = "everyone"
 
-func parseMemberArgument(cmd *cobra.Command, text string) (peer.ID, error) {
-	p, err := share.ParsePeerID(text)
-	if err != nil {
-		return "", console.UsageError(cmd, "%q is not a peer ID", text).WithHint("p2pshare group members lists them")
+// runAsMember calls fn with the running peer. If there is none, it first offers to start a daemon.
+func runAsMember(con *console.Console, cmd *cobra.Command, fn func(context.Context, *connect.Session) error) error {
+	if err := connect.OfferDaemon(con, cmd, "A group needs a running daemon."); err != nil {
+		return err
 	}
-	return p, nil
+	return connect.RunCommand(con, cmd, connect.NeedNetwork, fn)
+}
+
+// enterGroup is runGroupOp for create and join. It tells a person the next steps.
+func enterGroup(con *console.Console, cmd *cobra.Command, op string, req groups.GroupRequest) error {
+	err := runGroupOp(con, cmd, op, req)
+	if err == nil && con.IsBrief() {
+		if op == "create" {
+			con.PrintInfo("next       p2pshare group invite, once for each other device")
+		}
+		con.PrintInfo("next       p2pshare pin FILE lets the group keep copies of a file")
+	}
+	return err
 }
 
 // runGroupOp sends a request about a group to the peer, and prints the result. op is the name of the subcommand, such as
 // "join".
 func runGroupOp(con *console.Console, cmd *cobra.Command, op string, req groups.GroupRequest) error {
-	return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+	return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
 		done, err := use.ChangeGroup(ctx, op, req)
 		if err != nil {
 			return markUnknownIfDaemonStopped(err, "p2pshare group status")
@@ -206,22 +218,25 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 		con.EmitJSON(d)
 		return
 	}
-	name := share.Escape(d.Group)
+	name, id, did := share.Escape(d.Group), con.Detail("  %s", d.ID), con.OutStyle().Dim(fmt.Sprintf("%-9s", d.Did))
 	switch {
 	case d.Backup != nil:
-		con.PrintInfo("%s", backupLine(d.Did, d.Backup))
+		con.PrintRows(backupLine(d.Did, d.Backup))
 	case d.Left != nil:
-		con.PrintInfo("%-9s  %s  %s", d.Did, name, d.ID)
+		con.PrintInfo("%s  %s%s", did, name, id)
 		if d.Left.Contents > 0 {
 			con.PrintNote("%s still needed a copy here", human.Plural(d.Left.Contents, "content"))
 		}
 	case d.Epoch > 0:
-		con.PrintInfo("%-9s  %s  %s, epoch %d", d.Did, name, d.ID, d.Epoch)
+		con.PrintInfo("%s  %s%s", did, name, con.Detail("  %s, epoch %d", d.ID, d.Epoch))
+	case d.Token != "" && con.IsBrief() && !con.Quiet:
+		con.PrintInfo("Paste this line on the other device. It works once, until %s:", d.Expires.Local().Format("2006-01-02 15:04"))
+		con.PrintInfo("p2pshare group join %s", d.Token)
 	case d.Token != "":
 		con.PrintInfo("invitation to %s as %s, which works once, until %s:", name, d.Role, d.Expires.Local().Format("2006-01-02 15:04"))
 		fmt.Fprintln(con.Out, d.Token)
 	case d.RecoveryKey != "":
-		con.PrintInfo("created    %s  %s", name, d.ID)
+		con.PrintInfo("created    %s%s", name, id)
 		if con.Quiet { // this is the only time that it is printed
 			fmt.Fprintln(con.Out, d.RecoveryKey)
 		}
@@ -231,13 +246,13 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 	case d.Link != "":
 		fmt.Fprintln(con.Out, d.Link)
 	case d.Everyone:
-		con.PrintInfo("%-9s  %s  everyone", d.Did, d.Role)
+		con.PrintInfo("%s  %s  everyone", did, d.Role)
 	case d.Role != "":
-		con.PrintInfo("%-9s  %s  %s", d.Did, d.Role, d.Peer)
+		con.PrintInfo("%s  %s  %s", did, d.Role, readMemberNames(con).nameIDs(fmt.Sprint(d.Peer)))
 	case d.Peer != "":
-		con.PrintInfo("%-9s  %s", d.Did, d.Peer)
+		con.PrintInfo("%s  %s", did, readMemberNames(con).nameIDs(fmt.Sprint(d.Peer)))
 	default:
-		con.PrintInfo("%-9s  %s  %s", d.Did, name, d.ID)
+		con.PrintInfo("%s  %s%s", did, name, id)
 	}
 	if d.Warning != "" {
 		con.PrintNote("warning: %s", d.Warning)
@@ -294,7 +309,7 @@ p2pshare group set --no-store=false to stay.`,
 			if !req.Drain {
 				return runGroupOp(con, cmd, "leave", req)
 			}
-			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
 				done, err := use.DrainGroup(ctx, req, func(d *groups.Drained) { printDraining(con, d) })
 				if err != nil {
 					return err

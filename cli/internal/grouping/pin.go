@@ -71,7 +71,7 @@ this peer, peers named with --reader and the owner of the recovery phrase can op
 			if req, err = makePinRequest(req, args[0]); err != nil {
 				return err
 			}
-			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
 				done, err := use.Pin(ctx, req, func(e api.Event) { printPinEvent(con, e) })
 				if err != nil {
 					return explainPinError(err)
@@ -131,16 +131,16 @@ func printPinEvent(con *console.Console, e api.Event) {
 	case *groups.Sealed:
 		printSealed(con, e)
 	case *groups.Copied:
-		con.PrintEventAsNote(e, copyProgressText(e))
+		con.PrintEventAsNote(e, copyProgressText(e, readMemberNames(con)))
 	}
 }
 
-func copyProgressText(c *groups.Copied) string {
+func copyProgressText(c *groups.Copied, names memberNames) string {
 	text := pinStateText(c.PinState)
 	if c.DiskFull != "" {
-		text += ": the disk of " + share.Escape(string(c.DiskFull)) + " is too full for it"
+		text += ": the disk of " + names.nameMember(c.DiskFull) + " is too full for it"
 	} else if c.DiskBroken != "" {
-		text += ": the disk of " + share.Escape(string(c.DiskBroken)) + " fails, is read-only or is not mounted"
+		text += ": the disk of " + names.nameMember(c.DiskBroken) + " fails, is read-only or is not mounted"
 	}
 	return text
 }
@@ -150,11 +150,14 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		con.EmitJSON(d)
 		return
 	}
-	again := "--replace"
+	again, names := "--replace", readMemberNames(con)
 	if d.Sealed != nil { // printSealed has printed the rest
 		again, d.Kind = "--sealed --replace", d.Sealed.Kind
 	} else {
-		con.PrintInfo("pinned  %s  %s  in %s at log index %d", share.Escape(cmp.Or(d.Name, "(no name)")), d.ID, share.Escape(d.Group), d.Index)
+		con.PrintInfo("pinned  %s  %s  in %s%s", share.Escape(cmp.Or(d.Name, "(no name)")), con.FormatID(d.ID), share.Escape(d.Group), con.Detail(" at log index %d", d.Index))
+		if con.IsBrief() && d.Name != "" {
+			con.PrintInfo("get it  %s", "p2pshare get "+fault.QuoteForShell("@"+d.Group+"/"+d.Name))
+		}
 	}
 	switch {
 	case d.Again:
@@ -187,7 +190,7 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		con.PrintInfo("copies  %d of %d, but not all members could prove theirs: keep your file; p2pshare pin --wait waits for them", d.Verified, d.Wanted)
 	case (d.Sealed != nil || waited) && !d.MayGo && d.Remedy != "":
 		con.PrintInfo("copies  %d of %d are verified", d.Verified, d.Wanted)
-		con.PrintNote("fewer copies than wanted: %s", share.Escape(d.Remedy))
+		con.PrintNote("fewer copies than wanted: %s", names.nameIDs(d.Remedy))
 	case (waited || d.MayGo) && d.Kind == share.KindDir:
 		con.PrintInfo("copies  %d of %d are verified: you can delete your directory, except for files that were left out, such as hidden ones", d.Verified, d.Wanted)
 	case waited || d.MayGo:
@@ -196,10 +199,10 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		con.PrintNote("no member can keep a copy: %s", share.Escape(cmp.Or(d.Remedy, "p2pshare pins shows why")))
 	default:
 		for _, h := range d.Holders {
-			con.PrintInfo("holder  %s", share.Escape(string(h)))
+			con.PrintInfo("holder  %s%s", names.nameMember(h), names.petnameSuffix(h))
 		}
 		if d.Remedy != "" {
-			con.PrintNote("fewer copies than wanted: %s", share.Escape(d.Remedy))
+			con.PrintNote("fewer copies than wanted: %s", names.nameIDs(d.Remedy))
 		}
 		con.PrintNote("keep your file until they have it: p2pshare pins shows the progress, and p2pshare pin --wait waits for it")
 	}
@@ -219,12 +222,12 @@ on these copies.`,
 		Args: console.ExpectArgs("a WHAT", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.What = args[0]
-			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
 				done, err := use.Unpin(ctx, req)
 				if err != nil {
 					return markUnknownIfDaemonStopped(err, "p2pshare pins")
 				}
-				con.PrintResult(done, "unpinned  %s  in %s at log index %d", share.Escape(done.What), share.Escape(done.Group), done.Index)
+				con.PrintResult(done, "unpinned  %s  in %s%s", share.Escape(done.What), share.Escape(done.Group), con.Detail(" at log index %d", done.Index))
 				if !con.JSON {
 					noteUnpinned(con, done, req.Now)
 				}
@@ -240,7 +243,7 @@ on these copies.`,
 
 func noteUnpinned(con *console.Console, d *groups.Unpinned, now bool) {
 	if d.Others != "" {
-		con.PrintNote("also pinned by %s, who may rely on the copies", share.Escape(d.Others))
+		con.PrintNote("also pinned by %s, who may rely on the copies", readMemberNames(con).nameIDs(d.Others))
 	}
 	switch {
 	case d.ID.IsZero(): // still pinned, or unknown
@@ -310,7 +313,7 @@ func (t *pinTally) reportResult(what string, done *groups.Pinned, err error) (fa
 		if t.con.JSON {
 			t.con.BufferJSON(done)
 		} else {
-			t.con.PrintInfo("pinned  %s  %s", share.Escape(done.Name), done.ID)
+			t.con.PrintInfo("pinned  %s  %s", share.Escape(done.Name), t.con.FormatID(done.ID))
 		}
 	} else {
 		e := fault.Of(explainPinError(err))

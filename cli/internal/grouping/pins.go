@@ -28,11 +28,13 @@ func PinsCommand(con *console.Console) *cobra.Command {
 		Short: "List what the group has pinned, and the state of the copies",
 		Long: `  ok 3/3        all copies are there and verified
   copying 62 %  copies are being made
-  degraded 2/3  copies are missing, and none is being made: a member is silent,
-                but may return within the grace time, or its disk fails
+  only 2/3      copies are missing, and none is being made: a member is silent,
+                but may return within the grace time, or its disk fails;
+                in a pipe and with -v, this is called degraded
   no room 2/3   copies are missing, and no other member has room
   lost          no member that is online has a copy
-  unknown 1/3   a new leader waits for reports from members that had copies
+  at least 1/3  a new leader waits for reports from members that had copies;
+                in a pipe and with -v, this is called unknown
 
 Without a quorum it prints a note and the last known state. --fresh refuses that,
 and --stale does not ask the other members.`,
@@ -43,15 +45,20 @@ and --stale does not ask the other members.`,
 				return err
 			}
 			note, cut := newStaleNotePrinter(con, query), false
-			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-				return console.PrintLines(con, use.Pins(ctx, query), "nothing is pinned", func(p groups.PinLine) string {
+			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
+				names := readMemberNames(con)
+				err := console.PrintLines(con, use.Pins(ctx, query), "nothing is pinned", func(p groups.PinLine) string {
 					note(p.Stale, p.Age)
 					if p.Cut && !cut {
 						cut = true
 						con.PrintNote("the list is not complete: a follower keeps only the beginning")
 					}
-					return pinLine(p)
+					return pinLine(p, names)
 				})
+				if err == nil && con.IsBrief() && !query.Has("stale") {
+					noteOfflineMembers(ctx, con, use, group)
+				}
+				return err
 			})
 		},
 	}
@@ -61,7 +68,7 @@ and --stale does not ask the other members.`,
 	return cmd
 }
 
-func pinLine(p groups.PinLine) string {
+func pinLine(p groups.PinLine, names memberNames) string {
 	var b strings.Builder
 	name := human.Name(cmp.Or(p.Name, "(no name)"), p.Kind)
 	if p.Sealed != nil {
@@ -71,26 +78,35 @@ func pinLine(p groups.PinLine) string {
 		}
 		name += ")"
 	}
-	fmt.Fprintf(&b, "%9s  %s  %-14s  %s", human.Size(p.Size), p.ID.Short(), pinStateText(p.PinState), name)
+	state := pinStateText(p.PinState)
+	if copies, ok := strings.CutPrefix(state, "degraded "); ok && names.Brief {
+		state = "only " + copies
+	} else if copies, ok := strings.CutPrefix(state, "unknown "); ok && names.Brief {
+		state = "at least " + copies
+	}
+	if state = fmt.Sprintf("%-14s", state); strings.HasPrefix(state, "lost") {
+		state = names.style.Red(state)
+	}
+	fmt.Fprintf(&b, "%9s  %s  %s  %s", human.Size(p.Size), names.style.Dim(p.ID.Short()), state, name)
 	if at := oldestVerificationTime(p); !at.IsZero() {
 		fmt.Fprintf(&b, "  (verified %s ago)", human.Span(max(0, time.Since(at).Seconds())))
 	}
 	if p.Remedy != "" {
-		fmt.Fprintf(&b, "\n    hint: %s", share.Escape(p.Remedy))
+		fmt.Fprintf(&b, "\n    hint: %s", names.nameIDs(p.Remedy))
 	}
 	for _, h := range p.Holders {
-		fmt.Fprintf(&b, "\n    holder   %s  %s", share.Escape(string(h.Peer)), share.Escape(holderText(h, p.Size)))
+		fmt.Fprintf(&b, "\n    holder   %s  %s", names.nameMember(h.Peer), share.Escape(holderText(h, p.Size)))
 	}
 	for _, list := range []struct {
 		state   string
 		members []coord.Peer
 	}{{"reserve", p.Reserve}, {"unproven", p.Doubted}, {"unknown", p.Unknown}, {"absent", p.Absent}} {
 		for _, member := range list.members {
-			fmt.Fprintf(&b, "\n    %-8s %s", list.state, share.Escape(string(member)))
+			fmt.Fprintf(&b, "\n    %-8s %s", list.state, names.nameMember(member))
 		}
 	}
 	if p.Why != "" {
-		fmt.Fprintf(&b, "\n    why      %s", share.Escape(p.Why))
+		fmt.Fprintf(&b, "\n    why      %s", names.nameIDs(p.Why))
 	}
 	return b.String()
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
-	"github.com/p2pshare/p2pshare/share"
 )
 
 func planCommand(con *console.Console) *cobra.Command {
@@ -44,7 +43,7 @@ func planOpCommand(con *console.Console, use, short string) *cobra.Command {
 			for i, word := range form {
 				if word == "ROLE" {
 					req.Role = args[i]
-				} else if req.Peer, err = parseMemberArgument(cmd, args[i]); err != nil {
+				} else if req.Peer, err = findMember(con, cmd, req.Group, args[i]); err != nil {
 					return err
 				}
 			}
@@ -70,21 +69,21 @@ func printPlan(con *console.Console, p *groups.PlanDone) {
 		con.EmitJSON(p)
 		return
 	}
-	fmt.Fprintf(con.Out, "now        %s\n", quorumText(p.Before))
-	fmt.Fprintf(con.Out, "then       %s\n", quorumText(p.After))
+	con.Printf("now        %s\n", quorumText(p.Before))
+	con.Printf("then       %s\n", quorumText(p.After))
 	if p.NewLeader {
-		fmt.Fprintf(con.Out, "leader     leaves; another is elected\n")
+		con.Printf("leader     leaves; another is elected\n")
 	}
 	moves := fmt.Sprintf("other holders for %d of %s", p.Moves, human.Plural(p.Pins, "pin"))
 	if !p.Counted {
 		moves += ", of those that were looked at"
 	}
-	fmt.Fprintf(con.Out, "copies     %s\n", moves)
+	con.Printf("copies     %s\n", moves)
 	for _, w := range p.Warnings {
-		fmt.Fprintf(con.Out, "warning    %s\n", share.Escape(w))
+		con.Printf("warning    %s\n", readMemberNames(con).nameIDs(w))
 	}
 	if p.Unsafe != "" {
-		fmt.Fprintf(con.Out, "unsafe     %s; this needs --force\n", share.Escape(p.Unsafe))
+		con.Printf("unsafe     %s; this needs --force\n", readMemberNames(con).nameIDs(p.Unsafe))
 	}
 }
 

@@ -169,7 +169,7 @@ func printSealed(con *console.Console, d *groups.Sealed) {
 		con.EmitJSON(d)
 		return
 	}
-	con.PrintInfo("sealed  %s  %s  in %s at log index %d", human.Name(d.Sealed.Name, d.Sealed.Kind), d.Sealed.ID, share.Escape(d.Group), d.Index)
+	con.PrintInfo("sealed  %s  %s  in %s%s", human.Name(d.Sealed.Name, d.Sealed.Kind), con.FormatID(d.Sealed.ID), share.Escape(d.Group), con.Detail(" at log index %d", d.Index))
 	for _, p := range d.Sealed.Readers {
 		con.PrintInfo("reader  %s", p)
 	}

@@ -22,11 +22,12 @@ func statusCommand(con *console.Console) *cobra.Command {
 	var group string
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show each group: its leader, its members, and how many may fail",
+		Short: "Show each group: who is online, and whether it works",
 		Args:  console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-				return console.PrintLines(con, use.Groups(ctx, group), "this peer is in no group; create one with p2pshare group create NAME, or join one with p2pshare group join TOKEN", groupText)
+			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
+				return console.PrintLines(con, use.Groups(ctx, group), "this peer is in no group; create one with p2pshare group create NAME, or join one with p2pshare group join TOKEN",
+					func(g groups.GroupStatus) string { return groupText(g, readMemberNames(con)) })
 			})
 		},
 	}
@@ -34,11 +35,11 @@ func statusCommand(con *console.Console) *cobra.Command {
 	return cmd
 }
 
-func groupText(g groups.GroupStatus) string {
+func groupText(g groups.GroupStatus, names memberNames) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s  %s", share.Escape(g.Group), g.ID[:min(8, len(g.ID))])
+	fmt.Fprintf(&b, "%s  %s", share.Escape(g.Group), names.style.Dim(g.ID[:min(8, len(g.ID))]))
 	if g.Problem != "" {
-		fmt.Fprintf(&b, "  %s", g.Problem)
+		fmt.Fprintf(&b, "  %s", names.style.Red(g.Problem))
 		if g.Hint != "" {
 			fmt.Fprintf(&b, "\n  %s", g.Hint)
 		}
@@ -47,6 +48,19 @@ func groupText(g groups.GroupStatus) string {
 		}
 		b.WriteString("\n")
 	}
+	if names.Brief {
+		b.WriteString(briefStateText(g, names))
+	} else {
+		b.WriteString(fullStateText(g, names))
+	}
+	for _, w := range g.Warnings {
+		fmt.Fprintf(&b, "\n  %s %s", names.style.Red("warning:"), names.nameIDs(w))
+	}
+	return b.String()
+}
+
+func fullStateText(g groups.GroupStatus, names memberNames) string {
+	var b strings.Builder
 	leader := "no leader"
 	if g.Leader != "" {
 		leader = "leader " + share.Escape(string(g.Leader))
@@ -68,30 +82,33 @@ func groupText(g groups.GroupStatus) string {
 		case m.Lag > 0:
 			state = fmt.Sprintf("up, %d behind", m.Lag)
 		}
-		if m.Stopped {
-			state += ", stopped"
-		}
-		if m.DiskFull {
-			state += ", disk full"
-		}
-		if m.DiskAway {
-			state += ", disk not mounted"
-		}
-		if m.DiskBroken {
-			state += ", disk failing or read-only"
-		}
+		state += troubleText(m)
 		if m.Self {
 			state += ", this peer"
 		}
-		fmt.Fprintf(&b, "\n  %s  %-7s  %s  (%s)", share.Escape(string(m.Peer)), m.Vote, m.Roles, state)
+		fmt.Fprintf(&b, "\n  %s  %-7s  %s  (%s)%s", share.Escape(string(m.Peer)), m.Vote, m.Roles, state, names.petnameSuffix(m.Peer))
 		if m.Waiting != "" {
 			fmt.Fprintf(&b, "\n    waiting for a vote: %s", share.Escape(m.Waiting))
 		}
 	}
-	for _, w := range g.Warnings {
-		fmt.Fprintf(&b, "\n  warning: %s", share.Escape(w))
-	}
 	return b.String()
+}
+
+// troubleText lists what is wrong with a member, each part after a comma.
+func troubleText(m groups.GroupMember) (state string) {
+	if m.Stopped {
+		state += ", stopped"
+	}
+	if m.DiskFull {
+		state += ", disk full"
+	}
+	if m.DiskAway {
+		state += ", disk not mounted"
+	}
+	if m.DiskBroken {
+		state += ", disk failing or read-only"
+	}
+	return state
 }
 
 func staleText(age float64) string {
@@ -134,8 +151,8 @@ func membersCommand(con *console.Console) *cobra.Command {
 	var group string
 	cmd := &cobra.Command{
 		Use:   "members",
-		Short: "List the members, with votes, roles, capacity and addresses",
-		Long: `It also shows who admitted each member, and at which log index. Without a quorum it
+		Short: "List the members, with votes, roles and capacity",
+		Long: `With -v it also shows their addresses, and who admitted them. Without a quorum it
 prints a note and the last known state.`,
 		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -144,10 +161,11 @@ prints a note and the last known state.`,
 				return err
 			}
 			note := newStaleNotePrinter(con, query)
-			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
+				names := readMemberNames(con)
 				return console.PrintLines(con, use.GroupMembers(ctx, query), "", func(m groups.MemberLine) string {
 					note(m.Stale, m.Age)
-					return memberText(m)
+					return memberText(m, names)
 				})
 			})
 		},
@@ -157,13 +175,17 @@ prints a note and the last known state.`,
 	return cmd
 }
 
-func memberText(m groups.MemberLine) string {
+func memberText(m groups.MemberLine, names memberNames) string {
 	var b strings.Builder
 	vote := m.Vote.String()
 	if m.MayVote && m.Vote == coord.Learner {
 		vote = "learner, waiting for a vote"
 	}
-	fmt.Fprintf(&b, "%s  %s  %s", share.Escape(string(m.Peer)), vote, m.Roles)
+	gap := "  "
+	if names.Brief { // names differ in length, so the rest gets a line of its own
+		gap = "\n    "
+	}
+	fmt.Fprintf(&b, "%s%s%s  %s", names.nameMember(m.Peer), gap, vote, m.Roles)
 	if m.Zone != "" {
 		fmt.Fprintf(&b, "  zone %s", share.Escape(m.Zone))
 	}
@@ -187,11 +209,14 @@ func memberText(m groups.MemberLine) string {
 	case m.DiskBroken:
 		b.WriteString("  disk failing or read-only")
 	}
+	if names.Brief {
+		return b.String()
+	}
 	fmt.Fprintf(&b, "  by %s at log index %d", share.Escape(string(m.By)), m.Index)
 	for _, addr := range m.Addrs {
 		fmt.Fprintf(&b, "  %s", share.Escape(addr))
 	}
-	return b.String()
+	return b.String() + names.petnameSuffix(m.Peer)
 }
 
 func logCommand(con *console.Console) *cobra.Command {
@@ -213,13 +238,14 @@ change, and the change. The group keeps the last 10,000 changes.`,
 				return err
 			}
 			note := newStaleNotePrinter(con, query)
-			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
+				names := readMemberNames(con)
 				return console.PrintLines(con, use.GroupLog(ctx, query), "", func(c groups.ChangeLine) string {
 					note(c.Stale, -1)
 					if c.Earlier {
 						con.PrintNote("there are earlier changes: --limit 0 shows all that the group keeps")
 					}
-					return changeText(c)
+					return changeText(c, names)
 				})
 			})
 		},
@@ -231,7 +257,11 @@ change, and the change. The group keeps the last 10,000 changes.`,
 	return cmd
 }
 
-func changeText(c groups.ChangeLine) string {
-	return fmt.Sprintf("%6d  %s  %s  %-8s  %s", c.Index, c.Time.Local().Format("2006-01-02 15:04:05"), share.Escape(string(c.By)),
-		share.Escape(c.What), share.Escape(cmp.Or(c.Subject, "-")))
+func changeText(c groups.ChangeLine, names memberNames) string {
+	if names.Brief {
+		return fmt.Sprintf("%6d  %s  %-8s  %s  by %s", c.Index, c.Time.Local().Format("2006-01-02 15:04"), share.Escape(c.What),
+			names.nameIDs(cmp.Or(c.Subject, "-")), names.nameMember(c.By))
+	}
+	return fmt.Sprintf("%6d  %s  %s  %-8s  %s", c.Index, c.Time.Local().Format("2006-01-02 15:04:05"), names.nameMember(c.By),
+		share.Escape(c.What), names.nameIDs(cmp.Or(c.Subject, "-")))
 }

@@ -29,10 +29,10 @@ func AddTo(con *console.Console, root *cobra.Command) {
 	})
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
 		if cmd.HasParent() {
-			writeHelp(cmd.OutOrStdout(), cmd, false)
+			writeHelp(cmd.OutOrStdout(), con, cmd, false)
 			return
 		}
-		fmt.Fprint(cmd.OutOrStdout(), firstScreen)
+		fmt.Fprint(cmd.OutOrStdout(), con.OutStyle().Commands(firstScreen))
 	})
 	for _, cmd := range root.Commands() {
 		if cmd.HasSubCommands() {
@@ -51,7 +51,7 @@ func helpCommand(con *console.Console) *cobra.Command {
 		Use:     "help [COMMAND [SUBCOMMAND] | [manual] PAGE]",
 		Short:   "Show help for a command, or a page of the manual",
 		Example: "  p2pshare help get\n  p2pshare help first-steps\n  p2pshare help manual daemon",
-		Long: `Without arguments it lists all commands. p2pshare help manual lists the pages of
+		Long: `Without arguments it lists the commands. p2pshare help manual lists the pages of
 the manual, and p2pshare help settings the settings of a peer. If a page has the
 name of a command, p2pshare help manual PAGE shows the page.`,
 		Args: console.ExpectArgs("[COMMAND [SUBCOMMAND]]", 0, 2),
@@ -80,11 +80,11 @@ name of a command, p2pshare help manual PAGE shows the page.`,
 			if len(rest) > 0 {
 				return console.RejectUnknownSubcommand(topic, rest)
 			}
-			writeHelp(con.Out, topic, all || topic.HasParent())
+			writeHelp(con.Out, con, topic, all || topic.HasParent())
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "also list the pages of the manual, and the exit codes")
+	cmd.Flags().BoolVar(&all, "all", false, "list all commands, the pages of the manual, and the exit codes")
 	return cmd
 }
 
@@ -105,26 +105,62 @@ to everybody who looks for them.
   p2pshare sync DIR     keep a folder the same on several devices
   p2pshare ui           do all this in the browser
 
-p2pshare help               all commands
+p2pshare help               more commands
 p2pshare help first-steps   the first page of the manual
 p2pshare help manual        all pages of the manual
 p2pshare COMMAND --help     how to use a command
 `
 
-// commandGroups lists the commands in the order of the help page, the most common ones first.
-var commandGroups = []struct{ title, commands string }{
-	{"Share and download", "add get follow sync ls rm find lan transfers"},
-	{"Send to one person, or to a browser", "send receive inbox serve-link ui web"},
-	{"Keep copies in a group", "group pin unpin pins verify gc"},
-	{"Choose whom you trust", "trust untrust forget block unblock"},
-	{"Run and watch a peer", "daemon status doctor repair limits peers id config service bootstrap"},
-	{"Get help", "help version completion man"},
+// commandGroup is a heading of the help with its commands. A terminal gets the rare ones only with --all.
+type commandGroup struct{ title, commands, rare string }
+
+// commandGroups lists the commands in the order of the help page: the four things that people do, and then the rest.
+var commandGroups = []commandGroup{
+	{"Send once", "send receive", "inbox serve-link web"},
+	{"Share until you stop", "add get ls rm find lan", "follow"},
+	{"Sync a folder", "sync", ""},
+	{"Keep copies on several devices", "group pin pins", "unpin verify gc"},
+	{"Choose whom you trust", "trust block", "untrust forget unblock"},
+	{"Run p2pshare", "ui daemon stop status transfers config doctor bootstrap uninstall", "service repair limits peers id"},
+	{"Get help", "", "help version completion man"},
+}
+
+// subcommandGroups orders the subcommands of the commands that have many.
+var subcommandGroups = map[string][]commandGroup{"group": {
+	{"Every day", "create invite join status leave", ""},
+	{"Members and settings", "members remove grant revoke set plan log", ""},
+	{"Read a group without joining it", "link follow unfollow", ""},
+	{"Repair", "backup verify restore recover", ""},
+}}
+
+// writeCommands lists the subcommands of parent. Scripts parse the list: a command is a line after "Commands:" that begins
+// with two spaces and a lower-case letter.
+func writeCommands(w io.Writer, con *console.Console, parent *cobra.Command, groups []commandGroup, withRare bool) {
+	fmt.Fprintf(w, "\nCommands:")
+	for _, group := range groups {
+		names := strings.Fields(group.commands)
+		if withRare {
+			names = append(names, strings.Fields(group.rare)...)
+		}
+		if len(names) == 0 {
+			continue
+		}
+		fmt.Fprintf(w, "\n")
+		if group.title != "" {
+			fmt.Fprintf(w, " %s\n", group.title)
+		}
+		for _, name := range names {
+			if cmd, _, err := parent.Find([]string{name}); err == nil && cmd != parent {
+				fmt.Fprintf(w, "  %s%*s %s\n", con.OutStyle().Bold(name), cmd.NamePadding()-len(name), "", cmd.Short)
+			}
+		}
+	}
 }
 
 // isListedCommand reports whether commandGroups has a command of this name.
 func isListedCommand(name string) bool {
 	for _, group := range commandGroups {
-		if slices.Contains(strings.Fields(group.commands), name) {
+		if slices.Contains(strings.Fields(group.commands+" "+group.rare), name) {
 			return true
 		}
 	}
@@ -133,15 +169,16 @@ func isListedCommand(name string) bool {
 
 // writeHelp writes the help of cmd. If all is true, it includes the details and the rarely used flags, and for the root
 // command also the pages of the manual and the exit codes.
-func writeHelp(w io.Writer, cmd *cobra.Command, all bool) {
+func writeHelp(w io.Writer, con *console.Console, cmd *cobra.Command, all bool) {
+	style := con.OutStyle()
 	if !cmd.HasParent() {
-		writeCommandList(w, cmd, all)
+		writeCommandList(w, con, cmd, all)
 		return
 	}
 	cmd.InitDefaultHelpFlag()
-	fmt.Fprintf(w, "%s\n\nUsage:\n  %s\n", cmd.Short, cmd.UseLine())
+	fmt.Fprintf(w, "%s\n\nUsage:\n  %s\n", cmd.Short, style.Bold(cmd.UseLine()))
 	if cmd.HasExample() {
-		fmt.Fprintf(w, "\nExamples:\n%s\n", cmd.Example)
+		fmt.Fprintf(w, "\nExamples:\n%s\n", style.Bold(cmd.Example))
 	}
 	if cmd.Long != "" {
 		fmt.Fprint(w, "\n"+reflowText(cmd.Long))
@@ -152,10 +189,16 @@ func writeHelp(w io.Writer, cmd *cobra.Command, all bool) {
 		fmt.Fprint(w, "\nDetails:\n\n"+reflowText(details))
 	}
 	if cmd.HasAvailableSubCommands() {
-		fmt.Fprint(w, "\nCommands:\n")
-		for _, sub := range console.VisibleSubcommands(cmd) {
-			fmt.Fprintf(w, "  %-*s %s\n", sub.NamePadding(), sub.Name(), sub.Short)
+		groups, ok := subcommandGroups[name]
+		if !ok {
+			groups = []commandGroup{{commands: strings.Join(console.SubcommandNames(cmd), " ")}}
 		}
+		if ok && !all && con.IsBrief() { // the rest would push the everyday commands off the screen
+			writeCommands(w, con, cmd, groups[:1], true)
+			fmt.Fprintf(w, "\nAll commands: %s\n", style.Bold("p2pshare help "+name))
+			return
+		}
+		writeCommands(w, con, cmd, groups, true)
 	}
 	global := cmd.Root().PersistentFlags()
 	var flags []*pflag.Flag
@@ -206,32 +249,24 @@ func reflowText(text string) string {
 	return strings.Join(paragraphs, "\n\n") + "\n"
 }
 
-// writeCommandList writes the list of all commands. Scripts parse it: a command is a line after "Commands:" that
-// begins with two spaces and a lower-case letter.
-func writeCommandList(w io.Writer, root *cobra.Command, all bool) {
-	fmt.Fprint(w, "Usage:\n  p2pshare COMMAND [ARGUMENT…] [flags]\n\nCommands:\n")
-	for i, group := range commandGroups {
-		if i > 0 {
-			fmt.Fprintln(w)
-		}
-		fmt.Fprintf(w, " %s\n", group.title)
-		for _, name := range strings.Fields(group.commands) {
-			if cmd, _, err := root.Find([]string{name}); err == nil && cmd != root {
-				fmt.Fprintf(w, "  %-*s %s\n", cmd.NamePadding(), name, cmd.Short)
-			}
-		}
-	}
+// writeCommandList writes the help of the program. A pipe always gets all commands, because scripts look for them there.
+func writeCommandList(w io.Writer, con *console.Console, root *cobra.Command, all bool) {
+	isShort := con.IsBrief() && !all
+	fmt.Fprint(w, "Usage:\n  p2pshare COMMAND [ARGUMENT…] [flags]\n")
+	writeCommands(w, con, root, commandGroups, !isShort)
 	root.InitDefaultHelpFlag()
 	root.InitDefaultVersionFlag()
-	writeFlags(w, "Global flags", append(listFlags(root.PersistentFlags()), root.Flags().Lookup("help"), root.Flags().Lookup("version")))
+	if !isShort {
+		writeFlags(w, "Global flags", append(listFlags(root.PersistentFlags()), root.Flags().Lookup("help"), root.Flags().Lookup("version")))
+	}
 	if !all {
-		fmt.Fprint(w, `
+		fmt.Fprint(w, con.OutStyle().Commands(`
 More help:
   p2pshare help COMMAND   how to use a command
   p2pshare help manual    the pages of the manual
   p2pshare help settings  the settings of a peer
-  p2pshare help --all     this list, the pages of the manual, and the exit codes
-`)
+  p2pshare help --all     all commands and global flags, and the exit codes
+`))
 		return
 	}
 	fmt.Fprintln(w)

@@ -19,13 +19,13 @@ const (
 // CandidateTable lists the candidates of an ambiguous name. Package share has sorted them by trust, then by
 // reachability, and then by the number of their publishers' networks.
 func CandidateTable(candidates []share.Candidate) string {
-	return alignRows(candidateRows(candidates)) + moreCandidatesText(candidates)
+	return alignRows(candidateRows(candidates, Devices{})) + moreCandidatesText(candidates)
 }
 
 // CandidateMenu returns CandidateTable with a number before each candidate, or a list with several lines per
 // candidate if the terminal is too narrow for the table.
-func CandidateMenu(candidates []share.Candidate, columns int) string {
-	rows := candidateRows(candidates)
+func CandidateMenu(candidates []share.Candidate, devices Devices, columns int) string {
+	rows := candidateRows(candidates, devices)
 	for i, row := range rows {
 		number := ""
 		if i > 0 {
@@ -54,7 +54,7 @@ func candidateList(rows [][]string) string {
 	return b.String()
 }
 
-func candidateRows(candidates []share.Candidate) [][]string {
+func candidateRows(candidates []share.Candidate, devices Devices) [][]string {
 	rows := [][]string{{"content", "size", "tier", "claimed by", "first seen", ""}}
 	for _, c := range candidates[:min(len(candidates), CandidatesShownMax)] {
 		reach := "reachable"
@@ -73,7 +73,7 @@ func candidateRows(candidates []share.Candidate) [][]string {
 			seen = c.FirstSeen.Local().Format(time.DateTime)
 		}
 		rows = append(rows, []string{Clip(share.Escape(string(c.Name)), candidateNameMax) + "#" + c.ID.Short(), SizeOrUnknown(c.Size),
-			tierText[min(max(c.Tier, 0), len(tierText)-1)], publishersText(c), seen, reach})
+			tierText[min(max(c.Tier, 0), len(tierText)-1)], publishersText(c, devices), seen, reach})
 	}
 	return rows
 }
@@ -90,14 +90,14 @@ func moreCandidatesText(candidates []share.Candidate) string {
 var tierText = []string{"chosen", "group", "petname", "stranger"}
 
 // publishersText describes the publishers of a candidate. Publishers from the same network count as one.
-func publishersText(c share.Candidate) string {
+func publishersText(c share.Candidate, devices Devices) string {
 	switch n := len(c.Publishers); {
 	case c.Group != "":
 		return "group " + share.Escape(c.Group)
 	case n == 0:
 		return "nobody known"
 	case n == 1:
-		return c.Publishers[0].String()
+		return devices.Name(c.Publishers[0])
 	case c.Networks > 0 && c.Networks < n:
 		return fmt.Sprintf("%s (%d identities)", Plural(c.Networks, "publisher"), n)
 	default:

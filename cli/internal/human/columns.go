@@ -13,13 +13,16 @@ const (
 	ScreenRows    = 24
 )
 
-// CountRows returns how many rows of a terminal the lines take. Lines with colors must fit into one row.
+// CountRows returns how many rows of a terminal the lines take. They may have styles and colors.
 func CountRows(lines []string) (rows int) {
 	for _, line := range lines {
-		rows++
-		if !strings.HasPrefix(line, "\x1b") {
-			rows += max(0, Width(line)-1) / ScreenColumns
+		columns := 0
+		for line != "" {
+			text, rest, _ := strings.Cut(line, "\x1b[")
+			columns += Width(text)
+			_, line, _ = strings.Cut(rest, "m")
 		}
+		rows += 1 + max(0, columns-1)/ScreenColumns
 	}
 	return rows
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -30,4 +31,16 @@ func QuoteWords(words []string, quote func(string) string) string {
 		quoted[i] = quote(word)
 	}
 	return strings.Join(quoted, " ")
+}
+
+// NameArgument returns the last words of a get command for a name.
+func NameArgument(name string) string {
+	text := fault.QuoteForShell(name)
+	if strings.HasPrefix(name, "-") {
+		text = "-- " + text
+	}
+	if w, err := api.ParseWhat(name, false); err != nil || w.String() != name || string(w.Name) != name {
+		text = "--literal " + text
+	}
+	return text
 }

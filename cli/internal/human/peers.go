@@ -10,32 +10,97 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-// Peer returns the name of a peer for display: its petname, or else its own alias.
-func Peer(trust share.Trust, p peer.ID, alias string) string {
-	if alias == "" || trust.Petname(p) != "" {
-		return trust.Who(p)
-	}
-	return fault.OneLine(alias)
+// Devices names peers for the user.
+type Devices struct {
+	share.Trust
+	Aliases map[peer.ID]string // the names that devices have given themselves; untrusted text
+	Self    peer.ID
+	Brief   bool // a person reads the names; otherwise they have the form that scripts know
 }
 
-// PeerWithID returns the name of a peer with the start of its ID, so that the user can check which peer it is.
-// Without a name it returns the full ID.
-func PeerWithID(trust share.Trust, p peer.ID, alias string) string {
-	if name := Peer(trust, p, alias); name != p.String() && name != share.ShortPeer(p) {
-		return name + " (" + share.ShortPeer(p) + ")"
+// HasName reports whether a peer has a petname or a known alias.
+func (d Devices) HasName(p peer.ID) bool { return d.Petname(p) != "" || d.Aliases[p] != "" }
+
+// Peer returns the petname of a peer, or else its alias, or else its short ID. The argument alias may be empty. In brief
+// output an alias has quotes, so that it can't pass for a petname.
+func (d Devices) Peer(p peer.ID, alias string) string {
+	if d.Brief {
+		alias = cmp.Or(alias, d.Aliases[p])
 	}
-	return p.String()
+	switch {
+	case alias == "" || d.Petname(p) != "":
+		return d.Who(p)
+	case !d.Brief:
+		return fault.OneLine(alias)
+	case d.ResemblesContact(alias):
+		return QuoteAlias(alias) + " (not your contact)"
+	}
+	return QuoteAlias(alias)
 }
 
-// PeerNamer returns a function that names a peer by its petname, or else by its whole ID.
-func PeerNamer(trust share.Trust) func(peer.ID) string {
-	return func(p peer.ID) string {
-		if name := trust.Petname(p); name != "" {
-			return share.Escape(string(name))
-		}
+// ResemblesContact reports whether an alias is a petname, or looks like one.
+func (d Devices) ResemblesContact(alias string) bool {
+	var petnames share.Lookalikes
+	for _, f := range d.Friends {
+		petnames.Add(string(f.Name))
+	}
+	alias = strings.TrimSpace(alias)
+	_, same := d.Friend(share.Petname(alias))
+	return same || petnames.Like(alias) != ""
+}
+
+// PeerWithID is like Peer, and adds the start of the ID, so that the user can check which peer it is. In brief output a contact
+// needs none. Without a name it returns the full ID, which is then all that the user can type.
+func (d Devices) PeerWithID(p peer.ID, alias string) string {
+	if alias == p.String() {
+		alias = ""
+	}
+	name, short := d.Peer(p, alias), share.ShortPeer(p)
+	switch {
+	case d.Brief && d.Petname(p) != "":
+		return name
+	case name == short:
 		return p.String()
 	}
+	return name + " (" + short + ")"
 }
+
+// Name returns the name of a peer in brief output, and otherwise its full ID.
+func (d Devices) Name(p peer.ID) string {
+	switch {
+	case !d.Brief:
+		return p.String()
+	case p == d.Self:
+		return "this device (" + share.ShortPeer(p) + ")"
+	}
+	return d.PeerWithID(p, "")
+}
+
+// PetnameOrName is like Name, but returns a petname also if the output is not brief.
+func (d Devices) PetnameOrName(p peer.ID) string {
+	if d.Petname(p) != "" {
+		return d.Who(p)
+	}
+	return d.Name(p)
+}
+
+// Find returns the candidate whose alias or short ID is text, or "". It returns an error if there are several.
+func (d Devices) Find(text string, candidates []peer.ID) (found peer.ID, _ error) {
+	for _, p := range candidates {
+		isAlias := d.Aliases[p] != "" && (strings.EqualFold(text, d.Aliases[p]) || strings.EqualFold(text, Alias(d.Aliases[p])))
+		if !isAlias && strings.TrimRight(text, ".…")+"…" != share.ShortPeer(p) {
+			continue
+		}
+		if found != "" {
+			return "", fault.Errorf(fault.Usage, "%q fits several devices", text).WithHint("type a full ID, such as %s or %s", found, p)
+		}
+		found = p
+	}
+	return found, nil
+}
+
+// QuoteAlias is Alias in quotes, which the alias can't close.
+func QuoteAlias(alias string) string { return `"` + strings.ReplaceAll(Alias(alias), `"`, `\"`) + `"` }
 
 // aliasMax limits the length of a displayed alias. It is shorter than a peer ID, so that an alias can't be
 // mistaken for the ID beside it.

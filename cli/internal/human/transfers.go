@@ -12,10 +12,10 @@ import (
 )
 
 // Transfer returns the line of a download or an upload in the list of transfers.
-func Transfer(t jobs.Transfer) string {
+func (d Devices) Transfer(t jobs.Transfer) string {
 	name := cmp.Or(t.Name, t.Content.Short())
 	if t.Direction == jobs.DirectionUp {
-		to := t.Peer.String()
+		to := d.Name(t.Peer)
 		if t.Via == node.ViaRelay {
 			to += " via relay"
 		}

@@ -25,7 +25,7 @@ func TestTransferLines(t *testing.T) {
 		"   2  down  failed       512 B            -  01000000  no provider can be reached": {
 			Direction: jobs.DirectionDown, ID: "2", Content: content.ID{1}, State: jobs.TransferFailed, Done: 512, Problem: "no provider can be reached"},
 	} {
-		if got := Transfer(transfer); got != want {
+		if got := (Devices{}).Transfer(transfer); got != want {
 			t.Errorf("Transfer = %q\nwant           %q", got, want)
 		}
 	}

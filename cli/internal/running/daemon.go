@@ -1,4 +1,4 @@
-// Package running has the commands that run a peer and look at it: daemon, bootstrap, ui, status, peers, doctor, repair, id
+// Package running has the commands that run a peer and look at it: daemon, stop, bootstrap, ui, status, peers, doctor, repair, id
 // and lan. The command web, which writes the page for links, is in linkpage.go.
 //
 // Begin reading at daemon.go. Package connect starts and stops the peer.
@@ -33,7 +33,7 @@ func DaemonCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "daemon",
 		Short: "Run a peer until it is stopped",
-		Long: `It runs until Ctrl-C or SIGTERM. It serves your shares, keeps them announced, and does
+		Long: `It runs until Ctrl-C, p2pshare stop or SIGTERM. It serves your shares, keeps them announced, and does
 the work of all other commands with the same data directory (--home).`,
 		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runDaemon(con, cmd) },
@@ -45,7 +45,12 @@ the work of all other commands with the same data directory (--home).`,
 // runDaemon returns nil if the running peer is interrupted, because this is the normal way to stop it.
 func runDaemon(con *console.Console, cmd *cobra.Command) error {
 	return connect.RunWithRestarts(con, cmd, func(ctx context.Context, s *config.Settings, again bool) (bool, error) {
-		return runDaemonUntilRestart(ctx, con, s, connect.NeedDaemon, again, func(ready *control.Ready) { printReady(con, ready) })
+		return runDaemonUntilRestart(ctx, con, s, connect.NeedDaemon, again, func(ready *control.Ready) {
+			printReady(con, ready)
+			if con.IsBrief() {
+				con.PrintInfo("until  Ctrl-C, or p2pshare stop")
+			}
+		})
 	})
 }
 
@@ -104,8 +109,10 @@ func noteTakenPort(con *console.Console, p *connect.OwnPeer) {
 
 func printReady(con *console.Console, r *control.Ready) {
 	con.PrintResult(r, "ready  %s", r.PeerID)
-	for _, addr := range r.Addrs {
-		con.PrintInfo("addr   %s", addr)
+	if !con.IsBrief() {
+		for _, addr := range r.Addrs {
+			con.PrintInfo("addr   %s", addr)
+		}
 	}
 	if r.API != "" {
 		con.PrintInfo("api    %s", r.API)

@@ -51,7 +51,11 @@ func printFindings(ctx context.Context, con *console.Console, use *connect.Sessi
 		if f.Untested {
 			state = "?"
 		}
-		fmt.Fprintf(con.Out, "%-4s  %s: %s: %s\n", state, f.Check, f.Subject, f.Message)
+		emphasize := con.OutStyle().Dim
+		if f.State == control.Fail || f.State == control.Warn {
+			emphasize = con.OutStyle().Red
+		}
+		con.Printf("%s  %s: %s: %s\n", emphasize(fmt.Sprintf("%-4s", state)), f.Check, f.Subject, f.Message)
 		if f.Remedy != "" {
 			fmt.Fprintf(con.Out, "      do: %s\n", f.Remedy)
 		}

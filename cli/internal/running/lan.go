@@ -11,13 +11,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control"
-	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share"
 )
 
 // LANCommand returns the command p2pshare lan.
@@ -104,7 +104,7 @@ func printNeighbors(con *console.Console, lines func(func(control.Neighbor, erro
 		default:
 			printNeighbor(con, n, &marks)
 			if addr := findProbedAddress(n, probed); addr != "" && len(n.First) > 0 { // without multicast, the next command may not find this peer
-				con.PrintNote("to download from it: p2pshare get --peer %s %s", fault.QuoteForShell(addr), argumentText(n.First[0].Name))
+				con.PrintNote("to download from it: p2pshare get --peer %s %s", fault.QuoteForShell(addr), human.NameArgument(n.First[0].Name))
 			}
 		}
 	}
@@ -126,18 +126,6 @@ func findProbedAddress(n control.Neighbor, probed netip.Prefix) string {
 	return ""
 }
 
-// argumentText returns the last words of a get command for a name that another peer has chosen.
-func argumentText(name string) string {
-	text := fault.QuoteForShell(name)
-	if strings.HasPrefix(name, "-") {
-		text = "-- " + text
-	}
-	if w, err := api.ParseWhat(name, false); err != nil || w.String() != name || string(w.Name) != name {
-		text = "--literal " + text
-	}
-	return text
-}
-
 // stateMarks are the prefixes of the lines that --watch prints.
 var stateMarks = map[control.NeighborState]string{
 	control.NeighborJoined: "+ ", control.NeighborChanged: "~ ", control.NeighborLeft: "- ",
@@ -153,9 +141,13 @@ func printNeighbor(con *console.Console, n control.Neighbor, marks *human.NameWa
 	case n.Shares == 0:
 		what = "shares nothing"
 	}
-	fmt.Fprintf(con.Out, "%s%s  %s  %s\n", stateMarks[n.State], human.Alias(n.Name), n.Peer, what)
+	style, name, id := con.OutStyle(), human.Alias(n.Name), n.Peer.String()
+	if con.IsBrief() && n.Name != "" {
+		name, id = con.Devices().Peer(n.Peer, n.Name), share.ShortPeer(n.Peer)
+	}
+	con.Printf("%s%s  %s  %s\n", stateMarks[n.State], name, style.Dim(id), what)
 	for _, sh := range n.First {
-		fmt.Fprintf(con.Out, "%11s  %s  %s%s\n", human.Size(sh.Size), sh.ID.Short(), human.Name(sh.Name, sh.Kind),
+		fmt.Fprintf(con.Out, "%11s  %s  %s%s\n", human.Size(sh.Size), style.Dim(sh.ID.Short()), human.Name(sh.Name, sh.Kind),
 			marks.Add(sh.Name)+human.NoteSuffix(sh.Note))
 	}
 	if more := n.Shares - len(n.First); more > 0 && len(n.First) > 0 {

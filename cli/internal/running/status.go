@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -44,52 +45,60 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 		con.EmitJSON(st)
 		return nil
 	}
-	fmt.Fprintf(con.Out, "peer     %s\n", st.PeerID)
-	fmt.Fprintf(con.Out, "running  %s\n", daemonStateText(st))
+	if con.IsBrief() {
+		con.Printf("device   %s  %s\n", human.Alias(st.Alias), con.OutStyle().Dim(share.ShortPeer(st.PeerID)))
+		st.Addrs = nil
+	} else {
+		con.Printf("peer     %s\n", st.PeerID)
+	}
+	con.Printf("running  %s\n", con.OutStyle().Commands(daemonStateText(st)))
 	for _, addr := range st.Addrs {
-		fmt.Fprintf(con.Out, "addr     %s\n", addr)
+		con.Printf("addr     %s\n", addr)
 	}
 	if st.Running {
-		fmt.Fprintf(con.Out, "network  %s, %d of the DHT; %s\n", human.Plural(st.Peers, "peer"), st.DHTPeers, human.Plural(st.Neighbors, "neighbor"))
+		con.Printf("network  %s, %d of the DHT; %s\n", human.Plural(st.Peers, "peer"), st.DHTPeers, human.Plural(st.Neighbors, "neighbor"))
 	}
 	if st.ClosedNetwork {
-		fmt.Fprintf(con.Out, "closed   only devices with the network key find this peer\n")
+		con.Printf("closed   only devices with the network key find this peer\n")
 	}
 	for _, o := range st.Obstacles {
 		if strings.HasPrefix(o.Key, "network.") { // a wrong key or proxy, which waiting does not cure
-			fmt.Fprintf(con.Out, "problem  %s: p2pshare doctor\n", o.Message)
+			con.Printf("problem  %s: p2pshare doctor\n", o.Message)
 		}
 	}
 	for _, f := range st.BootstrapChanges {
-		fmt.Fprintf(con.Out, "problem  %s: p2pshare doctor\n", f.Message)
+		con.Printf("problem  %s: p2pshare doctor\n", f.Message)
 	}
 	if st.Running && st.IPFS {
-		fmt.Fprintf(con.Out, "ipfs     a client, connected to %s\n", human.Plural(st.IPFSPeers, "server"))
+		con.Printf("ipfs     a client, connected to %s\n", human.Plural(st.IPFSPeers, "server"))
 	}
 	if st.Twin != "" {
-		fmt.Fprintf(con.Out, "problem  %s: p2pshare doctor\n", st.Twin)
+		con.Printf("problem  %s: p2pshare doctor\n", st.Twin)
 	}
 	for _, f := range st.Damaged {
-		fmt.Fprintf(con.Out, "problem  %s: p2pshare doctor\n", f.Message)
+		con.Printf("problem  %s: p2pshare doctor\n", f.Message)
 	}
-	fmt.Fprintf(con.Out, "shares   %d, %s%s\n", st.Shares, human.Size(st.Bytes), problemCountText(st.ProblemCount))
+	con.Printf("shares   %d, %s%s\n", st.Shares-st.Private, human.Size(st.Bytes-st.PrivateBytes), problemCountText(st.ProblemCount))
 	if hello := use.Hello(); hello.PassesOn && !hello.ServesShares() {
-		fmt.Fprintf(con.Out, "         only the download of get --serve is served now\n")
-	} else if st.Running && st.Shares > 0 && !use.Hello().ServesShares() {
-		fmt.Fprintf(con.Out, "         not served now; p2pshare daemon serves them\n")
+		con.Printf("         only the download of get --serve is served now\n")
+	} else if st.Running && st.Shares > st.Private && !use.Hello().ServesShares() {
+		con.Printf("         not served now; p2pshare daemon serves them\n")
+	}
+	if st.Private > 0 {
+		con.Printf("private  %d, %s, for you only\n", st.Private, human.Size(st.PrivateBytes))
 	}
 	if st.Followed > 0 {
-		fmt.Fprintf(con.Out, "follows  %s: p2pshare follow\n", human.Plural(st.Followed, "folder"))
+		con.Printf("follows  %s: p2pshare follow\n", human.Plural(st.Followed, "folder"))
 	}
 	for _, f := range st.FollowedWaiting {
-		fmt.Fprintf(con.Out, "         %s waits: %s\n", f.Subject, f.Message)
+		con.Printf("         %s waits: %s\n", f.Subject, f.Message)
 	}
 	syncing.PrintStatus(con, st)
-	fmt.Fprintf(con.Out, "names    %s, %s chosen, %d blocked\n", human.Plural(st.Trusted, "petname"), human.Plural(st.Choices, "name"), st.Blocked)
-	fmt.Fprintf(con.Out, "store    %s\n", human.StoreSize(st.Kept))
-	fmt.Fprintf(con.Out, "cache    %s\n", human.CacheSize(st.Kept))
-	fmt.Fprintf(con.Out, "home     %s\n", share.Escape(st.Home))
-	fmt.Fprintf(con.Out, "version  %s\n", st.Version)
+	con.Printf("names    %s, %s chosen, %d blocked\n", human.Plural(st.Trusted, "petname"), human.Plural(st.Choices, "name"), st.Blocked)
+	con.Printf("store    %s\n", human.StoreSize(st.Kept))
+	con.Printf("cache    %s\n", human.CacheSize(st.Kept))
+	con.Printf("home     %s\n", share.Escape(st.Home))
+	con.Printf("version  %s\n", st.Version)
 	return nil
 }
 
@@ -128,13 +137,19 @@ func PeersCommand(con *console.Console) *cobra.Command {
 }
 
 func listPeers(ctx context.Context, con *console.Console, use *connect.Session) error {
-	return console.PrintLines(con, use.Peers(ctx), "no peer is connected; p2pshare doctor finds out why", connLine)
+	devices := sync.OnceValue(con.Devices) // a new peer learns names while it connects
+	return console.PrintLines(con, use.Peers(ctx), "no peer is connected; p2pshare doctor finds out why", func(c control.Conn) string {
+		return connLine(c, devices())
+	})
 }
 
-func connLine(c control.Conn) string {
+func connLine(c control.Conn, devices human.Devices) string {
 	direction := "out"
 	if c.Inbound {
 		direction = "in"
+	}
+	if devices.Brief {
+		return fmt.Sprintf("%-6s  %-3s  %s  for %s", c.Via, direction, devices.Name(c.Peer), human.Span(time.Since(c.Opened).Seconds()))
 	}
 	return fmt.Sprintf("%s  %-6s  %-3s  %s  for %s  %s", c.Peer, c.Via, direction, c.Addr,
 		human.Span(time.Since(c.Opened).Seconds()), share.Escape(c.Agent))

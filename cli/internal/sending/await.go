@@ -47,7 +47,7 @@ func runReceiveOffers(con *console.Console, cmd *cobra.Command, f receiveFlags) 
 	}
 	s.ReceivesOffers = true
 	return connect.Run(ctx, con, s, connect.NeedServing, func(ctx context.Context, use *connect.Session) error {
-		con.PrintNote("waiting for what is sent to %s; ends after the first download", human.Peer(share.Trust{}, use.Hello().PeerID, s.Alias))
+		con.PrintNote("waiting for what is sent to %s; ends after the first download", human.Devices{}.Peer(use.Hello().PeerID, s.Alias))
 		return w.run(ctx, use)
 	})
 }
@@ -122,7 +122,7 @@ func (w *offerReceiver) answerOffer(ctx context.Context, use *connect.Session, o
 	if con.JSON {
 		con.EmitJSON(&offers.OfferChanged{Offer: o})
 	} else {
-		sender := human.PeerWithID(share.ReadTrust(w.settings.Home), o.From, o.Alias)
+		sender := con.Devices().PeerWithID(o.From, o.Alias)
 		fmt.Fprintf(con.IO.Err, "%s sends %s%s\n", sender, offerText(o), human.NoteSuffix(o.Text))
 	}
 	always := false

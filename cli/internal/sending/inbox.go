@@ -33,11 +33,11 @@ accepted or refused automatically.`,
 		Args:    console.RejectUnknownSubcommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return connect.RunCommand(con, cmd, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
-				trust := share.ReadTrust(use.Settings.Home)
+				devices := con.Devices()
 				if sent {
-					return printOffers(con, trust, use.Offers(ctx), sentLine, "nothing was sent from here")
+					return printOffers(con, devices, use.Offers(ctx), sentLine, "nothing was sent from here")
 				}
-				return printOffers(con, trust, use.Inbox(ctx, false), inboxLine, "nothing was sent to this device")
+				return printOffers(con, devices, use.Inbox(ctx, false), inboxLine, "nothing was sent to this device")
 			})
 		},
 	}
@@ -82,7 +82,7 @@ func NoteNewOffers(con *console.Console, s *config.Settings, library *share.Libr
 			continue
 		}
 		if waiting[o.ID] = true; !noted[o.ID] {
-			con.PrintNote("%s sends %s; to accept it, run p2pshare inbox accept %s", human.PeerWithID(share.ReadTrust(s.Home), o.From, o.Alias), offerText(o), o.ID)
+			con.PrintNote("%s sends %s; to accept it, run p2pshare inbox accept %s", con.Devices().PeerWithID(o.From, o.Alias), offerText(o), o.ID)
 		}
 	}
 	return waiting
@@ -189,7 +189,7 @@ func expandOfferID(known []share.Offer, begun string) string {
 	return found
 }
 
-func printOffers(con *console.Console, trust share.Trust, list iter.Seq2[share.Offer, error], line func(share.Trust, share.Offer) string, textIfEmpty string) error {
+func printOffers(con *console.Console, devices human.Devices, list iter.Seq2[share.Offer, error], line func(human.Devices, share.Offer) string, textIfEmpty string) error {
 	empty := true
 	for o, err := range list {
 		if err != nil {
@@ -199,7 +199,7 @@ func printOffers(con *console.Console, trust share.Trust, list iter.Seq2[share.O
 		if con.JSON {
 			con.BufferJSON(o)
 		} else {
-			fmt.Fprintln(con.Out, line(trust, o))
+			fmt.Fprintln(con.Out, line(devices, o))
 		}
 	}
 	if empty {
@@ -208,13 +208,13 @@ func printOffers(con *console.Console, trust share.Trust, list iter.Seq2[share.O
 	return nil
 }
 
-func inboxLine(trust share.Trust, o share.Offer) string {
-	return offerLinePrefix(o) + "  from " + senderDisplayName(trust, o) + offerLineSuffix(o)
+func inboxLine(devices human.Devices, o share.Offer) string {
+	return offerLinePrefix(o) + "  from " + senderDisplayName(devices, o) + offerLineSuffix(o)
 }
 
-func sentLine(trust share.Trust, o share.Offer) string {
+func sentLine(devices human.Devices, o share.Offer) string {
 	if o.Sealed {
-		return offerLinePrefix(o) + sealedOfferHolderText(trust, o) + offerLineSuffix(o)
+		return offerLinePrefix(o) + sealedOfferHolderText(devices, o) + offerLineSuffix(o)
 	}
 	var to []string
 	for _, t := range o.Takers[:min(len(o.Takers), takersShown)] {
@@ -224,7 +224,7 @@ func sentLine(trust share.Trust, o share.Offer) string {
 		if t.Peer == "" { // received in a browser
 			to = append(to, t.Alias)
 		} else {
-			to = append(to, human.PeerWithID(trust, t.Peer, t.Alias))
+			to = append(to, devices.PeerWithID(t.Peer, t.Alias))
 		}
 	}
 	if more := len(o.Takers) - takersShown; more > 0 {
@@ -232,7 +232,7 @@ func sentLine(trust share.Trust, o share.Offer) string {
 	}
 	switch {
 	case o.To != "" && to == nil:
-		to = append(to, human.PeerWithID(trust, o.To, ""))
+		to = append(to, devices.PeerWithID(o.To, ""))
 	case o.Code != "" && (to == nil || o.Left > 0):
 		to = append(to, o.Code)
 	}
@@ -244,11 +244,11 @@ func sentLine(trust share.Trust, o share.Offer) string {
 }
 
 // sealedOfferHolderText returns where a sealed offer is stored and its code, or for whom this peer stores it.
-func sealedOfferHolderText(trust share.Trust, o share.Offer) string {
+func sealedOfferHolderText(devices human.Devices, o share.Offer) string {
 	if isStoredForOther(o) {
-		return "  for " + human.PeerWithID(trust, o.From, o.Alias)
+		return "  for " + devices.PeerWithID(o.From, o.Alias)
 	}
-	text := "  at " + human.PeerWithID(trust, o.Holder, "")
+	text := "  at " + devices.PeerWithID(o.Holder, "")
 	if _, err := share.ParseCode(o.Code); err == nil { // an ended offer has only the number
 		text = "  to " + o.Code + text
 	}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -16,7 +18,7 @@ func TestSealedOffersAreListed(t *testing.T) {
 	until := time.Now().Add(72 * time.Hour)
 	end := until.Format("2006-01-02 15:04")
 	film := []share.OfferItem{{Name: "film.mp4", Kind: share.KindFile, Size: 3 << 20}}
-	trust := share.Trust{Friends: []share.Friend{{Peer: "nas", Name: "nas"}, {Peer: "ann", Name: "ann"}}}
+	devices := human.Devices{Trust: share.Trust{Friends: []share.Friend{{Peer: "nas", Name: "nas"}, {Peer: "ann", Name: "ann"}}}}
 	sealed := share.Offer{ID: "k3v9", From: "ann", Holder: "nas", Sealed: true, Code: "4821-guitar-river-lamp-ocean-pizza-wolf",
 		Items: film, Count: 1, Size: 3 << 20, State: share.OfferLeft, Expires: until}
 	ended, stored := sealed, sealed
@@ -30,16 +32,16 @@ func TestSealedOffersAreListed(t *testing.T) {
 		{ended, "k3v9  ended      film.mp4, 3.0 MiB  at nas (" + share.ShortPeer("nas") + ")"},
 		{stored, "k3v9  waiting    encrypted files, 3.0 MiB  for ann (" + share.ShortPeer("ann") + ")  until " + end},
 	} {
-		if got := sentLine(trust, row.offer); got != row.want {
+		if got := sentLine(devices, row.offer); got != row.want {
 			t.Errorf("%s is listed as\n%s\nwant\n%s", row.offer.State, got, row.want)
 		}
 	}
 	received := sealed
 	received.From, received.Alias, received.Code, received.State = "nas", "Ann\x1b", "", share.OfferDelivered
-	if got, want := inboxLine(trust, received), "k3v9  delivered  film.mp4, 3.0 MiB  from Ann\\x1b (by way of nas)"; got != want {
+	if got, want := inboxLine(devices, received), "k3v9  delivered  film.mp4, 3.0 MiB  from Ann\\x1b (by way of nas)"; got != want {
 		t.Errorf("the receiver lists\n%s\nwant\n%s", got, want)
 	}
-	lines := openOfferLines(&offers.Offered{Offer: sealed}, "nas", "p2pshare inbox end k3v9", 24, time.Now())
+	lines := openOfferLines(console.Style{}, &offers.Offered{Offer: sealed}, "nas", "p2pshare inbox end k3v9", 24, time.Now())
 	want := []string{"leaves    film.mp4, 3.0 MiB", "at        nas, encrypted", "", "    " + sealed.Code, "",
 		"get it    p2pshare get " + sealed.Code, "until     " + end + ", or p2pshare inbox end k3v9"}
 	if !slices.Equal(lines, want) {

@@ -1,12 +1,10 @@
 package sending
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
@@ -51,11 +49,15 @@ func isStoredForOther(o share.Offer) bool { return o.Sealed && len(o.Items) == 0
 
 // senderDisplayName returns the name of the sender of an offer to this peer. For a sealed offer the sender's peer ID is
 // unknown, so the result has the sender's alias and the peer that stores the offer.
-func senderDisplayName(trust share.Trust, o share.Offer) string {
+func senderDisplayName(devices human.Devices, o share.Offer) string {
 	if o.Sealed {
-		return cmp.Or(fault.OneLine(o.Alias), "somebody") + " (by way of " + trust.Who(o.Holder) + ")"
+		sender := "somebody"
+		if o.Alias != "" {
+			sender = devices.Peer("", o.Alias)
+		}
+		return sender + " (by way of " + devices.Peer(o.Holder, "") + ")"
 	}
-	return human.PeerWithID(trust, o.From, o.Alias)
+	return devices.PeerWithID(o.From, o.Alias)
 }
 
 // printReceivedText prints a received text, if there is one. It also does so with -q, because the text is the

@@ -193,7 +193,7 @@ func (r *receivePrinter) printEvent(e api.Event) {
 	case *offers.Offered:
 		r.offered, r.text = true, e.Text
 		if !con.JSON && !con.Quiet {
-			r.progress.PrintLine(senderDisplayName(share.ReadTrust(r.settings.Home), e.Offer) + " sends " + offerText(e.Offer))
+			r.progress.PrintLine(senderDisplayName(con.Devices(), e.Offer) + " sends " + offerText(e.Offer))
 			return
 		}
 	case *api.Done:

@@ -43,7 +43,7 @@ func requestFiles(con *console.Console, cmd *cobra.Command, args []string, f rec
 	}
 	ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)
 	defer cancel()
-	show := &requestPrinter{con: con, settings: s, progress: con.NewProgress(), trust: share.ReadTrust(s.Home), detached: f.Background}
+	show := &requestPrinter{con: con, settings: s, progress: con.NewProgress(), devices: con.Devices(), detached: f.Background}
 	if f.Background {
 		return connect.RunInBackground(ctx, con, s, func(client *control.Client) error {
 			made, err := client.ReceiveDetached(ctx, req, show.printEvent)
@@ -86,7 +86,7 @@ type requestPrinter struct {
 	con      *console.Console
 	settings *config.Settings
 	progress *console.Progress
-	trust    share.Trust
+	devices  human.Devices
 	detached bool
 	asked    bool // the code was printed
 }
@@ -111,7 +111,7 @@ func (p *requestPrinter) printEvent(e api.Event) {
 			p.printRequest(e)
 			return
 		}
-		con.PrintInfo("%s sends %s", human.PeerWithID(p.trust, e.From, e.Alias), offerText(e.Offer))
+		con.PrintInfo("%s sends %s", p.devices.PeerWithID(e.From, e.Alias), offerText(e.Offer))
 		printReceivedText(con, e.Text)
 	case *offers.WrongCode:
 		p.progress.PrintLine(wrongCodeLine(e))
@@ -135,7 +135,7 @@ func (p *requestPrinter) printRequest(e *offers.Offered) {
 		end = "p2pshare inbox end " + e.ID
 	}
 	for _, line := range fileRequestLines(e, end, console.TerminalHeight(con.IO.Out), time.Now()) {
-		con.PrintInfo("%s", line)
+		con.PrintRows(line)
 	}
 	if console.IsOffline() {
 		con.PrintNote("this machine is on no network: nobody can send anything until it is connected")

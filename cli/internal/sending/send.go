@@ -109,7 +109,7 @@ func runSend(con *console.Console, cmd *cobra.Command, paths []string, f sendFla
 	if !f.noLink {
 		req.WebPage = s.TakeWebPageForRequest()
 	}
-	show := &sendPrinter{con: con, progress: con.NewProgress(), trust: share.ReadTrust(s.Home),
+	show := &sendPrinter{con: con, progress: con.NewProgress(), devices: con.Devices(),
 		to: cmp.Or(codeIfLink(f.To), f.At), link: f.Link, noLink: f.noLink, detached: f.background}
 	if f.background {
 		return connect.RunInBackground(ctx, con, s, func(client *control.Client) error {

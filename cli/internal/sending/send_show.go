@@ -17,7 +17,7 @@ import (
 type sendPrinter struct {
 	con      *console.Console
 	progress *console.Progress
-	trust    share.Trust
+	devices  human.Devices
 	to       string // the receiver, or the device that stores the offer, as the user named it; may be empty
 	link     bool   // the user set --link
 	noLink   bool   // the user set --no-link
@@ -84,16 +84,16 @@ func (s *sendPrinter) printEvent(e api.Event) {
 		s.progress.PrintLine(wrongCodeLine(e))
 	case *offers.Taking:
 		s.progress.EraseBar()
-		con.PrintInfo("%s downloads it", human.Peer(s.trust, e.Receiver, e.Alias))
+		con.PrintInfo("%s downloads it", s.devices.Peer(e.Receiver, e.Alias))
 	case *offers.Delivered:
 		s.progress.EraseBar()
 		if e.Browser != "" {
 			con.PrintInfo("delivered to a browser at %s", e.Browser)
 			return
 		}
-		con.PrintInfo("delivered to %s", human.Peer(s.trust, e.Receiver, e.Alias))
+		con.PrintInfo("delivered to %s", s.devices.Peer(e.Receiver, e.Alias))
 	case *offers.Declined:
-		s.progress.PrintLine("declined by " + human.Peer(s.trust, e.Receiver, e.Alias))
+		s.progress.PrintLine("declined by " + s.devices.Peer(e.Receiver, e.Alias))
 	default:
 		s.progress.PrintEvent(e)
 	}
@@ -116,17 +116,15 @@ func (s *sendPrinter) printOffer(e *offers.Offered) {
 	to := ""
 	switch {
 	case e.Sealed:
-		to = human.PeerWithID(s.trust, e.Holder, s.to)
+		to = s.devices.PeerWithID(e.Holder, s.to)
 	case e.Code == "":
-		to = human.PeerWithID(s.trust, e.To, s.to)
+		to = s.devices.PeerWithID(e.To, s.to)
 	}
 	height := console.TerminalHeight(con.IO.Out) - con.NoteRows
 	if e.Reach != "" {
 		height--
 	}
-	for _, line := range openOfferLines(e, to, end, height, time.Now()) {
-		con.PrintInfo("%s", line)
-	}
+	con.PrintRows(openOfferLines(con.OutStyle(), e, to, end, height, time.Now())...)
 }
 
 // printInitialReach prints where the code of a new offer works.
@@ -159,9 +157,9 @@ func (s *sendPrinter) printReachLine(text string, obstacles ...api.Obstacle) {
 	s.progress.EraseBar()
 	line := "reach     " + text
 	if width := s.progress.Width; s.reach != "" && width != nil && width() > human.Width(s.reach) && console.IsTerminal(s.con.IO.Out) {
-		s.con.PrintInfo("\x1b[A\r\x1b[K%s", line)
+		s.con.PrintInfo("\x1b[A\r\x1b[K%s", s.con.OutStyle().Rows(line))
 	} else {
-		s.con.PrintInfo("%s", line)
+		s.con.PrintRows(line)
 	}
 	if s.reach = line; s.con.PrintRemedies(obstacles) {
 		s.reach = ""
@@ -177,7 +175,7 @@ func receiverCommandText(flags []string, code string) string {
 // openOfferLines returns the lines that describe an open offer to its sender. The argument to names the receiver, or the
 // peer that stores a sealed offer. height is the number of rows of the terminal, or 0 without a terminal. The QR code is
 // left out unless it fits there together with the other lines, the typed command and a progress bar.
-func openOfferLines(e *offers.Offered, to, howToEnd string, height int, now time.Time) []string {
+func openOfferLines(style console.Style, e *offers.Offered, to, howToEnd string, height int, now time.Time) []string {
 	what, amount := offerNamesAndSize(e.Offer)
 	verb := "sends     "
 	if e.Sealed {
@@ -191,7 +189,7 @@ func openOfferLines(e *offers.Offered, to, howToEnd string, height int, now time
 		return append(lines, "to        "+to, until)
 	}
 	short := human.ShortCode(e.Code)
-	gap, code := []string{""}, []string{"    " + short}
+	gap, code := []string{""}, []string{"    " + style.Bold(short)}
 	last := []string{"get it    " + receiverCommandText(e.Flags, short), until}
 	if short != e.Code {
 		last = slices.Insert(last, 1, "or        "+receiverCommandText(e.Flags, e.Code)+" with earlier versions")

@@ -39,6 +39,7 @@ func AddCommand(con *console.Console) *cobra.Command {
 hashed and recorded. Otherwise it shares them until Ctrl-C, and shows who
 downloads them; with --exit it only records them, for a daemon that starts later.
 Announcing many names to other networks takes longer, and a note says so.
+With -v it always prints the link and the content ID.
 add, daemon, bootstrap and ui serve all recorded shares, until p2pshare rm.
 
 Files that can't be shared are listed, and the exit code is 12. Files left out by
@@ -96,7 +97,7 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 		}
 	}
 	connect.NoteBrokenTrustBook(con, s.Home)
-	show := &servingPrinter{con: con, progress: con.NewProgress(), trust: share.ReadTrust(s.Home)}
+	show := &servingPrinter{con: con, progress: con.NewProgress(), devices: con.Devices()}
 	added := map[string]bool{}
 	for _, req := range requests {
 		added[req.Path] = true
@@ -122,6 +123,9 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 			}
 			if !f.Scope.LANOnly {
 				show.reach = adder.last.Reach
+			}
+			if con.IsBrief() { // printHowToGet has said it
+				return nil
 			}
 			return connect.PrintServingNotice(ctx, con, use)
 		},

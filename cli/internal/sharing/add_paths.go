@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -25,6 +27,7 @@ type pathAdder struct {
 	// elements differ only in their paths.
 	pending     []control.AddRequest
 	last        control.Added // the share that was printed last
+	count       int           // number of shares that were printed
 	unannounced int           // number of added shares that are still being announced
 }
 
@@ -34,6 +37,7 @@ func (p *pathAdder) addPending(ctx context.Context, use *connect.Session) error 
 	ctx, cancel := connect.WithTimeout(ctx, p.settings.Timeout)
 	defer cancel()
 	defer p.notePendingAnnouncements()
+	defer p.printHowToGet(use.Hello())
 	if len(p.pending) > 1 {
 		if err := p.addTogether(ctx, use); !errors.Is(err, api.ErrNotOffered) {
 			return err
@@ -106,7 +110,8 @@ func (p *pathAdder) reportAdded(ctx context.Context, req control.AddRequest, add
 	switch {
 	case err == nil:
 		p.last = *added
-		p.printAdded(added, req.WebPage != "", share.ReadTrust(s.Home))
+		p.count++
+		p.printAdded(added, req.WebPage != "")
 		if added.Count > 0 {
 			con.ReportPartial(share.Escape(req.Path), added.Problems, "leave out files with --exclude GLOB, or in a .p2pignore file", s.PartialOK)
 		}
@@ -123,27 +128,18 @@ func (p *pathAdder) reportAdded(ctx context.Context, req control.AddRequest, add
 }
 
 // printAdded prints a new share.
-func (p *pathAdder) printAdded(e *control.Added, wantsWebLink bool, trust share.Trust) {
+func (p *pathAdder) printAdded(e *control.Added, wantsWebLink bool) {
 	con := p.con
 	if con.JSON {
 		con.EmitJSON(e)
 		return
 	}
-	text := fmt.Sprintf("added  %s  %s  %s\nfor    %s\nlink   %s", share.Escape(string(e.Name)), e.ID, human.ContentSize(e.Kind, e.Size, e.Files),
-		p.settings.DescribeAudience(e.Scope, e.Scope.WhoNamed(human.PeerNamer(trust))), share.Escape(e.Link))
-	if wantsWebLink && e.WebLink != "" {
-		text += "\nbrowser  " + e.WebLink
+	audience := p.settings.DescribeAudience(e.Scope, e.Scope.WhoNamed(func(to peer.ID) string { return con.Devices().PetnameOrName(to) }))
+	if con.IsBrief() {
+		p.printBriefly(e, audience, wantsWebLink)
+	} else {
+		p.printInFull(e, audience, wantsWebLink)
 	}
-	switch {
-	case e.Reach == share.LinkAnywhere:
-		text += "\nreach  " + human.QualifiedReach("anywhere", e.Reach, e.Obstacles)
-	case e.Reach == share.LinkNetwork && console.IsOffline():
-		text += "\nreach  on this machine, which is on no network"
-	case e.Reach == share.LinkNetwork:
-		text += "\nreach  " + human.Reach(e.Reach, e.Obstacles)
-	}
-	con.PrintInfo("%s", text)
-	con.PrintRemedies(e.Obstacles)
 	if e.Announced == share.AnnouncedPending {
 		p.unannounced++
 	}
@@ -153,6 +149,32 @@ func (p *pathAdder) printAdded(e *control.Added, wantsWebLink bool, trust share.
 	if scripts := share.MixedScripts(string(e.Name)); scripts != nil {
 		con.PrintNote("warning: the name mixes %s letters; others see a warning that it may imitate another name", strings.Join(scripts, ", "))
 	}
+}
+
+func (p *pathAdder) printInFull(e *control.Added, audience string, wantsWebLink bool) {
+	text := fmt.Sprintf("added  %s  %s  %s\nfor    %s\nlink   %s", share.Escape(string(e.Name)), p.con.FormatID(e.ID),
+		human.ContentSize(e.Kind, e.Size, e.Files), audience, share.Escape(e.Link))
+	if wantsWebLink && e.WebLink != "" {
+		text += "\nbrowser  " + e.WebLink
+	}
+	if reach := reachText(e); reach != "" {
+		text += "\nreach  " + reach
+	}
+	p.con.PrintRows(text)
+	p.con.PrintRemedies(e.Obstacles)
+}
+
+// reachText returns from where others can download a new share, or "" if the peer has not reported that.
+func reachText(e *control.Added) string {
+	switch {
+	case e.Reach == share.LinkAnywhere:
+		return human.QualifiedReach("anywhere", e.Reach, e.Obstacles)
+	case e.Reach == share.LinkNetwork && console.IsOffline():
+		return "on this machine, which is on no network"
+	case e.Reach == share.LinkNetwork:
+		return human.Reach(e.Reach, e.Obstacles)
+	}
+	return ""
 }
 
 // notePendingAnnouncements prints a note if new shares can't be found by their names everywhere yet. With --json, each

@@ -19,7 +19,7 @@ import (
 type servingPrinter struct {
 	con      *console.Console
 	progress *console.Progress
-	trust    share.Trust
+	devices  human.Devices
 	reach    share.LinkReach // as it was printed; empty: changes are not printed
 	emptied  bool            // it was printed that nothing is shared
 }
@@ -60,7 +60,8 @@ func (p *servingPrinter) printReach(now share.LinkReach) {
 
 func (p *servingPrinter) printUploads(e *control.Uploads) {
 	for _, u := range e.Ended {
-		p.progress.PrintLine("sent     " + p.describeUpload(u))
+		p.progress.EraseBar()
+		p.con.PrintOnStderr("sent     %s", p.describeUpload(u))
 	}
 	if p.progress.Width == nil {
 		return
@@ -87,7 +88,7 @@ func (p *servingPrinter) describeUpload(u control.PeerUpload) string {
 	} else if u.Bytes < u.Size {
 		much += " of " + human.Size(u.Size)
 	}
-	to := human.PeerWithID(p.trust, u.Peer, u.Alias)
+	to := p.devices.PeerWithID(u.Peer, u.Alias)
 	if to == u.Peer.String() {
 		to = share.ShortPeer(u.Peer)
 	}
@@ -102,7 +103,7 @@ func printShareChange(con *console.Console, e *control.Changed) {
 		con.PrintNote("%s was not updated: %s", share.Escape(string(e.Name)), e.Problem)
 	default:
 		if e.ID != e.Was {
-			con.PrintInfo("changed  %s  %s  %s, %s read", share.Escape(string(e.Name)), e.ID,
+			con.PrintInfo("changed  %s  %s  %s, %s read", share.Escape(string(e.Name)), con.FormatID(e.ID),
 				human.ContentSize(e.Kind, e.Size, e.Files), human.Size(e.Hashed))
 		}
 		if e.Count > 0 {

@@ -114,7 +114,7 @@ func runFind(con *console.Console, cmd *cobra.Command, req control.FindRequest) 
 	req.Peers = s.TakePeersForRequest()
 	return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
 		live := &searchPrinter{con: con, progress: con.NewProgress()}
-		err := console.PrintLines(con, use.Find(ctx, req, live.printEvent), "", hitLine)
+		err := console.PrintLines(con, use.Find(ctx, req, live.printEvent), "", func(h share.Hit) string { return hitLine(h, con.OutStyle()) })
 		live.eraseAll()
 		return err
 	})
@@ -169,7 +169,7 @@ func (f *searchPrinter) showHit(e *control.Found) {
 		f.eraseList()
 		f.drawList()
 	case !known:
-		fmt.Fprintf(con.IO.Err, "+ %s\n", hitLine(e.Hit))
+		fmt.Fprintf(con.IO.Err, "+ %s\n", hitLine(e.Hit, console.Style{}))
 	}
 }
 
@@ -183,7 +183,7 @@ func (f *searchPrinter) drawList() {
 	width := max(f.progress.Width()-1, 20)
 	shown := f.hits[max(0, len(f.hits)-hitsShown):]
 	for _, h := range shown {
-		fmt.Fprintf(con.IO.Err, "%s\n", human.Clip(hitLine(h), width))
+		fmt.Fprintf(con.IO.Err, "%s\n", human.Clip(hitLine(h, console.Style{}), width))
 	}
 	fmt.Fprintf(con.IO.Err, "%s found so far\n", human.Plural(len(f.hits), "content"))
 	f.drawn = len(shown) + 1
@@ -202,12 +202,12 @@ func (f *searchPrinter) eraseAll() {
 	f.progress.EraseBar()
 }
 
-func hitLine(h share.Hit) string {
+func hitLine(h share.Hit, style console.Style) string {
 	where := make([]string, len(h.Where))
 	for i, w := range h.Where {
 		where[i] = share.Escape(w)
 	}
-	line := fmt.Sprintf("%9s  %s  %s  %s", human.SizeOrUnknown(h.Size), h.ID.Short(), human.Name(h.Name, h.Kind), strings.Join(where, ", "))
+	line := fmt.Sprintf("%9s  %s  %s  %s", human.SizeOrUnknown(h.Size), style.Dim(h.ID.Short()), human.Name(h.Name, h.Kind), strings.Join(where, ", "))
 	if n := len(h.Publishers); n > 0 {
 		line += ", " + human.Plural(n, "publisher")
 		if h.Networks > 0 && h.Networks < n {

@@ -142,7 +142,7 @@ func listFollowed(ctx context.Context, con *console.Console, use *connect.Sessio
 		if con.JSON {
 			con.BufferJSON(f)
 		} else {
-			con.PrintInfo("%s", followedText(f))
+			con.PrintRows(followedText(f))
 		}
 	}
 	if none {
@@ -157,7 +157,7 @@ func printFollowed(con *console.Console, f share.Followed) (asText bool) {
 		con.EmitJSON(&control.FollowedDir{Followed: f})
 		return false
 	}
-	con.PrintInfo("%s", followedText(f))
+	con.PrintRows(followedText(f))
 	for _, p := range f.Problems {
 		con.PrintNote("%s: %s", p.Path, p.Why)
 	}

@@ -46,7 +46,7 @@ func GetCommand(con *console.Console) *cobra.Command {
   ann/talk.mp4           a name published by ann: a petname, peer ID or device
   @office/talk.mp4       a name in a group of this peer
   b3:9f3c21ab…           a content ID, which is what b3sum prints
-  p2pshare:NAME/CODE     a link, which add prints
+  p2pshare:NAME/CODE     a link, which add -v prints
   https://…/#…           a link for any browser
   4821-guitar-river-lamp a code, which send prints; hyphens and capitals are
                          optional
@@ -139,6 +139,9 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) e
 	if err != nil {
 		return err
 	}
+	if f.From, err = con.ExpandDevice(f.From); err != nil {
+		return err
+	}
 	req, err := f.makeRequest(cmd, s, what)
 	if err != nil {
 		return console.ExplainUnmountedTarget(s.Home, f.output, err)
@@ -173,6 +176,10 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) e
 		})
 	}
 	err = attempt()
+	if name := askForSimilarName(cmd.Context(), con, what, err); name != "" {
+		req.What, req.Literal = name, true
+		err = attempt()
+	}
 	if req.Pick, err = askWhichCandidate(cmd.Context(), con, err); err == nil && !req.Pick.IsZero() {
 		err = attempt() // the second attempt has a new timeout, because choosing takes time
 	}
@@ -283,7 +290,9 @@ func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest
 	if req.Stream || con.JSON || d.ProblemCount > 0 { // a partial directory has another ID and is not re-shared
 		return
 	}
-	con.PrintInfo("verified  %s", d.ID)
+	if !con.IsBrief() {
+		con.PrintInfo("verified  %s", con.FormatID(d.ID))
+	}
 	switch {
 	case d.Kept:
 		con.PrintInfo("kept      for you only; p2pshare add %s shares it with everybody", fault.QuoteForShell(console.RelativePath(d.Path)))
@@ -291,9 +300,26 @@ func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest
 		con.PrintInfo("unshared  for now; add, daemon, bootstrap and ui would share it with %s", s.DescribeAudience(*d.Shared, d.Shared.Who()))
 	case d.Shared != nil:
 		con.PrintInfo("shared    with %s", s.DescribeAudience(*d.Shared, d.Shared.Who()))
+	case con.IsBrief(): // people expect that a download is not shared
 	case !peerServes || req.NoServe || req.Path != "" || len(req.Include) > 0: // print this only if it is certain, because earlier versions of the daemon do not report what they share
 		con.PrintInfo("unshared  others can't download it from you")
 	}
+}
+
+// askForSimilarName offers the similar names that err suggests for a name that was not found. It returns the one that the user
+// accepts, or "".
+func askForSimilarName(ctx context.Context, con *console.Console, what string, err error) string {
+	if err == nil || !con.IsInteractive() {
+		return ""
+	}
+	intro := fmt.Sprintf("%q was not found, but this network has a similar name.\n", what)
+	for _, name := range fault.Of(err).Similar {
+		if ctx.Err() == nil && con.Confirm(ctx, fmt.Sprintf("%sDownload %q?", intro, name)) {
+			return name
+		}
+		intro = ""
+	}
+	return ""
 }
 
 // askWhichCandidate lets the user pick a candidate if err is about an ambiguous name. It returns err unchanged if there is
@@ -311,7 +337,7 @@ func askWhichCandidate(ctx context.Context, con *console.Console, err error) (pi
 	if width := console.TerminalWidth(con.IO.Err, ""); width != nil {
 		columns = width()
 	}
-	fmt.Fprintf(con.IO.Err, "%s\n%s", e.Message, human.CandidateMenu(e.Candidates, columns))
+	fmt.Fprintf(con.IO.Err, "%s\n%s", e.Message, human.CandidateMenu(e.Candidates, con.Devices(), columns))
 	asked := *e
 	asked.Candidates = nil // already printed
 	in := bufio.NewReaderSize(io.LimitReader(con.IO.In, answersMax*console.AnswerMax), console.AnswerMax)

@@ -13,7 +13,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
-	"github.com/p2pshare/p2pshare/share"
 )
 
 // parseServeFlag returns the value of get --serve, or 0.
@@ -39,7 +38,7 @@ func (f *getFlags) parseServeFlag(cmd *cobra.Command) (time.Duration, error) {
 // downloadAndPassOn runs download, and then serves its result until no peer has requested data for the time idle. A daemon
 // shares the download anyway, so the command then returns at once. download reports whether there is something to serve.
 func downloadAndPassOn(ctx context.Context, con *console.Console, s *config.Settings, idle time.Duration, download func(context.Context, *connect.Session) (bool, error)) error {
-	show := &servingPrinter{con: con, progress: con.NewProgress(), trust: share.ReadTrust(s.Home)}
+	show := &servingPrinter{con: con, progress: con.NewProgress(), devices: con.Devices()}
 	watched := false
 	return connect.RunAndStay(ctx, con, s, &connect.StayingCommand{
 		Need:    connect.NeedServing,

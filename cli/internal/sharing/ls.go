@@ -35,7 +35,7 @@ another one shares.`,
 			if len(args) == 0 {
 				connect.NoteBrokenTrustBook(con, s.Home)
 				return connect.Run(ctx, con, s, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
-					return listShares(ctx, con, use, share.ReadTrust(s.Home))
+					return listShares(ctx, con, use, con.Devices())
 				})
 			}
 			isName := literal || share.LooksLikeCode(args[0]) // the peer refuses a code if it shares nothing of this name
@@ -44,7 +44,9 @@ another one shares.`,
 			}
 			req := control.EntriesRequest{What: args[0], Literal: literal, Peers: s.TakePeersForRequest()}
 			return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-				return console.PrintLines(con, use.Entries(ctx, req), "the directory is empty", entryLine)
+				return console.PrintLines(con, use.Entries(ctx, req), "the directory is empty", func(l control.Listed) string {
+					return entryLine(l, con.OutStyle())
+				})
 			})
 		},
 	}
@@ -53,11 +55,12 @@ another one shares.`,
 	return cmd
 }
 
-func listShares(ctx context.Context, con *console.Console, use *connect.Session, trust share.Trust) error {
+func listShares(ctx context.Context, con *console.Console, use *connect.Session, devices human.Devices) error {
 	var marks human.NameWarnings
-	listed, forOthers := false, false
+	forOthers := false
 	defer func() {
-		if listed && use.Own != nil {
+		con.Out.Flush() // the note belongs below the list
+		if forOthers && use.Own != nil {
 			con.PrintNote("no peer is running, so nobody can download this now; p2pshare daemon shares it")
 		} else if hello := use.Hello(); forOthers && hello.PassesOn && !hello.ServesShares() {
 			con.PrintNote("the running peer serves only the download of get --serve; p2pshare daemon shares everything")
@@ -66,14 +69,20 @@ func listShares(ctx context.Context, con *console.Console, use *connect.Session,
 		}
 	}()
 	return console.PrintLines(con, use.Shares(ctx), "nothing is shared; p2pshare add PATH shares a file", func(l control.Listed) string {
-		listed, forOthers = true, forOthers || !l.Kept
-		return shareLine(l, trust) + marks.Add(l.Name) + human.NoteSuffix(l.Note)
+		forOthers = forOthers || !l.Kept
+		return shareLine(l, devices, con.OutStyle()) + marks.Add(l.Name) + human.NoteSuffix(l.Note)
 	})
 }
 
-func shareLine(l control.Listed, trust share.Trust) string {
-	line := fmt.Sprintf("%9s  %-8s  %s  %s  %s", human.Size(l.Size), l.State, l.ID.Short(), human.Name(l.Name, l.Kind), share.Escape(l.Path))
-	line += scopeText(l, trust)
+func shareLine(l control.Listed, devices human.Devices, style console.Style) string {
+	state := fmt.Sprintf("%-8s", l.State)
+	if l.State != string(share.StateShared) {
+		state = style.Red(state)
+	} else if l.Kept {
+		state = "private "
+	}
+	line := fmt.Sprintf("%9s  %s  %s  %s  %s", human.Size(l.Size), state, style.Dim(l.ID.Short()), human.Name(l.Name, l.Kind), share.Escape(l.Path))
+	line += scopeText(l, devices)
 	switch w := l.Watch; {
 	case w == nil:
 	case w.Problem != "":
@@ -89,13 +98,13 @@ func shareLine(l control.Listed, trust share.Trust) string {
 	return line
 }
 
-func scopeText(l control.Listed, trust share.Trust) string {
+func scopeText(l control.Listed, devices human.Devices) string {
 	var limits []string
 	switch {
 	case l.Kept:
 		return "  (for you only)"
 	case l.Scope.To != "":
-		limits = append(limits, "to "+share.Scope{To: l.Scope.To, Also: l.Scope.Also}.WhoNamed(human.PeerNamer(trust)))
+		limits = append(limits, "to "+share.Scope{To: l.Scope.To, Also: l.Scope.Also}.WhoNamed(devices.PetnameOrName))
 	}
 	if l.Scope.LANOnly {
 		limits = append(limits, "lan only")
@@ -109,9 +118,9 @@ func scopeText(l control.Listed, trust share.Trust) string {
 	return "  (" + strings.Join(limits, ", ") + ")"
 }
 
-func entryLine(l control.Listed) string {
+func entryLine(l control.Listed, style console.Style) string {
 	if l.Kind == share.KindDir {
 		return fmt.Sprintf("%9s  %8s  %s/%s", "-", "", share.Escape(l.Path), human.MixedScriptsWarning(l.Path))
 	}
-	return fmt.Sprintf("%9s  %s  %s%s", human.Size(l.Size), l.ID.Short(), share.Escape(l.Path), human.MixedScriptsWarning(l.Path))
+	return fmt.Sprintf("%9s  %s  %s%s", human.Size(l.Size), style.Dim(l.ID.Short()), share.Escape(l.Path), human.MixedScriptsWarning(l.Path))
 }

@@ -78,6 +78,6 @@ func newRemoveAttempt(con *console.Console, whats []string) func(context.Context
 
 func printRemoved(con *console.Console, e api.Event) {
 	if removed, ok := e.(*control.Removed); ok {
-		con.PrintResult(removed, "removed  %s  %s  (the file stays at %s)", share.Escape(string(removed.Name)), removed.ID, share.Escape(removed.Path))
+		con.PrintResult(removed, "removed  %s  %s  (the file stays at %s)", share.Escape(string(removed.Name)), con.FormatID(removed.ID), share.Escape(removed.Path))
 	}
 }

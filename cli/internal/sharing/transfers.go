@@ -1,6 +1,7 @@
 package sharing
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,7 @@ paused ones stay paused.`,
 			}
 			if con.JSON && !history && !clearHistory { // scripts take each line for a transfer of the daemon
 				return connect.RunWithDaemon(con, cmd, func(ctx context.Context, c *control.Client) error {
-					return console.PrintLines(con, c.Transfers(ctx), "", human.Transfer)
+					return console.PrintLines(con, c.Transfers(ctx), "", con.Devices().Transfer)
 				})
 			}
 			return connect.RunCommand(con, cmd, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
@@ -77,12 +78,13 @@ func printRecentAndRunning(ctx context.Context, con *console.Console, use *conne
 		con.PrintNote("p2pshare transfers --history also lists older transfers")
 	}
 	printActivity(con, rows, false)
+	devices := con.Devices()
 	noteIfEmpty, gap := "there are no transfers", ""
 	if len(rows) > 0 {
 		noteIfEmpty, gap = "", "\n"
 	}
 	return console.PrintLines(con, use.Transfers(ctx), noteIfEmpty, func(t jobs.Transfer) (line string) {
-		line, gap = gap+human.Transfer(t), ""
+		line, gap = gap+devices.Transfer(t), ""
 		return line
 	})
 }
@@ -98,9 +100,13 @@ func printAllActivity(ctx context.Context, con *console.Console, use *connect.Se
 
 // fetchActivity returns the newest rows of the activity list. It prints a note if the list is off.
 func fetchActivity(ctx context.Context, con *console.Console, use *connect.Session, limit int) (rows []share.Activity, err error) {
+	devices := con.Devices()
 	for a, err := range use.Activity(ctx, limit) {
 		if err != nil {
 			return nil, err
+		}
+		if devices.Brief {
+			a.Alias = cmp.Or(a.Alias, devices.Aliases[a.Peer])
 		}
 		rows = append(rows, a)
 	}

@@ -130,6 +130,11 @@ func changeTrust(con *console.Console, cmd *cobra.Command, op string, req contro
 	if err != nil {
 		return err
 	}
+	for _, text := range []*string{&req.Who, &req.What} {
+		if *text, err = con.ExpandDevice(*text); err != nil {
+			return err
+		}
+	}
 	trust := share.ReadTrust(s.Home)
 	switch op {
 	case "trust", "untrust":
@@ -154,7 +159,7 @@ func changeTrust(con *console.Console, cmd *cobra.Command, op string, req contro
 			con.EmitJSON(done)
 			return nil
 		}
-		con.PrintInfo("%s", trustChangeLine(done))
+		con.PrintRows(trustChangeLine(done))
 		if op == "trust" && done.Kind == "petname" {
 			con.NotePeerWords("p2pshare id on that device must show these words: %s", done.Peer)
 		}
@@ -187,10 +192,13 @@ func trustChangeLine(d *control.NamesChanged) string {
 }
 
 func listTrust(ctx context.Context, con *console.Console, use *connect.Session) error {
-	return console.PrintLines(con, use.Names(ctx), "the trust book is empty", trustLine)
+	devices := con.Devices()
+	return console.PrintLines(con, use.Names(ctx), "the trust book is empty", func(e control.TrustEntry) string {
+		return con.OutStyle().Rows(trustLine(e, devices))
+	})
 }
 
-func trustLine(e control.TrustEntry) string {
+func trustLine(e control.TrustEntry, devices human.Devices) string {
 	since := e.Since.Local().Format(time.DateTime)
 	if e.Since.IsZero() {
 		since = "an unknown time"
@@ -211,9 +219,9 @@ func trustLine(e control.TrustEntry) string {
 		if e.Tier != nil {
 			tier = choiceText[min(max(*e.Tier, 0), len(choiceText)-1)]
 		}
-		return fmt.Sprintf("name     %s  of %s, %s, %s, since %s%s", share.Escape(string(e.Name)), e.Peer, means, tier, since, warning)
+		return fmt.Sprintf("name     %s  of %s, %s, %s, since %s%s", share.Escape(string(e.Name)), devices.Name(e.Peer), means, tier, since, warning)
 	case "block":
-		return fmt.Sprintf("block    %s  since %s", cmp.Or(e.Peer.String(), e.ID.String()), since)
+		return fmt.Sprintf("block    %s  since %s", cmp.Or(devices.Name(e.Peer), e.ID.String()), since)
 	case "unread":
 		return "unread   " + e.Problem + ": correct it in trust.txt"
 	case "damaged":

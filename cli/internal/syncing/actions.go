@@ -112,12 +112,12 @@ func (a *action) printOutcome(ctx context.Context, o *syncfiles.SyncOutcome, lin
 		lines = append(lines, fmt.Sprintf("undo      p2pshare sync --undo %d %s reverses this", o.Step, con.FolderArgument(o.Dir)))
 	}
 	if len(lines) > 0 || con.JSON {
-		con.PrintResult(o, "%s", strings.Join(lines, "\n"))
+		con.PrintResult(o, "%s", con.OutStyle().Rows(strings.Join(lines, "\n")))
 	}
 	con.Out.Flush()
 	a.printLeftOut(o)
 	if o.Waiting > 0 {
-		fmt.Fprintf(con.IO.Err, "waits     %s can't be updated yet; p2pshare sync says why, and p2pshare daemon continues automatically\n", human.Plural(int(o.Waiting), "file"))
+		con.PrintOnStderr("waits     %s can't be updated yet; p2pshare sync says why, and p2pshare daemon continues automatically", human.Plural(int(o.Waiting), "file"))
 	}
 	if o.ProblemCount+o.Waiting > 0 && !o.Planned {
 		con.ExitCode = fault.Partial
@@ -133,10 +133,10 @@ const problemsShown = 20
 func (a *action) printLeftOut(o *syncfiles.SyncOutcome) {
 	shown := o.Problems[:min(len(o.Problems), problemsShown)]
 	for _, p := range shown {
-		fmt.Fprintf(a.con.IO.Err, "skipped   %s: %s\n", p.Path, p.Why)
+		a.con.PrintOnStderr("skipped   %s: %s", p.Path, p.Why)
 	}
 	if more := o.ProblemCount - int64(len(shown)); more > 0 {
-		fmt.Fprintf(a.con.IO.Err, "skipped   %d more\n", more)
+		a.con.PrintOnStderr("skipped   %d more", more)
 	}
 }
 

@@ -124,7 +124,7 @@ func (a *action) undoChanges(ctx context.Context) error {
 		return nil
 	}
 	if o.Files+o.Removed > unaskedMax && !a.yes && con.IsInteractive() {
-		con.PrintInfo("%s", strings.Join(planLines(o), "\n"))
+		con.PrintRows(planLines(o)...)
 		if err := askToContinue(ctx, con, "Change "+human.Plural(int(o.Files+o.Removed), "file")+" on all devices?"); err != nil {
 			return err
 		}

@@ -23,11 +23,11 @@ func printInvitation(con *console.Console, d *control.SyncedDir) {
 	}
 	text := folderSizeText(d)
 	if d.State != share.FollowCurrent || len(d.Devices) > 0 {
-		text = syncStateText(d, false)
+		text = syncStateText(markFalseContacts(con, d), false)
 	}
 	printSynced(con, d, text)
 	printOwnRules(con, d)
-	con.PrintInfo("\n    %s\n", human.ShortCode(d.Code))
+	con.PrintInfo("\n    %s\n", con.OutStyle().Bold(human.ShortCode(d.Code)))
 	con.PrintInfo("join      %s", joinCommandText(d))
 	con.PrintInfo("until     %s; the code works once", offers.Clock(d.Expires, time.Now()))
 }
@@ -43,7 +43,7 @@ func joinCommandText(d *control.SyncedDir) string {
 
 func printJoined(con *console.Console, d *control.SyncedDir) {
 	var names []string
-	for _, device := range d.Devices {
+	for _, device := range markFalseContacts(con, d).Devices {
 		names = append(names, device.Name)
 	}
 	kept := ""
@@ -51,13 +51,29 @@ func printJoined(con *console.Console, d *control.SyncedDir) {
 		kept = "; where files were different, both versions are kept"
 	}
 	con.PrintInfo("joined    %s with %s%s", con.TildePath(d.Dir), strings.Join(names, ", "), kept)
-	printSynced(con, d, syncStateText(d, false))
+	printSynced(con, d, syncStateText(markFalseContacts(con, d), false))
 	printOwnRules(con, d)
 }
 
 // printSynced prints the path of a folder and the given text, and below them what the user has to decide or to repair.
 func printSynced(con *console.Console, d *control.SyncedDir, text string) {
-	con.PrintResult(d, "%s", strings.Join(append([]string{"syncs     " + con.TildePath(d.Dir) + "  " + text}, attentionLines(con, d)...), "\n"))
+	con.PrintResult(d, "syncs     %s", strings.Join(append([]string{con.TildePath(d.Dir) + "  " + text}, attentionLines(con, d)...), "\n"))
+}
+
+// markFalseContacts returns the folder for brief output, with a warning in the name of each device that only calls itself like
+// a contact.
+func markFalseContacts(con *console.Console, d *control.SyncedDir) *control.SyncedDir {
+	if !con.IsBrief() {
+		return d
+	}
+	marked, known := *d, con.Devices()
+	marked.Devices = slices.Clone(d.Devices)
+	for i, device := range d.Devices {
+		if known.ResemblesContact(device.Name) {
+			marked.Devices[i].Name = known.Peer(device.Peer, device.Name)
+		}
+	}
+	return &marked
 }
 
 func folderSizeText(d *control.SyncedDir) string {
@@ -147,7 +163,7 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 	for _, p := range d.Problems {
 		problems = append(problems, p.Path+": "+p.Why)
 	}
-	lines := slices.Concat(remedyLines(d, dir), fileListLines("conflict copy", "conflict copies", escapePaths(d.CopyPaths), d.Copies))
+	lines := slices.Concat(remedyLines(d, dir, con.OutStyle()), fileListLines("conflict copy", "conflict copies", escapePaths(d.CopyPaths), d.Copies))
 	if d.Copies > 0 {
 		lines = append(lines, "do: "+control.ConflictRemedy(dir))
 	}
@@ -162,10 +178,10 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 		lines = append(lines, fmt.Sprintf("set aside: %s, because %s; if no file is missing, delete it", con.TildePath(file.Path), share.Escape(file.Why)))
 	}
 	if d.Elsewhere > 0 && len(d.Devices) == 0 {
-		lines = append(lines, "warning: no device is left that has the files which are not here; let one that had them join again")
+		lines = append(lines, con.OutStyle().Red("warning:")+" no device is left that has the files which are not here; let one that had them join again")
 	}
 	if d.AlsoSyncedBy != "" {
-		lines = append(lines, "warning: "+d.AlsoSyncedBy+" also syncs this folder; let only one program do that")
+		lines = append(lines, con.OutStyle().Red("warning:")+" "+d.AlsoSyncedBy+" also syncs this folder; let only one program do that")
 	}
 	for i := range lines {
 		lines[i] = "    " + lines[i]
@@ -175,11 +191,12 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 
 // remedyLines returns what the user can do if a folder asks or waits, unless its state says that already. dir stands for the folder
 // in commands.
-func remedyLines(d *control.SyncedDir, dir string) []string {
+func remedyLines(d *control.SyncedDir, dir string, style console.Style) []string {
 	switch {
 	case d.State == share.FollowAsking:
 		q := d.Question()
-		lines := []string{q.Meanwhile + ":", "p2pshare sync --restore " + dir + "  " + q.Restore, "p2pshare sync --accept " + dir + "   " + q.Accept}
+		lines := []string{q.Meanwhile + ":", style.Bold("p2pshare sync --restore "+dir) + "  " + q.Restore,
+			style.Bold("p2pshare sync --accept "+dir) + "   " + q.Accept}
 		if q.MayMove {
 			lines = append(lines, "if you have moved the folder, run p2pshare sync NEWPATH")
 		}

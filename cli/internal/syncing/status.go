@@ -11,17 +11,17 @@ import (
 // PrintStatus prints the lines of p2pshare status about synced folders.
 func PrintStatus(con *console.Console, st control.Status) {
 	if st.Synced > 0 {
-		fmt.Fprintf(con.Out, "syncs    %s%s: p2pshare sync\n", human.Plural(st.Synced, "folder"), waitingFoldersText(st.SyncedWaiting))
+		con.Printf("syncs    %s%s: p2pshare sync\n", human.Plural(st.Synced, "folder"), waitingFoldersText(st.SyncedWaiting))
 	}
 	if st.SyncedConflicts > 0 {
-		fmt.Fprintf(con.Out, "         %s: %s\n", human.Plural(int(st.SyncedConflicts), "conflict"), control.ConflictRemedy("DIR"))
+		con.Printf("         %s: %s\n", human.Plural(int(st.SyncedConflicts), "conflict"), control.ConflictRemedy("DIR"))
 	}
 	for _, f := range st.SyncedProblems {
 		verb := "waits"
 		if f.IsSyncQuestion() {
 			verb = "asks"
 		}
-		fmt.Fprintf(con.Out, "         %s %s: %s\n           do: %s\n", f.Subject, verb, f.Message, f.Remedy)
+		con.Printf("         %s %s: %s\n           do: %s\n", f.Subject, verb, f.Message, f.Remedy)
 	}
 }
 

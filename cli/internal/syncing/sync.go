@@ -162,7 +162,7 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 				printJoined(con, d)
 				warnOfUnknownChoices(ctx, con, use, d.Dir, req.Only)
 			case req.Answer != "":
-				printSynced(con, d, syncStateText(d, false))
+				printSynced(con, d, syncStateText(markFalseContacts(con, d), false))
 			default:
 				printInvitation(con, d)
 				w.invited = d
@@ -255,7 +255,7 @@ func listSynced(ctx context.Context, con *console.Console, use *connect.Session)
 			continue
 		}
 		name := con.TildePath(d.Dir)
-		fmt.Fprintf(con.Out, "%s%s  %s\n", name, strings.Repeat(" ", width-human.Width(name)), syncStateText(d, true))
+		fmt.Fprintf(con.Out, "%s%s  %s\n", name, strings.Repeat(" ", width-human.Width(name)), syncStateText(markFalseContacts(con, d), true))
 		for _, line := range slices.Concat(attentionLines(con, d), syncSetupLines(d)) {
 			fmt.Fprintln(con.Out, line)
 		}

@@ -119,7 +119,7 @@ func (w *folderWatcher) printFolder(d *control.SyncedDir) {
 	con, before := w.con, w.shown[d.Dir]
 	w.shown[d.Dir] = d
 	describe := func(d *control.SyncedDir) string {
-		return syncStateText(d, false) + strings.Join(attentionLines(con, d), "\n")
+		return syncStateText(markFalseContacts(con, d), false) + strings.Join(attentionLines(con, d), "\n")
 	}
 	if before = cmp.Or(before, d); w.printed[d.Dir] == "" {
 		w.printed[d.Dir] = describe(before)
@@ -132,7 +132,7 @@ func (w *folderWatcher) printFolder(d *control.SyncedDir) {
 	}
 	if text := describe(d); w.use.Hello().Temporary && d.State != share.FollowUpdating && text != w.printed[d.Dir] {
 		w.printed[d.Dir] = text
-		printSynced(con, d, syncStateText(d, false))
+		printSynced(con, d, syncStateText(markFalseContacts(con, d), false))
 	}
 }
 

@@ -1,0 +1,124 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+)
+
+// startStyled runs a command on a terminal of 80 columns with styles. Its settings come from p.Env.
+func startStyled(t *testing.T, p *lab.Peer, args ...string) *lab.Terminal {
+	t.Helper()
+	return p.OnTerminal(t, 80, func(c *exec.Cmd) { c.Env = append(c.Env, "NO_COLOR=") }, args...)
+}
+
+// checkScreen waits for a command to succeed, and returns its output without styles, which must match each pattern.
+func checkScreen(t *testing.T, term *lab.Terminal, patterns ...string) string {
+	t.Helper()
+	code := term.End()
+	text := plainText(term.Shown.String())
+	if code != 0 {
+		t.Fatalf("exit %d:\n%s", code, text)
+	}
+	for _, pattern := range patterns {
+		if !regexp.MustCompile(pattern).MatchString(text) {
+			t.Errorf("the terminal shows nothing like %q:\n%s", pattern, text)
+		}
+	}
+	return text
+}
+
+func newNamedPeer(t *testing.T, netns, alias string, env ...string) *lab.Peer {
+	p := lab.NewPeer(t)
+	p.Netns, p.Flags, p.Env = netns, nil, append(env, "P2PSHARE_ALIAS="+alias)
+	return p
+}
+
+func TestTerminalStylesAreChosenForEachStream(t *testing.T) {
+	t.Parallel()
+	p := lab.NewPeer(t)
+	for env, styled := range map[string]bool{"NO_COLOR=": true, "NO_COLOR=1": false, "TERM=dumb": false} {
+		term := p.OnTerminal(t, 80, func(c *exec.Cmd) { c.Env, c.Stdout = append(c.Env, "NO_COLOR=", env), io.Discard }, "quit")
+		term.End()
+		got := term.Shown.String()
+		for _, want := range []string{"\x1b", "\x1b[31mp2pshare: there is", "\x1b[2mhint:", "\x1b[1mp2pshare stop\x1b[0m"} {
+			if strings.Contains(got, want) != styled {
+				t.Errorf("%s: %q has %q: %v, want %v", env, got, want, !styled, styled)
+			}
+		}
+	}
+	var piped strings.Builder
+	p.OnTerminal(t, 80, func(c *exec.Cmd) { c.Env, c.Stdout = append(c.Env, "NO_COLOR="), &piped }, "help").End()
+	if got := piped.String(); strings.Contains(got, "\x1b") || !strings.Contains(got, "  gc ") {
+		t.Errorf("help in a pipe has styles, or lacks commands: %q", got)
+	}
+}
+
+func TestTerminalHelpIsShort(t *testing.T) {
+	t.Parallel()
+	p := lab.NewPeer(t)
+	list, _, _ := strings.Cut(checkScreen(t, startStyled(t, p, "help"), `\n  stop  `, `\n  uninstall  `), "More help")
+	if n := len(regexp.MustCompile(`\n  [a-z-]+ `).FindAllString(list, -1)); n > 24 {
+		t.Errorf("help lists %d commands, want at most 24", n)
+	}
+	checkScreen(t, startStyled(t, p, "help", "--all"), `\n  gc  `, `--timeout`)
+	checkScreen(t, startStyled(t, p, "group"), `Commands:\n.*\n  create .*\n  invite .*\n  join .*\n  status .*\n  leave `)
+	checkScreen(t, startStyled(t, p, "uninstall"), regexp.QuoteMeta(p.Home), `\.p2pshare-old`)
+}
+
+func TestTerminalAddAndGetAreBrief(t *testing.T) {
+	t.Parallel()
+	hosts := lab.NewNetwork(t).LAN(2)
+	ann, bob := newNamedPeer(t, hosts[0], "ann"), newNamedPeer(t, hosts[1], "bob")
+	lab.WriteRandom(t, filepath.Join(ann.Dir, "annual report.pdf"), 300*lab.KiB, "a")
+	checkScreen(t, startStyled(t, ann, "add", "--exit", "annual report.pdf"), `for everybody\nnote: nobody can download this yet`)
+	add := startStyled(t, ann, "add", "annual report.pdf")
+	add.Await(t, 0, regexp.MustCompile(`(?s)\x1b\[1mp2pshare get 'annual report.pdf'\x1b\[0m.*Ctrl-C`))
+
+	get := startStyled(t, bob, "get", "annual")
+	get.Await(t, 0, regexp.MustCompile(`Download "annual report.pdf"\?`))
+	get.Write(t, "\n")
+	checkScreen(t, get, `unverified name: claimed by "ann"`, `saved +annual report.pdf  300 KiB from "ann", every byte verified\n$`)
+	add.Write(t, "\x03")
+	checkScreen(t, add, `added .*\nget it .*\nreach   on this network, until Ctrl-C\n`)
+	checkScreen(t, startStyled(t, bob, "trust", "ann", "--as", "anna"), `any device can pose as "ann"`, `trusted +12D3KooW\w{44} is anna`)
+}
+
+// The devices do not use the local network, so they can learn their names only as members.
+func TestTerminalNamesOfflineMembers(t *testing.T) {
+	t.Parallel()
+	hosts := lab.NewNetwork(t).LAN(2)
+	ann, bob := newNamedPeer(t, hosts[0], "ann", "P2PSHARE_NO_LAN=true"), newNamedPeer(t, hosts[1], "bob", "P2PSHARE_NO_LAN=true")
+	enter := func(p *lab.Peer, args ...string) {
+		t.Cleanup(func() { p.Command(context.Background(), "stop").Run() })
+		term := startStyled(t, p, args...)
+		term.Await(t, 0, regexp.MustCompile(`Start it in the background\?`))
+		term.Write(t, "\n")
+		checkScreen(t, term, `ed +family\n`)
+	}
+	enter(ann, "group", "create", "family")
+	_, line, _ := strings.Cut(checkScreen(t, startStyled(t, ann, "group", "invite")), "\np2pshare ")
+	enter(bob, strings.Fields(line)...)
+	hasAlias := func(e lab.Event) bool { return strings.Contains(fmt.Sprint(e), "alias:bob") }
+	ann.AwaitLines(t, hasAlias, "group", "status")
+	for _, p := range []*lab.Peer{bob, ann} {
+		checkScreen(t, startStyled(t, p, "stop"), `stopped  the daemon`)
+	}
+
+	ann.Serve(t, "daemon")
+	ann.AwaitLines(t, hasAlias, "group", "status")
+	text := checkScreen(t, startStyled(t, ann, "group", "status"), `1 of 2 members online`, `"bob" \(\w+…\) {8}offline`, `this device \(\w+…\)  online`)
+	if regexp.MustCompile(`\w{52}|term|epoch`).MatchString(text) {
+		t.Errorf("the status has details:\n%s", text)
+	}
+	checkScreen(t, startStyled(t, ann, "group", "status", "-v"), `\w{52}`, `epoch 1`)
+	checkScreen(t, startStyled(t, ann, "pins"), `"bob" .* is offline`)
+	checkScreen(t, startStyled(t, ann, "group", "remove", "bob"), `removed +"bob"`)
+}

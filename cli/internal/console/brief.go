@@ -1,0 +1,99 @@
+package console
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/cli/control/aliases"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// IsBrief reports whether a person reads the results, and has not asked for details with -v. Devices then have names, and
+// IDs are short. Otherwise the lines have the form that scripts know.
+func (c *Console) IsBrief() bool { return c.isOutTerminal && !c.JSON && c.Verbose == 0 }
+
+// Detail returns a part of a result that brief output leaves out.
+func (c *Console) Detail(format string, args ...any) string {
+	if c.IsBrief() {
+		return ""
+	}
+	return c.outStyle.Dim(fmt.Sprintf(format, args...))
+}
+
+// FormatID returns a content ID for a result.
+func (c *Console) FormatID(id content.ID) string {
+	if c.IsBrief() {
+		return c.outStyle.Dim(id.Short())
+	}
+	return c.outStyle.Dim(id.String())
+}
+
+// Devices reads the names of devices. Call it after the settings were read.
+func (c *Console) Devices() human.Devices {
+	d := human.Devices{Trust: share.ReadTrust(c.Home), Self: c.Self, Brief: c.IsBrief()}
+	if d.Aliases = c.OwnAliases.All(); d.Aliases == nil {
+		d.Aliases = aliases.Read(c.Home)
+	}
+	return d
+}
+
+// ExpandDevice returns the peer ID for the alias or the short ID of a known device, and other text unchanged. Others can
+// imitate both, so it does this only for a person, who is told which device was assumed.
+func (c *Console) ExpandDevice(text string) (string, error) {
+	if !c.IsInteractive() {
+		return text, nil
+	}
+	d := c.Devices()
+	if _, _, err := d.ParseBlocked(text); err == nil { // a peer ID, a petname or a content ID
+		return text, nil
+	}
+	p, err := d.Find(text, slices.Sorted(maps.Keys(d.Aliases)))
+	if p == "" {
+		return text, err
+	}
+	c.PrintNote("any device can pose as %q; this one is %s", text, p)
+	return p.String(), nil
+}
+
+var claimPattern = compileLater(`^unverified name: claimed by 1 publisher \((\w+…), `)
+
+// shortenNote adapts a note of a download to brief output. The peer that writes the note does not know who reads it.
+func (c *Console) shortenNote(text string) string {
+	if !c.IsBrief() {
+		return text
+	}
+	if strings.HasPrefix(text, "named by group ") {
+		return logIndexPattern().ReplaceAllString(text, "")
+	}
+	if m := claimPattern().FindStringSubmatch(text); m != nil {
+		for p, alias := range c.Devices().Aliases {
+			if share.ShortPeer(p) == m[1] { // never use the petname, because others can make a peer with the same short ID
+				return strings.Replace(text, "1 publisher", human.QuoteAlias(alias), 1)
+			}
+		}
+	}
+	return text
+}
+
+var logIndexPattern = compileLater(`,? at log index \d+`)
+
+// briefDownloadLine is the line of a download for brief output.
+func (c *Console) briefDownloadLine(d *api.Done, where string) string {
+	from := human.Sources(d.Sources)
+	if devices := c.Devices(); len(d.Sources) == 1 && devices.HasName(d.Sources[0].Peer) {
+		from = strings.Replace(from, "1 peer", devices.Peer(d.Sources[0].Peer, ""), 1)
+	}
+	line := "saved     " + where + "  " + human.ContentSize(d.Kind, d.Size, d.Files)
+	if len(d.Sources) > 0 {
+		line += " from " + from
+	}
+	if hasSavedTraffic(d) {
+		line += ", " + human.Size(d.BytesReceived) + " over the network"
+	}
+	return line + ", every byte verified"
+}

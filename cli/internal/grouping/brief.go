@@ -1,0 +1,144 @@
+package grouping
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// memberNames names the members of a group in the output of one command.
+type memberNames struct {
+	human.Devices
+	style console.Style
+}
+
+func readMemberNames(con *console.Console) memberNames {
+	return memberNames{con.Devices(), con.OutStyle()}
+}
+
+// nameMember returns the name of a member in brief output, and otherwise its ID.
+func (n memberNames) nameMember(member coord.Peer) string { return n.nameIDs(string(member)) }
+
+// nameIDs escapes a text of the group. In brief output it replaces the peer IDs by names, except in addresses and in a
+// command at the end.
+func (n memberNames) nameIDs(text string) string {
+	words := strings.Split(share.Escape(text), " ")
+	for i, word := range words {
+		if !n.Brief || word == "p2pshare" {
+			break
+		}
+		id := strings.Trim(word, "(),:;")
+		if p, err := share.ParsePeerID(id); err == nil {
+			words[i] = strings.Replace(word, id, n.Name(p), 1)
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// petnameSuffix returns the petname for a line that has the member's ID. It comes last, because scripts count the columns.
+func (n memberNames) petnameSuffix(member coord.Peer) string {
+	if p, err := share.ParsePeerID(string(member)); err == nil && !n.Brief && n.Petname(p) != "" {
+		return "  " + n.Who(p)
+	}
+	return ""
+}
+
+// briefStateText describes a group without the terms of Raft: who is online, and whether the group can make changes.
+func briefStateText(g groups.GroupStatus, names memberNames) string {
+	online, width := 0, 0
+	for _, m := range g.Members {
+		if width = max(width, human.Width(names.nameMember(m.Peer))); m.Up {
+			online++
+		}
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "  %d of %s online", online, human.Plural(len(g.Members), "member"))
+	for _, m := range g.Members {
+		name, state := names.nameMember(m.Peer), "online "
+		if !m.Up {
+			state = names.style.Red("offline")
+		}
+		roles := m.Roles.String()
+		if m.Vote != coord.Voter {
+			roles += ", no vote"
+		}
+		if m.Peer == g.Leader {
+			roles += ", leader"
+		}
+		fmt.Fprintf(&b, "\n  %s%*s  %s  %s%s", name, width-human.Width(name), "", state, names.style.Dim(roles), names.style.Red(troubleText(m)))
+	}
+	switch {
+	case g.Unreachable:
+		fmt.Fprintf(&b, "\n  no member answers: %s", staleText(g.Age))
+	case g.Leader == "" || g.VotersUp <= g.Voters/2:
+		fmt.Fprintf(&b, "\n  %s", names.style.Red("nothing can be pinned or changed here now"))
+	case g.CanLose == 0:
+		b.WriteString("\n  pinning works, but stops if a member with a vote goes offline now")
+	default:
+		fmt.Fprintf(&b, "\n  pinning works, even with %s offline", human.Plural(g.CanLose, "more member"))
+	}
+	if g.Follows {
+		b.WriteString("\n  this peer follows the group, and is not a member")
+	}
+	return b.String() + names.style.Sprintf("\n  %s; p2pshare pins shows the copies", human.Plural(g.Pins, "pin"))
+}
+
+// noteOfflineMembers names the members that are offline, below a brief list of pins.
+func noteOfflineMembers(ctx context.Context, con *console.Console, use *connect.Session, group string) {
+	con.Out.Flush()
+	names := readMemberNames(con)
+	for g, err := range use.Groups(ctx, group) {
+		if err != nil { // the list is complete without this note
+			return
+		}
+		for _, m := range g.Members {
+			if !m.Up {
+				con.PrintNote("%s is offline", names.nameMember(m.Peer))
+			}
+		}
+	}
+}
+
+// findMember returns the peer that an argument means: a peer ID, a petname, or the alias or short ID of a member.
+func findMember(con *console.Console, cmd *cobra.Command, group, text string) (peer.ID, error) {
+	if _, err := config.Read(con, cmd); err != nil {
+		return "", err
+	}
+	devices := con.Devices()
+	if p, err := devices.ParsePublisher(text); err == nil {
+		return p, nil
+	}
+	var members []peer.ID
+	unknown := console.UsageError(cmd, "%q is not a peer ID, a petname or the name of a member", text).WithHint("p2pshare group members lists them")
+	if connect.RunWithDaemon(con, cmd, func(ctx context.Context, client *control.Client) error {
+		for m, err := range client.GroupMembers(ctx, url.Values{"group": {group}, "stale": {"true"}}) {
+			if err != nil {
+				return err
+			}
+			if p, err := share.ParsePeerID(string(m.Peer)); err == nil {
+				members = append(members, p)
+			}
+		}
+		return nil
+	}) != nil {
+		return "", unknown // the command of the hint explains why there is no list
+	}
+	p, err := devices.Find(text, members)
+	if p == "" && err == nil {
+		return "", unknown
+	}
+	return p, err
+}

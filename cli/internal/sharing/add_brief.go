@@ -1,0 +1,59 @@
+package sharing
+
+import (
+	"fmt"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// printBriefly prints a new share in one line. The link follows if the name may not be enough to find the share.
+func (p *pathAdder) printBriefly(e *control.Added, audience string, wantsWebLink bool) {
+	p.con.PrintInfo("added   %s  %s, for %s", human.Name(e.Name, e.Kind), human.ContentSize(e.Kind, e.Size, e.Files), audience)
+	if isRestricted(e) || e.Reach == share.LinkAnywhere || e.Announced == share.AnnouncedPending {
+		p.con.PrintInfo("link    %s", share.Escape(e.Link))
+	}
+	if wantsWebLink && e.WebLink != "" {
+		p.con.PrintInfo("browser  %s", e.WebLink)
+	}
+}
+
+func isRestricted(e *control.Added) bool { return e.Scope.To != "" || e.Scope.Unlisted }
+
+// printHowToGet ends brief output with the lines that are the same for all new shares.
+func (p *pathAdder) printHowToGet(hello api.Hello) {
+	con, e := p.con, &p.last
+	if !con.IsBrief() || p.count == 0 || len(p.pending) > 0 {
+		return
+	}
+	hasFailed := con.ExitCode != fault.Done && con.ExitCode != fault.Partial
+	if !hello.ServesShares() && (!p.settings.Stays || hasFailed) {
+		con.PrintNote("nobody can download this yet; p2pshare daemon shares it")
+		return
+	}
+	what := "NAME"
+	if isRestricted(e) {
+		what = "LINK"
+	} else if p.count == 1 {
+		what = human.NameArgument(string(e.Name))
+	}
+	con.PrintInfo("get it  %s", "p2pshare get "+what)
+	until := fmt.Sprintf("process %d ends", hello.PID)
+	if !hello.Temporary {
+		until = con.OutStyle().Bold("p2pshare rm NAME")
+	} else if p.settings.Stays && !hasFailed {
+		until = "Ctrl-C"
+	}
+	switch reach := reachText(e); {
+	case reach == "":
+		con.PrintInfo("until   %s", until)
+	case len(e.Obstacles) == 0:
+		con.PrintInfo("reach   %s, until %s", reach, until)
+	default:
+		con.PrintInfo("reach   %s\nuntil   %s", reach, until)
+		con.PrintRemedies(e.Obstacles)
+	}
+}
