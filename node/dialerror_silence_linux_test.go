@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -30,7 +31,8 @@ func silentUntil(t *testing.T) (addr ma.Multiaddr, end func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { syscall.Close(fd) })
+	end = sync.OnceFunc(func() { syscall.Close(fd) }) // by a second call, the number may belong to another test
+	t.Cleanup(end)
 	if err := errors.Join(syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}), syscall.Listen(fd, 0)); err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +48,7 @@ func silentUntil(t *testing.T) (addr ma.Multiaddr, end func()) {
 			t.Cleanup(func() { c.Close() })
 			failed = 0
 		} else if failed++; failed == 2 {
-			return ma.StringCast(fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", port)), func() { syscall.Close(fd) }
+			return ma.StringCast(fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", port)), end
 		}
 	}
 	t.Fatal("a queue of length 0 takes 64 connections")
