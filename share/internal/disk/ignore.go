@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -247,7 +248,8 @@ type patterns struct {
 // have the key "" in starts.
 type patternIndex struct {
 	starts, ends map[string][]int
-	longest      int // length of the longest key in bytes
+	// The lengths of the keys, by their first or last byte, so that a text needs only a few lookups.
+	startLengths, endLengths map[byte][]int
 }
 
 // newPatterns returns the patterns of one directory. The argument around has the patterns of its parent
@@ -282,13 +284,39 @@ func (x *patternIndex) add(p Pattern, at int) {
 	}
 	if x.starts == nil {
 		x.starts, x.ends = map[string][]int{}, map[string][]int{}
+		x.startLengths, x.endLengths = map[byte][]int{}, map[byte][]int{}
 	}
-	keys, key := x.starts, strings.Map(foldRune, p.start)
-	if end := strings.Map(foldRune, string(last)); len(end) > len(key) {
-		keys, key = x.ends, end
+	prefix, suffix := strings.Map(foldRune, p.start), strings.Map(foldRune, string(last))
+	if len(suffix) > len(prefix) {
+		x.ends[suffix] = append(x.ends[suffix], at)
+		addLength(x.endLengths, suffix[len(suffix)-1], len(suffix))
+	} else if x.starts[prefix] = append(x.starts[prefix], at); prefix != "" {
+		addLength(x.startLengths, prefix[0], len(prefix))
 	}
-	keys[key] = append(keys[key], at)
-	x.longest = max(x.longest, len(key))
+}
+
+func addLength(lengths map[byte][]int, edge byte, n int) {
+	if !slices.Contains(lengths[edge], n) {
+		lengths[edge] = append(lengths[edge], n)
+	}
+}
+
+// findCandidates yields lists of the patterns that may match text.
+func (x *patternIndex) findCandidates(text string, yield func([]int)) {
+	if yield(x.starts[""]); text == "" {
+		return
+	}
+	key := strings.Map(foldRune, text)
+	for _, n := range x.startLengths[key[0]] {
+		if n <= len(key) {
+			yield(x.starts[key[:n]])
+		}
+	}
+	for _, n := range x.endLengths[key[len(key)-1]] {
+		if n <= len(key) {
+			yield(x.ends[key[len(key)-n:]])
+		}
+	}
 }
 
 // excludesPath reports whether the patterns exclude an entry. The entry's path must be in NFC.
@@ -320,16 +348,13 @@ func (s *patterns) lastMatch(x *patternIndex, text string, dir bool, after int) 
 	if x.starts == nil {
 		return after
 	}
-	key := strings.Map(foldRune, text)
-	for n := range min(len(key), x.longest) + 1 {
-		for _, found := range [...][]int{x.starts[key[:n]], x.ends[key[len(key)-n:]]} {
-			for i := len(found) - 1; i >= 0 && found[i] > after; i-- {
-				if s.list[found[i]].matchesText(text, dir, s.fold) {
-					after = found[i]
-				}
+	x.findCandidates(text, func(found []int) {
+		for i := len(found) - 1; i >= 0 && found[i] > after; i-- {
+			if s.list[found[i]].matchesText(text, dir, s.fold) {
+				after = found[i]
 			}
 		}
-	}
+	})
 	return after
 }
 

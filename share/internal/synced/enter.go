@@ -25,7 +25,8 @@ import (
 
 // enterChanges reads the files that were found, and enters all changes at once, so that other devices see a rename as a whole.
 func (s *scan) enterChanges(whole bool) error {
-	if len(s.found)+len(s.gone) > 0 {
+	changed := len(s.found)+len(s.gone) > 0
+	if changed {
 		s.showBusy()
 	}
 	if err := s.holdBackDoubtfulChanges(whole); err != nil {
@@ -74,7 +75,7 @@ func (s *scan) enterChanges(whole bool) error {
 	if s.forgetEnteredAnswers(); entered {
 		s.withLock(s.announceProgress)
 	}
-	if whole && !s.verified {
+	if whole && !s.verified && (changed || len(s.stale) > 0) {
 		dropped, s.unshared = s.state.CompareWithCatalog(s.syncer.Catalog, s.key, s.dir)
 	}
 	for batch := range slices.Chunk(dropped, catalog.BatchMax) {

@@ -27,6 +27,7 @@ type scan struct {
 	root    *os.Root
 	rules   *disk.Rules
 	mounts  disk.InnerMounts
+	ahead   disk.ReadAhead
 	scope   map[string]bool // the local paths to visit, with all that is below them; see watch.Tree.Take
 	parents map[string]bool // their parent directories
 
@@ -35,6 +36,7 @@ type scan struct {
 	found   []*foundFile
 	gone    []goneFile // children before their parents
 	surplus []surplusFile
+	stale   []string // the files that only the catalog had before this scan, if that was not verified
 
 	rootInfo  fs.FileInfo
 	wasHeld   map[string]bool // the paths of the scope that had a problem before
@@ -79,7 +81,7 @@ func (f *folder) scanChanges(ctx context.Context, root *os.Root) error {
 	s := f.newScan(ctx, root)
 	_, whole := s.scope["."]
 	if whole {
-		f.dirNames = disk.NameCache{}
+		f.dirNames, s.seen = disk.NameCache{}, make(map[names.Path]bool, f.state.Files)
 	}
 	start := time.Now()
 	err := s.findChanges(whole)
@@ -188,7 +190,7 @@ func (s *scan) findChanges(whole bool) error {
 	files := s.state.Files
 	if !s.verified {
 		files = math.MaxInt32 // not known yet
-		_, s.unshared = s.state.CompareWithCatalog(s.syncer.Catalog, s.key, s.dir)
+		s.stale, s.unshared = s.state.CompareWithCatalog(s.syncer.Catalog, s.key, s.dir)
 	}
 	s.tree.BeginScan(whole, files)
 	info, err := disk.StatIn(s.root, ".")
@@ -196,6 +198,7 @@ func (s *scan) findChanges(whole bool) error {
 		s.otherCopy = whole && s.isOtherCopy()
 		s.joining = s.joining || s.otherCopy && !s.getRecord().Asked // an open question stays for the missing files
 		err = s.walkDir(place{path: ".", local: ".", info: info, whole: whole})
+		s.ahead.Wait()
 	}
 	if err != nil {
 		return err

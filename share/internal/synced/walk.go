@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/node"
@@ -35,6 +36,7 @@ type place struct {
 
 // walkDir visits those entries of a directory that are in the scope of the scan, or lead to one that is.
 func (s *scan) walkDir(dir place) error {
+	early := s.ahead.Take(dir.local, dir.info)
 	s.tree.Enter(dir.local)
 	in, err := s.root.OpenRoot(dir.local)
 	if err != nil {
@@ -46,7 +48,7 @@ func (s *scan) walkDir(dir place) error {
 		return err
 	}
 	dir.unsure = dir.unsure || s.isIgnoreFileChanging(in, dir.path)
-	for _, name := range entries {
+	for i, name := range entries {
 		local := index.JoinPath(dir.local, name)
 		_, inScope := s.scope[local]
 		if !dir.whole && !inScope && !s.parents[local] {
@@ -56,8 +58,10 @@ func (s *scan) walkDir(dir place) error {
 			return err
 		}
 		at := place{local: local, whole: dir.whole || inScope, unsure: dir.unsure && !excludes.IsIgnoreFile(name)}
-		if at.info, err = disk.LstatIn(in, name); errors.Is(err, fs.ErrNotExist) {
+		if at.info, err = early.Lstat(in, name); errors.Is(err, fs.ErrNotExist) {
 			continue
+		} else if err == nil && at.info.IsDir() && dir.whole {
+			s.readAhead(dir, in, entries[i+1:])
 		}
 		parsed, badName := names.ParseName(name)
 		at.path = s.state.FindIndexPath(dir.path, parsed)
@@ -73,6 +77,24 @@ func (s *scan) walkDir(dir place) error {
 		}
 	}
 	return s.ctx.Err()
+}
+
+// lookAhead is the number of a directory's next siblings that are read while the walk is in it.
+const lookAhead = 8
+
+// readAhead begins to read those of the next entries of dir that the walk will enter, as it did the last time.
+func (s *scan) readAhead(dir place, in *os.Root, next []string) {
+	for _, name := range next[:min(len(next), lookAhead)] {
+		local := index.JoinPath(dir.local, name)
+		if !s.ahead.Accepts(local) || s.state.Here.Get(index.JoinPath(dir.path, name)).ID != index.Dir {
+			continue
+		}
+		excluded, _ := s.rules.Excludes(local, true) // the visit reports the error
+		if info, err := disk.LstatIn(in, name); err == nil && !excluded && info.IsDir() && disk.IdentityOf(info).Dev == disk.IdentityOf(dir.info).Dev {
+			s.tree.Enter(local) // first, so that later changes are reported
+			s.ahead.Begin(s.root, local)
+		}
+	}
 }
 
 // visitEntry adds a file or directory to s.found if it may have changed. If it returns an error, the entry and everything below it

@@ -168,7 +168,26 @@ func newCommitLine(commit int64, sum uint32) JournalLine {
 // LoadState returns the state after the last commit, or nil if the journal is missing or can't be used; see CheckFile.
 func (j *Journal) LoadState(root *os.Root, folder string) *Folder {
 	s := New()
-	if !j.readCommitted(root, folder, s.applyLine) {
+	// Decoding the lines takes about as long as applying them, so each gets a goroutine. Two batches take turns.
+	const batchLen = 1024
+	batches, usable := make(chan []JournalLine), false
+	go func() {
+		defer close(batches)
+		var batch, applied []JournalLine
+		usable = j.readCommitted(root, folder, func(l JournalLine) {
+			if batch = append(batch, l); len(batch) == batchLen {
+				batches <- batch
+				batch, applied = applied[:0], batch
+			}
+		})
+		batches <- batch
+	}()
+	for batch := range batches {
+		for _, l := range batch {
+			s.applyLine(l)
+		}
+	}
+	if !usable {
 		return nil
 	}
 	s.Unsaved.Clear()
