@@ -8,6 +8,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/synced"
+	"github.com/p2pshare/p2pshare/share/internal/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/synced/requests"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -134,7 +135,7 @@ func (l *Library) CountSoleFiles(ctx context.Context, dir, device string) (int64
 		if device == "" {
 			return requests.CountSoleFiles(ctx, h, l.node.ID())
 		}
-		leaving, err := synced.FindDevice(h.Describe(), device)
+		leaving, err := members.FindDevice(h.Describe(), device)
 		if err != nil {
 			return 0, err
 		}

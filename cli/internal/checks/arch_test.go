@@ -88,25 +88,28 @@ share/internal/placing <- share/internal/saving share/internal/catalog share/int
 share/internal/follow  <- share/internal/placing share/internal/download share/internal/resolve share/internal/saving share/internal/listing share/internal/catalog share/internal/disk share/report share/names share/content node
 share/internal/synced/pathtree <- share/names
 share/internal/synced/index <- share/internal/synced/pathtree share/names share/content
-share/internal/synced/gitfile <-
+share/internal/synced/gitfile <- share/internal/synced/inuse share/internal/placing share/internal/disk share/report
 share/internal/synced/stignore <- share/names
-share/internal/synced/members <- node
+share/internal/synced/members <- share/names share/report node
 share/internal/synced/plainjson <- share/internal/synced/index share/content
 share/internal/synced/messages <- share/internal/synced/plainjson share/internal/synced/index share/internal/synced/members share/internal/disk share/internal/wire share/content share/names node
 share/internal/synced/inuse <- share/internal/synced/index share/internal/disk share/report
 share/internal/synced/excludes <- share/internal/synced/stignore share/internal/disk share/report
-share/internal/synced/renames <- share/internal/synced/index share/names
+share/internal/synced/renames <- share/internal/synced/state share/content share/internal/synced/index share/names
 share/internal/synced/modes <- share/internal/synced/index
 share/internal/synced/problems <- share/internal/disk share/names share/report
 share/internal/synced/kept <- share/internal/disk share/internal/placing share/names
 share/internal/synced/readings <- share/internal/synced/index share/internal/catalog share/internal/disk
 share/internal/synced/state <- share/internal/synced/plainjson share/internal/synced/pathtree share/internal/synced/excludes share/internal/synced/index share/internal/synced/inuse share/internal/synced/messages share/internal/synced/modes share/internal/catalog share/internal/disk share/internal/wire share/content share/names share/report node
 share/internal/synced/history <- share/internal/synced/state share/internal/synced/index share/internal/synced/messages share/internal/disk share/internal/wire share/content share/names share/report
-share/internal/synced  <- share/internal/synced/history share/internal/synced/pathtree share/internal/synced/readings share/internal/synced/members share/internal/synced/messages share/internal/synced/inuse share/internal/synced/excludes share/internal/synced/renames share/internal/synced/modes share/internal/synced/problems share/internal/synced/kept share/internal/synced/state share/internal/synced/index share/internal/synced/gitfile share/internal/synced/stignore share/internal/placing share/internal/download share/internal/fetch share/internal/saving share/internal/watch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content node node/errno node/patience
+share/internal/synced/jobs <- share/internal/synced/index share/internal/synced/problems share/internal/placing share/internal/disk share/content share/names share/report
+share/internal/synced/doubts <- share/internal/synced/state share/internal/synced/index share/internal/disk share/names share/report
+share/internal/synced/chmods <- share/internal/synced/state share/internal/synced/index share/internal/synced/modes share/internal/disk
+share/internal/synced  <- share/internal/synced/jobs share/internal/synced/doubts share/internal/synced/chmods share/internal/synced/history share/internal/synced/pathtree share/internal/synced/readings share/internal/synced/members share/internal/synced/messages share/internal/synced/inuse share/internal/synced/excludes share/internal/synced/renames share/internal/synced/modes share/internal/synced/problems share/internal/synced/kept share/internal/synced/state share/internal/synced/index share/internal/synced/gitfile share/internal/synced/stignore share/internal/placing share/internal/download share/internal/fetch share/internal/saving share/internal/watch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content node node/errno node/patience
 share/internal/activity <- share/report share/names node
 share/internal/sealing <- share/seal share/internal/disk share/report share/names node
 share/internal/synced/requests <- share/internal/synced share/internal/synced/history share/internal/synced/state share/internal/synced/index share/internal/synced/messages share/internal/synced/excludes share/internal/synced/problems share/internal/fetch share/content share/names share/report
-share                  <- share/internal/synced/requests share/internal/activity share/internal/synced share/internal/download share/seal share/internal/sealing share/internal/follow share/internal/reader share/internal/search share/internal/resolve share/internal/offer share/internal/replicas share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node share/internal/watch share/internal/publish share/internal/access share/internal/local share/internal/serve share/internal/add node/patience node/errno
+share                  <- share/internal/synced/requests share/internal/synced/members share/internal/activity share/internal/synced share/internal/download share/seal share/internal/sealing share/internal/follow share/internal/reader share/internal/search share/internal/resolve share/internal/offer share/internal/replicas share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node share/internal/watch share/internal/publish share/internal/access share/internal/local share/internal/serve share/internal/add node/patience node/errno
 share/internal/librarytest <- share share/report share/names share/internal/publish node node/patience
 
 coord/internal/enum    <-

@@ -9,6 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/jobs"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -22,7 +23,7 @@ func LimitDownloads(t *testing.T, limit int) {
 
 func TestOnlyNewSmallFilesArePostponed(t *testing.T) {
 	LimitDownloads(t, 2)
-	u := &update{folder: &folder{state: state.New(), devices: map[peer.ID]*device{"ann": {online: true}}, loopFields: loopFields{downloads: newDownloads()}}}
+	u := &update{folder: &folder{state: state.New(), devices: map[peer.ID]*device{"ann": {online: true}}, loopFields: loopFields{downloads: jobs.New()}}}
 	var wanted []names.Path
 	want := func(p names.Path, v index.Version) {
 		u.state.Enter(p, v)

@@ -100,7 +100,18 @@ func TestLargeFolderIsSentAndRenamed(t *testing.T) {
 	}
 }
 
-func TestPostponedFilesArrive(t *testing.T) {
+func TestPostponedFilesCountInTheProgressAndArrive(t *testing.T) {
 	synced.LimitDownloads(t, 70)
-	startPair(t, makeManyFiles(400))
+	files := makeManyFiles(400)
+	ann, bob := newDevice(t, "ann", files), newDevice(t, "bob", nil)
+	ann.invite()
+	size := ann.awaitState(share.FollowCurrent).Size
+	bob.join(ann, share.SyncOptions{})
+	bob.awaitStatus("all files", func(s share.Synced) bool {
+		if s.Total != 0 && s.Total < size {
+			t.Fatalf("the progress is %d of %d bytes, but the folder has %d", s.Done, s.Total, size)
+		}
+		return s.Size == size
+	})
+	awaitFiles(t, files, ann, bob)
 }

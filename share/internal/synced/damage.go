@@ -1,9 +1,7 @@
 package synced
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -45,16 +43,9 @@ func (s *Syncer) loadFolder(id string) error {
 }
 
 func (s *Syncer) readFolder(id, path string) (*folder, error) {
-	data, err := os.ReadFile(path)
+	r, err := state.ReadRecord(path)
 	if err != nil {
 		return nil, err
-	}
-	var r state.Record
-	switch err := json.Unmarshal(data, &r); {
-	case r.V > state.RecordVersion:
-		return nil, state.ErrTooNew
-	case err != nil || r.V != state.RecordVersion || !filepath.IsAbs(r.Dir) || len(r.Members) == 0:
-		return nil, cmp.Or(err, state.ErrDamaged)
 	}
 	return s.newFolder(id, r)
 }
@@ -111,13 +102,9 @@ type unloadedFolder struct {
 
 func (s *Syncer) newUnloadedFolder(id string, why error) unloadedFolder {
 	u := unloadedFolder{id: id, path: filepath.Join(s.Dir, id+recordSuffix), err: why}
-	data, _ := os.ReadFile(u.path) // why has the error
-	if start, _, ok := bytes.Cut(data, []byte(`,"members":`)); ok && !json.Valid(data) {
-		data = append(start, '}')
-	}
-	json.Unmarshal(data, &u.Record) // after an error, it has the fields that could be read
+	u.Record = state.SalvageRecord(u.path)
 	for _, dir := range s.Catalog.ListSynced() {
-		if !filepath.IsAbs(u.Dir) && readFolderID(dir) == id {
+		if !filepath.IsAbs(u.Dir) && state.ReadFolderID(dir) == id {
 			u.Dir = dir
 		}
 	}

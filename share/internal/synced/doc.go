@@ -45,11 +45,13 @@
 //	messages               the lines of the protocol
 //	plainjson              writes and reads the most common lines of messages and journals quickly
 //	readings               the queue of the files that are hashed beside the loop
+//	jobs                   the list of running downloads, and the progress of all work
+//	doubts                 the changes that may be accidents, and the question about them
 //	inuse                  finds writers, lock files, the logs of SQLite, and files that are still growing
 //	excludes, stignore     read the patterns of a device, and the ignore files of Syncthing
 //	gitfile                reads the index and the logs of git
 //	renames                guesses where vanished files live on
-//	modes                  computes with permissions
+//	modes, chmods          compute with permissions, and find what the user has changed of them
 //	problems, kept         the details of the status: why an entry waits, and which old versions never expire
 //
 // The protocol carries only the index; cli/manual/protocols-sync.md describes it. Files are downloaded by /p2pshare/data/1 like

@@ -3,7 +3,6 @@ package synced
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"os"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/jobs"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -26,138 +26,46 @@ import (
 // Files are downloaded beside the loop, into the staging directory. The loop only moves them to their places. Each update starts
 // jobs of its own, so that a new change does not wait for the earlier ones.
 
-// jobKind separates the jobs that must not wait for each other.
-type jobKind struct {
-	large bool // its files are
-	many  bool // it has more than fewFiles
-}
-
 const (
 	fewFiles = 64
 	// jobsMax is the number of jobs of one kind that run at the same time.
 	jobsMax = 8
 )
 
-// downloads are the jobs of a folder. They belong to its loop.
-type downloads struct {
-	jobs    map[*job]bool
-	byPath  map[names.Path]claim
-	results map[bool]chan jobResult // by jobKind.many; capacity 1, so that jobs wait for a busy loop
-	running sync.WaitGroup
-
-	resumes  map[names.Path]content.ID      // the files that had to wait, or whose job was cancelled because of another file
-	begun    map[content.ID]*placing.Target // the large files of cancelled jobs; they may be wanted at other paths now
-	failed   map[names.Path]content.ID      // they are not tried again until retryAt, or until a device has news
-	problems map[string]report.Problem      // of those, by Problem.Path; the others were on no device that is online
-	retryAt  time.Time
-	pause    time.Duration
-}
-
-// claim is the download of one file.
-type claim struct {
-	job    *job
-	target *placing.Target
-}
-
-// job downloads some files.
-type job struct {
-	paths map[*placing.Target]names.Path // of the files that it has not handed over; only the loop uses it
-	jobKind
-	cancel    context.CancelFunc
-	cancelled bool
-	retry     bool // a device has had news since the start, so a failure proves nothing
-}
-
-// jobResult has complete files, or says that the job has ended.
-type jobResult struct {
-	job      *job
-	staged   []placing.Staged
-	ended    bool
-	err      error
-	problems []report.Problem
-}
-
-func newDownloads() *downloads {
-	return &downloads{jobs: map[*job]bool{}, byPath: map[names.Path]claim{},
-		results: map[bool]chan jobResult{false: make(chan jobResult, 1), true: make(chan jobResult, 1)},
-		resumes: map[names.Path]content.ID{}, begun: map[content.ID]*placing.Target{},
-		failed: map[names.Path]content.ID{}, problems: map[string]report.Problem{}}
-}
-
-// has reports whether a job downloads this content for p.
-func (d *downloads) has(p names.Path, id content.ID) bool {
-	c, claimed := d.byPath[p]
-	return claimed && c.target.Entry.ID == id
-}
-
-func (d *downloads) forgetFailures() {
-	clear(d.failed)
-	clear(d.problems)
-	for j := range d.jobs {
-		j.retry = true
-	}
-}
-
-func (d *downloads) release(j *job, t *placing.Target) {
-	if p := j.paths[t]; d.byPath[p].target == t {
-		delete(d.byPath, p)
-	}
-	delete(j.paths, t)
-}
-
-// stop ends all jobs, and waits for them.
-func (d *downloads) stop() {
-	for j := range d.jobs {
-		j.cancel()
-	}
-	for len(d.jobs) > 0 {
-		var r jobResult
-		select {
-		case r = <-d.results[false]:
-		case r = <-d.results[true]:
-		}
-		if r.ended {
-			delete(d.jobs, r.job)
-		}
-	}
-	d.running.Wait()
-	clear(d.byPath)
-}
-
 // cancelOutdated cancels the jobs with a large file that is no longer wanted, or with any file that the user no longer wants here.
 // wanted is sorted.
 func (u *update) cancelOutdated(wanted []names.Path) {
-	for p, c := range u.downloads.byPath {
-		if _, isWanted := slices.BinarySearch(wanted, p); u.state.IsAway(p) || c.job.large && (!isWanted || u.state.Get(p).ID != c.target.Entry.ID) {
-			c.job.cancelled = true
-			c.job.cancel()
+	for p, c := range u.downloads.ByPath {
+		if _, isWanted := slices.BinarySearch(wanted, p); u.state.IsAway(p) || c.Job.Large && (!isWanted || u.state.Get(p).ID != c.Target.Entry.ID) {
+			c.Job.Cancelled = true
+			c.Job.Cancel()
 		}
 	}
 }
 
 // startDownloads starts jobs for the targets that were not renamed, and records which can't be downloaded now.
-func (u *update) startDownloads(ctx context.Context) error {
+func (u *update) startDownloads(ctx context.Context, postponed []names.Path) error {
 	d, online := u.downloads, u.listOnline()
 	ending := map[content.ID]bool{}
-	for _, c := range d.byPath {
-		if c.job.cancelled {
-			ending[c.target.Entry.ID] = true
+	for _, c := range d.ByPath {
+		if c.Job.Cancelled {
+			ending[c.Target.Entry.ID] = true
 		}
 	}
-	defer clear(d.begun)
+	defer clear(d.Begun)
 	u.Targets = slices.DeleteFunc(u.Targets, func(t *placing.Target) bool {
 		p := u.paths[t]
-		if c, claimed := d.byPath[p]; claimed && c.job.large || ending[t.Entry.ID] {
+		if c, claimed := d.ByPath[p]; claimed && c.Job.Large || ending[t.Entry.ID] {
 			return true // that job is about to end
 		}
-		if earlier := d.begun[t.Entry.ID]; earlier != nil && d.resumes[p] != t.Entry.ID {
+		if earlier := d.Begun[t.Entry.ID]; earlier != nil && d.Resumes[p] != t.Entry.ID {
 			u.MoveStaged(earlier, t)
 		}
-		if problem, has := d.problems[names.Escape(t.Local)]; has && d.failed[p] == t.Entry.ID {
+		if problem, has := d.Problems[names.Escape(t.Local)]; has && d.Failed[p] == t.Entry.ID {
 			u.Problems.Add(problem)
 			return true
 		}
-		u.unavailable[p] = d.failed[p] == t.Entry.ID || len(online) == 0 && !u.isOnThisMachine(t)
+		u.unavailable[p] = d.Failed[p] == t.Entry.ID || len(online) == 0 && !u.isOnThisMachine(t)
 		return u.unavailable[p]
 	})
 	maps.DeleteFunc(u.unavailable, func(_ names.Path, is bool) bool { return !is })
@@ -165,12 +73,16 @@ func (u *update) startDownloads(ctx context.Context) error {
 	// New changes get other jobs than earlier ones: they must not wait for those, nor interrupt them again and again. Nor must
 	// an edit wait for the many new files that have come with it.
 	type group struct{ large, earlier, edit bool }
-	groups := map[group][]*placing.Target{}
-	for _, t := range u.Targets {
-		g := group{t.IsLarge(), d.resumes[u.paths[t]] == t.Entry.ID, !t.IsLarge() && u.Leaving[t.Local] != nil}
-		groups[g] = append(groups[g], t)
+	groups, waiting := map[group][]*placing.Target{}, int64(0)
+	for _, p := range postponed {
+		waiting += u.state.Get(p).Size
 	}
-	clear(d.resumes)
+	for _, t := range u.Targets {
+		g := group{t.IsLarge(), d.Resumes[u.paths[t]] == t.Entry.ID, !t.IsLarge() && u.Leaving[t.Local] != nil}
+		groups[g], waiting = append(groups[g], t), waiting+t.Entry.Size
+	}
+	u.meters.SetWaiting(waiting)
+	clear(d.Resumes)
 	for g, targets := range groups {
 		if !g.large { // the files that are placed together are then in few directories, each of which has to be listed
 			slices.SortFunc(targets, func(a, b *placing.Target) int { return cmp.Compare(a.Local, b.Local) })
@@ -197,11 +109,10 @@ const (
 // dropTooLarge takes the targets out that do not fit on the disk, even without the oldest old versions. The targets are sorted
 // by their size.
 func (u *update) dropTooLarge() {
-	free, needed, triesRoom := disk.FreeSpace(u.dir), int64(0), true
+	free, needed, triesRoom := disk.FreeSpace(u.dir), u.meters.CountBytesToFetch(), true
 	if free < 0 || len(u.Targets) == 0 {
 		return
 	}
-	u.withLock(func() { needed = u.countBytesToFetch() })
 	u.Targets = slices.DeleteFunc(u.Targets, func(t *placing.Target) bool {
 		more, spare := t.Entry.Size+blockBytes, min(t.Entry.Size/10, spareMax)
 		if needed+more+spare > free {
@@ -227,15 +138,15 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 	if len(targets) == 0 {
 		return nil
 	}
-	d, j, others := u.downloads, &job{paths: map[*placing.Target]names.Path{}, jobKind: jobKind{targets[0].IsLarge(), len(targets) > fewFiles}}, 0
-	for other := range d.jobs {
-		if other.jobKind == j.jobKind {
+	d, j, others := u.downloads, &jobs.Job{Paths: map[*placing.Target]names.Path{}, Kind: jobs.Kind{Large: targets[0].IsLarge(), Many: len(targets) > fewFiles}}, 0
+	for other := range d.Jobs {
+		if other.Kind == j.Kind {
 			others++
 		}
 	}
 	if others >= jobsMax {
 		for _, t := range targets {
-			d.resumes[u.paths[t]] = t.Entry.ID
+			d.Resumes[u.paths[t]] = t.Entry.ID
 		}
 		return nil
 	}
@@ -245,24 +156,24 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 	}
 	size := int64(0)
 	for _, t := range targets {
-		j.paths[t], d.byPath[u.paths[t]], size = u.paths[t], claim{j, t}, size+t.Entry.Size
+		j.Paths[t], d.ByPath[u.paths[t]], size = u.paths[t], jobs.Claim{Job: j, Target: t}, size+t.Entry.Size
 	}
-	ctx, j.cancel = context.WithCancel(ctx)
-	d.jobs[j] = true
+	ctx, j.Cancel = context.WithCancel(ctx)
+	d.Jobs[j] = true
 	f, how := u.folder, saving.Job{System: u.system, Previous: u.pairWithRivals(targets)}
-	meter, end := f.newMeter(report.PhaseFetching, size)
-	d.running.Go(func() {
-		send := func(r jobResult) {
-			d.results[j.many] <- r // the loop takes all results, also when it ends
+	meter, end := f.meters.Begin(report.PhaseFetching, size, f.syncer.changed.Ring)
+	d.Running.Go(func() {
+		send := func(r jobs.Result) {
+			d.Results[j.Many] <- r // the loop takes all results, also when it ends
 			f.wakeUp()
 		}
 		problems, err := f.stageTargets(ctx, dir, &how, meter, targets, func(files []placing.Staged) error {
-			send(jobResult{job: j, staged: files})
+			send(jobs.Result{Job: j, Staged: files})
 			return nil
 		})
 		dir.Close()
-		end()
-		send(jobResult{job: j, ended: true, err: err, problems: problems})
+		end(err == nil && len(problems) == 0)
+		send(jobs.Result{Job: j, Ended: true, Err: err, Problems: problems})
 	})
 	return nil
 }
@@ -329,24 +240,25 @@ func (f *folder) offerDevices(ctx context.Context, crowd *fetch.SourceSet, offer
 // placeDownloads moves the files that jobs have completed to their places, if the index still wants them. It takes only one
 // group of files, and prefers the jobs with few, so that no change waits long.
 func (f *folder) placeDownloads(ctx context.Context, root *os.Root) error {
-	for _, results := range []chan jobResult{f.downloads.results[false], f.downloads.results[true]} {
+	for _, results := range []chan jobs.Result{f.downloads.Results[false], f.downloads.Results[true]} {
 		for len(results) > 0 {
 			r := <-results
-			if !r.ended {
+			if !r.Ended {
 				f.wakeUp()
 				return f.newUpdate(root).placeStaged(ctx, r)
 			}
-			f.noteEndOfJob(r)
+			f.downloads.NoteEnd(r, f.state.Index)
+			f.applyAt = time.Now()
 		}
 	}
 	return nil
 }
 
-func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
+func (u *update) placeStaged(ctx context.Context, r jobs.Result) (err error) {
 	d := u.downloads
 	defer func() {
-		for _, file := range r.staged {
-			d.release(r.job, file.Target)
+		for _, file := range r.Staged {
+			d.Release(r.Job, file.Target)
 		}
 	}()
 	if err := u.Open(); err != nil {
@@ -360,8 +272,8 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 		u.missing = max(0, u.missing-u.done)
 	}()
 	u.fetches = true
-	for _, file := range r.staged {
-		p, id := r.job.paths[file.Target], file.Target.Entry.ID
+	for _, file := range r.Staged {
+		p, id := r.Job.Paths[file.Target], file.Target.Entry.ID
 		if u.state.Get(p).ID != id || u.state.Here.Get(p).ID == id || u.state.IsAway(p) || !u.isIncluded(p, id) {
 			continue
 		}
@@ -371,11 +283,11 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 			err = u.PlaceStaged(ctx, file, t)
 		}
 		if err == nil {
-			d.pause = 0
+			d.Pause = 0
 			continue
 		}
-		d.failed[p], d.problems[names.Escape(local)] = id, problems.Describe(local, explainEntryError(u.Root, local, err))
-		d.scheduleRetry()
+		d.Failed[p], d.Problems[names.Escape(local)] = id, problems.Describe(local, explainEntryError(u.Root, local, err))
+		d.ScheduleRetry()
 		if err := u.collectProblem(local, err); err != nil {
 			return err
 		}
@@ -383,54 +295,18 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 	return nil
 }
 
-func (d *downloads) scheduleRetry() {
-	if time.Now().After(d.retryAt) {
-		d.pause = min(max(2*d.pause, retryMin), retryMax)
-		d.retryAt = time.Now().Add(d.pause)
-	}
-}
-
-// noteEndOfJob records why a job has not saved all of its files.
-func (f *folder) noteEndOfJob(r jobResult) {
-	d, j := f.downloads, r.job
-	j.cancel()
-	delete(d.jobs, j)
-	f.applyAt = time.Now()
-	err := disk.NoSpace(r.err)
-	if errors.Is(err, report.ErrNoSpace) {
-		err = problems.ErrTooLarge
-	} else if errors.Is(err, report.ErrUnreachable) || errors.Is(err, report.ErrNotFound) {
-		err = nil
-	}
-	for t, p := range j.paths {
-		if d.release(j, t); j.cancelled {
-			if d.resumes[p] = t.Entry.ID; f.state.Get(p).ID.IsZero() {
-				d.begun[t.Entry.ID] = t
-			}
-		} else if !j.retry {
-			d.failed[p] = t.Entry.ID
-			if d.scheduleRetry(); err != nil {
-				d.problems[names.Escape(t.Local)] = problems.Describe(t.Local, err)
-			}
-		}
-	}
-	for _, p := range r.problems {
-		d.problems[p.Path] = p
-	}
-}
-
 // cleanStaging deletes the downloaded parts of files that are no longer wanted.
 func (u *update) cleanStaging(wanted []names.Path) {
 	var keep []*placing.Target
-	for j := range u.downloads.jobs {
-		keep = slices.AppendSeq(keep, maps.Keys(j.paths))
+	for j := range u.downloads.Jobs {
+		keep = slices.AppendSeq(keep, maps.Keys(j.Paths))
 	}
 	for _, p := range wanted {
-		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here.Get(p).ID && !u.downloads.has(p, v.ID) {
+		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here.Get(p).ID && !u.downloads.Has(p, v.ID) {
 			keep = append(keep, &placing.Target{Local: u.state.FindLocalPath(p), Entry: names.Entry{ID: v.ID, Size: v.Size}})
 		}
 	}
-	if len(keep) > 0 || len(u.downloads.jobs) == 0 {
+	if len(keep) > 0 || len(u.downloads.Jobs) == 0 {
 		u.CleanStaging(keep) // ignore the error: the next update tries again
 	}
 }

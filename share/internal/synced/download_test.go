@@ -32,7 +32,7 @@ func TestChangesPassALongDownload(t *testing.T) {
 		ann.awaitText("2", fmt.Sprint("edit ", i))
 	}
 	ann.remove("3")
-	bob.awaitStatus("the deletion", func(s share.Synced) bool { return s.Files == 4 && s.State == share.FollowUpdating && s.Total == 30<<20 })
+	bob.awaitStatus("the deletion", func(s share.Synced) bool { return s.Files == 4 && s.State == share.FollowUpdating && s.Total >= 30<<20 })
 
 	ann.remove("film.mp4")
 	awaitFiles(t, with(filler, tree{"1": "edit 2", "2": "edit 2", "3": ""}), ann, bob)

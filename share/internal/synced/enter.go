@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/doubts"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
@@ -210,13 +211,13 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 			s.state.Edit(g.path, v)
 			deleted[g.path] = true
 		} else if state.CountsAsLossIfGone(g.path, g.was) {
-			s.vanished.most--
+			s.vanished.Most--
 		}
 		if excludes.IsIgnoreFile(g.local) {
 			s.rescan[path.Dir(g.local)] = false
 		}
 		s.state.SetLocalFile(g.path, state.LocalFile{})
-		delete(s.vanished.since, g.path)
+		delete(s.vanished.Since, g.path)
 		dropped = append(dropped, s.makeAbsolute(g.local))
 	}
 	for _, p := range ignored {
@@ -246,22 +247,22 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	now.Name = state.NameIfOther(e.path, e.info.Name())
 	mode := s.recordModes(e, &now)
 	early := s.predatesJoin(e.local)
-	outdated := early && was.ID.IsZero() && isOutdatedCopy(e, wanted, inIndex) || s.vanished.answered[e.path] == Restore && now.ID != was.ID
+	outdated := early && was.ID.IsZero() && isOutdatedCopy(e, wanted, inIndex) || s.vanished.Answered[e.path] == Restore && now.ID != was.ID
 	now.Own = now.Identity.Size > 0 && (outdated || early && now.ID != was.ID && now.ID != wanted.ID || was.Own && now.ID == was.ID)
 	switch {
 	case outdated:
 	case now.ID != was.ID && now.ID != wanted.ID:
 		v := index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Mode: mode, By: s.syncer.name,
 			Time: disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info)).Mtime}
-		if early && index.IsFile(wanted.ID) || s.vanished.answered[e.path] != "" && s.hasRulesInIndex(e.path) {
+		if early && index.IsFile(wanted.ID) || s.vanished.Answered[e.path] != "" && s.hasRulesInIndex(e.path) {
 			v.Was = content.ID{} // it may be a damaged or outdated copy and no edit, so both stay
 		}
 		s.state.EnterEdit(e.path, was, now, v)
 	case index.IsFile(now.ID) == index.IsFile(wanted.ID) && mode != modes.OfVersion(wanted):
 		s.state.ChangeMode(e.path, mode)
 	}
-	if delete(s.vanished.since, e.path); isEmptied(e, was) && !outdated {
-		s.vanished.emptied[e.path] = true
+	if delete(s.vanished.Since, e.path); doubts.IsEmptied(e.path, e.info, was) && !outdated {
+		s.vanished.Emptied[e.path] = true
 	}
 	s.state.SetLocalFile(e.path, now)
 }

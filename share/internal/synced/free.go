@@ -165,7 +165,7 @@ func (u *update) discardEntry(ctx context.Context, local string, was state.Local
 		return err
 	}
 	u.dropped[u.makeAbsolute(local)] = true
-	u.vanished.most--
+	u.vanished.Most--
 	return nil
 }
 

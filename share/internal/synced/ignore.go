@@ -48,7 +48,7 @@ func (s *scan) isIgnoreFileChanging(in *os.Root, dir names.Path) bool {
 func (s *scan) holdBackUnsureEdits() {
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
 		id := e.now.ID
-		if !e.unsure || !index.IsFile(id) || id == s.state.Here.Get(e.path).ID || id == s.state.Get(e.path).ID || s.vanished.answered[e.path] == Restore {
+		if !e.unsure || !index.IsFile(id) || id == s.state.Here.Get(e.path).ID || id == s.state.Get(e.path).ID || s.vanished.Answered[e.path] == Restore {
 			return false
 		}
 		s.holdsBack = true
@@ -70,43 +70,9 @@ func (s *scan) dropNewlyExcluded() {
 	})
 }
 
-// guardIgnoreFiles is called before the index changes, and its result afterwards. That enters the ignore files on this disk again
-// that another device has deleted or replaced together with their directory, if the directory stays. The person there has meant
-// the directory, and not the rules. It does the same if a version with other rules is lost. The caller holds mu during both calls.
+// guardIgnoreFiles is state.Folder.GuardIgnoreFiles. The caller holds mu, also when it calls the result.
 func (f *folder) guardIgnoreFiles() (restore func()) {
-	type stamps struct{ file, dir index.Stamp }
-	s, before := f.state, map[names.Path]stamps{}
-	for dir, files := range s.IgnoreFiles {
-		for _, p := range files {
-			before[p] = stamps{s.Get(p).Stamp, s.Get(dir).Stamp}
-		}
-	}
-	return func() {
-		var doomed []names.Path
-		for p, was := range before {
-			here, v, dir := s.Here.Get(p), s.Get(p), s.Get(index.Parent(p))
-			if !index.IsFile(here.ID) || v.ID == here.ID || dir.ID != index.Dir && index.Parent(p) != "." {
-				continue
-			}
-			madeAgain := dir.Stamp != was.dir && dir.Was != index.Dir
-			// A deletion without a mode is forgotten, or comes from the first release. It does not tell whether the directory went too.
-			unclear := v.Mode == 0 && index.Parent(p) != "."
-			lostRules := slices.ContainsFunc(s.IgnoreFiles[index.Parent(p)], func(other names.Path) bool {
-				return s.Get(other).GivenUp && s.Get(other).Stamp != before[other].file
-			})
-			// The index may have been set back by another backup, and then never had the rules of this one.
-			unrelated := (f.restored || f.record.RestoredAt != 0) && v.Stamp != was.file && v.Was != here.ID && index.IsFile(v.ID)
-			if madeAgain || lostRules || unrelated || v.ID.IsZero() && (v.WithDir || unclear || v.Stamp != was.file && s.WasEmptied(index.Parent(p))) {
-				doomed = append(doomed, p)
-			}
-		}
-		slices.Sort(doomed)
-		for _, p := range doomed {
-			v := f.newVersionFromLocalFile(p)
-			v.Was, v.Time = content.ID{}, s.Here.Get(p).Identity.Mtime // as a new file, it conflicts with a replacement
-			s.Edit(p, v)
-		}
-	}
+	return f.state.GuardIgnoreFiles(f.restored || f.record.RestoredAt != 0, f.newVersionFromLocalFile)
 }
 
 // The answer Accept never removes an ignore rule, because the rule may protect files on other devices. A missing or empty ignore file

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/chmods"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
@@ -20,64 +21,6 @@ import (
 // what the user has changed of a mode, and not the mode itself. Rights for the group and for others are taken from existing
 // copies, but never given to them.
 
-// modeProbe is what a disk does with modes.
-type modeProbe struct {
-	done  bool
-	fixed bool        // all files have the same mode
-	usual fs.FileMode // the rights that a new file can get
-}
-
-func (f *folder) probeModes(root *os.Root) modeProbe {
-	if !f.modes.done {
-		open, err1 := disk.NewFileMode(root, ".", 0o777)
-		closed, err2 := disk.NewFileMode(root, ".", 0o600)
-		f.modes = modeProbe{done: true, fixed: err1 == nil && err2 == nil && open == closed, usual: open}
-	}
-	return f.modes
-}
-
-// followChmod returns the mode that the index gets for an entry, and the new value of state.LocalFile.Mode. They differ while the
-// mode of another device is not on the disk yet. wanted is zero unless it is of the same kind as the entry, and so is was.
-func (s *scan) followChmod(info fs.FileInfo, was state.LocalFile, wanted index.Version) (entered, agreed fs.FileMode) {
-	now, isDir := modes.OnDisk(info), info.IsDir()
-	if !s.system.HasModes() {
-		mode := cmp.Or(wanted.Mode, was.Mode, 0o755)
-		return mode, mode
-	}
-	if was.DiskMode != 0 {
-		taken, given := modes.WithRightToRun(was.DiskMode&^now, isDir)&^now, now&^was.DiskMode
-		if taken|given != 0 && s.probeModes(s.root).fixed { // the disk was mounted with other options
-			taken, given = 0, 0
-		}
-		if agreed = was.Mode&^taken | given; wanted.ID.IsZero() {
-			return agreed, agreed
-		}
-		if wanted.ID != was.ID { // the user has not seen that content
-			given &= 0o700
-		}
-		return modes.OfVersion(wanted)&^taken | given, agreed
-	}
-	if wanted.ID.IsZero() {
-		return now, now
-	}
-	// The entry was here before the join, or before modes were synced. The more private of the two modes counts.
-	entered = s.limitToDisk(modes.OfVersion(wanted), info)
-	if modes.FindReadRights(now&^entered, isDir) != 0 {
-		return entered, now
-	}
-	return entered, entered
-}
-
-// limitToDisk returns mode without the rights that an entry does not give to others. That does not count if no new file
-// on this disk could give them.
-func (s *scan) limitToDisk(mode fs.FileMode, info fs.FileInfo) fs.FileMode {
-	now := modes.OnDisk(info)
-	if taken := modes.FindReadRights(mode&^now, info.IsDir()); taken != 0 && s.system.HasModes() && taken&s.probeModes(s.root).usual != 0 {
-		return mode & (now | 0o700)
-	}
-	return mode
-}
-
 // recordModes sets the modes in the new record of an entry, and returns the mode that the index gets.
 func (s *scan) recordModes(e *foundFile, now *state.LocalFile) fs.FileMode {
 	was, wanted, isDir := cmp.Or(e.inherited, s.state.Here.Get(e.path)), s.state.Get(e.path), e.info.IsDir()
@@ -87,29 +30,11 @@ func (s *scan) recordModes(e *foundFile, now *state.LocalFile) fs.FileMode {
 	if movedOntoOther := !e.inherited.ID.IsZero() && e.inherited.ID != wanted.ID; movedOntoOther || wanted.ID.IsZero() || isDir != (wanted.ID == index.Dir) {
 		wanted = index.Version{}
 	}
-	now.Executable, now.SeemExecutable, now.DiskMode = was.Executable, !isDir && e.info.Mode()&0o100 != 0, modes.OnDisk(e.info)
-	equal := was.ID.IsZero() && now.ID == wanted.ID // of two equal files, the one in the index has the rights of the owner
-	if s.system.HasModes() && now.SeemExecutable != was.SeemExecutable {
-		now.Executable = now.SeemExecutable
-	}
-	entered, agreed := s.followChmod(e.info, was, wanted)
-	if isDir {
-		now.Mode = agreed
-		return entered
-	}
-	if now.ID != was.ID && now.ID != wanted.ID { // this file is the original of a new content
-		entered, agreed = s.limitToDisk(entered, e.info), s.limitToDisk(agreed, e.info)
-	}
-	if was.ID.IsZero() && s.system.HasModes() {
-		if agreed = agreed&^0o200 | now.DiskMode&0o200; !equal {
-			entered = entered&^0o200 | now.DiskMode&0o200
-		}
-	}
-	now.Mode = modes.SetExecutable(agreed, now.Executable)
-	if wanted.ID.IsZero() || !equal && (was.ID.IsZero() && s.system.HasModes() || now.Executable != was.Executable) {
-		return modes.SetExecutable(entered, now.Executable)
-	}
-	return modes.SetExecutable(entered, wanted.IsExecutable())
+	return s.describeDisk(s.root).RecordModes(e.info, was, wanted, now)
+}
+
+func (f *folder) describeDisk(root *os.Root) chmods.Disk {
+	return chmods.Disk{Root: root, HasModes: f.system.HasModes(), Probe: &f.modes}
 }
 
 // isMoreOpen reports whether a file gives others a right that its record does not have.
@@ -135,7 +60,7 @@ func (s *scan) enterFolderMode() {
 	if !s.system.HasModes() || was.DiskMode == modes.OnDisk(s.rootInfo) && (wanted.ID == index.Dir || s.state.Files == 0) {
 		return
 	}
-	entered, agreed := s.followChmod(s.rootInfo, was, wanted)
+	entered, agreed := s.describeDisk(s.root).FollowChmod(s.rootInfo, was, wanted)
 	switch {
 	case s.joining && s.state.Files == 0 && was.DiskMode == 0: // the mode protects nothing yet
 		if modes.FindReadRights(modes.OnDisk(s.rootInfo)&^modes.OfVersion(wanted), true) == 0 {
@@ -194,7 +119,7 @@ func (u *update) changeMode(p names.Path, local string) error {
 		mode = mode&0o077 | info.Mode()&0o700
 	}
 	set := info.Mode() // not read again afterwards, because a chmod of the user would then be taken for this one
-	if mode != info.Mode().Perm() && u.system.HasModes() && !u.probeModes(u.Root).fixed {
+	if mode != info.Mode().Perm() && u.system.HasModes() && !u.describeDisk(u.Root).ProbeModes().Fixed {
 		err := u.Root.Chmod(local, mode|info.Mode()&(fs.ModeSetgid|fs.ModeSticky))
 		if errors.Is(err, fs.ErrPermission) && modes.FindReadRights(info.Mode()&^mode, info.IsDir()) != 0 {
 			return problems.ErrModeStays

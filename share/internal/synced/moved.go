@@ -16,20 +16,9 @@ import (
 // A folder is recognized at another path by the journal in it. A copy has that journal as well, so the folder counts as moved only
 // if it is no longer at its old path.
 
-// readFolderID returns the ID of the folder whose journal is in dir, or "".
-func readFolderID(dir string) string {
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		return ""
-	}
-	defer root.Close()
-	head, _, _ := (&state.Journal{Name: state.JournalInFolder}).ReadHead(root) // after an error, head is zero
-	return head.Folder
-}
-
 // findMovedTo returns the folder that was moved to dir, or nil.
 func (s *Syncer) findMovedTo(dir string) *folder {
-	id := readFolderID(dir)
+	id := state.ReadFolderID(dir)
 	if f := s.findFolder(func(f *folder) bool { return f.id == id }); f != nil && f.dir != dir && f.hasLeftFor(dir) {
 		return f
 	}
@@ -46,11 +35,11 @@ func (f *folder) hasLeftFor(dir string) bool {
 	if now, err := os.Stat(dir); err == nil && os.SameFile(old, now) {
 		return true
 	}
-	if readFolderID(f.dir) == f.id {
+	if state.ReadFolderID(f.dir) == f.id {
 		return false
 	}
 	entries, err := os.ReadDir(f.dir)
-	return err == nil && len(entries) == 0 || f.getRecord().Asked || readFolderID(dir) == f.id && disk.IsGone(f.makeAbsolute(disk.OldDir))
+	return err == nil && len(entries) == 0 || f.getRecord().Asked || state.ReadFolderID(dir) == f.id && disk.IsGone(f.makeAbsolute(disk.OldDir))
 }
 
 // moveFolder replaces f by a folder at dir, and returns it. If dir does not have the journal of f, its files are merged as in a
@@ -66,7 +55,7 @@ func (s *Syncer) moveFolder(f *folder, dir string) (*folder, error) {
 	f.news.Ring() // ends the streams of the other devices
 	r := before
 	r.Dir, r.Asked = dir, false
-	if readFolderID(dir) != f.id {
+	if state.ReadFolderID(dir) != f.id {
 		r.Joining, r.AddedSince = true, 0
 		os.Remove(filepath.Join(s.Dir, f.id+journalSuffix)) // it describes other files; if it stays, Joining prevents deletions
 	}

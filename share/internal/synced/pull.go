@@ -55,27 +55,8 @@ type device struct {
 	runsPaid   time.Time     // see admitRuns
 }
 
-// begunNews are the parts of a device's news that have arrived. They outlast a stream.
-type begunNews struct {
-	index.Parts
-	state *state.Folder // for which they were requested
-	added time.Time
-}
-
 // partsFor is how long the parts are kept while their device is offline.
 const partsFor = 24 * time.Hour
-
-func (b *begunNews) addPart(known index.Known, part index.News) (index.News, error) {
-	news, err := b.Add(known, part)
-	switch b.added = time.Now(); {
-	case err == index.ErrPartsOutdated:
-		return news, messages.ErrBusy
-	case err != nil || max(b.Len(), news.Versions.Len()) > messages.VersionsMax:
-		b.Parts = index.Parts{}
-		return news, messages.ErrMalformed
-	}
-	return news, nil
-}
 
 // lastingErrors are shown beside a device. After other errors, it only counts as offline.
 var lastingErrors = []error{messages.ErrUnknown, messages.ErrMalformed, errTooManyRuns, messages.ErrOutdated, messages.ErrOutdatedHere}
@@ -109,11 +90,11 @@ func (f *folder) keepPullingAll(ctx context.Context) {
 }
 
 func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
-	n, begun := f.syncer.Node, new(begunNews)
+	n, begun := f.syncer.Node, new(state.BegunNews)
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: redialMin, Max: redialMax, Jitter: true}, n.Moved, d.appeared.Next) {
 		changes := len(f.getMembers().Changes)
-		if time.Since(begun.added) > partsFor {
-			*begun = begunNews{}
+		if time.Since(begun.Added) > partsFor {
+			*begun = state.BegunNews{}
 		}
 		err := f.pullFrom(ctx, p, d, begun)
 		f.syncer.Log.Debug("a device of a synced folder is offline", "dir", f.dir, "peer", p, "err", err)
@@ -142,7 +123,7 @@ func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
 }
 
 // pullFrom asks a device for news whenever it has some, until the stream breaks.
-func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device, begun *begunNews) error {
+func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device, begun *state.BegunNews) error {
 	var addr peer.AddrInfo
 	f.withLock(func() { addr = d.ToAddrInfo(p) })
 	c, closeConn, err := f.dialAndGreetDevice(ctx, addr)
@@ -169,8 +150,8 @@ func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device, begun *begu
 			if asked != nil && asked == f.state {
 				own, digest = index.News{Known: maps.Clone(asked.Known)}, asked.Digest
 			}
-			if begun.state != asked || !slices.Contains(d.Can, members.CanParts) {
-				*begun = begunNews{state: asked}
+			if begun.State != asked || !slices.Contains(d.Can, members.CanParts) {
+				*begun = state.BegunNews{State: asked}
 			}
 		})
 		if own.Known == nil {
@@ -178,7 +159,7 @@ func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device, begun *begu
 		}
 		answer, err := f.askDevice(c, messages.Summary{Op: messages.OpPull, Digest: digest, Got: begun.Got}, own, messages.VersionsMax)
 		if err == nil {
-			answer.IndexNews, err = begun.addPart(own.Known, answer.IndexNews)
+			answer.IndexNews, err = begun.AddPart(own.Known, answer.IndexNews)
 		}
 		if err == nil && answer.More {
 			continue

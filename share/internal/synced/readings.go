@@ -103,8 +103,8 @@ func (f *folder) readFiles(ctx context.Context, root *os.Root, files []*readings
 	for _, one := range files {
 		total += one.Found.Size
 	}
-	meter, end := f.newMeter(report.PhaseHashing, total)
-	defer end()
+	meter, end := f.meters.Begin(report.PhaseHashing, total, f.syncer.changed.Ring)
+	defer end(true)
 	var recent []string
 	first, since := 0, time.Now()
 	for i, one := range files {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/internal/synced/doubts"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
@@ -24,57 +25,17 @@ var (
 	errRemovedHere = report.WithKey(refusal("this device was removed; it needs a new code to join again"), "sync.removed", nil)
 )
 
-const (
-	// pathsShown is the maximum length of the lists of paths in report.Synced.
-	pathsShown = 20
-	// progressEvery is how often the progress of an update is reported.
-	progressEvery = 500 * time.Millisecond
-)
+// pathsShown is the maximum length of the lists of paths in report.Synced.
+const pathsShown = 20
 
 // activity is what the status needs to know between two updates. It is guarded by folder.mu.
 type activity struct {
-	meters    map[*report.Meter]report.Progress // of the files that are read or downloaded
-	watched   *watch.Tree                       // nil while the folder does not run
-	ignorable map[string]bool                   // local paths whose notifications are no changes of the user
-	working   bool                              // an update runs, or files are read or downloaded; not only a deletion waits
-	reads     bool                              // files are read beside the loop, so this device does not know yet what it has
-	goneRules map[names.Path]bool               // ignore files that the user has deleted, but that scan.holdsBack keeps in the index
-	lostAt    int64                             // the time of the newest version that was given up
-}
-
-// newMeter returns a meter whose progress is shown until end is called.
-func (f *folder) newMeter(phase report.Phase, total int64) (meter *report.Meter, end func()) {
-	var shown time.Time
-	meter = report.NewMeter(nil, phase)
-	meter.Begin(phase, total)
-	f.withLock(func() {
-		if f.meters == nil {
-			f.meters = map[*report.Meter]report.Progress{}
-		}
-		f.meters[meter] = report.Progress{Phase: phase, Total: total}
-	})
-	meter.Report = func(p report.Progress) {
-		if time.Since(shown) >= progressEvery {
-			shown = time.Now()
-			f.withLock(func() {
-				if _, runs := f.meters[meter]; runs {
-					f.meters[meter] = report.Progress{Phase: phase, Done: min(p.Done, total), Total: total}
-				}
-			})
-			f.syncer.changed.Ring()
-		}
-	}
-	return meter, func() { f.withLock(func() { delete(f.meters, meter) }) }
-}
-
-// countBytesToFetch returns how much the running downloads have yet to write. The caller holds mu.
-func (f *folder) countBytesToFetch() (bytes int64) {
-	for _, p := range f.meters {
-		if p.Phase == report.PhaseFetching {
-			bytes += p.Total - p.Done
-		}
-	}
-	return bytes
+	watched   *watch.Tree         // nil while the folder does not run
+	ignorable map[string]bool     // local paths whose notifications are no changes of the user
+	working   bool                // an update runs, or files are read or downloaded; not only a deletion waits
+	reads     bool                // files are read beside the loop, so this device does not know yet what it has
+	goneRules map[names.Path]bool // ignore files that the user has deleted, but that scan.holdsBack keeps in the index
+	lostAt    int64               // the time of the newest version that was given up
 }
 
 // showBusy ends the state "up to date" until the result of this update is known.
@@ -117,7 +78,7 @@ func (f *folder) collectProblems() (all, held *report.Problems) {
 		}
 	}
 	all.Count += f.unapplied.Count - int64(len(f.unapplied.First))
-	if len(f.downloads.jobs) == 0 {
+	if len(f.downloads.Jobs) == 0 {
 		for _, local := range f.succeeded {
 			all.Add(problems.Describe(local, problems.ErrSuccessor))
 		}
@@ -129,9 +90,12 @@ func (f *folder) collectProblems() (all, held *report.Problems) {
 // none of the cases here applies.
 func (f *folder) reportUpdateResult(err error) {
 	listed, held := f.collectProblems()
-	due, asked := f.isApplyDue(), f.findQuestion()
+	due, asked := f.isApplyDue(), f.vanished.FindQuestion(int64(f.fromBackup))
 	working := due || f.isWorking()
-	if isQuestion(err) {
+	if !working {
+		f.meters.Reset()
+	}
+	if doubts.IsQuestion(err) {
 		asked = err
 	}
 	defer f.syncer.changed.Ring()
@@ -140,7 +104,7 @@ func (f *folder) reportUpdateResult(err error) {
 	s := &f.status
 	s.Missing, s.Held, s.Problems, s.ProblemCount = f.missing, held.Count, listed.First, listed.Count
 	s.ScanEvery = int64(f.polledEvery / time.Second)
-	f.settled, f.working, f.reads = err == nil && !due && len(f.downloads.jobs) == 0, false, !f.readings.IsEmpty()
+	f.settled, f.working, f.reads = err == nil && !due && len(f.downloads.Jobs) == 0, false, !f.readings.IsEmpty()
 	switch {
 	case asked != nil && f.answer == "":
 		s.State, s.Err = report.FollowAsking, asked
@@ -241,9 +205,7 @@ func (f *folder) describeFolder() report.Synced {
 	defer f.mu.Unlock()
 	s := f.status
 	s.Kept, s.KeptPaths, s.SetAside = kept, keptPaths, setAside
-	for _, p := range f.meters {
-		s.Done, s.Total = s.Done+p.Done, s.Total+p.Total
-	}
+	s.Done, s.Total = f.meters.Sum()
 	s.Dir, s.Name, s.Exclude, s.AlsoSyncedBy = f.dir, f.record.Name, f.record.Exclude, f.record.AlsoSyncedBy
 	s.Files, s.Size, s.Devices, s.Problems = f.record.Files, f.record.Size, []report.SyncedDevice{}, append([]report.Problem{}, s.Problems...)
 	s.StignoreRules, s.Elsewhere, s.ElsewhereSize = f.record.CountStignoreRules(), f.record.AwayFiles, f.record.AwaySize

@@ -4,11 +4,8 @@ import (
 	"path"
 	"slices"
 
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
-	"github.com/p2pshare/p2pshare/share/internal/synced/renames"
-	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // A file is not deleted while its successor is missing, or the other devices would have neither. The device of the user does not
@@ -38,52 +35,6 @@ func (s *scan) findSuccessors() {
 			e.now.ID, e.now.Identity = g.was.ID, g.was.Identity
 		}
 	}
-}
-
-// awaited are the files that an update has not saved.
-type awaited struct {
-	paths    map[names.Path]bool
-	contents map[content.ID]bool
-	alike    map[string]renames.Likenesses // of the new ones, by the device that has made them
-	offline  map[string]bool               // the devices that have made a new one which nobody can send now
-	undone   bool                          // an undo is to bring back a deleted one
-}
-
-func (u *update) collectAwaited(wanted []names.Path) awaited {
-	a := awaited{map[names.Path]bool{}, map[content.ID]bool{}, map[string]renames.Likenesses{}, map[string]bool{}, false}
-	for _, p := range wanted {
-		v, was := u.state.Get(p), u.state.Here.Get(p)
-		if !index.IsFile(v.ID) || v.ID == was.ID {
-			continue
-		}
-		if a.paths[p], a.contents[v.ID] = true, true; !was.ID.IsZero() && !index.IsInGitDir(p) {
-			continue
-		}
-		if a.alike[v.By] == nil {
-			a.alike[v.By] = renames.Likenesses{}
-		}
-		a.alike[v.By].Add(p, !u.tooLarge[p]) // the user may be deleting similar files to make room
-		a.undone = a.undone || v.Cause == index.ByUndo
-		a.offline[v.By] = a.offline[v.By] || u.unavailable[p]
-	}
-	return a
-}
-
-// renamesMax is the number of renames of one file that are followed.
-const renamesMax = 100
-
-// lacksSuccessor reports whether the deleted file at p may live on in one that has not arrived.
-func (u *update) lacksSuccessor(p names.Path, a awaited) bool {
-	v, was := u.state.Get(p), u.state.Here.Get(p)
-	if !index.IsFile(was.ID) {
-		return false
-	}
-	for next, i := v.Next, 0; next != "" && i < renamesMax; next, i = u.state.Get(next).Next, i+1 {
-		if a.paths[next] {
-			return true
-		}
-	}
-	return a.contents[was.ID] || a.contents[v.Was] || a.offline[v.By] || a.alike[v.By].Has(p) || a.undone && v.Cause == index.ByUndo
 }
 
 // keepFilesOfFailedUndo enters the files on this disk again that an undo was about to remove. It is called when a deleted file can't

@@ -17,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -88,7 +89,7 @@ func TestStampsAreSentOnce(t *testing.T) {
 
 // Each part comes on a new stream, and every second stream breaks in the middle of its answer.
 func TestLongAnswerResumesOnANewStream(t *testing.T) {
-	sender, x, begun := index.New(1), index.New(2), new(begunNews)
+	sender, x, begun := index.New(1), index.New(2), new(state.BegunNews)
 	const files = 3 * messages.PartVersions
 	for i := range files {
 		sender.Enter(names.Path(fmt.Sprint(i)), index.Version{ID: content.ID{1}})
@@ -110,7 +111,7 @@ func TestLongAnswerResumesOnANewStream(t *testing.T) {
 			continue
 		}
 		received += answer.IndexNews.Versions.Len()
-		if news, err := begun.addPart(x.Known, answer.IndexNews); err != nil {
+		if news, err := begun.AddPart(x.Known, answer.IndexNews); err != nil {
 			t.Fatal(err)
 		} else if !news.More {
 			x.Learn(news)
@@ -122,11 +123,11 @@ func TestLongAnswerResumesOnANewStream(t *testing.T) {
 }
 
 func TestPartWithoutProgressIsRefused(t *testing.T) {
-	begun, part := new(begunNews), strings.Replace(validAnswer, `"end":{}`, `"end":{"more":true}`, 1)
+	begun, part := new(state.BegunNews), strings.Replace(validAnswer, `"end":{}`, `"end":{"more":true}`, 1)
 	for _, want := range []error{nil, messages.ErrMalformed} {
 		c, _ := openText(part)
 		answer, _ := c.ReadMessage(1)
-		if _, err := begun.addPart(nil, answer.IndexNews); err != want {
+		if _, err := begun.AddPart(nil, answer.IndexNews); err != want {
 			t.Errorf("addPart = %v, want %v", err, want)
 		}
 	}

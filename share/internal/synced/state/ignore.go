@@ -3,6 +3,7 @@ package state
 import (
 	"slices"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -48,4 +49,44 @@ func (s *Folder) WasExcluded(p names.Path) bool {
 		}
 	}
 	return false
+}
+
+// GuardIgnoreFiles is called before the index changes, and its result afterwards. That enters the ignore files on this disk again
+// that another device has deleted or replaced together with their directory, if the directory stays. The person there has meant
+// the directory, and not the rules. It does the same if a version with other rules is lost.
+// restored is true if the folder comes from a backup. newVersion returns the version for the file on this disk.
+func (s *Folder) GuardIgnoreFiles(restored bool, newVersion func(names.Path) index.Version) (restore func()) {
+	type stamps struct{ file, dir index.Stamp }
+	before := map[names.Path]stamps{}
+	for dir, files := range s.IgnoreFiles {
+		for _, p := range files {
+			before[p] = stamps{s.Get(p).Stamp, s.Get(dir).Stamp}
+		}
+	}
+	return func() {
+		var doomed []names.Path
+		for p, was := range before {
+			here, v, dir := s.Here.Get(p), s.Get(p), s.Get(index.Parent(p))
+			if !index.IsFile(here.ID) || v.ID == here.ID || dir.ID != index.Dir && index.Parent(p) != "." {
+				continue
+			}
+			madeAgain := dir.Stamp != was.dir && dir.Was != index.Dir
+			// A deletion without a mode is forgotten, or comes from the first release. It does not tell whether the directory went too.
+			unclear := v.Mode == 0 && index.Parent(p) != "."
+			lostRules := slices.ContainsFunc(s.IgnoreFiles[index.Parent(p)], func(other names.Path) bool {
+				return s.Get(other).GivenUp && s.Get(other).Stamp != before[other].file
+			})
+			// The index may have been set back by another backup, and then never had the rules of this one.
+			unrelated := restored && v.Stamp != was.file && v.Was != here.ID && index.IsFile(v.ID)
+			if madeAgain || lostRules || unrelated || v.ID.IsZero() && (v.WithDir || unclear || v.Stamp != was.file && s.WasEmptied(index.Parent(p))) {
+				doomed = append(doomed, p)
+			}
+		}
+		slices.Sort(doomed)
+		for _, p := range doomed {
+			v := newVersion(p)
+			v.Was, v.Time = content.ID{}, s.Here.Get(p).Identity.Mtime // as a new file, it conflicts with a replacement
+			s.Edit(p, v)
+		}
+	}
 }

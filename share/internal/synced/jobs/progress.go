@@ -1,0 +1,95 @@
+package jobs
+
+import (
+	"sync"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// ProgressEvery is how often the progress of a job is reported.
+const ProgressEvery = 500 * time.Millisecond
+
+// Progress adds up the bytes of the jobs that have ended, that run, and that wait. So a large download that needs many jobs is shown
+// as one. The zero value is ready, and safe for concurrent use.
+type Progress struct {
+	mu      sync.Mutex
+	running map[*report.Meter]report.Progress
+	fetched int64 // by the downloads that have ended since Reset
+	waiting int64
+}
+
+// Begin returns the meter of a job, which calls changed now and then. The argument of end says whether all files are complete.
+func (p *Progress) Begin(phase report.Phase, total int64, changed func()) (meter *report.Meter, end func(complete bool)) {
+	var shown time.Time
+	meter = report.NewMeter(nil, phase)
+	meter.Begin(phase, total)
+	meter.Report = func(now report.Progress) {
+		if time.Since(shown) >= ProgressEvery {
+			shown = time.Now()
+			p.setDone(meter, min(now.Done, total))
+			changed()
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.running == nil {
+		p.running = map[*report.Meter]report.Progress{}
+	}
+	if p.running[meter] = (report.Progress{Phase: phase, Total: total}); phase == report.PhaseFetching {
+		p.waiting = max(0, p.waiting-total)
+	}
+	return meter, func(complete bool) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if delete(p.running, meter); complete && phase == report.PhaseFetching {
+			p.fetched += total
+		}
+	}
+}
+
+func (p *Progress) setDone(meter *report.Meter, done int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if job, runs := p.running[meter]; runs {
+		job.Done = done
+		p.running[meter] = job
+	}
+}
+
+// SetWaiting sets the size of the files that will be downloaded, but have no job yet.
+func (p *Progress) SetWaiting(bytes int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.waiting = bytes
+}
+
+// Reset is called when the folder has come to rest.
+func (p *Progress) Reset() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.fetched, p.waiting = 0, 0
+}
+
+// Sum returns the progress of all jobs together.
+func (p *Progress) Sum() (done, total int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	done, total = p.fetched, p.fetched+p.waiting
+	for _, job := range p.running {
+		done, total = done+job.Done, total+job.Total
+	}
+	return done, total
+}
+
+// CountBytesToFetch returns how much the running downloads have yet to write.
+func (p *Progress) CountBytesToFetch() (bytes int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, job := range p.running {
+		if job.Phase == report.PhaseFetching {
+			bytes += job.Total - job.Done
+		}
+	}
+	return bytes
+}
