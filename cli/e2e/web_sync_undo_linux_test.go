@@ -8,6 +8,7 @@ import (
 	"image/png"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,7 +69,9 @@ func startSyncedNotes(t *testing.T, only string, files ...string) (ann, bob note
 	bob.fill("Code from the other device", ann.peer.Must(t, "sync", ann.path("notes")).Text("code"))
 	bob.press("Join")
 	bob.at("ann-laptop").sees("has everything")
-	bob.awaitFile(files[0], files[0])
+	if strings.HasPrefix(files[0], only) {
+		bob.awaitFile(files[0], files[0])
+	}
 	return ann, bob
 }
 
@@ -114,6 +117,11 @@ func TestPageUndoesChanges(t *testing.T) {
 	ann.at("Added: 22 files").press("Go back to before this")
 	ann.press("Go back")
 	bob.awaitFile("new/0", "")
+
+	ann.fill("Only this file or subfolder", "new/9") // a row lists only its first 20 files
+	ann.at("Deleted: new/9").press("Undo")
+	bob.awaitFile("new/9", "new 9")
+	ann.awaitFile("new/8", "")
 	ann.b.CheckNoProblems()
 }
 
@@ -187,4 +195,10 @@ func TestPageChoosesFolders(t *testing.T) {
 	ann.pressAll("Cancel", "Everything")
 	ann.awaitFile(rome, rome)
 	ann.b.CheckNoProblems()
+}
+
+func TestPageOffersTheFoldersAfterAMistypedChoice(t *testing.T) {
+	t.Parallel()
+	_, bob := startSyncedNotes(t, "tirps", "trips/a.jpg")
+	bob.at("trips").sees("not here")
 }

@@ -24,14 +24,19 @@ export function makeHistory(path, name) {
   const outcome = makeOutcome()
   /** @type {Step[]} */
   let steps = []
-  const undo = request => undoChanges(request, outcome).finally(loader.refresh)
-  const draw = () => pages(list, steps, step => step.number, step => makeStep(step, path, undo), t.noHistory, draw, stepsPerPage)
+  let scope = path // of steps
+  const filter = /** @type {HTMLInputElement} */ (h('input', { autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false', oninput: () => loader.refresh() }))
+  const undo = request => undoChanges(request, outcome, scope === path ? '' : scope).finally(loader.refresh)
+  const draw = () => pages(list, steps, step => scope + '/' + step.number, step => makeStep(step, path, scope, undo),
+    scope === path ? t.noHistory : t.noHistoryOfPath, draw, stepsPerPage)
   const loader = makeLoader(async () => {
-    steps = await all('sync/history', { path }, Infinity)
+    const wanted = filter.value.split('/').filter(name => !['', '.', '..'].includes(name.trim())).reduce(pathIn, path)
+    steps = await all('sync/history', { path: wanted }, Infinity)
+    scope = wanted
     draw()
   }, () => element.open)
   const element = h('details', { class: 'panel', ontoggle: loader.refresh },
-    h('summary', {}, t.history), pending, loader.element, outcome.element, list)
+    h('summary', {}, t.history), pending, h('label', {}, h('span', {}, t.historyOnly), filter), loader.element, outcome.element, list)
   return {
     element,
     update(dir) {
@@ -46,11 +51,13 @@ export function makeHistory(path, name) {
  * undoChanges asks before a large undo, and before going back to a time, which also undoes the other rows above.
  * @param {UndoRequest} request
  * @param {import('./syncparts.js').Outcome} outcome
+ * @param {string} only the path to which the list is limited, or ''
  */
-async function undoChanges(request, outcome) {
+async function undoChanges(request, outcome, only) {
   const plan = await outcome.run('sync/undo', { ...request, dry_run: true }, t.checkingUndo)
   if (plan.files + (plan.removed ?? 0) > (request.time ? 0 : unaskedMax)) {
-    const texts = [request.time && t.goBackMeans, plan.files && t.willRestore(plan.files), plan.removed && t.willRemove(plan.removed), t.undoMeans]
+    const texts = [only && t.onThing(t.historyOnly, among(only)), request.time && t.goBackMeans,
+      plan.files && t.willRestore(plan.files), plan.removed && t.willRemove(plan.removed), t.undoMeans]
     const content = [...texts.filter(Boolean).map(text => h('p', {}, text)), ...listSkipped(plan)]
     if (!await ask(request.time ? t.goBackAsk : t.undoAsk, content, request.time ? t.goBackYes : t.undo)) return
   }
@@ -75,16 +82,17 @@ function describeStep(step) {
 
 /**
  * findScope returns the path to undo for a row. The peer changes an ignore file only if the request names it.
- * @type {(step: Step, dir: string) => string}
+ * @type {(step: Step, dir: string, scope: string) => string}
  */
-const findScope = (step, dir) => countChanges(step) === 1 && lastName(step.first[0].path) === '.p2pignore' ? pathIn(dir, step.first[0].path) : dir
+const findScope = (step, dir, scope) => countChanges(step) === 1 && lastName(step.first[0].path) === '.p2pignore' ? pathIn(dir, step.first[0].path) : scope
 
 /**
  * @param {Step} step
  * @param {string} path of the folder
+ * @param {string} scope the path whose changes the row shows and undoes
  * @param {(request: UndoRequest) => Promise<void>} undo
  */
-function makeStep(step, path, undo) {
+function makeStep(step, path, scope, undo) {
   const canUndo = step.cause !== 'lost'
   const what = h('p')
   const meta = h('p', { class: 'meta' })
@@ -92,8 +100,8 @@ function makeStep(step, path, undo) {
   const more = h('p', { class: 'quiet' })
   const files = h('details', { class: 'changes' }, h('summary', {}, t.showChanges), list, more)
   const buttons = canUndo ? [
-    plain(buttonFor(t.goBack, '', () => undo({ path, time: step.began }))),
-    buttonFor(t.undo, '', () => undo({ path: findScope(step, path), step: step.number })),
+    plain(buttonFor(t.goBack, '', () => undo({ path: scope, time: step.began }))),
+    buttonFor(t.undo, '', () => undo({ path: findScope(step, path, scope), step: step.number })),
   ] : []
   const makeChange = (/** @type {Change} */ change) => ({
     element: h('li', { class: 'item short' }, h('p', { class: 'text' }, canUndo ? describeChange(change) : among(change.path)), canUndo &&

@@ -15,6 +15,7 @@ const entriesPerPage = 30
 /** @type {(path: string, name: string) => import('./syncparts.js').Part} */
 export function makeTree(dir, name) {
   let partial = false
+  let wasEmpty = false
   const loader = makeLoader(async () => {
     whole.update(sumEntries(await level.load(), partial))
     top.hidden = false
@@ -29,6 +30,8 @@ export function makeTree(dir, name) {
     element,
     update(folder) {
       partial = !!folder.partial
+      const empty = folder.elsewhere > 0 && !folder.files && folder.state === 'current' // for example after a join with a mistyped subfolder
+      if (empty && !wasEmpty) element.open = wasEmpty = true
       loader.refresh()
       return isUsable(folder) && (folder.devices.length || folder.elsewhere)
     },
