@@ -53,7 +53,7 @@ func TestNamesByKeyboard(t *testing.T) {
 	b.Await("what is inside", `document.querySelector('dialog[open] .inner bdi')?.textContent === 'a.txt'`)
 	b.Press("Escape")
 	if b.Text(`String(document.querySelector('[aria-label="Keep up to date: papers"]').hidden)`) != "true" {
-		t.Error("a folder that never changes can be kept up to date")
+		t.Error("a folder that never changes can be changes are shared")
 	}
 
 	// Choose one of two files.
@@ -140,7 +140,7 @@ func TestGroupAndLinksByKeyboard(t *testing.T) {
 
 	b.Enter("#choose-share-folder")
 	typePath(b, placed)
-	b.Await("what is watched", `document.querySelector('#shares-list .tag')?.textContent === 'kept up to date'`)
+	b.Await("what is watched", `document.querySelector('#shares-list .tag')?.textContent === 'changes are shared'`)
 
 	b.Enter(`[aria-label="Link to papers"]`)
 	b.Await("the dialog", `document.querySelector('dialog[open] summary')`)

@@ -15,7 +15,7 @@ import (
 // screenshots makes the tests of the web interface write the screenshots for the manual. everyLook writes a
 // screenshot of each view in each look:
 //
-//	TESTS=soak go test ./cli/e2e -run 'TestTasksBy/en|TestScreenshotOf' -args -screenshots $PWD/cli/web/screenshots
+//	TESTS=soak go test ./cli/e2e -run 'TestTasksBy/en|TestTasksWith|TestScreenshotOf' -args -screenshots $PWD/cli/web/screenshots &&
 //	pngquant --force --ext .png --strip --nofs 128 cli/web/screenshots/*.png
 var (
 	screenshots = flag.String("screenshots", "", "write screenshots of the web interface into this directory")

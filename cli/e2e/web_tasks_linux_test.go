@@ -274,7 +274,7 @@ func (w *household) shareFiles(t *testing.T) {
 	ann.sees("soup.txt")
 	ann.check("browse")
 	ann.press("Choose “{}”")
-	ann.at("Recipes").sees("kept up to date")
+	ann.at("Recipes").sees("changes are shared")
 	ann.at("Recipes").press("Dismiss")
 	ann.pick("Who can see and download it", "people with the link or the exact name") // the manual's screenshot shows the default
 	ann.check("share")
@@ -407,14 +407,14 @@ func (w *household) fillDisk(t *testing.T) {
 
 func (w *household) keepCopies(t *testing.T) {
 	ann, bob := w.ann, w.bob
-	ann.pressAll("My files", "Copies in groups")
+	ann.pressAll("My files", "Groups")
 	ann.fill("Name of a new group", "family")
 	ann.pressAll("Create", "Close", "Invite…", "Stores copies for the others.")
 	ann.check("invite")
 	ann.press("Make an invitation to copy")
 	invitation := ann.seesMatch(`^p2pshare-invite-`)
 	ann.press("Close")
-	bob.pressAll("My files", "Copies in groups")
+	bob.pressAll("My files", "Groups")
 	bob.fill("Or an invitation", invitation)
 	bob.press("Join")
 	bob.at("bob-pc").sees("stores copies")

@@ -323,7 +323,7 @@ func shareWatchedDirectory(b *lab.Chromium, here *lab.Peer) {
 	b.Run(`document.getElementById('choose-share-folder').click()`)
 	typePath(b, papers)
 	row := `[...document.querySelectorAll('#shares-list li')].find(e => e.querySelector('bdi').textContent === 'papers')`
-	b.Await("what is watched", row+`?.querySelector('.tag').textContent === 'kept up to date'`)
+	b.Await("what is watched", row+`?.querySelector('.tag').textContent === 'changes are shared'`)
 	lab.WriteRandom(b.T, filepath.Join(papers, "two.txt"), 1000, "two")
 	b.Await("what was added to it", `/^2 files/.test(`+row+`?.querySelector('.meta').textContent)`)
 	b.Run(`document.querySelector('#just-shared .plain').click(); scrollTo(0, 0)`)

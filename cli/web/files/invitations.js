@@ -22,7 +22,9 @@ export async function invite({ group, members = [] }) {
   const makeToken = async () => (await post('groups/invite', { group, role: roles.querySelector(':checked').value, ttl_s: validFor })).token
   const others = devices().filter(device => !members.some(member => member.peer === device.peer))
   const circles = others.length > 0 && [h('p', {}, t.pressToInvite), h('div', { class: 'circles' }, others.map(device => makeInviter(device, makeToken)))]
-  if (!await ask(t.inviteInto('@' + visible(group)), h('div', {}, roles, circles), t.makeInvitation)) return
+  const wantsText = ask(t.inviteInto('@' + visible(group)), h('div', {}, roles, circles), t.makeInvitation)
+  if (circles) $('dialog').querySelector('.main').className = '' // pressing a device is the shorter way
+  if (!await wantsText) return
   const token = await makeToken()
   show(t.invitationInto(visible(group)), h('p', {}, t.invitationUse), h('p', {}, copier(token, t.invitationCopied, t.copyInvitation)),
     h('p', { class: 'mono token' }, token))

@@ -103,6 +103,7 @@ function makeRow(o) {
       cancel.hidden = !lasts
       element.className = o.state === 'delivered' ? 'done' : lasts ? 'running' : 'failed'
       bar.hidden = numbers.hidden = !open || !taking.length
+      meta.hidden = !bar.hidden && !!o.to // the other lines then have the receiver and the size
       if (!bar.hidden) drawProgress(bar, numbers, o, taking)
       drawCode(code, lasts && o.code && o.left > 0 ? o : null)
     },
