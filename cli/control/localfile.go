@@ -35,7 +35,7 @@ func (s *Server) showInFileManager(r *http.Request, req ShowRequest) (api.Event,
 
 // serveLocalFile answers GET /file.
 func (s *Server) serveLocalFile(w http.ResponseWriter, r *http.Request) {
-	localfiles.ServeFile(w, r, s.cfg.Home)
+	localfiles.ServeFile(w, r, s.cfg.Home, s.cfg.Library)
 }
 
 // scanMax is how many entries GET /folders reads from one directory.

@@ -52,6 +52,8 @@ func plainSchema(kind string) object {
 	return object{"type": kind}
 }
 
+var thumbnailFormat = query("format", "string", "thumbnail: a small JPEG file of the picture instead, or status 204 if there is none")
+
 func operations(ops ...string) []object {
 	return []object{{"in": "path", "name": "op", "required": true, "schema": object{"type": "string", "enum": ops}}}
 }
@@ -148,6 +150,10 @@ var describedOperations = map[string]describedOperation{
 	"GET " + offers.PathInbox: {id: "listInbox", tag: "sending", about: "List what is offered to this peer.",
 		params: []object{query("watch", "boolean", "of a stream: true: go on with a line for each offer that comes or changes, until the connection closes")},
 		answer: listAnswer{"InboxList"}, lines: []any{share.Offer{}}},
+	"GET " + offers.PathInbox + "/files": {id: "listOfferedFiles", tag: "sending", about: "List the files of an offer to this peer, without accepting it.",
+		params: []object{needed(query("id", "string", "of the offer"))}, answer: offers.OfferedFiles{}},
+	"GET " + offers.PathInbox + "/file": {id: "openOfferedFile", tag: "sending", about: "Return a file of an offer to this peer, without accepting the offer.",
+		params: []object{needed(query("id", "string", "of the offer")), needed(query("path", "string", "from GET /inbox/files")), thumbnailFormat}, kind: "*/*"},
 	"POST " + offers.PathInbox + "/{op}": {id: "changeInbox", tag: "sending", about: "Accept an offer to this peer, which is then got in the background, or decline it.",
 		params: operations("accept", "decline"), body: offers.InboxRequest{}, answer: offers.OfferChanged{}, lines: []any{offers.OfferChanged{}}},
 	"POST " + links.PathServeLink: {id: "serveLink", tag: "sending", about: "Serve one share to the local network by plain HTTP, until it expires or is stopped. A stream tells of what is received; it ends with its connection unless it is detached, as the answer of one object always is.",
@@ -190,7 +196,7 @@ var describedOperations = map[string]describedOperation{
 			query("after", "string", "the field next of the page before"), query("limit", "integer", "entries at most, up to 1000; 0: 200")},
 		answer: FolderPage{}},
 	"GET " + pathFile: {id: "openFile", tag: "page", about: "Return a file of this machine, with the media type of its name.",
-		params: []object{needed(query("path", "string", "absolute path"))}, kind: "*/*"},
+		params: []object{needed(query("path", "string", "absolute path")), thumbnailFormat}, kind: "*/*"},
 	"POST " + pathShow: {id: "showFile", tag: "page", about: "Show a file in the file manager. The client must be on the same machine.",
 		body: ShowRequest{}, answer: Shown{}, lines: []any{Shown{}}},
 	"POST " + groups.PathPhrase: {id: "createRecoveryPhrase", tag: "groups", about: "Create a recovery phrase for sealed pins, or read an existing one. Nothing is stored.",

@@ -4,6 +4,7 @@
 //	GET /b3/HASH                a file, or the listing of a directory
 //	GET /b3/HASH?path=a/b.txt   a file in a directory; also as /b3/HASH/a/b.txt
 //	GET /b3/HASH?format=zip     a directory as a ZIP archive
+//	GET …?format=thumbnail      a picture as a small JPEG file
 //	GET /name/NAME              a file or directory by its name, as in p2pshare get: ann/report.pdf
 //	/dav/…                      a read-only WebDAV tree: see drive.go
 //
@@ -143,6 +144,9 @@ func (g *Gateway) serveRequestedContent(w http.ResponseWriter, r *http.Request, 
 			return err
 		}
 	}
+	if p, err := peer.Decode(r.URL.Query().Get("peer")); err == nil { // the client knows who has the content
+		what.Peers = append(what.Peers, peer.AddrInfo{ID: p})
+	}
 	m, err := g.Look(r.Context(), what, o)
 	if err != nil {
 		return err
@@ -194,8 +198,17 @@ func (g *Gateway) Answer(w http.ResponseWriter, r *http.Request, m share.Meant) 
 	})
 }
 
+// AnswerFile is like Answer for a file, but ignores the parameter "path".
+func (g *Gateway) AnswerFile(w http.ResponseWriter, r *http.Request, m share.Meant) {
+	g.serveWithinLimit(w, r, func() error { return g.serveContent(w, r, m, g.openOptions()) })
+}
+
 func (g *Gateway) serveContent(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) error {
 	switch {
+	case WantsThumbnail(r):
+		small, err := g.cfg.Library.Thumbnail(r.Context(), m)
+		ServeThumbnail(w, small, err)
+		return nil
 	case m.Kind != share.KindDir:
 		return g.serveFile(w, r, m, o)
 	case r.URL.Query().Get("format") == "zip":

@@ -78,7 +78,7 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	m, taken := l.items[n], l.taken
-	if r.URL.Query().Has("look") { // the browser only displays the file, which does not count as a download
+	if r.URL.Query().Has("look") || gateway.WantsThumbnail(r) { // the browser only displays the file, which does not count as a download
 		taken = nil
 	}
 	taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { l.newGateway(base).Answer(w, r, m) }, func(g *linkLoad, sent byteRange, whole, confirmed bool) {

@@ -16,7 +16,7 @@ import (
 
 // ServeFile answers GET /file with a file of this machine, such as a received one that is not shared. home is this peer's
 // data directory.
-func ServeFile(w http.ResponseWriter, r *http.Request, home string) {
+func ServeFile(w http.ResponseWriter, r *http.Request, home string, library *share.Library) {
 	path, info, err := CheckPath(r.URL.Query().Get("path"))
 	switch {
 	case err != nil:
@@ -35,6 +35,11 @@ func ServeFile(w http.ResponseWriter, r *http.Request, home string) {
 		return
 	}
 	defer f.Close()
+	if gateway.WantsThumbnail(r) {
+		small, err := library.ThumbnailOfFile(r.Context(), f)
+		gateway.ServeThumbnail(w, small, err)
+		return
+	}
 	gateway.ServeFile(w, r, share.Name(filepath.Base(path)), f)
 }
 

@@ -75,6 +75,8 @@ func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
 		api.On("POST", PathOffers, api.Answers(func(_ *http.Request, req OfferRequest) (api.Event, error) { return s.serveOfferToBrowsers(ctx, g, req) })),
 		api.On("DELETE", PathOffers, api.Answers(s.endOffer)),
 		api.On("GET", PathInbox, api.Streams(s.listInbox)).Listing("offers", ""),
+		api.On("GET", PathInbox+"/files", api.Objects(s.listOfferedFiles)),
+		api.On("GET", PathInbox+"/file", s.newOfferedFileHandler()),
 		api.On("POST", PathInbox+"/{op}", api.Answers(s.changeInbox)),
 	}
 }
@@ -169,6 +171,8 @@ type InboxRequest struct {
 	ID     string `json:"id"`               // ID of the offer, from GET /inbox
 	Dir    string `json:"dir,omitempty"`    // for accept: absolute path of the directory to save in; empty: the configured download directory
 	Always bool   `json:"always,omitempty"` // for accept: also accept all later offers of this sender automatically
+	// for accept: download only these files and directories, by their paths in GET /inbox/files; left out: all
+	Only []string `json:"only,omitempty"`
 }
 
 // listInbox answers GET /inbox with the offers to this peer, oldest first. With watch=true it then sends a
@@ -208,6 +212,9 @@ func (s *Server) changeInbox(r *http.Request, req InboxRequest) (_ api.Event, er
 	changed := &OfferChanged{}
 	switch op := r.PathValue("op"); op {
 	case "accept":
+		if err := s.pickFiles(r.Context(), req); err != nil {
+			return nil, err
+		}
 		changed.Offer, err = s.Accept(req)
 	case "decline":
 		changed.Offer, _ = s.FindInbox(req.ID)

@@ -56,6 +56,7 @@ share/content          <- share/content/internal/wide
 share/internal/sharetest <- share/content
 share/internal/bitfield <-
 share/internal/cpace   <-
+share/internal/thumbnail <- node
 share/names            <- share/content
 share/seal             <- share/names share/content node
 share/internal/compression <- share/seal share/content
@@ -76,11 +77,11 @@ share/internal/search  <- share/internal/resolve share/internal/fetch share/inte
 share/internal/listing <- share/internal/fetch share/internal/catalog share/internal/disk share/internal/bitfield share/names share/content node
 share/internal/publish <- share/internal/listing share/internal/manifest share/internal/catalog share/internal/wire share/report share/names share/content node
 share/internal/access  <- share/internal/manifest share/internal/fetch share/internal/catalog share/report share/names share/content node node/patience
-share/internal/reader  <- share/seal share/internal/access share/internal/resolve share/internal/listing share/internal/fetch share/internal/catalog share/internal/trust share/internal/disk share/report share/names share/content share/internal/bitfield node
+share/internal/reader  <- share/internal/wire share/internal/thumbnail share/seal share/internal/access share/internal/resolve share/internal/listing share/internal/fetch share/internal/catalog share/internal/trust share/internal/disk share/report share/names share/content share/internal/bitfield node
 share/internal/saving  <- share/internal/recipe share/seal share/internal/listing share/internal/fetch share/internal/catalog share/internal/disk share/report share/names share/content share/internal/bitfield node/errno node
 share/internal/replicas <- share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/disk share/report share/names share/content share/internal/bitfield node
-share/internal/local   <- share/internal/access share/internal/replicas share/internal/saving share/internal/watch share/internal/publish share/internal/trust share/internal/fetch share/internal/catalog share/internal/disk share/report share/names share/content node
-share/internal/serve   <- share/internal/recipe node/pace share/internal/compression share/internal/local share/internal/access share/internal/replicas share/internal/publish share/internal/manifest share/internal/trust share/internal/fetch share/internal/wire share/internal/catalog share/internal/disk share/report share/names share/content node
+share/internal/local   <- share/internal/thumbnail share/internal/access share/internal/replicas share/internal/saving share/internal/watch share/internal/publish share/internal/trust share/internal/fetch share/internal/catalog share/internal/disk share/report share/names share/content node
+share/internal/serve   <- share/internal/thumbnail share/internal/recipe node/pace share/internal/compression share/internal/local share/internal/access share/internal/replicas share/internal/publish share/internal/manifest share/internal/trust share/internal/fetch share/internal/wire share/internal/catalog share/internal/disk share/report share/names share/content node
 share/internal/add     <- share/internal/local share/internal/access share/internal/watch share/internal/publish share/internal/manifest share/internal/listing share/internal/catalog share/internal/disk share/report share/names share/content node
 share/internal/offer   <- share/seal share/internal/cpace share/internal/wire share/report share/names share/content node node/patience
 share/internal/download <- share/seal share/internal/offer share/internal/reader share/internal/local share/internal/access share/internal/publish share/internal/resolve share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/disk share/report share/names share/content node
@@ -109,7 +110,7 @@ share/internal/synced  <- share/internal/synced/jobs share/internal/synced/doubt
 share/internal/activity <- share/report share/names node
 share/internal/sealing <- share/seal share/internal/disk share/report share/names node
 share/internal/synced/requests <- share/internal/synced share/internal/synced/history share/internal/synced/state share/internal/synced/index share/internal/synced/messages share/internal/synced/excludes share/internal/synced/problems share/internal/fetch share/content share/names share/report
-share                  <- share/internal/synced/requests share/internal/synced/members share/internal/activity share/internal/synced share/internal/download share/seal share/internal/sealing share/internal/follow share/internal/reader share/internal/search share/internal/resolve share/internal/offer share/internal/replicas share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node share/internal/watch share/internal/publish share/internal/access share/internal/local share/internal/serve share/internal/add node/patience node/errno
+share                  <- share/internal/thumbnail share/internal/synced/requests share/internal/synced/members share/internal/activity share/internal/synced share/internal/download share/seal share/internal/sealing share/internal/follow share/internal/reader share/internal/search share/internal/resolve share/internal/offer share/internal/replicas share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node share/internal/watch share/internal/publish share/internal/access share/internal/local share/internal/serve share/internal/add node/patience node/errno
 share/internal/librarytest <- share share/report share/names share/internal/publish node node/patience
 
 coord/internal/enum    <-
@@ -139,7 +140,7 @@ cli/control/aliases    <- node
 cli/control/groups     <- cli/control/aliases coord/sealed share/seal cli/control/api cli/fault coord share share/content node
 cli/control/folder     <- cli/control/api cli/fault cli/gateway share node
 cli/control/links      <- cli/page cli/language cli/control/folder cli/control/api cli/fault cli/gateway share share/content node node/errno
-cli/control/offers     <- cli/control/links cli/control/folder cli/control/api cli/fault share
+cli/control/offers     <- cli/gateway cli/control/links cli/control/folder cli/control/api cli/fault share
 cli/control/jobs       <- cli/control/offers cli/control/folder cli/control/api cli/fault share share/content node
 cli/control/access     <- cli/control/folder cli/control/api cli/fault cli/gateway share node node/errno
 cli/control/localfiles <- cli/control/api cli/fault cli/gateway share node
@@ -185,6 +186,7 @@ var exclusiveImports = []struct{ imported, only string }{
 	{"github.com/hashicorp/raft-wal", "coord/internal/raftlog"},
 	{"lukechampine.com/blake3", "share/content share/content/internal/wide"},
 	{"github.com/gtank/ristretto255", "share/internal/cpace"},
+	{"golang.org/x/image", "share/internal/thumbnail"},
 	{"github.com/klauspost/compress", "share/internal/compression"},
 	{"filippo.io/age", "share/seal"},
 	{"github.com/spf13/cobra", "cli cli/internal/console cli/internal/config cli/internal/service cli/internal/help cli/internal/connect cli/internal/grouping cli/internal/sending cli/internal/syncing cli/internal/sharing cli/internal/running"},

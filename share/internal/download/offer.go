@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -29,6 +30,7 @@ type offerDownload struct {
 	sender  string // name of the sender in messages
 	items   []report.OfferItem
 	sealed  map[int]*SealedItem // for a sealed offer: the encrypted file of each item, by its index
+	subdirs map[int]names.Path  // for picked items, by their index; see OfferTree.Pick
 	// requestCurrent requests the items from the sender, once. It is set only if the offer itself lists the
 	// items, because that list may be outdated.
 	requestCurrent func() ([]report.OfferItem, error)
@@ -120,6 +122,8 @@ func (t *offerDownload) prepareItems(ctx context.Context) (err error) {
 		err = t.Offers.AdmitStored(t.offer.ID, t.items)
 	} else if err == nil && t.offer.Sealed {
 		err = t.unsealItems()
+	} else if only := t.Offers.PickedPaths(t.offer); err == nil && only != nil {
+		err = t.pickItems(ctx, only)
 	}
 	switch {
 	case err != nil:
@@ -138,6 +142,21 @@ func (t *offerDownload) requestItems(ctx context.Context, hashed func(bytes int6
 		err = &lostError{t.sender + " stopped sending", ErrSenderStopped}
 	}
 	return items, err
+}
+
+// pickItems replaces t.items by the files and directories that the user has picked from them.
+func (t *offerDownload) pickItems(ctx context.Context, only []names.Path) (err error) {
+	tree := t.NewOfferTree(t.offer.From, t.items)
+	t.items, t.subdirs = make([]report.OfferItem, len(only)), map[int]names.Path{}
+	for i, p := range only {
+		t.items[i], t.subdirs[i], err = tree.Pick(ctx, p)
+		if errors.Is(err, report.ErrNotFound) { // an item without an ID is reported as missing
+			t.items[i] = report.OfferItem{Name: names.Name(path.Base(string(p))), Kind: names.KindFile}
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // unsealItems replaces the encrypted files in t.items by the items that they contain.
@@ -346,7 +365,7 @@ func (t *offerDownload) downloadToFreeName(ctx context.Context, i int, item repo
 		return Got{}, errItemGone
 	}
 	o := Options{Dir: t.options.Dir, Target: t.options.Target, Output: t.options.Output, Force: t.options.Force, Peers: []peer.AddrInfo{{ID: t.offer.From}},
-		Progress: func(p report.Progress) { t.reportProgress(i, p) }, Note: t.sendNote}
+		Path: t.subdirs[i], Progress: func(p report.Progress) { t.reportProgress(i, p) }, Note: t.sendNote}
 	mayNumber := !o.Force && o.Target == "" && o.Output == nil
 	for number := 1; number <= copiesMax; number++ {
 		if mayNumber && isTakenByOtherSize(o.Dir, item, number) {

@@ -75,7 +75,7 @@ func (o offerKind) ChooseScope(ctx context.Context, _ resolve.Candidate) (report
 // SaveDir refuses a directory that is larger than it was offered. Without Force, it adds no files to an existing
 // directory, except to an earlier download of the same one.
 func (o offerKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *Got) error {
-	t, err := saving.Survey(o.NewJob(), list, "", nil)
+	t, err := saving.Survey(o.NewJob(), list, o.options.Path, nil)
 	if err != nil {
 		return err
 	}

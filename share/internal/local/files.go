@@ -26,6 +26,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/publish"
 	"github.com/p2pshare/p2pshare/share/internal/replicas"
+	"github.com/p2pshare/p2pshare/share/internal/thumbnail"
 	"github.com/p2pshare/p2pshare/share/internal/trust"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -50,13 +51,16 @@ type Config struct {
 // Files opens files of this machine by content ID. Its methods are safe for concurrent use.
 type Files struct {
 	Config
-	rechecks recheckQueue
-	Hashed   atomic.Int64 // number of bytes that were read to check or hash files
+	Thumbnails *thumbnail.Maker
+	rechecks   recheckQueue
+	Hashed     atomic.Int64 // number of bytes that were read to check or hash files
 }
 
 // New returns Files. While Run is running, large files that other peers request are checked in the
 // background.
-func New(c Config) *Files { return &Files{Config: c, rechecks: newRecheckQueue()} }
+func New(c Config) *Files {
+	return &Files{Config: c, Thumbnails: thumbnail.NewMaker(), rechecks: newRecheckQueue()}
+}
 
 // IsTemporary reports whether the share at path only exists until other peers have downloaded a sealed content (as its first
 // replicas) or a sealed offer. The path of a temporary share is two levels below Sealed or SealedOffers: a directory inside a

@@ -158,7 +158,7 @@ func (d *Desk) RequestItems(ctx context.Context, o report.Offer, hashed func(byt
 	var answered, told time.Time // time of the last answer, and when hashed was last called
 	last, moved := int64(-1), time.Time{}
 	for {
-		items, err := d.requestItems(ctx, o, func(bytes int64) error {
+		items, err := d.requestItems(ctx, o, opTake, func(bytes int64) error {
 			answered = time.Now()
 			if bytes != last {
 				last, moved = bytes, answered
@@ -180,8 +180,8 @@ func (d *Desk) RequestItems(ctx context.Context, o report.Offer, hashed func(byt
 	}
 }
 
-func (d *Desk) requestItems(ctx context.Context, o report.Offer, hashed func(bytes int64) error) ([]report.OfferItem, error) {
-	s, err := d.connectAndSendRequest(ctx, o.From, message{Op: opTake, ID: o.ID, Alias: d.cfg.Node.Alias(), Progress: true})
+func (d *Desk) requestItems(ctx context.Context, o report.Offer, op string, hashed func(bytes int64) error) ([]report.OfferItem, error) {
+	s, err := d.connectAndSendRequest(ctx, o.From, message{Op: op, ID: o.ID, Alias: d.cfg.Node.Alias(), Progress: true})
 	if err != nil {
 		return nil, fmt.Errorf("the sender can't be reached: %w", errors.Join(report.ErrUnreachable, err))
 	}
@@ -196,7 +196,7 @@ func (d *Desk) requestItems(ctx context.Context, o report.Offer, hashed func(byt
 		case errors.Is(err, errRefused) && m.State != "" && !m.State.Open():
 			d.recordWithdrawal(o.ID, o.From)
 			return nil, ErrEnded
-		case errors.Is(err, errRefused) && d.askAndRecordWhetherEnded(ctx, o):
+		case op == opTake && errors.Is(err, errRefused) && d.askAndRecordWhetherEnded(ctx, o):
 			return nil, ErrEnded
 		case err != nil:
 			return nil, fmt.Errorf("the sender does not list the files of its offer: %w", err)

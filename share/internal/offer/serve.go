@@ -40,6 +40,8 @@ func (d *Desk) serveOffers(ctx context.Context, s network.Stream) error {
 			return wire.WriteLine(s, message{Error: errorOver})
 		}
 		return o.serveItems(ctx, s, p, q)
+	case opLook:
+		return d.serveLook(ctx, s, o, p)
 	case opTell:
 		// Answer before recording that the offer has arrived, because this process may exit right after
 		// that. Meanwhile p may close its other streams, and must not be recorded as stopped.
@@ -83,6 +85,8 @@ func sendLine(s network.Stream, m message) error {
 // errorOver is the answer to requests for an offer that has ended, or that the peer may not receive.
 const errorOver = "no such offer, or it is over"
 
+const errorFilesGone = "the offered files no longer exist"
+
 // serveItems locks desk.mu, and answers with all items of the offer, as they are on the disk now, if p may receive it.
 func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p peer.ID, q message) (err error) {
 	d := s.desk
@@ -110,10 +114,14 @@ func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p pee
 		}
 	} else if items, err = d.cfg.Items(ctx, paths); err != nil {
 		d.cfg.Log.Warn("the offered files can't be sent", "err", err)
-		return wire.WriteLine(stream, message{Error: "the offered files no longer exist"})
+		return wire.WriteLine(stream, message{Error: errorFilesGone})
 	}
 	s.recordMissingItems(p, items)
 	s.recordListedSize(p, SumSizes(items))
+	return sendItems(stream, items)
+}
+
+func sendItems(stream network.Stream, items []report.OfferItem) error {
 	out := bufio.NewWriter(stream)
 	for _, item := range items {
 		if err := errors.Join(stream.SetDeadline(time.Now().Add(exchangeMax)), wire.WriteLine(out, message{Item: &item})); err != nil {

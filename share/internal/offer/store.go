@@ -44,6 +44,9 @@ type offerStore struct {
 // inboxOffer is an offer to this peer.
 type inboxOffer struct {
 	report.Offer
+	Only   []names.Path       `json:"only,omitempty"` // see Desk.Narrow
+	looked []report.OfferItem // see Desk.Look
+
 	// Off hides the offer from the list. The offer stays stored, because its sender may not know yet that the
 	// user has declined it, and may send it again.
 	Off     bool      `json:"off,omitempty"`

@@ -53,7 +53,8 @@ type LocalFile interface {
 // Opener opens contents for reading. Its methods are safe for concurrent use.
 type Opener struct {
 	Config
-	cache *cache
+	cache   *cache
+	holders holderLists
 }
 
 // New returns an Opener. The caller closes it.

@@ -41,8 +41,9 @@ type dataServer struct {
 	revision int64 // value of Publisher.Revision when the content was opened
 	passedOn bool  // true if the peer will share the content with other peers
 
-	tally   *tally // of the open content; nil: its bytes are not counted
-	tallies []*tally
+	tally     *tally // of the open content; nil: its bytes are not counted
+	tallies   []*tally
+	onlyLooks bool // the peer gets a thumbnail, so nothing is counted
 
 	batch []taggedRequest
 	found map[content.ID]catalog.Holders // the files and shares that have the requested contents; nil: not looked up yet; see locateContent

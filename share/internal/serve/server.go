@@ -4,7 +4,7 @@
 //
 // It does not decide which peers may download a share: package access does. Begin with Server.Handle. data.go
 // reads and writes a data stream, and content.go answers one request. recipes.go answers peers that have an old version
-// of a file.
+// of a file, and thumbnail.go those that only look at a picture.
 package serve
 
 import (
@@ -28,6 +28,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/local"
 	"github.com/p2pshare/p2pshare/share/internal/publish"
 	"github.com/p2pshare/p2pshare/share/internal/replicas"
+	"github.com/p2pshare/p2pshare/share/internal/thumbnail"
 	"github.com/p2pshare/p2pshare/share/internal/trust"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -63,11 +64,12 @@ type Server struct {
 	searches throttle // runs searches one at a time
 	asking   recentAskers
 	recipes  recipeCache
+	decoding thumbnail.Budget // for the thumbnails that other peers request
 }
 
 // New returns a Server. It answers no requests before Handle is called.
 func New(c Config) *Server {
-	return &Server{Config: c, encoders: compression.NewEncoders(),
+	return &Server{Config: c, encoders: compression.NewEncoders(), decoding: thumbnail.NewBudget(),
 		uploads: uploads{servingReports: newServingReports(c.Serving), byPeer: map[peer.ID]*upload{}},
 		cursors: newCursorMaker(), lists: newThrottle(), searches: newThrottle(), asking: recentAskers{byID: map[content.ID][]askedAt{}}}
 }
@@ -108,6 +110,7 @@ const (
 func (s *Server) Handle() {
 	s.Node.AdmitOutsiders(wire.MetaProtocol, wire.DataProtocol, wire.RecipeProtocol, wire.PassedOnProtocol, wire.CompressionProtocol)
 	s.handleRecipes()
+	s.handleThumbnails()
 	s.Node.Handle(wire.MetaProtocol, node.HandlerConfig{PerPeer: MetaStreamsMax, Busy: answerMetaBusy}, s.serveMeta)
 	s.Node.HandleBulk(wire.DataProtocol, node.HandlerConfig{PerPeer: DataStreamsMax, Busy: answerDataBusy}, node.HandlerConfig{PerPeer: BulkConnsMax, Sure: bulkConnsSure, Total: bulkConnsInAll}, s.ServeData)
 	refuse := func(context.Context, network.Stream) error { return report.ErrRefused }

@@ -24,7 +24,7 @@ const talliesMax = 64
 // synced folders, and for listings. If several shares have the content, it prefers the directory whose listing the peer has
 // requested, and then a share of the file alone.
 func (d *dataServer) chooseTally(id content.ID, found catalog.Holders) *tally {
-	if d.server.Uploaded == nil {
+	if d.server.Uploaded == nil || d.onlyLooks {
 		return nil
 	}
 	var chosen *catalog.Record

@@ -1,0 +1,108 @@
+package download
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/reader"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// lookPatience is how long a look into an offer waits for a sender that has disappeared.
+const lookPatience = 10 * time.Second
+
+// OfferTree presents the items of an offer as one directory. Each path begins with the name of an item, which has a number if an
+// earlier item has the same name. What is read comes from the sender alone, and is not passed on.
+type OfferTree struct {
+	dl     *Downloader
+	sender peer.ID
+	order  []string // the keys of items
+	items  map[string]report.OfferItem
+}
+
+func (dl *Downloader) NewOfferTree(sender peer.ID, items []report.OfferItem) *OfferTree {
+	t := &OfferTree{dl: dl, sender: sender, items: map[string]report.OfferItem{}}
+	repeats := map[names.Name]int{}
+	for _, item := range items {
+		name := string(item.Name)
+		for t.items[name].Name != "" {
+			repeats[item.Name]++
+			name = disk.NumberedName(string(item.Name), 1+repeats[item.Name])
+		}
+		t.order, t.items[name] = append(t.order, name), item
+	}
+	return t
+}
+
+// Entries yields the files and the empty directories.
+func (t *OfferTree) Entries(ctx context.Context) iter.Seq2[names.Entry, error] {
+	return func(yield func(names.Entry, error) bool) {
+		for _, name := range t.order {
+			item, hasEntries := t.items[name], false
+			if item.ID.IsZero() {
+				continue
+			}
+			if item.Kind == names.KindDir {
+				for e, err := range t.dl.Opener.ReadResolved(ctx, t.resolveItem(item), reader.Options{}) {
+					if e.Path, hasEntries = names.Path(name)+"/"+e.Path, true; !yield(e, err) || err != nil {
+						return
+					}
+				}
+			}
+			if !hasEntries && !yield(names.Entry{Path: names.Path(name), Kind: item.Kind, ID: item.ID, Size: item.Size}, nil) {
+				return
+			}
+		}
+	}
+}
+
+// Resolve returns the file or directory at a path.
+func (t *OfferTree) Resolve(ctx context.Context, p names.Path) (reader.Resolved, error) {
+	item, inside := t.splitPath(p)
+	switch {
+	case item.ID.IsZero():
+		return reader.Resolved{}, fmt.Errorf("the offer does not contain %q: %w", names.Escape(string(p)), report.ErrNotFound)
+	case inside == "":
+		return t.resolveItem(item), nil
+	}
+	return t.dl.Opener.ResolveIn(ctx, t.resolveItem(item), inside, reader.Options{})
+}
+
+func (t *OfferTree) splitPath(p names.Path) (item report.OfferItem, inside names.Path) {
+	name, rest, _ := strings.Cut(string(p), "/")
+	return t.items[name], names.Path(rest)
+}
+
+func (t *OfferTree) resolveItem(item report.OfferItem) reader.Resolved {
+	m := reader.ResolvedFromOffer(item.ID, []peer.AddrInfo{{ID: t.sender}}, lookPatience, report.Scope{To: t.dl.Node.ID()})
+	m.Name, m.Kind, m.Size = item.Name, item.Kind, item.Size
+	return m
+}
+
+// Pick describes the file or directory at p as an item of its own. For a subdirectory, the item has the ID of the whole
+// directory, and subdir is the path in it.
+func (t *OfferTree) Pick(ctx context.Context, p names.Path) (item report.OfferItem, subdir names.Path, err error) {
+	m, err := t.Resolve(ctx, p)
+	item, inside := t.splitPath(p)
+	if err != nil || inside == "" {
+		return item, "", err
+	}
+	if m.Kind == names.KindFile { // its mode is unknown, and the copy must not be more open than the original
+		return report.OfferItem{Name: m.Name, Kind: m.Kind, Size: m.Size, ID: m.ID, Private: true}, "", nil
+	}
+	size := int64(0)
+	for e, err := range t.dl.Opener.ReadResolved(ctx, m, reader.Options{}) {
+		if err != nil {
+			return item, "", err
+		}
+		size = min(size+e.Size, item.Size) // the download refuses a directory that is larger than it was offered
+	}
+	item.Name, item.Size = m.Name, size
+	return item, inside, nil
+}
