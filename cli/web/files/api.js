@@ -92,6 +92,9 @@ export async function one(path, values = {}) {
   return (await ask(path + '?' + query(values))).json()
 }
 
+/** @type {(path: string, values: Record<string, string>, signal?: AbortSignal) => Promise<Blob>} */
+export const blob = async (path, values, signal) => (await ask(path + '?' + query(values), { signal })).blob()
+
 // change sends a request that changes something. It calls on with each line of the
 // response, and returns the last line.
 export async function change(method, path, body = {}, on = line => {}, signal) {

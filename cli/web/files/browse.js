@@ -2,12 +2,12 @@
 // dialog reveals no paths, so it can only be used to make copies.
 
 import { one } from './api.js'
-import { $, alarm, button, h, openDialog, setText, svg } from './dom.js'
+import { $, alarm, button, h, openDialog, setText } from './dom.js'
 import { lastName } from './here.js'
 import { t } from './lang.js'
+import { thumbnail } from './pictures.js'
 import { size, visible } from './text.js'
 
-const icons = { dir: 'M3.500 6v13h17V8.500h-9L9.500 6h-6Z', file: 'M6 3.500v17h12V8l-4.500-4.500H6Zm7.500 0V8H18' }
 const placeName = place => t.places[place.kind] ?? visible(place.name)
 
 // browse returns the chosen { path, name }, or null if the user cancels. With files, the user may also
@@ -26,15 +26,15 @@ export async function browse(title, { files = false, options = undefined } = {})
   yes.className = 'main'
   yes.hidden = true
 
-  const makeRow = (kind, name, about, work) => {
+  const makeRow = (thing, name, about, work) => {
     const element = button('', '', event => event.detail < 2 && work()) // the second click of a double click would choose whatever has appeared there
-    element.append(svg('svg', { 'aria-hidden': 'true', viewBox: '0 0 24 24' }, svg('path', { d: icons[kind] })), h('bdi', {}, name), ' ', h('span', { class: 'meta' }, about))
+    element.append(thumbnail(thing), h('bdi', {}, name), ' ', h('span', { class: 'meta' }, about))
     return h('li', {}, element)
   }
   const makeStep = (name, path) => Object.assign(button(name, '', () => enter(path)), { className: 'plain' })
   const addEntries = page => {
-    rows.append(...(page.entries ?? []).map(e => e.kind === 'dir' ? makeRow('dir', visible(e.name), '', () => enter(e.path))
-      : makeRow('file', visible(e.name), size(e.size ?? 0), () => choose(e.path))))
+    rows.append(...(page.entries ?? []).map(e => e.kind === 'dir' ? makeRow(e, visible(e.name), '', () => enter(e.path))
+      : makeRow(e, visible(e.name), size(e.size ?? 0), () => choose(e.path))))
     if (!page.next) return
     const more = h('li', {}, button(t.showMoreEntries, '', async () => {
       const next = await one('folders', { path: page.path, files, after: page.next })
@@ -54,7 +54,7 @@ export async function browse(title, { files = false, options = undefined } = {})
     trail.replaceChildren(...[{ name: t.allPlaces, path: undefined }, ...steps].flatMap((step, i) => [i ? '›' : '', makeStep(step.name, step.path)]))
     rows.replaceChildren()
     if (path) addEntries(page)
-    else rows.append(...page.places.map(place => makeRow('dir', placeName(place), '', () => enter(place.path))))
+    else rows.append(...page.places.map(place => makeRow({ kind: 'dir' }, placeName(place), '', () => enter(place.path))))
     if (!rows.children.length) rows.append(h('li', { class: 'quiet' }, files ? t.emptyFolder : t.noFolderInside))
     yes.hidden = !path
     if (path) setText(yes, t.chooseThis(steps.at(-1).name))

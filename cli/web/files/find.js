@@ -2,11 +2,13 @@
 
 import { list } from './api.js'
 import { $, button, h, pages, setText, show, soon } from './dom.js'
+import { fileIcon } from './folderview-icon.js'
 import { follower, publisherOf } from './followed.js'
 import { opener } from './here.js'
 import { t } from './lang.js'
 import * as names from './names.js'
 import { makeRoom } from './now.js'
+import { showFolder } from './pictures.js'
 import { petname, size, span, visible, who } from './text.js'
 import { get } from './transfers.js'
 import { said, saidIn } from './words.js'
@@ -75,9 +77,10 @@ function makeHit(hit) {
   const publisher = () => publisherOf(hit.publishers ?? [])
   const follow = follower(hit.name, publisher)
   return {
-    element: h('li', {}, h('div', { class: 'item' },
+    element: h('li', {}, h('div', { class: 'item' }, fileIcon(hit), // no thumbnail: a result may be from anyone
       h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name), mixed), meta),
-      h('div', { class: 'acts' }, button(t.receive, t.receiveThing(name), () => get({ what: hit.id, name: hit.name })), follow, opener(hit, name),
+      h('div', { class: 'acts' }, button(t.receive, t.receiveThing(name), () => get({ what: hit.id, name: hit.name })), follow,
+        hit.kind === 'dir' ? button(t.lookInside, t.lookInsideThing(name), () => showFolder(hit, get)) : opener(hit, name),
         Object.assign(button(t.details, t.detailsOf(name), () => details(hit, name)), { className: 'plain' })))),
     update(now) {
       hit = now

@@ -2,6 +2,7 @@
 
 import { post, remove } from './api.js'
 import { $, button, h, keyed, setText, tell } from './dom.js'
+import { fileIcon } from './folderview-icon.js'
 import { here, revealer } from './here.js'
 import { t } from './lang.js'
 import { go } from './places.js'
@@ -51,7 +52,7 @@ function makeRow(dir) {
     stop.focus() // the button for the answer disappears
   })
   return {
-    element: h('li', {}, h('div', { class: 'item' },
+    element: h('li', {}, h('div', { class: 'item' }, fileIcon({ kind: 'dir' }),
       h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name), state), bar, meta, problem), h('div', { class: 'acts' }, revealer(() => dir.dir, name), stop, allow))),
     update(now) {
       dir = now

@@ -3,7 +3,7 @@
 import { one, post } from './api.js'
 import { $, alarm, button, h, setText } from './dom.js'
 import { t } from './lang.js'
-import { passFor } from './session.js'
+import { addressOf, showFolder } from './pictures.js'
 import { among, setAlias } from './text.js'
 
 // elsewhere is true if the web interface is open on another machine than the peer.
@@ -57,7 +57,7 @@ export function revealer(path, label) {
 // Browsers show or play these files. The gateway lets them only save all others.
 const shownTypes = /\.(png|jpe?g|gif|webp|avif|bmp|txt|text|log|pdf|mp3|m4a|aac|flac|og[agv]|opus|wav|mp4|m4v|mkv|mov|webm|avi|mpe?g)$/i
 
-// opener returns a link that opens a file or directory in a new tab. If it is not on this
+// opener returns a link that opens a file in a new tab, or a folder in the folder view. If it is not on this
 // machine, the gateway downloads it at that moment.
 export function opener(thing, label) {
   const link = h('a', { class: 'button', target: '_blank', rel: 'noopener noreferrer' })
@@ -67,11 +67,14 @@ export function opener(thing, label) {
 
 // setTarget changes the target of an opener: content with an ID, or else a file of the peer's computer.
 export function setTarget(link, /** @type {{ id?: string, path?: string, name?: string, kind?: string }} */ { id, path, name = '', kind }, label) {
-  const hash = id?.replace(/^b3:/, '')
-  link.href = hash ? `/b3/${encodeURIComponent(hash)}?` + new URLSearchParams({ ...name && { filename: name }, pass: passFor('b3:' + hash) })
-    : '/api/v1/file?' + new URLSearchParams({ path, pass: passFor('file:' + path) })
+  link.href = addressOf({ id, path, name })
+  link.onclick = kind !== 'dir' ? null : event => {
+    if (id && (event.ctrlKey || event.metaKey)) return
+    event.preventDefault()
+    showFolder({ id, path, name: name || label })
+  }
   const shown = kind === 'dir' || shownTypes.test(name) || !kind && !name.includes('.')
   link.classList.toggle('saves', !shown && !elsewhere)
   setText(link, shown ? t.open : t.download)
-  link.setAttribute('aria-label', shown ? t.openInTab(label) : t.downloadThing(label))
+  link.setAttribute('aria-label', kind === 'dir' ? t.onThing(t.open, label) : shown ? t.openInTab(label) : t.downloadThing(label))
 }

@@ -2,13 +2,15 @@
 // false.
 
 import * as attention from './attention.js'
-import { post } from './api.js'
+import { one, post } from './api.js'
 import { $, alarm, button, copier, h, keyed, setText } from './dom.js'
+import { fileIcon, isPicture } from './folderview-icon.js'
 import { here } from './here.js'
 import { offerToJoinGroup } from './invitations.js'
 import { t } from './lang.js'
 import { makeRoom } from './now.js'
 import { title } from './offers.js'
+import { offeredThumbnail, showOffer } from './pictures.js'
 import { isShown } from './places.js'
 import { isInvitation, petname, setAlias, size, visible, visibleText, who } from './text.js'
 
@@ -70,6 +72,14 @@ function makeNotice(o) {
   }
   const accept = button(o.items?.length ? t.accept : invites ? t.join : t.gotIt, '', take())
   accept.classList.add('main')
+  const first = o.items?.[0]
+  const icon = first && fileIcon(first, () => petname(o.from) !== undefined && offeredThumbnail(o.id, first.name) || undefined) // a stranger's picture needs a click
+  const look = button(t.lookInside, t.lookInsideThing(title(o, t.aMessage)), () => showOffer(title(o, t.aMessage), o, only => take({ only })()))
+  let files = ''
+  countFiles(o).then(text => {
+    files = text
+    if (text) draw()
+  })
   const always = button('', '', take({ always: true }))
   always.className = 'plain'
   const decline = button('', '', async () => {
@@ -78,17 +88,18 @@ function makeNotice(o) {
     draw()
   })
   return {
-    element: h('li', {}, h('div', { class: 'item' }, h('div', { class: 'text' }, h('p', {}, h('strong', {}, from), ' ' + t.sendsYou + ' ', h('bdi', {}, title(o, t.aMessage))), bar, meta),
-      h('div', { class: 'acts' }, accept, decline, always)), o.text && !(invites && o.state === 'waiting') && messageBox(o.text)),
+    element: h('li', {}, h('div', { class: 'item' }, icon, h('div', { class: 'text' }, h('p', {}, h('strong', {}, from), ' ' + t.sendsYou + ' ', h('bdi', {}, title(o, t.aMessage))), bar, meta),
+      h('div', { class: 'acts' }, accept, look, decline, always)), o.text && !(invites && o.state === 'waiting') && messageBox(o.text)),
     update(now) {
       o = now
       const asks = o.state === 'waiting'
-      const load = isComing(o) && coming.find(one => one.what === o.items[0].name || one.name?.startsWith(o.items[0].name))
+      const load = isComing(o) && coming.find(down => down.what === o.items[0].name || down.name?.startsWith(o.items[0].name))
       setText(from, who(o.from))
       setText(meta, isComing(o) ? t.receiving(load?.total ? Math.floor(100 * load.done / load.total) : 0)
-        : [o.items?.length ? size(o.size) + ' · ' + t.savedIn(here.folder) : '', petname(o.from) === undefined ? t.notAContact : ''].filter(Boolean).join(' · '))
+        : [files, o.items?.length ? size(o.size) + ' · ' + t.savedIn(here.folder) : '', petname(o.from) === undefined ? t.notAContact : ''].filter(Boolean).join(' · '))
       bar.hidden = !isComing(o)
       bar.value = load?.total ? load.done / load.total : 0
+      look.hidden = !asks || !first || !!o.sealed || o.count === 1 && first.kind !== 'dir' && !isPicture(first.name)
       accept.hidden = !asks
       always.hidden = !asks || !o.items?.length // a message is already complete
       decline.hidden = asks && !o.items?.length && !invites // the user has read it already
@@ -98,6 +109,17 @@ function makeNotice(o) {
       decline.setAttribute('aria-label', (asks ? t.declineThing : t.dismissFrom)(title(o, t.aMessage), who(o.from)))
     },
   }
+}
+
+/**
+ * countFiles says how many files an offer has. It returns '' for a single file, and if the sender does not tell.
+ * @param {{ id: string, state: string, count: number, items?: { kind: string }[] }} offer
+ */
+async function countFiles({ id, state, count, items }) {
+  if (state !== 'waiting' || !items?.length) return ''
+  if (items.length === count && items.every(item => item.kind !== 'dir')) return count > 1 ? t.files(count) : ''
+  const tree = await one('inbox/files', { id }).catch(() => undefined)
+  return tree ? (tree.more ? '> ' : '') + t.files(tree.files.filter(file => file.kind !== 'dir').length) : ''
 }
 
 // messageBox shows a message and a button that copies the visible text.

@@ -10,7 +10,7 @@ import { opener } from './here.js'
 import { t } from './lang.js'
 import * as names from './names.js'
 import { chooseFor } from './send.js'
-import { showInside } from './shares.js'
+import { showFolder, thumbnail } from './pictures.js'
 import { size, visible, who } from './text.js'
 import { get } from './transfers.js'
 import { saidIn } from './words.js'
@@ -77,14 +77,16 @@ function makeCard(device) {
 
 function makeShare(n, s) {
   const name = visible(s.name)
+  const thing = { id: s.id, name: s.name, kind: s.kind, peer: n.peer_id }
+  const receive = request => get({ ...request, peers: n.addrs.slice(0, 4) })
   const follow = s.kind === 'dir' && publisherOf([s.publisher]) && follower(s.name, () => s.publisher)
   return {
-    element: h('li', { class: 'item' },
+    element: h('li', { class: 'item' }, thumbnail(thing),
       h('div', { class: 'text' }, h('bdi', {}, name), ' ', h('span', { class: 'quiet' }, size(s.size)),
         s.note && h('p', { class: 'meta note', dir: 'auto' }, visible(s.note))),
       h('div', { class: 'acts' },
-        button(t.receive, t.receiveFrom(name, visible(n.name)), () => get({ what: s.id, name: s.name, peers: n.addrs.slice(0, 4) })), follow,
-        s.kind === 'dir' ? button(t.lookInside, t.lookInsideThing(name), () => showInside(s.id, name, n.addrs[0])) : opener(s, name))),
+        button(t.receive, t.receiveFrom(name, visible(n.name)), () => receive({ what: s.id, name: s.name })), follow,
+        s.kind === 'dir' ? button(t.lookInside, t.lookInsideThing(name), () => showFolder(thing, receive, n.addrs[0])) : opener(s, name))),
     update(now) { if (follow) follow.hidden = now.watched === false },
   }
 }

@@ -1,6 +1,6 @@
 // Lists the shares of this device. New ones are made in sharing.js.
 
-import { all as collect, list, remove } from './api.js'
+import { all as collect, remove } from './api.js'
 import { describeAudience, makeAudience } from './audience.js'
 import { browse } from './browse.js'
 import { $, alarm, ask, button, h, pages, setChildren, setText, show, showFilter, soon, tell } from './dom.js'
@@ -8,6 +8,7 @@ import { elsewhere, opener, revealer, setTarget } from './here.js'
 import { t } from './lang.js'
 import * as library from './library.js'
 import { close, openLink, showLink } from './links.js'
+import { thumbnail } from './pictures.js'
 import { addPath, showNew } from './sharing.js'
 import { ago, size, until, visible } from './text.js'
 import { said, saidIn } from './words.js'
@@ -70,7 +71,7 @@ function makeRow(share) {
   const stop = action(t.stopSharingYes, t.stopSharing(name), () => stopSharing(share, name), 'plain')
   const [main, others] = [0, 1].map(() => h('div', { class: 'acts' }))
   return {
-    element: h('li', {}, h('div', { class: 'item' },
+    element: h('li', {}, h('div', { class: 'item' }, thumbnail(share),
       h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name), watched), meta, wrong), main),
     h('div', { class: 'item below' }, h('p', { class: 'text meta' }, visible(share.path)), others)),
     update(now) {
@@ -154,21 +155,4 @@ async function stopSharing(share, name) {
   await remove('shares', { what: share.path })
   $('just-shared').replaceChildren()
   tell(t.notSharedNow(name))
-}
-
-const entriesMax = 500
-
-// showInside lists the entries of a directory of another peer.
-export async function showInside(what, name, peers) {
-  const rows = h('ul', { class: 'inner', 'aria-label': t.inside })
-  show(name, rows)
-  let n = 0
-  for await (const entry of list('entries', { what, ...(peers && { peer: peers }) })) {
-    if (++n > entriesMax) {
-      rows.append(h('li', { class: 'quiet' }, t.andMoreInside))
-      return
-    }
-    rows.append(h('li', {}, h('bdi', {}, visible(entry.path)), ' ', h('span', { class: 'quiet' }, entry.kind === 'dir' ? '' : size(entry.size))))
-  }
-  if (!n) rows.append(h('li', { class: 'quiet' }, t.emptyFolder))
 }

@@ -1,0 +1,139 @@
+// Gives the folder view and the rows of files their content: from shares, from this computer, and from offers.
+
+import { all, blob, one } from './api.js'
+import { $, h, show } from './dom.js'
+import { fileIcon } from './folderview-icon.js'
+import { folderView, listerOf } from './folderview.js'
+import { folderWords, t } from './lang.js'
+import { passFor } from './session.js'
+import { size, visible } from './text.js'
+import { said } from './words.js'
+
+/** @import { Entry, Options } from './folderview.js' */
+
+/**
+ * @typedef {object} Thing a file or a folder
+ * @property {string} [name]
+ * @property {string} [kind]
+ * @property {string} [id] of its content
+ * @property {string} [peer] ID of a device that has this content
+ * @property {string} [path] on the peer's computer
+ * @property {File} [file] chosen in the browser
+ */
+
+const entriesMax = 100000
+const small = { format: 'thumbnail' }
+
+/**
+ * addressOf returns the address of content with an ID, or else of a file of the peer's computer.
+ * @param {Thing} thing
+ * @param {Record<string, string>} [more] further parameters
+ */
+export function addressOf({ id, peer, path, name }, more) {
+  const hash = id?.replace(/^b3:/, '')
+  return hash ? `/b3/${encodeURIComponent(hash)}?` + new URLSearchParams({ ...name && { filename: name }, ...peer && { peer }, pass: passFor('b3:' + hash), ...more })
+    : '/api/v1/file?' + new URLSearchParams({ path, pass: passFor('file:' + path), ...more })
+}
+
+/** @type {(thing: Thing) => HTMLElement} thumbnail returns a small picture for a row, or the icon of the type. */
+export const thumbnail = thing => fileIcon(thing, () => thing.file ?? ((thing.id || thing.path) && addressOf(thing, small)))
+
+/** @param {Omit<Options, 'words' | 'size'>} options */
+function showView(options) {
+  show(visible(options.name), folderView({ words: folderWords, size, explain: said, ...options }))
+}
+
+/** @type {(entry: Entry, more?: Record<string, string>) => string} */
+const localAddress = ({ path }, more) => addressOf({ path }, more)
+
+/** @param {typeof localAddress} locate */
+const sourcesAt = locate => ({
+  thumbnail: entry => locate(entry, small),
+  picture: entry => locate(entry),
+  address: entry => entry.kind === 'dir' ? undefined : locate(entry),
+})
+
+/**
+ * showFiles shows files and folders of the peer's computer.
+ * @param {string} name
+ * @param {Entry[]} files
+ */
+export function showFiles(name, files) {
+  showView({ name, list: folder => folder ? listLocal(folder.path) : files, ...sourcesAt(localAddress) })
+}
+
+/** @type {(path: string) => Promise<Entry[]>} */
+async function listLocal(path) {
+  const entries = []
+  let page
+  do {
+    page = await one('folders', { path, files: true, limit: 1000, after: page?.next })
+    entries.push(...page.entries)
+  } while (page.next)
+  return entries
+}
+
+/**
+ * showFolder shows a folder with an ID, or else one of the peer's computer.
+ * @param {Thing} thing
+ * @param {(request: { what: string, name: string, path?: string, include?: string[] }) => Promise<void>} [receive] lets the
+ *   peer download what is ticked. Without it, the browser saves an archive.
+ * @param {string} [at] network address of a device that has the folder
+ */
+export function showFolder({ id, peer, path, name }, receive, at) {
+  if (!id) return showView({ name, list: folder => listLocal(folder?.path ?? path), ...sourcesAt(localAddress) })
+  let lister
+  const list = async folder => (lister ??= await loadTree(id, at))(folder)
+  const locate = (entry, more) => addressOf({ id, peer, name: entry?.name ?? name }, { ...entry && { path: entry.path }, ...more })
+  const download = async (entries, { all, folder }) => {
+    if (receive) {
+      await receive({ what: id, name: folder?.name ?? name, path: folder?.path, include: all ? undefined : entries.map(patternOf) })
+      $('dialog').close()
+    } else h('a', { download: true, href: locate(folder, { format: 'zip', ...!all && { pick: entries.map(entry => entry.position).join('.') } }) }).click()
+  }
+  showView({ name, list, download, ...sourcesAt(locate) })
+}
+
+/** @type {(id: string, at?: string) => Promise<(folder?: Entry) => Entry[]>} */
+async function loadTree(id, at) {
+  const tree = await all('entries', { what: id, peer: at }, entriesMax + 1)
+  if (tree.length > entriesMax) noteCut(entriesMax)
+  const list = listerOf(tree.slice(0, entriesMax))
+  return folder => list(folder).map((entry, position) => ({ ...entry, position }))
+}
+
+/** @type {(shown: number) => void} */
+const noteCut = shown => { $('dialog-alarm').textContent = t.onlyFirstFiles(shown) }
+
+/** @type {(entry: Entry) => string} patternOf returns the pattern that includes only this entry of a folder. */
+const patternOf = entry => '/' + entry.name.replace(/[*?[\\]/g, '\\$&')
+
+/** @type {(id: string, path: string) => Promise<Blob>} */
+export const offeredThumbnail = (id, path) => blob('inbox/file', { id, path, ...small })
+
+const offeredPictureMax = 100e6 // bytes: the browser keeps the picture in its memory
+
+/**
+ * showOffer shows the files of an offer that waits for an answer.
+ * @param {string} name
+ * @param {{ id: string, count: number, items: Entry[] }} offer
+ * @param {(only?: string[]) => Promise<void>} accept gets the ticked paths, or nothing for all
+ */
+export function showOffer(name, { id, count, items }, accept) {
+  const top = count === 1 && items[0].kind === 'dir' ? { ...items[0], path: items[0].name } : undefined
+  let tree
+  showView({
+    name,
+    async list(folder) {
+      tree ??= await one('inbox/files', { id })
+      if (tree.more) noteCut(tree.files.length)
+      return listerOf(tree.files)(folder ?? top)
+    },
+    thumbnail: entry => offeredThumbnail(id, entry.path),
+    picture: (entry, signal) => entry.size > offeredPictureMax ? undefined : blob('inbox/file', { id, path: entry.path }, signal),
+    async download(entries, { all, folder }) {
+      await accept(all ? folder && [folder.path] : entries.map(entry => entry.path))
+      $('dialog').close()
+    },
+  })
+}
