@@ -3,13 +3,14 @@ package control
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"net/http"
 	"path/filepath"
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -40,7 +41,7 @@ func (s *Server) describeDevice(r *http.Request) (*Device, error) {
 		}
 	}
 	d := &Device{Peer: p, Name: truncateLabel(cmp.Or(r.URL.Query().Get("name"), s.findNeighborAlias(p))), Petname: trust.Petname(p), Self: p == s.cfg.Node.ID(), Blocked: s.isBlocked(p)}
-	d.Suggested = cmp.Or(d.Petname, suggestPetname(trust, d.Name))
+	d.Suggested = cmp.Or(d.Petname, aliases.SuggestPetname(trust, d.Name))
 	s.devices.Lock()
 	defer s.devices.Unlock()
 	d.Words = share.DeviceWords(p)
@@ -58,29 +59,6 @@ func (s *Server) findNeighborAlias(p peer.ID) string {
 		}
 	}
 	return s.cfg.Aliases.All()[p]
-}
-
-// suggestPetname returns a petname for a peer that calls itself name. The result never looks like an existing petname, because a
-// stranger may use the name of a friend.
-func suggestPetname(trust share.Trust, name string) share.Petname {
-	name = strings.Trim(strings.Map(func(r rune) rune {
-		if strings.ContainsRune(`#@:/\ `, r) || share.Escape(string(r)) != string(r) {
-			return '-'
-		}
-		return r
-	}, strings.TrimSuffix(name, ".local")), "-.")
-	var taken share.Lookalikes
-	exact := map[string]bool{}
-	for _, f := range trust.Friends {
-		taken.Add(string(f.Name))
-		exact[share.Name(f.Name).Lookup()] = true
-	}
-	for n, text := 2, name; ; n, text = n+1, fmt.Sprintf("%s-%d", name, n) {
-		petname, err := share.ParsePetname(text)
-		if err != nil || !exact[share.Name(petname).Lookup()] && taken.Like(string(petname)) == "" {
-			return petname
-		}
-	}
 }
 
 // labelsName is the file in the data directory with the names of blocked peers and contents, as a JSON object

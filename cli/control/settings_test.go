@@ -15,7 +15,9 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	ma "github.com/multiformats/go-multiaddr"
+
 	"github.com/p2pshare/p2pshare/cli/control/access"
+	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/folder"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
@@ -191,7 +193,7 @@ func (l *live) devices(t *testing.T) {
 	}
 	friends := share.Trust{Friends: []share.Friend{{Name: "bob"}, {Name: "bob-2"}}}
 	for name, want := range map[string]share.Petname{"Bob": "Bob-3", "b\u043eb": "b\u043eb-3", "a@b.local": "a-b", "\u202e": "", "": "", bob: ""} {
-		if got := suggestPetname(friends, name); got != want {
+		if got := aliases.SuggestPetname(friends, name); got != want {
 			t.Errorf("the petname for %q is %q, want %q", name, got, want)
 		}
 	}

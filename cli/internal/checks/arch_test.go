@@ -136,7 +136,7 @@ cli/fault              <- coord share share/content node node/errno
 cli/language           <-
 cli/gateway            <- coord/sealed cli/language cli/fault coord share share/content node
 cli/control/api        <- cli/fault share share/content node
-cli/control/aliases    <- node
+cli/control/aliases    <- share node
 cli/control/groups     <- cli/control/aliases coord/sealed share/seal cli/control/api cli/fault coord share share/content node
 cli/control/folder     <- cli/control/api cli/fault cli/gateway share node
 cli/control/links      <- cli/page cli/language cli/control/folder cli/control/api cli/fault cli/gateway share share/content node node/errno
