@@ -138,7 +138,7 @@ type shell struct {
 
 const shellPrompt = "READY> "
 
-var daemonReady = regexp.MustCompile(`(?s)ready.*12D3KooW\w+.*p2pshare stop`)
+var daemonReady = regexp.MustCompile(`(?s)ready.*?(12D3KooW\w+).*?p2pshare stop`)
 
 // openShell starts a shell on a machine that has the files of the manual.
 func openShell(t *testing.T, netns, person string) *shell {

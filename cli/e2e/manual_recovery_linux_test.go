@@ -101,8 +101,8 @@ func (r *recovery) createGroup(others ...string) {
 // join invites a person to the group.
 func (r *recovery) join(admin, person string) {
 	r.Helper()
-	r.run(admin, "p2pshare group invite", "p2pshare-invite-"+person)
-	r.run(person, "p2pshare group join p2pshare-invite-"+person, "joined office 0123456789")
+	r.run(admin, "p2pshare group invite", "p2pshare group join p2pshare-invite-"+person)
+	r.run(person, "p2pshare group join p2pshare-invite-"+person, "joined office")
 }
 
 // copyFile copies a file of ann to everybody else.
@@ -130,8 +130,7 @@ func (r *recovery) lose(people ...string) {
 // peerOf returns the peer ID of a person.
 func (r *recovery) peerOf(person string) string {
 	r.Helper()
-	ids := daemonReady.FindAllString(r.shells[person].Shown.String(), -1)
-	return strings.Fields(ids[0])[1]
+	return daemonReady.FindStringSubmatch(r.shells[person].Shown.String())[1]
 }
 
 // awaitRefusal waits until a member of an earlier epoch is told that the group has continued without it.
@@ -142,7 +141,7 @@ func (r *recovery) awaitRefusal(person string) {
 
 const (
 	askedForName = "begin epoch 2 of office with this peer as only voter? Type the group's name: office"
-	recovered    = "recovered office 0123456789, epoch 2"
+	recovered    = "recovered office"
 )
 
 func loseMember(r *recovery) {
@@ -171,7 +170,7 @@ func loseGroup(r *recovery) {
 	r.copyFile("office.backup")
 	r.lose("ann", "bob")
 	r.run("dave", "p2pshare daemon &")
-	r.follow("dave", "group restore", nil, "restored office …")
+	r.follow("dave", "group restore", nil, "restored office…")
 	r.run("dave", "until p2pshare pins | grep ' lost '; do sleep 1; done")
 	r.run("bob", "p2pshare daemon &")
 	r.awaitRefusal("bob")
@@ -217,9 +216,9 @@ func loseAdmin(r *recovery) {
 	r.createGroup("bob", "carol")
 	r.lose("ann")
 	r.run("bob", "until p2pshare pins --fresh; do sleep 1; done")
-	r.follow("bob", "group status", nil, "office 0123456789 leader 12D3KooWleader, term 2, index 2, epoch 1")
+	r.follow("bob", "group status", nil, "… (12D3KooWleader) online …, leader")
 	leader := "bob"
-	if r.real["12D3KooWleader"] == r.peerOf("carol") {
+	if strings.HasPrefix(r.peerOf("carol"), strings.TrimSuffix(r.real["12D3KooWleader"], "…")) {
 		leader = "carol"
 	}
 	r.follow(leader, "group recover", []string{"FILE", "office.key"}, askedForName, recovered)
