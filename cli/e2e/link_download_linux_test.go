@@ -82,7 +82,7 @@ func saveDirectory(t *testing.T, v lab.Browser, ann *lab.Peer) {
 	downloads := t.TempDir()
 	v.SaveTo(downloads)
 	visit(v, link)
-	click(v, "Download")
+	click(v, "Download all")
 	lab.AwaitDownload(t, v)
 	unzipped := t.TempDir()
 	unzip(t, filepath.Join(downloads, "holiday.zip"), unzipped)
@@ -105,7 +105,7 @@ func saveRest(t *testing.T, v lab.Browser, ann *lab.Peer) {
 	downloads := t.TempDir()
 	v.SaveTo(downloads)
 	visit(v, link)
-	click(v, "Download")
+	click(v, "Download all")
 	for range names[:2] {
 		lab.AwaitDownload(t, v)
 	}
@@ -145,7 +145,7 @@ func openLeft(t *testing.T, v lab.Browser, ann, nas *lab.Peer) {
 	v.SaveTo(downloads)
 	visit(v, link)
 	awaitSender(v, "the text", `/from the hills/.test(document.body.textContent)`)
-	click(v, "Download")
+	click(v, "Download all")
 	for range 2 {
 		lab.AwaitDownload(t, v)
 	}

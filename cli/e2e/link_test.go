@@ -41,9 +41,9 @@ func TestLinkPageIsReadable(t *testing.T) {
 	for _, v := range []struct{ name, language, link, shown, press string }{
 		{"start", "en", "", "Open a link", ""},
 		{"bad", "fr", "no-link", "Ce lien est incomplet", ""},
-		{"offer", "de", offer, "Herunterladen", ""},
+		{"offer", "de", offer, "Alle herunterladen", ""},
 		{"give", "es", link("receive", "--link"), "Elegir archivos", ""},
-		{"saved", "en", offer, "Download", "Download"},
+		{"saved", "en", offer, "Download all", "Download all"},
 	} {
 		b.Must("Emulation.setUserAgentOverride", lab.Event{"userAgent": b.Text(`navigator.userAgent`), "acceptLanguage": v.language}, nil)
 		b.Open("about:blank")

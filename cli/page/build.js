@@ -15,7 +15,7 @@ import sections from './src/ui/sections.js'
 
 const here = dirname(fileURLToPath(import.meta.url))
 const languages = Object.keys(sections)
-const limit = 46_000 + 2500 * languages.length
+const limit = 52_000 + 2500 * languages.length
 const target = process.argv[2] ?? here + '/dist/index.html'
 const hash = text => `'sha256-${createHash('sha256').update(text).digest('base64')}'`
 const read = name => readFile(`${here}/${name}`, 'utf8')
@@ -48,14 +48,14 @@ const bundle = await build({
   logLevel: 'warning'
 })
 const script = bundle.outputFiles[0].text.trim().replace(/<(?=\/script|!--)/g, '\\x3c')
-const style = (await transform(await read('src/ui/style.css'), { loader: 'css', minify: true, charset: 'utf8' })).code.trim()
+const style = (await transform(await read('src/ui/style.css') + await read('../web/files/folderview.css'), { loader: 'css', minify: true, charset: 'utf8' })).code.trim()
 const icon = 'data:image/svg+xml,' + (await read('static/icon.svg')).trim().replaceAll('"', "'").replaceAll('#', '%23')
 
 const policy = [
   "default-src 'none'",
   `script-src ${hash(script)}`,
   `style-src ${hash(style)}`,
-  "img-src 'self' data:",
+  "img-src 'self' data: blob:",
   "manifest-src 'self'",
   "worker-src 'self'",
   "base-uri 'none'",

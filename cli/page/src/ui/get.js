@@ -8,11 +8,11 @@ import { awake } from './awake.js'
 import { button, copier, h, setText, setTitle, show } from './dom.js'
 import { explain, isFinal } from './errors.js'
 import { size, t } from './lang.js'
+import { showItems } from './look.js'
 import { newProgress } from './progress.js'
 import { expand, openFile, plan } from './save.js'
 import { deviceName } from './store.js'
 
-const itemsShown = 20
 const saveErrors = ['no-space', 'not-saved', 'other-tab']
 const gone = ['missing', 'changed'] // errors that concern one file
 const separateMax = 10 // files that are saved one by one, unless the user chooses otherwise
@@ -35,27 +35,28 @@ export function showOffer (remote, offer) {
     count > 0 && about,
     message && [message, ...copier(message)],
     count > 1 && h('label', { class: 'check' }, zip, ' ', t.asZip),
-    count > 0 && downloader(remote, offer, { about, zip: count > 1 && zip }),
-    count > 1 && h('ul', { 'aria-label': t.files(count) }, items.slice(0, itemsShown).map(item =>
-      h('li', {}, h('bdi', {}, visible(item.name)), h('small', {}, item.kind === 'dir' ? t.folder + ', ' + size(item.size) : size(item.size)))),
-    count > itemsShown && h('li', {}, t.moreFiles(count - itemsShown)))
+    count > 0 && downloader(remote, offer, { about, zip: count > 1 && zip })
   )
   if (count === 0) tellDelivered(remote, offer.id).then(() => remote.close())
 }
 
-// Returns the button for the download, and everything that shows its progress.
+// Returns the files, the button for the download, and everything that shows its progress.
 function downloader (remote, offer, { about, zip }) {
   const progress = newProgress(t.progressOf(t.files(offer.count ?? 1)))
   const state = h('p', { role: 'status' })
   const alarm = h('p', { role: 'alert', class: 'alarm' })
   const note = h('p', { class: 'quiet' })
   const copies = h('div')
+  const view = h('div')
   const start = button(t.download, () => run())
   const pause = button(t.pause, () => stop.abort(new Error('paused')), { class: 'second', hidden: true })
 
   let stop // ends the current try
   let read // percentage that the sender has read before the download can start
   let items // with their sizes and files, as soon as they are known
+  let picked // the items that the user wants; undefined: all
+  let canPick = false // the view has a button, which replaces start
+  let looks = 0 // pictures that are being loaded
   let files // to save
   let finished = false
   let problem // why some of the files are not saved
@@ -96,15 +97,39 @@ function downloader (remote, offer, { about, zip }) {
     setText(about, [total !== undefined && size(total), single && t.isZip].filter(Boolean).join(', '))
   }
   const prepared = prepare()
-  prepared.then(all => { items = all; describe() }, () => {}) // run reports the error
-    .then(() => { remote.idle = !stop })
+  prepared.then(all => { items = all; describe(); look() }, () => {}) // run reports the error
+    .then(updateIdle)
   describe()
+
+  function isActive () { return !!stop && !stop.signal.aborted }
+  function updateIdle () { remote.idle = !isActive() && looks === 0 }
+
+  function look () {
+    canPick = showItems(view, remote, items, { pick, connected })
+    if (canPick && !stop) start.hidden = true
+    view.hidden = canPick && isActive()
+  }
+
+  function connected (work) {
+    looks++
+    updateIdle()
+    return work().finally(() => { looks--; updateIdle() })
+  }
+
+  function pick (some) {
+    picked = some
+    files = undefined
+    next = 0
+    finished = false
+    copies.replaceChildren()
+    run()
+  }
 
   for (const event of ['lost', 'back', 'route']) remote.addEventListener(event, () => { progress.reset(); draw() })
 
   function draw () {
     if (finished) return
-    const active = stop && !stop.signal.aborted
+    const active = isActive()
     const lost = active && !remote.route
     if (active) setText(state, lost ? t.lost : files ? t.downloading : items || read === undefined ? t.preparing : t.stillReading(t.percent(read)))
     state.className = lost ? 'warn' : ''
@@ -115,6 +140,7 @@ function downloader (remote, offer, { about, zip }) {
     stop = new AbortController()
     const { signal } = stop
     remote.idle = false
+    view.hidden = canPick
     start.hidden = true
     pause.hidden = false
     pause.focus()
@@ -139,7 +165,8 @@ function downloader (remote, offer, { about, zip }) {
       setText(state, paused && begun ? begun.placed ? t.pausedPlaced : t.paused : '')
       if (!paused) setText(alarm, explain(cause))
       setText(start, !paused ? t.again : begun ? t.resume : t.download)
-      start.hidden = isFinal(cause)
+      view.hidden = canPick && (!!begun || isFinal(cause))
+      start.hidden = isFinal(cause) || canPick && paused && !begun
       if (isFinal(cause)) remote.close() // or it would try to connect again for ever
       pause.hidden = true
       progress.element.hidden = !paused
@@ -158,7 +185,8 @@ function downloader (remote, offer, { about, zip }) {
     }
     let clicked = true // browsers ask for the file's place only after a click
     items ??= await Promise.race([prepared.catch(prepare), aborted(signal)])
-    files ??= plan(remote, items, zip?.checked && zipName(offer))
+    const asZip = zip ? zip.checked : picked?.length > separateMax
+    files ??= plan(remote, picked ?? items, asZip && zipName(offer))
     draw()
     const sum = list => list.reduce((sum, { size }) => sum + size, 0)
     for (; next < files.length; next++) {
@@ -187,19 +215,26 @@ function downloader (remote, offer, { about, zip }) {
     state.className = 'good'
     if (problem) setText(alarm, explain(problem))
     setText(state, t.saved(files.length) + (files[0].sink.placed ? '' : ' ' + t.savedWhere))
-    if (zip) zip.parentElement.hidden = true
+    if (zip) zip.parentElement.hidden = zip.disabled = !picked
     state.tabIndex = -1
     state.focus()
     // The page does not learn whether the browser's downloads have saved a file.
-    copies.append(...files.filter(file => !file.sink.placed).map(({ name, sink }) =>
-      button(t.saveAgain(visible(name)), () => sink.finish().catch(error => setText(alarm, explain(error))), { class: 'second' })))
+    const again = files.filter(file => !file.sink.placed).map(({ name, sink }) =>
+      button(t.saveAgain(visible(name)), () => sink.finish().catch(error => setText(alarm, explain(error))), { class: 'second' }))
+    if (picked) { // the link is not used up, so the user can pick more
+      if (again.length) copies.append(h('details', {}, h('summary', {}, t.notThere), again))
+      view.hidden = false
+      stop.abort()
+      return updateIdle()
+    }
+    copies.append(...again)
     // After a delivery, the device that stores a sealed offer deletes it.
     if (offer.id && !incomplete && !(problem && offer.sealed)) await tellDelivered(remote, offer.id)
     remote.close()
     stop.abort() // ends followOffer
   }
 
-  return [progress.element, state, alarm, start, pause, copies, note]
+  return [progress.element, state, alarm, start, pause, copies, note, view]
 }
 
 const aborted = signal => new Promise((resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason)))

@@ -8,7 +8,8 @@ import sections from './sections.js'
 export const lang = navigator.languages.map(tag => tag.split('-')[0].toLowerCase()).find(tag => tag in sections) ?? 'en'
 
 /** The texts are t. Each is a string, or a function that returns one. */
-export const t = textsOf(sections[lang], filler(lang))
+export const t = textsOf(sections[lang].linkPage, filler(lang))
+export const folderWords = textsOf(sections[lang].folderView, filler(lang))
 
 export const size = sizes(lang, t.units)
 

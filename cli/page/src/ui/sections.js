@@ -6,4 +6,7 @@ import { readFileSync, readdirSync } from 'node:fs'
 const folder = new URL('../../../language/', import.meta.url)
 
 export default Object.fromEntries(readdirSync(folder).filter(name => name.endsWith('.json')).sort()
-  .map(name => [name.replace('.json', ''), JSON.parse(readFileSync(new URL(name, folder), 'utf8')).linkPage]))
+  .map(name => {
+    const { linkPage, folderView } = JSON.parse(readFileSync(new URL(name, folder), 'utf8'))
+    return [name.replace('.json', ''), { linkPage, folderView }]
+  }))

@@ -1,0 +1,68 @@
+package e2e
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"image/jpeg"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/cli/page"
+	"github.com/p2pshare/p2pshare/node/testset"
+)
+
+// A visitor looks at the photos of a link, and picks two. The link then still works for the whole folder.
+func TestLinkPageShowsPhotos(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "a browser and network namespaces")
+	hosts := lab.NewNetwork(t).LAN(2)
+	ann := lab.NewPeer(t, "--web-page", "https://share.example/")
+	ann.Netns = hosts[0]
+	site, downloads, photos := t.TempDir(), t.TempDir(), filepath.Join(ann.Dir, "photos")
+	err := errors.Join(page.Write(site), os.Mkdir(photos, 0o755))
+	for i := range 6 {
+		var photo bytes.Buffer
+		err = errors.Join(err, jpeg.Encode(&photo, lab.PaintHills(i), nil), os.WriteFile(filepath.Join(photos, fmt.Sprint(i, ".jpg")), photo.Bytes(), 0o644))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := lab.StartChromiumIn(t, hosts[1])
+	b.SaveTo(downloads)
+	sendAndOpen := func(path string) *lab.Process {
+		send, link := sendLink(t, ann, path)
+		visit(b, "file://"+filepath.Join(site, "index.html")+link[strings.Index(link, "#"):])
+		return send
+	}
+
+	send := sendAndOpen(photos)
+	awaitSender(b, "a thumbnail", `document.querySelector('.fv-grid img')?.naturalWidth === 400`)
+	b.Run(`document.querySelector('.fv-open').click()`)
+	b.Await("the whole photo", `document.querySelector('.fv-stage > img')?.naturalWidth === 480`)
+	b.Run(`document.querySelector('.fv-close').click(); for (const i of [1, 4]) document.querySelectorAll('.fv-grid .fv-tick')[i].click()`)
+	click(b, "Download 2")
+	for range 2 {
+		lab.AwaitDownload(t, b)
+	}
+	for _, name := range []string{"1.jpg", "4.jpg"} {
+		lab.CheckSame(t, filepath.Join(photos, name), filepath.Join(downloads, name))
+	}
+	b.Await("the end", `document.querySelector('.good')`)
+	checkAllLooks(b, "link-photos")
+	b.Run(`document.querySelector('.fv-bar .fv-tick').click()`)
+	click(b, "Download 6")
+	lab.AwaitDownload(t, b)
+	unzip(t, filepath.Join(downloads, "photos.zip"), downloads)
+	lab.CheckSameTree(t, photos, filepath.Join(downloads, "photos"))
+	if code, events := send.AwaitEvents(t); code != 0 {
+		t.Errorf("send: exit %d: %v", code, events)
+	}
+
+	sendAndOpen(filepath.Join(photos, "0.jpg"))
+	awaitSender(b, "a single photo", `document.querySelector('.photo')?.naturalWidth === 400`)
+	b.CheckNoProblems()
+}
