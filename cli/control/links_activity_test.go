@@ -58,3 +58,24 @@ func TestActivityListsWhatABrowserTookOfAnOffer(t *testing.T) {
 	})
 	awaitActivity(t, p, "send stopped a.txt 0/5 ", "upload unconfirmed b.txt 3/3 127.0.0.1")
 }
+
+// The thumbnail is larger than this picture, so its bytes would count as a whole download.
+func TestThumbnailDoesNotUseUpALink(t *testing.T) {
+	p := startRunning(t)
+	dot := p.add(t, "dot.gif", []byte("GIF89a\x01\x00\x01\x00\x80\x00\x00rgbrgb,\x00\x00\x00\x00\x01\x00\x01\x00\x00\x02\x02D\x01\x00;"))
+	connect(t, p.home).Send(t.Context(), offers.SendRequest{Paths: []string{dot.Path}, Link: true, Address: "127.0.0.1"}, func(e api.Event) {
+		if o, ok := e.(*offers.Offered); ok {
+			b := newBrowser(t, &links.ServingLink{URL: o.Link})
+			if status, _, _ := b.do("GET", "/file/0?format=thumbnail", "", nil); status != 401 {
+				t.Errorf("without the token: status %d", status)
+			}
+			b.open(o.Link)
+			if _, _, h := b.do("GET", "/file/0?format=thumbnail", "", nil, "Connection", "close"); h.Get("Content-Type") != "image/jpeg" || h.Get("X-Content-Type-Options") != "nosniff" {
+				t.Errorf("the thumbnail has the headers %v", h)
+			}
+			awaitThat(t, "the browser has left", func() bool { return !p.server.links.IsInUse(o.ID) })
+			p.lib.EndOffer(t.Context(), o.ID)
+		}
+	})
+	awaitActivity(t, p, "send stopped dot.gif 0/35 ")
+}

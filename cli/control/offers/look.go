@@ -6,7 +6,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/cli/gateway"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -40,18 +39,15 @@ func (s *Server) listOfferedFiles(r *http.Request) (*OfferedFiles, error) {
 	return list, nil
 }
 
-// newOfferedFileHandler returns the handler of GET /inbox/file.
-func (s *Server) newOfferedFileHandler() http.HandlerFunc {
-	files := gateway.New(gateway.Config{Library: s.cfg.Library})
-	return func(w http.ResponseWriter, r *http.Request) {
-		m, err := s.findOfferedFile(r)
-		if err != nil {
-			api.WriteError(w, err)
-			return
-		}
-		w.Header().Set("Cache-Control", "no-store")
-		files.AnswerFile(w, r, m)
+// serveOfferedFile answers GET /inbox/file.
+func (s *Server) serveOfferedFile(w http.ResponseWriter, r *http.Request) {
+	m, err := s.findOfferedFile(r)
+	if err != nil {
+		api.WriteError(w, err)
+		return
 	}
+	w.Header().Set("Cache-Control", "no-store")
+	s.files.AnswerFile(w, r, m)
 }
 
 func (s *Server) findOfferedFile(r *http.Request) (share.Meant, error) {

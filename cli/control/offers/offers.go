@@ -19,6 +19,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/folder"
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/gateway"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"golang.org/x/sync/errgroup"
@@ -61,9 +62,12 @@ type Config struct {
 	Peers []peer.AddrInfo
 }
 
-type Server struct{ cfg Config }
+type Server struct {
+	cfg   Config
+	files *gateway.Gateway // serves the files of offers in the inbox
+}
 
-func New(cfg Config) *Server { return &Server{cfg} }
+func New(cfg Config) *Server { return &Server{cfg, gateway.New(gateway.Config{Library: cfg.Library})} }
 
 // Routes returns the operations. Detached links stay open in goroutines of g until ctx ends.
 func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
@@ -76,7 +80,7 @@ func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
 		api.On("DELETE", PathOffers, api.Answers(s.endOffer)),
 		api.On("GET", PathInbox, api.Streams(s.listInbox)).Listing("offers", ""),
 		api.On("GET", PathInbox+"/files", api.Objects(s.listOfferedFiles)),
-		api.On("GET", PathInbox+"/file", s.newOfferedFileHandler()),
+		api.On("GET", PathInbox+"/file", s.serveOfferedFile),
 		api.On("POST", PathInbox+"/{op}", api.Answers(s.changeInbox)),
 	}
 }
