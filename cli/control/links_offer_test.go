@@ -64,7 +64,7 @@ func TestOfferLinkTellsWhoHasTakenAll(t *testing.T) {
 	b, last, taken := offeredLink(t, p, links.OfferLink{Items: items, Text: "for <you>\nboth"})
 
 	_, page, _ := b.do("GET", "/", "", nil)
-	for _, want := range []string{"for &lt;you&gt;\nboth", "fi&lt;l&gt;m.mkv", "8.4 MB", "2 files for you", `href="/file/1"`, `href="/all.zip"`} {
+	for _, want := range []string{"for &lt;you&gt;\nboth", "fi&lt;l&gt;m.mkv", "8.4 MB", "2 files for you", `data-file="/file/1"`, `href="/all.zip"`} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %s:\n%s", want, page)
 		}

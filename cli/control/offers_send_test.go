@@ -50,7 +50,7 @@ func TestABrowserIsAReceiver(t *testing.T) {
 				t.Errorf("open: %d", status)
 			}
 			_, page, _ := b.do("GET", "/", "", nil)
-			for _, want := range []string{"for &lt;you&gt;", "a &lt;b&gt;.txt", `href="/file/0"`, `href="/file/1?format=zip"`} {
+			for _, want := range []string{"for &lt;you&gt;", "a &lt;b&gt;.txt", `href="/file/0?look"`, `href="/file/1"`} {
 				if !strings.Contains(page, want) {
 					t.Errorf("the page lacks %s:\n%s", want, page)
 				}

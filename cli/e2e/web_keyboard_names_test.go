@@ -50,7 +50,7 @@ func TestNamesByKeyboard(t *testing.T) {
 	lab.WriteRandom(t, filepath.Join(ann.Dir, "papers", "a.txt"), 1000, "a")
 	ann.Must(t, "add", filepath.Join(ann.Dir, "papers"))
 	b.Enter(`[aria-label="Look inside papers"]`)
-	b.Await("what is inside", `document.querySelector('dialog[open] .inner bdi')?.textContent === 'a.txt'`)
+	b.Await("what is inside", `document.querySelector('dialog[open] .fv-list bdi')?.textContent === 'a.txt'`)
 	b.Press("Escape")
 	if b.Text(`String(document.querySelector('[aria-label="Keep up to date: papers"]').hidden)`) != "true" {
 		t.Error("a folder that never changes can be changes are shared")

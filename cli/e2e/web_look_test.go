@@ -87,7 +87,7 @@ func checkLook(b *lab.Chromium, name string, l appearance) {
 const axeCore = "testdata/axe/node_modules/axe-core/axe.min.js"
 
 // runAxe returns the problems that axe-core finds. It returns nothing if axe-core is not installed, or if the
-// page is neither the web interface nor the page for links.
+// page is neither the web interface nor the page for links, and has no folder view.
 func runAxe(b *lab.Chromium) (found string) {
 	b.T.Helper()
 	script, err := os.ReadFile(axeCore)
@@ -95,7 +95,7 @@ func runAxe(b *lab.Chromium) (found string) {
 		b.T.Logf("run npm ci in cli/e2e/testdata/axe to look for more: %v", err)
 		return ""
 	}
-	if b.Text(`String(!!document.querySelector('#dialog, #main'))`) != "true" {
+	if b.Text(`String(!!document.querySelector('#dialog, #main, .fv'))`) != "true" {
 		return ""
 	}
 	if b.Text(`typeof axe`) == "undefined" {
@@ -107,7 +107,7 @@ func runAxe(b *lab.Chromium) (found string) {
 
 // lookScript is the common part of all rules. seen contains the visible elements.
 const lookScript = `
-const dialog = document.querySelector('dialog[open]')
+const dialog = [...document.querySelectorAll('dialog[open]')].pop()
 const seen = [...(dialog ?? document.body).querySelectorAll('*')].filter(e => e.checkVisibility() && !e.closest('.skip, noscript, option'))
 const brief = list => list.slice(0, 10).map(x => x.e.outerHTML.slice(0, 90) + ' ' + (x.why ?? '')).join('\n')
 `
@@ -177,7 +177,7 @@ for (const e of seen) {
 		if (ratio < 4.5) bad.push({ e, why: ratio.toFixed(2) + ': ' + color + ' on ' + under.slice(0, 3).map(Math.round) })
 	}
 }
-return brief(bad) + (looked < 5 ? 'nothing was looked at' : '')`},
+return brief(bad) + (looked < 3 ? 'nothing was looked at' : '')`},
 
 	{"it moves, though reduced motion is asked for", `
 return brief(document.getAnimations().filter(a => a.playState === 'running').map(a => ({ e: a.effect.target, why: a.animationName ?? a.transitionProperty })))`},

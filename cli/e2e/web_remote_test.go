@@ -107,10 +107,10 @@ func saveFolder(b *lab.Chromium, nas *lab.Peer) {
 	b.Await("the way to the folders of the NAS", `document.getElementById('choose-share-there').checkVisibility() && !document.querySelector('.desktop')`)
 	b.Run(`document.getElementById('choose-share-there').click()`)
 	typePath(b, photos)
-	b.Await("the folder", `document.querySelector('#shares-list [aria-label="Open photos in a new tab"]')`)
-	b.InTab(b.NewTab(b.Text(`document.querySelector('#shares-list [aria-label="Open photos in a new tab"]').href`)), func() {
+	b.Await("the folder", `document.querySelector('#shares-list [aria-label="Open: photos"]')`)
+	b.InTab(b.NewTab(b.Text(`document.querySelector('#shares-list [aria-label="Open: photos"]').href`)), func() {
 		b.Await("what is in it", `document.querySelector('.folder li')`)
-		b.Run(`document.querySelector('.folder .button').click()`)
+		b.Run(`document.querySelector('.fv-download').click()`)
 		b.AwaitSaved()
 	})
 	if _, err := os.Stat(filepath.Join(downloads, "photos.zip")); err != nil {

@@ -29,7 +29,7 @@ import (
 )
 
 // openWeb runs p2pshare ui for a running peer, and opens the printed address.
-func openWeb(t *testing.T, b *lab.Chromium, p *lab.Peer) (origin string) {
+func openWeb(t testing.TB, b *lab.Chromium, p *lab.Peer) (origin string) {
 	t.Helper()
 	address := p.RunPlain(t, "ui", "--no-browser").Events[0].Text("url")
 	origin, _, ok := strings.Cut(address, "/#")
@@ -288,7 +288,7 @@ func saveUnderOtherName(b *lab.Chromium, here, ann *lab.Peer, folder string) {
 	}
 }
 
-// openHolidayLink clicks the link that opens the directory holiday. The gateway must show it in a new tab
+// openHolidayLink clicks the link that opens the directory holiday, with Ctrl. The gateway must show it in a new tab
 // without access to the web interface.
 func openHolidayLink(b *lab.Chromium, origin string) {
 	b.T.Helper()
@@ -297,7 +297,7 @@ func openHolidayLink(b *lab.Chromium, origin string) {
 		b.T.Errorf("the link to the gateway has target and rel %q", got)
 	}
 	b.Must("Target.setDiscoverTargets", lab.Event{"discover": true}, nil)
-	b.Run(link + `.click()`)
+	b.Run(link + `.dispatchEvent(new MouseEvent('click', { ctrlKey: true }))`)
 	address := b.Text(link + `.href`)
 	if !strings.HasPrefix(address, origin+"/b3/") {
 		b.T.Fatalf("the link leads to %s", address)

@@ -29,6 +29,8 @@ type archiveItem struct {
 	// under is the item's name in the archive. If it is empty, the entries of a directory are at the top
 	// level of the archive.
 	under string
+	// only has the names of the wanted entries of a directory. If it is nil, all are wanted.
+	only map[string]bool
 }
 
 type archiveEntry struct {
@@ -40,13 +42,24 @@ type archiveEntry struct {
 }
 
 // AnswerAll sends several files and directories as one archive with this name. Each is stored under its own
-// name, and these names must differ.
+// name, and these names must differ. The request may pick some of them.
 func (g *Gateway) AnswerAll(w http.ResponseWriter, r *http.Request, name share.Name, all []share.Meant) {
-	var contents []archiveItem
-	for _, m := range all {
-		contents = append(contents, archiveItem{m, string(m.Name)})
-	}
-	g.serveWithinLimit(w, r, func() error { return g.serveArchive(w, r, name, contents, g.openOptions()) })
+	g.serveWithinLimit(w, r, func() error {
+		picks, err := ParsePicks(r)
+		if err != nil {
+			return err
+		}
+		var contents []archiveItem
+		for position, m := range all {
+			if picks.Includes(position) {
+				contents = append(contents, archiveItem{meant: m, under: string(m.Name)})
+			}
+		}
+		if len(contents) < len(picks) {
+			return errBadPick()
+		}
+		return g.serveArchive(w, r, name, contents, g.openOptions())
+	})
 }
 
 // serveArchive sends several items as one archive, which archiver creates while sending. A first pass without the
@@ -180,6 +193,9 @@ func (g *Gateway) yieldItemEntries(r *http.Request, c archiveItem, o share.OpenO
 	}
 	for e, err := range g.cfg.Library.ReadMeant(r.Context(), m, o) {
 		inside := relativeTo(m.Path, e.Path)
+		if child, _, _ := strings.Cut(inside, "/"); err == nil && c.only != nil && !c.only[child] {
+			continue
+		}
 		if c.under != "" {
 			inside = c.under + "/" + inside
 		}

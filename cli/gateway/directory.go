@@ -14,7 +14,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/p2pshare/p2pshare/cli/language"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -35,12 +34,13 @@ const PassParam = "pass"
 // passMax is the length of the longest pass that is repeated, in bytes.
 const passMax = 64
 
-// serveDirPage sends the listing of a directory as an HTML page.
-func (g *Gateway) serveDirPage(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) error {
+// List returns the page of a directory's listing that a request asks for.
+func (g *Gateway) List(r *http.Request, m share.Meant) (*Listing, error) {
 	from, _ := strconv.Atoi(r.URL.Query().Get("from"))
+	from = max(from, 0)
 	var rows []dirRow
 	seen, more := 0, false
-	err := forEachChild(g.cfg.Library.ReadChildren(r.Context(), m, o), m.Path, func(e dirRow) bool {
+	err := forEachChild(g.cfg.Library.ReadChildren(r.Context(), m, g.openOptions()), m.Path, func(e dirRow) bool {
 		if seen++; seen <= from {
 			return true
 		}
@@ -52,32 +52,46 @@ func (g *Gateway) serveDirPage(w http.ResponseWriter, r *http.Request, m share.M
 		return true
 	})
 	if err != nil {
+		return nil, err
+	}
+	pass := r.URL.Query().Get(PassParam)
+	list := &Listing{Texts: preferredLanguageTexts(r)}
+	timeOf, end := g.cfg.Library.Times(m)
+	defer end()
+	for i, e := range rows {
+		file := ListedFile{Name: share.Escape(e.name), URL: g.entryURL(pass, m, e.path), Position: from + i, Dir: e.dir}
+		if !e.dir {
+			file.Size = e.entry.Size
+			if at := timeOf(e.path); !at.IsZero() {
+				file.Time = at.Format(list.Say("day"))
+			}
+		}
+		list.Files = append(list.Files, file)
+	}
+	if more {
+		list.More = hrefAttr(g.entryURL(pass, m, m.Path, "from="+strconv.Itoa(from+pageRows)))
+	}
+	list.Archive, err = url.Parse(g.entryURL(pass, m, m.Path, "format=zip"))
+	return list, err
+}
+
+// serveDirPage sends the listing of a directory as an HTML page.
+func (g *Gateway) serveDirPage(w http.ResponseWriter, r *http.Request, m share.Meant) error {
+	list, err := g.List(r, m)
+	if err != nil {
 		return err
 	}
 	h := w.Header()
 	Seal(h, g.cfg.PagePolicy)
+	if g.cfg.Scripts {
+		list.AllowScript(h)
+	}
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	in, pass := preferredLanguageTexts(r), r.URL.Query().Get(PassParam)
-	view := folderView{Texts: in, Style: template.CSS(g.cfg.Style), Title: share.Escape(cmp.Or(string(m.Name), m.ID.String())),
-		Archive: hrefAttr(g.entryURL(pass, m, m.Path, "format=zip")), Above: g.parentLinks(pass, m, in.Say("all"))}
-	timeOf, end := g.cfg.Library.Times(m)
-	defer end()
-	for _, e := range rows {
-		x := folderEntry{Name: share.Escape(e.name), Href: hrefAttr(g.entryURL(pass, m, e.path)), Dir: e.dir}
-		if !e.dir {
-			x.Size = in.Size(e.entry.Size)
-			if at := timeOf(e.path); !at.IsZero() {
-				x.Time = at.Format(in.Say("day"))
-			}
-		}
-		view.Entries = append(view.Entries, x)
-	}
-	if more {
-		view.More = hrefAttr(g.entryURL(pass, m, m.Path, "from="+strconv.Itoa(from+pageRows)))
-	}
+	view := folderView{Listing: list, Style: template.CSS(g.cfg.Style), Title: share.Escape(cmp.Or(string(m.Name), m.ID.String())),
+		Above: g.parentLinks(r.URL.Query().Get(PassParam), m, list.Say("all"))}
 	out := bufio.NewWriter(&patientWriter{ResponseWriter: w})
 	defer out.Flush()
 	folderTemplate().Execute(out, view) // ignore errors, which only mean that the connection has failed
@@ -85,19 +99,15 @@ func (g *Gateway) serveDirPage(w http.ResponseWriter, r *http.Request, m share.M
 }
 
 type folderView struct {
-	language.Texts
-	Style   template.CSS
-	Title   string
-	Archive template.HTMLAttr
-	Above   []folderEntry // parent directories, outermost first
-	Entries []folderEntry
-	More    template.HTMLAttr // link to the next page; empty on the last one
+	*Listing
+	Style template.CSS
+	Title string
+	Above []folderEntry // parent directories, outermost first
 }
 
 type folderEntry struct {
-	Name, Size, Time string
-	Href             template.HTMLAttr
-	Dir              bool
+	Name string
+	Href template.HTMLAttr
 }
 
 func hrefAttr(url string) template.HTMLAttr {

@@ -3,7 +3,7 @@
 //
 //	GET /b3/HASH                a file, or the listing of a directory
 //	GET /b3/HASH?path=a/b.txt   a file in a directory; also as /b3/HASH/a/b.txt
-//	GET /b3/HASH?format=zip     a directory as a ZIP archive
+//	GET /b3/HASH?format=zip     a directory as a ZIP archive; with &pick=0.4.7, only these of its entries
 //	GET …?format=thumbnail      a picture as a small JPEG file
 //	GET /name/NAME              a file or directory by its name, as in p2pshare get: ann/report.pdf
 //	/dav/…                      a read-only WebDAV tree: see drive.go
@@ -80,6 +80,8 @@ type Config struct {
 	Style string
 	// PagePolicy is the Content-Security-Policy of the HTML pages. The default allows only downloading files.
 	PagePolicy string
+	// Scripts is true if listings may run the folder view: see Listing.AllowScript.
+	Scripts bool
 }
 
 // Gateway serves shared files and directories. Its methods are safe for concurrent use.
@@ -212,9 +214,13 @@ func (g *Gateway) serveContent(w http.ResponseWriter, r *http.Request, m share.M
 	case m.Kind != share.KindDir:
 		return g.serveFile(w, r, m, o)
 	case r.URL.Query().Get("format") == "zip":
-		return g.serveArchive(w, r, cmp.Or(m.Name, share.Name(m.ID.Hex()))+".zip", []archiveItem{{meant: m}}, o)
+		only, err := g.pickChildren(r, m, o)
+		if err != nil {
+			return err
+		}
+		return g.serveArchive(w, r, cmp.Or(m.Name, share.Name(m.ID.Hex()))+".zip", []archiveItem{{meant: m, only: only}}, o)
 	}
-	return g.serveDirPage(w, r, m, o)
+	return g.serveDirPage(w, r, m)
 }
 
 // Look calls Library.Look with the timeout lookTimeout, and caches the results for names.

@@ -41,6 +41,7 @@ type Texts map[string]string
 type language struct {
 	Name        string
 	ServerPages Texts
+	FolderView  json.RawMessage
 }
 
 var languages = sync.OnceValue(func() map[string]language {
@@ -114,6 +115,9 @@ func (t Texts) JSON(keys ...string) string {
 	data, _ := json.Marshal(some) // can't fail: these are strings
 	return string(data)
 }
+
+// FolderView returns the section folderView of the same language, as JSON.
+func (t Texts) FolderView() string { return string(languages()[t["lang"]].FolderView) }
 
 // Size formats a number of bytes with at most three significant digits. It uses powers of 1000, as phones and
 // browsers do.

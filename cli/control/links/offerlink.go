@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"path"
 	"slices"
 	"strconv"
@@ -86,7 +87,7 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case m.Kind != share.KindDir:
 			g.items[n].addRange(sent, m.Size, confirmed)
-		case whole && confirmed && q.Get("format") == "zip" && q.Get("path") == "":
+		case whole && confirmed && q.Get("format") == "zip" && q.Get("path") == "" && !q.Has("pick"):
 			g.items[n].whole = true
 		}
 	})
@@ -95,8 +96,9 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 func (l *servedLink) serveArchive(w http.ResponseWriter, r *http.Request) {
 	name := share.Name("p2pshare " + l.made.Format("2006-01-02 15.04") + ".zip")
 	l.taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { l.newGateway("").AnswerAll(w, r, name, l.items) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
+		picks, _ := gateway.ParsePicks(r) // they are valid, because the archive was sent
 		for n := range g.items {
-			g.items[n].whole = g.items[n].whole || whole && confirmed
+			g.items[n].whole = g.items[n].whole || whole && confirmed && picks.Includes(n)
 		}
 	})
 }
@@ -116,7 +118,7 @@ func (l *servedLink) recordIncompleteDownloads() {
 // newGateway serves the files of the link. The argument base is the beginning of the URLs in directory listings.
 func (l *servedLink) newGateway(base string) *gateway.Gateway {
 	c := l.contents
-	c.Base, c.PagePolicy, c.OnlyLocal = base, policyLink, l.path != "" || l.offer != ""
+	c.Base, c.PagePolicy, c.Scripts, c.OnlyLocal = base, contentSecurityPolicy(), true, l.path != "" || l.offer != ""
 	return gateway.New(c)
 }
 
@@ -262,9 +264,10 @@ type linkView struct {
 	From, Title     string
 	Text            string // the message of an offer, unchanged
 	Size            string // total size of the items; empty if it is unknown
-	Items           []linkItem
-	More            int    // number of items that are not in the list
-	ID              string // content ID, if there is only one item
+	Items           []gateway.ListedFile
+	Listing         *gateway.Listing // of several items, or of the only directory; otherwise nil
+	More            int              // number of items that are not in the list
+	ID              string           // content ID, if there is only one item
 	Expires         string
 	Peers           string // the sender in the form of a page link; empty: no encrypted download
 	Receive, Sent   bool
@@ -272,15 +275,8 @@ type linkView struct {
 	MaxSize         string // Max as text
 }
 
-func (v *linkView) Several() bool { return len(v.Items) > 1 }
-
-type linkItem struct {
-	Name, Size, Path string
-	Dir, Shown       bool // Shown: browsers can display or play the file
-}
-
 // linkItemsShown is how many items the page lists; the archive has all of them.
-const linkItemsShown = 200
+const linkItemsShown = 10_000
 
 func (l *servedLink) pageView(r *http.Request) *linkView {
 	in := preferredLanguageTexts(r)
@@ -295,11 +291,12 @@ func (l *servedLink) pageView(r *http.Request) *linkView {
 		if n >= linkItemsShown {
 			continue
 		}
-		item := linkItem{Name: escapeForPage(string(m.Name)), Dir: m.Kind == share.KindDir, Shown: m.Kind != share.KindDir && gateway.Shows(m.Name), Path: "/file/" + strconv.Itoa(n)}
-		if m.Size >= 0 {
-			item.Size = in.Size(m.Size)
-		}
-		v.Items = append(v.Items, item)
+		v.Items = append(v.Items, gateway.ListedFile{Name: escapeForPage(string(m.Name)), URL: "/file/" + strconv.Itoa(n), Position: n, Size: m.Size, Dir: m.Kind == share.KindDir})
+	}
+	if len(l.items) > 1 {
+		v.Listing = &gateway.Listing{Texts: in, Files: v.Items, Archive: &url.URL{Path: "/all.zip"}}
+	} else if dirs {
+		v.Listing, _ = l.newGateway(v.Items[0].URL).List(r, l.items[0]) // after an error, the page links to the directory, which explains it
 	}
 	if known {
 		v.Size = in.Size(sum)

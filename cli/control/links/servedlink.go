@@ -114,6 +114,7 @@ func (l *servedLink) listenAndAddRoutes(address string, port int) error {
 	l.mux.HandleFunc("GET /file", l.requireCookie(l.withHashingNotice(l.withActivity(l.serveItem))))
 	l.mux.HandleFunc("GET /file/{n}", l.requireCookie(l.withHashingNotice(l.withActivity(l.serveItem))))
 	l.mux.HandleFunc("GET /all.zip", l.requireCookie(l.withHashingNotice(l.withActivity(l.serveArchive))))
+	l.mux.HandleFunc("GET /ui/{file}", l.requireCookie(gateway.ServeScript))
 	l.mux.HandleFunc("GET /qr.png", l.requireCookie(l.serveQR))
 	if l.offer != "" {
 		l.mux.HandleFunc("GET /page", l.serveEncryptedDownloadPage)
@@ -229,7 +230,11 @@ func (l *servedLink) servePage(w http.ResponseWriter, r *http.Request) {
 }
 
 func (l *servedLink) serveItemsPage(w http.ResponseWriter, r *http.Request) {
-	l.taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { linkTemplate().Execute(w, l.pageView(r)) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
+	view := l.pageView(r)
+	if view.Listing != nil {
+		view.Listing.AllowScript(w.Header())
+	}
+	l.taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { linkTemplate().Execute(w, view) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
 		if len(l.items) == 0 && whole && confirmed { // the offer is only a text, which this page contains
 			g.items[0].whole = true
 		}

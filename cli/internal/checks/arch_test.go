@@ -134,7 +134,7 @@ coord/sealed           <- coord share/seal share share/content node
 cli/page               <-
 cli/fault              <- coord share share/content node node/errno
 cli/language           <-
-cli/gateway            <- coord/sealed cli/language cli/fault coord share share/content node
+cli/gateway            <- cli/web coord/sealed cli/language cli/fault coord share share/content node
 cli/control/api        <- cli/fault share share/content node
 cli/control/aliases    <- share node
 cli/control/groups     <- cli/control/aliases coord/sealed share/seal cli/control/api cli/fault coord share share/content node

@@ -77,7 +77,7 @@ function makeCard(device) {
 
 function makeShare(n, s) {
   const name = visible(s.name)
-  const thing = { id: s.id, name: s.name, kind: s.kind, peer: n.peer_id }
+  const thing = { id: s.id, name: s.name, kind: s.kind, peer: n.peer }
   const receive = request => get({ ...request, peers: n.addrs.slice(0, 4) })
   const follow = s.kind === 'dir' && publisherOf([s.publisher]) && follower(s.name, () => s.publisher)
   return {

@@ -1,0 +1,148 @@
+package e2e
+
+import (
+	"archive/zip"
+	"bytes"
+	"fmt"
+	"image/jpeg"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/node/testset"
+)
+
+// gridIsFilled is true when every picture of the grid that is in sight has its thumbnail.
+const gridIsFilled = `(icons => icons.length && icons.every(e => e.querySelector('img')))([...document.querySelectorAll('div.fv .fv-grid .fv-picture')]
+	.filter(e => e.getBoundingClientRect().top < (e.closest('dialog')?.getBoundingClientRect().bottom ?? innerHeight) - 2))`
+
+// holidayPhoto returns a name that sorts differently by bytes and by numbers, and that is special in a pattern.
+func holidayPhoto(n int) string { return fmt.Sprintf("IMG [%d].jpg", n) }
+
+// paintHoliday creates a folder with 40 photos, and a subfolder with a text.
+func paintHoliday(t *testing.T, p *lab.Peer) string {
+	dir := filepath.Join(p.Dir, "Holiday")
+	lab.NoError(t, os.MkdirAll(filepath.Join(dir, "notes"), 0o755))
+	lab.WriteRandom(t, filepath.Join(dir, "notes", "route.txt"), 100, "route")
+	for n := 1; n <= 40; n++ {
+		var photo bytes.Buffer
+		lab.NoError(t, jpeg.Encode(&photo, lab.PaintHills(n), nil))
+		lab.NoError(t, os.WriteFile(filepath.Join(dir, holidayPhoto(n)), photo.Bytes(), 0o644))
+	}
+	return dir
+}
+
+func serveToGuests(t testing.TB, p *lab.Peer, path string) (link string) {
+	return p.Start(t, "serve-link", path, "--address", "127.0.0.1").Await(t, "the link", func(e lab.Event) bool { return e.Text("event") == "serving" }).Text("url")
+}
+
+var fivePhotos = []string{holidayPhoto(1), holidayPhoto(2), holidayPhoto(3), holidayPhoto(4), holidayPhoto(6)}
+
+// tickFive ticks fivePhotos by keyboard, the last one in the viewer.
+func tickFive(b *lab.Chromium) {
+	b.T.Helper()
+	b.Await("the thumbnails", gridIsFilled)
+	b.TabTo(".fv-open")
+	b.Press("ArrowRight", " ", "ArrowRight", "Shift+ArrowRight", "Shift+ArrowRight", "Enter", "ArrowRight", "ArrowRight")
+	b.Await("the whole photo", `document.querySelector('.fv-stage > img[alt="IMG [6].jpg"]')?.naturalWidth === 480`)
+	b.Press(" ", "Escape")
+	b.Await("the focus on that photo", `document.activeElement.matches('.fv-open') && document.activeElement.textContent.startsWith('IMG [6]')`)
+	b.Await("five ticks, and two stops for Tab", `document.querySelector('.fv-download').textContent === 'Download 5' && document.querySelectorAll('.fv li [tabindex="0"]').length === 2`)
+}
+
+// checkSavedArchive calls save, which must download Holiday.zip with exactly these files.
+func checkSavedArchive(t *testing.T, b *lab.Chromium, save func(), want ...string) {
+	t.Helper()
+	dir := t.TempDir()
+	b.SaveTo(dir)
+	save()
+	b.AwaitSaved()
+	archive, err := zip.OpenReader(filepath.Join(dir, "Holiday.zip"))
+	lab.NoError(t, err)
+	defer archive.Close()
+	var names []string
+	for _, f := range archive.File {
+		names = append(names, f.Name)
+	}
+	if !slices.Equal(names, want) {
+		t.Errorf("the archive has %q, want %q", names, want)
+	}
+}
+
+func TestGuestPicksPhotos(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "takes a browser")
+	b, ann := lab.StartChromium(t), lab.NewPeer(t, "--no-lan")
+	setScreen(b, 390, 844, true, "light")
+	b.Open(serveToGuests(t, ann, paintHoliday(t, ann)))
+	b.Await("the thumbnails", gridIsFilled)
+	if small, whole := b.CountRequests("format=thumbnail"), b.CountRequests("&look"); small > 21 || whole > 0 {
+		t.Errorf("the first screen loads %d thumbnails and %d photos", small, whole)
+	}
+	tickFive(b)
+	checkAllLooks(b, "photos-guest")
+
+	b.Press("Enter")
+	b.Await("the photo", `document.querySelector('.fv-stage > img')?.naturalWidth === 480`)
+	for i, kind := range []string{"touchStart", "touchMove", "touchEnd"} {
+		b.Must("Input.dispatchTouchEvent", lab.Event{"type": kind, "touchPoints": []lab.Event{{"x": 600 - 100*i, "y": 300}}}, nil)
+	}
+	b.Await("the next photo after a swipe", `document.querySelector('.fv-top span').textContent === '7 of 40'`)
+	checkAllLooks(b, "photos-viewer")
+	b.Press("Escape")
+	checkSavedArchive(t, b, func() { b.Enter(".fv-download") }, fivePhotos...)
+	b.Run(`document.querySelector('a.fv-open').click()`)
+	b.Await("the subfolder", `document.querySelector('div.fv .fv-list bdi')?.textContent === 'route.txt'`)
+	b.CheckNoProblems()
+
+	b.Must("Emulation.setScriptExecutionDisabled", lab.Event{"value": true}, nil)
+	b.Enter("nav a")
+	b.Await("thumbnails without scripts", `document.querySelector('form.fv img')?.naturalWidth > 0`)
+	b.TabTo(".fv-tick")
+	checkSavedArchive(t, b, func() { b.Press(" ", "Shift+Tab", "Enter") }, holidayPhoto(10))
+}
+
+func TestNeighborPicksPhotos(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "takes a browser")
+	b := lab.StartChromium(t)
+	flags, _ := lab.LANFlags(t)
+	ann, bob, saved := lab.NewPeer(t, flags...), lab.NewPeer(t, flags...), t.TempDir()
+	ann.Serve(t, "daemon", "--alias", "ann")
+	bob.Serve(t, "daemon", "--alias", "bob", "--folder", saved)
+	holiday := paintHoliday(t, ann)
+	ann.Must(t, "add", holiday)
+	downloadFive := func(into string) {
+		t.Helper()
+		b.Enter(".fv-download")
+		for _, name := range fivePhotos {
+			lab.AwaitSaved(t, b, filepath.Join(holiday, name), filepath.Join(into, name))
+		}
+		if photos, _ := filepath.Glob(filepath.Join(into, "*.jpg")); len(photos) != len(fivePhotos) {
+			t.Errorf("downloaded %q", photos)
+		}
+	}
+	setScreen(b, 1280, 720, false, "light")
+	openWeb(t, b, bob)
+	openPlace(b, "people")
+	b.Enter(`[aria-label="Look inside Holiday"]`)
+	tickFive(b)
+	checkAllLooks(b, "photos-neighbor")
+	downloadFive(filepath.Join(saved, "Holiday"))
+
+	ann.Start(t, "send", holiday, "--to", "bob")
+	b.Await("the number of files", `/41 files/.test(document.getElementById('inbox-list').textContent)`)
+	checkAllLooks(b, "photos-offer")
+	b.Enter(`#inbox [aria-label="Look inside Holiday"]`)
+	tickFive(b)
+	downloadFive(saved)
+
+	b.Run(`import('/ui/pictures.js').then(m => m.showFiles('many', Array.from({ length: 10000 }, (_, i) => ({ name: i + '.pdf', path: '/' + i, size: i }))))`)
+	b.TabTo(".fv-open")
+	b.Await("only the first of many rows", `document.querySelectorAll('.fv li').length < 500`)
+	b.Press("End")
+	b.Await("the last row", `document.activeElement.textContent.startsWith('9999.pdf')`)
+	b.CheckNoProblems()
+}

@@ -1,0 +1,157 @@
+package gateway
+
+import (
+	"crypto/rand"
+	_ "embed"
+	"html/template"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/language"
+	"github.com/p2pshare/p2pshare/cli/web"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// Listing is the part of a page that shows files. It is a form that needs no script. After AllowScript, browsers
+// replace it with the folder view of package web.
+type Listing struct {
+	language.Texts
+	Files   []ListedFile
+	Archive *url.URL          // of all files; with the parameter "pick", of some
+	More    template.HTMLAttr // link to the next page; empty on the last one
+	Nonce   string            // set by AllowScript
+}
+
+// ListedFile is a file or directory in a Listing.
+type ListedFile struct {
+	Name, URL, Time string
+	Position        int   // in its directory, from 0
+	Size            int64 // negative if unknown
+	Dir             bool
+}
+
+//go:embed listing.html
+var listingPart string
+
+var listingTemplate = sync.OnceValue(func() *template.Template { return template.Must(template.New("listing").Parse(listingPart)) })
+
+// HTML returns the listing with its style.
+func (l *Listing) HTML() (template.HTML, error) {
+	var part strings.Builder
+	err := listingTemplate().Execute(&part, l)
+	return template.HTML(part.String()), err
+}
+
+// Style returns the style sheet of the folder view.
+func (l *Listing) Style() (template.CSS, error) {
+	style, err := fs.ReadFile(web.Files(), "folderview.css")
+	return template.CSS(style), err
+}
+
+// AllowScript adds the folder view to the policy in h, whose last directive must be script-src. It uses a nonce,
+// because 'self' would also allow scripts among the shared files. The page's server must have ServeScript.
+func (l *Listing) AllowScript(h http.Header) {
+	l.Nonce = rand.Text()
+	h.Set("Content-Security-Policy", h.Get("Content-Security-Policy")+" 'nonce-"+l.Nonce+"'")
+}
+
+// ServeScript answers GET /ui/{file} with a module of the folder view.
+func ServeScript(w http.ResponseWriter, r *http.Request) {
+	name := r.PathValue("file")
+	script, err := fs.ReadFile(web.Files(), name)
+	if err != nil || !strings.HasSuffix(name, ".js") {
+		http.NotFound(w, r)
+		return
+	}
+	w.Header().Set("Content-Type", "text/javascript; charset=utf-8")
+	w.Write(script)
+}
+
+// IsGrid reports whether most files are pictures.
+func (l *Listing) IsGrid() bool {
+	lead := 0
+	for _, f := range l.Files {
+		if f.Thumbnail() != "" {
+			lead++
+		} else if !f.Dir {
+			lead--
+		}
+	}
+	return lead > 0
+}
+
+// IsShown reports whether browsers display or play the file.
+func (f ListedFile) IsShown() bool { return !f.Dir && Shows(share.Name(f.Name)) }
+
+// Thumbnail returns the URL of a picture's thumbnail, and "" for other files.
+func (f ListedFile) Thumbnail() string {
+	if !f.IsShown() || !strings.HasPrefix(share.Name(f.Name).Media(), "image/") {
+		return ""
+	}
+	return f.urlWith("format=thumbnail")
+}
+
+// Href returns the link that opens the file. The parameter "look" tells a link for guests that this is no download.
+func (f ListedFile) Href() template.HTMLAttr {
+	if f.IsShown() {
+		return hrefAttr(f.urlWith("look"))
+	}
+	return hrefAttr(f.URL)
+}
+
+func (f ListedFile) urlWith(param string) string {
+	if strings.Contains(f.URL, "?") {
+		return f.URL + "&" + param
+	}
+	return f.URL + "?" + param
+}
+
+// Picks has the positions of the entries that were ticked in a Listing. Names would make the URL too long.
+type Picks map[int]bool
+
+// ParsePicks reads the parameters "pick" of a request. Each has positions with dots between them.
+func ParsePicks(r *http.Request) (Picks, error) {
+	picks := Picks{}
+	for _, list := range r.URL.Query()["pick"] {
+		for text := range strings.SplitSeq(list, ".") {
+			position, err := strconv.Atoi(text)
+			if err != nil {
+				return nil, errBadPick()
+			}
+			picks[position] = true
+		}
+	}
+	return picks, nil
+}
+
+// Includes reports whether an entry is wanted. Without any pick, all are.
+func (p Picks) Includes(position int) bool { return len(p) == 0 || p[position] }
+
+func errBadPick() error {
+	return fault.Errorf(fault.Usage, "pick must have positions of entries in this folder, as in pick=0.4.7")
+}
+
+// pickChildren returns the names of the picked entries of a directory, or nil if the request picks none.
+func (g *Gateway) pickChildren(r *http.Request, m share.Meant, o share.OpenOptions) (map[string]bool, error) {
+	picks, err := ParsePicks(r)
+	if len(picks) == 0 {
+		return nil, err
+	}
+	names, position := map[string]bool{}, 0
+	err = forEachChild(g.cfg.Library.ReadChildren(r.Context(), m, o), m.Path, func(e dirRow) bool {
+		if picks[position] {
+			names[e.name] = true
+		}
+		position++
+		return len(names) < len(picks)
+	})
+	if err == nil && len(names) < len(picks) {
+		err = errBadPick()
+	}
+	return names, err
+}

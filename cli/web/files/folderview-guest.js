@@ -1,0 +1,37 @@
+// Replaces the plain list of files on a page for guests (cli/gateway/listing.html) with the folder view.
+
+import { make } from './folderview-icon.js'
+import { folderView } from './folderview.js'
+import { filler, textsOf } from './format.js'
+import { sizes } from './visible.js'
+
+const { lang } = document.documentElement
+const form = document.getElementById('listing')
+const { archive, words, units, partial } = form.dataset
+
+const entries = [...form.querySelectorAll('li')].map(row => ({
+  ...row.dataset, name: row.dataset.name, size: Number(row.dataset.size), position: row.querySelector('input').value, look: row.querySelector('a').href,
+}))
+
+/**
+ * download saves several entries as one archive, because phones allow only one download for each tap.
+ * @type {import('./folderview.js').Options['download']}
+ */
+function download(chosen, { all }) {
+  const address = new URL(archive, location.href)
+  const isWhole = all && !(partial && document.querySelector('.fv-tick:checked'))
+  if (!isWhole) address.searchParams.set('pick', chosen.map(entry => entry.position).join('.'))
+  const isOneFile = !all && chosen.length === 1 && chosen[0].kind !== 'dir'
+  make('a', { download: '', href: isOneFile ? chosen[0].file : address }).click()
+}
+
+form.replaceWith(folderView({
+  name: '',
+  words: textsOf(JSON.parse(words), filler(lang)),
+  size: sizes(lang, units.split(' ')),
+  list: () => entries,
+  thumbnail: entry => entry.thumbnail,
+  picture: entry => entry.look,
+  address: entry => entry.look,
+  download,
+}))
