@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 	"github.com/p2pshare/p2pshare/node/testset"
@@ -118,7 +119,12 @@ func TestNeighborPicksPhotos(t *testing.T) {
 		t.Helper()
 		b.Enter(".fv-download")
 		for _, name := range fivePhotos {
-			lab.AwaitSaved(t, b, filepath.Join(holiday, name), filepath.Join(into, name))
+			for deadline := time.Now().Add(lab.BrowserMax); time.Now().Before(deadline); lab.Pause(t.Context(), lab.LookEvery) {
+				if _, err := os.Stat(filepath.Join(into, name)); err == nil {
+					break
+				}
+			}
+			lab.CheckSameFile(t, filepath.Join(holiday, name), filepath.Join(into, name))
 		}
 		if photos, _ := filepath.Glob(filepath.Join(into, "*.jpg")); len(photos) != len(fivePhotos) {
 			t.Errorf("downloaded %q", photos)

@@ -48,7 +48,7 @@ func FixedLoopback(t testing.TB) []string {
 }
 
 // LANFlags returns flags with which peers find each other on the loopback interface, but no other peers.
-func LANFlags(t *testing.T) (flags []string, port int) {
+func LANFlags(t testing.TB) (flags []string, port int) {
 	t.Helper()
 	text := freeLANPort()
 	port, err := strconv.Atoi(text)

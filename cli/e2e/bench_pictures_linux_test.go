@@ -1,0 +1,83 @@
+package e2e
+
+import (
+	"bytes"
+	"fmt"
+	"image"
+	"image/jpeg"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+)
+
+// BenchmarkFirstScreen measures how long a window of 1280 × 720 takes to fill with thumbnails of 300 photos of 5 MB,
+// when none is cached. It counts all bytes on loopback, so run it in a network namespace of its own. A neighbor's
+// thumbnails count twice: between the peers, and to the browser.
+func BenchmarkFirstScreen(b *testing.B) {
+	holiday := writeCameraPhotos(b, 300)
+	b.Run("guest", func(b *testing.B) {
+		browser, link := lab.StartChromium(b), serveToGuests(b, lab.NewPeer(b, "--no-lan"), holiday)
+		measureFirstScreen(b, browser, func() { browser.Open(link) })
+	})
+	b.Run("neighbor", func(b *testing.B) {
+		flags, _ := lab.LANFlags(b)
+		browser, ann, bob := lab.StartChromium(b), lab.NewPeer(b, flags...), lab.NewPeer(b, flags...)
+		ann.Serve(b, "daemon")
+		ann.Must(b, "add", holiday)
+		bob.Serve(b, "daemon")
+		openWeb(b, browser, bob)
+		openPlace(browser, "people")
+		browser.TabTo(`[aria-label="Look inside Holiday"]`)
+		measureFirstScreen(b, browser, func() { browser.Press("Enter") })
+	})
+}
+
+func measureFirstScreen(b *testing.B, browser *lab.Chromium, open func()) {
+	if b.N > 1 {
+		b.Skip("only the first look is cold: use -benchtime 1x")
+	}
+	setScreen(browser, 1280, 720, false, "light")
+	before, start := readLoopbackBytes(b), time.Now()
+	open()
+	browser.Await("the first screen", gridIsFilled)
+	b.ReportMetric(time.Since(start).Seconds(), "s")
+	b.ReportMetric((readLoopbackBytes(b)-before)/1e6, "MB")
+	b.ReportMetric(float64(browser.CountRequests("format=thumbnail")), "thumbnails")
+	b.ReportMetric(0, "ns/op")
+}
+
+func readLoopbackBytes(b *testing.B) (n float64) {
+	table, err := os.ReadFile("/proc/net/dev")
+	lab.NoError(b, err)
+	_, row, _ := strings.Cut(string(table), " lo:")
+	_, err = fmt.Sscan(row, &n)
+	lab.NoError(b, err)
+	return n
+}
+
+// writeCameraPhotos creates a folder of grainy photos with 12 megapixels and no embedded preview. They differ only after
+// the end of the picture, which gives each its own ID.
+func writeCameraPhotos(b *testing.B, count int) string {
+	picture := image.NewYCbCr(image.Rect(0, 0, 4000, 3000), image.YCbCrSubsampleRatio420)
+	for i := range picture.Y {
+		x, y := i%4000/50, i/4000/50
+		picture.Y[i] = uint8(60 + x*y%97 + rand.IntN(32))
+	}
+	var photo bytes.Buffer
+	for quality := 88; photo.Len() < 5e6 && quality <= 100; quality++ {
+		photo.Reset()
+		lab.NoError(b, jpeg.Encode(&photo, picture, &jpeg.Options{Quality: quality}))
+	}
+	b.Logf("each photo has %d bytes", photo.Len())
+	dir := filepath.Join(b.TempDir(), "Holiday")
+	lab.NoError(b, os.Mkdir(dir, 0o755))
+	for n := range count {
+		lab.NoError(b, os.WriteFile(filepath.Join(dir, holidayPhoto(n)), fmt.Append(photo.Bytes(), n), 0o644))
+	}
+	return dir
+}
