@@ -35,6 +35,7 @@ func TestTasksWithDevices(t *testing.T) {
 
 	w.bob.pressAll("Quit", "Quit p2pshare")
 	w.bob.seesAtOnce("p2pshare has stopped on*")
+	w.ann.turn().Must("Page.reload", nil, nil) // the page forgets the names that it has seen
 	w.ann.at("bob-pc").sees("offline")
 }
 
@@ -56,17 +57,22 @@ func (w *household) renameComputer(t *testing.T) {
 }
 
 func (w *household) sendByKeyboard(t *testing.T) {
-	photos := w.ann.paintPhotos(t, "Pictures", 12)
-	w.ann.turn().Enter("#devices button")
+	photos := w.bob.paintPhotos(t, "Pictures", 12)
+	w.bob.turn().Enter("#devices button")
 	w.b.Must("DOM.setFileInputFiles", lab.Event{"files": photos, "backendNodeId": w.b.AwaitFileChooser()}, nil)
-	w.bob.press("Accept")
-	w.bob.seesAtOnce("Received~")
-	w.ann.seesAtOnce("Delivered to {}")
+	w.ann.press("Accept")
+	w.ann.seesAtOnce("Received~")
+	w.bob.seesAtOnce("Delivered to {}")
 	for _, photo := range photos {
-		lab.CheckSameFile(t, photo, w.bob.path("p2pshare", filepath.Base(photo)))
+		lab.CheckSameFile(t, photo, w.ann.path("p2pshare", filepath.Base(photo)))
 	}
-	w.ann.check("delivered")
-	w.bob.check("received")
+	w.bob.check("delivered")
+	w.ann.turn().Await("four thumbnails", `document.querySelectorAll('#down .strip img').length === 4`)
+	w.ann.check("received")
+	w.ann.press("See all")
+	w.b.Await("the grid", `document.querySelectorAll('dialog[open] .fv-grid img').length >= 12`)
+	w.ann.check("pictures")
+	w.b.Press("Escape")
 }
 
 // dropOnDevice checks that a drop sends only the dropped files, and that the sender sees the progress across them.
@@ -75,6 +81,7 @@ func (w *household) dropOnDevice(t *testing.T) {
 	ann.chooseFiles("Choose files…", ann.paintPhotos(t, "Private", 1)...)
 	ann.fill("Or write a message", "not for Bob")
 	ann.seesAtOnce("Ready. Press a circle to send.")
+	w.b.Await("its thumbnail", `document.querySelector('#chosen img')`)
 	ann.check("chosen")
 	for i := range 40 {
 		ann.write(t, 1e6, "Concert", fmt.Sprint(i, ".mp3"))

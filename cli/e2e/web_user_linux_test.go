@@ -250,7 +250,7 @@ func (u *user) open(link string, look func()) {
 }
 
 // manualScreenshots lists the screenshots that the manual shows.
-var manualScreenshots = []string{"send-desktop", "get-phone", "share-desktop", "people-desktop", "group-desktop", "settings-desktop", "synced-desktop"}
+var manualScreenshots = []string{"send-desktop", "pictures-desktop", "get-phone", "share-desktop", "people-desktop", "group-desktop", "settings-desktop", "synced-desktop"}
 
 // showUsualHomes is JavaScript that writes the directories of makeShortDir as /home/ann and /home/bob.
 var showUsualHomes = `{

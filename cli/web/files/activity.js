@@ -7,12 +7,14 @@ import { messageBox } from './inbox.js'
 import { locale, t } from './lang.js'
 import * as library from './library.js'
 import { title } from './offers.js'
+import { thumbnail } from './pictures.js'
 import { isShown } from './places.js'
+import { isInPlace, makeStrip } from './strip.js'
 import { among, isInvitation, shortPeer, size, visible } from './text.js'
 
 /**
  * These types are ActivityItem and Activity in openapi.json.
- * @typedef {{name: string, kind: string, path?: string, gone?: boolean, changed?: boolean, target?: string}} Item
+ * @typedef {{name: string, kind: 'file' | 'dir', path?: string, gone?: boolean, changed?: boolean, target?: string}} Item
  * @typedef {{id: string, time: string, action: string, outcome: string, reason?: string, cause?: string,
  *   peer?: string, petname?: string, alias?: string, browser?: string, mirror?: string, group?: string, others?: number, here?: boolean,
  *   items?: Item[], count: number, size: number, bytes?: number, text?: string,
@@ -117,15 +119,19 @@ function makeRow(row) {
   const only = row.items?.length === 1 && row.items[0]
   const isFine = ['done', 'left'].includes(row.outcome) || row.action === 'upload'
   const time = new Date(row.time).toLocaleTimeString(locale, { hour: '2-digit', minute: '2-digit' })
-  return { element: h('li', {}, h('div', { class: 'item' },
+  return { element: h('li', {}, h('div', { class: 'item' }, row.items?.[0] && makeIcon(row.items[0]),
     h('div', { class: 'text' },
       h('h4', { class: 'title', tabindex: -1 }, h('bdi', {}, title(row, t.messageTitle) || t.unknown)),
       h('p', { class: row.outcome === 'done' ? 'result good' : isFine ? 'result' : 'result warn' }, describeResult(row)),
       h('p', { class: 'meta' }, joinFacts(time, describeAmount(row), only && describePlace(only))),
       row.action === 'sync' && h('p', { class: 'meta' }, h('a', { href: '#synced' }, t.history))),
     only && makeButtons(only)),
-  row.items?.length > 1 && makeItemList(row), row.text && !isInvitation(row.text) && messageBox(row.text)) }
+  row.items?.length > 1 && (makeStrip(title(row), row.items, row.count) ?? makeItemList(row)),
+  row.text && !isInvitation(row.text) && messageBox(row.text)) }
 }
+
+/** @type {(item: Item) => HTMLElement} */
+const makeIcon = item => thumbnail(isInPlace(item) ? item : { name: item.name, kind: item.kind })
 
 /** @type {(...facts: (string | false | undefined)[]) => string} */
 const joinFacts = (...facts) => facts.filter(Boolean).join(' · ')
@@ -137,7 +143,7 @@ const joinFacts = (...facts) => facts.filter(Boolean).join(' · ')
 function makeItemList(row) {
   const list = h('ul', { class: 'inner', 'aria-label': title(row) })
   const box = h('div', {}, list)
-  const drawItems = () => pages(list, row.items, item => item, item => ({ element: h('li', { class: 'item' },
+  const drawItems = () => pages(list, row.items, item => item, item => ({ element: h('li', { class: 'item' }, makeIcon(item),
     h('div', { class: 'text' }, h('bdi', {}, visible(item.name)),
       h('p', { class: 'meta' }, describePlace(item) || row.action === 'receive' && t.activityOutcomes.failed)), makeButtons(item)) }), '', drawItems, 3)
   drawItems()

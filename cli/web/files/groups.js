@@ -7,6 +7,7 @@ import { follower } from './followed.js'
 import { opener } from './here.js'
 import { invite } from './invitations.js'
 import { lang, t } from './lang.js'
+import { thumbnail } from './pictures.js'
 import { choosePin, pin } from './pins.js'
 import { isShown } from './places.js'
 import { ago, setAlias, size, span, visible, who } from './text.js'
@@ -145,7 +146,7 @@ function makePin(group, p) {
   })
   unpin.className = 'plain'
   return {
-    element: h('li', {}, h('div', { class: 'item' },
+    element: h('li', {}, h('div', { class: 'item' }, thumbnail({ name: title, kind: p.sealed?.kind ?? p.kind }),
       h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, title), health), bar, meta, copies),
       h('div', { class: 'acts' }, inviting,
         p.sealed ? button(t.receive, t.receiveThing(title), () => get({ what: `@${g.group}/${p.sealed.name}`, name: p.sealed.name })) : !secret && opener(p, title),

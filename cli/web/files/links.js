@@ -7,6 +7,7 @@ import { reachText } from './internet.js'
 import { t } from './lang.js'
 import * as library from './library.js'
 import { topList } from './now.js'
+import { thumbnail } from './pictures.js'
 import { size, until, visible } from './text.js'
 import { said } from './words.js'
 
@@ -30,7 +31,7 @@ const nameIn = path => visible(lastName(path))
 function arrived(f) {
   const name = nameIn(f.path)
   const look = opener({ path: f.path, name, kind: 'file' }, name)
-  return { element: h('li', { class: 'done' }, h('div', { class: 'item' },
+  return { element: h('li', { class: 'done' }, h('div', { class: 'item' }, thumbnail({ path: f.path, name, kind: 'file' }),
     h('div', { class: 'text' }, h('p', { class: 'title' }, h('bdi', {}, name)),
       h('p', { class: 'meta' }, [size(f.size), t.fromAddress(f.from), t.savedAs(visible(f.path))].join(' · '))),
     h('div', { class: 'acts' }, look, revealer(() => f.path, name)))) }

@@ -6,6 +6,7 @@ import { codeReach } from './internet.js'
 import { t } from './lang.js'
 import { anyBrowser, field, picture } from './links.js'
 import { topList } from './now.js'
+import { thumbnail } from './pictures.js'
 import { isShown } from './places.js'
 import { clock, isInvitation, rate, setAlias, size, span, visible, who } from './text.js'
 import { saidIn } from './words.js'
@@ -17,12 +18,14 @@ let going = [] // uploads
 
 const byLink = new Set() // IDs of the offers that show their link instead of their code
 
-// made immediately shows an offer that was created in this tab.
-export function made(offer, withLink) {
+// made immediately shows an offer that was created in this tab. files are the sources for its thumbnail.
+export function made(offer, withLink, files = []) {
   if (withLink) byLink.add(offer.id)
   offers = [offer, ...offers.filter(o => o.id !== offer.id)]
   draw()
   const row = $('offers').rows.get(offer.id).element
+  const first = files.find(file => file.name === offer.items?.[0].name)
+  if (first) row.querySelector('.fv-icon').replaceWith(thumbnail({ ...first, kind: offer.items[0].kind }))
   row.querySelector('h3').focus({ preventScroll: true })
   row.scrollIntoView({ block: 'nearest' })
 }
@@ -88,7 +91,7 @@ function makeRow(o) {
     tell(t.notOffered(title(o)))
   })
   cancel.className = 'plain'
-  const element = h('li', {}, h('div', { class: 'item short' },
+  const element = h('li', {}, h('div', { class: 'item short' }, o.items?.[0] && thumbnail({ name: o.items[0].name, kind: o.items[0].kind }),
     h('div', { class: 'text' }, h('h3', { tabindex: -1 }, h('bdi', {}, title(o))), meta, state, bar, numbers), h('div', { class: 'acts' }, cancel)), code)
   return {
     element,

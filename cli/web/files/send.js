@@ -11,6 +11,7 @@ import { lastName } from './here.js'
 import { t } from './lang.js'
 import { makeRoom } from './now.js'
 import { made } from './offers.js'
+import { thumbnail } from './pictures.js'
 import { go } from './places.js'
 import { size, visible, who } from './text.js'
 import { said } from './words.js'
@@ -105,10 +106,16 @@ function draw() {
       draw()
     })
     remove.className = 'plain'
-    return { element: h('li', { class: 'item' }, h('div', { class: 'text' }, h('bdi', { class: 'title' }, visible(thing.name)), ' ',
+    return { element: h('li', { class: 'item' }, thumbnail(describeThing(thing)), h('div', { class: 'text' }, h('bdi', { class: 'title' }, visible(thing.name)), ' ',
       h('span', { class: 'meta' }, thing.path ? visible(thing.path) : size(thing.size))), h('div', { class: 'acts' }, remove)) }
   })
 }
+
+/**
+ * describeThing returns the fields of a chosen thing that its thumbnail needs.
+ * @type {(thing: any) => any}
+ */
+const describeThing = ({ name, kind, folder, path, files }) => folder ? { name, kind: 'dir' } : { name, kind, path, file: files?.[0].file }
 
 // drawDevices lists the possible receivers.
 export function drawDevices() {
@@ -195,7 +202,7 @@ async function send({ to, byLink }, now, text) {
     chosen = chosen.filter(thing => !now.includes(thing))
     if ($('send-text').value === text) $('send-text').value = ''
     row.end()
-    made(offered, byLink)
+    made(offered, byLink, now.map(describeThing))
   } catch (error) {
     row.end()
     throw error

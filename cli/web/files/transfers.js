@@ -8,8 +8,10 @@ import { t } from './lang.js'
 import * as library from './library.js'
 import { makeRoom, topList } from './now.js'
 import { title as offerTitle } from './offers.js'
+import { thumbnail } from './pictures.js'
 import { go, isShown } from './places.js'
 import { drawSources } from './sources.js'
+import { makeStrip } from './strip.js'
 import { among, rate, size, span, visible, who } from './text.js'
 import { said } from './words.js'
 
@@ -97,7 +99,8 @@ function makeDown(one) {
   const bar = h('progress', { max: 1 })
   const look = opener()
   const reveal = revealer(() => one.path, title(one))
-  const parts = h('ul', { class: 'inner', 'aria-label': t.arrivedFiles })
+  const icon = h('div', { class: 'icon' })
+  const parts = h('div')
   const meta = h('p', { class: 'meta' })
   const result = h('p', { class: 'good' }, t.receivedFrom(''))
   const problem = h('p', { class: 'bad', role: 'status', hidden: true })
@@ -120,9 +123,9 @@ function makeDown(one) {
     })
     return { ...way, element }
   })
-  const element = h('li', {}, h('div', { class: 'item' },
+  const element = h('li', {}, h('div', { class: 'item' }, icon,
     h('div', { class: 'text' }, h('h3', {}, name), result, bar, meta, problem, choices),
-    h('div', { class: 'acts' }, look, reveal, pause, again.map(way => way.element), cancel)), h('div', {}, parts), onward.element, picture)
+    h('div', { class: 'acts' }, look, reveal, pause, again.map(way => way.element), cancel)), parts, onward.element, picture)
   return {
     element,
     update(now) {
@@ -146,7 +149,9 @@ function makeDown(one) {
       if (one.content) setTarget(look, { id: one.content, name: one.name, kind: library.at(one.path)?.kind }, title(one))
       reveal.hidden = one.state !== 'done'
       label(reveal, reveal.textContent)
-      drawParts(parts, partsOf(one))
+      const items = partsOf(one)
+      keyed(icon, [describeIcon(one, items)], file => JSON.stringify(file), file => ({ element: thumbnail(file) }))
+      keyed(parts, items.length ? [items] : [], () => items.length, () => ({ element: makeStrip(title(one), items, offerOf(one).count) ?? makePartList(items) }))
       onward.update(one)
       pause.hidden = !live
       setText(pause, one.state === 'paused' ? t.resume : t.pause)
@@ -161,18 +166,36 @@ function makeDown(one) {
       label(cancel, cancel.textContent)
       choices.hidden = !several
       if (!choices.hidden && !choices.children.length) choices.append(...one.error.candidates.map(c => candidate(one, c, change)))
-      drawSources(picture, live ? one.sources ?? [] : [], one.state === 'running')
+      drawSources(picture, live ? listOtherSources(one) : [], one.state === 'running')
     },
   }
   function label(button, text) { button.setAttribute('aria-label', t.onThing(text, title(one))) }
 }
 
-// drawParts lists the files of a download that has several.
-function drawParts(list, items) {
-  if (!items.length && !list.rows) return
-  pages(list, items, item => item.path, item => ({ element: h('li', { class: 'item' },
+/**
+ * describeIcon returns the file whose thumbnail stands for a download. It has a path only when it is complete.
+ * @param {any} one
+ * @param {any[]} parts
+ */
+function describeIcon(one, parts) {
+  const saved = one.state === 'done' && (one.content ? library.at(one.path) ?? one : parts[0])
+  const { name, kind, path } = saved || offerOf(one)?.items[0] || { name: title(one) }
+  return { name, kind, path }
+}
+
+/**
+ * makePartList lists the files of a download that has several.
+ * @param {any[]} items
+ * @returns {HTMLElement}
+ */
+function makePartList(items) {
+  const list = h('ul', { class: 'inner', 'aria-label': t.arrivedFiles })
+  const box = h('div', {}, list)
+  const drawItems = () => pages(list, items, item => item.path, item => ({ element: h('li', { class: 'item' }, thumbnail({ ...item, id: undefined }),
     h('div', { class: 'text' }, h('bdi', {}, visible(item.name)), ' ', h('span', { class: 'quiet' }, size(item.size))),
-    h('div', { class: 'acts' }, opener(item, visible(item.name)))) }), '', () => drawParts(list, items), 3)
+    h('div', { class: 'acts' }, opener(item, visible(item.name)))) }), '', drawItems, 3)
+  drawItems()
+  return box
 }
 
 // makeOnward creates the switch with which the user decides whether others can download a received file from
@@ -245,6 +268,12 @@ const ways = [{
   how: () => ({}),
 }]
 
+/**
+ * listOtherSources leaves out this computer, which is the source of the parts that it already had.
+ * @type {(one: {sources?: {peer?: string}[]}) => object[]}
+ */
+const listOtherSources = one => (one.sources ?? []).filter(source => source.peer !== here.id)
+
 function describe(one) {
   switch (one.state) {
     case 'done': return size(one.total) + ' · ' + (one.content ? t.savedAs : t.savedInto)(among(one.path)) // several files have no common content ID
@@ -257,7 +286,7 @@ function describe(one) {
     parts.push(t.ofTotal(size(one.done), one.total && size(one.total)))
     if (one.rate) parts.push(rate(one.rate))
     if (one.eta_s) parts.push(t.left(span(one.eta_s)))
-    parts.push(t.fromDevices(one.sources?.length ?? 0))
+    parts.push(t.fromDevices(listOtherSources(one).length))
   }
   return parts.filter(Boolean).join(' · ')
 }
