@@ -29,7 +29,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"os"
 	"os/signal"
@@ -75,12 +74,11 @@ func Main() int {
 	return Run(ctx, os.Args[1:], std)
 }
 
-// runDoubleClicked opens the web interface for a user who has double-clicked the program in Explorer. The peer runs until
-// the user closes the window.
+// runDoubleClicked opens the web interface for a user who has double-clicked the program in Explorer. The daemon runs in the
+// background, with a tray icon.
 func runDoubleClicked(ctx context.Context, std IO) int {
-	fmt.Fprintln(std.Out, "p2pshare opens in your browser. It runs until you close this window.")
-	code := Run(ctx, []string{"ui"}, std)
-	if code != int(fault.Done) {
+	code := Run(ctx, []string{"ui", "--open"}, std)
+	if code != int(fault.Done) && console.IsTerminal(std.Err) {
 		keepWindowOpen()
 	}
 	return code
@@ -149,7 +147,7 @@ func asInterrupted(err error) error {
 }
 
 // Packaged returns the files that a package of this version contains in addition to the
-// program: manual pages, completion scripts and systemd units. The keys of the map are
+// program: manual pages, completion scripts, systemd units and menu entries. The keys of the map are
 // paths below a prefix such as /usr/local.
 func Packaged(version string) (map[string]string, error) {
 	root := newRootCommand(new(console.Console))
@@ -160,5 +158,6 @@ func Packaged(version string) (map[string]string, error) {
 	}
 	units, err := service.PackagedUnits()
 	maps.Copy(files, units)
+	maps.Copy(files, service.PackagedEntries())
 	return files, err
 }

@@ -22,13 +22,11 @@ type ConfigValue struct {
 // listConfig answers GET /config. It adds to Config.Values what has changed since the start.
 func (s *Server) listConfig(*http.Request) (all []*ConfigValue, _ error) {
 	up, down := s.cfg.Library.Limits()
+	flag := map[bool]string{true: "true"}
 	now := map[string]string{"max_up": strconv.FormatInt(up, 10), "max_down": strconv.FormatInt(down, 10),
-		"folder": s.folder.Path(), "language": *s.language.Load(), "no_activity": ""}
+		"folder": s.folder.Path(), "language": *s.language.Load(), "no_activity": flag[!s.cfg.Library.RecordsActivity()], "no_notifications": flag[s.Doors.Muted.Load()]}
 	if renamed := s.alias.Load(); renamed != nil {
 		now["alias"] = *renamed
-	}
-	if !s.cfg.Library.RecordsActivity() {
-		now["no_activity"] = "true"
 	}
 	for _, v := range s.cfg.Values {
 		if text, changes := now[v.Key]; changes {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/doors"
 	"github.com/p2pshare/p2pshare/cli/control/folder"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
@@ -378,6 +379,9 @@ func (l *live) browser(t *testing.T) {
 	session := must(l.client.NewSession(t.Context()))(t)
 	_, code, _ := strings.Cut(session.URL, "#")
 	l.ask(&l.tcp, "POST", pathLogin, 200, "{}", "Authorization", "Code "+code)
+	for path, body := range map[string]string{doors.PathOpen: `{"link":"p2pshare:x"}`, doors.PathTake: `{"code":"none"}`, doors.PathPresence: `{"page":"1","visible":true}`} {
+		l.ask(&l.tcp, "POST", path, 200, body, "Authorization", "Bearer "+l.ann.server.token)
+	}
 	l.ask(&l.tcp, "POST", pathLogout, 200, "{}", "Authorization", "Bearer "+l.ann.server.token)
 }
 

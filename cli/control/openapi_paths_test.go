@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/doors"
 	"github.com/p2pshare/p2pshare/cli/control/folder"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
@@ -241,6 +242,12 @@ var describedOperations = map[string]describedOperation{
 
 	"POST " + pathSessions: {id: "newSession", tag: "page", about: "Let one browser in: the address of the page, with a code that is good once.",
 		body: SessionRequest{}, answer: Session{}, lines: []any{Session{}}},
+	"POST " + doors.PathOpen: {id: "openDoor", tag: "page", about: "The address of a page that has files chosen or a link filled in. Nothing is sent or dialled.",
+		body: doors.DoorRequest{}, answer: doors.DoorOpened{}, lines: []any{doors.DoorOpened{}}},
+	"POST " + doors.PathTake: {id: "takeDoor", tag: "page", about: "Get the files or the link that belong to a login code, once.",
+		body: doors.TakeDoorRequest{}, answer: doors.DoorContents{}, lines: []any{doors.DoorContents{}}},
+	"POST " + doors.PathPresence: {id: "reportPresence", tag: "page", about: "Report whether a page is visible. While one is, the peer shows no notifications.",
+		body: doors.PresenceRequest{}, answer: doors.Presence{}, lines: []any{doors.Presence{}}},
 	"POST " + pathLogin: {id: "login", tag: "page", about: "Trade a code, or the token, for the cookie and the key of a session.",
 		body: SessionRequest{}, answer: LoggedIn{}, lines: []any{LoggedIn{}}},
 	"POST " + pathLogout: {id: "logout", tag: "page", about: "End the session of the key or of the cookie, and its open requests.",

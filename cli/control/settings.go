@@ -23,7 +23,7 @@ import (
 
 // SettingsStore saves the user's settings for later runs. The server makes one call at a time.
 type SettingsStore interface {
-	// Read returns the fields IPFS, Autostart, Bootstrap, ClosedNetwork, Locked and File. It sets NeedsRestart if the
+	// Read returns the fields IPFS, Autostart, Menus, Bootstrap, ClosedNetwork, Locked and File. It sets NeedsRestart if the
 	// saved network differs from that of the peer. The server knows the others.
 	Read() (*Settings, error)
 	// Save saves the settings in the request. The server has checked their values. Save changes nothing if
@@ -41,6 +41,9 @@ type SettingsRequest struct {
 	IPFS      *bool   `json:"ipfs,omitempty"`      // true: use the public IPFS network, from now on; false: not after the next start
 	Autostart *bool   `json:"autostart,omitempty"` // true: start a daemon when the user logs in
 	Activity  *bool   `json:"activity,omitempty"`  // false: add nothing to the activity list; the opposite of the setting no_activity
+
+	Menus         *bool `json:"menus,omitempty"`         // true: show p2pshare in the start menu and the file managers, and let it open links
+	Notifications *bool `json:"notifications,omitempty"` // the opposite of the setting no_notifications
 }
 
 // Settings is the answer of GET /settings.
@@ -53,6 +56,9 @@ type Settings struct {
 	IPFS      bool   `json:"ipfs"`      // true: the user has chosen to use the public IPFS network
 	Autostart bool   `json:"autostart"` // true: a daemon starts when the user logs in, or with the machine
 	Activity  bool   `json:"activity"`  // true: transfers are added to the activity list
+
+	Menus         bool `json:"menus"`         // true: the menus of this user have entries for this peer
+	Notifications bool `json:"notifications"` // true: the peer shows notifications if it has a desktop
 
 	Bootstrap     []string `json:"bootstrap,omitempty"`      // the saved bootstrap peers; POST /network changes them
 	ClosedNetwork bool     `json:"closed_network,omitempty"` // true: a network key is saved
@@ -81,6 +87,9 @@ type SettingLocks struct {
 	Autostart SettingLock `json:"autostart,omitzero"`
 	Bootstrap SettingLock `json:"bootstrap,omitzero"`
 	Activity  SettingLock `json:"activity,omitzero"`
+
+	Menus         SettingLock `json:"menus,omitzero"`
+	Notifications SettingLock `json:"notifications,omitzero"`
 }
 
 // SettingLock is the reason why a setting can't be changed.
@@ -119,7 +128,7 @@ func (s *Server) describeSettings(r *http.Request) (now *Settings, err error) {
 	}
 	now.Alias, now.Folder, now.Language = s.readAlias(), s.folder.Path(), *s.language.Load()
 	now.MaxUp, now.MaxDown = s.cfg.Library.Limits()
-	now.Activity = s.cfg.Library.RecordsActivity()
+	now.Activity, now.Notifications = s.cfg.Library.RecordsActivity(), !s.Doors.Muted.Load()
 	now.NeedsRestart = now.NeedsRestart || now.IPFS != s.cfg.Node.HasIPFS() && s.cfg.Node.HasDHT()
 	now.CanRestart, now.Local = s.cfg.PrepareStop != nil, access.IsLocalClient(r)
 	now.CanShow = now.Local && s.cfg.ShowFile != nil
@@ -152,6 +161,9 @@ func (s *Server) changeSettings(r *http.Request, req SettingsRequest) (api.Event
 	}
 	up, down := s.cfg.Library.Limits()
 	s.cfg.Library.SetLimits(*cmp.Or(req.MaxUp, &up), *cmp.Or(req.MaxDown, &down))
+	if req.Notifications != nil {
+		s.Doors.Muted.Store(!*req.Notifications)
+	}
 	if req.Activity != nil {
 		if err := s.cfg.Library.SwitchActivity(*req.Activity); err != nil {
 			return nil, err
@@ -255,6 +267,9 @@ func (s *Server) withConfiguredLanguage(next http.Handler) http.Handler {
 		next.ServeHTTP(w, r)
 	})
 }
+
+// Language returns the tag of the language that the user has chosen, or "".
+func (s *Server) Language() string { return *s.language.Load() }
 
 func isSupportedLanguage(tag string) bool { return language.Of(tag).Say("lang") == tag }
 

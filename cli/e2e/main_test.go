@@ -57,6 +57,10 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
+	// By these variables, daemons would find the developer's desktop on Linux, macOS and Windows.
+	for _, name := range []string{"DBUS_SESSION_BUS_ADDRESS", "XDG_DATA_HOME", "USER", "USERNAME"} {
+		os.Unsetenv(name)
+	}
 	flag.Parse()
 	if testset.Quick() && flag.Lookup("test.bench").Value.String() == "" {
 		os.Exit(m.Run())

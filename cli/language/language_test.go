@@ -108,11 +108,12 @@ func TestLanguagesHaveTheSameTexts(t *testing.T) {
 // TestEachTextIsUsed finds keys in the pages and in the Go code that makes them.
 func TestEachTextIsUsed(t *testing.T) {
 	said := regexp.MustCompile(`\.(?:Say|HTML)(?: |\()"(\w+)"`)
-	byScript := regexp.MustCompile(`\bsay\("(\w+)"|\btexts\.(\w+)`)
+	byScript := regexp.MustCompile(`\bsay\("(\w+)"|\btexts\.([a-z]\w*)`)
 	quoted := regexp.MustCompile(`"(\w+)"`)
 	forScript := regexp.MustCompile(`{{.JSON[^}]*}}`)
 	used := ""
-	for _, pattern := range []string{"gateway/*", "control/links/*", "control/web.go", "web/files/login.html", "language/language.go"} {
+	for _, pattern := range []string{"gateway/*", "control/links/*", "control/web.go", "web/files/login.html", "language/language.go",
+		"internal/running/notices.go", "internal/running/attendant.go", "internal/service/menus_table.go"} {
 		names, err := fs.Glob(os.DirFS(".."), pattern)
 		if err != nil || len(names) == 0 {
 			t.Fatal(pattern, err)

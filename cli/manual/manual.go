@@ -22,7 +22,7 @@ func Parts() []Part {
 	return []Part{
 		{"Begin", strings.Fields("first-steps install")},
 		{"Use", strings.Fields("sending sharing downloads syncing syncing-undo web")},
-		{"Connect", strings.Fields("networks own-network daemon privacy troubleshooting")},
+		{"Connect", strings.Fields("networks own-network daemon desktop privacy troubleshooting")},
 		{"Groups", strings.Fields("groups recovery")},
 		{"Look up", strings.Fields("reference speed names activity first-steps-fr")},
 		{"For developers", strings.Fields(`developing testing embedding

@@ -28,7 +28,11 @@ func (r *release) makePackages(source, dir, target, program string) (fileNames [
 	formats := map[string]func() ([]byte, error){}
 	switch system {
 	case "windows":
-		formats[stem+".zip"] = func() ([]byte, error) { return makeZip(stem, layOutForWindows(files), r.modTime) }
+		launcher, err := r.buildLauncher(source, arch)
+		if err != nil {
+			return nil, err
+		}
+		formats[stem+".zip"] = func() ([]byte, error) { return makeZip(stem, layOutForWindows(append(files, launcher)), r.modTime) }
 	case "linux":
 		changes, err := os.ReadFile(filepath.Join(source, "CHANGELOG.md"))
 		if err != nil {
@@ -81,12 +85,17 @@ func (r *release) packageFiles(source, program, target string) ([]file, error) {
 		return nil, err
 	}
 	for path, text := range beside {
-		if system == "linux" || !strings.HasPrefix(path, "lib/systemd/") {
-			files = append(files, file{path: path, data: []byte(text)})
+		if system == "linux" || !isOnlyForLinux(path) {
+			files = append(files, file{path: path, data: []byte(text), executable: strings.HasPrefix(path, "share/kio/")}) // as Dolphin demands
 		}
 	}
 	slices.SortFunc(files, func(a, b file) int { return strings.Compare(a.path, b.path) })
 	return files, nil
+}
+
+// isOnlyForLinux reports whether a file is for systemd or for the menus of a Linux desktop.
+func isOnlyForLinux(path string) bool {
+	return strings.HasPrefix(path, "lib/systemd/") || slices.Contains([]string{".desktop", ".nemo_action", ".svg"}, filepath.Ext(path))
 }
 
 const docs = "share/doc/p2pshare/"
@@ -111,6 +120,8 @@ func (r *release) installText(target string) string {
 in a terminal:
 
     .\p2pshare.exe send FILE
+
+Keep p2psharew.exe beside it: shortcuts use it to start p2pshare without a console window.
 
 To run it as p2pshare, add its folder to Path (Settings, System, About, Advanced system
 settings, Environment variables). For completion with Tab in PowerShell, add this line to

@@ -46,6 +46,7 @@ func TestPackages(t *testing.T) {
 			"share/doc/p2pshare/INSTALL.txt", "share/doc/p2pshare/LICENSE.txt", "share/doc/p2pshare/LICENSES-LINKED.txt"},
 		"p2pshare_v1.2.0-rc1_windows_amd64.zip": {"p2pshare.exe", "INSTALL.txt", "LICENSES-LINKED.txt", "share/powershell/p2pshare.ps1"},
 		"p2pshare_v1.2.0-rc1_linux_arm64.deb": {"usr/bin/p2pshare", "usr/share/man/man1/p2pshare.1.gz", "usr/share/zsh/vendor-completions/_p2pshare",
+			"usr/share/applications/p2pshare.desktop", "usr/share/Thunar/sendto/p2pshare.desktop", "usr/share/icons/hicolor/scalable/apps/p2pshare.svg",
 			"usr/lib/systemd/system/p2pshare.service", "usr/share/doc/p2pshare/copyright", "usr/share/doc/p2pshare/LICENSES-LINKED.txt.gz"},
 	} {
 		for _, path := range want {

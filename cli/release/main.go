@@ -14,7 +14,7 @@
 // builds of one version can be told apart. -version replaces both the version and the commit.
 //
 // contents.go selects the files of a package, licences.go collects the licences, and archive.go writes the
-// formats.
+// formats. windows.go adds what only Windows needs.
 package main
 
 import (
@@ -256,13 +256,20 @@ func (r *release) buildProgram(dir, path, system, arch string) error {
 	if system == "android" {
 		stamp += " -checklinkname=0" // github.com/wlynxg/anet uses a variable of Go's package net there
 	}
+	return r.buildCommand(dir, "./cli/p2pshare", path, system, arch, "-X "+stamp)
+}
+
+func (r *release) buildCommand(dir, command, path, system, arch, linkerFlags string) error {
 	// The linker drops the debug information, so the compiler need not make it.
 	c := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-mod=readonly", "-gcflags=all=-dwarf=false", "-o", path,
-		"-ldflags", "-s -w -X "+stamp, "./cli/p2pshare")
+		"-ldflags", "-s -w "+linkerFlags, command)
 	c.Dir = dir
 	c.Env = buildEnv(system, arch)
 	if out, err := c.CombinedOutput(); err != nil {
 		return fmt.Errorf("go build: %w\n%s", err, out)
+	}
+	if system == "windows" {
+		return r.addResources(path)
 	}
 	return nil
 }

@@ -135,6 +135,7 @@ func (l *servedLink) saveUploadedFile(r *http.Request, name string, in io.Reader
 	l.last = append(l.last, ReceivedFile{saved, size, from})
 	l.last = l.last[max(0, len(l.last)-receivedMax):]
 	l.mu.Unlock()
+	l.arrived()
 	l.told(&api.Received{Path: saved, Size: size, From: from})
 	return saved, nil
 }

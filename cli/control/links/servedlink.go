@@ -42,6 +42,7 @@ type servedLink struct {
 	made     time.Time
 	expires  time.Time       // wall-clock time, which also advances while the machine sleeps
 	told     func(api.Event) // called for each received file
+	arrived  func()          // the same, also for a detached link
 	stop     func()          // ends the link early
 	end      func()          // ends a share that was created for the link
 	path     string          // absolute path of the served file or directory; empty: it is on another peer, or there is none

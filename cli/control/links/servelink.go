@@ -57,6 +57,7 @@ type Config struct {
 type Server struct {
 	Cfg      Config
 	served   servedLinks
+	arrivals node.Bell        // rings when a browser has sent a file
 	ended    chan *servedLink // links whose offer or share has ended
 	forLinks linkShares
 	forPages sync.Map // IDs of the offers that were made for the web page of a link; see offerFileOnWebPage
@@ -70,6 +71,9 @@ func New(cfg Config) *Server {
 	s.endOldLinkShares()
 	return s
 }
+
+// NextArrival returns a channel that is closed when a browser has sent the next file.
+func (s *Server) NextArrival() <-chan struct{} { return s.arrivals.Next() }
 
 // Routes returns the operations. Detached links stay open in goroutines of g until ctx ends.
 func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
@@ -316,7 +320,7 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 
 func (s *Server) newLink(expires time.Time) *servedLink {
 	return &servedLink{contents: s.Cfg.Contents, token: rand.Text(), cookie: rand.Text(), made: time.Now(), expires: expires.Round(0),
-		told: func(api.Event) {}, stop: func() {}, end: func() {}}
+		told: func(api.Event) {}, arrived: s.arrivals.Ring, stop: func() {}, end: func() {}}
 }
 
 // chooseListenAddr returns the address to listen on. The default is this machine's private address on the local

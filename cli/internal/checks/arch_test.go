@@ -144,25 +144,28 @@ cli/control/offers     <- cli/gateway cli/control/links cli/control/folder cli/c
 cli/control/jobs       <- cli/control/offers cli/control/folder cli/control/api cli/fault share share/content node
 cli/control/access     <- cli/control/folder cli/control/api cli/fault cli/gateway share node node/errno
 cli/control/localfiles <- cli/control/api cli/fault cli/gateway share node
+cli/control/doors      <- cli/control/access cli/control/localfiles cli/control/api cli/fault
 cli/control/syncfiles  <- cli/control/api cli/fault share share/content
 cli/control/metrics    <- cli/control/jobs cli/control/groups share node
-cli/control            <- cli/control/aliases cli/control/metrics cli/control/syncfiles coord/sealed share/seal cli/page cli/language cli/control/access cli/control/localfiles cli/control/jobs cli/control/offers cli/control/links cli/control/folder cli/control/groups cli/control/api cli/fault cli/gateway coord share share/content node node/errno node/patience
+cli/control            <- cli/control/doors cli/control/aliases cli/control/metrics cli/control/syncfiles coord/sealed share/seal cli/page cli/language cli/control/access cli/control/localfiles cli/control/jobs cli/control/offers cli/control/links cli/control/folder cli/control/groups cli/control/api cli/fault cli/gateway coord share share/content node node/errno node/patience
 cli/web                <-
 cli/manual             <-
+cli/internal/desktop   <-
 cli/internal/human     <- cli/control cli/control/api cli/control/jobs cli/fault share share/content node
-cli/internal/console   <- cli/control/aliases cli/internal/human cli/control/api cli/fault share share/content node
+cli/internal/console   <- cli/internal/desktop cli/control/aliases cli/internal/human cli/control/api cli/fault share share/content node
 cli/internal/config    <- cli/internal/console cli/internal/human cli/control cli/control/api cli/fault coord share share/seal node node/errno
-cli/internal/service   <- cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/fault share node
+cli/internal/service   <- cli/language cli/web cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/fault share node
 cli/internal/help      <- cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/groups cli/control/jobs cli/fault cli/manual share node/patience
 cli/internal/connect   <- cli/control/aliases cli/internal/service cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/groups cli/fault cli/web coord coord/sealed share share/content node
 cli/internal/grouping  <- cli/control cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control/api cli/control/groups cli/control/jobs cli/fault coord coord/sealed share share/seal node
 cli/internal/sending   <- cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/jobs cli/control/offers cli/fault share node/errno
 cli/internal/syncing   <- cli/control/syncfiles cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/offers cli/fault share
 cli/internal/sharing   <- cli/internal/sending cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/jobs cli/control/links cli/control/offers cli/fault share share/content
-cli/internal/running   <- cli/internal/syncing cli/internal/sending cli/internal/connect cli/internal/service cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/fault cli/page share node
+cli/internal/running   <- cli/control/links cli/internal/desktop cli/control/doors cli/language cli/internal/syncing cli/internal/sending cli/internal/connect cli/internal/service cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/fault cli/page share node
 cli/internal/checks    <-
 cli                    <- cli/internal/running cli/internal/sharing cli/internal/syncing cli/internal/sending cli/internal/grouping cli/internal/help cli/internal/service cli/internal/config cli/internal/console cli/internal/human cli/control cli/fault cli/manual coord share
 cli/p2pshare           <- cli
+cli/p2psharew          <-
 cli/release            <- cli share/content
 cli/e2e/lab            <- node/testset
 cli/e2e                <- cli/e2e/lab cli cli/page cli/manual cli/language cli/control cli/control/api cli/control/groups cli/control/folder cli/control/jobs cli/control/links cli/control/offers cli/fault coord share share/content node
@@ -188,10 +191,12 @@ var exclusiveImports = []struct{ imported, only string }{
 	{"github.com/gtank/ristretto255", "share/internal/cpace"},
 	{"golang.org/x/image", "share/internal/thumbnail"},
 	{"github.com/klauspost/compress", "share/internal/compression"},
+	{"github.com/godbus/dbus", "cli/internal/desktop/shell_bus.go cli/internal/desktop/tray_bus.go"},
+	{"github.com/tc-hib/winres", "cli/release/windows.go"},
 	{"filippo.io/age", "share/seal"},
 	{"github.com/spf13/cobra", "cli cli/internal/console cli/internal/config cli/internal/service cli/internal/help cli/internal/connect cli/internal/grouping cli/internal/sending cli/internal/syncing cli/internal/sharing cli/internal/running"},
 	{"github.com/BurntSushi/toml", "cli/internal/config/toml.go"},
-	{"net/http", "cli/control cli/control/access cli/control/localfiles cli/control/syncfiles cli/control/metrics cli/control/api cli/control/folder cli/control/groups cli/control/links cli/control/offers cli/control/jobs cli/fault cli/gateway share/internal/fetch/webfile node/internal/portmap/upnp.go"},
+	{"net/http", "cli/control cli/control/access cli/control/doors cli/control/localfiles cli/control/syncfiles cli/control/metrics cli/control/api cli/control/folder cli/control/groups cli/control/links cli/control/offers cli/control/jobs cli/fault cli/gateway share/internal/fetch/webfile node/internal/portmap/upnp.go"},
 }
 
 // pure lists packages that only compute: they use no goroutines, clocks, files, sockets, locks or loggers.

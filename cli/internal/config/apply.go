@@ -161,6 +161,8 @@ func applyAtOnce(ctx context.Context, client *control.Client, values map[string]
 			req.MaxUp = &rate
 		case key == "max_down":
 			req.MaxDown = &rate
+		case key == "no_notifications":
+			req.Notifications = new(value != true)
 		case key == "no_activity":
 			req.Activity = new(value != true)
 		case key == "ipfs" && value == true && !client.Hello().Temporary:

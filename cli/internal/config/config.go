@@ -69,6 +69,7 @@ type Settings struct {
 
 	NoCompression bool
 	NoActivity    bool
+	Muted         bool // the setting no_notifications
 
 	apiToken string // token set by the user; ReadAPIToken also reads the setting api_token_file
 }

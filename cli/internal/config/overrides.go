@@ -27,6 +27,11 @@ func (s *Settings) OverridesAsVariables() (variables []string, err error) {
 		return nil, fault.Errorf(fault.Refused, "P2PSHARE_NETWORK_KEY can't be written into a file that others can read, and without it the network would be open").
 			WithHint("save the key with p2pshare config set network_key -, and remove the variable")
 	}
+	return s.OverridesWithoutSecrets()
+}
+
+// OverridesWithoutSecrets is OverridesAsVariables for a process that inherits the secrets with the environment.
+func (s *Settings) OverridesWithoutSecrets() (variables []string, err error) {
 	for _, row := range settingTable {
 		v := s.Values[row.key]
 		if len(v.Texts) == 0 || v.from == FileName || row.usage == "" { // secrets and the settings of other commands have no usage

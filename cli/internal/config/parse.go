@@ -56,6 +56,7 @@ func (s *Settings) parseValues() error {
 		parseSetting(s, "max_down", &s.MaxDown, human.ParseRate),
 		parseSetting(s, "no_compression", &s.NoCompression, parseBool),
 		parseSetting(s, "no_activity", &s.NoActivity, parseBool),
+		parseSetting(s, "no_notifications", &s.Muted, parseBool),
 		parseSetting(s, "max_repair", &s.MaxRepair, human.ParseRate),
 		parseSetting(s, "relay", &s.Relay.Rate, human.ParseRate),
 		parseSetting(s, "relay_daily", &s.Relay.Daily, sizeParserWithMin(node.CarriedMin)),

@@ -115,6 +115,8 @@ var settingTable = []setting{
 		"Where the web interface saves downloads, unless you choose another place, and where it copies files that you drop on it: a browser does not reveal where a file is on the disk. Also where sync CODE makes a folder if you name none. The directory is made when it is needed."},
 	{"language", textSetting, "show the web interface in the language with this `TAG`, for example fr (default: that of the browser)",
 		"The language of the web interface and its login page: en, de, es or fr. Pages for guests always use the language of their browser, and commands print English."},
+	{"no_notifications", boolSetting, "show no notifications on the desktop",
+		"By default, a daemon on a desktop shows a notification when an offer waits, when files that somebody sent have arrived, and when a folder needs a decision. It shows none while the web interface is visible."},
 	{"web_page", textSetting, "print links that open in any browser, on the web page at this `URL`",
 		"The address of the page that p2pshare web writes, on your web host. send, serve-link and add --link then print a link that works on every computer and phone, without p2pshare. The files go directly from this peer to the browser, or encrypted through a relay, and never to the web host. Links on the internet need https://."},
 	{"inbox", textSetting, "accept what others send to this device from `WHOM`: ask, trusted, known or off (default ask)",
@@ -158,7 +160,7 @@ var defaults = map[string]string{
 }
 
 // DaemonKeys lists the settings whose flags only daemons have.
-var DaemonKeys = []string{"cache_max", "keep_old", "capacity", "api", "api_host", "api_token_file", "metrics", "pprof", "log_file", "log_level", "inbox", "accept_left", "language"}
+var DaemonKeys = []string{"cache_max", "keep_old", "capacity", "api", "api_host", "api_token_file", "metrics", "pprof", "log_file", "log_level", "inbox", "accept_left", "language", "no_notifications"}
 
 // RelayKeys lists the settings of a relay. Only the command bootstrap has flags for them.
 var RelayKeys = []string{"relay", "relay_daily", "relay_block"}

@@ -1,14 +1,18 @@
 package connect
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/gofrs/flock"
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control"
@@ -16,14 +20,13 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
-	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 )
 
 const (
-	daemonLogName  = "daemon.log" // in the data directory, unless the setting log_file names another file
-	daemonStartMax = time.Minute
+	daemonLogName  = "daemon.log"    // in the data directory, unless the setting log_file names another file
+	daemonStartMax = 2 * time.Minute // without --timeout
+	startPoll      = 50 * time.Millisecond
 )
 
 // OfferDaemon asks a person whether to start a daemon in the background, if no peer is running. why is a sentence that says
@@ -40,7 +43,8 @@ func OfferDaemon(con *console.Console, cmd *cobra.Command, why string) error {
 	if isPeerRunning(ctx, s.Home) || !con.Confirm(ctx, why+" It also serves what you have added.\nStart it in the background?") {
 		return ctx.Err()
 	}
-	if err := startDaemon(ctx, s); err != nil {
+	log := "P2PSHARE_LOG_FILE=" + cmp.Or(s.LogFile, filepath.Join(s.Home, daemonLogName))
+	if err := EnsureDaemon(ctx, s, []string{log}, func(h api.Hello) bool { return !h.Temporary }); err != nil {
 		return err
 	}
 	con.PrintNote("it runs until p2pshare stop or a shutdown; to start it with the computer, see p2pshare help running")
@@ -57,34 +61,77 @@ func isPeerRunning(ctx context.Context, home string) bool {
 	return !errors.Is(err, api.ErrNoPeer)
 }
 
-// startDaemon starts a process that outlives this one and its terminal, and waits until it answers.
-func startDaemon(ctx context.Context, s *config.Settings) error {
-	program, err := os.Executable()
-	if err := cmp.Or(err, share.CheckMounted(s.Home, s.Home)); err != nil {
+// EnsureDaemon starts a daemon in the background, unless a suitable peer is running. The daemon gets the variables, and
+// the command's own flags and variables, which take precedence.
+func EnsureDaemon(ctx context.Context, s *config.Settings, variables []string, suits func(api.Hello) bool) error {
+	ctx, cancel := WithTimeout(ctx, cmp.Or(s.Timeout, daemonStartMax))
+	defer cancel()
+	isRunning := func() bool {
+		client, err := control.Connect(ctx, s.Home)
+		if err != nil { // the daemon reports what is wrong with the data directory
+			return false
+		}
+		defer client.Close()
+		return suits(client.Hello())
+	}
+	if isRunning() {
+		return nil
+	}
+	if err := share.CheckMounted(s.Home, s.Home); err != nil {
 		return err
 	}
-	home, err := node.OpenHome(s.Home) // creates the directory for the log
+	if err := os.MkdirAll(s.Home, 0o700); err != nil {
+		return err
+	}
+	lock := flock.New(filepath.Join(s.Home, "start.lock")) // of many calls at once, only one starts a daemon
+	defer lock.Close()
+	for !isRunning() {
+		if locked, err := lock.TryLock(); err != nil {
+			return err
+		} else if locked && !isRunning() {
+			return startDaemon(ctx, s, variables, isRunning)
+		}
+		select {
+		case <-time.After(startPoll):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+func startDaemon(ctx context.Context, s *config.Settings, variables []string, isRunning func() bool) error {
+	program, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	home.Close()
-	log := cmp.Or(s.LogFile, filepath.Join(s.Home, daemonLogName))
-	daemon := exec.Command(program, "daemon", "--home", s.Home, "--log-file", log)
-	daemon.SysProcAttr = detachedProcess()
+	own, err := s.OverridesWithoutSecrets() // secrets have no flags, so they are in the environment
+	if err != nil {
+		return err
+	}
+	var stderr bytes.Buffer
+	daemon := exec.Command(program, "--home", s.Home, "daemon")
+	daemon.Env = slices.Concat(variables, os.Environ(), own)
+	daemon.Dir = s.Home // a file manager starts programs in the folder that it shows, whose disk must stay free to eject
+	daemon.Stderr, daemon.SysProcAttr = &stderr, detachedProcess()
 	if err := daemon.Start(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, daemonStartMax)
-	defer cancel()
-	go func() { // ends with the daemon, or with this process
-		daemon.Wait()
-		cancel()
-	}()
-	for range retry.Attempts(ctx, homeRetry) {
-		if isPeerRunning(ctx, s.Home) && ctx.Err() == nil {
-			return nil
+	ended := make(chan error, 1)
+	go func() { ended <- daemon.Wait() }() // normally this process ends first
+	for !isRunning() {
+		select {
+		case <-time.After(startPoll):
+		case <-ctx.Done():
+			return errors.Join(context.Cause(ctx), daemon.Process.Kill())
+		case <-ended:
+			if isRunning() { // a daemon from elsewhere was faster
+				return nil
+			}
+			why, hint, _ := strings.Cut(strings.TrimSpace(strings.ReplaceAll(stderr.String(), "p2pshare: ", "")), "\nhint: ")
+			return fault.Errorf(fault.Failed, "the daemon did not start: %s", fault.OneLine(cmp.Or(why, daemon.ProcessState.String()))).
+				WithHint("%s", cmp.Or(hint, "run p2pshare daemon in a terminal"))
 		}
 	}
-	daemon.Process.Kill() // it may have ended already
-	return fault.Errorf(fault.Failed, "the daemon did not start").WithHint("p2pshare daemon shows why")
+	return nil
 }

@@ -130,6 +130,9 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		Web: web.Files(), Language: s.Language, WebPage: s.WebPage,
 		Alias: s.Alias, Version: con.Version, Log: log,
 	})
+	if err == nil {
+		p.Control.Doors.Muted.Store(s.Muted)
+	}
 	return p, err
 }
 

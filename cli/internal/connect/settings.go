@@ -9,6 +9,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
@@ -88,9 +89,14 @@ func (st settingsStore) Read() (*control.Settings, error) {
 		Activity:  st.FindOverride("no_activity"),
 		Bootstrap: cmp.Or(st.FindOverride("bootstrap"), st.FindOverride("network_key")),
 	}
+	locked.Notifications = st.FindOverride("no_notifications")
+	menus := service.FindMenus(st.con.IO.Env, st.Home)
+	if st.helper || !menus.IsSupported() {
+		locked.Menus.By = control.LockedUnsupported
+	}
 	saved := config.Reread(st.con, st.Settings)
 	bootstrap := saved.Values["bootstrap"].Texts
-	return &control.Settings{IPFS: ipfs, Autostart: start.IsEnabled(), Bootstrap: bootstrap, ClosedNetwork: saved.IsClosed(), File: st.FilePath(), Locked: locked,
+	return &control.Settings{IPFS: ipfs, Autostart: start.IsEnabled(), Menus: menus.IsEnabled(), Bootstrap: bootstrap, ClosedNetwork: saved.IsClosed(), File: st.FilePath(), Locked: locked,
 		NeedsRestart: !slices.Equal(bootstrap, st.Values["bootstrap"].Texts) || saved.NetworkKey.String() != st.NetworkKey.String()}, nil
 }
 
@@ -133,12 +139,34 @@ func (st settingsStore) Save(req control.SettingsRequest) error {
 	if req.Activity != nil {
 		values["no_activity"] = !*req.Activity
 	}
+	if req.Notifications != nil {
+		values["no_notifications"] = !*req.Notifications
+	}
 	if req.IPFS != nil {
 		values["ipfs"] = *req.IPFS
 	}
 	if err := st.CheckNotOverridden(values); err != nil {
 		return err
 	}
+	if req.Menus == nil {
+		return st.saveWithAutostart(req, values)
+	}
+	if st.helper {
+		return fault.Errorf(fault.Refused, "a bootstrap peer can't be shown in menus").OfKind("setting_locked")
+	}
+	menus := service.FindMenus(st.con.IO.Env, st.Home)
+	was := menus.IsEnabled()
+	if _, err := menus.Switch(st.Settings, *req.Menus); err != nil {
+		return err
+	}
+	err := st.saveWithAutostart(req, values)
+	if err != nil {
+		menus.Switch(st.Settings, was) // the first error is the one to report
+	}
+	return err
+}
+
+func (st settingsStore) saveWithAutostart(req control.SettingsRequest, values map[string]any) error {
 	if req.Autostart == nil {
 		return config.Save(st.FilePath(), values)
 	}
@@ -148,7 +176,7 @@ func (st settingsStore) Save(req control.SettingsRequest) error {
 		return err
 	}
 	if err := config.Save(st.FilePath(), values); err != nil {
-		return errors.Join(err, start.Switch(st.Settings, was))
+		return errors.Join(err, st.findAutostart().Switch(st.Settings, was))
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func (c *Console) OpenBrowser(ctx context.Context, url string) (started bool) {
 	env := c.IO.Env
 	switch {
 	case runtime.GOOS == "windows": // only administrators see the arguments of other users
-		return exec.Command("rundll32", "url.dll,FileProtocolHandler", url).Start() == nil
+		return openWithWindowsShell(url)
 	case runtime.GOOS == "darwin":
 		open := exec.CommandContext(ctx, "osascript")
 		open.Stdin = strings.NewReader("open location " + strconv.Quote(url) + "\n")
@@ -45,7 +45,7 @@ func (c *Console) OpenBrowser(ctx context.Context, url string) (started bool) {
 		return false // xdg-open would start a text browser in this terminal
 	case runtime.GOOS == "android" || env("WSL_DISTRO_NAME") != "" || env("SOMMELIER_VERSION") != "":
 		// On Android, in WSL and in the Linux of ChromeOS, the system belongs to one person, and the browser runs outside of it.
-		return exec.Command(FindProgram("xdg-open"), url).Start() == nil
+		return startProgram(FindProgram("xdg-open"), url)
 	}
 	browser := queryDefaultProgram(ctx, "x-scheme-handler/http")
 	file, err := writeLoginFile(chooseLoginFileDir(env, browser), url)
@@ -53,9 +53,18 @@ func (c *Console) OpenBrowser(ctx context.Context, url string) (started bool) {
 		return false
 	}
 	if launch := FindProgram("gtk-launch"); browser != "" && filepath.IsAbs(launch) && queryDefaultProgram(ctx, "text/html") != browser {
-		return exec.Command(launch, browser, file).Start() == nil // xdg-open would start the other program, such as an editor
+		return startProgram(launch, browser, file) // xdg-open would start the other program, such as an editor
 	}
-	return exec.Command(FindProgram("xdg-open"), file).Start() == nil
+	return startProgram(FindProgram("xdg-open"), file)
+}
+
+func startProgram(name string, args ...string) (started bool) {
+	program := exec.Command(name, args...)
+	if program.Start() != nil {
+		return false
+	}
+	go program.Wait() // ends when the user closes the browser, which may be after this process has ended
+	return true
 }
 
 // queryDefaultProgram returns the desktop file of the program that opens a media type, such as firefox.desktop, or "".

@@ -2,7 +2,6 @@ package console
 
 import (
 	"context"
-	"net/url"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/desktop"
 )
 
 // showMax is how long the file manager may take to answer.
@@ -19,12 +19,14 @@ const showMax = 5 * time.Second
 // function never opens the file itself, because that could run it.
 func (c *Console) FindFileManager() func(ctx context.Context, path string) error {
 	// A daemon that systemd has started may lack DISPLAY, but reaches the desktop through D-Bus.
-	hasBus := c.IO.Env("DBUS_SESSION_BUS_ADDRESS") != "" && filepath.IsAbs(FindProgram("dbus-send")) && filepath.IsAbs(FindProgram("xdg-open"))
+	hasBus := c.IO.Env("DBUS_SESSION_BUS_ADDRESS") != "" && filepath.IsAbs(FindProgram("xdg-open"))
 	if runtime.GOOS != "windows" && runtime.GOOS != "darwin" && !HasDesktop(c.IO.Env) && !hasBus {
 		return nil
 	}
 	return func(ctx context.Context, path string) error {
-		if hasBus && showFileViaDBus(ctx, path) == nil {
+		ctx, cancel := context.WithTimeout(ctx, showMax)
+		defer cancel()
+		if hasBus && desktop.ShowViaBus(ctx, c.IO.Env, path) == nil {
 			return nil
 		}
 		words := chooseFileManagerCommand(runtime.GOOS, path)
@@ -36,15 +38,6 @@ func (c *Console) FindFileManager() func(ctx context.Context, path string) error
 		go show.Wait() // ends when the user closes the window, which may be after this process has ended
 		return nil
 	}
-}
-
-// showFileViaDBus uses the interface org.freedesktop.FileManager1, which also selects the file.
-func showFileViaDBus(ctx context.Context, path string) error {
-	ctx, cancel := context.WithTimeout(ctx, showMax)
-	defer cancel()
-	uri := strings.ReplaceAll((&url.URL{Scheme: "file", Path: path}).String(), ",", "%2C") // commas separate the items of an array
-	return exec.CommandContext(ctx, FindProgram("dbus-send"), "--session", "--print-reply", "--dest=org.freedesktop.FileManager1",
-		"/org/freedesktop/FileManager1", "org.freedesktop.FileManager1.ShowItems", "array:string:"+uri, "string:").Run()
 }
 
 // chooseFileManagerCommand returns the command that shows path. It must run in the directory that contains path.

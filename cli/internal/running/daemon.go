@@ -1,7 +1,8 @@
 // Package running has the commands that run a peer and look at it: daemon, stop, bootstrap, ui, status, peers, doctor, repair, id
 // and lan. The command web, which writes the page for links, is in linkpage.go.
 //
-// Begin reading at daemon.go. Package connect starts and stops the peer.
+// Begin reading at daemon.go. Package connect starts and stops the peer. doors.go has the ways from the desktop into the
+// web interface, and attendant.go the notifications and the tray icon.
 package running
 
 import (
@@ -30,14 +31,22 @@ import (
 
 // DaemonCommand returns the command p2pshare daemon.
 func DaemonCommand(con *console.Console) *cobra.Command {
+	var background bool
 	cmd := &cobra.Command{
 		Use:   "daemon",
 		Short: "Run a peer until it is stopped",
 		Long: `It runs until Ctrl-C, p2pshare stop or SIGTERM. It serves your shares, keeps them announced, and does
 the work of all other commands with the same data directory (--home).`,
 		Args: console.ExpectArgs("", 0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runDaemon(con, cmd) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if background {
+				return alertWithoutTerminal(cmd.Context(), con, runDaemonInBackground(con, cmd))
+			}
+			outliveStderr()
+			return runDaemon(con, cmd)
+		},
 	}
+	cmd.Flags().BoolVar(&background, "background", false, "start the daemon without a terminal, and return when it is ready")
 	config.AddDaemonFlags(cmd)
 	return cmd
 }
@@ -83,6 +92,9 @@ func runDaemonUntilRestart(ctx context.Context, con *console.Console, s *config.
 		}
 		connect.NoteBrokenTrustBook(con, s.Home)
 		started = true
+		if need == connect.NeedDaemon {
+			defer attendDesktop(ctx, con, use)()
+		}
 		service.NotifySystemd(con, "READY=1")
 		if err := connect.NoteEarlierShares(ctx, con, use, nil); err != nil && ctx.Err() == nil {
 			con.Logger().Warn("listing the shares failed", "err", err)

@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/cli/internal/service"
 )
 
 // DoctorCommand returns the command p2pshare doctor.
@@ -43,25 +44,32 @@ func printFindings(ctx context.Context, con *console.Console, use *connect.Sessi
 		if f.State == control.Fail {
 			failed++
 		}
-		if con.JSON {
-			con.BufferJSON(f)
-			continue
-		}
-		state := string(f.State)
-		if f.Untested {
-			state = "?"
-		}
-		emphasize := con.OutStyle().Dim
-		if f.State == control.Fail || f.State == control.Warn {
-			emphasize = con.OutStyle().Red
-		}
-		con.Printf("%s  %s: %s: %s\n", emphasize(fmt.Sprintf("%-4s", state)), f.Check, f.Subject, f.Message)
-		if f.Remedy != "" {
-			fmt.Fprintf(con.Out, "      do: %s\n", f.Remedy)
-		}
+		printFinding(con, f)
+	}
+	for _, f := range service.ExamineEntries(con.IO.Env, use.Settings.Home) {
+		printFinding(con, f)
 	}
 	if failed > 0 {
 		return fault.Errorf(fault.Failed, "%s failed", human.Plural(failed, "check")).WithHint("follow the remedies above, and run p2pshare doctor again")
 	}
 	return nil
+}
+
+func printFinding(con *console.Console, f control.Finding) {
+	if con.JSON {
+		con.BufferJSON(f)
+		return
+	}
+	state := string(f.State)
+	if f.Untested {
+		state = "?"
+	}
+	emphasize := con.OutStyle().Dim
+	if f.State == control.Fail || f.State == control.Warn {
+		emphasize = con.OutStyle().Red
+	}
+	con.Printf("%s  %s: %s: %s\n", emphasize(fmt.Sprintf("%-4s", state)), f.Check, f.Subject, f.Message)
+	if f.Remedy != "" {
+		fmt.Fprintf(con.Out, "      do: %s\n", f.Remedy)
+	}
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/doors"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -15,23 +17,64 @@ import (
 
 // UICommand returns the command p2pshare ui.
 func UICommand(con *console.Console) *cobra.Command {
-	var noBrowser bool
+	var f uiFlags
 	cmd := &cobra.Command{
-		Use:   "ui",
+		Use:   "ui [--send PATH… | --open [LINK]]",
 		Short: "Open the web interface in the browser",
 		Long: `Share and download files, and watch transfers, in the browser. If no daemon runs, the
 command runs a peer until Ctrl-C.
 
 The printed address logs in one browser, once, within a minute. Files that you drop
 on the web interface are copied into the directory of the setting folder. Downloads
-are also saved there, unless you choose another place.`,
-		Example: "  p2pshare ui\n  p2pshare ui --no-browser",
-		Args:    console.ExpectArgs("", 0, 0),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runUI(con, cmd, !noBrowser) },
+are also saved there, unless you choose another place.
+
+--send and --open are for the menus of the desktop. They start a daemon in the
+background if none runs. Nothing is sent or downloaded before you click.`,
+		Example: "  p2pshare ui\n  p2pshare ui --no-browser\n  p2pshare ui --menus=on\n  p2pshare ui --send talk.mp4",
+		Args:    f.checkArgs,
+		RunE:    func(cmd *cobra.Command, args []string) error { return f.run(con, cmd, args) },
 	}
-	cmd.Flags().BoolVar(&noBrowser, "no-browser", false, "only print the address")
+	cmd.Flags().BoolVar(&f.noBrowser, "no-browser", false, "only print the address")
+	cmd.Flags().BoolVar(&f.send, "send", false, "open it with these files chosen for sending")
+	cmd.Flags().BoolVar(&f.open, "open", false, "open it with the link filled in, if there is one")
+	cmd.Flags().StringVar(&f.menus, "menus", "", "show p2pshare in the menus of the desktop: `on|off`")
 	config.AddNetworkFlags(cmd)
 	return cmd
+}
+
+type uiFlags struct {
+	noBrowser, send, open bool
+	menus                 string
+}
+
+func (f *uiFlags) checkArgs(cmd *cobra.Command, args []string) error {
+	switch {
+	case f.send && f.open, cmd.Flags().Changed("menus") && (f.send || f.open):
+		return console.UsageError(cmd, "use only one of --send, --open and --menus")
+	case f.send:
+		return console.ExpectArgs("a PATH after --send", 1, -1)(cmd, args)
+	case f.open:
+		return console.ExpectArgs("one LINK", 0, 1)(cmd, args)
+	}
+	return console.ExpectArgs("", 0, 0)(cmd, args)
+}
+
+func (f *uiFlags) run(con *console.Console, cmd *cobra.Command, args []string) error {
+	var req doors.DoorRequest
+	switch {
+	case cmd.Flags().Changed("menus"):
+		return switchMenus(con, cmd, f.menus)
+	case f.send:
+		req.Paths = args
+	case !f.open:
+		return runUI(con, cmd, !f.noBrowser)
+	case len(args) > 0:
+		req.Link = args[0]
+	}
+	if f.noBrowser {
+		return runDoor(con, cmd, req, false)
+	}
+	return alertWithoutTerminal(cmd.Context(), con, runDoor(con, cmd, req, true))
 }
 
 func runUI(con *console.Console, cmd *cobra.Command, browser bool) error {
@@ -44,6 +87,14 @@ func runUI(con *console.Console, cmd *cobra.Command, browser bool) error {
 					return nil
 				}
 				return presentLoginURL(ctx, con, use, browser)
+			},
+			Watch: func(ctx context.Context, use *connect.Session, events <-chan api.Event) error {
+				if use.Own != nil {
+					defer attendDesktop(ctx, con, use)()
+				}
+				for range events { // ends with ctx
+				}
+				return nil
 			},
 			Notice: func(ctx context.Context, use *connect.Session) error {
 				if err := connect.NoteEarlierShares(ctx, con, use, nil); err != nil {

@@ -61,9 +61,6 @@ const launchAgent = `<?xml version="1.0" encoding="UTF-8"?>
 </dict></plist>
 `
 
-// startupScript selects UTF-8 before the line with the paths. conhost runs the daemon without a window.
-const startupScript = "@rem " + autostartMark + "\r\n@chcp 65001 >nul\r\n@start \"\" conhost.exe --headless %s\r\n"
-
 // FindAutostart returns the autostart of this machine for the data directory home.
 func FindAutostart(env func(string) string, home string) Autostart {
 	return chooseAutostart(runtime.GOOS, env, "/", home)
@@ -77,8 +74,11 @@ func chooseAutostart(system string, env func(string) string, root, home string) 
 	desktop := Autostart{home: home, path: filepath.Join(configDir, "autostart", "p2pshare.desktop"), quote: quoteForDesktop, layout: desktopEntry}
 	switch {
 	case system == "windows":
-		s.path = filepath.Join(env("AppData"), "Microsoft", "Windows", "Start Menu", "Programs", "Startup", "p2pshare.cmd")
-		s.quote, s.layout = quoteForCmd, startupScript
+		s.path = filepath.Join(env("AppData"), "Microsoft", "Windows", "Start Menu", "Programs", "Startup", "p2pshare.lnk")
+		s.quote, s.layout = quoteForWindows, "%s --background"
+		if script := strings.TrimSuffix(s.path, ".lnk") + ".cmd"; console.PathExists(script) { // earlier versions wrote this file
+			s.path, s.quote, s.layout = script, quoteForCmd, ""
+		}
 	case system == "darwin":
 		s.path, s.quote, s.layout = filepath.Join(env("HOME"), "Library", "LaunchAgents", "p2pshare.plist"), quoteForPlist, launchAgent
 		log := quoteForPlist(filepath.Join(env("HOME"), "Library", "Logs", "p2pshare.log"))
@@ -111,9 +111,9 @@ func chooseAutostart(system string, env func(string) string, root, home string) 
 
 // isWrittenForThisDataDir reports whether p2pshare has written the file for this data directory.
 func (s Autostart) isWrittenForThisDataDir() bool {
-	data, _ := os.ReadFile(s.path) // a file that can't be read counts as somebody else's
-	text := string(data)
-	return (strings.HasPrefix(text, unitMark) || strings.Contains(text, autostartMark)) && strings.Contains(text, s.quote(s.home))
+	text, _ := readEntry(s.path)                                                                                                      // a file that can't be read counts as somebody else's
+	marked := strings.HasPrefix(text, unitMark) || strings.Contains(text, autostartMark) || strings.HasSuffix(text, `" --background`) // a shortcut has no comments
+	return marked && strings.Contains(text, s.quote(s.home))
 }
 
 // IsEnabled reports whether the system will start the daemon.
@@ -148,14 +148,11 @@ func (s Autostart) enableAtLogin(program string, inst installation) error {
 	if s.link != "" {
 		return s.enableUnit(program, inst)
 	}
-	words := append([]string{program, "--home", s.home, "daemon"}, config.VariablesToFlags(inst.settings)...)
+	words := append([]string{preferLauncher(program), "--home", s.home, "daemon"}, config.VariablesToFlags(inst.settings)...)
 	if i := slices.IndexFunc(words, hasControlCharacter); i >= 0 {
 		return fmt.Errorf("%s has a control character", share.Escape(words[i]))
 	}
-	if err := os.MkdirAll(filepath.Dir(s.path), 0o755); err != nil {
-		return err
-	}
-	return writeAtomically(s.path, fmt.Appendf(nil, s.layout, human.QuoteWords(words, s.quote)), 0o644)
+	return writeEntry(entry{s.path, fmt.Sprintf(s.layout, human.QuoteWords(words, s.quote))})
 }
 
 func (s Autostart) enableUnit(program string, inst installation) error {

@@ -20,7 +20,7 @@ func TestAutostartOfEachSystem(t *testing.T) {
 		{"linux", "DISPLAY", ".config/autostart/p2pshare.desktop", `Exec="/my bin/p2p" "--home" "/d/100%% \\$&" "daemon" "--no-dht=true" "--peer=a:1" "--peer=b:2"`},
 		{"darwin", "", "Library/LaunchAgents/p2pshare.plist", "<string>/d/100% $&amp;</string> <string>daemon</string> <string>--no-dht=true</string>"},
 		{"darwin", "", "Library/LaunchAgents/p2pshare.plist", filepath.FromSlash("/Library/Logs/p2pshare.log") + "</string>"},
-		{"windows", "AppData", "Microsoft/Windows/Start Menu/Programs/Startup/p2pshare.cmd", `--headless "/my bin/p2p" "--home" "/d/100%% $&" "daemon" "--no-dht=true"`},
+		{"windows", "AppData", "Microsoft/Windows/Start Menu/Programs/Startup/p2pshare.lnk", `"/my bin/p2p" "--home" "/d/100% $&" "daemon" "--no-dht=true" "--peer=a:1" "--peer=b:2" --background`},
 	} {
 		me := t.TempDir() // also the root, so that no file of this machine is read or written
 		os.Mkdir(filepath.Join(me, "systemd"), 0o755)

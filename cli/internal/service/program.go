@@ -19,6 +19,7 @@ func programPath() (string, error) {
 	if err != nil {
 		return "", err
 	}
+	program = preferStablePath(program)
 	real, err := os.Stat(program)
 	if err != nil {
 		return "", fmt.Errorf("%w: it was replaced while it ran: try again", err)
@@ -33,7 +34,7 @@ func programPath() (string, error) {
 	if info, err := os.Stat(called); err != nil || !os.SameFile(info, real) {
 		return program, nil
 	}
-	return called, nil
+	return preferStablePath(called), nil
 }
 
 // systemProgram is where the program is copied if a system service can't run it in place.

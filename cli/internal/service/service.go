@@ -1,7 +1,8 @@
 // Package service has what a daemon needs to run for months without a terminal. It does not run the daemon itself.
 //
 // The command service installs a unit of systemd: begin reading at install.go, and then unit.go. [Autostart] is the simpler
-// way that the web interface offers on all systems. memory.go keeps the daemon's process small.
+// way that the web interface offers on all systems. [Menus] puts p2pshare into the menus of the desktop, and moved.go
+// repairs both after the program was moved. memory.go keeps the daemon's process small.
 package service
 
 import (

@@ -5,6 +5,7 @@ import * as answers from './answers.js'
 import * as asked from './asked.js'
 import { clearNeighbors, updateNeighbor } from './devices.js'
 import { $, alarm, setText, soon } from './dom.js'
+import * as doors from './doors.js'
 import { follow } from './events.js'
 import * as files from './files.js'
 import * as find from './find.js'
@@ -52,6 +53,7 @@ async function start() {
   await meetPeer() // rows need the names of contacts and the folder
   syncing.shown()
   listen()
+  await doors.start()
 }
 
 // meetPeer loads what may change when the peer restarts.
@@ -88,6 +90,7 @@ function listen() {
       if (version && version !== now.version && !files.isBusy()) location.reload() // the new version also has a new web interface
       if (version) meetPeer().then(places.refresh)
       version ??= now.version
+      doors.reportPresence()
       clearNeighbors()
       drawPeople()
     },

@@ -7,7 +7,19 @@ let section = '' // heading of the current section
 const waiting = new Map() // lists of {id, text}, newest last, by their source
 const notified = new Set()
 
-const allowed = () => globalThis.Notification?.permission // undefined if the browser supports no notifications here
+let byDaemon = false
+let drawOffer = () => {}
+
+const allowed = () => byDaemon ? 'denied' : globalThis.Notification?.permission // undefined if the browser supports no notifications here
+
+/**
+ * leaveToDaemon sets whether the daemon shows the notifications, so that none appears twice.
+ * @param {boolean} notifies
+ */
+export function leaveToDaemon(notifies) {
+  byDaemon = notifies
+  drawOffer()
+}
 
 // show sets the heading of the current section.
 export function show(heading) {
@@ -46,7 +58,7 @@ function notify(id, text) {
 // visible only while the user has neither allowed nor refused them.
 export function offer(button) {
   button.textContent = t.notifyMe
-  const draw = () => { button.hidden = allowed() !== 'default' }
-  button.addEventListener('click', () => Notification.requestPermission().then(draw))
-  draw()
+  drawOffer = () => { button.hidden = allowed() !== 'default' }
+  button.addEventListener('click', () => Notification.requestPermission().then(drawOffer))
+  drawOffer()
 }

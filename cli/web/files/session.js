@@ -8,7 +8,10 @@ const readKey = () => localStorage.getItem(item) ?? ''
 
 // The address that `p2pshare ui` prints has a login code. It is needed if the key turns out to be invalid.
 let code = /^#[0-9a-f]{64}$/.test(location.hash) ? location.hash : ''
-if (code) history.replaceState(null, '', '/')
+if (code) {
+  sessionStorage.setItem('door', code.slice(1))
+  history.replaceState(null, '', '/')
+}
 
 let leaving = false
 
@@ -32,6 +35,16 @@ export const passFor = subject => hmac(readKey(), subject)
 export function checkLogin(status) {
   if (status === 401) showLogin()
   else code = ''
+}
+
+/**
+ * takeLoginCode returns the code with which this tab was opened, once.
+ * @returns {string | null}
+ */
+export function takeLoginCode() {
+  const opened = sessionStorage.getItem('door')
+  sessionStorage.removeItem('door')
+  return opened
 }
 
 /** forgetLogin deletes the key, and goes to the login page. */

@@ -10,7 +10,7 @@ import { said } from './words.js'
 
 const megabyte = 1e6
 const rates = ['max_up', 'max_down']
-const switches = ['autostart', 'activity', 'ipfs']
+const switches = ['autostart', 'menus', 'notifications', 'activity', 'ipfs']
 const field = name => $('set-' + name)
 
 export function start() {

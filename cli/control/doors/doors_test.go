@@ -1,0 +1,65 @@
+package doors
+
+import (
+	"crypto/rand"
+	"net/http/httptest"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestCallsJoinOnePage(t *testing.T) {
+	a, b := t.TempDir(), t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		var s Server
+		open := func(req DoorRequest) *DoorOpened {
+			opened, err := s.openDoor(req, func() (string, error) { return "#" + rand.Text(), nil })
+			if err != nil {
+				t.Error(err)
+			}
+			return opened
+		}
+		take := func(d *DoorOpened) *DoorContents {
+			contents, _ := s.takeDoor(httptest.NewRequest("POST", "/", nil), TakeDoorRequest{d.URL[1:]})
+			return contents.(*DoorContents)
+		}
+		files, link := open(DoorRequest{Paths: []string{a}}), open(DoorRequest{Link: "p2pshare:x"})
+		time.AfterFunc(settleTime/2, func() {
+			if !open(DoorRequest{Paths: []string{b, a}}).Joined {
+				t.Error("the second call opens a page of its own")
+			}
+		})
+		if got := take(files); !slices.Equal(got.Paths, []string{a, b}) || got.Link != "" {
+			t.Errorf("the page gets %+v, want both paths", got)
+		}
+		if take(files).Paths != nil || take(&DoorOpened{URL: "#other"}).Link != "" || take(link).Link != "p2pshare:x" {
+			t.Error("a door must open once, and only with its code")
+		}
+		early := open(DoorRequest{Paths: []string{a}})
+		time.Sleep(doorLife)
+		if open(DoorRequest{Paths: []string{b}}).Joined || take(early).Paths != nil {
+			t.Error("an old door is still open")
+		}
+	})
+}
+
+func TestBadDoorsAreRefused(t *testing.T) {
+	dir := t.TempDir()
+	for i, req := range []DoorRequest{{Link: "a\nb"}, {Link: strings.Repeat("a", linkBytesMax+1)}, {Paths: []string{"."}},
+		{Paths: []string{filepath.Join(dir, "missing")}}, {Paths: slices.Repeat([]string{dir}, pathsMax+1)}} {
+		if req.Check() == nil {
+			t.Errorf("request %d is accepted", i)
+		}
+	}
+}
+
+func TestSilentPageDoesNotCountAsVisible(t *testing.T) {
+	for age, want := range map[time.Duration]bool{0: false, 2 * presenceLife: true} {
+		if s := (&Server{visible: map[string]time.Time{"tab": time.Now().Add(-age)}}); s.WantsNotifications() != want {
+			t.Errorf("%v after a report, WantsNotifications is not %v", age, want)
+		}
+	}
+}

@@ -1,0 +1,5 @@
+//go:build !windows
+
+package console
+
+func openWithWindowsShell(string) (started bool) { return false }
