@@ -120,6 +120,33 @@ func TestOfferIsNotTakenByALook(t *testing.T) {
 	<-taken
 }
 
+// A guest who picks some files must be able to come back for the others.
+func TestOfferIsTakenOnlyWhenAllFilesWerePicked(t *testing.T) {
+	t.Parallel()
+	p := startRunning(t)
+	var items []share.Meant
+	for _, name := range []string{"first.jpg", "second.jpg", "third.jpg"} {
+		a := p.add(t, name, []byte(name))
+		items = append(items, share.NewMeant(a.Name, a.ID, a.Kind, a.Size))
+	}
+	b, _, taken := offeredLink(t, p, links.OfferLink{Items: items})
+	for _, pick := range []string{"", "x", "-1", "0.3"} {
+		if status, _, _ := b.do("GET", "/all.zip?pick="+pick, "", nil); status != 400 {
+			t.Errorf("pick=%s: status %d, want 400", pick, status)
+		}
+	}
+	if _, body, _ := b.do("GET", "/all.zip?pick=0.2", "", nil); !strings.Contains(body, "third.jpg") || strings.Contains(body, "second.jpg") {
+		t.Errorf("the archive has the wrong files: %q", body)
+	}
+	select {
+	case <-taken:
+		t.Fatal("the offer is taken by two of its three files")
+	case <-time.After(100 * time.Millisecond): // the connection has ended long before
+	}
+	b.do("GET", "/all.zip?pick=1", "", nil)
+	<-taken
+}
+
 // leaves requests a file, and disconnects when the response begins.
 func (b *browser) leaves(path string) {
 	b.t.Helper()

@@ -3,7 +3,7 @@ package e2e
 import (
 	"bytes"
 	"fmt"
-	"image"
+	pixels "image"
 	"image/jpeg"
 	"math/rand/v2"
 	"os"
@@ -63,7 +63,7 @@ func readLoopbackBytes(b *testing.B) (n float64) {
 // writeCameraPhotos creates a folder of grainy photos with 12 megapixels and no embedded preview. They differ only after
 // the end of the picture, which gives each its own ID.
 func writeCameraPhotos(b *testing.B, count int) string {
-	picture := image.NewYCbCr(image.Rect(0, 0, 4000, 3000), image.YCbCrSubsampleRatio420)
+	picture := pixels.NewYCbCr(pixels.Rect(0, 0, 4000, 3000), pixels.YCbCrSubsampleRatio420)
 	for i := range picture.Y {
 		x, y := i%4000/50, i/4000/50
 		picture.Y[i] = uint8(60 + x*y%97 + rand.IntN(32))
