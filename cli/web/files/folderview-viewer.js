@@ -3,7 +3,7 @@
 import { drawIcon, fileIcon, loadImage, make } from './folderview-icon.js'
 import { visible } from './visible.js'
 
-/** @import { Entry, Options } from './folderview.js' */
+/** @import { Entry, Source } from './folderview-icon.js' */
 
 const swipeMin = 50 // pixels
 
@@ -12,7 +12,7 @@ const swipeMin = 50 // pixels
  * @param {HTMLElement} parent
  * @param {Entry[]} pictures
  * @param {Entry} first
- * @param {Options} options
+ * @param {{ words: Record<string, any>, thumbnail?(entry: Entry): Source, picture?(entry: Entry, signal: AbortSignal): Source }} options
  * @param {{ has(entry: Entry): boolean, toggle(entry: Entry): void }} [ticks]
  * @returns {Promise<Entry>}
  */

@@ -7,7 +7,7 @@ import { visible } from './visible.js'
 
 /** @import { Source } from './folderview-icon.js' */
 
-/** @typedef {{ name: string, kind?: string, path?: string, size?: number, time?: string, [more: string]: any }} Entry kind is "dir" for a folder */
+/** @typedef {import('./folderview-icon.js').Entry} Entry */
 
 /**
  * @typedef {object} Options
