@@ -23,6 +23,9 @@ func (l *live) wholes(t *testing.T) {
 		if methods["get"].ID == "" || path == pathEvents || strings.HasPrefix(path, pathSync+"/") { // changeSyncedFiles has the folder that these need
 			continue
 		}
+		if strings.HasPrefix(path, offers.PathInbox+"/") { // live.offers has the open offer that these need
+			continue
+		}
 		query := map[string]string{pathEntries: "?what=album", pathLink: "?what=album", pathFind: "?q=album&explain=true", pathQR: "?text=x",
 			pathFile: "?path=" + url.QueryEscape(filepath.Join(album, "one.sh"))}[path]
 		l.ask(l.client.HTTP, "GET", api.ObjectPrefix+path+query, 200, "")

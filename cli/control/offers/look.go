@@ -26,10 +26,11 @@ type OfferedFile struct {
 
 // listOfferedFiles answers GET /inbox/files.
 func (s *Server) listOfferedFiles(r *http.Request) (*OfferedFiles, error) {
+	id := r.URL.Query().Get("id")
 	list := &OfferedFiles{Files: []OfferedFile{}}
-	for e, err := range s.cfg.Library.ReadOffer(r.Context(), r.URL.Query().Get("id")) {
+	for e, err := range s.cfg.Library.ReadOffer(r.Context(), id) {
 		if err != nil {
-			return nil, err
+			return nil, explainUnknownOffer(err, id)
 		}
 		if list.More = len(list.Files) == offeredFilesMax; list.More {
 			break
