@@ -217,7 +217,7 @@ func (b *Chromium) handle(m cdpMessage) {
 // MayRequest reports whether a request goes to the origin of its page, and whether that origin is among the opened ones.
 // Each request is checked against the page that sends it, because a page may still send requests while the next one loads.
 func MayRequest(opened []string, page, address string) bool {
-	origin := originOf(address)
+	origin := originOf(strings.TrimPrefix(address, "blob:")) // a blob has the origin of the page that made it
 	return len(opened) == 0 || strings.HasPrefix(address, "data:") ||
 		slices.Contains(opened, origin) && originOf(page) == origin
 }
