@@ -215,12 +215,14 @@ func TestDoorsOfTheDesktop(t *testing.T) {
 
 	// A browser's upload is reported too, in the user's language. The error of a menu's command is shown as well.
 	d.awaitOutput("", d.program("config", "set", "language", "de")...)
-	guest := d.start(d.program("serve-link", "--receive", dir, "--background")...)
-	address := regexp.MustCompile(`http://\S+`).FindString(d.await("http://", func() (string, bool) { return guest.String(), true }))
+	guest := d.user.Start(t, "serve-link", "--receive", dir)
+	address := guest.Await(t, "a link", func(e lab.Event) bool { return e.Text("url") != "" }).Text("url")
 	d.browser.Open(address)
 	d.browser.Await("the page for guests", `document.readyState === 'complete' && document.querySelector('input[type=file]')`)
 	d.browser.ChooseFiles("input[type=file]", filepath.Join(eve.Dir, "seen.txt"))
+	d.browser.Run(`document.querySelector('#send button').click()`)
 	d.awaitOnBus("hat Ihnen seen.txt gesendet")
+	guest.End(t, os.Interrupt)
 	d.run(d.program("ui", "--send", "missing.txt")...)
 	d.awaitOnBus("missing.txt")
 
