@@ -3,6 +3,9 @@ package disk
 import (
 	"io/fs"
 	"os"
+	"path/filepath"
+	"slices"
+	"time"
 )
 
 // ReadAhead looks at the entries of directories that a walk will soon reach, so that the walk does not wait for the disk at each
@@ -15,6 +18,7 @@ type ReadAhead struct {
 type EarlyInfos struct {
 	dir    Identity
 	byName map[string]fs.FileInfo
+	names  []string // sorted; nil unless they are all, for as long as the directory has its identity
 }
 
 // These limit the memory of a ReadAhead.
@@ -50,12 +54,16 @@ func readEarlyInfos(root *os.Root, dir string) (early EarlyInfos) {
 		return early
 	}
 	defer list.Close()
+	start := time.Now()
 	info, err := StatOpen(list)
 	if err != nil {
 		return early
 	}
-	entries, _ := list.Readdirnames(aheadEntriesMax)
-	early = EarlyInfos{IdentityOf(info), make(map[string]fs.FileInfo, len(entries))}
+	entries, err := list.Readdirnames(aheadEntriesMax)
+	early = EarlyInfos{dir: IdentityOf(info), byName: make(map[string]fs.FileInfo, len(entries))}
+	if slices.Sort(entries); err == nil && len(entries) < aheadEntriesMax && showsLaterChanges(filepath.Join(root.Name(), dir), early.dir, start) {
+		early.names = slices.Compact(entries)
+	}
 	for _, name := range entries {
 		if info, err := LstatIn(in, name); err == nil && !info.IsDir() { // Take needs the present state of a directory
 			early.byName[name] = info

@@ -34,3 +34,21 @@ func TestReadAheadIsUsedOnlyForTheSameDirectory(t *testing.T) {
 		})
 	}
 }
+
+func TestNamesFromReadAheadMissNoLaterFile(t *testing.T) {
+	root, err := os.OpenRoot(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer root.Close()
+	var cache NameCache
+	for count, name := range []string{"a", "b", "c"} {
+		cache.Remember(readEarlyInfos(root, "."))
+		if err := root.WriteFile(name, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if names, err := cache.ReadNames(root, "."); len(names) != count+1 {
+			t.Errorf("after %s was added: %q, %v", name, names, err)
+		}
+	}
+}

@@ -37,6 +37,7 @@ type place struct {
 // walkDir visits those entries of a directory that are in the scope of the scan, or lead to one that is.
 func (s *scan) walkDir(dir place) error {
 	early := s.ahead.Take(dir.local, dir.info)
+	s.dirNames.Remember(early)
 	s.tree.Enter(dir.local)
 	in, err := s.root.OpenRoot(dir.local)
 	if err != nil {
