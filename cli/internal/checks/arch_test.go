@@ -89,20 +89,20 @@ share/internal/placing <- share/internal/saving share/internal/catalog share/int
 share/internal/follow  <- share/internal/placing share/internal/download share/internal/resolve share/internal/saving share/internal/listing share/internal/catalog share/internal/disk share/report share/names share/content node
 share/internal/synced/pathtree <- share/names
 share/internal/synced/index <- share/internal/synced/pathtree share/names share/content
-share/internal/synced/gitfile <- share/internal/synced/inuse share/internal/placing share/internal/disk share/report
 share/internal/synced/stignore <- share/names
 share/internal/synced/members <- share/names share/report node
 share/internal/synced/plainjson <- share/internal/synced/index share/content
 share/internal/synced/messages <- share/internal/synced/plainjson share/internal/synced/index share/internal/synced/members share/internal/disk share/internal/wire share/content share/names node
 share/internal/synced/inuse <- share/internal/synced/index share/internal/disk share/report
 share/internal/synced/excludes <- share/internal/synced/stignore share/internal/disk share/report
-share/internal/synced/renames <- share/internal/synced/state share/content share/internal/synced/index share/names
 share/internal/synced/modes <- share/internal/synced/index
 share/internal/synced/problems <- share/internal/disk share/names share/report
 share/internal/synced/kept <- share/internal/disk share/internal/placing share/names
 share/internal/synced/readings <- share/internal/synced/index share/internal/catalog share/internal/disk
 share/internal/synced/state <- share/internal/synced/plainjson share/internal/synced/pathtree share/internal/synced/excludes share/internal/synced/index share/internal/synced/inuse share/internal/synced/messages share/internal/synced/modes share/internal/catalog share/internal/disk share/internal/wire share/content share/names share/report node
 share/internal/synced/history <- share/internal/synced/state share/internal/synced/index share/internal/synced/messages share/internal/disk share/internal/wire share/content share/names share/report
+share/internal/synced/gitfile <- share/internal/synced/inuse share/internal/placing share/internal/disk share/report
+share/internal/synced/renames <- share/internal/synced/state share/content share/internal/synced/index share/names
 share/internal/synced/jobs <- share/internal/synced/index share/internal/synced/problems share/internal/placing share/internal/disk share/content share/names share/report
 share/internal/synced/doubts <- share/internal/synced/state share/internal/synced/index share/internal/disk share/names share/report
 share/internal/synced/chmods <- share/internal/synced/state share/internal/synced/index share/internal/synced/modes share/internal/disk
