@@ -78,7 +78,7 @@ func (l *Library) LookInOffer(ctx context.Context, id string, p Path) (Meant, er
 }
 
 // PickFromOffer reduces a waiting offer in the inbox to some of its files and directories; see ReadOffer. Take saves each of
-// them under the last part of its path, and then reports the offer as delivered.
+// them under the last part of its path, and then reports to the sender how many were picked.
 func (l *Library) PickFromOffer(ctx context.Context, id string, only []Path) error {
 	tree, err := l.openOfferTree(ctx, id, false)
 	if err != nil {

@@ -51,7 +51,10 @@ func TestLinkPageShowsPhotos(t *testing.T) {
 	for _, name := range []string{"1.jpg", "4.jpg"} {
 		lab.CheckSame(t, filepath.Join(photos, name), filepath.Join(downloads, name))
 	}
-	b.Await("the end", `document.querySelector('.good')`)
+	send.Await(t, "the pick", func(e lab.Event) bool {
+		return strings.Contains(e.Text("message"), "has picked and saved 2 of the files")
+	})
+	b.Await("the end", `document.querySelector('.good') && document.querySelector('.fv').checkVisibility()`)
 	checkAllLooks(b, "link-photos")
 	b.Run(`document.querySelector('.fv-bar .fv-tick').click()`)
 	click(b, "Download 6")

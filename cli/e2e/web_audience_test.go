@@ -39,7 +39,7 @@ func TestPageSaysWhoCanDownload(t *testing.T) {
 	// A search with a typo must suggest the right name.
 	searchOnWeb(b, "tlak.txt")
 	b.Await("the right name", `document.querySelector('#find-state button')?.textContent === 'talk.txt' ||
-		(document.getElementById('find-state').textContent === 'Nothing was found.' && document.getElementById('search').click(), false)`) // Ann has a second to answer
+		(document.getElementById('find-state').textContent.startsWith('Nothing was found.') && document.getElementById('search').click(), false)`) // Ann has a second to answer
 	b.Run(`document.querySelector('#find-state button').click()`)
 	b.Await("the file", `document.querySelector('#found [aria-label="Receive talk.txt"]')`)
 	b.Run(`document.querySelector('#found [aria-label="Receive talk.txt"]').click()`)

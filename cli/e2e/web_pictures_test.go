@@ -137,13 +137,18 @@ func TestNeighborPicksPhotos(t *testing.T) {
 	tickFive(b)
 	checkAllLooks(b, "photos-neighbor")
 	downloadFive(filepath.Join(saved, "Holiday"))
+	b.Await("the end of the download", `document.querySelector('#down .done a.button')`)
+	b.Enter("#down .done a.button")
+	b.Await("only the saved photos", `document.querySelectorAll('dialog[open] .fv li').length === 5`)
+	b.Press("Escape")
 
-	ann.Start(t, "send", holiday, "--to", "bob")
+	send := ann.Start(t, "send", holiday, "--to", "bob")
 	b.Await("the number of files", `/41 files/.test(document.getElementById('inbox-list').textContent)`)
 	checkAllLooks(b, "photos-offer")
 	b.Enter(`#inbox [aria-label="Look inside Holiday"]`)
 	tickFive(b)
 	downloadFive(saved)
+	send.Await(t, "the pick", func(e lab.Event) bool { return e.Text("event") == "delivered" && e["picked"] != nil })
 
 	b.Run(`import('/ui/pictures.js').then(m => m.showFiles('many', Array.from({ length: 10000 }, (_, i) => ({ name: i + '.pdf', path: '/' + i, size: i }))))`)
 	b.TabTo(".fv-open")
@@ -151,4 +156,8 @@ func TestNeighborPicksPhotos(t *testing.T) {
 	b.Press("End")
 	b.Await("the last row", `document.activeElement.textContent.startsWith('9999.pdf')`)
 	b.CheckNoProblems()
+
+	b.Press("Escape")
+	b.Run(`import('/ui/pictures.js').then(m => m.showOffer('trip', { id: 'unknown', count: 1, items: [{ name: 'trip', kind: 'dir', size: 5 }] }))`)
+	b.Await("the items of an offer that can't be listed", `document.querySelector('dialog[open] .inner bdi')?.textContent === 'trip'`)
 }

@@ -35,6 +35,7 @@ type Activity struct {
 	// for an upload: bytes that were sent, before compression; more than the size if data was sent twice
 	Bytes   int64           `json:"bytes,omitempty"`
 	Changes ActivityChanges `json:"changes,omitzero"` // for a synced folder: what one device has changed on one day
+	Picked  OfferPick       `json:"picked,omitzero"`  // for a send: set if the receiver has chosen only a part; the outcome is about that part
 }
 
 // ActivityItem is a file or directory in an Activity.

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"encoding/json"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -81,6 +82,28 @@ type OfferTaker struct {
 	Alias string     `json:"alias,omitempty"` // name that the peer gives itself, or IP address of the browser; untrusted text: escape it before showing
 	State OfferState `json:"state"`           // what the receiver did with the offer
 	At    time.Time  `json:"at"`              // time of the last change of State
+
+	Picked   OfferPick `json:"picked,omitzero"`    // set if the receiver has chosen and saved only a part of the offer
+	Browsing bool      `json:"browsing,omitempty"` // true: the receiver waits because its user looks at the files, not because a download has stopped
+}
+
+// UnmarshalJSON accepts the empty peer ID of a browser, which peer.ID refuses.
+func (t *OfferTaker) UnmarshalJSON(data []byte) (err error) {
+	type plain OfferTaker
+	text := struct {
+		*plain
+		Peer string `json:"peer"`
+	}{plain: (*plain)(t)}
+	if err = json.Unmarshal(data, &text); err == nil && text.Peer != "" {
+		t.Peer, err = peer.Decode(text.Peer)
+	}
+	return err
+}
+
+// OfferPick is the part of an offer that a receiver has chosen and saved, according to that receiver.
+type OfferPick struct {
+	Count int   `json:"count"` // number of files and directories; a directory counts as one
+	Size  int64 `json:"size"`  // their total size in bytes
 }
 
 type OfferState string

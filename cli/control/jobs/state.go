@@ -40,6 +40,7 @@ type transfer struct {
 	name      share.Name
 	content   content.ID
 	path      string
+	savedDir  bool // the download has saved a directory at path
 	failure   *fault.Error
 	stop      context.CancelCauseFunc // cancels the current attempt; nil before the first one
 	changed   node.Bell               // rings when the user pauses, resumes or cancels the transfer
@@ -106,7 +107,7 @@ func (ts *transfers) dropTransfer(t *transfer) (wasListed bool) {
 func (ts *transfers) recordEnd(t *transfer, got share.Got, err error) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	t.state, t.path = TransferDone, cmp.Or(got.Path, t.saving)
+	t.state, t.path, t.savedDir = TransferDone, cmp.Or(got.Path, t.saving), got.Kind == share.KindDir
 	if t.content.IsZero() { // the content of an offer is known only after the download
 		t.content = got.ID
 	}
@@ -286,7 +287,7 @@ func (t *transfer) describeTransfer() *Transfer {
 		}
 	}
 	if t.state == TransferDone {
-		line.Done = line.Total
+		line.Done, line.IsDir = line.Total, t.savedDir
 	}
 	return line
 }

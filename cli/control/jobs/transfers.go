@@ -107,6 +107,7 @@ type Transfer struct {
 	Name      string                 `json:"name"`             // name of the content; empty: unknown; untrusted text: escape it before showing
 	Content   content.ID             `json:"content,omitzero"` // ID of the content; left out: unknown
 	Path      string                 `json:"path,omitempty"`   // absolute path where the download is saved
+	IsDir     bool                   `json:"is_dir,omitempty"` // true: the download is done, and has saved a directory or a part of one
 	State     TransferState          `json:"state"`
 	Phase     share.Phase            `json:"phase,omitempty"`   // current step of the transfer
 	Waits     string                 `json:"waits,omitempty"`   // in the phase queued: reason for waiting

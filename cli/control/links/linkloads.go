@@ -38,9 +38,10 @@ type linkLoad struct {
 }
 
 type loadedItem struct {
-	whole bool
-	got   []byteRange // received ranges, sorted and not adjacent; at most rangesMax
-	cut   byteRange   // the last range of which the browser may have received only a part
+	whole  bool
+	got    []byteRange // received ranges, sorted and not adjacent; at most rangesMax
+	cut    byteRange   // the last range of which the browser may have received only a part
+	picked int64       // for a directory: bytes of the single files and partial archives that were received
 }
 
 // byteRange has the bytes from first to end-1.
@@ -91,7 +92,7 @@ func (t *linkLoads) countBytesOfIncomplete(n int, size int64) map[netip.Addr]int
 	defer t.mu.Unlock()
 	sent := map[netip.Addr]int64{}
 	for from, g := range t.by {
-		item, bytes := g.items[n], int64(0)
+		item, bytes := g.items[n], g.items[n].picked
 		for _, r := range item.got {
 			bytes += r.end - r.first
 		}

@@ -82,13 +82,20 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Has("look") || gateway.WantsThumbnail(r) { // the browser only displays the file, which does not count as a download
 		taken = nil
 	}
-	taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { l.newGateway(base).Answer(w, r, m) }, func(g *linkLoad, sent byteRange, whole, confirmed bool) {
+	isFile := false // as opposed to the page of a directory
+	answer := func(w http.ResponseWriter) {
+		l.newGateway(base).Answer(w, r, m)
+		isFile = w.Header().Get("Accept-Ranges") == "bytes"
+	}
+	taken.serveAndRecordDownload(w, r, answer, func(g *linkLoad, sent byteRange, whole, confirmed bool) {
 		q := r.URL.Query()
 		switch {
 		case m.Kind != share.KindDir:
 			g.items[n].addRange(sent, m.Size, confirmed)
 		case whole && confirmed && q.Get("format") == "zip" && q.Get("path") == "" && !q.Has("pick"):
 			g.items[n].whole = true
+		case confirmed && (isFile || q.Get("format") == "zip"):
+			g.items[n].picked += sent.end - sent.first
 		}
 	})
 }

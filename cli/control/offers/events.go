@@ -112,6 +112,9 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 		if hasStartedDownload(t) && !hasStartedDownload(was) {
 			news = append(news, &Taking{Receiver: t.Peer, Alias: t.Alias})
 		}
+		if t.State.Open() && t.Picked != was.Picked {
+			news = append(news, &api.Note{Message: fmt.Sprintf("%s has picked and saved %d of the files; the link still works", receiverDisplayName(t), t.Picked.Count)})
+		}
 		if was.State == t.State {
 			continue
 		}
@@ -121,7 +124,7 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 				news = append(news, &api.Note{Message: "the other device has the offer: accept it there"})
 			}
 		case share.OfferDelivered:
-			d := &Delivered{Receiver: t.Peer, Alias: t.Alias}
+			d := &Delivered{Receiver: t.Peer, Alias: t.Alias, Picked: t.Picked}
 			if t.Peer == "" {
 				d.Browser, d.Alias = t.Alias, ""
 			}
@@ -165,7 +168,7 @@ func (d disconnectTimes) takeStoppedReceivers(before, now share.Offer, at time.T
 	for _, t := range now.Takers {
 		since, pausing := d[t.Peer]
 		switch {
-		case t.State != share.OfferWaiting:
+		case t.State != share.OfferWaiting || t.Browsing:
 			delete(d, t.Peer)
 		case earlierReceiverState(before, t).State == share.OfferAccepted:
 			d[t.Peer] = at

@@ -1,6 +1,7 @@
 package offers
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -160,5 +161,22 @@ func TestStoppedReceiver(t *testing.T) {
 	sent.updateProgress(offer("waiting"), nil, back)
 	if p, stalled := sent.updateProgress(offer("accepted"), []share.Upload{{Peer: "ann", Bytes: 10}}, back); p.Done != 60 || p.Phase != PhaseSending || len(stalled) > 0 {
 		t.Errorf("after it has resumed: %+v, stalled %v, want 60 bytes done", p, stalled)
+	}
+}
+
+func TestBrowsingIsNotAStoppedDownload(t *testing.T) {
+	downloading := share.Offer{Takers: []share.OfferTaker{{Peer: "ann", State: share.OfferAccepted}}}
+	browsing := share.Offer{Takers: []share.OfferTaker{{Peer: "ann", State: share.OfferWaiting, Browsing: true}}}
+	pausing, now := disconnectTimes{}, time.Now()
+	pausing.takeStoppedReceivers(downloading, browsing, now)
+	if stopped := pausing.takeStoppedReceivers(browsing, browsing, now.Add(time.Hour)); len(stopped) > 0 {
+		t.Errorf("reported as stopped: %v", stopped)
+	}
+}
+
+func TestOfferDeliveredToABrowserCanBeDecoded(t *testing.T) {
+	var o share.Offer
+	if err := json.Unmarshal([]byte(`{"takers":[{"peer":"","alias":"192.0.2.7"}]}`), &o); err != nil || o.Takers[0].Alias != "192.0.2.7" {
+		t.Errorf("got %v, %v", o.Takers, err)
 	}
 }

@@ -25,7 +25,9 @@ var activityReasons = map[string]string{
 // formatPath returns a path in a form that is safe for a terminal.
 func Activity(a share.Activity, whole bool, formatPath func(string) string) string {
 	verb := string(a.Outcome)
-	if a.Outcome == share.OutcomeDone || a.Action == share.ActivityUpload {
+	if a.Picked.Count > 0 {
+		verb = "picked"
+	} else if a.Outcome == share.OutcomeDone || a.Action == share.ActivityUpload {
 		verb = cmp.Or(activityVerbs[a.Action], string(a.Action))
 	}
 	text := ""
@@ -62,8 +64,18 @@ func formatItems(a share.Activity) string {
 	return name
 }
 
+// Pick describes the part of an offer that a receiver has chosen.
+func Pick(p share.OfferPick) string {
+	if p.Count == 1 {
+		return "only 1 item, " + Size(p.Size)
+	}
+	return fmt.Sprintf("only %d items, %s", p.Count, Size(p.Size))
+}
+
 func formatAmount(a share.Activity) string {
 	switch {
+	case a.Picked.Count > 0:
+		return Pick(a.Picked) + " of " + Size(a.Size)
 	case a.Action == share.ActivitySync:
 		return formatChanges(a.Changes)
 	case a.Action == share.ActivityUpload && a.Outcome == share.OutcomePartial:
@@ -119,6 +131,8 @@ func formatOtherSide(a share.Activity) string {
 	switch {
 	case a.Others > 0:
 		return fmt.Sprintf("from %s and %d more", who, a.Others)
+	case a.Picked.Count > 0:
+		return "by " + who
 	case a.Outcome == share.OutcomeLeft:
 		return "at " + who
 	case a.Action == share.ActivitySync:

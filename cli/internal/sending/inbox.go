@@ -267,6 +267,11 @@ func offerLineSuffix(o share.Offer) string {
 	if o.State.Open() || o.State == share.OfferLeft {
 		text = "  until " + offers.Clock(o.Expires, time.Now())
 	}
+	for _, t := range o.Takers[:min(len(o.Takers), takersShown)] {
+		if t.Picked.Count > 0 {
+			text += "  picked: " + human.Pick(t.Picked)
+		}
+	}
 	if o.Problem != "" {
 		text += "  (" + fault.OneLine(o.Problem) + ")"
 	}

@@ -91,6 +91,10 @@ func (s *sendPrinter) printEvent(e api.Event) {
 			con.PrintInfo("delivered to a browser at %s", e.Browser)
 			return
 		}
+		if e.Picked.Count > 0 {
+			con.PrintInfo("%s picked and received %s", s.devices.Peer(e.Receiver, e.Alias), human.Pick(e.Picked))
+			return
+		}
 		con.PrintInfo("delivered to %s", s.devices.Peer(e.Receiver, e.Alias))
 	case *offers.Declined:
 		s.progress.PrintLine("declined by " + s.devices.Peer(e.Receiver, e.Alias))

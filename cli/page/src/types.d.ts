@@ -9,6 +9,10 @@ interface CallOptions {
   attrs?: string
   /** The number of bytes that need no download. */
   have?: number
+  /** Nothing is downloaded until the user chooses. */
+  browsing?: boolean
+  /** The part of an offer that was saved. */
+  picked?: { count: number, size: number }
   /** A text to send. */
   text?: string
   onPrepare?: (bytes: number) => void

@@ -17,7 +17,7 @@ import { among, isInvitation, shortPeer, size, visible } from './text.js'
  * @typedef {{name: string, kind: 'file' | 'dir', path?: string, gone?: boolean, changed?: boolean, target?: string}} Item
  * @typedef {{id: string, time: string, action: string, outcome: string, reason?: string, cause?: string,
  *   peer?: string, petname?: string, alias?: string, browser?: string, mirror?: string, group?: string, others?: number, here?: boolean,
- *   items?: Item[], count: number, size: number, bytes?: number, text?: string,
+ *   items?: Item[], count: number, size: number, bytes?: number, text?: string, picked?: {count: number, size: number},
  *   changes?: {added: number, changed: number, deleted: number, renamed: number, paths?: string[]}}} Row
  */
 
@@ -203,6 +203,7 @@ function describeResult(row) {
     return joinFacts(t.activityOutcomes[row.outcome], row.action === 'send' ? t.offeredTo(who) : who && t.fromAddress(who),
       t.activityReasons[row.reason] ?? row.cause)
   }
+  if (row.picked) return t.pickedBy(who, row.picked.count)
   if (row.action === 'send') return who ? t.deliveredTo(who) : t.delivered
   return ({ follow: t.updatedFrom, sync: t.changedOn }[row.action] ?? t.receivedFrom)(who)
 }
@@ -211,7 +212,8 @@ function describeResult(row) {
  * @param {Row} row
  * @returns {string}
  */
-function describeAmount({ action, outcome, bytes, size: total, changes }) {
+function describeAmount({ action, outcome, bytes, size: total, changes, picked }) {
+  if (picked) return t.ofTotal(size(picked.size), size(total))
   if (action === 'upload') return outcome === 'partial' ? t.ofTotal(size(bytes), size(total)) : size(bytes)
   if (!changes) return total ? size(total) : ''
   const counts = Object.entries({ added: t.activityAdded, changed: t.activityChanged, deleted: t.activityDeleted, renamed: t.activityRenamed })

@@ -53,14 +53,14 @@ export async function searchFor(words) {
     const why = saidIn(ended, 'why')
     setText($('find-state'), hits.size
       ? t.foundIn(hits.size, span(ended?.seconds ?? 0)) + (why ? t.maybeMore(why) : '')
-      : t.nothingFound + (why ? t.maybeThere(why) : ''))
+      : t.nothingFound + (why ? t.maybeThere(why) : ' ' + t.searchAdvice))
   } catch (error) {
     if (mine.signal.aborted) return
     if (error.reason !== 'not_found' && error.kind !== 'unasked') {
       closeResults()
       throw error
     }
-    setText($('find-state'), error.kind === 'unasked' ? said(error) : t.nothingFound)
+    setText($('find-state'), error.kind === 'unasked' ? said(error) : t.nothingFound + ' ' + t.searchAdvice)
     if (error.similar) suggest(error.similar)
   }
 }

@@ -36,7 +36,7 @@ export function update(now) {
     for (const taker of o.takers ?? []) {
       if (taker.peer && taker.alias) setAlias(taker.peer, visible(taker.alias))
       const key = o.id + ' ' + (taker.peer || taker.alias)
-      if (told && !isShown('send') && states.get(key) !== taker.state && news[taker.state]) tell(news[taker.state](title(o), whoTakes(taker)))
+      if (told && !isShown('send') && states.get(key) !== taker.state && news[taker.state]) tell(taker.picked ? title(o) + ': ' + describePick(taker) : news[taker.state](title(o), whoTakes(taker)))
       states.set(key, taker.state)
     }
   }
@@ -78,6 +78,9 @@ function begin(text) {
 // whoTakes returns the name of a receiver: a device, or a browser with its address.
 const whoTakes = taker => taker.peer ? who(taker.peer) : t.browserAt(visible(taker.alias ?? ''))
 
+/** @type {(taker: { picked: { count: number } }) => string} */
+const describePick = taker => t.pickedBy(whoTakes(taker), taker.picked.count)
+
 const ends = { delivered: t.delivered, declined: t.declined, expired: t.expired, locked: t.lockedOffer, ended: t.ended, left: t.leftThere }
 
 function makeRow(o) {
@@ -115,10 +118,13 @@ function makeRow(o) {
 
 function describe(o, open, taking) {
   const all = takers => takers.map(whoTakes).join(', ')
-  const have = (o.takers ?? []).filter(taker => taker.state === 'delivered')
-  if (!open) return have.length ? t.deliveredTo(all(have)) + (o.state === 'delivered' ? '' : ' · ' + t.ended) : ends[o.state]
+  const have = (o.takers ?? []).filter(taker => taker.state === 'delivered' && !taker.picked)
+  const results = [have.length && t.deliveredTo(all(have)), ...(o.takers ?? []).filter(taker => taker.picked).map(describePick)].filter(Boolean)
+  const browsing = (o.takers ?? []).filter(taker => taker.browsing && !taker.picked)
+  if (!open) return results.length ? results.join(' · ') + (o.state === 'delivered' ? '' : ' · ' + t.ended) : ends[o.state]
   return [
-    have.length && t.deliveredTo(all(have)),
+    ...results,
+    browsing.length && t.linkOpenedBy(all(browsing)),
     taking.length && t.downloading(all(taking), taking.length),
     o.problem ? visible(saidIn(o, 'problem')) : o.sealed && o.items?.length ? t.leaving : o.to ? !taking.length && t.mustAccept
       : o.left > 0 && t.waitingFor(o.left),

@@ -40,7 +40,9 @@ export const thumbnail = thing => fileIcon(thing, () => thing.file ?? ((thing.id
 
 /** @param {Omit<Options, 'words' | 'size'>} options */
 function showView(options) {
-  show(visible(options.name), folderView({ words: folderWords, size, explain: said, ...options }))
+  const view = folderView({ words: folderWords, size, explain: said, ...options })
+  show(visible(options.name), view)
+  return view
 }
 
 /** @type {(entry: Entry, more?: Record<string, string>) => string} */
@@ -122,10 +124,13 @@ const offeredPictureMax = 100e6 // bytes: the browser keeps the picture in its m
 export function showOffer(name, { id, count, items }, accept) {
   const top = count === 1 && items[0].kind === 'dir' ? { ...items[0], path: items[0].name } : undefined
   let tree
-  showView({
+  const view = showView({
     name,
     async list(folder) {
-      tree ??= await one('inbox/files', { id })
+      tree ??= await one('inbox/files', { id }).catch(error => {
+        view.replaceWith(makeItemList(items, count))
+        throw error
+      })
       if (tree.more) noteCut(tree.files.length)
       return listerOf(tree.files)(folder ?? top)
     },
@@ -136,4 +141,15 @@ export function showOffer(name, { id, count, items }, accept) {
       $('dialog').close()
     },
   })
+}
+
+/**
+ * makeItemList lists the items that came with an offer, for a sender that does not show more.
+ * @param {Entry[]} items
+ * @param {number} count of all items
+ */
+function makeItemList(items, count) {
+  return h('div', {}, h('p', { role: 'status' }, t.cannotLookInside, count > items.length ? ' ' + t.onlyFirstFiles(items.length) : ''),
+    h('ul', { class: 'inner' }, items.map(item => h('li', { class: 'item' }, fileIcon(item),
+      h('div', { class: 'text' }, h('bdi', {}, visible(item.name)), ' ', h('span', { class: 'quiet' }, item.size ? size(item.size) : ''))))))
 }

@@ -146,7 +146,7 @@ function makeDown(one) {
       setText(problem, several ? t.whichOne
         : one.state === 'failed' ? said(one.error) : '')
       look.hidden = !one.content || one.state === 'failed'
-      if (one.content) setTarget(look, { id: one.content, name: one.name, kind: library.at(one.path)?.kind }, title(one))
+      if (one.content) setTarget(look, describeTarget(one), title(one))
       reveal.hidden = one.state !== 'done'
       label(reveal, reveal.textContent)
       const items = partsOf(one)
@@ -173,12 +173,21 @@ function makeDown(one) {
 }
 
 /**
+ * describeTarget returns what Open shows. A folder that is not shared from here may be only a part of its content ID.
+ * @param {{ content: string, name: string, path: string, is_dir?: boolean }} one
+ */
+function describeTarget({ content, name, path, is_dir }) {
+  const share = library.at(path)
+  return is_dir && share?.id !== content ? { path, name: lastName(path), kind: 'dir' } : { id: content, name, kind: share?.kind }
+}
+
+/**
  * describeIcon returns the file whose thumbnail stands for a download. It has a path only when it is complete.
  * @param {any} one
  * @param {any[]} parts
  */
 function describeIcon(one, parts) {
-  const saved = one.state === 'done' && (one.content ? library.at(one.path) ?? one : parts[0])
+  const saved = one.state === 'done' && (one.content ? library.at(one.path) ?? { ...one, kind: one.is_dir && 'dir' } : parts[0])
   const { name, kind, path } = saved || offerOf(one)?.items[0] || { name: title(one) }
   return { name, kind, path }
 }

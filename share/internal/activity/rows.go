@@ -150,7 +150,10 @@ var offerOutcomes = map[report.OfferState]report.ActivityOutcome{
 // DescribeSent returns the row for one receiver of an offer. The arguments are those of offer.Config.Settled.
 func DescribeSent(o report.Offer, paths []string, to report.OfferTaker) report.Activity {
 	a := report.Activity{Action: report.ActivitySend, Outcome: offerOutcomes[to.State], Time: to.At, Peer: to.Peer, Alias: to.Alias,
-		Count: o.Count, Size: o.Size, Text: o.Text}
+		Count: o.Count, Size: o.Size, Text: o.Text, Picked: to.Picked}
+	if to.Picked.Count > 0 { // these files have arrived, however the offer ends
+		a.Outcome = report.OutcomeDone
+	}
 	if to.Peer == "" {
 		a.Alias, a.Browser = "", to.Alias
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -30,7 +29,7 @@ type offerDownload struct {
 	sender  string // name of the sender in messages
 	items   []report.OfferItem
 	sealed  map[int]*SealedItem // for a sealed offer: the encrypted file of each item, by its index
-	subdirs map[int]names.Path  // for picked items, by their index; see OfferTree.Pick
+	picked  map[int]pickedPart  // for picked items, by their index
 	// requestCurrent requests the items from the sender, once. It is set only if the offer itself lists the
 	// items, because that list may be outdated.
 	requestCurrent func() ([]report.OfferItem, error)
@@ -142,21 +141,6 @@ func (t *offerDownload) requestItems(ctx context.Context, hashed func(bytes int6
 		err = &lostError{t.sender + " stopped sending", ErrSenderStopped}
 	}
 	return items, err
-}
-
-// pickItems replaces t.items by the files and directories that the user has picked from them.
-func (t *offerDownload) pickItems(ctx context.Context, only []names.Path) (err error) {
-	tree := t.NewOfferTree(t.offer.From, t.items)
-	t.items, t.subdirs = make([]report.OfferItem, len(only)), map[int]names.Path{}
-	for i, p := range only {
-		t.items[i], t.subdirs[i], err = tree.Pick(ctx, p)
-		if errors.Is(err, report.ErrNotFound) { // an item without an ID is reported as missing
-			t.items[i] = report.OfferItem{Name: names.Name(path.Base(string(p))), Kind: names.KindFile}
-		} else if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // unsealItems replaces the encrypted files in t.items by the items that they contain.
@@ -365,13 +349,13 @@ func (t *offerDownload) downloadToFreeName(ctx context.Context, i int, item repo
 		return Got{}, errItemGone
 	}
 	o := Options{Dir: t.options.Dir, Target: t.options.Target, Output: t.options.Output, Force: t.options.Force, Peers: []peer.AddrInfo{{ID: t.offer.From}},
-		Path: t.subdirs[i], Progress: func(p report.Progress) { t.reportProgress(i, p) }, Note: t.sendNote}
+		Path: t.picked[i].subdir, Progress: func(p report.Progress) { t.reportProgress(i, p) }, Note: t.sendNote}
 	mayNumber := !o.Force && o.Target == "" && o.Output == nil
 	for number := 1; number <= copiesMax; number++ {
 		if mayNumber && isTakenByOtherSize(o.Dir, item, number) {
 			continue
 		}
-		got, err := t.GetItem(ctx, Item{OfferItem: item, Offer: t.offer, Sender: t.sender, Number: number, Sealed: t.sealed[i]}, o)
+		got, err := t.GetItem(ctx, Item{OfferItem: item, Offer: t.offer, Sender: t.sender, Number: number, Sealed: t.sealed[i], picked: t.picked[i]}, o)
 		if !mayNumber || !errors.Is(err, report.ErrExists) {
 			return got, err
 		}

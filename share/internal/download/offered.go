@@ -22,6 +22,8 @@ type Item struct {
 	Sender string      // the sender's name, for messages to the user
 	Number int         // number in the file name, as in "talk (2).mp4"; 0 or 1: none
 	Sealed *SealedItem // nil: the item is not encrypted
+
+	picked pickedPart
 }
 
 // SealedItem is the encrypted file that has an item of a sealed offer.
@@ -70,6 +72,15 @@ func (o offerKind) FindContent(ctx context.Context) (c resolve.Candidate, err er
 
 func (o offerKind) ChooseScope(ctx context.Context, _ resolve.Candidate) (report.Scope, error) {
 	return o.selfOnlyScope(), ctx.Err()
+}
+
+// SaveFile gives a file that was picked from a directory its time and mode.
+func (o offerKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) error {
+	attrs, err := o.item.picked.fetchAttrs(ctx, o.Download)
+	if err != nil {
+		return err
+	}
+	return o.saveFileWithAttrs(ctx, c, attrs, got)
 }
 
 // SaveDir refuses a directory that is larger than it was offered. Without Force, it adds no files to an existing

@@ -93,7 +93,7 @@ func (t *OfferTree) Pick(ctx context.Context, p names.Path) (item report.OfferIt
 	if err != nil || inside == "" {
 		return item, "", err
 	}
-	if m.Kind == names.KindFile { // its mode is unknown, and the copy must not be more open than the original
+	if m.Kind == names.KindFile { // private unless its attributes arrive, because the copy must not be more open than the original
 		return report.OfferItem{Name: m.Name, Kind: m.Kind, Size: m.Size, ID: m.ID, Private: true}, "", nil
 	}
 	size := int64(0)

@@ -86,7 +86,11 @@ func (p PlainKind) StreamFile(ctx context.Context, c resolve.Candidate) (int64, 
 	return f.Run(ctx)
 }
 
-func (p PlainKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) (err error) {
+func (p PlainKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) error {
+	return p.saveFileWithAttrs(ctx, c, disk.Attrs{}, got)
+}
+
+func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, attrs disk.Attrs, got *Got) (err error) {
 	at, err := p.chooseAndOpenTarget(c.Name, c.ID, names.KindFile)
 	if err != nil {
 		return err
@@ -98,7 +102,7 @@ func (p PlainKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) 
 	}
 	f := &saving.File{Job: p.NewJob(), Root: at.parent, Name: at.base, ID: c.ID, Size: p.expectedSize(c), Meter: p.Meter, Replace: p.options.Force,
 		Path: names.Path(at.base), Hint: max(c.Size, c.Hint), Given: at.path != p.options.Target, Sealed: p.sealedFile,
-		Private: p.private || OpenManifest(c).Private}
+		Private: p.private || OpenManifest(c).Private, Attrs: attrs}
 	if err := CheckArrived(at.parent, at.base, at.path, f.Run(ctx)); err != nil {
 		return err
 	}

@@ -126,10 +126,14 @@ func (d *Desk) notifyPeer(ctx context.Context, p peer.ID, m message) (reached bo
 	return err == nil || errors.Is(err, errRefused)
 }
 
-// ReportArrival reports to the sender that this peer has received the complete offer.
+// ReportArrival reports to the sender that this peer has received the complete offer, or all that it has picked.
 func (d *Desk) ReportArrival(ctx context.Context, o report.Offer) {
+	arrival := d.newStateReport(o.ID, report.OfferDelivered)
+	d.mu.Lock()
+	arrival.Picked = d.store.findInInbox(o.ID, o.From).describePick()
+	d.mu.Unlock()
 	for range retry.Attempts(ctx, retry.Plan{Min: askPause, Tries: arrivedTries}) {
-		if d.notifyPeer(ctx, o.From, d.newStateReport(o.ID, report.OfferDelivered)) {
+		if d.notifyPeer(ctx, o.From, arrival) {
 			return
 		}
 	}

@@ -47,7 +47,7 @@ func (s directOffer) recordAnswer(answer message, err error) {
 		s.setProblem("the receiver can't be reached yet", "offer.unreachable")
 	default:
 		s.setProblem("", "")
-		s.recordReceiverState(s.To, answer.Alias, answer.State)
+		s.recordReport(s.To, answer)
 	}
 }
 

@@ -44,7 +44,9 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 		if t.State.Open() {
 			t.Expires, t.clock = o.Expires, time.Now()
 		}
-		answer.State = t.State
+		if answer.State = t.State; t.State == report.OfferDelivered {
+			answer.Picked = t.describePick()
+		}
 		d.changed.Ring() // wake downloads that wait for this sender, which is online now
 		return answer
 	}

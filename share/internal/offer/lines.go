@@ -43,6 +43,9 @@ type message struct {
 	Progress bool   `json:"progress,omitempty"` // in opTake: the receiver understands Hashed
 	Hashed   *int64 `json:"hashed,omitempty"`   // in the answer to opTake, before the items: number of bytes that the sender has hashed so far
 
+	Picked   report.OfferPick `json:"picked,omitzero"`    // with the State of a receiver that has saved only a part
+	Browsing bool             `json:"browsing,omitempty"` // in opTake and opTell: the receiver downloads nothing until its user chooses
+
 	// only for opLeave
 	Number    string `json:"number,omitempty"`    // number of the long code
 	Verifier  string `json:"verifier,omitempty"`  // see seal.CodeKeys

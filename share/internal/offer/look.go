@@ -72,3 +72,24 @@ func (d *Desk) PickedPaths(o report.Offer) []names.Path {
 	}
 	return nil
 }
+
+// describePick returns the part to which Narrow has reduced t. It is zero for a whole offer, and if t is nil.
+func (t *inboxOffer) describePick() report.OfferPick {
+	if t == nil || t.Only == nil {
+		return report.OfferPick{}
+	}
+	return report.OfferPick{Count: t.Count, Size: t.Size}
+}
+
+// applyPick stores in t whether the receiver is browsing and what it has picked, according to its report m.
+func applyPick(t *report.OfferTaker, m message) {
+	if t.State == report.OfferDelivered {
+		return
+	}
+	t.Browsing = m.State == report.OfferWaiting && (m.Browsing || t.Browsing)
+	if m.Picked.Count > 0 && m.Picked.Size >= 0 {
+		t.Picked = m.Picked
+	} else if m.State == report.OfferDelivered {
+		t.Picked = report.OfferPick{}
+	}
+}

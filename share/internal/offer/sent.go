@@ -229,6 +229,12 @@ func (s *sentOffer) removeFromBook() {
 
 // recordReceiverState locks desk.mu, and stores the state of the offer as its receiver p has reported it.
 func (s *sentOffer) recordReceiverState(p peer.ID, alias string, state report.OfferState) {
+	s.recordReport(p, message{Alias: alias, State: state})
+}
+
+// recordReport is like recordReceiverState, but also stores what m says about picking.
+func (s *sentOffer) recordReport(p peer.ID, m message) {
+	alias, state := m.Alias, m.State
 	s.changeAndMaybeFinish(func() (end report.OfferState) {
 		if !s.State.Open() || !s.hasReceiver(p) && !(state == report.OfferDelivered && s.keepOrRegainSlot(p)) || !s.mayReceiverReport(state) {
 			return ""
@@ -239,7 +245,8 @@ func (s *sentOffer) recordReceiverState(p peer.ID, alias string, state report.Of
 		t := s.findReceiver(p)
 		before := *t
 		t.Alias = cmp.Or(names.Escape(alias[:min(len(alias), aliasMax)]), t.Alias)
-		if end = s.asKind().applyReceiverState(t, state); t.State != before.State {
+		applyPick(t, m)
+		if end = s.asKind().applyReceiverState(t, state); t.State != before.State || t.Picked != before.Picked {
 			s.reportReceiver(*t)
 		}
 		if end == "" && *t != before {

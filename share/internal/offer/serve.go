@@ -55,7 +55,7 @@ func (d *Desk) serveOffers(ctx context.Context, s network.Stream) error {
 		if q.State == report.OfferEnded {
 			d.recordWithdrawal(q.ID, p)
 		} else if o != nil {
-			o.recordReceiverState(p, q.Alias, q.State)
+			o.recordReport(p, q)
 		}
 		return err
 	case opWatch:
@@ -104,7 +104,10 @@ func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p pee
 		leave = s.addStateWatcher(p)
 	}
 	d.mu.Unlock()
-	s.recordReceiverState(p, q.Alias, report.OfferAccepted)
+	if q.State = report.OfferAccepted; q.Browsing {
+		q.State = report.OfferWaiting
+	}
+	s.recordReport(p, q)
 	var items []report.OfferItem
 	if leave != nil { // many receivers may wait, so don't check the files again for each of them
 		items, err = s.awaitFilesHashed(ctx, stream, q.Progress)

@@ -17,9 +17,9 @@ func (s *sentOffer) sendsOwnItems() bool {
 	return false
 }
 
-// reportReceiver calls Config.Settled if the receiver t has everything, or has declined the offer.
+// reportReceiver calls Config.Settled if the receiver t has everything or what it has picked, or has declined the offer.
 func (s *sentOffer) reportReceiver(t report.OfferTaker) {
-	if s.sendsOwnItems() && !s.Sealed && !t.State.Open() {
+	if s.sendsOwnItems() && !s.Sealed && (!t.State.Open() || t.Browsing && t.Picked.Count > 0) {
 		t.At = time.Now() // with fractions of a second, for the order of the activity list
 		o := s.Offer
 		if size, ok := s.listedSizes[t.Peer]; ok {
@@ -44,7 +44,7 @@ func (s *sentOffer) reportEnd(state report.OfferState) {
 	case len(s.Takers) == 0 && !s.OfLink:
 		unfinished = []report.OfferTaker{{Peer: s.To}}
 	default:
-		unfinished = slices.DeleteFunc(slices.Clone(s.Takers), func(t report.OfferTaker) bool { return !t.State.Open() })
+		unfinished = slices.DeleteFunc(slices.Clone(s.Takers), func(t report.OfferTaker) bool { return !t.State.Open() || t.Picked.Count > 0 })
 	}
 	at := time.Now()
 	if s.isStaleAfterRestart() { // the offer has ended with an earlier process, at an unknown time

@@ -75,7 +75,10 @@ func (s *sentOffer) keepOrRegainSlot(p peer.ID) (hasSlot bool) {
 	if s.hasReceiver(p) || former == nil || !s.State.Open() {
 		return s.hasReceiver(p)
 	}
-	t := report.OfferTaker{Peer: p, Alias: former.Alias, State: report.OfferAccepted, At: makeTimestamp()}
+	t := report.OfferTaker{Peer: p, Alias: former.Alias, State: report.OfferAccepted, At: makeTimestamp(), Picked: former.Picked}
+	if former.Browsing {
+		t.State, t.Browsing = report.OfferWaiting, true
+	}
 	if !s.takeFreeOrIdleSlot() {
 		return false
 	}

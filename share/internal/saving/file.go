@@ -33,15 +33,15 @@ type File struct {
 	Given   bool          // the name was chosen by the publisher and not by the user
 	Replace bool          // an existing file with other content may be replaced
 	Private bool          // only the owner may read a new file that is not in a directory
+	Attrs   disk.Attrs    // time and mode of a new file; they take precedence over Private
 	Room    SpaceLimit    // additional limit on the disk space; nil: none
 	Sealed  *SealedSource // the encrypted file to download and decrypt; nil: the file is downloaded as it is, or read from Job.Plain
 
 	Already bool // after Run: the file already existed
 
-	tree      *Tree // the directory to which the file belongs; nil: none
-	justRead  bool  // the file was just read from the disk, so its cached data is valid
-	exec      bool  // executable, according to the listing
-	attrs     disk.Attrs
+	tree      *Tree  // the directory to which the file belongs; nil: none
+	justRead  bool   // the file was just read from the disk, so its cached data is valid
+	exec      bool   // executable, according to the listing
 	duplicate string // path in Root of a file with the same content; empty: none is known
 
 	identity disk.Identity
@@ -134,12 +134,14 @@ func (s *File) adoptTargetIfEqual(ctx context.Context, info fs.FileInfo) (bool, 
 // completePartialAndRename completes the partial file p and moves it to the target. After an error, p is kept for the
 // next download unless it is empty.
 func (s *File) completePartialAndRename(ctx context.Context, p *partialFile) error {
-	p.room, p.attrs, p.foreign = s.Room, s.attrs, s.Job.Foreign
-	if s.Private {
+	p.room, p.attrs, p.foreign = s.Room, s.Attrs, s.Job.Foreign
+	if s.Attrs.Path != "" {
+		p.mode = s.Attrs.FileMode(s.Attrs.Mode&0o100 != 0)
+	} else if s.Private {
 		p.mode = 0o600
 	}
 	if s.tree != nil {
-		p.mode = s.attrs.FileMode(s.exec)
+		p.mode = s.Attrs.FileMode(s.exec)
 		if !s.tree.inPlace {
 			p.tree, p.reading = s.tree.disk, &s.tree.reading
 		}

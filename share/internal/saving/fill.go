@@ -234,7 +234,7 @@ func (f *filler) startSavingIndividually(ctx context.Context, file *fetch.SmallF
 		t := f.tree
 		t.job.Meter.Phase(report.PhaseFetching)
 		s := t.newFile(f.root, file.Entry, file.Local)
-		s.duplicate, s.attrs = file.Twin, file.Attrs
+		s.duplicate, s.Attrs = file.Twin, file.Attrs
 		if err := s.Run(ctx); errors.Is(err, report.ErrCorrupt) && !ConcernsOneFile(err) {
 			return fmt.Errorf("%s: %w", names.Escape(string(file.Entry.Path)), err)
 		} else if err != nil {

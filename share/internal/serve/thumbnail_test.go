@@ -8,8 +8,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
@@ -185,5 +187,43 @@ func TestReceiverLooksIntoAnOfferAndPicks(t *testing.T) {
 	}
 	if saved, _ := os.ReadDir(a.bob.Folder); len(saved) != 2 || accepted.Count != 2 {
 		t.Errorf("Bob has accepted %d items, and saved %v", accepted.Count, saved)
+	}
+}
+
+func TestPickedFilesKeepAttributesAndAreReported(t *testing.T) {
+	t.Parallel()
+	a, ctx, then := startAlbum(t, node.NetworkKey{}), t.Context(), time.Unix(1_500_000_000, 0)
+	ann, bob, trip := a.ann.Lib, a.bob.Lib, filepath.Join(a.ann.Folder, "trip")
+	a.check(os.Mkdir(trip, 0o755))
+	a.check(os.Mkdir(filepath.Join(trip, "secret"), 0o700))
+	only := []share.Path{"trip/run", "trip/secret/run2"}
+	for _, p := range only {
+		file := filepath.Join(a.ann.Folder, string(p))
+		a.check(os.WriteFile(file, []byte(p), 0o755))
+		a.check(os.Chtimes(file, then, then))
+	}
+	id := a.offerTo(a.bob.ID(), trip)
+	librarytest.AwaitOffer(t, bob, bob.Inbox, id, share.OfferWaiting)
+	a.check(bob.PickFromOffer(ctx, id, only))
+	accepted, err := bob.AcceptOffer(id, a.bob.Folder, false)
+	a.check(err)
+	_, err = bob.Take(ctx, accepted, share.TakeOptions{})
+	a.check(err)
+
+	original, err := os.Stat(filepath.Join(trip, "run"))
+	a.check(err)
+	for name, mode := range map[string]os.FileMode{"run": original.Mode(), "run2": 0o700} {
+		info, err := os.Stat(filepath.Join(a.bob.Folder, name))
+		a.check(err)
+		if !info.ModTime().Equal(then) || runtime.GOOS != "windows" && info.Mode() != mode {
+			t.Errorf("%s has %v and %v, want %v and %v", name, info.ModTime(), info.Mode(), then, mode)
+		}
+	}
+	librarytest.AwaitOffer(t, ann, ann.Offers, id, share.OfferDelivered)
+	rows, err := ann.Activity(ctx, 0)
+	a.check(err)
+	want := share.OfferPick{Count: 2, Size: 24}
+	if got := ann.Offers()[0].Takers[0].Picked; got != want || !slices.ContainsFunc(rows, func(row share.Activity) bool { return row.Picked == want }) {
+		t.Errorf("Ann sees the pick %v and the activity %+v, want %v", got, rows, want)
 	}
 }

@@ -63,8 +63,8 @@ export async function ask (remote, request, signal, read) {
  * Returns the items of an offer: {name, kind, size, id, attrs}. An item that no longer exists has no ID.
  * While the sender still reads the files, calls onRead with the number of bytes so far.
  */
-export function takeOffer (remote, offer, alias, /** @type {CallOptions} */ { signal, onRead } = {}) {
-  return ask(remote, { op: 'take', id: offer.id, alias, progress: true }, signal, async stream => {
+export function takeOffer (remote, offer, alias, /** @type {CallOptions} */ { signal, onRead, browsing } = {}) {
+  return ask(remote, { op: 'take', id: offer.id, alias, progress: true, browsing }, signal, async stream => {
     const items = []
     for (;;) {
       const line = await readLine(stream, ITEMS_WAIT)
@@ -80,9 +80,9 @@ export function takeOffer (remote, offer, alias, /** @type {CallOptions} */ { si
   })
 }
 
-/** Sends the state of an offer to the other peer: delivered, declined or ended. */
-export function tellOffer (remote, id, state, /** @type {CallOptions} */ { signal, alias } = {}) {
-  return ask(remote, { op: 'tell', id, state, alias }, signal, async stream => { await readLine(stream) })
+/** Sends the state of an offer to the other peer: waiting, delivered, declined or ended. */
+export function tellOffer (remote, id, state, /** @type {CallOptions} */ { signal, alias, browsing, picked } = {}) {
+  return ask(remote, { op: 'tell', id, state, alias, browsing, picked }, signal, async stream => { await readLine(stream) })
 }
 
 /** Reports that everything has arrived, again if the connection breaks. Never rejects. */

@@ -2,7 +2,7 @@
 
 import { fail } from '../files/errors.js'
 import { openItems } from '../files/left.js'
-import { followOffer, takeOffer, tellDelivered } from '../files/offer.js'
+import { followOffer, takeOffer, tellDelivered, tellOffer } from '../files/offer.js'
 import { visible, visibleText } from '../../../web/files/visible.js'
 import { awake } from './awake.js'
 import { button, copier, h, setText, setTitle, show } from './dom.js'
@@ -15,6 +15,7 @@ import { deviceName } from './store.js'
 
 const saveErrors = ['no-space', 'not-saved', 'other-tab']
 const gone = ['missing', 'changed'] // errors that concern one file
+const reportMax = 10_000 // milliseconds in which the sender must confirm a report about picked files
 const separateMax = 10 // files that are saved one by one, unless the user chooses otherwise
 
 /**
@@ -55,6 +56,7 @@ function downloader (remote, offer, { about, zip }) {
   let read // percentage that the sender has read before the download can start
   let items // with their sizes and files, as soon as they are known
   let picked // the items that the user wants; undefined: all
+  const savedPicks = new Map() // the size of each picked file that was saved, by its ID and name
   let canPick = false // the view has a button, which replaces start
   let looks = 0 // pictures that are being loaded
   let files // to save
@@ -74,7 +76,7 @@ function downloader (remote, offer, { about, zip }) {
     for (;;) {
       const before = answers
       try {
-        const items = await takeOffer(remote, offer, deviceName(), { onRead })
+        const items = await takeOffer(remote, offer, deviceName(), { onRead, browsing: !isActive() })
         return offer.sealed ? openItems(offer, items) : items
       } catch (error) {
         if (answers === before || isFinal(error)) throw error
@@ -208,6 +210,16 @@ function downloader (remote, offer, { about, zip }) {
     }
   }
 
+  function reportPicks () {
+    for (const file of picked.flatMap(item => item.files ?? item)) {
+      if (file.kind !== 'dir') savedPicks.set(file.id + (file.path ?? file.name).split('/').pop(), file.size)
+    }
+    const part = { count: savedPicks.size, size: [...savedPicks.values()].reduce((sum, size) => sum + size, 0) }
+    const late = new AbortController()
+    setTimeout(() => late.abort(), reportMax)
+    return tellOffer(remote, offer.id, 'waiting', { browsing: true, picked: part, signal: late.signal }).catch(console.info)
+  }
+
   async function finish () {
     finished = true
     pause.hidden = progress.element.hidden = true
@@ -223,6 +235,7 @@ function downloader (remote, offer, { about, zip }) {
       button(t.saveAgain(visible(name)), () => sink.finish().catch(error => setText(alarm, explain(error))), { class: 'second' }))
     if (picked) { // the link is not used up, so the user can pick more
       if (again.length) copies.append(h('details', {}, h('summary', {}, t.notThere), again))
+      if (offer.id && !incomplete) await reportPicks()
       view.hidden = false
       stop.abort()
       return updateIdle()
