@@ -105,6 +105,20 @@ func TestGuestPicksPhotos(t *testing.T) {
 	checkSavedArchive(t, b, func() { b.Press(" ", "Shift+Tab", "Enter") }, holidayPhoto(10))
 }
 
+func TestGuestsPickIsInTheActivity(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "takes a browser")
+	hosts, ann := lab.NewNetwork(t).LAN(2), lab.NewPeer(t)
+	ann.Netns = hosts[0]
+	b := lab.StartChromiumIn(t, hosts[1])
+	send := ann.Start(t, "send", paintHoliday(t, ann), "--link")
+	b.Open(send.Await(t, "the link", func(e lab.Event) bool { return e.Text("link") != "" }).Text("link"))
+	tickFive(b)
+	checkSavedArchive(t, b, func() { b.Enter(".fv-download") }, fivePhotos...)
+	send.End(t, os.Interrupt)
+	ann.Start(t, "activity").Await(t, "the partial upload", func(e lab.Event) bool { return e.Text("outcome") == "partial" })
+}
+
 func TestNeighborPicksPhotos(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "takes a browser")

@@ -141,6 +141,7 @@ export function showOffer(name, { id, count, items }, accept) {
       $('dialog').close()
     },
   })
+  view.prepend(h('p', { class: 'quiet' }, t.pickOnce))
 }
 
 /**
