@@ -116,7 +116,7 @@ func TestGuestsPickIsInTheActivity(t *testing.T) {
 	tickFive(b)
 	checkSavedArchive(t, b, func() { b.Enter(".fv-download") }, fivePhotos...)
 	send.End(t, os.Interrupt)
-	ann.Start(t, "activity").Await(t, "the partial upload", func(e lab.Event) bool { return e.Text("outcome") == "partial" })
+	ann.Start(t, "transfers", "--history").Await(t, "the partial upload", func(e lab.Event) bool { return e.Text("outcome") == "partial" })
 }
 
 func TestNeighborPicksPhotos(t *testing.T) {
