@@ -229,7 +229,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 }
 
 func (f *folder) newDeletionVersion(was content.ID) index.Version {
-	v := index.Version{Was: was, By: f.syncer.name}
+	v := index.Version{Was: was, By: f.syncer.readName()}
 	if now := time.Now().UnixNano(); (disk.Attrs{Mtime: now}).Fits() {
 		v.Time = now
 	}
@@ -252,7 +252,7 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	switch {
 	case outdated:
 	case now.ID != was.ID && now.ID != wanted.ID:
-		v := index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Mode: mode, By: s.syncer.name,
+		v := index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Mode: mode, By: s.syncer.readName(),
 			Time: disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info)).Mtime}
 		if early && index.IsFile(wanted.ID) || s.vanished.Answered[e.path] != "" && s.hasRulesInIndex(e.path) {
 			v.Was = content.ID{} // it may be a damaged or outdated copy and no edit, so both stay

@@ -18,7 +18,7 @@ func TestFirstReleaseEndsNoRuleOfASubfolderByADeletion(t *testing.T) {
 		mode  fs.FileMode // of the deletion
 		stays bool
 	}{{"app/.p2pignore", 0, true}, {"app/.p2pignore", 0o644, false}, {".p2pignore", 0, false}} {
-		f := &folder{state: state.New(), syncer: &Syncer{}}
+		f := &folder{state: state.New(), syncer: &Syncer{readName: func() string { return "ann" }}}
 		f.state.Enter("app", index.Version{ID: index.Dir})
 		f.state.Enter(c.path, index.Version{ID: rules, Mode: 0o644})
 		f.state.SetLocalFile(c.path, state.LocalFile{ID: rules})

@@ -115,7 +115,7 @@ func (s *Syncer) Begin(dir string, exclude []string) error {
 	if err != nil {
 		name = "sync" // the root of a disk has no name
 	}
-	first, id, err := members.SignChange(s.Node.Key(), members.Change{Add: s.Node.ID(), Name: s.name})
+	first, id, err := members.SignChange(s.Node.Key(), members.Change{Add: s.Node.ID(), Name: s.readName()})
 	if err != nil {
 		return err
 	}
@@ -239,7 +239,7 @@ func (s *Syncer) askToJoin(ctx context.Context, o report.Offer, known members.Se
 	}
 	defer closeConn()
 	var answer messages.Message
-	if err = c.WriteMessage(messages.Summary{Op: messages.OpHello, Offer: o.ID, Name: s.name, Can: members.Abilities}, known, index.News{}); err == nil {
+	if err = c.WriteMessage(messages.Summary{Op: messages.OpHello, Offer: o.ID, Name: s.readName(), Can: members.Abilities}, known, index.News{}); err == nil {
 		answer, err = c.ReadMessage(0)
 	}
 	if errors.Is(err, messages.ErrUnknown) || errors.Is(err, messages.ErrRemoved) {

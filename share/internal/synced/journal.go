@@ -57,7 +57,7 @@ func (f *folder) recordChanges() {
 	if f.withLock(func() { changes = f.state.SettleChanges() }); !f.state.TracksChanges {
 		return
 	}
-	if err := f.history.Record(f.state, changes, f.syncer.name, time.Now()); err != nil {
+	if err := f.history.Record(f.state, changes, f.syncer.readName(), time.Now()); err != nil {
 		f.syncer.Log.Warn("storing the history of a synced folder failed", "dir", f.dir, "err", err)
 	}
 }

@@ -69,7 +69,7 @@ func (s *scan) enterFolderMode() {
 	case wanted.ID == index.Dir:
 		s.state.ChangeMode(state.FolderEntry, entered)
 	default:
-		s.state.Enter(state.FolderEntry, index.Version{ID: index.Dir, Mode: entered, By: s.syncer.name})
+		s.state.Enter(state.FolderEntry, index.Version{ID: index.Dir, Mode: entered, By: s.syncer.readName()})
 	}
 	s.state.SetLocalFile(state.FolderEntry, state.LocalFile{Identity: disk.Identity{Ino: now.Ino}, Mode: agreed, DiskMode: modes.OnDisk(s.rootInfo)})
 }

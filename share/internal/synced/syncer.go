@@ -37,8 +37,8 @@ type Config struct {
 // Syncer keeps the folders in sync while Run runs. Its methods are safe for concurrent use.
 type Syncer struct {
 	Config
-	name    string // of this device
-	changed node.Bell
+	readName func() string // returns that of this device, which the user may change
+	changed  node.Bell
 
 	unloaded []unloadedFolder // set by Open
 
@@ -58,9 +58,12 @@ const (
 
 // Open reads the list of folders, and registers the protocol with the node.
 func Open(c Config) (*Syncer, error) {
+	short := names.ShortPeer(c.Node.ID())
 	c.DeleteAfter = cmp.Or(c.DeleteAfter, 10*time.Second)
-	s, alias := &Syncer{Config: c}, c.Node.Alias()
-	s.name = cmp.Or(strings.ToValidUTF8(alias[:min(len(alias), members.NameBytesMax)], ""), names.ShortPeer(c.Node.ID()))
+	s := &Syncer{Config: c, readName: func() string {
+		alias := c.Node.Alias()
+		return cmp.Or(strings.ToValidUTF8(alias[:min(len(alias), members.NameBytesMax)], ""), short)
+	}}
 	entries, err := disk.ReadDir(c.Dir)
 	if err != nil {
 		return nil, err
