@@ -1,4 +1,5 @@
-// Package metrics reports the state of a peer to Prometheus. Package control decides who may request it. Begin with NewHandler.
+// Package metrics reports the state of a peer to Prometheus and to supervisors. Package control decides who may request it.
+// Begin with NewHandler.
 package metrics
 
 import (

@@ -146,7 +146,7 @@ cli/control/access     <- cli/control/folder cli/control/api cli/fault cli/gatew
 cli/control/localfiles <- cli/control/api cli/fault cli/gateway share node
 cli/control/doors      <- cli/control/access cli/control/localfiles cli/control/api cli/fault
 cli/control/syncfiles  <- cli/control/api cli/fault share share/content
-cli/control/metrics    <- cli/control/jobs cli/control/groups share node
+cli/control/metrics    <- cli/control/jobs cli/control/groups cli/fault coord share node
 cli/control            <- cli/control/doors cli/control/aliases cli/control/metrics cli/control/syncfiles coord/sealed share/seal cli/page cli/language cli/control/access cli/control/localfiles cli/control/jobs cli/control/offers cli/control/links cli/control/folder cli/control/groups cli/control/api cli/fault cli/gateway coord share share/content node node/errno node/patience
 cli/web                <-
 cli/manual             <-
