@@ -125,6 +125,9 @@ func Run(ctx context.Context, args []string, o IO) int {
 // checkArgsAreUTF8 refuses arguments that are not valid UTF-8, because share names must be UTF-8, and paths are sent
 // to the daemon as JSON.
 func checkArgsAreUTF8(args []string) error {
+	if i := slices.Index(args, "--"); i >= 2 && args[i-2] == "ui" && args[i-1] == "--send" {
+		args = args[:i] // a file manager has no terminal, so the command itself reports such files, and goes on with the others
+	}
 	for _, arg := range args {
 		if !utf8.ValidString(arg) {
 			return console.GeneralUsageError("the argument \"%s\" is not valid UTF-8", share.Escape(arg))

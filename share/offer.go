@@ -487,7 +487,7 @@ func (l *Library) ResolveReceiver(text string) (peer.ID, error) {
 	}
 	var found []peer.ID
 	for _, n := range l.node.Neighbors() {
-		if n.Alias != "" && strings.EqualFold(names.Escape(n.Alias), text) || names.IsShortPeer(text, n.ID) {
+		if n.Alias != "" && (strings.EqualFold(n.Alias, text) || strings.EqualFold(names.Escape(n.Alias), text)) || names.IsShortPeer(text, n.ID) {
 			found = append(found, n.ID)
 		}
 	}

@@ -333,7 +333,7 @@ func (w *household) limitAccess(t *testing.T) {
 	w.ann.at("Recipes").sees("only for {}")
 
 	w.ann.at("Project").press("Stop sharing")
-	w.ann.sees("The file stays where it is.")
+	w.ann.sees("Nothing is deleted from your disk.")
 	w.ann.press("Stop sharing")
 	w.bob.at("Project").sees("This folder is no longer shared with you.*")
 	w.bob.at("Project").sees("no longer shared")
@@ -444,6 +444,10 @@ func (w *household) keepCopies(t *testing.T) {
 	ann.sees("The group deletes its copies.*")
 	ann.press("Stop keeping copies")
 	bob.sees("The group keeps no copies yet.")
+	bob.press("Create or join another group")
+	bob.fill("Name of a new group", "choir")
+	bob.pressAll("Create", "Close")
+	bob.sees("@choir")
 }
 
 func (w *household) changeLanguage(t *testing.T) {

@@ -1,6 +1,7 @@
 package running
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -27,10 +28,9 @@ func runDoor(con *console.Console, cmd *cobra.Command, req doors.DoorRequest, br
 	if err != nil {
 		return err
 	}
-	for i, path := range req.Paths {
-		if req.Paths[i], err = console.AbsolutePath(path); err != nil {
-			return err
-		}
+	var leftOut error
+	if req.Paths, leftOut = selectSendable(req.Paths); leftOut != nil && len(req.Paths) == 0 {
+		return leftOut
 	}
 	if err := req.Check(); err != nil { // bad input starts no daemon
 		return err
@@ -52,8 +52,25 @@ func runDoor(con *console.Console, cmd *cobra.Command, req doors.DoorRequest, br
 		case !door.Joined && !con.OpenBrowser(ctx, door.URL): // it prints nothing, because a desktop logs the output of its programs
 			return fault.Errorf(fault.Failed, "no browser could be started").WithHint("with --no-browser, p2pshare ui prints the address")
 		}
-		return nil
+		return leftOut
 	})
+}
+
+// selectSendable returns the absolute paths of the files that can be sent, and an error that names the first of the others.
+func selectSendable(paths []string) (good []string, leftOut error) {
+	for _, path := range paths {
+		abs, err := console.AbsolutePath(path)
+		if err == nil {
+			err = doors.DoorRequest{Paths: []string{abs}}.Check()
+		}
+		if leftOut = cmp.Or(leftOut, err); err == nil {
+			good = append(good, abs)
+		}
+	}
+	if leftOut != nil && len(good) > 0 {
+		leftOut = fault.Errorf(fault.Partial, "left out %d of %d files: %s", len(paths)-len(good), len(paths), fault.Of(leftOut).Message)
+	}
+	return good, leftOut
 }
 
 func requestDoor(ctx context.Context, client *control.Client, req doors.DoorRequest) (*doors.DoorOpened, error) {

@@ -77,6 +77,9 @@ end open
 
 // listFreedesktopEntries returns the entries that work both for one user and in /usr/share.
 func listFreedesktopEntries(dir, mark string, command []string) []entry {
+	if strings.Contains(command[0], "%") { // GLib looks for the program before it replaces %%
+		command = append([]string{"env"}, command...)
+	}
 	start := "Icon=p2pshare\nExec=" + human.QuoteWords(command, quoteForDesktopIfNeeded)
 	name := translateKey("Name", "sendWith")
 	icon, _ := fs.ReadFile(web.Files(), "icon.svg") // can't fail: the file is embedded

@@ -298,6 +298,8 @@ func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest
 		con.PrintInfo("kept      for you only; p2pshare add %s shares it with everybody", fault.QuoteForShell(console.RelativePath(d.Path)))
 	case d.Shared != nil && !peerServes && !req.PassOn:
 		con.PrintInfo("unshared  for now; add, daemon, bootstrap and ui would share it with %s", s.DescribeAudience(*d.Shared, d.Shared.Who()))
+	case d.Shared != nil && con.IsBrief():
+		con.PrintInfo("shared    with %s; --no-serve prevents that", s.DescribeAudience(*d.Shared, d.Shared.Who()))
 	case d.Shared != nil:
 		con.PrintInfo("shared    with %s", s.DescribeAudience(*d.Shared, d.Shared.Who()))
 	case con.IsBrief(): // people expect that a download is not shared

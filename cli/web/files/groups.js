@@ -41,10 +41,11 @@ export function pinsNow(now) {
 export const shown = drawGroups
 
 function drawGroups() {
-  keyed($('groups-list'), groups.length ? groups : [{ none: true, id: 'none' }], g => g.id, g => g.none ? makeNone() : makeGroup(g))
+  keyed($('groups-list'), [...groups, { forms: true, id: 'forms after ' + groups.length }], g => g.id, g => g.forms ? makeForms() : makeGroup(g))
 }
 
-function makeNone() {
+// makeForms returns the forms that create and join a group. Below other groups they are folded.
+function makeForms() {
   const form = h('form', { class: 'row', onsubmit: act(async event => {
     const made = await post('groups/create', { group: event.target.elements.group.value.trim() })
     show(t.groupMade(visible(made.group)), h('p', {}, t.recoveryKey),
@@ -59,6 +60,7 @@ function makeNone() {
   }) }, h('label', { class: 'grow' }, t.orInvitation, h('input', { name: 'token', required: true, autocomplete: 'off', spellcheck: 'false' })),
     h('label', {}, t.calledHere, h('input', { name: 'as', autocomplete: 'off', placeholder: t.groupExample })),
     h('button', {}, t.join))
+  if (groups.length) return { element: h('details', {}, h('summary', {}, t.anotherGroup), h('div', { class: 'card' }, form, join)) }
   return { element: h('div', { class: 'card' }, h('p', {}, t.noGroupYet), form, join) }
 }
 
@@ -153,8 +155,9 @@ function makePin(group, p) {
         p.kind === 'dir' && p.name && !secret && !mine && follower(p.name, () => '@' + g.group), unpin))),
     update(now) {
       p = now
-      setText(health, t.health[p.lack === 'members' ? 'degraded' : p.health] ?? p.state)
-      health.className = 'tag ' + (healths[p.health] ?? 'warn')
+      const unconfirmed = p.health === 'ok' && (p.stale || group().stale)
+      setText(health, unconfirmed ? t.notCurrent : t.health[p.lack === 'members' ? 'degraded' : p.health] ?? p.state)
+      health.className = 'tag ' + (unconfirmed ? 'warn' : healths[p.health] ?? 'warn')
       bar.hidden = p.health !== 'copying' || !p.total
       if (p.total) bar.value = p.done / p.total
       setText(meta, [size(p.size), secret ? t.isSealed : t.isReadable, t.copiesReady(p.verified, p.wanted), p.eta_s ? t.left(span(p.eta_s)) : '', need(p)].filter(Boolean).join(' · '))

@@ -117,7 +117,7 @@ func (plan *draftPlan) planRemoval(v View, m report.Member) {
 	case after.Up < after.Majority():
 		plan.markUnsafe("%d of %d voters would be up, and it takes %d to decide", after.Up, after.Voters, after.Majority())
 	case before.CanLose() > 0 && after.CanLose() == 0:
-		plan.markUnsafe("none of the %d voters left could fail any more", after.Voters)
+		plan.markUnsafe("the group would stop if one of the %d remaining voters failed", after.Voters)
 	}
 }
 

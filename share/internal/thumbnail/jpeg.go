@@ -68,8 +68,10 @@ func decodeJPEG(ctx context.Context, file []byte) (image.Image, []byte, error) {
 		return nil, nil, err
 	}
 	if max(j.width, j.height) < meansSideMin {
-		picture, err := decodeSmallJPEG(ctx, file, j.rest)
-		return picture, j.exif, err
+		// Package image/jpeg fails on many progressive files with restart markers. Their means are better than nothing.
+		if picture, err := decodeSmallJPEG(ctx, file, j.rest); err == nil || !j.progressive || j.interval == 0 {
+			return picture, j.exif, err
+		}
 	}
 	if int64(j.width)*int64(j.height) > meansPixelsMax || len(j.components) != 1 && len(j.components) != 3 {
 		return nil, nil, errHuge

@@ -96,7 +96,28 @@ func decodeGIF(ctx context.Context, file []byte) (image.Image, []byte, error) {
 
 func decodeWebP(ctx context.Context, file []byte) (image.Image, []byte, error) {
 	picture, err := decodeWhole(ctx, file, webp.DecodeConfig, webp.Decode)
-	return picture, findExifInWebP(file), err
+	if err != nil {
+		return nil, nil, err
+	}
+	switch lossy := picture.(type) {
+	case *image.YCbCr:
+		widenRange(lossy)
+	case *image.NYCbCrA:
+		widenRange(&lossy.YCbCr)
+	}
+	return picture, findExifInWebP(file), nil
+}
+
+// widenRange converts the values of video, which begin at 16 (ITU-R BT.601), to the full range that package image expects.
+func widenRange(p *image.YCbCr) {
+	for i, y := range p.Y {
+		p.Y[i] = uint8(min(max((int(y)-16)*255/219, 0), 255))
+	}
+	for _, plane := range [][]uint8{p.Cb, p.Cr} {
+		for i, c := range plane {
+			plane[i] = uint8(min(max(128+(int(c)-128)*255/224, 0), 255))
+		}
+	}
 }
 
 // decodeWhole decodes all pixels with the functions of a library, if they fit into decodedMax.

@@ -22,7 +22,7 @@ import (
 )
 
 // The pictures of these tests have a red, a green, a blue and a white quarter, in reading order. Those in testdata have
-// 2001 × 83 pixels, and were written by cjpeg and cwebp.
+// 2001 × 83 pixels unless they are called small, and were written by cjpeg and cwebp.
 var quarters = color.Palette{color.RGBA{R: 255, A: 255}, color.RGBA{G: 255, A: 255}, color.RGBA{B: 255, A: 255}, color.White}
 
 func paintQuarters(width, height int) *image.Paletted {
@@ -106,18 +106,29 @@ func TestEachFormatGetsAThumbnail(t *testing.T) {
 		file []byte
 		want string
 	}{
-		"small JPEG":       {encodeAs("jpeg", paintQuarters(600, 90)), "400 RGBW"},
-		"large JPEG":       {encodeAs("jpeg", paintQuarters(4001, 99)), "400 RGBW"},
-		"restarts":         {makeJPEGWithRestarts(), "256 RGBW"},
-		"progressive JPEG": {readSample(t, "progressive.jpg"), "251 RGBW"},
-		"JPEG in 4:2:2":    {readSample(t, "422.jpg"), "251 RGBW"},
-		"transparent PNG":  {encodeAs("png", transparent), "400 RGBW"},
-		"tiny GIF":         {encodeAs("gif", paintQuarters(32, 32)), "32 RGBW"},
-		"WebP":             {readSample(t, "lossy.webp"), "400 RGBW"},
+		"small JPEG":                        {encodeAs("jpeg", paintQuarters(600, 90)), "400 RGBW"},
+		"large JPEG":                        {encodeAs("jpeg", paintQuarters(4001, 99)), "400 RGBW"},
+		"restarts":                          {makeJPEGWithRestarts(), "256 RGBW"},
+		"progressive JPEG":                  {readSample(t, "progressive.jpg"), "251 RGBW"},
+		"small, progressive, with restarts": {readSample(t, "small-restarts.jpg"), "75 RGBW"},
+		"JPEG in 4:2:2":                     {readSample(t, "422.jpg"), "251 RGBW"},
+		"transparent PNG":                   {encodeAs("png", transparent), "400 RGBW"},
+		"tiny GIF":                          {encodeAs("gif", paintQuarters(32, 32)), "32 RGBW"},
+		"WebP":                              {readSample(t, "lossy.webp"), "400 RGBW"},
 	} {
 		if got := describeThumbnail(c.file); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
+	}
+}
+
+func TestWhiteOfLossyWebPStaysWhite(t *testing.T) {
+	p, _, err := decodeWebP(t.Context(), readSample(t, "lossy.webp"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r, g, b, _ := p.At(1900, 70).RGBA(); min(r, g, b)>>8 < 250 {
+		t.Errorf("white has become %d, %d, %d", r>>8, g>>8, b>>8)
 	}
 }
 
