@@ -55,7 +55,7 @@ func (g *Gateway) List(r *http.Request, m share.Meant) (*Listing, error) {
 		return nil, err
 	}
 	pass := r.URL.Query().Get(PassParam)
-	list := &Listing{Texts: preferredLanguageTexts(r)}
+	list := &Listing{Texts: preferredLanguageTexts(r), Version: describeVersion(m)}
 	timeOf, end := g.cfg.Library.Times(m)
 	defer end()
 	for i, e := range rows {

@@ -24,6 +24,7 @@ type Listing struct {
 	Files   []ListedFile
 	Archive *url.URL          // of all files; with the parameter "pick", of some
 	More    template.HTMLAttr // link to the next page; empty on the last one
+	Version string            // of the directory, to which the positions refer; the parameter "version" of a pick
 	Nonce   string            // set by AllowScript
 }
 
@@ -136,11 +137,16 @@ func errBadPick() error {
 	return fault.Errorf(fault.Usage, "pick must have positions of entries in this folder, as in pick=0.4.7")
 }
 
+func describeVersion(m share.Meant) string { return m.ID.Hex()[:16] }
+
 // pickChildren returns the names of the picked entries of a directory, or nil if the request picks none.
 func (g *Gateway) pickChildren(r *http.Request, m share.Meant, o share.OpenOptions) (map[string]bool, error) {
 	picks, err := ParsePicks(r)
 	if len(picks) == 0 {
 		return nil, err
+	}
+	if shown := r.URL.Query().Get("version"); shown != "" && shown != describeVersion(m) {
+		return nil, fault.Errorf(fault.NotFound, "the folder has changed: reload its page, and choose again")
 	}
 	names, position := map[string]bool{}, 0
 	err = forEachChild(g.cfg.Library.ReadChildren(r.Context(), m, o), m.Path, func(e dirRow) bool {

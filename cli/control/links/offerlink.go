@@ -78,7 +78,7 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	m, taken := l.items[n], l.taken
+	m, taken := l.listCurrentItems()[n], l.taken
 	if r.URL.Query().Has("look") || gateway.WantsThumbnail(r) { // the browser only displays the file, which does not count as a download
 		taken = nil
 	}
@@ -102,7 +102,7 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 
 func (l *servedLink) serveArchive(w http.ResponseWriter, r *http.Request) {
 	name := share.Name("p2pshare " + l.made.Format("2006-01-02 15.04") + ".zip")
-	l.taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { l.newGateway("").AnswerAll(w, r, name, l.items) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
+	l.taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { l.newGateway("").AnswerAll(w, r, name, l.listCurrentItems()) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
 		picks, _ := gateway.ParsePicks(r) // they are valid, because the archive was sent
 		for n := range g.items {
 			g.items[n].whole = g.items[n].whole || whole && confirmed && picks.Includes(n)
@@ -291,7 +291,8 @@ func (l *servedLink) pageView(r *http.Request) *linkView {
 		Expires: l.expires.Format(in.Say("dayAndTime")),
 		Receive: l.req.Receive != "", Sent: r.URL.Query().Get("sent") != "", Max: l.req.ReceiveBytes, MaxSize: in.Size(l.req.ReceiveBytes)}
 	sum, known, dirs := int64(0), true, false
-	for n, m := range l.items {
+	items := l.listCurrentItems()
+	for n, m := range items {
 		sum += m.Size
 		known = known && m.Size >= 0
 		dirs = dirs || m.Kind == share.KindDir
@@ -303,7 +304,7 @@ func (l *servedLink) pageView(r *http.Request) *linkView {
 	if len(l.items) > 1 {
 		v.Listing = &gateway.Listing{Texts: in, Files: v.Items, Archive: &url.URL{Path: "/all.zip"}}
 	} else if dirs {
-		v.Listing, _ = l.newGateway(v.Items[0].URL).List(r, l.items[0]) // after an error, the page links to the directory, which explains it
+		v.Listing, _ = l.newGateway(v.Items[0].URL).List(r, items[0]) // after an error, the page links to the directory, which explains it
 	}
 	if known {
 		v.Size = in.Size(sum)
@@ -322,7 +323,7 @@ func (l *servedLink) pageView(r *http.Request) *linkView {
 	case len(l.items) == 0:
 		v.Title = in.Say("sendFiles")
 	case len(l.items) == 1:
-		v.Title, v.ID = v.Items[0].Name, l.items[0].ID.String()
+		v.Title, v.ID = v.Items[0].Name, items[0].ID.String()
 	case dirs:
 		v.Title = in.Say("filesAndFolders", "{count}", strconv.Itoa(len(l.items)))
 	default:

@@ -160,6 +160,18 @@ func (l *servedLink) isUnshared() bool {
 	return l.unshared.Load()
 }
 
+// listCurrentItems returns l.items, with the present version of a watched share. Its earlier versions can't be served.
+func (l *servedLink) listCurrentItems() []share.Meant {
+	if l.ofShare && l.path != "" && l.items[0].Path == "" {
+		if _, watched := l.contents.Library.Watching(l.path); watched {
+			if own, err := l.contents.Library.Lookup(l.path); err == nil && len(own) == 1 && own[0].Path == l.path {
+				return []share.Meant{share.NewMeant(l.items[0].Name, own[0].ID, own[0].Kind, own[0].Size)}
+			}
+		}
+	}
+	return l.items
+}
+
 // timeLeft returns how long the link still works. The lifetime of an offer begins when its files are hashed.
 func (l *servedLink) timeLeft() time.Duration {
 	if l.hashing.Load() {
@@ -265,7 +277,7 @@ func (l *servedLink) withActivity(h http.HandlerFunc) http.HandlerFunc {
 			isFile := w.Header().Get("Content-Disposition") != "" // and not the page of a directory
 			if isFile && r.Method == http.MethodGet && counted.status < http.StatusMultipleChoices && counted.written > 0 {
 				from, _, _ := net.SplitHostPort(r.RemoteAddr)
-				m := l.items[0]
+				m := l.listCurrentItems()[0]
 				l.contents.Library.RecordBrowserDownload(from, share.Share{Name: m.Name, Kind: m.Kind, Size: m.Size, Path: l.path}, counted.written)
 			}
 		}()

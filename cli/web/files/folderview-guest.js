@@ -7,7 +7,7 @@ import { sizes } from './visible.js'
 
 const { lang } = document.documentElement
 const form = document.getElementById('listing')
-const { archive, words, units, partial } = form.dataset
+const { archive, version, words, units, partial } = form.dataset
 
 const entries = [...form.querySelectorAll('li')].map(row => ({
   ...row.dataset, name: row.dataset.name, size: Number(row.dataset.size), position: row.querySelector('input').value, look: row.querySelector('a').href,
@@ -20,7 +20,10 @@ const entries = [...form.querySelectorAll('li')].map(row => ({
 function download(chosen, { all }) {
   const address = new URL(archive, location.href)
   const isWhole = all && !(partial && document.querySelector('.fv-tick:checked'))
-  if (!isWhole) address.searchParams.set('pick', chosen.map(entry => entry.position).join('.'))
+  if (!isWhole) {
+    address.searchParams.set('pick', chosen.map(entry => entry.position).join('.'))
+    address.searchParams.set('version', version)
+  }
   const isOneFile = !all && chosen.length === 1 && chosen[0].kind !== 'dir'
   make('a', { download: '', href: isOneFile ? chosen[0].file : address }).click()
 }
