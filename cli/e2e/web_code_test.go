@@ -62,5 +62,5 @@ func TestPageCorrectsACode(t *testing.T) {
 	b.Run(`document.querySelector('#down [aria-label="Clear: photo.jpg"]').click()`)
 	b.Await("the photo for this device only", `document.querySelector('#activity [aria-label="Open photo.jpg in a new tab"]') && !document.querySelector('#down li')`)
 	b.Run(`location.hash = 'shares'`)
-	b.Await("no share", `document.querySelector('#shares-list .none')?.textContent === 'Nothing shared yet.'`)
+	b.Await("no share", `document.querySelector('#shares-list .none')?.textContent === 'Nothing shared yet. Choose files or a folder above.'`)
 }

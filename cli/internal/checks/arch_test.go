@@ -134,6 +134,7 @@ coord/sealed           <- coord share/seal share share/content node
 cli/page               <-
 cli/fault              <- coord share share/content node node/errno
 cli/language           <-
+cli/web                <-
 cli/gateway            <- cli/web coord/sealed cli/language cli/fault coord share share/content node
 cli/control/api        <- cli/fault share share/content node
 cli/control/aliases    <- share node
@@ -148,7 +149,6 @@ cli/control/doors      <- cli/control/access cli/control/localfiles cli/control/
 cli/control/syncfiles  <- cli/control/api cli/fault share share/content
 cli/control/metrics    <- cli/control/jobs cli/control/groups cli/fault coord share node
 cli/control            <- cli/control/doors cli/control/aliases cli/control/metrics cli/control/syncfiles coord/sealed share/seal cli/page cli/language cli/control/access cli/control/localfiles cli/control/jobs cli/control/offers cli/control/links cli/control/folder cli/control/groups cli/control/api cli/fault cli/gateway coord share share/content node node/errno node/patience
-cli/web                <-
 cli/manual             <-
 cli/internal/desktop   <-
 cli/internal/human     <- cli/control cli/control/api cli/control/jobs cli/fault share share/content node
