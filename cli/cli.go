@@ -125,7 +125,7 @@ func Run(ctx context.Context, args []string, o IO) int {
 // checkArgsAreUTF8 refuses arguments that are not valid UTF-8, because share names must be UTF-8, and paths are sent
 // to the daemon as JSON.
 func checkArgsAreUTF8(args []string) error {
-	if i := slices.Index(args, "--"); i >= 2 && args[i-2] == "ui" && args[i-1] == "--send" {
+	if i := slices.Index(args, "--"); i > 0 && args[i-1] == "--send" && slices.Contains(args[:i], "ui") {
 		args = args[:i] // a file manager has no terminal, so the command itself reports such files, and goes on with the others
 	}
 	for _, arg := range args {

@@ -241,7 +241,6 @@ func TestPageShowsWhatIsLeft(t *testing.T) {
 	b.Await("that it is not called delivered", `/^Left at /.test(document.querySelector('#activity .result')?.textContent)`)
 	checkAllLooks(b, "left")
 	b.InTab(b.NewWindow(nas.RunPlain(t, "ui", "--no-browser").Events[0].Text("url")), func() {
-		b.Run(`location.hash = 'send'`)
 		b.Await("what it stores", `/^Encrypted files/.test(`+row+`?.querySelector('h3').textContent)`)
 		b.Run(row + `.querySelector('.acts button').click()`)
 	})

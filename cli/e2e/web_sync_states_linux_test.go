@@ -46,7 +46,7 @@ func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
 			[]string{"has changes that wait"}, []string{"has everything"}},
 		{"resting", control.SyncedDir{Synced: share.Synced{State: share.FollowWaiting, Problem: "untranslated", Paused: true}}, false,
 			[]string{"Paused until you resume.", "Resume"}, []string{"needs your attention", "Add a device"}},
-		{"parts", current(share.Synced{Elsewhere: 2, Devices: []share.SyncedDevice{{Name: "ann", Online: true, Current: true, Partial: true}}}), true,
+		{"parts", current(share.Synced{Files: 1, Elsewhere: 2, Devices: []share.SyncedDevice{{Name: "ann", Online: true, Current: true, Partial: true}}}), true,
 			[]string{"keeps only a part", "{} ({}) elsewhere"}, []string{"has everything"}},
 		{"away", current(share.Synced{Devices: []share.SyncedDevice{{Name: "ann", Paused: true}}}), true, []string{"has paused this folder"}, []string{"offline"}},
 		{"backup", lostAndAsking, false, []string{"Get the newer files", "Use the backup everywhere", "Clear this list"}, []string{"Delete them everywhere"}},

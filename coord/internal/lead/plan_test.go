@@ -40,11 +40,11 @@ func TestPlanWarnsOfRisks(t *testing.T) {
 		unsafe   string // part of Plan.Unsafe
 		warnings string // parts of Plan.Warnings
 	}{
-		{"a live voter of three", "VVV", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 2, Up: 2}, 0, false, "none of the 2 voters left could fail", "even count"},
+		{"a live voter of three", "VVV", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 2, Up: 2}, 0, false, "one of the 2 remaining voters failed", "even count"},
 		{"a dead voter of three", "VVv", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 2, Up: 2}, 0, false, "", "fewer than 3"},
 		{"the last live one beside a dead one", "VVv", "ac", Proposal{Peer: "b"}, report.Quorum{Voters: 2, Up: 1}, 0, false, "1 of 2 voters would be up, and it takes 2", "voter c is down now"},
 		{"a live voter of three, whose vote another gets", "VVVW", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", ""},
-		{"a live voter of three, before the other has caught up", "VVVw", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 2, Up: 2}, 0, false, "none of the 2 voters left could fail", ""},
+		{"a live voter of three, before the other has caught up", "VVVw", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 2, Up: 2}, 0, false, "one of the 2 remaining voters failed", ""},
 		{"a dead voter of three, whose vote another gets", "VVvW", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", ""},
 		{"a live voter of five", "VVVVV", "ab", Proposal{Peer: "e"}, report.Quorum{Voters: 4, Up: 4}, 1, false, "", "4 voters are an even count"},
 		{"one of two", "VV", "ac", Proposal{Peer: "b"}, report.Quorum{Voters: 1, Up: 1}, 0, false, "", "fewer than 3"},
