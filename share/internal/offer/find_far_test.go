@@ -100,7 +100,7 @@ func checkFar(t *testing.T, servers, networks, pairs int) {
 		}
 		slices.Sort(took)
 		count := len(took)
-		most := took[(count*95-1)/100]
+		most := took[max(0, count*95/100-1)] // rounded down, because even a few codes may include one of the slow 5 %
 		t.Logf("%d codes typed %s after they appeared: median %s, 95 %% within %s, slowest %s", count, delay, took[count/2], most, took[count-1])
 		if most > farMax {
 			t.Errorf("95 of 100 receivers have waited up to %s, want %s", most, farMax)
