@@ -38,8 +38,8 @@ func readOrientation(exif []byte) orientation {
 	if tiff[0] == 'I' {
 		order = binary.LittleEndian
 	}
-	directory := skip(tiff, int64(order.Uint32(tiff[4:])))
-	entries := skip(directory, countLen)
+	directory := skipBytes(tiff, int64(order.Uint32(tiff[4:])))
+	entries := skipBytes(directory, countLen)
 	for n := uint16(0); len(entries) >= entryLen && n < order.Uint16(directory); n++ {
 		if order.Uint16(entries) == orientationTag {
 			return orientations[order.Uint16(entries[8:])]
@@ -51,7 +51,7 @@ func readOrientation(exif []byte) orientation {
 
 // findExifInPNG returns the rest of the file from the start of its Exif data, or nil.
 func findExifInPNG(file []byte) []byte {
-	for chunk := skip(file, 8); len(chunk) >= 8; chunk = skip(chunk, 12+int64(binary.BigEndian.Uint32(chunk))) {
+	for chunk := skipBytes(file, 8); len(chunk) >= 8; chunk = skipBytes(chunk, 12+int64(binary.BigEndian.Uint32(chunk))) {
 		if string(chunk[4:8]) == "eXIf" {
 			return chunk[8:]
 		}
@@ -61,7 +61,7 @@ func findExifInPNG(file []byte) []byte {
 
 // findExifInWebP is like findExifInPNG. The chunks of WebP are padded to an even length.
 func findExifInWebP(file []byte) []byte {
-	for chunk := skip(file, 12); len(chunk) >= 8; chunk = skip(chunk, (9+int64(binary.LittleEndian.Uint32(chunk[4:])))&^1) {
+	for chunk := skipBytes(file, 12); len(chunk) >= 8; chunk = skipBytes(chunk, (9+int64(binary.LittleEndian.Uint32(chunk[4:])))&^1) {
 		if string(chunk[:4]) == "EXIF" {
 			return chunk[8:]
 		}
@@ -69,7 +69,7 @@ func findExifInWebP(file []byte) []byte {
 	return nil
 }
 
-func skip(b []byte, n int64) []byte { return b[min(n, int64(len(b))):] }
+func skipBytes(b []byte, n int64) []byte { return b[min(n, int64(len(b))):] }
 
 func turnUpright(stored *image.RGBA, o orientation) *image.RGBA {
 	size := stored.Rect.Size()

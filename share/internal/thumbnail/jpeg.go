@@ -162,7 +162,7 @@ func (j *jpegReader) readFrame(b []byte) (ok bool) {
 func (j *jpegReader) readQuantizationTables(b []byte) (ok bool) {
 	for len(b) > 64 && b[0]&^0x13 == 0 {
 		if hasWideValues := b[0]&0x10 != 0; hasWideValues {
-			j.dcSteps[b[0]&3], b = readUint16(b[1:]), skip(b, 1+128)
+			j.dcSteps[b[0]&3], b = readUint16(b[1:]), skipBytes(b, 1+128)
 		} else {
 			j.dcSteps[b[0]], b = int(b[1]), b[1+64:]
 		}
@@ -176,7 +176,7 @@ func (j *jpegReader) readHuffmanTables(b []byte) (ok bool) {
 		if b[0]&0x10 != 0 {
 			table = &j.ac[b[0]&3]
 		}
-		if b, ok = table.define(b[1:1+codeBitsMax], b[1+codeBitsMax:]); !ok {
+		if b, ok = table.defineCodes(b[1:1+codeBitsMax], b[1+codeBitsMax:]); !ok {
 			return false
 		}
 	}

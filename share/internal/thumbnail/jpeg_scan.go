@@ -130,8 +130,8 @@ type code struct {
 	advance   uint16 // number of AC coefficients that it stands for
 }
 
-// define fills the table from the number of codes of each length and their symbols. It returns the bytes after the symbols.
-func (t *huffmanTable) define(counts, symbols []byte) (rest []byte, ok bool) {
+// defineCodes fills the table from the number of codes of each length and their symbols. It returns the bytes after the symbols.
+func (t *huffmanTable) defineCodes(counts, symbols []byte) (rest []byte, ok bool) {
 	const sixteenZeros = 0xf0
 	*t = huffmanTable{long: slices.Grow(t.long[:0], 1<<codeBitsMax)}
 	for i, count := range counts {
@@ -157,7 +157,7 @@ func (t *huffmanTable) define(counts, symbols []byte) (rest []byte, ok bool) {
 	return symbols, true
 }
 
-func (t *huffmanTable) find(window uint64) code {
+func (t *huffmanTable) findCode(window uint64) code {
 	c := t.short[window>>(64-shortCodeBits)]
 	if i := int(window >> (64 - codeBitsMax)); c.bits == 0 && i < len(t.long) {
 		return t.long[i]
@@ -174,12 +174,12 @@ type bitReader struct {
 
 func (r *bitReader) hasFailed() bool { return r.badCode || r.at > 8*uint(len(r.data)) }
 
-// windowBits is how many bits peek returns at least, and pairBitsMax how many a code and its value have at most.
+// windowBits is how many bits peekBits returns at least, and pairBitsMax how many a code and its value have at most.
 const windowBits, pairBitsMax = 57, 31
 
-// peek returns the next bits at the top of a number. After the end of the data they are zeros.
-func (r *bitReader) peek() uint64 {
-	next := skip(r.data, int64(r.at/8))
+// peekBits returns the next bits at the top of a number. After the end of the data they are zeros.
+func (r *bitReader) peekBits() uint64 {
+	next := skipBytes(r.data, int64(r.at/8))
 	if len(next) >= 8 {
 		return binary.BigEndian.Uint64(next) << (r.at % 8)
 	}
@@ -189,8 +189,8 @@ func (r *bitReader) peek() uint64 {
 }
 
 func (r *bitReader) readDC(t *huffmanTable) (difference int) {
-	window := r.peek()
-	c := t.find(window)
+	window := r.peekBits()
+	c := t.findCode(window)
 	r.at, r.badCode = r.at+uint(c.bits), r.badCode || c.bits == 0
 	mask := 1<<c.valueBits - 1
 	value := int(window>>(64-c.bits)) & mask
@@ -203,9 +203,9 @@ func (r *bitReader) readDC(t *huffmanTable) (difference int) {
 // skipAC skips the rest of a block. Most of the time for a photo is spent here.
 func (r *bitReader) skipAC(t *huffmanTable) {
 	for k := uint16(1); k < 64; {
-		window, used := r.peek(), uint(0)
+		window, used := r.peekBits(), uint(0)
 		for k < 64 && used <= windowBits-pairBitsMax {
-			c := t.find(window)
+			c := t.findCode(window)
 			if c.bits == 0 {
 				r.badCode = true
 				return

@@ -72,7 +72,7 @@ func (m *Maker) Make(ctx context.Context, f File, b Budget) ([]byte, error) {
 	}
 	defer func() { <-m.workers }()
 	defer b.chargeSince(time.Now())
-	small, err := render(ctx, f, f.Size)
+	small, err := renderThumbnail(ctx, f, f.Size)
 	if err == nil || errors.Is(err, ErrNone) {
 		m.remember(f.Key, small)
 	}

@@ -6,9 +6,9 @@ import (
 	"image/draw"
 )
 
-// shrink scales a picture down to SideMax, on a white background. Each new pixel is the mean of the area that it covers.
+// shrinkPicture scales a picture down to SideMax, on a white background. Each new pixel is the mean of the area that it covers.
 // Unlike the scalers of golang.org/x/image/draw, it needs memory for only one row.
-func shrink(picture image.Image) *image.RGBA {
+func shrinkPicture(picture image.Image) *image.RGBA {
 	from := picture.Bounds()
 	longer := max(from.Dx(), from.Dy(), SideMax)
 	width, height := max(1, from.Dx()*SideMax/longer), max(1, from.Dy()*SideMax/longer)

@@ -1,7 +1,7 @@
 // Package thumbnail makes small, upright JPEG files without metadata from JPEG, PNG, GIF and WebP pictures.
 //
 // It does not decide who may see a picture, nor whether a picture may be decoded. Begin with Maker in maker.go, which
-// limits and caches the work, and with render in this file. jpeg.go reads large photos quickly.
+// limits and caches the work, and with renderThumbnail in this file. jpeg.go reads large photos quickly.
 package thumbnail
 
 import (
@@ -57,8 +57,8 @@ func chooseDecoder(start [magicLen]byte) decoder {
 	return nil
 }
 
-// render makes the thumbnail of a file. The error matches ErrNone if the file's content is the reason.
-func render(ctx context.Context, r io.Reader, size int64) ([]byte, error) {
+// renderThumbnail makes the thumbnail of a file. The error matches ErrNone if the file's content is the reason.
+func renderThumbnail(ctx context.Context, r io.Reader, size int64) ([]byte, error) {
 	if size < magicLen || size > fileMax {
 		return nil, ErrNone
 	}
@@ -81,7 +81,7 @@ func render(ctx context.Context, r io.Reader, size int64) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNone, err)
 	}
-	return encode(turnUpright(shrink(picture), readOrientation(exif)))
+	return encodeJPEG(turnUpright(shrinkPicture(picture), readOrientation(exif)))
 }
 
 func decodePNG(ctx context.Context, file []byte) (image.Image, []byte, error) {
@@ -159,8 +159,8 @@ func (r stoppableReader) Read(p []byte) (int, error) {
 	return r.Reader.Read(p)
 }
 
-// encode lowers the quality until the result fits into SizeMax.
-func encode(picture image.Image) ([]byte, error) {
+// encodeJPEG lowers the quality until the result fits into SizeMax.
+func encodeJPEG(picture image.Image) ([]byte, error) {
 	for _, quality := range []int{75, 50, 20} {
 		var out bytes.Buffer
 		if err := jpeg.Encode(&out, picture, &jpeg.Options{Quality: quality}); err != nil || out.Len() <= SizeMax {

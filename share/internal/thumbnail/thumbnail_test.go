@@ -55,7 +55,7 @@ func readSample(t testing.TB, name string) []byte {
 }
 
 func renderBytes(file []byte) ([]byte, error) {
-	return render(context.Background(), bytes.NewReader(file), int64(len(file)))
+	return renderThumbnail(context.Background(), bytes.NewReader(file), int64(len(file)))
 }
 
 // describeThumbnail returns the width of a file's thumbnail and the colors of its corners.
@@ -168,7 +168,7 @@ func TestMeansOfBlocksAgreeWithThePixels(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !slices.EqualFunc(shrink(means).Pix, shrink(original).Pix, func(a, b uint8) bool { return max(a, b)-min(a, b) <= 2 }) {
+		if !slices.EqualFunc(shrinkPicture(means).Pix, shrinkPicture(original).Pix, func(a, b uint8) bool { return max(a, b)-min(a, b) <= 2 }) {
 			t.Errorf("the means differ with noise of strength %d", strength)
 		}
 	}
