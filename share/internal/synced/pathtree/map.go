@@ -27,7 +27,14 @@ func (m *Map[V]) Len() int { return m.len }
 
 // Get returns the value of p, or the zero value.
 func (m *Map[V]) Get(p names.Path) (v V) {
-	if n, known := m.tree.numbers[p]; known && int(n/blockLen) < len(m.blocks) && m.blocks[n/blockLen].values != nil {
+	if n, known := m.tree.findNumber(p); known {
+		v = m.valueOf(n)
+	}
+	return v
+}
+
+func (m *Map[V]) valueOf(n number) (v V) {
+	if int(n/blockLen) < len(m.blocks) && m.blocks[n/blockLen].values != nil {
 		v = m.blocks[n/blockLen].values[n%blockLen]
 	}
 	return v
@@ -37,7 +44,7 @@ func (m *Map[V]) Get(p names.Path) (v V) {
 func (m *Map[V]) Set(p names.Path, v V) {
 	var zero V
 	if v == zero {
-		if n, known := m.tree.numbers[p]; known {
+		if n, known := m.tree.findNumber(p); known {
 			m.remove(n)
 		}
 		return

@@ -2,7 +2,7 @@
 // children of each directory. Several Maps share one Tree, so that a path is stored once. A Map keeps its values in arrays, which
 // need less memory than a Go map. If the values have no pointers, the garbage collector does not read them.
 //
-// Paths are relative and clean, and "." is the root. Reads may run at the same time. A write to one Map excludes all other uses
+// Paths are relative and clean, and not empty; "." is the root. Reads may run at the same time. A write to one Map excludes all other uses
 // of all Maps of its Tree.
 package pathtree
 
@@ -33,6 +33,8 @@ type Tree struct {
 	blocks  []*[blockLen]node
 	end     number // the lowest number that was never used
 	free    number // the first of the unused numbers below end, which node.next links; 0: there is none
+
+	recent atomic.Uint32 // the number that was last found or added
 }
 
 // NewTree returns a Tree that has only the root.
@@ -47,9 +49,28 @@ func (t *Tree) node(n number) *node { return &t.blocks[n/blockLen][n%blockLen] }
 // Visits counts the paths that the iterations over all Trees and Maps have yielded. Tests use it to measure the cost of a change.
 var Visits atomic.Int64
 
+// findNumber first tries the path of the last call and the one after it, because most callers ask several Maps about one path, and
+// visit the paths in the order in which they were added. In a large Go map, each lookup would wait for the main memory.
+func (t *Tree) findNumber(p names.Path) (n number, known bool) {
+	switch n = number(t.recent.Load()); {
+	case p == "": // the path of unused nodes
+		return 0, false
+	case t.node(n).path == p:
+		return n, true
+	case n+1 < t.end && t.node(n+1).path == p:
+		n, known = n+1, true
+	default:
+		n, known = t.numbers[p]
+	}
+	if known {
+		t.recent.Store(uint32(n))
+	}
+	return n, known
+}
+
 // addPath returns the number of p. It adds p and its parents if necessary.
 func (t *Tree) addPath(p names.Path) number {
-	n, known := t.numbers[p]
+	n, known := t.findNumber(p)
 	if known {
 		return n
 	}
@@ -67,6 +88,7 @@ func (t *Tree) addPath(p names.Path) number {
 		t.node(next).previous = n
 	}
 	*t.node(n), t.node(parent).child, t.numbers[p] = node{path: p, parent: parent, next: next}, n, n
+	t.recent.Store(uint32(n))
 	return n
 }
 

@@ -68,3 +68,24 @@ func TestMapsBehaveLikeGoMaps(t *testing.T) {
 		t.Errorf("the tree of empty maps has %d paths, want only the root", len(tree.numbers))
 	}
 }
+
+func TestMarksSurviveChangesOfOtherPaths(t *testing.T) {
+	tree := NewTree()
+	files, unsaved := NewMap[int](tree), NewMap[bool](tree)
+	for i := range 200 {
+		files.Set(names.Path(fmt.Sprint("dir/", i)), 1)
+	}
+	unsaved.Set("leaves", true)
+	marks, added := files.NewMarks(), []names.Path{"dir/150", "dir/3", "dir", "leaves", "comes", "unknown"}
+	for _, p := range added {
+		marks.Add(p)
+	}
+	unsaved.Clear()
+	files.Set("gets the free number", 1)
+	files.Set("comes", 1)
+	for _, p := range slices.AppendSeq(append([]names.Path{"", "."}, added...), files.Paths()) {
+		if want := slices.Contains(added, p); marks.Has(p) != want {
+			t.Errorf("Has(%q) = %v", p, !want)
+		}
+	}
+}
