@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"context"
+
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -13,12 +15,20 @@ import (
 
 // OpenSynced returns the key for the files of the synced folder at dir, and creates it if necessary. self is this peer.
 func (c *Catalog) OpenSynced(dir string, self peer.ID) (Key, error) {
+	if key, err := c.findSynced(dir); key != 0 || err != nil {
+		return key, err
+	}
+	return c.insertRecord(Record{Stage: StageSynced, Kept: true, Share: report.Share{Path: dir, Kind: names.KindDir, Scope: report.Scope{To: self}}})
+}
+
+// findSynced returns 0 if the folder has no key yet.
+func (c *Catalog) findSynced(dir string) (Key, error) {
 	for r, err := range shares.iterateRecords(c.db, nil, nil, false) {
 		if err != nil || r.Stage == StageSynced && r.Path == dir {
 			return r.Key, err
 		}
 	}
-	return c.insertRecord(Record{Stage: StageSynced, Kept: true, Share: report.Share{Path: dir, Kind: names.KindDir, Scope: report.Scope{To: self}}})
+	return 0, nil
 }
 
 // ListSynced returns the directories for which OpenSynced has created keys. It stops at a record that can't be read.
@@ -44,4 +54,16 @@ func (c *Catalog) ChangeSynced(key Key, changed []HashedFile, gone []string) err
 		_, err := changeFileRecords(tx, key, changed, gone)
 		return err
 	})
+}
+
+// PreloadSynced reads the records of the synced folder at dir, so that the next reader finds them in memory. The database reads its
+// pages one by one, which takes seconds for a million files. Errors are left to that reader.
+func (c *Catalog) PreloadSynced(ctx context.Context, dir string) {
+	if key, _ := c.findSynced(dir); key != 0 {
+		for range c.FilesOfShare(key) {
+			if ctx.Err() != nil {
+				return
+			}
+		}
+	}
 }

@@ -306,15 +306,18 @@ func (x *patternIndex) findCandidates(text string, yield func([]int)) {
 	if yield(x.starts[""]); text == "" {
 		return
 	}
-	key := strings.Map(foldRune, text)
+	key := make([]byte, 0, 256) // on the stack
+	for _, r := range text {
+		key = utf8.AppendRune(key, foldRune(r))
+	}
 	for _, n := range x.startLengths[key[0]] {
 		if n <= len(key) {
-			yield(x.starts[key[:n]])
+			yield(x.starts[string(key[:n])])
 		}
 	}
 	for _, n := range x.endLengths[key[len(key)-1]] {
 		if n <= len(key) {
-			yield(x.ends[key[len(key)-n:]])
+			yield(x.ends[string(key[len(key)-n:])])
 		}
 	}
 }

@@ -152,6 +152,7 @@ func (f *folder) keepInSync(ctx context.Context) {
 	f.withLock(func() { f.old, f.watched = cloneOld(f.record.OldVersions), f.tree })
 	var running sync.WaitGroup
 	running.Go(func() { f.tree.Run(ctx) })
+	running.Go(func() { f.syncer.Catalog.PreloadSynced(ctx, f.dir) }) // while the loop loads the journal
 	running.Go(func() { f.keepPullingAll(ctx) })
 	f.keepUpdated(ctx)
 	f.downloads.Stop()

@@ -70,11 +70,10 @@ func (f *folder) loadStateIfNeeded(root *os.Root) error {
 	}
 	var loaded *state.Folder
 	if root != nil && f.inFolder.ReadMark(root, f.id) != f.inFolder.Mark {
-		loaded, f.rescan["."] = f.inFolder.LoadState(root, f.id), false
+		loaded, f.rescan["."] = f.inFolder.LoadStateBeside(root, f.id, &f.inHome, f.home), false
 		if loaded == nil && f.inFolder.Fault == nil {
 			f.inFolder.Failed, f.journalGone = time.Now(), true // the user may be deleting the folder, which a new file would prevent
 		} else if loaded != nil {
-			f.inHome.ResumeIfEqual(f.home, f.id, loaded, &f.inFolder)
 			last := f.inHome.ReadLastCommit(f.home)
 			f.restored = loaded.Commit < last
 			loaded.Commit = max(loaded.Commit, last)

@@ -138,7 +138,7 @@ func TestOnlyAnEqualJournalIsResumed(t *testing.T) {
 	} {
 		storeState("second", change)
 		first, j := &state.Journal{Name: "first"}, &state.Journal{Name: "second"}
-		if j.ResumeIfEqual(root, "folder", first.LoadState(root, "folder"), first); j.Current != (difference == "") {
+		if first.LoadStateBeside(root, "folder", j, root); j.Current != (difference == "") {
 			t.Errorf("a journal that differs in %q is resumed: %t", difference, j.Current)
 		}
 	}
@@ -150,7 +150,7 @@ func TestOnlyAnEqualJournalIsResumed(t *testing.T) {
 	if err := errors.Join(first.StoreState(root, "folder", s), second.StoreState(root, "folder", s)); err != nil {
 		t.Fatal(err)
 	}
-	if second.ResumeIfEqual(root, "folder", first.LoadState(root, "folder"), first); !second.Current {
+	if first.LoadStateBeside(root, "folder", second, root); !second.Current {
 		t.Error("a journal with the same state in fewer lines is not resumed")
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -194,11 +195,24 @@ func (j *Journal) LoadState(root *os.Root, folder string) *Folder {
 	return s
 }
 
-// ResumeIfEqual is called with a state that was just loaded from the journal other. If this journal has the same state, further
-// changes are appended to it. Otherwise StoreState rewrites it. Equal numbers of commits would prove nothing, because the two
-// journals may come from different backups.
-func (j *Journal) ResumeIfEqual(root *os.Root, folder string, s *Folder, other *Journal) {
-	mark, committed := j.ReadMark(root, folder), j.CheckFile(root, folder)
+// LoadStateBeside is like LoadState, and meanwhile checks the other journal of the folder. If that has the same state, further changes
+// are appended to it. Otherwise StoreState rewrites it.
+func (j *Journal) LoadStateBeside(root *os.Root, folder string, other *Journal, otherRoot *os.Root) *Folder {
+	var checking sync.WaitGroup
+	var committed int64
+	checked, mark := *other, other.ReadMark(otherRoot, folder)
+	checking.Go(func() { committed = checked.CheckFile(otherRoot, folder) })
+	s := j.LoadState(root, folder)
+	if checking.Wait(); s != nil {
+		*other = checked
+		other.resumeIfEqual(otherRoot, folder, s, j, mark, committed)
+	}
+	return s
+}
+
+// resumeIfEqual is called with a state that was just loaded from the journal other, and with the results of ReadMark and CheckFile.
+// Equal numbers of commits would prove nothing, because the two journals may come from different backups.
+func (j *Journal) resumeIfEqual(root *os.Root, folder string, s *Folder, other *Journal, mark JournalMark, committed int64) {
 	if committed == 0 || j.ReadLastCommit(root) != s.Commit {
 		j.Current = false
 		return
