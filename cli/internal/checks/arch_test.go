@@ -93,7 +93,7 @@ share/internal/synced/stignore <- share/names
 share/internal/synced/members <- share/names share/report node
 share/internal/synced/plainjson <- share/internal/synced/index share/content
 share/internal/synced/messages <- share/internal/synced/plainjson share/internal/synced/index share/internal/synced/members share/internal/disk share/internal/wire share/content share/names node
-share/internal/synced/inuse <- share/internal/synced/index share/internal/disk share/report
+share/internal/synced/inuse <- share/internal/synced/index share/internal/watch share/internal/catalog share/internal/disk share/report share/content
 share/internal/synced/excludes <- share/internal/synced/stignore share/internal/disk share/report
 share/internal/synced/modes <- share/internal/synced/index
 share/internal/synced/problems <- share/internal/disk share/names share/report

@@ -10,9 +10,9 @@ import (
 // slowWriteMin is the size from which writing a file may take long enough to be seen halfway.
 const slowWriteMin = 1 << 20
 
-// HidesWriters reports whether HasWriter may miss a program that writes f. Windows reveals all of them. The other systems reveal
-// none, so only large files count there. Otherwise the caller would delay every edit.
-func HidesWriters(f *os.File) bool {
+// LookForWriters returns the result of HasWriter, and whether that may miss a program. Windows reveals all of them. The other systems
+// reveal none, so only large files count there. Otherwise the caller would delay every edit.
+func LookForWriters(f *os.File) (found, hidden bool) {
 	info, err := f.Stat()
-	return runtime.GOOS != "windows" && err == nil && info.Size() >= slowWriteMin
+	return HasWriter(f), runtime.GOOS != "windows" && err == nil && info.Size() >= slowWriteMin
 }

@@ -67,6 +67,9 @@ func (t *TreeSync) Written(f *os.File) error {
 	return nil
 }
 
+// NeedsEachFile reports whether Sync covers only the files that were passed to Written.
+func (t *TreeSync) NeedsEachFile() bool { return !t.whole }
+
 // awaitBackgroundSync waits for a sync in the background, and returns the first error of all of them.
 func (t *TreeSync) awaitBackgroundSync() error {
 	err := <-t.early

@@ -8,23 +8,24 @@ import (
 )
 
 // HasWriter reports whether a program has f open for writing, or mapped into memory for writing. The kernel
-// then refuses a read lease. The result may be false if HidesWriters is true.
+// then refuses a read lease. It may miss a program; see LookForWriters.
 func HasWriter(f *os.File) bool {
-	var at unix.Statfs_t
-	if unix.Fstatfs(int(f.Fd()), &at) == nil && remoteTypes[int64(uint32(at.Type))] {
-		return false // NFS and SMB also refuse a lease if the server has not delegated the file
-	}
-	return errors.Is(tryReadLease(f), unix.EAGAIN)
+	found, _ := LookForWriters(f)
+	return found
 }
 
-// HidesWriters reports whether HasWriter may miss a program that writes f. This is the case if the file belongs to
+// LookForWriters returns the result of HasWriter, and whether that may miss a program. This is the case if the file belongs to
 // another user, if its file system has no leases, or if other computers can change it.
-func HidesWriters(f *os.File) bool {
-	if IsRemote(f.Name()) {
-		return true
+func LookForWriters(f *os.File) (found, hidden bool) {
+	var at unix.Statfs_t
+	unix.Fstatfs(int(f.Fd()), &at) // after an error, the disk counts as local
+	kind := int64(uint32(at.Type))
+	if remoteTypes[kind] {
+		return false, true // NFS and SMB also refuse a lease if the server has not delegated the file
 	}
 	err := tryReadLease(f)
-	return err != nil && !errors.Is(err, unix.EAGAIN)
+	found = errors.Is(err, unix.EAGAIN)
+	return found, err != nil && !found || kind == fuse && IsRemote(f.Name())
 }
 
 // tryReadLease takes a lease, and releases it immediately.

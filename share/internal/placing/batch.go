@@ -48,6 +48,7 @@ type Batch struct {
 
 	ownDirs int // highest number in the names of the directories for the user's files, as in "yours (2)"
 	disk    *disk.TreeSync
+	mover   disk.Mover      // open only within a series of calls of PlaceStaged
 	changed map[string]bool // directories whose entries have changed since the last call of SyncDirs
 }
 
@@ -91,13 +92,17 @@ func (b *Batch) Open() (err error) {
 	return err
 }
 
-func (b *Batch) Close() { b.disk.Close() }
+func (b *Batch) Close() {
+	b.mover.Close()
+	b.disk.Close()
+}
 
 // MarkChanged records that the caller has created, renamed or removed an entry of dir.
 func (b *Batch) MarkChanged(dir string) { b.changed[dir] = true }
 
 // SyncDirs waits until all changes of directories are on the disk.
 func (b *Batch) SyncDirs() error {
+	b.mover.Close()
 	if len(b.changed) >= changedMax {
 		if err := b.disk.Sync(); err != nil {
 			return err

@@ -67,7 +67,8 @@ type Staged struct {
 	outboard *content.Outboard
 }
 
-// PlaceStaged moves a file from the staging directory to a target with the same content.
+// PlaceStaged moves a file from the staging directory to a target with the same content. Call SyncDirs after a series of
+// files, before you rename or remove a directory.
 func (b *Batch) PlaceStaged(ctx context.Context, f Staged, to *Target) error {
 	return b.placeFile(ctx, path.Join(stagingPath, stagedName(f.Target)), to, f.outboard, catalog.Written)
 }
@@ -134,8 +135,10 @@ func stagedName(t *Target) string {
 // IsLarge reports whether the download of t can resume. Two large targets with the same path must not be staged at the same time.
 func (t *Target) IsLarge() bool { return t.Entry.Size > content.GroupSize }
 
-// Complete files are handed over when they have the total size handOverBytes, and at least every handOverEvery.
+// Complete files are handed over when they are GroupMax or have the total size handOverBytes, and at least every handOverEvery.
+// Each group makes the caller wait for the disk several times.
 const (
+	GroupMax      = 4 * catalog.BatchMax
 	handOverBytes = 256 << 20
 	handOverEvery = time.Second
 )
@@ -264,7 +267,7 @@ func (s *staging) addWhole(f Staged) error {
 	s.mu.Lock()
 	s.whole = append(s.whole, f)
 	s.bytes += f.Target.Entry.Size
-	full := len(s.whole) >= catalog.BatchMax || s.bytes >= handOverBytes
+	full := len(s.whole) >= GroupMax || s.bytes >= handOverBytes
 	s.mu.Unlock()
 	if !full {
 		return nil

@@ -107,7 +107,7 @@ type filler struct {
 	root       *os.Root
 	made       dirMaker
 	small      *fetch.SmallFetch
-	dirs       []openDir // open directories, one for each worker of fetch.SmallFetch
+	dirs       []disk.OpenDir // open directories, one for each worker of fetch.SmallFetch
 
 	names nameQueue
 
@@ -123,7 +123,7 @@ const smallBatch = 64
 func newFiller(t *Tree, root *os.Root, secondPass bool) *filler {
 	f := &filler{
 		tree: t, secondPass: secondPass, root: root, made: dirMaker{root: root},
-		small: fetch.NewSmallFetch(t.job.Sources), dirs: make([]openDir, fetch.SmallWorkers()),
+		small: fetch.NewSmallFetch(t.job.Sources), dirs: make([]disk.OpenDir, fetch.SmallWorkers()),
 		individual: make(chan struct{}, filesParallel),
 		checking:   make(chan struct{}, fetch.SmallWorkers()),
 	}
@@ -137,7 +137,7 @@ func (f *filler) run(ctx context.Context) error {
 	defer func() {
 		f.names.discardWaiting()
 		for i := range f.dirs {
-			f.dirs[i].close()
+			f.dirs[i].Close()
 		}
 	}()
 	f.group, ctx = errgroup.WithContext(ctx)
@@ -258,8 +258,8 @@ func (f *filler) finishFile(ctx context.Context, file *fetch.SmallFile, h catalo
 
 // copyOrRequestFiles saves small files from data on this machine and adds the others to the download.
 func (f *filler) copyOrRequestFiles(ctx context.Context, files []*fetch.SmallFile) error {
-	var dir openDir
-	defer dir.close()
+	var dir disk.OpenDir
+	defer dir.Close()
 	var missing []*fetch.SmallFile
 	for _, file := range files {
 		there, err := f.recordIfComplete(ctx, file)
@@ -309,7 +309,7 @@ func (f *filler) recordIfComplete(ctx context.Context, file *fetch.SmallFile) (c
 	return true, f.finishFile(ctx, file, s.Hashed(""), true)
 }
 
-func (f *filler) saveEmptyFile(ctx context.Context, dir *openDir, file *fetch.SmallFile) error {
+func (f *filler) saveEmptyFile(ctx context.Context, dir *disk.OpenDir, file *fetch.SmallFile) error {
 	if content.VerifyData(file.Entry.ID, nil) != nil {
 		return report.ErrSizeInListing
 	}
@@ -318,7 +318,7 @@ func (f *filler) saveEmptyFile(ctx context.Context, dir *openDir, file *fetch.Sm
 
 // copyFiles calls read() for each file, saves the files whose data is right, and returns the others. If read is
 // nil, it returns all files.
-func (f *filler) copyFiles(ctx context.Context, dir *openDir, files []*fetch.SmallFile, read Copier) (missing []*fetch.SmallFile, err error) {
+func (f *filler) copyFiles(ctx context.Context, dir *disk.OpenDir, files []*fetch.SmallFile, read Copier) (missing []*fetch.SmallFile, err error) {
 	if read == nil {
 		return files, nil
 	}
@@ -371,9 +371,8 @@ func (f *filler) saveSmallFile(ctx context.Context, worker int, file *fetch.Smal
 	return f.saveSmallFileInDir(ctx, &f.dirs[worker], file, data)
 }
 
-func (f *filler) saveSmallFileInDir(ctx context.Context, dir *openDir, file *fetch.SmallFile, data []byte) error {
-	parent, base := path.Split(file.Local)
-	in, err := dir.open(f.root, path.Clean(parent))
+func (f *filler) saveSmallFileInDir(ctx context.Context, dir *disk.OpenDir, file *fetch.SmallFile, data []byte) error {
+	in, base, err := dir.Enter(f.root, file.Local)
 	if err != nil {
 		return f.tree.skipFileOrFail(file.Entry, err)
 	}

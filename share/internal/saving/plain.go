@@ -99,7 +99,7 @@ func (s *File) hashAndCopyGroups(ctx context.Context, p *partialFile, existingGr
 }
 
 // saveDecryptedFiles saves small files from Job.Plain.
-func (f *filler) saveDecryptedFiles(ctx context.Context, dir *openDir, files []*fetch.SmallFile) error {
+func (f *filler) saveDecryptedFiles(ctx context.Context, dir *disk.OpenDir, files []*fetch.SmallFile) error {
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	defer disk.GroupBuffers.Put(buf)
 	for _, file := range files {

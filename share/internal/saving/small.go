@@ -56,37 +56,6 @@ func writeWhole(file *os.File, data []byte) error {
 	return disk.NoSpace(err)
 }
 
-// openDir keeps a directory open, because the next file is often in the same one. It is not safe for
-// concurrent use.
-type openDir struct {
-	path string
-	root *os.Root // the open directory; may be nil
-}
-
-// open returns the directory at path below root. The result is valid until the next call.
-func (d *openDir) open(root *os.Root, path string) (*os.Root, error) {
-	if path == "." {
-		return root, nil
-	}
-	if d.root != nil && d.path == path {
-		return d.root, nil
-	}
-	d.close()
-	var err error
-	if d.root, err = root.OpenRoot(filepath.FromSlash(path)); err != nil {
-		return nil, err
-	}
-	d.path = path
-	return d.root, nil
-}
-
-func (d *openDir) close() {
-	if d.root != nil {
-		d.root.Close()
-	}
-	d.root = nil
-}
-
 // dirMaker creates each directory only once. It is safe for concurrent use.
 type dirMaker struct {
 	root *os.Root

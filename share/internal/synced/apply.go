@@ -37,9 +37,9 @@ type update struct {
 	rules *disk.Rules
 
 	paths  map[*placing.Target]names.Path
-	usable map[names.Path]bool        // directories: true if it is on the disk as the last scan has found it
-	logs   map[string]map[string]bool // by local path of a directory; see mayHaveLogs
-	taken  map[string]names.Path      // by nameKey: the entries of the directories that get new ones
+	usable map[names.Path]bool   // directories: true if it is on the disk as the last scan has found it
+	listed map[string]listedDir  // by local path
+	taken  map[string]names.Path // by nameKey: the entries of the directories that get new ones
 
 	restoredFiles doubts.Changes      // they differ from a restored backup, and wait for the user's answer
 	unavailable   map[names.Path]bool // no device that is online has their content
@@ -55,7 +55,7 @@ type update struct {
 
 func (f *folder) newUpdate(root *os.Root) *update {
 	u := &update{folder: f, rules: f.newRules(root, func(report.Problem) {}), paths: map[*placing.Target]names.Path{},
-		usable: map[names.Path]bool{".": true}, logs: map[string]map[string]bool{}, unavailable: map[names.Path]bool{}, tooLarge: map[names.Path]bool{}, dropped: map[string]bool{}}
+		usable: map[names.Path]bool{".": true}, listed: map[string]listedDir{}, unavailable: map[names.Path]bool{}, tooLarge: map[names.Path]bool{}, dropped: map[string]bool{}}
 	u.Batch = placing.Batch{Root: root, Old: &f.old, Now: time.Now(), ModeOfDir: f.chooseDirMode, Saved: u.recordSaved, Flush: u.fsyncAndSaveState, Prepare: u.prepareReplacement}
 	return u
 }
@@ -95,7 +95,7 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 	if u.again {
 		f.applyAt = time.Now()
 	} else if err != nil || f.missing > 0 {
-		f.applyAt = time.Now().Add(f.pause)
+		f.applyAt = time.Now().Add(max(f.pause, f.chooseRetryRest()))
 	}
 	return err
 }
@@ -393,7 +393,7 @@ func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string
 // checkReplaceable returns a file that is about to be replaced or removed, or nil if it is missing. It returns an error
 // unless the file is as the last scan has found it, and no program uses it.
 func (u *update) checkReplaceable(ctx context.Context, local string, was state.LocalFile) (*placing.Source, error) {
-	if u.fetches && was.ID.IsZero() && !u.mayHaveLogs(local) {
+	if was.ID.IsZero() && (u.fetches && !u.mayHaveLogs(local) || u.listParent(local).empty) {
 		return nil, nil // placing a file never overwrites one
 	}
 	info, err := disk.LstatIn(u.Root, local)
@@ -416,7 +416,7 @@ func (u *update) checkReplaceable(ctx context.Context, local string, was state.L
 	case !index.IsFile(was.ID) || !osfile.IsRegular(info) || !placing.IsSame(was.Identity, s.Found.Like(was.Identity)):
 		return nil, problems.ErrUnscanned
 	case was.Identity.Ctime == disk.CtimeUnknown: // it was read right after a change, so its times prove nothing
-		now, err := u.hashFile(ctx, u.Root, local, report.NewMeter(nil, report.PhaseHashing))
+		now, err := u.hashFile(ctx, u.Root, local)
 		if s.Read = time.Now(); err != nil || now.Record.ID != was.ID {
 			return nil, problems.ErrUnscanned
 		}
@@ -514,7 +514,7 @@ func (u *update) fsyncAndSaveState(ctx context.Context) error {
 	}
 	shared := u.shared
 	u.shared = nil
-	for batch := range slices.Chunk(shared, catalog.BatchMax) {
+	for batch := range slices.Chunk(shared, placing.GroupMax) {
 		if err := u.shareFiles(ctx, batch); err != nil {
 			u.verified, u.rescan["."] = false, false
 			return cmp.Or(u.saveState(u.Root), err)
@@ -526,6 +526,9 @@ func (u *update) fsyncAndSaveState(ctx context.Context) error {
 // recordMovedAway records the files that were moved away and are not replaced yet. A moved file must never be stored with both
 // of its paths. If the user moved it back after a crash, that would look like a deletion at the new path and no change at the old one.
 func (u *update) recordMovedAway() {
+	if len(u.Leaving) == 0 {
+		return
+	}
 	for t, p := range u.paths {
 		if s := u.Leaving[t.Local]; s == nil || t.Identity != (disk.Identity{}) {
 			continue

@@ -72,3 +72,8 @@ func (f *folder) findApplyTime() time.Time {
 	}
 	return f.applyAt
 }
+
+// chooseRetryRest returns the shortest pause before an update that only repeats what has failed. News and the end of a job come sooner.
+func (f *folder) chooseRetryRest() time.Duration {
+	return min(retryMax, time.Duration(len(f.downloads.ByPath))*restPerFile*restFactor)
+}

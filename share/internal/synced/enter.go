@@ -168,8 +168,9 @@ func (s *scan) inheritNameAndMode() {
 			continue
 		}
 		e.inherited = g.was
-		if p := index.JoinPath(index.Parent(e.path), path.Base(string(g.path))); g.was.Name == e.info.Name() && s.state.Get(p).ID.IsZero() && !s.seen[p] {
-			e.path, s.seen[p] = p, true
+		if p := index.JoinPath(index.Parent(e.path), path.Base(string(g.path))); g.was.Name == e.info.Name() && s.state.Get(p).ID.IsZero() && !s.seen.Has(p) {
+			e.path = p
+			s.seen.Add(p)
 		}
 	}
 }
@@ -195,7 +196,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 	s.goneRules = map[names.Path]bool{}
 	for _, g := range s.gone {
 		dir := index.Parent(g.path)
-		withDir := excludes.IsIgnoreFile(g.local) && dir != "." && (!s.seen[dir] || files[dir])
+		withDir := excludes.IsIgnoreFile(g.local) && dir != "." && (!s.seen.Has(dir) || files[dir])
 		if waits[g.path] || withDir && waits[dir] || g.deleted && g.was.ID != index.Dir && !index.IsAtOrBelowAny(g.path, files) && !isDue(g) {
 			waits[dir], s.rescan[g.local], s.delayed = true, false, true
 			if withDir && s.holdsBack {

@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
@@ -115,7 +116,7 @@ func (f *folder) verifyFiles(ctx context.Context, files Files) Files {
 		if excluded, err := rules.Excludes(local, false); excluded || err != nil { // the user may delete it without a trace
 			continue
 		}
-		if file, err := f.hashFile(ctx, root, local, report.NewMeter(nil, report.PhaseHashing)); err == nil && file.Record.ID == files[p].ID {
+		if file, err := f.hashFile(ctx, root, local); err == nil && file.Record.ID == files[p].ID {
 			verified[p] = files[p]
 		}
 	}
@@ -133,7 +134,7 @@ func (e Editor) Discard(ctx context.Context, paths []names.Path) (failures map[n
 	failures = map[names.Path]error{}
 	for _, p := range paths {
 		if records[p], locals[p] = u.state.Here.Get(p), u.state.FindLocalPath(p); !u.isDirIntact(index.Parent(p)) {
-			failures[p] = errChangedMeanwhile
+			failures[p] = inuse.ErrChangedMeanwhile
 		}
 	}
 	err = e.Commit(func() {
@@ -159,7 +160,7 @@ func (u *update) discardEntry(ctx context.Context, local string, was state.Local
 	}
 	s, err := u.checkReplaceable(ctx, local, was)
 	if err != nil || s == nil {
-		return cmp.Or(err, errChangedMeanwhile)
+		return cmp.Or(err, inuse.ErrChangedMeanwhile)
 	}
 	if err := u.Batch.Discard(s); err != nil {
 		return err

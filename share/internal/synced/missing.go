@@ -18,7 +18,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
 	"github.com/p2pshare/p2pshare/share/names"
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // The index may want content that is in no folder any more. This has three causes. The only device with the content was killed
@@ -164,7 +163,7 @@ func (u *update) findAndShareOldVersions(ctx context.Context, missing map[conten
 			return nil
 		}
 		if info, err := d.Info(); err == nil && sizes[info.Size()] {
-			if file, err := u.hashFile(ctx, u.Root, local, report.NewMeter(nil, report.PhaseHashing)); err == nil && searched[file.Record.ID] {
+			if file, err := u.hashFile(ctx, u.Root, local); err == nil && searched[file.Record.ID] {
 				found = append(found, file)
 			}
 		}

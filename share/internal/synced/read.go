@@ -1,11 +1,8 @@
 package synced
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"os"
-	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -14,11 +11,11 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // hashAndShareFound determines the contents of the files that were found, and records them in the catalog.
 func (s *scan) hashAndShareFound() error {
+	defer s.reader.Close()
 	moved := map[disk.Identity]content.ID{} // a file keeps its identity when its directory is renamed
 	for _, g := range s.gone {
 		moved[g.was.Identity] = g.was.ID
@@ -34,7 +31,7 @@ func (s *scan) hashAndShareFound() error {
 		} else {
 			e.now.ID, e.now.Identity, batch = file.Record.ID, file.Record.Identity, append(batch, file)
 		}
-		if len(batch) == catalog.BatchMax || i == len(s.found)-1 || e.now.Identity.Size > disk.ReadWholeMax {
+		if len(batch) == placing.GroupMax || i == len(s.found)-1 || e.now.Identity.Size > disk.ReadWholeMax {
 			if err := s.shareFiles(s.ctx, batch); err != nil {
 				return err
 			}
@@ -81,7 +78,7 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 	}
 	if now.Size > quickFileBytes || s.read.files >= quickFiles || s.read.bytes+now.Size > quickBytes {
 		if now.Size > quickFileBytes || s.wasHeld[e.local] { // a file that stays in use must not keep a reader busy
-			if err := s.checkReadyToSend(s.root, e.local); err != nil {
+			if err := s.reader.CheckReadyToSend(e.local); err != nil {
 				return file, err
 			}
 		}
@@ -99,39 +96,22 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 	return file, nil
 }
 
-var errChangedMeanwhile = fmt.Errorf("it changed while it was being read: %w", report.ErrModified)
-
 // hashFound reads a file, unless it has changed since the walk. Its new content would get the mode of the old one.
 func (s *scan) hashFound(e *foundFile) (catalog.HashedFile, error) {
-	file, err := s.hashFile(s.ctx, s.root, e.local, report.NewMeter(nil, report.PhaseHashing))
+	file, err := s.reader.HashFile(s.ctx, e.local, func(int) {})
 	if found, read := disk.IdentityOf(e.info), file.Record.Identity; err == nil && (read.Size != found.Size || read.Mtime != found.Mtime) {
-		err = errChangedMeanwhile
+		err = inuse.ErrChangedMeanwhile
 	}
 	return file, err
 }
 
-// hashFile reads a file. It returns inuse.ErrInUse if it may be incomplete, and ErrModified if it changes meanwhile.
-func (f *folder) hashFile(ctx context.Context, root *os.Root, local string, meter *report.Meter) (h catalog.HashedFile, err error) {
-	file, info, err := inuse.OpenFile(root, local)
-	if err != nil {
-		return h, err
-	}
-	defer file.Close()
-	before, start := disk.IdentityOf(info), time.Now()
-	if before.Size > content.GroupSize || disk.HasWriter(file) { // for other files, the check after reading is enough
-		if err := f.checkOpenFile(root, local, file, info); err != nil {
-			return h, err
-		}
-	}
-	h.Path, h.Record.Identity = f.makeAbsolute(local), before.SettledInPlace(false, start)
-	if h.Record.ID, h.Outboard, err = disk.Hash(ctx, file, before.Size, true, func(n int) { meter.Add(int64(n)) }); err != nil {
-		return h, err
-	}
-	if info, err = disk.StatOpen(file); err != nil {
-		return h, err
-	}
-	if disk.IdentityOf(info) != before {
-		err = errChangedMeanwhile
-	}
-	return h, cmp.Or(err, f.checkOpenFile(root, local, file, info))
+func (f *folder) newReader(root *os.Root) *inuse.Reader {
+	return &inuse.Reader{Root: root, Dir: f.dir, Growing: &f.growing}
+}
+
+// hashFile is inuse.Reader.HashFile for a single file.
+func (f *folder) hashFile(ctx context.Context, root *os.Root, local string) (catalog.HashedFile, error) {
+	reader := f.newReader(root)
+	defer reader.Close()
+	return reader.HashFile(ctx, local, func(int) {})
 }

@@ -4,8 +4,6 @@ import (
 	"os"
 	"sync"
 	"testing"
-
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
 func TestFileWithAWriterIsNotReadWhileItsDirectoryMoves(t *testing.T) {
@@ -32,7 +30,7 @@ func TestFileWithAWriterIsNotReadWhileItsDirectoryMoves(t *testing.T) {
 		}
 	})
 	for range 20_000 {
-		if _, err := f.hashFile(t.Context(), root, "here/half-written", report.NewMeter(nil, report.PhaseHashing)); err == nil {
+		if _, err := f.hashFile(t.Context(), root, "here/half-written"); err == nil {
 			t.Fatal("the file was read")
 		}
 	}

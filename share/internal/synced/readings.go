@@ -8,6 +8,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
@@ -25,7 +26,7 @@ const (
 	quickBytes     = 32 << 20
 	quickFileBytes = 8 << 20
 	// resultsMax is the number of results that one scan takes.
-	resultsMax = 4000
+	resultsMax = placing.GroupMax
 )
 
 // surplusFile is a new small file of a scan that has found foundMax others already. It would be read beside the loop in any case,
@@ -54,7 +55,7 @@ func (s *scan) moveSurplusToFound() {
 		if info, err := disk.LstatIn(s.root, e.file.Local); err == nil && osfile.IsRegular(info) {
 			s.found = append(s.found, &foundFile{place: place{path: e.path, local: e.file.Local, info: info, unsure: e.unsure}})
 		} else {
-			s.reportProblem(e.file.Local, errChangedMeanwhile)
+			s.reportProblem(e.file.Local, inuse.ErrChangedMeanwhile)
 		}
 	}
 	s.surplus = nil
@@ -106,13 +107,13 @@ func (f *folder) readFiles(ctx context.Context, root *os.Root, files []*readings
 	meter, end := f.meters.Begin(report.PhaseHashing, total, f.syncer.changed.Ring)
 	defer end(true)
 	var recent []string
-	first, since := 0, time.Now()
+	reader, first, since := f.newReader(root), 0, time.Now()
 	for i, one := range files {
 		file, err := catalog.HashedFile{}, ctx.Err()
 		if !f.readings.Has(one.Local) {
 			err = report.ErrModified
 		} else if err == nil {
-			file, err = f.hashFile(ctx, root, one.Local, meter)
+			file, err = reader.HashFile(ctx, one.Local, func(n int) { meter.Add(int64(n)) })
 		}
 		if one.Hashed, one.Err = &file, err; err == nil && inuse.IsRecent(one.Found) {
 			recent = append(recent, one.Local)
@@ -120,6 +121,7 @@ func (f *folder) readFiles(ctx context.Context, root *os.Root, files []*readings
 		if i+1 < len(files) && files[i+1].Found.Size <= quickFileBytes && i+1-first < resultsMax && time.Since(since) < retryMin {
 			continue
 		}
+		reader.Close()
 		inuse.FsyncFiles(root, recent)
 		f.readings.Finish(files[first : i+1])
 		clear(files[first : i+1]) // the scans free them

@@ -52,7 +52,7 @@ func (s *scan) findExcludedInRenamedDirs(ignored []names.Path) (carried []rename
 		for dir := index.Parent(p); dir != "."; dir = index.Parent(dir) {
 			if m, ok := renamed[dir]; ok {
 				to, _ := m.FindNewPath(p)
-				if excluded, _ := s.rules.Excludes(string(p), v.ID == index.Dir); (excluded || s.state.IsAway(p)) && messages.IsValidPath(to) && !s.seen[to] {
+				if excluded, _ := s.rules.Excludes(string(p), v.ID == index.Dir); (excluded || s.state.IsAway(p)) && messages.IsValidPath(to) && !s.seen.Has(to) {
 					carried = append(carried, renames.Move{From: p, To: to})
 				}
 			}

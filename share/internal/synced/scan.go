@@ -14,6 +14,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/synced/pathtree"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -26,12 +28,13 @@ type scan struct {
 	ctx     context.Context
 	root    *os.Root
 	rules   *disk.Rules
+	reader  *inuse.Reader
 	mounts  disk.InnerMounts
 	ahead   disk.ReadAhead
 	scope   map[string]bool // the local paths to visit, with all that is below them; see watch.Tree.Take
 	parents map[string]bool // their parent directories
 
-	seen    map[names.Path]bool // exists, and is synced
+	seen    *pathtree.Marks     // exists, and is synced
 	kept    map[names.Path]bool // exists, but is excluded or can't be read, so nothing at or below it is a deletion
 	found   []*foundFile
 	gone    []goneFile // children before their parents
@@ -81,7 +84,7 @@ func (f *folder) scanChanges(ctx context.Context, root *os.Root) error {
 	s := f.newScan(ctx, root)
 	_, whole := s.scope["."]
 	if whole {
-		f.dirNames, s.seen = disk.NameCache{}, make(map[names.Path]bool, f.state.Files)
+		f.dirNames = disk.NameCache{}
 	}
 	start := time.Now()
 	err := s.findChanges(whole)
@@ -145,8 +148,8 @@ func (f *folder) retryUnreadable() {
 }
 
 func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
-	s := &scan{folder: f, ctx: ctx, root: root, scope: f.rescan, parents: map[string]bool{}, seen: map[names.Path]bool{}, kept: map[names.Path]bool{},
-		ignorable: map[string]bool{}, joining: f.getRecord().Joining && !f.compared}
+	s := &scan{folder: f, ctx: ctx, root: root, reader: f.newReader(root), scope: f.rescan, parents: map[string]bool{}, seen: f.state.Here.NewMarks(),
+		kept: map[names.Path]bool{}, ignorable: map[string]bool{}, joining: f.getRecord().Joining && !f.compared}
 	f.rescan = map[string]bool{}
 	if info, err := disk.StatIn(root, "."); err == nil && f.system.HasModes() && f.isOtherDir(info) { // only a whole scan can tell what it is
 		addToScope(s.scope, ".")
@@ -205,7 +208,7 @@ func (s *scan) findChanges(whole bool) error {
 	}
 	s.noteRestoredBackup()
 	for p, was := range s.state.ListInScope(s.scope) {
-		if s.seen[p] || was.ID.IsZero() {
+		if s.seen.Has(p) || was.ID.IsZero() {
 			continue
 		}
 		if local := s.state.FindLocalPath(p); !index.IsAtOrBelowAny(p, s.kept) {

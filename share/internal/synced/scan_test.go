@@ -43,7 +43,7 @@ func TestFileThatIsReplacedAfterTheWalkIsNotEntered(t *testing.T) {
 	if err := errors.Join(err, statErr, root.Rename("key", "a")); err != nil {
 		t.Fatal(err)
 	}
-	s := &scan{folder: new(folder), ctx: t.Context(), root: root}
+	s := &scan{ctx: t.Context(), reader: new(folder).newReader(root)}
 	if _, err := s.hashFound(&foundFile{place: place{local: "a", info: info}}); !errors.Is(err, report.ErrModified) {
 		t.Errorf("hashFound = %v, want ErrModified", err)
 	}
@@ -70,7 +70,7 @@ func TestEmptiedFileCountsAlthoughTheIndexHasForgottenIt(t *testing.T) {
 	if err := s.walkDir(place{path: ".", local: ".", info: info, whole: true, unsure: true}); err != nil {
 		t.Fatal(err)
 	}
-	if all, _ := s.findDoubts(); all.CountLost() != 1 || s.seen["old/new"] {
+	if all, _ := s.findDoubts(); all.CountLost() != 1 || s.seen.Has("old/new") {
 		t.Errorf("doubts = %v, seen = %v; want the emptied file, and that the new one waits", all, s.seen)
 	}
 }

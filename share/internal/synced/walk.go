@@ -66,7 +66,7 @@ func (s *scan) walkDir(dir place) error {
 		}
 		parsed, badName := names.ParseName(name)
 		at.path = s.state.FindIndexPath(dir.path, parsed)
-		if other := s.state.FindLocalName(at.path); badName == nil && (s.seen[at.path] || other != name && !s.state.Here.Get(at.path).ID.IsZero() && slices.Contains(entries, other)) {
+		if other := s.state.FindLocalName(at.path); badName == nil && (s.seen.Has(at.path) || other != name && !s.state.Here.Get(at.path).ID.IsZero() && slices.Contains(entries, other)) {
 			badName = problems.ErrSameName
 		}
 		if badName != nil {
@@ -129,7 +129,7 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 	if err := s.checkSameMount(dir, at); err != nil {
 		return err
 	}
-	s.seen[at.path] = true
+	s.seen.Add(at.path)
 	if s.mayHaveChanged(at, was) && !s.addToSurplus(at, was) {
 		s.found = append(s.found, &foundFile{place: at})
 	}

@@ -32,11 +32,14 @@ func FsyncFiles(root *os.Root, locals []string) {
 		return
 	}
 	defer flush.Close()
+	defer flush.Sync()
+	if !flush.NeedsEachFile() {
+		return
+	}
 	for _, local := range locals {
 		if file, _, err := OpenFile(root, local); err == nil {
 			flush.Written(file)
 			file.Close()
 		}
 	}
-	flush.Sync()
 }

@@ -29,12 +29,12 @@ type Look struct {
 	Identity disk.Identity
 	Space    int64     // on the disk; some programs set the final size first
 	Written  time.Time // the modification time, or the time of creation if that is later
-	Hidden   bool      // see disk.HidesWriters
+	Hidden   bool      // see disk.LookForWriters
 }
 
-// LookAtFile returns what CheckAtRest needs to know about an open file.
-func LookAtFile(file *os.File, info fs.FileInfo) Look {
-	l := Look{disk.IdentityOf(info), disk.Allocated(info), info.ModTime(), disk.HidesWriters(file)}
+// lookAtFile returns what CheckAtRest needs to know about an open file.
+func lookAtFile(file *os.File, info fs.FileInfo, hidden bool) Look {
+	l := Look{disk.IdentityOf(info), disk.Allocated(info), info.ModTime(), hidden}
 	if !l.Hidden {
 		return l
 	}

@@ -1,6 +1,6 @@
 // Package inuse finds out whether a file of a synced folder must wait, because a program is using it. It looks for writers, for
 // the lock files of office programs, for the logs of SQLite (database.go), and for files that are still growing (growing.go).
-// fsync.go waits for the files that a program has just written.
+// reader.go hashes the files that pass these checks, and fsync.go waits for those that a program has just written.
 //
 // A path that is called local is relative to the folder, and has '/' between its names.
 package inuse

@@ -72,6 +72,9 @@ func (l *LocalFiles) All() iter.Seq2[names.Path, LocalFile] {
 	}
 }
 
+// NewMarks returns an empty set of paths, for a scan.
+func (l *LocalFiles) NewMarks() *pathtree.Marks { return l.usual.NewMarks() }
+
 // In yields the records directly in dir. The state must not change meanwhile.
 func (l *LocalFiles) In(dir names.Path) iter.Seq2[names.Path, LocalFile] {
 	return l.selectRecords(l.tree.Children(dir))

@@ -1,0 +1,78 @@
+package disk
+
+import (
+	"os"
+	"path"
+)
+
+// OpenDir keeps the directory of the last file open, because the next file is often in the same one. An os.Root opens and closes
+// each directory of a path at every call, which takes longer than most calls themselves.
+//
+// The directory stays the same one when it is moved, so Close it after a short series of files. The zero value is ready. It is not
+// safe for concurrent use.
+type OpenDir struct {
+	path   string
+	root   *os.Root // may be nil
+	handle *os.File // root as a file, once it was needed
+}
+
+// Enter returns the directory that contains the path local, and the name in it. The directory is valid until the next call. All
+// calls must have the same root.
+func (d *OpenDir) Enter(root *os.Root, local string) (in *os.Root, name string, err error) {
+	dir, name := path.Split(local)
+	if d.path != dir {
+		d.Close()
+	}
+	if d.path = dir; dir == "" {
+		return root, name, nil
+	}
+	if d.root == nil {
+		d.root, err = root.OpenRoot(dir + ".") // without the dot, it would wait for a FIFO at that path
+	}
+	return d.root, name, err
+}
+
+// enterAsFile is like Enter, for system calls that an os.Root does not offer.
+func (d *OpenDir) enterAsFile(root *os.Root, local string) (fd int, name string, err error) {
+	in, name, err := d.Enter(root, local)
+	if err == nil && d.handle == nil {
+		d.handle, err = in.OpenFile(".", os.O_RDONLY|OpenNonblock, 0)
+	}
+	if err != nil {
+		return -1, "", err
+	}
+	return int(d.handle.Fd()), name, nil
+}
+
+// Close closes the directory. The next call of Enter opens it again.
+func (d *OpenDir) Close() {
+	if d.root != nil {
+		d.root.Close()
+	}
+	if d.handle != nil {
+		d.handle.Close()
+	}
+	*d = OpenDir{}
+}
+
+// Mover renames a series of files, and keeps their old and their new directory open. The zero value is ready.
+type Mover struct{ From, To OpenDir }
+
+// callInParents calls fn with the open parent directories of a and b, and with the names in them.
+func (m *Mover) callInParents(root *os.Root, a, b string, fn func(dirA int, a string, dirB int, b string) error) error {
+	dirA, a, err := m.From.enterAsFile(root, a)
+	if err != nil {
+		return err
+	}
+	dirB, b, err := m.To.enterAsFile(root, b)
+	if err != nil {
+		return err
+	}
+	return fn(dirA, a, dirB, b)
+}
+
+// Close closes both directories.
+func (m *Mover) Close() {
+	m.From.Close()
+	m.To.Close()
+}
