@@ -10,7 +10,7 @@ func Exchange(root *os.Root, a, b string) error {
 	if !CanExchange {
 		return errors.ErrUnsupported
 	}
-	var m Mover
-	defer m.Close()
-	return m.callInParents(root, a, b, exchangeAt)
+	var d OpenDir
+	defer d.Close()
+	return d.callInParents(root, a, b, exchangeAt)
 }

@@ -14,8 +14,8 @@ func exchangeAt(dirA int, a string, dirB int, b string) error {
 }
 
 // tryRenameNew is RenameNew in one step, which not all disks can do.
-func (m *Mover) tryRenameNew(root *os.Root, from, to string) (renamed bool) {
-	return m.callInParents(root, from, to, func(dirA int, a string, dirB int, b string) error {
+func (d *OpenDir) tryRenameNew(root *os.Root, from, to string) (renamed bool) {
+	return d.callInParents(root, from, to, func(dirA int, a string, dirB int, b string) error {
 		return unix.Renameat2(dirA, a, dirB, b, unix.RENAME_NOREPLACE)
 	}) == nil
 }

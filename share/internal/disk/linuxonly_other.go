@@ -34,4 +34,4 @@ func writeXattrs(*os.File, []byte, map[string][]byte) (sameACL bool) { return tr
 // compactInfo returns info.
 func compactInfo(info fs.FileInfo) fs.FileInfo { return info }
 
-func (*Mover) tryRenameNew(*os.Root, string, string) (renamed bool) { return false }
+func (*OpenDir) tryRenameNew(*os.Root, string, string) (renamed bool) { return false }

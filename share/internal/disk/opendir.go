@@ -32,16 +32,22 @@ func (d *OpenDir) Enter(root *os.Root, local string) (in *os.Root, name string, 
 	return d.root, name, err
 }
 
-// enterAsFile is like Enter, for system calls that an os.Root does not offer.
-func (d *OpenDir) enterAsFile(root *os.Root, local string) (fd int, name string, err error) {
-	in, name, err := d.Enter(root, local)
+// callInParents calls fn with the open parent directories of a and b, and with the names in them. It keeps only that of a open, so
+// that no file follows a directory which the user has moved away.
+func (d *OpenDir) callInParents(root *os.Root, a, b string, fn func(dirA int, a string, dirB int, b string) error) error {
+	in, a, err := d.Enter(root, a)
 	if err == nil && d.handle == nil {
 		d.handle, err = in.OpenFile(".", os.O_RDONLY|OpenNonblock, 0)
 	}
 	if err != nil {
-		return -1, "", err
+		return err
 	}
-	return int(d.handle.Fd()), name, nil
+	dirB, err := root.OpenFile(path.Dir(b), os.O_RDONLY|OpenNonblock, 0)
+	if err != nil {
+		return err
+	}
+	defer dirB.Close()
+	return fn(int(d.handle.Fd()), a, int(dirB.Fd()), path.Base(b))
 }
 
 // Close closes the directory. The next call of Enter opens it again.
@@ -53,26 +59,4 @@ func (d *OpenDir) Close() {
 		d.handle.Close()
 	}
 	*d = OpenDir{}
-}
-
-// Mover renames a series of files, and keeps their old and their new directory open. The zero value is ready.
-type Mover struct{ From, To OpenDir }
-
-// callInParents calls fn with the open parent directories of a and b, and with the names in them.
-func (m *Mover) callInParents(root *os.Root, a, b string, fn func(dirA int, a string, dirB int, b string) error) error {
-	dirA, a, err := m.From.enterAsFile(root, a)
-	if err != nil {
-		return err
-	}
-	dirB, b, err := m.To.enterAsFile(root, b)
-	if err != nil {
-		return err
-	}
-	return fn(dirA, a, dirB, b)
-}
-
-// Close closes both directories.
-func (m *Mover) Close() {
-	m.From.Close()
-	m.To.Close()
 }

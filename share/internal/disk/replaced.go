@@ -80,14 +80,14 @@ func limitGroupAndOtherBits(mode, was fs.FileMode) fs.FileMode {
 // RenameNew renames a file, or returns fs.ErrExist if the new name is in use. If the system can't do that in one step,
 // RenameNew uses a hard link, which never overwrites a file. If the disk has no hard links, it uses a plain rename.
 func RenameNew(root *os.Root, from, to string) error {
-	var m Mover
-	defer m.Close()
-	return m.RenameNew(root, from, to)
+	var d OpenDir
+	defer d.Close()
+	return d.RenameNew(root, from, to)
 }
 
-// RenameNew is like the function RenameNew.
-func (m *Mover) RenameNew(root *os.Root, from, to string) error {
-	if m.tryRenameNew(root, from, to) {
+// RenameNew is like the function RenameNew, and keeps the directory of from open.
+func (d *OpenDir) RenameNew(root *os.Root, from, to string) error {
+	if d.tryRenameNew(root, from, to) {
 		return nil
 	}
 	err := root.Link(from, to)

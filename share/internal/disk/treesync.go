@@ -124,7 +124,7 @@ func SyncRoot(root *os.Root, dir string) error {
 	if runtime.GOOS == "windows" {
 		return nil // Windows can't sync directories
 	}
-	d, err := root.Open(dir)
+	d, err := root.OpenFile(dir, os.O_RDONLY|OpenNonblock, 0)
 	if errors.Is(err, fs.ErrPermission) {
 		return nil // syncing needs read permission, which a writable directory may lack
 	}

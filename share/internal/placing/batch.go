@@ -48,7 +48,7 @@ type Batch struct {
 
 	ownDirs int // highest number in the names of the directories for the user's files, as in "yours (2)"
 	disk    *disk.TreeSync
-	mover   disk.Mover      // open only within a series of calls of PlaceStaged
+	from    disk.OpenDir    // of the file that is being placed; it stays open within a series of calls of PlaceStaged
 	changed map[string]bool // directories whose entries have changed since the last call of SyncDirs
 }
 
@@ -93,7 +93,7 @@ func (b *Batch) Open() (err error) {
 }
 
 func (b *Batch) Close() {
-	b.mover.Close()
+	b.from.Close()
 	b.disk.Close()
 }
 
@@ -102,7 +102,7 @@ func (b *Batch) MarkChanged(dir string) { b.changed[dir] = true }
 
 // SyncDirs waits until all changes of directories are on the disk.
 func (b *Batch) SyncDirs() error {
-	b.mover.Close()
+	b.from.Close()
 	if len(b.changed) >= changedMax {
 		if err := b.disk.Sync(); err != nil {
 			return err
@@ -110,12 +110,17 @@ func (b *Batch) SyncDirs() error {
 		clear(b.changed)
 	}
 	for dir := range b.changed {
-		if err := disk.SyncRoot(b.Root, dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := disk.SyncRoot(b.Root, dir); err != nil && !b.hasDirLeft(dir, err) {
 			return err
 		}
 	}
 	clear(b.changed)
 	return nil
+}
+
+// hasDirLeft reports whether a directory can't be opened because the user has removed it, or has put a file or a link in its path.
+func (b *Batch) hasDirLeft(dir string, err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || saving.CheckParentLinks(b.Root, dir+"/") != nil
 }
 
 // CollectProblem adds an error to the problems, so that the update continues with the other files. An error

@@ -67,8 +67,7 @@ type Staged struct {
 	outboard *content.Outboard
 }
 
-// PlaceStaged moves a file from the staging directory to a target with the same content. Call SyncDirs after a series of
-// files, before you rename or remove a directory.
+// PlaceStaged moves a file from the staging directory to a target with the same content. Call SyncDirs after a series of files.
 func (b *Batch) PlaceStaged(ctx context.Context, f Staged, to *Target) error {
 	return b.placeFile(ctx, path.Join(stagingPath, stagedName(f.Target)), to, f.outboard, catalog.Written)
 }

@@ -49,7 +49,7 @@ func (b *Batch) MoveLocal(ctx context.Context) error {
 		}
 		if err == nil {
 			err = b.placeFile(ctx, s.At, t, nil, s.Origin)
-			b.mover.Close()
+			b.from.Close()
 		}
 		if errors.Is(err, ErrBusy) {
 			downloads = append(downloads, t)
@@ -69,16 +69,10 @@ var ErrBusy = errors.New("it was changed here during the update")
 
 // placeFile moves a complete file to its target. An old file at the target is moved to the directory for
 // old versions. The new file gets the permissions of the old one.
-func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard *content.Outboard, origin catalog.Origin) (err error) {
-	defer func() {
-		if err != nil { // the user may have moved one of the directories, and no further file must follow it
-			b.mover.Close()
-		}
-	}()
+func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard *content.Outboard, origin catalog.Origin) error {
 	var old *disk.FileProperties
 	var present *Source
 	if s := b.Leaving[t.Local]; s != nil {
-		b.mover.To.Close() // reading the old file may take long
 		if err := b.CheckUnedited(ctx, s); err != nil {
 			return err
 		}
@@ -89,10 +83,8 @@ func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard 
 		}
 		old = s.replaced
 	}
-	if _, _, err := b.mover.To.Enter(b.Root, t.Local); err != nil {
-		if err := b.MakeDir(path.Dir(t.Local)); err != nil {
-			return err
-		}
+	if err := b.MakeDir(path.Dir(t.Local)); err != nil {
+		return err
 	}
 	before, err := b.applyAttrs(from, t, old)
 	if err != nil {
@@ -102,7 +94,7 @@ func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard 
 		return err
 	}
 	b.changed[path.Dir(from)], b.changed[path.Dir(t.Local)] = true, true
-	info, err := disk.LstatIn(b.Root, t.Local) // by the whole path, which shows whether the directory is still in its place
+	info, err := disk.LstatIn(b.Root, t.Local)
 	if err != nil {
 		return err
 	}
@@ -124,7 +116,7 @@ func isSameFileAndMtime(now, before disk.Identity) bool {
 // applyAttrs sets the times and permissions of a file before it is moved to its target, and returns its identity. Nobody
 // gets a right that the original does not give, or that the file which is replaced did not give.
 func (b *Batch) applyAttrs(from string, t *Target, old *disk.FileProperties) (disk.Identity, error) {
-	in, name, err := b.mover.From.Enter(b.Root, from)
+	in, name, err := b.from.Enter(b.Root, from)
 	if err != nil {
 		return disk.Identity{}, err
 	}
@@ -276,7 +268,7 @@ func (b *Batch) moveIntoPlace(from, local string, s *Source) error {
 	} else if !b.isPrepared(local) {
 		return ErrBusy
 	}
-	err := b.mover.RenameNew(b.Root, from, local)
+	err := b.from.RenameNew(b.Root, from, local)
 	if errors.Is(err, fs.ErrExist) {
 		return ErrBusy
 	}

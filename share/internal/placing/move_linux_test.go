@@ -5,6 +5,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -21,13 +22,21 @@ func TestFilesDoNotFollowADirectoryThatLeavesTheFolder(t *testing.T) {
 	}
 	must(t, place("dir/1"))
 	must(t, os.Rename(filepath.Join(b.Root.Name(), "dir"), outside))
-	for _, local := range []string{"dir/2", "dir/3"} {
-		err := place(local)
-		if _, missing := b.Root.Lstat(local); (err == nil) != (missing == nil) {
-			t.Errorf("placing %s: %v, but in the folder: %v", local, err, missing)
-		}
+	err := place("dir/2")
+	if !disk.IsGone(filepath.Join(outside, "2")) {
+		t.Errorf("the next file has followed the directory; error: %v", err)
 	}
-	if !disk.IsGone(filepath.Join(outside, "3")) { // dir/2 stands for the file that is on its way in that moment
-		t.Error("a later file has followed the directory")
+}
+
+func TestReplacedDirectoryDoesNotEndTheUpdate(t *testing.T) {
+	b := openTestBatch(t)
+	must(t, b.Root.Symlink(t.TempDir(), "link"))
+	must(t, b.Root.WriteFile("file", nil, 0o600))
+	must(t, syscall.Mkfifo(filepath.Join(b.Root.Name(), "fifo"), 0o600))
+	for _, dir := range []string{"link", "link/below", "file", "file/below", "fifo", "missing"} {
+		b.MarkChanged(dir)
+		if err := b.SyncDirs(); err != nil {
+			t.Fatalf("%s: %v", dir, err)
+		}
 	}
 }
