@@ -49,6 +49,7 @@ type search struct {
 	withdrawn map[peer.ID]int64           // by publisher: the sequence number below which its manifests for the name are withdrawn
 	itself    map[peer.ID][]claim         // by publisher: the newest manifests that came from the publisher and not from another peer, all with the same sequence number
 	asked     map[peer.ID]*question       // peers that were asked, or are being asked
+	providers map[peer.ID]bool            // the local network and a DHT may report the same one
 	inquiries map[peer.ID]inquiry         // results of asking known publishers
 	report    report.SearchReport
 	absent    node.Absent // result of the roll call
@@ -71,7 +72,7 @@ type question struct {
 
 func (r *Resolver) newSearch(name names.Name, m *report.Meter, t *report.Trail) *search {
 	return &search{
-		resolver: r, trail: t, name: name, meter: m, first: func() {}, onClaim: func() {},
+		resolver: r, trail: t, name: name, meter: m, first: func() {}, onClaim: func() {}, providers: map[peer.ID]bool{},
 		newest: map[peer.ID][]claim{}, replaced: map[peer.ID]report.Manifest{}, outdated: map[peer.ID]int{}, withdrawn: map[peer.ID]int64{}, answered: map[peer.ID]bool{}, itself: map[peer.ID][]claim{},
 		asked: map[peer.ID]*question{}, inquiries: map[peer.ID]inquiry{},
 		wide: askLimiter{slots: make(chan struct{}, manifest.AskParallel)}, near: askLimiter{slots: make(chan struct{}, report.AskedMax)},
@@ -203,7 +204,7 @@ func (s *search) askLAN(g *sync.WaitGroup) {
 // askNeighbor asks a neighbor that has the name, in a goroutine of g. It returns false if too many were asked.
 func (s *search) askNeighbor(p peer.AddrInfo, g *sync.WaitGroup) bool {
 	s.trail.Note("local network", func(e *report.Tried) { e.Count++ })
-	if !s.countAndAdmitProvider(&s.near) {
+	if !s.countAndAdmitProvider(p.ID, &s.near) {
 		return false
 	}
 	s.trail.Found(p, report.FoundLAN)
@@ -226,7 +227,7 @@ func (s *search) resetReportAndAskedPeers() (before report.SearchReport) {
 	defer s.mu.Unlock()
 	before = s.report
 	s.report, s.wide.named, s.near.named = report.SearchReport{}, 0, 0
-	s.asked = map[peer.ID]*question{}
+	s.asked, s.providers = map[peer.ID]*question{}, map[peer.ID]bool{}
 	return before
 }
 
@@ -258,11 +259,12 @@ func (s *search) countUnanswered() (n int) {
 }
 
 // countAndAdmitProvider counts a provider that was reported, and returns whether it may be asked.
-func (s *search) countAndAdmitProvider(a *askLimiter) (mayAsk bool) {
+func (s *search) countAndAdmitProvider(p peer.ID, a *askLimiter) (mayAsk bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a.named++
-	s.report.Announced++
+	s.providers[p] = true
+	s.report.Announced = len(s.providers)
 	s.report.Partial = s.report.Partial || a.named > report.AskedMax
 	if !s.settled.Load() {
 		s.meter.Sources(s.report.Announced)
@@ -398,7 +400,7 @@ func (s *search) askDHT(ctx context.Context, g *sync.WaitGroup) {
 func (s *search) askProviders(ctx context.Context, g *sync.WaitGroup, named iter.Seq[peer.AddrInfo]) {
 	for p := range named {
 		s.trail.Note("DHT", func(e *report.Tried) { e.Count++ })
-		if !s.countAndAdmitProvider(&s.wide) {
+		if !s.countAndAdmitProvider(p.ID, &s.wide) {
 			break
 		}
 		s.trail.Found(p, report.FoundDHT)

@@ -67,3 +67,13 @@ func TestForeignManifestsDoNotShortenTheSearchForOnePublishers(t *testing.T) {
 		}
 	}
 }
+
+func TestProviderThatIsFoundInTwoWaysCountsOnce(t *testing.T) {
+	s := new(Resolver).newSearch("x", report.NewMeter(nil, report.PhaseLAN), nil)
+	s.countAndAdmitProvider("ann", &s.near)
+	s.countAndAdmitProvider("ann", &s.wide)
+	s.countAndAdmitProvider("bob", &s.wide)
+	if s.report.Announced != 2 {
+		t.Errorf("%d providers were counted, want 2", s.report.Announced)
+	}
+}

@@ -139,9 +139,9 @@ func newProviders(keys []searchKey, alternatives bool) *providers {
 }
 
 // recordProvider records that a DHT has reported a peer as a provider of one of the keys.
-func (p *providers) recordProvider(a peer.AddrInfo, pair bool) (k *provider, isNew bool) {
-	k = p.at[a.ID]
-	if isNew = k == nil; isNew {
+func (p *providers) recordProvider(a peer.AddrInfo, pair bool) *provider {
+	k := p.at[a.ID]
+	if k == nil {
 		k = &provider{AddrInfo: a}
 		p.at[a.ID] = k
 		p.order = append(p.order, k)
@@ -151,7 +151,7 @@ func (p *providers) recordProvider(a peer.AddrInfo, pair bool) (k *provider, isN
 	} else {
 		k.words++
 	}
-	return k, isNew
+	return k
 }
 
 // isLikelyMatch reports whether k probably has a match. If pairs of words are looked up, single words are ignored,
@@ -198,18 +198,14 @@ func (s *search) findAndAskProviders(ctx context.Context, key searchKey, all *pr
 			s.mu.Unlock()
 			return
 		}
-		k, isNew := all.recordProvider(p, key.pair)
-		if isNew {
-			s.report.Announced++
-		}
+		k := all.recordProvider(p, key.pair)
 		now := all.isLikelyMatch(k) && !s.asked[p.ID] && s.networks[claimedNetwork(p)] == 0 && s.budget.reservePeerQuery()
 		if now {
 			k.taken, s.asked[p.ID] = true, true
 			s.networks[claimedNetwork(p)]++
 		}
-		announced := s.report.Announced
 		s.mu.Unlock()
-		s.meter.Sources(announced)
+		s.meter.Sources(s.countFoundPeer(p.ID))
 		if now {
 			g.Go(func() { s.askReservedPeer(ctx, p, whereDHT) })
 		}

@@ -72,7 +72,8 @@ func (r *Searcher) Search(ctx context.Context, q names.Query, o Options) (report
 func (r *Searcher) searchOnce(ctx context.Context, q names.Query, o Options, trust report.Trust, round fetch.Round, trail *report.Trail) (report.SearchResult, error) {
 	s := &search{searcher: r, query: q, options: o, trust: trust, trail: trail, meter: round.Meter,
 		budget: newBudget(), slots: make(chan struct{}, manifest.AskParallel),
-		hits: map[content.ID]*hit{}, newest: map[publishedName]int64{}, asked: map[peer.ID]bool{r.Node.ID(): true}, networks: map[netip.Prefix]int{}}
+		hits: map[content.ID]*hit{}, newest: map[publishedName]int64{}, asked: map[peer.ID]bool{r.Node.ID(): true}, networks: map[netip.Prefix]int{},
+		providers: map[peer.ID]bool{}}
 	whole := ctx
 	ctx, cancel := patience.WithTimeout(ctx, round.Max)
 	defer cancel()
@@ -126,17 +127,18 @@ type search struct {
 
 	neighbors atomic.Int32 // number of neighbors that were found
 
-	mu       sync.Mutex // guards the fields below; held while options.Found is called
-	hits     map[content.ID]*hit
-	newest   map[publishedName]int64 // highest sequence number that was reported for each name of a publisher
-	asked    map[peer.ID]bool        // peers that were asked, or are being asked
-	networks map[netip.Prefix]int    // by network: number of providers that were asked
-	waiting  []peer.AddrInfo         // providers from the DHTs that were not asked yet
-	left     int                     // number of peers that were found and never asked
-	late     int                     // number of peers that did not answer in time
-	cut      int                     // number of peers that have more matches than they sent
-	full     bool                    // more than hitsMax contents were found
-	report   report.SearchReport
+	mu        sync.Mutex // guards the fields below; held while options.Found is called
+	hits      map[content.ID]*hit
+	newest    map[publishedName]int64 // highest sequence number that was reported for each name of a publisher
+	providers map[peer.ID]bool        // the local network and a DHT may report the same one
+	asked     map[peer.ID]bool        // peers that were asked, or are being asked
+	networks  map[netip.Prefix]int    // by network: number of providers that were asked
+	waiting   []peer.AddrInfo         // providers from the DHTs that were not asked yet
+	left      int                     // number of peers that were found and never asked
+	late      int                     // number of peers that did not answer in time
+	cut       int                     // number of peers that have more matches than they sent
+	full      bool                    // more than hitsMax contents were found
+	report    report.SearchReport
 }
 
 func (s *search) searchOwnShares() error {
@@ -257,7 +259,7 @@ func (s *search) askNeighbor(ctx context.Context, p peer.AddrInfo, g *sync.WaitG
 	if !s.markAsked(p.ID) {
 		return
 	}
-	s.meter.Sources(s.countFoundPeer())
+	s.meter.Sources(s.countFoundPeer(p.ID))
 	if s.neighbors.Add(1) > lanSeekMax || !s.budget.reservePeerQuery() {
 		s.countSkippedPeer()
 		return
@@ -277,10 +279,11 @@ func (s *search) markAsked(p peer.ID) (isNew bool) {
 }
 
 // countFoundPeer counts a peer that was found, and returns the number of peers found so far.
-func (s *search) countFoundPeer() int {
+func (s *search) countFoundPeer(p peer.ID) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.report.Announced++
+	s.providers[p] = true
+	s.report.Announced = len(s.providers)
 	return s.report.Announced
 }
 
