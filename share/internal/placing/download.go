@@ -134,8 +134,8 @@ func stagedName(t *Target) string {
 // IsLarge reports whether the download of t can resume. Two large targets with the same path must not be staged at the same time.
 func (t *Target) IsLarge() bool { return t.Entry.Size > content.GroupSize }
 
-// Complete files are handed over when they are GroupMax or have the total size handOverBytes, and at least every handOverEvery.
-// Each group makes the caller wait for the disk several times.
+// Complete files are handed over when their number is GroupMax or their total size is handOverBytes, and at least every
+// handOverEvery. Each group makes the caller wait for the disk several times.
 const (
 	GroupMax      = 4 * catalog.BatchMax
 	handOverBytes = 256 << 20

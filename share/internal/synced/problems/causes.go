@@ -24,7 +24,7 @@ var (
 )
 
 // ErrSuccessor is the problem of a deleted file that may live on in one that is still missing.
-var ErrSuccessor = report.WithKey(errors.New("it stays until the file that replaces it has arrived"), "entry.successor", nil)
+var ErrSuccessor = report.WithKey(errors.New("it stays until the new files have arrived, because one of them may replace it"), "entry.successor", nil)
 
 // Problems of entries that stay on this device.
 var (
