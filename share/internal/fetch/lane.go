@@ -41,6 +41,7 @@ type lane struct {
 
 	gauge   *compression.Gauge  // shared by the lanes to one peer; nil: the peer must not compress
 	decoder compression.Decoder // only used by the reading goroutine
+	saved   atomic.Int64        // number of bytes that compression has saved
 
 	writing sync.Mutex // held while writing frames
 
@@ -162,9 +163,11 @@ func (l *lane) deliverAndMeasure(h wire.Header, a wire.DataAnswer, began time.Ti
 	}
 	arrived := time.Now()
 	if a.Compressed {
+		packed := len(a.Data)
 		if a.Data, err = l.decoder.Expand(a.Data); err != nil {
 			return fmt.Errorf("%w: %w", wire.ErrMalformed, err)
 		}
+		l.saved.Add(int64(len(a.Data) - packed))
 	}
 	defer func() { l.gauge.Record(len(a.Data), wire.HeaderLen+h.Length, arrived.Sub(began), time.Since(arrived)) }()
 	return l.deliverFrame(h.Tag, a)

@@ -69,17 +69,17 @@ func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 		r.adjusting, r.requestMin = false, 0
 	}()
 	tick := time.Tick(every)
-	at, came := time.Now(), r.receivedBytes()
+	before := r.countTraffic()
 	for idle := 0; idle < idleLooksMax; {
 		if node.Await(ctx, tick) != nil {
 			return
 		}
 		r.reopenMainConnIfLost(ctx)
 		full, known := r.probeCongestion(ctx, id)
-		g := measurement{congested: full}
-		now, sum := time.Now(), r.receivedBytes()
-		g.rate = float64(sum-came) / now.Sub(at).Seconds()
-		at, came = now, sum
+		now := r.countTraffic()
+		seconds := now.at.Sub(before.at).Seconds()
+		g := measurement{rate: float64(now.received-before.received) / seconds, saved: float64(now.saved-before.saved) / seconds, congested: full}
+		before = now
 		g.lanes, g.idle = r.laneStatus()
 		g.idle = g.idle || !known || g.rate == 0 // without an answer or data, the network is probably down, so the measurement does not count
 		if g.lanes == 0 {
@@ -99,7 +99,7 @@ func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 		r.setMinGroupsInFlight(g.rate, len(r.bulk))
 		r.mu.Unlock()
 		if changes {
-			at, came = time.Now(), r.receivedBytes()
+			before = r.countTraffic()
 		}
 	}
 }
@@ -133,11 +133,19 @@ func (r *Remote) reopenMainConnIfLost(ctx context.Context) {
 	}
 }
 
-func (r *Remote) receivedBytes() (sum int64) {
+// traffic is how many bytes have arrived from a source until some time, and how many compression has saved.
+type traffic struct {
+	at              time.Time
+	received, saved int64
+}
+
+func (r *Remote) countTraffic() traffic {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	sum := traffic{at: time.Now()}
 	for _, l := range slices.Concat([]*lane{r.main}, r.bulk, r.broken) {
-		sum += l.in.received.Load()
+		sum.received += l.in.received.Load()
+		sum.saved += l.saved.Load()
 	}
 	return sum
 }

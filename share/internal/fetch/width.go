@@ -55,6 +55,7 @@ type widthTuner struct {
 	trialFrom     int     // number of connections before the current trial; 0: there is no trial
 	useful        int     // largest number of connections that proved useful
 	last          float64 // bytes per second in the previous measurement
+	lastSaved     float64 // measurement.saved of the previous measurement
 	before        float64 // bytes per second before the trial
 	best          float64 // highest bytes per second during the trial
 	looks         int     // measurements since the start of the trial
@@ -65,7 +66,8 @@ type widthTuner struct {
 }
 
 type measurement struct {
-	rate      float64 // bytes per second
+	rate      float64 // bytes per second on the wire
+	saved     float64 // bytes per second that compression has saved
 	lanes     int
 	congested bool // small requests were delayed
 	idle      bool // a connection had no pending requests
@@ -74,7 +76,10 @@ type measurement struct {
 // chooseConnCount evaluates a measurement and returns how many connections there should be.
 func (w *widthTuner) chooseConnCount(g measurement) int {
 	last := w.last
-	w.last = g.rate
+	if g.rate > growing*last && g.rate+g.saved <= growing*(last+w.lastSaved) {
+		last = g.rate // the connections are not starting up: the sender only compresses less
+	}
+	w.last, w.lastSaved = g.rate, g.saved
 	if w.congestedLeft--; !g.congested || g.idle {
 		w.congestedRow = 0
 	} else if w.congestedRow++; w.congestedRow >= congestedLooks { // several measurements in a row must show congestion, because a lost packet can cause a single delay

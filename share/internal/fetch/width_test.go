@@ -143,3 +143,29 @@ func TestLanesAreRarelyTriedWherePeerRefuses(t *testing.T) {
 		t.Errorf("there are %d lanes, and more were refused %d times, want 4, and a few times", at, refused)
 	}
 }
+
+func TestEndOfCompressionDoesNotLookLikeStartingConnections(t *testing.T) {
+	for name, test := range map[string]struct {
+		second    measurement
+		wantLanes int
+	}{
+		"the same data, no longer compressed": {measurement{rate: 80e6, lanes: 2}, 4},
+		"more data, no longer compressed":     {measurement{rate: 160e6, lanes: 2}, 2},
+		"more data, still compressed":         {measurement{rate: 40e6, saved: 120e6, lanes: 2}, 2},
+		"data that compresses better":         {measurement{rate: 20e6, saved: 140e6, lanes: 2}, 4},
+	} {
+		w := widthTuner{least: 2, most: lanesMax, lanes: 2}
+		w.chooseConnCount(measurement{rate: 20e6, saved: 60e6, lanes: 2})
+		g := test.second
+		if g.lanes = w.chooseConnCount(g); g.lanes != test.wantLanes {
+			t.Errorf("%s: %d connections, want %d", name, g.lanes, test.wantLanes)
+		} else if g.lanes > 2 {
+			for range trialLooks + 1 {
+				g.lanes = w.chooseConnCount(g)
+			}
+			if g.lanes != 2 {
+				t.Errorf("%s: %d connections stay, although they are no faster than 2", name, g.lanes)
+			}
+		}
+	}
+}
