@@ -32,7 +32,7 @@ func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 	if len(b.Targets) == 0 {
 		return nil
 	}
-	dir, err := b.OpenStaging()
+	dir, err := b.OpenStaging(b.Targets)
 	if err != nil {
 		return err
 	}
@@ -50,9 +50,10 @@ func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 	return b.CleanStaging(nil)
 }
 
-// OpenStaging returns the directory for Stage, and prepares the targets for it. The caller closes the directory.
-func (b *Batch) OpenStaging() (*os.Root, error) {
-	for _, t := range b.Targets {
+// OpenStaging returns the directory for Stage, and prepares these targets for it. They must not change while Stage runs. The caller
+// closes the directory.
+func (b *Batch) OpenStaging(targets []*Target) (*os.Root, error) {
+	for _, t := range targets {
 		t.replaces, t.foreign = b.Leaving[t.Local] != nil, b.Foreign
 	}
 	if err := b.Root.MkdirAll(stagingPath, 0o700); err != nil {

@@ -41,3 +41,25 @@ func TestCopiesAreSavedTogether(t *testing.T) {
 		t.Errorf("%d of 100 copies wait for the others", len(s.whole))
 	}
 }
+
+// One update may start several downloads, each of which reads its targets in a goroutine of its own.
+func TestOpenStagingLeavesTheTargetsOfOtherDownloadsAlone(t *testing.T) {
+	root, err := os.OpenRoot(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer root.Close()
+	own, other := &Target{Local: "note"}, &Target{Local: "film"}
+	b := Batch{Root: root, Foreign: true, Targets: []*Target{own, other}, Leaving: map[string]*Source{"note": {}, "film": {}}}
+	dir, err := b.OpenStaging([]*Target{own})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer dir.Close()
+	if !own.replaces || !own.foreign {
+		t.Errorf("the target of this download is not prepared: %+v", own)
+	}
+	if other.replaces || other.foreign {
+		t.Errorf("the target of another download was changed: %+v", other)
+	}
+}

@@ -150,7 +150,7 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 		}
 		return nil
 	}
-	dir, err := u.OpenStaging()
+	dir, err := u.OpenStaging(targets)
 	if err != nil {
 		return err
 	}
