@@ -152,7 +152,7 @@ func TestCIRepeatsFailedTests(t *testing.T) {
 		{"-timeout 5s -- ./flaky ./leaks ./hangs", true, []string{"flaky TestAlone", "flaky TestParts/bad_[1]", "leaks -", "hangs -"}, "== repeat example/leaks -"},
 		{"-- ./flaky ./broken", false, []string{"flaky TestAlone", "flaky TestParts/bad_[1]"}, "failed three times: example/broken TestBroken"},
 		{"-- ./panics", false, nil, "is not repeated"},
-		{"-race -- ./races", false, nil, "is not repeated"},
+		{"-race -- ./races", false, nil, "is not repeated\nci: data race in example/races.TestRaces"},
 		{"-- ./unbuilt", false, nil, "is not repeated"},
 	} {
 		t.Run(c.args, func(t *testing.T) {
