@@ -265,10 +265,8 @@ func (u *update) collectProblem(local string, err error) (fatal error) {
 	case err == nil:
 	case errors.Is(err, errLater):
 		for dir := path.Dir(local); dir != "."; dir = path.Dir(dir) {
-			if above, has := u.unscanned[dir]; has && !problems.HoldsBackChange(above) {
-				problem := problems.Describe(local, problems.ErrUnscanned)
-				problem.Why = above.Path + " is in the way, because " + above.Why + "; put a directory in its place, or exclude it"
-				u.Problems.Add(problem)
+			if above, has := u.unscanned[dir]; has && (problems.IsLink(above) || !problems.HoldsBackChange(above)) {
+				u.Problems.Add(problems.DescribeBlocked(local, above))
 			}
 		}
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, syscall.EROFS):
@@ -348,7 +346,7 @@ func (u *update) removeEntry(ctx context.Context, p names.Path) error {
 // isBehindLink reports whether the user has replaced an entry, or a directory above it, by a symbolic link.
 func (u *update) isBehindLink(local string) bool {
 	for ; local != "."; local = path.Dir(local) {
-		if p, has := u.unscanned[local]; has && p.Key == problems.Describe(local, problems.ErrLink).Key {
+		if problems.IsLink(u.unscanned[local]) {
 			return true
 		}
 	}

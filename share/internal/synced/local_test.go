@@ -1,8 +1,10 @@
 package synced_test
 
 import (
+	"maps"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -53,7 +55,7 @@ func TestLinksAndSecondSpellingsStayLocal(t *testing.T) {
 	must(t, os.Symlink("other", ann.path("dir")))
 	ann.write(tree{"cafe\u0301": "second"})
 	ann.start()
-	ann.awaitProblem("dir", "entry.link_stays")
+	ann.awaitProblem("dir", "entry.now_a_link")
 	ann.awaitProblem("cafe\u0301", "entry.same_name")
 	bob.remove("dir/a")
 	bob.write(tree{"dir/b": "new"})
@@ -62,6 +64,41 @@ func TestLinksAndSecondSpellingsStayLocal(t *testing.T) {
 	awaitFiles(t, with(files, tree{"dir/a": "", "dir/b": "new"}), bob)
 	if got := readTree(ann.path("other")); len(got) != 1 || got["a"] != "in other" {
 		t.Errorf("the target of the link has %q, want it unchanged", got)
+	}
+}
+
+// People move a directory to a larger disk, and leave a link. Their edits then no longer reach the other devices.
+func TestLinkInPlaceOfASyncedEntryIsNotUpToDate(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS == "windows" {
+		t.Skip("needs symbolic links")
+	}
+	for _, replaced := range []string{"dir", "dir/a"} {
+		t.Run(replaced, func(t *testing.T) {
+			t.Parallel()
+			files, elsewhere := with(filler, tree{"dir/a": "first", "dir/b": "second"}), filepath.Join(t.TempDir(), "moved")
+			ann, bob := startPair(t, files)
+			must(t, os.Symlink("1", ann.path("new link"))) // it holds nothing back
+			ann.awaitProblem("new link", "entry.link_stays")
+			for _, remedy := range []string{"put it back", "delete the link"} {
+				ann.stop()
+				must(t, os.Rename(ann.path(replaced), elsewhere))
+				must(t, os.Symlink(elsewhere, ann.path(replaced)))
+				ann.start()
+				s := ann.awaitStatus("both links", func(s share.Synced) bool { return s.ProblemCount == 2 && s.State != share.FollowUpdating })
+				if s.State != share.FollowWaiting || s.Held != 1 || !strings.Contains(s.Problem, remedy) {
+					t.Fatalf("want the folder to wait for one entry, with the remedy %q: %+v", remedy, s)
+				}
+				ann.stop()
+				if ann.remove(replaced); remedy == "put it back" {
+					must(t, os.Rename(elsewhere, ann.path(replaced)))
+				} else {
+					maps.DeleteFunc(files, func(local, _ string) bool { return strings.HasPrefix(local, replaced) })
+				}
+				ann.start()
+				awaitFiles(t, files, ann, bob)
+			}
+		})
 	}
 }
 

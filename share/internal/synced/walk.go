@@ -118,6 +118,9 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 	case err != nil || unusable != nil:
 		return errors.Join(unusable, err)
 	case at.info.Mode()&fs.ModeSymlink != 0:
+		if !was.ID.IsZero() && !was.Excluded {
+			return problems.ErrNowALink
+		}
 		return problems.ErrLink
 	case !isDir && !osfile.IsRegular(at.info):
 		return fmt.Errorf("it is %s: %w", disk.DescribeMode(at.info.Mode()), report.ErrNotShareable)

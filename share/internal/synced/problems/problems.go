@@ -43,6 +43,20 @@ func Describe(local string, err error) report.Problem {
 	return p
 }
 
+// DescribeBlocked returns the problem of an entry that can't be saved, because something that is never synced is in the place of a
+// directory above it.
+func DescribeBlocked(local string, above report.Problem) report.Problem {
+	if IsLink(above) {
+		above.Why = ErrLink.Error() // without a second remedy
+	}
+	p := Describe(local, ErrUnscanned)
+	p.Why = above.Path + " is in the way, because " + above.Why + "; put a directory in its place, or exclude it"
+	return p
+}
+
+// IsLink reports whether p is about a symbolic link.
+func IsLink(p report.Problem) bool { return HasCause(p, ErrLink, ErrNowALink) }
+
 // HasCause reports whether p describes one of these errors.
 func HasCause(p report.Problem, causes ...error) bool {
 	for _, cause := range causes {
