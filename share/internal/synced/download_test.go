@@ -117,3 +117,26 @@ func TestFileThatIsRenamedDuringItsDownloadResumes(t *testing.T) {
 	ann.Lib.SetLimits(0, 0)
 	awaitFiles(t, with(filler, tree{"holiday": film}), ann, bob)
 }
+
+func TestFileThatCantBeSentHoldsBackOnlyDeletionsOfItsKind(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS == "windows" {
+		t.Skip("needs a symbolic link, which keeps a file in the index that can't be sent")
+	}
+	ann, bob := startPair(t, with(filler, tree{"draft.doc": "the thesis", "cat.jpg": "a cat"}))
+	bob.stop()
+	ann.write(tree{"dir/final.doc": "the longer thesis"})
+	ann.awaitStatus("the new file", func(s share.Synced) bool { return s.Files == 8 })
+	elsewhere := t.TempDir()
+	ann.stop()
+	ann.remove("dir")
+	must(t, os.Symlink(elsewhere, ann.path("dir")))
+	ann.start()
+	bob.start()
+	bob.join(ann, share.SyncOptions{}) // both have new ports
+	bob.awaitStatus("the failed download", func(s share.Synced) bool { return strings.Contains(s.Problem, "no device can send dir/final.doc") })
+	ann.remove("draft.doc", "cat.jpg")
+	bob.awaitStatus("one deletion", func(s share.Synced) bool { return s.Files == 6 })
+	bob.awaitProblem("draft.doc", "entry.successor")
+	bob.awaitText("draft.doc", "the thesis")
+}
