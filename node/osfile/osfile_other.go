@@ -20,3 +20,6 @@ func RemoveAll(path string) error { return os.RemoveAll(path) }
 
 // IsRegular is like info.Mode().IsRegular.
 func IsRegular(info os.FileInfo) bool { return info.Mode().IsRegular() }
+
+// IsLink reports whether info is that of a symbolic link.
+func IsLink(info os.FileInfo) bool { return info.Mode()&os.ModeSymlink != 0 }

@@ -91,6 +91,11 @@ func IsRegular(info os.FileInfo) bool {
 	return info.Mode().IsRegular() || info.Mode().Type() == os.ModeIrregular && readAttributes(info)&windows.FILE_ATTRIBUTE_DIRECTORY == 0
 }
 
+// IsLink reports whether info is that of a symbolic link or a junction.
+func IsLink(info os.FileInfo) bool {
+	return info.Mode()&os.ModeSymlink != 0 || info.Mode().Type() == os.ModeIrregular && !IsRegular(info)
+}
+
 func readAttributes(info os.FileInfo) uint32 {
 	data, ok := info.Sys().(*syscall.Win32FileAttributeData)
 	if !ok {

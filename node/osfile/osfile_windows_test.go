@@ -43,3 +43,12 @@ func TestFilesInOneDriveAreRegular(t *testing.T) {
 		t.Error("a junction is a regular file")
 	}
 }
+
+func TestJunctionIsALink(t *testing.T) {
+	if IsLink(placeholder{attributes: syscall.FILE_ATTRIBUTE_REPARSE_POINT}) {
+		t.Error("a file of OneDrive is a link")
+	}
+	if !IsLink(placeholder{attributes: syscall.FILE_ATTRIBUTE_REPARSE_POINT | syscall.FILE_ATTRIBUTE_DIRECTORY}) {
+		t.Error("a junction is no link")
+	}
+}

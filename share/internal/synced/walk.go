@@ -117,10 +117,9 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 		return problems.ErrNoRules
 	case err != nil || unusable != nil:
 		return errors.Join(unusable, err)
+	case osfile.IsLink(at.info) && !was.ID.IsZero() && !was.Excluded:
+		return problems.ErrNowALink
 	case at.info.Mode()&fs.ModeSymlink != 0:
-		if !was.ID.IsZero() && !was.Excluded {
-			return problems.ErrNowALink
-		}
 		return problems.ErrLink
 	case !isDir && !osfile.IsRegular(at.info):
 		return fmt.Errorf("it is %s: %w", disk.DescribeMode(at.info.Mode()), report.ErrNotShareable)

@@ -27,7 +27,7 @@ var (
 var ErrSuccessor = report.WithKey(errors.New("it stays until the new files have arrived, because one of them may replace it"), "entry.successor", nil)
 
 // ErrNowALink is the problem of an entry that was synced until the user replaced it by a link. The other devices keep its last version.
-var ErrNowALink = report.WithKey(errors.New("it was replaced by a symbolic link, and links are not synced; put it back, exclude it, or delete the link to delete it on the other devices"), "entry.now_a_link", nil)
+var ErrNowALink = report.WithKey(errors.New("it was replaced by a link, and links are not synced; put it back, exclude it, or delete the link to delete it on the other devices"), "entry.now_a_link", nil)
 
 // Problems of entries that stay on this device.
 var (

@@ -54,7 +54,7 @@ func DescribeBlocked(local string, above report.Problem) report.Problem {
 	return p
 }
 
-// IsLink reports whether p is about a symbolic link.
+// IsLink reports whether p is about a symbolic link or a junction.
 func IsLink(p report.Problem) bool { return HasCause(p, ErrLink, ErrNowALink) }
 
 // HasCause reports whether p describes one of these errors.
