@@ -74,16 +74,14 @@ func ParsePath(s string) (Path, error) {
 	if strings.HasPrefix(s, "/") {
 		return "", &NameError{Name: s, Reason: "begins with '/'"}
 	}
-	parts := strings.Split(s, "/")
-	for i, part := range parts {
-		n, reason := displayForm(part)
-		if reason != "" {
-			return "", &NameError{Name: s, Reason: fmt.Sprintf("has a component (number %d) that %s", i+1, reason)}
+	number := 0
+	for part := range strings.SplitSeq(s, "/") {
+		number++
+		if _, reason := displayForm(part); reason != "" {
+			return "", &NameError{Name: s, Reason: fmt.Sprintf("has a component (number %d) that %s", number, reason)}
 		}
-		parts[i] = n
 	}
-	s = strings.Join(parts, "/")
-	if len(s) > pathBytesMax {
+	if s = Normalize(s); len(s) > pathBytesMax { // no character combines with a slash
 		return "", &NameError{Name: s, Reason: tooLongReason(pathBytesMax)}
 	}
 	return Path(s), nil

@@ -405,8 +405,8 @@ func (t table[V]) iterateRecords(db database, prefix, at []byte, backwards bool)
 		step = (*bbolt.Cursor).Prev
 	}
 	return func(yield func(V, error) bool) {
-		for at, more := at, true; more; {
-			var page []V
+		var page []V
+		for at, more := at, true; more; page = page[:0] {
 			err := db.View(func(tx *bbolt.Tx) error {
 				cursor := tx.Bucket(t.bucket).Cursor()
 				k, v := cursor.Seek(at)
