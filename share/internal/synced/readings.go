@@ -2,8 +2,8 @@ package synced
 
 import (
 	"context"
+	"iter"
 	"os"
-	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -106,26 +106,35 @@ func (f *folder) readFiles(ctx context.Context, root *os.Root, files []*readings
 	}
 	meter, end := f.meters.Begin(report.PhaseHashing, total, f.syncer.changed.Ring)
 	defer end(true)
-	var recent []string
-	reader, first, since := f.newReader(root), 0, time.Now()
-	for i, one := range files {
-		file, err := catalog.HashedFile{}, ctx.Err()
-		if !f.readings.Has(one.Local) {
-			err = report.ErrModified
-		} else if err == nil {
-			file, err = reader.HashFile(ctx, one.Local, func(n int) { meter.Add(int64(n)) })
+	for len(files) > 0 {
+		group := f.readNextGroup(ctx, root, files, meter)
+		var recent []string
+		for _, one := range group {
+			if one.Err == nil && inuse.IsRecent(one.Found) {
+				recent = append(recent, one.Local)
+			}
 		}
-		if one.Hashed, one.Err = &file, err; err == nil && inuse.IsRecent(one.Found) {
-			recent = append(recent, one.Local)
-		}
-		if i+1 < len(files) && files[i+1].Found.Size <= quickFileBytes && i+1-first < resultsMax && time.Since(since) < retryMin {
-			continue
-		}
-		reader.Close()
 		inuse.FsyncFiles(root, recent)
-		f.readings.Finish(files[first : i+1])
-		clear(files[first : i+1]) // the scans free them
+		f.readings.Finish(group)
+		clear(group) // the scans free them
 		f.wakeUp()
-		first, recent, since = i+1, nil, time.Now()
+		files = files[len(group):]
 	}
+}
+
+// readNextGroup reads the first files, and returns them.
+func (f *folder) readNextGroup(ctx context.Context, root *os.Root, files []*readings.File, meter *report.Meter) []*readings.File {
+	return readings.ReadGroup(files[:min(len(files), resultsMax)], quickFileBytes, retryMin, func(next iter.Seq[*readings.File]) {
+		reader := f.newReader(root)
+		defer reader.Close()
+		for one := range next {
+			file, err := catalog.HashedFile{}, ctx.Err()
+			if !f.readings.Has(one.Local) {
+				err = report.ErrModified
+			} else if err == nil {
+				file, err = reader.HashFile(ctx, one.Local, func(n int) { meter.Add(int64(n)) })
+			}
+			one.Hashed, one.Err = &file, err
+		}
+	})
 }
