@@ -191,10 +191,10 @@ func (a Attrs) FileMode(executable bool) fs.FileMode {
 	return a.Mode&0o666 | 0o600
 }
 
-// SetTime sets the modification time of the file at name in root. It ignores errors, because the content
+// SetTime sets the modification time of the open file f, which is at name in root. It ignores errors, because the content
 // matters more.
-func (a Attrs) SetTime(root *os.Root, name string) {
-	if a.Path == "" {
+func (a Attrs) SetTime(f *os.File, root *os.Root, name string) {
+	if a.Path == "" || trySetTime(f, a.Time()) {
 		return
 	}
 	if t := a.Time(); t.Year() < 1700 || t.Year() > 2260 { // outside the range of nanoseconds in an int64

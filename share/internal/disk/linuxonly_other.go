@@ -5,6 +5,7 @@ package disk
 import (
 	"io/fs"
 	"os"
+	"time"
 )
 
 // The functions below do nothing on this system, because it has no such system calls, or this program does
@@ -35,3 +36,5 @@ func writeXattrs(*os.File, []byte, map[string][]byte) (sameACL bool) { return tr
 func compactInfo(info fs.FileInfo) fs.FileInfo { return info }
 
 func (*OpenDir) tryRenameNew(*os.Root, string, string) (renamed bool) { return false }
+
+func trySetTime(*os.File, time.Time) (set bool) { return false }

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"strings"
@@ -136,9 +137,11 @@ func stagedName(t *Target) string {
 func (t *Target) IsLarge() bool { return t.Entry.Size > content.GroupSize }
 
 // Complete files are handed over when their number is GroupMax or their total size is handOverBytes, and at least every
-// handOverEvery. Each group makes the caller wait for the disk several times.
+// handOverEvery. Each group makes the caller wait for the disk several times. Towards the end the groups shrink to groupMin, because
+// nothing is downloaded while the last one is placed.
 const (
 	GroupMax      = 4 * catalog.BatchMax
+	groupMin      = catalog.BatchMax
 	handOverBytes = 256 << 20
 	handOverEvery = time.Second
 )
@@ -186,10 +189,11 @@ type staging struct {
 	mu    sync.Mutex
 	whole []Staged // guarded by mu: complete files that have not been handed over
 	bytes int64    // guarded by mu: their total size
+	left  int      // guarded by mu: number of targets that are not complete
 }
 
 func newStaging(ctx context.Context, root *os.Root, synced *disk.TreeSync, targets []*Target, handOver func([]Staged) error) *staging {
-	s := &staging{ctx: ctx, root: root, synced: synced, handOver: handOver, targets: map[string]*Target{}, twins: map[*Target][]*Target{}}
+	s := &staging{ctx: ctx, root: root, synced: synced, handOver: handOver, left: len(targets), targets: map[string]*Target{}, twins: map[*Target][]*Target{}}
 	firsts := map[content.ID]*Target{}
 	for _, t := range targets {
 		if firsts[t.Entry.ID] == nil || t.replaces { // the file that it replaces may have most of the data
@@ -214,6 +218,13 @@ func (s *staging) Wanted(fn func(e names.Entry, local string) error) error {
 		}
 	}
 	return nil
+}
+
+// AttrsOf implements saving.Store. A file gets its time now, so that applyAttrs need not open it again. Its mode is left to the umask.
+func (s *staging) AttrsOf(name string) disk.Attrs {
+	attrs := s.targets[name].Attrs
+	attrs.Mode = fs.ModePerm
+	return attrs
 }
 
 // Saved implements saving.Store.
@@ -267,7 +278,8 @@ func (s *staging) addWhole(f Staged) error {
 	s.mu.Lock()
 	s.whole = append(s.whole, f)
 	s.bytes += f.Target.Entry.Size
-	full := len(s.whole) >= GroupMax || s.bytes >= handOverBytes
+	s.left--
+	full := len(s.whole) >= min(GroupMax, max(s.left, groupMin)) || s.bytes >= handOverBytes
 	s.mu.Unlock()
 	if !full {
 		return nil

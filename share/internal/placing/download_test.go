@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -39,6 +40,25 @@ func TestCopiesAreSavedTogether(t *testing.T) {
 	}
 	if len(s.whole) != 100 {
 		t.Errorf("%d of 100 copies wait for the others", len(s.whole))
+	}
+}
+
+func TestGroupsShrinkTowardsTheEnd(t *testing.T) {
+	b, targets := openTestBatch(t), make([]*Target, 10_000)
+	for i := range targets {
+		targets[i] = &Target{Local: fmt.Sprint(i)}
+	}
+	var sizes []int
+	s := newStaging(t.Context(), b.Root, b.disk, targets, func(group []Staged) error {
+		sizes = append(sizes, len(group))
+		return nil
+	})
+	for _, target := range targets {
+		must(t, s.addWhole(Staged{Target: target}))
+	}
+	must(t, s.handOverWhole())
+	if want := []int{4000, 3000, 1500, 1000, 500}; !slices.Equal(sizes, want) {
+		t.Errorf("the groups have %v files, want %v", sizes, want)
 	}
 }
 

@@ -120,12 +120,20 @@ func (b *Batch) applyAttrs(from string, t *Target, old *disk.FileProperties) (di
 	if err != nil {
 		return disk.Identity{}, err
 	}
-	f, info, err := disk.OpenShared(func(flag int) (*os.File, error) { return in.OpenFile(name, flag, 0) })
+	info, err := disk.LstatIn(in, name)
+	if err != nil || old != nil || !t.hasAttrs(info) {
+		info, err = t.setAttrs(in, name, old)
+	}
 	if err != nil {
 		return disk.Identity{}, err
 	}
-	defer f.Close()
-	mode := info.Mode().Perm()&^0o111 | 0o200
+	t.Mode = info.Mode()
+	return disk.IdentityOf(info), nil
+}
+
+// chooseMode returns the permissions of the target for a file that has these now.
+func (t *Target) chooseMode(now fs.FileMode) fs.FileMode {
+	mode := now.Perm()&^0o111 | 0o200
 	if t.Entry.Executable {
 		mode |= mode & 0o444 >> 2 // make the file executable for everybody who may read it
 	}
@@ -135,22 +143,32 @@ func (b *Batch) applyAttrs(from string, t *Target, old *disk.FileProperties) (di
 	if t.ReadOnly {
 		mode &^= 0o200
 	}
-	if old != nil {
+	return mode
+}
+
+func (t *Target) hasAttrs(info fs.FileInfo) bool {
+	return osfile.IsRegular(info) && t.chooseMode(info.Mode()) == info.Mode().Perm() && info.ModTime().Equal(t.Attrs.Time())
+}
+
+// setAttrs does the work of applyAttrs, and returns the result of Stat afterwards.
+func (t *Target) setAttrs(in *os.Root, name string, old *disk.FileProperties) (fs.FileInfo, error) {
+	f, info, err := disk.OpenShared(func(flag int) (*os.File, error) { return in.OpenFile(name, flag, 0) })
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	if mode := t.chooseMode(info.Mode()); old != nil {
 		err = old.ApplyTo(f, mode)
 	} else if mode != info.Mode().Perm() {
 		err = disk.SetMode(f, mode)
 	}
 	if err != nil {
-		return disk.Identity{}, err
+		return nil, err
 	}
 	if !info.ModTime().Equal(t.Attrs.Time()) {
-		t.Attrs.SetTime(in, name)
+		t.Attrs.SetTime(f, in, name)
 	}
-	if info, err = disk.StatOpen(f); err != nil {
-		return disk.Identity{}, err
-	}
-	t.Mode = info.Mode()
-	return disk.IdentityOf(info), nil
+	return disk.StatOpen(f)
 }
 
 // readAgainAfter is how long a file counts as unchanged after it was read. It applies on disks where the times

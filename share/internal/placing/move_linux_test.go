@@ -1,14 +1,17 @@
 package placing
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 func TestFilesDoNotFollowADirectoryThatLeavesTheFolder(t *testing.T) {
@@ -25,6 +28,27 @@ func TestFilesDoNotFollowADirectoryThatLeavesTheFolder(t *testing.T) {
 	err := place("dir/2")
 	if !disk.IsGone(filepath.Join(outside, "2")) {
 		t.Errorf("the next file has followed the directory; error: %v", err)
+	}
+}
+
+func TestFileWithTheRightTimeStillGetsItsMode(t *testing.T) {
+	b, saved := openTestBatch(t), time.Unix(1_700_000_000, 0)
+	for want, target := range map[fs.FileMode]*Target{
+		0o644: {},
+		0o600: {Attrs: disk.Attrs{Mode: 0o600}},
+		0o755: {Entry: names.Entry{Executable: true}},
+		0o444: {ReadOnly: true},
+	} {
+		name := want.String()
+		target.Attrs.Path, target.Attrs.Mtime = "a", saved.UnixNano()
+		must(t, errors.Join(b.Root.WriteFile(name, nil, 0o600), b.Root.Chmod(name, 0o644), b.Root.Chtimes(name, saved, saved)))
+		_, err := b.applyAttrs(name, target, nil)
+		must(t, err)
+		info, err := b.Root.Stat(name)
+		must(t, err)
+		if info.Mode() != want || target.Mode != want {
+			t.Errorf("the file has the mode %v, and its target %v; want %v", info.Mode(), target.Mode, want)
+		}
 	}
 }
 

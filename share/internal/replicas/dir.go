@@ -156,6 +156,9 @@ func (h *replicaDownload) Wanted(fn func(e names.Entry, local string) error) err
 	return nil
 }
 
+// AttrsOf returns no attributes, because a replica may belong to several files.
+func (h *replicaDownload) AttrsOf(string) disk.Attrs { return disk.Attrs{} }
+
 // Saved adds a downloaded file to the batch, which is recorded when it is full.
 func (h *replicaDownload) Saved(local string, f catalog.HashedFile) error {
 	f.Path = filepath.Join(h.dir, local)

@@ -190,6 +190,9 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 	}
 	err := f.tree.forEachWantedEntry(func(e names.Entry, local string) error {
 		own := attrs.Of(e.Path)
+		if f.tree.store != nil {
+			own = f.tree.store.AttrsOf(local)
+		}
 		if !f.secondPass && !strings.HasSuffix("/"+string(e.Path), "/"+local) && local != "." {
 			f.tree.noteRenamedEntry(e.Path, local)
 		}

@@ -378,7 +378,7 @@ func (p *partialFile) setModeAndTime(replace bool) error {
 	if err := p.setFinalMode(replace); err != nil {
 		return err
 	}
-	p.attrs.SetTime(p.root, p.temp)
+	p.attrs.SetTime(p.file, p.root, p.temp)
 	return nil
 }
 

@@ -41,7 +41,7 @@ func createSmallFile(in *os.Root, base string, f *fetch.SmallFile, data []byte, 
 	if foreign {
 		disk.MarkForeign(file)
 	}
-	f.Attrs.SetTime(in, base)
+	f.Attrs.SetTime(file, in, base)
 	if err := on.Written(file); err != nil {
 		return now, err
 	}

@@ -65,6 +65,8 @@ type Tree struct {
 type Store interface {
 	// Wanted calls fn with each missing file and its local name, until fn fails.
 	Wanted(fn func(e names.Entry, local string) error) error
+	// AttrsOf returns the time and the mode that a wanted file gets. They may be unknown.
+	AttrsOf(local string) disk.Attrs
 	// Saved records a complete file.
 	Saved(local string, f catalog.HashedFile) error
 }
