@@ -112,13 +112,15 @@ func TestMemberCantGetPrivateFilesByTheirIDs(t *testing.T) {
 	awaitFiles(t, with(filler, tree{"sign": "the news have arrived"}), ann, bob)
 }
 
-var draft = strings.Repeat("draft", 100<<10)
+// draft is too large to pass a limit as one burst, and can't be compressed.
+var draft = newNoise(4 << 20)
 
 // loseConflictAndDevice returns ann, who has the only copy of draft and was removed, and bob, who has given up its conflict copy.
 func loseConflictAndDevice(t *testing.T) (ann, bob *device) {
 	ann, bob = startPair(t, filler)
 	ann.Lib.SetLimits(16<<10, 0)
 	ann.write(tree{"plan": draft})
+	bob.awaitStatus("the news of the draft", func(s share.Synced) bool { return s.Total >= int64(len(draft)) })
 	bob.awaitDownload()
 	ann.stop()
 	bob.write(tree{"plan": "final"})
