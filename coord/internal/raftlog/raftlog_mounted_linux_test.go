@@ -62,7 +62,7 @@ func TestRefusedWritesAreNotReadFromMemory(t *testing.T) {
 		t.Skipf("needs a small file system, which root may mount: %v", err)
 	}
 	t.Cleanup(func() {
-		if err := syscall.Unmount(below, 0); err != nil {
+		if err := syscall.Unmount(below, syscall.MNT_DETACH); err != nil { // the loop device releases its image a little later
 			t.Error(err)
 		}
 	})
