@@ -12,8 +12,8 @@ import (
 // workersMax limits the goroutines of one reader. They take neighboring files, so that a hard disk need not seek far.
 const workersMax = 4
 
-// ReadGroup has the first of the files read, and returns those: one file above largeBytes, or as many smaller ones as are begun
-// within the given time. It calls work on several goroutines, each of which must read all files of its sequence.
+// ReadGroup hands the first files to work, and returns them when they are read. A group is one file above largeBytes, or the smaller
+// files that work begins within the given time. work runs on several goroutines, and must read all files of its sequence.
 func ReadGroup(files []*File, largeBytes int64, within time.Duration, work func(next iter.Seq[*File])) []*File {
 	if large := slices.IndexFunc(files, func(f *File) bool { return f.Found.Size > largeBytes }); large >= 0 {
 		files = files[:max(1, large)]
