@@ -21,7 +21,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // Backup writes a backup of the group to w. It contains everything that was committed before the call or,
@@ -198,7 +198,7 @@ func (g *Group) mayRevealNewEpoch(p peer.ID) bool {
 	if time.Since(at) < leaderlessValidFor {
 		return true
 	}
-	node.TrySend(g.greetQueue, p) // if the queue is full, the peer will connect again
+	chans.TrySend(g.greetQueue, p) // if the queue is full, the peer will connect again
 	return false
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/lead"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // Plan predicts the effect of a membership change. It also returns the members before and after the change,
@@ -32,7 +32,7 @@ func (cl *Client) Plan(ctx context.Context, p Proposal) (plan Plan, before, afte
 		if !v.CatchingUp() || time.Since(begun) > readyWait {
 			break
 		}
-		if err := node.Await(ctx, time.After(readyAgain)); err != nil {
+		if err := chans.Await(ctx, time.After(readyAgain)); err != nil {
 			return plan, nil, nil, err
 		}
 	}

@@ -133,6 +133,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
@@ -311,7 +312,7 @@ func (c *Coord) Run(ctx context.Context) (err error) {
 			}
 			select {
 			case <-c.added:
-				node.TrySend(look, struct{}{})
+				chans.TrySend(look, struct{}{})
 			case <-ctx.Done():
 				return nil
 			}

@@ -11,7 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // A member refuses the streams of members in other epochs. If its own epoch is later, the refusal contains
@@ -52,7 +52,7 @@ func (g *Group) checkEpoch(p peer.ID, o wire.Opening) (a wire.Admission, refused
 	if a.Error != RefusedEpoch {
 		// Also greet unknown peers, because they may have restored a backup. If the queue is full, the peer will
 		// connect again.
-		node.TrySend(g.greetQueue, p)
+		chans.TrySend(g.greetQueue, p)
 	}
 	if !g.isOrWasInGroup(f, p) || f.Asks && !g.mayRevealNewEpoch(p) {
 		return a, true
@@ -187,5 +187,5 @@ func (g *Group) acceptEpochRecords(e *RefusedError) {
 // requestRestart restarts the member after a change of group.json.
 func (g *Group) requestRestart() {
 	g.c.links.Drop(g.id)
-	node.TrySend(g.restarts, struct{}{})
+	chans.TrySend(g.restarts, struct{}{})
 }

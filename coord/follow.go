@@ -10,7 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/follower"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // Known is a group that this peer is a member of, or follows.
@@ -93,7 +93,7 @@ func (c *Coord) Follow(ctx context.Context, l Link, name string) (_ Known, err e
 	if err := c.followed.Add(cl.follows); err != nil {
 		return Known{}, err
 	}
-	node.TrySend(c.added, struct{}{}) // makes Run refresh the group immediately
+	chans.TrySend(c.added, struct{}{}) // makes Run refresh the group immediately
 	return Known{ID: l.Group, Name: name, Follows: true}, nil
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // quorumWait is how long a group can be without a leader before its members report that there is no quorum.
@@ -60,7 +61,7 @@ type Group struct {
 	id            GroupID
 	dir           string
 	log           *slog.Logger
-	pulse         node.Bell          // rings for the regular checks; see triggerPeriodicChecks
+	pulse         chans.Bell         // rings for the regular checks; see triggerPeriodicChecks
 	restarts      chan struct{}      // capacity 1; signals that group.json has changed, so the member has to restart
 	offlineTasks  chan *offlineTask  // tasks for which Raft has to be stopped; Run receives them in all states
 	greetQueue    chan peer.ID       // peers in another epoch that should be contacted

@@ -16,7 +16,8 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
@@ -58,7 +59,7 @@ func (g *Group) checkDivergedMarker() error {
 // writeDivergedMarker writes the file that keeps the member stopped after a restart. If that fails, the member will
 // notice the problem again.
 func (g *Group) writeDivergedMarker(why error) {
-	if err := node.WriteFile(filepath.Join(g.dir, divergedName), []byte(why.Error()+"\n")); err != nil {
+	if err := osfile.WriteFile(filepath.Join(g.dir, divergedName), []byte(why.Error()+"\n")); err != nil {
 		g.log.Warn("recording that this member has stopped failed", "err", err)
 	}
 }
@@ -74,7 +75,7 @@ func (g *Group) keepCheckingNewLeaders(ctx context.Context, n *raftnode.Node) er
 	before := n.Kept // log index up to which entries are known to be committed; later entries may come from a leader that was not checked yet
 	end := n.End     // the end of the log while the last compared leader ruled
 	held := uint64(0)
-	for node.Await(ctx, g.pulse.Next()) == nil {
+	for chans.Await(ctx, g.pulse.Next()) == nil {
 		applied := n.FSM.View(nil) // call this before n.Leader, because a new leader may add entries in between
 		now := reign{n.Term(), n.Leader()}
 		if now == compared {
@@ -246,7 +247,7 @@ func (g *Group) deleteDivergedMarker() error {
 		return err
 	}
 	g.setStopError(nil)
-	return node.SyncDir(g.dir)
+	return osfile.SyncDir(g.dir)
 }
 
 // listLostPinOptions returns the options for pinning p again: one PinOptions for each name that the group may have

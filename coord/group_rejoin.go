@@ -14,7 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -105,7 +105,7 @@ func (g *Group) runQuarantined(ctx context.Context, n *raftnode.Node, reason str
 			if n.Leads() {
 				n.TransferLeadershipToAny(ctx)
 			}
-			if node.Await(ctx, tick) != nil {
+			if chans.Await(ctx, tick) != nil {
 				return nil
 			}
 		}
@@ -157,7 +157,7 @@ func (g *Group) askVotersToDemote(ctx context.Context, committed uint64) error {
 // removed. A learner opens no Raft streams, and would not notice its removal otherwise.
 func (g *Group) keepAskingWhetherRemoved(ctx context.Context) error {
 	tick := time.Tick(g.c.config.Timing.scaleTimeout(quorumWait))
-	for node.Await(ctx, tick) == nil {
+	for chans.Await(ctx, tick) == nil {
 		if !errors.Is(g.noLeaderError(), ErrNoQuorum) {
 			continue
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -180,7 +180,7 @@ func (g *Group) runWithRaft(ctx context.Context, n *raftnode.Node) error {
 	tasks.Go(func() error {
 		err := n.Run(ctx)
 		if err != nil && mustStopOwnPeer(err) {
-			node.TrySend(g.c.failed, fmt.Errorf("group %q: %w", g.Name(), err)) // the first error is enough
+			chans.TrySend(g.c.failed, fmt.Errorf("group %q: %w", g.Name(), err)) // the first error is enough
 		}
 		if err != nil || ctx.Err() != nil {
 			return err
@@ -249,7 +249,7 @@ const pulseEvery = 500 * time.Millisecond
 // processor time for waking up, so this saves power.
 func (g *Group) triggerPeriodicChecks(ctx context.Context) error {
 	tick := time.Tick(pulseEvery)
-	for node.Await(ctx, tick) == nil {
+	for chans.Await(ctx, tick) == nil {
 		g.pulse.Ring()
 	}
 	return nil
@@ -268,7 +268,7 @@ func (g *Group) redialUnresponsiveMembers(ctx context.Context, n *raftnode.Node)
 	next := map[peer.ID]time.Time{} // guarded by mu: earliest time of the next attempt; zero while an attempt is running
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
-	for node.Await(ctx, g.pulse.Next()) == nil {
+	for chans.Await(ctx, g.pulse.Next()) == nil {
 		for _, p := range g.findUnresponsiveMembers(n) {
 			mu.Lock()
 			at, waits := next[p]
@@ -360,7 +360,7 @@ func (g *Group) askAboutUnknownVoters(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
-		if node.Await(ctx, time.After(inquireEvery)) != nil {
+		if chans.Await(ctx, time.After(inquireEvery)) != nil {
 			return nil
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 const (
@@ -59,7 +59,7 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 				}
 			}
 		}
-		if node.Await(ctx, g.pulse.Next()) != nil {
+		if chans.Await(ctx, g.pulse.Next()) != nil {
 			return nil
 		}
 	}
@@ -98,7 +98,7 @@ func rosterFromState(s *pinset.State, self pinset.Peer) (r record.File) {
 func (g *Group) keepOwnAddrsUpdated(ctx context.Context, n *raftnode.Node) error {
 	tick := time.Tick(addrsCheckEvery)
 	client := g.c.Client(g.id)
-	for node.Await(ctx, tick) == nil {
+	for chans.Await(ctx, tick) == nil {
 		own, member := n.FSM.Member(g.c.selfPeer())
 		known, now := slices.Sorted(slices.Values(own.Addrs)), g.c.ownAddrs()
 		if !member || len(now) == 0 || slices.Equal(known, slices.Sorted(slices.Values(now))) {
@@ -119,7 +119,7 @@ func (g *Group) awaitOrRecordOwnRemoval(ctx context.Context, r record.Removal) e
 		if _, err := g.raftNode(); err != nil && g.stopError() != nil {
 			return g.updateGroupFile(func(f *record.File) { f.Removed = &r })
 		}
-		if err := node.Await(ctx, tick); err != nil {
+		if err := chans.Await(ctx, tick); err != nil {
 			return err
 		}
 	}

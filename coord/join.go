@@ -23,7 +23,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/node/retry"
 )
@@ -132,7 +132,7 @@ func (c *Coord) saveAndStartGroup(f record.File) (*Group, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(f.Write(dir), node.SyncDir(c.dir)); err != nil {
+	if err := errors.Join(f.Write(dir), osfile.SyncDir(c.dir)); err != nil {
 		return nil, err
 	}
 	c.unsettled.ForgetLeave(f.ID)
@@ -140,7 +140,7 @@ func (c *Coord) saveAndStartGroup(f record.File) (*Group, error) {
 	c.mu.Lock()
 	c.groups[f.ID] = g
 	c.mu.Unlock()
-	node.TrySend(c.added, struct{}{})
+	chans.TrySend(c.added, struct{}{})
 	return g, nil
 }
 
@@ -153,7 +153,7 @@ func (g *Group) awaitCondition(ctx context.Context, done func(*raftnode.Node) bo
 		} else if why := g.stopError(); why != nil {
 			return why
 		}
-		if err := node.Await(ctx, tick); err != nil {
+		if err := chans.Await(ctx, tick); err != nil {
 			return err
 		}
 	}
@@ -272,7 +272,7 @@ func (c *Coord) deleteGroupData(ctx context.Context, id GroupID) error {
 	c.mu.Unlock()
 	g.endRun()
 	if runs {
-		if err := node.Await(ctx, g.ended); err != nil {
+		if err := chans.Await(ctx, g.ended); err != nil {
 			return err // the group's data remains, and can be deleted later
 		}
 	}
@@ -281,7 +281,7 @@ func (c *Coord) deleteGroupData(ctx context.Context, id GroupID) error {
 	delete(c.runs, id)
 	c.mu.Unlock()
 	// Delete group.json first, so that the directory is ignored if a crash leaves other files.
-	return errors.Join(os.Remove(filepath.Join(g.dir, record.FileName)), osfile.RemoveAll(g.dir), node.SyncDir(c.dir))
+	return errors.Join(os.Remove(filepath.Join(g.dir, record.FileName)), osfile.RemoveAll(g.dir), osfile.SyncDir(c.dir))
 }
 
 // askToJoin joins a group, or detects that this peer has already joined with the token.

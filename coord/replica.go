@@ -12,7 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
@@ -176,7 +176,7 @@ func (c *Coord) keepDeletingPartialDownloads(ctx context.Context) error {
 		return nil
 	}
 	tick := time.Tick(tidyEvery)
-	for node.Await(ctx, tick) == nil {
+	for chans.Await(ctx, tick) == nil {
 		if err := c.copies.Load(ctx); err != nil || !c.mayDeletePartials() {
 			continue
 		}

@@ -14,7 +14,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -47,7 +47,7 @@ func TestVectorsOfGroups(t *testing.T) {
 			t.Fatal(err)
 		}
 		read := reflect.New(reflect.TypeOf(v))
-		if err := node.DecodeStrict(text, read.Interface()); err != nil || !reflect.DeepEqual(read.Elem().Interface(), v) {
+		if err := strictjson.Decode(text, read.Interface()); err != nil || !reflect.DeepEqual(read.Elem().Interface(), v) {
 			t.Errorf("%s is read as %+v, %v", text, read.Elem(), err)
 		}
 		return string(text)

@@ -17,6 +17,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/sec"
 	ma "github.com/multiformats/go-multiaddr"
 	madns "github.com/multiformats/go-multiaddr-dns"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/kademlia"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/liveness"
@@ -76,7 +77,7 @@ type bootstrapper struct {
 	mu      sync.Mutex
 	known   []peer.AddrInfo // guarded by mu: the peers with an ID; the elements are never modified
 	unasked int             // guarded by mu: number of peers without an ID whose first lookup has not ended
-	asked   lifecycle.Bell  // rings when unasked has shrunk
+	asked   chans.Bell      // rings when unasked has shrunk
 	untried int             // guarded by mu
 	tried   chan struct{}   // closed when each bootstrap peer has been tried once
 
@@ -397,7 +398,7 @@ func (b *bootstrapper) waitDHT(ctx context.Context) (joined bool) {
 	}
 	ctx, cancel := patience.WithTimeout(ctx, limit)
 	defer cancel()
-	return lifecycle.Await(ctx, b.dht.Joined()) == nil
+	return chans.Await(ctx, b.dht.Joined()) == nil
 }
 
 func (b *bootstrapper) isBootstrapPeer(p peer.ID) bool {

@@ -14,7 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
 
@@ -129,7 +129,7 @@ func (cs *privateCallers) hasDialedPublicAddr(c network.Conn) bool {
 		public, known := cs.public[c]
 		changed := cs.changed.Next()
 		cs.mu.Unlock()
-		if known || lifecycle.Await(ctx, changed) != nil {
+		if known || chans.Await(ctx, changed) != nil {
 			return public || c.IsClosed()
 		}
 	}

@@ -21,8 +21,8 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/security/noise"
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/ipfs"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/membership"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/transports"
@@ -157,7 +157,7 @@ func (n *Node) findRelayCandidates(ctx context.Context, count int) <-chan peer.A
 	offer := make(chan peer.AddrInfo, count)
 	go func() { // ends with ctx, which AutoRelay cancels
 		defer close(offer)
-		if lifecycle.Await(ctx, n.listening) != nil {
+		if chans.Await(ctx, n.listening) != nil {
 			return
 		}
 		for p := range n.bootstrapper.awaitPeers(ctx) {

@@ -10,8 +10,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	mh "github.com/multiformats/go-multihash"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/lan"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/neighbors"
 )
 
@@ -125,7 +125,7 @@ func (n *Node) Neighbors() []Neighbor { return exportNeighbors(n.lan.Load().Neig
 // while the caller is busy. It first waits until Run listens. Without a local network it yields nothing.
 func (n *Node) WatchNeighbors(ctx context.Context) iter.Seq[[]Neighbor] {
 	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[[]Neighbor] {
-		lifecycle.Await(ctx, n.Listening())
+		chans.Await(ctx, n.Listening())
 		return func(yield func([]Neighbor) bool) {
 			for all := range n.lan.Load().Watch(ctx) {
 				if !yield(exportNeighbors(all)) {

@@ -16,8 +16,8 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/multiformats/go-multistream"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/envelope"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/transports"
 	"github.com/p2pshare/p2pshare/node/patience"
 )
@@ -239,7 +239,7 @@ func (l *learntPeers) resolvePeerIDCached(ctx context.Context, address string, a
 		if busy == nil {
 			break
 		}
-		if err := lifecycle.Await(ctx, busy); err != nil {
+		if err := chans.Await(ctx, busy); err != nil {
 			return "", err
 		}
 	}

@@ -156,7 +156,7 @@ func loadOrCreatePortFile(in *home.Home) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return port, home.WriteFile(filepath.Join(in.Dir(), portFile), []byte(strconv.Itoa(port)+"\n"))
+	return port, osfile.WriteFile(filepath.Join(in.Dir(), portFile), []byte(strconv.Itoa(port)+"\n"))
 }
 
 const portFile = "port"

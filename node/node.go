@@ -47,6 +47,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/host/autorelay"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/home"
 	"github.com/p2pshare/p2pshare/node/internal/ipfs"
 	"github.com/p2pshare/p2pshare/node/internal/kademlia"
@@ -370,7 +371,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	}
 	if n.cfg.canMapPorts() {
 		g.Go(func() error {
-			if !n.AsksRouter() && lifecycle.Await(ctx, n.joinedIPFS) != nil {
+			if !n.AsksRouter() && chans.Await(ctx, n.joinedIPFS) != nil {
 				return nil
 			}
 			return n.ports.run(ctx, n)
@@ -380,7 +381,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		g.Go(func() error { return n.dht.Run(ctx) })
 	}
 	g.Go(func() error {
-		if lifecycle.Await(ctx, n.joinedIPFS) != nil {
+		if chans.Await(ctx, n.joinedIPFS) != nil {
 			return nil
 		}
 		return n.ipfs.Load().Run(ctx)

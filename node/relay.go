@@ -13,7 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	libp2prelay "github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/relay"
 	"github.com/libp2p/go-libp2p/p2p/protocol/identify"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/relay"
 	"github.com/p2pshare/p2pshare/node/patience"
 )
@@ -66,7 +66,7 @@ func awaitP2pshareProtocol(ctx context.Context, on host.Host, p peer.ID) (suppor
 	var opened time.Time
 	for _, c := range on.Network().ConnsToPeer(p) {
 		if h, ok := on.(interface{ IDService() identify.IDService }); ok {
-			if lifecycle.Await(ctx, h.IDService().IdentifyWait(c)) != nil {
+			if chans.Await(ctx, h.IDService().IdentifyWait(c)) != nil {
 				return false
 			}
 		}
@@ -86,7 +86,7 @@ func awaitP2pshareProtocol(ctx context.Context, on host.Host, p peer.ID) (suppor
 		if err == nil && slices.ContainsFunc(spoken, func(id protocol.ID) bool { return strings.HasPrefix(string(id), "/p2pshare/") }) {
 			return true
 		}
-		if lifecycle.Await(ctx, updates.Out()) != nil {
+		if chans.Await(ctx, updates.Out()) != nil {
 			return false
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/protocol/ping"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/multiformats/go-multistream"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/retry"
 )
@@ -79,7 +80,7 @@ func (n *Node) callBootstrapPeers(ctx context.Context) []peer.AddrInfo {
 	if n.dht == nil {
 		return nil
 	}
-	lifecycle.Await(ctx, n.bootstrapper.tried) // a dial that is still running when ctx ends counts as failed
+	chans.Await(ctx, n.bootstrapper.tried) // a dial that is still running when ctx ends counts as failed
 	peers := n.bootstrapper.otherPeers()
 	present := make([]bool, len(peers))
 	var g sync.WaitGroup

@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	basichost "github.com/libp2p/go-libp2p/p2p/host/basic"
 	"github.com/multiformats/go-multistream"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/liveness"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
@@ -220,27 +221,20 @@ var ErrClosed = lifecycle.ErrClosed
 type (
 	// Bell wakes all goroutines that wait for a change, like sync.Cond, but through a channel. Its methods
 	// are safe for concurrent use. The zero value is ready.
-	Bell = lifecycle.Bell
+	Bell = chans.Bell
 	// Lifetime coordinates the methods of an object that is run and closed: Close ends the calls in progress,
 	// waits for them, and refuses new ones. The zero value is ready. The field Reruns allows a Run after one has ended.
 	Lifetime = lifecycle.Lifetime
 )
 
 // TrySend sends v to a channel unless that would block. It reports whether v was sent.
-func TrySend[T any](to chan<- T, v T) bool { return lifecycle.TrySend(to, v) }
+func TrySend[T any](to chan<- T, v T) bool { return chans.TrySend(to, v) }
 
 // Send sends v to a channel. If ctx ends first, it returns the error of ctx.
-func Send[T any](ctx context.Context, to chan<- T, v T) error {
-	select {
-	case to <- v:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
+func Send[T any](ctx context.Context, to chan<- T, v T) error { return chans.Send(ctx, to, v) }
 
 // Await waits for a value from a channel, or until it is closed. If ctx ends first, it returns the error of ctx.
-func Await[T any](ctx context.Context, from <-chan T) error { return lifecycle.Await(ctx, from) }
+func Await[T any](ctx context.Context, from <-chan T) error { return chans.Await(ctx, from) }
 
 // Speaks reports whether p, which is connected, supports a protocol.
 func (n *Node) Speaks(p peer.ID, proto protocol.ID) bool {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/activity"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -150,7 +150,7 @@ func (l *Library) markGoneItems(ctx context.Context, rows []Activity) {
 		}
 	}
 	delete(byPath, "")
-	if node.Send(ctx, l.checkingGone, struct{}{}) != nil {
+	if chans.Send(ctx, l.checkingGone, struct{}{}) != nil {
 		return
 	}
 	result := make(chan map[string]fs.FileInfo, 1)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
@@ -35,7 +36,7 @@ func TestBulkConnectionsOpenBeforeTheData(t *testing.T) {
 				if q.ID == dir.ID && !offered {
 					return nil
 				}
-				node.Await(t.Context(), opened)
+				chans.Await(t.Context(), opened)
 				return peertest.Frame(wire.FrameError, tag, []byte{byte(wire.CodeNotHeld)})
 			}
 			n := peertest.StartBulk(t, &peertest.BulkServer{Liar: dir, Bulk: func(node.Stream) error {

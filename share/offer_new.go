@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/add"
@@ -78,7 +78,7 @@ func (n *newOffer) hashAndShareItems(ctx context.Context) (items []report.OfferI
 // openIfHashingIsSlow opens the offer if its files are not hashed within openAfter. ctx ends when the files are hashed. If the
 // offer ends first, openIfHashingIsSlow calls stop to cancel the hashing.
 func (n *newOffer) openIfHashingIsSlow(ctx context.Context, stop func()) {
-	if node.Await(ctx, time.After(openAfter)) != nil {
+	if chans.Await(ctx, time.After(openAfter)) != nil {
 		return
 	}
 	soon, cancel := patience.WithTimeout(ctx, openAfter)

@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -94,7 +95,7 @@ func awaitDHT(t *testing.T, p *testPeer) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for !p.WaitDHT(ctx) {
-		if node.Await(ctx, time.After(100*time.Millisecond)) != nil {
+		if chans.Await(ctx, time.After(100*time.Millisecond)) != nil {
 			t.Fatal("a peer did not enter the DHT")
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/synced"
 	"github.com/p2pshare/p2pshare/share/internal/synced/requests"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -136,7 +136,7 @@ func (l *Library) awaitUpdateEnd(ctx context.Context, dir string, phase report.P
 		if o.Progress != nil && s.Total > 0 {
 			o.Progress(report.Progress{Phase: phase, Done: s.Done, Total: s.Total})
 		}
-		if err := node.Await(ctx, changed); err != nil {
+		if err := chans.Await(ctx, changed); err != nil {
 			return s, err
 		}
 	}

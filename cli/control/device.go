@@ -9,10 +9,8 @@ import (
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -109,5 +107,5 @@ func (s *Server) updateBlockLabels(changed TrustEntry) error {
 	if err != nil {
 		return err
 	}
-	return node.WriteFile(filepath.Join(s.cfg.Home, labelsName), data)
+	return osfile.WriteFile(filepath.Join(s.cfg.Home, labelsName), data)
 }

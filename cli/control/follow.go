@@ -12,7 +12,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -113,7 +113,7 @@ func (s *Server) followOrExplain(ctx context.Context, what share.What, dir strin
 	search.Go(func() {
 		if _, err := s.cfg.Library.Find(ctx, what, share.FindOptions{Peers: o.Peers}); isMissing(err) {
 			end, _ := share.SearchDeadline(ctx)
-			node.Await(ctx, time.After(time.Until(end))) // a daemon may still report that it waits for the directory
+			chans.Await(ctx, time.After(time.Until(end))) // a daemon may still report that it waits for the directory
 			cancel(err)
 		}
 	})

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -49,7 +48,7 @@ func FindMissingFiles(home string) (missing []MissingFile) {
 
 // LeaveNote records that the file was missing. The caller has locked the data directory.
 func (f MissingFile) LeaveNote(home string) error {
-	return node.WriteFile(osfile.MarkedName(filepath.Join(home, f.name), missingMark), []byte(f.Message+"\n"))
+	return osfile.WriteFile(osfile.MarkedName(filepath.Join(home, f.name), missingMark), []byte(f.Message+"\n"))
 }
 
 func findMissingNotes(home string) (findings []Finding) {

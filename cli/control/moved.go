@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
@@ -40,7 +39,7 @@ func (s *Server) repointSharesToUserHome(ctx context.Context) {
 		return
 	}
 	data, _ := json.Marshal(keep) // can't fail: these are strings
-	if err := node.WriteFile(path, data); err != nil {
+	if err := osfile.WriteFile(path, data); err != nil {
 		s.cfg.Log.Debug("saving the home directory failed", "err", err)
 	}
 }

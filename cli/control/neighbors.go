@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -159,7 +160,7 @@ func (s *Server) discoverNeighbors(ctx context.Context, probe netip.Prefix) erro
 	}
 	heard := make(chan struct{})
 	patience.AfterFunc(listen, func() { close(heard) })
-	return node.Await(ctx, heard)
+	return chans.Await(ctx, heard)
 }
 
 // neighborBrowser keeps track of the neighbors, and asks each of them for its shares.

@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -86,7 +87,7 @@ type stayRequests struct {
 	ended []share.Upload // guarded by mu: the latest uploads that have ended, because the library returns each only once
 	count int            // guarded by mu: the number of uploads that have ever been in ended
 
-	changed node.Bell // rings when open has changed
+	changed chans.Bell // rings when open has changed
 }
 
 // serveStayRequest answers POST /stay.
@@ -178,7 +179,7 @@ func (s *Server) streamStayEvents(ctx context.Context, req StayRequest, out *api
 			}
 		})
 		wg.Go(func() {
-			for tick := time.Tick(stayEvery); node.Await(ctx, tick) == nil; {
+			for tick := time.Tick(stayEvery); chans.Await(ctx, tick) == nil; {
 				for _, report := range reporters {
 					report()
 				}
@@ -188,10 +189,10 @@ func (s *Server) streamStayEvents(ctx context.Context, req StayRequest, out *api
 	for _, changed := range []func() <-chan struct{}{library.SyncingChanged, library.FollowingChanged} {
 		next := changed()
 		wg.Go(func() {
-			for node.Await(ctx, next) == nil {
+			for chans.Await(ctx, next) == nil {
 				next = changed()
 				out.Send(&FoldersChanged{})
-				node.Await(ctx, time.After(foldersEvery)) // the loop also ends with ctx
+				chans.Await(ctx, time.After(foldersEvery)) // the loop also ends with ctx
 			}
 		})
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // tasks are the requests of commands that this peer is working on. If a command has started the peer for itself, it
@@ -16,7 +16,7 @@ import (
 type tasks struct {
 	mu      sync.Mutex
 	open    []*api.Task // guarded by mu
-	changed node.Bell   // guarded by mu
+	changed chans.Bell  // guarded by mu
 
 	running context.Context // ends when another peer replaces this one
 	stop    context.CancelFunc

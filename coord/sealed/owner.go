@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/seal"
 )
 
@@ -80,7 +80,7 @@ func (x *Index) SetOwner(o Owner) error {
 	if err != nil {
 		return err
 	}
-	return node.WriteFile(x.ownerPath(), text)
+	return osfile.WriteFile(x.ownerPath(), text)
 }
 
 func (o Owner) parseRecipient() (seal.Recipient, error) { return seal.ParseRecipient(o.Recipient) }

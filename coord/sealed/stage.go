@@ -14,7 +14,6 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -297,7 +296,7 @@ func (x *Index) Bound(s Staged, id content.ID) error {
 	if err := os.MkdirAll(filepath.Dir(s.Dir), 0o700); err != nil {
 		return err
 	}
-	return node.WriteFile(lastVersionPath(s.Dir), text)
+	return osfile.WriteFile(lastVersionPath(s.Dir), text)
 }
 
 // writeSealedData writes the file "data" of a sealed directory, and deletes the file "keys", which is written last. So

@@ -1,6 +1,7 @@
 // Package osfile opens and renames files like package os, so that Windows behaves like other systems: an open
 // file can be renamed, replaced and deleted, and a virus scanner that reads a new file does not stop that.
-// All packages use it instead of the functions of package os with the same names.
+// All packages use it instead of the functions of package os with the same names. durable.go writes files that
+// survive a crash.
 //
 // Two rules of Windows remain for callers. A directory can't be renamed while a file in it is open. And only
 // files can be locked, but not directories.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 const (
@@ -191,7 +192,7 @@ const tickInterval = 500 * time.Millisecond
 
 // TickUntil reports the progress twice a second until ctx ends, even if nothing changes.
 func (m *Meter) TickUntil(ctx context.Context) {
-	for tick := time.Tick(tickInterval); node.Await(ctx, tick) == nil; {
+	for tick := time.Tick(tickInterval); chans.Await(ctx, tick) == nil; {
 		m.Tick()
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 	"filippo.io/age"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -164,7 +164,7 @@ func decodeHead(data []byte) (Head, error) {
 	var version struct {
 		V int `json:"v"`
 	}
-	if node.DecodeStrict(data, &version) != nil {
+	if strictjson.Decode(data, &version) != nil {
 		return Head{}, fmt.Errorf("%w: it is not strict JSON", ErrBadHead)
 	}
 	if version.V > headVersion {
@@ -174,7 +174,7 @@ func decodeHead(data []byte) (Head, error) {
 		return Head{}, fmt.Errorf("%w: it has version %d", ErrBadHead, version.V)
 	}
 	var j headJSON
-	if node.DecodeStrict(data, &j) != nil {
+	if strictjson.Decode(data, &j) != nil {
 		return Head{}, fmt.Errorf("%w: a field has the wrong type", ErrBadHead)
 	}
 	h := Head{Name: names.Name(j.Name), Kind: j.Kind, Size: j.Size, ID: j.ID, Made: j.Made}

@@ -9,7 +9,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/names"
 	"golang.org/x/crypto/chacha20poly1305"
 	"golang.org/x/crypto/scrypt"
@@ -134,7 +134,7 @@ func OpenNote(k Key, text string) (Note, error) {
 
 func decodeNote(plain []byte) (Note, error) {
 	var j noteJSON
-	if node.DecodeStrict(bytes.TrimRight(plain, " \n"), &j) != nil {
+	if strictjson.Decode(bytes.TrimRight(plain, " \n"), &j) != nil {
 		return Note{}, fmt.Errorf("%w: it is not strict JSON", ErrBadNote)
 	}
 	if j.V != noteVersion {

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/errno"
+	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
 // apiPortName is the file in the data directory with the port of the API's TCP listener. The port is chosen
@@ -83,7 +83,7 @@ func ListenTCP(home string, chosen netip.AddrPort) (l net.Listener, takenPort in
 	if l, err = listenAtRandomPort(); err == nil {
 		// Errors are ignored, because the web interface also works with a full disk. The next start then
 		// chooses another port.
-		node.WriteFile(path, []byte(strconv.Itoa(l.Addr().(*net.TCPAddr).Port)+"\n"))
+		osfile.WriteFile(path, []byte(strconv.Itoa(l.Addr().(*net.TCPAddr).Port)+"\n"))
 	}
 	return l, 0, err
 }

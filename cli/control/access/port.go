@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
 // portName is the file in the data directory with the address of a loopback port and a secret, separated by a
@@ -67,7 +67,7 @@ func listenControlPort(path string) (net.Listener, error) {
 		return nil, fmt.Errorf("open control port: %w", err)
 	}
 	secret := rand.Text()
-	err = node.WriteFile(path, []byte(l.Addr().String()+" "+secret+"\n"))
+	err = osfile.WriteFile(path, []byte(l.Addr().String()+" "+secret+"\n"))
 	if info, e := os.Stat(path); err == nil && e == nil && runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 {
 		err = errors.Join(fmt.Errorf("%s: other users can read it", path), os.Remove(path))
 	}

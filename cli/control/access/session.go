@@ -17,7 +17,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/gateway"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
@@ -90,7 +89,7 @@ func (ss *Sessions) saveToDisk() {
 		return
 	}
 	if line, err := json.Marshal(ss.open); err == nil {
-		node.WriteFile(ss.path, append(line, '\n'))
+		osfile.WriteFile(ss.path, append(line, '\n'))
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/node/osfile"
 )
@@ -67,7 +66,7 @@ func CheckToken(token string) error {
 func createAndSaveToken(home string) (string, error) {
 	token := newSecret()
 	path := filepath.Join(home, TokenName)
-	err := node.WriteFile(path, []byte(token+"\n"))
+	err := osfile.WriteFile(path, []byte(token+"\n"))
 	if errors.Is(err, errno.NoSpace) || errors.Is(err, errno.QuotaExceeded) {
 		err = overwriteToken(path, token+"\n")
 	}

@@ -15,8 +15,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
@@ -104,9 +104,9 @@ func (b *Book) Run(ctx context.Context) {
 			b.recordNeighbors(neighbors)
 		}
 	})
-	for node.Await(ctx, b.unsaved) == nil {
+	for chans.Await(ctx, b.unsaved) == nil {
 		b.saveEntries()
-		node.Await(ctx, time.After(savePause)) // the loop also ends with ctx
+		chans.Await(ctx, time.After(savePause)) // the loop also ends with ctx
 	}
 	wg.Wait()
 	if len(b.unsaved) > 0 {
@@ -132,7 +132,7 @@ func (b *Book) recordAlias(p peer.ID, alias string) {
 	if len(b.entries) > entriesMax && oldest >= 0 {
 		b.entries = slices.Delete(b.entries, oldest, oldest+1)
 	}
-	node.TrySend(b.unsaved, struct{}{})
+	chans.TrySend(b.unsaved, struct{}{})
 }
 
 func (b *Book) saveEntries() {
@@ -140,7 +140,7 @@ func (b *Book) saveEntries() {
 	data, err := json.Marshal(b.entries)
 	b.mu.Unlock()
 	if err == nil {
-		err = node.WriteFile(filepath.Join(b.cfg.Home, FileName), data)
+		err = osfile.WriteFile(filepath.Join(b.cfg.Home, FileName), data)
 	}
 	if err != nil {
 		b.cfg.Log.Warn("saving the names of devices failed", "err", err)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // protocolID is for members of a group who are on different networks. The peer that opens a stream sends nothing. The other
@@ -38,7 +38,7 @@ func (b *Book) answerMember(ctx context.Context, s network.Stream) error {
 // keepAskingMembers asks the connected members for their aliases, until ctx ends.
 func (b *Book) keepAskingMembers(ctx context.Context) {
 	answered := map[peer.ID]time.Time{}
-	for tick := time.Tick(membersEvery); node.Await(ctx, tick) == nil; {
+	for tick := time.Tick(membersEvery); chans.Await(ctx, tick) == nil; {
 		members := b.cfg.Members(ctx)
 		b.mu.Lock()
 		b.members = members

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -162,7 +162,7 @@ func Repeat(ctx context.Context, d time.Duration, tell func() error) error {
 		if err := tell(); err != nil {
 			return err
 		}
-		if err := node.Await(ctx, tick); err != nil {
+		if err := chans.Await(ctx, tick); err != nil {
 			return err
 		}
 	}

@@ -23,7 +23,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/gateway"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"golang.org/x/sync/errgroup"
@@ -496,7 +495,7 @@ func (f *Folder) Sync(paths ...string) error {
 		}
 	}
 	for dir := range dirs {
-		g.Go(func() error { return ignoreNotExist(node.SyncDir(dir)) })
+		g.Go(func() error { return ignoreNotExist(osfile.SyncDir(dir)) })
 	}
 	return g.Wait()
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -120,7 +120,7 @@ func (s *Server) awaitProvenReplicas(ctx context.Context, cl *coord.Client, copi
 				return done.tooFewReplicasError(p, h, idle)
 			}
 		}
-		if err := node.Await(ctx, tick); err != nil {
+		if err := chans.Await(ctx, tick); err != nil {
 			return err
 		}
 	}

@@ -17,7 +17,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -172,7 +171,7 @@ func writeBackupFile(ctx context.Context, c *coord.Coord, g *coord.Group, req Gr
 	if err != nil {
 		return nil, errors.Join(err, out.Close(), os.Remove(out.Name()))
 	}
-	if err := node.ReplaceFile(req.File, out); err != nil {
+	if err := osfile.ReplaceFile(req.File, out); err != nil {
 		return nil, err
 	}
 	return NewGroupBackup(req.File, b), nil

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -63,7 +62,7 @@ func (s *Server) saveTransferList() {
 	defer s.recording.Unlock()
 	line, err := json.Marshal(s.transfers.listTransfersToSave())
 	if err == nil {
-		err = node.WriteFile(filepath.Join(s.cfg.Home, TransfersName), append(line, '\n'))
+		err = osfile.WriteFile(filepath.Join(s.cfg.Home, TransfersName), append(line, '\n'))
 	}
 	if err != nil {
 		s.cfg.Log.Warn("saving the list of background transfers failed", "err", err)

@@ -11,7 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"golang.org/x/sync/errgroup"
 )
@@ -189,7 +189,7 @@ func (r *requestReceiver) runDownload(ctx context.Context, o share.Offer) {
 	} else if ctx.Err() == nil {
 		r.out.Warn(fault.Of(err).PlainKey(), fault.Of(err).Message)
 	}
-	node.TrySend(r.stopped, struct{}{}) // if the channel is full, downloadUntilRequestEnds has not received the last signal yet, and will see both changes
+	chans.TrySend(r.stopped, struct{}{}) // if the channel is full, downloadUntilRequestEnds has not received the last signal yet, and will see both changes
 }
 
 // reportProgress reports the progress of all running downloads together.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -43,7 +43,7 @@ type transfer struct {
 	savedDir  bool // the download has saved a directory at path
 	failure   *fault.Error
 	stop      context.CancelCauseFunc // cancels the current attempt; nil before the first one
-	changed   node.Bell               // rings when the user pauses, resumes or cancels the transfer
+	changed   chans.Bell              // rings when the user pauses, resumes or cancels the transfer
 	cancelled bool                    // the user has cancelled the transfer
 	hasData   bool                    // some data has arrived
 	remove    bool                    // the user also wants the partial file deleted
@@ -178,7 +178,7 @@ func (ts *transfers) beginAttemptWhenUnpaused(ctx context.Context, t *transfer) 
 		if cancelled {
 			return nil, nil, errCancelled
 		}
-		if err := node.Await(ctx, changed); err != nil {
+		if err := chans.Await(ctx, changed); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -23,7 +23,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/gateway"
 	"github.com/p2pshare/p2pshare/cli/page"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/share"
 	"rsc.io/qr"
@@ -146,7 +146,7 @@ func (l *servedLink) awaitEnd(ctx context.Context) {
 		look = shareLook
 	}
 	for left := l.timeLeft(); left > 0 && ctx.Err() == nil && !l.isUnshared(); left = l.timeLeft() {
-		node.Await(ctx, time.After(min(left, look)))
+		chans.Await(ctx, time.After(min(left, look)))
 	}
 }
 

@@ -26,6 +26,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/gateway"
 	"github.com/p2pshare/p2pshare/cli/language"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -57,7 +58,7 @@ type Config struct {
 type Server struct {
 	Cfg      Config
 	served   servedLinks
-	arrivals node.Bell        // rings when a browser has sent a file
+	arrivals chans.Bell       // rings when a browser has sent a file
 	ended    chan *servedLink // links whose offer or share has ended
 	forLinks linkShares
 	forPages sync.Map // IDs of the offers that were made for the web page of a link; see offerFileOnWebPage
@@ -230,7 +231,7 @@ func (s *Server) RunLink(ctx context.Context, l *servedLink) error {
 	l.recordIncompleteDownloads()
 	if l.offer != "" || l.unshared.Load() && l.req.Port == 0 { // a port that the user has chosen must be free for the next link
 		// If there are too many ended links, or this peer is stopping, browsers get no page which says that the link has ended.
-		node.TrySend(s.ended, l)
+		chans.TrySend(s.ended, l)
 	}
 	return err
 }

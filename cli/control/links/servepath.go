@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -35,7 +34,7 @@ func (p *linkShares) savePaths() {
 		return
 	}
 	if text, err := json.Marshal(slices.Sorted(maps.Keys(p.links))); err == nil {
-		node.WriteFile(p.file, text)
+		osfile.WriteFile(p.file, text)
 	}
 }
 

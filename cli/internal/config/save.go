@@ -102,7 +102,7 @@ func editFile(path string, values map[string]any) error {
 	case err != nil || bytes.Equal(now, old):
 		return err
 	case !exists:
-		return cmp.Or(node.WriteFile(path, now), giveToOwnerOfDir(path))
+		return cmp.Or(osfile.WriteFile(path, now), giveToOwnerOfDir(path))
 	}
 	if info, err := os.Stat(path); err == nil && hasSecret(values) && info.Mode()&0o077 != 0 {
 		os.Chmod(path, info.Mode()&0o700) // if another user owns the file, the data directory still protects it
@@ -148,7 +148,7 @@ func replaceKeepingOwner(path string, info fs.FileInfo, data []byte) error {
 	if err = errors.Join(err, console.CopyOwner(info, f.Name()), f.Chmod(info.Mode().Perm())); err != nil {
 		return errors.Join(err, f.Close(), os.Remove(f.Name()))
 	}
-	return node.ReplaceFile(path, f)
+	return osfile.ReplaceFile(path, f)
 }
 
 func overwriteFile(path string, data []byte) error {

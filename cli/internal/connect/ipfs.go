@@ -11,7 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // JoinIPFS makes the running peer join the IPFS network for one command. The shares of that peer are not
@@ -67,7 +67,7 @@ func SearchLANThenInternet(ctx context.Context, con *console.Console, use *Sessi
 	var joined time.Time // when the peer joined the IPFS network; read it only after answered is closed
 	go func() {
 		defer close(answered)
-		if node.Await(searching, time.After(localSearch)) != nil {
+		if chans.Await(searching, time.After(localSearch)) != nil {
 			return
 		}
 		if now, err := use.SwitchIPFS(searching, control.IPFSRequest{}); err != nil || !now.Ask {
@@ -99,7 +99,7 @@ func SearchLANThenInternet(ctx context.Context, con *console.Console, use *Sessi
 	if e := fault.Of(err); e == nil || e.Kind != "no_sender" {
 		return err
 	}
-	if err := node.Await(ctx, answered); err != nil {
+	if err := chans.Await(ctx, answered); err != nil {
 		return err
 	}
 	if time.Since(joined) > internetSearch {

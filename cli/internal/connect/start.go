@@ -17,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/retry"
 )
 
@@ -135,7 +136,7 @@ func awaitOtherCommands(ctx context.Context, con *console.Console, peer *control
 			noted = what
 			con.PrintNote("still %s for another command; Ctrl-C ends that too", what)
 		}
-		if node.Await(ctx, changed) != nil {
+		if chans.Await(ctx, changed) != nil {
 			return
 		}
 	}

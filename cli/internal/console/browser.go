@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
 // loginFileName is the name of the HTML file that leads a browser to the address with the login code. The file is not deleted,
@@ -97,5 +97,5 @@ func writeLoginFile(dir, url string) (string, error) {
 		return "", err
 	}
 	path := filepath.Join(dir, loginFileName)
-	return path, node.WriteFile(path, fmt.Appendf(nil, loginFileLayout, html.EscapeString(url)))
+	return path, osfile.WriteFile(path, fmt.Appendf(nil, loginFileLayout, html.EscapeString(url)))
 }

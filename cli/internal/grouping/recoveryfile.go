@@ -16,7 +16,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/seal"
@@ -128,7 +127,7 @@ func saveLinkInRecoveryFile(con *console.Console, file, text string) error {
 	if file, err = filepath.EvalSymlinks(file); err != nil {
 		return err
 	}
-	return node.WriteFile(file, []byte(now))
+	return osfile.WriteFile(file, []byte(now))
 }
 
 // replaceGroupLink replaces the link of a group in the text of a recovery file, because the members that the old link names

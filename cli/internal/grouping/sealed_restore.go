@@ -13,8 +13,6 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
@@ -25,8 +23,10 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/seal"
+	"github.com/spf13/cobra"
 )
 
 // sealedRestoreFlags are the flags of p2pshare group restore --sealed.
@@ -151,7 +151,7 @@ func createRecoveryDataDir(o sealedRestoreFlags, r seal.Recovery) (string, error
 	}
 	key, err := crypto.MarshalPrivateKey(r.PeerKey())
 	if err == nil {
-		err = node.WriteFile(filepath.Join(home, "identity.key"), key)
+		err = osfile.WriteFile(filepath.Join(home, "identity.key"), key)
 	}
 	if err != nil {
 		return "", errors.Join(err, os.RemoveAll(home))

@@ -147,7 +147,7 @@ func (m Menus) writeRecord(record *menusRecord) error {
 		home.Close()
 	}
 	data, _ := json.Marshal(record) // can't fail: these are strings
-	return node.WriteFile(m.recordPath(), data)
+	return osfile.WriteFile(m.recordPath(), data)
 }
 
 // readRecord leaves a damaged file in place, so that no daemon starts without its settings.

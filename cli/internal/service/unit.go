@@ -11,7 +11,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -200,5 +199,5 @@ func writeAtomically(path string, data []byte, mode os.FileMode) error {
 	if err = errors.Join(err, f.Chmod(mode)); err != nil {
 		return errors.Join(err, f.Close(), os.Remove(f.Name()))
 	}
-	return node.ReplaceFile(path, f)
+	return osfile.ReplaceFile(path, f)
 }

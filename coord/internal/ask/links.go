@@ -21,8 +21,9 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/limit"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -111,7 +112,7 @@ func (l *Links) getOrDialMember(ctx context.Context, to peer.AddrInfo, o wire.Op
 			return d.conn, d.err
 		}
 		l.mu.Unlock()
-		if err := node.Await(ctx, d.done); err != nil {
+		if err := chans.Await(ctx, d.done); err != nil {
 			return nil, err
 		}
 		if !d.cancelled {
@@ -245,7 +246,7 @@ func (c *Conn) Read() {
 			return
 		}
 		var a wire.Answer
-		if node.DecodeStrict(line, &a) != nil {
+		if strictjson.Decode(line, &a) != nil {
 			return
 		}
 		c.heard.Add(1)

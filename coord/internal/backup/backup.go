@@ -21,6 +21,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 )
 
 // Header is the content of the first line of a backup: an envelope of kind "backup", signed by the peer that
@@ -120,7 +121,7 @@ func Read(r io.Reader) (e node.Envelope, h Header, s *pinset.State, err error) {
 	}
 	data, err := e.Open(node.KindBackup)
 	if err == nil {
-		err = node.DecodeStrict(data, &h)
+		err = strictjson.Decode(data, &h)
 	}
 	switch {
 	case err != nil:

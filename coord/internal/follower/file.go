@@ -14,7 +14,8 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -165,7 +166,7 @@ func writeChecksummed(dir, name string, v any) error {
 	if err != nil {
 		return err
 	}
-	return node.WriteFile(filepath.Join(dir, name), data)
+	return osfile.WriteFile(filepath.Join(dir, name), data)
 }
 
 var errDamaged = errors.New("damaged")
@@ -186,7 +187,7 @@ func readChecksummed(dir, name string, v any) error {
 		return err
 	}
 	var f sealedFile
-	if err := node.DecodeStrict(data, &f); err != nil {
+	if err := strictjson.Decode(data, &f); err != nil {
 		return fmt.Errorf("%s is %w: %w", path, errDamaged, err)
 	}
 	switch {
@@ -195,7 +196,7 @@ func readChecksummed(dir, name string, v any) error {
 	case f.Sum != content.Root(f.Body).Hex():
 		return fmt.Errorf("%s is %w: its checksum is wrong", path, errDamaged)
 	}
-	if err := node.DecodeStrict(f.Body, v); err != nil {
+	if err := strictjson.Decode(f.Body, v); err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	return nil

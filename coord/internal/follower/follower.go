@@ -26,7 +26,6 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"golang.org/x/sync/errgroup"
 )
@@ -166,7 +165,7 @@ func (s *Set) Add(f *Follower) error {
 	if err := os.MkdirAll(f.dir, 0o700); err != nil {
 		return err
 	}
-	if err := errors.Join(writeChecksummed(f.dir, followFileName, f.file), node.SyncDir(s.config.Dir)); err != nil {
+	if err := errors.Join(writeChecksummed(f.dir, followFileName, f.file), osfile.SyncDir(s.config.Dir)); err != nil {
 		return err
 	}
 	f.mu.Lock()

@@ -22,7 +22,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -107,7 +107,7 @@ func parseLinkOrToken(s, prefix, what string, v any, head *linkJSON) error {
 	}
 	data, err := base64.RawURLEncoding.DecodeString(text)
 	if err == nil {
-		err = node.DecodeStrict(data, v)
+		err = strictjson.Decode(data, v)
 	}
 	switch {
 	case err != nil:

@@ -12,7 +12,8 @@ import (
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 )
 
 // entryAges measures how much time has passed since each log entry, without trusting clocks. Expiry times are set
@@ -77,7 +78,7 @@ func openEntryAges(dir string) *entryAges {
 	}
 	var r agesRecord
 	b, err := os.ReadFile(a.path)
-	if err == nil && node.DecodeStrict(b, &r) == nil && (r.Seen == 0) == (len(r.Marks) == 0) {
+	if err == nil && strictjson.Decode(b, &r) == nil && (r.Seen == 0) == (len(r.Marks) == 0) {
 		a.agesRecord = r
 	}
 	return a
@@ -203,7 +204,7 @@ func (a *entryAges) saveIfDue(force bool) error {
 	a.saved = time.Now()
 	b, err := json.Marshal(a.agesRecord)
 	if err == nil {
-		err = node.WriteFile(a.path, b)
+		err = osfile.WriteFile(a.path, b)
 	}
 	if errors.Is(err, fs.ErrNotExist) { // the group's directory was deleted
 		return nil

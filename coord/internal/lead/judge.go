@@ -9,7 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -177,5 +177,5 @@ func (l *Leader) queueSuspectReplica(s suspicion) {
 	if s.claim && len(l.suspicions) > suspicionsMax/2 {
 		return // keep room in the queue for failed proofs, because a dishonest member can make many claims
 	}
-	node.TrySend(l.suspicions, s) // if the queue is full, the replica will be reported again
+	chans.TrySend(l.suspicions, s) // if the queue is full, the replica will be reported again
 }

@@ -23,7 +23,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -223,7 +223,7 @@ func (l *Leader) proposeWithTimestamp(ctx context.Context, n *raftnode.Node, c p
 }
 
 // Wake makes Run check for work immediately.
-func (l *Leader) Wake() { node.TrySend(l.kicked, struct{}{}) }
+func (l *Leader) Wake() { chans.TrySend(l.kicked, struct{}{}) }
 
 // awakeClock is a clock that does not advance while this process is suspended, for example on a sleeping
 // laptop or a paused virtual machine. Messages of other members were not received during that time, so their

@@ -65,7 +65,7 @@ func createRecordFile(path string, kind byte, room int64, payload []byte) (err e
 	whole := make([]byte, 2*room) // fill the rest of each half with zeros, so that its disk space is allocated
 	copy(whole, one)
 	copy(whole[room:], one)
-	return writeFileAtomically(path, whole)
+	return osfile.WriteFile(path, whole)
 }
 
 // openRecordFile opens a record file, which has two copies of a record, and returns the newest valid copy. If one
@@ -174,24 +174,4 @@ func decodeCopy(kind byte, b []byte) (seq uint64, payload []byte, err error) {
 		return 0, nil, fmt.Errorf("a record of kind %q, want %q", b[5], kind)
 	}
 	return binary.BigEndian.Uint64(b[8:]), payload, nil
-}
-
-// writeFileAtomically writes a file atomically: after a crash it is complete or missing.
-func writeFileAtomically(path string, data []byte) (err error) {
-	temp := path + ".tmp"
-	f, err := osfile.OpenFile(temp, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, os.Remove(temp))
-	}
-	if err := osfile.Rename(temp, path); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(path))
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/types"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
@@ -227,7 +226,7 @@ func (w *walFiles) OpenReader(dir, name string) (types.ReadableFile, error) {
 func (w *walFiles) Delete(dir, name string) error {
 	err := os.Remove(filepath.Join(dir, name))
 	if err == nil {
-		err = syncDir(dir)
+		err = osfile.SyncDir(dir)
 	}
 	if err != nil {
 		w.c.Log.Warn("deleting a segment of the Raft log failed", "file", name, "err", err)
@@ -291,7 +290,7 @@ func (f *segmentFile) Close() error {
 func (f *segmentFile) syncWithDir() error {
 	err := f.WritableFile.Sync()
 	if err == nil && f.unsynced {
-		err = syncDir(f.in.dir)
+		err = osfile.SyncDir(f.in.dir)
 		f.unsynced = err != nil
 	}
 	if err != nil {
@@ -319,5 +318,3 @@ func zeroFill(f *os.File, from, to int64) error {
 	}
 	return nil
 }
-
-func syncDir(dir string) error { return node.SyncDir(dir) }

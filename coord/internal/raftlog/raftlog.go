@@ -52,7 +52,8 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
 // Config configures a Log. The zero value uses the defaults.
@@ -310,7 +311,7 @@ func createFilesIfNew(dir string, c Config, snapshots *Snapshots) error {
 	default:
 		disableCopyOnWrite(dir)
 		disableCopyOnWrite(filepath.Join(dir, logDir))
-		if err := syncDir(filepath.Dir(dir)); err != nil { // sync the entry of dir in its parent; createRecordFile syncs the entries in dir
+		if err := osfile.SyncDir(filepath.Dir(dir)); err != nil { // sync the entry of dir in its parent; createRecordFile syncs the entries in dir
 			return err
 		}
 		if err := createRecordFile(markPath, kindWatermark, watermarkRoom, encodeWatermark(0)); err != nil {
@@ -370,7 +371,7 @@ func (l *Log) SetCommitted(index uint64) {
 			break
 		}
 	}
-	node.TrySend(l.committedRaised, struct{}{})
+	chans.TrySend(l.committedRaised, struct{}{})
 }
 
 // Committed returns the highest index known to be committed.

@@ -375,7 +375,7 @@ func (k *sink) Close() error {
 	if err := osfile.Rename(k.file.Name(), filepath.Join(k.store.dir, k.id)); err != nil {
 		return errors.Join(err, os.Remove(k.file.Name()))
 	}
-	if err := syncDir(k.store.dir); err != nil {
+	if err := osfile.SyncDir(k.store.dir); err != nil {
 		return err
 	}
 	k.store.deleteOldSnapshots()

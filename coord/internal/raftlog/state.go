@@ -178,7 +178,7 @@ func Wipe(dir string, r Rejoin) error {
 			return err
 		}
 	}
-	return syncDir(dir)
+	return osfile.SyncDir(dir)
 }
 
 // ReadRejoin returns the record that Wipe has stored, or nil if there is none. If there is a record, or if it
@@ -219,5 +219,5 @@ func ClearRejoin(dir string) error {
 	if err != nil {
 		return err
 	}
-	return syncDir(dir)
+	return osfile.SyncDir(dir)
 }

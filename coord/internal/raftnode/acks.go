@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // ackCarrier records for each member when the last acknowledged message was sent. These times prove that this
@@ -34,12 +34,12 @@ type ackCarrier struct {
 
 	mu       sync.Mutex
 	acks     map[raft.ServerID]ack        // guarded by mu
-	acked    node.Bell                    // rings after each acknowledgement
+	acked    chans.Bell                   // rings after each acknowledgement
 	lastSent map[raft.ServerID]*sentState // guarded by mu
 	asked    time.Time                    // guarded by mu: time of the last call of stopSkippingHeartbeats
 	stored   uint64                       // guarded by mu: index of the last entry that this member has stored
 	handing  int                          // guarded by mu: number of running transfers of the leadership
-	changed  node.Bell                    // guarded by mu: rings when stored, handing or this member's role changes
+	changed  chans.Bell                   // guarded by mu: rings when stored, handing or this member's role changes
 	failures map[raft.ServerID]int        // guarded by mu: number of failures to send entries since the last success; see awaitMemberOnline
 }
 

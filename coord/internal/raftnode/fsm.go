@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -34,7 +34,7 @@ type FSM struct {
 	applied uint64        // guarded by mu: last log index included in the state
 	broken  error         // guarded by mu
 	behind  error         // guarded by mu: why entries were skipped that Raft counts as applied; if set, Snapshot fails
-	rise    node.Bell     // guarded by mu: wakes goroutines that wait until a log entry is applied
+	rise    chans.Bell    // guarded by mu: wakes goroutines that wait until a log entry is applied
 }
 
 // NewFSM returns an empty state for a group.
@@ -174,7 +174,7 @@ func (f *FSM) Wait(ctx context.Context, index uint64) error {
 		}
 		rise := f.rise.Next()
 		f.mu.Unlock()
-		if err := node.Await(ctx, rise); err != nil {
+		if err := chans.Await(ctx, rise); err != nil {
 			return err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // leaderLog lets a leader send its commands to the other members while its own disk still writes them. When
@@ -97,6 +97,6 @@ func (l replacedLog) DeleteRange(min, max uint64) error {
 // abortRaft stops the Node and immediately ends Raft's main loop. The loop must not continue, because it still
 // counts the deleted entries as stored and could commit them.
 func (l replacedLog) abortRaft(why error) {
-	node.TrySend(l.ended, why) // ignore a full channel: the Node is already stopping then
+	chans.TrySend(l.ended, why) // ignore a full channel: the Node is already stopping then
 	runtime.Goexit()
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 func (n *Node) Leads() bool { return n.Raft.State() == raft.Leader }
@@ -57,7 +57,7 @@ func (n *Node) lastCommandIndex(index uint64) uint64 {
 func (n *Node) AwaitIndex(ctx context.Context, index uint64) error {
 	tick := time.Tick(commitPause / 10)
 	for n.CommitIndex() < index {
-		if err := node.Await(ctx, tick); err != nil {
+		if err := chans.Await(ctx, tick); err != nil {
 			return err
 		}
 	}

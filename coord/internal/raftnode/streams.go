@@ -15,7 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // Streams is a Carrier that uses streams between peers.
@@ -112,7 +112,7 @@ func (l *streamLayer) Serve(ctx context.Context, s network.Stream) error {
 	case <-l.ctx.Done():
 		return net.ErrClosed
 	}
-	node.Await(ctx, c.closed)
+	chans.Await(ctx, c.closed)
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -69,7 +70,7 @@ func OpenEpoch(e node.Envelope, group GroupID, epoch uint64) (Epoch, error) {
 	var r Epoch
 	data, err := e.Open(node.KindEpoch)
 	if err == nil {
-		err = node.DecodeStrict(data, &r)
+		err = strictjson.Decode(data, &r)
 	}
 	switch {
 	case err != nil:

@@ -22,6 +22,8 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -140,9 +142,9 @@ func Read(dir string, id GroupID) (f File, repaired, err error) {
 	case err == nil && copyErr == nil && string(one) == string(two):
 		return f, nil, nil
 	case err == nil: // the copy is damaged, or is older because of a crash
-		return f, errors.Join(fmt.Errorf("%s is not as %s", copyPath, path), copyErr, node.WriteFile(copyPath, one)), nil
+		return f, errors.Join(fmt.Errorf("%s is not as %s", copyPath, path), copyErr, osfile.WriteFile(copyPath, one)), nil
 	case copyErr == nil:
-		return g, errors.Join(err, node.WriteFile(path, two)), nil
+		return g, errors.Join(err, osfile.WriteFile(path, two)), nil
 	case errors.Is(err, fs.ErrNotExist) && errors.Is(copyErr, fs.ErrNotExist) && hasOnlyTempFiles(dir):
 		return f, nil, err
 	case errors.Is(err, errVersion) && errors.Is(copyErr, errVersion):
@@ -186,7 +188,7 @@ func readGroupFile(path string, id GroupID) (data []byte, f File, err error) {
 		return nil, f, err
 	}
 	var s sealedGroup
-	err = node.DecodeStrict(data, &s)
+	err = strictjson.Decode(data, &s)
 	switch {
 	case err != nil:
 	case s.CRC != checksum(s.Group):
@@ -194,7 +196,7 @@ func readGroupFile(path string, id GroupID) (data []byte, f File, err error) {
 	case s.V != groupFormat: // V is not in the checksum, so this can be damage or a newer version
 		err = fmt.Errorf("it is of version %d, this program reads %d: %w", s.V, groupFormat, errVersion)
 	default:
-		err = node.DecodeStrict(s.Group, &f)
+		err = strictjson.Decode(s.Group, &f)
 	}
 	if err == nil && (f.ID != id || IDOf(f.Record) != id) {
 		err = errors.New("it is of another group")
@@ -205,7 +207,7 @@ func readGroupFile(path string, id GroupID) (data []byte, f File, err error) {
 	return data, f, nil
 }
 
-// hasOnlyTempFiles reports whether dir has only temporary files of node.WriteFile.
+// hasOnlyTempFiles reports whether dir has only temporary files of osfile.WriteFile.
 func hasOnlyTempFiles(dir string) bool {
 	entries, err := os.ReadDir(dir)
 	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return filepath.Ext(e.Name()) != ".new" })
@@ -227,10 +229,10 @@ func (f File) Write(dir string) error {
 		return err
 	}
 	data = append(data, '\n')
-	if err := node.WriteFile(filepath.Join(dir, FileName), data); err != nil {
+	if err := osfile.WriteFile(filepath.Join(dir, FileName), data); err != nil {
 		return err
 	}
-	return node.WriteFile(filepath.Join(dir, CopyName), data)
+	return osfile.WriteFile(filepath.Join(dir, CopyName), data)
 }
 
 func (k KnownMember) Info() (peer.AddrInfo, error) {
@@ -299,7 +301,7 @@ func OpenFounding(e node.Envelope) (FoundingRecord, error) {
 	if err != nil {
 		return r, err
 	}
-	if err := node.DecodeStrict(data, &r); err != nil {
+	if err := strictjson.Decode(data, &r); err != nil {
 		return r, err
 	}
 	if r.V != FoundingFormat || r.Epoch != 1 {

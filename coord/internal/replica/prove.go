@@ -11,7 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -32,7 +32,7 @@ const (
 // keepRequestingProofs regularly asks random members to prove a replica.
 func (r *Replicator) keepRequestingProofs(ctx context.Context) error {
 	tick := time.Tick(min(max(r.Scrub/ChallengesPerScrub, challengeEveryMin), challengeEveryMax))
-	for node.Await(ctx, tick) == nil {
+	for chans.Await(ctx, tick) == nil {
 		state := r.Raft.FSM.Clone()
 		p, ok := randomHolder(state, r.Self)
 		if !ok {

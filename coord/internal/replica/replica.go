@@ -27,7 +27,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
 )
@@ -127,7 +127,7 @@ func Open(ctx context.Context, c Config) *Replicator {
 		if !logged && ctx.Err() == nil {
 			c.Log.Error("the replica store can't be read: this member provides no replicas until it can", "err", err)
 		}
-		if node.Await(ctx, time.After(loadRetry)) != nil {
+		if chans.Await(ctx, time.After(loadRetry)) != nil {
 			return nil
 		}
 	}
@@ -149,7 +149,7 @@ func (r *Replicator) Run(ctx context.Context) error {
 }
 
 // Wake makes the Replicator compare its replicas with the plan again soon.
-func (r *Replicator) Wake() { node.TrySend(r.wake, struct{}{}) }
+func (r *Replicator) Wake() { chans.TrySend(r.wake, struct{}{}) }
 
 func (r *Replicator) runReconcileLoop(ctx context.Context) error {
 	defer r.collectFinishedFetches()

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/report"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -52,7 +52,7 @@ func (r *Replicator) watchForDamagedReplicas(ctx context.Context) error {
 		if r.Copies.RefreshRecovered(ctx) || err == nil && r.Copies.refreshDamaged(ids) {
 			r.Wake()
 		}
-		if node.Await(ctx, tick) != nil {
+		if chans.Await(ctx, tick) != nil {
 			return nil
 		}
 	}
@@ -130,7 +130,7 @@ func (r *Replicator) setRepairQueue(ids []content.ID) {
 	r.repairs = ids
 	r.mu.Unlock()
 	if len(ids) > 0 {
-		node.TrySend(r.urgent, struct{}{})
+		chans.TrySend(r.urgent, struct{}{})
 	}
 }
 
@@ -139,7 +139,7 @@ func (r *Replicator) AddMend(id content.ID) {
 	r.mu.Lock()
 	r.suspected = append(r.suspected[:min(len(r.suspected), suspectedMax)], id)
 	r.mu.Unlock()
-	node.TrySend(r.urgent, struct{}{})
+	chans.TrySend(r.urgent, struct{}{})
 }
 
 // takeNextRepair returns the next replica to repair, and removes it from its list. It drops replicas whose next

@@ -12,7 +12,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/report"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -265,7 +265,7 @@ func (cs *Inventory) SetQuota(bytes int64) {
 // beginFetch reserves a download slot. ok is false if none is free, or if the content is already being
 // downloaded. endFetch releases the slot.
 func (cs *Inventory) beginFetch(id content.ID) (m *share.Progress, ok bool) {
-	if !node.TrySend(cs.slots, struct{}{}) {
+	if !chans.TrySend(cs.slots, struct{}{}) {
 		return nil, false
 	}
 	cs.mu.Lock()

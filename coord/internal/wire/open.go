@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 )
 
 // Limits and timeouts for opening a stream.
@@ -205,7 +206,7 @@ func readOpeningLine(r io.Reader, max int, v any) error {
 			return err
 		}
 		if b[0] == '\n' {
-			return node.DecodeStrict(line, v)
+			return strictjson.Decode(line, v)
 		}
 		if line = append(line, b[0]); len(line) > max {
 			return errors.New("the opening line is too long")

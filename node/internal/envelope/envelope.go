@@ -1,8 +1,7 @@
-// Package envelope signs JSON messages and verifies them, and decodes JSON that a stranger has written. It
-// does not know what the messages mean, or whether their sender may send them.
+// Package envelope signs JSON messages and verifies them. It does not know what the messages mean, or whether their
+// sender may send them.
 //
-// Start with Seal and Envelope.Open in envelope.go. DecodeStrict in strictjson.go refuses JSON that two
-// parsers could understand differently.
+// Start with Seal and Envelope.Open.
 package envelope
 
 import (
@@ -17,6 +16,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 )
 
 // Max is the length of the longest encoded envelope, in bytes. Base64 adds a third, so the content may have
@@ -72,9 +72,9 @@ type envelopeJSON struct {
 }
 
 // Seal signs content as a message of the given kind. The key must be Ed25519, and content must satisfy
-// DecodeStrict. Seal copies content, and does not change its bytes.
+// strictjson.Decode. Seal copies content, and does not change its bytes.
 //
-// The error matches ErrBadJSON if content is not strict JSON. Other errors mean a wrong key or kind, or an
+// The error matches strictjson.ErrBad if content is not strict JSON. Other errors mean a wrong key or kind, or an
 // envelope longer than Max.
 func Seal(key crypto.PrivKey, kind Kind, content []byte) (Envelope, error) {
 	if !kind.isKnown() {
@@ -83,7 +83,7 @@ func Seal(key crypto.PrivKey, kind Kind, content []byte) (Envelope, error) {
 	if key == nil || key.Type() != crypto.Ed25519 {
 		return Envelope{}, fmt.Errorf("seal %s: the key is not Ed25519", kind)
 	}
-	if err := checkStrictJSON(content, nil); err != nil {
+	if err := strictjson.Check(content); err != nil {
 		return Envelope{}, fmt.Errorf("seal %s: %w", kind, err)
 	}
 	sender, err := peer.IDFromPrivateKey(key)
@@ -102,7 +102,7 @@ func Seal(key crypto.PrivKey, kind Kind, content []byte) (Envelope, error) {
 }
 
 // Open returns the content if it is strict JSON, and Sender signed it as a message of the given kind. Decode
-// it with DecodeStrict, and do not modify it. The caller checks whether Sender may send such a message.
+// it with strictjson.Decode, and do not modify it. The caller checks whether Sender may send such a message.
 //
 // Errors match ErrBad.
 func (e Envelope) Open(kind Kind) ([]byte, error) {
@@ -116,7 +116,7 @@ func (e Envelope) Open(kind Kind) ([]byte, error) {
 	if ok, err := public.Verify(bytesToSign(kind, e.Content), e.Signature); err != nil || !ok {
 		return nil, fmt.Errorf("%w: not signed by %s as %s", ErrBad, e.Sender, kind)
 	}
-	if err := checkStrictJSON(e.Content, nil); err != nil {
+	if err := strictjson.Check(e.Content); err != nil {
 		return nil, fmt.Errorf("%w: content signed by %s: %w", ErrBad, e.Sender, err)
 	}
 	return e.Content, nil
@@ -126,7 +126,7 @@ func (e Envelope) Open(kind Kind) ([]byte, error) {
 //
 // The signature only covers the content. Other peers may have changed white space, the order of the keys, and
 // unknown keys in data. So compare and store the output of Encode, which is unique for each Envelope. Errors
-// match ErrBad. If the JSON is invalid, they also match ErrBadJSON.
+// match ErrBad. If the JSON is invalid, they also match strictjson.ErrBad.
 func Decode(data []byte) (Envelope, error) {
 	if len(data) > Max {
 		return Envelope{}, fmt.Errorf("%w: %d bytes, more than %d", ErrBad, len(data), Max)
@@ -137,7 +137,7 @@ func Decode(data []byte) (Envelope, error) {
 		}
 	}
 	var j envelopeJSON
-	if err := DecodeStrict(data, &j); err != nil {
+	if err := strictjson.Decode(data, &j); err != nil {
 		return Envelope{}, fmt.Errorf("%w: %w", ErrBad, err)
 	}
 	return j.decode()

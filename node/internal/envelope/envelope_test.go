@@ -16,6 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 )
 
 var updateEnvelopes = flag.Bool("update-envelopes", false, "write testdata/envelope.txt anew")
@@ -192,13 +193,13 @@ func TestOpenRefusesSignedContentThatIsNotStrict(t *testing.T) {
 	key := testKey(t, 7)
 	sender, _ := peer.IDFromPrivateKey(key)
 	for _, content := range []string{``, `{"a":1,"a":2}`, `{"a":1,"A":2}`, `{}{}`, "\"\xff\"", `{"a":`} {
-		if _, err := Seal(key, KindName, []byte(content)); !errors.Is(err, ErrBadJSON) {
-			t.Errorf("Seal(%q) = %v, want ErrBadJSON", content, err)
+		if _, err := Seal(key, KindName, []byte(content)); !errors.Is(err, strictjson.ErrBad) {
+			t.Errorf("Seal(%q) = %v, want strictjson.ErrBad", content, err)
 		}
 		signature, _ := key.Sign(bytesToSign(KindName, []byte(content)))
 		_, err := Envelope{sender, []byte(content), signature}.Open(KindName)
-		if !errors.Is(err, ErrBad) || !errors.Is(err, ErrBadJSON) {
-			t.Errorf("Open of signed %q = %v, want ErrBadEnvelope and ErrBadJSON", content, err)
+		if !errors.Is(err, ErrBad) || !errors.Is(err, strictjson.ErrBad) {
+			t.Errorf("Open of signed %q = %v, want ErrBadEnvelope and strictjson.ErrBad", content, err)
 		}
 	}
 }
@@ -343,15 +344,15 @@ func TestEnvelopeInsideAMessageIsAsStrict(t *testing.T) {
 		t.Errorf("Marshal = %s, want %s", data, want)
 	}
 	var m message
-	if err := DecodeStrict(data, &m); err != nil {
+	if err := strictjson.Decode(data, &m); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := m.Items[0].Open(KindManifest); err != nil {
 		t.Error(err)
 	}
 	for _, bad := range []string{strings.Replace(string(data), "sender", "SENDER", 1), `{"items":[null]}`, `{"items":[{}]}`} {
-		if err := DecodeStrict([]byte(bad), &m); !errors.Is(err, ErrBadJSON) || !errors.Is(err, ErrBad) {
-			t.Errorf("DecodeStrict(%s) = %v, want ErrBadJSON and ErrBadEnvelope", bad, err)
+		if err := strictjson.Decode([]byte(bad), &m); !errors.Is(err, strictjson.ErrBad) || !errors.Is(err, ErrBad) {
+			t.Errorf("strictjson.Decode(%s) = %v, want strictjson.ErrBad and ErrBadEnvelope", bad, err)
 		}
 	}
 }
@@ -381,7 +382,7 @@ func FuzzDecodeEnvelope(f *testing.F) {
 				continue
 			}
 			opened++
-			if err := DecodeStrict(content, new(any)); err != nil && !strings.Contains(err.Error(), "does not fit") {
+			if err := strictjson.Decode(content, new(any)); err != nil && !strings.Contains(err.Error(), "does not fit") {
 				t.Fatalf("opened content %q: %v", content, err)
 			}
 		}

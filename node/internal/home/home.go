@@ -1,6 +1,5 @@
 // Package home manages a peer's data directory: the lock that keeps other processes out, the format version,
-// and the identity key. It also has the functions by which all packages write files that survive a crash. It
-// does not know what else the packages store there: cli/manual/developing.md lists all files.
+// and the identity key. It does not know what else the packages store there: cli/manual/developing.md lists all files.
 //
 // Start with Open in home.go. The key is in identity.go.
 package home
@@ -13,12 +12,11 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/gofrs/flock"
+	"github.com/p2pshare/p2pshare/node/internal/owner"
 	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
@@ -67,8 +65,7 @@ func (e *HomeLockedError) Is(target error) bool { return target == ErrLocked }
 type Home struct {
 	dir  string
 	lock *flock.Flock
-	// borrowed is true if root has opened the data directory of another user; see returnFilesToOwner.
-	borrowed bool
+	loan *owner.Loan // nil unless root has opened the data directory of another user
 }
 
 // Open opens and locks dir. If it does not exist or is empty, Open creates the data directory with mode 0700
@@ -88,13 +85,13 @@ func Open(dir string) (*Home, error) {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("home %s is not a directory: choose another home", osfile.Quote(dir))
 	}
-	if err := makeDirs(dir); err != nil {
+	if err := owner.MakeDirs(dir); err != nil {
 		return nil, explainUnusableHome(dir, err)
 	}
 	if _, err := readAndCheckFormat(dir); err != nil { // check the format of the directory first, so that no lock file is created in a wrong directory
 		return nil, err
 	}
-	h := &Home{dir: dir, lock: flock.New(filepath.Join(dir, lockFile)), borrowed: isBorrowed(dir)}
+	h := &Home{dir: dir, lock: flock.New(filepath.Join(dir, lockFile))}
 	locked, err := h.lock.TryLock()
 	if err != nil {
 		return nil, explainUnusableHome(dir, err)
@@ -102,6 +99,7 @@ func Open(dir string) (*Home, error) {
 	if !locked {
 		return nil, &HomeLockedError{Dir: dir, PID: readPID(h.lock.Path())}
 	}
+	h.loan = owner.Borrow(dir, formatFile)
 	if err := h.writePIDAndFormat(); err != nil {
 		h.Close()
 		return nil, err
@@ -115,12 +113,12 @@ func (h *Home) writePIDAndFormat() error {
 	if err := writePID(h.lock.Path(), strconv.Itoa(os.Getpid())); err != nil {
 		return explainUnusableHome(h.dir, err)
 	}
-	returnNewFile(h.lock.Path(), lockFile)
+	owner.ReturnNewFile(h.lock.Path(), lockFile)
 	format, err := readAndCheckFormat(h.dir) // read it again, because another process may have created the data directory meanwhile
 	if err != nil || format != 0 {
 		return err
 	}
-	if err := WriteFile(filepath.Join(h.dir, formatFile), fmt.Appendf(nil, "%d\n", Format)); err != nil {
+	if err := osfile.WriteFile(filepath.Join(h.dir, formatFile), fmt.Appendf(nil, "%d\n", Format)); err != nil {
 		return explainUnusableHome(h.dir, err)
 	}
 	return nil
@@ -143,9 +141,7 @@ func (h *Home) Close() error {
 		return nil
 	}
 	writePID(h.lock.Path(), "") // the process ID is only informative, so errors do not matter
-	if h.borrowed {
-		returnFilesToOwner(h.dir)
-	}
+	h.loan.End()
 	return h.lock.Close()
 }
 
@@ -263,73 +259,4 @@ func readPIDField(path string) ([]byte, error) {
 	field := make([]byte, pidWidth)
 	_, err = f.ReadAt(field, 1)
 	return field, err
-}
-
-// WriteFile writes data to the file at path, with mode 0600, and replaces an existing file. After a crash of
-// the process or the system, path has either the complete old file or the complete new one. After WriteFile
-// has returned nil, it always has the new one. If WriteFile fails, the old file remains, unless only syncing
-// the directory has failed.
-//
-// The temporary file is called .NAME.new, in the same directory. WriteFile replaces a temporary file that a
-// crash has left. It follows no symbolic links, neither at path nor at the temporary name. Because the
-// temporary name is fixed, only one goroutine may write to a path at a time. So callers hold the lock of
-// their data directory, and a mutex. For other cases see ReplaceFile.
-func WriteFile(path string, data []byte) error {
-	dir, name := filepath.Split(path)
-	temp := filepath.Join(dir, "."+name+".new")
-	if err := os.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	f, err := osfile.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	if _, err := f.Write(data); err != nil {
-		return errors.Join(err, f.Close(), os.Remove(temp)) // on a full disk, a remaining temporary file would use the last free bytes
-	}
-	return ReplaceFile(path, f)
-}
-
-// ReplaceFile is the second half of WriteFile, for callers that write a long file in parts, or use
-// os.CreateTemp. f must be in the directory of path. ReplaceFile syncs and closes f, renames it to path, and
-// syncs the directory. If it fails before the rename, it removes f.
-func ReplaceFile(path string, f *os.File) error {
-	err := errors.Join(f.Sync(), f.Close())
-	if err == nil {
-		returnNewFile(f.Name(), filepath.Base(path))
-		err = osfile.Rename(f.Name(), path)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return SyncDir(filepath.Dir(path))
-}
-
-// SyncDir syncs a directory, so that new and renamed files in it survive a crash of the system. It does
-// nothing on Windows, on network file systems that can't sync a directory, and if the user may write to dir
-// but not read it.
-func SyncDir(dir string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
-	f, err := osfile.Open(dir)
-	if errors.Is(err, fs.ErrPermission) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return IgnoreUnsupportedSync(f.Sync())
-}
-
-// IgnoreUnsupportedSync returns err, or nil if err only means that the file system can't sync directories. Systems return
-// different errors for this: EINVAL on many systems, EBADF or EIO on shared folders of virtual machines and
-// over the network. EIO can be ignored, because on a broken disk writing the files would already have failed.
-func IgnoreUnsupportedSync(err error) error {
-	unsupported := []error{syscall.EINVAL, syscall.EBADF, syscall.EIO, errors.ErrUnsupported}
-	if slices.ContainsFunc(unsupported, func(e error) bool { return errors.Is(err, e) }) {
-		return nil
-	}
-	return err
 }

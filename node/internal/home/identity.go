@@ -14,6 +14,7 @@ import (
 
 	"github.com/gofrs/flock"
 	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/p2pshare/p2pshare/node/internal/owner"
 	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
@@ -148,9 +149,9 @@ func createIdentityIfAbsent(path string) error {
 		return err
 	}
 	os.Remove(f.Name()) // a file with two names keeps its owner
-	returnNewFile(path, IdentityFile)
+	owner.ReturnNewFile(path, IdentityFile)
 	// Sync even if another process has created the file, because this process will use that key.
-	return SyncDir(dir)
+	return osfile.SyncDir(dir)
 }
 
 // linkOrRenameIfAbsent creates path as a hard link to temp, or else renames temp to path. If path exists, it does

@@ -6,7 +6,10 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
 func TestRootLeavesNoFilesInTheDataDirectoryOfAUser(t *testing.T) {
@@ -30,22 +33,25 @@ func TestRootLeavesNoFilesInTheDataDirectoryOfAUser(t *testing.T) {
 		t.Helper()
 		for _, name := range names {
 			info, err := os.Stat(filepath.Join(dir, name))
-			if got := readOwner(info, err).Uid; err != nil || got != want {
-				t.Errorf("%s belongs to %d (%v), want %d", name, got, err, want)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := info.Sys().(*syscall.Stat_t).Uid; got != want {
+				t.Errorf("%s belongs to %d, want %d", name, got, want)
 			}
 		}
 	}
 	use(func() error { // a process that is killed now must not lock the user out
 		_, err := LoadIdentity(dir)
-		err = errors.Join(err, os.Mkdir(dir+"/synced", 0o700), WriteFile(dir+"/synced/a.json", nil), WriteFile(dir+"/control.port", nil), WriteFile(above+"/other", nil))
+		err = errors.Join(err, os.Mkdir(dir+"/synced", 0o700), osfile.WriteFile(dir+"/synced/a.json", nil), osfile.WriteFile(dir+"/control.port", nil), osfile.WriteFile(above+"/other", nil))
 		checkOwner(user, dir, formatFile, lockFile, IdentityFile, "synced", "synced/a.json")
 		checkOwner(0, dir, "control.port", "../../other")
 		return err
 	})
 	checkOwner(user, dir, "..", ".", formatFile, lockFile)
 	use(func() error {
-		return errors.Join(os.Mkdir(dir+"/listings", 0o700), WriteFile(dir+"/listings/a", nil), os.WriteFile(dir+"/config.toml", nil, 0o644),
-			os.Chmod(dir+"/config.toml", 0o644), WriteFile(system+"/a", nil), WriteFile(system+"/b", nil),
+		return errors.Join(os.Mkdir(dir+"/listings", 0o700), osfile.WriteFile(dir+"/listings/a", nil), os.WriteFile(dir+"/config.toml", nil, 0o644),
+			os.Chmod(dir+"/config.toml", 0o644), osfile.WriteFile(system+"/a", nil), osfile.WriteFile(system+"/b", nil),
 			os.Link(system+"/a", dir+"/hard"), os.Symlink(system, dir+"/soft"))
 	})
 	checkOwner(user, dir, "listings", "listings/a")
@@ -55,6 +61,6 @@ func TestRootLeavesNoFilesInTheDataDirectoryOfAUser(t *testing.T) {
 	if err := os.Chown(filepath.Join(dir, formatFile), 0, 0); err != nil { // as if root had set it up on a user's volume
 		t.Fatal(err)
 	}
-	use(func() error { return WriteFile(dir+"/api.token", nil) })
+	use(func() error { return osfile.WriteFile(dir+"/api.token", nil) })
 	checkOwner(0, dir, "api.token")
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/proto"
 	mh "github.com/multiformats/go-multihash"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/kademlia"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
@@ -46,7 +47,7 @@ func (p *Client) newLookup(key mh.Multihash) *kademlia.Lookup {
 // the key later. It may find a peer several times.
 func (p *Client) WatchProviders(key mh.Multihash) lifecycle.Search[peer.AddrInfo] {
 	return func(ctx context.Context, found func(peer.AddrInfo)) {
-		if p == nil || lifecycle.Await(ctx, p.entered) != nil {
+		if p == nil || chans.Await(ctx, p.entered) != nil {
 			return
 		}
 		l := p.newLookup(Key(key))
@@ -87,7 +88,7 @@ const (
 // these servers for this peer's addresses, and a server that is also its relay always knows them. The other
 // half are already connected, in case the closest ones have no free slots.
 func (p *Client) OfferRelays(ctx context.Context, offer chan<- peer.AddrInfo, count int) {
-	if lifecycle.Await(ctx, p.entered) != nil {
+	if chans.Await(ctx, p.entered) != nil {
 		return
 	}
 	var near []peer.ID

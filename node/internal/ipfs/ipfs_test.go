@@ -18,8 +18,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	mh "github.com/multiformats/go-multihash"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/ipfstest"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 )
 
 // newTestHost returns a libp2p host that listens on loopback until the test ends.
@@ -95,7 +95,7 @@ func TestAMoveIsAnnouncedAtOnce(t *testing.T) {
 	t.Parallel()
 	servers := ipfstest.Servers(t, 3)
 	var mu sync.Mutex
-	var moved lifecycle.Bell
+	var moved chans.Bell
 	p, _ := enter(t, Config{Moved: func() <-chan struct{} {
 		mu.Lock()
 		defer mu.Unlock()

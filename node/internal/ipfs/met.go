@@ -13,9 +13,10 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/internal/home"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
 const (
@@ -88,7 +89,7 @@ func bootstrapIDs(entries []peer.AddrInfo) []string {
 
 // keepSavingPeers stores peers of the routing table for the next start, at intervals and when ctx ends.
 func (p *Client) keepSavingPeers(ctx context.Context) {
-	if p.Dir == "" || lifecycle.Await(ctx, p.entered) != nil {
+	if p.Dir == "" || chans.Await(ctx, p.entered) != nil {
 		return
 	}
 	for wait := metEvery / 10; ctx.Err() == nil; wait = metEvery {
@@ -129,5 +130,5 @@ func (p *Client) savePeers() error {
 	if err != nil {
 		return err
 	}
-	return home.WriteFile(filepath.Join(p.Dir, metFile), append(data, '\n'))
+	return osfile.WriteFile(filepath.Join(p.Dir, metFile), append(data, '\n'))
 }

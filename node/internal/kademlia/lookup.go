@@ -22,6 +22,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	ma "github.com/multiformats/go-multiaddr"
 	mh "github.com/multiformats/go-multihash"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/patience"
@@ -131,7 +132,7 @@ func (l *Lookup) Run(ctx context.Context, found func(peer.AddrInfo)) {
 				}
 			})
 		}
-		if len(next)+awaited == 0 || lifecycle.Await(ctx, news) != nil {
+		if len(next)+awaited == 0 || chans.Await(ctx, news) != nil {
 			return
 		}
 	}

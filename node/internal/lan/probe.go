@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"golang.org/x/sync/errgroup"
 )
@@ -86,7 +87,7 @@ func (b *Beacon) sendUnicastProbes(ctx context.Context, s *socket, targets <-cha
 		if s.write(build(b.LinkTo(a)), netip.AddrPortFrom(a, uint16(b.port)), nil) == nil {
 			sent.Add(1)
 		}
-		if err := lifecycle.Await(ctx, pace); err != nil {
+		if err := chans.Await(ctx, pace); err != nil {
 			return err
 		}
 	}

@@ -1,5 +1,5 @@
-// Package lifecycle has tools for goroutines: Lifetime closes an object in an orderly way, Bell wakes
-// goroutines that wait for a change, and Gather collects the results of concurrent searches.
+// Package lifecycle has tools for goroutines: Lifetime closes an object in an orderly way, and Gather collects
+// the results of concurrent searches.
 package lifecycle
 
 import (
@@ -11,6 +11,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // ErrClosed is documented in package node.
@@ -144,55 +146,9 @@ func (l *Lifetime) Close(release func() error) error {
 	return l.err
 }
 
-// Bell wakes all goroutines that wait for a change. It is like sync.Cond, but uses a channel, so that a
-// goroutine can also wait for ctx.Done(). Its methods are safe for concurrent use. The zero value is ready.
-//
-//	mu.Lock()
-//	now, changed := state, bell.Next()
-//	mu.Unlock()
-//	select {
-//	case <-changed: // read the state again
-//	case <-ctx.Done():
-//	}
-type Bell struct {
-	mu   sync.Mutex
-	next chan struct{} // nil while no goroutine waits
-}
-
-// Next returns a channel that the next Ring closes. Call it before reading the state, or under the same
-// lock, so that no change is missed.
-func (b *Bell) Next() <-chan struct{} {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.next == nil {
-		b.next = make(chan struct{})
-	}
-	return b.next
-}
-
-// Ring wakes all waiting goroutines.
-func (b *Bell) Ring() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.next != nil {
-		close(b.next)
-		b.next = nil
-	}
-}
-
 // Jitter returns a random duration between d/2 and d, so that peers that lost the same peer do not all dial
 // it again at the same time.
 func Jitter(d time.Duration) time.Duration { return d/2 + rand.N(d/2+1) }
-
-// Await waits until c is closed or has a value. If ctx ends first, it returns the error of ctx.
-func Await[T any](ctx context.Context, c <-chan T) error {
-	select {
-	case <-c:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
 
 // IsClosed reports whether c is closed. Nothing may be sent to c, because IsClosed would take the value.
 func IsClosed(c <-chan struct{}) bool {
@@ -205,20 +161,10 @@ func IsClosed(c <-chan struct{}) bool {
 }
 
 // Sleep waits for the duration d. If ctx ends first, it returns the error of ctx.
-func Sleep(ctx context.Context, d time.Duration) error { return Await(ctx, time.After(d)) }
-
-// TrySend sends v to a channel unless that would block. It reports whether v was sent.
-func TrySend[T any](to chan<- T, v T) bool {
-	select {
-	case to <- v:
-		return true
-	default:
-		return false
-	}
-}
+func Sleep(ctx context.Context, d time.Duration) error { return chans.Await(ctx, time.After(d)) }
 
 // Signal sends a signal to a channel of capacity 1, unless one is already waiting there.
-func Signal(c chan<- struct{}) { TrySend(c, struct{}{}) }
+func Signal(c chan<- struct{}) { chans.TrySend(c, struct{}{}) }
 
 // Search is a function that calls found() with each result, until the search is complete or ctx ends.
 type Search[T any] func(ctx context.Context, found func(T))

@@ -23,6 +23,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	"github.com/libp2p/go-libp2p/p2p/protocol/ping"
 	"github.com/multiformats/go-multistream"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/kademlia"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
@@ -156,7 +157,7 @@ func (n *Checker) WatchTwins(ctx context.Context) error {
 		if len(n.host.Network().ConnsToPeer(c.RemotePeer())) < 2 {
 			return
 		}
-		lifecycle.TrySend(came, c)
+		chans.TrySend(came, c)
 	}}
 	n.host.Network().Notify(watch)
 	defer n.host.Network().StopNotify(watch)

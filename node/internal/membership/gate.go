@@ -22,7 +22,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/multiformats/go-multistream"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/serving"
 	"github.com/p2pshare/p2pshare/node/patience"
 )
@@ -52,7 +52,7 @@ type Gate struct {
 	mu        sync.Mutex
 	standings map[peer.ID]Standing // guarded by mu: connected peers for which a handshake has ended
 	admitted  map[protocol.ID]bool // guarded by mu: the protocols that outsiders may use
-	changed   lifecycle.Bell       // rings when standings has changed
+	changed   chans.Bell           // rings when standings has changed
 }
 
 // New returns the gate of a peer whose key is not zero. Give its host the resource manager of GuardStreams, and call Attach
@@ -85,7 +85,7 @@ func (g *Gate) AwaitStanding(ctx context.Context, p peer.ID) Standing {
 		standing, ended := g.standings[p]
 		changed := g.changed.Next()
 		g.mu.Unlock()
-		if ended || !g.isConnected(p) || lifecycle.Await(ctx, changed) != nil {
+		if ended || !g.isConnected(p) || chans.Await(ctx, changed) != nil {
 			return standing
 		}
 	}

@@ -21,8 +21,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/lan"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/membership"
 )
 
@@ -74,7 +74,7 @@ type Network struct {
 	table    *table                 // guarded by mu
 	answered map[peerRun]time.Time  // guarded by mu: when unverified senders were last answered
 	wants    map[*wantCall]struct{} // guarded by mu
-	change   lifecycle.Bell         // guarded by mu: wakes goroutines that wait for a change of the neighbors
+	change   chans.Bell             // guarded by mu: wakes goroutines that wait for a change of the neighbors
 }
 
 // peerRun identifies one run of a peer's program and the address from which its datagrams came. It includes the
@@ -347,7 +347,7 @@ func (l *Network) OffersChanged() {
 }
 
 func (l *Network) scheduleAnnouncement(p presenceType) {
-	lifecycle.TrySend(l.requests, p) // if the channel is full, enough requests are waiting
+	chans.TrySend(l.requests, p) // if the channel is full, enough requests are waiting
 }
 
 // echoTracker remembers on which links this peer has received its own multicasts. If it receives none, it

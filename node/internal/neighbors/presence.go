@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/envelope"
 	"github.com/p2pshare/p2pshare/node/internal/lan"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 )
 
 // presence is one datagram on the local network: an envelope of kind "presence", described in
@@ -130,7 +131,7 @@ func computeNonceEcho(nonce string, asker peer.ID) string {
 
 func decodePresence(content []byte) (presence, error) {
 	var j presenceJSON
-	if err := envelope.DecodeStrict(content, &j); err != nil {
+	if err := strictjson.Decode(content, &j); err != nil {
 		return presence{}, err
 	}
 	p := presence{Type: presenceType(j.Type), Boot: j.Boot, N: j.N, Alias: j.Alias, Rev: j.Rev, Ask: j.Ask, Echo: j.Echo}

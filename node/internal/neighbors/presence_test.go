@@ -13,6 +13,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/envelope"
 	"github.com/p2pshare/p2pshare/node/internal/lan"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 )
 
 // testKey returns the key whose seed is 32 times b.
@@ -81,7 +82,7 @@ func TestDecodePresenceRefuses(t *testing.T) {
 	} {
 		if p, err := decodePresence([]byte(content)); err == nil {
 			t.Errorf("%s: decodePresence = %+v, want an error", name, p)
-		} else if !errors.Is(err, errBadPresence) && !errors.Is(err, envelope.ErrBadJSON) {
+		} else if !errors.Is(err, errBadPresence) && !errors.Is(err, strictjson.ErrBad) {
 			t.Errorf("%s: decodePresence: %v, want errBadPresence or ErrBadJSON", name, err)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/limit"
 )
@@ -109,7 +109,7 @@ func (l *Network) Watch(ctx context.Context) iter.Seq[[]Neighbor] {
 			l.mu.Lock()
 			all, change := l.table.snapshotAll(), l.change.Next()
 			l.mu.Unlock()
-			if !yield(all) || lifecycle.Await(ctx, change) != nil {
+			if !yield(all) || chans.Await(ctx, change) != nil {
 				return
 			}
 		}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	mh "github.com/multiformats/go-multihash"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // wantAt lists when Want multicasts its question, counted from the start of the call.
@@ -137,7 +137,7 @@ func (l *Network) deliverAnswer(h message, now time.Time) {
 	for w := range l.wants {
 		asked := slices.ContainsFunc(h.Want, func(p keyPrefix) bool { return slices.Contains(w.prefixes, p) })
 		// A full channel drops the answer, because the caller of Want has enough unread ones.
-		if asked && lifecycle.TrySend(w.found, peer.AddrInfo{ID: h.sender, Addrs: h.addrs}) && k != nil {
+		if asked && chans.TrySend(w.found, peer.AddrInfo{ID: h.sender, Addrs: h.addrs}) && k != nil {
 			k.useful = now
 		}
 	}

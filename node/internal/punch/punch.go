@@ -23,6 +23,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/libp2p/go-libp2p/p2p/host/eventbus"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/serving"
@@ -100,7 +101,7 @@ type attempt struct {
 	own    bool               // this side has started the attempt in progress
 	tries  int                // number of completed attempts
 	last   time.Time          // when the last attempt ended, or the relayed connection was opened
-	change lifecycle.Bell
+	change chans.Bell
 }
 
 // New returns the Puncher of a host. pages is nil if the host accepts no web pages.
@@ -254,7 +255,7 @@ func (x *Puncher) claimPunch(ctx context.Context, p peer.ID, own bool) (punchCtx
 		case !ok || changed == nil:
 			return nil, nil, errPunchBusy
 		}
-		if err := lifecycle.Await(ctx, changed); err != nil {
+		if err := chans.Await(ctx, changed); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -286,7 +287,7 @@ func (x *Puncher) dialAndAwaitConn(ctx context.Context, p peer.ID, to target, cl
 		if netaddr.ConnectedDirectly(x.host.Network(), p) {
 			return nil
 		}
-		if lifecycle.Await(ctx, changed) != nil {
+		if chans.Await(ctx, changed) != nil {
 			return fmt.Errorf("punch a hole to %s: %w", p, cmp.Or(err, ctx.Err()))
 		}
 	}

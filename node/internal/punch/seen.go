@@ -18,7 +18,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/proto"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/serving"
 	"github.com/p2pshare/p2pshare/node/internal/transports"
@@ -39,7 +39,7 @@ type observedAddrs struct {
 	reported  map[network.Conn]ma.Multiaddr // guarded by mu: the reported address for each open connection
 	answers   map[int]relayAnswer           // guarded by mu: the relays' answers for ma.P_TCP and ma.P_UDP
 	questions map[int]chan struct{}         // guarded by mu: for each transport about which relays are being asked, a channel that is closed when this has ended
-	change    lifecycle.Bell                // guarded by mu: wakes goroutines that wait for a newly reported address
+	change    chans.Bell                    // guarded by mu: wakes goroutines that wait for a newly reported address
 }
 
 // relayAnswer is the address at which a relay sees this peer's listening port.
@@ -127,7 +127,7 @@ func (s *observedAddrs) findPublicAddrs(ctx context.Context) []ma.Multiaddr {
 		if addrs := s.knownAddrs(); len(addrs) > 0 {
 			return addrs
 		}
-		if lifecycle.Await(waiting, heard) != nil {
+		if chans.Await(waiting, heard) != nil {
 			return nil
 		}
 	}
@@ -229,7 +229,7 @@ func (s *observedAddrs) askRelaysForOwnAddr(ctx context.Context, transport int) 
 	}
 	s.mu.Unlock()
 	if busy {
-		lifecycle.Await(ctx, over)
+		chans.Await(ctx, over)
 		return
 	}
 	var answer ma.Multiaddr

@@ -10,7 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/p2p/muxer/yamux"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // muxer is yamux with larger messages, and with a limit on unsent data.
@@ -91,9 +91,9 @@ type sendQueue struct {
 	meter sendMeter
 
 	mu     sync.Mutex
-	bytes  int            // guarded by mu: number of queued bytes; may be negative for a moment, because data may be sent before it is counted
-	closed bool           // guarded by mu
-	change lifecycle.Bell // guarded by mu: wakes waiting writers when the queue gets shorter or the connection closes
+	bytes  int        // guarded by mu: number of queued bytes; may be negative for a moment, because data may be sent before it is counted
+	closed bool       // guarded by mu
+	change chans.Bell // guarded by mu: wakes waiting writers when the queue gets shorter or the connection closes
 }
 
 // adjustQueuedBytes changes the number of queued bytes by n, which is negative for sent data.

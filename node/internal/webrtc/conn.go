@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/transport"
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/pion/dtls/v3"
 	"github.com/pion/sctp"
@@ -49,7 +50,7 @@ type conn struct {
 	streams map[uint16]bool // guarded by mu: the IDs in use
 	open    int             // guarded by mu: the number of streams; the page may use an ID again before its last stream has ended here
 	next    uint16          // guarded by mu: where the search for a free ID begins
-	drained lifecycle.Bell  // guarded by mu: wakes the writers of all streams when the page has received data
+	drained chans.Bell      // guarded by mu: wakes the writers of all streams when the page has received data
 }
 
 // run accepts the page's streams until the connection ends.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
@@ -63,7 +64,7 @@ func (s *session) receivePacket(p []byte, from netip.AddrPort) {
 	if now := s.page.Load(); now.Port != int(from.Port()) || !now.IP.Equal(from.Addr().AsSlice()) {
 		s.page.Store(net.UDPAddrFromAddrPort(from))
 	}
-	lifecycle.TrySend(s.packets, p)
+	chans.TrySend(s.packets, p)
 }
 
 // isEncrypted reports whether a datagram only has encrypted data and alerts. pion/dtls also accepts unencrypted

@@ -10,7 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/p2p/transport/webrtc/pb"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/pion/sctp"
 	"google.golang.org/protobuf/encoding/protodelim"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -43,7 +43,7 @@ type stream struct {
 	unopened bool // the page must open the data channel first; only used by readMessages
 
 	mu       sync.Mutex
-	change   lifecycle.Bell // guarded by mu, like the fields below; wakes Read, Write and readMessages
+	change   chans.Bell // guarded by mu, like the fields below; wakes Read, Write and readMessages
 	unread   []byte
 	readErr  error // returned by Read after unread; nil: the page may send more
 	writeErr error // returned by Write; nil: the stream is open

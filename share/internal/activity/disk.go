@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -231,7 +230,7 @@ func (l *List) replaceFile(h header, rows []report.Activity) error {
 	h.V, h.RowBytes = version, int64(body.Len())
 	first, err := json.Marshal(h)
 	if err == nil {
-		err = node.WriteFile(l.path, slices.Concat(first, []byte("\n"), body.Bytes()))
+		err = osfile.WriteFile(l.path, slices.Concat(first, []byte("\n"), body.Bytes()))
 	}
 	if err == nil {
 		l.header = h

@@ -14,7 +14,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -105,7 +105,7 @@ func (a *addJob) runWithRetries(ctx context.Context) (*addJob, report.Share, err
 		if !errors.Is(err, disk.ErrIgnoreChanged) || try == ignoreTries || ctx.Err() != nil {
 			return last, s, err
 		}
-		node.Await(ctx, time.After(watch.Quiet))
+		chans.Await(ctx, time.After(watch.Quiet))
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -342,7 +342,7 @@ func (a *addJob) checkIgnoresUnchanged(ctx context.Context, root *os.Root) error
 	if err := a.ignores.CheckUnchanged(ctx, root); err != nil || a.updatedKey == 0 || a.previous.Watch == nil || !a.ignores.Shrunk(a.previous.Watch.Ignores) {
 		return err
 	}
-	node.Await(ctx, time.After(ignoreLess))
+	chans.Await(ctx, time.After(ignoreLess))
 	return a.ignores.CheckUnchanged(ctx, root)
 }
 

@@ -158,7 +158,7 @@ func createIfMissing(path string) error {
 	if err != nil {
 		return err
 	}
-	return node.ReplaceFile(path, f)
+	return osfile.ReplaceFile(path, f)
 }
 
 // checkNotTruncated returns an error if the file at path is truncated, because bbolt maps it into memory, and the

@@ -10,7 +10,6 @@ import (
 	"runtime/debug"
 	"slices"
 
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -49,7 +48,7 @@ func Repair(path string) (r report.CatalogRepaired, err error) {
 			return r, err
 		}
 	}
-	return r, errors.Join(osfile.Rename(filepath.Join(dir, "catalog.db"), path), node.SyncDir(filepath.Dir(path)))
+	return r, errors.Join(osfile.Rename(filepath.Join(dir, "catalog.db"), path), osfile.SyncDir(filepath.Dir(path)))
 }
 
 // salvageFrom copies the readable records of the damaged catalog at path to the new catalog c.

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
@@ -156,5 +156,5 @@ func (p *Pacer) Wait(ctx context.Context, n int) error {
 	if delay <= 0 {
 		return ctx.Err()
 	}
-	return node.Await(ctx, time.After(delay))
+	return chans.Await(ctx, time.After(delay))
 }

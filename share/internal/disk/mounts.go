@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -99,7 +100,7 @@ func (m *Mounts) editSavedMountPoints(edit func([]string) []string) {
 	for _, line := range edit(m.readSavedMountPoints()) {
 		text += line + "\n"
 	}
-	_ = node.WriteFile(m.file, []byte(text))
+	_ = osfile.WriteFile(m.file, []byte(text))
 }
 
 // IsMountPoint reports whether a disk is mounted at dir. If that is unknown, it returns true, because the

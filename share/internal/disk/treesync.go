@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -142,7 +142,7 @@ func syncDirEntries(dir *os.File) error {
 	if errors.Is(err, syscall.EIO) && isOnBlockDevice(dir) {
 		return err
 	}
-	return NoSpace(node.DirSynced(err))
+	return NoSpace(osfile.IgnoreUnsupportedSync(err))
 }
 
 // isOnBlockDevice reports whether f is on a local disk. Linux gives all other disks the major device number 0.

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
@@ -86,7 +87,7 @@ func (p *participant) pollGroupsAndPeers(ctx context.Context) {
 		select {
 		case <-time.After(wait):
 		case <-p.lacks: // the source lacks a chunk group that it has reported, so ask again soon
-			node.Await(ctx, time.After(havesInterval))
+			chans.Await(ctx, time.After(havesInterval))
 		case <-ctx.Done():
 			return
 		}

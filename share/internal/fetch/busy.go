@@ -8,7 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -55,7 +55,7 @@ func (f *Fetch) getProofRetryingBusy(ctx context.Context, s Source) (*proof, err
 		}
 		rest := busyRetryDelay(s, err)
 		f.Sources.reportBusy(s, rest)
-		node.Await(ctx, time.After(rest))
+		chans.Await(ctx, time.After(rest))
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
@@ -81,7 +81,7 @@ func (p *participant) waitForBusySource(ctx context.Context, err error) (again b
 		f.Sources.dialSparePeers(f.Dials)
 	}
 	f.Sources.reportBusy(p.source, rest)
-	node.Await(ctx, time.After(rest))
+	chans.Await(ctx, time.After(rest))
 	return true
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/fetch/picker"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -215,7 +215,7 @@ func (p *participant) runRequests(ctx context.Context) error {
 		case done || ctx.Err() != nil:
 			return sinkErr
 		}
-		node.Await(ctx, progress)
+		chans.Await(ctx, progress)
 	}
 }
 
@@ -271,7 +271,7 @@ func (p *participant) finishRequest(ctx context.Context, r picker.Request, err e
 	case errors.Is(err, ErrBusy):
 		return p.waitForBusySource(ctx, err), nil
 	case errors.Is(err, ErrNotHeld) && p.remote != nil && refused < refusedMax:
-		node.TrySend(p.lacks, struct{}{})
+		chans.TrySend(p.lacks, struct{}{})
 		return true, nil
 	case errors.Is(err, ErrNotHeld) && p.remote == nil:
 		p.cancel() // stop using this source: it is not a peer, and only peers are asked again after they lacked a chunk group

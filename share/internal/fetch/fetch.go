@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/bitfield"
 	"github.com/p2pshare/p2pshare/share/internal/fetch/picker"
@@ -80,7 +81,7 @@ type Fetch struct {
 
 	mu           sync.Mutex       // guards all below
 	download     *picker.Download // decides which source is asked for which chunk groups; nil until the size is known
-	progress     node.Bell        // wakes goroutines that wait for the end of a request
+	progress     chans.Bell       // wakes goroutines that wait for the end of a request
 	participants map[Source]*participant
 	cancels      map[picker.Request]context.CancelFunc // running requests
 	next         picker.Source                         // number of the source that was added last

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/bitfield"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
@@ -47,7 +48,7 @@ func (ss *SourceSet) ReportFalseRecipe(r *Remote, id content.ID, reason string) 
 func (ss *SourceSet) AwaitBusy(ctx context.Context, s Source, err error) {
 	rest := busyRetryDelay(s, err)
 	ss.reportBusy(s, rest)
-	node.Await(ctx, time.After(rest))
+	chans.Await(ctx, time.After(rest))
 }
 
 // IsDistant reports whether the round trip to the peer is known to be long.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 )
 
@@ -64,7 +65,7 @@ func (w *streamOpener) openStreamWithRetries(ctx context.Context) (l *lane, err 
 		if !isResetByPeer(err) || tries == turnedAwayMax || !w.node.Connected(w.to) {
 			return l, err
 		}
-		node.Await(ctx, time.After(BusyRetry))
+		chans.Await(ctx, time.After(BusyRetry))
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}

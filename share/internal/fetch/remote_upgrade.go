@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/compression"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 )
@@ -51,7 +52,7 @@ func (w *streamOpener) gaugeIfSupported() *compression.Gauge {
 // lockReopening waits until no other goroutine replaces a lost connection. It returns false if ctx ends first.
 // Otherwise the caller must call unlockReopening.
 func (w *streamOpener) lockReopening(ctx context.Context) (locked bool) {
-	return node.Send(ctx, w.reopening, struct{}{}) == nil
+	return chans.Send(ctx, w.reopening, struct{}{}) == nil
 }
 
 func (w *streamOpener) unlockReopening() { <-w.reopening }
@@ -128,7 +129,7 @@ func (r *Remote) upgradeConn(ctx context.Context, l *lane) {
 	defer cancel()
 	r.opening.Go(func() {
 		defer cancel()
-		node.Await(ctx, l.done)
+		chans.Await(ctx, l.done)
 	})
 	for r.opener.node.AwaitBetter(ctx, l.stream) == nil {
 		opening, done := context.WithTimeout(ctx, openTimeout)
@@ -139,7 +140,7 @@ func (r *Remote) upgradeConn(ctx context.Context, l *lane) {
 		} else if err == nil && r.replaceMainConn(ctx, l, better) {
 			return
 		}
-		node.Await(ctx, time.After(upgradeRetry))
+		chans.Await(ctx, time.After(upgradeRetry))
 	}
 }
 

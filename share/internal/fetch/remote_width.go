@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
@@ -71,7 +72,7 @@ func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 	tick := time.Tick(every)
 	before := r.countTraffic()
 	for idle := 0; idle < idleLooksMax; {
-		if node.Await(ctx, tick) != nil {
+		if chans.Await(ctx, tick) != nil {
 			return
 		}
 		r.reopenMainConnIfLost(ctx)

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -66,7 +67,7 @@ func RepeatSearch(ctx context.Context, limit time.Duration, m *report.Meter, sea
 	err := search(Round{fitToSearchDeadline(ctx, limit, roundMin), m})
 	for foundNobody(err) && hasSearchTime(ctx, 0) {
 		m.NoteOnce(searchingOn)
-		if node.Await(ctx, time.After(fitToSearchDeadline(ctx, SearchAgain, 0))) != nil {
+		if chans.Await(ctx, time.After(fitToSearchDeadline(ctx, SearchAgain, 0))) != nil {
 			return ctx.Err()
 		}
 		if !hasSearchTime(ctx, 0) {
@@ -114,7 +115,7 @@ func CallRoll(ctx context.Context, n *node.Node, keys []mh.Multihash, late func(
 	})
 	absent := n.RollCall(ctx)
 	if n.HasLAN() {
-		node.Await(ctx, time.After(lateGrace))
+		chans.Await(ctx, time.After(lateGrace))
 	}
 	return absent
 }

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -91,7 +91,7 @@ func SmallWorkers() int { return runtime.GOMAXPROCS(0) }
 // Put adds files to the queue. It waits while the queue is full.
 func (s *SmallFetch) Put(ctx context.Context, files []*SmallFile) error {
 	for range files {
-		if err := node.Send(ctx, s.room, struct{}{}); err != nil {
+		if err := chans.Send(ctx, s.room, struct{}{}); err != nil {
 			return err
 		}
 	}
@@ -122,7 +122,7 @@ func (s *SmallFetch) wakeAll() {
 	}
 }
 
-func (s *smallSource) wakeUp() { node.TrySend(s.wake, struct{}{}) }
+func (s *smallSource) wakeUp() { chans.TrySend(s.wake, struct{}{}) }
 
 // Run returns when every file has been saved or passed to Lost.
 func (s *SmallFetch) Run(ctx context.Context) error {
@@ -276,7 +276,7 @@ func (s *SmallFetch) forwardOrRequeueFile(ctx context.Context, p pipeline, f *Sm
 // passDataToWorker copies data, so the caller may use it again.
 func (s *SmallFetch) passDataToWorker(ctx context.Context, p pipeline, f *SmallFile, data []byte) {
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
-	if node.Send(ctx, s.arrivals, smallArrival{f, p, buf, copy(buf[:], data)}) != nil {
+	if chans.Send(ctx, s.arrivals, smallArrival{f, p, buf, copy(buf[:], data)}) != nil {
 		disk.GroupBuffers.Put(buf)
 	}
 }

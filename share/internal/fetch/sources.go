@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -76,7 +77,7 @@ type SourceSet struct {
 	rollCalled    bool                // searchOnceMore has started a search
 	absent        node.Absent         // result of its last roll call
 	othersFrom    time.Time           // time from which peers outside the local network may be dialled
-	changed       node.Bell           // wakes goroutines that wait for a change of these fields
+	changed       chans.Bell          // wakes goroutines that wait for a change of these fields
 	closed        bool
 	closing       chan struct{}  // closed by Close; nil: sources are not monitored
 	group         sync.WaitGroup // runs searches and dials

@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -32,7 +33,7 @@ func (ss *SourceSet) searchOnceMore(ctx context.Context, id content.ID) (started
 	ss.startAddingSources(func(func()) {
 		if again {
 			ss.Meter.NoteOnce(searchingOn)
-			if node.Await(ctx, time.After(SearchAgain)) != nil {
+			if chans.Await(ctx, time.After(SearchAgain)) != nil {
 				return
 			}
 			ss.redialAbsentPeers(ctx)

@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
@@ -109,7 +110,7 @@ func (ss *SourceSet) startDialingPeer(ctx context.Context, p peer.AddrInfo, neig
 	d.tried++
 	ss.startAddingSources(func(done func()) {
 		if head > 0 && !neighbor && !node.IsLocal(p) {
-			if node.Await(ctx, time.After(head)) != nil {
+			if chans.Await(ctx, time.After(head)) != nil {
 				return
 			}
 		}
@@ -123,7 +124,7 @@ func (ss *SourceSet) startDialingPeer(ctx context.Context, p peer.AddrInfo, neig
 // it is dialled again later, like a busy source.
 func (ss *SourceSet) dialWhenSlotFree(ctx context.Context, p peer.AddrInfo, neighbor bool, slots chan struct{}) *Remote {
 	for begun := time.Now(); ; {
-		if node.Send(ctx, slots, struct{}{}) != nil {
+		if chans.Send(ctx, slots, struct{}{}) != nil {
 			return nil
 		}
 		var r *Remote
@@ -139,7 +140,7 @@ func (ss *SourceSet) dialWhenSlotFree(ctx context.Context, p peer.AddrInfo, neig
 		if ss.noOtherSource(nil) {
 			ss.Meter.Queued(fmt.Sprintf("%s responds too slowly; next attempt in %.0f s", p.ID, math.Ceil(rest.Seconds())))
 		}
-		node.Await(ctx, time.After(rest))
+		chans.Await(ctx, time.After(rest))
 		ss.engine.node.Refresh(ctx, p.ID)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -178,7 +178,7 @@ func (ss *SourceSet) retrySources(ctx context.Context) {
 	ss.retriedAt = time.Now()
 	for _, p := range ss.unreached {
 		ss.group.Go(func() { // retrySources can't wait for a free slot itself, because it holds ss.mu
-			if node.Send(ctx, ss.farDials.slots, struct{}{}) != nil {
+			if chans.Send(ctx, ss.farDials.slots, struct{}{}) != nil {
 				return
 			}
 			r, _ := ss.dialSource(ctx, p, false)

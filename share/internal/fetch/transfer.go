@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/bitfield"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -44,7 +44,7 @@ type Transfer struct {
 	ended    bool                // no more chunk groups will be added
 	scope    *report.Scope       // which other peers may download the content; nil: none
 	users    int                 // number of callers that have not released the Transfer yet; the last one closes the file of an ended Transfer
-	changed  node.Bell           // wakes goroutines that wait for a change of these fields
+	changed  chans.Bell          // wakes goroutines that wait for a change of these fields
 }
 
 // GroupFile has the chunk groups of some content at their offsets.

@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/download"
@@ -58,7 +58,7 @@ type Follower struct {
 
 	mu      sync.Mutex
 	jobs    []*job     // guarded by mu: one for each followed directory, in the order in which they were added
-	changed node.Bell  // guarded by mu: rings at each change of a directory's status
+	changed chans.Bell // guarded by mu: rings at each change of a directory's status
 	run     func(*job) // guarded by mu: starts a job; nil while Run does not run
 }
 
@@ -110,7 +110,7 @@ func (j *job) setStatus(s report.FollowState, problem error) {
 		Changed: f.Changed, Checked: j.status.Checked, State: s, Problem: text, Err: problem}
 }
 
-func (j *job) wakeUp() { node.TrySend(j.wake, struct{}{}) }
+func (j *job) wakeUp() { chans.TrySend(j.wake, struct{}{}) }
 
 // List returns the followed directories in the order in which they were added.
 func (fo *Follower) List() []report.Followed {

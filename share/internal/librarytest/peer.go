@@ -17,6 +17,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/publish"
@@ -96,7 +97,7 @@ func AwaitDHT(t *testing.T, p *Peer) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for !p.WaitDHT(ctx) {
-		if node.Await(ctx, time.After(100*time.Millisecond)) != nil {
+		if chans.Await(ctx, time.After(100*time.Millisecond)) != nil {
 			t.Fatal("a peer did not enter the DHT")
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/bitfield"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
@@ -131,6 +131,6 @@ func (s partialSink) Write(index int64, data []byte) error {
 	s.to.mu.Lock()
 	s.to.have.Set(index)
 	s.to.mu.Unlock()
-	node.TrySend(s.to.arrived, struct{}{})
+	chans.TrySend(s.to.arrived, struct{}{})
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -89,7 +89,7 @@ func putBounded[V any](m map[sharedVersion]V, of sharedVersion, v V) {
 func (q *recheckQueue) requestRecheck(f catalog.File) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !q.asked[f.Path] && node.TrySend(q.wanted, f) {
+	if !q.asked[f.Path] && chans.TrySend(q.wanted, f) {
 		q.asked[f.Path] = true
 	}
 }

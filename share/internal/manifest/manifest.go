@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -127,7 +128,7 @@ func verifyAndDecodeEnvelope(e node.Envelope, kind node.Kind, v any) error {
 		Publisher string     `json:"publisher"`
 		Scope     wire.Scope `json:"scope"`
 	}
-	if err := node.DecodeStrict(body, &head); err != nil {
+	if err := strictjson.Decode(body, &head); err != nil {
 		return fmt.Errorf("%w: %w", ErrBadManifest, err)
 	}
 	if head.V > version {
@@ -142,7 +143,7 @@ func verifyAndDecodeEnvelope(e node.Envelope, kind node.Kind, v any) error {
 	if _, err := head.Scope.Parse(); err != nil {
 		return fmt.Errorf("%w: %w", ErrBadManifest, err)
 	}
-	if err := node.DecodeStrict(body, v); err != nil {
+	if err := strictjson.Decode(body, v); err != nil {
 		return fmt.Errorf("%w: %w", ErrBadManifest, err)
 	}
 	return nil

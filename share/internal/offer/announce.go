@@ -9,6 +9,7 @@ import (
 
 	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -75,7 +76,7 @@ func (s codedOffer) keepAnnouncingCode(ctx context.Context) {
 func (s codedOffer) keepAnnouncingInIPFS(ctx context.Context) {
 	n := s.desk.cfg.Node
 	for changed := n.NextChange(); !n.HasIPFS(); changed = n.NextChange() {
-		if node.Await(ctx, changed) != nil {
+		if chans.Await(ctx, changed) != nil {
 			return
 		}
 	}
@@ -85,7 +86,7 @@ func (s codedOffer) keepAnnouncingInIPFS(ctx context.Context) {
 		if err := n.KeepProvidingIPFS(keys...); err != nil {
 			s.desk.cfg.Log.Warn("announce a code", "err", err)
 		}
-		if node.Await(ctx, time.After(numberDelay)) != nil {
+		if chans.Await(ctx, time.After(numberDelay)) != nil {
 			return
 		}
 	}

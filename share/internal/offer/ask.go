@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/multiformats/go-multistream"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
@@ -177,7 +178,7 @@ func (d *Desk) RequestItems(ctx context.Context, o report.Offer, hashed func(byt
 			return nil
 		})
 		final := errors.Is(err, errRefused) || errors.Is(err, ErrEnded) || errors.Is(err, report.ErrCorrupt) || errors.Is(err, errStuck)
-		if err == nil || final || answered.IsZero() || time.Since(answered) >= lostMax || node.Await(ctx, time.After(watchAgain)) != nil {
+		if err == nil || final || answered.IsZero() || time.Since(answered) >= lostMax || chans.Await(ctx, time.After(watchAgain)) != nil {
 			return items, err
 		}
 		d.cfg.Log.Debug("a stream ended while the sender hashed the files", "peer", o.From, "err", err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -54,8 +55,8 @@ type Desk struct {
 
 	mu      sync.Mutex // guards the fields below, and all offers
 	store   *offerStore
-	changed node.Bell
-	near    node.Bell               // signals that a new neighbor has appeared
+	changed chans.Bell
+	near    chans.Bell              // signals that a new neighbor has appeared
 	allowed map[string][]*sentOffer // the open offers from this peer, by the path of each offered file or directory
 	notes   map[string]*note        // the sealed offers that were opened by their codes; see makeNoteKey
 }
@@ -145,7 +146,7 @@ func (d *Desk) evaluateUnderLock(holds func() bool) bool {
 
 // awaitState waits until the function reached returns true, or until ctx ends. It calls reached with d.mu locked.
 func (d *Desk) awaitState(ctx context.Context, reached func() bool) {
-	for changed := d.Changed(); !d.evaluateUnderLock(reached) && node.Await(ctx, changed) == nil; {
+	for changed := d.Changed(); !d.evaluateUnderLock(reached) && chans.Await(ctx, changed) == nil; {
 		changed = d.Changed()
 	}
 }
@@ -182,7 +183,7 @@ func (d *Desk) watchNeighbors(ctx context.Context) {
 	}
 }
 
-func (d *Desk) wakeWaiters(b *node.Bell) {
+func (d *Desk) wakeWaiters(b *chans.Bell) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	b.Ring()

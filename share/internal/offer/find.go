@@ -14,6 +14,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/retry"
@@ -109,7 +110,7 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 // callRollAtEnd waits until shortly before the deadline of ctx, and then finds out who can't be asked.
 func (f *codeSearch) callRollAtEnd(ctx context.Context) node.Absent {
 	end, ok := ctx.Deadline()
-	if !ok || node.Await(ctx, time.After(time.Until(end)-rollCallMax)) != nil {
+	if !ok || chans.Await(ctx, time.After(time.Until(end)-rollCallMax)) != nil {
 		return node.Absent{}
 	}
 	return f.desk.cfg.Node.RollCall(ctx)
@@ -144,7 +145,7 @@ func (f *codeSearch) keepAskingLAN(ctx context.Context) {
 
 func (f *codeSearch) searchDHTs(ctx context.Context, searching func()) {
 	n := f.desk.cfg.Node
-	if node.Await(ctx, time.After(searchAgain/4)) != nil { // first wait for the local network, which may answer immediately
+	if chans.Await(ctx, time.After(searchAgain/4)) != nil { // first wait for the local network, which may answer immediately
 		return
 	}
 	searching()

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/libp2p/go-libp2p/core/protocol"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -159,7 +159,7 @@ func readMessage(r *bufio.Reader) (message, error) {
 	var m message
 	text, err := wire.ReadLine(r)
 	if err == nil {
-		err = node.DecodeStrict(text, &m)
+		err = strictjson.Decode(text, &m)
 	}
 	return m, err
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/internal/cpace"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -242,7 +242,7 @@ func (t codeStream) readLine() (line, error) {
 
 func decodeLine(b []byte) (line, error) {
 	var l line
-	if err := node.DecodeStrict(b, &l); err != nil {
+	if err := strictjson.Decode(b, &l); err != nil {
 		return line{}, fmt.Errorf("%w: %w", errMalformed, err)
 	}
 	return l, nil

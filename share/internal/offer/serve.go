@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -190,7 +191,7 @@ func (s *sentOffer) streamStateToWatcher(ctx context.Context, stream network.Str
 	s.recordReceiverState(p, q.Alias, report.OfferAccepted)
 	last, err := s.sendStates(stream, in)
 	leave()
-	if last.State == report.OfferWaiting || node.Await(ctx, time.After(returnMax)) == nil {
+	if last.State == report.OfferWaiting || chans.Await(ctx, time.After(returnMax)) == nil {
 		s.recordDownloadStopped(p)
 	}
 	return err

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -116,7 +115,7 @@ func (o *offerStore) writeFile(dir string) error {
 	if err != nil {
 		return err
 	}
-	return node.WriteFile(filepath.Join(dir, bookName), data)
+	return osfile.WriteFile(filepath.Join(dir, bookName), data)
 }
 
 // findSentOffer returns the offer from this peer with the given ID, or nil.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
@@ -54,7 +54,7 @@ func (d *Desk) WatchEnd(ctx context.Context, o report.Offer) (_ context.Context,
 		if !complete {
 			stop()
 			late, end := patience.WithTimeout(context.Background(), lastWordMax)
-			node.Await(late, done)
+			chans.Await(late, done)
 			end()
 		}
 		hangUp()

@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
@@ -276,7 +277,7 @@ func (pb *Publisher) scheduleReannouncing(shares ...Keys) {
 		if pb.wordCount.Add(int64(len(k.Words))) <= catalog.WordsMax {
 			all.add(k.Words...)
 		} else {
-			node.TrySend(pb.wordLimitReached, struct{}{}) // runAnnounceLoop later chooses again which words are announced
+			chans.TrySend(pb.wordLimitReached, struct{}{}) // runAnnounceLoop later chooses again which words are announced
 		}
 		if pb.pairCount.Add(int64(len(k.Pairs))) <= catalog.PairsMax {
 			all.add(names.PairKeys(k.Pairs)...)
@@ -398,7 +399,7 @@ func (pb *Publisher) runAnnounceLoop(ctx context.Context, refresh repeatSchedule
 			keep.C = nil
 			err = pb.scheduleReannouncingShares(ctx, pb.toProvide.takeBatch(math.MaxInt))
 		case <-pb.Node.Changed():
-			node.TrySend(pb.withdrawn, struct{}{})
+			chans.TrySend(pb.withdrawn, struct{}{})
 			err = pb.announceNewestShares(ctx)
 		case <-pb.wordLimitReached:
 			if choose == nil {
@@ -413,8 +414,8 @@ func (pb *Publisher) runAnnounceLoop(ctx context.Context, refresh repeatSchedule
 				err = pb.Renew(ctx)
 			}
 			if due {
-				node.TrySend(pb.withdrawn, struct{}{})
-				node.TrySend(pb.roundDue, struct{}{})
+				chans.TrySend(pb.withdrawn, struct{}{})
+				chans.TrySend(pb.roundDue, struct{}{})
 			}
 		}
 		if err != nil && ctx.Err() == nil {

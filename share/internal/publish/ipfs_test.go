@@ -9,6 +9,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/nodetest"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
@@ -34,7 +35,7 @@ func TestSharesAreAnnouncedInIPFSOnlyWithConsent(t *testing.T) {
 	await := func(key mh.Multihash) {
 		t.Helper()
 		for !isFound(key) {
-			if node.Await(t.Context(), time.After(10*time.Millisecond)) != nil {
+			if chans.Await(t.Context(), time.After(10*time.Millisecond)) != nil {
 				t.Fatal("it is not announced")
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"golang.org/x/sync/errgroup"
 )
@@ -38,7 +39,7 @@ func (q *shareQueue) add(keys ...catalog.Key) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.keys = append(q.keys, keys[:min(len(keys), q.most-len(q.keys))]...)
-	node.TrySend(q.news, struct{}{})
+	chans.TrySend(q.news, struct{}{})
 }
 
 // takeBatch removes and returns at most n shares. If more shares are queued, it signals q.news again.
@@ -48,7 +49,7 @@ func (q *shareQueue) takeBatch(n int) []catalog.Key {
 	n = min(len(q.keys), n)
 	next := q.keys[:n:n]
 	if q.keys = q.keys[n:]; len(q.keys) > 0 {
-		node.TrySend(q.news, struct{}{})
+		chans.TrySend(q.news, struct{}{})
 	}
 	return next
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 )
@@ -49,7 +49,7 @@ func (pb *Publisher) Run(ctx context.Context) error {
 		if err := pb.announceUntilPaused(ctx); err != nil {
 			return err
 		}
-		if node.Await(ctx, time.After(forgetKeysAfter)) == nil && pb.IsPaused() {
+		if chans.Await(ctx, time.After(forgetKeysAfter)) == nil && pb.IsPaused() {
 			pb.warnUnlessDone(ctx, "ending announcements failed", pb.forgetShareKeys(ctx))
 		}
 	}

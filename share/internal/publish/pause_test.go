@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -27,7 +28,7 @@ func TestPausedSharesAreAnnouncedOnlyWhenResumed(t *testing.T) {
 	await := func(key mh.Multihash) {
 		t.Helper()
 		for !isFound(key) {
-			if node.Await(t.Context(), time.After(10*time.Millisecond)) != nil {
+			if chans.Await(t.Context(), time.After(10*time.Millisecond)) != nil {
 				t.Fatal("it is not announced")
 			}
 		}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
@@ -46,7 +47,7 @@ type Publisher struct {
 	revision atomic.Int64 // see Publisher.Revision
 
 	paused       atomic.Bool // see SetPaused
-	pauseChanged node.Bell
+	pauseChanged chans.Bell
 
 	later            shareQueue    // shares that Run must announce; at most laterMax
 	toProvide        shareQueue    // shares whose keys Run must pass to package node for regular announcement

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 )
 
@@ -28,7 +29,7 @@ func (pb *Publisher) keepPuttingWithdrawals(ctx context.Context) {
 		if err := pb.putWithdrawals(ctx); err != nil && ctx.Err() == nil {
 			pb.Log.Warn("withdrawing names failed", "err", err)
 		}
-		if node.Await(ctx, pb.withdrawn) != nil || node.Await(ctx, time.After(withdrawAfter)) != nil {
+		if chans.Await(ctx, pb.withdrawn) != nil || chans.Await(ctx, time.After(withdrawAfter)) != nil {
 			return
 		}
 	}
@@ -37,7 +38,7 @@ func (pb *Publisher) keepPuttingWithdrawals(ctx context.Context) {
 // keepRepeatingRecords repeats the records now, whenever servers may lack them, and after each signal of
 // pb.roundDue, until ctx ends.
 func (pb *Publisher) keepRepeatingRecords(ctx context.Context) {
-	for node.Await(ctx, time.After(joinSettle)) == nil {
+	for chans.Await(ctx, time.After(joinSettle)) == nil {
 		joined := pb.Node.NextJoin()
 		if err := pb.repeatRecords(ctx); err != nil && ctx.Err() == nil {
 			pb.Log.Warn("publishing names failed", "err", err)

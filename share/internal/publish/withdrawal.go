@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -46,7 +47,7 @@ func (pb *Publisher) decideWithdrawal(changed catalog.Record, live iter.Seq2[cat
 		if replaced || err != nil {
 			return nil, err
 		}
-		node.TrySend(pb.withdrawn, struct{}{}) // see renewIfStillShared
+		chans.TrySend(pb.withdrawn, struct{}{}) // see renewIfStillShared
 		return recorded, nil
 	}
 	p := pendingWithdrawal{LANOnly: changed.Scope.LANOnly && (!known || old.LANOnly)}
@@ -54,7 +55,7 @@ func (pb *Publisher) decideWithdrawal(changed catalog.Record, live iter.Seq2[cat
 	if p.Envelope, err = manifest.Withdraw(m, pb.Node.Key(), time.Now()); err != nil {
 		return nil, err
 	}
-	node.TrySend(pb.withdrawn, struct{}{})
+	chans.TrySend(pb.withdrawn, struct{}{})
 	return json.Marshal(p)
 }
 

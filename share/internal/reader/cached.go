@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/bitfield"
@@ -45,7 +45,7 @@ type cacheEntry struct {
 	waiting int             // number of readers that wait for data
 	readers map[*Reader]int64
 	origin  origin
-	changed node.Bell // signals that one of these fields has changed, or that a chunk group has arrived
+	changed chans.Bell // signals that one of these fields has changed, or that a chunk group has arrived
 }
 
 // aboutCached is the first line of the file "about" in the cache directory of a file or directory.

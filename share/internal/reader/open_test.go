@@ -16,6 +16,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -209,7 +210,7 @@ func TestCacheKeepsItsQuotaAndIsServedOn(t *testing.T) {
 	defer cancel()
 	film, err := third.Lib.Open(ctx, w, share.OpenOptions{})
 	for err != nil {
-		if node.Await(ctx, time.After(100*time.Millisecond)) != nil {
+		if chans.Await(ctx, time.After(100*time.Millisecond)) != nil {
 			t.Fatal(err)
 		}
 		film, err = third.Lib.Open(ctx, w, share.OpenOptions{})

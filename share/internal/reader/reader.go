@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
@@ -307,9 +308,9 @@ type readerPool struct {
 	life node.Lifetime // ends when the Reader is closed
 
 	mu   sync.Mutex
-	free []*Reader // guarded by mu: internal readers that are not in use, the most recently used last
-	busy int       // guarded by mu: number of internal readers in use
-	left node.Bell // guarded by mu: signals that an internal reader is no longer in use
+	free []*Reader  // guarded by mu: internal readers that are not in use, the most recently used last
+	busy int        // guarded by mu: number of internal readers in use
+	left chans.Bell // guarded by mu: signals that an internal reader is no longer in use
 }
 
 // ReadAt implements io.ReaderAt. Unlike Read, it may be called from several goroutines at the same time, also
@@ -379,7 +380,7 @@ func (r *Reader) acquireReaderForGroup(ctx context.Context, index int64) (*Reade
 		}
 		left := s.left.Next()
 		s.mu.Unlock()
-		if node.Await(ctx, left) != nil {
+		if chans.Await(ctx, left) != nil {
 			return nil, context.Cause(ctx)
 		}
 	}

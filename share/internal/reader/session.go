@@ -10,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
@@ -163,7 +164,7 @@ func (e *cacheEntry) askSourcesForScope(ctx context.Context, c *fetch.SourceSet)
 // acquireSessionSlot waits until fewer than SessionsMax sessions are running. It returns false if ctx ends.
 func (c *cache) acquireSessionSlot(ctx context.Context) (acquired bool) {
 	tick := time.Tick(preemptEvery)
-	for !node.TrySend(c.slots, struct{}{}) {
+	for !chans.TrySend(c.slots, struct{}{}) {
 		c.endIdlestSession()
 		select {
 		case c.slots <- struct{}{}:
@@ -200,7 +201,7 @@ func (c *cache) endIdlestSession() {
 }
 
 func (e *cacheEntry) stopSessionWhenIdle(ctx context.Context, s *session) {
-	for tick := time.Tick(sessionIdle / 8); node.Await(ctx, tick) == nil; {
+	for tick := time.Tick(sessionIdle / 8); chans.Await(ctx, tick) == nil; {
 		e.cache.mu.Lock()
 		idle := e.users.Load() == 1 && // only the session itself uses e
 			time.Since(e.used) > sessionIdle

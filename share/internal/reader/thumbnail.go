@@ -10,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/thumbnail"
@@ -100,7 +101,7 @@ func (op *Opener) searchHolders(ctx context.Context, id content.ID, first []peer
 		if !more && !searchesDHT && len(found) == 0 {
 			sources.SearchDHT(ctx, id)
 			searchesDHT = true
-		} else if !more || node.Await(ctx, changed) != nil {
+		} else if !more || chans.Await(ctx, changed) != nil {
 			return found
 		}
 	}

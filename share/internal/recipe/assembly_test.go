@@ -17,6 +17,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/testset"
@@ -424,7 +425,7 @@ func TestSearchContinuesWhenThePeerReturns(t *testing.T) {
 		go func() {
 			_, err := bob.Get(t, id.String(), share.GetOptions{Target: path, Force: true, Peers: []peer.AddrInfo{from}, Progress: func(p share.Progress) {
 				if p.Phase == share.PhaseFetching && p.Done > 2*mib {
-					node.TrySend(begun, struct{}{})
+					chans.TrySend(begun, struct{}{})
 				}
 			}})
 			ended <- err

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // Budget keeps the search for moved data from slowing down a download over a fast line. The search costs units, where one
@@ -115,5 +115,5 @@ func (b *Budget) awaitStreamSlot(ctx context.Context) (release func(), err error
 	}
 	streams := b.streams
 	b.mu.Unlock()
-	return func() { <-streams }, node.Send(ctx, streams, struct{}{})
+	return func() { <-streams }, chans.Send(ctx, streams, struct{}{})
 }

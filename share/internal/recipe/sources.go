@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -39,7 +39,7 @@ func (s *search) searchWithAnyPeer(ctx context.Context, first fetch.Source) {
 			return slices.Contains(failed, source) || !s.Sources.HasRecipes(source, s.ID)
 		})
 		if len(peers) == 0 && more && !slices.ContainsFunc(live, isOnNetwork) { // the last peer is being dialled again
-			node.Await(ctx, changed)
+			chans.Await(ctx, changed)
 			continue
 		}
 		if len(peers) == 0 {

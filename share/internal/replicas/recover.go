@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -38,13 +38,13 @@ const (
 func (s *Store) Run(ctx context.Context) error {
 	for {
 		err := s.Recover(ctx)
-		if err == nil && node.Await(ctx, time.After(mergeAfter)) == nil {
+		if err == nil && chans.Await(ctx, time.After(mergeAfter)) == nil {
 			err = s.MergeRecovered(ctx)
 		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, report.ErrNotMounted) {
 			s.Log.Warn("recovering replicas without a record failed", "err", err)
 		}
-		if node.Await(ctx, s.mounted) != nil {
+		if chans.Await(ctx, s.mounted) != nil {
 			return nil
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -353,9 +353,9 @@ func syncDirs(parent string, dirs map[string]bool) error {
 	var g errgroup.Group
 	g.SetLimit(16) // sync many directories at the same time, because the file system writes them together
 	for dir := range dirs {
-		g.Go(func() error { return node.SyncDir(dir) })
+		g.Go(func() error { return osfile.SyncDir(dir) })
 	}
-	return errors.Join(g.Wait(), node.SyncDir(parent))
+	return errors.Join(g.Wait(), osfile.SyncDir(parent))
 }
 
 // checkMounted returns report.ErrNotMounted while the disk of the store is not mounted. Until it is mounted
@@ -370,7 +370,7 @@ func (s *Store) checkMounted() error {
 		s.Log.Warn("the disk of the replica store is not mounted: its replicas do not count until it is mounted", "err", err)
 	} else {
 		s.returned.Store(true)
-		node.TrySend(s.mounted, struct{}{})
+		chans.TrySend(s.mounted, struct{}{})
 		s.Log.Info("the disk of the replica store is mounted again", "dir", s.Dir)
 	}
 	return err

@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -128,7 +129,7 @@ func (s *Store) lockReplica(ctx context.Context, id content.ID) (leave func(), e
 		if busy == nil {
 			return leave, nil
 		}
-		if err := node.Await(ctx, busy); err != nil {
+		if err := chans.Await(ctx, busy); err != nil {
 			return nil, err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
@@ -62,7 +63,7 @@ func (q *Request) askOthersWhetherDir(ctx context.Context, c *Candidate, asked m
 		if !more || len(asked) >= len(q.options.Peers)+len(q.what.Peers) {
 			return
 		}
-		if node.Await(ctx, change) != nil {
+		if chans.Await(ctx, change) != nil {
 			return
 		}
 	}
@@ -179,11 +180,11 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 				delete(asked, p)
 			}
 			busy, silent = nil, nil
-			node.Await(ctx, time.After(fetch.BusyRetry))
+			chans.Await(ctx, time.After(fetch.BusyRetry))
 			continue
 		}
 		q.meter.Phase(report.PhaseDialling)
-		if err := node.Await(ctx, change); err != nil {
+		if err := chans.Await(ctx, change); err != nil {
 			return err
 		}
 	}

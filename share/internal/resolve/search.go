@@ -17,6 +17,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
@@ -279,7 +280,7 @@ func (s *search) countAndAdmitProvider(p peer.ID, a *askLimiter) (mayAsk bool) {
 func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *askLimiter) error {
 	q, other := s.registerPeerRequest(p, found, nil)
 	for other != nil {
-		if err := node.Await(ctx, other.done); err != nil {
+		if err := chans.Await(ctx, other.done); err != nil {
 			return err
 		}
 		if other.err == nil || other.located || len(p.Addrs) == 0 {

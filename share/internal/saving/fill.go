@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -91,7 +91,7 @@ func (t *Tree) recordSavedFile(ctx context.Context, local string, f catalog.Hash
 	if full == nil {
 		return nil
 	}
-	return node.Send(ctx, t.records, full)
+	return chans.Send(ctx, t.records, full)
 }
 
 // filler saves the files of a directory. Small files, which have only one chunk group, are processed in
@@ -165,7 +165,7 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 	flush := func() error {
 		files := batch
 		batch = nil
-		if err := node.Send(ctx, f.checking, struct{}{}); err != nil {
+		if err := chans.Send(ctx, f.checking, struct{}{}); err != nil {
 			return err
 		}
 		checks.Go(func() error {
@@ -229,7 +229,7 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 
 // startSavingIndividually saves a file individually. It waits while filesParallel files are being saved this way.
 func (f *filler) startSavingIndividually(ctx context.Context, file *fetch.SmallFile) error {
-	if err := node.Send(ctx, f.individual, struct{}{}); err != nil {
+	if err := chans.Send(ctx, f.individual, struct{}{}); err != nil {
 		return err
 	}
 	f.group.Go(func() error {

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/bitfield"
@@ -166,7 +166,7 @@ func lockFile(ctx context.Context, f *os.File) error {
 		if ok || err != nil {
 			return err
 		}
-		if err := node.Await(ctx, time.After(lockPoll)); err != nil {
+		if err := chans.Await(ctx, time.After(lockPoll)); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -130,7 +131,7 @@ func (d *dataServer) readRequests(ctx context.Context) error {
 		if q.Compress {
 			d.lineRate.Store(q.LineRate)
 		}
-		if err := node.Send(ctx, d.queue, taggedRequest{h.Tag, q}); err != nil {
+		if err := chans.Send(ctx, d.queue, taggedRequest{h.Tag, q}); err != nil {
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -91,7 +92,7 @@ func (t *servingReports) markPeerGone(p peer.ID) {
 
 // wakeReporter makes run() report immediately. The caller holds mu.
 func (t *servingReports) wakeReporter() {
-	node.TrySend(t.news, struct{}{}) // if it fails, a signal is already waiting
+	chans.TrySend(t.news, struct{}{}) // if it fails, a signal is already waiting
 }
 
 // run reports the downloads by other peers until ctx ends. Then it reports that all of them have ended.

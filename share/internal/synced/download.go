@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
@@ -217,7 +217,7 @@ func (f *folder) stageTargets(ctx context.Context, dir *os.Root, how *saving.Job
 	offered := map[peer.ID]bool{}
 	f.offerDevices(ctx, crowd, offered)
 	offering.Go(func() {
-		for node.Await(ctx, time.After(retryMin)) == nil {
+		for chans.Await(ctx, time.After(retryMin)) == nil {
 			f.offerDevices(ctx, crowd, offered)
 		}
 	})

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -58,7 +58,7 @@ type folder struct {
 	exclude []disk.Pattern
 	wake    chan struct{} // has a value when the loop has something to do; capacity 1
 	tasks   chan *task    // for the loop; unbuffered
-	news    node.Bell     // rings when the other devices should ask for news
+	news    chans.Bell    // rings when the other devices should ask for news
 	end     func()        // guarded by Syncer.mu: ends the goroutines and waits for them; nil: they do not run
 
 	loopFields
@@ -179,7 +179,7 @@ func (f *folder) withLock(fn func()) {
 	fn()
 }
 
-func (f *folder) wakeUp() { node.TrySend(f.wake, struct{}{}) }
+func (f *folder) wakeUp() { chans.TrySend(f.wake, struct{}{}) }
 
 func (f *folder) keepUpdated(ctx context.Context) {
 	defer f.endTask(context.Canceled)

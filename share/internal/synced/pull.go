@@ -11,6 +11,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -33,7 +34,7 @@ const (
 // device is another member of the folder. Its fields are guarded by folder.mu.
 type device struct {
 	state.Contact
-	appeared node.Bell // rings when the device was heard from, so that a dial may succeed now
+	appeared chans.Bell // rings when the device was heard from, so that a dial may succeed now
 
 	online   bool
 	tried    bool           // a dial has ended since this peer was started, and not only because one side was busy
@@ -83,7 +84,7 @@ func (f *folder) keepPullingAll(ctx context.Context) {
 				running.Go(func() { f.keepPulling(ctx, p, d) })
 			}
 		}
-		if node.Await(ctx, changed) != nil {
+		if chans.Await(ctx, changed) != nil {
 			return
 		}
 	}
@@ -116,7 +117,7 @@ func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
 		})
 		f.wakeUp()
 		f.syncer.changed.Ring()
-		if node.Await(ctx, time.After(redialMin/10)) == nil { // two devices must not wake each other without a pause
+		if chans.Await(ctx, time.After(redialMin/10)) == nil { // two devices must not wake each other without a pause
 			n.Refresh(ctx, p)
 		}
 	}

@@ -15,6 +15,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/download"
@@ -38,7 +40,7 @@ type Config struct {
 type Syncer struct {
 	Config
 	readName func() string // returns that of this device, which the user may change
-	changed  node.Bell
+	changed  chans.Bell
 
 	unloaded []unloadedFolder // set by Open
 
@@ -137,7 +139,7 @@ func (f *folder) saveRecord() error {
 	}
 	data, err := json.Marshal(r)
 	if err == nil {
-		err = disk.NoSpace(node.WriteFile(filepath.Join(f.syncer.Dir, f.id+recordSuffix), data))
+		err = disk.NoSpace(osfile.WriteFile(filepath.Join(f.syncer.Dir, f.id+recordSuffix), data))
 	}
 	if err != nil {
 		f.syncer.Log.Warn("storing a synced folder failed", "dir", f.dir, "err", err)

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"golang.org/x/time/rate"
 )
 
@@ -67,7 +67,7 @@ func (m *Maker) Make(ctx context.Context, f File, b Budget) ([]byte, error) {
 	if err := b.milliseconds.Wait(ctx); err != nil {
 		return nil, err
 	}
-	if err := node.Send(ctx, m.workers, struct{}{}); err != nil {
+	if err := chans.Send(ctx, m.workers, struct{}{}); err != nil {
 		return nil, err
 	}
 	defer func() { <-m.workers }()

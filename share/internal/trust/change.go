@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -147,7 +147,7 @@ func (b *Book) UntilBlocked(ctx context.Context, id content.ID, download func(co
 	ctx, cancel := context.WithCancelCause(ctx)
 	var looking sync.WaitGroup
 	looking.Go(func() {
-		for tick := time.Tick(blockLookEvery); node.Await(ctx, tick) == nil; {
+		for tick := time.Tick(blockLookEvery); chans.Await(ctx, tick) == nil; {
 			if b.Blocked("", id) {
 				cancel(fmt.Errorf("%s: %w", id, report.ErrBlocked))
 			}

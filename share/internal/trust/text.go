@@ -15,7 +15,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -366,5 +365,5 @@ func writeBook(path string, lines []bookLine) (fs.FileInfo, error) {
 	if err := errors.Join(err, statErr); err != nil {
 		return nil, errors.Join(err, f.Close(), os.Remove(f.Name()))
 	}
-	return info, node.ReplaceFile(path, f)
+	return info, osfile.ReplaceFile(path, f)
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/fsnotify/fsnotify"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
@@ -59,11 +59,11 @@ func (t *Tree) Run(ctx context.Context) {
 			t.markChanged(".", false)
 		case <-rest:
 			rest, late = nil, nil
-			node.TrySend(t.quiet, struct{}{})
+			chans.TrySend(t.quiet, struct{}{})
 			continue
 		case <-late:
 			late = nil
-			node.TrySend(t.quiet, struct{}{})
+			chans.TrySend(t.quiet, struct{}{})
 			continue
 		case <-ctx.Done():
 			return

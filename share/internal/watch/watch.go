@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/fsnotify/fsnotify"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -172,7 +172,7 @@ func (w *Watcher) broadcastChange(change report.Change) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for c := range w.observers {
-		for !node.TrySend(c, change) {
+		for !chans.TrySend(c, change) {
 			select {
 			case <-c:
 			default:
@@ -190,7 +190,7 @@ func (w *Watcher) Reload() {
 }
 
 // wakeUp makes the loop check immediately which share to scan next.
-func (w *Watcher) wakeUp() { node.TrySend(w.wake, struct{}{}) }
+func (w *Watcher) wakeUp() { chans.TrySend(w.wake, struct{}{}) }
 
 // Run keeps the watched shares up to date until ctx ends, and then returns nil.
 func (w *Watcher) Run(ctx context.Context) error {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -138,13 +138,13 @@ func NewLineReader(r io.Reader) *bufio.Reader { return bufio.NewReaderSize(r, Me
 
 // DecodeMetaRequest decodes a line. It does not validate the fields.
 func DecodeMetaRequest(line []byte) (q MetaRequest, err error) {
-	err = node.DecodeStrict(line, &q)
+	err = strictjson.Decode(line, &q)
 	return q, err
 }
 
 // DecodeMetaAnswer decodes a line. It does not validate the fields.
 func DecodeMetaAnswer(line []byte) (a MetaAnswer, err error) {
-	err = node.DecodeStrict(line, &a)
+	err = strictjson.Decode(line, &a)
 	return a, err
 }
 

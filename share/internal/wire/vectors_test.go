@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/compression"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
@@ -83,12 +83,12 @@ func TestVectorsOfStrictJSON(t *testing.T) {
 	}
 	sharetest.Vectors(t, "strict-json.json", vectors)
 	for _, text := range vectors.Good {
-		if err := node.DecodeStrict([]byte(text), &known{}); err != nil {
+		if err := strictjson.Decode([]byte(text), &known{}); err != nil {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
 	for _, bad := range vectors.Bad {
-		if err := node.DecodeStrict(bad.bytes(t), &known{}); err == nil {
+		if err := strictjson.Decode(bad.bytes(t), &known{}); err == nil {
 			t.Errorf("%+v is taken", bad)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -87,7 +88,7 @@ func (f *File) Close() {
 
 // acquireTurn waits until no other request to the mirror is running, or ctx ends. If it returns nil, the caller
 // must release f.turn after its request.
-func (f *File) acquireTurn(ctx context.Context) error { return node.Send(ctx, f.turn, struct{}{}) }
+func (f *File) acquireTurn(ctx context.Context) error { return chans.Send(ctx, f.turn, struct{}{}) }
 
 // ProbeSize requests the first byte to check that the mirror is usable and to get the size of its file. It
 // returns ErrPaused if it should be called again after the time that RemainingPause returns.
@@ -118,7 +119,7 @@ func (f *File) ProbeUntilNotBusy(ctx context.Context, waitFor func(rest func()))
 		if !errors.Is(err, ErrPaused) {
 			return err
 		}
-		waitFor(func() { node.Await(ctx, time.After(f.RemainingPause())) })
+		waitFor(func() { chans.Await(ctx, time.After(f.RemainingPause())) })
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 )
 
 // Change adds a device to a folder, or removes one. Each member may sign one, and the devices pass them on. They are the
@@ -137,7 +138,7 @@ func (m Set) AddChanges(envelopes ...node.Envelope) (more Set, err error) {
 func (c *Change) decode() error {
 	data, err := c.Envelope.Open(node.KindMember)
 	if err == nil {
-		err = node.DecodeStrict(data, c)
+		err = strictjson.Decode(data, c)
 	}
 	if err == nil && (len(data) > ChangeBytesMax || len(c.Name) > NameBytesMax) {
 		return errors.New("a change of the devices is too long")

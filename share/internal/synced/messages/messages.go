@@ -16,6 +16,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
@@ -242,7 +243,7 @@ func (c *Conn) ReadLine() (l Line, err error) {
 }
 
 func decodeLine(text []byte) (l Line, err error) {
-	if err = node.DecodeStrict(text, &l); err == nil && l.Version != nil {
+	if err = strictjson.Decode(text, &l); err == nil && l.Version != nil {
 		l.Version.Unknown, err = FindUnknownFields(text)
 	}
 	return l, err

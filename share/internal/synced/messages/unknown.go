@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 )
 
@@ -49,7 +49,7 @@ func FindUnknownFields(line []byte) (string, error) {
 	if unknown == nil {
 		return "", nil
 	}
-	return string(unknown), node.DecodeStrict(line, &struct{}{}) // the next device must accept the fields
+	return string(unknown), strictjson.Decode(line, &struct{}{}) // the next device must accept the fields
 }
 
 // isFieldName reports whether a later release may use this name. Other names could be another spelling of a known one.

@@ -1,4 +1,4 @@
-package home
+package osfile
 
 import (
 	"io/fs"

@@ -1,4 +1,6 @@
-package envelope
+// Package strictjson decodes JSON that a stranger has written. It refuses JSON that two parsers could understand
+// differently. Start with Decode.
+package strictjson
 
 import (
 	"cmp"
@@ -17,15 +19,15 @@ import (
 	"unicode/utf8"
 )
 
-// ErrBadJSON is matched by the errors of DecodeStrict for invalid data. Drop the data, and consider its
+// ErrBad is matched by the errors of Decode for invalid data. Drop the data, and consider its
 // sender faulty or hostile.
-var ErrBadJSON = errors.New("bad JSON")
+var ErrBad = errors.New("bad JSON")
 
 // jsonDepthMax is the largest allowed nesting of arrays and objects. Our deepest message uses four levels,
 // and later fields may need more.
 const jsonDepthMax = 16
 
-// DecodeStrict decodes exactly one JSON value into the pointer v, like json.Unmarshal. It refuses data that
+// Decode decodes exactly one JSON value into the pointer v, like json.Unmarshal. It refuses data that
 // two readers could understand differently:
 //   - invalid UTF-8, and an escaped surrogate without its other half, because encoding/json
 //     silently replaces both;
@@ -41,15 +43,15 @@ const jsonDepthMax = 16
 //
 // The check of field names follows the type of v through structs, pointers, slices, arrays and maps. It ends
 // at interfaces, and at types with their own UnmarshalJSON or UnmarshalText. Such a type must call
-// DecodeStrict itself if it decodes objects. The other checks apply to all data.
+// Decode itself if it decodes objects. The other checks apply to all data.
 //
 // The caller limits len(data). Time and memory grow linearly with it, and numbers in data can't cause larger
 // allocations.
 //
-// Errors match ErrBadJSON and include the offset of the wrong byte, except errors of a type's own unmarshal
-// method. After an error, v may contain some of the values. DecodeStrict panics if a struct in v's type has
+// Errors match ErrBad and include the offset of the wrong byte, except errors of a type's own unmarshal
+// method. After an error, v may contain some of the values. Decode panics if a struct in v's type has
 // two JSON fields whose names are equal or differ only by case.
-func DecodeStrict(data []byte, v any) error {
+func Decode(data []byte, v any) error {
 	if err := checkStrictJSON(data, reflect.TypeOf(v)); err != nil {
 		return err
 	}
@@ -67,12 +69,15 @@ func DecodeStrict(data []byte, v any) error {
 		if wrongType.Field != "" {
 			where = " for " + strconv.Quote(wrongType.Field)
 		}
-		return fmt.Errorf("%w at byte %d: %s%s does not fit %s", ErrBadJSON, wrongType.Offset, what, where, wrongType.Type)
+		return fmt.Errorf("%w at byte %d: %s%s does not fit %s", ErrBad, wrongType.Offset, what, where, wrongType.Type)
 	}
-	return fmt.Errorf("%w: %w", ErrBadJSON, err)
+	return fmt.Errorf("%w: %w", ErrBad, err)
 }
 
-// checkStrictJSON applies DecodeStrict's rules to data, which will be decoded into a value of type t. If t is
+// Check applies those rules of Decode that do not depend on the fields of a type.
+func Check(data []byte) error { return checkStrictJSON(data, nil) }
+
+// checkStrictJSON applies Decode's rules to data, which will be decoded into a value of type t. If t is
 // nil, it does not check field names.
 func checkStrictJSON(data []byte, t reflect.Type) error {
 	s := jsonScan{data: data}
@@ -86,7 +91,7 @@ func checkStrictJSON(data []byte, t reflect.Type) error {
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 			return s.errorf(int(max(syntax.Offset-1, 0)), "%s", syntax)
 		}
-		return fmt.Errorf("%w: %w", ErrBadJSON, err)
+		return fmt.Errorf("%w: %w", ErrBad, err)
 	}
 	return s.scanValue(t, 0)
 }
@@ -111,7 +116,7 @@ type jsonScan struct {
 }
 
 func (s *jsonScan) errorf(pos int, format string, args ...any) error {
-	return fmt.Errorf("%w at byte %d: %s", ErrBadJSON, pos, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w at byte %d: %s", ErrBad, pos, fmt.Sprintf(format, args...))
 }
 
 // skipSpaceAndPeek skips white space and returns the byte after it, which it does not consume.
@@ -387,7 +392,7 @@ func addJSONFields(fields map[string]jsonField, t reflect.Type, outer []reflect.
 		name = cmp.Or(name, f.Name)
 		folded := foldJSONKey(name)
 		if old, ok := fields[folded]; ok {
-			panic(fmt.Sprintf("node: DecodeStrict into %s: JSON fields %q and %q can't be told apart", t, old.name, name))
+			panic(fmt.Sprintf("node: Decode into %s: JSON fields %q and %q can't be told apart", t, old.name, name))
 		}
 		fields[folded] = jsonField{name, folded, f.Type}
 	}

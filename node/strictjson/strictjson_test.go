@@ -1,4 +1,4 @@
-package envelope
+package strictjson
 
 import (
 	"encoding/json"
@@ -38,7 +38,7 @@ type strictInner struct {
 	Path string `json:"path"`
 }
 
-func TestDecodeStrictRefuses(t *testing.T) {
+func TestDecodeRefuses(t *testing.T) {
 	nested := func(n int) string { return strings.Repeat("[", n) + strings.Repeat("]", n) }
 	for _, test := range []struct{ name, data, want string }{
 		{"nothing", ``, "at byte 0: unexpected end"},
@@ -92,9 +92,9 @@ func TestDecodeStrictRefuses(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			var m strictMessage
 			var v any = &m
-			err := DecodeStrict([]byte(test.data), v)
-			if !errors.Is(err, ErrBadJSON) || !strings.Contains(err.Error(), test.want) {
-				t.Fatalf("DecodeStrict(%.60q) = %v, want ErrBadJSON with %q", test.data, err, test.want)
+			err := Decode([]byte(test.data), v)
+			if !errors.Is(err, ErrBad) || !strings.Contains(err.Error(), test.want) {
+				t.Fatalf("Decode(%.60q) = %v, want ErrBad with %q", test.data, err, test.want)
 			}
 			if strings.ContainsAny(err.Error(), "\r\n") {
 				t.Errorf("error has more than one line: %q", err)
@@ -103,7 +103,7 @@ func TestDecodeStrictRefuses(t *testing.T) {
 	}
 }
 
-func TestDecodeStrictAccepts(t *testing.T) {
+func TestDecodeAccepts(t *testing.T) {
 	for _, test := range []struct{ name, data string }{
 		{"an empty object", `{}`},
 		{"white space around", " \r\n\t{ \"name\" : \"a\" , \"size\" : 1 } \n"},
@@ -121,53 +121,53 @@ func TestDecodeStrictAccepts(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var got, want strictMessage
-			if err := DecodeStrict([]byte(test.data), &got); err != nil {
-				t.Fatalf("DecodeStrict(%q) = %v, want nil", test.data, err)
+			if err := Decode([]byte(test.data), &got); err != nil {
+				t.Fatalf("Decode(%q) = %v, want nil", test.data, err)
 			}
 			if err := json.Unmarshal([]byte(test.data), &want); err != nil {
 				t.Fatal(err)
 			}
 			if !reflect.DeepEqual(got, want) {
-				t.Errorf("DecodeStrict(%q) gives %+v, want %+v", test.data, got, want)
+				t.Errorf("Decode(%q) gives %+v, want %+v", test.data, got, want)
 			}
 		})
 	}
 }
 
-func TestDecodeStrictErrorsAreShort(t *testing.T) {
+func TestDecodeErrorsAreShort(t *testing.T) {
 	long := strings.Repeat("9", 50_000)
 	for _, data := range []string{`{"size":` + long + `}`, `{"` + long + `":1,"` + long + `":1}`} {
 		var m strictMessage
-		if err := DecodeStrict([]byte(data), &m); err == nil || len(err.Error()) > 300 {
+		if err := Decode([]byte(data), &m); err == nil || len(err.Error()) > 300 {
 			t.Errorf("error of a long document has %d bytes, want a short one", len(fmt.Sprint(err)))
 		}
 	}
 }
 
-func TestDecodeStrictReportsTheCallersMistake(t *testing.T) {
+func TestDecodeReportsTheCallersMistake(t *testing.T) {
 	for _, v := range []any{nil, strictMessage{}} {
-		if err := DecodeStrict([]byte(`{}`), v); err == nil || errors.Is(err, ErrBadJSON) {
-			t.Errorf("DecodeStrict into %T = %v, want an error that is not ErrBadJSON", v, err)
+		if err := Decode([]byte(`{}`), v); err == nil || errors.Is(err, ErrBad) {
+			t.Errorf("Decode into %T = %v, want an error that is not ErrBad", v, err)
 		}
 	}
 }
 
-func TestDecodeStrictPanicsOnFieldsThatDifferByCase(t *testing.T) {
+func TestDecodePanicsOnFieldsThatDifferByCase(t *testing.T) {
 	defer func() {
 		if recover() == nil {
-			t.Error("DecodeStrict accepted a struct with fields \"a\" and \"A\"")
+			t.Error("Decode accepted a struct with fields \"a\" and \"A\"")
 		}
 	}()
 	var v struct {
 		Lower int `json:"a"`
 		Upper int `json:"A"`
 	}
-	DecodeStrict([]byte(`{}`), &v)
+	Decode([]byte(`{}`), &v)
 }
 
-// TestDecodeStrictIsLinear decodes 8 MiB of JSON that is slow for a careless decoder. The time limit is
+// TestDecodeIsLinear decodes 8 MiB of JSON that is slow for a careless decoder. The time limit is
 // generous, because quadratic time would be hours.
-func TestDecodeStrictIsLinear(t *testing.T) {
+func TestDecodeIsLinear(t *testing.T) {
 	testset.Long(t, "decodes 32 MiB")
 	if testing.Short() {
 		t.Skip("decodes 32 MiB")
@@ -186,7 +186,7 @@ func TestDecodeStrictIsLinear(t *testing.T) {
 	} {
 		start := time.Now()
 		var v any
-		if err := DecodeStrict([]byte(data), &v); err != nil {
+		if err := Decode([]byte(data), &v); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		if took := time.Since(start); took > 2*time.Minute {
@@ -195,7 +195,7 @@ func TestDecodeStrictIsLinear(t *testing.T) {
 	}
 }
 
-func FuzzDecodeStrict(f *testing.F) {
+func FuzzDecode(f *testing.F) {
 	for _, seed := range []string{
 		`{"name":"a","size":1,"list":[{"path":"b"}],"attrs":{"K":"v"}}`, `{"NAME":1}`, `{"a":1,"\u0061":2}`,
 		`[{"x":{"y":[null,true,-1e9,"\ud83d\ude00"]}}]`, `"\ud800"`, `{"k":1,"K":2}`, " 0 ", "\xff", `{"":{}}`,
@@ -204,16 +204,16 @@ func FuzzDecodeStrict(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var m strictMessage
-		if err := DecodeStrict(data, &m); err == nil {
+		if err := Decode(data, &m); err == nil {
 			var lax strictMessage
 			if err := json.Unmarshal(data, &lax); err != nil || !reflect.DeepEqual(m, lax) {
 				t.Fatalf("into a struct: strict %+v, encoding/json %+v, %v", m, lax, err)
 			}
-		} else if !errors.Is(err, ErrBadJSON) || strings.ContainsAny(err.Error(), "\r\n") {
+		} else if !errors.Is(err, ErrBad) || strings.ContainsAny(err.Error(), "\r\n") {
 			t.Fatalf("error %q", err)
 		}
 		var v any
-		if DecodeStrict(data, &v) != nil {
+		if Decode(data, &v) != nil {
 			return
 		}
 		var lax any
@@ -229,7 +229,7 @@ func FuzzDecodeStrict(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := DecodeStrict(again, &v); err != nil {
+		if err := Decode(again, &v); err != nil {
 			t.Fatalf("encoded again, %q: %v", again, err)
 		}
 	})

@@ -1,26 +1,23 @@
 //go:build unix
 
-package home
+package owner
 
 import (
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"syscall"
 )
 
-// A command that runs with sudo may use the data directory of another user. Files of root would then stop that user's
-// daemon. Refusing the directory is no solution, because containers and NAS systems run the daemon as root on a user's
-// volume. So root gives its files to the owner of the directory. Errors are ignored, because some disks have no owners.
-
-// makeDirs creates dir and its parents. If root creates them, they get the owner of the directory that they are in.
-func makeDirs(dir string) error {
+// MakeDirs creates dir and its parents. If root creates them, they get the owner of the directory that they are in.
+func MakeDirs(dir string) error {
 	above := filepath.Dir(dir)
 	if _, err := os.Lstat(dir); os.Geteuid() != 0 || !os.IsNotExist(err) || above == dir {
 		return os.MkdirAll(dir, 0o700)
 	}
-	if err := makeDirs(above); err != nil {
+	if err := MakeDirs(above); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -35,14 +32,42 @@ func makeDirs(dir string) error {
 	return nil
 }
 
-// isBorrowed reports whether this process is root, and dir is another user's. A data directory that root has set up
-// with its own files stays as it is.
-func isBorrowed(dir string) bool {
-	if os.Geteuid() != 0 || readOwner(os.Stat(dir)).Uid == 0 {
-		return false
+// Loan is root's use of another user's data directory.
+type Loan struct{ dir string }
+
+// borrowed has the fs.FileInfo of the directory of each *Loan that has not ended.
+var borrowed sync.Map
+
+// Borrow begins this process's use of the data directory dir. It returns nil unless this process is root, and dir is
+// another user's. A directory that root has set up with its own files stays as it is: there, root owns firstFile.
+func Borrow(dir, firstFile string) *Loan {
+	info, err := os.Stat(dir)
+	if os.Geteuid() != 0 || readOwner(info, err).Uid == 0 {
+		return nil
 	}
-	format, err := os.Lstat(filepath.Join(dir, formatFile))
-	return err != nil || readOwner(format, nil).Uid != 0
+	if first, err := os.Lstat(filepath.Join(dir, firstFile)); err == nil && readOwner(first, nil).Uid == 0 {
+		return nil
+	}
+	l := &Loan{dir}
+	borrowed.Store(l, info)
+	return l
+}
+
+// End gives root's files in the directory to its owner. l may be nil.
+func (l *Loan) End() {
+	if l != nil {
+		returnFilesToOwner(l.dir)
+		borrowed.Delete(l)
+	}
+}
+
+func isBorrowed(dir string) bool {
+	for _, known := range borrowed.Range {
+		if info, err := os.Stat(dir); err == nil && os.SameFile(info, known.(fs.FileInfo)) {
+			return true
+		}
+	}
+	return false
 }
 
 // returnFilesToOwner gives root's files in dir to the owner of dir, also those of a command that was killed.
@@ -75,24 +100,21 @@ func returnFilesToOwner(dir string) {
 // root's peer.
 var keptByRoot = []string{"api.token", "api.sessions", "control.port", "config.toml"}
 
-// depthMax is how many directories below a data directory returnNewFile still finds it.
+// depthMax is how many directories below a data directory ReturnNewFile still finds it.
 const depthMax = 3
 
-// returnNewFile gives a file that root has just written in another user's data directory to that user, with the
+// ReturnNewFile gives a file that root has just written in another user's data directory to that user, with the
 // directories that lead to it. So the user can continue even if this process is killed. name is the file's final name.
-func returnNewFile(path, name string) {
+func ReturnNewFile(path, name string) {
 	if os.Geteuid() != 0 || slices.Contains(keptByRoot, name) {
 		return
 	}
 	dir, inside := filepath.Dir(path), filepath.Base(path)
-	for depth := 0; !isOpenHere(dir); depth++ {
+	for depth := 0; !isBorrowed(dir); depth++ {
 		if depth == depthMax {
 			return
 		}
 		dir, inside = filepath.Dir(dir), filepath.Join(filepath.Base(dir), inside)
-	}
-	if !isBorrowed(dir) {
-		return
 	}
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -102,13 +124,6 @@ func returnNewFile(path, name string) {
 	for owner := readOwner(root.Stat(".")); inside != "." && inside != "/"; inside = filepath.Dir(inside) {
 		giveFile(root, inside, owner)
 	}
-}
-
-// isOpenHere reports whether dir is a data directory that this process has open.
-func isOpenHere(dir string) bool {
-	lock := filepath.Join(dir, lockFile)
-	info, err := os.Lstat(lock)
-	return err == nil && info.Mode().IsRegular() && readPID(lock) == os.Getpid()
 }
 
 // giveFile changes the owner of a file or directory of root. It checks the open file, because the user can replace
