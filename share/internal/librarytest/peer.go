@@ -1,5 +1,5 @@
 // Package librarytest runs peers with a share.Library, for the tests of the packages below share/internal. It
-// imports package share, so only external test packages, such as offer_test, can use it.
+// imports package share, so unit tests can't use it; see package integration.
 //
 // The tests of package share can't import it either, and have their own testPeer. A test belongs there if it needs
 // the fields of a Library, or if a search must wait for a second answer on a busy machine.

@@ -68,10 +68,10 @@ func (d *Desk) serveCode(ctx context.Context, s network.Stream) error {
 	}
 	var o *sentOffer
 	var code names.Code
-	_, err := authenticateReceiver(s, func(number string) (_ codeCheck, err error) {
+	_, err := AuthenticateReceiver(s, func(number string) (_ CodeCheck, err error) {
 		o, code, err = d.findOfferAndCheckAdmission(number, p)
 		byToken := len(number) == names.TokenLen
-		return codeCheck{Words: code.Words, Judge: func(right bool) (int, error) { return o.admitOrCountWrongCode(p, right, byToken) }}, err
+		return CodeCheck{Words: code.Words, Judge: func(right bool) (int, error) { return o.admitOrCountWrongCode(p, right, byToken) }}, err
 	}, d.cfg.Node.ID(), p, rand.Reader)
 	if errors.As(err, new(*wrongWordsError)) {
 		o.endOfferOrPrepareTokens(func() { closeAndAwaitPeer(s) })

@@ -98,8 +98,8 @@ func (t codeStream) askSender(l line) (line, error) {
 	return told, cmp.Or(err, told.parseRefusal())
 }
 
-// codeCheck has what a sender needs to check a receiver that has sent the number of a code.
-type codeCheck struct {
+// CodeCheck has what a sender needs to check a receiver that has sent the number of a code.
+type CodeCheck struct {
 	Words string // the secret words of the code
 
 	// Judge is called once for each confirmation that a receiver sends. The argument right is true if the
@@ -111,13 +111,13 @@ type codeCheck struct {
 	Judge func(right bool) (left int, refusal error)
 }
 
-// authenticateReceiver lets the other peer prove that it knows the words of a code of this peer. Then this peer proves the same.
-// The function open returns the codeCheck for the number at the beginning of a code, or one of the refusals above. The caller
+// AuthenticateReceiver lets the other peer prove that it knows the words of a code of this peer. Then this peer proves the same.
+// The function open returns the CodeCheck for the number at the beginning of a code, or one of the refusals above. The caller
 // reads the rest of the stream from the returned reader. The caller sets deadlines on s, and closes s after an error. The error
-// is the refusal that was sent, a *wrongWordsError, errMalformed, or an error of s. If s fails, codeCheck.Judge may already have
-// accepted the receiver, although the receiver did not get the answer and has to try again. authenticateReceiver reads its secret
+// is the refusal that was sent, a *wrongWordsError, errMalformed, or an error of s. If s fails, CodeCheck.Judge may already have
+// accepted the receiver, although the receiver did not get the answer and has to try again. AuthenticateReceiver reads its secret
 // from random. If the receiver's first line has no share, it reads a nonce before the secret.
-func authenticateReceiver(s io.ReadWriter, open func(number string) (codeCheck, error), self, remote peer.ID, random io.Reader) (*bufio.Reader, error) {
+func AuthenticateReceiver(s io.ReadWriter, open func(number string) (CodeCheck, error), self, remote peer.ID, random io.Reader) (*bufio.Reader, error) {
 	t := newCodeStream(s)
 	asked, err := t.readLine()
 	if err != nil {

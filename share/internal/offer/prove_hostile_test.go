@@ -164,7 +164,7 @@ func TestAnImpostorHasOneGuess(t *testing.T) {
 					close(done)
 				}()
 				d := &door{code: code}
-				_, err := authenticateReceiver(far, d.open, sender, receiver, rand.Reader)
+				_, err := AuthenticateReceiver(far, d.open, sender, receiver, rand.Reader)
 				<-done
 				if got := asReceiver.suspects(t); !slices.Equal(got, want) || (err == nil) != (guess == words) || d.right+d.wrong != 1 {
 					t.Errorf("the words are %s: a false receiver that guessed %s suspects %q, want %q; Check = %v", words, guess, got, want, err)
@@ -185,7 +185,7 @@ func TestAnExchangeCannotBePassedOn(t *testing.T) {
 	near, far := net.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		_, err := authenticateReceiver(far, (&door{code: lamp}).open, sender, middle, rand.Reader)
+		_, err := AuthenticateReceiver(far, (&door{code: lamp}).open, sender, middle, rand.Reader)
 		done <- err
 	}()
 	_, proved := Prove(near, lamp, receiver, middle, rand.Reader)
@@ -247,12 +247,12 @@ func TestBadLinesEndTheExchange(t *testing.T) {
 		}
 		for _, before := range []string{"", hello, hello + share, early} {
 			d := &door{code: lamp}
-			if _, err := authenticateReceiver(half{strings.NewReader(before + said), io.Discard}, d.open, sender, receiver, rand.Reader); !refused(err) || d.right+d.wrong > 0 {
+			if _, err := AuthenticateReceiver(half{strings.NewReader(before + said), io.Discard}, d.open, sender, receiver, rand.Reader); !refused(err) || d.right+d.wrong > 0 {
 				t.Errorf("Check, told %q and %s: %v, judged %d times", before, what, err, d.right+d.wrong)
 			}
 		}
 	}
-	if _, err := authenticateReceiver(half{strings.NewReader(share + hello), io.Discard}, (&door{code: lamp}).open, sender, receiver, rand.Reader); !refused(err) {
+	if _, err := AuthenticateReceiver(half{strings.NewReader(share + hello), io.Discard}, (&door{code: lamp}).open, sender, receiver, rand.Reader); !refused(err) {
 		t.Errorf("Check of lines in another order = %v", err)
 	}
 	for _, said := range []string{nonce + share + nonce, share + nonce} {
@@ -261,7 +261,7 @@ func TestBadLinesEndTheExchange(t *testing.T) {
 		}
 	}
 	long := &counted{Reader: endless{}}
-	if _, err := authenticateReceiver(half{long, io.Discard}, (&door{code: lamp}).open, sender, receiver, rand.Reader); !refused(err) || long.n > lineMax {
+	if _, err := AuthenticateReceiver(half{long, io.Discard}, (&door{code: lamp}).open, sender, receiver, rand.Reader); !refused(err) || long.n > lineMax {
 		t.Errorf("of an endless line Check reads %d bytes and returns %v", long.n, err)
 	}
 }

@@ -26,11 +26,11 @@ type door struct {
 	refusal      error // returned by Judge
 }
 
-func (d *door) open(number string) (codeCheck, error) {
+func (d *door) open(number string) (CodeCheck, error) {
 	if number != d.code.Number {
-		return codeCheck{}, errNoCode
+		return CodeCheck{}, errNoCode
 	}
-	return codeCheck{Words: d.code.Words, Judge: func(right bool) (int, error) {
+	return CodeCheck{Words: d.code.Words, Judge: func(right bool) (int, error) {
 		if right {
 			d.right++
 		} else {
@@ -41,13 +41,13 @@ func (d *door) open(number string) (codeCheck, error) {
 }
 
 // meet connects a receiver that has a code and a sender by a pipe.
-func meet(t *testing.T, typed names.Code, open func(string) (codeCheck, error)) (proved, checked error) {
+func meet(t *testing.T, typed names.Code, open func(string) (CodeCheck, error)) (proved, checked error) {
 	t.Helper()
 	receiver, sender := peers(t)
 	near, far := net.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		_, err := authenticateReceiver(far, open, sender, receiver, rand.Reader)
+		_, err := AuthenticateReceiver(far, open, sender, receiver, rand.Reader)
 		far.Close()
 		done <- err
 	}()
@@ -77,7 +77,7 @@ func TestEachWrongWordIsRefused(t *testing.T) {
 
 func TestRefusalsReachTheReceiver(t *testing.T) {
 	for text, refusal := range refusals {
-		refuse := func(string) (codeCheck, error) { return codeCheck{}, fmt.Errorf("said with more: %w", refusal) }
+		refuse := func(string) (CodeCheck, error) { return CodeCheck{}, fmt.Errorf("said with more: %w", refusal) }
 		if proved, checked := meet(t, lamp, refuse); !errors.Is(proved, refusal) || !errors.Is(checked, refusal) {
 			t.Errorf("a code refused as %s: Prove = %v, Check = %v", text, proved, checked)
 		}
@@ -89,7 +89,7 @@ func TestRefusalsReachTheReceiver(t *testing.T) {
 			}
 		}
 	}
-	if proved, _ := meet(t, lamp, func(string) (codeCheck, error) { return codeCheck{}, errors.New("secret of the sender") }); proved != errNoCode {
+	if proved, _ := meet(t, lamp, func(string) (CodeCheck, error) { return CodeCheck{}, errors.New("secret of the sender") }); proved != errNoCode {
 		t.Errorf("refused for another reason: Prove = %v, want errNoCode", proved)
 	}
 	if err := (line{Error: "of a later version"}).parseRefusal(); err != errNoCode {

@@ -133,7 +133,7 @@ func TestVectorsOfCodes(t *testing.T) {
 		near, far := net.Pipe()
 		done := make(chan error, 1)
 		go func() {
-			_, err := authenticateReceiver(half{far, noted{far, "sender", &e.Lines}}, (&door{code: lamp}).open, sender, receiver, bytes.NewReader(bySender))
+			_, err := AuthenticateReceiver(half{far, noted{far, "sender", &e.Lines}}, (&door{code: lamp}).open, sender, receiver, bytes.NewReader(bySender))
 			done <- err
 		}()
 		_, err := Prove(half{near, said(noted{near, "receiver", &e.Lines})}, lamp, receiver, sender, bytes.NewReader(drawn))
@@ -173,7 +173,7 @@ func TestVectorsOfCodes(t *testing.T) {
 		rest, err := Prove(half{strings.NewReader(all["sender"] + follows), said(&wrote)}, lamp, receiver, sender, bytes.NewReader(drawn))
 		compare("receiver", wrote.String(), rest, err)
 		wrote.Reset()
-		rest, err = authenticateReceiver(half{strings.NewReader(all["receiver"] + follows), &wrote}, (&door{code: lamp}).open, sender, receiver, bytes.NewReader(bySender))
+		rest, err = AuthenticateReceiver(half{strings.NewReader(all["receiver"] + follows), &wrote}, (&door{code: lamp}).open, sender, receiver, bytes.NewReader(bySender))
 		compare("sender", wrote.String(), rest, err)
 		return e
 	}

@@ -64,7 +64,7 @@ func (f *folder) newUpdate(root *os.Root) *update {
 // are counted in f.missing, and are tried again later.
 func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 	u, d := f.newUpdate(root), f.downloads
-	if len(d.Failed) > 0 && !time.Now().Before(d.RetryAt) && (f.backlog.known == nil || len(d.Failed) < downloadsMax) { // or some would never be tried
+	if len(d.Failed) > 0 && !time.Now().Before(d.RetryAt) && (f.backlog.known == nil || len(d.Failed) < DownloadsMax) { // or some would never be tried
 		clear(d.Failed)
 		clear(d.Problems)
 	}

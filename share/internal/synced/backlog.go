@@ -14,8 +14,8 @@ import (
 // A device that joins may lack a million files. An update then takes time for each of them, and a download memory. So updates are
 // rare while many files are downloaded, and each starts only some downloads.
 
-// downloadsMax is the number of running downloads from which new small files wait. Only tests change it.
-var downloadsMax = 50_000
+// DownloadsMax is the number of running downloads from which new small files wait. Only tests change it.
+var DownloadsMax = 50_000
 
 // restPerFile is the pause after an update, for each file that it has left to the downloads. It is several times the cost of the file.
 const restPerFile = 20 * time.Microsecond
@@ -31,7 +31,7 @@ type backlog struct {
 // another update. A few files that are new since the last update never wait.
 func (u *update) postponeSurplus(wanted []names.Path) (now, postponed []names.Path) {
 	d, before := u.downloads, u.backlog.known
-	room := max(0, downloadsMax-len(d.ByPath))
+	room := max(0, DownloadsMax-len(d.ByPath))
 	if u.backlog.known = nil; len(wanted) <= max(room, fewFiles) || len(u.listOnline()) == 0 {
 		return wanted, nil
 	}

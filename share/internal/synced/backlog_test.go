@@ -14,15 +14,15 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// LimitDownloads lowers downloadsMax during a test, which must not be parallel.
-func LimitDownloads(t *testing.T, limit int) {
-	usual := downloadsMax
-	downloadsMax = limit
-	t.Cleanup(func() { downloadsMax = usual })
+// limitDownloads lowers DownloadsMax during a test, which must not be parallel.
+func limitDownloads(t *testing.T, limit int) {
+	usual := DownloadsMax
+	DownloadsMax = limit
+	t.Cleanup(func() { DownloadsMax = usual })
 }
 
 func TestOnlyNewSmallFilesArePostponed(t *testing.T) {
-	LimitDownloads(t, 2)
+	limitDownloads(t, 2)
 	u := &update{folder: &folder{state: state.New(), devices: map[peer.ID]*device{"ann": {online: true}}, loopFields: loopFields{downloads: jobs.New()}}}
 	var wanted []names.Path
 	want := func(p names.Path, v index.Version) {

@@ -1,0 +1,174 @@
+package integration
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+)
+
+// filen-desktop#152.
+func TestRenamedDirectoryTakesItsIgnoredFilesAlong(t *testing.T) {
+	t.Parallel()
+	files := with(filler, tree{".p2pignore": ".env\n", "shop/main.c": "code", "shop/lib/.p2pignore": "*.o\n", "shop/lib/a.c": "a"})
+	ann, bob := startPair(t, files)
+	bob.write(tree{"shop/.env": "secret", "shop/lib/a.o": "object"})
+	before, err := os.Stat(bob.path("shop"))
+	must(t, err)
+	os.SameFile(before, before) // Windows reads the file's number only now
+	ann.stop()
+	ann.write(tree{"work/": ""})
+	ann.rename("shop", "work/store")
+	ann.start()
+	files = with(filler, tree{".p2pignore": ".env\n", "work/store/main.c": "code", "work/store/lib/.p2pignore": "*.o\n", "work/store/lib/a.c": "a"})
+	awaitFiles(t, with(files, tree{"work/store/.env": "secret", "work/store/lib/a.o": "object"}), bob)
+	if after, err := os.Stat(bob.path("work/store")); err != nil || !os.SameFile(before, after) {
+		t.Errorf("the directory was made again (%v)", err)
+	}
+
+	ann.stop()
+	nas := newDevice(t, "nas", nil)
+	nas.join(bob, share.SyncOptions{})
+	awaitFiles(t, files, nas)
+}
+
+func TestRenameEndsNoRuleThatNamesTheOldPath(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{".p2pignore": "/shop/.env\n", "shop/main.c": "code"}))
+	bob.write(tree{"shop/.env": "secret"})
+	ann.rename("shop", "store")
+	awaitFiles(t, with(filler, tree{".p2pignore": "/shop/.env\n", "store/main.c": "code"}), ann, bob)
+	if s := bob.status(); !slices.Equal(s.KeptPaths, []string{".p2pshare-old/yours/shop/.env"}) {
+		t.Errorf("kept files: %q, want the ignored one", s.KeptPaths)
+	}
+}
+
+func TestRenameMovesTheFilesThatOnlyOthersHave(t *testing.T) {
+	t.Parallel()
+	ann, phone := newDevice(t, "ann", with(filler, tree{"trip/1.jpg": "photo", "trip/1.raw": "negative"})), newDevice(t, "phone", nil)
+	phone.join(ann, share.SyncOptions{Exclude: []string{"*.raw"}})
+	phone.stop()
+	phone.rename("trip", "rome")
+	phone.start()
+	awaitFiles(t, with(filler, tree{"rome/1.jpg": "photo", "rome/1.raw": "negative"}), ann)
+}
+
+func TestFileThatIsWrittenMovesWithItsDirectory(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("needs a system that shows writers, and renames their directories")
+	}
+	ann, bob := startPair(t, with(filler, tree{"app/log": "first", "app/notes": "notes"}))
+	ann.stop()
+	ann.deleteAfter = time.Hour // the old path may be scanned before the notification of the new one has arrived
+	ann.start()
+	log, err := os.OpenFile(ann.path("app/log"), os.O_WRONLY|os.O_APPEND, 0)
+	must(t, err)
+	defer log.Close()
+	_, err = log.WriteString(", second")
+	must(t, err)
+	if s := ann.awaitState(share.FollowWaiting); s.Held != 1 {
+		t.Errorf("status = %+v, want one change that is held back", s)
+	}
+	bob.awaitStatus("that ann has changes that wait", func(s share.Synced) bool { return s.Devices[0].Waits })
+	must(t, log.Chmod(0o600))
+	await(t, func() string {
+		if info, err := os.Stat(bob.path("app/log")); err != nil || info.Mode() != 0o600 {
+			return "the mode waits for the content"
+		}
+		return ""
+	})
+	ann.rename("app", "program")
+	awaitFiles(t, with(filler, tree{"program/log": "first", "program/notes": "notes"}), bob)
+	must(t, log.Close())
+	awaitFiles(t, with(filler, tree{"program/log": "first, second", "program/notes": "notes"}), ann, bob)
+	bob.awaitStatus("that nothing waits", func(s share.Synced) bool { return !s.Devices[0].Waits })
+}
+
+// owncloud/client#5521.
+func TestOpenDocumentStaysWhereItIs(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"dir/letter.odt": "first", "dir/other": "other"}))
+	bob.write(tree{"dir/.~lock.letter.odt#": "bob"})
+	ann.rename("dir", "renamed")
+	bob.awaitProblem("dir/letter.odt", "entry.lock_file")
+	bob.remove("dir/.~lock.letter.odt#")
+	awaitFiles(t, with(filler, tree{"renamed/letter.odt": "first", "renamed/other": "other"}), ann, bob)
+}
+
+// The directory stays on bob, where most of its files were edited.
+func TestRulesStayIfTheirRenamedDirectoryDoes(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"app/.p2pignore": ".env\n", "app/a": "a", "app/b": "b"}))
+	bob.write(tree{"app/.env": "secret"})
+	ann.stop()
+	ann.rename("app", "shop")
+	bob.write(tree{"app/a": "edited a", "app/b": "edited b"})
+	must(t, os.Chmod(bob.path("app"), 0o700))
+	bob.awaitStatus("the edits", func(s share.Synced) bool { return s.Size > 35 })
+	ann.start()
+	files := with(filler, tree{"app/.p2pignore": ".env\n", "app/a": "edited a", "app/b": "edited b", "shop/.p2pignore": ".env\n", "shop/a": "a", "shop/b": "b"})
+	awaitFiles(t, with(files, tree{"app/.env": "secret"}), bob)
+	awaitFiles(t, files, ann)
+}
+
+func TestSimilarDirectoryWithOtherRulesGetsNoIgnoredFile(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"app/.p2pignore": "*.key\n", "app/a.c": "a", "app/b.c": "b"}))
+	bob.stop()
+	bob.write(tree{"app/bob.key": "secret"})
+	ann.remove("app")
+	other := tree{"fork/.p2pignore": "*.o\n", "fork/a.c": "a", "fork/b.c": "b", "fork/c.c": "c", "fork/d.c": "d"}
+	ann.write(other)
+	ann.awaitStatus("the changes", func(s share.Synced) bool {
+		return s.Files == int64(len(filler)+len(other)) && s.State == share.FollowCurrent
+	})
+	bob.start()
+	awaitFiles(t, with(filler, other), ann, bob)
+	if old := bob.listOld(); !strings.Contains(old, "yours/app/bob.key=secret") {
+		t.Errorf("bob's old versions are %s, want his key among them", old)
+	}
+}
+
+func TestKeptFilesAreListedAgainWhenTheirDiskIsBack(t *testing.T) {
+	t.Parallel()
+	ann := newDevice(t, "ann", with(filler, tree{".p2pshare-old/yours/key": "secret"}))
+	ann.invite()
+	ann.stop()
+	must(t, errors.Join(os.Rename(ann.dir, ann.dir+".away"), os.Mkdir(ann.dir, 0o777)))
+	ann.start()
+	ann.awaitStatus("the question", func(s share.Synced) bool { return s.State == share.FollowAsking && s.Kept == 0 })
+	must(t, os.Rename(filepath.Join(ann.dir+".away", ".p2pshare-old"), ann.path(".p2pshare-old")))
+	ann.awaitStatus("the kept file", func(s share.Synced) bool { return s.Kept == 1 })
+}
+
+// A renamed file passes through the old versions.
+func TestStopLeavesNoRenamedFileAmongTheOldVersions(t *testing.T) {
+	t.Parallel()
+	files := tree{}
+	for i := range 300 {
+		files[fmt.Sprint(i)] = fmt.Sprint("text ", i)
+	}
+	ann, bob := startPair(t, files)
+	ann.stop()
+	for local := range files {
+		ann.rename(local, "new "+local)
+	}
+	ann.start()
+	for !disk.IsGone(bob.path("99")) { // the first to leave; a pause would miss the moment
+		runtime.Gosched()
+	}
+	_, err := bob.Lib.StopSync(t.Context(), bob.dir)
+	must(t, err)
+	if left := len(readTree(bob.dir)); left != len(files) {
+		t.Errorf("bob has %d of %d files; old versions: %.100s", left, len(files), bob.listOld())
+	}
+}
