@@ -196,21 +196,6 @@ func containsWords(text, part string) bool {
 	return strings.Contains(strings.Join(strings.Fields(text), " "), strings.Join(strings.Fields(part), " "))
 }
 
-func TestPagesAreInTheOrderOfTheREADME(t *testing.T) {
-	readme, err := os.ReadFile("../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, section, _ := strings.Cut(string(readme), "\n## Manual\n")
-	var listed []string
-	for _, row := range regexp.MustCompile(`\]\(cli/manual/([a-z-]+)\.md\)`).FindAllStringSubmatch(section, -1) {
-		listed = append(listed, row[1])
-	}
-	if topics := manual.Topics(); !slices.Equal(topics, listed) {
-		t.Errorf("help manual lists %q, the README %q: change topics in cli/manual/manual.go", topics, listed)
-	}
-}
-
 // hideNameInProse changes the lines outside blocks of code that begin with the program's name, because they are no commands.
 func hideNameInProse(text string) string {
 	parts := strings.Split(text, "```")

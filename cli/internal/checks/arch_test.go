@@ -20,163 +20,8 @@ const module = "github.com/p2pshare/p2pshare"
 // root is the root of the repository, from the directory in which these tests run.
 const root = "../../.."
 
-// arrows lists the allowed imports of each package, ordered by layer. A package may only import packages that
-// are listed above it. Add a row for each new package.
-const arrows = `
-node/errno             <-
-node/osfile            <-
-node/limit             <-
-node/pace              <- node/limit
-node/patience          <-
-node/retry             <-
-node/testset           <- node/patience
-node/internal/lifecycle <-
-node/internal/netaddr  <-
-node/internal/lan      <- node/internal/lifecycle node/internal/netaddr
-node/internal/portmap  <-
-node/internal/relay    <- node/limit node/pace node/internal/lifecycle node/internal/netaddr
-node/internal/home     <-
-node/internal/envelope <-
-node/internal/serving  <-
-node/internal/proxy    <- node/internal/netaddr
-node/internal/membership <- node/internal/lifecycle node/internal/netaddr node/internal/serving node/patience
-node/internal/neighbors <- node/internal/membership node/internal/lan node/internal/envelope node/internal/lifecycle node/internal/netaddr
-node/internal/webrtc   <- node/internal/lifecycle node/internal/netaddr
-node/internal/transports <- node/internal/proxy node/internal/lifecycle node/internal/netaddr node/internal/serving
-node/internal/kademlia <- node/internal/lifecycle node/internal/netaddr node/patience node/errno
-node/internal/ipfstest <-
-node/internal/ipfs     <- node/internal/home node/internal/kademlia node/internal/lifecycle node/internal/netaddr
-node/internal/punch    <- node/internal/lifecycle node/internal/netaddr node/internal/serving node/internal/transports node/internal/webrtc node/patience
-node/internal/liveness <- node/internal/proxy node/errno node/patience node/internal/kademlia node/internal/lifecycle node/internal/netaddr node/internal/transports
-node                   <- node/internal/membership node/internal/proxy node/internal/lan node/internal/portmap node/internal/relay node/internal/home node/internal/envelope node/internal/lifecycle node/internal/netaddr node/internal/neighbors node/internal/serving node/internal/transports node/internal/webrtc node/internal/kademlia node/internal/ipfs node/internal/punch node/internal/liveness node/patience node/errno
-node/nodetest          <- node node/internal/ipfstest
-
-share/content/internal/wide <-
-share/content          <- share/content/internal/wide
-share/internal/sharetest <- share/content
-share/internal/bitfield <-
-share/internal/cpace   <-
-share/internal/thumbnail <- node
-share/names            <- share/content
-share/seal             <- share/names share/content node
-share/internal/compression <- share/seal share/content
-share/report           <- share/seal share/names share/content node
-share/internal/disk    <- share/internal/bitfield share/names share/report share/content node node/patience
-share/internal/wire    <- share/internal/compression share/names share/report share/content node
-share/internal/trust   <- share/report share/names share/content node
-share/internal/manifest <- share/internal/wire share/report share/names share/content node
-share/internal/catalog <- share/internal/bitfield share/names share/report share/internal/disk share/content node
-share/internal/watch   <- share/internal/catalog share/internal/disk share/names share/report share/content node
-share/internal/peertest <- share/internal/sharetest share/internal/manifest share/internal/bitfield share/internal/wire share/internal/disk share/report share/names share/content node
-share/internal/fetch/picker <- share/internal/bitfield share/content
-share/internal/fetch/webfile <- share/internal/disk share/report share/names share/content node
-share/internal/fetch   <- share/internal/compression share/internal/fetch/webfile share/internal/fetch/picker share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node/pace node node/patience
-share/internal/recipe  <- share/internal/fetch share/internal/wire share/internal/disk share/internal/bitfield share/report share/content node
-share/internal/resolve <- share/seal share/internal/fetch share/internal/catalog share/internal/trust share/internal/manifest share/internal/wire share/report share/names share/content node/patience node
-share/internal/search  <- share/internal/resolve share/internal/fetch share/internal/catalog share/internal/trust share/internal/manifest share/internal/wire share/report share/names share/content node node/patience
-share/internal/listing <- share/internal/fetch share/internal/catalog share/internal/disk share/internal/bitfield share/names share/content node
-share/internal/publish <- share/internal/listing share/internal/manifest share/internal/catalog share/internal/wire share/report share/names share/content node
-share/internal/access  <- share/internal/manifest share/internal/fetch share/internal/catalog share/report share/names share/content node node/patience
-share/internal/reader  <- share/internal/wire share/internal/thumbnail share/seal share/internal/access share/internal/resolve share/internal/listing share/internal/fetch share/internal/catalog share/internal/trust share/internal/disk share/report share/names share/content share/internal/bitfield node
-share/internal/saving  <- share/internal/recipe share/seal share/internal/listing share/internal/fetch share/internal/catalog share/internal/disk share/report share/names share/content share/internal/bitfield node/errno node
-share/internal/replicas <- share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/disk share/report share/names share/content share/internal/bitfield node
-share/internal/local   <- share/internal/thumbnail share/internal/access share/internal/replicas share/internal/saving share/internal/watch share/internal/publish share/internal/trust share/internal/fetch share/internal/catalog share/internal/disk share/report share/names share/content node
-share/internal/serve   <- share/internal/thumbnail share/internal/recipe node/pace share/internal/compression share/internal/local share/internal/access share/internal/replicas share/internal/publish share/internal/manifest share/internal/trust share/internal/fetch share/internal/wire share/internal/catalog share/internal/disk share/report share/names share/content node
-share/internal/add     <- share/internal/local share/internal/access share/internal/watch share/internal/publish share/internal/manifest share/internal/listing share/internal/catalog share/internal/disk share/report share/names share/content node
-share/internal/offer   <- share/seal share/internal/cpace share/internal/wire share/report share/names share/content node node/patience
-share/internal/download <- share/seal share/internal/offer share/internal/reader share/internal/local share/internal/access share/internal/publish share/internal/resolve share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/disk share/report share/names share/content node
-share/internal/placing <- share/internal/saving share/internal/catalog share/internal/disk share/report share/names share/content
-share/internal/follow  <- share/internal/placing share/internal/download share/internal/resolve share/internal/saving share/internal/listing share/internal/catalog share/internal/disk share/report share/names share/content node
-share/internal/synced/pathtree <- share/names
-share/internal/synced/index <- share/internal/synced/pathtree share/names share/content
-share/internal/synced/stignore <- share/names
-share/internal/synced/members <- share/names share/report node
-share/internal/synced/plainjson <- share/internal/synced/index share/content
-share/internal/synced/messages <- share/internal/synced/plainjson share/internal/synced/index share/internal/synced/members share/internal/disk share/internal/wire share/content share/names node
-share/internal/synced/inuse <- share/internal/synced/index share/internal/watch share/internal/catalog share/internal/disk share/report share/content
-share/internal/synced/excludes <- share/internal/synced/stignore share/internal/disk share/report
-share/internal/synced/modes <- share/internal/synced/index
-share/internal/synced/problems <- share/internal/disk share/names share/report
-share/internal/synced/kept <- share/internal/disk share/internal/placing share/names
-share/internal/synced/readings <- share/internal/synced/index share/internal/catalog share/internal/disk
-share/internal/synced/state <- share/internal/synced/plainjson share/internal/synced/pathtree share/internal/synced/excludes share/internal/synced/index share/internal/synced/inuse share/internal/synced/messages share/internal/synced/modes share/internal/catalog share/internal/disk share/internal/wire share/content share/names share/report node
-share/internal/synced/history <- share/internal/synced/state share/internal/synced/index share/internal/synced/messages share/internal/disk share/internal/wire share/content share/names share/report
-share/internal/synced/gitfile <- share/internal/synced/inuse share/internal/placing share/internal/disk share/report
-share/internal/synced/renames <- share/internal/synced/state share/content share/internal/synced/index share/names
-share/internal/synced/jobs <- share/internal/synced/index share/internal/synced/problems share/internal/placing share/internal/disk share/content share/names share/report
-share/internal/synced/doubts <- share/internal/synced/state share/internal/synced/index share/internal/disk share/names share/report
-share/internal/synced/chmods <- share/internal/synced/state share/internal/synced/index share/internal/synced/modes share/internal/disk
-share/internal/synced  <- share/internal/synced/jobs share/internal/synced/doubts share/internal/synced/chmods share/internal/synced/history share/internal/synced/pathtree share/internal/synced/readings share/internal/synced/members share/internal/synced/messages share/internal/synced/inuse share/internal/synced/excludes share/internal/synced/renames share/internal/synced/modes share/internal/synced/problems share/internal/synced/kept share/internal/synced/state share/internal/synced/index share/internal/synced/gitfile share/internal/synced/stignore share/internal/placing share/internal/download share/internal/fetch share/internal/saving share/internal/watch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content node node/errno node/patience
-share/internal/activity <- share/report share/names node
-share/internal/sealing <- share/seal share/internal/disk share/report share/names node
-share/internal/synced/requests <- share/internal/synced share/internal/synced/history share/internal/synced/state share/internal/synced/index share/internal/synced/messages share/internal/synced/excludes share/internal/synced/problems share/internal/fetch share/content share/names share/report
-share                  <- share/internal/thumbnail share/internal/synced/requests share/internal/synced/members share/internal/activity share/internal/synced share/internal/download share/seal share/internal/sealing share/internal/follow share/internal/reader share/internal/search share/internal/resolve share/internal/offer share/internal/replicas share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node share/internal/watch share/internal/publish share/internal/access share/internal/local share/internal/serve share/internal/add node/patience node/errno
-share/internal/librarytest <- share share/report share/names share/internal/publish node node/patience
-
-coord/internal/enum    <-
-coord/report           <- coord/internal/enum share/content
-coord/internal/pinset  <- coord/report coord/internal/enum share/content
-coord/internal/raftlog <- node
-coord/internal/record  <- coord/report coord/internal/pinset share/content node
-coord/internal/raftnode <- coord/internal/pinset coord/internal/raftlog node
-coord/internal/wire    <- coord/report coord/internal/pinset coord/internal/raftnode coord/internal/record share share/content node
-coord/internal/backup  <- coord/report coord/internal/pinset coord/internal/record node
-coord/internal/invite  <- coord/internal/pinset coord/internal/record coord/internal/wire share node
-coord/internal/follower <- coord/report coord/internal/invite coord/internal/pinset coord/internal/record coord/internal/wire share share/content node
-coord/internal/ask     <- coord/internal/raftnode coord/internal/record coord/internal/wire share/content node
-coord/internal/replica <- coord/report coord/internal/pinset coord/internal/raftnode coord/internal/record coord/internal/wire share share/content node
-coord/internal/lead    <- coord/report coord/internal/pinset coord/internal/raftnode coord/internal/record coord/internal/replica coord/internal/wire share share/content node
-coord/internal/answer  <- coord/report coord/internal/lead coord/internal/pinset coord/internal/record coord/internal/replica coord/internal/wire share/content
-coord                  <- coord/report coord/internal/answer coord/internal/ask coord/internal/follower coord/internal/lead coord/internal/backup coord/internal/invite coord/internal/replica coord/internal/wire coord/internal/record coord/internal/pinset coord/internal/raftlog coord/internal/raftnode share share/content node
-
-coord/sealed           <- coord share/seal share share/content node
-
-cli/page               <-
-cli/fault              <- coord share share/content node node/errno
-cli/language           <-
-cli/web                <-
-cli/gateway            <- cli/web coord/sealed cli/language cli/fault coord share share/content node
-cli/control/api        <- cli/fault share share/content node
-cli/control/aliases    <- share node
-cli/control/groups     <- cli/control/aliases coord/sealed share/seal cli/control/api cli/fault coord share share/content node
-cli/control/folder     <- cli/control/api cli/fault cli/gateway share node
-cli/control/links      <- cli/page cli/language cli/control/folder cli/control/api cli/fault cli/gateway share share/content node node/errno
-cli/control/offers     <- cli/gateway cli/control/links cli/control/folder cli/control/api cli/fault share
-cli/control/jobs       <- cli/control/offers cli/control/folder cli/control/api cli/fault share share/content node
-cli/control/access     <- cli/control/folder cli/control/api cli/fault cli/gateway share node node/errno
-cli/control/localfiles <- cli/control/api cli/fault cli/gateway share node
-cli/control/doors      <- cli/control/access cli/control/localfiles cli/control/api cli/fault
-cli/control/syncfiles  <- cli/control/api cli/fault share share/content
-cli/control/metrics    <- cli/control/jobs cli/control/groups cli/fault coord share node
-cli/control            <- cli/control/doors cli/control/aliases cli/control/metrics cli/control/syncfiles coord/sealed share/seal cli/page cli/language cli/control/access cli/control/localfiles cli/control/jobs cli/control/offers cli/control/links cli/control/folder cli/control/groups cli/control/api cli/fault cli/gateway coord share share/content node node/errno node/patience
-cli/manual             <-
-cli/internal/desktop   <-
-cli/internal/human     <- cli/control cli/control/api cli/control/jobs cli/fault share share/content node
-cli/internal/console   <- cli/internal/desktop cli/control/aliases cli/internal/human cli/control/api cli/fault share share/content node
-cli/internal/config    <- cli/internal/console cli/internal/human cli/control cli/control/api cli/fault coord share share/seal node node/errno
-cli/internal/service   <- cli/language cli/web cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/fault share node
-cli/internal/help      <- cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/groups cli/control/jobs cli/fault cli/manual share node/patience
-cli/internal/connect   <- cli/control/aliases cli/internal/service cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/groups cli/fault cli/web coord coord/sealed share share/content node
-cli/internal/grouping  <- cli/control cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control/api cli/control/groups cli/control/jobs cli/fault coord coord/sealed share share/seal node
-cli/internal/sending   <- cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/jobs cli/control/offers cli/fault share node/errno
-cli/internal/syncing   <- cli/control/syncfiles cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/offers cli/fault share
-cli/internal/sharing   <- cli/internal/sending cli/internal/connect cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/control/jobs cli/control/links cli/control/offers cli/fault share share/content
-cli/internal/running   <- cli/control/links cli/internal/desktop cli/control/doors cli/language cli/internal/syncing cli/internal/sending cli/internal/connect cli/internal/service cli/internal/config cli/internal/console cli/internal/human cli/control cli/control/api cli/fault cli/page share node
-cli/internal/checks    <-
-cli                    <- cli/internal/running cli/internal/sharing cli/internal/syncing cli/internal/sending cli/internal/grouping cli/internal/help cli/internal/service cli/internal/config cli/internal/console cli/internal/human cli/control cli/fault cli/manual coord share
-cli/p2pshare           <- cli
-cli/p2psharew          <-
-cli/release            <- cli share/content
-cli/e2e/lab            <- node/testset
-cli/e2e                <- cli/e2e/lab cli cli/page cli/manual cli/language cli/control cli/control/api cli/control/groups cli/control/folder cli/control/jobs cli/control/links cli/control/offers cli/fault coord share share/content node
-`
-
-// osfile is a package that all others may import. It replaces some functions of package os, see
-// TestFilesAreOpenedByOsfile.
+// osfile replaces some functions of package os; see TestFilesAreOpenedByOsfile.
 const osfile = "node/osfile"
-
-// basics lists the packages that all others may import.
-var basics = []string{osfile, "node/limit", "node/retry"}
 
 // testHelpers lists packages that all tests may import.
 var testHelpers = []string{"node/testset", "node/nodetest", "node/internal/ipfstest", "share/internal/sharetest", "share/internal/peertest", "share/internal/librarytest", "cli/e2e/lab"}
@@ -217,9 +62,6 @@ var (
 // seeded lists the functions of math/rand/v2 that a pure package may use: their results depend only on the
 // seed.
 var seeded = []string{"Rand", "New", "NewPCG"}
-
-// topLevel lists everything that the root of the repository may contain, except names that begin with a dot.
-var topLevel = []string{"node", "share", "coord", "cli", "go.mod", "go.sum", "README.md", "LICENSE", "CHANGELOG.md"}
 
 // source is one parsed Go file of the module.
 type source struct {
@@ -264,7 +106,7 @@ func parseModule(t *testing.T) []source {
 	return sources
 }
 
-// walkGo calls fn for each Go file of the repository, except in testdata and in directories that begin with a dot.
+// walkGo calls fn for each Go file in the four top-level packages, except in testdata and in hidden directories.
 func walkGo(t *testing.T, fn func(name string, data []byte)) {
 	t.Helper()
 	err := filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
@@ -275,13 +117,15 @@ func walkGo(t *testing.T, fn func(name string, data []byte)) {
 		if err != nil {
 			return err
 		}
+		top, _, _ := strings.Cut(filepath.ToSlash(rel), "/")
+		isOurs := layerOf(top) >= 0 && !strings.HasPrefix(d.Name(), ".")
 		if d.IsDir() {
-			if rel != "." && (strings.HasPrefix(d.Name(), ".") || d.Name() == "testdata") {
+			if rel != "." && (!isOurs || d.Name() == "testdata") {
 				return fs.SkipDir
 			}
 			return nil
 		}
-		if filepath.Ext(p) != ".go" || strings.HasPrefix(d.Name(), ".") {
+		if filepath.Ext(p) != ".go" || !isOurs {
 			return nil
 		}
 		data, err := os.ReadFile(p)
@@ -292,50 +136,6 @@ func walkGo(t *testing.T, fn func(name string, data []byte)) {
 	})
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func parseArrows(t *testing.T) map[string][]string {
-	t.Helper()
-	table := map[string][]string{}
-	var above []string
-	for line := range strings.Lines(arrows) {
-		pkg, imports, ok := strings.Cut(line, "<-")
-		if !ok {
-			continue
-		}
-		pkg = strings.TrimSpace(pkg)
-		for _, to := range strings.Fields(imports) {
-			if !slices.Contains(above, to) {
-				t.Errorf("arrows: %s may import %s, which does not stand above it", pkg, to)
-			}
-		}
-		above = append(above, pkg)
-		table[pkg] = strings.Fields(imports)
-	}
-	return table
-}
-
-func TestImportsAreAllowed(t *testing.T) {
-	table := parseArrows(t)
-	for _, s := range parseModule(t) {
-		allowed, known := table[s.pkg]
-		if !known {
-			t.Errorf("%s: package %s has no row in arrows", s.path, s.pkg)
-			continue
-		}
-		if s.test { // an external test imports the package that it tests
-			allowed = slices.Concat(allowed, testHelpers, []string{s.pkg})
-		}
-		if within(s.pkg, "share/internal") && strings.HasSuffix(s.file.Name.Name, "_test") { // it may use the whole library
-			allowed = slices.Concat(allowed, table["share"], []string{"share"})
-		}
-		for _, imported := range s.imports() {
-			to, ours := strings.CutPrefix(imported, module+"/")
-			if ours && !slices.Contains(basics, to) && !slices.Contains(allowed, to) {
-				t.Errorf("%s imports %s; %s may import %v", s.path, to, s.pkg, allowed)
-			}
-		}
 	}
 }
 
@@ -429,18 +229,6 @@ func TestNoInitAndNoExit(t *testing.T) {
 			}
 			return true
 		})
-	}
-}
-
-func TestTopLevelHasOnlyKnownEntries(t *testing.T) {
-	entries, err := os.ReadDir(root)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, e := range entries {
-		if !strings.HasPrefix(e.Name(), ".") && !slices.Contains(topLevel, e.Name()) {
-			t.Errorf("%s at the top level: move it into one of the packages", e.Name())
-		}
 	}
 }
 

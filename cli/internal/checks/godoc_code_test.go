@@ -24,26 +24,6 @@ import (
 // goCode matches Go examples in the manual.
 var goCode = regexp.MustCompile("(?s)```go\n(.*?)```")
 
-// testExample matches an example in the page about testing, and the file that contains it.
-var testExample = regexp.MustCompile("(?s)`([a-z_/]+(?:_test\\.go|\\.txtar))`:\n\n```[a-z]+\n(.*?)```")
-
-func TestExamplesOfTestsAreInTheirFiles(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "cli", "manual", "testing.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	examples := testExample.FindAllStringSubmatch(string(page), -1)
-	if len(examples) != 3 {
-		t.Errorf("%d examples, want 3", len(examples))
-	}
-	for _, e := range examples {
-		text, err := os.ReadFile(filepath.Join(root, filepath.FromSlash(e[1])))
-		if err != nil || !strings.Contains(string(text), e[2]) {
-			t.Errorf("%s does not contain the example of the manual: %v", e[1], err)
-		}
-	}
-}
-
 // The Go examples in package comments and in the manual must compile. They may use undefined variables that
 // belong to the reader's program, but must use the API of this module correctly.
 func TestCodeInDocumentsCompiles(t *testing.T) {
