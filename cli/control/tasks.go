@@ -108,6 +108,21 @@ func (s *Server) NextForOthers() (what string, changed <-chan struct{}) {
 	return "", nil
 }
 
+// Hold records a task for a program that serves others with its own peer. Another peer may replace this one during the task. The
+// returned context ends with ctx, or when the peer is replaced. The caller calls end when it no longer serves.
+func (s *Server) Hold(ctx context.Context, what string) (_ context.Context, end func()) {
+	task := &api.Task{Own: true}
+	task.Describe(what, true)
+	endTask := s.tasks.addTask(task)
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(s.tasks.running, cancel)
+	return ctx, func() {
+		stop()
+		cancel()
+		endTask()
+	}
+}
+
 // IsReplaced reports whether another peer of the same data directory replaces this one.
 func (s *Server) IsReplaced() bool { return s.tasks.running.Err() != nil }
 

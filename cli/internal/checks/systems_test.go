@@ -28,7 +28,7 @@ func TestEverythingCompilesOnOtherSystems(t *testing.T) {
 	for _, system := range []string{"darwin/arm64", "linux/arm", "linux/arm64", "windows/amd64"} {
 		t.Run(system, func(t *testing.T) {
 			goos, arch, _ := strings.Cut(system, "/")
-			if err := checkTypes(goos, arch, "./..."); err != nil {
+			if err := checkTypes(goos, arch, module+"/..."); err != nil {
 				t.Error(err)
 			}
 		})
@@ -71,15 +71,21 @@ func TestTypesAreCheckedForTheGivenSystem(t *testing.T) {
 
 // checkTypes returns the errors that a compiler would find in the matching packages and their tests.
 func checkTypes(goos, arch, pattern string) error {
-	c := exec.Command("go", "list", "-deps", "-test", "-json=ImportPath,Dir,GoFiles,ImportMap,DepOnly", pattern)
+	_, err := loadTypes(goos, arch, "-test", pattern)
+	return err
+}
+
+// loadTypes returns the packages that go list finds with these arguments, and all that they import, by their paths.
+func loadTypes(goos, arch string, args ...string) (map[string]*types.Package, error) {
+	c := exec.Command("go", append([]string{"list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,DepOnly"}, args...)...)
 	c.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+goos, "GOARCH="+arch)
 	c.Stderr = os.Stderr
 	out, err := c.StdoutPipe()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := c.Start(); err != nil {
-		return err
+		return nil, err
 	}
 	var found []error
 	checked := map[string]*types.Package{"unsafe": types.Unsafe}
@@ -94,7 +100,7 @@ func checkTypes(goos, arch, pattern string) error {
 		if err := list.Decode(&p); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			return errors.Join(err, c.Wait())
+			return nil, errors.Join(err, c.Wait())
 		}
 		if p.ImportPath == "unsafe" || strings.HasSuffix(p.ImportPath, ".test") { // a generated main package
 			continue
@@ -103,7 +109,7 @@ func checkTypes(goos, arch, pattern string) error {
 		for _, name := range p.GoFiles {
 			f, err := parser.ParseFile(files, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
 			if err != nil {
-				return errors.Join(err, c.Wait())
+				return nil, errors.Join(err, c.Wait())
 			}
 			parsed = append(parsed, f)
 		}
@@ -128,7 +134,7 @@ func checkTypes(goos, arch, pattern string) error {
 		path, _, _ := strings.Cut(p.ImportPath, " ") // without the test that the package is compiled for
 		checked[p.ImportPath], _ = conf.Check(path, files, parsed, nil)
 	}
-	return errors.Join(append(found, c.Wait())...)
+	return checked, errors.Join(append(found, c.Wait())...)
 }
 
 // importFrom implements types.Importer.
