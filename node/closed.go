@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
@@ -87,27 +86,4 @@ func (n *Node) checkProtocolAllowed(p peer.ID, proto protocol.ID) error {
 		return nil
 	}
 	return fmt.Errorf("the peer %s %w", p, err)
-}
-
-// exclusion is the last time that this peer has connected to a peer that treats it as an outsider.
-type exclusion struct {
-	err error
-	at  time.Time
-}
-
-// exclusionAge is how long a roll call reports an exclusion. It covers the search that has dialled the peer.
-const exclusionAge = 15 * time.Second
-
-// recordExclusion remembers if p, which was just dialled, hides its shares from this peer.
-func (n *Node) recordExclusion(ctx context.Context, p peer.ID) {
-	if err := n.awaitKeyComparison(ctx, p); err != nil && err != KeyUnwanted && !n.bootstrapper.isBootstrapPeer(p) {
-		n.excluded.Store(&exclusion{fmt.Errorf("the peer %s %w", p, err), time.Now()})
-	}
-}
-
-func (n *Node) recentExclusion() error {
-	if e := n.excluded.Load(); e != nil && time.Since(e.at) < exclusionAge {
-		return e.err
-	}
-	return nil
 }

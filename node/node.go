@@ -184,7 +184,7 @@ type Node struct {
 	lan   atomic.Pointer[neighbors.Network] // nil before Run has joined the local network, or if that failed
 
 	gate     *membership.Gate // nil in an open network
-	excluded atomic.Pointer[exclusion]
+	excluded exclusions
 
 	joining    sync.Mutex           // held by UseIPFS
 	joinedIPFS chan struct{}        // closed when ipfs is set

@@ -56,7 +56,7 @@ func (n *Node) RollCall(ctx context.Context) (a Absent) {
 		a.IPFS = client.PeerCount() == 0
 	}
 	g.Wait()
-	a.Excluded = n.recentExclusion()
+	a.Excluded = n.AwaitExclusion(ctx)
 	return a
 }
 

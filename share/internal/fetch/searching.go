@@ -98,7 +98,14 @@ func AskAndCallRoll(ctx context.Context, n *node.Node, keys []mh.Multihash, ask 
 	if <-waiting.Done(); hasResult() {
 		return node.Absent{}
 	}
-	return CallRoll(ctx, n, keys, late)
+	absent := CallRoll(ctx, n, keys, late)
+	g.Wait()
+	if absent.Excluded == nil && !hasResult() { // ask may have reached a closed network after the roll call
+		ctx, cancel := patience.WithTimeout(ctx, RollCallMax)
+		defer cancel()
+		absent.Excluded = n.AwaitExclusion(ctx)
+	}
+	return absent
 }
 
 // CallRoll finds out who can't be asked; see node.Node.RollCall. Meanwhile it asks the local network for keys again, and

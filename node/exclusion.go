@@ -1,0 +1,85 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/p2p/protocol/identify"
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+)
+
+// exclusions remembers whether this peer has recently dialled a peer that treats it as an outsider.
+type exclusions struct {
+	mu       sync.Mutex
+	last     error     // guarded by mu: names that peer
+	at       time.Time // guarded by mu: when it was dialled
+	unlisted []dialled // guarded by mu: peers whose protocols are not known yet
+}
+
+// dialled is a connection that a search may use. A peer without a key recognizes a closed network only by the other
+// peer's list of protocols, which can arrive after the answer to a request.
+type dialled struct {
+	peer   peer.ID
+	at     time.Time
+	listed <-chan struct{} // closed when the list has arrived, or has failed
+}
+
+// exclusionAge is how long an exclusion is reported. It covers the search that has dialled the peer.
+const exclusionAge = 15 * time.Second
+
+// recordExclusion remembers if p, which was just dialled, hides its shares from this peer.
+func (n *Node) recordExclusion(ctx context.Context, p peer.ID) {
+	n.awaitKeyComparison(ctx, p)
+	h, identifies := n.host.(interface{ IDService() identify.IDService })
+	conns := n.host.Network().ConnsToPeer(p)
+	if identifies && len(conns) > 0 {
+		d := dialled{p, time.Now(), h.IDService().IdentifyWait(conns[0])}
+		n.excluded.mu.Lock()
+		n.excluded.unlisted = append(n.excluded.unlisted, d)
+		n.excluded.mu.Unlock()
+	}
+	n.checkListedPeers()
+}
+
+// checkListedPeers compares the keys of the dialled peers whose protocols are known, and returns the others.
+func (n *Node) checkListedPeers() (unlisted []dialled) {
+	e := &n.excluded
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, d := range e.unlisted {
+		isListed := lifecycle.IsClosed(d.listed)
+		err := n.compareKeys(d.peer)
+		switch {
+		case err == KeyUnwanted || n.bootstrapper.isBootstrapPeer(d.peer):
+		case err != nil && !d.at.Before(e.at):
+			e.last, e.at = fmt.Errorf("the peer %s %w", d.peer, err), d.at
+		case !isListed:
+			unlisted = append(unlisted, d)
+		}
+	}
+	e.unlisted = slices.Clone(unlisted)
+	return unlisted
+}
+
+// AwaitExclusion returns Absent.Excluded for the peers that were dialled until now. It waits for their lists of
+// protocols, so ctx needs a deadline.
+func (n *Node) AwaitExclusion(ctx context.Context) error {
+	if err := n.life.Err(); err != nil {
+		return err
+	}
+	for _, d := range n.checkListedPeers() {
+		chans.Await(ctx, d.listed) // when ctx ends, the peer counts as one of an open network
+	}
+	n.checkListedPeers()
+	n.excluded.mu.Lock()
+	defer n.excluded.mu.Unlock()
+	if time.Since(n.excluded.at) < exclusionAge {
+		return n.excluded.last
+	}
+	return nil
+}
