@@ -132,7 +132,7 @@ func TestGetDirectoryWithoutGoodAttributes(t *testing.T) {
 				t.Errorf("notes %q, want one that says so", notes)
 			}
 			info, err := os.Stat(filepath.Join(got.Path, "a.txt"))
-			if err != nil || time.Since(info.ModTime()) > time.Hour || info.Mode() != 0o666&^sharetest.Umask(t) {
+			if err != nil || time.Since(info.ModTime()) > time.Hour || info.Mode() != 0o644&^sharetest.Umask(t) {
 				t.Errorf("a.txt is %v, %v, want it as new files are", info, err)
 			}
 		})

@@ -114,8 +114,8 @@ func uploadReplacesNothing(t *testing.T, w *way) {
 	s.checkHasTexts(s.ann, taken{}, append(albumTexts(), "Bob's version")...)
 }
 
-// keepsPrivateFilesPrivate checks that other users of Bob's machine can read no file that those of Ann's can't, and that
-// an ignored file stays with Ann.
+// keepsPrivateFilesPrivate checks that other users of Bob's machine can read or change no file that those of Ann's
+// can't, and that an ignored file stays with Ann.
 func keepsPrivateFilesPrivate(t *testing.T, w *way) {
 	t.Run("single file", func(t *testing.T) {
 		t.Parallel()
@@ -129,6 +129,16 @@ func keepsPrivateFilesPrivate(t *testing.T, w *way) {
 			t.Error("other users can read the copy, but not the original")
 		}
 	})
+	t.Run("single open file", func(t *testing.T) {
+		t.Parallel()
+		if w.noFileMode != "" {
+			t.Skip(w.noFileMode)
+		}
+		s := newScene(t, w)
+		s.check(os.RemoveAll(s.ann.album()))
+		s.check(os.WriteFile(s.ann.album(), []byte("a poem"), 0o644))
+		s.checkOnlyOwnerWrites(s.mustTake(w.offer(s).ticket).dir, ".")
+	})
 	for name, mode := range map[string]os.FileMode{"open album": 0o755, "private album": 0o700} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -137,9 +147,12 @@ func keepsPrivateFilesPrivate(t *testing.T, w *way) {
 			s.write(s.ann, "letters/love.txt", "a letter", 0o644)
 			s.write(s.ann, "secret.log", "ignored", 0o644)
 			s.write(s.ann, ".p2pignore", "*.log\n", 0o644)
+			s.write(s.ann, "poems/spring.txt", "a poem", 0o644)
+			s.chmod("poems", 0o755)
 			s.chmod("letters", 0o700)
 			s.chmod(".", mode)
 			got := s.mustTake(w.offer(s).ticket)
+			s.checkOnlyOwnerWrites(got.dir, ".", "poems", "poems/spring.txt")
 			if lab.Exists(filepath.Join(got.dir, "secret.log")) {
 				t.Error("an ignored file has arrived")
 			}

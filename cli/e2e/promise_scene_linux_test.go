@@ -88,7 +88,7 @@ func (s *scene) start(p *person, args ...string) *lab.Process {
 	c := p.Command(s.t.Context(), args...)
 	c.Args = slices.DeleteFunc(c.Args, func(arg string) bool { return arg == "--json" })
 	c.Args = slices.Insert(c.Args, slices.Index(c.Args, lab.Program),
-		"setpriv", "--bounding-set=-dac_override,-dac_read_search", "sh", "-c", `exec "$0" "$@" 2>&1`)
+		"setpriv", "--bounding-set=-dac_override,-dac_read_search", "sh", "-c", `umask 002; exec "$0" "$@" 2>&1`)
 	proc := lab.StartProcess(s.t, c)
 	s.running = append(s.running, proc)
 	return proc
@@ -247,6 +247,18 @@ func (s *scene) othersCanRead(root, file string) bool {
 		s.check(err)
 		if allowed := info.Mode()&need != 0; !allowed || file == "." {
 			return allowed
+		}
+	}
+}
+
+// checkOnlyOwnerWrites checks the modes of some files and directories below root.
+func (s *scene) checkOnlyOwnerWrites(root string, paths ...string) {
+	s.t.Helper()
+	for _, path := range paths {
+		info, err := os.Stat(filepath.Join(root, path))
+		s.check(err)
+		if info.Mode()&0o022 != 0 {
+			s.t.Errorf("other users can change the copy of %s (%v), but not the original", path, info.Mode())
 		}
 	}
 }

@@ -79,7 +79,7 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 // hashTreeIntoListing walks the directory root, hashes and records its files, and writes its listing and its attributes.
 func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root *os.Root, list, attrs *listing.File) error {
 	if info, err := disk.StatIn(root, "."); err == nil {
-		attrs.BeginAttrs(disk.PrivateDir(disk.AttrsRoot, info.Mode()))
+		attrs.BeginAttrs(disk.DirAttrs(disk.AttrsRoot, info.Mode()))
 	}
 	a.ignores = disk.NewIgnoreFiles()
 	if a.limits != nil {
@@ -290,7 +290,7 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 	}
 	e := names.Entry{Path: j.entry.Path, Kind: names.KindDir}
 	if j.entry.Dir {
-		if err := attrs.WriteAttrs(disk.PrivateDir(e.Path, j.entry.Info.Mode())); err != nil || j.entry.Passing {
+		if err := attrs.WriteAttrs(disk.DirAttrs(e.Path, j.entry.Info.Mode())); err != nil || j.entry.Passing {
 			return err
 		}
 		return list.Write(e)

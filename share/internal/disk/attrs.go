@@ -43,17 +43,22 @@ func AttrsOf(p names.Path, info fs.FileInfo, identity Identity) Attrs {
 //	{"path":"a.txt","mtime":1767323045678000000,"mode":420}
 //
 // Some files may have no line. A line whose path is not in the listing is ignored, unless it describes a
-// private directory (see PrivateDir). The line of a private directory has no time, only the mode with which
-// to create the directory.
+// directory (see DirAttrs). The line of a directory has no time, only the mode with which to create the directory.
 
 // AttrsRoot is the path that stands for the shared directory itself in its attributes. No listing can contain
 // this name.
 const AttrsRoot = names.Path(PartialPrefix + PartialSuffix)
 
-// PrivateDir returns the attributes line for the directory at p, or the zero value if everybody may read and
-// enter it.
-func PrivateDir(p names.Path, mode fs.FileMode) Attrs {
-	if mode&0o055 == 0o055 {
+// Directories and files without a line get these modes. Only their owner may write, because that may be so for the original.
+const (
+	UsualDirMode  fs.FileMode = 0o755
+	UsualFileMode fs.FileMode = 0o644
+)
+
+// DirAttrs returns the attributes line for the directory at p, or the zero value if UsualDirMode describes what other
+// users may do there.
+func DirAttrs(p names.Path, mode fs.FileMode) Attrs {
+	if mode.Perm()|0o700 == UsualDirMode {
 		return Attrs{}
 	}
 	return Attrs{Path: p, Mode: mode.Perm()}
@@ -61,7 +66,7 @@ func PrivateDir(p names.Path, mode fs.FileMode) Attrs {
 
 // IsPrivateFile reports whether info describes a file that not everybody may read. A file that is shared alone has no
 // attributes, but only this mark.
-func IsPrivateFile(info fs.FileInfo) bool { return !info.IsDir() && info.Mode()&0o004 == 0 }
+func IsPrivateFile(info fs.FileInfo) bool { return !info.IsDir() && info.Mode()&0o044 != 0o044 }
 
 // The valid times are from 1970 to 2200.
 const (
@@ -182,9 +187,9 @@ func ReadAttrs(r io.Reader) iter.Seq2[Attrs, error] {
 func (a Attrs) FileMode(executable bool) fs.FileMode {
 	switch {
 	case a.Path == "" && executable:
-		return 0o777
+		return UsualFileMode | 0o111
 	case a.Path == "":
-		return 0o666
+		return UsualFileMode
 	case executable:
 		return a.Mode&fs.ModePerm | 0o700
 	}

@@ -25,7 +25,7 @@ type WalkEntry struct {
 	Link  bool       // a symbolic link; Info describes its target
 	Info  fs.FileInfo
 
-	Passing bool  // a non-empty directory that has an attributes line (see PrivateDir); Visit is called with it before its entries
+	Passing bool  // a non-empty directory that has an attributes line (see DirAttrs); Visit is called with it before its entries
 	trouble error // reason why the entry can't be read, or nil
 }
 
@@ -338,9 +338,9 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 			f.key, f.last = string(c.Path)+"/", true
 		}
 		order = append(order, f)
-		// Visit a private directory itself as well, so that its mode is added to the attributes. Leave it out
+		// Visit a directory with an unusual mode as well, so that the attributes get its mode. Leave it out
 		// if it can't be read, unless w.Keep may share its previous entries.
-		if c.Dir && !f.empty && (f.trouble == nil || w.Keep != nil) && PrivateDir(c.Path, c.Info.Mode()).Path != "" {
+		if c.Dir && !f.empty && (f.trouble == nil || w.Keep != nil) && DirAttrs(c.Path, c.Info.Mode()).Path != "" {
 			passing := *c
 			passing.Passing = true
 			order = append(order, sortedEntry{WalkEntry: &passing, key: string(c.Path)})

@@ -49,8 +49,8 @@ func TestPrivateDirectoriesStayPrivate(t *testing.T) {
 		t.Skip("there are no modes")
 	}
 	sharer, _ := librarytest.Start(t, node.Config{NoDHT: true})
-	modes := map[string]fs.FileMode{".": 0o700, "a": 0o700, "a/b": 0o750, "a.d": 0o755, "empty": 0o700}
-	for _, name := range []string{"!first", "a/x", "a/b/y", "a b", "a.d/z", "a.txt"} {
+	modes := map[string]fs.FileMode{".": 0o700, "a": 0o700, "a/b": 0o750, "a.d": 0o755, "team": 0o775, "empty": 0o700}
+	for _, name := range []string{"!first", "a/x", "a/b/y", "a b", "a.d/z", "a.txt", "team/plan"} {
 		sharer.Write(t, filepath.Join("tree", name), []byte(name))
 	}
 	root := filepath.Join(sharer.Folder, "tree")

@@ -107,7 +107,7 @@ func (u *Update) Run(ctx context.Context) error {
 // publisher's files. It then finds the files that the publisher has removed.
 func (u *Update) loadVersionsAndPlanRemovals(ctx context.Context) error {
 	u.written, u.isFile, u.ids = map[string]*catalog.FollowedFile{}, map[string]bool{}, map[content.ID]bool{}
-	u.modes = map[string]fs.FileMode{".": 0o777}
+	u.modes = map[string]fs.FileMode{".": disk.UsualDirMode}
 	if err := u.loadAndReconcileRecords(ctx); err != nil {
 		return err
 	}
@@ -138,7 +138,7 @@ func (u *Update) loadVersionsAndPlanRemovals(ctx context.Context) error {
 	if u.has = len(u.isFile); u.Changed != nil {
 		u.had, u.has = int(u.Record.Files), int(u.Changed.Files)
 		for _, dir := range u.Changed.Dirs {
-			u.modes[string(dir)] = cmp.Or(u.modes[string(dir)], 0o777)
+			u.modes[string(dir)] = cmp.Or(u.modes[string(dir)], disk.UsualDirMode)
 		}
 	}
 	for _, local := range slices.Sorted(maps.Keys(u.written)) {

@@ -134,7 +134,7 @@ func (w *AttrsWalk) DirMode(dir names.Path) fs.FileMode {
 	if line.Path == dir {
 		return line.Mode | 0o700
 	}
-	return 0o777
+	return disk.UsualDirMode
 }
 
 // DirMode returns the mode with which to create the directory at p; the empty path is the shared directory

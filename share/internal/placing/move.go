@@ -354,7 +354,7 @@ func (b *Batch) MakeDir(dir string) error {
 		return err
 	}
 	b.changed[path.Dir(dir)] = true
-	if err := b.Root.Mkdir(dir, cmp.Or(b.ModeOfDir(dir), 0o777)); !errors.Is(err, fs.ErrExist) {
+	if err := b.Root.Mkdir(dir, cmp.Or(b.ModeOfDir(dir), disk.UsualDirMode)); !errors.Is(err, fs.ErrExist) {
 		return disk.NoSpace(err)
 	}
 	return nil

@@ -407,7 +407,7 @@ func (p *partialFile) setFinalMode(replace bool) error {
 	if p.modes != nil {
 		ask = p.modes.get
 	}
-	mode, err := ask(p.root, path.Dir(p.name), cmp.Or(p.mode, 0o666))
+	mode, err := ask(p.root, path.Dir(p.name), cmp.Or(p.mode, disk.UsualFileMode))
 	if err != nil {
 		return err
 	}

@@ -97,7 +97,7 @@ func (j *job) sealDir(path string, info fs.FileInfo, hidden bool, exclude []stri
 	defer root.Close()
 	var total int64
 	var entries []names.Entry
-	attrs := []disk.Attrs{disk.PrivateDir(disk.AttrsRoot, info.Mode())}
+	attrs := []disk.Attrs{disk.DirAttrs(disk.AttrsRoot, info.Mode())}
 	walked := map[names.Path]disk.WalkEntry{}
 	w := &disk.Walker{Root: root, Hidden: hidden, Exclude: excluded, Problem: j.problems.Add,
 		Skip: func(local string, _ disk.Identity, dir bool) bool {
@@ -105,7 +105,7 @@ func (j *job) sealDir(path string, info fs.FileInfo, hidden bool, exclude []stri
 		},
 		Visit: func(e disk.WalkEntry) error {
 			if e.Dir {
-				attrs = append(attrs, disk.PrivateDir(e.Path, e.Info.Mode()))
+				attrs = append(attrs, disk.DirAttrs(e.Path, e.Info.Mode()))
 				if !e.Passing {
 					entries = append(entries, names.Entry{Path: e.Path, Kind: names.KindDir})
 				}

@@ -201,7 +201,7 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 		return "", err
 	}
 	if (f == nil || moves) && disk.IsGone(dir) {
-		if err := os.MkdirAll(dir, 0o777); err != nil {
+		if err := os.MkdirAll(dir, disk.UsualDirMode); err != nil {
 			return "", err
 		}
 		defer func() {

@@ -97,7 +97,7 @@ func (f *folder) chooseDirMode(dir string) fs.FileMode {
 	if strings.HasPrefix(dir, disk.OldDir+"/") {
 		return 0
 	}
-	return cmp.Or(f.state.Here.Get(f.state.ParseLocalPath(dir)).DiskMode, 0o777)
+	return cmp.Or(f.state.Here.Get(f.state.ParseLocalPath(dir)).DiskMode, disk.UsualDirMode)
 }
 
 // hasOtherMode reports whether the mode of v is not on the disk yet.
