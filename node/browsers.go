@@ -31,14 +31,17 @@ func (c *Config) acceptsBrowsers() bool {
 	return !c.NoBrowsers && !c.Offline && c.Host == nil && c.Role != RoleVisitor
 }
 
-// newWebRTC creates the transport for web pages. It is an argument of libp2p.Transport.
-func (n *Node) newWebRTC(key crypto.PrivKey, rm network.ResourceManager, sockets *quicreuse.ConnManager) (*webrtc.Transport, error) {
-	t, err := webrtc.New(key, rm, sockets)
-	if err == nil && key.Equals(n.key) { // otherwise this is AutoNAT's second host, which does not listen
-		t.AnswersSTUN = n.cfg.Role == RoleHelper
-		n.webrtc = t
+// webRTCConstructor returns the argument of libp2p.Transport that creates the transport for web pages. It is not a
+// method, for the reason given at transports.Set.
+func webRTCConstructor(n *Node) any {
+	return func(key crypto.PrivKey, rm network.ResourceManager, sockets *quicreuse.ConnManager) (*webrtc.Transport, error) {
+		t, err := webrtc.New(key, rm, sockets)
+		if err == nil && key.Equals(n.key) { // otherwise this is AutoNAT's second host, which does not listen
+			t.AnswersSTUN = n.cfg.Role == RoleHelper
+			n.webrtc = t
+		}
+		return t, err
 	}
-	return t, err
 }
 
 // listenForBrowsers accepts web pages on the UDP ports of the QUIC listeners. A failure is not reported to

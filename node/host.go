@@ -61,7 +61,7 @@ func (n *Node) newHost() (host.Host, error) {
 		libp2p.DisableRelay(),     // see addCircuitTransport
 		libp2p.ShareTCPListener(), // bulk connections use the same port
 		libp2p.Transport(n.transports.NewTCP),
-		libp2p.Transport(n.transports.NewQUIC),
+		libp2p.Transport(transports.QUICConstructor(n.transports)),
 		libp2p.Security(libp2ptls.ID, transports.NewTLS),
 		libp2p.Security(noise.ID, noise.New),
 		libp2p.Muxer(yamux.ID, transports.NewMuxer()),
@@ -81,7 +81,7 @@ func (n *Node) newHost() (host.Host, error) {
 		libp2p.SwarmOpts(swarm.WithDialTimeout(dialTimeout), swarm.WithDialRanker(netaddr.Rank)),
 	}
 	if n.cfg.acceptsBrowsers() {
-		opts = append(opts, libp2p.Transport(n.newWebRTC))
+		opts = append(opts, libp2p.Transport(webRTCConstructor(n)))
 	}
 	opts = append(opts, n.reachabilityOptions()...)
 	h, err := libp2p.New(opts...)

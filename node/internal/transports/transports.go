@@ -42,8 +42,10 @@ import (
 type Set struct {
 	key   crypto.PrivKey
 	proxy *proxy.Proxy
-	quic  *quicreuse.ConnManager
 	tcp   *sharedTCP
+	// newQUIC returns another transport on the host's UDP sockets. A field or method with a *quicreuse.ConnManager
+	// would make each package that uses a node.Node compile the generic types of quic-go again.
+	newQUIC func(crypto.PrivKey) (transport.Transport, error)
 
 	upgrader transport.Upgrader
 }
@@ -68,13 +70,15 @@ func (s *Set) NewTCP(u transport.Upgrader, rm network.ResourceManager, shared *t
 // Upgrader returns the host's upgrader, which further transports need.
 func (s *Set) Upgrader() transport.Upgrader { return s.upgrader }
 
-// NewQUIC creates the QUIC transport. It is an argument of libp2p.Transport.
-func (s *Set) NewQUIC(key crypto.PrivKey, m *quicreuse.ConnManager, psk pnet.PSK, g connmgr.ConnectionGater, rm network.ResourceManager) (*quicTransport, error) {
-	if key.Equals(s.key) { // this is the main host; AutoNAT's second host has another key
-		s.quic = m
+// QUICConstructor returns the argument of libp2p.Transport that creates the QUIC transport of s.
+func QUICConstructor(s *Set) any {
+	return func(key crypto.PrivKey, m *quicreuse.ConnManager, psk pnet.PSK, g connmgr.ConnectionGater, rm network.ResourceManager) (*quicTransport, error) {
+		if key.Equals(s.key) { // this is the main host; AutoNAT's second host has another key
+			s.newQUIC = func(key crypto.PrivKey) (transport.Transport, error) { return newQUICTransport(key, m, nil, nil, rm) }
+		}
+		t, err := newQUICTransport(key, m, psk, g, rm)
+		return &quicTransport{t, s.proxy}, err
 	}
-	t, err := newQUICTransport(key, m, psk, g, rm)
-	return &quicTransport{t, s.proxy}, err
 }
 
 // listenForBulkConns returns a listener for bulk connections to one of the host's listen addresses, or nil if that
@@ -127,7 +131,7 @@ func (t *sharedTCP) Listen(a ma.Multiaddr) (transport.Listener, error) {
 // NewTemporaryTransport returns a transport that dials from the listeners' ports, but with a new temporary identity. code
 // is ma.P_TCP or ma.P_UDP.
 func (s *Set) NewTemporaryTransport(code int) (transport.Transport, error) {
-	if s.quic == nil || s.tcp == nil {
+	if s.newQUIC == nil || s.tcp == nil {
 		return nil, errors.New("this peer has a host of its own")
 	}
 	if s.proxy != nil {
@@ -138,7 +142,7 @@ func (s *Set) NewTemporaryTransport(code int) (transport.Transport, error) {
 		return nil, err
 	}
 	if code == ma.P_UDP {
-		return newQUICTransport(key, s.quic, nil, nil, s.tcp.resources)
+		return s.newQUIC(key)
 	}
 	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: NewMuxer()}}
 	security, err := NewTLS(libp2ptls.ID, key, muxers)

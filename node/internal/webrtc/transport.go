@@ -33,10 +33,14 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/transport"
 	"github.com/libp2p/go-libp2p/p2p/security/noise"
-	"github.com/libp2p/go-libp2p/p2p/transport/quicreuse"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 )
+
+// Sockets lends the UDP sockets of QUIC. *quicreuse.ConnManager implements it.
+type Sockets interface {
+	SharedNonQUICPacketConn(network string, addr *net.UDPAddr) (net.PacketConn, error)
+}
 
 // Transport listens for web pages on the UDP ports of QUIC. It never dials, because pages do not listen.
 type Transport struct {
@@ -46,7 +50,7 @@ type Transport struct {
 
 	local       peer.ID
 	resources   network.ResourceManager
-	sockets     *quicreuse.ConnManager
+	sockets     Sockets
 	noise       *noise.Transport
 	certificate tls.Certificate
 	certhash    ma.Multiaddr // /certhash/…
@@ -57,7 +61,7 @@ type Transport struct {
 }
 
 // New returns the transport of a libp2p host. sockets has the UDP sockets of its QUIC transport.
-func New(key crypto.PrivKey, rm network.ResourceManager, sockets *quicreuse.ConnManager) (*Transport, error) {
+func New(key crypto.PrivKey, rm network.ResourceManager, sockets Sockets) (*Transport, error) {
 	t := &Transport{resources: rm, sockets: sockets}
 	rand.Read(t.secret[:])
 	var err error
