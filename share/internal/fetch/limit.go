@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"context"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -154,6 +155,11 @@ func (p *pacedStream) Write(b []byte) (written int, err error) {
 			piece = piece[:min(len(piece), p.up.Piece())]
 			if waited := p.up.awaitTurn(p.done, p.Peer(), len(piece)); waited > 0 && !p.writeBy.IsZero() {
 				p.SetWriteDeadline(p.writeBy.Add(waited))
+			}
+			select {
+			case <-p.done: // the wait has ended without a turn
+				return written, net.ErrClosed
+			default:
 			}
 		}
 		n, err = p.Stream.Write(piece)
