@@ -412,7 +412,7 @@ func TestAHolderRemovesPartsOfFiles(t *testing.T) {
 	testset.Long(t, "derives keys from long codes, which is slow on purpose")
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
-	n.ann.Lib.SetLimits(2<<20, 0)
+	n.ann.HoldUploads(8 << 20)
 	made, err := n.ann.Lib.Send(t.Context(), share.SendOptions{Paths: []string{n.ann.Write(t, "film.mp4", sharetest.Bytes(24<<20, "film"))}, Leave: true, LeaveAt: []peer.ID{n.nas.ID()}})
 	if err != nil {
 		t.Fatal(err)
@@ -443,7 +443,7 @@ func TestALeavingThatIsInterrupted(t *testing.T) {
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
 	film := n.ann.Write(t, "film.mp4", sharetest.Bytes(12<<20, "film"))
-	n.ann.Lib.SetLimits(2<<20, 0)
+	n.ann.HoldUploads(8 << 20)
 	made, err := n.ann.Lib.Send(t.Context(), share.SendOptions{Paths: []string{film}, Leave: true, LeaveAt: []peer.ID{n.nas.ID()}})
 	if err != nil {
 		t.Fatal(err)
@@ -482,7 +482,7 @@ func TestAReceiverWaitsForAHolderThatRestarts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.nas.Lib.SetLimits(2<<20, 0)
+	n.nas.HoldUploads(8 << 20)
 	begun := make(chan struct{})
 	var out bytes.Buffer
 	var notes []string
@@ -518,7 +518,7 @@ func TestALongCodeMayBeEnteredEarly(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	n.nas.Lib.SetLimits(16<<20, 0)
+	release := n.nas.HoldUploads(20 << 20)
 	var most int64
 	_, err = bob.Lib.Take(ctx, got, share.TakeOptions{Dir: bob.Folder, Progress: func(p report.Progress) {
 		if p.Total != int64(len(film)) {
@@ -531,6 +531,7 @@ func TestALongCodeMayBeEnteredEarly(t *testing.T) {
 	if !errors.Is(err, context.Canceled) {
 		t.Fatalf("an interrupted Take: %v after %d bytes", err, most)
 	}
+	release()
 	taken, err := bob.Lib.Take(t.Context(), got, share.TakeOptions{Dir: bob.Folder})
 	if err != nil {
 		t.Fatal(err)

@@ -25,9 +25,9 @@ import (
 // a moment, and a busy one some seconds. Without a report from the other peer, it takes five minutes.
 const noticed = 2 * time.Minute
 
-// takeSlowly lets bob download an offer of ann slowly, and calls stop when a quarter of it has arrived. It
-// returns how long after stop the download ended, and its error.
-func takeSlowly(ctx context.Context, ann, bob *librarytest.Peer, o report.Offer, stop func(), notes ...func(string)) (after time.Duration, err error) {
+// takeAndStop lets bob download ann's offer of 12 MiB, and calls stop when a quarter of it has arrived. The download
+// can't finish before stop has returned. It returns how long after stop the download ended, and its error.
+func takeAndStop(ctx context.Context, ann, bob *librarytest.Peer, o report.Offer, stop func(), notes ...func(string)) (after time.Duration, err error) {
 	code, err := names.ParseCode(o.Code)
 	if err != nil {
 		return 0, err
@@ -36,8 +36,8 @@ func takeSlowly(ctx context.Context, ann, bob *librarytest.Peer, o report.Offer,
 	if err != nil {
 		return 0, err
 	}
-	ann.Lib.SetLimits(2<<20, 0)
-	defer ann.Lib.SetLimits(0, 0)
+	release := ann.HoldUploads(4 << 20)
+	defer release()
 	var once sync.Once
 	var stopped time.Time
 	note := func(line string) {
@@ -49,7 +49,10 @@ func takeSlowly(ctx context.Context, ann, bob *librarytest.Peer, o report.Offer,
 		if p.Done > 0 && p.Done >= p.Total/4 {
 			once.Do(func() {
 				stopped = time.Now()
-				go stop()
+				go func() {
+					stop()
+					release()
+				}()
 			})
 		}
 	}})
@@ -72,7 +75,7 @@ func TestAReceiverLearnsThatTheSenderStopped(t *testing.T) {
 		return o
 	}
 	o := send()
-	after, err := takeSlowly(t.Context(), ann, bob, o, func() { ann.Lib.EndOffer(t.Context(), o.ID) })
+	after, err := takeAndStop(t.Context(), ann, bob, o, func() { ann.Lib.EndOffer(t.Context(), o.ID) })
 	if !errors.Is(err, share.ErrSenderStopped) || !regexp.MustCompile(`^12D3KooW\S+ stopped sending at [2-9]\d %: what arrived is kept$`).MatchString(err.Error()) {
 		t.Errorf("Take = %v, want that the sender stopped, and when", err)
 	}
@@ -118,11 +121,11 @@ func TestASenderLearnsThatTheReceiverStopped(t *testing.T) {
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	if after, err := takeSlowly(ctx, ann, bob, o, cancel); !errors.Is(err, context.Canceled) || after > noticed {
+	if after, err := takeAndStop(ctx, ann, bob, o, cancel); !errors.Is(err, context.Canceled) || after > noticed {
 		t.Errorf("Take = %v after %s, want an interrupted one at once", err, after)
 	}
 	taker(report.OfferWaiting)
-	if _, err := takeSlowly(t.Context(), ann, bob, o, func() {}); err != nil {
+	if _, err := takeAndStop(t.Context(), ann, bob, o, func() {}); err != nil {
 		t.Errorf("the same code again: %v", err)
 	}
 	taker(report.OfferDelivered)
@@ -145,11 +148,13 @@ func TestAReceiverWaitsForASenderThatDisappears(t *testing.T) {
 	}
 	quarter, waits, ended := make(chan struct{}), make(chan string, 8), make(chan error, 1)
 	go func() {
-		_, err := takeSlowly(t.Context(), ann, bob, o, func() { close(quarter) }, func(line string) { waits <- line })
+		_, err := takeAndStop(t.Context(), ann, bob, o, func() {
+			kill()
+			close(quarter)
+		}, func(line string) { waits <- line })
 		ended <- err
 	}()
 	<-quarter
-	kill()
 	select {
 	case line := <-waits:
 		if line != "ann-laptop does not respond: waiting up to 5 minutes" {

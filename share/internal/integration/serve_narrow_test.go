@@ -17,10 +17,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// slowly is the rate at which the 16 MiB of this test take 16 s. So a change after the first chunk group
-// happens during the download.
-const slowly = 1 << 20
-
 // TestWhoMayHaveAShareChangesInTheMiddle changes the scope of a share during a download. Only peers in the
 // new scope get the rest.
 func TestWhoMayHaveAShareChangesInTheMiddle(t *testing.T) {
@@ -59,7 +55,7 @@ func TestWhoMayHaveAShareChangesInTheMiddle(t *testing.T) {
 			path := sharer.Write(t, "film.mkv", film)
 			id := sharer.Add(t, path, share.AddOptions{}).ID
 			try(t, getter.Connect(t.Context(), sharer.AddrInfo()))
-			sharer.Lib.SetLimits(slowly, 0)
+			release := sharer.HoldUploads(content.GroupSize)
 			source, err := fetch.NewEngine(getter.Node, nil, nil).OpenRemote(t.Context(), sharer.ID(), nil)
 			if err != nil {
 				t.Fatal(err)
@@ -69,9 +65,7 @@ func TestWhoMayHaveAShareChangesInTheMiddle(t *testing.T) {
 			size := int64(len(film))
 			err = source.Span(t.Context(), id, size, content.Span{Count: content.GroupCount(size)}, func(index int64, _ []byte) error {
 				change()
-				if test.want == nil {
-					sharer.Lib.SetLimits(0, 0)
-				}
+				release()
 				return nil
 			})
 			if !errors.Is(err, test.want) {

@@ -21,6 +21,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/publish"
+	"github.com/p2pshare/p2pshare/share/internal/serve"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -32,11 +33,12 @@ type Peer struct {
 	Folder string // a separate directory for its files
 	// announcing is held by one of the parallel tests at a time, because each waits a second for records.
 	announcing *sync.Mutex
+	gate       *gate // nil if the caller runs the library
 }
 
 // NewPeer joins a node and its library, which the caller runs and closes.
 func NewPeer(n *node.Node, lib *share.Library, folder string) *Peer {
-	return &Peer{n, lib, folder, new(sync.Mutex)}
+	return &Peer{n, lib, folder, new(sync.Mutex), nil}
 }
 
 // Start runs a peer until the test ends, or stop is called. It uses a local network only if a LANPort is
@@ -66,9 +68,10 @@ func StartWith(t *testing.T, c node.Config, lc share.Config) (p *Peer, stop func
 	if err != nil {
 		t.Fatal(err)
 	}
+	uploads := new(gate)
 	ended := make(chan error, 2)
 	go func() { ended <- n.Run(ctx) }()
-	go func() { ended <- lib.Run(ctx) }()
+	go func() { ended <- lib.Run(serve.WithGate(ctx, uploads.admit)) }()
 	<-n.Listening()
 	stopped := false
 	stop = func() {
@@ -82,12 +85,14 @@ func StartWith(t *testing.T, c node.Config, lc share.Config) (p *Peer, stop func
 		}
 	}
 	t.Cleanup(stop)
-	return NewPeer(n, lib, t.TempDir()), stop
+	p = NewPeer(n, lib, t.TempDir())
+	p.gate = uploads
+	return p, stop
 }
 
 // Fresh returns the same peer with another download directory, for parallel tests.
 func (p *Peer) Fresh(t *testing.T) *Peer {
-	return &Peer{p.Node, p.Lib, t.TempDir(), p.announcing}
+	return &Peer{p.Node, p.Lib, t.TempDir(), p.announcing, p.gate}
 }
 
 // AwaitDHT waits until p has entered the DHT. On a busy machine, the first answers can arrive after WaitDHT has

@@ -186,6 +186,9 @@ func (d *dataServer) answerSpan(ctx context.Context, q taggedRequest, size int64
 		return errBusy
 	}
 	for i := span.First; i < span.End(); i++ {
+		if err := d.passGate(ctx, content.GroupLen(size, i)); err != nil {
+			return err
+		}
 		if d.isCancelled(q.tag) {
 			return &refusal{wire.CodeCancelled, "cancelled"}
 		}

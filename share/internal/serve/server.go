@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -64,7 +65,8 @@ type Server struct {
 	searches throttle // runs searches one at a time
 	asking   recentAskers
 	recipes  recipeCache
-	decoding thumbnail.Budget // for the thumbnails that other peers request
+	decoding thumbnail.Budget     // for the thumbnails that other peers request
+	gate     atomic.Pointer[Gate] // nil, except in tests
 }
 
 // New returns a Server. It answers no requests before Handle is called.
@@ -77,6 +79,7 @@ func New(c Config) *Server {
 // Run reports the downloads by other peers to Config.Serving until ctx ends. If Config.Serving is nil, Run
 // returns immediately.
 func (s *Server) Run(ctx context.Context) error {
+	s.installGate(ctx)
 	if t := s.uploads.servingReports; t != nil {
 		return t.run(ctx, s)
 	}

@@ -70,7 +70,7 @@ func TestFileStaysUntilItsSuccessorHasArrived(t *testing.T) {
 			long := strings.Repeat("longer", 1<<18)
 			ann.write(tree{successor: long})
 			ann.remove(name)
-			ann.Lib.SetLimits(16<<10, 0)
+			ann.HoldUploads(0)
 			ann.awaitStatus("both changes", func(s share.Synced) bool { return s.Files == 6 && s.Size > 1<<20 })
 			bob.start()
 			bob.awaitDownload()

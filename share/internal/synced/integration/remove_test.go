@@ -112,13 +112,12 @@ func TestMemberCantGetPrivateFilesByTheirIDs(t *testing.T) {
 	awaitFiles(t, with(filler, tree{"sign": "the news have arrived"}), ann, bob)
 }
 
-// draft is too large to pass a limit as one burst, and can't be compressed.
-var draft = newNoise(4 << 20)
+var draft = newNoise(500 << 10)
 
 // loseConflictAndDevice returns ann, who has the only copy of draft and was removed, and bob, who has given up its conflict copy.
 func loseConflictAndDevice(t *testing.T) (ann, bob *device) {
 	ann, bob = startPair(t, filler)
-	ann.Lib.SetLimits(16<<10, 0)
+	ann.HoldUploads(0)
 	ann.write(tree{"plan": draft})
 	bob.awaitStatus("the news of the draft", func(s share.Synced) bool { return s.Total >= int64(len(draft)) })
 	bob.awaitDownload()
@@ -154,7 +153,7 @@ func TestFileStaysIfItsNextVersionIsLost(t *testing.T) {
 	files := with(filler, tree{"plan": "first"})
 	ann, bob := startPair(t, files)
 	bob.stop()
-	ann.Lib.SetLimits(16<<10, 0)
+	ann.HoldUploads(0)
 	ann.write(tree{"plan": strings.Repeat("second", 100<<10)})
 	ann.awaitStatus("the edit", func(s share.Synced) bool { return s.Size > 100<<10 })
 	phone := newDevice(t, "phone", nil)

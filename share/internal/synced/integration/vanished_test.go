@@ -217,11 +217,11 @@ func TestFolderThatIsEmptiedDuringADownloadAsks(t *testing.T) {
 	bob.stop()
 	ann.write(more)
 	ann.awaitStatus("the new files", func(s share.Synced) bool { return s.Files == 11 })
-	ann.Lib.SetLimits(64<<10, 0)
+	release := ann.HoldUploads(0)
 	bob.start()
 	bob.awaitDownload()
 	bob.remove("1", "2", "3", "4", "5")
-	ann.Lib.SetLimits(0, 0)
+	release()
 	bob.answer(share.SyncRestore)
 	awaitFiles(t, with(filler, more), ann, bob)
 }
