@@ -102,6 +102,7 @@ func replaceFile(t *testing.T, to *librarytest.Peer, from peer.AddrInfo, path st
 }
 
 func TestGetDownloadsOnlyChanges(t *testing.T) {
+	t.Parallel()
 	old := makeOldVersion()
 	noise := func(n int) []byte { return sharetest.Bytes(n, "new") }
 	for name, test := range map[string]struct {
@@ -127,20 +128,23 @@ func TestGetDownloadsOnlyChanges(t *testing.T) {
 		"nothing is the same, slowly":   {noise(2 * mib), 2*mib + oneEditMax, slowLine},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ann, bob := startPeer(t), startPeer(t)
-			ann.Add(t, ann.Write(t, "file", test.data), share.AddOptions{})
-			ann.Lib.SetLimits(test.upLimit, 0)
-			wantReceived(t, bob, test.limit, func() {
-				got := replaceFile(t, bob, ann.AddrInfo(), bob.Write(t, "file", old), test.data, share.GetOptions{})
-				if len(got.Corrupt) > 0 || got.BytesFetched > test.limit {
-					t.Errorf("Corrupt = %v and BytesFetched = %d, want none and at most %d", got.Corrupt, got.BytesFetched, test.limit)
-				}
+			peertest.Simulate(t, func(t *testing.T) {
+				ann, bob := startPeer(t), startPeer(t)
+				ann.Add(t, ann.Write(t, "file", test.data), share.AddOptions{})
+				ann.Lib.SetLimits(test.upLimit, 0)
+				wantReceived(t, bob, test.limit, func() {
+					got := replaceFile(t, bob, ann.AddrInfo(), bob.Write(t, "file", old), test.data, share.GetOptions{})
+					if len(got.Corrupt) > 0 || got.BytesFetched > test.limit {
+						t.Errorf("Corrupt = %v and BytesFetched = %d, want none and at most %d", got.Corrupt, got.BytesFetched, test.limit)
+					}
+				})
 			})
 		})
 	}
 }
 
 func TestRandomEditsGiveTheRightFile(t *testing.T) {
+	t.Parallel()
 	ann, bob := startPeer(t), startPeer(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	data := slices.Concat(sharetest.Bytes(mib, "old"), make([]byte, 600*kib), bytes.Repeat([]byte("a row of a table\n"), 30_000))
@@ -257,33 +261,36 @@ func TestNewVersionOfReplicaDownloadsOnlyChanges(t *testing.T) {
 }
 
 func TestInterruptedAssemblyResumes(t *testing.T) {
-	ann, bob := startPeer(t), startPeer(t)
-	old := makeOldVersion()
-	data := insertLines(old, 50_000)
-	id := ann.Add(t, ann.Write(t, "file", data), share.AddOptions{}).ID
-	ann.Lib.SetLimits(slowLine/2, 0)
-	path := bob.Write(t, "file", old)
-	what, err := names.ParseWhat(id.String())
-	must(t, err)
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	_, err = bob.Lib.Get(ctx, what, share.GetOptions{Target: path, Force: true, Peers: []peer.AddrInfo{ann.AddrInfo()}, Progress: func(p share.Progress) {
-		if p.Phase == share.PhaseFetching && p.Done > 4*mib {
-			cancel()
+	t.Parallel()
+	peertest.Simulate(t, func(t *testing.T) {
+		ann, bob := startPeer(t), startPeer(t)
+		old := makeOldVersion()
+		data := insertLines(old, 50_000)
+		id := ann.Add(t, ann.Write(t, "file", data), share.AddOptions{}).ID
+		ann.Lib.SetLimits(slowLine/2, 0)
+		path := bob.Write(t, "file", old)
+		what, err := names.ParseWhat(id.String())
+		must(t, err)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		_, err = bob.Lib.Get(ctx, what, share.GetOptions{Target: path, Force: true, Peers: []peer.AddrInfo{ann.AddrInfo()}, Progress: func(p share.Progress) {
+			if p.Phase == share.PhaseFetching && p.Done > 4*mib {
+				cancel()
+			}
+		}})
+		if !errors.Is(err, context.Canceled) {
+			t.Fatalf("the first Get: %v, want it cancelled", err)
 		}
-	}})
-	if !errors.Is(err, context.Canceled) {
-		t.Fatalf("the first Get: %v, want it cancelled", err)
-	}
-	sharetest.MustHold(t, path, old)
-	got := replaceFile(t, bob, ann.AddrInfo(), path, data, share.GetOptions{})
-	built := int64(0)
-	for _, s := range got.Sources {
-		built += s.Bytes
-	}
-	if built > int64(len(data))-3*mib || got.BytesFetched > 2*mib {
-		t.Errorf("the second Get has saved %d bytes and downloaded %d of them, want it to keep the first groups and to use recipes", built, got.BytesFetched)
-	}
+		sharetest.MustHold(t, path, old)
+		got := replaceFile(t, bob, ann.AddrInfo(), path, data, share.GetOptions{})
+		built := int64(0)
+		for _, s := range got.Sources {
+			built += s.Bytes
+		}
+		if built > int64(len(data))-3*mib || got.BytesFetched > 2*mib {
+			t.Errorf("the second Get has saved %d bytes and downloaded %d of them, want it to keep the first groups and to use recipes", built, got.BytesFetched)
+		}
+	})
 }
 
 // startLiar runs a peer that sends whole chunk groups honestly. It answers on the protocol for recipes with the result of lie(),
@@ -392,17 +399,20 @@ func TestEditOfOldVersionIsNoFaultOfThePeer(t *testing.T) {
 }
 
 func TestBusyPeerIsAskedAgain(t *testing.T) {
-	bob := startPeer(t)
-	old := makeOldVersion()
-	data := insertLines(old, 4*mib+5000)
-	var refused atomic.Bool
-	ann := startLiar(t, data, func(q wire.RecipeRequest, honest []byte) []byte {
-		if q.Group < 40 && !refused.Swap(true) {
-			return peertest.Frame(wire.FrameError, 0, []byte{byte(wire.CodeBusy)}, []byte(wire.BusyText(time.Second)))
-		}
-		return answerWith(q, honest)
+	t.Parallel()
+	peertest.Simulate(t, func(t *testing.T) {
+		bob := startPeer(t)
+		old := makeOldVersion()
+		data := insertLines(old, 4*mib+5000)
+		var refused atomic.Bool
+		ann := startLiar(t, data, func(q wire.RecipeRequest, honest []byte) []byte {
+			if q.Group < 40 && !refused.Swap(true) {
+				return peertest.Frame(wire.FrameError, 0, []byte{byte(wire.CodeBusy)}, []byte(wire.BusyText(time.Second)))
+			}
+			return answerWith(q, honest)
+		})
+		wantReceived(t, bob, 3*oneEditMax, func() { replaceFile(t, bob, ann.AddrInfo(), bob.Write(t, "file", old), data, share.GetOptions{}) })
 	})
-	wantReceived(t, bob, 3*oneEditMax, func() { replaceFile(t, bob, ann.AddrInfo(), bob.Write(t, "file", old), data, share.GetOptions{}) })
 }
 
 func TestSearchContinuesWhenThePeerReturns(t *testing.T) {

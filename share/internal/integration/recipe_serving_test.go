@@ -109,30 +109,33 @@ func TestOnlyReceiversOfAnOfferGetRecipes(t *testing.T) {
 }
 
 func TestAnswersAreLimitedAndCounted(t *testing.T) {
-	ann, bob := startPeer(t), startPeer(t)
-	data := sharetest.Bytes(mib, "film")
-	id := ann.Add(t, ann.Write(t, "film", data), share.AddOptions{}).ID
-	s := openStream(t, bob, ann)
-	if a := ask(t, s, wire.RecipeRequest{ID: id, Size: mib - 1}); a.Code != wire.CodeMalformed {
-		t.Errorf("the answer for a wrong size is %+v, want CodeMalformed", a)
-	}
+	t.Parallel()
+	peertest.Simulate(t, func(t *testing.T) {
+		ann, bob := startPeer(t), startPeer(t)
+		data := sharetest.Bytes(mib, "film")
+		id := ann.Add(t, ann.Write(t, "film", data), share.AddOptions{}).ID
+		s := openStream(t, bob, ann)
+		if a := ask(t, s, wire.RecipeRequest{ID: id, Size: mib - 1}); a.Code != wire.CodeMalformed {
+			t.Errorf("the answer for a wrong size is %+v, want CodeMalformed", a)
+		}
 
-	const requests = serve.RecipeReadRate / 2 / content.GroupSize // half a second's worth
-	start := time.Now()
-	for range requests {
-		ask(t, s, wire.RecipeRequest{ID: id, Size: mib, Ranges: []wire.Range{{Length: 1}}})
-	}
-	if took := time.Since(start); took < 300*time.Millisecond {
-		t.Errorf("%d chunk groups were read in %s, which exceeds the limit", requests, took)
-	}
+		const requests = serve.RecipeReadRate / 2 / content.GroupSize // half a second's worth
+		start := time.Now()
+		for range requests {
+			ask(t, s, wire.RecipeRequest{ID: id, Size: mib, Ranges: []wire.Range{{Length: 1}}})
+		}
+		if took := time.Since(start); took < 300*time.Millisecond {
+			t.Errorf("%d chunk groups were read in %s, which exceeds the limit", requests, took)
+		}
 
-	ann.Lib.SetLimits(400*kib, 0)
-	start = time.Now()
-	a := ask(t, s, wire.RecipeRequest{ID: id, Size: mib, Group: 1, Ranges: []wire.Range{{Length: 200 * kib}}})
-	if took := time.Since(start); took < 300*time.Millisecond || !bytes.Equal(a.Data, data[content.GroupSize:][:200*kib]) {
-		t.Errorf("got %d bytes in %s, want the range at the upload limit", len(a.Data), took)
-	}
-	if uploads, err := ann.Lib.Uploads(); err != nil || len(uploads) != 1 || uploads[0].Bytes != requests+200*kib {
-		t.Errorf("Uploads = %+v, %v, want one with %d bytes", uploads, err, requests+200*kib)
-	}
+		ann.Lib.SetLimits(400*kib, 0)
+		start = time.Now()
+		a := ask(t, s, wire.RecipeRequest{ID: id, Size: mib, Group: 1, Ranges: []wire.Range{{Length: 200 * kib}}})
+		if took := time.Since(start); took < 300*time.Millisecond || !bytes.Equal(a.Data, data[content.GroupSize:][:200*kib]) {
+			t.Errorf("got %d bytes in %s, want the range at the upload limit", len(a.Data), took)
+		}
+		if uploads, err := ann.Lib.Uploads(); err != nil || len(uploads) != 1 || uploads[0].Bytes != requests+200*kib {
+			t.Errorf("Uploads = %+v, %v, want one with %d bytes", uploads, err, requests+200*kib)
+		}
+	})
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/publish"
 	"github.com/p2pshare/p2pshare/share/internal/serve"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -60,7 +61,7 @@ func StartWith(t *testing.T, c node.Config, lc share.Config) (p *Peer, stop func
 	c.NoMulticast = c.LANPort == 0
 	c.Values = share.ValueRecords()
 	ctx, cancel := context.WithCancel(t.Context())
-	n, err := node.New(ctx, c)
+	n, err := peertest.NewNode(ctx, t, c)
 	if err != nil {
 		t.Fatal(err)
 	}

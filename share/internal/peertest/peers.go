@@ -74,7 +74,7 @@ func runNode(t *testing.T, c node.Config, handle func(*node.Node)) *node.Node {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	c.Listen, c.NoMulticast = []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}, true
-	n, err := node.New(ctx, c)
+	n, err := NewNode(ctx, t, c)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,12 @@
+package watch
+
+import (
+	"testing"
+
+	"github.com/p2pshare/p2pshare/node/testset"
+)
+
+func TestMain(m *testing.M) {
+	testset.SpeedUp()
+	m.Run()
+}
