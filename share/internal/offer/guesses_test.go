@@ -29,19 +29,17 @@ func makeOffer(t *testing.T, d *Desk) (report.Offer, names.Code) {
 	return o, code
 }
 
-// guess lets strangers try wrong codes until the sender refuses all of them, and returns how many they have tried.
+// guess lets many strangers try wrong codes, and returns how many of the codes the sender has checked.
 func guess(d *Desk, id string, byToken bool) (count int) {
-	for stranger := 0; ; stranger++ {
-		for try := 0; ; try++ {
+	for stranger := range 2 * guessesMax {
+		for range 2 * guessesMax {
 			if _, err := d.findSentOffer(id).admitOrCountWrongCode(peer.ID(fmt.Sprint(stranger, byToken)), false, byToken); err != nil {
-				if try == 0 {
-					return count
-				}
 				break
 			}
 			count++
 		}
 	}
+	return count
 }
 
 func TestStrangersCannotEndAnOffer(t *testing.T) {

@@ -91,6 +91,17 @@ func (d *RefusingDisk) resize(t *testing.T, size int64) {
 // Grow lets the disk store all that it accepts.
 func (d *RefusingDisk) Grow(t *testing.T) { d.resize(t, 200<<20) }
 
+// Flush writes as much of the cached data as the disk takes.
+func (d *RefusingDisk) Flush(t *testing.T) {
+	t.Helper()
+	dir, err := os.Open(d.Dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer dir.Close()
+	unix.Syncfs(int(dir.Fd())) // fails if the disk is full
+}
+
 // DropFromCache removes the files in dir from the system's cache, so that they are read from the disk.
 func DropFromCache(t *testing.T, dir string) {
 	t.Helper()

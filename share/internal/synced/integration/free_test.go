@@ -3,6 +3,7 @@ package integration
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"strings"
 	"sync"
@@ -81,6 +82,21 @@ func TestFreeKeepsWhatNoOtherDeviceHasWhole(t *testing.T) {
 		t.Errorf("FreeSynced without bob = %v, want ErrUnreachable", err)
 	}
 	awaitFiles(t, tree{"a.raw": "same", "gone": "x"}, ann)
+}
+
+// Bob frees his files after he has verified them for Ann, and before she deletes hers.
+func TestDeviceThatIsFreeingVerifiesNothing(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	freedByBob := int64(-1)
+	ann.free(".", share.ChooseOptions{Progress: func(p share.Progress) {
+		if p.Phase == share.PhaseHashing && p.Done == p.Total {
+			freedByBob = bob.free(".", share.ChooseOptions{}).Freed
+		}
+	}})
+	if left := readTree(bob.dir); freedByBob != 0 || !maps.Equal(left, filler) {
+		t.Errorf("bob has freed %d files and has %v, want him to keep all", freedByBob, left)
+	}
 }
 
 func TestTwoDevicesFreeAtOnce(t *testing.T) {
