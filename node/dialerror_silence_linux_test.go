@@ -58,6 +58,11 @@ func silentUntil(t *testing.T) (addr ma.Multiaddr, end func()) {
 // The first dial fails at once. libp2p would then refuse to dial for five seconds.
 func TestConnectToAPeerThatHasJustStarted(t *testing.T) {
 	t.Parallel()
+	l, err := net.Listen("tcp", "127.0.0.2:0")
+	if err != nil {
+		t.Skipf("needs a second loopback address: %v", err)
+	}
+	l.Close()
 	n, _ := start(t, Config{NoDHT: true})
 	c := Config{NoDHT: true, Dir: t.TempDir(), Listen: []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.2/tcp/0")}} // no other test takes its port
 	gone, stop := start(t, c)

@@ -226,7 +226,7 @@ func TestFollowTakesOverAttributes(t *testing.T) {
 	}
 	f.write(f.from, tree{"b": "b2"})
 	f.update(t.Context())
-	for name, want := range map[string]fs.FileMode{"run": 0o755, "b": 0o600} {
+	for name, want := range map[string]fs.FileMode{"run": 0o755 &^ sharetest.Umask(t), "b": 0o600} {
 		if info, err := os.Stat(filepath.Join(f.to, name)); err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != want {
 			t.Errorf("%s has the mode %v (%v), want %v", name, info.Mode(), err, want)
 		}

@@ -39,6 +39,11 @@ func TestArchiveIsReadAsAStreamAndGoesOn(t *testing.T) {
 		os.Chtimes(filepath.Join(dir, "old.jpg"), scanned, scanned), os.Chmod(filepath.Join(dir, "large.bin"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
+	for _, name := range []string{".", "none", "old.jpg", "ä", "ä/empty.txt", "ä/run.sh"} { // whatever the umask is
+		if err := os.Chmod(filepath.Join(dir, name), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
 	s, err := p.lib.Add(t.Context(), dir, share.AddOptions{})
 	if err != nil {
 		t.Fatal(err)

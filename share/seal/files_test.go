@@ -20,8 +20,8 @@ func (d tree) open(p names.Path) (io.ReadCloser, error) {
 	return io.NopCloser(strings.NewReader(d[p])), nil
 }
 
-func entry(path names.Path, size int) names.Entry {
-	return names.Entry{Path: path, Kind: names.KindFile, Size: int64(size)}
+func entry(path names.Path, size int64) names.Entry {
+	return names.Entry{Path: path, Kind: names.KindFile, Size: size}
 }
 
 func TestSealedDirectoryOpens(t *testing.T) {
@@ -99,7 +99,7 @@ func TestChangedFilesAreNotSealed(t *testing.T) {
 		if _, err := WriteFile(io.Discard, size, strings.NewReader("marker")); !errors.Is(err, ErrChanged) {
 			t.Errorf("a file of 6 bytes as one of %d: %v", size, err)
 		}
-		_, err := WriteDir(io.Discard, []names.Entry{entry("a", int(size))}, nil, tree{"a": "marker"}.open)
+		_, err := WriteDir(io.Discard, []names.Entry{entry("a", size)}, nil, tree{"a": "marker"}.open)
 		if !errors.Is(err, ErrChanged) || !strings.Contains(err.Error(), "seal a:") {
 			t.Errorf("in a directory: %v", err)
 		}

@@ -89,6 +89,7 @@ func TestPrivateDirRefusesWhatOthersCanEnter(t *testing.T) {
 	base := t.TempDir()
 	open := filepath.Join(base, "open")
 	os.Mkdir(open, 0o755)
+	os.Chmod(open, 0o755) // whatever the umask is
 	link := filepath.Join(base, "link")
 	os.Mkdir(filepath.Join(base, "target"), 0o700)
 	os.Symlink(filepath.Join(base, "target"), link)

@@ -259,7 +259,7 @@ func newAttackerAt(t *testing.T, port int, ip string) *attacker {
 	a.conn.Close()
 	c, err := listenAt(ip)
 	if err != nil {
-		t.Fatal(err)
+		t.Skipf("needs the loopback address %s: %v", ip, err)
 	}
 	t.Cleanup(func() { c.Close() })
 	a.conn = c

@@ -42,6 +42,9 @@ func walkDir(t *testing.T, dir string, change func(*Walker)) (r walkResult) {
 		Skip:    func(string, Identity, bool) bool { return false },
 		Problem: func(p report.Problem) { r.warnings = append(r.warnings, p.String()) },
 		Visit: func(e WalkEntry) error {
+			if e.Passing { // depends on the umask
+				return nil
+			}
 			name := string(e.Path)
 			if e.Dir {
 				name += "/"
@@ -288,7 +291,12 @@ func TestWalkNamesTwinsOnce(t *testing.T) {
 		"left out "+nfd+"e: its name differs from "+nfc+"e only in Unicode spelling")
 	var local []string
 	walkDir(t, dir, func(w *Walker) {
-		w.Visit = func(e WalkEntry) error { local = append(local, e.Local); return nil }
+		w.Visit = func(e WalkEntry) error {
+			if !e.Passing {
+				local = append(local, e.Local)
+			}
+			return nil
+		}
 	})
 	if want := []string{nfd + ".txt", nfd + "d/x", nfc + "e", nfd + "only"}; !cmp.Equal(local, want) {
 		t.Errorf("read from %q, want %q", local, want)

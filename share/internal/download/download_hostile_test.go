@@ -2,6 +2,7 @@ package download_test
 
 import (
 	"bytes"
+	"math"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -130,7 +131,7 @@ var dataLies = []struct {
 		return peertest.Frame(wire.FrameData, tag, peertest.BE64(0), make([]byte, content.GroupSize+1))
 	}},
 	{"frame of 4 GiB", func(_ *peertest.Liar, tag uint32, _ wire.DataRequest) []byte {
-		return append(wire.AppendHeader(nil, wire.FrameData, tag, 1<<32-1), make([]byte, 1000)...)
+		return append(wire.AppendHeader(nil, wire.FrameData, tag, min(1<<32-1, math.MaxInt)), make([]byte, 1000)...)
 	}},
 	{"tag never used", func(_ *peertest.Liar, tag uint32, q wire.DataRequest) []byte {
 		return peertest.Frame(wire.FrameData, tag+1000, peertest.BE64(q.First), make([]byte, 1000))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -149,7 +150,7 @@ func TestSharesOfPagesOnUpToItsLimit(t *testing.T) {
 			limit, want int
 			asked       int32
 		}{
-			{-1, 1, 1}, {0, 1, 1}, {1, 1, 1}, {20, 20, 1}, {64, 64, 1}, {65, 65, 2}, {200, 200, 4}, {1000, 1000, 16}, {1 << 40, 1000, 16},
+			{-1, 1, 1}, {0, 1, 1}, {1, 1, 1}, {20, 20, 1}, {64, 64, 1}, {65, 65, 2}, {200, 200, 4}, {1000, 1000, 16}, {min(1<<40, math.MaxInt), 1000, 16},
 		} {
 			asked.Store(0)
 			got, err := lib.SharesOf(t.Context(), endless.AddrInfo(), tt.limit)

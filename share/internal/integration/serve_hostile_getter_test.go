@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -162,7 +163,7 @@ func TestServerEndsMalformedStreams(t *testing.T) {
 		"an answer":                  peertest.Frame(wire.FrameLast, 1, make([]byte, 20)),
 		"payload too long":           peertest.Frame(wire.FrameInfo, 1, make([]byte, 33)),
 		"payload too short":          peertest.Frame(wire.FrameInfo, 1, make([]byte, 31)),
-		"payload of 4 GiB":           append(wire.AppendHeader(nil, wire.FrameInfo, 1, 1<<32-1), make([]byte, 1000)...),
+		"payload of 4 GiB":           append(wire.AppendHeader(nil, wire.FrameInfo, 1, min(1<<32-1, math.MaxInt)), make([]byte, 1000)...),
 		"no count":                   wire.DataRequest{Kind: wire.FrameSpan, ID: b.id}.Append(nil, 1),
 		"count above the limit":      wire.DataRequest{Kind: wire.FrameSpan, ID: b.id, Count: wire.SpanCountMax + 1}.Append(nil, 1),
 		"values above the limit":     wire.DataRequest{Kind: wire.FrameOutboard, ID: b.id, Count: wire.OutboardCountMax + 1}.Append(nil, 1),

@@ -78,7 +78,7 @@ func (d *RefusingDisk) Shrink(t *testing.T, free int64) {
 	if err := unix.Statfs(d.memory, &st); err != nil {
 		t.Fatal(err)
 	}
-	d.resize(t, (int64(st.Blocks)-int64(st.Bfree))*st.Bsize+free)
+	d.resize(t, (int64(st.Blocks)-int64(st.Bfree))*int64(st.Bsize)+free)
 }
 
 func (d *RefusingDisk) resize(t *testing.T, size int64) {

@@ -4,6 +4,7 @@
 package integration
 
 import (
+	"flag"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node/testset"
@@ -11,5 +12,6 @@ import (
 
 func TestMain(m *testing.M) {
 	testset.SpeedUp()
+	flag.Set("test.parallel", "16") // each edit waits for watch.Quiet
 	m.Run()
 }

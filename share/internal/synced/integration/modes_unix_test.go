@@ -62,7 +62,13 @@ func TestNoCopyIsMoreOpenThanItsOriginal(t *testing.T) {
 
 func TestRightsThatWereTakenOfflineStayTaken(t *testing.T) {
 	t.Parallel()
-	ann, bob := startPair(t, with(filler, tree{"dir/a": "a"}))
+	files := with(filler, tree{"dir/a": "a"})
+	ann, bob := newDevice(t, "ann", files), newDevice(t, "bob", files)
+	for _, d := range []*device{ann, bob} { // whatever the umask is
+		d.chmod(modes{"1": 0o644, "2": 0o644, "3": 0o644, "dir": 0o755})
+	}
+	bob.join(ann, share.SyncOptions{})
+	awaitFiles(t, files, ann, bob)
 	ann.chmod(modes{"dir": 0o700})
 	awaitModes(t, modes{"dir": 0o700}, ann, bob)
 	bob.stop()
