@@ -1,0 +1,48 @@
+name: checks
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  readme:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+      - run: go test ./...
+
+  parts:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [quick, long, race, compat, release]
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container:
+      image: golang:1.26-bookworm # .ci/install needs Debian
+      options: --privileged --init # for network namespaces and mounts
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # compat builds earlier commits
+      - uses: actions/cache@v4
+        with:
+          path: |
+            /go/pkg/mod
+            ~/.cache
+            /var/tmp/p2pshare-ci-0
+          key: ${{ matrix.part }}-${{ hashFiles('go.sum', '.ci/*') }}
+      - run: git config --global --add safe.directory "$PWD"
+      - run: .ci/run ${{ matrix.part }}
