@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -13,6 +14,9 @@ import (
 func (u *update) prepareReplacement(local string) error {
 	if u.Leaving[local] == nil && !u.mayHaveLogs(local) {
 		return nil
+	}
+	if u.hasUnscannedChmod(local) {
+		return problems.ErrUnscanned
 	}
 	if err := inuse.CheckReadyToReplace(u.Root, local); err != nil {
 		return err

@@ -100,6 +100,17 @@ func (f *folder) chooseDirMode(dir string) fs.FileMode {
 	return cmp.Or(f.state.Here.Get(f.state.ParseLocalPath(dir)).DiskMode, disk.UsualDirMode)
 }
 
+// hasUnscannedChmod reports whether the user has taken rights from a file since the last scan. The ctime of a new file does
+// not show that. The file's next version would inherit the mode, and the other devices would never learn of it.
+func (u *update) hasUnscannedChmod(local string) bool {
+	info, err := u.Root.Lstat(local)
+	if err != nil || !u.system.HasModes() {
+		return false
+	}
+	was := u.state.Here.Get(u.state.ParseLocalPath(local))
+	return was.DiskMode&^modes.OnDisk(info)&0o077 != 0
+}
+
 // hasOtherMode reports whether the mode of v is not on the disk yet.
 func (u *update) hasOtherMode(v index.Version, was state.LocalFile) bool {
 	return v.IsExecutable() != was.Executable || u.system.HasModes() && was.Mode != 0 && modes.OfVersion(v) != was.Mode

@@ -82,6 +82,24 @@ func TestRightsThatWereTakenOfflineStayTaken(t *testing.T) {
 	awaitModes(t, modes{"1": 0o600, "2": 0o600, "dir": 0o700}, ann, bob)
 }
 
+// The file is so new that its ctime proves nothing, and its next version arrives before a scan has seen the chmod.
+func TestChmodJustBeforeAnUpdateSpreads(t *testing.T) {
+	t.Parallel()
+	ann, bob := newDevice(t, "ann", nil), newDevice(t, "bob", tree{"plan": "first"})
+	ann.write(tree{"plan": "first"})
+	ann.chmod(modes{"plan": 0o644})
+	bob.chmod(modes{"plan": 0o644})
+	bob.join(ann, share.SyncOptions{})
+	release := bob.HoldUploads(0)
+	second := newNoise(100 << 10)
+	bob.write(tree{"plan": second})
+	ann.awaitDownload()
+	ann.chmod(modes{"plan": 0o600})
+	release()
+	ann.awaitText("plan", second)
+	awaitModes(t, modes{"plan": 0o600}, ann, bob)
+}
+
 // Containers run chmod -R or chown -R when they start, which gives all files new ctimes.
 func TestChmodOfAllFilesIsNoRestoredBackup(t *testing.T) {
 	t.Parallel()
