@@ -98,6 +98,12 @@ func (l *Library) Lookup(what string) ([]report.Share, error) {
 	return shares, err
 }
 
+// IsPublisherOf reports whether the user has added a share. It is false for a download that is shared again.
+func (l *Library) IsPublisherOf(s Share) bool {
+	r, ok, err := l.catalog.ByPath(s.Path)
+	return err == nil && ok && r.Own
+}
+
 // Shares reports whether a share of this peer has this content. It does not read the files.
 func (l *Library) Shares(id content.ID) (bool, error) { return l.files.HasShare(id) }
 

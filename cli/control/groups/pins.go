@@ -19,7 +19,7 @@ import (
 type PinRequest struct {
 	Group    string    `json:"group,omitempty"`    // local name or ID of the group; may be left out if there is only one
 	What     string    `json:"what"`               // name, ID or link of the content; to pin it, also an absolute path on this machine
-	Path     string    `json:"path,omitempty"`     // absolute path of a local file or directory, which is shared and pinned if no share matches the request
+	Path     string    `json:"path,omitempty"`     // absolute path that "what" has for the client; if it exists, it is shared and pinned
 	Literal  bool      `json:"literal,omitempty"`  // true: treat the requested text as a name, even if it looks like an ID, a link or a path
 	Replicas int       `json:"replicas,omitempty"` // number of replicas; 0: 3 for a new pin, no change for an existing one; 255: one on every member
 	Expires  time.Time `json:"expires,omitzero"`   // time at which the pin ends; left out: never
@@ -137,8 +137,7 @@ func clockOffsetFromClient(r *http.Request, now time.Time) time.Duration {
 	return 0
 }
 
-// shareAndPin pins a share of this peer or, if none matches, the result of a search. If the request names a local path,
-// it first shares that path; see shareForPin. For the parameter seen, see pinName.
+// shareAndPin pins what choosePinTarget finds. For the parameter seen, see pinName.
 func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest, seen coord.Expect) (*Pinned, *coord.Client, error) {
 	g, err := pickKnownGroup(c, req.Group)
 	if err != nil {
@@ -150,16 +149,8 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 	if err := s.refuseIfNameSealed(ctx, g, req.What); err != nil {
 		return nil, nil, err
 	}
-	here, err := s.shareForPin(ctx, &req)
-	if err != nil {
-		return nil, nil, err
-	}
-	o, err := s.resolvePinTarget(ctx, req)
-	if err != nil && fault.Of(err).Code == fault.NotFound || errors.Is(err, share.ErrUnasked) {
-		if again, found := findRecentlyUnpinned(ctx, c.Client(g.ID), req); found {
-			o, err = toPin{PinOptions: again}, nil
-		}
-	}
+	cl := c.Client(g.ID)
+	o, here, err := s.choosePinTarget(ctx, g, cl, req)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -169,7 +160,6 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 	for _, a := range info.Addrs[:min(len(info.Addrs), 8)] {
 		o.Source.Addrs = append(o.Source.Addrs, a.String())
 	}
-	cl := c.Client(g.ID)
 	if req.Adopt {
 		c.WillAdopt(o.ID)
 	}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/typed"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
@@ -18,6 +18,37 @@ type toPin struct {
 	coord.PinOptions
 	unverified string // description of the publishers that use this name; empty if the user knows one of them
 	unlisted   bool   // true if peers find the share only by its exact name or ID
+}
+
+// choosePinTarget decides what a request means: an existing path, else a share that the user has added, else an entry in the
+// group's index. Downloads and other peers come last, so that a stranger's file can't take the place of a pinned one.
+func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.Client, req PinRequest) (toPin, pinnedHere, error) {
+	if !s.meansOwnFile(req) {
+		o, found, err := findInIndex(ctx, g, cl, req)
+		if found && !s.sharesPinnedContent(req, o) || err != nil {
+			return toPin{PinOptions: o}, pinnedHere{}, err
+		}
+	}
+	here, err := s.shareForPin(ctx, &req)
+	if err != nil {
+		return toPin{}, here, err
+	}
+	o, err := s.resolvePinTarget(ctx, req)
+	return o, here, err
+}
+
+func (s *Server) meansOwnFile(req PinRequest) bool {
+	if _, ok := typed.LocalPath(req.What, req.Path, req.Literal); ok || filepath.IsAbs(req.What) {
+		return true
+	}
+	here, _ := s.cfg.Library.Lookup(req.What) // empty after an error
+	return slices.ContainsFunc(here, s.cfg.Library.IsPublisherOf)
+}
+
+// sharesPinnedContent reports whether the request matches only downloads of the pinned content. They can restore a lost pin.
+func (s *Server) sharesPinnedContent(req PinRequest, pinned coord.PinOptions) bool {
+	here, err := s.localSharesForPin(req.What)
+	return err == nil && len(here) == 1 && here[0].ID == pinned.ID
 }
 
 func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (o toPin, err error) {
@@ -79,9 +110,6 @@ func (s *Server) expandPinRequest(ctx context.Context, req *PinRequest) (bool, e
 	if err != nil || req.Literal || filepath.IsAbs(req.What) {
 		return false, nil
 	}
-	if _, err := os.Lstat(req.Path); err == nil { // a local file comes first
-		return false, nil
-	}
 	e, err := s.cfg.Expand(ctx, what, nil)
 	if e.Doubt != "" {
 		req.What = e.What.String()
@@ -116,31 +144,6 @@ func restrictedShareError(why, path string) error {
 		WithHint("to pin it anyway, share it with everybody first: p2pshare add %s", fault.QuoteForShell(path)).OfKind("pin_for_few")
 }
 
-// findRecentlyUnpinned finds a content that was unpinned a short time ago, and of which a member still has a replica.
-func findRecentlyUnpinned(ctx context.Context, cl *coord.Client, req PinRequest) (o coord.PinOptions, found bool) {
-	what, err := api.ParseWhat(req.What, req.Literal)
-	if err != nil || filepath.IsAbs(req.What) {
-		return o, false
-	}
-	b, known := cl.Removed(what.ID)
-	if what.ID.IsZero() {
-		h := cl.History(string(what.Name))
-		if known = len(h) > 1 && h[0].ID.IsZero(); known {
-			b = h[1]
-		}
-	}
-	name, err := share.ParseName(b.Name)
-	if !known || err != nil {
-		return o, false
-	}
-	for _, x := range cl.Holdings(ctx, []coord.Pin{{ID: b.ID, Size: b.Size}})[b.ID] {
-		if x.Verified > 0 {
-			return coord.PinOptions{Name: name, ID: b.ID, Kind: b.Kind, Size: b.Size}, true
-		}
-	}
-	return o, false
-}
-
 // pinnedHere is the share of this peer that a pin request refers to. The zero value means that there is none.
 type pinnedHere struct {
 	path    string
@@ -152,22 +155,15 @@ type pinnedHere struct {
 // shareForPin shares the path of a pin request if it is not shared yet, or was edited since. Peers find the
 // new share only by its exact name or ID.
 func (s *Server) shareForPin(ctx context.Context, req *PinRequest) (pinnedHere, error) {
+	path, isLocal := typed.LocalPath(req.What, req.Path, req.Literal)
+	if isLocal {
+		req.What = path
+	}
 	if here, err := s.cfg.Library.Lookup(req.What); err == nil && len(here) > 0 {
 		return s.reshareEditedForPin(ctx, *req, here)
 	}
-	path := req.Path
-	if filepath.IsAbs(req.What) {
-		path = req.What
-	}
-	if req.Literal || !filepath.IsAbs(path) {
+	if !isLocal {
 		return pinnedHere{}, nil
-	}
-	if _, err := os.Stat(path); err != nil {
-		return pinnedHere{}, nil // the file does not exist, but the request may mean a name
-	}
-	req.What = path
-	if here, err := s.cfg.Library.Lookup(path); err == nil && len(here) > 0 {
-		return s.reshareEditedForPin(ctx, *req, here)
 	}
 	added, err := s.cfg.Library.Add(ctx, path, share.AddOptions{Scope: share.Scope{Unlisted: true}, Narrow: true})
 	if errors.Is(err, share.ErrRefused) {

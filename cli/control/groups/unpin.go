@@ -73,7 +73,13 @@ func (s *Server) removePin(r *http.Request, req PinRequest) (api.Event, error) {
 			}
 			name = pin
 		}
-		return done, s.unpinName(ctx, cl, name, coord.ExpectAny, req.Now, done)
+		unknown := s.unpinName(ctx, cl, name, coord.ExpectAny, req.Now, done)
+		if !errors.Is(unknown, coord.ErrNotFound) {
+			return done, unknown
+		}
+		if what.ID, err = expandShortPinID(ctx, cl, req); err != nil || what.ID.IsZero() {
+			return nil, cmp.Or(err, unknown)
+		}
 	}
 	pins, _, _ := cl.PinsOf(ctx, []content.ID{what.ID}, coord.ReadOptions{Stale: true}, false)
 	if plain, ok := s.cfg.Sealed.ByID(ctx, what.ID); ok && plain.Group == g.Name && len(pins) == 0 {

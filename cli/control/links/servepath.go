@@ -6,11 +6,11 @@ import (
 	"errors"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/typed"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -52,28 +52,16 @@ func (s *Server) endOldLinkShares() {
 
 // shareForLink finds the local file or directory that a request refers to. If it is not shared yet,
 // shareForLink shares it with this peer only. Others can then download it through the link, until the
-// function end is called. found is false if the request does not refer to a local path, or refers to another
-// share by its name.
+// function end is called. found is false if the request does not refer to a local path.
 func (s *Server) shareForLink(ctx context.Context, req ServeLinkRequest) (m share.Meant, end func(), found bool, err error) {
 	end = func() {}
-	path := req.Path
-	if filepath.IsAbs(req.What) {
-		path = req.What
-	}
-	if req.Literal || !filepath.IsAbs(path) {
+	path, ok := typed.LocalPath(req.What, req.Path, req.Literal)
+	if !ok {
 		return m, end, false, nil
-	}
-	if _, err := os.Stat(path); err != nil {
-		return m, end, false, nil // the file does not exist, but the request may mean a name
 	}
 	known, err := s.Cfg.Contents.Library.Lookup(path)
 	if err != nil && !errors.Is(err, share.ErrNotShared) {
 		return m, end, false, err
-	}
-	if len(known) == 0 && path != req.What {
-		if named, err := s.Cfg.Contents.Library.Lookup(req.What); err == nil && len(named) > 0 {
-			return m, end, false, nil // the request is the name of an existing share
-		}
 	}
 	var now share.Share
 	if s.forLinks.addLinkReference(path, len(known) > 0) {

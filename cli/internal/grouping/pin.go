@@ -32,7 +32,8 @@ func PinCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "pin WHAT",
 		Short: "Let the group keep copies of a file, under its name",
-		Long: `WHAT is the name of a share, a path, or a name to search for. A file on this machine
+		Long: `WHAT is, in this order: a path that exists, a share that you have added, a name or ID
+from p2pshare pins, a download, or a name to search for. A file on this machine
 that is not shared yet, or was edited since, is shared as it is now, with peers that
 know its ID. Members that are to keep a copy download it from here and from each
 other. Keep the file until they have it: --wait waits for that. Other members

@@ -1,0 +1,96 @@
+package groups
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// findInIndex returns the pin that a request means by its name, its ID or its short ID. A pin that has just ended also counts.
+func findInIndex(ctx context.Context, g coord.Known, cl *coord.Client, req PinRequest) (o coord.PinOptions, found bool, err error) {
+	what, err := api.ParseWhat(req.What, req.Literal)
+	namesDevice := what.Publisher != "" || what.Petname != ""
+	namesOtherGroup := what.Group != "" && what.Group != g.Name
+	if err != nil || namesDevice || namesOtherGroup {
+		return o, false, nil
+	}
+	if what.ID.IsZero() {
+		b, _, err := cl.Resolve(ctx, string(what.Name), coord.ReadOptions{})
+		if !errors.Is(err, coord.ErrNotFound) {
+			name, _ := share.ParseName(b.Name) // the group accepts only valid names
+			return coord.PinOptions{Name: name, ID: b.ID, Kind: b.Kind, Size: b.Size}, err == nil && strings.HasPrefix(b.ID.Hex(), what.Prefix), err
+		}
+		if what.ID, err = expandShortPinID(ctx, cl, req); err != nil {
+			return o, false, err
+		}
+	}
+	if !what.ID.IsZero() {
+		pins, _, err := cl.PinsOf(ctx, []content.ID{what.ID}, coord.ReadOptions{}, false)
+		if err != nil {
+			return o, false, err
+		}
+		if len(pins) > 0 {
+			return optionsOfPin(pins[0]), true, nil
+		}
+	}
+	o, found = findRecentlyUnpinned(ctx, cl, what)
+	return o, found, nil
+}
+
+func optionsOfPin(p coord.Pin) coord.PinOptions {
+	o := coord.PinOptions{ID: p.ID, Kind: p.Kind, Size: p.Size}
+	if len(p.Names) > 0 {
+		o.Name, _ = share.ParseName(p.Names[0]) // the group accepts only valid names
+	}
+	return o
+}
+
+// expandShortPinID returns the ID of the pin whose short ID a request has, or the zero ID. A name comes first, so call it only
+// if the group has no such name.
+func expandShortPinID(ctx context.Context, cl *coord.Client, req PinRequest) (id content.ID, _ error) {
+	prefix := strings.ToLower(req.What)
+	if req.Literal || len(prefix) < share.PrefixMin || strings.Trim(prefix, "0123456789abcdef") != "" {
+		return id, nil
+	}
+	for p, err := range cl.Pins(ctx, coord.ReadOptions{}) {
+		if err != nil {
+			return id, err
+		}
+		if !strings.HasPrefix(p.ID.Hex(), prefix) {
+			continue
+		}
+		if !id.IsZero() {
+			return id, fault.Errorf(fault.Ambiguous, "%s is the beginning of several pinned IDs", prefix).
+				WithHint("type one of them in full: %s or %s", id, p.ID)
+		}
+		id = p.ID
+	}
+	return id, nil
+}
+
+// findRecentlyUnpinned finds a content that was unpinned or replaced a short time ago, and of which a member still has a replica.
+func findRecentlyUnpinned(ctx context.Context, cl *coord.Client, what share.What) (o coord.PinOptions, found bool) {
+	b, known := cl.Removed(what.ID)
+	if what.ID.IsZero() {
+		h := cl.History(string(what.Name))
+		if known = len(h) > 1 && h[0].ID.IsZero(); known {
+			b = h[1]
+		}
+	}
+	name, err := share.ParseName(b.Name)
+	if !known || err != nil || !strings.HasPrefix(b.ID.Hex(), what.Prefix) {
+		return o, false
+	}
+	for _, x := range cl.Holdings(ctx, []coord.Pin{{ID: b.ID, Size: b.Size}})[b.ID] {
+		if x.Verified > 0 {
+			return coord.PinOptions{Name: name, ID: b.ID, Kind: b.Kind, Size: b.Size}, true
+		}
+	}
+	return o, false
+}
