@@ -317,7 +317,8 @@ func (cl *Client) PinsOf(ctx context.Context, ids []content.ID, o ReadOptions, e
 const freshMax = 2 * time.Second
 
 // Resolve is a share.IndexFunc. It looks up a name in the group with the given local name, or in all groups
-// if group is "". If a group has no quorum, its last known state is used.
+// if group is "". If a group has no quorum, the names of its last known state are used. For any other name,
+// the error satisfies Unavailable.
 func (c *Coord) Resolve(ctx context.Context, group string, name share.Name) (_ []share.Indexed, err error) {
 	ctx, end, err := c.life.Use(ctx)
 	if err != nil {
@@ -333,6 +334,7 @@ func (c *Coord) Resolve(ctx context.Context, group string, name share.Name) (_ [
 		groups = []Known{k}
 	}
 	var found []share.Indexed
+	var unasked error
 	for _, k := range groups {
 		if !k.Follows && c.isFormerMember(k.ID) && group == "" {
 			continue
@@ -341,10 +343,19 @@ func (c *Coord) Resolve(ctx context.Context, group string, name share.Name) (_ [
 		switch {
 		case errors.Is(err, ErrNotFound):
 			continue
+		case Unavailable(err):
+			unasked = fmt.Errorf("group %s: %w", share.Escape(k.Name), err)
+			continue
 		case err != nil:
 			return nil, fmt.Errorf("group %s: %w", share.Escape(k.Name), err)
 		}
 		found = append(found, e)
+	}
+	if len(found) == 0 && unasked != nil {
+		if group == "" {
+			unasked = fmt.Errorf("%w: %w", share.ErrMustKnow, unasked)
+		}
+		return nil, unasked
 	}
 	if len(found) == 0 && group != "" {
 		return nil, fmt.Errorf("the group has no such name: %w", share.ErrNotFound)
@@ -358,9 +369,13 @@ func (c *Coord) resolveInGroup(ctx context.Context, k Known, name share.Name) (s
 	defer cancel()
 	b, f, err := cl.Resolve(fresh, string(name), ReadOptions{})
 	if Unavailable(err) && ctx.Err() == nil {
-		if b2, f2, err2 := cl.Resolve(ctx, string(name), ReadOptions{Stale: true}); err2 == nil || errors.Is(err2, ErrNotFound) {
-			b, f, err = b2, f2, err2
+		// A name that the last known state lacks may have been pinned since, so the group then stays unavailable.
+		if known, age, missing := cl.Resolve(ctx, string(name), ReadOptions{Stale: true}); missing == nil {
+			b, f, err = known, age, nil
 		}
+	}
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		err = ErrNoQuorum
 	}
 	if err != nil {
 		return share.Indexed{}, err

@@ -114,8 +114,8 @@ func TestFollowerServesCachedAnswersWithAge(t *testing.T) {
 				t.Errorf("Resolve %s with all members gone = %+v, want it as of log index %d, about an hour old", name, e, index)
 			}
 		}
-		if _, err := follower.Resolve(ctx, "work", "nothing"); !errors.Is(err, share.ErrNotFound) {
-			t.Errorf("Resolve what is not in a whole list: %v, want ErrNotFound", err)
+		if _, err := follower.Resolve(ctx, "work", "nothing"); !Unavailable(err) {
+			t.Errorf("Resolve what is not in an old list: %v, want that the group is unavailable", err)
 		}
 		pins := 0
 		for page, err := range follower.Client(id).PinPages(ctx, ReadOptions{Stale: true}) {

@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share"
 	"golang.org/x/sync/errgroup"
@@ -73,7 +74,8 @@ func (s *Server) expandShortID(ctx context.Context, what share.What, peers []pee
 		return api.Expanded{What: what}, nil
 	}
 	// A file with this very name comes first, so that a stranger's ID can't displace it.
-	if _, err := s.cfg.Library.Find(ctx, what, share.FindOptions{Peers: peers}); !errors.Is(err, share.ErrNotFound) && !errors.Is(err, share.ErrUnreachable) {
+	_, err := s.cfg.Library.Find(ctx, what, share.FindOptions{Peers: peers})
+	if !errors.Is(err, share.ErrNotFound) && !errors.Is(err, share.ErrUnreachable) && !coord.Unavailable(err) {
 		return api.Expanded{What: what}, nil
 	}
 	first := matches[0]

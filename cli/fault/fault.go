@@ -305,6 +305,10 @@ func Of(err error) *Error {
 				break
 			}
 		}
+		if errors.Is(err, share.ErrMustKnow) {
+			e.Message = "your group may have pinned this name, and can't be asked: " + e.Message
+			e.Hint = "p2pshare group status shows which members are missing; --any asks contacts and strangers instead"
+		}
 	case NoSpace: // a shorter text, without details that do not help the user
 		switch {
 		case errors.Is(err, coord.ErrNoRoom):
