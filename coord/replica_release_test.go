@@ -240,7 +240,7 @@ func TestUnpinnedReplicaStaysForADay(t *testing.T) {
 func TestOldVersionStaysUntilNewOneIsReplicated(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 3)
+		w := newWorldOf(t, 3, func(_ int, p *testPeer) { p.prepare = func(c *Coord) { c.regret = 5 * time.Minute } })
 		id := w.createGroup(3)[0].ID()
 		old := w.pinAt(0, id, "film", 3)
 		o := pinOf("film, as it is now")
@@ -306,6 +306,27 @@ func TestRestoredGroupKeepsUnknownReplicas(t *testing.T) {
 
 // TestNewVersionHasRoomBesideTheOld replaces content that uses the members' full capacity. The old version is
 // deleted only after the new one is there, and does not prevent its download.
+func TestReplacedVersionStaysAsLongAsAnUnpinnedOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const day = 12 * time.Minute // a shorter one, because the test simulates all of it
+		w := newWorldOf(t, 1, func(_ int, p *testPeer) { p.prepare = func(c *Coord) { c.regret = day } })
+		id := w.createGroup(1)[0].ID()
+		old := w.pinAt(0, id, "film", 1)
+		o := pinOf("film, emptied")
+		o.Name, o.Replicas = "nfilm", 1
+		w.stores.offer(o.ID, true)
+		if _, err := w.peers[0].Client(id).Pin(t.Context(), o); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(day - time.Minute)
+		if len(w.holders(old)) != 1 || len(w.holders(o.ID)) != 1 {
+			t.Errorf("the versions are at %v and %v, want both", w.holders(old), w.holders(o.ID))
+		}
+		time.Sleep(time.Minute)
+		w.eventually("the old one goes", func() bool { return len(w.holders(old)) == 0 })
+	})
+}
+
 func TestNewVersionHasRoomBesideTheOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3)

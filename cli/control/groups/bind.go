@@ -13,22 +13,39 @@ import (
 )
 
 // pinName pins the content o.ID under the name o.Name. If the name already refers to this content, pinName only updates the
-// existing pin, and wasBound is true. If the name refers to another content, pinName fails, except in two cases: seen is the log
+// existing pin. If the name refers to another content, pinName fails, except in two cases: seen is the log
 // index at which that content was bound, or seen is ExpectAny and replace is true. isSharedHere is true if this peer shares the
-// content.
-func pinName(ctx context.Context, cl *coord.Client, o coord.PinOptions, seen coord.Expect, isSharedHere, replace bool) (index uint64, wasBound bool, err error) {
+// content. previous is the content to which the name referred before, or zero.
+func pinName(ctx context.Context, cl *coord.Client, o coord.PinOptions, seen coord.Expect, isSharedHere, replace bool) (index uint64, previous content.ID, err error) {
 	index, err = cl.Pin(ctx, o)
 	var conflict *coord.AnswerError
 	taken := errors.Is(err, coord.ErrConflict) && errors.As(err, &conflict)
 	switch {
 	case taken && conflict.Binding != nil && conflict.Binding.ID == o.ID:
 		index, err = updateExistingPin(ctx, cl, o, *conflict.Binding, isSharedHere, replace)
-		return index, true, err
+		return index, o.ID, err
 	case taken && (seen == coord.ExpectAny && replace || seen == coord.Expect(conflict.Current)):
+		if conflict.Binding != nil {
+			previous = conflict.Binding.ID
+		}
 		o.Expect = coord.Expect(conflict.Current) // Pin fails if another client has changed the name in the meantime
-		index, err = cl.Pin(ctx, o)
+		index, err = pinNewVersion(ctx, cl, o, previous)
 	}
-	return index, false, err
+	return index, previous, err
+}
+
+// pinNewVersion gives a new version as many replicas as the previous one has, unless o has a number.
+func pinNewVersion(ctx context.Context, cl *coord.Client, o coord.PinOptions, previous content.ID) (index uint64, err error) {
+	if o.Replicas == 0 && !previous.IsZero() {
+		pins, _, err := cl.PinsOf(ctx, []content.ID{previous}, coord.ReadOptions{}, false)
+		if err != nil {
+			return 0, err
+		}
+		if len(pins) > 0 {
+			o.Replicas = pins[0].Replicas
+		}
+	}
+	return cl.Pin(ctx, o)
 }
 
 // updateExistingPin updates a pin whose name already refers to the requested content. It does nothing if the pin is as requested

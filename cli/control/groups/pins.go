@@ -21,7 +21,7 @@ type PinRequest struct {
 	What     string    `json:"what"`               // name, ID or link of the content; to pin it, also an absolute path on this machine
 	Path     string    `json:"path,omitempty"`     // absolute path that "what" has for the client; if it exists, it is shared and pinned
 	Literal  bool      `json:"literal,omitempty"`  // true: treat the requested text as a name, even if it looks like an ID, a link or a path
-	Replicas int       `json:"replicas,omitempty"` // number of replicas; 0: 3 for a new pin, no change for an existing one; 255: one on every member
+	Replicas int       `json:"replicas,omitempty"` // number of replicas; 0: 3 for a new name, no change for an existing one; 255: one on every member
 	Expires  time.Time `json:"expires,omitzero"`   // time at which the pin ends; left out: never
 	// true: the pin may change which content the name refers to, reduce the number of replicas, or end
 	// earlier than before
@@ -75,6 +75,9 @@ type Pinned struct {
 	// true: the content was available only by its exact name or ID, and is now listed to everybody who may
 	// read the group
 	Listed bool `json:"listed,omitempty"`
+
+	// Content to which the name referred before. Members keep its replicas for a day if they have space. Left out: none.
+	Replaced content.ID `json:"replaced,omitzero"`
 
 	Sealed *SealedPin `json:"sealed,omitempty"` // the file or directory, if the pin is sealed; the other fields then describe what the members see
 	api.Told
@@ -169,7 +172,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 			expiry = expiryNote(o.PinOptions, pins[0])
 		}
 	}
-	index, known, err := pinName(ctx, cl, o.PinOptions, seen, here.path != "", req.Replace)
+	index, previous, err := pinName(ctx, cl, o.PinOptions, seen, here.path != "", req.Replace)
 	if err != nil {
 		if here.added && errors.Is(err, coord.ErrDenied) { // a retry can't succeed, so the new share is useless; after other errors the user may try again
 			s.cfg.Library.Remove(ctx, here.path)
@@ -184,7 +187,10 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 	if here.anew {
 		done.Shared, done.Again = here.path, !here.added
 	}
-	done.Listed = o.unlisted && !here.anew && !known
+	done.Listed = o.unlisted && !here.anew && previous != o.ID
+	if previous != o.ID {
+		done.Replaced = previous
+	}
 	if o.Kind == coord.KindDir {
 		done.Kind = share.KindDir
 	}
@@ -234,9 +240,9 @@ func (s *Server) explainPinConflict(err error, o coord.PinOptions) error {
 	if !errors.Is(err, coord.ErrConflict) || !errors.As(err, &conflict) || conflict.Binding == nil {
 		return err
 	}
-	b, hint := conflict.Binding, "replace it with --replace, which deletes its copies; to keep both versions, rename this one"
+	b, hint := conflict.Binding, "replace it with --replace, which deletes its copies after a day; to keep both versions, rename this one"
 	if !s.isSelf(b.By) {
-		hint = "to keep both, rename yours and pin it again; --replace deletes the group's copies of the other one, which may be the last ones"
+		hint = "to keep both, rename yours and pin it again; --replace deletes the group's copies of the other one after a day, and they may be the last ones"
 	}
 	return fault.Errorf(fault.Refused, "%q already refers to %s in the group (since log index %d): %s pinned it on %s", share.Escape(string(o.Name)),
 		b.ID.Short(), b.Index, s.peerDisplayName(b.By), time.UnixMilli(b.At).Local().Format("2006-01-02 15:04")).WithHint("%s", hint).OfKind(kindPinConflict)

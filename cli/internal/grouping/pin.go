@@ -172,6 +172,10 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 	if d.Unverified != "" {
 		con.PrintNote("warning: unverified name: %s; the group vouches for it from now on", d.Unverified)
 	}
+	if !d.Replaced.IsZero() && d.Sealed == nil {
+		con.PrintNote("members keep the previous version for a day if they have space; to go back: p2pshare pin %s --replace --group %s",
+			d.Replaced, fault.QuoteForShell(d.Group))
+	}
 	if d.Expiry != "" {
 		con.PrintNote("%s", d.Expiry)
 	}

@@ -26,13 +26,12 @@ import (
 const (
 	// This member deletes replicas only if it had contact with a leader within leaderContactMax.
 	leaderContactMax = 5 * time.Second
-	// RegretFor is how long a replica stays after it was unpinned, in case the content is pinned again. It is
+	// RegretFor is how long a replica stays after it was unpinned or replaced, in case it is pinned again. It is
 	// deleted earlier if space is needed, or after Discard. A replica that was unpinned while this member did not
 	// run stays for regretLeast at least.
 	RegretFor   = 24 * time.Hour
 	regretLeast = 10 * time.Minute
-	// RegretSoon replaces RegretFor for an old version whose name now refers to a new one. It also applies to
-	// all unpinned replicas while the disk has fewer than regretFree bytes of free space.
+	// RegretSoon replaces RegretFor while the disk has fewer than regretFree bytes of free space.
 	RegretSoon = 10 * time.Second
 	regretFree = 1 << 30
 	// releaseAgain is the time between two checks whether unpinned replicas can be deleted.
@@ -101,10 +100,11 @@ func (r *Replicator) mayDelete(id content.ID, now time.Time) bool {
 		r.unpinned[id] = r.estimateUnpinTime(id, now)
 	}
 	stays := r.Regret
-	if r.room == roomScarce || r.hasNewVersion(id) {
+	if r.room == roomScarce {
 		stays = RegretSoon
 	}
-	if now.Sub(r.unpinned[id]) < stays && r.room != roomNeeded && !r.isDiscardRequested(id) {
+	isInTheWay := r.room == roomNeeded || r.Copies.isSuperseded(id)
+	if now.Sub(r.unpinned[id]) < stays && !isInTheWay && !r.isDiscardRequested(id) {
 		return false
 	}
 	replaced := r.isNewVersionSafeOrAbsent(id, now)
@@ -169,14 +169,6 @@ func (r *Replicator) isDiscardRequested(id content.ID) bool {
 	return r.discarded[id]
 }
 
-// hasNewVersion reports whether a name of some unpinned content now refers to another one.
-func (r *Replicator) hasNewVersion(id content.ID) bool {
-	return slices.ContainsFunc(r.Copies.PurposesOf(id), func(p Purpose) bool {
-		b, bound := r.findCurrentBinding(p)
-		return bound && b.ID != id
-	})
-}
-
 // isNewVersionSafeOrAbsent reports whether unpinned content has no new version, or one whose planned replicas
 // all exist and were proved. The new version is the content that is now pinned under the same name. Missing
 // proofs are requested.
@@ -220,7 +212,7 @@ type spaceState int
 
 const (
 	roomEnough spaceState = iota
-	roomScarce            // the disk has little free space
+	roomScarce            // the disk has little free space, or the replicas exceed the capacity
 	roomNeeded            // a download has failed because space was missing, or one of the next would
 )
 
@@ -237,7 +229,7 @@ func (r *Replicator) checkSpaceNeed() spaceState {
 	switch {
 	case needed > 0 && (u.Free >= 0 && needed > u.Free || u.Quota > 0 && u.Used+u.Reserved+needed > u.Quota):
 		return roomNeeded
-	case u.Free >= 0 && u.Free < regretFree:
+	case u.Free >= 0 && u.Free < regretFree, u.Quota > 0 && u.Used > u.Quota:
 		return roomScarce
 	}
 	return roomEnough
