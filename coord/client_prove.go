@@ -89,8 +89,9 @@ func (cl *Client) challengeMember(ctx context.Context, name Peer, p Pin) (proved
 }
 
 // Proved is the number of replicas of a pin that were just proved by their members. InPlace is 1 if one of
-// them is this peer's replica and consists of the user's own files: see MemberOptions.Adopt.
-type Proved struct{ Copies, InPlace int }
+// them is this peer's replica and consists of the user's own files: see MemberOptions.Adopt. Elsewhere is how many of
+// them are on other devices.
+type Proved struct{ Copies, InPlace, Elsewhere int }
 
 // Prove asks all members with a replica of a pin to prove that they have it. It reports failures to the
 // group, which repairs the replicas.
@@ -99,7 +100,7 @@ func (cl *Client) Prove(ctx context.Context, p Pin) (proved Proved, err error) {
 		return Proved{}, err
 	}
 	if cl.c.copies == nil {
-		return Proved{Copies: len(p.Copies)}, nil // this peer can't check proofs, and relies on the state
+		return Proved{Copies: len(p.Copies), Elsewhere: len(p.Copies)}, nil // this peer can't check proofs, and relies on the state
 	}
 	var mu sync.Mutex
 	forEachConcurrently(p.Copies, provesAtOnce, func(name Peer) {
@@ -109,6 +110,9 @@ func (cl *Client) Prove(ctx context.Context, p Pin) (proved Proved, err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		proved.Copies++
+		if name != cl.c.selfPeer() {
+			proved.Elsewhere++
+		}
 		if x, _ := cl.c.copies.Replica(p.ID); name == cl.c.selfPeer() && x.Adopted {
 			proved.InPlace++
 		}

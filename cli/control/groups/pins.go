@@ -50,9 +50,11 @@ type Pinned struct {
 	Wanted   int          `json:"wanted"`           // number of replicas that the pin asks for
 	Remedy   string       `json:"remedy,omitempty"` // what the user can do if replicas are missing and can't be created automatically
 	// true: the local file can be deleted, because members have just proved that they have enough replicas,
-	// and no file that this peer shares is one of these replicas
-	MayGo   bool `json:"may_go,omitempty"`
-	InPlace bool `json:"in_place,omitempty"` // true: a file that this peer shares counts as one of the replicas, so it must not be deleted
+	// at least one is on another device, and no file that this peer shares is one of these replicas
+	MayGo    bool   `json:"may_go,omitempty"`
+	InPlace  bool   `json:"in_place,omitempty"`  // true: a file that this peer shares counts as one of the replicas, so it must not be deleted
+	OnlyHere bool   `json:"only_here,omitempty"` // true: the only proved replica is on this device
+	Path     string `json:"path,omitempty"`      // absolute path of the local file or directory that was hashed; left out: none
 	// absolute path of the local file or directory that was shared for this pin, or shared again because it
 	// had been edited
 	Shared string     `json:"shared,omitempty"`
@@ -91,6 +93,7 @@ type Pinned struct {
 type Copied struct {
 	ID content.ID `json:"id"`
 	PinState
+	Silent coord.Peer `json:"silent,omitempty"` // member that should store a replica, and does not answer; left out: none
 }
 
 func (*Pinned) Event() string { return "pinned" }
@@ -180,7 +183,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 		return nil, nil, s.explainPinConflict(err, o.PinOptions)
 	}
 	done := &Pinned{Group: g.Name, Name: string(o.Name), ID: o.ID, Index: index, Holders: []coord.Peer{}, Unverified: o.unverified, Kind: share.KindFile, Expiry: expiry, LeftOut: here.leftOut.Count, Problems: here.leftOut.First,
-		here: here, unasked: req.Replicas == 0}
+		Path: here.path, here: here, unasked: req.Replicas == 0}
 	if !req.Replace && req.Replicas > 0 {
 		done.asked = req.Replicas
 	}

@@ -83,21 +83,25 @@ const (
 // see sufficientReplicaCount.
 func (s *Server) awaitProvenReplicas(ctx context.Context, cl *coord.Client, copies int, done *Pinned, out *api.Stream) error {
 	tick := time.Tick(copiesPoll)
-	var last PinState
+	var last Copied
 	var full time.Time // when it became impossible to create more replicas, see isReplicationStuck; zero: it is still possible
 	for {
-		p, h, err := readPinStatus(ctx, cl, done.ID)
+		p, holdings, err := readPinStatus(ctx, cl, done.ID)
 		switch {
 		case err != nil && (!coord.Unavailable(err) || ctx.Err() != nil):
 			return err
 		case err == nil:
-			if now := pinState(h); now != last {
-				out.Send(&Copied{ID: done.ID, PinState: now})
+			h := coord.HealthOf(p, holdings)
+			now := Copied{ID: done.ID, PinState: pinState(h), Silent: findSilentHolder(p, holdings)}
+			if now != last {
+				out.Send(&now)
 				last = now
 			}
 			if h.Verified >= max(1, copies) && (copies > 0 || h.Health == coord.HealthOK) {
 				done.setHealth(p, h, false)
-				if done.requestAndRecordProofs(ctx, cl, p) >= cmp.Or(copies, h.Wanted) {
+				proved := done.requestAndRecordProofs(ctx, cl, p)
+				awaitsOtherDevice := done.OnlyHere && len(p.Holders) > 1
+				if proved >= cmp.Or(copies, h.Wanted) && !awaitsOtherDevice {
 					return nil
 				}
 			}
@@ -164,11 +168,13 @@ func (d *Pinned) tooFewReplicasError(p coord.Pin, h coord.PinHealth, anyStoresNo
 func (d *Pinned) requestAndRecordProofs(ctx context.Context, cl *coord.Client, p coord.Pin) (provenCount int) {
 	proved, err := cl.Prove(ctx, p)
 	d.InPlace = proved.InPlace > 0
-	d.MayGo = err == nil && !d.InPlace && proved.Copies >= max(1, min(len(p.Copies), d.Wanted))
+	d.OnlyHere = proved.Copies > 0 && proved.Elsewhere == 0
+	isEnough := proved.Elsewhere > 0 && proved.Copies >= min(len(p.Copies), d.Wanted)
+	d.MayGo = err == nil && !d.InPlace && isEnough
 	return proved.Copies
 }
 
-func readPinStatus(ctx context.Context, cl *coord.Client, id content.ID) (p coord.Pin, h coord.PinHealth, err error) {
+func readPinStatus(ctx context.Context, cl *coord.Client, id content.ID) (p coord.Pin, h map[coord.Peer]coord.Holding, err error) {
 	ctx, cancel := context.WithTimeout(ctx, copiesWait)
 	defer cancel()
 	pins, _, err := cl.PinsOf(ctx, []content.ID{id}, coord.ReadOptions{}, false)
@@ -178,7 +184,17 @@ func readPinStatus(ctx context.Context, cl *coord.Client, id content.ID) (p coor
 	if len(pins) == 0 {
 		return p, h, fault.Errorf(fault.NotFound, "%s is no longer pinned", id.Short())
 	}
-	return pins[0], coord.HealthOf(pins[0], cl.Holdings(ctx, pins)[id]), nil
+	return pins[0], cl.Holdings(ctx, pins)[id], nil
+}
+
+// findSilentHolder returns a member that should store a replica of p and has not answered, or "".
+func findSilentHolder(p coord.Pin, answers map[coord.Peer]coord.Holding) coord.Peer {
+	for _, holder := range p.Holders {
+		if _, answered := answers[holder]; !answered {
+			return holder
+		}
+	}
+	return ""
 }
 
 // isReplicationStuck reports whether waiting for more replicas is useless. This is so if a planned member's disk is

@@ -107,6 +107,7 @@ func (s *Server) sealAndPin(r *http.Request, c *coord.Coord, req PinRequest, out
 	h := staged.Head
 	done.Sealed = &SealedPin{Name: h.Name, ID: h.ID, Kind: h.Kind, Size: h.Size, Readers: h.Readers, Own: true, Removed: staged.Removed}
 	done.Sealed.Problems = api.Problems{First: staged.Problem, Count: staged.LeftOut}
+	done.Path = req.Path
 	done.Shared = "" // the path of the encrypted files, which does not help the user
 	if !ensureReaderRole(ctx, cl, owner.Peer) {
 		done.Sealed.Ungranted = owner.Peer

@@ -142,6 +142,8 @@ func copyProgressText(c *groups.Copied, names memberNames) string {
 		text += ": the disk of " + names.nameMember(c.DiskFull) + " is too full for it"
 	} else if c.DiskBroken != "" {
 		text += ": the disk of " + names.nameMember(c.DiskBroken) + " fails, is read-only or is not mounted"
+	} else if c.Silent != "" {
+		text += ": " + names.nameMember(c.Silent) + " does not answer; switch it on, or wait for fewer copies with --copies"
 	}
 	return text
 }
@@ -191,15 +193,18 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		con.PrintNote("%s was changed meanwhile: keep it, and pin it again with %s", share.Escape(d.Edited), again)
 	case d.InPlace:
 		con.PrintInfo("copies  %d of %d are verified; one of them is your own file: keep it", d.Verified, d.Wanted)
+	case d.OnlyHere:
+		con.PrintInfo("copies  %d of %d are verified, but none on another device: keep your file", d.Verified, d.Wanted)
+		if d.Remedy != "" {
+			con.PrintNote("fewer copies than wanted: %s", names.nameIDs(d.Remedy))
+		}
 	case !d.MayGo && d.Verified >= d.Wanted && d.Wanted > 0:
 		con.PrintInfo("copies  %d of %d, but not all members could prove theirs: keep your file; p2pshare pin --wait waits for them", d.Verified, d.Wanted)
 	case (d.Sealed != nil || waited) && !d.MayGo && d.Remedy != "":
 		con.PrintInfo("copies  %d of %d are verified", d.Verified, d.Wanted)
 		con.PrintNote("fewer copies than wanted: %s", names.nameIDs(d.Remedy))
-	case (waited || d.MayGo) && d.Kind == share.KindDir:
-		con.PrintInfo("copies  %d of %d are verified: you can delete your directory, except for files that were left out, such as hidden ones", d.Verified, d.Wanted)
 	case waited || d.MayGo:
-		con.PrintInfo("copies  %d of %d are verified: you can delete your file", d.Verified, d.Wanted)
+		con.PrintInfo("copies  %d of %d are verified%s", d.Verified, d.Wanted, deletionAdvice(d))
 	case len(d.Holders) == 0:
 		con.PrintNote("no member can keep a copy: %s", share.Escape(cmp.Or(d.Remedy, "p2pshare pins shows why")))
 	default:
@@ -211,6 +216,18 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		}
 		con.PrintNote("keep your file until they have it: p2pshare pins shows the progress, and p2pshare pin --wait waits for it")
 	}
+}
+
+// deletionAdvice returns the end of the line about verified copies. It names only the path that was hashed.
+func deletionAdvice(d *groups.Pinned) string {
+	if !d.MayGo || d.Path == "" {
+		return ""
+	}
+	advice := ": you can delete " + share.Escape(d.Path)
+	if d.Kind == share.KindDir {
+		advice += ", except for files that were left out, such as hidden ones"
+	}
+	return advice
 }
 
 // UnpinCommand returns the command p2pshare unpin.
