@@ -174,8 +174,6 @@ var byPin = &way{
 		followed := filepath.Join("followed", strings.Repeat("ab", 32), "follow.json")
 		return s.ann, append(s.overwrite(s.ann, followed, "sealed/owner.json"), "group.json")
 	},
-
-	noFileMode: "the index of a group has no modes",
 }
 
 // shortID matches the beginning of a content ID in a list.

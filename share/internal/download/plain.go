@@ -90,6 +90,15 @@ func (p PlainKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) 
 	return p.saveFileWithAttrs(ctx, c, disk.Attrs{}, got)
 }
 
+// mayBePrivate reports whether other users may have been unable to read the original of a single file. That is unknown for a
+// pin or a replica, which is unlisted and has no manifest.
+func mayBePrivate(c resolve.Candidate) bool {
+	if m := OpenManifest(c); !m.ID.IsZero() {
+		return m.Private
+	}
+	return c.Unlisted()
+}
+
 func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, attrs disk.Attrs, got *Got) (err error) {
 	at, err := p.chooseAndOpenTarget(c.Name, c.ID, names.KindFile)
 	if err != nil {
@@ -102,7 +111,7 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 	}
 	f := &saving.File{Job: p.NewJob(), Root: at.parent, Name: at.base, ID: c.ID, Size: p.expectedSize(c), Meter: p.Meter, Replace: p.options.Force,
 		Path: names.Path(at.base), Hint: max(c.Size, c.Hint), Given: at.path != p.options.Target, Sealed: p.sealedFile,
-		Private: p.private || OpenManifest(c).Private, Attrs: attrs}
+		Private: p.private || mayBePrivate(c), Attrs: attrs}
 	if err := CheckArrived(at.parent, at.base, at.path, f.Run(ctx)); err != nil {
 		return err
 	}
