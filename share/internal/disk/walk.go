@@ -354,12 +354,17 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 		}
 		return strings.Compare(a.Local, b.Local)
 	})
-	for i, f := range order {
-		if other, ok := spelled[f.Path]; ok && other != "" && other != f.Local {
-			w.Problem(report.Problem{Path: names.Escape(f.Local), Why: fmt.Sprintf("its name differs from %s only in Unicode spelling", names.Escape(other)), Key: "entry.same_name"})
-			continue
-		} else if ok {
+	for _, f := range order {
+		if first, ok := spelled[f.Path]; ok && first == "" && !f.Passing { // the choice must not depend on modes
 			spelled[f.Path] = f.Local
+		}
+	}
+	for i, f := range order {
+		if other, ok := spelled[f.Path]; ok && other != f.Local {
+			if !f.Passing {
+				w.Problem(report.Problem{Path: names.Escape(f.Local), Why: fmt.Sprintf("its name differs from %s only in Unicode spelling", names.Escape(other)), Key: "entry.same_name"})
+			}
+			continue
 		}
 		switch {
 		case f.Passing:

@@ -283,6 +283,11 @@ func TestWalkNamesTwinsOnce(t *testing.T) {
 		f.Close()
 	}
 	sharetest.MakeFiles(t, dir, nfd+"d/x", nfc+"d/y", nfd+"only", nfc+"e/", nfd+"e/z")
+	for _, private := range []string{nfc + "d", nfd + "e"} {
+		if err := os.Chmod(filepath.Join(dir, private), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
 	got := walkDir(t, dir, nil)
 	// The spelling that sorts first on disk is the one that is taken: NFD.
 	wantWalk(t, got, []string{nfc + ".txt", nfc + "d/x", nfc + "e/", nfc + "only"},
