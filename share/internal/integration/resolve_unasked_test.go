@@ -16,11 +16,12 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// stoppedPeer returns the address of a peer that no longer runs.
+// stoppedPeer returns the address of a peer that no longer runs. Its real port is replaced, because the system may
+// give that to a peer of another test.
 func stoppedPeer(t *testing.T) peer.AddrInfo {
 	p, stop := librarytest.Start(t, node.Config{NoDHT: true})
 	defer stop()
-	return p.AddrInfo()
+	return peer.AddrInfo{ID: p.AddrInfo().ID, Addrs: []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/1")}}
 }
 
 func TestEverySearchNamesWhoCouldNotBeAsked(t *testing.T) {
