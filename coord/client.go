@@ -25,10 +25,10 @@ const (
 	// answerWait is how long to wait for a member's answer before asking the next member. If there is no next
 	// member, the same one is asked again over a new connection. This is safe, because a write is executed
 	// only once.
-	answerWait = time.Second
+	answerWait = 2 * time.Second
 	// retryWait is the first delay between attempts while there is no leader. It doubles up to retryMax. The
 	// delays are short because a leader that stops hands over its leadership within milliseconds. An election
-	// takes about a second, and too many retries would slow it down.
+	// takes longer, and too many retries would slow it down.
 	retryWait = 10 * time.Millisecond
 	retryMax  = 50 * time.Millisecond
 )
@@ -200,7 +200,7 @@ func (cl *Client) askMemberBriefly(ctx context.Context, to peer.AddrInfo, others
 	if to.ID == cl.c.node.ID() {
 		return one(ctx)
 	}
-	wait, cancel := context.WithTimeout(ctx, cl.c.config.Timing.scaleTimeout(answerWait))
+	wait, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
 	a, err := one(wait)
 	if err == nil || othersRemain || ctx.Err() != nil || wait.Err() == nil {

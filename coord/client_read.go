@@ -313,8 +313,8 @@ func (cl *Client) PinsOf(ctx context.Context, ids []content.ID, o ReadOptions, e
 }
 
 // freshMax is the time limit for a linearizable read. After that, the last known state is used. An election
-// takes about a second.
-const freshMax = 2 * time.Second
+// takes about two seconds, and a read from another continent nearly as long.
+const freshMax = 3 * time.Second
 
 // Resolve is a share.IndexFunc. It looks up a name in the group with the given local name, or in all groups
 // if group is "". If a group has no quorum, the names of its last known state are used. For any other name,

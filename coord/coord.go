@@ -143,7 +143,7 @@ import (
 type Config struct {
 	// Dir is the parent of the directory "groups". Empty: the node's data directory.
 	Dir string
-	// Timing adapts timeouts to the network. All members of a group must use the same value.
+	// Timing has no effect any more, because the same timeouts fit local networks and the internet.
 	Timing Timing
 	// Store stores this peer's replicas. *share.Library implements it. Nil: this peer stores no replicas.
 	Store Store
@@ -160,26 +160,14 @@ type Config struct {
 	Log *slog.Logger
 }
 
-// Timing selects the timeouts between a group's members.
+// Timing is the type of Config.Timing.
 type Timing int
 
+// The values of Timing.
 const (
-	// LAN is for latencies up to about 50 ms. A failed leader is replaced within about a second.
 	LAN Timing = iota
-	// WAN has timeouts that are three times as long as those of LAN.
 	WAN
 )
-
-func (t Timing) timeoutFactor() int {
-	if t == WAN {
-		return 3
-	}
-	return 1
-}
-
-func (t Timing) scaleTimeout(d time.Duration) time.Duration {
-	return time.Duration(t.timeoutFactor()) * d
-}
 
 // simSettings has settings that only simulations change, for example to use smaller logs or another transport for
 // Raft.

@@ -44,7 +44,6 @@ type testPeer struct {
 	*Coord
 	n       *node.Node
 	dir     string
-	timing  Timing
 	log     *slog.Logger
 	store   Store
 	scrub   time.Duration
@@ -57,7 +56,7 @@ type testPeer struct {
 // start opens and runs the peer's Coord.
 func (p *testPeer) start(t testing.TB) {
 	t.Helper()
-	c, err := Open(p.n, Config{Dir: p.dir, Timing: p.timing, Log: p.log, Store: p.store, Scrub: p.scrub})
+	c, err := Open(p.n, Config{Dir: p.dir, Log: p.log, Store: p.store, Scrub: p.scrub})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,8 +23,8 @@ import (
 )
 
 // quorumWait is how long a group can be without a leader before its members report that there is no quorum.
-// An election takes about a second, or three seconds with WAN timing.
-const quorumWait = 3 * time.Second
+// It allows for an election that needs a second attempt.
+const quorumWait = 4 * time.Second
 
 var (
 	errStarting = fmt.Errorf("%w: it is starting", ErrStopped)
@@ -241,7 +241,7 @@ func (g *Group) setStopError(err error) {
 func (g *Group) noLeaderError() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.leaderless > g.c.config.Timing.scaleTimeout(quorumWait) {
+	if g.leaderless > quorumWait {
 		return ErrNoQuorum
 	}
 	return ErrNoLeader

@@ -173,7 +173,7 @@ func (g *Group) logProblems(n *raftnode.Node, w *problemLog, noSpaceForGroupFile
 	if w.silent == nil {
 		w.silent = map[pinset.Peer]*problem{}
 	}
-	over := g.c.config.Timing.scaleTimeout(silenceMax)
+	over := silenceMax
 	members := map[pinset.Peer]bool{}
 	for _, s := range n.Servers() {
 		if s.ID == g.c.selfPeer() {

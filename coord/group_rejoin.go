@@ -141,7 +141,7 @@ func (g *Group) askVotersToDemote(ctx context.Context, committed uint64) error {
 		if !g.mayVote(p) {
 			continue
 		}
-		call, cancel := context.WithTimeout(ctx, g.c.config.Timing.scaleTimeout(wire.ForwardWait))
+		call, cancel := context.WithTimeout(ctx, wire.ForwardWait)
 		a, err := g.askMember(call, p, wire.Request{Op: wire.OpRejoin, Committed: committed})
 		cancel()
 		err = cmp.Or(err, a.Err())
@@ -156,7 +156,7 @@ func (g *Group) askVotersToDemote(ctx context.Context, committed uint64) error {
 // keepAskingWhetherRemoved connects to other members while there is no leader, to learn whether this member was
 // removed. A learner opens no Raft streams, and would not notice its removal otherwise.
 func (g *Group) keepAskingWhetherRemoved(ctx context.Context) error {
-	tick := time.Tick(g.c.config.Timing.scaleTimeout(quorumWait))
+	tick := time.Tick(quorumWait)
 	for chans.Await(ctx, tick) == nil {
 		if !errors.Is(g.noLeaderError(), ErrNoQuorum) {
 			continue

@@ -168,7 +168,7 @@ func (g *Group) runMemberUntilRestart(ctx context.Context) error {
 func (g *Group) openRaft() (*raftnode.Node, error) {
 	parts := g.c.sim
 	return raftnode.Open(raftnode.Config{
-		Group: pinset.Digest(g.id), Dir: g.dir, Log: g.log, Carrier: parts.carrier(g), Patience: g.c.config.Timing.timeoutFactor(),
+		Group: pinset.Digest(g.id), Dir: g.dir, Log: g.log, Carrier: parts.carrier(g),
 		Bootstrap: g.groupFile().Founding != nil, Votes: g.mayVote, OnMembers: g.leader.Wake,
 		Raftlog: parts.raftlog, SnapshotThreshold: parts.snapshotThreshold, TrailingLogs: parts.trailingLogs,
 	})
@@ -225,7 +225,7 @@ func (g *Group) awaitRestartOrTask(ctx context.Context) error {
 }
 
 func newStreamCarrier(g *Group) raftnode.Carrier {
-	return raftnode.NewStreams(g.c.node.ID(), g.c.config.Timing.scaleTimeout(raftnode.RPCTimeout), g.log,
+	return raftnode.NewStreams(g.c.node.ID(), raftnode.RPCTimeout, g.log,
 		func(ctx context.Context, to peer.ID) (network.Stream, error) {
 			return g.dialMember(ctx, g.memberAddrInfo(to), wire.RaftProtocol)
 		})
@@ -256,7 +256,7 @@ func (g *Group) triggerPeriodicChecks(ctx context.Context) error {
 }
 
 const (
-	silenceMax = time.Second      // after this time without a message, a member counts as unresponsive
+	silenceMax = 2 * time.Second  // after this time without a message, a member counts as unresponsive
 	renewAgain = 5 * time.Second  // shortest time between two new connections to a member
 	renewMax   = 10 * time.Minute // time limit for one attempt to replace a connection that hangs; after this time, that connection was closed anyway
 )
@@ -295,7 +295,7 @@ func (g *Group) redialUnresponsiveMembers(ctx context.Context, n *raftnode.Node)
 
 // findUnresponsiveMembers returns the members to which redialUnresponsiveMembers must open new connections.
 func (g *Group) findUnresponsiveMembers(n *raftnode.Node) (list []peer.ID) {
-	over := g.c.config.Timing.scaleTimeout(silenceMax)
+	over := silenceMax
 	leads := n.Leads()
 	g.mu.Lock()
 	lost := g.leaderless > over

@@ -26,7 +26,6 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 	var out time.Time // when this member noticed that it was removed
 	for {
 		g.leader.MeasureAges(n)
-		n.RestoreElectionTimeout()
 		g.mu.Lock()
 		if g.leaderless += pulseEvery; n.Leader() != "" {
 			g.leaderless = 0

@@ -39,7 +39,7 @@ func (s *simulation) unanswered(i int, do func(context.Context) error) {
 // The members refuse a peer that has left. If the first answer was lost, their refusal is the confirmation.
 func TestLeaveSucceedsWithoutItsFirstAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSimulation(t, 4, rand.New(rand.NewPCG(1, 1)), LAN, true)
+		s := newSimulation(t, 4, rand.New(rand.NewPCG(1, 1)), true)
 		s.id = s.createGroup(3)[0].ID()
 		s.join(3, AsStorage)
 		if _, err := s.peers[3].Client(s.id).Pin(t.Context(), pinOf("x")); !errors.Is(err, ErrDenied) {
@@ -59,7 +59,7 @@ func TestLeaveSucceedsWithoutItsFirstAnswer(t *testing.T) {
 // A peer that left without receiving the answer, and joined again, can leave once more.
 func TestRejoinedPeerCanLeaveAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSimulation(t, 4, rand.New(rand.NewPCG(1, 1)), LAN, true)
+		s := newSimulation(t, 4, rand.New(rand.NewPCG(1, 1)), true)
 		s.id = s.createGroup(3)[0].ID()
 		s.join(3, AsStorage)
 		if _, err := s.peers[3].Client(s.id).Pin(t.Context(), pinOf("x")); !errors.Is(err, ErrDenied) {
@@ -82,7 +82,7 @@ func TestRejoinedPeerCanLeaveAgain(t *testing.T) {
 func TestStaleInvitationIsNotRepeated(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
-		s := newSimulation(t, 4, rand.New(rand.NewPCG(1, 1)), LAN, true)
+		s := newSimulation(t, 4, rand.New(rand.NewPCG(1, 1)), true)
 		groups := s.createGroup(3)
 		s.id = groups[0].ID()
 		if err := s.peers[0].Client(s.id).Grant(t.Context(), s.peers[1].n.ID(), RoleAdmin); err != nil {

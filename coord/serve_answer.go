@@ -96,6 +96,8 @@ func (g server) memberVote(n *raftnode.Node, p pinset.Peer) pinset.Vote {
 // forwardToLeader sends a request to the leader if this member is a voter and the request was not forwarded before.
 // Otherwise it returns a NotLeaderError with the leader.
 func (g server) forwardToLeader(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (wire.Answer, error) {
+	ctx, stop := n.UntilLeaderChanges(ctx)
+	defer stop()
 	leader := n.Leader()
 	if leader == "" || leader == g.c.node.ID() {
 		return wire.Answer{}, g.noLeaderError()
@@ -114,7 +116,7 @@ func (g server) forwardToLeader(ctx context.Context, n *raftnode.Node, origin re
 	}
 	// Give up early if the leader does not answer. Then the client retries with another member or the next
 	// leader. A write is still executed only once.
-	ctx, cancel := context.WithTimeout(ctx, g.c.config.Timing.scaleTimeout(wire.ForwardWait))
+	ctx, cancel := context.WithTimeout(ctx, wire.ForwardWait)
 	defer cancel()
 	a, err := g.askMember(ctx, pinset.Peer(leader.String()), r)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // newFaultTest returns a group of three on simulated disks and links.
 func newFaultTest(t *testing.T) (*simulation, []*Group, int) {
 	t.Helper()
-	s := newSimulation(t, 3, rand.New(rand.NewPCG(1, 1)), LAN, true)
+	s := newSimulation(t, 3, rand.New(rand.NewPCG(1, 1)), true)
 	groups := s.createGroup(3)
 	s.id = groups[0].ID()
 	s.mustPin("first")

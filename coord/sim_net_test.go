@@ -102,7 +102,7 @@ type simCarrier struct {
 }
 
 func (n *simNet) carrier(g *Group) raftnode.Carrier {
-	c := &simCarrier{net: n, g: g, self: g.c.node.ID(), address: raft.ServerAddress(g.c.selfPeer()), timeout: g.c.config.Timing.scaleTimeout(raftnode.RPCTimeout),
+	c := &simCarrier{net: n, g: g, self: g.c.node.ID(), address: raft.ServerAddress(g.c.selfPeer()), timeout: raftnode.RPCTimeout,
 		rpcs: make(chan raft.RPC), in: map[*simCarrier]struct{}{}, broken: make(chan struct{})}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -140,9 +140,6 @@ func (c *simCarrier) Reset(drop func(peer.ID, bool) bool) {
 		}
 	}
 }
-
-// OnLost does nothing, because lost peers are not detected here.
-func (c *simCarrier) OnLost(func(peer.ID)) {}
 
 func (c *simCarrier) Mute(d time.Duration) {
 	c.mu.Lock()

@@ -24,8 +24,8 @@ import (
 var seed = flag.Uint64("seed", 0, "simulate this seed alone")
 
 // TestSimulation simulates random failures of a group. Members are isolated, crash, stop, have full disks,
-// are removed and added again, or return to an older disk, while pins are made. Every eighth seed uses WAN
-// timing. All failures are repaired again and again, and then the test checks: there was never more than one
+// are removed and added again, or return to an older disk, while pins are made.
+// All failures are repaired again and again, and then the test checks: there was never more than one
 // leader in a term, a commit takes at most 10 virtual seconds, all states are equal, no confirmed pin is
 // lost, and no removed or expired pin remains.
 //
@@ -164,7 +164,7 @@ type simulation struct {
 }
 
 // newSimulation returns a world with simulated disks and, if inMemory is set, a simulated network.
-func newSimulation(t testing.TB, count int, random *rand.Rand, timing Timing, inMemory bool) *simulation {
+func newSimulation(t testing.TB, count int, random *rand.Rand, inMemory bool) *simulation {
 	s := &simulation{random: random, disks: make([]*simDisk, count), won: &sync.Map{}, told: &journal{start: time.Now()},
 		expiring: map[string]time.Time{}, counts: map[string]int{}, earlier: map[int]earlierDisk{}}
 	if inMemory {
@@ -176,7 +176,7 @@ func newSimulation(t testing.TB, count int, random *rand.Rand, timing Timing, in
 		})
 	}
 	s.world = newWorldOf(t, count, func(i int, p *testPeer) {
-		p.dir, p.timing = simDir(t), timing
+		p.dir = simDir(t)
 		if p.log == nil {
 			p.log = slog.New(elections{Handler: slog.DiscardHandler, t: t, peer: i, won: s.won, told: s.told})
 		}
@@ -200,12 +200,8 @@ func newSimulation(t testing.TB, count int, random *rand.Rand, timing Timing, in
 func simulate(t *testing.T, seed uint64, inMemory bool) time.Duration {
 	start := time.Now()
 	random := rand.New(rand.NewPCG(seed, 7))
-	timing := LAN
-	if seed%8 == 0 {
-		timing = WAN
-	}
 	voters := []int{3, 3, 5}[random.IntN(3)]
-	s := newSimulation(t, voters+1, random, timing, inMemory)
+	s := newSimulation(t, voters+1, random, inMemory)
 	g := s.createGroup(voters)[0]
 	s.id = g.ID()
 	for _, p := range s.peers[1:voters] {

@@ -83,7 +83,7 @@ func startPeer(t testing.TB, c node.Config, groups bool, others ...*running) *ru
 	runs := []func(context.Context) error{p.node.Run, p.lib.Run}
 	if groups {
 		// With the timing for a LAN, a leader steps down whenever a busy machine delays the members by 250 ms.
-		if p.coord, err = coord.Open(p.node, coord.Config{Store: p.lib, Timing: coord.WAN}); err != nil {
+		if p.coord, err = coord.Open(p.node, coord.Config{Store: p.lib}); err != nil {
 			t.Fatal(err)
 		}
 		p.sealed = sealed.New(sealed.Config{Node: p.node, Library: p.lib, Coord: p.coord, Dir: filepath.Join(p.home, "sealed")})

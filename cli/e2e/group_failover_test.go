@@ -14,8 +14,8 @@ import (
 
 // Limits for the time without a committed write.
 const (
-	killedMedian = time.Second
-	killedMax    = 2500 * time.Millisecond
+	killedMedian = 2500 * time.Millisecond
+	killedMax    = 5 * time.Second
 	stoppedMax   = 300 * time.Millisecond
 )
 

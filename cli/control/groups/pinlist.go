@@ -91,7 +91,7 @@ func (s *Server) listPins(r *http.Request, out *api.Stream) error {
 }
 
 // pinsWait is the time limit for the first page of a fresh list. It is enough for an election, which takes
-// about a second. The rest of a long list may take longer.
+// about two seconds. The rest of a long list may take longer.
 const pinsWait = 4 * time.Second
 
 func sendPins(ctx context.Context, cl *coord.Client, o pinListing, out *api.Stream) (anySent bool, err error) {

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"runtime"
@@ -32,21 +33,41 @@ func (nw *Network) Far(rtt time.Duration) (here, there string) {
 func (nw *Network) FarWithLoss(rtt time.Duration, loss float64, mtu string) (here, there string) {
 	nw.T.Helper()
 	here, there = nw.Host("here"), nw.Host("there")
-	a, b := nw.tunnel(here, "10.78.0.2/24", mtu), nw.tunnel(there, FarAddress+"/24", mtu)
+	a, b := nw.tunnel(here, "tun0", "10.78.0.2/24", mtu), nw.tunnel(there, "tun0", FarAddress+"/24", mtu)
+	nw.connectTunnels(a, b, rtt/2, loss)
+	return here, there
+}
+
+// FarApart creates n hosts with addresses from 10.78.0.1. Each pair has the given round-trip time, and loses about the given
+// part of its packets in each direction.
+func (nw *Network) FarApart(n int, rtt time.Duration, loss float64) (hosts []string) {
+	nw.T.Helper()
+	router := nw.Host("router")
+	nw.RunIn(router, "sysctl", "-qw", "net.ipv4.ip_forward=1")
+	for i := 1; i <= n; i++ {
+		host, address, dev := nw.Host(fmt.Sprint("far", i)), fmt.Sprint("10.78.0.", i), fmt.Sprint("tun", i)
+		nw.connectTunnels(nw.tunnel(host, dev, address+"/24", "1500"), nw.tunnel(router, dev, "10.78.0.254/32", "1500"), rtt/4, loss/2)
+		nw.RunIn(router, "ip", "route", "add", address, "dev", dev)
+		hosts = append(hosts, host)
+	}
+	return hosts
+}
+
+// connectTunnels carries packets in both directions until the test ends.
+func (nw *Network) connectTunnels(a, b *os.File, delay time.Duration, loss float64) {
 	var carrying sync.WaitGroup
-	carrying.Go(func() { carry(a, b, rtt/2, loss) })
-	carrying.Go(func() { carry(b, a, rtt/2, loss) })
+	carrying.Go(func() { carry(a, b, delay, loss) })
+	carrying.Go(func() { carry(b, a, delay, loss) })
 	nw.T.Cleanup(func() {
 		if err := errors.Join(a.Close(), b.Close()); err != nil {
 			nw.T.Error(err)
 		}
 		carrying.Wait()
 	})
-	return here, there
 }
 
 // tunnel creates a network interface in a namespace. This process reads and writes its packets.
-func (nw *Network) tunnel(ns, cidr, mtu string) *os.File {
+func (nw *Network) tunnel(ns, dev, cidr, mtu string) *os.File {
 	nw.T.Helper()
 	type opened struct {
 		fd  int
@@ -55,20 +76,20 @@ func (nw *Network) tunnel(ns, cidr, mtu string) *os.File {
 	result := make(chan opened)
 	go func() {
 		runtime.LockOSThread() // never unlocked: the thread stays in the namespace, and exits with the goroutine
-		fd, err := openTunnel(ns)
+		fd, err := openTunnel(ns, dev)
 		result <- opened{fd, err}
 	}()
 	r := <-result
 	if r.err != nil {
 		nw.T.Skipf("tunnels are not allowed here: %v", r.err)
 	}
-	nw.Run("ip", "-n", ns, "addr", "add", cidr, "dev", "tun0")
-	nw.Run("ip", "-n", ns, "link", "set", "tun0", "mtu", mtu, "txqueuelen", "10000", "up")
-	return os.NewFile(uintptr(r.fd), "tun0 of "+ns)
+	nw.Run("ip", "-n", ns, "addr", "add", cidr, "dev", dev)
+	nw.Run("ip", "-n", ns, "link", "set", dev, "mtu", mtu, "txqueuelen", "10000", "up")
+	return os.NewFile(uintptr(r.fd), dev+" of "+ns)
 }
 
 // openTunnel moves the calling thread to a namespace, and creates a tunnel there.
-func openTunnel(ns string) (fd int, err error) {
+func openTunnel(ns, dev string) (fd int, err error) {
 	f, err := os.Open("/var/run/netns/" + ns)
 	if err != nil {
 		return 0, err
@@ -81,7 +102,7 @@ func openTunnel(ns string) (fd int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	request, err := unix.NewIfreq("tun0")
+	request, err := unix.NewIfreq(dev)
 	if err == nil {
 		request.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
 		err = unix.IoctlIfreq(fd, unix.TUNSETIFF, request)

@@ -23,11 +23,8 @@ import (
 // disk: see leaderLog.
 type ackCarrier struct {
 	Carrier
-	synced         func() uint64              // returns the highest log index on this member's disk
-	pause          time.Duration              // heartbeatPause multiplied by Config.Patience
-	commitDelay    time.Duration              // commitPause multiplied by Config.Patience
-	commitInterval time.Duration              // commitInterval multiplied by Config.Patience
-	raft           *atomic.Pointer[raft.Raft] // nil until Raft is created
+	synced func() uint64              // returns the highest log index on this member's disk
+	raft   *atomic.Pointer[raft.Raft] // nil until Raft is created
 
 	closed    chan struct{}
 	closeOnce sync.Once
@@ -36,17 +33,15 @@ type ackCarrier struct {
 	acks     map[raft.ServerID]ack        // guarded by mu
 	acked    chans.Bell                   // rings after each acknowledgement
 	lastSent map[raft.ServerID]*sentState // guarded by mu
-	asked    time.Time                    // guarded by mu: time of the last call of stopSkippingHeartbeats
 	stored   uint64                       // guarded by mu: index of the last entry that this member has stored
 	handing  int                          // guarded by mu: number of running transfers of the leadership
 	changed  chans.Bell                   // guarded by mu: rings when stored, handing or this member's role changes
 	failures map[raft.ServerID]int        // guarded by mu: number of failures to send entries since the last success; see awaitMemberOnline
 }
 
-func newAckCarrier(c Carrier, scale func(time.Duration) time.Duration) *ackCarrier {
+func newAckCarrier(c Carrier) *ackCarrier {
 	return &ackCarrier{Carrier: c, raft: new(atomic.Pointer[raft.Raft]), closed: make(chan struct{}),
-		acks: map[raft.ServerID]ack{}, lastSent: map[raft.ServerID]*sentState{}, failures: map[raft.ServerID]int{},
-		pause: scale(heartbeatPause), commitDelay: scale(commitPause), commitInterval: scale(commitInterval)}
+		acks: map[raft.ServerID]ack{}, lastSent: map[raft.ServerID]*sentState{}, failures: map[raft.ServerID]int{}}
 }
 
 // ack describes the latest message from this leader that a member has acknowledged.
@@ -58,10 +53,6 @@ type ack struct {
 func (t *ackCarrier) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	capCommitIndex(args, t.synced())
 	sent := time.Now()
-	if isHeartbeat(args) && t.maySkipHeartbeat(id, args.Term, sent) {
-		resp.Term, resp.Success = args.Term, true
-		return nil
-	}
 	if !isHeartbeat(args) {
 		t.recordSentAppend(id, target, args)
 	}

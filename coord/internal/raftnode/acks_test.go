@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"testing"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -54,7 +53,7 @@ func TestCommitIndexIsBounded(t *testing.T) {
 		{"entries that are not on the leader's disk", 4, entries(5, 7), 7, 6, 6},
 	} {
 		inner := &sentCarrier{}
-		a := newAckCarrier(inner, func(d time.Duration) time.Duration { return d })
+		a := newAckCarrier(inner)
 		a.synced = func() uint64 { return c.disk }
 		message := func() *raft.AppendEntriesRequest {
 			return &raft.AppendEntriesRequest{PrevLogEntry: c.prev, Entries: c.entries, LeaderCommitIndex: c.commit}

@@ -1,24 +1,14 @@
 package raftnode
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/hashicorp/raft"
-	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Even if a group is idle, hashicorp/raft sends each member two messages every 75 ms: a heartbeat and the
-// commit index. Waking the processes for these messages is nearly the whole cost of an idle group. Therefore
-// a leader skips messages without new information.
-//
-// This has no effect on correctness. A member hears from the leader at least every 200 ms, and its timeout is
-// 500 ms. Before a read, the leader proves its leadership with new messages (hasQuorumSince), which are always
-// sent.
+// Even if a group is idle, hashicorp/raft sends each member the commit index every 75 ms. Waking the processes for these
+// messages would be most of the cost of an idle group, so a leader skips those without new information.
 const (
-	// heartbeatPause is the time after an acknowledged heartbeat in which further heartbeats are skipped.
-	// Raft sends them every 50 to 100 ms, so about half of them are skipped.
-	heartbeatPause = 100 * time.Millisecond
 	// commitPause is the delay before a separate message tells a member that the last entries are committed.
 	// During the delay, another message with the same information is often sent, so that the separate one is
 	// not needed.
@@ -30,23 +20,6 @@ const (
 
 func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 	return len(args.Entries) == 0 && args.PrevLogEntry == 0 && args.LeaderCommitIndex == 0
-}
-
-// maySkipHeartbeat reports whether the next heartbeat to a member can be skipped. This is the case if the member
-// has acknowledged a message that was sent less than t.pause ago, and after the last call of stopSkippingHeartbeats.
-func (t *ackCarrier) maySkipHeartbeat(id raft.ServerID, term uint64, now time.Time) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	a := t.acks[id]
-	return a.term == term && a.sent.After(t.asked) && now.Sub(a.sent) < t.pause
-}
-
-// stopSkippingHeartbeats prevents the next heartbeats from being skipped, even if members acknowledged earlier
-// ones recently.
-func (t *ackCarrier) stopSkippingHeartbeats(now time.Time) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.asked = now
 }
 
 // quietPipeline skips messages without entries and without a new commit index.
@@ -63,7 +36,7 @@ func (p *quietPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raf
 	capCommitIndex(args, p.acks.synced())
 	news := p.acks.recordSentAppend(p.id, p.to, args)
 	idle := args.LeaderCommitIndex == args.PrevLogEntry // otherwise answers are on their way, and the caller must handle them
-	if again := p.sent.Add(p.acks.commitInterval); !news && time.Now().Before(again) && !(idle && p.acks.awaitIdleUntil(args.PrevLogEntry, again)) {
+	if again := p.sent.Add(commitInterval); !news && time.Now().Before(again) && !(idle && p.acks.awaitIdleUntil(args.PrevLogEntry, again)) {
 		if p.acks.isTransferringLeadership() {
 			time.Sleep(time.Millisecond) // during the transfer, Raft calls this method in a loop
 		}
@@ -157,7 +130,7 @@ func (t *ackCarrier) recordSentAppend(id raft.ServerID, to raft.ServerAddress, a
 		m.last.Entries, m.last.PrevLogEntry, m.last.PrevLogTerm = nil, last.Index, last.Term
 		if !m.waiting {
 			m.waiting = true
-			time.AfterFunc(t.commitDelay, func() { t.sendCommitIndexWhenDue(id, to, m) })
+			time.AfterFunc(commitPause, func() { t.sendCommitIndexWhenDue(id, to, m) })
 		}
 	}
 	return news
@@ -178,8 +151,8 @@ func (t *ackCarrier) sendCommitIndexWhenDue(id raft.ServerID, to raft.ServerAddr
 	switch {
 	case over || m.commit == args.PrevLogEntry:
 		m.waiting = false
-	case args.LeaderCommitIndex < args.PrevLogEntry || time.Since(m.at) < t.commitDelay:
-		time.AfterFunc(t.commitDelay, func() { t.sendCommitIndexWhenDue(id, to, m) })
+	case args.LeaderCommitIndex < args.PrevLogEntry || time.Since(m.at) < commitPause:
+		time.AfterFunc(commitPause, func() { t.sendCommitIndexWhenDue(id, to, m) })
 	default:
 		m.waiting, m.commit = false, args.LeaderCommitIndex
 		t.mu.Unlock()
@@ -187,43 +160,4 @@ func (t *ackCarrier) sendCommitIndexWhenDue(id raft.ServerID, to raft.ServerAddr
 		return
 	}
 	t.mu.Unlock()
-}
-
-// hastenElectionIfLeaderLost shortens the election timeout when all streams from the leader have ended. This happens at
-// once when the leader's process dies. Raft itself only notices missing heartbeats. The end of the streams is
-// only a hint: if the leader is fine, the other members that still hear it reject the pre-vote.
-func (n *Node) hastenElectionIfLeaderLost(lost peer.ID) {
-	if lost == n.Leader() && !n.Leads() {
-		n.shortenedAt.Store(time.Now().UnixNano())
-		n.setElectionTimeout(leaseTimeout)
-	}
-}
-
-// RestoreElectionTimeout restores the normal election timeout if this member has heard from a leader since
-// hastenElectionIfLeaderLost was called.
-func (n *Node) RestoreElectionTimeout() {
-	if since := n.shortenedAt.Load(); since > 0 && (n.Leads() || n.Raft.LastContact().UnixNano() > since) {
-		n.shortenedAt.Store(0)
-		n.setElectionTimeout(electionTimeout)
-	}
-}
-
-// electFounder starts the election of a new group immediately, because there is no leader to wait for. Raft checks
-// whether it has a leader whenever the timeout is shortened.
-func (n *Node) electFounder() {
-	n.setElectionTimeout(leaseTimeout)
-	n.setElectionTimeout(electionTimeout)
-}
-
-// setElectionTimeout sets how long a leader may be silent before an election. Raft requires at least leaseTimeout
-// and waits a random time of 1 to 2 times the value.
-func (n *Node) setElectionTimeout(d time.Duration) {
-	c := n.Raft.ReloadableConfig()
-	if d = n.config.scaleTimeout(d); c.HeartbeatTimeout == d {
-		return
-	}
-	c.HeartbeatTimeout = d
-	if err := n.Raft.ReloadConfig(c); err != nil {
-		panic(fmt.Sprintf("Raft refuses our heartbeat timeout of %v: %v", d, err))
-	}
 }

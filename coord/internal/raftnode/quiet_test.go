@@ -35,40 +35,10 @@ func (p *eagerPipeline) AppendEntries(a *raft.AppendEntriesRequest, r *raft.Appe
 	return nil, p.carrier.AppendEntries("", "", a, r)
 }
 
-func asItIs(d time.Duration) time.Duration { return d }
-
-func TestHeartbeatsAreSkippedUnlessNeeded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		inner := &eagerCarrier{}
-		a := newAckCarrier(inner, asItIs)
-		a.synced = func() uint64 { return 0 }
-		beat := func(term uint64, sent int, when string) {
-			t.Helper()
-			var r raft.AppendEntriesResponse
-			before := inner.count
-			if err := a.AppendEntries("x", "x", &raft.AppendEntriesRequest{Term: term}, &r); err != nil || !r.Success {
-				t.Fatalf("a heartbeat is answered %v, %v", r.Success, err)
-			}
-			if inner.count-before != sent {
-				t.Errorf("%s: %d heartbeats are sent, want %d", when, inner.count-before, sent)
-			}
-		}
-		time.Sleep(time.Second)
-		beat(1, 1, "the first")
-		time.Sleep(heartbeatPause / 2)
-		beat(1, 0, "soon after one was acknowledged")
-		a.stopSkippingHeartbeats(time.Now())
-		beat(1, 1, "when somebody asks whether this member leads")
-		beat(2, 1, "in another term")
-		time.Sleep(heartbeatPause)
-		beat(2, 1, "after the pause")
-	})
-}
-
 func TestPipelineDelaysOldCommitIndex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		inner := &eagerCarrier{}
-		a := newAckCarrier(inner, asItIs)
+		a := newAckCarrier(inner)
 		a.synced = func() uint64 { return 9 }
 		p, err := a.AppendEntriesPipeline("x", "x")
 		if err != nil {
@@ -124,7 +94,7 @@ func TestPipelineDelaysOldCommitIndex(t *testing.T) {
 // TestIdlePipelineWakesRaftRarely calls the pipeline as Raft does: again after commitPause.
 func TestIdlePipelineWakesRaftRarely(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newAckCarrier(&eagerCarrier{}, asItIs)
+		a := newAckCarrier(&eagerCarrier{})
 		a.synced = func() uint64 { return 9 }
 		p, err := a.AppendEntriesPipeline("x", "x")
 		if err != nil {

@@ -33,21 +33,17 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
 )
 
-// RPCTimeout is how long a member in a LAN may take to answer a request. So it is also the time until a
-// network failure that drops packets is noticed.
-const RPCTimeout = 2 * time.Second
+// RPCTimeout is how long a member may take to answer a request. So it is also the time until a network failure that drops
+// packets is noticed.
+const RPCTimeout = 3 * time.Second
 
-// Other timeouts for a LAN. Config.Patience multiplies them. With an election timeout of 500 ms, a killed
-// leader was replaced after 0.96 s (median of 20), and with 200 ms after 0.43 s. But with 200 ms, slow disks
-// would cause unnecessary elections: an fsync can take 50 ms, and an election costs more than half a second.
+// Other time limits. Those of elections are in election.go.
 const (
-	electionTimeout = 500 * time.Millisecond // time without a heartbeat before an election; Raft waits 1 to 2 times as long, at random
-	leaseTimeout    = 250 * time.Millisecond // time without a quorum before a leader steps down
-	enqueueTimeout  = time.Second            // time without a response after which Raft's main loop is considered blocked by the disk
-	changeTimeout   = 5 * time.Second        // time limit for changing Raft's list of members
-	handOverTimeout = time.Second            // time limit for transferring leadership before a stop
-	shutdownTimeout = 3 * time.Second        // time limit for ending Raft's goroutines, one of which may hang in a write
-	muteTime        = 15 * time.Second       // how long Carrier.Mute lasts; longer than raftlog.Config.StopAfter, so that the log has stopped by then
+	enqueueTimeout  = time.Second      // time without a response after which Raft's main loop is considered blocked by the disk
+	changeTimeout   = 5 * time.Second  // time limit for changing Raft's list of members
+	handOverTimeout = 2 * time.Second  // time limit for transferring leadership before a stop
+	shutdownTimeout = 3 * time.Second  // time limit for ending Raft's goroutines, one of which may hang in a write
+	muteTime        = 15 * time.Second // how long Carrier.Mute lasts; longer than raftlog.Config.StopAfter, so that the log has stopped by then
 )
 
 // These values control when Raft takes a snapshot and how much of the log it keeps. A member that was offline
@@ -70,9 +66,6 @@ type Config struct {
 	Log   *slog.Logger
 	// Carrier transports Raft's messages. Open takes ownership of it, even if Open fails.
 	Carrier Carrier
-	// Patience multiplies all timeouts. 1 is for members with a latency of up to 50 ms. It must be the same
-	// for all members of a group.
-	Patience int
 	// Bootstrap creates a new group with this member as the only voter, if the directory is empty.
 	Bootstrap bool
 	// Votes reports whether a member is a voter: see learnerCarrier.
@@ -88,8 +81,6 @@ type Config struct {
 	TrailingLogs      uint64
 }
 
-func (c Config) scaleTimeout(d time.Duration) time.Duration { return time.Duration(c.Patience) * d }
-
 // Node is one run of Raft on a group's directory. It can't be reopened after Close: open a new Node instead.
 // Its methods are safe for concurrent use.
 type Node struct {
@@ -103,13 +94,13 @@ type Node struct {
 	// End is the last index that the log had when this Node was opened.
 	End uint64
 
-	config      Config
-	recent      raft.LogStore // Log with its last entries cached in memory
-	planner     planner
-	acks        *ackCarrier
-	logRuns     sync.WaitGroup // running calls of Log.Run
-	shortenedAt atomic.Int64   // time of the last call of hastenElectionIfLeaderLost in Unix nanoseconds; reset to 0 by RestoreElectionTimeout
-	caughtUp    atomic.Bool    // see CaughtUp
+	config   Config
+	recent   raft.LogStore // Log with its last entries cached in memory
+	planner  planner
+	acks     *ackCarrier
+	logRuns  sync.WaitGroup // running calls of Log.Run
+	reign    reign
+	caughtUp atomic.Bool // see CaughtUp
 	// compared is the term of a leader that is known to have all committed changes of this member; 0: there is
 	// none. Only in this term may a leader's snapshot replace these changes; see comparedSnapshots.
 	compared atomic.Uint64
@@ -127,7 +118,7 @@ type Node struct {
 
 // Open opens the stores and starts Raft. The error may wrap a *raftlog.DamagedError.
 func Open(c Config) (*Node, error) {
-	n := &Node{Carrier: c.Carrier, config: c, acks: newAckCarrier(c.Carrier, c.scaleTimeout),
+	n := &Node{Carrier: c.Carrier, config: c, acks: newAckCarrier(c.Carrier),
 		fencing: make(chan struct{}, 1), ended: make(chan error, 1)}
 	files := c.Raftlog
 	files.Log, files.OnSlow = c.Log, func() { n.acks.Mute(muteTime) }
@@ -157,6 +148,7 @@ func Open(c Config) (*Node, error) {
 	if err == nil {
 		own.raft.Store(n.Raft)
 		n.Raft.RegisterObserver(n.acks.roleObserver())
+		n.Raft.RegisterObserver(n.reign.newObserver())
 		err = n.FSM.CatchUp(log, log.Committed())
 	}
 	if err != nil {
@@ -165,9 +157,8 @@ func Open(c Config) (*Node, error) {
 		}
 		return nil, errors.Join(err, n.acks.Close(), log.Close())
 	}
-	n.acks.OnLost(n.hastenElectionIfLeaderLost)
-	if c.Bootstrap && n.End == 0 {
-		n.electFounder()
+	if !n.HasOtherVoters() { // there is no leader to wait for
+		n.checkLeaderNow()
 	}
 	return n, nil
 }
@@ -175,12 +166,12 @@ func Open(c Config) (*Node, error) {
 func raftConfig(c Config) *raft.Config {
 	config := raft.DefaultConfig()
 	config.LocalID = raft.ServerID(c.Carrier.LocalAddr())
-	config.HeartbeatTimeout = c.scaleTimeout(electionTimeout)
-	config.ElectionTimeout = c.scaleTimeout(electionTimeout)
-	config.LeaderLeaseTimeout = c.scaleTimeout(leaseTimeout)
+	config.HeartbeatTimeout = electionTimeout
+	config.ElectionTimeout = electionTimeout
+	config.LeaderLeaseTimeout = leaseTimeout
 	// In an idle group, CommitTimeout is also the interval at which a member that is behind gets the next
 	// appendEntriesMax entries.
-	config.CommitTimeout = c.scaleTimeout(commitPause)
+	config.CommitTimeout = commitPause
 	config.SnapshotInterval = snapshotInterval
 	config.SnapshotThreshold = cmp.Or(c.SnapshotThreshold, snapshotThreshold)
 	config.TrailingLogs = cmp.Or(c.TrailingLogs, trailingLogs)
@@ -207,9 +198,12 @@ func (n *Node) bootstrapIfNew(c Config, config *raft.Config, snapshots raft.Snap
 // Run returns the error that stopped the Node, or nil if ctx ended. The caller closes the Node.
 func (n *Node) Run(ctx context.Context) error {
 	ended := make(chan error, 1)
-	logCtx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	running, cancel := context.WithCancel(ctx)
 	defer cancel()
-	go func() { ended <- n.RunLog(logCtx) }()
+	watching.Go(func() { n.watchLeader(running) })
+	go func() { ended <- n.RunLog(running) }()
 	var err error
 	select {
 	case err = <-ended:
@@ -246,7 +240,7 @@ func (n *Node) Close(handOver bool) error {
 func (n *Node) stopRaftAndCloseLog(handOver bool) error {
 	if handOver && n.Leads() && n.HasOtherVoters() {
 		defer n.acks.markTransferRunning()()
-		awaitFutureWithTimeout(n.config.scaleTimeout(handOverTimeout), n.Raft.LeadershipTransfer())
+		awaitFutureWithTimeout(handOverTimeout, n.Raft.LeadershipTransfer())
 	}
 	n.Log.SetCommitted(n.Raft.AppliedIndex())
 	// Close the streams first. Otherwise Raft waits for other members before it ends.
@@ -310,7 +304,7 @@ const (
 
 // Configure commits one change of the configuration.
 func (n *Node) Configure(ctx context.Context, c Change, p pinset.Peer) error {
-	id, address, wait := raft.ServerID(p), raft.ServerAddress(p), n.config.scaleTimeout(changeTimeout)
+	id, address, wait := raft.ServerID(p), raft.ServerAddress(p), changeTimeout
 	var f raft.IndexFuture
 	switch c {
 	case AddLearner:
@@ -328,7 +322,7 @@ func (n *Node) Configure(ctx context.Context, c Change, p pinset.Peer) error {
 }
 
 func (n *Node) TransferLeadership(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, n.config.scaleTimeout(handOverTimeout))
+	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	defer n.acks.markTransferRunning()()
 	return wrapLostLeadership(awaitFuture(ctx, n.Raft.LeadershipTransfer()))
@@ -342,7 +336,7 @@ func (n *Node) TransferLeadershipToAny(ctx context.Context) error {
 		return errors.New("there is no other voter")
 	}
 	to := voters[rand.IntN(len(voters))]
-	ctx, cancel := context.WithTimeout(ctx, n.config.scaleTimeout(handOverTimeout))
+	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	defer n.acks.markTransferRunning()()
 	return wrapLostLeadership(awaitFuture(ctx, n.Raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to))))

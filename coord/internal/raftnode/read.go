@@ -72,7 +72,6 @@ func (n *Node) Fence(ctx context.Context) error {
 // This proves that no other leader was elected before the call.
 func (n *Node) verifyLeadership(ctx context.Context, term uint64) error {
 	since := time.Now()
-	n.acks.stopSkippingHeartbeats(since)
 	self := raft.ServerID(n.acks.LocalAddr())
 	if err := awaitFuture(ctx, n.Raft.VerifyLeader()); err != nil {
 		return wrapLostLeadership(err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -14,15 +15,9 @@ import (
 // lone runs a group with a single voter until the test ends. It returns after the election.
 func lone(t *testing.T) *Node {
 	t.Helper()
-	return startLoneVoter(t, 1)
-}
-
-// startLoneVoter is like lone, with a value for Config.Patience.
-func startLoneVoter(t *testing.T, patience int) *Node {
-	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	n, err := Open(Config{Group: pinset.Digest{1}, Dir: t.TempDir(), Log: log, Carrier: NewStreams(peer.ID("lone"), RPCTimeout, log, nil),
-		Patience: patience, Bootstrap: true, Votes: func(pinset.Peer) bool { return true }, OnMembers: func() {}})
+		Bootstrap: true, Votes: func(pinset.Peer) bool { return true }, OnMembers: func() {}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,11 +40,16 @@ func startLoneVoter(t *testing.T, patience int) *Node {
 
 func TestFounderDoesNotWaitForTheElectionTimeout(t *testing.T) {
 	t.Parallel()
-	const patience = 1000 // the timeout is longer than startLoneVoter waits
-	n := startLoneVoter(t, patience)
-	if got := n.Raft.ReloadableConfig().HeartbeatTimeout; got != patience*electionTimeout {
-		t.Errorf("the timeout of later elections is %v, want %v", got, patience*electionTimeout)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		begun := time.Now()
+		n := lone(t)
+		if took := time.Since(begun); took >= leaseTimeout {
+			t.Errorf("the election took %v", took)
+		}
+		if got := n.Raft.ReloadableConfig().HeartbeatTimeout; got != electionTimeout {
+			t.Errorf("the timeout of later elections is %v, want %v", got, electionTimeout)
+		}
+	})
 }
 
 // A barrier never completes while the leader's disk hangs. Other readers that wait for it must still return

@@ -131,7 +131,7 @@ func (t *ackCarrier) awaitMemberOnline(id raft.ServerID, term uint64) (sendAgain
 		}
 		select {
 		case <-next:
-		case <-time.After(t.commitInterval): // check again whether this member still leads
+		case <-time.After(commitInterval): // check again whether this member still leads
 		case <-t.closed:
 			return false
 		}

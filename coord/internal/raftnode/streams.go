@@ -67,7 +67,6 @@ type streamLayer struct {
 	mu    sync.Mutex
 	conns map[*streamConn]struct{} // guarded by mu
 	until time.Time                // guarded by mu: no streams are opened or accepted until this time; set by Mute
-	lost  func(peer.ID)            // guarded by mu: function set by OnLost; may be nil
 }
 
 type peerAddr peer.ID
@@ -80,7 +79,10 @@ func (l *streamLayer) Addr() net.Addr { return peerAddr(l.self) }
 // ErrMuted is returned for new streams while Carrier.Mute keeps this member disconnected from the others.
 var ErrMuted = errors.New("this member does not answer while its disk hangs")
 
-func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+// dialTimeout replaces Raft's time limit for a request, because a new connection needs several round trips.
+const dialTimeout = 5 * time.Second
+
+func (l *streamLayer) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
 	to, err := peer.Decode(string(address))
 	if err != nil {
 		return nil, fmt.Errorf("member address %.70q is no peer ID", address)
@@ -88,7 +90,7 @@ func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	if l.isMuted() {
 		return nil, ErrMuted
 	}
-	ctx, cancel := context.WithTimeout(l.ctx, timeout)
+	ctx, cancel := context.WithTimeout(l.ctx, dialTimeout)
 	defer cancel()
 	s, err := l.dial(ctx, to)
 	if err != nil {
@@ -210,30 +212,16 @@ func (c *streamConn) RemoteAddr() net.Addr { return peerAddr(c.Conn().RemotePeer
 // Close resets the stream, because Raft would never close the other direction.
 func (c *streamConn) Close() error {
 	c.closeOnce.Do(func() {
-		c.layer.forgetConnAndReportLoss(c)
+		c.layer.forgetConn(c)
 		close(c.closed)
 	})
 	return c.Reset()
 }
 
-func (l *streamLayer) forgetConnAndReportLoss(c *streamConn) {
-	from := c.Conn().RemotePeer()
-	l.mu.Lock()
-	delete(l.conns, c)
-	last, lost := c.accepted, l.lost
-	for other := range l.conns {
-		last = last && !(other.accepted && other.Conn().RemotePeer() == from)
-	}
-	l.mu.Unlock()
-	if last && lost != nil && l.ctx.Err() == nil {
-		lost(from)
-	}
-}
-
-func (l *streamLayer) OnLost(fn func(peer.ID)) {
+func (l *streamLayer) forgetConn(c *streamConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.lost = fn
+	delete(l.conns, c)
 }
 
 // Carrier transports Raft's messages between members. Close may be called twice.
@@ -250,10 +238,6 @@ type Carrier interface {
 	// Mute closes all streams for a while, so that the other members miss the heartbeats and elect another
 	// leader. This is needed because Raft can't transfer leadership while its main loop hangs in a write.
 	Mute(time.Duration)
-	// OnLost sets a function that is called when no stream is left that another member has opened. Raft reads
-	// from these streams, so it notices their end immediately. Streams that this member opened do not count,
-	// because they may be idle in a pool.
-	OnLost(fn func(peer.ID))
 }
 
 // learnerCarrier changes the answers of members without a vote, so that a faulty learner can't depose the

@@ -38,7 +38,7 @@ func TestReturningMemberGetsEntriesImmediately(t *testing.T) {
 	t.Parallel()
 	n := lone(t) // the leader and only voter
 	inner := &absentCarrier{absent: failuresMax + 1}
-	a := newAckCarrier(inner, asItIs)
+	a := newAckCarrier(inner)
 	a.synced = func() uint64 { return 0 }
 	a.raft.Store(n.Raft)
 	id, term := raft.ServerID(n.acks.LocalAddr()), n.Term()
@@ -69,7 +69,7 @@ func TestReturningMemberGetsEntriesImmediately(t *testing.T) {
 func TestNoWaitForMemberOfAnotherLeader(t *testing.T) {
 	t.Parallel()
 	n := lone(t)
-	a := newAckCarrier(&absentCarrier{absent: math.MaxInt32}, asItIs)
+	a := newAckCarrier(&absentCarrier{absent: math.MaxInt32})
 	a.synced = func() uint64 { return 0 }
 	a.raft.Store(n.Raft)
 	for range failuresMax + 1 {

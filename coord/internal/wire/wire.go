@@ -46,11 +46,11 @@ const (
 	GroupStreams   = 1024
 	GroupPerPeer   = 16
 	RequestWait    = 10 * time.Second // time limit for executing one request
-	ForwardWait    = 3 * time.Second  // time limit for the leader's answer to a forwarded request
+	ForwardWait    = 5 * time.Second  // time limit for the leader's answer to a forwarded request
 	lineWait       = 20 * time.Second // time limit for sending one line
 	GroupIdle      = 10 * time.Minute // time after which a stream without requests is closed
 	PageMax        = 500              // pins, members or changes in an answer
-	StatusPollWait = time.Second      // time limit for asking another member for its status
+	StatusPollWait = 2 * time.Second  // time limit for asking another member for its status
 	PollWait       = 2 * time.Second  // like StatusPollWait, for requests of a user who waits for the result
 	PollsMax       = 64               // members asked at the same time
 	ReportMax      = 800              // IDs in a report, about 70 bytes each
