@@ -386,10 +386,13 @@ func (c *Coord) Find(what string) (*Group, error) {
 
 func (c *Coord) selfPeer() pinset.Peer { return c.me }
 
+// ownAddrs returns as many addresses as the group stores. The most widely reachable ones, such as that at a relay, come first.
 func (c *Coord) ownAddrs() []string {
 	var list []string
-	for _, a := range c.node.Addrs() {
-		if s := a.String(); len(s) <= pinset.AddrBytesMax && len(list) < pinset.AddrsMax {
+	for _, a := range slices.Concat(c.node.LinkAddrs(), c.node.Addrs()) {
+		s := a.String()
+		fits := len(s) <= pinset.AddrBytesMax && len(list) < pinset.AddrsMax
+		if fits && !slices.Contains(list, s) {
 			list = append(list, s)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"golang.org/x/sync/errgroup"
 )
@@ -227,8 +228,25 @@ func (g *Group) awaitRestartOrTask(ctx context.Context) error {
 func newStreamCarrier(g *Group) raftnode.Carrier {
 	return raftnode.NewStreams(g.c.node.ID(), raftnode.RPCTimeout, g.log,
 		func(ctx context.Context, to peer.ID) (network.Stream, error) {
-			return g.dialMember(ctx, g.memberAddrInfo(to), wire.RaftProtocol)
+			s, err := g.dialMember(ctx, g.memberAddrInfo(to), wire.RaftProtocol)
+			if err == nil && node.ViaStream(s) == node.ViaRelay {
+				s = relayedStream{s, g.c.node}
+			}
+			return s, err
 		})
+}
+
+// relayedStream fails as soon as there is a direct connection. Raft then opens a stream that does not need the relay.
+type relayedStream struct {
+	network.Stream
+	node *node.Node
+}
+
+func (s relayedStream) Write(b []byte) (int, error) {
+	if s.node.Connected(s.Conn().RemotePeer()) {
+		return 0, errors.New("a direct connection replaces the relay")
+	}
+	return s.Stream.Write(b)
 }
 
 // dialMember opens a stream to another member. If the other member refuses the stream, this member learns the

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	addrsCheckEvery = time.Minute     // time between two checks of this member's own addresses
-	removalWait     = 5 * time.Second // time for other members to remove this one from Raft's configuration
+	addrsCheckEvery = 10 * time.Second // time between two checks of this member's own addresses
+	removalWait     = 5 * time.Second  // time for other members to remove this one from Raft's configuration
 )
 
 // watchMembership updates group.json, closes Raft streams of former members, and notices when this member was removed.

@@ -376,7 +376,8 @@ type simNode struct {
 	net *simNet
 }
 
-func (n simNode) Open(ctx context.Context, to peer.ID, proto protocol.ID, o node.OpenOptions) (network.Stream, error) {
+func (n simNode) OpenAtOnce(ctx context.Context, at peer.AddrInfo, proto protocol.ID) (network.Stream, error) {
+	to := at.ID
 	out, in := n.net.state(n.ID(), to), n.net.state(to, n.ID())
 	switch {
 	case out == refused || in == refused:
@@ -385,7 +386,7 @@ func (n simNode) Open(ctx context.Context, to peer.ID, proto protocol.ID, o node
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	s, err := n.Node.Open(ctx, to, proto, o)
+	s, err := n.Node.OpenAtOnce(ctx, at, proto)
 	if err != nil {
 		return nil, err
 	}

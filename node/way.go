@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
 	"github.com/libp2p/go-libp2p/core/protocol"
+	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/client"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/multiformats/go-multistream"
@@ -111,6 +112,31 @@ func (n *Node) OpenContent(ctx context.Context, p peer.ID, proto protocol.ID, o 
 			return n.markConnUsed(s, err)
 		}
 	}
+}
+
+// OpenAtOnce connects to p like Connect, even if a dial has just failed, and opens a stream like OpenContent. It waits for a
+// hole punch only if the relay carries no content. Only use it for a few important peers.
+func (n *Node) OpenAtOnce(ctx context.Context, p peer.AddrInfo, proto protocol.ID) (network.Stream, error) {
+	if len(n.host.Network().ConnsToPeer(p.ID)) == 0 {
+		if s, ok := n.host.Network().(*swarm.Swarm); ok {
+			s.Backoff().Clear(p.ID)
+		}
+		if err := n.Connect(ctx, p); err != nil {
+			return nil, err
+		}
+	}
+	if n.Connected(p.ID) {
+		return n.Open(ctx, p.ID, proto, OpenOptions{})
+	}
+	if err := n.checkProtocolAllowed(p.ID, proto); err != nil {
+		return nil, err
+	}
+	s, err := n.OpenContent(ctx, p.ID, proto, OpenOptions{Relay: true})
+	hasOnlyUselessRelay := n.host.Network().Connectedness(p.ID) == network.Limited && n.bestContentConn(p.ID) == nil
+	if errors.Is(err, context.DeadlineExceeded) && hasOnlyUselessRelay {
+		err = ErrRelayOnly
+	}
+	return s, err
 }
 
 func (n *Node) tryOpenContent(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOptions) (network.Stream, error) {

@@ -128,7 +128,7 @@ func DialGroup(ctx context.Context, n Opener, to peer.AddrInfo, proto protocol.I
 	ctx, cancel := context.WithTimeout(ctx, OpeningWait)
 	defer cancel()
 	var a Admission
-	s, err := openGroupStream(ctx, n, to, proto)
+	s, err := n.OpenAtOnce(ctx, to, proto)
 	if err != nil {
 		return nil, a, err
 	}
@@ -157,20 +157,7 @@ func DialGroup(ctx context.Context, n Opener, to peer.AddrInfo, proto protocol.I
 
 // Opener opens streams. *node.Node implements it.
 type Opener interface {
-	Connect(context.Context, peer.AddrInfo) error
-	Open(context.Context, peer.ID, protocol.ID, node.OpenOptions) (network.Stream, error)
-}
-
-// openGroupStream first tries the addresses that the node knows, and then the given ones.
-func openGroupStream(ctx context.Context, n Opener, to peer.AddrInfo, proto protocol.ID) (network.Stream, error) {
-	s, err := n.Open(ctx, to.ID, proto, node.OpenOptions{Redial: true})
-	if err == nil || len(to.Addrs) == 0 || ctx.Err() != nil {
-		return s, err
-	}
-	if err := n.Connect(ctx, to); err != nil {
-		return nil, err
-	}
-	return n.Open(ctx, to.ID, proto, node.OpenOptions{Redial: true})
+	OpenAtOnce(context.Context, peer.AddrInfo, protocol.ID) (network.Stream, error)
 }
 
 // Admit reads the Opening of an incoming stream, and answers it with the result of decide. The error is for
