@@ -33,7 +33,9 @@ func (c Scope) WhoNamed(name func(peer.ID) string) string {
 	if c.LANOnly {
 		audience = append(audience, "peers on the local network")
 	}
-	if c.Unlisted && c.To == "" {
+	if c.ByID && c.To == "" {
+		audience = append(audience, "peers that know its ID")
+	} else if c.Unlisted && c.To == "" {
 		audience = append(audience, "peers that know its exact name or ID")
 	}
 	if audience == nil {
@@ -53,13 +55,15 @@ func Both(a, b *Scope) *Scope {
 		both.To, both.Also = b.To, b.Also
 	}
 	both.LANOnly, both.Unlisted = a.LANOnly || b.LANOnly, a.Unlisted || b.Unlisted
+	both.ByID = a.ByID || b.ByID
 	return &both
 }
 
 // Wider reports whether c gives any peer more access than the scope old does.
 func (c Scope) Wider(old Scope) bool {
 	includesMore := old.To != "" && (c.To == "" || slices.ContainsFunc(c.People(), func(p peer.ID) bool { return !old.Includes(p) }))
-	return includesMore || old.LANOnly && !c.LANOnly || old.Unlisted && !c.Unlisted && c.To == ""
+	isEasierToFind := c.To == "" && (old.Unlisted && !c.Unlisted || old.ByID && !c.ByID)
+	return includesMore || isEasierToFind || old.LANOnly && !c.LANOnly
 }
 
 // Allows reports whether the peer p may download the share over a connection of the kind via.
@@ -136,7 +140,13 @@ type Scope struct {
 	To       peer.ID `json:"to,omitempty"`       // ID of the only peer that may download the share; left out: any peer
 	// IDs of further peers that may download it, if it is not for everybody
 	Also PeerList `json:"also,omitempty"`
+	// true: the share is unlisted, and its name finds nothing either. This is the scope of pinned content, whose name only
+	// its group knows. A request to share something can't set it.
+	ByID bool `json:"by_id,omitempty"`
 }
+
+// ScopeOfPins returns the scope of pinned content.
+func ScopeOfPins() Scope { return Scope{Unlisted: true, ByID: true} }
 
 // State is the state of a shared file on the disk.
 type State string

@@ -114,8 +114,12 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 		return s.sealAndPin(r, c, req, out)
 	}
 	done, pinned, err := s.shareAndPin(r.Context(), c, req, coord.ExpectAny)
-	if err != nil || !req.Wait {
-		return done, err
+	if err != nil {
+		return nil, err
+	}
+	defer s.finishPinShare(r.Context(), done.here, req.Wait, nil)
+	if !req.Wait {
+		return done, nil
 	}
 	out.Begin(api.ContentTypeLines)
 	if err := s.awaitProvenReplicas(r.Context(), pinned, req.Copies, done, out); err != nil {
@@ -143,7 +147,8 @@ func clockOffsetFromClient(r *http.Request, now time.Time) time.Duration {
 	return 0
 }
 
-// shareAndPin pins what choosePinTarget finds. For the parameter seen, see pinName.
+// shareAndPin pins what choosePinTarget finds. For the parameter seen, see pinName. After a success, the caller must call
+// finishPinShare.
 func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest, seen coord.Expect) (*Pinned, *coord.Client, error) {
 	g, err := pickKnownGroup(c, req.Group)
 	if err != nil {
@@ -158,6 +163,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 	cl := c.Client(g.ID)
 	o, here, err := s.choosePinTarget(ctx, g, cl, req)
 	if err != nil {
+		s.finishPinShare(ctx, here, false, err)
 		return nil, nil, err
 	}
 	o.Replicas, o.Expires = req.Replicas, req.Expires
@@ -175,11 +181,10 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 			expiry = expiryNote(o.PinOptions, pins[0])
 		}
 	}
-	index, previous, err := pinName(ctx, cl, o.PinOptions, seen, here.path != "", req.Replace)
+	isSharedHere, _ := s.cfg.Library.Shares(o.ID) // false after an error
+	index, previous, err := pinName(ctx, cl, o.PinOptions, seen, isSharedHere, req.Replace)
 	if err != nil {
-		if here.added && errors.Is(err, coord.ErrDenied) { // a retry can't succeed, so the new share is useless; after other errors the user may try again
-			s.cfg.Library.Remove(ctx, here.path)
-		}
+		s.finishPinShare(ctx, here, false, err)
 		return nil, nil, s.explainPinConflict(err, o.PinOptions)
 	}
 	done := &Pinned{Group: g.Name, Name: string(o.Name), ID: o.ID, Index: index, Holders: []coord.Peer{}, Unverified: o.unverified, Kind: share.KindFile, Expiry: expiry, LeftOut: here.leftOut.Count, Problems: here.leftOut.First,
@@ -188,7 +193,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 		done.asked = req.Replicas
 	}
 	if here.anew {
-		done.Shared, done.Again = here.path, !here.added
+		done.Shared, done.Again = here.path, here.release == nil
 	}
 	done.Listed = o.unlisted && !here.anew && previous != o.ID
 	if previous != o.ID {
@@ -199,6 +204,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 	}
 	if req.Adopt {
 		if err := c.Adopt(ctx, g.ID, o.ID, o.Kind); err != nil {
+			s.finishPinShare(ctx, here, false, nil)
 			return nil, nil, err
 		}
 	}

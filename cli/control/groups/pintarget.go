@@ -25,11 +25,11 @@ type toPin struct {
 func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.Client, req PinRequest) (toPin, pinnedHere, error) {
 	if !s.meansOwnFile(req) {
 		o, found, err := findInIndex(ctx, g, cl, req)
-		if found && !s.sharesPinnedContent(req, o) || err != nil {
+		if found || err != nil {
 			return toPin{PinOptions: o}, pinnedHere{}, err
 		}
 	}
-	here, err := s.shareForPin(ctx, &req)
+	here, err := s.shareForPin(ctx, g, &req)
 	if err != nil {
 		return toPin{}, here, err
 	}
@@ -42,13 +42,7 @@ func (s *Server) meansOwnFile(req PinRequest) bool {
 		return true
 	}
 	here, _ := s.cfg.Library.Lookup(req.What) // empty after an error
-	return slices.ContainsFunc(here, s.cfg.Library.IsPublisherOf)
-}
-
-// sharesPinnedContent reports whether the request matches only downloads of the pinned content. They can restore a lost pin.
-func (s *Server) sharesPinnedContent(req PinRequest, pinned coord.PinOptions) bool {
-	here, err := s.localSharesForPin(req.What)
-	return err == nil && len(here) == 1 && here[0].ID == pinned.ID
+	return slices.ContainsFunc(here, func(sh share.Share) bool { return !sh.Scope.ByID && s.cfg.Library.IsPublisherOf(sh) })
 }
 
 func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (o toPin, err error) {
@@ -62,7 +56,7 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (o toPin,
 			return o, err
 		}
 		o.PinOptions = coord.PinOptions{Name: here[0].Name, ID: here[0].ID, Kind: kinds[here[0].Kind], Size: here[0].Size}
-		o.unlisted = here[0].Scope.Unlisted
+		o.unlisted = here[0].Scope.Unlisted && !here[0].Scope.ByID
 		return o, nil
 	} else if len(here) > 1 {
 		return o, fault.Errorf(fault.Ambiguous, "%q matches %d shares of this peer", share.Escape(req.What), len(here)).WithHint("give the ID or path of one of them")
@@ -150,26 +144,34 @@ type pinnedHere struct {
 	anew    bool         // true if the path was shared for the pin, or shared again because the file was edited
 	added   bool         // the path was not shared before
 	leftOut api.Problems // files in a directory that could not be shared
+	release func()       // see pinShares.keepShared; nil if the share is not only for pins
 }
 
-// shareForPin shares the path of a pin request if it is not shared yet, or was edited since. Peers find the
-// new share only by its exact name or ID.
-func (s *Server) shareForPin(ctx context.Context, req *PinRequest) (pinnedHere, error) {
+// shareForPin shares the path of a pin request as it is now. A share that the user has added keeps its audience. The caller
+// must pass the result to finishPinShare, also after an error.
+func (s *Server) shareForPin(ctx context.Context, g coord.Known, req *PinRequest) (pinnedHere, error) {
 	path, isLocal := typed.LocalPath(req.What, req.Path, req.Literal)
 	if isLocal {
 		req.What = path
 	}
-	if here, err := s.cfg.Library.Lookup(req.What); err == nil && len(here) > 0 {
-		return s.reshareEditedForPin(ctx, *req, here)
+	old, _ := s.cfg.Library.Lookup(req.What) // empty after an error
+	if len(old) > 0 && !old[0].Scope.ByID {
+		return s.reshareEditedForPin(ctx, *req, old)
 	}
 	if !isLocal {
 		return pinnedHere{}, nil
 	}
-	added, err := s.cfg.Library.Add(ctx, path, share.AddOptions{Scope: share.Scope{Unlisted: true}, Narrow: true})
+	here := pinnedHere{path: path, anew: true, added: len(old) == 0, release: s.shares.keepShared(path)}
+	now, err := s.cfg.Library.ShareForPin(ctx, path, false)
 	if errors.Is(err, share.ErrRefused) {
 		err = restrictedShareError(err.Error(), path)
 	}
-	return pinnedHere{path, true, true, api.ProblemsOf(added)}, err
+	if err != nil {
+		return here, err
+	}
+	s.shares.add(pinShare{path, now.ID, g.ID})
+	here.leftOut = api.ProblemsOf(now)
+	return here, nil
 }
 
 // reshareEditedForPin shares a file or directory again if it was edited, because a path or local name refers to the
@@ -186,5 +188,5 @@ func (s *Server) reshareEditedForPin(ctx context.Context, req PinRequest, here [
 	if errors.Is(err, fs.ErrNotExist) {
 		return pinnedHere{}, nil
 	}
-	return pinnedHere{here[0].Path, changed, false, api.ProblemsOf(now)}, err
+	return pinnedHere{path: here[0].Path, anew: changed, leftOut: api.ProblemsOf(now)}, err
 }

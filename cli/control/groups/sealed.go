@@ -100,6 +100,7 @@ func (s *Server) sealAndPin(r *http.Request, c *coord.Coord, req PinRequest, out
 	if err != nil {
 		return nil, err
 	}
+	defer s.finishPinShare(ctx, done.here, false, nil)
 	first := s.cfg.Sealed.IsFirst(staged)
 	if err := s.cfg.Sealed.Bound(staged, done.ID); err != nil {
 		return nil, err

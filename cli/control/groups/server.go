@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -20,6 +19,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // GroupRequest is the body of POST /groups/OP. The comment of a field names the operations that use it.
@@ -125,12 +125,17 @@ type Config struct {
 	Expand api.ExpandFunc
 	// Aliases has the names of the members. It may be nil.
 	Aliases *aliases.Book
+	// IsLinked reports whether a link for browsers serves a content. It may be nil.
+	IsLinked func(content.ID) bool
 }
 
 // Server answers the operations on groups and their pins.
-type Server struct{ cfg Config }
+type Server struct {
+	cfg    Config
+	shares *pinShares
+}
 
-func New(cfg Config) *Server { return &Server{cfg: cfg} }
+func New(cfg Config) *Server { return &Server{cfg: cfg, shares: newPinShares()} }
 
 func (s *Server) requireCoord() (*coord.Coord, error) {
 	if s.cfg.Coord == nil || !s.cfg.Serves {

@@ -165,8 +165,8 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 	switch {
 	case d.Again:
 		con.PrintNote("%s was edited, and is now shared in its new version", share.Escape(d.Shared))
-	case d.Shared != "":
-		con.PrintNote("%s is now shared with peers that know its ID", share.Escape(d.Shared))
+	case d.Shared != "" && !waited:
+		con.PrintNote("%s is now shared with peers that know its ID, until the members have their copies", share.Escape(d.Shared))
 	}
 	for _, p := range d.Problems {
 		con.PrintNote("warning: %s", p)

@@ -109,7 +109,9 @@ func scopeText(l control.Listed, devices human.Devices) string {
 	if l.Scope.LANOnly {
 		limits = append(limits, "lan only")
 	}
-	if l.Scope.Unlisted {
+	if l.Scope.ByID {
+		limits = append(limits, "only by ID")
+	} else if l.Scope.Unlisted {
 		limits = append(limits, "unlisted")
 	}
 	if limits == nil {

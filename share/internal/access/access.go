@@ -9,6 +9,7 @@
 //     Rules.FindTransfer.
 //   - A downloaded copy has the restrictions of its source: Rules.ScopeOfCopy and ScopeForDownload in copy.go. A file that
 //     another peer shares only with this peer is not re-shared until the user adds it.
+//   - Pinned content is served by its ID alone, as replicas are. Only the index of its group has its name.
 //   - A restriction outlives its share. The catalog remembers it by path and by content, until the
 //     owner adds the file again: Rules.KeepRestriction.
 //   - While the shares are paused, other peers get none of them, except after Rules.PassOn. A peer behind a port proxy is not on the local

@@ -111,7 +111,7 @@ func (ru *Rules) RememberRead(id content.ID, told report.Scope) {
 // KeepRestriction stores the restriction of a share that is about to be removed, so that it still applies to the same
 // files in other shares.
 func (ru *Rules) KeepRestriction(r catalog.Record) error {
-	if r.Scope.Public() || r.Own && ru.IsPrivate(r.Scope) { // no restriction to store: the share is public, or was only created for an offer
+	if r.Scope.Public() || r.IsForPin() || r.Own && ru.IsPrivate(r.Scope) { // the share is public, or was only created for a pin or an offer
 		return nil
 	}
 	ids := []content.ID{r.ID}

@@ -49,6 +49,13 @@ func (ad *Adder) Add(ctx context.Context, path string, o Options) (report.Share,
 	return s, err
 }
 
+// AddForPin shares path with the scope of pins; see Library.ShareForPin of package share.
+func (ad *Adder) AddForPin(ctx context.Context, path string, o Options) (report.Share, error) {
+	o.Scope, o.Narrow = report.ScopeOfPins(), true
+	s, _, err := (&addJob{adder: ad, path: path, options: o, isForPin: true}).addPathForUser(ctx)
+	return s, err
+}
+
 // addPathForUser runs the job for the user. If the files are unchanged, the share keeps its record, and unchangedKey is the key
 // of that record. Otherwise unchangedKey is 0.
 func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedKey catalog.Key, err error) {
@@ -79,6 +86,9 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 
 // checkRequest returns an error if the user must not share a.path, which is absolute, or not with this scope.
 func (a *addJob) checkRequest() error {
+	if a.options.Scope.ByID && !a.isForPin {
+		return fmt.Errorf("only pinned content is shared by its ID alone: %w", report.ErrRefused)
+	}
 	people := a.options.Scope.People()
 	if len(people) > report.SharePeopleMax {
 		return fmt.Errorf("a share can be for at most %d people, not for %d", report.SharePeopleMax, len(people))
@@ -148,6 +158,7 @@ type addJob struct {
 	path     string
 	options  Options
 	progress *report.Meter
+	isForPin bool
 
 	own      []disk.Identity // files and directories in this peer's data directories
 	key      catalog.Key

@@ -88,7 +88,8 @@ func (c *Catalog) HasDigestPrefix(prefix []byte, allow func(Record) bool) (bool,
 				if err != nil {
 					return false, err
 				}
-				if ok && r.Stage == StageLive && allow(r) {
+				hasSuchKey := !r.Scope.ByID || bytes.Equal(bucket, bucketContents)
+				if ok && r.Stage == StageLive && hasSuchKey && allow(r) {
 					return true, nil
 				}
 				k, _ = cursor.Seek(append(bytes.Clone(k[:32]), (share + 1).Bytes()...))

@@ -56,6 +56,9 @@ type Record struct {
 // Listable reports whether other peers may see the share in lists.
 func (r Record) Listable() bool { return r.Envelope != nil && !r.Scope.Unlisted }
 
+// IsForPin reports whether the share exists only so that the members of a group can copy it.
+func (r Record) IsForPin() bool { return r.Own && r.Scope.ByID }
+
 // Swept reports whether the sweep, the regular announcement in the DHT, includes a share.
 func (r Record) Swept() bool { return !r.Scope.LANOnly && !r.Kept }
 

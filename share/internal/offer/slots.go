@@ -126,3 +126,10 @@ func (d *Desk) RecordBrowserDownload(id, address string) error {
 	})
 	return nil
 }
+
+// Needs reports whether an open offer includes the share at path.
+func (d *Desk) Needs(path string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.allowed[path]) > 0
+}

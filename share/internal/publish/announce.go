@@ -90,11 +90,19 @@ func (pb *Publisher) keysWithoutDirFiles(r catalog.Record) (k Keys, err error) {
 	if r.Kept {
 		return k, nil
 	}
-	k = Keys{First: []multihash.Multihash{r.Name.Key(), r.ID.Multihash()}, Reach: r.Reach(), record: pb.nameRecordForShare(r), publisher: publicManifestPublisher(r), name: r.Name,
+	k = Keys{First: firstKeys(r), Reach: r.Reach(), record: pb.nameRecordForShare(r), publisher: publicManifestPublisher(r), name: r.Name,
 		share: r.Key, scope: r.Scope}
 	k.Pairs = r.SweptPairs()
 	k.Words, err = pb.Catalog.WordKeysOf(r)
 	return k, err
+}
+
+// firstKeys returns Keys.First. The key of the content ID comes last.
+func firstKeys(r catalog.Record) []multihash.Multihash {
+	if r.Scope.ByID {
+		return []multihash.Multihash{r.ID.Multihash()}
+	}
+	return []multihash.Multihash{r.Name.Key(), r.ID.Multihash()}
 }
 
 // Announce implements Library.Announce of package share.
@@ -224,8 +232,8 @@ func (pb *Publisher) WithdrawModified(r catalog.Record) {
 	}
 	k, err := pb.KeysOf(r)
 	if err == nil {
-		if _, stored, _ := pb.Catalog.Replicas.GetStored(r.ID); stored {
-			k.First = k.First[:1] // continue to announce the ID, because this peer still has a replica of the content
+		if _, stored, _ := pb.Catalog.Replicas.GetStored(r.ID); stored && len(k.First) > 0 {
+			k.First = k.First[:len(k.First)-1] // continue to announce the ID, because this peer still has a replica of the content
 		}
 		err = pb.Node.StopProviding(k.First...)
 	}
@@ -258,7 +266,7 @@ func (pb *Publisher) provideAndPutRecord(ctx context.Context, k Keys) (sent int,
 		return nil
 	})
 	err = g.Wait()
-	return min(counts[0], counts[1]), err
+	return slices.Min(counts), err
 }
 
 // scheduleReannouncing makes package node announce the keys of shares regularly. It leaves out LAN-only shares,
@@ -363,6 +371,7 @@ func (pb *Publisher) mustAnnounceKey(key multihash.Multihash) (bool, error) {
 		if shares, err = pb.Catalog.ByName([32]byte(d.Digest), catalog.LookupMax); err != nil {
 			return false, err
 		}
+		shares = slices.DeleteFunc(shares, func(r catalog.Record) bool { return r.Scope.ByID })
 	}
 	return slices.ContainsFunc(shares, catalog.Record.Swept), nil
 }

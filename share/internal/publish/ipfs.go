@@ -58,8 +58,7 @@ func (pb *Publisher) resetIPFSKeys(ctx context.Context) error {
 func (pb *Publisher) ipfsKeys(failed *error) iter.Seq[multihash.Multihash] {
 	return func(yield func(multihash.Multihash) bool) {
 		for r := range pb.sweptShares(failed) {
-			first := []multihash.Multihash{r.Name.Key(), r.ID.Multihash()}
-			for _, key := range (Keys{First: first, publisher: publicManifestPublisher(r), name: r.Name}).ipfsKeys() {
+			for _, key := range (Keys{First: firstKeys(r), publisher: publicManifestPublisher(r), name: r.Name}).ipfsKeys() {
 				if !yield(key) {
 					return
 				}

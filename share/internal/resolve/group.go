@@ -74,7 +74,7 @@ func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Met
 func groupPinToCandidate(e report.Indexed) Candidate {
 	return Candidate{ID: e.ID, Name: e.Name, Kind: e.Kind, Size: e.Size, Tier: report.TierGroups, Group: e.Group,
 		Publishers: []peer.ID{}, Reachable: true, indexed: &e,
-		details: details{Holders: e.Holders, Scope: &report.Scope{Unlisted: true}}}
+		details: details{Holders: e.Holders, Scope: new(report.ScopeOfPins())}}
 }
 
 func describeOrigin(e *report.Indexed, trust report.Trust) string {

@@ -65,7 +65,12 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 	if err != nil {
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: err.Error()})
 	}
+	end := wire.MetaAnswer{End: true}
 	for _, r := range records {
+		if r.Scope.ByID && from.Allows(r) { // with the manifest, the asker would pass the content on by its name
+			end.Kind = r.Kind
+			continue
+		}
 		if !from.Allows(r) || s.Book.Blocked("", r.ID) || r.Envelope == nil || time.Until(r.Expires) < 0 || !s.Files.Servable(r) {
 			continue
 		}
@@ -73,7 +78,6 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 			return err
 		}
 	}
-	end := wire.MetaAnswer{End: true}
 	if id, err := content.Parse(q.ID); q.Op == wire.OpID && err == nil {
 		scope, err := s.Access.ScopeFor(id, from)
 		if err != nil {

@@ -137,7 +137,7 @@ func (s *Server) Matches(who peer.ID, prefix []byte) bool {
 	if s.Book.Blocked(who, content.ID{}) {
 		return false
 	}
-	allow := s.Access.NeighborAsker(who).Allows
+	allow := s.Access.NeighborAsker(who).ByID().Allows
 	found, err := s.Catalog.HasDigestPrefix(prefix, allow)
 	if err == nil && !found && !s.Visitor {
 		found, err = s.Catalog.Replicas.StoresPrefix(prefix)

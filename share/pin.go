@@ -1,0 +1,53 @@
+package share
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/p2pshare/p2pshare/share/internal/add"
+)
+
+// ShareForPin shares the file or directory at path, which is absolute, so that the members of a group can copy it. Like a
+// replica, it is served only by its ID. The argument hidden includes hidden files. Call EndPinShare when the members have their
+// replicas. It returns ErrRefused if a file is restricted to some peers, and otherwise the errors of Add.
+func (l *Library) ShareForPin(ctx context.Context, path string, hidden bool) (Share, error) {
+	return runUntilClose(ctx, l, func(ctx context.Context) (Share, error) {
+		old, _, err := l.catalog.ByPath(path)
+		if err != nil {
+			return Share{}, err
+		}
+		return l.adder.AddForPin(ctx, path, add.Options{Name: string(old.Name), Hidden: hidden})
+	})
+}
+
+// PinShares returns the shares that ShareForPin has made. It does not look at their files.
+func (l *Library) PinShares(ctx context.Context) ([]Share, error) {
+	return runUntilClose(ctx, l, func(ctx context.Context) (list []Share, _ error) {
+		for r, err := range l.catalog.Shares() {
+			if err != nil || ctx.Err() != nil {
+				return nil, cmp.Or(err, ctx.Err())
+			}
+			if r.IsForPin() {
+				list = append(list, r.Share)
+			}
+		}
+		return list, nil
+	})
+}
+
+// EndPinShare ends the share that ShareForPin has made of path, if the user has not replaced it. It returns false if the share
+// has to stay for now, because an offer includes it or it serves as a replica.
+func (l *Library) EndPinShare(ctx context.Context, path string) (gone bool, _ error) {
+	return runUntilClose(ctx, l, func(ctx context.Context) (bool, error) {
+		r, _, err := l.catalog.ByPath(path)
+		if err != nil || !r.IsForPin() {
+			return err == nil, err
+		}
+		replica, _, err := l.store.Get(r.ID)
+		if err != nil || replica.Adopted || l.offers.Needs(r.Path) {
+			return false, err
+		}
+		_, err = l.Remove(ctx, r.Path)
+		return err == nil, err
+	})
+}
