@@ -54,16 +54,29 @@ func (cl *Client) sendReadRequest(ctx context.Context, r wire.Request) (wire.Ans
 
 // Resolve returns the binding of a name. Error: ErrNotFound.
 func (cl *Client) Resolve(ctx context.Context, name string, o ReadOptions) (Binding, Freshness, error) {
+	b, _, f, err := cl.resolveWithSource(ctx, name, o)
+	return b, f, err
+}
+
+// OriginalOf returns the modes and times of a name as far as this peer knows them, or the zero value.
+func (cl *Client) OriginalOf(ctx context.Context, name share.Name) share.Original {
+	_, source, _, _ := cl.resolveWithSource(ctx, string(name), ReadOptions{Stale: true})
+	return source.OriginalOf(name)
+}
+
+// resolveWithSource is like Resolve, and also returns the source of the pin, or nil.
+func (cl *Client) resolveWithSource(ctx context.Context, name string, o ReadOptions) (Binding, *Source, Freshness, error) {
 	if err := cl.c.life.Err(); err != nil {
-		return Binding{}, Freshness{}, err
+		return Binding{}, nil, Freshness{}, err
 	}
 	lookup, err := share.LookupForm(name)
 	if err != nil {
-		return Binding{}, Freshness{}, err
+		return Binding{}, nil, Freshness{}, err
 	}
 	f := cl.groupFollower()
 	if f != nil && o.Local {
-		return f.Resolve(lookup)
+		b, fresh, err := f.Resolve(lookup)
+		return b, nil, fresh, err
 	}
 	a, err := cl.sendReadRequest(ctx, wire.Request{Op: wire.OpResolve, Lookup: lookup, Read: o.readMode()})
 	if f != nil && o.Stale && Unavailable(err) {
@@ -71,7 +84,7 @@ func (cl *Client) Resolve(ctx context.Context, name string, o ReadOptions) (Bind
 		if errors.Is(kept, follower.ErrNotCached) {
 			kept = err
 		}
-		return b, fresh, kept
+		return b, nil, fresh, kept
 	}
 	if err == nil && a.Binding == nil {
 		err = errors.New("the member's answer has no binding")
@@ -80,9 +93,9 @@ func (cl *Client) Resolve(ctx context.Context, name string, o ReadOptions) (Bind
 		f.CacheName(lookup, a.Binding, a.Index)
 	}
 	if err != nil {
-		return Binding{}, a.Freshness(), err
+		return Binding{}, nil, a.Freshness(), err
 	}
-	return *a.Binding, a.Freshness(), nil
+	return *a.Binding, cmp.Or(a.Pin, &Pin{}).Source, a.Freshness(), nil
 }
 
 type PinPage struct {
@@ -367,11 +380,11 @@ func (c *Coord) resolveInGroup(ctx context.Context, k Known, name share.Name) (s
 	cl := c.Client(k.ID)
 	fresh, cancel := context.WithTimeout(ctx, freshMax)
 	defer cancel()
-	b, f, err := cl.Resolve(fresh, string(name), ReadOptions{})
+	b, source, f, err := cl.resolveWithSource(fresh, string(name), ReadOptions{})
 	if Unavailable(err) && ctx.Err() == nil {
 		// A name that the last known state lacks may have been pinned since, so the group then stays unavailable.
-		if known, age, missing := cl.Resolve(ctx, string(name), ReadOptions{Stale: true}); missing == nil {
-			b, f, err = known, age, nil
+		if known, knownSource, age, missing := cl.resolveWithSource(ctx, string(name), ReadOptions{Stale: true}); missing == nil {
+			b, source, f, err = known, knownSource, age, nil
 		}
 	}
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
@@ -385,7 +398,7 @@ func (c *Coord) resolveInGroup(ctx context.Context, k Known, name share.Name) (s
 		return share.Indexed{}, err
 	}
 	return share.Indexed{Group: k.Name, Name: n, ID: b.ID, Kind: share.Kind(b.Kind.String()), Size: b.Size,
-		LogIndex: b.Index, Stale: f.Stale, Age: f.Age, Holders: cl.likelySources(b.By), By: decodeMemberID(b.By)}, nil
+		LogIndex: b.Index, Stale: f.Stale, Age: f.Age, Holders: cl.likelySources(b.By), By: decodeMemberID(b.By), Original: source.OriginalOf(n)}, nil
 }
 
 // decodeMemberID returns the ID of a member, or "" if it is invalid.
@@ -454,6 +467,10 @@ func (cl *Client) Holdings(ctx context.Context, pins []Pin) map[content.ID]map[P
 	}
 	ctx, cancel := context.WithTimeout(ctx, wire.PollWait)
 	defer cancel()
+	var newest uint64
+	for _, p := range pins {
+		newest = max(newest, p.Index)
+	}
 	found := map[content.ID]map[Peer]Holding{}
 	var mu sync.Mutex
 	var tasks errgroup.Group
@@ -461,7 +478,7 @@ func (cl *Client) Holdings(ctx context.Context, pins []Pin) map[content.ID]map[P
 	for p, ids := range idsToAskPerMember(pins, all) {
 		for part := range slices.Chunk(ids, wire.PageMax) {
 			tasks.Go(func() error {
-				list := cl.askReplicaStatus(ctx, p, part)
+				list := cl.askReplicaStatus(ctx, p, part, newest)
 				mu.Lock()
 				defer mu.Unlock()
 				for i, x := range list {
@@ -496,13 +513,13 @@ func idsToAskPerMember(pins []Pin, allMembers []Peer) map[Peer][]content.ID {
 }
 
 // askReplicaStatus asks one member about its replicas. It returns nil if there is no valid answer.
-func (cl *Client) askReplicaStatus(ctx context.Context, p Peer, ids []content.ID) []Holding {
+func (cl *Client) askReplicaStatus(ctx context.Context, p Peer, ids []content.ID, newestPin uint64) []Holding {
 	id, err := peer.Decode(string(p))
 	if err != nil {
 		return nil
 	}
 	_, o := cl.listMembersToAsk()
-	a, err := cl.askMember(ctx, cl.memberAddrInfo(id), o, wire.Request{Op: wire.OpHolding, IDs: ids})
+	a, err := cl.askMember(ctx, cl.memberAddrInfo(id), o, wire.Request{Op: wire.OpHolding, IDs: ids, After: newestPin})
 	if err != nil || a.Err() != nil || len(a.Holding) != len(ids) {
 		return nil
 	}

@@ -33,6 +33,8 @@ type PinOptions struct {
 	// the expected log index of the name's binding or, without a name, of the pin. The zero value ExpectNone
 	// means that there is no binding or pin yet. Repeating the same pin is not a conflict.
 	Expect Expect
+	// Original has the modes and times with which the name is restored; see share.Library.OriginalOf. Zero: no change.
+	Original share.Original
 }
 
 const replicasDefault = 3
@@ -51,7 +53,7 @@ func (c *Coord) PinOf(s share.Share) PinOptions {
 // Pin pins content, and binds a name to it. It returns the log index of this change.
 func (cl *Client) Pin(ctx context.Context, o PinOptions) (index uint64, err error) {
 	r := wire.Request{Op: wire.OpPin, ID: &o.ID, Kind: cmp.Or(o.Kind, KindFile), Size: o.Size,
-		Replicas: int64(cmp.Or(o.Replicas, replicasDefault)), Source: o.Source, Expect: o.Expect}
+		Replicas: int64(cmp.Or(o.Replicas, replicasDefault)), Source: cl.sourceWithOriginals(o), Expect: o.Expect}
 	if !o.Expires.IsZero() {
 		r.Expires = o.Expires.UnixMilli()
 		r.TTL = max(0, r.Expires-cl.c.wall().UnixMilli())
@@ -61,6 +63,16 @@ func (cl *Client) Pin(ctx context.Context, o PinOptions) (index uint64, err erro
 	}
 	a, err := cl.sendChange(ctx, r)
 	return a.Index, err
+}
+
+// sourceWithOriginals returns the source to store for a pin. It has the modes and times of all names of the content.
+func (cl *Client) sourceWithOriginals(o PinOptions) *Source {
+	if o.Source == nil && o.Original == (share.Original{}) {
+		return nil // the pin keeps its source
+	}
+	var earlier pinset.Pin
+	cl.viewOwnState(func(s *pinset.State) { earlier, _ = s.Pin(o.ID) })
+	return cmp.Or(o.Source, earlier.Source, &Source{Peer: cl.c.me}).WithOriginal(o.Name, o.Original, earlier.Source)
 }
 
 // Unpin removes a name. It also removes the pin, unless the content has another name or was also pinned

@@ -261,7 +261,7 @@ func (g *Group) listLostPinOptions(own *pinset.State, p pinset.Pin, since uint64
 		o.Expires = time.UnixMilli(p.Expires)
 	}
 	if slices.Contains(p.Copies, g.c.selfPeer()) {
-		o.Source = &Source{Peer: g.c.selfPeer(), Addrs: g.c.ownAddrs()}
+		o.Source = Source{Peer: g.c.selfPeer(), Addrs: g.c.ownAddrs()}.WithOriginal("", share.Original{}, p.Source)
 	}
 	for _, b := range own.NamesOf(p.ID) {
 		if b.Index >= since || p.Index >= since {

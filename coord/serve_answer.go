@@ -319,12 +319,12 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 	if len(r.IDs) > wire.PageMax {
 		return a, wire.Errorf(wire.WordInvalid, "at most %d IDs in one request", wire.PageMax)
 	}
-	sizes := map[content.ID]int64{}
-	n.FSM.View(func(s *pinset.State) {
+	pins := map[content.ID]pinset.Pin{}
+	applied := n.FSM.View(func(s *pinset.State) {
 		err = g.checkMayRead(s, origin)
 		for _, id := range r.IDs {
 			if p, pinned := s.Pin(id); pinned {
-				sizes[id] = p.Size
+				pins[id] = p
 			}
 		}
 	})
@@ -352,7 +352,12 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 			if usage.NotMounted != nil {
 				a.Holding[i].Problem = report.ProblemDisk
 			}
-			replica.MarkIfDiskFull(&a.Holding[i], sizes[id], usage.Free)
+			replica.MarkIfDiskFull(&a.Holding[i], pins[id].Size, usage.Free)
+		} else if c != nil {
+			a.Holding[i].AwaitsAttrs = pins[id].Kind == KindDir && (applied < r.After || c.AwaitsAttrs(pins[id]))
+			if r.After == 0 { // the caller knows no pin
+				a.Holding[i].LastSource = c.LastSource(id)
+			}
 		}
 	}
 	return a, nil

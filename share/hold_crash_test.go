@@ -72,7 +72,7 @@ func TestOpenBringsTheStoreInOrder(t *testing.T) {
 			r, _, err := l.catalog.Replicas.Get(tree.ID)
 			r.Stage = catalog.ReplicaDropping
 			err = errors.Join(err, l.catalog.Replicas.Put(tree.ID, r))
-			gone, _, more, err2 := l.catalog.Replicas.RemoveParts(tree.ID)
+			gone, _, more, err2 := l.catalog.Replicas.RemoveParts(tree.ID, content.ID{})
 			if more || len(gone) != 2 { // the third one belongs to another replica too
 				t.Errorf("removeParts = %d contents, more %v, want 2", len(gone), more)
 			}

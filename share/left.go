@@ -155,7 +155,7 @@ func (l leftFiles) sealAndShareItem(ctx context.Context, path, target string, o 
 	if err != nil {
 		return head, item, err
 	}
-	head, problems, count, err := sealPath(ctx, l.Library, path, true, f, o.Progress)
+	head, problems, count, err := SealPathHidden(ctx, l.Library, path, true, f, o.Progress)
 	if err := disk.NoSpace(errors.Join(err, f.Close())); err != nil {
 		return head, item, fmt.Errorf("%s: %w", names.Escape(path), err)
 	}

@@ -3,8 +3,10 @@ package share
 import (
 	"cmp"
 	"context"
+	"os"
 
 	"github.com/p2pshare/p2pshare/share/internal/add"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // ShareForPin shares the file or directory at path, which is absolute, so that the members of a group can copy it. Like a
@@ -49,5 +51,48 @@ func (l *Library) EndPinShare(ctx context.Context, path string) (gone bool, _ er
 		}
 		_, err = l.Remove(ctx, r.Path)
 		return err == nil, err
+	})
+}
+
+// Original has the modes and times of a pinned file or directory. This type is an alias; see package share/names.
+type Original = names.Original
+
+// OriginalOf returns the modes and times of a share for its pin, or the zero value if they are unknown.
+func (l *Library) OriginalOf(s Share) Original {
+	if s.Kind == KindDir {
+		how, _ := l.AddOptionsOf(s.Path) // a download has none
+		return Original{Attrs: s.Attrs, Hidden: how.Hidden}
+	}
+	info, err := os.Stat(s.Path)
+	if err != nil {
+		return Original{}
+	}
+	return names.OriginalFile(info)
+}
+
+// OmittedFromShare returns the first entries of the shared directory at path that its share lacks, besides Share.Problems:
+// hidden and ignored ones, and files that were created after a download. The results are relative paths with '/'.
+func (l *Library) OmittedFromShare(ctx context.Context, path string) ([]string, error) {
+	return runUntilClose(ctx, l, func(ctx context.Context) ([]string, error) {
+		r, _, err := l.catalog.ByPath(path)
+		if err != nil {
+			return nil, err
+		}
+		if how, known := add.OptionsOf(r); known {
+			return l.adder.ListOmitted(ctx, path, how, 0)
+		}
+		return l.adder.ListOmitted(ctx, path, add.Options{Hidden: true}, r.Key)
+	})
+}
+
+// OmittedFromSeal is like OmittedFromShare, for the entries that SealPathHidden leaves out.
+func (l *Library) OmittedFromSeal(ctx context.Context, path string, includeHidden bool) ([]string, error) {
+	return runUntilClose(ctx, l, func(ctx context.Context) ([]string, error) {
+		r, _, err := l.catalog.ByPath(path)
+		if err != nil {
+			return nil, err
+		}
+		how, _ := add.OptionsOf(r)
+		return l.adder.ListOmitted(ctx, path, add.Options{Hidden: how.Hidden || includeHidden, Exclude: how.Exclude}, 0)
 	})
 }

@@ -29,11 +29,11 @@ func MeantOf(e Indexed) Meant { return reader.ResolvedFromIndex(e) }
 // If w is a file, SealPath first checks the free space on its disk. It returns ErrNoSpace if there is too
 // little, ErrModified if a file changes or disappears in the meantime, and ErrNotShareable for special files.
 func SealPath(ctx context.Context, l *Library, path string, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
-	return sealPath(ctx, l, path, false, w, progress)
+	return SealPathHidden(ctx, l, path, false, w, progress)
 }
 
-// sealPath is SealPath. With includeHidden, it also seals hidden files that l does not share.
-func sealPath(ctx context.Context, l *Library, path string, includeHidden bool, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
+// SealPathHidden is SealPath. With includeHidden, it also seals hidden files that l does not share.
+func SealPathHidden(ctx context.Context, l *Library, path string, includeHidden bool, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
 	old, _, err := l.catalog.ByPath(path)
 	if err != nil {
 		return h, nil, 0, err

@@ -41,7 +41,7 @@ const (
 // Source is a peer that has the content when it is pinned.
 type Source struct {
 	Peer  Peer     `json:"peer"`
-	Addrs []string `json:"addrs,omitempty"` // multiaddrs, at most 8
+	Addrs []string `json:"addrs,omitempty"` // multiaddrs and the entries of WithOriginal, at most 8
 }
 
 // Binding is the content that a name is or was bound to. In a history, a zero ID means that the name was
@@ -67,6 +67,10 @@ type Holding struct {
 	Nothing bool `json:"nothing,omitempty"`
 	// DiskFull means that the disk has no space for the content. In this case, Problem is ProblemRoom.
 	DiskFull bool `json:"disk_full,omitempty"`
+	// AwaitsAttrs means that the member has a directory, and is about to download the times and modes of its files.
+	AwaitsAttrs bool `json:"awaits_attrs,omitempty"`
+	// LastSource is the source that unpinned content had. A member remembers it until it stops.
+	LastSource *Source `json:"last_source,omitempty"`
 }
 
 // VerifiedAt returns the time of the last complete verification, zero if the replica is not complete.

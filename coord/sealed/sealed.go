@@ -371,6 +371,7 @@ func (x *Index) Open(ctx context.Context, p share.Indexed) (share.Indexed, error
 	p.Stale = p.Age < 0 || p.Age > staleAfter
 	p.Sealed = &share.Sealed{ID: p.ID, Pin: p.Name, Own: own, Head: h}
 	p.Name, p.ID, p.Kind, p.Size = h.Name, h.ID, h.Kind, h.Size
+	p.Original = h.Original
 	return p, nil
 }
 

@@ -38,6 +38,7 @@ type StageOptions struct {
 	// Nil: the same as before.
 	Readers  []peer.ID
 	Replace  bool                 // an earlier version in the group may be replaced
+	Hidden   bool                 // include hidden files; they are also included if the version in the group has them
 	Progress func(share.Progress) // may be nil
 }
 
@@ -64,9 +65,16 @@ type version struct {
 
 // isReusableForReaders reports whether the data of v can be used again for these readers. After the removal of a
 // reader, a content needs a new key.
-func (v version) isReusableForReaders(plain content.ID, readers []peer.ID) bool {
-	return v.data && v.head.ID == plain &&
+func (v version) isReusableForReaders(plain seal.Head, readers []peer.ID) bool {
+	attrs := v.head.Original.Attrs // they are part of the data; zero for a file, and in heads of version 0.1.0
+	hasSameAttrs := attrs.IsZero() || attrs == plain.Original.Attrs
+	return v.data && v.head.ID == plain.ID && hasSameAttrs &&
 		!slices.ContainsFunc(v.head.Readers, func(p peer.ID) bool { return !slices.Contains(readers, p) })
+}
+
+// hasCurrentHead reports whether the file "keys" of v can stay as well.
+func (v version) hasCurrentHead(plain seal.Head, readers []peer.ID) bool {
+	return slices.Equal(readers, v.head.Readers) && (plain.Kind == share.KindDir || v.head.Original == plain.Original)
 }
 
 // Stage encrypts a file or directory into a directory below Config.Dir. If the group already has the same
@@ -123,16 +131,17 @@ func (x *Index) prepareSealedVersion(ctx context.Context, o StageOptions, owner 
 	if err != nil {
 		return err
 	}
-	var plain content.ID
+	o.Hidden = o.Hidden || pinned.head.Original.Hidden
+	var plain seal.Head
 	if pinned.known || left.known {
-		now, problems, count, err := share.SealPath(ctx, x.cfg.Library, o.Path, io.Discard, o.Progress)
+		now, problems, count, err := share.SealPathHidden(ctx, x.cfg.Library, o.Path, o.Hidden, io.Discard, o.Progress)
 		if err != nil {
 			return err
 		}
-		plain, s.Problem, s.LeftOut = now.ID, problems, count
+		plain, s.Problem, s.LeftOut = now, problems, count
 	}
 	bound := !s.Pinned.ID.IsZero()
-	if bound && !o.Replace && !(pinned.known && pinned.head.ID == plain) {
+	if bound && !o.Replace && !(pinned.known && pinned.head.ID == plain.ID) {
 		if !pinned.known {
 			return ErrOtherVersion
 		}
@@ -157,23 +166,27 @@ func (x *Index) prepareSealedVersion(ctx context.Context, o StageOptions, owner 
 	switch {
 	case useLeft && (!usePinned || left.head.Key == pinned.head.Key):
 		s.Head = left.head
-		if pinned.known && pinned.head.Made.Equal(left.head.Made) && slices.Equal(readers, left.head.Readers) {
+		if pinned.known && pinned.head.Made.Equal(left.head.Made) && left.hasCurrentHead(plain, readers) {
 			return nil // members are copying this version from here
 		}
 	case usePinned:
-		if s.Head = pinned.head; slices.Equal(readers, pinned.head.Readers) {
+		s.Head = pinned.head
+		if pinned.hasCurrentHead(plain, readers) {
 			s.Ready = true
 			return nil
 		}
 		err = x.downloadSealedData(ctx, s.Pinned, s.Dir)
 	default:
 		err = writeSealedData(s.Dir, func(w io.Writer) (err error) {
-			s.Head, s.Problem, s.LeftOut, err = share.SealPath(ctx, x.cfg.Library, o.Path, w, o.Progress)
+			s.Head, s.Problem, s.LeftOut, err = share.SealPathHidden(ctx, x.cfg.Library, o.Path, o.Hidden, w, o.Progress)
 			return err
 		})
 	}
 	if err != nil {
 		return err
+	}
+	if plain.Kind == share.KindFile {
+		s.Head.Original = plain.Original
 	}
 	s.Head.Made, s.Head.Readers = time.Now().UTC().Truncate(time.Second), readers
 	for _, earlier := range []time.Time{pinned.head.Made, readLastVersion(s.Dir).Made} { // the clock may have been set back

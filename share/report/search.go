@@ -77,6 +77,8 @@ type Indexed struct {
 	Holders  []peer.AddrInfo
 	By       peer.ID // peer that pinned the content under this name; empty: unknown
 	Sealed   *Sealed // the content is sealed in the group, and this peer can open it; nil: it is not sealed
+
+	Original names.Original // modes and times of what was pinned under this name
 }
 
 // Sealed is the sealed replica of a content; see package seal.

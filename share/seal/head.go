@@ -35,6 +35,8 @@ type Head struct {
 	Index [2]int64
 	// Attrs is the range of the directory's times and modes, which follow the listing. Its length may be 0.
 	Attrs [2]int64
+	// Original has the mode and time of a file. For a directory, it shows whether those of its files have changed.
+	Original names.Original
 	// Made is when the version was sealed, in whole seconds.
 	Made time.Time
 	// Readers are the peers that can open the content, besides the owner of the recovery key.
@@ -99,6 +101,8 @@ type headJSON struct {
 	Attrs   []int64    `json:"attrs,omitempty"`
 	Made    time.Time  `json:"made"`
 	Readers []string   `json:"readers,omitempty"`
+
+	Original string `json:"original,omitempty"`
 }
 
 const headVersion = 1
@@ -109,7 +113,7 @@ func (h Head) encodeJSON() ([]byte, error) {
 		return nil, err
 	}
 	j := headJSON{V: headVersion, Name: string(h.Name), Kind: h.Kind, Size: h.Size, ID: h.ID,
-		Key: base64.StdEncoding.EncodeToString(h.Key[:]), Made: h.Made.UTC().Truncate(time.Second)}
+		Key: base64.StdEncoding.EncodeToString(h.Key[:]), Made: h.Made.UTC().Truncate(time.Second), Original: h.Original.String()}
 	if h.Kind == names.KindDir {
 		j.Index, j.Attrs = h.Index[:], h.Attrs[:]
 	}
@@ -177,7 +181,7 @@ func decodeHead(data []byte) (Head, error) {
 	if strictjson.Decode(data, &j) != nil {
 		return Head{}, fmt.Errorf("%w: a field has the wrong type", ErrBadHead)
 	}
-	h := Head{Name: names.Name(j.Name), Kind: j.Kind, Size: j.Size, ID: j.ID, Made: j.Made}
+	h := Head{Name: names.Name(j.Name), Kind: j.Kind, Size: j.Size, ID: j.ID, Made: j.Made, Original: names.ParseOriginal(j.Original)}
 	key, err := base64.StdEncoding.Strict().DecodeString(j.Key)
 	if err != nil || len(key) != len(h.Key) {
 		return Head{}, fmt.Errorf("%w: it has no key", ErrBadHead)

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,7 +58,9 @@ func updateExistingPin(ctx context.Context, cl *coord.Client, o coord.PinOptions
 		return old.Index, err
 	}
 	known := o.Source == nil || o.Source.Peer == old.By || slices.Contains(listPinningPeers(cl, old.Name, o.ID), o.Source.Peer)
-	if !adaptToOldPin(&o, pins[0], replace) && known {
+	stored := pins[0].Source.OriginalOf(o.Name)
+	o.Original = cmp.Or(o.Original, stored)
+	if !adaptToOldPin(&o, pins[0], replace) && known && o.Original == stored {
 		return old.Index, nil
 	}
 	if !isSharedHere {

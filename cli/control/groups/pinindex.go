@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -88,9 +89,9 @@ func findRecentlyUnpinned(ctx context.Context, cl *coord.Client, what share.What
 		return o, false
 	}
 	for _, x := range cl.Holdings(ctx, []coord.Pin{{ID: b.ID, Size: b.Size}})[b.ID] {
-		if x.Verified > 0 {
-			return coord.PinOptions{Name: name, ID: b.ID, Kind: b.Kind, Size: b.Size}, true
-		}
+		found = found || x.Verified > 0
+		o.Original = cmp.Or(o.Original, x.LastSource.OriginalOf(name))
 	}
-	return o, false
+	o.Name, o.ID, o.Kind, o.Size = name, b.ID, b.Kind, b.Size
+	return o, found
 }

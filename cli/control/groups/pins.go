@@ -30,6 +30,9 @@ type PinRequest struct {
 	Wait    bool `json:"wait,omitempty"`   // true: the answer reports progress, and ends when the replicas exist
 	Copies  int  `json:"copies,omitempty"` // with Wait: number of verified replicas to wait for; 0: all that the pin asks for
 
+	// true: include the hidden files of a directory. Later versions of the name then include them as well.
+	Hidden bool `json:"hidden,omitempty"`
+
 	// Encrypts the file or directory at Path, so that members store it without being able to read it. The
 	// answer then always waits for the replicas. Left out: it is not sealed.
 	Sealed *SealRequest `json:"sealed,omitempty"`
@@ -50,7 +53,8 @@ type Pinned struct {
 	Wanted   int          `json:"wanted"`           // number of replicas that the pin asks for
 	Remedy   string       `json:"remedy,omitempty"` // what the user can do if replicas are missing and can't be created automatically
 	// true: the local file can be deleted, because members have just proved that they have enough replicas,
-	// at least one is on another device, and no file that this peer shares is one of these replicas
+	// at least one is on another device, no file that this peer shares is one of these replicas, no file was
+	// left out, and the pin does not expire
 	MayGo    bool   `json:"may_go,omitempty"`
 	InPlace  bool   `json:"in_place,omitempty"`  // true: a file that this peer shares counts as one of the replicas, so it must not be deleted
 	OnlyHere bool   `json:"only_here,omitempty"` // true: the only proved replica is on this device
@@ -66,6 +70,9 @@ type Pinned struct {
 	LeftOut int64  `json:"left_out,omitempty"` // number of files in the local directory that could not be shared, and are missing from the replicas
 	// the first 20 of the files that are missing from the replicas
 	Problems []share.Problem `json:"problems,omitempty"`
+	// the first 20 hidden or ignored entries of the local directory, which are missing from the replicas as well
+	Omitted []string  `json:"omitted,omitempty"`
+	Expires time.Time `json:"expires,omitzero"` // time at which the pin ends; left out: never, or the request is brief
 	// Description of the publishers, if all publishers that use this name for the content are unknown;
 	// otherwise empty. Control characters are escaped.
 	Unverified string `json:"unverified,omitempty"`
@@ -118,19 +125,37 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 		return nil, err
 	}
 	defer s.finishPinShare(r.Context(), done.here, req.Wait, nil)
-	if !req.Wait {
-		return done, nil
-	}
-	out.Begin(api.ContentTypeLines)
-	if err := s.awaitProvenReplicas(r.Context(), pinned, req.Copies, done, out); err != nil {
-		return nil, err
-	}
-	if path := done.here.path; path != "" {
-		if same, err := s.cfg.Library.Unchanged(r.Context(), path); err == nil && !same {
-			done.Edited, done.MayGo = path, false
+	if req.Wait {
+		out.Begin(api.ContentTypeLines)
+		if err := s.awaitProvenReplicas(r.Context(), pinned, req.Copies, done, out); err != nil {
+			return nil, err
 		}
 	}
+	if req.Wait && done.Path != "" {
+		s.checkStillAsPinned(r.Context(), done)
+	}
+	if done.Kind == share.KindDir && done.Path != "" {
+		done.recordOmitted(s.cfg.Library.OmittedFromShare(r.Context(), done.Path))
+	}
 	return done, nil
+}
+
+// checkStillAsPinned records in d if its path has changed during the wait. A watched share may have a new version by then.
+func (s *Server) checkStillAsPinned(ctx context.Context, d *Pinned) {
+	same, err := s.cfg.Library.Unchanged(ctx, d.Path)
+	now, _ := s.cfg.Library.Lookup(d.Path) // empty after an error
+	same = same && len(now) == 1 && now[0].ID == d.ID
+	d.MayGo = d.MayGo && same
+	if err == nil && !same {
+		d.Edited = d.Path
+	}
+}
+
+// recordOmitted takes the result of a search for the entries that the replicas of a directory lack.
+func (d *Pinned) recordOmitted(omitted []string, err error) {
+	hasProblems := d.LeftOut > 0 || d.Sealed != nil && d.Sealed.Count > 0
+	d.Omitted = omitted
+	d.MayGo = d.MayGo && err == nil && len(omitted) == 0 && !hasProblems
 }
 
 // clockOffsetFromClient returns how far this peer's clock is ahead of the client's clock. Clients may send their time
@@ -167,11 +192,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 		return nil, nil, err
 	}
 	o.Replicas, o.Expires = req.Replicas, req.Expires
-	info := s.cfg.Node.AddrInfo()
-	o.Source = &coord.Source{Peer: coord.Peer(info.ID.String())}
-	for _, a := range info.Addrs[:min(len(info.Addrs), 8)] {
-		o.Source.Addrs = append(o.Source.Addrs, a.String())
-	}
+	o.Source = c.PinOf(share.Share{}).Source
 	if req.Adopt {
 		c.WillAdopt(o.ID)
 	}
@@ -213,7 +234,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 	}
 	if pins, _, err := cl.PinsOf(ctx, []content.ID{o.ID}, coord.ReadOptions{}, false); err == nil && len(pins) == 1 {
 		done.setHealth(pins[0], pollExpectedHealth(ctx, cl, pins[0]), pins[0].Lack != "" && anyMemberStoresNothing(ctx, cl))
-		if !req.Wait && done.Verified >= done.Wanted {
+		if !req.Wait && done.Verified >= done.Wanted && !askIfAttrsAwaited(ctx, cl, pins[0]) {
 			done.requestAndRecordProofs(ctx, cl, pins[0])
 		}
 	}
@@ -238,6 +259,7 @@ func pollExpectedHealth(ctx context.Context, cl *coord.Client, p coord.Pin) coor
 func (d *Pinned) setHealth(p coord.Pin, h coord.PinHealth, anyStoresNothing bool) {
 	d.Holders = append([]coord.Peer{}, p.Holders...)
 	d.State, d.Verified, d.Wanted = h.String(), h.Verified, h.Wanted
+	d.Expires = pinExpiry(p).UTC()
 	d.Remedy, _ = suggestRemedy(p, h, anyStoresNothing)
 }
 

@@ -181,5 +181,5 @@ func needsSource(ctx context.Context, cl *coord.Client, p coord.Pin, path string
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return false
 	}
-	return !areHoldersComplete(p)
+	return !areHoldersComplete(p) || askIfAttrsAwaited(ctx, cl, p)
 }

@@ -97,7 +97,8 @@ func (s *Server) awaitProvenReplicas(ctx context.Context, cl *coord.Client, copi
 				out.Send(&now)
 				last = now
 			}
-			if h.Verified >= max(1, copies) && (copies > 0 || h.Health == coord.HealthOK) {
+			hasEnough := h.Verified >= max(1, copies) && (copies > 0 || h.Health == coord.HealthOK)
+			if hasEnough && !areAttrsAwaited(p, holdings) {
 				done.setHealth(p, h, false)
 				proved := done.requestAndRecordProofs(ctx, cl, p)
 				awaitsOtherDevice := done.OnlyHere && len(p.Holders) > 1
@@ -170,7 +171,7 @@ func (d *Pinned) requestAndRecordProofs(ctx context.Context, cl *coord.Client, p
 	d.InPlace = proved.InPlace > 0
 	d.OnlyHere = proved.Copies > 0 && proved.Elsewhere == 0
 	isEnough := proved.Elsewhere > 0 && proved.Copies >= min(len(p.Copies), d.Wanted)
-	d.MayGo = err == nil && !d.InPlace && isEnough
+	d.MayGo = err == nil && !d.InPlace && isEnough && p.Expires == 0
 	return proved.Copies
 }
 
@@ -217,4 +218,13 @@ func areHoldersComplete(p coord.Pin) bool {
 // hasAllPlannedReplicas reports whether all planned members have their replicas, and at least one does.
 func hasAllPlannedReplicas(p coord.Pin) bool {
 	return len(p.Copies) > 0 && areHoldersComplete(p)
+}
+
+// areAttrsAwaited reports whether a planned member has a directory, but not yet the times and modes of its files.
+func areAttrsAwaited(p coord.Pin, answers map[coord.Peer]coord.Holding) bool {
+	return slices.ContainsFunc(p.Holders, func(x coord.Peer) bool { return answers[x].AwaitsAttrs })
+}
+
+func askIfAttrsAwaited(ctx context.Context, cl *coord.Client, p coord.Pin) bool {
+	return p.Kind == coord.KindDir && areAttrsAwaited(p, cl.Holdings(ctx, []coord.Pin{p})[p.ID])
 }

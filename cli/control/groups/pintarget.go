@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/internal/typed"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -56,6 +58,9 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (o toPin,
 			return o, err
 		}
 		o.PinOptions = coord.PinOptions{Name: here[0].Name, ID: here[0].ID, Kind: kinds[here[0].Kind], Size: here[0].Size}
+		if !sealed.IsSealed(string(o.Name)) { // its head has the times and modes
+			o.Original = s.cfg.Library.OriginalOf(here[0])
+		}
 		o.unlisted = here[0].Scope.Unlisted && !here[0].Scope.ByID
 		return o, nil
 	} else if len(here) > 1 {
@@ -162,7 +167,7 @@ func (s *Server) shareForPin(ctx context.Context, g coord.Known, req *PinRequest
 		return pinnedHere{}, nil
 	}
 	here := pinnedHere{path: path, anew: true, added: len(old) == 0, release: s.shares.keepShared(path)}
-	now, err := s.cfg.Library.ShareForPin(ctx, path, false)
+	now, err := s.cfg.Library.ShareForPin(ctx, path, req.Hidden || s.pinHasHiddenFiles(ctx, g, path, old))
 	if errors.Is(err, share.ErrRefused) {
 		err = restrictedShareError(err.Error(), path)
 	}
@@ -174,6 +179,18 @@ func (s *Server) shareForPin(ctx context.Context, g coord.Known, req *PinRequest
 	return here, nil
 }
 
+// pinHasHiddenFiles reports whether the version of a directory that the group has includes hidden files.
+func (s *Server) pinHasHiddenFiles(ctx context.Context, g coord.Known, path string, shared []share.Share) bool {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		return false
+	}
+	name, _ := share.ParseName(filepath.Base(path)) // an invalid name is refused later
+	if len(shared) > 0 {
+		name = shared[0].Name
+	}
+	return s.cfg.Coord.Client(g.ID).OriginalOf(ctx, name).Hidden
+}
+
 // reshareEditedForPin shares a file or directory again if it was edited, because a path or local name refers to the
 // current version. An ID always refers to the same version. A path that no longer exists is not an error,
 // because other peers may have the file.
@@ -183,6 +200,10 @@ func (s *Server) reshareEditedForPin(ctx context.Context, req PinRequest, here [
 	}
 	if what, err := api.ParseWhat(req.What, req.Literal); !filepath.IsAbs(req.What) && err == nil && !what.ID.IsZero() {
 		return pinnedHere{}, nil
+	}
+	if req.Hidden && here[0].Kind == share.KindDir && !s.cfg.Library.OriginalOf(here[0]).Hidden {
+		return pinnedHere{}, fault.Errorf(fault.Refused, "%s is shared with %s, without its hidden files", share.Escape(here[0].Path), api.ScopeText(s.cfg.Library, here[0].Scope)).
+			WithHint("stop sharing it first with p2pshare rm %s, or pin it with --sealed", fault.QuoteForShell(here[0].Path))
 	}
 	now, changed, err := s.cfg.Library.ShareAgain(ctx, here[0].Path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -87,7 +87,7 @@ func (s *Server) sealAndPin(r *http.Request, c *coord.Coord, req PinRequest, out
 	}
 	out.Begin(api.ContentTypeLines)
 	out.Progress(share.Progress{Phase: share.PhaseHashing}) // tells the client that the recovery phrase is stored
-	staged, err := s.cfg.Sealed.Stage(ctx, sealed.StageOptions{Group: g.Name, Path: req.Path, Readers: req.Sealed.Readers, Replace: req.Replace, Progress: out.Progress})
+	staged, err := s.cfg.Sealed.Stage(ctx, sealed.StageOptions{Group: g.Name, Path: req.Path, Readers: req.Sealed.Readers, Replace: req.Replace, Hidden: req.Hidden, Progress: out.Progress})
 	if err != nil {
 		return nil, explainSealingError(err, req.Path)
 	}
@@ -118,17 +118,24 @@ func (s *Server) sealAndPin(r *http.Request, c *coord.Coord, req PinRequest, out
 	if err != nil {
 		return nil, err
 	}
+	findOmitted := func() {
+		if h.Kind == share.KindDir {
+			done.recordOmitted(s.cfg.Library.OmittedFromSeal(ctx, req.Path, h.Original.Hidden))
+		}
+	}
+	findOmitted()
 	out.Send(&Sealed{*done, link.String(), first})
 	if err := s.awaitProvenReplicas(ctx, cl, req.Copies, done, out); err != nil {
 		return nil, err
 	}
-	now, _, _, err := share.SealPath(ctx, s.cfg.Library, req.Path, io.Discard, out.Progress)
+	now, _, _, err := share.SealPathHidden(ctx, s.cfg.Library, req.Path, h.Original.Hidden, io.Discard, out.Progress)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	if !errors.Is(err, fs.ErrNotExist) && now.ID != h.ID {
 		done.Edited, done.MayGo = req.Path, false
 	}
+	findOmitted() // files may have been created during the wait
 	return done, s.cfg.Sealed.Unstage(ctx, staged.Dir)
 }
 
@@ -157,7 +164,7 @@ func (s *Server) pinSealedDir(ctx context.Context, c *coord.Coord, g coord.Known
 		index, _, err := pinName(ctx, cl, o, seen, false, req.Replace)
 		return &Pinned{Group: g.Name, Name: string(old.Name), ID: old.ID, Index: index, Holders: []coord.Peer{}, Kind: share.KindDir}, cl, err
 	}
-	req.What, req.Path, req.Sealed = staged.Dir, staged.Dir, nil
+	req.What, req.Path, req.Sealed, req.Hidden = staged.Dir, staged.Dir, nil, false
 	return s.shareAndPin(ctx, c, req, seen)
 }
 

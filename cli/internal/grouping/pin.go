@@ -11,16 +11,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
 )
 
 // PinCommand returns the command p2pshare pin.
@@ -33,9 +33,9 @@ func PinCommand(con *console.Console) *cobra.Command {
 		Use:   "pin WHAT",
 		Short: "Let the group keep copies of a file, under its name",
 		Long: `WHAT is, in this order: a path that exists, a share that you have added, a name or ID
-from p2pshare pins, a download, or a name to search for. A file on this machine
-that is not shared yet, or was edited since, is shared as it is now, with peers that
-know its ID. Members that are to keep a copy download it from here and from each
+from p2pshare pins, a download, or a name to search for. A file on this machine is pinned
+as it is now, with its mode and time. Only the group finds it by its name, unless you
+also share it. Members that are to keep a copy download it from here and from each
 other. Keep the file until they have it: --wait waits for that. Other members
 download it with p2pshare get @GROUP/NAME.
 
@@ -78,6 +78,7 @@ this peer, peers named with --reader and the owner of the recovery phrase can op
 					return explainPinError(err)
 				}
 				printPinned(con, done, req.Wait)
+				reportUnreadable(con, use, done)
 				return nil
 			})
 		},
@@ -86,12 +87,15 @@ this peer, peers named with --reader and the owner of the recovery phrase can op
 	flags.StringVar(&replicas, "replicas", "", "how many copies the group keeps, `N` or all for one on every member (default 3)")
 	flags.BoolVar(&req.Wait, "wait", false, "wait until the copies are there and verified")
 	flags.IntVar(&req.Copies, "copies", 0, "wait only until `K` copies are there and verified")
+	flags.BoolVar(&req.Hidden, "hidden", false, "include hidden files, also in later versions")
 	flags.BoolVar(&req.Adopt, "adopt", false, "count the file that this peer shares as its copy")
 	flags.BoolVar(&req.Replace, "replace", false, "pin it even if the name means another file in the group")
 	console.AddSpanFlag(cmd, &expire, "expire", "unpin it after this `SPAN`, for example 12h or 30d; if a file has several names, the longest counts")
 	flags.BoolVar(&req.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
 	addGroupFlag(cmd, &req.Group)
 	sealed.addFlagsTo(cmd)
+	config.AddPartialOKFlag(cmd)
+	console.HideRareFlags(cmd, "partial-ok")
 	return cmd
 }
 
@@ -168,9 +172,6 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 	case d.Shared != "" && !waited:
 		con.PrintNote("%s is now shared with peers that know its ID, until the members have their copies", share.Escape(d.Shared))
 	}
-	for _, p := range d.Problems {
-		con.PrintNote("warning: %s", p)
-	}
 	if d.Unverified != "" {
 		con.PrintNote("warning: unverified name: %s; the group vouches for it from now on", d.Unverified)
 	}
@@ -184,9 +185,7 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 	if d.Listed {
 		con.PrintNote("it was unlisted: everybody who can see the pins of %s now sees its name", share.Escape(d.Group))
 	}
-	if d.LeftOut > 0 {
-		con.PrintNote("warning: %d entries could not be shared, and are in no copy: p2pshare ls %s shows which", d.LeftOut, fault.QuoteForShell(d.Name))
-	}
+	noteOmitted(con, d)
 	switch {
 	case d.Edited != "":
 		con.PrintInfo("copies  %d of %d are verified, of the earlier version", d.Verified, d.Wanted)
@@ -198,6 +197,8 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		if d.Remedy != "" {
 			con.PrintNote("fewer copies than wanted: %s", names.nameIDs(d.Remedy))
 		}
+	case whyToKeep(d) != "" && (waited || d.Verified >= max(1, d.Wanted)):
+		con.PrintInfo("copies  %d of %d are verified, but %s", d.Verified, d.Wanted, whyToKeep(d))
 	case !d.MayGo && d.Verified >= d.Wanted && d.Wanted > 0:
 		con.PrintInfo("copies  %d of %d, but not all members could prove theirs: keep your file; p2pshare pin --wait waits for them", d.Verified, d.Wanted)
 	case (d.Sealed != nil || waited) && !d.MayGo && d.Remedy != "":
@@ -223,11 +224,43 @@ func deletionAdvice(d *groups.Pinned) string {
 	if !d.MayGo || d.Path == "" {
 		return ""
 	}
-	advice := ": you can delete " + share.Escape(d.Path)
-	if d.Kind == share.KindDir {
-		advice += ", except for files that were left out, such as hidden ones"
+	return ": you can delete " + share.Escape(d.Path)
+}
+
+// whyToKeep says why the user still needs the original, however many copies there are. It returns "" if nothing speaks for that.
+func whyToKeep(d *groups.Pinned) string {
+	switch {
+	case len(d.Omitted) > 0 || listUnreadable(d).Count > 0:
+		return "they lack some files: keep your folder"
+	case !d.Expires.IsZero():
+		return "they expire on " + d.Expires.Local().Format("2006-01-02 15:04")
 	}
-	return advice
+	return ""
+}
+
+func noteOmitted(con *console.Console, d *groups.Pinned) {
+	if len(d.Omitted) == 0 {
+		return
+	}
+	list := strings.Join(d.Omitted[:min(len(d.Omitted), human.ProblemsShown)], ", ")
+	if len(d.Omitted) > human.ProblemsShown {
+		list += " and more"
+	}
+	con.PrintNote("in no copy of %s: %s; --hidden includes hidden files, but not ignored ones or p2pshare's own", share.Escape(d.Path), share.Escape(list))
+}
+
+func listUnreadable(d *groups.Pinned) api.Problems {
+	if d.Sealed != nil {
+		return d.Sealed.Problems
+	}
+	return api.Problems{First: d.Problems, Count: d.LeftOut}
+}
+
+// reportUnreadable makes the command fail like add if files could not be read.
+func reportUnreadable(con *console.Console, use *connect.Session, d *groups.Pinned) {
+	if problems := listUnreadable(d); problems.Count > 0 {
+		con.ReportPartial(share.Escape(d.Path), problems, "the other files are pinned; when these can be read, pin it again with --replace", use.Settings.PartialOK)
+	}
 }
 
 // UnpinCommand returns the command p2pshare unpin.
@@ -304,6 +337,9 @@ func pinFromStdin(con *console.Console, cmd *cobra.Command, req groups.PinReques
 				if ctx.Err() != nil {
 					return ctx.Err()
 				}
+				if err == nil {
+					reportUnreadable(con, use, done)
+				}
 				return t.reportResult(what, done, err)
 			})
 			if list = list[n:]; err != nil {
@@ -336,6 +372,7 @@ func (t *pinTally) reportResult(what string, done *groups.Pinned, err error) (fa
 			t.con.BufferJSON(done)
 		} else {
 			t.con.PrintInfo("pinned  %s  %s", share.Escape(done.Name), t.con.FormatID(done.ID))
+			noteOmitted(t.con, done)
 		}
 	} else {
 		e := fault.Of(explainPinError(err))

@@ -91,6 +91,9 @@ func pinLine(p groups.PinLine, names memberNames) string {
 	if at := oldestVerificationTime(p); !at.IsZero() {
 		fmt.Fprintf(&b, "  (verified %s ago)", human.Span(max(0, time.Since(at).Seconds())))
 	}
+	if !p.Expires.IsZero() {
+		fmt.Fprintf(&b, "  (expires %s)", p.Expires.Local().Format("2006-01-02 15:04"))
+	}
 	if p.Remedy != "" {
 		fmt.Fprintf(&b, "\n    hint: %s", names.nameIDs(p.Remedy))
 	}

@@ -103,6 +103,7 @@ func pinSealed(con *console.Console, cmd *cobra.Command, req groups.PinRequest, 
 			return err
 		}
 		printPinned(con, done, true)
+		reportUnreadable(con, use, done)
 		return nil
 	})
 }

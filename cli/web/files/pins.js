@@ -29,7 +29,9 @@ export async function pin(request, name) {
     if (!await ask(t.replaceInGroup(name, visible(request.group)), t.replaceInGroupMeans, t.replaceYes)) return
     made = await sendPin({ ...request, replace: true }, name)
   }
-  const warnings = [made.sealed?.problem_count && t.leftOutOfCopies(made.sealed.problem_count), made.sealed?.ungranted && t.phraseNeedsAdmin,
+  const leftOut = made.sealed?.problem_count ?? made.left_out
+  const warnings = [leftOut && t.leftOutOfCopies(leftOut), made.omitted && t.omittedFromCopies(made.omitted.map(visible).join(', ')),
+    made.sealed?.ungranted && t.phraseNeedsAdmin,
     made.sealed?.readable && t.alsoReadable].filter(Boolean)
   if (warnings.length) working($('pinning'), name).fail(warnings.join(' '), [])
   tell(t.copiesKept(name) + (made.unverified ? t.unverifiedName(visible(made.unverified)) : ''))

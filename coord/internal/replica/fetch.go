@@ -20,7 +20,8 @@ func (r *Replicator) startFetches(ctx context.Context) {
 	for len(r.queue) > 0 && ctx.Err() == nil {
 		id := r.queue[0]
 		pin, pinned := r.State.Pin(id)
-		if !pinned || r.active[id] != nil || r.Copies.Has(id) {
+		isComplete := r.Copies.Has(id) && !r.lacksAttrs(pin)
+		if !pinned || r.active[id] != nil || isComplete {
 			r.queue = r.queue[1:]
 			continue
 		}
@@ -36,7 +37,7 @@ func (r *Replicator) startFetches(ctx context.Context) {
 		o.Previous = r.findPreviousVersion(id)
 		fetchCtx, cancel := context.WithCancel(ctx)
 		r.active[id] = cancel
-		r.fetches.Go(func() { r.fetchReplica(fetchCtx, id, o, m) })
+		r.fetches.Go(func() { r.fetchReplica(fetchCtx, pin, o, m) })
 	}
 }
 
@@ -53,7 +54,8 @@ func (r *Replicator) findPreviousVersion(id content.ID) content.ID {
 	return content.ID{}
 }
 
-func (r *Replicator) fetchReplica(ctx context.Context, id content.ID, o share.HoldOptions, m *share.Progress) {
+func (r *Replicator) fetchReplica(ctx context.Context, pin pinset.Pin, o share.HoldOptions, m *share.Progress) {
+	id := pin.ID
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stall := time.AfterFunc(fetchStall, cancel)
@@ -66,11 +68,17 @@ func (r *Replicator) fetchReplica(ctx context.Context, id content.ID, o share.Ho
 		}
 		r.Copies.setProgress(m, p)
 	}
-	start := time.Now()
-	_, err := r.Copies.Store.Hold(ctx, id, o)
-	r.Log.Debug("a replica was downloaded", "id", id, "bytes", o.Size, "took", time.Since(start), "err", err)
+	var err error
+	if !r.Copies.Has(id) {
+		start := time.Now()
+		_, err = r.Copies.Store.Hold(ctx, id, o)
+		r.Log.Debug("a replica was downloaded", "id", id, "bytes", o.Size, "took", time.Since(start), "err", err)
+		r.Copies.setPartlyDownloaded(id, err != nil)
+	}
+	if err == nil && pin.Kind == pinset.KindDir {
+		err = r.fetchAttrs(ctx, pin, o)
+	}
 	r.Copies.Refresh(id)
-	r.Copies.setPartlyDownloaded(id, err != nil)
 	r.results <- fetchResult{id, err}
 }
 

@@ -222,8 +222,9 @@ func (r *Replicator) checkSpaceNeed() spaceState {
 	}
 	var needed int64
 	for _, id := range r.queue {
-		pin, _ := r.State.Pin(id)
-		needed += pin.Size
+		if pin, _ := r.State.Pin(id); !r.Copies.Has(id) { // otherwise only its times and modes are missing
+			needed += pin.Size
+		}
 	}
 	u := r.Copies.Store.Usage()
 	switch {

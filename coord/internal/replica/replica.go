@@ -104,6 +104,7 @@ type Replicator struct {
 	queue     []content.ID // content to download now
 
 	reclaimable atomic.Int64 // see Reclaimable
+	attrs       knownAttrs
 
 	mu         sync.Mutex
 	lastReport time.Time                     // guarded by mu: time of the last successful report
@@ -133,7 +134,7 @@ func Open(ctx context.Context, c Config) *Replicator {
 	}
 	c.Regret = cmp.Or(c.Regret, RegretFor)
 	return &Replicator{Config: c, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), results: make(chan fetchResult, FetchesMax), retries: retries{tries: map[content.ID]retryState{}}, reported: map[content.ID]time.Time{},
-		active: map[content.ID]context.CancelFunc{}, problems: map[content.ID]report.Problem{},
+		active: map[content.ID]context.CancelFunc{}, problems: map[content.ID]report.Problem{}, attrs: knownAttrs{stored: map[content.ID][]content.ID{}},
 		unpinned: map[content.ID]time.Time{}, discarded: map[content.ID]bool{}, proofs: map[content.ID]proofState{}, toProve: make(chan content.ID, proofsPending)}
 }
 
@@ -212,8 +213,9 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	}
 	have := r.Copies.Snapshot()
 	d := compareWithStore(state, plan, r.Self, have)
+	incomplete := slices.Concat(d.missing, r.findMissingAttrs(state, have, d))
 	took = time.Since(now)
-	r.State, r.plan, r.epoch, r.queue = state, plan, EpochOfState(state), r.retries.listDueDownloads(d.missing, now)
+	r.State, r.plan, r.epoch, r.queue = state, plan, EpochOfState(state), r.retries.listDueDownloads(incomplete, now)
 	r.recordReplicasForGroup(append(d.useful, d.missing...)) // do this before the download, because a replica without a recorded group is never deleted after it is unpinned
 	r.cancelUnplannedDownloads(d)
 	for _, id := range r.Copies.Partials() {

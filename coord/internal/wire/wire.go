@@ -127,7 +127,7 @@ type Request struct {
 	Source   *pinset.Source `json:"source,omitempty"`
 	Expect   pinset.Expect  `json:"expect,omitempty"`
 
-	After uint64 `json:"after,omitempty"` // for "log": return only the changes after this log index; for "discard": log index at which the content was unpinned
+	After uint64 `json:"after,omitempty"` // for "log": return only the changes after this log index; for "discard" and "holding": log index at which the content was last unpinned or pinned
 	Limit int    `json:"limit,omitempty"` // for "pins", "members" and "log": maximum number of entries in the answer; 0 means PageMax
 
 	Peer  pinset.Peer      `json:"peer,omitempty"`   // for "remove", "grant" and "revoke"; for "members": return only the members after this one

@@ -196,12 +196,16 @@ func putStoredFile(tx *bbolt.Tx, f HashedFile) (Charge, error) {
 
 // RemoveParts removes up to BatchMax files from a replica. It returns the files that no replica needs any
 // more, their total size, and whether the replica still has files. Call Forget or ForgetRemoved when the files
-// are deleted.
-func (rs Replicas) RemoveParts(replica content.ID) (gone []content.ID, freed Charge, more bool, err error) {
+// are deleted. If only is not zero, RemoveParts removes no other file.
+func (rs Replicas) RemoveParts(replica, only content.ID) (gone []content.ID, freed Charge, more bool, err error) {
+	prefix := replica[:]
+	if !only.IsZero() {
+		prefix = partKey(replica, only)
+	}
 	err = rs.db.Update(func(tx *bbolt.Tx) error {
 		parts := tx.Bucket(bucketParts)
 		var keys [][]byte
-		for k, v := range entriesWithPrefix(parts, replica[:]) {
+		for k, v := range entriesWithPrefix(parts, prefix) {
 			if len(keys) == BatchMax {
 				more = true
 				break

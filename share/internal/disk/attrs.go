@@ -36,6 +36,14 @@ func AttrsOf(p names.Path, info fs.FileInfo, identity Identity) Attrs {
 	return Attrs{p, mtimeForAttrs(mtime), info.Mode().Perm()}
 }
 
+// AttrsOfOriginal returns the attributes of a file that was pinned alone.
+func AttrsOfOriginal(o names.Original) Attrs {
+	if o.Modified.IsZero() {
+		return Attrs{}
+	}
+	return Attrs{AttrsRoot, mtimeForAttrs(o.Modified), o.Mode}
+}
+
 // The attributes of a directory are a separate document beside its listing, so that directories that differ
 // only in times have the same ID. Other peers download the document by its content ID, which is in the
 // manifest. Like the listing, the document has one line per file:

@@ -40,6 +40,7 @@ type Walker struct {
 	Exclude []Pattern                                      // patterns of entries to leave out; the ignore files can't include these entries again
 	Skip    func(local string, id Identity, dir bool) bool // returns true for entries that must never be shared
 	Problem func(report.Problem)                           // called for each entry that can't be shared, but not for entries that the user has excluded
+	Omitted func(local string)                             // if set, called for each entry that is left out without being a problem, maybe twice
 	Visit   func(WalkEntry) error
 	Enter   func(local string) // if set, called before a directory is read
 	// IsTransient, if set, returns true for files that will soon be gone. They are left out, and are no problem.
@@ -199,27 +200,27 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 	seen := names.Normalize(local)
 	switch {
 	case isInternalFileName(name):
-		return WalkEntry{}, false
+		return w.omitEntry(local)
 	case !w.Hidden && isHidden(name):
 		w.countHidden(seen, ignored)
-		return WalkEntry{}, false
+		return w.omitEntry(local)
 	}
 	info, link, err := w.statInRoot(in, base, name)
 	switch {
 	case err == errHidden:
 		w.countHidden(seen, ignored)
-		return WalkEntry{}, false
+		return w.omitEntry(local)
 	case err == nil && w.isExcluded(seen, info.IsDir(), ignored), err != nil && (w.isExcluded(seen, false, ignored) || w.isExcluded(seen, true, ignored)):
-		return WalkEntry{}, false
+		return w.omitEntry(local)
 	case err == nil && w.isExcludedByRealPath(local, link, info.IsDir()):
-		return WalkEntry{}, false
+		return w.omitEntry(local)
 	case link && err != nil && !mayBeTemporary(err):
 		w.Problem(report.Problem{Path: names.Escape(local), Why: "the symbolic link points outside the directory or to a missing file", Key: "entry.link"})
 		return WalkEntry{}, false
 	case errors.Is(err, fs.ErrNotExist): // deleted since the directory was read
 		return WalkEntry{}, false
 	case err == nil && !info.IsDir() && w.IsTransient != nil && w.IsTransient(local):
-		return WalkEntry{}, false
+		return w.omitEntry(local)
 	case err == nil && w.Skip(local, IdentityOf(info), info.IsDir()):
 		w.Problem(report.Problem{Path: names.Escape(local), Why: "it is in a p2pshare data directory", Key: "data_directory"})
 		return WalkEntry{}, false
@@ -239,6 +240,13 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 		return WalkEntry{Local: local, Path: p, trouble: err}, true
 	}
 	return WalkEntry{Local: local, Path: p, Dir: info.IsDir(), Link: link, Info: compactInfo(info)}, true
+}
+
+func (w *Walker) omitEntry(local string) (WalkEntry, bool) {
+	if w.Omitted != nil {
+		w.Omitted(local)
+	}
+	return WalkEntry{}, false
 }
 
 func (w *Walker) countHidden(local string, ignored *patterns) {

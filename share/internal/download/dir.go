@@ -1,6 +1,7 @@
 package download
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -124,7 +125,7 @@ func (d *Download) fetchAttrsByID(ctx context.Context, id content.ID, checked *l
 func (d *Download) downloadAttrs(ctx context.Context, id content.ID, f *listing.File) error {
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
-	sink := attrsSink{listing.Sink{File: f}, time.AfterFunc(attrsWait, cancel)}
+	sink := attrsSink{listing.Sink{File: f}, time.AfterFunc(attrsWait, cancel), cmp.Or(d.attrsMax, listing.SizeMax)}
 	defer sink.wait.Stop()
 	_, err := (&fetch.Fetch{Sources: d.sources, Meter: d.Meter, ID: id, Size: -1, Sink: sink, Dials: ctx}).Run(waiting)
 	if err != nil && waiting.Err() != nil {
@@ -150,12 +151,13 @@ func checkAttrs(f, checked *listing.File) error {
 // attrsSink writes attributes to their file, and restarts the timer whenever data arrives.
 type attrsSink struct {
 	listing.Sink
-	wait *time.Timer
+	wait    *time.Timer
+	sizeMax int64
 }
 
 func (s attrsSink) Admit(size int64) error {
-	if size > listing.SizeMax {
-		return fmt.Errorf("%w: they are larger than %d bytes", disk.ErrBadAttrs, listing.SizeMax)
+	if size > s.sizeMax {
+		return fmt.Errorf("%w: they are larger than %d bytes", disk.ErrBadAttrs, s.sizeMax)
 	}
 	return nil
 }

@@ -107,7 +107,9 @@ type Download struct {
 	serving saving.ServedTransfers // serves the saved files until they are in the catalog
 
 	// Settings that a Kind may change.
-	private    bool                                // the sender of an offer has marked the file as private
+	private    bool                                // the file is private, or may be
+	selected   disk.Attrs                          // of the file that options.Path selects
+	attrsMax   int64                               // size of the largest attributes to download; 0: listing.SizeMax
 	sizeExact  bool                                // the content must have the size of its Candidate
 	copyNumber int                                 // number in the file name, as in "talk (2).mp4"; 0 or 1: none
 	inHome     bool                                // the target may be in the data directory
@@ -230,6 +232,9 @@ func (d *Download) downloadDir(ctx context.Context, c resolve.Candidate) (Got, e
 		return got, err
 	}
 	if e != nil {
+		if err := d.fetchSelectedAttrs(ctx, c, e.Path); err != nil {
+			return got, err
+		}
 		return d.streamOrSaveFile(ctx, resolve.Candidate{ID: e.ID, Name: baseName(e.Path), Kind: names.KindFile, Size: e.Size})
 	}
 	err = d.Kind.SaveDir(ctx, c, list, &got)

@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
+	"github.com/p2pshare/p2pshare/share/internal/resolve"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -70,6 +71,26 @@ func (p pickedPart) fetchAttrs(ctx context.Context, d *Download) (disk.Attrs, er
 		}
 	})
 	return a.byPath[p.file], a.err
+}
+
+// selectedAttrsMax limits the attributes that are downloaded for one file of a share. It is enough for about 10,000 files.
+const selectedAttrsMax = 1 << 20
+
+// fetchSelectedAttrs finds the time and mode of the one file that is saved from the directory c. Without them, the file is private.
+func (d *Download) fetchSelectedAttrs(ctx context.Context, c resolve.Candidate, file names.Path) error {
+	if d.options.Output != nil {
+		return nil
+	}
+	if c.Group == "" { // a pin may be the only copy, so its times are worth a long download
+		d.attrsMax = selectedAttrsMax
+	}
+	all, err := d.Kind.FetchAttrs(ctx, c, nil)
+	if all != nil {
+		defer all.Discard()
+		d.selected = selectAttrs(all, []names.Path{file})[file]
+	}
+	d.private = d.selected.Path == ""
+	return err
 }
 
 // selectAttrs returns the attributes of some files. A file from a private directory becomes private itself, because it

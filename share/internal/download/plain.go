@@ -1,6 +1,7 @@
 package download
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,7 +88,7 @@ func (p PlainKind) StreamFile(ctx context.Context, c resolve.Candidate) (int64, 
 }
 
 func (p PlainKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) error {
-	return p.saveFileWithAttrs(ctx, c, disk.Attrs{}, got)
+	return p.saveFileWithAttrs(ctx, c, cmp.Or(p.selected, disk.AttrsOfOriginal(c.Original())), got)
 }
 
 // mayBePrivate reports whether other users may have been unable to read the original of a single file. That is unknown for a
@@ -174,8 +175,11 @@ func (p PlainKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listi
 	return p.saveAndReshareTree(ctx, c, list, t, at, got)
 }
 
-// FetchAttrs downloads the attributes that a manifest of the directory names.
+// FetchAttrs downloads the attributes that the directory's pin or manifest names.
 func (p PlainKind) FetchAttrs(ctx context.Context, c resolve.Candidate, checked *listing.File) (*listing.File, error) {
+	if id := c.Original().Attrs; !id.IsZero() {
+		return p.fetchAttrsByID(ctx, id, checked)
+	}
 	if c.Envelope.Sender == "" {
 		c.Envelope = p.request.ManifestOf(ctx, c.ID)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -77,8 +78,14 @@ func (c *challengeRun) challengeDir(ctx context.Context, id content.ID) error {
 			return nil
 		}
 	}
-	p := pickWeightedRandomFile(parts)
-	_, err = c.challengeGroup(ctx, p.ID, p.Size)
+	for len(parts) > 0 {
+		p := pickWeightedRandomFile(parts)
+		_, err = c.challengeGroup(ctx, p.ID, p.Size)
+		if !errors.Is(err, report.ErrUnproven) || !c.store.selectAttrs(ctx, id, p.ID)[p.ID] {
+			break
+		}
+		parts = slices.DeleteFunc(parts, func(other catalog.Part) bool { return other == p })
+	}
 	return err
 }
 

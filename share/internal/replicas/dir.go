@@ -82,7 +82,7 @@ func (h *replicaDownload) downloadListing(ctx context.Context) (size int64, unre
 	if f, ok, err := h.verifyUnrecordedFile(ctx); ok || err != nil {
 		return f.Record.Identity.Size, []catalog.HashedFile{f}, err
 	}
-	f, err := h.downloadToIncompleteDir(ctx, &spaceReservation{replicaDownload: h, max: listing.SizeMax})
+	f, err := h.downloadToIncompleteDir(ctx, h.id, &spaceReservation{replicaDownload: h, max: listing.SizeMax})
 	if err != nil {
 		return 0, nil, err
 	}

@@ -62,7 +62,7 @@ func (s *Store) Replicate(ctx context.Context, id content.ID, o Options) (report
 			return report.Held{}, disk.NoSpace(err)
 		}
 	}
-	return s.fetchReplica(ctx, id, o)
+	return s.fetchReplica(ctx, id, content.ID{}, o)
 }
 
 // reuseShareAsReplica makes a share of this content serve as the replica, if all files of the share are unchanged. It
@@ -82,6 +82,7 @@ func (s *Store) reuseShareAsReplica(ctx context.Context, id content.ID, kind nam
 type replicaDownload struct {
 	store   *Store
 	id      content.ID
+	attrs   content.ID // see fetchReplica
 	options Options
 	job     *saving.Job
 	dir     string // directory for files that are being downloaded, or are not recorded yet
@@ -96,7 +97,8 @@ type replicaDownload struct {
 	bytes    int64                // total size of the files in batch
 }
 
-func (s *Store) fetchReplica(ctx context.Context, id content.ID, o Options) (_ report.Held, err error) {
+// fetchReplica downloads a replica or, if attrs is not zero, only this list for it.
+func (s *Store) fetchReplica(ctx context.Context, id, attrs content.ID, o Options) (_ report.Held, err error) {
 	select {
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()
@@ -110,7 +112,7 @@ func (s *Store) fetchReplica(ctx context.Context, id content.ID, o Options) (_ r
 	sources.Pace = &s.rate
 	sources.LeaveOutScoped() // exclude restricted files, because every peer that knows the ID can download the replica
 	var serving saving.ServedTransfers
-	h := &replicaDownload{store: s, id: id, options: o, dir: s.incompleteDir(id), job: &saving.Job{
+	h := &replicaDownload{store: s, id: id, attrs: attrs, options: o, dir: s.incompleteDir(id), job: &saving.Job{
 		Sources: sources, Meter: m, Note: func(string, ...any) {}, Here: s.Here, System: disk.SystemOf(runtime.GOOS),
 		Shared: &report.Scope{Unlisted: true}, Kept: serving.Keep,
 	}}
@@ -156,6 +158,9 @@ func (h *replicaDownload) run(ctx context.Context) (err error) {
 	}
 	defer h.root.Close()
 	h.findSources(ctx)
+	if !h.attrs.IsZero() {
+		return h.downloadAttrs(ctx)
+	}
 	if h.options.Kind == names.KindDir {
 		return h.downloadDir(ctx)
 	}
@@ -199,7 +204,7 @@ func (h *replicaDownload) downloadFile(ctx context.Context) error {
 	} else if err := room.reserveSpaceForSize(room.max); err != nil {
 		return err
 	}
-	f, err := h.downloadToIncompleteDir(ctx, room)
+	f, err := h.downloadToIncompleteDir(ctx, h.id, room)
 	if err != nil {
 		return err
 	}
@@ -218,9 +223,9 @@ func (h *replicaDownload) verifyUnrecordedFile(ctx context.Context) (f catalog.H
 }
 
 // downloadToIncompleteDir downloads a file, or the listing of a directory, into the directory h.dir.
-func (h *replicaDownload) downloadToIncompleteDir(ctx context.Context, room *spaceReservation) (catalog.HashedFile, error) {
+func (h *replicaDownload) downloadToIncompleteDir(ctx context.Context, id content.ID, room *spaceReservation) (catalog.HashedFile, error) {
 	s := &saving.File{
-		Job: h.job, Root: h.root, Name: h.id.Hex(), ID: h.id, Size: -1, Hint: -1,
+		Job: h.job, Root: h.root, Name: id.Hex(), ID: id, Size: -1, Hint: -1,
 		Meter: h.job.Meter, Replace: true, Room: room,
 	}
 	if err := s.Run(ctx); err != nil {
@@ -229,7 +234,7 @@ func (h *replicaDownload) downloadToIncompleteDir(ctx context.Context, room *spa
 	if err := room.Prepare(s.Size); err != nil { // saving.File does not call Prepare if the file exists already
 		return catalog.HashedFile{}, err
 	}
-	return s.Hashed(filepath.Join(h.dir, h.id.Hex())), nil
+	return s.Hashed(filepath.Join(h.dir, id.Hex())), nil
 }
 
 // spaceReservation limits and reserves the disk space for one file of a replica.
@@ -433,7 +438,7 @@ func (s *Store) removeReplica(ctx context.Context, id content.ID) error {
 		if err := ctx.Err(); err != nil {
 			return err // a later Replicate or Release, or the next Open, continues the removal
 		}
-		if removed, more, err = s.removeFileBatch(id, removed); err != nil {
+		if removed, more, err = s.removeFileBatch(id, content.ID{}, removed); err != nil {
 			return err
 		}
 	}
@@ -443,11 +448,11 @@ func (s *Store) removeReplica(ctx context.Context, id content.ID) error {
 // removeFileBatch deletes a batch of a replica's files, and reports whether the replica has more. It deletes their
 // catalog records first. So a crash can leave files without a record, which the next Open deletes, but no
 // record without its file. The replica stays marked as being removed. removeFileBatch appends the IDs of the deleted
-// files to removed.
-func (s *Store) removeFileBatch(id content.ID, removed []content.ID) (_ []content.ID, more bool, err error) {
+// files to removed. If only is not zero, it deletes no other file.
+func (s *Store) removeFileBatch(id, only content.ID, removed []content.ID) (_ []content.ID, more bool, err error) {
 	s.changing.Lock()
 	defer s.changing.Unlock()
-	gone, freed, more, err := s.Catalog.Replicas.RemoveParts(id)
+	gone, freed, more, err := s.Catalog.Replicas.RemoveParts(id, only)
 	if err != nil {
 		return removed, false, err
 	}

@@ -53,7 +53,8 @@ type scrubRun struct {
 
 func (s *scrubRun) scrubReplica(ctx context.Context, id content.ID) error {
 	begun := time.Now()
-	var failed error
+	var unrepaired []content.ID
+	var errs []error
 	for p, err := range s.store.Catalog.Replicas.Parts(id) {
 		if err != nil {
 			return err
@@ -62,11 +63,17 @@ func (s *scrubRun) scrubReplica(ctx context.Context, id content.ID) error {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			failed = errors.Join(failed, err)
+			unrepaired, errs = append(unrepaired, p.ID), append(errs, err)
 		}
 	}
-	if failed != nil {
-		return failed
+	attrs := s.store.selectAttrs(ctx, id, unrepaired...)
+	if len(attrs) < len(unrepaired) {
+		return errors.Join(errs...)
+	}
+	for list := range attrs {
+		if err := s.store.dropAttrs(id, list); err != nil {
+			return err
+		}
 	}
 	return s.store.Catalog.Replicas.SetVerified(id, begun)
 }

@@ -82,6 +82,14 @@ type details struct {
 	Scope    *report.Scope   // who may download the content, combined from all answers; nil: unknown
 }
 
+// Original returns the modes and times that a group has stored for the content.
+func (c Candidate) Original() names.Original {
+	if c.indexed == nil {
+		return names.Original{}
+	}
+	return c.indexed.Original
+}
+
 // Sealed returns the sealed replica from which the content is read, or nil.
 func (c Candidate) Sealed() *report.Sealed {
 	if c.indexed == nil {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -52,7 +53,7 @@ func Seal(ctx context.Context, path string, hidden bool, exclude []string, w io.
 	if errors.Is(err, seal.ErrChanged) {
 		err = fmt.Errorf("%w: %w", err, report.ErrModified)
 	}
-	head.Name = name
+	head.Name, head.Original = name, j.original
 	return head, &j.problems, err
 }
 
@@ -61,6 +62,7 @@ type job struct {
 	w        io.Writer
 	meter    *report.Meter
 	problems report.Problems
+	original names.Original
 }
 
 // beginProgressAndCheckSpace is called when the total size of the files is known.
@@ -82,6 +84,7 @@ func (j *job) sealFile(path string, info fs.FileInfo) (seal.Head, error) {
 	if err := j.beginProgressAndCheckSpace(info.Size()); err != nil {
 		return seal.Head{}, err
 	}
+	j.original = names.OriginalFile(info)
 	return seal.WriteFile(j.w, info.Size(), in)
 }
 
@@ -129,7 +132,9 @@ func (j *job) sealDir(path string, info fs.FileInfo, hidden bool, exclude []stri
 	if err := j.beginProgressAndCheckSpace(total); err != nil {
 		return seal.Head{}, err
 	}
-	return seal.WriteDir(j.w, entries, encodeAttrs(attrs), func(p names.Path) (io.ReadCloser, error) {
+	encoded := encodeAttrs(attrs)
+	j.original = names.Original{Attrs: content.Root(encoded), Hidden: hidden}
+	return seal.WriteDir(j.w, entries, encoded, func(p names.Path) (io.ReadCloser, error) {
 		f, err := root.Open(walked[p].Local)
 		if errors.Is(err, fs.ErrNotExist) {
 			err = seal.ErrChanged

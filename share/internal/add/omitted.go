@@ -1,0 +1,50 @@
+package add
+
+import (
+	"context"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// ListOmitted returns the first entries of the directory at path that the options and ignore files leave out. If downloaded
+// is not 0, it also returns the files that this share lacks.
+func (ad *Adder) ListOmitted(ctx context.Context, path string, o Options, downloaded catalog.Key) ([]string, error) {
+	root, err := os.OpenRoot(path)
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
+	w, err := (&addJob{adder: ad, path: path, options: o}).newWalker(root)
+	if err != nil {
+		return nil, err
+	}
+	omitted := map[string]bool{}
+	w.Omitted = func(local string) {
+		if len(omitted) < report.ProblemsMax {
+			omitted[local] = true
+		}
+	}
+	w.Problem = func(p report.Problem) {
+		if downloaded != 0 { // other shares have their own list of problems
+			w.Omitted(p.Path)
+		}
+	}
+	w.Visit = func(e disk.WalkEntry) error {
+		if downloaded == 0 || e.Dir {
+			return nil
+		}
+		_, has, err := ad.Catalog.File(downloaded, filepath.Join(path, filepath.FromSlash(e.Local)))
+		if !has {
+			w.Omitted(e.Local)
+		}
+		return err
+	}
+	err = w.Walk(ctx)
+	return slices.Sorted(maps.Keys(omitted)), err
+}

@@ -1,0 +1,56 @@
+package names
+
+import (
+	"fmt"
+	"io/fs"
+	"strings"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// Original has what a content ID does not say about the file or directory that was pinned. The zero value means unknown.
+// Values from OriginalFile and ParseOriginal can be compared with ==.
+type Original struct {
+	Mode     fs.FileMode // of a file: its permission bits
+	Modified time.Time   // of a file, in UTC
+	Attrs    content.ID  // of a directory: ID of the list with the times and modes of its files
+	Hidden   bool        // of a directory: its hidden files were included
+}
+
+// OriginalFile describes a single file.
+func OriginalFile(info fs.FileInfo) Original {
+	return Original{Mode: info.Mode().Perm(), Modified: info.ModTime().UTC()}
+}
+
+const (
+	originalFileFormat = "%o %d.%09d"
+	originalHidden     = "hidden"
+)
+
+// String returns "MODE SECONDS.NANOSECONDS" for a file, "ID" or "ID hidden" for a directory, and "" for the zero value.
+func (o Original) String() string {
+	switch {
+	case o == Original{}:
+		return ""
+	case o.Hidden:
+		return o.Attrs.String() + " " + originalHidden
+	case !o.Attrs.IsZero():
+		return o.Attrs.String()
+	}
+	return fmt.Sprintf(originalFileFormat, uint32(o.Mode), o.Modified.Unix(), o.Modified.Nanosecond())
+}
+
+// ParseOriginal reads what String returns, and ignores further words. Any other text means unknown.
+func ParseOriginal(text string) Original {
+	first, rest, _ := strings.Cut(text, " ")
+	if id, err := content.Parse(first); err == nil {
+		return Original{Attrs: id, Hidden: strings.HasPrefix(rest, originalHidden)}
+	}
+	var mode uint32
+	var seconds, nanoseconds int64
+	if _, err := fmt.Sscanf(text, originalFileFormat, &mode, &seconds, &nanoseconds); err != nil {
+		return Original{}
+	}
+	return Original{Mode: fs.FileMode(mode).Perm(), Modified: time.Unix(seconds, nanoseconds).UTC()}
+}
