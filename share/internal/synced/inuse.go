@@ -15,7 +15,7 @@ func (u *update) prepareReplacement(local string) error {
 	if u.Leaving[local] == nil && !u.mayHaveLogs(local) {
 		return nil
 	}
-	if u.hasUnscannedChmod(local) {
+	if u.findUnscannedChmod(local) != 0 {
 		return problems.ErrUnscanned
 	}
 	if err := inuse.CheckReadyToReplace(u.Root, local); err != nil {

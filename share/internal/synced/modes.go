@@ -77,7 +77,12 @@ func (s *scan) enterFolderMode() {
 // carryTakenRights repeats at the new path of an entry a chmod that the device which has renamed it did not know of.
 func (u *update) carryTakenRights(m renames.Move) {
 	deletion, was, v := u.state.Get(m.From), u.state.Here.Get(m.From), u.state.Get(m.To)
-	if taken := modes.WithRightToRun(deletion.Mode&^was.Mode&0o077, was.ID == index.Dir) &^ was.Mode; deletion.ID.IsZero() && was.Mode != 0 && v.Mode&taken != 0 {
+	if !deletion.ID.IsZero() || was.Mode == 0 || v.Mode == 0 {
+		return
+	}
+	left := was.Mode &^ u.findUnscannedChmod(u.state.FindLocalPath(m.From))
+	taken := modes.WithRightToRun(deletion.Mode&^left&0o077, was.ID == index.Dir) &^ left
+	if v.Mode&taken != 0 {
 		u.withLock(func() { u.state.ChangeMode(m.To, v.Mode&^taken) })
 	}
 }
@@ -100,15 +105,15 @@ func (f *folder) chooseDirMode(dir string) fs.FileMode {
 	return cmp.Or(f.state.Here.Get(f.state.ParseLocalPath(dir)).DiskMode, disk.UsualDirMode)
 }
 
-// hasUnscannedChmod reports whether the user has taken rights from a file since the last scan. The ctime of a new file does
+// findUnscannedChmod returns the rights that the user has taken from a file since the last scan. The ctime of a new file does
 // not show that. The file's next version would inherit the mode, and the other devices would never learn of it.
-func (u *update) hasUnscannedChmod(local string) bool {
+func (u *update) findUnscannedChmod(local string) (taken fs.FileMode) {
 	info, err := u.Root.Lstat(local)
 	if err != nil || !u.system.HasModes() {
-		return false
+		return 0
 	}
 	was := u.state.Here.Get(u.state.ParseLocalPath(local))
-	return was.DiskMode&^modes.OnDisk(info)&0o077 != 0
+	return was.DiskMode &^ modes.OnDisk(info) & 0o077
 }
 
 // hasOtherMode reports whether the mode of v is not on the disk yet.

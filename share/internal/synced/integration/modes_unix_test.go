@@ -100,6 +100,21 @@ func TestChmodJustBeforeAnUpdateSpreads(t *testing.T) {
 	awaitModes(t, modes{"plan": 0o600}, ann, bob)
 }
 
+// A chmod through a hard link causes no event in the folder, so the rename arrives before any scan has seen it.
+func TestChmodJustBeforeARenameSpreads(t *testing.T) {
+	t.Parallel()
+	ann, bob := newDevice(t, "ann", nil), newDevice(t, "bob", nil)
+	ann.write(tree{"plan": "secret"})
+	ann.chmod(modes{"plan": 0o644})
+	outside := filepath.Join(t.TempDir(), "plan")
+	must(t, os.Link(ann.path("plan"), outside))
+	bob.join(ann, share.SyncOptions{})
+	bob.awaitText("plan", "secret")
+	must(t, os.Chmod(outside, 0o600))
+	bob.rename("plan", "idea")
+	awaitModes(t, modes{"idea": 0o600}, ann, bob)
+}
+
 // Containers run chmod -R or chown -R when they start, which gives all files new ctimes.
 func TestChmodOfAllFilesIsNoRestoredBackup(t *testing.T) {
 	t.Parallel()
