@@ -21,6 +21,15 @@ func ParseWhat(what string, literal bool) (share.What, error) {
 	return share.ParseWhat(what)
 }
 
+// SplitGroupPath splits @GROUP/NAME/PATH into @GROUP/NAME and PATH. It returns any other text unchanged.
+func SplitGroupPath(text string) (what, inside string) {
+	parts := strings.SplitN(text, "/", 3)
+	if !strings.HasPrefix(text, "@") || len(parts) < 3 {
+		return text, ""
+	}
+	return parts[0] + "/" + parts[1], strings.TrimSuffix(parts[2], "/")
+}
+
 // CheckSearchable refuses a code, an invitation and the link of a group. A search publishes the hash of the text, which
 // would reveal a code.
 func CheckSearchable(text string) error {

@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -57,6 +58,14 @@ type GetRequest struct {
 	Pick         content.ID `json:"pick,omitzero"`           // ID of the content to download, if the name refers to several
 	Explain      bool       `json:"explain,omitempty"`       // true: report each source that was tried
 	Timeout      float64    `json:"timeout_s,omitempty"`     // seconds after which the download is stopped; 0: no limit
+}
+
+// WithPathSplitOff moves the end of @GROUP/NAME/PATH from What to Path.
+func (r GetRequest) WithPathSplitOff() GetRequest {
+	if what, inside := api.SplitGroupPath(r.What); inside != "" && !r.Literal {
+		r.What, r.Path = what, strings.TrimSuffix(inside+"/"+r.Path, "/")
+	}
+	return r
 }
 
 // Accepted reports that a download was started in the background.
@@ -133,6 +142,7 @@ type Transfer struct {
 func (s *Server) serveDownloadRequest(
 	ctx context.Context, g *errgroup.Group, r *http.Request, req GetRequest, out *api.Stream,
 ) (api.Event, error) {
+	req = req.WithPathSplitOff()
 	what, options, err := s.parseGet(req)
 	doubt := ""
 	if err == nil && !req.Literal {

@@ -2,6 +2,7 @@ package sharing
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -27,6 +28,7 @@ import (
 type getFlags struct {
 	jobs.GetRequest
 	output     string
+	dir        string // where to save without output; empty: the current directory
 	seedFrom   []string
 	background bool
 	serve      string
@@ -44,7 +46,8 @@ func GetCommand(con *console.Console) *cobra.Command {
   talk.mp4#9f3c21ab      a name, and the beginning of its content ID
   9f3c21ab               a short ID, which lan, ls and find print
   ann/talk.mp4           a name published by ann: a petname, peer ID or device
-  @office/talk.mp4       a name in a group of this peer
+  @office/talk.mp4       a name in a group of this peer; @office/photos/a.jpg is one
+                         file of a folder, and @office is all that it has pinned
   b3:9f3c21ab…           a content ID, which is what b3sum prints
   p2pshare:NAME/CODE     a link, which add -v prints
   https://…/#…           a link for any browser
@@ -71,6 +74,9 @@ and the exit code is 12.`,
 			}
 			if what := strings.Join(args, " "); !f.Literal && share.LooksLikeCode(what) {
 				return getByCode(con, cmd, what, f)
+			}
+			if group, ok := cutWholeGroup(args[0]); ok && !f.Literal {
+				return getWholeGroup(con, cmd, group, f)
 			}
 			return runGet(con, cmd, args[0], f)
 		},
@@ -197,7 +203,8 @@ func isIncompleteCode(text string) bool {
 func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what string) (jobs.GetRequest, error) {
 	req := f.GetRequest
 	req.What = what
-	if err := checkNameLinkOrID(cmd, s, what, f.Literal); err != nil {
+	req = req.WithPathSplitOff()
+	if err := checkNameLinkOrID(cmd, s, req.What, f.Literal); err != nil {
 		return req, err
 	}
 	if _, err := share.ReadTrust(s.Home).ParsePublisher(f.From); err != nil && f.From != "" {
@@ -233,7 +240,7 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what stri
 		}
 		req.Stream = true
 	case "":
-		req.Dir, err = console.AbsolutePath(".")
+		req.Dir, err = console.AbsolutePath(cmp.Or(f.dir, "."))
 	default:
 		req.Target, err = console.ResolveOutputFlag(cmd, f.output)
 	}
