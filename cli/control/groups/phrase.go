@@ -37,6 +37,10 @@ file secret, and away from the machines that it is for. On a new machine:
 
   p2pshare group restore --sealed --key FILE -o DIR
 
+If your devices use a bootstrap peer or a closed network, first type its line on
+the new machine. "p2pshare bootstrap --line" prints that on the bootstrap peer.
+Without one, copy the setting network_key from config.toml of any member.
+
 words: %s
 `, r.Words())
 }

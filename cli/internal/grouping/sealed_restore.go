@@ -114,8 +114,12 @@ func restoreSealedFromGroup(ctx context.Context, con *console.Console, use *conn
 		return fault.Errorf(fault.Refused, "the recovery phrase has no permission to read the group %q", share.Escape(link.Name)).
 			WithHint("ask an admin of the group to run p2pshare group grant %s reader", use.Own.Node.ID())
 	}
+	if mismatch, ok := errors.AsType[node.KeyMismatch](err); ok {
+		return fault.Errorf(fault.Refused, "a member of %q %s", share.Escape(link.Name), mismatch).WithHint("%s", fault.Of(mismatch).Hint)
+	}
 	if errors.Is(err, coord.ErrUnreachable) {
-		return fault.Of(err).WithHint("start a member of %q; if they have been replaced or have new addresses, name one with --peer ADDRESS, or give a new link, which p2pshare group link prints there", share.Escape(link.Name))
+		return fault.Of(err).WithHint("start a member of %q; if they have been replaced or have new addresses, name one with --peer ADDRESS, or give a new link, which p2pshare group link prints there", share.Escape(link.Name)).
+			AddHint("if the members use a bootstrap peer or a closed network, first type its line here; p2pshare bootstrap --line prints it there")
 	}
 	if err == nil && !o.check {
 		err = os.MkdirAll(o.dir, 0o755)
