@@ -40,7 +40,7 @@ func (cl *Client) Plan(ctx context.Context, p Proposal) (plan Plan, before, afte
 	switch {
 	case p.Admit == AsVoter || p.Admit == AsVoterAtOnce || p.Admit == AsStorage:
 		after = append(slices.Clone(before), placeholderMember(before))
-	case p.Admit == 0 && p.Role == 0:
+	case p.Admit == 0 && p.Role == 0 && !p.Vote:
 		after = slices.DeleteFunc(slices.Clone(before), func(m Member) bool { return m.Peer == p.Peer })
 	default:
 		after = before

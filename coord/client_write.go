@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -171,6 +172,35 @@ func (cl *Client) Grant(ctx context.Context, p peer.ID, role Roles) error {
 
 func (cl *Client) Revoke(ctx context.Context, p peer.ID, role Roles) error {
 	_, err := cl.sendChange(ctx, wire.Request{Op: wire.OpRevoke, Peer: Peer(p.String()), Role: role})
+	return err
+}
+
+// GrantVote lets a member vote. It gets the vote as soon as the number of voters can stay odd. A leader of version 0.1.0
+// answers GrantVote and RevokeVote with ErrInvalid.
+func (cl *Client) GrantVote(ctx context.Context, p peer.ID) error {
+	_, err := cl.sendChange(ctx, wire.Request{Op: wire.OpVote, Peer: Peer(p.String())})
+	return err
+}
+
+// RevokeVote takes a member's vote, so that the group works while that member is offline. The member still pins and stores
+// replicas. Errors: ErrNotFound if it may not vote, and ErrDenied for the last voter.
+func (cl *Client) RevokeVote(ctx context.Context, p peer.ID) error {
+	members, _, err := cl.Members(ctx, ReadOptions{})
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(members, func(m Member) bool { return m.Peer == Peer(p.String()) && m.MayVote })
+	if i < 0 {
+		return wire.Errorf(wire.WordNotFound, "that peer has no vote")
+	}
+	if members[i].Vote == Voter { // a voter has these roles without a grant
+		for _, role := range []Roles{RoleWriter, RoleStorage} {
+			if err := cl.Grant(ctx, p, role); err != nil && !errors.Is(err, ErrExists) {
+				return err
+			}
+		}
+	}
+	_, err = cl.sendChange(ctx, wire.Request{Op: wire.OpUnvote, Peer: members[i].Peer})
 	return err
 }
 

@@ -58,6 +58,7 @@ type Proposal struct {
 	Peer  Peer
 	Role  Roles
 	Admit Admission
+	Vote  bool // the peer only loses its vote
 }
 
 // Store stores the replicas that groups plan for this peer. *share.Library implements it, and documents

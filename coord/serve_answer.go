@@ -192,8 +192,10 @@ func (g server) executeWrite(ctx context.Context, n *raftnode.Node, origin reque
 	if err := n.Fence(ctx); err != nil {
 		return wire.Answer{}, err
 	}
-	if r.Op == wire.OpLeave && origin.peer == g.c.selfPeer() || r.Op == wire.OpRemove && r.Peer == g.c.selfPeer() {
-		if err := g.leader.PromoteSuccessor(ctx, n, origin.peer); err != nil {
+	self := g.c.selfPeer()
+	leaves := r.Op == wire.OpLeave && origin.peer == self || r.Op == wire.OpRemove && r.Peer == self
+	if leaves || r.Op == wire.OpUnvote && r.Peer == self {
+		if err := g.leader.PromoteSuccessor(ctx, n, origin.peer, leaves); err != nil {
 			return wire.Answer{}, err
 		}
 	}

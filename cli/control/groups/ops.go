@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -237,7 +238,10 @@ func (c groupChange) removeMember(ctx context.Context, _ *GroupDone) error {
 	return c.client.Remove(ctx, c.req.Peer)
 }
 
-func (c groupChange) grantRole(ctx context.Context, _ *GroupDone) error {
+func (c groupChange) grantRole(ctx context.Context, done *GroupDone) error {
+	if c.req.Role == roleVoter && !c.req.Everyone {
+		return c.changeVote(ctx, done, c.client.GrantVote)
+	}
 	role, err := c.parseRole()
 	if err != nil {
 		return err
@@ -248,10 +252,13 @@ func (c groupChange) grantRole(ctx context.Context, _ *GroupDone) error {
 	return c.client.Grant(ctx, c.req.Peer, role)
 }
 
-func (c groupChange) revokeRole(ctx context.Context, _ *GroupDone) error {
+func (c groupChange) revokeRole(ctx context.Context, done *GroupDone) error {
 	if !c.req.Everyone {
 		if err := c.refuseUnsafeChange(ctx, "revoke", false); err != nil {
 			return err
+		}
+		if c.req.Role == roleVoter {
+			return c.changeVote(ctx, done, c.client.RevokeVote)
 		}
 	}
 	role, err := c.parseRole()
@@ -262,6 +269,27 @@ func (c groupChange) revokeRole(ctx context.Context, _ *GroupDone) error {
 		return c.client.SetOpen(ctx, false)
 	}
 	return c.client.Revoke(ctx, c.req.Peer, role)
+}
+
+// changeVote grants or revokes a vote, and warns if the result is not what the user probably wants.
+func (c groupChange) changeVote(ctx context.Context, done *GroupDone, change func(context.Context, peer.ID) error) error {
+	err := change(ctx, c.req.Peer)
+	if errors.Is(err, coord.ErrInvalid) {
+		return fault.Errorf(fault.Refused, "the group's leader is too old to change votes").WithHint("update p2pshare there; p2pshare group status names the leader")
+	}
+	if err != nil {
+		return err
+	}
+	members, _, _ := c.client.Members(ctx, coord.ReadOptions{Stale: true}) // after an error there is no warning
+	candidates := slices.DeleteFunc(members, func(m coord.Member) bool { return !m.MayVote })
+	switch {
+	case len(candidates) != 2:
+	case candidates[0].Vote == candidates[1].Vote:
+		done.Warning = "two voters are left, and pinning needs both: revoke one more vote, so that only the device that is always on has one"
+	default:
+		done.Warning = "one member votes; the second gets its vote when there is a third, or when you revoke the first"
+	}
+	return nil
 }
 
 func (c groupChange) parseRole() (coord.Roles, error) {

@@ -23,7 +23,7 @@ type PlanRequest struct {
 	Group string  `json:"group,omitempty"` // local name or ID of the group; may be left out if there is only one
 	Op    string  `json:"op"`              // kind of change: remove, leave, invite or revoke
 	Peer  peer.ID `json:"peer,omitempty"`  // for remove and revoke: the member
-	Role  string  `json:"role,omitempty"`  // for invite: voter, storage, writer or reader; for revoke: admin, writer, reader or storage
+	Role  string  `json:"role,omitempty"`  // for invite: voter, storage, writer or reader; for revoke: admin, voter, writer, reader or storage
 	Force bool    `json:"force,omitempty"` // for invite: the new member can vote immediately
 }
 
@@ -99,7 +99,10 @@ func (s *Server) parseProposal(req PlanRequest) (p coord.Proposal, err error) {
 		p.Peer = coord.Peer(req.Peer.String())
 	case "revoke":
 		p.Peer = coord.Peer(req.Peer.String())
-		p.Role, err = parseRoleName(req.Role)
+		p.Vote = req.Role == roleVoter
+		if !p.Vote {
+			p.Role, err = parseRoleName(req.Role)
+		}
 	case "invite":
 		p.Admit, err = parseAdmission(req.Role, req.Force)
 	default:
@@ -108,9 +111,12 @@ func (s *Server) parseProposal(req PlanRequest) (p coord.Proposal, err error) {
 	return p, err
 }
 
+// roleVoter stands for a vote where a role is expected.
+const roleVoter = "voter"
+
 func parseRoleName(text string) (role coord.Roles, err error) {
 	if role.UnmarshalText([]byte(text)) != nil || role&(role-1) != 0 {
-		return 0, fault.Errorf(fault.Usage, "unknown role %q", share.Escape(text)).WithHint("use admin, writer, reader or storage")
+		return 0, fault.Errorf(fault.Usage, "unknown role %q", share.Escape(text)).WithHint("use admin, voter, writer, reader or storage")
 	}
 	return role, nil
 }

@@ -28,7 +28,7 @@ type GroupRequest struct {
 	// restore: the local name that the group gets.
 	Group string `json:"group,omitempty"`
 	Token string `json:"token,omitempty"` // for join: the invitation
-	// For invite: voter (default), storage, writer or reader. For grant and revoke: admin, writer, reader or
+	// For invite: voter (default), storage, writer or reader. For grant and revoke: admin, voter, writer, reader or
 	// storage.
 	Role string  `json:"role,omitempty"`
 	TTL  float64 `json:"ttl_s,omitempty"` // for invite: lifetime of the invitation in seconds; 0: one day
@@ -84,8 +84,8 @@ type GroupDone struct {
 	RecoveryKey string `json:"recovery_key,omitempty"`
 	Epoch       uint64 `json:"epoch,omitempty"` // number of the epoch that a recovery or restore has begun
 
-	// Warning if this peer's disk is smaller than the capacity that it offers. Control characters are
-	// escaped.
+	// Warning if this peer's disk is smaller than the capacity that it offers, or about the number of voters.
+	// Control characters are escaped.
 	Warning string `json:"warning,omitempty"`
 
 	Backup     *GroupBackup `json:"backup,omitempty"`            // description of the backup that was saved

@@ -159,7 +159,8 @@ func memberOpCommand(con *console.Console, op, args, short string) *cobra.Comman
 		},
 	}
 	if count > 1 {
-		cmd.Long = "PEER is a peer ID, a petname, the name of a member, or everyone for the role reader."
+		cmd.Long = "PEER is a peer ID, a petname, the name of a member, or everyone for the role reader.\n" +
+			"ROLE is admin, voter, writer, reader or storage. Without its vote, a member still pins\nand keeps copies."
 	}
 	addGroupFlag(cmd, &req.Group)
 	if op != "grant" {

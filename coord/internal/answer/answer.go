@@ -176,6 +176,7 @@ const reserveMax = 8
 var requiredRoles = map[wire.Op]pinset.Roles{
 	wire.OpPin: pinset.RoleWriter, wire.OpUnpin: pinset.RoleWriter, wire.OpDiscard: pinset.RoleWriter,
 	wire.OpInvite: pinset.RoleAdmin, wire.OpRemove: pinset.RoleAdmin, wire.OpGrant: pinset.RoleAdmin, wire.OpRevoke: pinset.RoleAdmin, wire.OpSet: pinset.RoleAdmin,
+	wire.OpVote: pinset.RoleAdmin, wire.OpUnvote: pinset.RoleAdmin,
 }
 
 // CheckAllowed returns an error if the peer may not make the request.
@@ -192,6 +193,19 @@ func CheckAllowed(s *pinset.State, p pinset.Peer, r wire.Request) error {
 		return wire.Denied("this peer has no role in the group")
 	case !roles.Has(required):
 		return wire.Denied("only one with the role %q may do that", required)
+	case r.Op == wire.OpVote || r.Op == wire.OpUnvote:
+		return checkVoteChange(s, r)
+	}
+	return nil
+}
+
+func checkVoteChange(s *pinset.State, r wire.Request) error {
+	if _, member := s.Member(r.Peer); !member {
+		return wire.Errorf(wire.WordNotFound, "only a member can have a vote")
+	}
+	isOtherVoter := func(m pinset.Member) bool { return m.Vote == pinset.Voter && m.Peer != r.Peer }
+	if r.Op == wire.OpUnvote && !slices.ContainsFunc(s.Members(), isOtherVoter) {
+		return wire.Denied("no voter would be left")
 	}
 	return nil
 }
@@ -235,6 +249,10 @@ func Command(h pinset.Header, r wire.Request) (pinset.Command, error) {
 			return &pinset.SetMember{Header: h, Peer: h.By, Capacity: x.Capacity, Zone: x.Zone, NoStore: x.NoStore}, nil
 		}
 		return &pinset.SetMember{Header: h, Peer: h.By, Addrs: new(r.Addrs)}, nil
+	case wire.OpVote:
+		return &pinset.SetMember{Header: h, Peer: r.Peer, MayVote: new(true)}, nil
+	case wire.OpUnvote:
+		return &pinset.SetMember{Header: h, Peer: r.Peer, Vote: pinset.Learner, MayVote: new(false)}, nil
 	case wire.OpSet:
 		return &pinset.Settings{Header: h, Grace: new(r.Grace)}, nil
 	}

@@ -13,6 +13,7 @@ type Proposal struct {
 	Peer  pinset.Peer
 	Role  pinset.Roles
 	Admit pinset.Admission
+	Vote  bool
 }
 
 type View struct {
@@ -37,6 +38,8 @@ func PlanFor(v View, p Proposal) report.Plan {
 	case i < 0 && p.Role == 0:
 		plan.addWarning("%s is not a member", p.Peer)
 		return report.Plan(plan)
+	case p.Vote:
+		plan.planLossOfVote(v, v.Members[i])
 	case p.Role != 0:
 		if p.Role.Has(pinset.RoleAdmin) && i >= 0 && v.Members[i].Roles.Has(pinset.RoleAdmin) {
 			admins--
@@ -99,6 +102,14 @@ func countVotersAndOnline(members []report.Member, up map[pinset.Peer]bool) (q r
 
 // planRemoval computes the voters after the removal of m, and whether the removal is unsafe.
 func (plan *draftPlan) planRemoval(v View, m report.Member) {
+	plan.planLossOfVote(v, m)
+	if plan.Before.CanLose() > 0 && plan.After.CanLose() == 0 {
+		plan.markUnsafe("the group would stop if one of the %d remaining voters failed", plan.After.Voters)
+	}
+}
+
+// planLossOfVote computes the voters without m, and whether they could decide.
+func (plan *draftPlan) planLossOfVote(v View, m report.Member) {
 	if m.Vote != pinset.Voter {
 		return
 	}
@@ -110,14 +121,12 @@ func (plan *draftPlan) planRemoval(v View, m report.Member) {
 	given := v.countNewVotes(plan.After.Voters)
 	plan.After.Voters += given
 	plan.After.Up += given
-	before, after := plan.Before, plan.After
+	after := plan.After
 	switch {
 	case after.Voters == 0:
 		plan.markUnsafe("no voter would be left")
 	case after.Up < after.Majority():
 		plan.markUnsafe("%d of %d voters would be up, and it takes %d to decide", after.Up, after.Voters, after.Majority())
-	case before.CanLose() > 0 && after.CanLose() == 0:
-		plan.markUnsafe("the group would stop if one of the %d remaining voters failed", after.Voters)
 	}
 }
 

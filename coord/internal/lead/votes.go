@@ -141,17 +141,17 @@ func (l *Leader) pollLearnerProgress(ctx context.Context, n *raftnode.Node, t *t
 	tasks.Wait()
 }
 
-// PromoteSuccessor gives a vote to a waiting learner if this member is the only voter and is about to leave or be
-// removed. Otherwise no voter would be left to give votes.
-func (l *Leader) PromoteSuccessor(ctx context.Context, n *raftnode.Node, by pinset.Peer) error {
+// PromoteSuccessor gives a vote to a waiting learner if this member is the only voter and is about to leave or
+// to lose its vote. Otherwise no voter would be left to give votes.
+func (l *Leader) PromoteSuccessor(ctx context.Context, n *raftnode.Node, by pinset.Peer, leaves bool) error {
 	if n.HasOtherVoters() {
 		return nil
 	}
 	var members []pinset.Member
 	n.FSM.View(func(s *pinset.State) {
 		self := l.Self
-		last := s.Counts().Admins == 1 && s.Roles(self).Has(pinset.RoleAdmin) // the last admin can't leave the group, so no successor is needed
-		if !last && (by == self || s.Roles(by).Has(pinset.RoleAdmin)) {
+		last := leaves && s.Counts().Admins == 1 && s.Roles(self).Has(pinset.RoleAdmin) // the last admin can't leave the group, so no successor is needed
+		if !last && (leaves && by == self || s.Roles(by).Has(pinset.RoleAdmin)) {
 			members = s.Members()
 		}
 	})

@@ -92,6 +92,8 @@ const (
 	OpSet     Op = "set"     // changes the group's settings
 	OpHolding Op = "holding" // returns the member's own replicas of some content
 	OpDiscard Op = "discard" // makes the member delete its replicas of unpinned content without delay
+	OpVote    Op = "vote"    // lets a member vote
+	OpUnvote  Op = "unvote"  // takes a member's vote, and its right to get one
 )
 
 // ReadMode selects how current an answer must be.
@@ -130,7 +132,7 @@ type Request struct {
 	After uint64 `json:"after,omitempty"` // for "log": return only the changes after this log index; for "discard" and "holding": log index at which the content was last unpinned or pinned
 	Limit int    `json:"limit,omitempty"` // for "pins", "members" and "log": maximum number of entries in the answer; 0 means PageMax
 
-	Peer  pinset.Peer      `json:"peer,omitempty"`   // for "remove", "grant" and "revoke"; for "members": return only the members after this one
+	Peer  pinset.Peer      `json:"peer,omitempty"`   // for "remove", "grant", "revoke", "vote" and "unvote"; for "members": return only the members after this one
 	Role  pinset.Roles     `json:"role,omitempty"`   // grant, revoke
 	Admit pinset.Admission `json:"admit,omitempty"`  // invite
 	TTL   int64            `json:"ttl_ms,omitempty"` // for "invite": time until the invitation expires; for "pin": remaining time until Expires, according to the client's clock
