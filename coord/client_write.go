@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/invite"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
+	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -38,8 +39,6 @@ type PinOptions struct {
 	Original share.Original
 }
 
-const replicasDefault = 3
-
 // PinOf returns the options for pinning a share of this peer. Members download it from this peer. Replicas is
 // 0, which means 3. A group with fewer members can't reach that number.
 func (c *Coord) PinOf(s share.Share) PinOptions {
@@ -54,7 +53,7 @@ func (c *Coord) PinOf(s share.Share) PinOptions {
 // Pin pins content, and binds a name to it. It returns the log index of this change.
 func (cl *Client) Pin(ctx context.Context, o PinOptions) (index uint64, err error) {
 	r := wire.Request{Op: wire.OpPin, ID: &o.ID, Kind: cmp.Or(o.Kind, KindFile), Size: o.Size,
-		Replicas: int64(cmp.Or(o.Replicas, replicasDefault)), Source: cl.sourceWithOriginals(o), Expect: o.Expect}
+		Replicas: int64(cmp.Or(o.Replicas, replica.ReplicasDefault)), Source: cl.sourceWithOriginals(o), Expect: o.Expect}
 	if !o.Expires.IsZero() {
 		r.Expires = o.Expires.UnixMilli()
 		r.TTL = max(0, r.Expires-cl.c.wall().UnixMilli())

@@ -51,13 +51,17 @@ func suggestRemedy(p coord.Pin, h coord.PinHealth, anyStoresNothing bool) (text,
 			again = "pin it again with --sealed"
 		}
 		return "start a member that has a replica, or " + again + " on a machine that has the file", "pin.lost"
-	case coord.HealthNoRoom:
+	case coord.HealthDegraded:
+		if p.Lack == "members" && p.Storing >= h.Wanted {
+			return "start the members that are offline, or invite another member: p2pshare group invite --role storage", "pin.members"
+		}
 		if p.Lack == "members" && anyStoresNothing {
 			return "on a member that stores no replicas, run p2pshare group set --no-store=false; or invite another member: p2pshare group invite --role storage", "pin.members"
 		}
 		if p.Lack == "members" {
 			return "invite another member: p2pshare group invite --role storage", "pin.members"
 		}
+	case coord.HealthNoRoom:
 		return "raise a member's capacity: p2pshare group set --capacity SIZE; or remove pins, or invite another member", "pin.room"
 	}
 	return "", ""
@@ -91,6 +95,9 @@ func (s *Server) awaitProvenReplicas(ctx context.Context, cl *coord.Client, copi
 		case err != nil && (!coord.Unavailable(err) || ctx.Err() != nil):
 			return err
 		case err == nil:
+			if !done.unasked || copies > p.Storing {
+				p.Storing = 0 // a number that the user has typed is not lowered to fit the group
+			}
 			h := coord.HealthOf(p, holdings)
 			now := Copied{ID: done.ID, PinState: pinState(h), Silent: findSilentHolder(p, holdings)}
 			if now != last {
@@ -204,7 +211,7 @@ func isReplicationStuck(p coord.Pin, h coord.PinHealth, awaited int) bool {
 	if h.Health == coord.HealthNoRoom && h.DiskFull != "" || h.DiskBroken != "" && h.Health != coord.HealthCopying && h.Health != coord.HealthUnknown {
 		return true
 	}
-	if h.Health != coord.HealthNoRoom && h.Health != coord.HealthLost || p.Lack == "" || awaited > 0 && awaited <= len(p.Holders) {
+	if h.Health == coord.HealthCopying || h.Health == coord.HealthUnknown || h.Health == coord.HealthOK || p.Lack == "" || awaited > 0 && awaited <= len(p.Holders) {
 		return false
 	}
 	return areHoldersComplete(p)

@@ -162,7 +162,7 @@ func (s *Server) pinSealedDir(ctx context.Context, c *coord.Coord, g coord.Known
 	if old := staged.Pinned; staged.Ready {
 		o := coord.PinOptions{Name: old.Name, ID: old.ID, Kind: coord.KindDir, Size: old.Size, Replicas: req.Replicas, Expires: req.Expires}
 		index, _, err := pinName(ctx, cl, o, seen, false, req.Replace)
-		return &Pinned{Group: g.Name, Name: string(old.Name), ID: old.ID, Index: index, Holders: []coord.Peer{}, Kind: share.KindDir}, cl, err
+		return &Pinned{Group: g.Name, Name: string(old.Name), ID: old.ID, Index: index, Holders: []coord.Peer{}, Kind: share.KindDir, unasked: req.Replicas == 0}, cl, err
 	}
 	req.What, req.Path, req.Sealed, req.Hidden = staged.Dir, staged.Dir, nil, false
 	return s.shareAndPin(ctx, c, req, seen)

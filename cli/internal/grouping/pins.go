@@ -28,8 +28,8 @@ func PinsCommand(con *console.Console) *cobra.Command {
 		Short: "List what the group has pinned, and the state of the copies",
 		Long: `  ok 3/3        all copies are there and verified
   copying 62 %  copies are being made
-  only 2/3      copies are missing, and none is being made: a member is silent,
-                but may return within the grace time, or its disk fails;
+  only 2/3      copies are missing, and none is being made: a member is offline,
+                its disk fails, or the group has too few members;
                 in a pipe and with -v, this is called degraded
   no room 2/3   copies are missing, and no other member has room
   lost          no member that is online has a copy

@@ -156,7 +156,7 @@ function makePin(group, p) {
     update(now) {
       p = now
       const unconfirmed = p.health === 'ok' && (p.stale || group().stale)
-      setText(health, unconfirmed ? t.notCurrent : t.health[p.lack === 'members' ? 'degraded' : p.health] ?? p.state)
+      setText(health, unconfirmed ? t.notCurrent : t.health[p.health] ?? p.state)
       health.className = 'tag ' + (unconfirmed ? 'warn' : healths[p.health] ?? 'warn')
       bar.hidden = p.health !== 'copying' || !p.total
       if (p.total) bar.value = p.done / p.total

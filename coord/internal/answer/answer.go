@@ -8,6 +8,7 @@ package answer
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/p2pshare/p2pshare/coord/internal/lead"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
@@ -36,10 +37,14 @@ func Limited(limit int) int {
 func AddPins(a *wire.Answer, s *pinset.State, plan *pinset.Plan, heard lead.MemberReports, r wire.Request) {
 	sound := replica.ReliableMembers(s)
 	room := pageBytes
+	storing := sync.OnceValue(func() int { return countStoringMembers(s) })
 	add := func(p pinset.Pin) {
 		w := NewPin(s, p)
 		place, _ := plan.Place(p.ID)
 		addPlacement(&w, p, place, sound, heard, r.Explain)
+		if place.Lack == pinset.LackMembers {
+			w.Storing = storing()
+		}
 		room -= 512 + peerBytes*(len(p.Copies)+len(w.Holders)+len(w.Unproven)+len(w.Reserve))
 		for _, n := range w.Names {
 			room -= maxEscapedSize(n)
@@ -66,6 +71,15 @@ func AddPins(a *wire.Answer, s *pinset.State, plan *pinset.Plan, heard lead.Memb
 		}
 		add(p)
 	}
+}
+
+func countStoringMembers(s *pinset.State) (n int) {
+	for _, m := range s.Members() {
+		if s.Roles(m.Peer).Has(pinset.RoleStorage) {
+			n++
+		}
+	}
+	return n
 }
 
 // peerBytes is the approximate size of a peer ID in JSON.

@@ -7,9 +7,15 @@ import (
 	"github.com/p2pshare/p2pshare/coord/report"
 )
 
+// ReplicasDefault is the number of replicas of a pin that asks for none.
+const ReplicasDefault = 3
+
 // HealthOf computes the state of a pin's replicas from the group's state and the members' answers. Members
 // that did not answer are missing in the map.
 func HealthOf(p report.Pin, has map[pinset.Peer]report.Holding) report.PinHealth {
+	if p.Storing == 2 && p.Replicas == ReplicasDefault { // a group of two is complete; a third member would get the third replica
+		p.Wanted = p.Storing
+	}
 	h := report.PinHealth{Verified: len(p.Copies), Wanted: p.Wanted, Done: p.Size * int64(min(len(p.Copies), p.Wanted)), Total: p.Size * int64(p.Wanted)}
 	var downloading, noSource, noRoom bool
 	for _, holder := range p.Holders {
@@ -32,7 +38,7 @@ func HealthOf(p report.Pin, has map[pinset.Peer]report.Holding) report.PinHealth
 			h.DiskBroken = holder
 		}
 		noSource = noSource || x.Problem == report.ProblemSource || x.Problem == report.ProblemDisk
-		downloading = downloading || x.Fetching || x.Problem == ""
+		downloading = downloading || x.Problem == "" || x.Fetching && x.Done > 0 // a retry without data is no progress
 	}
 	switch {
 	case h.Verified >= h.Wanted && h.Wanted > 0:
@@ -43,9 +49,9 @@ func HealthOf(p report.Pin, has map[pinset.Peer]report.Holding) report.PinHealth
 		h.Health = report.HealthCopying
 	case h.Verified == 0 && (len(p.Absent) > 0 || noSource || isMissingEverywhere(p, has)):
 		h.Health = report.HealthLost
-	case noRoom || p.Lack != "":
+	case noRoom || p.Lack == "room":
 		h.Health = report.HealthNoRoom
-	case h.Verified == 0:
+	case h.Verified == 0 && p.Lack == "":
 		h.Health = report.HealthCopying // no download has started yet
 	default:
 		h.Health = report.HealthDegraded
