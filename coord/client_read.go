@@ -325,6 +325,12 @@ func (cl *Client) PinsOf(ctx context.Context, ids []content.ID, o ReadOptions, e
 	return a.Pins, a.Freshness(), nil
 }
 
+// WeakestPins returns some of the pins that lack replicas, the worst first. A leader of version 0.1.0 returns its first page instead.
+func (cl *Client) WeakestPins(ctx context.Context) ([]Pin, error) {
+	a, err := cl.sendReadRequest(ctx, wire.Request{Op: wire.OpPins, Weakest: true})
+	return a.Pins, err
+}
+
 // freshMax is the time limit for a linearizable read. After that, the last known state is used. An election
 // takes about two seconds, and a read from another continent nearly as long.
 const freshMax = 3 * time.Second

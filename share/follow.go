@@ -126,3 +126,6 @@ func (l *Library) Unfollow(dir string) (Followed, error) {
 func (l *Library) AcceptFollowed(dir string) error {
 	return callIfOpen(l, func() error { return l.follower.Accept(resolveLinks(dir)) })
 }
+
+// DamagedFollowJournals returns the paths of the damaged journals in followed directories. The user may delete them.
+func (l *Library) DamagedFollowJournals() []string { return l.follower.DamagedJournals() }

@@ -2,7 +2,6 @@ package control
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"net/http"
 	"slices"
@@ -12,10 +11,9 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/health"
 	"github.com/p2pshare/p2pshare/cli/control/localfiles"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/patience"
-	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -91,22 +89,11 @@ func (s *Server) checkReachabilityAndDisk(r *http.Request) (*Answers, error) {
 	return &Answers{judgeLANReachability(n.LANStatus(), n.Addrs(), len(n.Neighbors()), blocked), judgeInternetReachability(far), judgeFreeSpace(dir, free)}, nil
 }
 
-// awaitLANCondition waits until the function done returns true, but at most for lanListen.
-func awaitLANCondition(ctx context.Context, done func() bool) {
-	ctx, cancel := patience.WithTimeout(ctx, lanListen)
-	defer cancel()
-	for range retry.Attempts(ctx, retry.Plan{Min: time.Millisecond, Max: lanListen / 20}) {
-		if done() {
-			return
-		}
-	}
-}
-
 func judgeLANReachability(lan node.LANStatus, addrs []ma.Multiaddr, neighbors int, blocked bool) ReachAnswer {
 	switch {
 	case errors.Is(lan.Err, node.ErrNoLAN):
 		return ReachAnswer{ReachNo, ReachSwitchedOff, 0}
-	case !slices.ContainsFunc(withoutRelayAddrs(addrs), func(a ma.Multiaddr) bool { return !manet.IsIPLoopback(a) }):
+	case !slices.ContainsFunc(health.WithoutRelayAddrs(addrs), func(a ma.Multiaddr) bool { return !manet.IsIPLoopback(a) }):
 		return ReachAnswer{ReachNo, ReachNoNetwork, neighbors}
 	case neighbors > 0:
 		return ReachAnswer{ReachYes, ReachSeen, neighbors}
@@ -127,13 +114,13 @@ type farState struct {
 }
 
 func judgeInternetReachability(f farState) ReachAnswer {
-	relayed := slices.DeleteFunc(slices.Clone(f.addrs), func(a ma.Multiaddr) bool { return !isRelayAddr(a) })
+	relayed := slices.DeleteFunc(slices.Clone(f.addrs), func(a ma.Multiaddr) bool { return !health.IsRelayAddr(a) })
 	switch {
 	case !f.hasDHT:
 		return ReachAnswer{State: ReachNo, Why: ReachNoDHT}
 	case !f.wanted:
 		return ReachAnswer{State: ReachNo, Why: ReachSwitchedOff}
-	case f.connected && f.tested != network.ReachabilityPrivate && node.Anywhere(withoutRelayAddrs(f.addrs)):
+	case f.connected && f.tested != network.ReachabilityPrivate && node.Anywhere(health.WithoutRelayAddrs(f.addrs)):
 		return ReachAnswer{State: ReachYes, Why: ReachDirect}
 	case f.connected && node.Anywhere(relayed):
 		return ReachAnswer{State: ReachYes, Why: ReachRelay}
@@ -150,9 +137,9 @@ func judgeFreeSpace(dir string, free int64) DiskAnswer {
 	switch {
 	case free < 0:
 		state = DiskUnknown
-	case free < diskOut:
+	case free < health.DiskOut:
 		state = DiskFull
-	case free < diskLow:
+	case free < health.DiskLow:
 		state = DiskLow
 	}
 	return DiskAnswer{state, free, dir}

@@ -306,6 +306,12 @@ func (c *Client) StopSync(ctx context.Context, dir string) (*SyncedDir, error) {
 	return api.Call[*SyncedDir](ctx, c.Client, http.MethodDelete, pathSync, SyncRequest{Dir: dir})
 }
 
+// StatusWithGroups is like Status, and also has the problems of the groups.
+func (c *Client) StatusWithGroups(ctx context.Context) (st Status, err error) {
+	err = c.Fetch(ctx, pathStatus+"?groups=true", &st)
+	return st, err
+}
+
 func (c *Client) Status(ctx context.Context) (st Status, err error) {
 	err = c.Fetch(ctx, pathStatus, &st)
 	return st, err

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/health"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -61,7 +62,7 @@ func (s *Server) findNeighborAlias(p peer.ID) string {
 
 // labelsName is the file in the data directory with the names of blocked peers and contents, as a JSON object
 // by their IDs. The names are kept out of the trust book, because earlier versions could not read a trust book that has them.
-const labelsName = "blocked-names.json"
+const labelsName = health.LabelsFile
 
 // labelMax is the maximum length of a label in bytes.
 const labelMax = 128

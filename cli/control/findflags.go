@@ -5,6 +5,7 @@ import (
 
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+	"github.com/p2pshare/p2pshare/cli/control/internal/health"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -35,7 +36,7 @@ func repeatFlag(flag string, values []string) (flags []string) {
 
 // addrForNeighbors returns one value of --peer for other machines on the local network, or none if they can't connect.
 func (s *Server) addrForNeighbors() []string {
-	addrs := slices.DeleteFunc(withoutRelayAddrs(s.cfg.Node.LinkAddrs()), manet.IsIPLoopback)
+	addrs := slices.DeleteFunc(health.WithoutRelayAddrs(s.cfg.Node.LinkAddrs()), manet.IsIPLoopback)
 	if len(addrs) == 0 {
 		return nil
 	}

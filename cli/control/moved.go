@@ -7,12 +7,13 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/health"
 	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
 // homesName is the file in the data directory that lists the user's home directories, as a JSON array. The last one is the
 // present one. An earlier one stays in the list until all its shares were found at their new paths.
-const homesName = "user-homes.json"
+const homesName = health.HomesFile
 
 // homesMax is the maximum number of earlier home directories.
 const homesMax = 4

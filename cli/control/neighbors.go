@@ -13,6 +13,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/health"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
@@ -68,7 +69,7 @@ type Shared struct {
 
 const (
 	// lanListen is how long a peer that has just started listens for neighbors after its discovery message.
-	lanListen = time.Second
+	lanListen = health.LANListen
 	// browseMax is how long a neighbor may take to list its shares.
 	browseMax = 3 * time.Second
 	// browseAgain is how often neighbors that did not list their shares are asked again while a client watches them.

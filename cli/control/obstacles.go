@@ -12,6 +12,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/health"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
@@ -57,7 +58,7 @@ func (s *Server) testBootstrapPeers(ctx context.Context) {
 func (s *Server) hasLostRelays() bool {
 	n := s.cfg.Node
 	absent, _ := n.Disconnected()
-	return len(absent.Bootstrap) > 0 && n.DHTPeers()+n.IPFSPeers() == 0 && !node.Anywhere(withoutRelayAddrs(n.LinkAddrs()))
+	return len(absent.Bootstrap) > 0 && n.DHTPeers()+n.IPFSPeers() == 0 && !node.Anywhere(health.WithoutRelayAddrs(n.LinkAddrs()))
 }
 
 // testLAN sends a multicast, and waits for its echo. On a healthy network that takes about a millisecond.
@@ -71,7 +72,7 @@ func (s *Server) testLAN(ctx context.Context) {
 	began := time.Now().Add(-echoTestAge) // a peer that has just started has an echo already
 	if n.HasLAN() && n.LANBlocked(began) {
 		n.Greet()
-		awaitLANCondition(ctx, func() bool { return !n.LANBlocked(began) })
+		health.AwaitLANCondition(ctx, func() bool { return !n.LANBlocked(began) })
 	}
 	if ctx.Err() == nil {
 		t.began.Store(&began)
@@ -88,7 +89,7 @@ func (s *Server) findObstacles(ctx context.Context, reach share.LinkReach) []api
 // listObstacles returns what is known to be in the way of a code or a link that has the given reach. It does not wait.
 func (s *Server) listObstacles(reach share.LinkReach) (all []api.Obstacle) {
 	if began := s.echoTest.began.Load(); began != nil {
-		if f, blocked := s.examineBlockedLAN(*began); blocked {
+		if f, blocked := s.health.ExamineBlockedLAN(*began); blocked {
 			all = append(all, api.Obstacle{Local: true, Message: f.Message, Remedy: f.Remedy, Key: f.Key, Values: f.Values})
 		}
 	}
@@ -144,21 +145,6 @@ func describeDisconnected(a node.Absent) (all []api.Obstacle) {
 	return all
 }
 
-// examineBlockedLAN returns the finding of doctor that explains why this peer is cut off from the local network, if it is.
-func (s *Server) examineBlockedLAN(since time.Time) (_ Finding, blocked bool) {
-	if !s.cfg.Node.LANBlocked(since) {
-		return Finding{}, false
-	}
-	status := s.cfg.Node.LANStatus()
-	status.Links = status.MainLinks()
-	for _, f := range examineLAN(status, nil, since, s.listenPorts()) {
-		if f.State != OK && f.Subject != "neighbors" {
-			return f, true
-		}
-	}
-	return Finding{}, false
-}
-
 const isolationHint = "no other peer was seen on this network. If one runs there, its firewall may be in the way (run p2pshare doctor on it), " +
 	"or the network keeps devices apart (client isolation, guest Wi-Fi)"
 
@@ -166,7 +152,7 @@ const isolationHint = "no other peer was seen on this network. If one runs there
 func (s *Server) addLANHint(err error, e *fault.Error) *fault.Error {
 	n := s.cfg.Node
 	if u, ok := errors.AsType[*share.UnaskedError](err); ok && u.Absent.LAN {
-		if f, blocked := s.examineBlockedLAN(time.Now().Add(-echoTestAge)); blocked {
+		if f, blocked := s.health.ExamineBlockedLAN(time.Now().Add(-echoTestAge)); blocked {
 			return e.WithHint("%s", strings.Replace(e.Hint, fault.LANRemedy, f.Message+"\n"+f.Remedy, 1))
 		}
 		return e

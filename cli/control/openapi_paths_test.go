@@ -165,7 +165,8 @@ var describedOperations = map[string]describedOperation{
 		params: []object{needed(query("url", "string", "the complete link with its token"))}, body: links.StopLinkRequest{}, answer: links.LinkExpired{}, lines: []any{links.LinkExpired{}}},
 
 	"GET " + api.PathID: {id: "getID", tag: "peer", about: "Who runs, and what for.", answer: api.Hello{}},
-	"GET " + pathStatus: {id: "getStatus", tag: "peer", about: "Everything about this peer at a glance.", answer: Status{}},
+	"GET " + pathStatus: {id: "getStatus", params: []object{query("groups", "boolean", "true: also ask the members of the groups for problems, which may take some seconds")},
+		tag: "peer", about: "Everything about this peer at a glance.", answer: Status{}},
 	"GET " + pathEvents: {id: "followEvents", tag: "peer", about: "Follow what changes, as server-sent events: all there is first, then each change.",
 		kind: "text/event-stream", events: map[string]any{"follow": Following{}, "sync": Syncing{}, "groups": groups.GroupsNow{}, "hello": api.Hello{}, "inbox": offers.OffersNow{}, "links": links.LinksNow{}, "neighbor": Neighbor{},
 			"offers": offers.OffersNow{}, "pins": groups.PinsNow{}, "shares": SharesChanged{}, "transfers": jobs.Moving{}, "activity": jobs.ActivityChanged{}}},

@@ -15,12 +15,12 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	ma "github.com/multiformats/go-multiaddr"
-
 	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/folder"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/control/internal/health"
 	"github.com/p2pshare/p2pshare/cli/control/localfiles"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
@@ -261,7 +261,7 @@ func TestAnswersFollowTheNetwork(t *testing.T) {
 			t.Errorf("got %+v, want %s", got, want)
 		}
 	}
-	for free, want := range map[int64]DiskState{-1: DiskUnknown, 0: DiskFull, diskOut: DiskLow, diskLow: DiskOK} {
+	for free, want := range map[int64]DiskState{-1: DiskUnknown, 0: DiskFull, health.DiskOut: DiskLow, health.DiskLow: DiskOK} {
 		if got := judgeFreeSpace("", free).State; got != want {
 			t.Errorf("%d free bytes are %s, want %s", free, got, want)
 		}

@@ -205,7 +205,7 @@ func (s *Server) adviseIfUnreachable(added share.Share, out *api.Stream) {
 			out.Note(advice)
 		}
 	}
-	for _, f := range examineRelays(s.cfg.Node.RelaysFull(), s.cfg.Node.Addrs()) {
+	for _, f := range s.health.FindFullRelays() {
 		out.Note(f.Message + "; " + f.Remedy)
 	}
 }

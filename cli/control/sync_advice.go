@@ -45,12 +45,6 @@ func (d *SyncedDir) Question() SyncQuestion {
 		Restore: "makes this device like the others", Accept: "makes the other devices like this one"}
 }
 
-// IsSyncQuestion reports whether the finding is the question of a synced folder.
-func (f Finding) IsSyncQuestion() bool {
-	_, is := syncQuestions[f.Key]
-	return is
-}
-
 // IsIdle reports whether the folder is not synced because no daemon is running.
 func (d *SyncedDir) IsIdle() bool { return d.ProblemKey == "sync.not_running" }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/findingtest"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/control/syncfiles"
@@ -164,8 +165,16 @@ func TestDoctorExaminesSyncedFolders(t *testing.T) {
 		}
 		for _, f := range got {
 			if strings.HasPrefix(f.Key, "doctor.") {
-				checkKey(t, f)
+				findingtest.CheckKey(t, f)
 			}
+		}
+	}
+}
+
+func TestFindingsKnowAllQuestions(t *testing.T) {
+	for key := range syncQuestions {
+		if !(Finding{Key: key}).IsSyncQuestion() {
+			t.Errorf("%s is not taken for a question", key)
 		}
 	}
 }

@@ -82,7 +82,7 @@ func (s *Server) runGroupOp(ctx context.Context, c *coord.Coord, op string, req 
 	}
 	done := &GroupDone{Did: known.did, Group: g.Name, ID: g.ID.String(), Peer: req.Peer, Role: req.Role, Everyone: req.Everyone}
 	err = known.do(groupChange{s, c, g, c.Client(g.ID), req, grace}, ctx, done)
-	if errors.Is(err, coord.ErrDenied) && s.pollGroupStatus(ctx, g).NoAdmin {
+	if errors.Is(err, coord.ErrDenied) && s.pollMembers(ctx, g).NoAdmin {
 		err = fault.Errorf(fault.Refused, "only an admin may do that, and no admin of %q is online", share.Escape(g.Name)).WithKey("group.no_admin", nil).WithHint("%s", NoAdminRemedy)
 	}
 	return done, err

@@ -9,6 +9,7 @@ package groups
 import (
 	"context"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -133,6 +134,7 @@ type Config struct {
 type Server struct {
 	cfg    Config
 	shares *pinShares
+	weak   sync.Map // the last weakPins, by coord.GroupID
 }
 
 func New(cfg Config) *Server { return &Server{cfg: cfg, shares: newPinShares()} }

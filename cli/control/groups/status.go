@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-
+	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 )
@@ -41,6 +41,8 @@ type GroupStatus struct {
 
 	WarningsKeys []string `json:"warnings_keys,omitempty"` // key of each warning, for programs that show their own messages
 	ProblemKey   string   `json:"problem_key,omitempty"`   // key of Problem, for programs that show their own messages
+
+	Findings []api.Finding `json:"findings,omitempty"` // what GET /doctor reports about the group
 
 	LedElsewhere bool `json:"-"` // true: other members have a leader, but this peer has none
 }
@@ -121,6 +123,18 @@ func (g *GroupStatus) setProblem(err error) {
 }
 
 func (s *Server) pollGroupStatus(ctx context.Context, g coord.Known) *GroupStatus {
+	line := s.pollMembers(ctx, g)
+	line.Findings = judgeGroup(line, s.findWeakPins(ctx, g, line))
+	for _, f := range line.Findings {
+		if f.State != api.OK && f.Message != line.Problem {
+			line.addWarning(f.Key, f.Message+"; "+f.Remedy)
+		}
+	}
+	return line
+}
+
+// pollMembers returns the state of a group without its findings.
+func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 	line := &GroupStatus{Group: g.Name, ID: g.ID.String(), Follows: g.Follows, Members: []GroupMember{}}
 	stopped := false
 	if member, err := s.cfg.Coord.Find(line.ID); err == nil && !g.Follows && member.Err() != nil {
@@ -156,17 +170,9 @@ func (s *Server) pollGroupStatus(ctx context.Context, g coord.Known) *GroupStatu
 	if g.Follows && !slices.ContainsFunc(line.Members, func(m GroupMember) bool { return m.Up }) {
 		line.Leader, line.Unreachable = "", true
 	}
-	if line.LedElsewhere {
-		line.addWarning("group.led_elsewhere", LedElsewhereText+"; if this lasts, "+TwinRemedy)
-	}
-	if line.Leader == "" && !line.Unreachable && line.VotersUp <= line.Voters/2 {
-		line.addWarning("group.no_leader", "start the offline members; "+NewAddresses)
-	}
 	noAdmin := line.areAllAdminsOffline(st.Admins)
 	line.NoAdmin = noAdmin && line.Leader != ""
-	if line.NoAdmin {
-		line.addWarning("group.no_admin", "no admin is online, so members can't be invited or removed; "+NoAdminRemedy)
-	} else if st.Admins == 1 && len(members) > 1 && !noAdmin {
+	if st.Admins == 1 && len(members) > 1 && !noAdmin {
 		line.addWarning("group.one_admin", "the group has only one admin: if that disk fails, changes to members need the recovery key; to add a second admin: p2pshare group grant PEER admin")
 	}
 	return line
@@ -185,7 +191,7 @@ func (line *GroupStatus) addWarning(key, text string) {
 }
 
 // LedElsewhereText describes a group with GroupStatus.LedElsewhere. An election can cause this for a moment.
-const LedElsewhereText = "the other members have a leader, but this peer has no contact with it: another machine may run with the same identity"
+const LedElsewhereText = "the other members have a leader, but this peer has no contact with it"
 
 // TwinRemedy tells the user what to do if two machines run with the same identity.
 const TwinRemedy = "one data directory is a copy of the other: on one of the two machines, stop p2pshare, remove identity.key and the directory groups from the data directory, and start it again"
@@ -209,9 +215,6 @@ func (line *GroupStatus) addMembers(members []coord.Member, answered map[coord.P
 		x := GroupMember{Peer: m.Peer, Vote: m.Vote, Waiting: coord.Waiting(members, m), Roles: m.Roles, Up: up, Self: m.Peer == self, Stopped: stopped, DiskFull: own.DiskFull, DiskAway: own.DiskAway, DiskBroken: own.DiskBroken}
 		if x.Self {
 			line.CanInvite, line.CanPin = m.Roles.Has(coord.RoleAdmin), m.Roles.Has(coord.RoleWriter) || m.Vote == coord.Voter
-		}
-		if problem, remedy, key := x.DiskProblem(); problem != "" {
-			line.addWarning(key, problem+": "+remedy)
 		}
 		if x.Waiting != "" {
 			x.WaitingKey = "group.no_vote"

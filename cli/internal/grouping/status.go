@@ -26,6 +26,7 @@ func statusCommand(con *console.Console) *cobra.Command {
 		Args:  console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
+				defer printDeviceProblems(ctx, con, use)
 				return console.PrintLines(con, use.Groups(ctx, group), "this peer is in no group; create one with p2pshare group create NAME, or join one with p2pshare group join TOKEN",
 					func(g groups.GroupStatus) string { return groupText(g, readMemberNames(con)) })
 			})
@@ -33,6 +34,19 @@ func statusCommand(con *console.Console) *cobra.Command {
 	}
 	addGroupFlag(cmd, &group)
 	return cmd
+}
+
+// printDeviceProblems prints the findings that are about this device, and not about one of its groups.
+func printDeviceProblems(ctx context.Context, con *console.Console, use *connect.Session) {
+	if con.JSON {
+		return
+	}
+	st, _ := use.Status(ctx) // the list of groups has reported why the peer does not answer
+	for _, f := range st.Findings {
+		if f.Check != "group" {
+			con.Printf("%s\n", human.ProblemLine(f))
+		}
+	}
 }
 
 func groupText(g groups.GroupStatus, names memberNames) string {

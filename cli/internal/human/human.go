@@ -44,3 +44,15 @@ func Problems(p api.Problems, shownMax int) string {
 	}
 	return strings.Join(parts, "; ")
 }
+
+// ProblemLine returns a finding as one line of status. It names the subject, unless the message does.
+func ProblemLine(f api.Finding) string {
+	about := ""
+	switch f.Check {
+	case "group", "disk", "sync", "follow", "watch", "catalog":
+		about = f.Check + " " + f.Subject + ": "
+	case "clock":
+		about = "clock: "
+	}
+	return "problem  " + about + strings.TrimPrefix(f.Message, about) + ": p2pshare doctor"
+}

@@ -3,11 +3,9 @@ package running
 import (
 	"context"
 	"fmt"
-	"strings"
+	"slices"
 	"sync"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
@@ -16,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/cli/internal/syncing"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
 )
 
 // StatusCommand returns the command p2pshare status.
@@ -33,7 +32,7 @@ func StatusCommand(con *console.Console) *cobra.Command {
 }
 
 func printStatus(ctx context.Context, con *console.Console, use *connect.Session) error {
-	st, err := use.Status(ctx)
+	st, err := use.StatusWithGroups(ctx)
 	if err != nil {
 		return err
 	}
@@ -61,22 +60,11 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 	if st.ClosedNetwork {
 		con.Printf("closed   only devices with the network key find this peer\n")
 	}
-	for _, o := range st.Obstacles {
-		if strings.HasPrefix(o.Key, "network.") { // a wrong key or proxy, which waiting does not cure
-			con.Printf("problem  %s: p2pshare doctor\n", o.Message)
-		}
-	}
-	for _, f := range st.BootstrapChanges {
-		con.Printf("problem  %s: p2pshare doctor\n", f.Message)
-	}
 	if st.Running && st.IPFS {
 		con.Printf("ipfs     a client, connected to %s\n", human.Plural(st.IPFSPeers, "server"))
 	}
-	if st.Twin != "" {
-		con.Printf("problem  %s: p2pshare doctor\n", st.Twin)
-	}
-	for _, f := range st.Damaged {
-		con.Printf("problem  %s: p2pshare doctor\n", f.Message)
+	for _, f := range listProblems(st) {
+		con.Printf("%s\n", human.ProblemLine(f))
 	}
 	con.Printf("shares   %d, %s%s\n", st.Shares-st.Private, human.Size(st.Bytes-st.PrivateBytes), problemCountText(st.ProblemCount))
 	if hello := use.Hello(); hello.PassesOn && !hello.ServesShares() {
@@ -100,6 +88,20 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 	con.Printf("home     %s\n", share.Escape(st.Home))
 	con.Printf("version  %s\n", st.Version)
 	return nil
+}
+
+// listProblems returns the findings that have no line of their own below a folder.
+func listProblems(st control.Status) []control.Finding {
+	if st.Findings == nil { // a daemon of version 0.1.0 has only these
+		st.Findings = slices.Concat(st.BootstrapChanges, st.Damaged)
+		if st.Twin != "" {
+			st.Findings = append(st.Findings, control.Finding{Message: st.Twin})
+		}
+	}
+	waiting := slices.Concat(st.FollowedWaiting, st.SyncedProblems)
+	return slices.DeleteFunc(st.Findings, func(f control.Finding) bool {
+		return slices.ContainsFunc(waiting, func(w control.Finding) bool { return w.Subject == f.Subject && w.Key == f.Key })
+	})
 }
 
 func problemCountText(n int64) string {

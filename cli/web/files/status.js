@@ -10,9 +10,7 @@ export function start() { $('examine').addEventListener('click', act(examine)) }
 
 export async function shown() {
   const now = await one('status')
-  const waiting = [...now.followed_waiting ?? [], ...now.synced_problems ?? []]
   const facts = [
-    [t.foldersThatWait, waiting.map(f => titleOf(f) + '\n' + said(f)).join('\n\n')],
     [t.name, now.alias], [t.shares, t.sharesAndSize(now.shares, size(now.bytes))],
     [t.connections, t.devices(now.peers)], [t.nearby, t.devices(now.neighbors)],
     [t.ipfsNetwork, now.ipfs ? t.ipfsServers(now.ipfs_peers) : ''],
@@ -22,6 +20,16 @@ export async function shown() {
     [t.deviceID, now.peer_id], [t.addresses, now.addrs.join('\n')],
   ]
   $('status-list').replaceChildren(...facts.filter(([, v]) => v).flatMap(([k, v]) => [h('dt', {}, k), h('dd', {}, v)]))
+  const { findings = [] } = await one('status', { groups: true })
+  $('problems').hidden = !findings.length
+  $('problems').replaceChildren(...findings.map(makeFinding))
+}
+
+/** @param {{check: string, subject: string, state: string, message: string, key: string, untested?: boolean}} f */
+function makeFinding(f) {
+  const color = f.untested ? '' : { ok: 'ok', warn: 'warn', fail: 'bad' }[f.state]
+  const tag = h('span', { class: 'tag ' + color }, f.untested ? t.notTested : t.findings[f.state])
+  return h('li', {}, h('h3', {}, titleOf(f), tag), h('p', { class: 'meta' }, said(f)))
 }
 
 async function examine() {
@@ -31,8 +39,7 @@ async function examine() {
   let problems = 0
   for await (const f of list('doctor')) {
     if (f.state === 'fail') problems++
-    found.push(h('li', {}, h('h3', {}, titleOf(f), h('span', { class: 'tag ' + (f.untested ? '' : { ok: 'ok', warn: 'warn', fail: 'bad' }[f.state]) }, f.untested ? t.notTested : t.findings[f.state])),
-      h('p', { class: 'meta' }, said(f))))
+    found.push(makeFinding(f))
   }
   rows.replaceChildren(h('li', {}, h('strong', {}, t.problemsFound(problems))), ...found)
 }

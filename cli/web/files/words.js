@@ -39,7 +39,7 @@ const translateCause = values => values.why ? { ...values, why: causeOf({ key: v
 // If the field is a list, it joins the texts. It returns '' if the field is empty.
 export function saidIn(object, field) {
   const keys = object?.[field + '_keys'] ?? [object?.[field + '_key']]
-  return [object?.[field] ?? []].flat().filter(Boolean).map((message, i) => said({ key: keys[i], message })).join(' ')
+  return [object?.[field] ?? []].flat().filter(Boolean).map((message, i) => said(object.findings?.find(f => f.key === keys[i]) ?? { key: keys[i], message })).join(' ')
 }
 
 // titleOf returns the heading for a finding of doctor.

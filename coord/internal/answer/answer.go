@@ -51,7 +51,10 @@ func AddPins(a *wire.Answer, s *pinset.State, plan *pinset.Plan, heard lead.Memb
 		}
 		a.Pins = append(a.Pins, w)
 	}
-	if len(r.IDs) > 0 {
+	if r.Weakest {
+		r.IDs = findWeakestPins(s, plan, func(p pinset.Peer) bool { return sound[p] && !heard.Silent[p] })
+	}
+	if len(r.IDs) > 0 || r.Weakest {
 		for _, id := range r.IDs[:min(len(r.IDs), wire.PageMax)] {
 			if p, ok := s.Pin(id); ok && room >= 0 {
 				add(p)
@@ -71,6 +74,40 @@ func AddPins(a *wire.Answer, s *pinset.State, plan *pinset.Plan, heard lead.Memb
 		}
 		add(p)
 	}
+}
+
+// weakestMax is how many pins findWeakestPins returns of each kind.
+const weakestMax = 50
+
+// findWeakestPins returns some pins of each kind that lacks replicas. The kinds are apart, so that many new pins hide no lost one.
+func findWeakestPins(s *pinset.State, plan *pinset.Plan, isOnline func(pinset.Peer) bool) []content.ID {
+	var offline, uncopied, single, short []content.ID
+	for p := range s.Pins(content.ID{}) {
+		online := 0
+		for _, holder := range p.Copies {
+			if isOnline(holder) {
+				online++
+			}
+		}
+		if online >= p.Replicas {
+			continue
+		}
+		kind := &short
+		switch place, _ := plan.Place(p.ID); {
+		case len(p.Copies) == 0:
+			kind = &uncopied
+		case online == 0:
+			kind = &offline
+		case online >= place.Wanted:
+			continue
+		case online == 1:
+			kind = &single
+		}
+		if len(*kind) < weakestMax {
+			*kind = append(*kind, p.ID)
+		}
+	}
+	return slices.Concat(offline, uncopied, single, short)
 }
 
 func countStoringMembers(s *pinset.State) (n int) {

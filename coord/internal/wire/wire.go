@@ -149,6 +149,7 @@ type Request struct {
 
 	IDs     []content.ID `json:"ids,omitempty"`     // for "pins": return only these pins; for "holding" and "discard": the content
 	Explain bool         `json:"explain,omitempty"` // for "pins": include Pin.Reserve
+	Weakest bool         `json:"weakest,omitempty"` // for "pins": return those with the fewest replicas
 	Report  *Report      `json:"report,omitempty"`
 	// Change is for the operation update. If it is nil, Addrs has the member's new addresses.
 	Change *MemberChange `json:"change,omitempty"`

@@ -55,6 +55,7 @@ type Config struct {
 // Follower updates the followed directories while Run runs. Its methods are safe for concurrent use.
 type Follower struct {
 	Config
+	journals journalCheck
 
 	mu      sync.Mutex
 	jobs    []*job     // guarded by mu: one for each followed directory, in the order in which they were added

@@ -109,6 +109,7 @@ func (u *Update) reconcileRecordsWithJournal(ctx context.Context) error {
 		}
 		return nil
 	}
+	u.setAsideDamagedJournal()
 	journal, before := u.readJournal(), u.written
 	switch {
 	case known.ID == "" && len(before) > 0: // an earlier version of this program has written the records

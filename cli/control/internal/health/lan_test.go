@@ -1,19 +1,17 @@
-package control
+package health
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"os"
-	"regexp"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/language"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/findingtest"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/errno"
 )
@@ -22,26 +20,6 @@ func TestMissingPermissionForTheLocalNetworkOfMacOS(t *testing.T) {
 	refused := &net.OpError{Op: "write", Net: "udp4", Err: os.NewSyscallError("sendto", errno.HostUnreach)}
 	if !isLocalNetworkDenied(refused, "darwin") || isLocalNetworkDenied(refused, "linux") || isLocalNetworkDenied(errno.AddrInUse, "darwin") {
 		t.Error("only EHOSTUNREACH on macOS means that the permission is missing")
-	}
-}
-
-var englishMessages = sync.OnceValue(func() map[string]string {
-	var file struct{ Messages map[string]string }
-	json.Unmarshal(language.File("en"), &file) // if it fails, checkKey finds no texts
-	return file.Messages
-})
-
-// checkKey checks that a finding has a title and a text in cli/language, and all values for that text.
-func checkKey(t *testing.T, f Finding) {
-	t.Helper()
-	text := englishMessages()[f.Key]
-	if text == "" || englishMessages()["check."+f.Check] == "" {
-		t.Errorf("en.json has no text or no title for %+v", f)
-	}
-	for _, m := range regexp.MustCompile(`\{(\w+)`).FindAllStringSubmatch(text, -1) {
-		if f.Values[m[1]] == nil {
-			t.Errorf("%+v lacks the value %s", f, m[1])
-		}
 	}
 }
 
@@ -92,8 +70,8 @@ func TestExamineLAN(t *testing.T) {
 			if fmt.Sprintf("%s %s", f.State, f.Subject) != head || !strings.Contains(f.Message+f.Remedy, rest) || f.Check != "lan" {
 				t.Errorf("%s: finding %d = %+v, want %s", test.name, i, f, test.want[i])
 			}
-			checkKey(t, f)
-			if (f.Remedy == "") != (f.State == OK) {
+			findingtest.CheckKey(t, f)
+			if (f.Remedy == "") != (f.State == api.OK) {
 				t.Errorf("%s: %q is %s, with the remedy %q", test.name, f.Subject, f.State, f.Remedy)
 			}
 		}

@@ -1,4 +1,4 @@
-package control
+package health
 
 import (
 	"io/fs"
@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -51,12 +52,12 @@ func (f MissingFile) LeaveNote(home string) error {
 	return osfile.WriteFile(osfile.MarkedName(filepath.Join(home, f.name), missingMark), []byte(f.Message+"\n"))
 }
 
-func findMissingNotes(home string) (findings []Finding) {
+func findMissingNotes(home string) (findings []api.Finding) {
 	for _, f := range neededFiles {
 		notes, _ := fs.Glob(os.DirFS(home), f.name+missingMark+"*") // the pattern is valid
 		for _, note := range notes {
 			at := filepath.Join(home, note)
-			findings = append(findings, Finding{Check: "damage", Subject: f.name, State: Warn, Key: f.key, Values: share.Values{"path": at}, Message: f.Message,
+			findings = append(findings, api.Finding{Check: "damage", Subject: f.name, State: api.Warn, Key: f.key, Values: share.Values{"path": at}, Message: f.Message,
 				Remedy: "unless you wanted this, stop the daemon and restore " + f.name + " from a backup; in either case, delete the note " + share.Escape(at)})
 		}
 	}

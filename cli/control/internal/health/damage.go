@@ -1,4 +1,4 @@
-package control
+package health
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/aliases"
+	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -31,6 +32,12 @@ import (
 // listenPortName is the file in which package node stores the port for other peers.
 const listenPortName = "port"
 
+// Files of package health in the data directory.
+const (
+	LabelsFile = "blocked-names.json"
+	HomesFile  = "user-homes.json"
+)
+
 // lostWith says what the user misses after a file was set aside, by the name of the file.
 var lostWith = map[string]string{
 	"catalog.db":          "shares and followed folders may be missing",
@@ -42,68 +49,69 @@ var lostWith = map[string]string{
 	links.LinkSharesName:  "files of ended links may still be listed as shared with this peer",
 	access.SessionsName:   "browsers have to log in again",
 	aliases.FileName:      "devices have no names until they are online again",
-	labelsName:            "blocked devices are listed without their names",
+	LabelsFile:            "blocked devices are listed without their names",
 	listenPortName:        "this peer gets a new port, which firewall rules and saved addresses do not have",
 	node.BootstrapIDsFile: "an earlier change of a bootstrap peer's ID is no longer reported",
-	homesName:             "shares are not found again if your home directory has moved",
+	HomesFile:             "shares are not found again if your home directory has moved",
 }
 
-// setAsideDamagedLists checks the files that a peer reads only when it needs them. So the peer of a short command, such as
+// SetAsideDamagedLists checks the files that a peer reads only when it needs them. So the peer of a short command, such as
 // status, finds the same damage as a daemon.
-func setAsideDamagedLists(home string) {
+func SetAsideDamagedLists(home string) {
 	const sizeMax = 64 << 20 // at least the limit of each reader
-	for _, name := range []string{jobs.TransfersName, access.SessionsName, labelsName, homesName, node.BootstrapIDsFile} {
+	for _, name := range []string{jobs.TransfersName, access.SessionsName, LabelsFile, HomesFile, node.BootstrapIDsFile} {
 		osfile.LoadJSON[json.RawMessage](filepath.Join(home, name), sizeMax) // findDamage reports the result
 	}
 }
 
 // findDamage returns a finding for each damaged file in the data directory. It asks no other peer.
-func (s *Server) findDamage() []Finding {
-	findings := slices.Concat(s.examineTrustBook(), s.examineActivity(), findSetAsideFiles(s.cfg.Home), findMissingNotes(s.cfg.Home), s.findUnloadedSyncs(), s.findSetAsideSyncFiles())
-	if s.cfg.Sealed == nil {
+func (p *Peer) findDamage() []api.Finding {
+	findings := slices.Concat(p.examineTrustBook(), p.examineActivity(), findSetAsideFiles(p.Home), findMissingNotes(p.Home), p.findUnloadedSyncs(), p.findSetAsideSyncFiles(),
+		p.findDamagedFollowJournals())
+	if p.Sealed == nil {
 		return findings
 	}
-	if _, err := s.cfg.Sealed.Owner(); err != nil && !errors.Is(err, sealed.ErrNoOwner) {
-		findings = append(findings, Finding{Check: "damage", Subject: "owner.json", State: Fail, Key: "doctor.sealed_owner",
+	if _, err := p.Sealed.Owner(); err != nil && !errors.Is(err, sealed.ErrNoOwner) {
+		findings = append(findings, api.Finding{Check: "damage", Subject: "owner.json", State: api.Fail, Key: "doctor.sealed_owner",
 			Message: "this peer can't seal files, or find sealed ones by name: " + fault.OneLine(err.Error()),
 			Remedy:  "restore that file from a backup, or delete it and run p2pshare pin --sealed with your --recovery-file"})
 	}
 	return findings
 }
 
-func (s *Server) examineTrustBook() (findings []Finding) {
-	if err := share.CheckTrust(s.cfg.Home); err != nil {
-		return []Finding{unreadableTrustFinding(err)}
+func (p *Peer) examineTrustBook() (findings []api.Finding) {
+	if err := share.CheckTrust(p.Home); err != nil {
+		return []api.Finding{UnreadableTrustFinding(err)}
 	}
-	trust, _ := s.cfg.Library.Trust() // CheckTrust has just read the book
+	trust, _ := p.Library.Trust() // CheckTrust has just read the book
 	if len(trust.Problems) == 0 {
 		return nil
 	}
-	return []Finding{{Check: "trust", Subject: "lines", State: Warn, Key: "doctor.trust_lines",
+	return []api.Finding{{Check: "trust", Subject: "lines", State: api.Warn, Key: "doctor.trust_lines",
 		Message: "a part of trust.txt is ignored: " + fault.OneLine(trust.Problems[0]),
 		Remedy:  "correct or remove that line of trust.txt; p2pshare trust lists what can't be read"}}
 }
 
-// unreadableTrustFinding returns the finding for a trust book that can't be read. This peer then does not know which
+// UnreadableTrustFinding returns the finding for a trust book that can't be read. This peer then does not know which
 // peers are blocked.
-func unreadableTrustFinding(err error) Finding {
-	return Finding{Check: "trust", Subject: "blocks", State: Fail, Key: "doctor.trust",
+func UnreadableTrustFinding(err error) api.Finding {
+	return api.Finding{Check: "trust", Subject: "blocks", State: api.Fail, Key: "doctor.trust",
 		Message: "this peer refuses all uploads and downloads: " + fault.OneLine(err.Error()),
 		Remedy:  cmp.Or(fault.Of(err).Hint, "make trust.txt in the data directory readable for this peer")}
 }
 
 // examineActivity sets a damaged activity list aside for findSetAsideFiles, and reports one that can't be read at all.
-func (s *Server) examineActivity() []Finding {
-	err := s.cfg.Library.CheckActivity()
+func (p *Peer) examineActivity() []api.Finding {
+	err := p.Library.CheckActivity()
 	if err == nil {
 		return nil
 	}
-	at := filepath.Join(s.cfg.Home, share.ActivityFile)
-	return []Finding{{Check: "damage", Subject: share.ActivityFile, State: Warn, Key: "doctor.activity", Values: share.Values{"path": at},
+	at := filepath.Join(p.Home, share.ActivityFile)
+	return []api.Finding{{Check: "damage", Subject: share.ActivityFile, State: api.Warn, Key: "doctor.activity", Values: share.Values{"path": at},
 		Message: "the activity list can't be read: " + fault.OneLine(err.Error()), Remedy: "make " + share.Escape(at) + " readable, or delete it"}}
 }
 
-func findSetAsideFiles(home string) (findings []Finding) {
+func findSetAsideFiles(home string) (findings []api.Finding) {
 	for _, dir := range []string{".", "followed/*"} {
 		kept, _ := fs.Glob(os.DirFS(home), path.Join(dir, "*"+osfile.DamagedMark+"*")) // the pattern is valid
 		for _, file := range kept {
@@ -116,7 +124,7 @@ func findSetAsideFiles(home string) (findings []Finding) {
 			if name == listenPortName {
 				key = "doctor.new_port"
 			}
-			findings = append(findings, Finding{Check: "damage", Subject: name, State: Warn, Key: key, Values: share.Values{"path": at},
+			findings = append(findings, api.Finding{Check: "damage", Subject: name, State: api.Warn, Key: key, Values: share.Values{"path": at},
 				Message: name + " was damaged, so " + lostWith[name],
 				Remedy:  "when you miss nothing any more, delete the damaged file: " + share.Escape(at)})
 		}
@@ -126,11 +134,11 @@ func findSetAsideFiles(home string) (findings []Finding) {
 
 // findUnloadedSyncs reports the records of synced folders that can't be loaded. They stay in place, because they may be
 // intact, for example if a newer version has written them.
-func (s *Server) findUnloadedSyncs() (findings []Finding) {
-	reasons := s.cfg.Library.UnloadedSyncs()
+func (p *Peer) findUnloadedSyncs() (findings []api.Finding) {
+	reasons := p.Library.UnloadedSyncs()
 	for _, at := range slices.Sorted(maps.Keys(reasons)) {
 		name := "synced/" + share.Escape(filepath.Base(at))
-		findings = append(findings, Finding{Check: "damage", Subject: name, State: Fail, Key: "doctor.sync_record", Values: share.Values{"path": at},
+		findings = append(findings, api.Finding{Check: "damage", Subject: name, State: api.Fail, Key: "doctor.sync_record", Values: share.Values{"path": at},
 			Message: "a folder is no longer synced, because " + name + " is damaged or unreadable (" + fault.OneLine(reasons[at].Error()) + ")",
 			Remedy:  "join the folder again with a new code from another device; or restore " + share.Escape(at) + " from a backup and restart the daemon; or delete that file"})
 	}
@@ -138,10 +146,10 @@ func (s *Server) findUnloadedSyncs() (findings []Finding) {
 }
 
 // findSetAsideSyncFiles reports the records and journals without which synced folders have continued.
-func (s *Server) findSetAsideSyncFiles() (findings []Finding) {
-	for _, f := range s.cfg.Library.Syncing() {
+func (p *Peer) findSetAsideSyncFiles() (findings []api.Finding) {
+	for _, f := range p.Library.Syncing() {
 		for _, file := range f.SetAside {
-			findings = append(findings, Finding{Check: "damage", Subject: share.Escape(f.Dir), State: Warn, Key: "doctor.sync_set_aside", Values: share.Values{"path": file.Path},
+			findings = append(findings, api.Finding{Check: "damage", Subject: share.Escape(f.Dir), State: api.Warn, Key: "doctor.sync_set_aside", Values: share.Values{"path": file.Path},
 				Message: "a file about the synced folder " + share.Escape(f.Dir) + " was replaced, because " + share.Escape(file.Why),
 				Remedy:  "if no file is missing in the folder, delete " + share.Escape(file.Path)})
 		}
@@ -149,30 +157,44 @@ func (s *Server) findSetAsideSyncFiles() (findings []Finding) {
 	return findings
 }
 
-// findDamagedListing reports a shared directory whose listing is damaged. It is separate from findDamage, because status and
-// doctor list the shares anyway.
-func findDamagedListing(sh share.Share) []Finding {
+func (p *Peer) findDamagedFollowJournals() (findings []api.Finding) {
+	for _, at := range p.Library.DamagedFollowJournals() {
+		dir := share.Escape(filepath.Dir(filepath.Dir(at)))
+		findings = append(findings, api.Finding{Check: "damage", Subject: dir, State: api.Warn, Key: "doctor.follow_journal", Values: share.Values{"path": at},
+			Message: "a journal of the followed folder " + dir + " is damaged, so files from a backup may be taken for your edits",
+			Remedy:  "delete " + share.Escape(at) + "; the next update writes a new one if that is needed"})
+	}
+	return findings
+}
+
+// FindDamagedListing reports a shared directory whose listing is damaged.
+func FindDamagedListing(sh share.Share) []api.Finding {
 	if len(sh.Problems) == 0 || !sh.Problems[0].IsDamagedListing() {
 		return nil
 	}
 	dir := share.Escape(sh.Path)
-	return []Finding{{Check: "damage", Subject: share.Escape(string(sh.Name)), State: Fail, Key: "doctor.listing", Values: share.Values{"path": sh.Path},
+	return []api.Finding{{Check: "damage", Subject: share.Escape(string(sh.Name)), State: api.Fail, Key: "doctor.listing", Values: share.Values{"path": sh.Path},
 		Message: "nobody can download " + dir + ": " + sh.Problems[0].Why,
 		Remedy:  "add " + dir + " again with p2pshare add, and with the same flags as before"}}
 }
 
-// findDamagedGroups returns the groups whose files on this peer are damaged. GET /doctor reports them among the other
-// results for groups, for which it asks the members.
-func (s *Server) findDamagedGroups() (findings []Finding) {
-	if s.cfg.Coord == nil {
+// findDamagedGroups returns the groups whose files on this peer are damaged.
+func (p *Peer) findDamagedGroups() (findings []api.Finding) {
+	if p.Coord == nil {
 		return nil
 	}
-	for _, g := range s.cfg.Coord.Groups() {
+	for _, g := range p.Coord.Groups() {
 		if err := g.Err(); errors.Is(err, coord.ErrDamaged) || errors.Is(err, coord.ErrUnreadable) {
 			e := fault.Of(err)
-			findings = append(findings, Finding{Check: "group", Subject: share.Escape(g.Name()), State: Fail, Key: e.PlainKey(),
+			findings = append(findings, api.Finding{Check: "group", Subject: share.Escape(g.Name()), State: api.Fail, Key: e.PlainKey(),
 				Message: "group " + share.Escape(g.Name()) + ": " + e.Message, Remedy: e.Hint})
 		}
 	}
 	return findings
+}
+
+// IsAboutDamage reports whether f is one of the findings of this file.
+func IsAboutDamage(f api.Finding) bool {
+	isDamagedGroup := f.Check == "group" && strings.HasPrefix(f.Message, "group "+f.Subject+": ")
+	return f.Check == "damage" || f.Check == "trust" || isDamagedGroup
 }

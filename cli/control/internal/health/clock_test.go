@@ -1,4 +1,4 @@
-package control
+package health
 
 import (
 	"os"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -24,7 +25,7 @@ func TestDoctorNamesAClockThatIsBehind(t *testing.T) {
 	if err := os.Chtimes(file, now, now.Add(2*time.Hour)); err != nil {
 		t.Fatal(err)
 	}
-	if f := examineOwnClock(now, latestKnownPastTime(home)); len(f) != 1 || f[0].State != Warn || f[0].Remedy == "" {
+	if f := examineOwnClock(now, latestKnownPastTime(home)); len(f) != 1 || f[0].State != api.Warn || f[0].Remedy == "" {
 		t.Errorf("a clock that is two hours behind: %+v", f)
 	}
 }
@@ -32,7 +33,7 @@ func TestDoctorNamesAClockThatIsBehind(t *testing.T) {
 // Findings distinguish between what was not tested and what works.
 func TestDoctorSaysWhatItHasNotTested(t *testing.T) {
 	for what, f := range map[string]struct {
-		got  Finding
+		got  api.Finding
 		want bool
 	}{
 		"reached":       {examineNAT(network.ReachabilityPublic, true, nil, true), false},

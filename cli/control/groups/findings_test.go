@@ -1,0 +1,43 @@
+package groups
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/findingtest"
+)
+
+func TestGroupIsAsHealthyAsItsWorstPart(t *testing.T) {
+	alone, one := GroupStatus{Group: "a", Leader: "x", Voters: 1, VotersUp: 1}, []weakPin{{"thesis.pdf", "start a member"}}
+	for name, c := range map[string]struct {
+		group GroupStatus
+		pins  weakPins
+		want  api.FindingState
+	}{
+		"group":          {GroupStatus{Group: "a", Leader: "x", Voters: 3, VotersUp: 3, CanLose: 1}, weakPins{}, api.OK},
+		"group of one":   {GroupStatus{Group: "a", Leader: "x", Voters: 1, VotersUp: 1}, weakPins{}, api.OK},
+		"one down":       {GroupStatus{Group: "a", Leader: "x", Voters: 3, VotersUp: 2}, weakPins{}, api.Warn},
+		"a full disk":    {GroupStatus{Group: "a", Leader: "x", Voters: 3, VotersUp: 3, CanLose: 1, Members: []GroupMember{{Peer: "y", DiskFull: true}}}, weakPins{}, api.Warn},
+		"a bad disk":     {GroupStatus{Group: "a", Leader: "x", Voters: 3, VotersUp: 3, CanLose: 1, Members: []GroupMember{{Peer: "x"}, {Peer: "y", DiskBroken: true}}}, weakPins{}, api.Warn},
+		"no admin":       {GroupStatus{Group: "a", Leader: "x", Voters: 3, VotersUp: 3, CanLose: 1, NoAdmin: true}, weakPins{}, api.Warn},
+		"no leader":      {GroupStatus{Group: "a", Voters: 3, VotersUp: 1}, weakPins{}, api.Fail},
+		"an election":    {GroupStatus{Group: "a", Voters: 3, VotersUp: 3}, weakPins{}, api.Fail},
+		"led elsewhere":  {GroupStatus{Group: "a", Voters: 3, VotersUp: 3, LedElsewhere: true}, weakPins{}, api.Fail},
+		"unreachable":    {GroupStatus{Group: "a", Unreachable: true}, weakPins{}, api.Fail},
+		"a problem":      {GroupStatus{Group: "a", Problem: "bad disk", ProblemKey: "group_halted"}, weakPins{}, api.Fail},
+		"a lost pin":     {alone, weakPins{lost: one}, api.Fail},
+		"too few copies": {alone, weakPins{short: one}, api.Warn},
+		"pins unknown":   {alone, weakPins{isUnknown: true}, api.Warn},
+	} {
+		all := judgeGroup(&c.group, c.pins)
+		f := all[0]
+		findingtest.CheckKey(t, f)
+		if len(all) != 1 || f.State != c.want || (f.Remedy == "") != (c.want == api.OK) {
+			t.Errorf("%s: %+v, want one finding that is %s, with a remedy for a problem", name, all, c.want)
+		}
+		if strings.Contains(f.Remedy, "identity.key") {
+			t.Errorf("%s: %q, although no twin was seen", name, f.Remedy)
+		}
+	}
+}
