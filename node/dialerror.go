@@ -3,12 +3,15 @@ package node
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"net"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/sec"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/errno"
 )
 
@@ -48,4 +51,15 @@ func dialFailureCause(dial *swarm.DialError) string {
 		return "no answer in time"
 	}
 	return "no connection could be made"
+}
+
+// pauseAfterCrossedDials waits for a random time, so that the next dials do not cross again.
+func pauseAfterCrossedDials(ctx context.Context) error {
+	return chans.Await(ctx, time.After(rand.N(100*time.Millisecond)))
+}
+
+// haveDialsCrossed reports whether a dial has failed because the other peer dialled at the same moment. Both dial from the
+// port on which they listen, so TCP makes one connection, in which both begin TLS as the client. TLS has no type for this error.
+func haveDialsCrossed(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "clientHelloMsg when waiting for")
 }

@@ -554,6 +554,9 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 // dialWithDHTFallback dials p at its known addresses or, if these fail and askDHT is set, at those in the DHTs.
 func (n *Node) dialWithDHTFallback(ctx context.Context, p peer.AddrInfo, askDHT bool, dial func(context.Context, peer.AddrInfo) error) error {
 	err := dial(ctx, p)
+	if haveDialsCrossed(err) && pauseAfterCrossedDials(ctx) == nil {
+		err = dial(ctx, p)
+	}
 	if s, ok := n.host.Network().(*swarm.Swarm); ok && errors.Is(err, swarm.ErrDialBackoff) && !n.checker.SlowRecently(p.ID) {
 		// libp2p refuses to dial p for some seconds after a failed dial. That dial may have failed at once,
 		// because p was just starting, or was made by a DHT lookup with a short timeout. So p may answer now.
