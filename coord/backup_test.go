@@ -25,7 +25,7 @@ func (w *world) export(i int, id GroupID) string {
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		p.Wanted, p.Copies, p.Absent, p.Unproven, p.Holders, p.Lack = 0, nil, nil, nil, nil, "" // not part of a backup
+		p.Wanted, p.Copies, p.Absent, p.Unproven, p.Holders, p.Lack, p.Storing = 0, nil, nil, nil, nil, "", 0 // not part of a backup
 		if err := json.NewEncoder(&b).Encode(p); err != nil {
 			w.t.Fatal(err)
 		}

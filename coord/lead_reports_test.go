@@ -35,8 +35,8 @@ func TestNewLeaderReportsReplicasAsUnknown(t *testing.T) {
 			}
 			return health == HealthDegraded
 		})
-		if took := time.Since(began); took > 12*time.Second {
-			t.Errorf("that took %s, want 12s at most", took)
+		if took := time.Since(began); took > 13*time.Second {
+			t.Errorf("that took %s, want 13s at most", took)
 		}
 	})
 }

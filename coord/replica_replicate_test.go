@@ -462,12 +462,14 @@ func TestHealth(t *testing.T) {
 		{"nobody finds a source", pin(nil, nil, abc, ""), map[Peer]Holding{a: {Problem: report.ProblemSource}, b: {Problem: report.ProblemSource}}, "lost"},
 		{"no other member has room", pin([]Peer{a}, nil, []Peer{a}, "room"), nil, "no room 1/3"},
 		{"nobody has it, and nobody is to", pin(nil, nil, nil, "members"), map[Peer]Holding{a: {Nothing: true}, b: {Nothing: true}}, "lost"},
-		{"nobody is to have what one shares", pin(nil, nil, nil, "members"), map[Peer]Holding{a: {}, b: {Nothing: true}}, "no room 0/3"},
-		{"there are no more members", pin([]Peer{a, b}, nil, []Peer{a, b}, "members"), nil, "no room 2/3"},
+		{"nobody is to have what one shares", pin(nil, nil, nil, "members"), map[Peer]Holding{a: {}, b: {Nothing: true}}, "degraded 0/3"},
+		{"there are no more members", pin([]Peer{a, b}, nil, []Peer{a, b}, "members"), nil, "degraded 2/3"},
+		{"a group of two", Pin{Replicas: 3, Wanted: 3, Storing: 2, Copies: []Peer{a, b}, Lack: "members"}, nil, "ok 2/2"},
+		{"a retry without a source", pin(nil, nil, []Peer{a}, ""), map[Peer]Holding{a: {Fetching: true, Problem: report.ProblemSource}}, "lost"},
 		{"a disk is full", pin([]Peer{a, b}, nil, abc, ""), map[Peer]Holding{c: {Problem: report.ProblemRoom}}, "no room 2/3"},
 		{"a disk is not mounted", pin([]Peer{a, b}, nil, abc, ""), map[Peer]Holding{c: {Problem: report.ProblemDisk}}, "degraded 2/3"},
 		{"an empty file on its way", Pin{Wanted: 3, Copies: []Peer{a}, Holders: abc}, map[Peer]Holding{b: {Fetching: true}}, "copying 33 %"},
-		{"every member, and there is none", Pin{Size: 1, Replicas: pinset.ReplicasAll, Lack: "members"}, nil, "no room 0/0"},
+		{"every member, and there is none", Pin{Size: 1, Replicas: pinset.ReplicasAll, Lack: "members"}, nil, "degraded 0/0"},
 	} {
 		if got := HealthOf(x.pin, x.has).String(); got != x.want {
 			t.Errorf("%s: %s, want %s", x.name, got, x.want)

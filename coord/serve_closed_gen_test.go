@@ -43,6 +43,8 @@ func (c *accessTest) request(o wire.Op) wire.Request {
 		r.Token, r.Admit, r.TTL = &k, AsVoter, time.Hour.Milliseconds()
 	case wire.OpRemove:
 		r.Peer = Peer(c.peers[theThird].n.ID().String())
+	case wire.OpVote, wire.OpUnvote:
+		r.Peer = Peer(c.peers[theLearner].n.ID().String())
 	case wire.OpGrant:
 		r.Peer, r.Role = Peer(c.peers[theStranger].n.ID().String()), RoleAdmin
 	case wire.OpRevoke:

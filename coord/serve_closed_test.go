@@ -59,6 +59,8 @@ var allowedOps = map[wire.Op][]int{
 	wire.OpRemove:  {theAdmin},
 	wire.OpUpdate:  {theAdmin, theVoter, theLearner, theMember},
 	wire.OpReport:  {theAdmin, theVoter, theLearner, theMember},
+	wire.OpVote:    {theAdmin},
+	wire.OpUnvote:  {theAdmin},
 	wire.OpSet:     {theAdmin},
 	wire.OpHolding: {theAdmin, theVoter, theLearner, theMember, theWriter, theReader},
 	wire.OpRejoin:  {theVoter, theLearner, theMember}, // theAdmin, too, but it leads and would stop

@@ -162,6 +162,7 @@ func (l leftFiles) sealAndShareItem(ctx context.Context, path, target string, o 
 	if count > 0 {
 		o.warn("send.unreadable", fmt.Sprintf("%s of %s can't be read, and are left out, such as %s", report.Count(int(count), "file"), names.Escape(path), names.Escape(string(problems[0].Path))))
 	}
+	head.Original = Original{} // only pins use it, and the note has little room
 	if old, known, err := l.catalog.ByPath(path); err == nil && known {
 		head.Name = old.Name // as in offers without Leave
 	}

@@ -23,7 +23,7 @@ func Parts() []Part {
 		{"Begin", strings.Fields("first-steps install")},
 		{"Use", strings.Fields("sending sharing downloads syncing syncing-undo web")},
 		{"Connect", strings.Fields("networks own-network daemon desktop privacy troubleshooting")},
-		{"Groups", strings.Fields("groups recovery")},
+		{"Groups", strings.Fields("groups replicas recovery")},
 		{"Look up", strings.Fields("reference speed names activity first-steps-fr")},
 		{"For developers", strings.Fields(`developing testing embedding
 			protocols protocols-discovery protocols-offers protocols-sync protocols-recipes`)},

@@ -25,7 +25,13 @@ type toPin struct {
 // choosePinTarget decides what a request means: an existing path, else a share that the user has added, else an entry in the
 // group's index. Downloads and other peers come last, so that a stranger's file can't take the place of a pinned one.
 func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.Client, req PinRequest) (toPin, pinnedHere, error) {
-	if !s.meansOwnFile(req) {
+	_, isLocal := typed.LocalPath(req.What, req.Path, req.Literal)
+	added := s.findAddedShares(req.What)
+	switch {
+	case isLocal || filepath.IsAbs(req.What):
+	case len(added) == 1 && isNameOf(added[0], req.What): // downloads may have the same name
+		req.What, req.Path = added[0].Path, ""
+	case len(added) == 0:
 		o, found, err := findInIndex(ctx, g, cl, req)
 		if found || err != nil {
 			return toPin{PinOptions: o}, pinnedHere{}, err
@@ -39,12 +45,15 @@ func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.C
 	return o, here, err
 }
 
-func (s *Server) meansOwnFile(req PinRequest) bool {
-	if _, ok := typed.LocalPath(req.What, req.Path, req.Literal); ok || filepath.IsAbs(req.What) {
-		return true
-	}
-	here, _ := s.cfg.Library.Lookup(req.What) // empty after an error
-	return slices.ContainsFunc(here, func(sh share.Share) bool { return !sh.Scope.ByID && s.cfg.Library.IsPublisherOf(sh) })
+// findAddedShares returns the matching shares that the user has added.
+func (s *Server) findAddedShares(what string) []share.Share {
+	here, _ := s.cfg.Library.Lookup(what) // empty after an error
+	return slices.DeleteFunc(here, func(sh share.Share) bool { return sh.Scope.ByID || !s.cfg.Library.IsPublisherOf(sh) })
+}
+
+func isNameOf(sh share.Share, text string) bool {
+	form, err := share.LookupForm(text)
+	return err == nil && form == sh.Name.Lookup()
 }
 
 func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (o toPin, err error) {

@@ -46,8 +46,9 @@ func GetCommand(con *console.Console) *cobra.Command {
   talk.mp4#9f3c21ab      a name, and the beginning of its content ID
   9f3c21ab               a short ID, which lan, ls and find print
   ann/talk.mp4           a name published by ann: a petname, peer ID or device
-  @office/talk.mp4       a name in a group of this peer; @office/photos/a.jpg is one
-                         file of a folder, and @office is all that it has pinned
+  @office/talk.mp4       a name in a group of this peer
+  @office/photos/a.jpg   one file of a pinned directory
+  @office                all that the group has pinned
   b3:9f3c21ab…           a content ID, which is what b3sum prints
   p2pshare:NAME/CODE     a link, which add -v prints
   https://…/#…           a link for any browser

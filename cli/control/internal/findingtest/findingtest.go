@@ -13,7 +13,7 @@ import (
 
 var englishMessages = sync.OnceValue(func() map[string]string {
 	var file struct{ Messages map[string]string }
-	json.Unmarshal(language.File("en"), &file) // if it fails, checkKey finds no texts
+	json.Unmarshal(language.File("en"), &file) // if it fails, CheckKey finds no texts
 	return file.Messages
 })
 
