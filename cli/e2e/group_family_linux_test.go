@@ -239,7 +239,7 @@ func TestWhatATypedWordMeans(t *testing.T) {
 	eve.typeLine(0, "cp "+ann.Dir+"/download/taxes . && p2pshare add taxes")
 	ann.typeLine(0, "rm download/taxes; p2pshare get -o download "+ids["download"])
 	eve.typeLine(0, "cp "+ann.Dir+"/stranger/taxes . && p2pshare add taxes")
-	ann.typeLine(0, "p2pshare group create fam")
+	ann.typeLine(0, "p2pshare group create fam; p2pshare trust --as eve "+daemons[1].ID())
 
 	const addShare = "p2pshare add share/taxes >/dev/null 2>&1; "
 	commands := []string{"pin --replace", "get --force --no-serve -o " + ann.Dir + "/out", "unpin", "serve-link --expire 1s", "send --background", "add"}
@@ -253,6 +253,7 @@ func TestWhatATypedWordMeans(t *testing.T) {
 		{"", ids["pin"][3:11], []string{"pin", "pin", "pin"}},
 		{addShare, "taxes", []string{"share", "pin", "pin"}},
 		{"", daemons[1].ID() + "/taxes", []string{"stranger", "stranger"}},
+		{"", "eve/taxes", []string{"stranger", "stranger"}},
 		{"cd file; ", "taxes", []string{"file", "pin", "pin", "file", "file", "file"}},
 	} {
 		for i, meaning := range c.means {

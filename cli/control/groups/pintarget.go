@@ -47,8 +47,17 @@ func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.C
 
 // findAddedShares returns the matching shares that the user has added.
 func (s *Server) findAddedShares(what string) []share.Share {
-	here, _ := s.cfg.Library.Lookup(what) // empty after an error
+	here, _ := s.lookUpShares(what) // empty after an error
 	return slices.DeleteFunc(here, func(sh share.Share) bool { return sh.Scope.ByID || !s.cfg.Library.IsPublisherOf(sh) })
+}
+
+// lookUpShares finds none for DEVICE/NAME, because that means what the device shares now.
+func (s *Server) lookUpShares(text string) ([]share.Share, error) {
+	what, _ := share.ParseWhat(text) // zero for a path
+	if what.Petname != "" || what.Publisher != "" && what.Publisher != s.cfg.Node.ID() {
+		return nil, share.ErrNotShared
+	}
+	return s.cfg.Library.Lookup(text)
 }
 
 func isNameOf(sh share.Share, text string) bool {
@@ -128,7 +137,7 @@ func (s *Server) expandPinRequest(ctx context.Context, req *PinRequest) (bool, e
 // localSharesForPin finds the matching shares of this peer. If they all have the same content, it returns only one,
 // preferably one that everybody may download.
 func (s *Server) localSharesForPin(what string) ([]share.Share, error) {
-	here, err := s.cfg.Library.Lookup(what)
+	here, err := s.lookUpShares(what)
 	if err != nil || slices.ContainsFunc(here, func(sh share.Share) bool { return sh.ID != here[0].ID }) {
 		return here, err
 	}
@@ -168,7 +177,7 @@ func (s *Server) shareForPin(ctx context.Context, g coord.Known, req *PinRequest
 	if isLocal {
 		req.What = path
 	}
-	old, _ := s.cfg.Library.Lookup(req.What) // empty after an error
+	old, _ := s.lookUpShares(req.What) // empty after an error
 	if len(old) > 0 && !old[0].Scope.ByID {
 		return s.reshareEditedForPin(ctx, *req, old)
 	}
