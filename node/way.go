@@ -36,6 +36,8 @@ const (
 	// relayAfter is how long content waits for a hole punch before it uses a relay. Attempts to punch a hole
 	// continue afterwards.
 	relayAfter = 4 * time.Second
+	// punchesFailedAfter is the age of a relayed connection from which content no longer waits.
+	punchesFailedAfter = 3 * relayAfter
 	// openTries is how many times OpenContent tries to open a stream.
 	openTries = 3
 )
@@ -91,7 +93,7 @@ func (n *Node) StreamsTo(p peer.ID, proto protocol.ID) (count int) {
 }
 
 // OpenContent opens a stream for a protocol that moves content. It uses the best connection to p. If this
-// connection leads through a relay, OpenContent first waits up to four seconds for a hole punch. Set
+// connection is new and leads through a relay, OpenContent first waits up to four seconds for a hole punch. Set
 // OpenOptions.Relay to skip this wait, for example after a failed hole punch. Like Open, OpenContent may
 // return ErrRelayOnly.
 //
@@ -154,7 +156,8 @@ func (n *Node) tryOpenContent(ctx context.Context, p peer.ID, proto protocol.ID,
 		}
 		o.Relay = true // all other routes have failed
 	}
-	if netaddr.ViaConn(c) == ViaRelay && !o.Relay {
+	mayGetDirect := time.Since(c.Stat().Opened) < punchesFailedAfter
+	if netaddr.ViaConn(c) == ViaRelay && !o.Relay && mayGetDirect {
 		punching, cancel := patience.WithTimeout(ctx, relayAfter)
 		s, err := n.Open(punching, p, proto, OpenOptions{})
 		cancel()
