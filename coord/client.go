@@ -175,7 +175,8 @@ func (cl *Client) groupFollower() *follower.Follower {
 // listMembersToAsk returns the members to ask, in order, and the Opening for streams to them.
 func (cl *Client) listMembersToAsk() ([]peer.AddrInfo, wire.Opening) {
 	if f := cl.groupFollower(); f != nil {
-		return f.Targets()
+		members, opening := f.Targets()
+		return cl.c.links.SortSilentLast(members), opening
 	}
 	g, err := cl.c.groupByID(cl.group)
 	if err != nil {
@@ -234,9 +235,14 @@ func forEachConcurrently[T any](items []T, atOnce int, do func(T)) {
 	tasks.Wait()
 }
 
-// Link returns a link for a peer that wants to follow or join the group.
+// Link returns a link for a peer that wants to follow or join the group. It needs no quorum, because a restore needs none.
 func (cl *Client) Link(ctx context.Context) (Link, error) {
-	members, _, err := cl.Members(ctx, ReadOptions{})
+	fresh, cancel := context.WithTimeout(ctx, freshMax)
+	defer cancel()
+	members, _, err := cl.Members(fresh, ReadOptions{})
+	if Unavailable(err) {
+		members, _, err = cl.Members(ctx, ReadOptions{Stale: true})
+	}
 	if err != nil {
 		return Link{}, err
 	}

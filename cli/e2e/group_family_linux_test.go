@@ -262,3 +262,20 @@ func TestWhatATypedWordMeans(t *testing.T) {
 		}
 	}
 }
+
+// The link names the two lost devices before the one that is left.
+func TestLastMemberIsEnoughToRestore(t *testing.T) {
+	t.Parallel()
+	hosts := lab.NewNetwork(t).LAN(4)
+	ann, bob, nas, fresh := newShellUser(t, hosts[0]), newShellUser(t, hosts[1]), newShellUser(t, hosts[2]), newShellUser(t, hosts[3])
+	laptops := []*lab.Process{ann.Serve(t, "daemon"), bob.Serve(t, "daemon")}
+	store := nas.Serve(t, "daemon")
+	formFamilyGroup(t, ann.Peer, bob.Peer, nas.Peer)
+	ann.typeLine(0, "p2pshare group revoke "+store.ID()+" voter")
+	ann.typeLine(0, "echo secret >key; p2pshare pin key --sealed --recovery-file words")
+	for _, laptop := range laptops {
+		laptop.End(t, syscall.SIGKILL)
+	}
+	fresh.expect(0, "p2pshare group restore --sealed --key "+ann.Dir+"/words && cat key", "secret")
+	nas.typeLine(0, "p2pshare group link")
+}

@@ -12,6 +12,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -77,20 +78,14 @@ func (l *Links) Ask(ctx context.Context, to peer.AddrInfo, o wire.Opening, r wir
 	return a, err
 }
 
-// SortSilentLast moves members that recently failed to answer to the end of the list. A process that hangs still
-// accepts connections, and would delay each request.
+// SortSilentLast moves members whose last request failed to the end of the list, the latest failure last. A device that is
+// off, or a process that hangs, would otherwise use up the time of each request.
 func (l *Links) SortSilentLast(members []peer.AddrInfo) []peer.AddrInfo {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var answer, silent []peer.AddrInfo
-	for _, m := range members {
-		if at, was := l.silent[m.ID]; was && time.Since(at) < silentFor {
-			silent = append(silent, m)
-		} else {
-			answer = append(answer, m)
-		}
-	}
-	return append(answer, silent...)
+	return slices.SortedStableFunc(slices.Values(members), func(a, b peer.AddrInfo) int {
+		return l.silent[a.ID].Compare(l.silent[b.ID])
+	})
 }
 
 // getOrDialMember returns the stream to a member, and opens it if there is none. Concurrent callers wait for the same
@@ -259,8 +254,6 @@ func (c *Conn) Read() {
 		}
 	}
 }
-
-const silentFor = 5 * time.Second
 
 // UnsettledWrites has this peer's writes whose result is unknown. They are lost when the process ends.
 type UnsettledWrites struct {
