@@ -27,7 +27,7 @@ type Pin struct {
 	Holders  []Peer `json:"holders,omitempty"`  // members that should have a replica according to the plan
 	Reserve  []Peer `json:"reserve,omitempty"`  // members that would replace a holder, in order; only if an explanation was requested
 	Lack     string `json:"lack,omitempty"`     // why the plan has fewer holders than wanted: "members" or "room"
-	Storing  int    `json:"storing,omitempty"`  // if members lack: how many store replicas, including offline ones; 0: unknown
+	Storing  int    `json:"storing,omitempty"`  // with Lack: how many members store replicas, including offline ones; 0: unknown
 }
 
 // Expect is the log index that the name's binding must have when a pin or unpin is applied. For a command

@@ -91,9 +91,9 @@ type Pinned struct {
 	Sealed *SealedPin `json:"sealed,omitempty"` // the file or directory, if the pin is sealed; the other fields then describe what the members see
 	api.Told
 
-	here    pinnedHere
-	asked   int  // number of replicas in the request, for a hint if the existing pin has a higher number; 0: no hint
-	unasked bool // the request does not say how many replicas it needs
+	here      pinnedHere
+	asked     int // number of replicas in the request, for a hint if the existing pin has a higher number; 0: no hint
+	requested int // number of replicas in the request; 0: it names none
 }
 
 // Copied reports the state of a pin's replicas to a client that waits for them.
@@ -209,7 +209,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 		return nil, nil, s.explainPinConflict(err, o.PinOptions)
 	}
 	done := &Pinned{Group: g.Name, Name: string(o.Name), ID: o.ID, Index: index, Holders: []coord.Peer{}, Unverified: o.unverified, Kind: share.KindFile, Expiry: expiry, LeftOut: here.leftOut.Count, Problems: here.leftOut.First,
-		Path: here.path, here: here, unasked: req.Replicas == 0}
+		Path: here.path, here: here, requested: req.Replicas}
 	if !req.Replace && req.Replicas > 0 {
 		done.asked = req.Replicas
 	}

@@ -52,6 +52,9 @@ func suggestRemedy(p coord.Pin, h coord.PinHealth, anyStoresNothing bool) (text,
 		}
 		return "start a member that has a replica, or " + again + " on a machine that has the file", "pin.lost"
 	case coord.HealthDegraded:
+		if len(p.Holders) >= h.Wanted && len(p.Absent) == 0 { // the missing copies are planned
+			return "", ""
+		}
 		if p.Lack == "members" && p.Storing >= h.Wanted {
 			return "start the members that are offline, or invite another member: p2pshare group invite --role storage", "pin.members"
 		}
@@ -95,7 +98,7 @@ func (s *Server) awaitProvenReplicas(ctx context.Context, cl *coord.Client, copi
 		case err != nil && (!coord.Unavailable(err) || ctx.Err() != nil):
 			return err
 		case err == nil:
-			if !done.unasked || copies > p.Storing {
+			if max(done.requested, copies) > p.Storing {
 				p.Storing = 0 // a number that the user has typed is not lowered to fit the group
 			}
 			h := coord.HealthOf(p, holdings)
@@ -145,7 +148,7 @@ func (d *Pinned) sufficientReplicaCount(p coord.Pin) int {
 	switch {
 	case d.Sealed != nil:
 		return 1
-	case d.unasked && p.Lack == "members":
+	case d.requested == 0 && p.Lack == "members":
 		return 2
 	}
 	return 0

@@ -135,6 +135,7 @@ func (s *Server) sealAndPin(r *http.Request, c *coord.Coord, req PinRequest, out
 	if !errors.Is(err, fs.ErrNotExist) && now.ID != h.ID {
 		done.Edited, done.MayGo = req.Path, false
 	}
+	done.MayGo = done.MayGo && done.Sealed.Ungranted == ""
 	findOmitted() // files may have been created during the wait
 	return done, s.cfg.Sealed.Unstage(ctx, staged.Dir)
 }
@@ -162,7 +163,7 @@ func (s *Server) pinSealedDir(ctx context.Context, c *coord.Coord, g coord.Known
 	if old := staged.Pinned; staged.Ready {
 		o := coord.PinOptions{Name: old.Name, ID: old.ID, Kind: coord.KindDir, Size: old.Size, Replicas: req.Replicas, Expires: req.Expires}
 		index, _, err := pinName(ctx, cl, o, seen, false, req.Replace)
-		return &Pinned{Group: g.Name, Name: string(old.Name), ID: old.ID, Index: index, Holders: []coord.Peer{}, Kind: share.KindDir, unasked: req.Replicas == 0}, cl, err
+		return &Pinned{Group: g.Name, Name: string(old.Name), ID: old.ID, Index: index, Holders: []coord.Peer{}, Kind: share.KindDir, requested: req.Replicas}, cl, err
 	}
 	req.What, req.Path, req.Sealed, req.Hidden = staged.Dir, staged.Dir, nil, false
 	return s.shareAndPin(ctx, c, req, seen)

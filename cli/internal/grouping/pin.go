@@ -232,6 +232,8 @@ func whyToKeep(d *groups.Pinned) string {
 	switch {
 	case len(d.Omitted) > 0 || listUnreadable(d).Count > 0:
 		return "they lack some files: keep your folder"
+	case d.Sealed != nil && d.Sealed.Ungranted != "":
+		return "your recovery phrase can't restore them yet: keep the original"
 	case !d.Expires.IsZero():
 		return "they expire on " + d.Expires.Local().Format("2006-01-02 15:04")
 	}

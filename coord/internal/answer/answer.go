@@ -42,7 +42,7 @@ func AddPins(a *wire.Answer, s *pinset.State, plan *pinset.Plan, heard lead.Memb
 		w := NewPin(s, p)
 		place, _ := plan.Place(p.ID)
 		addPlacement(&w, p, place, sound, heard, r.Explain)
-		if place.Lack == pinset.LackMembers {
+		if w.Lack != "" {
 			w.Storing = storing()
 		}
 		room -= 512 + peerBytes*(len(p.Copies)+len(w.Holders)+len(w.Unproven)+len(w.Reserve))

@@ -1,0 +1,20 @@
+package e2e
+
+import (
+	"testing"
+)
+
+func startGroupOfTwo(t *testing.T) (ann, nas shellUser) {
+	users, _ := startNeighbors(t, 2)
+	users[0].typeLine(0, "p2pshare group create fam")
+	users[1].join(users[0])
+	return users[0], users[1]
+}
+
+func TestGroupOfTwoGivesTrueAdvice(t *testing.T) {
+	t.Parallel()
+	ann, nas := startGroupOfTwo(t)
+	ann.typeLine(0, "echo a >a; cp a twin; p2pshare pin a --wait && p2pshare pin twin --replicas 1 --replace --wait")
+	ann.typeLine(0, "for name in b c d; do echo $name >$name; p2pshare pin $name; done >screen 2>&1; ! grep 'fewer copies' screen")
+	nas.expect(0, "echo s >s; p2pshare pin s --sealed --recovery-file words", "can't restore them yet: keep the original")
+}
