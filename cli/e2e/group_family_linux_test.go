@@ -153,11 +153,8 @@ func TestPinKeepsModesAndNamesWhatItLacks(t *testing.T) {
 		checkRestored(before)
 
 		screen := ann.expect(0, "echo letter >papers/.p2pignore; "+pin+"papers --replace", ".p2pignore, letter")
-		if _, undo, ok := strings.Cut(screen, "to go back: "); flags == "" && ok {
-			undo, _, _ = strings.Cut(undo, "\n")
-			ann.typeLine(0, undo+" --wait")
-			checkRestored(before)
-		}
+		ann.goBack(screen)
+		checkRestored(before)
 		ann.expect(12, "rm papers/.p2pignore; mkfifo papers/pipe; "+pin+"papers --replace", "keep your folder")
 		ann.typeLine(0, "for name in papers tool twin; do p2pshare unpin $name; done")
 	}

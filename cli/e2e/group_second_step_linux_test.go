@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"strings"
 	"testing"
 )
 
@@ -17,4 +18,20 @@ func TestGroupOfTwoGivesTrueAdvice(t *testing.T) {
 	ann.typeLine(0, "echo a >a; cp a twin; p2pshare pin a --wait && p2pshare pin twin --replicas 1 --replace --wait")
 	ann.typeLine(0, "for name in b c d; do echo $name >$name; p2pshare pin $name; done >screen 2>&1; ! grep 'fewer copies' screen")
 	nas.expect(0, "echo s >s; p2pshare pin s --sealed --recovery-file words", "can't restore them yet: keep the original")
+}
+
+// goBack types the command that pin --replace has printed for that.
+func (u shellUser) goBack(screen string) {
+	u.t.Helper()
+	_, undo, _ := strings.Cut(screen, "to go back: ")
+	undo, _, _ = strings.Cut(undo, "\n")
+	u.typeLine(0, undo+" --wait")
+}
+
+func TestGoingBackChangesTheNameThatWasReplaced(t *testing.T) {
+	t.Parallel()
+	ann, nas := startGroupOfTwo(t)
+	ann.typeLine(0, "echo first >a; cp a b; p2pshare add a && p2pshare pin a && p2pshare pin b --wait")
+	ann.goBack(ann.typeLine(0, "echo second >b; p2pshare pin b --replace --wait"))
+	nas.expect(0, "p2pshare get @fam/b && cat b", "first")
 }

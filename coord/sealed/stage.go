@@ -298,6 +298,28 @@ func (x *Index) IsFirst(s Staged) bool {
 	return len(old) == 0
 }
 
+// AcceptEarlier must be called when the user has pinned an earlier version of a sealed directory again. Open refuses such a
+// version if another member has pinned it.
+func (x *Index) AcceptEarlier(ctx context.Context, group coord.Known, pin share.Name, id content.ID) error {
+	dir := x.sealedDir(group, pin)
+	if readLastVersion(dir).Made.IsZero() { // this peer has sealed no version
+		return nil
+	}
+	entries, err := x.cfg.Coord.Resolve(ctx, group.Name, pin)
+	if err != nil || entries[0].ID != id {
+		return err
+	}
+	head, err := x.openHead(ctx, entries[0])
+	if err != nil {
+		return err
+	}
+	key, err := x.nameKey()
+	if key == nil || !head.SealedBy(*key, pin) {
+		return err
+	}
+	return x.Bound(Staged{Dir: dir, Head: head}, id)
+}
+
 // Bound must be called when the group has the staged version. id is that of the sealed directory. From then
 // on, earlier versions are refused.
 func (x *Index) Bound(s Staged, id content.ID) error {

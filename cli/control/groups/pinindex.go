@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -23,9 +24,13 @@ func findInIndex(ctx context.Context, g coord.Known, cl *coord.Client, req PinRe
 	}
 	if what.ID.IsZero() {
 		b, _, err := cl.Resolve(ctx, string(what.Name), coord.ReadOptions{})
+		if err == nil && !strings.HasPrefix(b.ID.Hex(), what.Prefix) {
+			o, found = findRecentlyUnpinned(ctx, cl, what)
+			return o, found, nil
+		}
 		if !errors.Is(err, coord.ErrNotFound) {
 			name, _ := share.ParseName(b.Name) // the group accepts only valid names
-			return coord.PinOptions{Name: name, ID: b.ID, Kind: b.Kind, Size: b.Size}, err == nil && strings.HasPrefix(b.ID.Hex(), what.Prefix), err
+			return coord.PinOptions{Name: name, ID: b.ID, Kind: b.Kind, Size: b.Size}, err == nil, err
 		}
 		if what.ID, err = expandShortPinID(ctx, cl, req); err != nil {
 			return o, false, err
@@ -79,13 +84,14 @@ func expandShortPinID(ctx context.Context, cl *coord.Client, req PinRequest) (id
 func findRecentlyUnpinned(ctx context.Context, cl *coord.Client, what share.What) (o coord.PinOptions, found bool) {
 	b, known := cl.Removed(what.ID)
 	if what.ID.IsZero() {
-		h := cl.History(string(what.Name))
-		if known = len(h) > 1 && h[0].ID.IsZero(); known {
-			b = h[1]
+		versions := cl.History(string(what.Name))
+		i := slices.IndexFunc(versions, func(v coord.Binding) bool { return !v.ID.IsZero() && strings.HasPrefix(v.ID.Hex(), what.Prefix) })
+		if known = i >= 0; known {
+			b = versions[i]
 		}
 	}
 	name, err := share.ParseName(b.Name)
-	if !known || err != nil || !strings.HasPrefix(b.ID.Hex(), what.Prefix) {
+	if !known || err != nil {
 		return o, false
 	}
 	for _, x := range cl.Holdings(ctx, []coord.Pin{{ID: b.ID, Size: b.Size}})[b.ID] {

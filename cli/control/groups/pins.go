@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -207,6 +208,11 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 	if err != nil {
 		s.finishPinShare(ctx, here, false, err)
 		return nil, nil, s.explainPinConflict(err, o.PinOptions)
+	}
+	if goesBack := req.Replace && here.path == ""; goesBack && sealed.IsSealed(string(o.Name)) && s.cfg.Sealed != nil {
+		if err := s.cfg.Sealed.AcceptEarlier(ctx, g, o.Name, o.ID); err != nil {
+			return nil, nil, err
+		}
 	}
 	done := &Pinned{Group: g.Name, Name: string(o.Name), ID: o.ID, Index: index, Holders: []coord.Peer{}, Unverified: o.unverified, Kind: share.KindFile, Expiry: expiry, LeftOut: here.leftOut.Count, Problems: here.leftOut.First,
 		Path: here.path, here: here, requested: req.Replicas}

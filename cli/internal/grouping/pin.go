@@ -175,9 +175,10 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 	if d.Unverified != "" {
 		con.PrintNote("warning: unverified name: %s; the group vouches for it from now on", d.Unverified)
 	}
-	if !d.Replaced.IsZero() && d.Sealed == nil {
+	removesReader := d.Sealed != nil && len(d.Sealed.Removed) > 0 // going back would admit the reader again
+	if !d.Replaced.IsZero() && !removesReader {
 		con.PrintNote("members keep the previous version for a day if they have space; to go back: p2pshare pin %s --replace --group %s",
-			d.Replaced, fault.QuoteForShell(d.Group))
+			fault.QuoteForShell(namePreviousVersion(d)), fault.QuoteForShell(d.Group))
 	}
 	if d.Expiry != "" {
 		con.PrintNote("%s", d.Expiry)
@@ -217,6 +218,16 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		}
 		con.PrintNote("keep your file until they have it: p2pshare pins shows the progress, and p2pshare pin --wait waits for it")
 	}
+}
+
+// namePreviousVersion returns what to type for the version that a pin has replaced. Its ID alone may have other names.
+func namePreviousVersion(d *groups.Pinned) string {
+	const digits = 32 // too many for a stranger to make a file that matches
+	text := share.What{Name: share.Name(d.Name), Prefix: d.Replaced.Hex()[:digits]}.String()
+	if read, err := share.ParseWhat(text); err != nil || string(read.Name) != d.Name {
+		return d.Replaced.String()
+	}
+	return text
 }
 
 // deletionAdvice returns the end of the line about verified copies. It names only the path that was hashed.
