@@ -96,3 +96,16 @@ func (l *Library) OmittedFromSeal(ctx context.Context, path string, includeHidde
 		return l.adder.ListOmitted(ctx, path, add.Options{Hidden: how.Hidden || includeHidden, Exclude: how.Exclude}, 0)
 	})
 }
+
+// FindUnaddedFile returns a file in the shared directory at path that the user has never added, and that ShareAgain would
+// publish. The result is a relative path with '/', or "". A watched directory has none.
+func (l *Library) FindUnaddedFile(ctx context.Context, path string) (string, error) {
+	return runUntilClose(ctx, l, func(ctx context.Context) (string, error) {
+		r, _, err := l.catalog.ByPath(path)
+		how, known := add.OptionsOf(r)
+		if err != nil || !known || r.Kind != KindDir || r.Watch != nil {
+			return "", err
+		}
+		return l.adder.FindNewFile(ctx, r, how)
+	})
+}

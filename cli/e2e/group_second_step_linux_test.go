@@ -35,3 +35,19 @@ func TestGoingBackChangesTheNameThatWasReplaced(t *testing.T) {
 	ann.goBack(ann.typeLine(0, "echo second >b; p2pshare pin b --replace --wait"))
 	nas.expect(0, "p2pshare get @fam/b && cat b", "first")
 }
+
+func TestPinBesideOtherShares(t *testing.T) {
+	t.Parallel()
+	ann, nas := startGroupOfTwo(t)
+	ann.typeLine(0, "for dir in open work diary; do mkdir $dir; echo $dir >$dir/text; done; p2pshare add open")
+	ann.expect(9, "echo private >open/new; p2pshare pin open", "without new files such as new")
+	nas.typeLine(0, "p2pshare get open && test ! -e open/new")
+	ann.expect(0, "p2pshare rm open; p2pshare pin open --wait", "you can delete")
+
+	ann.typeLine(0, "echo license | tee work/LICENSE diary/LICENSE; p2pshare pin work --wait")
+	ann.typeLine(0, "p2pshare pin diary --sealed --recovery-file words && p2pshare get @fam/diary -o back")
+	ann.typeLine(0, "echo more >>work/text; p2pshare pin work --replace --wait")
+	ann.expect(9, "cp back/text work/secret; p2pshare pin work --replace", "--sealed keeps it private")
+
+	ann.expect(0, "echo p >p; p2pshare pin p --wait; p2pshare add p --lan-only", "through p2pshare pin")
+}

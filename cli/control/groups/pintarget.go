@@ -158,7 +158,7 @@ func (s *Server) checkPinnable(sh share.Share) error {
 
 func restrictedShareError(why, path string) error {
 	return fault.Errorf(fault.Refused, "%s, but group members serve pinned files to everybody who has the ID", why).
-		WithHint("to pin it anyway, share it with everybody first: p2pshare add %s", fault.QuoteForShell(path)).OfKind("pin_for_few")
+		WithHint("--sealed keeps it private; to pin it anyway, share it with everybody first: p2pshare add %s", fault.QuoteForShell(path)).OfKind("pin_for_few")
 }
 
 // pinnedHere is the share of this peer that a pin request refers to. The zero value means that there is none.
@@ -219,13 +219,34 @@ func (s *Server) reshareEditedForPin(ctx context.Context, req PinRequest, here [
 	if what, err := api.ParseWhat(req.What, req.Literal); !filepath.IsAbs(req.What) && err == nil && !what.ID.IsZero() {
 		return pinnedHere{}, nil
 	}
-	if req.Hidden && here[0].Kind == share.KindDir && !s.cfg.Library.OriginalOf(here[0]).Hidden {
-		return pinnedHere{}, fault.Errorf(fault.Refused, "%s is shared with %s, without its hidden files", share.Escape(here[0].Path), api.ScopeText(s.cfg.Library, here[0].Scope)).
-			WithHint("stop sharing it first with p2pshare rm %s, or pin it with --sealed", fault.QuoteForShell(here[0].Path))
+	if err := s.checkPinPublishesNoMore(ctx, here[0], req.Hidden); err != nil {
+		return pinnedHere{}, err
 	}
 	now, changed, err := s.cfg.Library.ShareAgain(ctx, here[0].Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return pinnedHere{}, nil
 	}
 	return pinnedHere{path: here[0].Path, anew: changed, leftOut: api.ProblemsOf(now)}, err
+}
+
+// checkPinPublishesNoMore refuses a pin that would add files to one of the user's shares.
+func (s *Server) checkPinPublishesNoMore(ctx context.Context, sh share.Share, hidden bool) error {
+	if err := s.checkPinnable(sh); err != nil {
+		return err
+	}
+	shared := share.Escape(sh.Path) + " is shared with " + api.ScopeText(s.cfg.Library, sh.Scope)
+	path := fault.QuoteForShell(sh.Path)
+	if hidden && sh.Kind == share.KindDir && !s.cfg.Library.OriginalOf(sh).Hidden {
+		return fault.Errorf(fault.Refused, "%s, without its hidden files", shared).
+			WithHint("stop sharing it first with p2pshare rm %s, or pin it with --sealed", path)
+	}
+	unadded, err := s.cfg.Library.FindUnaddedFile(ctx, sh.Path)
+	if unadded != "" {
+		return fault.Errorf(fault.Refused, "%s, without new files such as %s", shared, share.Escape(unadded)).
+			WithHint("to keep them for the group, first run p2pshare rm %[1]s; to share them too, p2pshare add %[1]s", path)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
 }

@@ -48,3 +48,30 @@ func (ad *Adder) ListOmitted(ctx context.Context, path string, o Options, downlo
 	err = w.Walk(ctx)
 	return slices.Sorted(maps.Keys(omitted)), err
 }
+
+// FindNewFile returns a file that Refresh would add to the directory of r, or "" if there is none.
+func (ad *Adder) FindNewFile(ctx context.Context, r catalog.Record, o Options) (found string, _ error) {
+	root, err := os.OpenRoot(r.Path)
+	if err != nil {
+		return "", err
+	}
+	defer root.Close()
+	w, err := (&addJob{adder: ad, path: r.Path, options: o}).newWalker(root)
+	if err != nil {
+		return "", err
+	}
+	w.Problem = func(report.Problem) {}
+	w.Visit = func(e disk.WalkEntry) error {
+		wasLeftOut := slices.ContainsFunc(r.Problems, func(p report.Problem) bool { return p.Path == e.Local })
+		if e.Dir || found != "" || wasLeftOut {
+			return nil
+		}
+		_, has, err := ad.Catalog.File(r.Key, filepath.Join(r.Path, filepath.FromSlash(e.Local)))
+		if !has {
+			found = e.Local
+		}
+		return err
+	}
+	err = w.Walk(ctx)
+	return found, err
+}

@@ -140,6 +140,9 @@ func (a *addJob) warnAndLiftRestriction(s report.Share) {
 		a.liftEarlierRestriction(s)
 	}
 	a.warnOptionsDropped()
+	if _, isPinned, _ := ad.Catalog.Replicas.Get(s.ID); isPinned && report.ScopeOfPins().Wider(s.Scope) && !ad.Access.IsPrivate(s.Scope) {
+		a.warnf("add.also_shared", "the same content is also shared with %s through %s", who(report.ScopeOfPins()), "p2pshare pin")
+	}
 	if kept {
 		return
 	}

@@ -121,6 +121,11 @@ func (a *addJob) checkRestriction(path string, now disk.Identity, h *catalog.Has
 // offers the file to no more people than before.
 func (a *addJob) findNarrowerShare(path string, now disk.Identity, id content.ID) (by *catalog.Record, err error) {
 	ad := a.adder
+	if a.options.Scope.ByID {
+		if _, isPinned, err := ad.Catalog.Replicas.GetStored(id); isPinned || err != nil {
+			return nil, err // a replica serves the file to the same people
+		}
+	}
 	files, shares, err := ad.Catalog.Files(id)
 	if err != nil {
 		return nil, err
