@@ -51,3 +51,10 @@ func TestPinBesideOtherShares(t *testing.T) {
 
 	ann.expect(0, "echo p >p; p2pshare pin p --wait; p2pshare add p --lan-only", "through p2pshare pin")
 }
+
+func TestDeletedAdoptedFileIsCopiedAgain(t *testing.T) {
+	t.Parallel()
+	ann, _ := startGroupOfTwo(t)
+	ann.expect(0, "echo only-in-the-film >film; p2pshare pin film --adopt --wait && rm film", "your own file")
+	ann.awaitScreen("grep -rh only-in-the-film "+ann.Home, "only-in-the-film")
+}

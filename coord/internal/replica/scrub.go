@@ -52,6 +52,9 @@ func (r *Replicator) watchForDamagedReplicas(ctx context.Context) error {
 		if r.Copies.RefreshRecovered(ctx) || err == nil && r.Copies.refreshDamaged(ids) {
 			r.Wake()
 		}
+		if r.Copies.forgetChangedAdoptions() {
+			r.Wake()
+		}
 		if chans.Await(ctx, tick) != nil {
 			return nil
 		}

@@ -163,6 +163,28 @@ func (cs *Inventory) Refresh(id content.ID) {
 	}
 }
 
+// adoptedChecksMax limits the work of one call of forgetChangedAdoptions. Each call takes other replicas, at random.
+const adoptedChecksMax = 200
+
+// forgetChangedAdoptions stops counting the user's own files as replicas if they were edited or deleted.
+func (cs *Inventory) forgetChangedAdoptions() (anyChanged bool) {
+	var adopted []content.ID
+	cs.mu.Lock()
+	for id, x := range cs.have {
+		if x.Adopted && len(adopted) < adoptedChecksMax {
+			adopted = append(adopted, id)
+		}
+	}
+	cs.mu.Unlock()
+	for _, id := range adopted {
+		if _, there, err := cs.Store.Held(id); !there && err == nil {
+			cs.Refresh(id)
+			anyChanged = true
+		}
+	}
+	return anyChanged
+}
+
 // refreshDamaged compares the list of all damaged replicas with the damage that is recorded, and updates the
 // replicas that differ. It returns false if there are none.
 func (cs *Inventory) refreshDamaged(damaged []content.ID) (anyChanged bool) {
