@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 
@@ -39,6 +41,19 @@ func (m KeyMismatch) Error() string { return string(m) }
 
 // InClosedNetwork reports whether this peer has a NetworkKey.
 func (n *Node) InClosedNetwork() bool { return !n.cfg.NetworkKey.IsZero() }
+
+// Network returns ClosedNetworkOf this peer's key.
+func (n *Node) Network() string { return ClosedNetworkOf(n.cfg.NetworkKey) }
+
+// ClosedNetworkOf identifies the closed network of a key, or returns "" for the zero key. It is longer than the key's fingerprint, so
+// that nobody can make another key that matches.
+func ClosedNetworkOf(k NetworkKey) string {
+	if k.IsZero() {
+		return ""
+	}
+	digest := sha256.Sum256([]byte("p2pshare network " + k.Reveal()))
+	return hex.EncodeToString(digest[:16])
+}
 
 // AdmitOutsiders allows streams with peers that lack the NetworkKey, in both directions, for some protocols. These must
 // check what a peer may get; see IsOutsider. It has no effect in an open network. Call it before Run.

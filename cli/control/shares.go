@@ -121,6 +121,8 @@ type Listed struct {
 
 	Scope share.Scope `json:"scope,omitzero"` // for a share: who may find and download it; left out: everybody
 	Kept  bool        `json:"kept,omitempty"` // true: no other peer can download the share, for example because its source allowed the download only for this peer
+	// true: no other peer can download the share, because it belongs to a closed network that this peer is not in
+	HeldBack bool `json:"held_back,omitempty"`
 
 	Hidden  bool     `json:"hidden,omitempty"`  // for a shared directory: true if it includes hidden files
 	Exclude []string `json:"exclude,omitempty"` // for a shared directory: patterns of files and directories that are left out
@@ -256,7 +258,8 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 		}
 		err = out.SendLine(&Listed{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: sh.Size,
 			Path: sh.Path, State: string(sh.State), Files: sh.Files, Added: sh.Added, Mirrors: sh.Mirrors, Note: sh.Note,
-			Watch: s.describeWatchState(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
+			Watch: s.describeWatchState(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), HeldBack: sh.HeldBack != "",
+			Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
 		if out.AbortIfCutOff(); err != nil {
 			return err
 		}

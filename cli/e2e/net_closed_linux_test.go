@@ -162,7 +162,6 @@ func TestClosedNetworkOfAServerAndTwoHomes(t *testing.T) {
 	eve.AwaitLines(t, func(e lab.Event) bool { return e.Text("from") == annDaemon.ID() && e.Text("state") == "waiting" }, "inbox")
 	invitation := eve.typeLine(0, "p2pshare group create club >/dev/null 2>&1; p2pshare group invite 2>/dev/null | grep -o 'p2pshare-invite-.*' | head -1")
 	ann.expect(9, "p2pshare group join "+invitation, "has no network key")
-	ann.expect(9, "p2pshare config unset network_key", "including its downloads from other members")
 
 	// A new key shuts Bob out until he has it, too.
 	newLine := joinLineOn(t, server.expect(0, "p2pshare config set network_key new", "the daemon has restarted"))

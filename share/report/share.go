@@ -178,6 +178,9 @@ type Share struct {
 	Private bool `json:"private,omitempty"`
 	// Watched: changes at Path are shared automatically while Run runs; see Library.Watching.
 	Watched bool `json:"watched,omitempty"`
+	// HeldBack names the closed network to which the share belongs, while this peer is not in it. Other peers then can't find
+	// or download it. Left out: it is served.
+	HeldBack Network `json:"held_back,omitempty"`
 	// Problems lists the files of a directory that are not shared, or only in an earlier version: the first
 	// ProblemsMax, sorted by path.
 	Problems     []Problem `json:"problems,omitempty"`
@@ -258,3 +261,6 @@ const (
 	FoundLAN       = "lan"
 	FoundDHT       = "dht"
 )
+
+// Network identifies a closed network without revealing its key. The zero value stands for all open networks.
+type Network string

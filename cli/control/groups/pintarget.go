@@ -150,6 +150,9 @@ func (s *Server) localSharesForPin(what string) ([]share.Share, error) {
 // checkPinnable returns an error if only some peers may download a share. Members might not be among them, and would
 // serve the share to everybody who knows its ID.
 func (s *Server) checkPinnable(sh share.Share) error {
+	if sh.HeldBack != "" {
+		return restrictedShareError(share.Escape(string(sh.Name))+" belongs to another closed network", sh.Path)
+	}
 	if sh.Scope.To == "" && !sh.Scope.LANOnly {
 		return nil
 	}

@@ -70,6 +70,7 @@ func changeSettings(con *console.Console, cmd *cobra.Command, values map[string]
 	if err != nil {
 		return err
 	}
+	lastNetwork := readSavedNetwork(home)
 	if err := Save(path, values); err != nil {
 		return err
 	}
@@ -81,6 +82,7 @@ func changeSettings(con *console.Console, cmd *cobra.Command, values map[string]
 			return err
 		}
 	}
+	noteIfNetworkLeft(con, home, lastNetwork)
 	if len(applied) > 0 {
 		printApplied(con, false, "the running peer uses it now")
 	}
@@ -130,9 +132,6 @@ func printSaved(con *console.Console, row setting, value any, before []string) {
 	con.PrintResult(result, "%s", con.OutStyle().Rows(share.Escape(text)))
 	if con.IO.Env(row.envName()) != "" {
 		con.PrintNote("warning: the variable %s overrides %s in this shell", row.envName(), FileName)
-	}
-	if row.key == "network_key" && value == nil && before != nil {
-		con.PrintNote("warning: your public shares, including downloads from other members, are no longer limited to the closed network; p2pshare ls lists them")
 	}
 }
 

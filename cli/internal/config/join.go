@@ -82,6 +82,8 @@ type Join struct {
 	Answered  []peer.AddrInfo // the bootstrap peers that can be used; set by Try
 
 	peers []peer.AddrInfo
+	// usedIn is the closed network that config.toml had with the first of these addresses; see NotePresentNetwork.
+	usedIn share.Network
 }
 
 // ParseJoin parses addresses and a key. It skips the other words of a JoinLine, because users paste all of it.
@@ -180,6 +182,26 @@ func (j *Join) Values() map[string]any {
 	return values
 }
 
+// NotePresentNetwork must be called before the values are saved, so that RememberPeers recognizes a new key of the same server.
+func (j *Join) NotePresentNetwork(home string) {
+	file, _ := readFile(filepath.Join(home, FileName)) // Save reports an error
+	if len(j.Bootstrap) > 0 && slices.Contains(file["bootstrap"], j.Bootstrap[0]) {
+		j.usedIn = readSavedNetwork(home)
+	}
+}
+
+// rememberServer notes the key with which a server has answered. isExpected is true if it had the same ID before.
+func (j *Join) rememberServer(home string, server peer.ID, isExpected bool) error {
+	if j.Key.IsZero() {
+		return nil
+	}
+	var usedIn share.Network
+	if isExpected {
+		usedIn = j.usedIn
+	}
+	return changeKnownNetworks(home, func(k *knownNetworks) { k.recordServer(server, usedIn, networkOf(j.Key)) })
+}
+
 // RememberPeers makes the IDs that have answered Try the expected ones. It returns those that differ from the first contact.
 func (j *Join) RememberPeers(home string) (changes []node.BootstrapChange, err error) {
 	for _, p := range j.Answered {
@@ -188,6 +210,9 @@ func (j *Join) RememberPeers(home string) (changes []node.BootstrapChange, err e
 		}
 		was, err := node.RememberBootstrapPeer(home, p)
 		if err = cmp.Or(err, giveToOwnerOfDir(filepath.Join(home, node.BootstrapIDsFile))); err != nil {
+			return changes, err
+		}
+		if err := j.rememberServer(home, p.ID, was == p.ID); err != nil {
 			return changes, err
 		}
 		if was != "" && was != p.ID {

@@ -55,6 +55,11 @@ func Save(path string, values map[string]any) error {
 	if len(values) == 0 {
 		return nil
 	}
+	if _, changesKey := values["network_key"]; changesKey {
+		if err := rememberFirstNetwork(filepath.Dir(path)); err != nil {
+			return err
+		}
+	}
 	defer lockSettings(filepath.Dir(path))()
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target

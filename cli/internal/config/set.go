@@ -55,19 +55,18 @@ and the exit code is 9. The VALUE new for network_key makes a new key.`,
 }
 
 func unsetCommand(con *console.Console) *cobra.Command {
-	var force bool
 	cmd := &cobra.Command{
 		Use:     "unset KEY…",
 		Short:   "Remove settings from config.toml, so that they have their defaults",
 		Example: "  p2pshare config unset max_up",
 		Args:    console.ExpectArgs("at least one KEY", 1, -1),
-		RunE:    func(cmd *cobra.Command, args []string) error { return runUnset(con, cmd, args, force) },
+		RunE:    func(cmd *cobra.Command, args []string) error { return runUnset(con, cmd, args) },
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "remove network_key even if the running peer has shares, which are open afterwards")
+	cmd.Flags().Bool("force", false, "has no effect; scripts for version 0.1.0 may pass it")
 	return cmd
 }
 
-func runUnset(con *console.Console, cmd *cobra.Command, args []string, force bool) error {
+func runUnset(con *console.Console, cmd *cobra.Command, args []string) error {
 	home, err := FindHome(con, cmd)
 	if err != nil {
 		return err
@@ -86,11 +85,6 @@ func runUnset(con *console.Console, cmd *cobra.Command, args []string, force boo
 		}
 		values[row.key] = nil
 	}
-	if _, leaves := values["network_key"]; leaves && !force {
-		if err := checkNothingShared(cmd.Context(), home); err != nil {
-			return err
-		}
-	}
 	return changeSettings(con, cmd, values, nil)
 }
 
@@ -99,21 +93,6 @@ func hasAssignment(path, key string) bool {
 	text, _ := share.DecodeText(data)
 	_, _, _, found := findAssignment(string(text), key)
 	return found
-}
-
-// checkNothingShared returns an error if a running member of a closed network has shares. They include what it has
-// downloaded from other members, which its user may not think of.
-func checkNothingShared(ctx context.Context, home string) error {
-	client, err := control.Connect(ctx, home)
-	if err != nil {
-		return nil // nothing is served now
-	}
-	defer client.Close()
-	if st, err := client.Status(ctx); err != nil || !st.ClosedNetwork || st.Shares == 0 {
-		return err
-	}
-	return fault.Errorf(fault.Refused, "without the key, the public shares of this device are open to everybody, including its downloads from other members").
-		WithHint("check them with p2pshare ls, and remove some with p2pshare rm; then add --force")
 }
 
 func parseChangeableKey(cmd *cobra.Command, text string) (setting, error) {
@@ -227,6 +206,7 @@ func joinNetwork(con *console.Console, cmd *cobra.Command, line string) error {
 	if err != nil {
 		return err
 	}
+	j.NotePresentNetwork(s.Home)
 	silent, err := j.tryThroughDaemon(cmd.Context(), con, s)
 	if err != nil {
 		return err
@@ -262,17 +242,19 @@ func replaceNetworkKey(con *console.Console, cmd *cobra.Command) error {
 		return err
 	}
 	key := node.NewNetworkKey()
-	var addrs []string // only those of this peer, because other bootstrap peers lack the key and would refuse the line
+	var continued share.Network // a member that makes a key founds another network
+	var addrs []string          // only those of this peer, because other bootstrap peers lack the key and would refuse the line
 	if client, err := control.Connect(cmd.Context(), home); err == nil {
 		if hello := client.Hello(); hello.Bootstrap {
 			addrs = chooseJoinAddr(hello.Addrs)
+			continued = readSavedNetwork(home)
 		}
 		client.Close()
 	}
 	return changeSettings(con, cmd, map[string]any{"network_key": key.Reveal()}, func() error {
 		con.PrintInfo("next     type this line on each other device; those without the new key are shut out")
 		PrintJoinLine(con, "join     ", JoinLine(addrs, key))
-		return nil
+		return changeKnownNetworks(home, func(k *knownNetworks) { k.carryOver(continued, networkOf(key)) })
 	})
 }
 

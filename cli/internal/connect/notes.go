@@ -33,7 +33,7 @@ func namePublicShares(ctx context.Context, client *control.Client, skip func(con
 		if err != nil {
 			return "", err
 		}
-		if l.Scope.To == "" && !skip(l) {
+		if l.Scope.To == "" && !l.HeldBack && !skip(l) {
 			if count++; count <= sharesNamed {
 				named = append(named, share.Escape(l.Name))
 			}

@@ -93,7 +93,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		inbox = share.InboxAsk
 	}
 	if p.Library, err = share.Open(p.Node, share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, NoCompression: s.NoCompression, CacheMax: s.CacheMax, KeepOld: s.KeepOld,
-		Inbox: inbox, Sync: s.Sync, AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith,
+		Inbox: inbox, Sync: s.Sync, Networks: config.ReadNetworkHistory(s.Home), AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith,
 		NoWatch: !serving, NoActivity: s.NoActivity, Paused: !need.shares, IsMember: p.isInGroupWith, IsPinnedWith: p.isPinnedWith, Log: log}); err != nil {
 		return nil, err
 	}

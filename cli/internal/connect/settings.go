@@ -113,6 +113,7 @@ func (st settingsStore) tryNetwork(ctx context.Context, line string) (attempt co
 		return attempt, err
 	}
 	attempt.Save = func() error {
+		j.NotePresentNetwork(st.Home)
 		if err := config.Save(st.FilePath(), j.Values()); err != nil {
 			return err
 		}

@@ -101,6 +101,8 @@ func shareLine(l control.Listed, devices human.Devices, style console.Style) str
 func scopeText(l control.Listed, devices human.Devices) string {
 	var limits []string
 	switch {
+	case l.HeldBack:
+		return "  (held back: from another closed network)"
 	case l.Kept:
 		return "  (for you only)"
 	case l.Scope.To != "":

@@ -87,7 +87,7 @@ function makeRow(share) {
       setText(watched, !watch ? '' : watch.problem ? t.notUpToDate : t.upToDate)
       watched.className = watch?.problem ? 'tag warn' : 'tag ok'
       setText(wrong, [states[share.state] ?? share.state, !gone && saidIn(watch, 'problem')].filter(Boolean).join(' · '))
-      setText(meta, [share.kind === 'dir' && t.files(share.files ?? 0), size(share.size), describeAudience(share.scope),
+      setText(meta, [share.kind === 'dir' && t.files(share.files ?? 0), size(share.size), share.held_back ? t.heldBack : describeAudience(share.scope),
         share.added && ago(share.added), reachable && t.openUntil(until(reachable.expires))].filter(Boolean).join(' · '))
     },
   }

@@ -10,6 +10,7 @@
 //   - A downloaded copy has the restrictions of its source: Rules.ScopeOfCopy and ScopeForDownload in copy.go. A file that
 //     another peer shares only with this peer is not re-shared until the user adds it.
 //   - Pinned content is served by its ID alone, as replicas are. Only the index of its group has its name.
+//   - The shares of a closed network are held back in any other: EnterNetwork.
 //   - A restriction outlives its share. The catalog remembers it by path and by content, until the
 //     owner adds the file again: Rules.KeepRestriction.
 //   - While the shares are paused, other peers get none of them, except after Rules.PassOn. A peer behind a port proxy is not on the local
@@ -40,7 +41,7 @@ import (
 func Any(catalog.Record) bool { return true }
 
 // IsPublic reports whether all peers may download the share r.
-func IsPublic(r catalog.Record) bool { return r.Scope.To == "" && !r.Scope.LANOnly }
+func IsPublic(r catalog.Record) bool { return r.Scope.To == "" && !r.Scope.LANOnly && r.HeldBack == "" }
 
 // Own returns the condition for the shares whose files may be used for a download: IsPublic if the
 // downloaded content will be passed on to other peers, and otherwise Any.
@@ -127,6 +128,14 @@ func combineShareScopes(shares []catalog.Record, allow func(catalog.Record) bool
 // IsPrivate reports whether a scope allows no peer except this one. Downloads get such a scope if their source
 // shares them only with this peer.
 func (ru *Rules) IsPrivate(s report.Scope) bool { return s.IsOnlyFor(ru.Node.ID()) }
+
+// PresentScope returns who can download a share in the network that this peer is in.
+func (ru *Rules) PresentScope(s report.Share) report.Scope {
+	if s.HeldBack != "" {
+		return report.Scope{To: ru.Node.ID()}
+	}
+	return s.Scope
+}
 
 // DescribeScope returns a text that tells the owner of this peer which peers a scope allows.
 func (ru *Rules) DescribeScope(s report.Scope) string {

@@ -51,7 +51,7 @@ func (a Asker) Allows(r catalog.Record) bool {
 	if r.Stage != stageDownloading && a.seesNoShares() && !a.passed.has(r.Path) || a.IsOutsider && r.Scope.To == "" {
 		return false
 	}
-	if r.Scope.ByID && !a.knowsID {
+	if r.HeldBack != "" || r.Scope.ByID && !a.knowsID {
 		return false
 	}
 	return r.Scope.Allows(a.ID, a.Via) && (!r.Scope.LANOnly || a.isLocal())

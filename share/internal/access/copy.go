@@ -88,6 +88,9 @@ func (ru *Rules) KnownScope(id content.ID, told *report.Scope) (*report.Scope, e
 	if err != nil {
 		return nil, err
 	}
+	for i, r := range shares {
+		shares[i].Scope = ru.PresentScope(r.Share)
+	}
 	if scope := combineShareScopes(shares, Any); scope != nil {
 		return scope, nil
 	}
@@ -111,7 +114,9 @@ func (ru *Rules) RememberRead(id content.ID, told report.Scope) {
 // KeepRestriction stores the restriction of a share that is about to be removed, so that it still applies to the same
 // files in other shares.
 func (ru *Rules) KeepRestriction(r catalog.Record) error {
-	if r.Scope.Public() || r.IsForPin() || r.Own && ru.IsPrivate(r.Scope) { // the share is public, or was only created for a pin or an offer
+	isForOffer := r.Own && ru.IsPrivate(r.Scope)
+	r.Scope = ru.PresentScope(r.Share)
+	if r.Scope.Public() || r.IsForPin() || isForOffer {
 		return nil
 	}
 	ids := []content.ID{r.ID}

@@ -359,6 +359,9 @@ func (ad *Adder) Scan(ctx context.Context, path string, files []string, enter fu
 	if err != nil {
 		return result, err
 	}
+	if r.HeldBack != "" { // a scan could take files of this network into the other one
+		return result, errors.New("it belongs to a closed network that this device has left")
+	}
 	var a *addJob
 	var s report.Share
 	if files != nil {

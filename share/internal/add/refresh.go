@@ -54,7 +54,7 @@ func (ad *Adder) Refresh(ctx context.Context, path string, unlist bool) (s repor
 		}
 		return r.Share, false, err
 	}
-	a, s, err := (&addJob{adder: ad, path: path, updatedKey: r.Key, seq: r.Seq, editedUnlisted: unlist && r.Watch == nil, options: o}).runWithRetries(ctx)
+	a, s, err := (&addJob{adder: ad, path: path, updatedKey: r.Key, seq: r.Seq, heldBack: r.HeldBack, editedUnlisted: unlist && r.Watch == nil, options: o}).runWithRetries(ctx)
 	if errors.Is(err, catalog.ErrReplaced) { // the user has added the path again in the meantime, so begin with the new share
 		return ad.Refresh(ctx, path, unlist)
 	}

@@ -131,6 +131,9 @@ func (a *addJob) findNarrowerShare(path string, now disk.Identity, id content.ID
 		return nil, err
 	}
 	for i, r := range shares {
+		if r.HeldBack != a.heldBack {
+			r.Scope = ad.Access.PresentScope(r.Share)
+		}
 		if !a.effectiveScope().Wider(r.Scope) {
 			return nil, nil // through the share r, the same people can already download the file
 		}
@@ -138,7 +141,7 @@ func (a *addJob) findNarrowerShare(path string, now disk.Identity, id content.ID
 		// directory only counts if the directory contains this very file, or if the directory's scope
 		// includes only this peer.
 		if r.Kind == names.KindFile || ad.Access.IsPrivate(r.Scope) || files[i].Identity.SameFile(now) {
-			by = &shares[i]
+			by = &r
 		}
 	}
 	if by != nil {

@@ -149,6 +149,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 		return old.Share, err
 	}
 	r.ID, r.Attrs, r.Size, r.Files, r.Added, r.Watch = s.ID, s.Attrs, s.Size, s.Files, time.Now().UTC().Truncate(time.Second), a.watch
+	r.WasOpen = false // the new files may come from a closed network
 	return r.Share, a.adder.Publisher.Revise(old, r, a.batch, gone)
 }
 

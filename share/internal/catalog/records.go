@@ -45,6 +45,8 @@ type Record struct {
 	Watch    *WatchRecord   `json:"watch,omitempty"`    // nil if the share is not watched
 	Kept     bool           `json:"kept,omitempty"`     // true if the share is only for this peer, and never announced
 	How      *HowAdded      `json:"how,omitempty"`      // options for a directory that is not watched; nil if they were not recorded
+	// WasOpen is true if this version was shared before this peer entered a closed network, so that it belongs to none.
+	WasOpen bool `json:"was_open,omitempty"`
 
 	Key Key `json:"-"`
 	// Instead is the key of the only share that this one may replace; 0: it may replace any share.
@@ -54,13 +56,16 @@ type Record struct {
 }
 
 // Listable reports whether other peers may see the share in lists.
-func (r Record) Listable() bool { return r.Envelope != nil && !r.Scope.Unlisted }
+func (r Record) Listable() bool { return r.Envelope != nil && !r.Scope.Unlisted && r.HeldBack == "" }
+
+// IsAnnounced reports whether any DHT learns of the share.
+func (r Record) IsAnnounced() bool { return !r.Kept && r.HeldBack == "" }
 
 // IsForPin reports whether the share exists only so that the members of a group can copy it.
 func (r Record) IsForPin() bool { return r.Own && r.Scope.ByID }
 
 // Swept reports whether the sweep, the regular announcement in the DHT, includes a share.
-func (r Record) Swept() bool { return !r.Scope.LANOnly && !r.Kept }
+func (r Record) Swept() bool { return !r.Scope.LANOnly && r.IsAnnounced() }
 
 // Reach returns the networks where a share is announced.
 func (r Record) Reach() node.Reach {

@@ -121,7 +121,7 @@ func (d *Download) addSharingToResult(got *Got) {
 		return
 	}
 	if r, ok, err := d.Catalog.ByPath(got.Path); err == nil && ok && r.ID == got.ID {
-		if got.Kept = d.Access.IsPrivate(r.Scope); !got.Kept {
+		if got.Kept = d.Access.IsPrivate(d.Access.PresentScope(r.Share)); !got.Kept {
 			got.Shared = &r.Scope
 		}
 	}

@@ -70,7 +70,7 @@ type Keys struct {
 
 func (pb *Publisher) KeysOf(r catalog.Record) (Keys, error) {
 	k, err := pb.keysWithoutDirFiles(r)
-	if err != nil || r.Kept || r.Kind != names.KindDir || r.Scope.To != "" {
+	if err != nil || !r.IsAnnounced() || r.Kind != names.KindDir || r.Scope.To != "" {
 		return k, err // do not announce the files of a share for one peer, because other peers would learn which files that peer gets
 	}
 	largest := catalog.NewTopList(catalog.FilesAnnouncedMax)
@@ -87,7 +87,7 @@ func (pb *Publisher) KeysOf(r catalog.Record) (Keys, error) {
 
 // keysWithoutDirFiles is like KeysOf, but without the keys of the files in a directory.
 func (pb *Publisher) keysWithoutDirFiles(r catalog.Record) (k Keys, err error) {
-	if r.Kept {
+	if !r.IsAnnounced() {
 		return k, nil
 	}
 	k = Keys{First: firstKeys(r), Reach: r.Reach(), record: pb.nameRecordForShare(r), publisher: publicManifestPublisher(r), name: r.Name,

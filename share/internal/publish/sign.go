@@ -157,7 +157,7 @@ func (pb *Publisher) Revise(old, r catalog.Record, changed []catalog.HashedFile,
 	pb.NotifyChange()
 	k, err := pb.keysWithoutDirFiles(r)
 	k.Words, k.Pairs = nil, nil // they are the same as before
-	if !r.Kept && r.Scope.To == "" {
+	if r.IsAnnounced() && r.Scope.To == "" {
 		for _, f := range changed {
 			if f.Record.ID != r.ID && f.Record.ID != r.Attrs {
 				k.Files = append(k.Files, f.Record.ID.Multihash())
@@ -265,7 +265,7 @@ type nameRecord struct {
 
 // nameRecordForShare returns the DHT record for the name of a share, or nil if the name is not published in the DHT.
 func (pb *Publisher) nameRecordForShare(r catalog.Record) *nameRecord {
-	if !r.Own || r.Envelope == nil || r.Scope.Unlisted || r.Scope.To != "" || time.Until(r.Expires) < 0 {
+	if !r.Own || !r.Listable() || r.Scope.To != "" || time.Until(r.Expires) < 0 {
 		return nil
 	}
 	value := r.Envelope.Encode()

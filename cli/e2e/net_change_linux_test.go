@@ -1,0 +1,50 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+)
+
+func TestFilesStayInTheirClosedNetwork(t *testing.T) {
+	t.Parallel()
+	hosts := lab.NewNetwork(t).LAN(4)
+	ann, work, club, eve := newShellUser(t, hosts[0]), newShellUser(t, hosts[1]), newShellUser(t, hosts[2]), newShellUser(t, hosts[3])
+	workLine := work.Serve(t, "bootstrap", "--closed").Ready.Text("join")
+	clubLine := club.Serve(t, "bootstrap", "--closed").Ready.Text("join")
+	daemon := ann.Serve(t, "daemon")
+	ann.AddFile(t, "flyer.pdf")
+	ann.typeLine(0, workLine)
+	id := work.AddFile(t, "salaries.pdf").Text("id")
+	ann.typeLine(0, "p2pshare get salaries.pdf && mkdir plans && echo 1 >plans/1 && p2pshare add --watch plans")
+	ann.AddFile(t, "memo.pdf")
+	checkHeldBack := func(stranger shellUser) {
+		t.Helper()
+		stranger.awaitScreen("p2pshare find pdf", "flyer.pdf")
+		stranger.typeLine(0, "p2pshare get flyer.pdf && ! p2pshare find pdf | grep -E 'salaries|memo'")
+		for _, what := range []string{"salaries.pdf", id, "plans", daemon.ID() + "/memo.pdf"} {
+			stranger.typeLine(3, "p2pshare get "+what)
+		}
+		ann.expect(0, "p2pshare ls | grep salaries", "held back")
+	}
+
+	ann.expect(0, clubLine, "is held back")
+	ann.typeLine(0, "echo 2 >plans/2; echo edit >>memo.pdf; p2pshare serve-link memo.pdf --expire 1s && p2pshare get -o copy "+id)
+	checkHeldBack(club)
+	ann.AddFile(t, "party.jpg")
+
+	ann.typeLine(0, joinLineOn(t, work.typeLine(0, "p2pshare config set network_key new")))
+	work.awaitScreen("p2pshare lan", "plans")
+	work.typeLine(0, "p2pshare get memo.pdf && ! p2pshare ls | grep 'held back'")
+	work.typeLine(3, "p2pshare get party.jpg")
+
+	daemon.End(t, syscall.SIGTERM)
+	lab.NoError(t, os.Remove(filepath.Join(ann.Home, "config.toml")))
+	ann.Serve(t, "daemon")
+	checkHeldBack(eve)
+	ann.typeLine(0, "p2pshare add memo.pdf")
+	eve.typeLine(0, "p2pshare get memo.pdf")
+}
