@@ -1,5 +1,7 @@
 package share
 
+import "context"
+
 // PauseShares hides all shares from other peers until ResumeShares: they are not announced, listed or served. The shares
 // stay in the catalog, and Add records further ones. Offers, synced folders, replicas and running downloads are still
 // served, and the members of this peer's groups can still download a share by its ID; see Config.IsMember.
@@ -8,8 +10,14 @@ func (l *Library) PauseShares() { l.publisher.SetPaused(true) }
 // ResumeShares ends PauseShares or Config.Paused. To announce the shares in the public IPFS DHT as well, then call UseIPFS.
 func (l *Library) ResumeShares() { l.publisher.SetPaused(false) }
 
-// EndPassingOn ends the effect of GetOptions.PassOn for all downloads so far.
-func (l *Library) EndPassingOn() { l.access.EndPassingOn() }
+// EndPassingOn ends the effect of GetOptions.PassOn for all downloads so far, and removes the shares that were made for it.
+func (l *Library) EndPassingOn() {
+	for _, path := range l.access.EndPassingOn() {
+		if r, _, err := l.catalog.ByPath(path); err == nil && r.PassedOn {
+			l.Remove(context.Background(), path) // after an error, the next Open removes it
+		}
+	}
+}
 
 // SharesPaused reports whether the shares are hidden from other peers.
 func (l *Library) SharesPaused() bool { return l.publisher.IsPaused() }

@@ -48,3 +48,15 @@ func TestFilesStayInTheirClosedNetwork(t *testing.T) {
 	ann.typeLine(0, "p2pshare add memo.pdf")
 	eve.typeLine(0, "p2pshare get memo.pdf")
 }
+
+func TestPassedOnDownloadEndsWithItsCommand(t *testing.T) {
+	t.Parallel()
+	hosts := lab.NewNetwork(t).LAN(2)
+	ann, bob := newShellUser(t, hosts[0]), newShellUser(t, hosts[1])
+	ann.Serve(t, "daemon")
+	ann.AddFile(t, "ended.tar")
+	ann.AddFile(t, "killed.tar")
+	bob.expect(0, "p2pshare get ended.tar --serve 1s", "no longer passes it on")
+	bob.typeLine(0, "p2pshare get killed.tar --serve 1h >screen 2>&1 & until grep -q ^serving screen; do sleep 0.1; done; kill -9 $!; wait; true")
+	bob.typeLine(0, "test -f killed.tar && p2pshare ls >shares && ! grep tar shares")
+}

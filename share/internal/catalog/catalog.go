@@ -187,14 +187,15 @@ func checkNotTruncated(path string) error {
 // Close closes the file. All changes are on the disk already.
 func (c *Catalog) Close() error { return c.db.Close() }
 
-// deleteUnfinishedShares deletes the shares that a crash has left partly added or partly removed. It also returns the
-// listings whose recorded path is not in the directory dir.
+// deleteUnfinishedShares deletes the shares that a crash has left partly added, partly removed or passed on. It also
+// returns the listings whose recorded path is not in the directory dir.
 func (c *Catalog) deleteUnfinishedShares(dir string) (misplaced []listingAt, err error) {
 	var stale []Key
 	err = c.db.View(func(tx *bbolt.Tx) error {
 		return tx.Bucket(bucketShares).ForEach(func(k, v []byte) error {
 			r, err := decodeShare(k, v)
-			if err == nil && r.Stage != StageLive && r.Stage != StageSynced {
+			isUnfinished := r.Stage != StageLive && r.Stage != StageSynced
+			if err == nil && (isUnfinished || r.PassedOn) {
 				stale = append(stale, r.Key)
 			} else if err == nil && r.Kind == names.KindDir {
 				misplaced = append(misplaced, misplacedListings(tx, r, dir)...)

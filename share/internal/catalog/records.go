@@ -45,6 +45,8 @@ type Record struct {
 	Watch    *WatchRecord   `json:"watch,omitempty"`    // nil if the share is not watched
 	Kept     bool           `json:"kept,omitempty"`     // true if the share is only for this peer, and never announced
 	How      *HowAdded      `json:"how,omitempty"`      // options for a directory that is not watched; nil if they were not recorded
+	// PassedOn is true for a download that is shared only while the command that made it runs. Open removes it.
+	PassedOn bool `json:"passed_on,omitempty"`
 	// WasOpen is true if this version was shared before this peer entered a closed network, so that it belongs to none.
 	WasOpen bool `json:"was_open,omitempty"`
 

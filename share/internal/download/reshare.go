@@ -79,6 +79,7 @@ const unrecordedNote = "the disk of the data directory is full, so the download 
 func (d *Download) reshareCopy(r catalog.Record, wrote bool, rest []catalog.HashedFile) error {
 	if d.options.PassOn {
 		d.Access.PassOn(r.Path)
+		r.PassedOn = d.Access.IsPaused() // otherwise this peer shares every download
 	}
 	entered, err := d.addToCatalog(r, wrote, rest)
 	if err != nil && r.Key != 0 {
