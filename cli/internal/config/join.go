@@ -86,11 +86,12 @@ type Join struct {
 	usedIn share.Network
 }
 
-// ParseJoin parses addresses and a key. It skips the other words of a JoinLine, because users paste all of it.
+// ParseJoin parses addresses and a key. It skips the other words of a JoinLine, because users paste all of it. A mail
+// program may have changed its capitals, dashes and quotes.
 func ParseJoin(text string) (*Join, error) {
 	j := new(Join)
-	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return r <= ' ' || strings.ContainsRune("\u00a0,|'\"`", r) }) {
-		if slices.Contains([]string{"join", "$", "echo", "p2pshare", "config", "set", "bootstrap", "network_key", "-"}, word) {
+	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return r <= ' ' || strings.ContainsRune("\u00a0,|'\"`‘’„“”>", r) }) {
+		if slices.Contains([]string{"join", "$", "echo", "p2pshare", "config", "set", "bootstrap", "network_key", "-", "–", "—"}, strings.ToLower(word)) {
 			continue
 		}
 		if hasNetworkKey(word) {
