@@ -390,7 +390,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		n.bootstrapper.keepBootstrapPeersConnected(ctx, g)
 		g.Go(func() error { return n.announceAddrChanges(ctx) })
 		if n.cfg.Role == RoleHelper {
-			g.Go(func() error { return n.outside.collectObservedAddrs(ctx, n.host) })
+			g.Go(func() error { return n.outside.collectObservedAddrs(ctx, n.host, n.IsOutsider) })
 		} else {
 			g.Go(func() error { return n.checker.CloseIdle(ctx, n.mustKeepIdleConn) })
 		}

@@ -10,10 +10,12 @@ import (
 	"github.com/libp2p/go-libp2p/core/event"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/host/eventbus"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"golang.org/x/sync/errgroup"
 )
 
 // externalAddrs has the addresses of this peer that do not belong to an interface of its machine. These are the addresses in
@@ -24,41 +26,46 @@ type externalAddrs struct {
 	announced []ma.Multiaddr
 
 	mu   sync.Mutex
-	seen map[netip.Addr][]netip.Prefix // guarded by mu: for each public address at which peers have reached this one, the networks of these peers
+	seen []addressVote // guarded by mu: the latest vote of each network, the oldest first
 }
 
-// seenMax limits the addresses in externalAddrs.seen. seersMax limits the networks that are recorded for each
-// address.
-const (
-	seenMax  = 64
-	seersMax = 16
-)
+// addressVote says that a peer in the network from has reached this peer at a public address.
+type addressVote struct {
+	at   netip.Addr
+	from netip.Prefix
+}
+
+// seenMax limits the votes that are kept, and those that wait for the proof of a network key.
+const seenMax = 64
 
 // recordObservedAddr records an address at which another peer has reached this peer, and the network of the other peer.
 func (ea *externalAddrs) recordObservedAddr(at netip.Addr, from netip.Prefix) {
 	ea.mu.Lock()
 	defer ea.mu.Unlock()
-	seers, known := ea.seen[at]
-	if len(seers) >= seersMax || slices.Contains(seers, from) || !known && len(ea.seen) >= seenMax {
-		return
-	}
-	if ea.seen == nil {
-		ea.seen = map[netip.Addr][]netip.Prefix{}
-	}
-	ea.seen[at] = append(seers, from)
+	ea.seen = slices.DeleteFunc(ea.seen, func(v addressVote) bool { return v.from == from })
+	ea.seen = append(ea.seen, addressVote{at, from})
+	ea.seen = ea.seen[max(0, len(ea.seen)-seenMax):]
+}
+
+// dropOutdatedVotes drops the votes that contradict the address now, unless a connection from their network backs them.
+func (ea *externalAddrs) dropOutdatedVotes(now netip.Addr, isConnected func(netip.Prefix) bool) {
+	ea.mu.Lock()
+	defer ea.mu.Unlock()
+	ea.seen = slices.DeleteFunc(ea.seen, func(v addressVote) bool {
+		return v.at != now && v.at.Is6() == now.Is6() && !isConnected(v.from)
+	})
 }
 
 // mostObservedPublicIP returns this peer's public IPv4 or IPv6 address: the one at which peers from the most networks
-// have reached it. So two honest peers on different networks outvote one that lies.
+// have reached it. So two honest peers on different networks outvote one that lies. In a tie, the latest vote counts.
 func (ea *externalAddrs) mostObservedPublicIP(v6 bool) (best netip.Addr) {
 	ea.mu.Lock()
 	defer ea.mu.Unlock()
-	for at, seers := range ea.seen {
-		if at.Is6() != v6 {
-			continue
-		}
-		if lead := len(seers) - len(ea.seen[best]); !best.IsValid() || lead > 0 || lead == 0 && at.Less(best) {
-			best = at
+	votes := map[netip.Addr]int{}
+	for _, v := range ea.seen {
+		votes[v.at]++
+		if v.at.Is6() == v6 && votes[v.at] >= votes[best] {
+			best = v.at
 		}
 	}
 	return best
@@ -88,11 +95,14 @@ func hasScope(a ma.Multiaddr, want netaddr.ReachScope, v6 bool) bool {
 }
 
 // collectObservedAddrs records the addresses at which other peers reach this peer, until ctx ends.
-func (ea *externalAddrs) collectObservedAddrs(ctx context.Context, h host.Host) error {
+func (ea *externalAddrs) collectObservedAddrs(ctx context.Context, h host.Host, isOutsider func(peer.ID) bool) error {
 	sub, err := h.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted))
 	if err != nil {
 		return fmt.Errorf("watch who calls: %w", err)
 	}
+	var voting errgroup.Group // isOutsider may wait, which must not block the events
+	voting.SetLimit(seenMax)
+	defer voting.Wait()
 	defer sub.Close()
 	for {
 		select {
@@ -107,9 +117,21 @@ func (ea *externalAddrs) collectObservedAddrs(ctx context.Context, h host.Host) 
 			from, _, plain := netaddr.ScopeOf(met.Conn.RemoteMultiaddr())
 			public := direct && plain && told == netaddr.ScopePublic && from == netaddr.ScopePublic
 			if public && netaddr.SamePort(met.ObservedAddr, met.Conn.LocalMultiaddr()) {
-				ea.recordObservedAddr(at, netaddr.NetworkOf(met.Conn.RemoteMultiaddr()))
+				voting.TryGo(func() error {
+					if !isOutsider(met.Peer) {
+						ea.recordObservedAddr(at, netaddr.NetworkOf(met.Conn.RemoteMultiaddr()))
+						ea.dropOutdatedVotes(at, hasConnFrom(h.Network().Conns()))
+					}
+					return nil
+				})
 			}
 		}
+	}
+}
+
+func hasConnFrom(conns []network.Conn) func(netip.Prefix) bool {
+	return func(from netip.Prefix) bool {
+		return slices.ContainsFunc(conns, func(c network.Conn) bool { return netaddr.NetworkOf(c.RemoteMultiaddr()) == from })
 	}
 }
 

@@ -45,3 +45,19 @@ func TestAHelperTellsTheAddressAtWhichItIsCalled(t *testing.T) {
 		t.Errorf("%d addresses are kept, want at most %d; the public one is %s", len(o.seen), seenMax, o.mostObservedPublicIP(false))
 	}
 }
+
+func TestServerLearnsItsNewPublicAddress(t *testing.T) {
+	t.Parallel()
+	var o externalAddrs
+	old, now := netip.MustParseAddr("44.0.0.1"), netip.MustParseAddr("44.0.0.9")
+	for i := range 3 {
+		o.recordObservedAddr(old, netip.MustParsePrefix(fmt.Sprintf("44.7.%d.0/24", i)))
+	}
+	o.recordObservedAddr(now, netip.MustParsePrefix("44.7.0.0/24"))
+	for _, want := range []netip.Addr{old, now} {
+		o.dropOutdatedVotes(now, func(netip.Prefix) bool { return want == old })
+		if got := o.mostObservedPublicIP(false); got != want {
+			t.Errorf("the other voters are connected: %v; the address is %s, want %s", want == old, got, want)
+		}
+	}
+}
