@@ -29,7 +29,10 @@ type Error struct {
 func (e *Error) Error() string { return strings.TrimSpace("the proxy "+e.Proxy) + " " + e.Err.Error() }
 func (e *Error) Unwrap() error { return e.Err }
 
-var errPassword = errors.New("needs another user name or password")
+var (
+	errPassword    = errors.New("needs another user name or password")
+	errLoginMethod = errors.New("needs a login such as NTLM, and p2pshare has only Basic; a local proxy such as Px or Cntlm can log in for it")
+)
 
 // Dial is d.DialContext, through the proxy if that covers the address. ctx needs a deadline.
 func (p *Proxy) Dial(ctx context.Context, d *net.Dialer, network, address string) (net.Conn, error) {
@@ -166,9 +169,11 @@ func (p *Proxy) requestByHTTP(_ context.Context, c net.Conn, address string) (ne
 		return nil, fmt.Errorf("takes no request: %w", withoutAddresses(err))
 	}
 	in := bufio.NewReader(io.LimitReader(c, headerMax))
-	switch status := readStatus(in); {
+	switch status, logins := readStatus(in); {
 	case status == 0:
 		return nil, errors.New("does not answer like an HTTP proxy; a SOCKS proxy needs socks5h://")
+	case status == 407 && logins != "" && !strings.Contains(logins, "basic"):
+		return nil, errLoginMethod
 	case status == 407 || status == 401:
 		return nil, errPassword
 	case status == 403:
@@ -180,22 +185,26 @@ func (p *Proxy) requestByHTTP(_ context.Context, c net.Conn, address string) (ne
 	return &tunnelConn{c, early}, nil
 }
 
-// readStatus reads the header of an HTTP answer, and returns its status code, or 0.
-func readStatus(in *bufio.Reader) int {
+// readStatus reads the header of an HTTP answer, and returns its status code, or 0. logins has the offered ways to log in,
+// in lower case.
+func readStatus(in *bufio.Reader) (status int, logins string) {
 	lines := textproto.NewReader(in)
 	first, _ := lines.ReadLine()
 	words := strings.Fields(first)
 	if len(words) < 2 || !strings.HasPrefix(words[0], "HTTP/1.") {
-		return 0
+		return 0, ""
 	}
 	for {
 		line, err := lines.ReadLine()
 		if err != nil {
-			return 0
+			return 0, ""
 		}
 		if line == "" {
 			status, _ := strconv.Atoi(words[1])
-			return status
+			return status, logins
+		}
+		if offered, ok := strings.CutPrefix(strings.ToLower(line), "proxy-authenticate:"); ok {
+			logins += offered
 		}
 	}
 }
