@@ -21,13 +21,19 @@ func ParseWhat(what string, literal bool) (share.What, error) {
 	return share.ParseWhat(what)
 }
 
-// SplitGroupPath splits @GROUP/NAME/PATH into @GROUP/NAME and PATH. It returns any other text unchanged.
-func SplitGroupPath(text string) (what, inside string) {
+// SplitOffPath splits PATH from the end of DEVICE/NAME/PATH or @GROUP/NAME/PATH. It returns any other text unchanged.
+func SplitOffPath(text string) (what, inside string) {
 	parts := strings.SplitN(text, "/", 3)
-	if !strings.HasPrefix(text, "@") || len(parts) < 3 {
+	if _, err := share.ParseWhat(text); err == nil || len(parts) < 3 { // links have slashes, too
 		return text, ""
 	}
-	return parts[0] + "/" + parts[1], strings.TrimSuffix(parts[2], "/")
+	what = parts[0] + "/" + parts[1]
+	w, err := share.ParseWhat(what)
+	hasOwner := w.Group != "" || w.Publisher != "" || w.Petname != ""
+	if err != nil || !hasOwner || !w.ID.IsZero() || CheckSearchable(text) != nil {
+		return text, ""
+	}
+	return what, strings.TrimSuffix(parts[2], "/")
 }
 
 // CheckSearchable refuses a code, an invitation and the link of a group. A search publishes the hash of the text, which

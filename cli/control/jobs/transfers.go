@@ -60,9 +60,9 @@ type GetRequest struct {
 	Timeout      float64    `json:"timeout_s,omitempty"`     // seconds after which the download is stopped; 0: no limit
 }
 
-// WithPathSplitOff moves the end of @GROUP/NAME/PATH from What to Path.
+// WithPathSplitOff moves the end of DEVICE/NAME/PATH or @GROUP/NAME/PATH from What to Path.
 func (r GetRequest) WithPathSplitOff() GetRequest {
-	if what, inside := api.SplitGroupPath(r.What); inside != "" && !r.Literal {
+	if what, inside := api.SplitOffPath(r.What); inside != "" && !r.Literal {
 		r.What, r.Path = what, strings.TrimSuffix(inside+"/"+r.Path, "/")
 	}
 	return r

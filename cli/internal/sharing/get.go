@@ -46,6 +46,7 @@ func GetCommand(con *console.Console) *cobra.Command {
   talk.mp4#9f3c21ab      a name, and the beginning of its content ID
   9f3c21ab               a short ID, which lan, ls and find print
   ann/talk.mp4           a name published by ann: a petname, peer ID or device
+  ann/photos/a.jpg       one file of a directory that ann publishes
   @office/talk.mp4       a name in a group of this peer
   @office/photos/a.jpg   one file of a pinned directory
   @office                all that the group has pinned
