@@ -9,11 +9,10 @@ package sharing
 import (
 	"context"
 	"net/url"
+	"os"
 	"runtime"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -21,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
 )
 
 type addFlags struct {
@@ -194,6 +194,9 @@ func (f *addFlags) makeRequests(cmd *cobra.Command, paths []string) ([]control.A
 		if path == "" {
 			return nil, console.UsageError(cmd, "an empty PATH")
 		}
+		if meansStdin(path) {
+			return nil, console.UsageError(cmd, "add shares files where they are, and can't read standard input").WithHint("p2pshare send - does that")
+		}
 		req := f.AddRequest
 		var err error
 		if req.Path, err = here.AbsolutePath(path); err != nil {
@@ -202,6 +205,15 @@ func (f *addFlags) makeRequests(cmd *cobra.Command, paths []string) ([]control.A
 		requests = append(requests, req)
 	}
 	return requests, nil
+}
+
+// meansStdin reports whether path is -, and no file has that name.
+func meansStdin(path string) bool {
+	if path != console.FromStdin {
+		return false
+	}
+	_, err := os.Lstat(path)
+	return err != nil
 }
 
 func checkMirrors(cmd *cobra.Command, mirrors []string, parse func(string) (*url.URL, error)) error {

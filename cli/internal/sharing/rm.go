@@ -14,7 +14,8 @@ import (
 
 // RmCommand returns the command p2pshare rm.
 func RmCommand(con *console.Console) *cobra.Command {
-	return &cobra.Command{
+	var all bool
+	cmd := &cobra.Command{
 		Use:   "rm WHAT…",
 		Short: "Stop sharing; the files stay where they are",
 		Long: `WHAT is a name, a content ID, a link, or a path with a slash in it.
@@ -23,10 +24,39 @@ The name is also withdrawn: peers that ask for it as published by this peer lear
 that it is no longer shared. This takes effect the next time that a peer with this
 data directory is connected to the DHT.`,
 		Example: "  p2pshare rm talk.mp4\n  p2pshare rm ./talk.mp4",
-		Args:    console.ExpectArgs("at least one WHAT", 1, -1),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if !all {
+				return console.ExpectArgs("at least one WHAT", 1, -1)(cmd, args)
+			}
+			if len(args) > 0 {
+				return console.UsageError(cmd, "--all and %q exclude each other", args[0])
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if all {
+				return connect.RunCommand(con, cmd, connect.NeedHome, newRemoveAllAttempt(con))
+			}
 			return connect.RunCommand(con, cmd, connect.NeedHome, newRemoveAttempt(con, args))
 		},
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "stop sharing all that p2pshare ls lists")
+	return cmd
+}
+
+func newRemoveAllAttempt(con *console.Console) func(context.Context, *connect.Session) error {
+	return func(ctx context.Context, use *connect.Session) error {
+		var paths []string
+		for l, err := range use.Shares(ctx) {
+			if err != nil {
+				return err
+			}
+			paths = append(paths, l.Path)
+		}
+		if len(paths) == 0 {
+			con.PrintNote("nothing is shared")
+		}
+		return newRemoveAttempt(con, paths)(ctx, use)
 	}
 }
 
