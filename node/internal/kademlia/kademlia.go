@@ -78,6 +78,8 @@ type Config struct {
 	Host host.Host
 	Role Role
 	Dir  string // the data directory; empty: records are kept in memory
+	// ClosedNetwork identifies the closed network whose records are stored; empty: an open one.
+	ClosedNetwork string
 	// Values validates value records by the first component of their keys. Values with other keys are
 	// refused.
 	Values map[string]ValueValidator

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/ipfs/go-datastore"
@@ -23,6 +24,10 @@ func (r *DHT) openOrReplaceStore() (datastore.Batching, error) {
 		return inMemory, nil
 	}
 	dir := filepath.Join(r.Dir, "dht")
+	if err := dropRecordsOfOtherNetwork(dir, r.ClosedNetwork); err != nil {
+		r.Log.Warn("the DHT store is of another network: records are kept in memory", "dir", dir, "err", err)
+		return inMemory, nil
+	}
 	store, err := openStore(dir)
 	if err == nil {
 		return store, nil
@@ -40,6 +45,20 @@ func (r *DHT) openOrReplaceStore() (datastore.Batching, error) {
 		return nil, fmt.Errorf("open DHT store %s: %w", dir, err)
 	}
 	return store, nil
+}
+
+// dropRecordsOfOtherNetwork empties the store in dir if it was last used in another network. Its records would reveal the
+// names and members of a closed one.
+func dropRecordsOfOtherNetwork(dir, now string) error {
+	mark := dir + ".network"
+	last, _ := os.ReadFile(mark) // missing until the first closed network
+	if string(last) == now {
+		return nil
+	}
+	if err := osfile.RemoveAll(dir); err != nil {
+		return err
+	}
+	return osfile.WriteFile(mark, []byte(now))
 }
 
 // unsyncedStore does not wait for the disk after each record. That wait would limit a server to about a thousand records
