@@ -10,7 +10,9 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/follower"
+	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // Known is a group that this peer is a member of, or follows.
@@ -150,6 +152,18 @@ func (c *Coord) refreshFollower(ctx context.Context, f *follower.Follower) error
 		}
 	}
 	return nil
+}
+
+// PinSources returns the other members of this peer's groups that have pinned a content. It asks no other peer.
+func (c *Coord) PinSources(id content.ID) (members []peer.AddrInfo) {
+	for _, k := range c.Known() {
+		cl, isPinned := c.Client(k.ID), false
+		cl.viewOwnState(func(s *pinset.State) { _, isPinned = s.Pin(id) })
+		if isPinned {
+			members = append(members, cl.likelySources("")...)
+		}
+	}
+	return members
 }
 
 // likelySources returns the peers that may have some pinned content. The parameter by is the peer that pinned it.

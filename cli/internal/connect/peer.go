@@ -94,7 +94,8 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 	}
 	if p.Library, err = share.Open(p.Node, share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, NoCompression: s.NoCompression, CacheMax: s.CacheMax, KeepOld: s.KeepOld,
 		Inbox: inbox, Sync: s.Sync, Networks: config.ReadNetworkHistory(s.Home), AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith,
-		NoWatch: !serving, NoActivity: s.NoActivity, Paused: !need.shares, IsMember: p.isInGroupWith, IsPinnedWith: p.isPinnedWith, Log: log}); err != nil {
+		PinSources: p.listPinSources,
+		NoWatch:    !serving, NoActivity: s.NoActivity, Paused: !need.shares, IsMember: p.isInGroupWith, IsPinnedWith: p.isPinnedWith, Log: log}); err != nil {
 		return nil, err
 	}
 	if !offline || need.groups {
@@ -138,6 +139,13 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 
 func (p *OwnPeer) isPinnedWith(q peer.ID, id content.ID) bool {
 	return p.Coord != nil && p.Coord.IsPinnedWith(q, id)
+}
+
+func (p *OwnPeer) listPinSources(id content.ID) []peer.AddrInfo {
+	if p.Coord == nil {
+		return nil
+	}
+	return p.Coord.PinSources(id)
 }
 
 // listOtherMembers returns nothing for a peer that does not run its groups, because it would have to ask other peers.

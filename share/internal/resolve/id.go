@@ -105,6 +105,11 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 	if len(records) > 0 {
 		return c, nil
 	}
+	if q.resolver.PinSources != nil {
+		for _, member := range q.resolver.PinSources(c.ID) {
+			q.sources.TryPeer(ctx, member)
+		}
+	}
 	if len(peers) == 0 {
 		q.meter.Begin(report.PhaseDHT, 0)
 		q.sources.SearchDHT(ctx, c.ID)

@@ -39,6 +39,8 @@ type Resolver struct {
 	indexed func() bool
 	// SealedByID implements Library.SetSealed of package share. Nil: there are no sealed contents.
 	SealedByID func(context.Context, content.ID) (report.Indexed, bool)
+	// PinSources is Config.PinSources of package share. Nil: this peer has no groups.
+	PinSources func(content.ID) []peer.AddrInfo
 	// AfterFirst and LANAfterFirst are searchAfterFirst and lanAfterFirst, unless a test changes them.
 	AfterFirst, LANAfterFirst time.Duration
 }
