@@ -20,7 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/seal"
 )
 
-// Two members can't store three replicas. A sealed pin then ends with two.
+// Two members can't store four replicas. A sealed pin then ends with two.
 func TestSealedPinWithTooFewMembers(t *testing.T) {
 	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
@@ -29,7 +29,7 @@ func TestSealedPinWithTooFewMembers(t *testing.T) {
 	must(o.client[o.eve].ChangeGroup(t.Context(), "set", groups.GroupRequest{Group: "office", Member: &groups.MemberRequest{NoStore: &off}}))(t)
 	dir, _ := writeTaxes(t, o.ann.dir)
 	_, owner := newOwner(t)
-	req := groups.PinRequest{What: dir, Path: dir, Sealed: &groups.SealRequest{Owner: owner}}
+	req := groups.PinRequest{What: dir, Path: dir, Replicas: 4, Sealed: &groups.SealRequest{Owner: owner}}
 
 	req.Copies = 3
 	begun := false
@@ -47,7 +47,7 @@ func TestSealedPinWithTooFewMembers(t *testing.T) {
 
 	req.Copies = 0
 	pinned := must(o.client[o.ann].Pin(t.Context(), req, func(api.Event) {}))(t)
-	if pinned.Verified != 2 || pinned.Wanted != 3 || pinned.MayGo || pinned.Remedy == "" {
+	if pinned.Verified != 2 || pinned.Wanted != 4 || pinned.MayGo || pinned.Remedy == "" {
 		t.Errorf("pinned %+v", pinned)
 	}
 	if left := staged(t, o.ann); len(left) > 0 {

@@ -68,9 +68,8 @@ func TestUnpinNamesOthersAndCanBeUndone(t *testing.T) {
 	if e := fault.Of(err); e == nil || !strings.Contains(e.Message, o.bob.node.ID().String()) || !strings.Contains(e.Hint, "rename") {
 		t.Errorf("pin another file under the same name: %+v, want who pinned it, and how to keep both", e)
 	}
-	for i, p := range []*running{o.ann, o.bob} {
-		must(p.lib.Remove(t.Context(), paths[i]))(t)
-		must(0, os.Remove(paths[i]))(t)
+	for _, path := range paths {
+		must(0, os.Remove(path))(t)
 	}
 	for _, again := range []func(*groups.Unpinned) string{
 		func(d *groups.Unpinned) string { return d.ID.String() },
@@ -99,8 +98,8 @@ func TestPinWaitsForTwoCopiesInAGroupOfTwo(t *testing.T) {
 	path := filepath.Join(ann.dir, "film")
 	must(0, os.WriteFile(path, []byte("film"), 0o600))(t)
 	req := groups.PinRequest{What: path, Path: path, Wait: true}
-	if done := must(client.Pin(t.Context(), req, func(api.Event) {}))(t); done.Verified != 2 || done.MayGo || done.Remedy == "" {
-		t.Errorf("pinned %+v, want two copies and a remedy", done)
+	if done := must(client.Pin(t.Context(), req, func(api.Event) {}))(t); done.Verified != 2 || !done.MayGo || done.Remedy != "" {
+		t.Errorf("pinned %+v, want two copies that are enough", done)
 	}
 	req.Replicas = 3
 	if _, err := client.Pin(t.Context(), req, func(api.Event) {}); fault.Of(err) == nil || fault.Of(err).Code != fault.NoSpace || !strings.Contains(fault.Of(err).Hint, "--replicas 2") {

@@ -140,8 +140,8 @@ var bySync = &way{
 	noFileMode:   "only directories can be synced",
 }
 
-// byPin needs daemons. Bob's runs only until he has his replica, unless the scene had it before. Ann then stops sharing
-// the album, so that the replicas are its only source.
+// byPin needs daemons. Bob's runs only until he has his replica, unless the scene had it before. The replicas are then
+// the only source of the album.
 var byPin = &way{
 	name: "pin",
 	offer: func(s *scene, flags ...string) offered {
@@ -156,7 +156,6 @@ var byPin = &way{
 		s.mustRun(s.bob, "group", "join", s.find(s.mustRun(s.ann, "group", "invite"), `p2pshare-invite-\S+`))
 		s.bob.isMember = true
 		o := s.offer(`copies +2 of 2 are verified`, "pin", append(flags, "--wait", "--replicas", "2"))
-		s.mustRun(s.ann, "rm", albumName)
 		o.ticket = "@office/" + albumName
 		return o
 	},

@@ -241,7 +241,7 @@ func TestPageInChromium(t *testing.T) {
 		t.Fatalf("join: exit %d: %s", r.Code, r.Stderr)
 	}
 	b.Run(`document.getElementById('dialog').close()`)
-	b.Await("two copies", `document.querySelectorAll('#groups-list .copies li').length === 2 && /2 of 3 copies/.test(document.querySelector('#groups-list .copies').parentElement.textContent)`)
+	b.Await("two copies", `document.querySelectorAll('#groups-list .copies li').length === 2 && /2 of 2 copies/.test(document.querySelector('#groups-list .copies').parentElement.textContent)`)
 	b.Await("two members", `/^2 of 2 members online/.test(document.querySelector('#groups-list .meta').textContent)`)
 	if n := b.CountRequests("GET " + origin + "/api/v1/pins"); n > 0 {
 		t.Errorf("the pins were asked for %d times; events tell of them", n)
