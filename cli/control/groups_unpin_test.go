@@ -98,8 +98,8 @@ func TestPinWaitsForTwoCopiesInAGroupOfTwo(t *testing.T) {
 	path := filepath.Join(ann.dir, "film")
 	must(0, os.WriteFile(path, []byte("film"), 0o600))(t)
 	req := groups.PinRequest{What: path, Path: path, Wait: true}
-	if done := must(client.Pin(t.Context(), req, func(api.Event) {}))(t); done.Verified != 2 || !done.MayGo || done.Remedy != "" {
-		t.Errorf("pinned %+v, want two copies that are enough", done)
+	if done := must(client.Pin(t.Context(), req, func(api.Event) {}))(t); done.Verified != 2 || !done.MayGo || done.Remedy == "" {
+		t.Errorf("pinned %+v, want two copies that are enough, and how to get a third", done)
 	}
 	req.Replicas = 3
 	if _, err := client.Pin(t.Context(), req, func(api.Event) {}); fault.Of(err) == nil || fault.Of(err).Code != fault.NoSpace || !strings.Contains(fault.Of(err).Hint, "--replicas 2") {

@@ -148,9 +148,6 @@ func pinLines(p coord.Pin, holdings map[coord.Peer]coord.Holding, page coord.Pin
 	line := PinLine{ID: p.ID, Kind: share.Kind(p.Kind.String()), Size: p.Size, Replicas: p.Replicas, PinState: pinState(h),
 		Copies: []PinCopy{}, Doubted: p.Unproven, Absent: p.Absent, Unknown: p.Unknown, Lack: p.Lack, By: p.By, Index: p.Index, Stale: how.Stale, Cut: page.Cut}
 	line.Remedy, line.RemedyKey = suggestRemedy(p, h, how.idle)
-	if h.Health == coord.HealthOK {
-		line.Lack = ""
-	}
 	if p.Replicas == coord.ReplicasAll {
 		line.Replicas, line.All = p.Wanted, true
 	}

@@ -45,6 +45,10 @@ func suggestRemedy(p coord.Pin, h coord.PinHealth, anyStoresNothing bool) (text,
 		return "on " + share.Escape(string(h.DiskBroken)) + ", " + repairDisk, "group.disk_broken"
 	}
 	switch h.Health {
+	case coord.HealthOK:
+		if h.Verified < p.Wanted { // a group of two; only JSON shows this
+			return "for a third copy, invite another member: p2pshare group invite --role storage", "pin.members"
+		}
 	case coord.HealthLost:
 		again := "pin it again"
 		if slices.ContainsFunc(p.Names, sealed.IsSealed) {

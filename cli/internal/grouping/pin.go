@@ -195,7 +195,7 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		con.PrintInfo("copies  %d of %d are verified; one of them is your own file: keep it", d.Verified, d.Wanted)
 	case d.OnlyHere:
 		con.PrintInfo("copies  %d of %d are verified, but none on another device: keep your file", d.Verified, d.Wanted)
-		if d.Remedy != "" {
+		if d.Remedy != "" && d.Verified < d.Wanted {
 			con.PrintNote("fewer copies than wanted: %s", names.nameIDs(d.Remedy))
 		}
 	case whyToKeep(d) != "" && (waited || d.Verified >= max(1, d.Wanted)):
@@ -213,7 +213,7 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		for _, h := range d.Holders {
 			con.PrintInfo("holder  %s%s", names.nameMember(h), names.petnameSuffix(h))
 		}
-		if d.Remedy != "" {
+		if d.Remedy != "" && d.Verified < d.Wanted {
 			con.PrintNote("fewer copies than wanted: %s", names.nameIDs(d.Remedy))
 		}
 		con.PrintNote("keep your file until they have it: p2pshare pins shows the progress, and p2pshare pin --wait waits for it")

@@ -94,7 +94,7 @@ func pinLine(p groups.PinLine, names memberNames) string {
 	if !p.Expires.IsZero() {
 		fmt.Fprintf(&b, "  (expires %s)", p.Expires.Local().Format("2006-01-02 15:04"))
 	}
-	if p.Remedy != "" {
+	if p.Remedy != "" && p.Health != string(coord.HealthOK) {
 		fmt.Fprintf(&b, "\n    hint: %s", names.nameIDs(p.Remedy))
 	}
 	for _, h := range p.Holders {

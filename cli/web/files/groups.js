@@ -161,7 +161,7 @@ function makePin(group, p) {
       bar.hidden = p.health !== 'copying' || !p.total
       if (p.total) bar.value = p.done / p.total
       setText(meta, [size(p.size), secret ? t.isSealed : t.isReadable, t.copiesReady(p.verified, p.wanted), p.eta_s ? t.left(span(p.eta_s)) : '', need(p)].filter(Boolean).join(' · '))
-      inviting.hidden = !p.lack || !group().can_invite
+      inviting.hidden = !p.lack || p.health === 'ok' || !group().can_invite
       unpin.hidden = !group().can_pin
       const all = [...(p.copies ?? []).map(c => ({ ...c, there: true })), ...(p.absent ?? []).map(peer => ({ peer }))]
       keyed(copies, all, c => c.peer + ' ' + !!c.there, makeCopy)
@@ -170,7 +170,7 @@ function makePin(group, p) {
 }
 
 // need describes what the user can do if a pin has too few copies.
-const need = p => p.lack === 'members' && p.wanted > p.verified ? t.inviteMore(p.wanted - p.verified) : saidIn(p, 'remedy')
+const need = p => p.lack === 'members' && p.wanted > p.verified ? t.inviteMore(p.wanted - p.verified) : p.health === 'ok' ? '' : saidIn(p, 'remedy')
 
 function makeCopy(c) {
   const element = h('li', { class: c.there ? '' : 'gone' })
