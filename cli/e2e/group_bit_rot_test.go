@@ -2,10 +2,12 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -33,11 +35,14 @@ func TestBitRotIsFoundAndRepaired(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	flipped := map[string]bool{}
 	var victims []content.ID
-	for _, m := range h.members {
-		for name, path := range storedFiles(t, m) {
-			if len(flipped) == flips || flipped[path] || rng.IntN(3) == 0 {
+	for member, m := range h.members {
+		stored := storedFiles(t, m)
+		for i, name := range slices.Sorted(maps.Keys(stored)) {
+			isSpared := i%len(h.members) == member // a repair needs one good copy
+			if len(flipped) == flips || isSpared {
 				continue
 			}
+			path := stored[name]
 			flipByte(t, path, rng)
 			flipped[path] = true
 			id, err := content.Parse("b3:" + name)
