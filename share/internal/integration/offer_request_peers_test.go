@@ -396,3 +396,28 @@ func TestAPageIsOpenedAgain(t *testing.T) {
 	}
 	librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Offers, r.ID, report.OfferDelivered)
 }
+
+// A peer that has mistaken a code for that of an offer declines it, and then proves it again in order to send. If the
+// first step were recorded after the second, its files would wait in the inbox for ever.
+func TestDeclinedRequestIsRecordedBeforeTheAnswer(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	r := requestFiles(t, ann, share.RequestOptions{})
+	_, err := bob.Lib.ReceiveCode(t.Context(), peertest.ParseCode(t, r.Code), share.ReceiveOptions{Send: true, Peers: []peer.AddrInfo{ann.AddrInfo()}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := bob.DialStream(t.Context(), ann.AddrInfo(), offer.Protocol)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	fmt.Fprintf(s, `{"op":"tell","id":%q,"state":"declined"}`+"\n", r.ID)
+	if _, err := wire.ReadLine(wire.NewLineReader(s)); err != nil {
+		t.Fatal(err)
+	}
+	if got := ann.Lib.Offers()[0].Takers[0].State; got != report.OfferDeclined {
+		t.Errorf("after the answer, Bob has the state %s, want declined", got)
+	}
+}

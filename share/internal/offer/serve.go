@@ -44,21 +44,7 @@ func (d *Desk) serveOffers(ctx context.Context, s network.Stream) error {
 	case opLook:
 		return d.serveLook(ctx, s, o, p)
 	case opTell:
-		// Answer before recording that the offer has arrived, because this process may exit right after
-		// that. Meanwhile p may close its other streams, and must not be recorded as stopped.
-		d.mu.Lock()
-		if o != nil && o.mayWatchState(p) {
-			defer o.addStateWatcher(p)()
-		}
-		d.mu.Unlock()
-		err := wire.WriteLine(s, message{End: true})
-		closeAndAwaitPeer(s)
-		if q.State == report.OfferEnded {
-			d.recordWithdrawal(q.ID, p)
-		} else if o != nil {
-			o.recordReport(p, q)
-		}
-		return err
+		return d.serveReport(s, o, p, q)
 	case opWatch:
 		if o == nil {
 			return wire.WriteLine(s, message{State: report.OfferEnded})
@@ -76,6 +62,30 @@ func (d *Desk) serveOffers(ctx context.Context, s network.Stream) error {
 		return wire.WriteLine(s, answer)
 	}
 	return wire.WriteLine(s, message{Error: errorUnknownOp})
+}
+
+// serveReport records the state that p reports for the offer o, which is nil unless this peer has made it.
+func (d *Desk) serveReport(s network.Stream, o *sentOffer, p peer.ID, q message) error {
+	record := func() {
+		if q.State == report.OfferEnded {
+			d.recordWithdrawal(q.ID, p)
+		} else if o != nil {
+			o.recordReport(p, q)
+		}
+	}
+	d.mu.Lock()
+	if o != nil && o.mayWatchState(p) { // p may close its other streams now, and must not be recorded as stopped
+		defer o.addStateWatcher(p)()
+	}
+	onlyFreesSlot := o != nil && (o.Receive || o.Sync != nil)
+	d.mu.Unlock()
+	if onlyFreesSlot {
+		record() // p may prove the code again as soon as it has the answer
+	} else {
+		defer record() // this process may exit as soon as the offer has ended
+	}
+	defer closeAndAwaitPeer(s)
+	return wire.WriteLine(s, message{End: true})
 }
 
 // sendLine writes a line of an answer that may last longer than exchangeMax as a whole.
