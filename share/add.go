@@ -22,6 +22,10 @@ type AddOptions struct {
 	Exclude []string
 	// Scope limits who may download the share. The zero value allows everybody.
 	Scope Scope
+	// Term says what ends the share. With the zero value it lasts until Remove.
+	Term Term
+	// HeldBack keeps the share in a closed network that this peer has left. Copy it from an earlier Share.
+	HeldBack Network
 	// Mirrors are URLs from which the same file can be downloaded, at most MirrorsMax; see ParseMirror. A
 	// directory can't have mirrors.
 	Mirrors []string
@@ -66,6 +70,7 @@ type AddOutcome struct {
 // changing, ErrBadName for a name that can't be published, ErrBadNote for an invalid note, and the system's
 // errors for a path that can't be read. After an error the previous share of path remains.
 func (l *Library) Add(ctx context.Context, path string, o AddOptions) (report.Share, error) {
+	defer l.scheduleExpiry(o.Term)
 	return runUntilClose(ctx, l, func(ctx context.Context) (report.Share, error) { return l.adder.Add(ctx, path, add.Options(o)) })
 }
 
@@ -78,6 +83,7 @@ func (l *Library) AddMany(ctx context.Context, paths []string, o AddOptions) []A
 		return slices.Repeat([]AddOutcome{{Err: err}}, len(paths))
 	}
 	defer end(&err)
+	defer l.scheduleExpiry(o.Term)
 	added := make([]AddOutcome, len(paths))
 	for i, a := range l.adder.AddMany(ctx, paths, add.Options(o)) {
 		if a.Err != nil && context.Cause(ctx) == ErrClosed {

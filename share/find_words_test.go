@@ -258,7 +258,7 @@ func BenchmarkAnswerSearch(b *testing.B) {
 		q := peertest.ParseQuery(b, text)
 		b.Run(text, func(b *testing.B) {
 			for b.Loop() {
-				if _, _, err := l.catalog.SearchShares(q, stranger.Audiences(), time.Now(), wire.MetaManifestsMax); err != nil {
+				if _, _, err := l.catalog.SearchShares(q, stranger.Audiences(), stranger.Allows, time.Now(), wire.MetaManifestsMax); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -3,9 +3,11 @@ package share
 import (
 	"context"
 	"iter"
+	"slices"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -122,23 +124,54 @@ func (l *Library) Remove(ctx context.Context, what string) (_ []report.Share, er
 	}
 	var removed []report.Share
 	for _, r := range records {
-		done, err := l.publisher.Retire(r, func() error {
-			if err := l.access.KeepRestriction(r); err != nil {
-				return err // keep the share: its restriction was not stored, so a watched directory could publish its files to everybody
-			}
-			return l.remove(r.Key)
-		})
+		done, err := l.removeShare(r, report.StateRemoved)
 		if done {
 			removed = append(removed, r.Share)
-		}
-		if done && r.Watch != nil {
-			l.watcher.Reload()
 		}
 		if err != nil {
 			return removed, err
 		}
 	}
 	return removed, ctx.Err()
+}
+
+func (l *Library) removeShare(r catalog.Record, why report.State) (done bool, err error) {
+	done, err = l.publisher.Retire(r, func() error {
+		if err := l.access.KeepRestriction(r); err != nil {
+			return err // keep the share: its restriction was not stored, so a watched directory could publish its files to everybody
+		}
+		return l.remove(r.Key)
+	})
+	if !done {
+		return false, err
+	}
+	if r.Watch != nil {
+		l.watcher.Reload()
+	}
+	l.files.ReportEnd(r, why)
+	return true, err
+}
+
+// StateChanges sends a share of the user when this peer notices that its State has changed, or that files in it have. The channel
+// is closed when ctx ends.
+//
+// The peer notices that in List, and when another peer asks for the share. For watched shares, see Changes. A slow
+// caller misses some changes.
+func (l *Library) StateChanges(ctx context.Context) <-chan Share { return l.files.StateChanges(ctx) }
+
+// ExamineSharesOf looks at the files that a command shares, so that StateChanges sends what has changed.
+func (l *Library) ExamineSharesOf(ctx context.Context, command string) error {
+	return callIfOpen(l, func() error {
+		for r, err := range l.catalog.Shares() {
+			if err == nil && r.Watch == nil && slices.Contains(r.Term.Commands, command) {
+				err = l.files.Examine(ctx, &r.Share, r)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // CheckMounted returns ErrNotMounted if earlier downloads to dir were saved on a disk that is not mounted

@@ -11,8 +11,10 @@ func (l *Library) PauseShares() { l.publisher.SetPaused(true) }
 func (l *Library) ResumeShares() { l.publisher.SetPaused(false) }
 
 // EndPassingOn ends the effect of GetOptions.PassOn for all downloads so far, and removes the shares that were made for it.
-func (l *Library) EndPassingOn() {
-	for _, path := range l.access.EndPassingOn() {
+func (l *Library) EndPassingOn() { l.endPassingOn(func(string) bool { return true }) }
+
+func (l *Library) endPassingOn(matches func(command string) bool) {
+	for _, path := range l.terms.EndPassingOn(matches) {
 		if r, _, err := l.catalog.ByPath(path); err == nil && r.PassedOn {
 			l.Remove(context.Background(), path) // after an error, the next Open removes it
 		}

@@ -206,7 +206,7 @@ var describedOperations = map[string]describedOperation{
 	"POST " + pathReplace: {id: "replace", tag: "peer", about: "Stop a peer that a command has started for itself, so that another peer can replace it.",
 		body: ReplaceRequest{}, answer: Replaced{}, lines: []any{Replaced{}}},
 	"POST " + pathStay: {id: "stay", tag: "peer", about: "Keep a peer that a command has started for itself working for another command, and report what it does.",
-		body: StayRequest{}, answer: StayEnded{}, lines: []any{Staying{}, Emptied{}, offers.Reach{}, FoldersChanged{}, Uploads{}, Changed{}, StayEnded{}}},
+		body: StayRequest{}, answer: StayEnded{}, lines: []any{Staying{}, Emptied{}, offers.Reach{}, FoldersChanged{}, Uploads{}, Changed{}, StateChanged{}, StayEnded{}}},
 	"GET " + pathConfig: {id: "listConfig", tag: "peer", about: "List the settings that this peer uses now.",
 		answer: listAnswer{"ConfigList"}, lines: []any{ConfigValue{}}},
 	"POST " + pathFollow: {id: "follow", tag: "transfers", about: "Keep a directory as its publisher has it. The answer comes when the first update has ended, or immediately if detached is true.",

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -44,10 +45,13 @@ type AddManyRequest struct {
 	// URL of the web page that opens the shares in any browser; empty: the one in the settings of this peer, if
 	// there is one
 	WebPage string `json:"web_page,omitempty" older:"omit"`
+
+	AddTerms
 }
 
 func (r AddManyRequest) singlePathRequest(path string) AddRequest {
-	return AddRequest{Path: path, Hidden: r.Hidden, Exclude: r.Exclude, Scope: r.Scope, To: r.To, Note: r.Note, Watch: r.Watch, WebPage: r.WebPage}
+	return AddRequest{Path: path, Hidden: r.Hidden, Exclude: r.Exclude, Scope: r.Scope, To: r.To, Note: r.Note, Watch: r.Watch, WebPage: r.WebPage,
+		AddTerms: r.AddTerms}
 }
 
 // AddOutcome is the result for one path. It has either Added or Error.
@@ -76,7 +80,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 	if i := slices.IndexFunc(req.Paths, func(p string) bool { return !filepath.IsAbs(p) }); i >= 0 {
 		return nil, localfiles.RelativePathError(req.Paths[i])
 	}
-	if err := api.CheckPage(req.WebPage); err != nil {
+	if err := cmp.Or(api.CheckPage(req.WebPage), req.check()); err != nil {
 		return nil, err
 	}
 	if err := s.folder.Sync(req.Paths...); err != nil {
@@ -98,8 +102,12 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 		done.Count++
 		out.SendLater(&AddOutcome{Path: path, Added: added})
 	}
+	hasOwnOptions := func(path string) bool {
+		_, dropped := s.findDroppedRestrictions(req.AddTerms, path, share.AddOptions{Scope: req.Scope, Term: req.term()})
+		return len(dropped) > 0 || req.Continues != ""
+	}
 	for paths := req.Paths; len(paths) > 0 && r.Context().Err() == nil; {
-		files := statLeadingSmallFiles(paths)
+		files := statLeadingSmallFiles(paths, hasOwnOptions)
 		n := len(files)
 		if n > 1 {
 			s.addFilesTogether(r.Context(), req, paths[:n], files, out, took)
@@ -118,7 +126,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 // statLeadingSmallFiles returns the paths at the start of the list that can be added together. These are files of at
 // most togetherSize bytes. Their names must differ, because a name that occurs twice has to refer to the later file.
 // The map has the result of os.Lstat for each path, or nil if os.Lstat has failed.
-func statLeadingSmallFiles(paths []string) map[string]fs.FileInfo {
+func statLeadingSmallFiles(paths []string, hasOwnOptions func(path string) bool) map[string]fs.FileInfo {
 	files, names := map[string]fs.FileInfo{}, map[string]bool{}
 	for _, path := range paths {
 		name := filepath.Base(path)
@@ -127,7 +135,8 @@ func statLeadingSmallFiles(paths []string) map[string]fs.FileInfo {
 		if err == nil && !osfile.IsRegular(info) {
 			target, err = os.Stat(path)
 		}
-		if names[name] || err == nil && (!osfile.IsRegular(target) || target.Size() > togetherSize) {
+		isSlow := err == nil && (!osfile.IsRegular(target) || target.Size() > togetherSize)
+		if names[name] || isSlow || hasOwnOptions(path) {
 			break
 		}
 		names[name], files[path] = true, info
@@ -139,7 +148,7 @@ func statLeadingSmallFiles(paths []string) map[string]fs.FileInfo {
 // caller must have added those peers to req.Scope.
 func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, paths []string, files map[string]fs.FileInfo, out *api.Stream, took func(string, *Added, error)) {
 	all := s.cfg.Library.AddMany(ctx, paths, share.AddOptions{
-		Hidden: req.Hidden, Exclude: req.Exclude, Scope: req.Scope, Note: req.Note, Watch: req.Watch, Progress: skipProgressIfQuick(out.Progress),
+		Hidden: req.Hidden, Exclude: req.Exclude, Scope: req.Scope, Term: req.term(), Note: req.Note, Watch: req.Watch, Progress: skipProgressIfQuick(out.Progress),
 		Lstat: func(path string) (fs.FileInfo, error) {
 			if info := files[path]; info != nil {
 				return info, nil
@@ -164,6 +173,7 @@ func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, paths
 		}
 		if !advised {
 			link, reach = s.awaitShareLink(ctx, o.Share) // all links contain the same addresses, so find them only once
+			s.recordReach(req.Command, reach)
 			s.adviseIfUnreachable(o.Share, out)
 			advised = true
 		}
@@ -187,7 +197,7 @@ type Linked struct {
 }
 
 func (s *Server) awaitShareLink(ctx context.Context, sh share.Share) (link share.Link, reach share.LinkReach) {
-	if !s.servesShares() {
+	if !s.servesShares() || !s.cfg.Library.StandingOf(sh).IsServed() {
 		return s.cfg.Library.Link(sh), ""
 	}
 	if !sh.Scope.LANOnly {

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"path"
@@ -31,6 +32,8 @@ type AddRequest struct {
 	// URL of the web page that opens the share in any browser; empty: the one in the settings of this peer, if there
 	// is one
 	WebPage string `json:"web_page,omitempty" older:"omit"`
+
+	AddTerms
 }
 
 // RemoveRequest is the body of DELETE /shares.
@@ -63,6 +66,9 @@ type Added struct {
 	Watched   bool            `json:"watched,omitempty"` // true: when the files change, the new version is shared automatically
 	Scope     share.Scope     `json:"scope,omitzero"`    // who may find and download the share; left out: everybody
 
+	Until    time.Time `json:"until,omitzero"`      // time at which the share is removed; left out: never
+	HeldBack bool      `json:"held_back,omitempty"` // true: it belongs to a closed network that this peer is not in
+
 	Obstacles []api.Obstacle `json:"obstacles,omitempty"` // why fewer people can reach this peer than its settings allow
 	api.Problems
 	api.Told
@@ -82,6 +88,22 @@ type Changed struct {
 	Moved   int64      `json:"moved"`             // number of files that were only moved or renamed, and did not have to be read
 	Problem string     `json:"problem,omitempty"` // reason why the earlier version is still shared; control characters are escaped
 	api.Problems
+}
+
+// StateChanged reports that a share has ended, or that its files have changed although it is not watched.
+type StateChanged struct {
+	Name  share.Name `json:"name"`
+	Path  string     `json:"path"`  // absolute path of the file or directory
+	State string     `json:"state"` // shared, modified, missing, removed or expired
+
+	api.Problems
+}
+
+func (*StateChanged) Event() string { return "state" }
+
+// NewStateChanged returns the event for a result of share.Library.StateChanges.
+func NewStateChanged(sh share.Share) *StateChanged {
+	return &StateChanged{Name: sh.Name, Path: sh.Path, State: string(sh.State), Problems: api.ProblemsOf(sh)}
 }
 
 // Removed describes a share that has ended. Its files are not deleted.
@@ -123,6 +145,10 @@ type Listed struct {
 	Kept  bool        `json:"kept,omitempty"` // true: no other peer can download the share, for example because its source allowed the download only for this peer
 	// true: no other peer can download the share, because it belongs to a closed network that this peer is not in
 	HeldBack bool `json:"held_back,omitempty"`
+	// for a share: served; nearby (only on the local network, as its command had said); paused; stopped (its command has
+	// ended); expired; or held_back
+	Standing share.Standing `json:"standing,omitempty"`
+	Until    time.Time      `json:"until,omitzero"` // time at which the share is removed; left out: never
 
 	Hidden  bool     `json:"hidden,omitempty"`  // for a shared directory: true if it includes hidden files
 	Exclude []string `json:"exclude,omitempty"` // for a shared directory: patterns of files and directories that are left out
@@ -146,7 +172,7 @@ func (s *Server) addShare(r *http.Request, req AddRequest, out *api.Stream) (api
 	if !filepath.IsAbs(req.Path) {
 		return nil, localfiles.RelativePathError(req.Path)
 	}
-	if err := api.CheckPage(req.WebPage); err != nil {
+	if err := cmp.Or(api.CheckPage(req.WebPage), req.check()); err != nil {
 		return nil, err
 	}
 	out.Begin(api.ContentTypeLines)
@@ -165,10 +191,14 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, out *api.Stream)
 	if err != nil {
 		return nil, err
 	}
-	added, err := s.cfg.Library.Add(ctx, req.Path, share.AddOptions{
+	options, err := s.applyTerms(req.AddTerms, req.Path, share.AddOptions{
 		Name: req.Name, Hidden: req.Hidden, Exclude: req.Exclude, Scope: scope, Mirrors: req.Mirrors, Note: req.Note, Watch: req.Watch,
 		Progress: skipProgressIfQuick(out.Progress), WarnMessage: out.WarnMessage,
 	})
+	if err != nil {
+		return nil, err
+	}
+	added, err := s.cfg.Library.Add(ctx, req.Path, options)
 	if err != nil {
 		return nil, err
 	}
@@ -180,6 +210,7 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, out *api.Stream)
 		announced = s.cfg.Library.Announce(ctx, added)
 	}
 	link, reach := s.awaitShareLink(ctx, added)
+	s.recordReach(req.Command, reach)
 	s.adviseIfUnreachable(added, out)
 	return s.describeAdded(ctx, added, announced, link, reach, req.WebPage), nil
 }
@@ -215,6 +246,7 @@ func (s *Server) adviseIfUnreachable(added share.Share, out *api.Stream) {
 func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced share.Announced, link share.Link, reach share.LinkReach, webPage string) *Added {
 	return &Added{Name: sh.Name, ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Files: sh.Files,
 		Announced: announced, Link: link.String(), Reach: reach, Path: sh.Path, Scope: sh.Scope, Watched: sh.Watched,
+		Until: sh.Term.Until, HeldBack: sh.HeldBack != "",
 		WebLink: s.links.ShareOnPage(sh, webPage), Problems: api.ProblemsOf(sh), Obstacles: s.findShareObstacles(ctx, sh, reach)}
 }
 
@@ -259,7 +291,7 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 		err = out.SendLine(&Listed{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: sh.Size,
 			Path: sh.Path, State: string(sh.State), Files: sh.Files, Added: sh.Added, Mirrors: sh.Mirrors, Note: sh.Note,
 			Watch: s.describeWatchState(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), HeldBack: sh.HeldBack != "",
-			Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
+			Standing: s.cfg.Library.StandingOf(sh), Until: sh.Term.Until, Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
 		if out.AbortIfCutOff(); err != nil {
 			return err
 		}

@@ -29,11 +29,15 @@ type StayRequest struct {
 	Reports  bool   `json:"reports,omitempty"` // true: report uploads, and changes of the shares and of their reach
 	// true: serve the downloads that have the option pass_on meanwhile
 	PassesOn bool `json:"passes_on,omitempty" older:"omit"`
+	// random letters and digits; the shares and downloads with this command are served meanwhile. With shares and without a
+	// command, the shares of commands that have ended are served, too.
+	Command string `json:"command,omitempty" older:"omit"`
 }
 
 // Staying is sent when POST /stay has taken effect, and again whenever a command comes or goes.
 type Staying struct {
-	Sharers int `json:"sharers"` // number of commands for which the peer serves the shares
+	Sharers int  `json:"sharers"`           // number of commands for which the peer serves the shares
+	Resumes bool `json:"resumes,omitempty"` // true: one of them also serves the shares of commands that have ended
 }
 
 // Emptied reports that the last share was removed.
@@ -95,6 +99,9 @@ func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Str
 	if s.cfg.Service < api.ServiceServing {
 		return nil, fault.Errorf(fault.Refused, "this peer runs for one command only, and serves nothing").WithHint("start p2pshare daemon")
 	}
+	if err := checkCommand(req.Command); err != nil {
+		return nil, err
+	}
 	ctx := r.Context()
 	api.DescribeTask(ctx, fault.OneLine(req.Activity), true)
 	s.changeStays(func(open []*StayRequest) []*StayRequest { return append(open, &req) })
@@ -109,6 +116,10 @@ func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Str
 		if err := s.joinIPFS(ctx, use); err != nil {
 			return nil, err
 		}
+	}
+	if req.Command != "" {
+		s.cfg.Library.BeginCommand(req.Command)
+		defer s.cfg.Library.EndCommand(req.Command)
 	}
 	out.Begin(api.ContentTypeLines)
 	if api.WantsObject(r) { // such a client can't follow events
@@ -132,16 +143,19 @@ func (s *Server) changeStays(change func([]*StayRequest) []*StayRequest) {
 	if !slices.ContainsFunc(s.stays.open, isPassingOn) {
 		s.cfg.Library.EndPassingOn()
 	}
-	switch {
-	case !s.cfg.Temporary:
-	case slices.ContainsFunc(s.stays.open, isSharing):
+	if !s.cfg.Temporary {
+		return
+	}
+	s.cfg.Library.ResumeStopped(slices.ContainsFunc(s.stays.open, isResuming))
+	if slices.ContainsFunc(s.stays.open, isSharing) {
 		s.cfg.Library.ResumeShares()
-	default:
+	} else {
 		s.cfg.Library.PauseShares()
 	}
 }
 
 func isSharing(req *StayRequest) bool   { return req.Shares }
+func isResuming(req *StayRequest) bool  { return req.Shares && req.Command == "" }
 func isPassingOn(req *StayRequest) bool { return req.PassesOn }
 
 func (st *stayRequests) countOpen(match func(*StayRequest) bool) (n int) {
@@ -172,7 +186,7 @@ func (s *Server) streamStayEvents(ctx context.Context, req StayRequest, out *api
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	if req.Reports { // before the first event, so that the client misses nothing
-		changes, reporters := library.Changes(ctx), []func(){s.newUploadsReporter(out), s.newReachReporter(out), s.newEmptiedReporter(out)}
+		changes, reporters := library.Changes(ctx), []func(){s.newUploadsReporter(out), s.newReachReporter(req.Command, out), s.newEmptiedReporter(out)}
 		wg.Go(func() {
 			for change := range changes {
 				out.Send(NewChanged(change))
@@ -186,6 +200,17 @@ func (s *Server) streamStayEvents(ctx context.Context, req StayRequest, out *api
 			}
 		})
 	}
+	if req.Shares {
+		states := library.StateChanges(ctx)
+		wg.Go(func() {
+			for sh := range states {
+				out.Send(NewStateChanged(sh))
+			}
+		})
+	}
+	if req.Shares && req.Command != "" {
+		wg.Go(func() { s.keepExaminingShares(ctx, req.Command) })
+	}
 	for _, changed := range []func() <-chan struct{}{library.SyncingChanged, library.FollowingChanged} {
 		next := changed()
 		wg.Go(func() {
@@ -197,23 +222,34 @@ func (s *Server) streamStayEvents(ctx context.Context, req StayRequest, out *api
 		})
 	}
 	for range retry.OnChange(ctx, s.stays.changed.Next) {
-		out.Send(&Staying{Sharers: s.stays.countOpen(isSharing)})
+		out.Send(&Staying{Sharers: s.stays.countOpen(isSharing), Resumes: s.stays.countOpen(isResuming) > 0})
+	}
+}
+
+// keepExaminingShares looks for changed files of a command until ctx ends. It looks less often if there are many.
+func (s *Server) keepExaminingShares(ctx context.Context, command string) {
+	for rest := time.Second; chans.Await(ctx, time.After(rest)) == nil; {
+		began := time.Now()
+		s.cfg.Library.ExamineSharesOf(ctx, command) // if the catalog can't be read, the peer stops and reports that
+		rest = min(max(time.Second, 100*time.Since(began)), time.Minute)
 	}
 }
 
 // newReachReporter returns a function that sends an event if the reach of links has changed since its last call.
-func (s *Server) newReachReporter(out *api.Stream) func() {
+func (s *Server) newReachReporter(command string, out *api.Stream) func() {
 	last := share.LinkReach("")
 	return func() {
 		if time.Since(s.started) < reachSettles {
 			return
 		}
 		now := share.LinkNetwork
-		if node.Anywhere(s.cfg.Node.LinkAddrs()) {
+		standing := s.cfg.Library.StandingOf(share.Share{Term: AddTerms{Command: command}.term()})
+		if standing != share.StandingNearby && node.Anywhere(s.cfg.Node.LinkAddrs()) {
 			now = share.LinkAnywhere
 		}
 		if now != last {
 			last = now
+			s.recordReach(command, now)
 			out.Send(&offers.Reach{Reach: now})
 		}
 	}

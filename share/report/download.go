@@ -62,6 +62,8 @@ type GetOptions struct {
 	NoServe bool
 	// PassOn serves the finished download even while the shares are paused, until Library.EndPassingOn.
 	PassOn bool
+	// Command, if set, also ends PassOn when that command ends; see Library.BeginCommand.
+	Command string
 	// NoActivity keeps the download out of the activity list.
 	NoActivity bool
 	// Sync has no effect any more: Get always returns after the data was written to the disk.

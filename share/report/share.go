@@ -155,6 +155,10 @@ const (
 	StateShared   State = "shared"   // unchanged since it was hashed
 	StateModified State = "modified" // changed since it was hashed; not served until the user adds it again
 	StateMissing  State = "missing"  // no longer at its path; not served
+
+	// Only Library.StateChanges sends these states.
+	StateRemoved State = "removed"
+	StateExpired State = "expired"
 )
 
 // Share is a file or directory that this peer shares from its original place.
@@ -181,6 +185,8 @@ type Share struct {
 	// HeldBack names the closed network to which the share belongs, while this peer is not in it. Other peers then can't find
 	// or download it. Left out: it is served.
 	HeldBack Network `json:"held_back,omitempty"`
+	// Term says what ends the share.
+	Term Term `json:"term,omitzero"`
 	// Problems lists the files of a directory that are not shared, or only in an earlier version: the first
 	// ProblemsMax, sorted by path.
 	Problems     []Problem `json:"problems,omitempty"`

@@ -52,6 +52,8 @@ type GetRequest struct {
 	Sync     bool     `json:"sync,omitempty"`     // has no effect any more: the answer always comes after the data was written to the disk
 	// true: a temporary peer serves the finished download while a request POST /stay with passes_on is open
 	PassOn bool `json:"pass_on,omitempty" older:"omit"`
+	// with pass_on: the command of the request POST /stay with which that ends
+	Command string `json:"command,omitempty" older:"omit"`
 
 	AnyMirrors   bool       `json:"any_mirrors,omitempty"`   // true: also download from mirrors that only unknown publishers name
 	AcceptChange bool       `json:"accept_change,omitempty"` // true: download what the name refers to now, even if the user chose different content for it earlier
@@ -228,7 +230,7 @@ func (s *Server) parseGet(req GetRequest) (what share.What, o share.GetOptions, 
 	}
 	o = share.GetOptions{Dir: req.Dir, Target: req.Target, Force: req.Force, SeedFrom: req.SeedFrom,
 		Include: req.Include, Strict: req.Strict, Any: req.Any, NoServe: req.NoServe, PassOn: req.PassOn, Sync: req.Sync,
-		AcceptChange: req.AcceptChange, Pick: req.Pick,
+		AcceptChange: req.AcceptChange, Pick: req.Pick, Command: req.Command,
 		Mirrors: req.Mirrors, AnyMirrors: req.AnyMirrors}
 	if req.From != "" {
 		if o.From, err = s.cfg.Library.ParsePublisher(req.From); err != nil {

@@ -28,7 +28,7 @@ func JoinIPFS(ctx context.Context, con *console.Console, use *Session, req contr
 		return err
 	}
 	if hello := use.Hello(); !before.On && req.On == nil && hello.ServesShares() {
-		if names, _ := namePublicShares(ctx, use.Client, func(l control.Listed) bool { return l.Scope.LANOnly }); names != "" { // the peer has joined, so ignore the error
+		if names, _ := namePublicShares(ctx, use.Client, staysNear); names != "" { // the peer has joined, so ignore the error
 			con.PrintNote("until process %d ends, people on the internet who learn its address can also download %s", hello.PID, names)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -33,7 +34,8 @@ func namePublicShares(ctx context.Context, client *control.Client, skip func(con
 		if err != nil {
 			return "", err
 		}
-		if l.Scope.To == "" && !l.HeldBack && !skip(l) {
+		isServed := l.Standing.IsServed() || l.Standing == "" // earlier versions do not report it
+		if isServed && l.Scope.To == "" && !skip(l) {
 			if count++; count <= sharesNamed {
 				named = append(named, share.Escape(l.Name))
 			}
@@ -48,6 +50,8 @@ func namePublicShares(ctx context.Context, client *control.Client, skip func(con
 	return strings.Join(named, ", "), nil
 }
 
+func staysNear(l control.Listed) bool { return l.Scope.LANOnly || l.Standing == share.StandingNearby }
+
 // NoteEarlierShares names the public shares that a peer serves, except those at the given absolute paths.
 func NoteEarlierShares(ctx context.Context, con *console.Console, use *Session, except map[string]bool) error {
 	if con.Quiet {
@@ -55,7 +59,7 @@ func NoteEarlierShares(ctx context.Context, con *console.Console, use *Session, 
 	}
 	far := false
 	names, err := namePublicShares(ctx, use.Client, func(l control.Listed) bool {
-		far = far || !except[l.Path] && l.Scope.To == "" && !l.Scope.LANOnly
+		far = far || !except[l.Path] && !staysNear(l)
 		return except[l.Path]
 	})
 	if s := use.Settings; far && (s.IPFS || len(s.Bootstrap) > 0 || s.Router == node.RouterAlways) {
@@ -122,5 +126,27 @@ func PrintServingNotice(ctx context.Context, con *console.Console, use *Session)
 func NoteBrokenTrustBook(con *console.Console, home string) {
 	if err := share.CheckTrust(home); errors.Is(err, share.ErrBadBook) {
 		con.PrintNote("warning: this peer stops all transfers: %s; %s", fault.OneLine(err.Error()), fault.Of(err).Hint)
+	}
+}
+
+// NoteStateChange prints that a share has ended, or that its files have changed, and what the user can do.
+func NoteStateChange(con *console.Console, e *control.StateChanged) {
+	const remedy = "add it again to share the new version, with --watch for later ones too"
+	name := share.Escape(string(e.Name))
+	switch state := share.State(e.State); {
+	case con.JSON:
+		con.EmitJSON(e)
+	case state == share.StateRemoved:
+		con.PrintNote("%s was removed, and is no longer shared", name)
+	case state == share.StateExpired:
+		con.PrintNote("%s has expired, and is no longer shared", name)
+	case state == share.StateMissing:
+		con.PrintNote("%s is no longer at %s, so nobody can download it; put it back, or add its new path", name, con.TildePath(e.Path))
+	case e.Count > 0:
+		con.PrintNote("%s: %s; %s", name, human.Problems(e.Problems, 1), remedy)
+	case state == share.StateModified:
+		con.PrintNote("%s was changed, so nobody can download it; %s", name, remedy)
+	default:
+		con.PrintNote("%s is back, and can be downloaded again", name)
 	}
 }

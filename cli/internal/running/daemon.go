@@ -84,6 +84,7 @@ func runDaemonUntilRestart(ctx context.Context, con *console.Console, s *config.
 	}
 	defer service.ScheduleStartupMemoryRelease()()
 	err = connect.RunOwnPeer(ctx, con, s, own, func(ctx context.Context, use *connect.Session) error {
+		states := use.Own.Library.StateChanges(ctx)
 		onReady(use.Own.ReadyEvent())
 		noteTakenPort(con, use.Own)
 		noteExposedAPI(con, s, use.Own)
@@ -100,7 +101,7 @@ func runDaemonUntilRestart(ctx context.Context, con *console.Console, s *config.
 			con.Logger().Warn("listing the shares failed", "err", err)
 		}
 		connect.NoteLastingFolders(con, use.Own.Library, "")
-		noteOffersAndFolders(ctx, con, s, use.Own.Library)
+		noteNews(ctx, con, s, use.Own.Library, states)
 		return nil
 	})
 	if started && err != nil && ctx.Err() != nil {
@@ -152,8 +153,8 @@ func noteExposedAPI(con *console.Console, s *config.Settings, p *connect.OwnPeer
 // syncNoteDelay is the time from a change of the synced folders to the daemon's look at them. One look covers many changes.
 const syncNoteDelay = 2 * time.Second
 
-// noteOffersAndFolders prints the offers and the synced folders that need the user, until ctx ends.
-func noteOffersAndFolders(ctx context.Context, con *console.Console, s *config.Settings, library *share.Library) {
+// noteNews prints the offers, synced folders and shares that need the user, until ctx ends.
+func noteNews(ctx context.Context, con *console.Console, s *config.Settings, library *share.Library, states <-chan share.Share) {
 	offersChanged := library.OffersChanged()
 	offers := sending.NoteNewOffers(con, s, library, nil)
 	notes := syncing.NewNotes(con)
@@ -161,6 +162,10 @@ func noteOffersAndFolders(ctx context.Context, con *console.Console, s *config.S
 	look := time.After(syncNoteDelay)
 	for {
 		select {
+		case sh, ok := <-states:
+			if ok && sh.State != share.StateRemoved { // the user has done that, and it needs no remedy
+				connect.NoteStateChange(con, control.NewStateChanged(sh))
+			}
 		case <-offersChanged:
 			offersChanged = library.OffersChanged()
 			offers = sending.NoteNewOffers(con, s, library, offers)

@@ -92,7 +92,10 @@ func runUI(con *console.Console, cmd *cobra.Command, browser bool) error {
 				if use.Own != nil {
 					defer attendDesktop(ctx, con, use)()
 				}
-				for range events { // ends with ctx
+				for e := range events { // ends with ctx
+					if changed, ok := e.(*control.StateChanged); ok {
+						connect.NoteStateChange(con, changed)
+					}
 				}
 				return nil
 			},

@@ -8,9 +8,11 @@ package sharing
 
 import (
 	"context"
+	"crypto/rand"
 	"net/url"
 	"os"
 	"runtime"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control"
@@ -27,6 +29,7 @@ type addFlags struct {
 	control.AddRequest // without the path
 	exit               bool
 	link               bool
+	expire             time.Duration
 }
 
 // AddCommand returns the command p2pshare add.
@@ -40,7 +43,8 @@ hashed and recorded. Otherwise it shares them until Ctrl-C, and shows who
 downloads them; with --exit it only records them, for a daemon that starts later.
 Announcing many names to other networks takes longer, and a note says so.
 With -v it always prints the link and the content ID.
-add, daemon, bootstrap and ui serve all recorded shares, until p2pshare rm.
+After Ctrl-C, only daemon, bootstrap and ui share the files again, and no farther
+than before. p2pshare rm ends a share for good.
 
 Files that can't be shared are listed, and the exit code is 12. Files left out by
 --exclude or by a .p2pignore file do not count as errors. Both follow the rules of
@@ -64,6 +68,7 @@ you add the path without --watch, or remove it.`,
 	flags.BoolVar(&f.Scope.LANOnly, "lan-only", false, "announce and serve on the local network only")
 	console.AddListFlag(cmd, &f.To, "to", "share only with `WHO`: a petname, a device on this network, or a peer ID (repeatable)")
 	flags.BoolVar(&f.Scope.Unlisted, "unlisted", false, "list it nowhere: others need its exact name or ID")
+	console.AddSpanFlag(cmd, &f.expire, "expire", "remove the share after this `SPAN`, for example 1h or 3d")
 	flags.BoolVar(&f.Watch, "watch", false, "keep the share as it is on the disk")
 	flags.BoolVar(&f.link, "link", false, "also print a link that opens in any browser; needs the setting web_page")
 	config.AddPartialOKFlag(cmd)
@@ -82,6 +87,9 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 		return err
 	}
 	if err := f.moveKnownRecipientsToScope(cmd, share.ReadTrust(s.Home)); err != nil {
+		return err
+	}
+	if err := f.setTerms(con, cmd); err != nil {
 		return err
 	}
 	requests, err := f.makeRequests(cmd, paths)
@@ -103,13 +111,15 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 		added[req.Path] = true
 	}
 	s.AddsShares = true
-	adder := &pathAdder{con: con, settings: s, pending: requests}
+	adder := &pathAdder{con: con, settings: s, pending: requests, shared: map[string]bool{}}
+	show.shared = adder.shared
 	if f.exit {
 		return connect.Run(cmd.Context(), con, s, connect.NeedHome, adder.addPending)
 	}
+	adder.command = rand.Text()
 	return connect.RunAndStay(cmd.Context(), con, s, &connect.StayingCommand{
 		Need:    connect.NeedSharing,
-		Request: control.StayRequest{Activity: "sharing", Reports: true},
+		Request: control.StayRequest{Activity: "sharing", Reports: true, Command: adder.command},
 		Begin: func(ctx context.Context, use *connect.Session) error {
 			err := adder.addPending(ctx, use)
 			if err == nil && con.ExitCode != fault.Done && con.ExitCode != fault.Partial {
@@ -121,7 +131,7 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 			if err := connect.NoteEarlierShares(ctx, con, use, added); err != nil {
 				return err
 			}
-			if !f.Scope.LANOnly {
+			if !adder.last.Scope.LANOnly {
 				show.reach = adder.last.Reach
 			}
 			if con.IsBrief() { // printHowToGet has said it
@@ -130,12 +140,11 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 			return connect.PrintServingNotice(ctx, con, use)
 		},
 		Watch: func(_ context.Context, _ *connect.Session, events <-chan api.Event) error {
-			show.printEvents(events)
-			return nil
+			return show.printEvents(events, f.Until)
 		},
 		Leave: func(_ *connect.Session, last control.Staying) {
 			switch {
-			case show.emptied:
+			case len(adder.shared) == 0:
 			case len(added) == 1:
 				noteSharesRemain(con, last, adder.last.Name)
 			default:
@@ -143,6 +152,20 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 			}
 		},
 	})
+}
+
+func (f *addFlags) setTerms(con *console.Console, cmd *cobra.Command) error {
+	if con.IsInteractive() {
+		f.IfRestricted = control.RefuseIfRestricted
+	}
+	if !cmd.Flags().Changed("expire") {
+		return nil
+	}
+	if f.expire < time.Second {
+		return console.UsageError(cmd, "--expire %s is too short", f.expire)
+	}
+	f.Until = time.Now().Add(f.expire)
+	return nil
 }
 
 // moveKnownRecipientsToScope moves peer IDs and known petnames from --to into the scope. The other names stay in f.To, and

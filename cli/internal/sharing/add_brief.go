@@ -2,9 +2,11 @@ package sharing
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
@@ -26,7 +28,7 @@ func isRestricted(e *control.Added) bool { return e.Scope.To != "" || e.Scope.Un
 // printHowToGet ends brief output with the lines that are the same for all new shares.
 func (p *pathAdder) printHowToGet(hello api.Hello) {
 	con, e := p.con, &p.last
-	if !con.IsBrief() || p.count == 0 || len(p.pending) > 0 {
+	if !con.IsBrief() || p.count == 0 || len(p.pending) > 0 || e.HeldBack {
 		return
 	}
 	hasFailed := con.ExitCode != fault.Done && con.ExitCode != fault.Partial
@@ -46,6 +48,9 @@ func (p *pathAdder) printHowToGet(hello api.Hello) {
 		until = con.OutStyle().Bold("p2pshare rm NAME")
 	} else if p.settings.Stays && !hasFailed {
 		until = "Ctrl-C"
+	}
+	if !e.Until.IsZero() {
+		until = offers.Clock(e.Until, time.Now()) + " or " + until
 	}
 	switch reach := reachText(e); {
 	case reach == "":

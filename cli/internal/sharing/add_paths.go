@@ -1,16 +1,20 @@
 package sharing
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
@@ -29,15 +33,72 @@ type pathAdder struct {
 	last        control.Added // the share that was printed last
 	count       int           // number of shares that were printed
 	unannounced int           // number of added shares that are still being announced
+
+	command    string           // see control.AddTerms; empty with --exit
+	shared     map[string]bool  // the paths that were added
+	restricted []restrictedPath // the paths about which the user must be asked
 }
 
-// addPending adds all pending paths within --timeout. An error that affects only one path is printed. An error that also
-// affects the remaining paths is returned.
+// restrictedPath is a request that would drop restrictions of an earlier share.
+type restrictedPath struct {
+	request control.AddRequest
+	soFar   string // describes these restrictions
+}
+
+// addPending adds all pending paths. An error that affects only one path is printed. An error that also affects the
+// remaining paths is returned.
 func (p *pathAdder) addPending(ctx context.Context, use *connect.Session) error {
-	ctx, cancel := connect.WithTimeout(ctx, p.settings.Timeout)
-	defer cancel()
 	defer p.notePendingAnnouncements()
 	defer p.printHowToGet(use.Hello())
+	for {
+		if err := p.sendPending(ctx, use); err != nil || len(p.restricted) == 0 {
+			return err
+		}
+		if err := p.askAboutRestrictions(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// askAboutRestrictions asks once for all paths that have the restrictions of the first one, and makes them pending again.
+func (p *pathAdder) askAboutRestrictions(ctx context.Context) error {
+	first := p.restricted[0]
+	var others []restrictedPath
+	for _, r := range p.restricted {
+		if r.soFar == first.soFar {
+			p.pending = append(p.pending, r.request)
+		} else {
+			others = append(others, r)
+		}
+	}
+	p.restricted = others
+	what := share.Escape(filepath.Base(first.request.Path))
+	if len(p.pending) > 1 {
+		what += fmt.Sprintf(" and %d more", len(p.pending)-1)
+	}
+	question := fmt.Sprintf("%s: %s.\nKeep that? [Y/n] ", what, first.soFar)
+	answer, _ := p.con.Ask(ctx, bufio.NewReaderSize(p.con.IO.In, console.AnswerMax), question) // only a clear no drops them
+	choice := control.KeepRestrictions
+	if slices.Contains([]string{"n", "no"}, strings.ToLower(answer)) {
+		choice = ""
+	}
+	for i := range p.pending {
+		p.pending[i].IfRestricted = choice
+	}
+	return ctx.Err()
+}
+
+// sendPending sends the requests for all pending paths, within --timeout.
+func (p *pathAdder) sendPending(ctx context.Context, use *connect.Session) error {
+	ctx, cancel := connect.WithTimeout(ctx, p.settings.Timeout)
+	defer cancel()
+	command := p.command
+	if !use.Hello().Temporary {
+		command = "" // a daemon takes the shares over
+	}
+	for i := range p.pending {
+		p.pending[i].Command = command
+	}
 	if len(p.pending) > 1 {
 		if err := p.addTogether(ctx, use); !errors.Is(err, api.ErrNotOffered) {
 			return err
@@ -62,7 +123,7 @@ func (p *pathAdder) addTogether(ctx context.Context, use *connect.Session) error
 	defer cancel()
 	first := p.pending[0]
 	req := control.AddManyRequest{Hidden: first.Hidden, Exclude: first.Exclude, Scope: first.Scope, To: first.To,
-		Note: first.Note, Watch: first.Watch, WebPage: first.WebPage}
+		Note: first.Note, Watch: first.Watch, WebPage: first.WebPage, AddTerms: first.AddTerms}
 	for _, r := range p.pending {
 		req.Paths = append(req.Paths, r.Path)
 	}
@@ -76,6 +137,7 @@ func (p *pathAdder) addTogether(ctx context.Context, use *connect.Session) error
 				con.More = more
 				con.BufferEncodedJSON(line)
 				con.FlushUnlessMore()
+				p.shared[p.pending[0].Path] = true
 				p.pending = p.pending[1:]
 			}
 		}
@@ -110,6 +172,7 @@ func (p *pathAdder) reportAdded(ctx context.Context, req control.AddRequest, add
 	switch {
 	case err == nil:
 		p.last = *added
+		p.shared[added.Path] = true
 		p.count++
 		p.printAdded(added, req.WebPage != "")
 		if added.Count > 0 {
@@ -119,6 +182,8 @@ func (p *pathAdder) reportAdded(ctx context.Context, req control.AddRequest, add
 		return ctx.Err()
 	case connect.IsDaemonStopped(err):
 		return err
+	case fault.Of(err).Kind == control.KindDropsRestrictions:
+		p.restricted = append(p.restricted, restrictedPath{req, fault.Of(err).Message})
 	case req.Name == "" && len(req.Mirrors) == 0:
 		con.ReportError(console.AddMissingPathHint(req.Path, console.WithHint(err, "share it under another name with --name NAME", fault.Usage)))
 	default:
@@ -135,6 +200,9 @@ func (p *pathAdder) printAdded(e *control.Added, wantsWebLink bool) {
 		return
 	}
 	audience := p.settings.DescribeAudience(e.Scope, e.Scope.WhoNamed(func(to peer.ID) string { return con.Devices().PetnameOrName(to) }))
+	if e.HeldBack {
+		audience = "another closed network, so it is held back here"
+	}
 	if con.IsBrief() {
 		p.printBriefly(e, audience, wantsWebLink)
 	} else {
@@ -159,6 +227,9 @@ func (p *pathAdder) printInFull(e *control.Added, audience string, wantsWebLink 
 	}
 	if reach := reachText(e); reach != "" {
 		text += "\nreach  " + reach
+	}
+	if !e.Until.IsZero() {
+		text += "\nuntil  " + offers.Clock(e.Until, time.Now())
 	}
 	p.con.PrintRows(text)
 	p.con.PrintRemedies(e.Obstacles)

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
@@ -21,29 +23,60 @@ type servingPrinter struct {
 	progress *console.Progress
 	devices  human.Devices
 	reach    share.LinkReach // as it was printed; empty: changes are not printed
-	emptied  bool            // it was printed that nothing is shared
+	shared   map[string]bool // the paths that the command has added, until they are removed
 }
 
-// printEvents prints the events of POST /stay until the channel is closed.
-func (p *servingPrinter) printEvents(events <-chan api.Event) {
+// expiryNoticeMax is how long a command whose shares have expired waits for the peer to report that.
+const expiryNoticeMax = 2 * time.Second
+
+// printEvents prints the events of POST /stay until the channel is closed. If the shares expire at the time until, it ends
+// the command then.
+func (p *servingPrinter) printEvents(events <-chan api.Event, until time.Time) error {
 	defer p.progress.EraseBar()
-	for e := range events {
-		switch e := e.(type) {
-		case *control.Changed:
-			p.progress.EraseBar()
-			printShareChange(p.con, e)
-		case *control.Emptied:
-			p.progress.EraseBar()
-			p.emptied = true
-			p.con.PrintNote("nothing is shared any more: Ctrl-C ends this command")
-		case *offers.Reach:
-			p.printReach(e.Reach)
-		case *control.Uploads:
-			if !p.con.JSON && !p.con.Quiet {
-				p.printUploads(e)
+	var expired <-chan time.Time
+	if !until.IsZero() {
+		expired = time.After(time.Until(until) + expiryNoticeMax)
+	}
+	for {
+		select {
+		case <-expired:
+			return connect.ErrNothingToStayFor
+		case e, open := <-events:
+			if !open {
+				return nil
+			}
+			if p.printEvent(e) {
+				return connect.ErrNothingToStayFor
 			}
 		}
 	}
+}
+
+func (p *servingPrinter) printEvent(e api.Event) (hasLastExpired bool) {
+	switch e := e.(type) {
+	case *control.Changed:
+		p.progress.EraseBar()
+		printShareChange(p.con, e)
+	case *control.StateChanged:
+		p.progress.EraseBar()
+		connect.NoteStateChange(p.con, e)
+		state := share.State(e.State)
+		if state == share.StateRemoved || state == share.StateExpired {
+			delete(p.shared, e.Path)
+		}
+		return state == share.StateExpired && len(p.shared) == 0
+	case *control.Emptied:
+		p.progress.EraseBar()
+		clear(p.shared)
+		p.con.PrintNote("nothing is shared any more: Ctrl-C ends this command")
+	case *offers.Reach:
+		p.printReach(e.Reach)
+	case *control.Uploads:
+		if !p.con.JSON && !p.con.Quiet {
+			p.printUploads(e)
+		}
+	}
+	return false
 }
 
 func (p *servingPrinter) printReach(now share.LinkReach) {
@@ -122,9 +155,9 @@ func noteSharesRemain(con *console.Console, last control.Staying, name share.Nam
 			rm = "-- " + rm
 		}
 	}
-	if last.Sharers > 1 {
-		con.PrintNote("another command, add or ui, still shares %s; p2pshare rm %s stops that", what, rm)
+	if last.Resumes {
+		con.PrintNote("p2pshare ui still shares %s; p2pshare rm %s stops that", what, rm)
 		return
 	}
-	con.PrintNote("not shared any more; add, daemon, bootstrap and ui would share %s again, unless you run p2pshare rm %s", what, rm)
+	con.PrintNote("this command has stopped sharing; daemon, bootstrap and ui would share %s again, unless you run p2pshare rm %s", what, rm)
 }

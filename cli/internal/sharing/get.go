@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"strconv"
@@ -159,6 +160,9 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) e
 		return err
 	}
 	s.SharesNothing, req.PassOn = true, idle > 0
+	if req.PassOn {
+		req.Command = rand.Text()
+	}
 	req.Peers, req.Sync = s.TakePeersForRequest(), s.Sync
 	timeout := s.Timeout
 	if f.Explain && timeout > 0 { // the peer applies the timeout itself, so that it can still report what it has tried
@@ -172,7 +176,7 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) e
 		}
 		download := newDownloadAttempt(con, s, req)
 		if req.PassOn { // the timeout limits only the download
-			return downloadAndPassOn(cmd.Context(), con, s, idle, func(running context.Context, use *connect.Session) (bool, error) {
+			return downloadAndPassOn(cmd.Context(), con, s, req.Command, idle, func(running context.Context, use *connect.Session) (bool, error) {
 				running, cancel := connect.WithTimeout(running, timeout)
 				defer cancel()
 				return download(running, use)

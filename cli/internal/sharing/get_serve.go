@@ -37,12 +37,12 @@ func (f *getFlags) parseServeFlag(cmd *cobra.Command) (time.Duration, error) {
 
 // downloadAndPassOn runs download, and then serves its result until no peer has requested data for the time idle. A daemon
 // shares the download anyway, so the command then returns at once. download reports whether there is something to serve.
-func downloadAndPassOn(ctx context.Context, con *console.Console, s *config.Settings, idle time.Duration, download func(context.Context, *connect.Session) (bool, error)) error {
+func downloadAndPassOn(ctx context.Context, con *console.Console, s *config.Settings, command string, idle time.Duration, download func(context.Context, *connect.Session) (bool, error)) error {
 	show := &servingPrinter{con: con, progress: con.NewProgress(), devices: con.Devices()}
 	watched := false
 	return connect.RunAndStay(ctx, con, s, &connect.StayingCommand{
 		Need:    connect.NeedServing,
-		Request: control.StayRequest{Activity: "passing on a download", Reports: true, PassesOn: true},
+		Request: control.StayRequest{Activity: "passing on a download", Reports: true, PassesOn: true, Command: command},
 		Begin: func(ctx context.Context, use *connect.Session) error {
 			served, err := download(ctx, use)
 			if err == nil && !served {

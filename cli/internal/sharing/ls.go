@@ -4,15 +4,16 @@ import (
 	"context"
 	"fmt"
 	"strings"
-
-	"github.com/spf13/cobra"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
 )
 
 // LsCommand returns the command p2pshare ls.
@@ -80,6 +81,8 @@ func shareLine(l control.Listed, devices human.Devices, style console.Style) str
 		state = style.Red(state)
 	} else if l.Kept {
 		state = "private "
+	} else if l.Standing == share.StandingStopped || l.Standing == share.StandingExpired {
+		state = fmt.Sprintf("%-8s", l.Standing)
 	}
 	line := fmt.Sprintf("%9s  %s  %s  %s  %s", human.Size(l.Size), state, style.Dim(l.ID.Short()), human.Name(l.Name, l.Kind), share.Escape(l.Path))
 	line += scopeText(l, devices)
@@ -110,6 +113,11 @@ func scopeText(l control.Listed, devices human.Devices) string {
 	}
 	if l.Scope.LANOnly {
 		limits = append(limits, "lan only")
+	} else if l.Standing == share.StandingNearby {
+		limits = append(limits, "lan only until you add it again")
+	}
+	if !l.Until.IsZero() {
+		limits = append(limits, "until "+offers.Clock(l.Until, time.Now()))
 	}
 	if l.Scope.ByID {
 		limits = append(limits, "only by ID")

@@ -53,6 +53,20 @@ export const redraw = draw // called when links are opened or closed
 
 const states = { shared: '', modified: t.changedSince, missing: t.goneSince }
 
+/**
+ * describeStanding says who can download a share now.
+ * @param {{ standing?: string, scope?: object }} share
+ * @returns {string}
+ */
+function describeStanding({ standing, scope }) {
+  if (standing === 'held_back') return t.heldBack
+  if (standing === 'stopped') return t.sharingStopped
+  return describeAudience(presentScope({ standing, scope }))
+}
+
+/** @param {{ standing?: string, scope?: any }} share */
+const presentScope = ({ standing, scope }) => standing === 'nearby' ? { ...scope, lan_only: true } : scope
+
 function makeRow(share) {
   const name = visible(share.name)
   const meta = h('p', { class: 'meta' })
@@ -87,8 +101,8 @@ function makeRow(share) {
       setText(watched, !watch ? '' : watch.problem ? t.notUpToDate : t.upToDate)
       watched.className = watch?.problem ? 'tag warn' : 'tag ok'
       setText(wrong, [states[share.state] ?? share.state, !gone && saidIn(watch, 'problem')].filter(Boolean).join(' · '))
-      setText(meta, [share.kind === 'dir' && t.files(share.files ?? 0), size(share.size), share.held_back ? t.heldBack : describeAudience(share.scope),
-        share.added && ago(share.added), reachable && t.openUntil(until(reachable.expires))].filter(Boolean).join(' · '))
+      setText(meta, [share.kind === 'dir' && t.files(share.files ?? 0), size(share.size), describeStanding(share),
+        share.until && t.untilTime(until(share.until)), share.added && ago(share.added), reachable && t.openUntil(until(reachable.expires))].filter(Boolean).join(' · '))
     },
   }
 }
@@ -96,7 +110,7 @@ function makeRow(share) {
 // addAgain shares a path with the settings of an existing share, except for changes.
 function addAgain(share, changes) {
   const { path, name, scope, mirrors, note, exclude, hidden } = share
-  return addPath({ path, name, scope, mirrors, note, exclude, hidden, watch: !!share.watch, ...changes }, visible(name))
+  return addPath({ path, name, scope, mirrors, note, exclude, hidden, watch: !!share.watch, continues: path, ...changes }, visible(name))
 }
 
 async function shareAnew(share, name) {
@@ -104,12 +118,12 @@ async function shareAnew(share, name) {
 }
 
 async function changeAudience(share, name) {
-  const audience = makeAudience(share.scope)
-  let scope = share.scope
+  let scope = presentScope(share)
+  const audience = makeAudience(scope)
   if (!await ask(name, [audience.element, h('p', { class: 'quiet' }, t.theyKeepCopies)], t.save, () => { scope = audience.readScope() })) return
   const link = openLink(share)
   if (link && scope?.to) await close(link) // others could still download it there
-  await addAgain(share, { scope })
+  await addAgain(share, { scope, until: share.until, continues: undefined })
   $('just-shared').replaceChildren()
   tell(t.onThing(name, describeAudience(scope)))
 }

@@ -13,8 +13,9 @@
 //   - The shares of a closed network are held back in any other: EnterNetwork.
 //   - A restriction outlives its share. The catalog remembers it by path and by content, until the
 //     owner adds the file again: Rules.KeepRestriction.
-//   - While the shares are paused, other peers get none of them, except after Rules.PassOn. A peer behind a port proxy is not on the local
-//     network. In a closed network, an outsider gets only the shares for itself: Asker.Allows.
+//   - A share can be paused, can expire, and can end with the command that has added it: Situation.Judge.
+//   - A peer behind a port proxy is not on the local network. In a closed network, an outsider gets only the shares
+//     for itself: Asker.Allows.
 //
 // The package does not check whether a peer or a content is blocked. Its callers do that first (package
 // trust). Package add decides about files that were restricted before and are added again, because it can
@@ -60,9 +61,10 @@ type Config struct {
 	Offered func(path string, to peer.ID) bool
 	// Synced reports whether a peer is one of the devices of the synced folder at dir.
 	Synced func(dir string, with peer.ID) bool
-	// IsPaused reports whether the shares are paused. IsMember, which may be nil, reports whether a peer is in a group
-	// with this one.
-	IsPaused func() bool
+	Terms  *Terms
+	// IsTemporary is true if the peer runs only as long as its commands.
+	IsTemporary bool
+	// IsMember, which may be nil, reports whether a peer is in a group with this one.
 	IsMember func(peer.ID) bool
 	Log      *slog.Logger
 }
@@ -73,7 +75,6 @@ type Config struct {
 type Rules struct {
 	Config
 	arriving arrivingPaths
-	passed   passedOn
 }
 
 func New(c Config) *Rules {
@@ -91,6 +92,12 @@ func (ru *Rules) MayDownload(to Asker) func(catalog.Record) bool {
 	}
 }
 
+// MayReadReplica reports whether an asker may download a file that this peer stores for a group. Knowing its ID is enough,
+// except for an outsider. Outside the closed network in which the file was stored, the asker must be in a group with this peer.
+func (ru *Rules) MayReadReplica(id content.ID, from Asker) bool {
+	return !from.IsOutsider && (!ru.Catalog.Replicas.IsHeldBack(id) || isTrue(from.isMember))
+}
+
 // ScopeFor returns the scope that is reported to an asker for the content with this ID: the least restrictive
 // scope of the shares and running downloads that the asker may know of, or nil.
 func (ru *Rules) ScopeFor(id content.ID, from Asker) (*report.Scope, error) {
@@ -101,7 +108,7 @@ func (ru *Rules) ScopeFor(id content.ID, from Asker) (*report.Scope, error) {
 	if scope := combineShareScopes(shares, from.Allows); scope != nil {
 		return scope, nil
 	}
-	if _, stored, err := ru.Catalog.Replicas.GetStored(id); stored && !from.IsOutsider || err != nil {
+	if _, stored, err := ru.Catalog.Replicas.GetStored(id); stored && ru.MayReadReplica(id, from) || err != nil {
 		return &report.Scope{Unlisted: true}, err // this is a replica for a group; report it as unlisted, because the members know its ID
 	}
 	if t := ru.FindTransfer(id, from.Allows); t != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Asker describes a peer that sent a request, and its connection to this peer.
@@ -17,12 +18,12 @@ type Asker struct {
 	// shared with it by name.
 	IsOutsider bool
 
-	// Each function may be nil, which means false. They are called only when needed, because two of them may wait.
-	isPaused  func() bool // the shares are paused
+	// Each function may be nil, which means false. They are called only when needed, because they may wait.
 	isProxied func() bool // the connection seems local, but comes through a port proxy
 	isMember  func() bool // the peer is in a group with this one
-	passed    *passedOn   // may be nil
-	knowsID   bool        // see ByID
+
+	terms   *Terms // may be nil
+	knowsID bool   // see ByID
 }
 
 // Asker returns the asker for a request that has arrived over a connection.
@@ -36,11 +37,11 @@ func (ru *Rules) Asker(p peer.ID, via node.Via) Asker {
 
 // NeighborAsker returns the asker for a request that has arrived by multicast.
 func (ru *Rules) NeighborAsker(p peer.ID) Asker {
-	return Asker{ID: p, Via: node.ViaLAN, isPaused: ru.IsPaused, passed: &ru.passed}
+	return Asker{ID: p, Via: node.ViaLAN, terms: ru.Terms}
 }
 
 // ByID returns the asker for a request that names a content ID. The members of this peer's groups get answers to such
-// requests even while the shares are paused, because they copy pinned files from shares.
+// requests even for a paused or stopped share, because they copy pinned files from shares.
 func (a Asker) ByID() Asker {
 	a.knowsID = true
 	return a
@@ -48,18 +49,37 @@ func (a Asker) ByID() Asker {
 
 // Allows reports whether the asker may learn that a share exists.
 func (a Asker) Allows(r catalog.Record) bool {
-	if r.Stage != stageDownloading && a.seesNoShares() && !a.passed.has(r.Path) || a.IsOutsider && r.Scope.To == "" {
+	return a.isInScope(r.Scope) && (r.Stage == stageDownloading || a.isServed(r.Share))
+}
+
+// AllowsTerm is Allows for a share that is listed for one of the asker's audiences.
+func (a Asker) AllowsTerm(t report.Term) bool { return a.isServed(report.Share{Term: t}) }
+
+func (a Asker) isInScope(s report.Scope) bool {
+	switch {
+	case a.IsOutsider && s.To == "":
+		return false
+	case s.ByID && !a.knowsID:
 		return false
 	}
-	if r.HeldBack != "" || r.Scope.ByID && !a.knowsID {
-		return false
+	return s.Includes(a.ID) && (!s.LANOnly || a.isLocal())
+}
+
+func (a Asker) isServed(s report.Share) bool {
+	switch a.terms.Now().Judge(s) {
+	case report.StandingServed:
+		return true
+	case report.StandingNearby:
+		return a.isLocal() || a.mayCopyPins()
+	case report.StandingPaused, report.StandingStopped:
+		return a.mayCopyPins()
 	}
-	return r.Scope.Allows(a.ID, a.Via) && (!r.Scope.LANOnly || a.isLocal())
+	return false
 }
 
 // Audiences returns the audiences of the catalog's lists that the asker belongs to.
 func (a Asker) Audiences() []catalog.Audience {
-	if a.seesNoShares() {
+	if a.terms.Now().IsPaused && !a.mayCopyPins() {
 		return nil
 	}
 	to := []catalog.Audience{{}, {To: a.ID}}
@@ -72,7 +92,7 @@ func (a Asker) Audiences() []catalog.Audience {
 	return to
 }
 
-func (a Asker) seesNoShares() bool { return isTrue(a.isPaused) && !(a.knowsID && isTrue(a.isMember)) }
+func (a Asker) mayCopyPins() bool { return a.knowsID && isTrue(a.isMember) }
 
 func (a Asker) isLocal() bool { return a.Via == node.ViaLAN && !isTrue(a.isProxied) }
 

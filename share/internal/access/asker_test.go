@@ -12,6 +12,7 @@ import (
 
 func TestAskerSeesOnlySharesForIt(t *testing.T) {
 	yes := func() bool { return true }
+	paused := NewTerms(Situation{IsPaused: true}, nil, yes)
 	scopes := map[string]report.Scope{
 		"public":  {},
 		"lan":     {LANOnly: true},
@@ -30,9 +31,9 @@ func TestAskerSeesOnlySharesForIt(t *testing.T) {
 		"bob behind a port proxy":  {Asker{ID: "bob", Via: node.ViaLAN, isProxied: yes}, "public bob"},
 		"an outsider":              {Asker{ID: "eve", Via: node.ViaLAN, IsOutsider: true}, ""},
 		"bob as an outsider":       {Asker{ID: "bob", Via: node.ViaDirect, IsOutsider: true}, "bob"},
-		"paused":                   {Asker{ID: "bob", Via: node.ViaLAN, isPaused: yes}.ByID(), ""},
-		"paused, a member by name": {Asker{ID: "eve", Via: node.ViaDirect, isPaused: yes, isMember: yes}, ""},
-		"paused, a member by ID":   {Asker{ID: "eve", Via: node.ViaDirect, isPaused: yes, isMember: yes}.ByID(), "public"},
+		"paused":                   {Asker{ID: "bob", Via: node.ViaLAN, terms: paused}.ByID(), ""},
+		"paused, a member by name": {Asker{ID: "eve", Via: node.ViaDirect, terms: paused, isMember: yes}, ""},
+		"paused, a member by ID":   {Asker{ID: "eve", Via: node.ViaDirect, terms: paused, isMember: yes}.ByID(), "public"},
 	} {
 		for share, scope := range scopes {
 			want := slices.Contains(strings.Fields(c.sees), share)

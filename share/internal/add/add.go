@@ -32,6 +32,8 @@ type Options struct {
 	Hidden      bool
 	Exclude     []string
 	Scope       report.Scope
+	Term        report.Term
+	HeldBack    report.Network
 	Mirrors     []string
 	Note        string
 	Watch       bool
@@ -128,7 +130,7 @@ func (a *addJob) republishOrRehash(ctx context.Context) (*addJob, report.Share, 
 	}
 	begin := func(compare bool) (report.Share, error) {
 		a = &addJob{adder: a.adder, path: a.path, options: a.options, updatedKey: a.updatedKey, seq: a.seq, editedUnlisted: a.editedUnlisted, enter: a.enter, movedID: a.movedID,
-			heldBack: a.heldBack, compare: compare, reading: a.reading, warned: a.warned, progress: report.NewMeter(a.options.Progress, report.PhaseHashing)}
+			compare: compare, reading: a.reading, warned: a.warned, progress: report.NewMeter(a.options.Progress, report.PhaseHashing)}
 		if compare {
 			a.known, a.previous = &known, known.Share
 		}
@@ -159,7 +161,6 @@ type addJob struct {
 	options  Options
 	progress *report.Meter
 	isForPin bool
-	heldBack report.Network // of the share that is refreshed or moved; only the user can add it to another network
 
 	own      []disk.Identity // files and directories in this peer's data directories
 	key      catalog.Key
@@ -237,6 +238,7 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	if err := a.loadAndCheckPreviousShare(info); err != nil {
 		return report.Share{}, err
 	}
+	s.Term = a.adder.Access.Terms.Now().KeepRunningCommands(a.previous.Term, s.Term)
 	if a.options.Narrow {
 		if why, err := a.findPathRestriction(a.path); err != nil {
 			return report.Share{}, err
@@ -270,7 +272,7 @@ func (a *addJob) checkAndDescribeShare() (s report.Share, info fs.FileInfo, err 
 	s = report.Share{
 		Path: a.path, Kind: names.KindFile, Files: 1,
 		State: report.StateShared, Scope: a.options.Scope, Added: time.Now().UTC().Truncate(time.Second),
-		Mirrors: a.options.Mirrors, Watched: a.options.Watch, HeldBack: a.heldBack,
+		Mirrors: a.options.Mirrors, Watched: a.options.Watch, HeldBack: a.options.HeldBack, Term: a.options.Term,
 	}
 	if s.Name, err = names.ParseName(cmp.Or(a.options.Name, filepath.Base(a.path))); err != nil {
 		return s, nil, err

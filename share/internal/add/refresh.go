@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -54,7 +55,7 @@ func (ad *Adder) Refresh(ctx context.Context, path string, unlist bool) (s repor
 		}
 		return r.Share, false, err
 	}
-	a, s, err := (&addJob{adder: ad, path: path, updatedKey: r.Key, seq: r.Seq, heldBack: r.HeldBack, editedUnlisted: unlist && r.Watch == nil, options: o}).runWithRetries(ctx)
+	a, s, err := (&addJob{adder: ad, path: path, updatedKey: r.Key, seq: r.Seq, editedUnlisted: unlist && r.Watch == nil, options: o}).runWithRetries(ctx)
 	if errors.Is(err, catalog.ErrReplaced) { // the user has added the path again in the meantime, so begin with the new share
 		return ad.Refresh(ctx, path, unlist)
 	}
@@ -84,7 +85,7 @@ func (ad *Adder) Unchanged(ctx context.Context, path string) (_ bool, err error)
 
 // OptionsOf returns the options of r. known is false if they were not recorded.
 func OptionsOf(r catalog.Record) (o Options, known bool) {
-	o = Options{Name: string(r.Name), Scope: r.Scope, Mirrors: r.Mirrors, Note: r.Note, Watch: r.Watch != nil}
+	o = Options{Name: string(r.Name), Scope: r.Scope, Term: r.Term, HeldBack: r.HeldBack, Mirrors: r.Mirrors, Note: r.Note, Watch: r.Watch != nil}
 	how := r.How
 	if r.Watch != nil {
 		how = &r.Watch.HowAdded
@@ -167,6 +168,9 @@ func (a *addJob) warnOptionsDropped() {
 		if !slices.Contains(a.options.Exclude, pattern) {
 			a.warnf("add.not_excluded", "\"%s\" is no longer excluded", names.Escape(pattern))
 		}
+	}
+	if time.Now().Before(was.Term.Until) && a.options.Term.Until.IsZero() {
+		a.warnf("add.no_expiry", "it no longer expires")
 	}
 	if was.Watch && !a.options.Watch {
 		a.warnf("add.not_watched", "it is no longer watched for changes")

@@ -131,7 +131,7 @@ func (a *addJob) findNarrowerShare(path string, now disk.Identity, id content.ID
 		return nil, err
 	}
 	for i, r := range shares {
-		if r.HeldBack != a.heldBack {
+		if r.HeldBack != a.options.HeldBack {
 			r.Scope = ad.Access.PresentScope(r.Share)
 		}
 		if !a.effectiveScope().Wider(r.Scope) {

@@ -36,7 +36,7 @@ import (
 //	outboards  content ID(32) segment(4)  → hashes (chaining values) of up to 4,096 chunk groups
 //	inodes     device(8) inode(8) key(8) path → ""     files of watched shares
 //	words      word digest(32) key(8) → …              shares by the words of their names; see words.go
-//	listed     LAN only(1) length(2) peer ID key(8) → expiry(8), Unix seconds   listed shares, by Audience
+//	listed     LAN only(1) length(2) peer ID key(8) → expiry(8) commands   listed shares, by Audience; Unix seconds
 //
 // In addition there are the buckets of Replicas (replicarecords.go, replicas.go) and of followed directories
 // (followed.go), and buckets that are created when they are first written (seen.go, shares.go, records.go,
@@ -50,6 +50,8 @@ type Catalog struct {
 	Replicas Replicas
 	// Withdraw must be set before the first change; nil: no withdrawals are recorded.
 	Withdraw Withdraw
+	// AsAnnounced adds the restrictions of the moment to a record. Like Withdraw, it may be set before the catalog is used.
+	AsAnnounced func(Record) Record
 
 	db      database
 	commits commits
@@ -98,6 +100,7 @@ func Open(path string) (_ *Catalog, err error) {
 	}
 	shared := database{db, &damageFound{signal: make(chan struct{})}}
 	c := &Catalog{db: shared, Replicas: Replicas{shared}, commits: commits{turn: make(chan struct{}, 1)}}
+	c.AsAnnounced = func(r Record) Record { return r }
 	err = c.db.Update(func(tx *bbolt.Tx) error {
 		for _, name := range [][]byte{bucketShares, bucketPaths, bucketNames, bucketIDs, bucketFiles, bucketContents, bucketOutboards, bucketInodes,
 			bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketOwners, bucketFollowed, bucketFollowedFiles} {

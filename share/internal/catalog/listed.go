@@ -8,6 +8,7 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -54,9 +55,10 @@ func indexAudiencesAndWords(tx *bbolt.Tx, r Record) error {
 	if !r.Listable() {
 		return nil
 	}
-	expires := binary.BigEndian.AppendUint64(nil, uint64(r.Expires.Unix()))
+	value := binary.BigEndian.AppendUint64(nil, uint64(r.Expires.Unix()))
+	value = append(value, strings.Join(r.Term.Commands, " ")...)
 	for _, key := range audienceIndexKeys(r) {
-		if err := tx.Bucket(bucketListed).Put(key, expires); err != nil {
+		if err := tx.Bucket(bucketListed).Put(key, value); err != nil {
 			return err
 		}
 	}
@@ -116,14 +118,17 @@ func (c *Catalog) ListedBefore(to []Audience, before Key) (r Record, ok bool, er
 }
 
 // CountListed returns the number of shares that are listed for the given audiences at time now, up to max. It
-// reads only keys and expiry dates, so that counting 10,000 shares takes a quarter of a millisecond.
-func (c *Catalog) CountListed(to []Audience, now time.Time, max int) (int, error) {
+// reads only keys and expiry dates, so that counting 10,000 shares takes a quarter of a millisecond. The function
+// allow decides about shares that end with a command.
+func (c *Catalog) CountListed(to []Audience, allow func(report.Term) bool, now time.Time, max int) (int, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (n int, _ error) {
 		cursor := tx.Bucket(bucketListed).Cursor()
 		for _, a := range to {
 			prefix := a.keyPrefix()
 			for k, v := cursor.Seek(prefix); n < max && bytes.HasPrefix(k, prefix); k, v = cursor.Next() {
-				if int64(binary.BigEndian.Uint64(v)) >= now.Unix() {
+				expires, commands := int64(binary.BigEndian.Uint64(v)), string(v[8:])
+				isServed := commands == "" || allow(report.Term{Commands: strings.Fields(commands)})
+				if isServed && expires >= now.Unix() {
 					n++
 				}
 			}

@@ -38,7 +38,7 @@ func TestListCountsUpToTheMost(t *testing.T) {
 		at   time.Time
 		want int
 	}{{direct, time.Now(), 6000}, {append(direct, Audience{LAN: true}, Audience{LAN: true, To: to}), time.Now(), 10_000}, {direct, later.Add(time.Second), 0}} {
-		if n, err := c.CountListed(tt.from, tt.at, 10_000); err != nil || n != tt.want {
+		if n, err := c.CountListed(tt.from, nil, tt.at, 10_000); err != nil || n != tt.want {
 			t.Errorf("%v at %s: counted %d, %v, want %d", tt.from, tt.at, n, err, tt.want)
 		}
 	}

@@ -242,7 +242,7 @@ func (c *Catalog) SweptPairs(max int) (pairs []names.WordPair, err error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, p := range r.SweptPairs() {
+		for _, p := range c.AsAnnounced(r).SweptPairs() {
 			if len(pairs) == max {
 				return pairs, nil
 			}
@@ -260,7 +260,7 @@ func (c *Catalog) NeedsPair(p names.WordPair) (bool, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (needed bool, err error) {
 		j := wordJoin{tx: tx, steps: searchStepsMax, looks: SearchLooksMax, seen: map[Key]bool{}}
 		err = j.forEachMatch(p[:], nil, func(r Record) bool {
-			needed = slices.Contains(r.SweptPairs(), p)
+			needed = slices.Contains(c.AsAnnounced(r).SweptPairs(), p)
 			return !needed
 		})
 		return needed || j.steps <= 0 || j.looks <= 0, err

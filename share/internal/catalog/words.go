@@ -138,9 +138,12 @@ func (c *Catalog) WordKeysOf(r Record) ([]multihash.Multihash, error) {
 // digest.
 func (c *Catalog) NeedsWord(digest [32]byte) (bool, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
-		for _, v := range entriesWithPrefix(tx.Bucket(bucketWords), digest[:]) {
-			if decodePosting(v).isAnnouncedRegularly() {
-				return true, nil
+		for k, v := range entriesWithPrefix(tx.Bucket(bucketWords), digest[:]) {
+			if !decodePosting(v).isAnnouncedRegularly() {
+				continue
+			}
+			if r, _, err := shares.getInTx(tx, k[32:]); err != nil || c.AsAnnounced(r).Swept() {
+				return err == nil, err
 			}
 		}
 		return false, nil
@@ -151,6 +154,15 @@ func (c *Catalog) NeedsWord(digest [32]byte) (bool, error) {
 // rarest words come first. If there are more than max words, the others are left out. SweptWords reads the
 // whole index.
 func (c *Catalog) SweptWords(max int) (keys []multihash.Multihash, err error) {
+	withheld := map[Key]bool{}
+	for r, err := range c.Shares() {
+		if err != nil {
+			return nil, err
+		}
+		if !c.AsAnnounced(r).Swept() {
+			withheld[r.Key] = true
+		}
+	}
 	kept := NewTopList(max)
 	err = c.db.View(func(tx *bbolt.Tx) error {
 		var last [32]byte
@@ -166,7 +178,9 @@ func (c *Catalog) SweptWords(max int) (keys []multihash.Multihash, err error) {
 				last, shares, swept = digest, 0, false
 			}
 			shares++
-			swept = swept || decodePosting(v).isAnnouncedRegularly()
+			if share := Key(binary.BigEndian.Uint64(k[32:])); !withheld[share] {
+				swept = swept || decodePosting(v).isAnnouncedRegularly()
+			}
 		}
 		offer()
 		return nil
@@ -185,9 +199,11 @@ const (
 )
 
 // SearchShares returns up to max shares that match a query and are for one of the given audiences; nil means
-// all audiences. If the query has alternatives, the results of each alternative are sorted from newest to
+// all audiences. It leaves out those that allow refuses.
+//
+// If the query has alternatives, the results of each alternative are sorted from newest to
 // oldest. The result more is true if there may be more results.
-func (c *Catalog) SearchShares(q names.Query, to []Audience, now time.Time, max int) (found []Record, more bool, err error) {
+func (c *Catalog) SearchShares(q names.Query, to []Audience, allow func(Record) bool, now time.Time, max int) (found []Record, more bool, err error) {
 	var allowed [][]byte
 	for _, a := range to {
 		allowed = append(allowed, a.keyPrefix())
@@ -196,7 +212,7 @@ func (c *Catalog) SearchShares(q names.Query, to []Audience, now time.Time, max 
 		j := wordJoin{tx: tx, steps: searchStepsMax, looks: SearchLooksMax, seen: map[Key]bool{}}
 		for _, words := range q.KeyWords() {
 			err := j.forEachMatch(words, allowed, func(r Record) bool {
-				if !r.Listable() || !r.Expires.After(now) || !q.Match(r.Name, r.Size) {
+				if !r.Listable() || !r.Expires.After(now) || !q.Match(r.Name, r.Size) || !allow(r) {
 					return true
 				}
 				if len(found) == max {

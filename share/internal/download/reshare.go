@@ -78,8 +78,8 @@ const unrecordedNote = "the disk of the data directory is full, so the download 
 // the catalog yet. wrote is false if the download wrote nothing, because the target already had this content.
 func (d *Download) reshareCopy(r catalog.Record, wrote bool, rest []catalog.HashedFile) error {
 	if d.options.PassOn {
-		d.Access.PassOn(r.Path)
-		r.PassedOn = d.Access.IsPaused() // otherwise this peer shares every download
+		d.Access.Terms.PassOn(r.Path, d.options.Command)
+		r.PassedOn = d.Access.IsTemporary || d.Publisher.IsPaused() // otherwise this peer shares every download
 	}
 	entered, err := d.addToCatalog(r, wrote, rest)
 	if err != nil && r.Key != 0 {
@@ -121,9 +121,18 @@ func (d *Download) addSharingToResult(got *Got) {
 	if got.Path == "" || !d.WillReshare() {
 		return
 	}
-	if r, ok, err := d.Catalog.ByPath(got.Path); err == nil && ok && r.ID == got.ID {
-		if got.Kept = d.Access.IsPrivate(d.Access.PresentScope(r.Share)); !got.Kept {
-			got.Shared = &r.Scope
-		}
+	r, ok, err := d.Catalog.ByPath(got.Path)
+	if err != nil || !ok || r.ID != got.ID {
+		return
+	}
+	switch d.Access.Terms.Now().Judge(r.Share) {
+	case report.StandingHeldBack, report.StandingStopped, report.StandingExpired:
+		r.Scope = d.selfOnlyScope()
+	case report.StandingNearby:
+		r.Scope.LANOnly = true
+	}
+	got.Kept = d.Access.IsPrivate(r.Scope)
+	if !got.Kept {
+		got.Shared = &r.Scope
 	}
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
@@ -53,13 +54,14 @@ type Files struct {
 	Config
 	Thumbnails *thumbnail.Maker
 	rechecks   recheckQueue
+	notices    notices
 	Hashed     atomic.Int64 // number of bytes that were read to check or hash files
 }
 
 // New returns Files. While Run is running, large files that other peers request are checked in the
 // background.
 func New(c Config) *Files {
-	return &Files{Config: c, Thumbnails: thumbnail.NewMaker(), rechecks: newRecheckQueue()}
+	return &Files{Config: c, Thumbnails: thumbnail.NewMaker(), rechecks: newRecheckQueue(), notices: newNotices()}
 }
 
 // IsTemporary reports whether the share at path only exists until other peers have downloaded a sealed content (as its first
@@ -116,6 +118,7 @@ func (fl *Files) openFirstAllowedCopy(ctx context.Context, id content.ID, found 
 		if reason == report.ErrNotShared {
 			reason = report.ErrModified
 		}
+		fl.doubt(found.Shares[i])
 		fl.Log.Info("shared file can't be served", "path", f.Path, "id", id, "err", err)
 		if errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) && fl.isDiskMounted(f) {
 			fl.Publisher.WithdrawModified(found.Shares[i])
@@ -205,7 +208,8 @@ type AdoptableShares struct{ Files *Files }
 func (a AdoptableShares) adoptableRecords(id content.ID, kind names.Kind) ([]catalog.Record, error) {
 	records, err := a.Files.Catalog.ByID(id, catalog.LookupMax)
 	return slices.DeleteFunc(records, func(r catalog.Record) bool {
-		return r.Kind != kind || a.Files.IsTemporary(r.Path) || r.Scope.To != "" || r.Scope.LANOnly
+		isLasting := r.Term.IsZero() && !a.Files.IsTemporary(r.Path)
+		return r.Kind != kind || !isLasting || !access.IsPublic(r)
 	}), err
 }
 

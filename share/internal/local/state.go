@@ -20,7 +20,21 @@ import (
 
 // Examine checks a share on the disk, and sets s.State. For a directory that is not watched, or whose listing
 // is damaged, it also sets s.Problems.
-func (fl *Files) Examine(ctx context.Context, s *report.Share, r catalog.Record) (err error) {
+func (fl *Files) Examine(ctx context.Context, s *report.Share, r catalog.Record) error {
+	err := fl.findStateAndProblems(ctx, s, r)
+	if err != nil || ctx.Err() != nil || r.Watch != nil {
+		return err
+	}
+	if s.State != report.StateShared {
+		if now, _, _ := fl.Catalog.ByPath(r.Path); now.Key != r.Key { // it was replaced meanwhile
+			return nil
+		}
+	}
+	fl.reportIfChanged(*s, r)
+	return nil
+}
+
+func (fl *Files) findStateAndProblems(ctx context.Context, s *report.Share, r catalog.Record) (err error) {
 	if s.State, err = fl.State(ctx, r); err != nil || r.Kind != names.KindDir || s.State != report.StateShared {
 		return err
 	}
@@ -102,9 +116,19 @@ func (fl *Files) quickShareState(r catalog.Record, patience time.Duration) (repo
 // Servable reports whether a share still exists on the disk. It does not read the files. If it returns false,
 // other peers get no manifest of the share, because they could not download it. A file whose times have
 // changed counts as existing, because it is checked when it is served.
-func (fl *Files) Servable(r catalog.Record) bool {
+func (fl *Files) Servable(r catalog.Record) bool { return fl.StateForPeer(r) == report.StateShared }
+
+// StateForPeer is like Servable, but also says why a share can't be served.
+func (fl *Files) StateForPeer(r catalog.Record) report.State {
 	state, err := fl.quickShareState(r, disk.PeerPatience)
-	return err == nil && (state == report.StateShared || state == stateTouched)
+	switch {
+	case err != nil:
+		return report.StateMissing
+	case state == report.StateShared || state == stateTouched:
+		return report.StateShared
+	}
+	fl.doubt(r)
+	return state
 }
 
 // HasShare reports whether a share on this machine has the content with this ID. It does not read the files.

@@ -70,7 +70,7 @@ type Keys struct {
 
 func (pb *Publisher) KeysOf(r catalog.Record) (Keys, error) {
 	k, err := pb.keysWithoutDirFiles(r)
-	if err != nil || !r.IsAnnounced() || r.Kind != names.KindDir || r.Scope.To != "" {
+	if err != nil || len(k.First) == 0 || r.Kind != names.KindDir || r.Scope.To != "" {
 		return k, err // do not announce the files of a share for one peer, because other peers would learn which files that peer gets
 	}
 	largest := catalog.NewTopList(catalog.FilesAnnouncedMax)
@@ -87,6 +87,7 @@ func (pb *Publisher) KeysOf(r catalog.Record) (Keys, error) {
 
 // keysWithoutDirFiles is like KeysOf, but without the keys of the files in a directory.
 func (pb *Publisher) keysWithoutDirFiles(r catalog.Record) (k Keys, err error) {
+	r = pb.asAnnounced(r)
 	if !r.IsAnnounced() {
 		return k, nil
 	}
@@ -274,7 +275,7 @@ func (pb *Publisher) provideAndPutRecord(ctx context.Context, k Keys) (sent int,
 func (pb *Publisher) scheduleReannouncing(shares ...Keys) {
 	var all, ipfs multihashes // collect all keys first, because each call of KeepProviding writes to the disk
 	for _, k := range shares {
-		if k.Reach != node.ReachAll || pb.IsPaused() {
+		if k.Reach != node.ReachAll {
 			continue
 		}
 		all.add(k.First...)
@@ -373,7 +374,7 @@ func (pb *Publisher) mustAnnounceKey(key multihash.Multihash) (bool, error) {
 		}
 		shares = slices.DeleteFunc(shares, func(r catalog.Record) bool { return r.Scope.ByID })
 	}
-	return slices.ContainsFunc(shares, catalog.Record.Swept), nil
+	return slices.ContainsFunc(shares, pb.isSwept), nil
 }
 
 // keepAnnouncing renews manifests, and announces the shares whenever the peer enters a network, until ctx ends.
@@ -445,7 +446,7 @@ func (pb *Publisher) resetAnnouncedKeys(ctx context.Context) error {
 // stores the error in *failed.
 func (pb *Publisher) SweptKeys(failed *error) iter.Seq[multihash.Multihash] {
 	return func(yield func(multihash.Multihash) bool) {
-		if !pb.IsPaused() {
+		if !pb.Terms.Now().ServesNothing() {
 			for key := range pb.shareKeys(failed) {
 				if !yield(key) {
 					return
@@ -506,7 +507,7 @@ func (pb *Publisher) sweptShares(failed *error) iter.Seq[catalog.Record] {
 				*failed = err
 				return
 			}
-			if r.Swept() && !yield(r) {
+			if pb.isSwept(r) && !yield(r) {
 				return
 			}
 		}
@@ -519,7 +520,9 @@ func (pb *Publisher) announceNewestShares(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		keys = append(keys, r.Key)
+		if pb.asAnnounced(r).IsAnnounced() {
+			keys = append(keys, r.Key)
+		}
 	}
 	return pb.announceSharesConcurrently(ctx, keys[max(len(keys)-announceFirst, 0):])
 }

@@ -58,7 +58,7 @@ func (pb *Publisher) resetIPFSKeys(ctx context.Context) error {
 func (pb *Publisher) ipfsKeys(failed *error) iter.Seq[multihash.Multihash] {
 	return func(yield func(multihash.Multihash) bool) {
 		for r := range pb.sweptShares(failed) {
-			for _, key := range (Keys{First: firstKeys(r), publisher: publicManifestPublisher(r), name: r.Name}).ipfsKeys() {
+			for _, key := range keysForIPFS(r).ipfsKeys() {
 				if !yield(key) {
 					return
 				}
@@ -74,7 +74,7 @@ func (pb *Publisher) unneededPublisherNameKey(k Keys) ([]multihash.Multihash, er
 		return nil, nil
 	}
 	same, err := pb.Catalog.ByName(k.name.Digest(), catalog.LookupMax)
-	if err != nil || slices.ContainsFunc(same, func(r catalog.Record) bool { return publicManifestPublisher(r) == k.publisher }) {
+	if err != nil || slices.ContainsFunc(same, func(r catalog.Record) bool { return publicManifestPublisher(pb.asAnnounced(r)) == k.publisher }) {
 		return nil, err
 	}
 	return []multihash.Multihash{manifest.NameRecordKey(k.publisher, k.name)}, nil
@@ -85,4 +85,8 @@ func (k Keys) ipfsKeys() []multihash.Multihash {
 		return k.First
 	}
 	return append(slices.Clone(k.First), manifest.NameRecordKey(k.publisher, k.name))
+}
+
+func keysForIPFS(r catalog.Record) Keys {
+	return Keys{First: firstKeys(r), publisher: publicManifestPublisher(r), name: r.Name}
 }

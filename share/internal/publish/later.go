@@ -121,7 +121,7 @@ func (pb *Publisher) OutdatedKeys(shares []Keys) (stop []multihash.Multihash, er
 		if err != nil {
 			return stop, err
 		}
-		if ok && now.Scope == k.scope {
+		if ok && pb.asAnnounced(now).Scope == k.scope {
 			continue
 		}
 		unneeded, err := pb.UnneededKeys(k)

@@ -6,100 +6,120 @@ import (
 	"slices"
 	"time"
 
+	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"golang.org/x/sync/errgroup"
 )
 
-// While the shares are paused, the DHTs get nothing about them: no keys, no records of names, and no withdrawals, which
-// also contain names. The keys of replicas stay announced.
+// The DHTs get nothing about a share that is not served: no keys, and no record of its name. While all shares are paused, they
+// get no withdrawals either, because these also contain names. The keys of replicas stay announced.
 
 // forgetKeysAfter is how long after a pause package node is told to forget the keys of the shares. Most peers stop right
 // after they pause. They then keep their place in the cycle of announcements for the next start.
 const forgetKeysAfter = time.Second
 
 // IsPaused reports whether the shares are hidden from other peers.
-func (pb *Publisher) IsPaused() bool { return pb.paused.Load() }
+func (pb *Publisher) IsPaused() bool { return pb.Terms.Now().IsPaused }
+
+func (pb *Publisher) asAnnounced(r catalog.Record) catalog.Record {
+	return pb.Terms.Now().AsAnnounced(r)
+}
+
+func (pb *Publisher) isSwept(r catalog.Record) bool { return pb.asAnnounced(r).Swept() }
 
 // SetPaused pauses or resumes the shares. After a pause, they are announced in the public IPFS DHT only after another call
 // of UseIPFS.
 func (pb *Publisher) SetPaused(paused bool) {
-	if pb.paused.Swap(paused) == paused {
+	if !pb.Terms.SetPaused(paused) {
 		return
 	}
 	if paused {
 		pb.inIPFS.Store(false)
 	}
-	pb.pauseChanged.Ring()
 	pb.NotifyChange()
 }
 
 // UsesIPFS reports whether the shares are announced in the public IPFS DHT.
 func (pb *Publisher) UsesIPFS() bool { return pb.inIPFS.Load() && !pb.IsPaused() }
 
-// Run keeps the shares announced, except while they are paused, until ctx ends.
+// Run keeps the shares that are served announced, until ctx ends.
 func (pb *Publisher) Run(ctx context.Context) error {
-	wasPaused := pb.IsPaused()
+	widened, narrowed := pb.Terms.Widened.Next(), pb.Terms.Narrowed.Next()
+	announced := pb.Terms.Now()
 	pb.warnUnlessDone(ctx, "restoring announcements failed", errors.Join(pb.resetAnnouncedKeys(ctx), pb.resetIPFSKeys(ctx)))
-	for ; ctx.Err() == nil; wasPaused = true {
-		if wasPaused {
-			pb.awaitPaused(ctx, false)
-			pb.warnUnlessDone(ctx, "restoring announcements failed", pb.resumeAnnouncing(ctx))
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return pb.announceOnceServing(ctx) })
+	var forget <-chan time.Time
+	for {
+		select {
+		case <-widened:
+			widened = pb.Terms.Widened.Next()
+			now := pb.Terms.Now()
+			pb.warnUnlessDone(ctx, "restoring announcements failed", pb.announceResumed(ctx, announced, now))
+			announced = now
+		case <-narrowed:
+			narrowed, forget = pb.Terms.Narrowed.Next(), time.After(forgetKeysAfter)
+		case <-forget:
+			announced = access.Situation{IsPaused: true} // any share may lack its keys now
+			pb.warnUnlessDone(ctx, "ending announcements failed", pb.forgetUnserved(ctx))
+		case <-ctx.Done():
+			return g.Wait()
 		}
-		if err := pb.announceUntilPaused(ctx); err != nil {
-			return err
-		}
-		if chans.Await(ctx, time.After(forgetKeysAfter)) == nil && pb.IsPaused() {
-			pb.warnUnlessDone(ctx, "ending announcements failed", pb.forgetShareKeys(ctx))
+	}
+}
+
+// announceOnceServing spares a peer that never serves a share the work of keepAnnouncing.
+func (pb *Publisher) announceOnceServing(ctx context.Context) error {
+	for range retry.OnChange(ctx, pb.Terms.Widened.Next) {
+		if !pb.Terms.Now().ServesNothing() {
+			return pb.keepAnnouncing(ctx)
 		}
 	}
 	return nil
 }
 
-func (pb *Publisher) awaitPaused(ctx context.Context, paused bool) {
-	for range retry.OnChange(ctx, pb.pauseChanged.Next) {
-		if pb.IsPaused() == paused {
-			return
-		}
-	}
-}
-
-func (pb *Publisher) announceUntilPaused(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		defer cancel()
-		pb.awaitPaused(ctx, true)
-	}()
-	defer func() { cancel(); <-ended }()
-	return pb.keepAnnouncing(ctx)
-}
-
-// resumeAnnouncing passes the keys of all shares to package node, which announces new keys soon.
-func (pb *Publisher) resumeAnnouncing(ctx context.Context) error {
+// announceResumed queues the shares that are served now, and were not before.
+func (pb *Publisher) announceResumed(ctx context.Context, before, now access.Situation) error {
 	var all []catalog.Key
 	for r, err := range pb.Catalog.Shares() {
 		if err != nil || ctx.Err() != nil {
 			return err
 		}
-		all = append(all, r.Key)
+		if standing := now.Judge(r.Share); standing.IsServed() && standing != before.Judge(r.Share) {
+			all = append(all, r.Key)
+		}
 	}
 	slices.Reverse(all)
 	pb.later.add(all...) // the newest first
 	pb.toProvide.add(all...)
+	chans.TrySend(pb.withdrawn, struct{}{})
 	return nil
 }
 
-// forgetShareKeys ends the regular announcement of the shares. It does not reset the keys of the IPFS DHT, because open
-// offers have keys there, too.
-func (pb *Publisher) forgetShareKeys(ctx context.Context) error {
-	var failed error
-	var err error
-	if pb.Node.HasIPFS() {
-		err = pb.Node.StopProviding(slices.Collect(pb.ipfsKeys(&failed))...)
+// forgetUnserved ends the regular announcement of the shares that are not served. It does not reset the keys of the IPFS DHT,
+// because open offers have keys there, too.
+func (pb *Publisher) forgetUnserved(ctx context.Context) error {
+	if !pb.Node.HasIPFS() {
+		return pb.resetAnnouncedKeys(ctx)
 	}
-	return errors.Join(failed, err, pb.resetAnnouncedKeys(ctx))
+	var stop []multihash.Multihash
+	for r, err := range pb.Catalog.Shares() {
+		if err != nil || ctx.Err() != nil {
+			return err
+		}
+		if pb.isSwept(r) {
+			continue
+		}
+		unneeded, err := pb.UnneededKeys(keysForIPFS(r))
+		if err != nil {
+			return err
+		}
+		stop = append(stop, unneeded...)
+	}
+	return errors.Join(pb.Node.StopProviding(stop...), pb.resetAnnouncedKeys(ctx))
 }
 
 func (pb *Publisher) warnUnlessDone(ctx context.Context, message string, err error) {

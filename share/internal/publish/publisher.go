@@ -19,7 +19,7 @@ import (
 
 	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
@@ -33,9 +33,9 @@ type Config struct {
 	Remove func(catalog.Key) error
 	// ReplicaKeys yields the keys of the replicas that this peer stores for groups. It ends at the first error.
 	ReplicaKeys func() iter.Seq2[multihash.Multihash, error]
-	// Paused is true if the shares are paused from the start; see SetPaused.
-	Paused bool
-	Log    *slog.Logger
+	// Terms decides which shares are served, and so which are announced.
+	Terms *access.Terms
+	Log   *slog.Logger
 }
 
 // Publisher signs, announces and withdraws the shares of this peer. Its methods are safe for concurrent use.
@@ -45,9 +45,6 @@ type Publisher struct {
 	// the next number is recorded, so that the numbers always increase.
 	signing  *nameTurns
 	revision atomic.Int64 // see Publisher.Revision
-
-	paused       atomic.Bool // see SetPaused
-	pauseChanged chans.Bell
 
 	later            shareQueue    // shares that Run must announce; at most laterMax
 	toProvide        shareQueue    // shares whose keys Run must pass to package node for regular announcement
@@ -67,9 +64,9 @@ func New(c Config) *Publisher {
 		later: newShareQueue(laterMax), toProvide: newShareQueue(math.MaxInt),
 		announcing: make(chan struct{}, announceParallel), wordLimitReached: make(chan struct{}, 1), withdrawn: make(chan struct{}, 1),
 		roundDue: make(chan struct{}, 1)}
-	pb.paused.Store(c.Paused)
-	pb.inIPFS.Store(c.Node.HasIPFS() && !c.Paused)
+	pb.inIPFS.Store(c.Node.HasIPFS() && !pb.IsPaused())
 	c.Catalog.Withdraw = pb.decideWithdrawal
+	c.Catalog.AsAnnounced = pb.asAnnounced
 	return pb
 }
 

@@ -88,5 +88,5 @@ func (pb *Publisher) repeatRecords(ctx context.Context) error {
 
 // isInSweep reports whether package node repeats the provider records of a share. A bootstrap peer has no sweep.
 func (pb *Publisher) isInSweep(r catalog.Record) bool {
-	return r.Swept() && pb.Node.Role() != node.RoleHelper
+	return pb.isSwept(r) && pb.Node.Role() != node.RoleHelper
 }

@@ -157,7 +157,7 @@ func (pb *Publisher) Revise(old, r catalog.Record, changed []catalog.HashedFile,
 	pb.NotifyChange()
 	k, err := pb.keysWithoutDirFiles(r)
 	k.Words, k.Pairs = nil, nil // they are the same as before
-	if r.IsAnnounced() && r.Scope.To == "" {
+	if len(k.First) > 0 && r.Scope.To == "" {
 		for _, f := range changed {
 			if f.Record.ID != r.ID && f.Record.ID != r.Attrs {
 				k.Files = append(k.Files, f.Record.ID.Multihash())

@@ -31,6 +31,9 @@ func (pb *Publisher) decideWithdrawal(changed catalog.Record, live iter.Seq2[cat
 	if err != nil {
 		return nil, err
 	}
+	if !pb.Terms.Now().HasReachedFar(changed.Term) {
+		changed.Scope.LANOnly = true
+	}
 	ended := pb.nameRecordForShare(changed) != nil
 	if ended {
 		replaced, err := pb.hasRecordWithMinSeq(live, changed.Scope.LANOnly, changed.Seq)
@@ -83,6 +86,7 @@ func (pb *Publisher) hasRecordWithMinSeq(live iter.Seq2[catalog.Record, error], 
 func (pb *Publisher) renewIfStillShared(p pendingWithdrawal) (renewed bool, err error) {
 	same, err := pb.Catalog.ByName(p.Name.Digest(), catalog.LookupMax)
 	for _, r := range slices.Backward(same) { // the newest share stays the newest
+		r = pb.asAnnounced(r)
 		if err != nil || pb.nameRecordForShare(r) == nil || r.Scope.LANOnly && !p.LANOnly {
 			continue
 		}
@@ -95,7 +99,7 @@ func (pb *Publisher) renewIfStillShared(p pendingWithdrawal) (renewed bool, err 
 // putWithdrawals publishes the withdrawals, the latest first, and removes expired ones. If a name is still shared, it renews
 // the shares of that name instead. It returns early if there is a new withdrawal, because the caller then calls it again.
 func (pb *Publisher) putWithdrawals(ctx context.Context) error {
-	if !pb.Node.HasDHT() && !pb.Node.HasIPFS() {
+	if pb.IsPaused() || !pb.Node.HasDHT() && !pb.Node.HasIPFS() {
 		return nil
 	}
 	pending, err := Withdrawals(pb.Catalog, time.Now())

@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
@@ -143,7 +144,7 @@ type search struct {
 
 func (s *search) searchOwnShares() error {
 	self := peer.AddrInfo{ID: s.searcher.Node.ID()}
-	found, more, err := s.searcher.Catalog.SearchShares(s.query, nil, time.Now(), hitsMax)
+	found, more, err := s.searcher.Catalog.SearchShares(s.query, nil, access.Any, time.Now(), hitsMax)
 	if err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ func (s *Server) answerList(ctx context.Context, w io.Writer, after string, from
 // writePage writes one page of the list: the shares that were added before the share with the given key, the
 // newest first.
 func (s *Server) writePage(w io.Writer, before catalog.Key, from access.Asker, to []catalog.Audience) error {
-	total, err := s.Catalog.CountListed(to, time.Now(), wire.ListTotalMax)
+	total, err := s.Catalog.CountListed(to, from.AllowsTerm, time.Now(), wire.ListTotalMax)
 	if err != nil {
 		return err
 	}
@@ -181,12 +181,12 @@ func (s *Server) answerSearch(ctx context.Context, w io.Writer, q *names.Query, 
 }
 
 func (s *Server) writeSearchResults(w io.Writer, q names.Query, from access.Asker, to []catalog.Audience) error {
-	found, more, err := s.Catalog.SearchShares(q, to, time.Now(), wire.MetaManifestsMax)
+	found, more, err := s.Catalog.SearchShares(q, to, from.Allows, time.Now(), wire.MetaManifestsMax)
 	if err != nil {
 		return err
 	}
 	for _, r := range found {
-		if !from.Allows(r) || !s.Files.Servable(r) {
+		if !s.Files.Servable(r) {
 			continue
 		}
 		if err := wire.WriteLine(w, wire.MetaAnswer{Manifest: r.Envelope.Encode(), Scope: wire.ScopeOf(&r.Scope, from.ID)}); err != nil {

@@ -84,7 +84,7 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 			return err
 		}
 		end.Scope = wire.ScopeOf(scope, from.ID)
-		if h, ok, err := s.Store.Get(id); ok && err == nil && !h.Adopted && !from.IsOutsider {
+		if h, ok, err := s.Store.Get(id); ok && err == nil && !h.Adopted && s.Access.MayReadReplica(id, from) {
 			end.Kind = h.Kind // a replica has no manifest, and any peer that knows the ID may learn its kind
 		}
 	}

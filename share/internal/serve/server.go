@@ -123,9 +123,9 @@ func (s *Server) Handle() {
 	}
 }
 
-// openForPeer opens content that a peer may download. Anyone who knows its ID may download a replica, except an outsider.
+// openForPeer opens content that a peer may download.
 func (s *Server) openForPeer(ctx context.Context, id content.ID, found catalog.Holders, from access.Asker, allow func(catalog.Record) bool) (local.Content, error) {
-	if from.IsOutsider && !slices.ContainsFunc(found.Shares, allow) {
+	if !slices.ContainsFunc(found.Shares, allow) && !s.Access.MayReadReplica(id, from) {
 		return nil, report.ErrNotShared
 	}
 	return s.Files.OpenForPeer(ctx, id, found, allow)

@@ -1,0 +1,104 @@
+package local
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/limit"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+const (
+	noticesQueuedMax = 1024    // for one observer
+	noticedMax       = 100_000 // beyond this number of changed shares, some are reported again
+	doubtedMax       = 16
+	doubtedRest      = 250 * time.Millisecond // limits the work that the requests of other peers can cause
+)
+
+// notices tells the user once about each change of a share's state.
+type notices struct {
+	doubted chan catalog.Key // shares that another peer has asked for in vain
+
+	mu        sync.Mutex
+	noticed   map[catalog.Key]condition  // guarded by mu: the shares that have changed since they were added
+	observers map[chan report.Share]bool // guarded by mu
+}
+
+type condition struct {
+	state    report.State
+	problems int64
+}
+
+func newNotices() notices {
+	return notices{doubted: make(chan catalog.Key, doubtedMax), noticed: map[catalog.Key]condition{}, observers: map[chan report.Share]bool{}}
+}
+
+// StateChanges implements Library.StateChanges of package share.
+func (fl *Files) StateChanges(ctx context.Context) <-chan report.Share {
+	n, changes := &fl.notices, make(chan report.Share, noticesQueuedMax)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.observers[changes] = true
+	context.AfterFunc(ctx, func() {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		delete(n.observers, changes)
+		close(changes)
+	})
+	return changes
+}
+
+// ReportEnd tells the observers why a share was removed from the catalog.
+func (fl *Files) ReportEnd(r catalog.Record, why report.State) {
+	r.State = why
+	fl.reportIfChanged(r.Share, r)
+}
+
+// reportIfChanged passes s, the present state of the share r, to the observers unless they know it.
+func (fl *Files) reportIfChanged(s report.Share, r catalog.Record) {
+	isUsersShare := r.Own && !r.Kept && !r.IsForPin() && !fl.IsTemporary(r.Path)
+	if !isUsersShare {
+		return
+	}
+	n := &fl.notices
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	last, ok := n.noticed[r.Key]
+	if !ok {
+		last = condition{report.StateShared, r.ProblemCount}
+	}
+	now := condition{s.State, s.ProblemCount}
+	if now == last {
+		return
+	}
+	limit.MakeRoom(n.noticed, noticedMax)
+	n.noticed[r.Key] = now
+	for observer := range n.observers {
+		chans.TrySend(observer, s)
+	}
+}
+
+// doubt has a share examined soon, because one of its files could not be served.
+func (fl *Files) doubt(r catalog.Record) {
+	if r.Own && r.Watch == nil {
+		chans.TrySend(fl.notices.doubted, r.Key)
+	}
+}
+
+// KeepExaminingDoubted examines the shares that other peers have asked for in vain, until ctx ends.
+func (fl *Files) KeepExaminingDoubted(ctx context.Context) error {
+	for {
+		select {
+		case key := <-fl.notices.doubted:
+			if r, ok, err := fl.Catalog.Share(key); ok && err == nil {
+				fl.Examine(ctx, &r.Share, r) // after an error, the next request causes another attempt
+			}
+			chans.Await(ctx, time.After(doubtedRest))
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
