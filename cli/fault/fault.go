@@ -200,6 +200,7 @@ var causes = []struct {
 	{share.ErrBadBook, Refused, "bad_book", "correct or remove that line of trust.txt; p2pshare trust lists what can't be read"},
 	{share.ErrBookFull, Refused, "book_full", "p2pshare forget NAME removes what was chosen for a name"},
 	{share.ErrWithdrawn, NotFound, "withdrawn", "other peers may still have the file: ask for it by its ID, b3:HASH"},
+	{share.ErrEdited, NotFound, "edited", "ask the publisher to add it again"},
 	{share.ErrChanged, Ambiguous, "changed", "--accept-change accepts the new file; p2pshare forget NAME removes your choice; NAME#PREFIX selects a file once"},
 	{share.ErrMustKnow, Unreachable, "must_know", "--any also asks strangers; --from PEER accepts only files of that publisher"},
 	{share.ErrAmbiguous, Ambiguous, "ambiguous", "choose one with NAME#PREFIX, the first digits of its ID, or with b3:HASH, or with --from PEER"},

@@ -139,6 +139,9 @@ const hashTries = 3
 func (a *addJob) hashWithRetries(ctx context.Context, path string, parallel bool, open func(flag int) (*os.File, error)) (catalog.HashedFile, error) {
 	for try := 1; ; try++ {
 		h, err := a.openAndHashFile(ctx, path, parallel, open)
+		if err == nil && a.watch != nil && a.hashedFiles.Load() <= restlessPerScan {
+			a.adder.Files.KeepIfRestless(ctx, h)
+		}
 		if err == nil || try == hashTries || a.updatedKey != 0 || !errors.Is(err, report.ErrModified) { // a scan does not hash the file again, because the next scan will
 			return h, err
 		}
@@ -274,3 +277,6 @@ func (a *addJob) flushBatch() error {
 	a.batch, a.batchBytes = a.batch[:0], 0
 	return err
 }
+
+// restlessPerScan limits the files that a scan reads twice. If more have changed, somebody has copied a folder.
+const restlessPerScan = 100

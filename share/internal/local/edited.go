@@ -19,7 +19,8 @@ import (
 
 // What happens when a shared file is edited?
 //
-// If its share is watched, package watch starts a scan of the share, and a new version is published.
+// If its share is watched, package watch starts a scan of the share, and a new version is published. loans.go
+// keeps the previous one for those who are downloading it.
 //
 // Otherwise nothing happens until another peer needs the content, or the user runs p2pshare list, verify or
 // send. Then openIfUnchanged compares the identity of the file (size, times, inode) with the recorded one:
@@ -94,12 +95,15 @@ func (q *recheckQueue) requestRecheck(f catalog.File) {
 	}
 }
 
-// Run reads the queued files, one after the other, until ctx ends.
+// Run reads the queued files, one after the other, until ctx ends. It also ends unused loans.
 func (fl *Files) Run(ctx context.Context) error {
 	fl.rechecks.running.Store(true)
 	defer fl.rechecks.running.Store(false)
+	tidy := time.Tick(restlessFor)
 	for {
 		select {
+		case <-tidy:
+			fl.loans.dropOutdated()
 		case f := <-fl.rechecks.wanted:
 			fl.CheckUnchanged(ctx, f) // the error is ignored, because CheckUnchanged records the result
 			fl.rechecks.mu.Lock()

@@ -189,6 +189,23 @@ func CompareTrueFirst(a, b bool) int {
 	return 1
 }
 
+// ErrEdited is documented in package share.
+var ErrEdited error = editedError{}
+
+type editedError struct{}
+
+func (editedError) Error() string {
+	return "its publisher has changed the file, and has not shared the new version"
+}
+
+func (editedError) Is(target error) bool { return target == report.ErrNotFound }
+
+func (s *search) hasEditedFile(p peer.ID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Contains(s.edited, p)
+}
+
 // ErrNotPublished is documented in package share.
 var ErrNotPublished = errors.New("its publisher has answered, and offers no such name to this peer")
 
@@ -203,6 +220,8 @@ func (s *search) notFoundError(w names.What) error {
 		return fmt.Errorf("%s: %w", what, r.Corrupt[0])
 	case len(s.outdated) > 0:
 		return fmt.Errorf("%s: peers offer only versions that are older than the one downloaded before: %w", what, report.ErrRefused)
+	case len(s.edited) > 0:
+		return fmt.Errorf("%s: %w", what, ErrEdited)
 	case r.Asked == 0 && r.DialErr != nil:
 		return report.WithAbsent(fmt.Errorf("%s: %w: %w", what, report.ErrUnreachable, r.DialErr), s.absent)
 	case w.Prefix != "" && len(s.newest) > 0:

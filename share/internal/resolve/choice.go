@@ -97,6 +97,8 @@ func (s *tierSearch) lastDownloadedOrChosen(f *Outcome, choice report.Choice, q 
 	switch {
 	case s.search.firstUnwithdrawnSeq(choice.Publisher) > 0:
 		why = "has withdrawn it"
+	case s.search.hasEditedFile(choice.Publisher):
+		why = "has changed the file, and has not shared the new version"
 	case !q.answered:
 		why = "is unreachable"
 	}

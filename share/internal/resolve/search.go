@@ -52,6 +52,7 @@ type search struct {
 	asked     map[peer.ID]*question       // peers that were asked, or are being asked
 	providers map[peer.ID]bool            // the local network and a DHT may report the same one
 	inquiries map[peer.ID]inquiry         // results of asking known publishers
+	edited    []peer.ID                   // peers that have changed their file of this name
 	report    report.SearchReport
 	absent    node.Absent // result of the roll call
 	wide      askLimiter  // limits requests to peers that the user named or a DHT reported
@@ -374,6 +375,9 @@ func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bo
 		}
 	default:
 		s.report.Asked++
+		if told.Edited && (s.from == "" || s.from == p.ID) {
+			s.edited = append(s.edited, p.ID)
+		}
 		if !s.settled.Load() {
 			s.meter.Asked()
 		}

@@ -47,6 +47,7 @@ func (d *dataServer) answerRequest(ctx context.Context, q taggedRequest) error {
 		d.closeContent()
 		d.passedOn = q.PassedOn
 	}
+	d.server.Files.RenewLoans(d.from.ID, q.ID)
 	size, err := d.openIfAllowed(ctx, q.ID)
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 func (s *Server) serveMeta(ctx context.Context, stream network.Stream) error {
@@ -71,7 +72,13 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 			end.Kind = r.Kind
 			continue
 		}
-		if !from.Allows(r) || s.Book.Blocked("", r.ID) || r.Envelope == nil || time.Until(r.Expires) < 0 || !s.Files.Servable(r) {
+		if !from.Allows(r) || s.Book.Blocked("", r.ID) || r.Envelope == nil || time.Until(r.Expires) < 0 {
+			continue
+		}
+		r, state := s.lendOrExamine(ctx, r, from, q.Op == wire.OpName)
+		if state != report.StateShared {
+			isEdited := r.Own && state == report.StateModified
+			end.Edited = end.Edited || isEdited
 			continue
 		}
 		if err := wire.WriteLine(w, wire.MetaAnswer{Manifest: r.Envelope.Encode(), Scope: wire.ScopeOf(&r.Scope, from.ID)}); err != nil {
@@ -89,6 +96,23 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 		}
 	}
 	return wire.WriteLine(w, end)
+}
+
+// lendOrExamine returns the state of a share for a peer that is about to download it. With mayAdvance, it returns the next
+// version of a watched share if a scan has just replaced r.
+func (s *Server) lendOrExamine(ctx context.Context, r catalog.Record, from access.Asker, mayAdvance bool) (catalog.Record, report.State) {
+	isLent := s.Files.Lend(ctx, r, from.ID)
+	state := s.Files.StateForPeer(r)
+	if r.Watch != nil && mayAdvance {
+		now, _, _ := s.Catalog.ByPath(r.Path) // after an error, r counts
+		if now.Seq > r.Seq && now.Own && now.Name == r.Name && from.Allows(now) {
+			return s.lendOrExamine(ctx, now, from, false)
+		}
+	}
+	if isLent && state == report.StateModified {
+		state = report.StateShared
+	}
+	return r, state
 }
 
 func (s *Server) requestedShares(q wire.MetaRequest) ([]catalog.Record, error) {

@@ -125,10 +125,17 @@ func (s *Server) Handle() {
 
 // openForPeer opens content that a peer may download.
 func (s *Server) openForPeer(ctx context.Context, id content.ID, found catalog.Holders, from access.Asker, allow func(catalog.Record) bool) (local.Content, error) {
-	if !slices.ContainsFunc(found.Shares, allow) && !s.Access.MayReadReplica(id, from) {
-		return nil, report.ErrNotShared
+	var c local.Content
+	err := report.ErrNotShared
+	if slices.ContainsFunc(found.Shares, allow) || s.Access.MayReadReplica(id, from) {
+		c, err = s.Files.OpenForPeer(ctx, id, found, allow)
 	}
-	return s.Files.OpenForPeer(ctx, id, found, allow)
+	if err != nil && !s.Book.Blocked("", id) {
+		if lent := s.Files.OpenLent(id, from.ID, allow); lent != nil {
+			return lent, nil
+		}
+	}
+	return c, err
 }
 
 // Matches answers a neighbor's request on the local network. It reports whether the shares that the neighbor

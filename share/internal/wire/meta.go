@@ -64,6 +64,7 @@ type MetaAnswer struct {
 	Next     string          `json:"next,omitempty"`    // last line of OpList: cursor for the next request; untrusted
 	Kind     names.Kind      `json:"kind,omitempty"`    // only in the last line of an answer to OpID: kind of a replica, which has no manifest; untrusted
 	Partial  bool            `json:"partial,omitempty"` // last line of OpSearch: there are more results
+	Edited   bool            `json:"edited,omitempty"`  // last line of OpName or OpID: the peer has shared such a file, and changed it since
 	Scope    *Scope          `json:"scope,omitempty"`   // restrictions of a manifest or, in the last line of OpID, of the content; nil: unknown
 
 	// The following fields answer OpHaves and are untrusted.
