@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -31,6 +32,52 @@ func (s *Server) expandWhat(ctx context.Context, what share.What, peers []peer.A
 		return s.expandShortID(ctx, what, peers)
 	}
 	return api.Expanded{What: what}, nil
+}
+
+// regroupPath decides what the parts of FIRST/NAME/PATH mean if FIRST is no contact. The name of a device may have several parts.
+// If no device has such a name, FIRST may be a shared folder. The result is unchanged if it is neither.
+func (s *Server) regroupPath(ctx context.Context, what share.What, inside string, peers []peer.AddrInfo) (share.What, string) {
+	if trust, err := s.cfg.Library.Trust(); err != nil || trust.Knows(what) == nil {
+		return what, inside
+	}
+	parts := strings.Split(path.Join(string(what.Petname), string(what.Name), inside), "/")
+	if onDevice, rest, ok := s.cutDeviceName(ctx, parts); ok {
+		return onDevice, rest
+	}
+	folder := share.What{Name: share.Name(what.Petname)}
+	_, err := s.cfg.Library.Find(ctx, folder, share.FindOptions{Peers: peers, Any: true})
+	if errors.Is(err, share.ErrNotFound) || errors.Is(err, share.ErrUnreachable) {
+		return what, inside
+	}
+	return folder, path.Join(parts[1:]...)
+}
+
+// cutDeviceName takes as many parts as possible for the name of a device, and the next one for the name of its share.
+func (s *Server) cutDeviceName(ctx context.Context, parts []string) (what share.What, inside string, ok bool) {
+	for _, mayWait := range []bool{false, true} {
+		if mayWait {
+			s.awaitNeighbors(ctx)
+		}
+		for n := len(parts) - 1; n > 0; n-- {
+			alias := strings.Join(parts[:n], "/")
+			if _, err := s.cfg.Library.ResolveReceiver(share.Escape(alias)); !errors.Is(err, share.ErrNotFound) {
+				return share.What{Petname: share.Petname(alias), Name: share.Name(parts[n])}, path.Join(parts[n+1:]...), true
+			}
+		}
+	}
+	return what, "", false
+}
+
+// parseWhat is like api.ParseWhat, but also accepts DEVICE/NAME for a device whose name has a slash.
+func (s *Server) parseWhat(ctx context.Context, text string, literal bool) (share.What, error) {
+	if _, inside := api.SplitOffPath(text); inside != "" && !literal {
+		what, rest, ok := s.cutDeviceName(ctx, strings.Split(strings.TrimSuffix(text, "/"), "/"))
+		if named, err := share.ParseLiteral(string(what.Name)); ok && rest == "" && err == nil {
+			named.Petname = what.Petname
+			return named, nil
+		}
+	}
+	return api.ParseWhat(text, literal)
 }
 
 func (s *Server) expandDeviceName(ctx context.Context, what share.What, trust share.Trust) (api.Expanded, error) {

@@ -58,7 +58,7 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 	if req.Accept {
 		return s.acceptFollowedUpdate(req.Dir)
 	}
-	what, err := api.ParseWhat(req.What, false)
+	what, err := s.parseWhat(r.Context(), req.What, false)
 	if err != nil {
 		return nil, err
 	}

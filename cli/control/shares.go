@@ -334,7 +334,7 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 		state = string(here[0].State)
 		literal = literal || share.LooksLikeCode(text) // it is the name of a share, and not the secret code of an offer
 	}
-	what, err := api.ParseWhat(text, literal)
+	what, err := s.parseWhat(r.Context(), text, literal)
 	if err != nil {
 		return err
 	}

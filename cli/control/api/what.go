@@ -68,7 +68,7 @@ func FindGroupWord(text string) (word, command string, refusal *fault.Error) {
 
 // HintForPath returns the hint for a request dir/inside, if dir is not a known publisher.
 func HintForPath(dir, inside string) string {
-	return "for a file in a shared directory, run p2pshare get " + fault.QuoteForShell(dir) + " --path " + fault.QuoteForShell(inside) +
+	return "no device or shared folder " + fault.QuoteForShell(dir) + " was found that could have " + fault.QuoteForShell(inside) +
 		"\np2pshare lan shows the devices here, and p2pshare trust PEER --as PETNAME gives a publisher a name of your own, for PETNAME/NAME"
 }
 

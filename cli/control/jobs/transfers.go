@@ -146,6 +146,13 @@ func (s *Server) serveDownloadRequest(
 ) (api.Event, error) {
 	req = req.WithPathSplitOff()
 	what, options, err := s.parseGet(req)
+	if err == nil && what.Petname != "" && s.cfg.RegroupPath != nil {
+		what, req.Path = s.cfg.RegroupPath(r.Context(), what, string(options.Path), options.Peers)
+		options.Path = share.Path(req.Path)
+		if what.Petname == "" { // it is NAME/PATH
+			req.What, req.Literal = string(what.Name), true
+		}
+	}
 	doubt := ""
 	if err == nil && !req.Literal {
 		doubt, err = s.expandRequest(r.Context(), &req, &what, options.Peers)
@@ -358,6 +365,8 @@ type Config struct {
 	Peers []peer.AddrInfo
 	// Expand replaces a short ID or the name of a device in a request.
 	Expand api.ExpandFunc
+	// RegroupPath, which may be nil, decides which parts of a request with slashes are a device, a name and a path.
+	RegroupPath func(ctx context.Context, what share.What, inside string, peers []peer.AddrInfo) (share.What, string)
 	// Explain converts the error of a failed download to the error for the user.
 	Explain func(ctx context.Context, what share.What, err error) *fault.Error
 	Log     *slog.Logger

@@ -8,10 +8,10 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 )
 
-// AddNetworkFlags adds the flags for running a peer. The help of cmd shows only the common ones.
-func AddNetworkFlags(cmd *cobra.Command) {
+// AddNetworkFlags adds the flags for running a peer. The help of cmd shows only the common ones, and those with the given keys.
+func AddNetworkFlags(cmd *cobra.Command, shown ...string) {
 	addSettingFlagsExcept(cmd, slices.Concat(DaemonKeys, RelayKeys))
-	HideFlags(cmd, "bootstrap", "peer", "ipfs")
+	HideFlags(cmd, append(shown, "bootstrap", "peer", "ipfs")...)
 }
 
 // AddDaemonFlags adds the flags for running a daemon to cmd, without the flags for a relay.

@@ -3,20 +3,19 @@ package console
 import (
 	"cmp"
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // AddSpanFlag adds a duration flag that also accepts days and weeks.
@@ -106,11 +105,7 @@ func (c *Console) ExpandHomeInPathFlags(cmd *cobra.Command) (err error) {
 // it must be an existing directory.
 func ResolveOutputFlag(cmd *cobra.Command, output string) (string, error) {
 	if os.IsPathSeparator(output[len(output)-1]) && !IsDir(output) {
-		mkdir := "mkdir -p"
-		if runtime.GOOS == "windows" {
-			mkdir = "mkdir" // also makes the directories above
-		}
-		return "", UsageError(cmd, "-o %s is not a directory", osfile.Quote(output)).WithHint("make it first: %s %s", mkdir, fault.QuoteForShell(output))
+		return "", UsageError(cmd, "-o %s is not a directory", osfile.Quote(output))
 	}
 	return AbsolutePath(output)
 }
@@ -166,4 +161,37 @@ var unneededFlags = map[string]struct{ flags, why string }{
 	"rm":  {"r f R i recursive force", "p2pshare rm needs no such flag: it also stops sharing a directory, and deletes no file"},
 	"add": {"r R recursive", "p2pshare add needs no such flag: it shares a directory with everything in it"},
 	"get": {"r R recursive", "p2pshare get needs no such flag: it downloads a directory with everything in it"},
+}
+
+// MakeOutputDir makes the directory that -o names with a final separator. If the command has failed, the result undo removes it
+// again unless it has files.
+func MakeOutputDir(home, output string) (undo func(failure *error), err error) {
+	var made []string
+	undo = func(failure *error) {
+		for _, dir := range made {
+			if *failure == nil || os.Remove(dir) != nil {
+				return
+			}
+		}
+	}
+	if output == "" || !os.IsPathSeparator(output[len(output)-1]) {
+		return undo, nil
+	}
+	path, err := AbsolutePath(output)
+	if err != nil {
+		return nil, err
+	}
+	for dir := path; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		made = append(made, dir)
+	}
+	if len(made) == 0 {
+		return undo, nil
+	}
+	if err := share.CheckMounted(home, path); err != nil {
+		return nil, err
+	}
+	return undo, os.MkdirAll(path, 0o755)
 }

@@ -23,11 +23,16 @@ import (
 
 // runReceiveOffers waits for offers to this device and downloads those that the user accepts. It returns when
 // at least one offer was received and no other offer is waiting.
-func runReceiveOffers(con *console.Console, cmd *cobra.Command, f receiveFlags) error {
+func runReceiveOffers(con *console.Console, cmd *cobra.Command, f receiveFlags) (err error) {
 	s, err := config.Read(con, cmd)
 	if err != nil {
 		return err
 	}
+	undo, err := console.MakeOutputDir(s.Home, f.Output)
+	if err != nil {
+		return err
+	}
+	defer undo(&err)
 	req, err := f.makeRequest(cmd)
 	if err != nil {
 		return err

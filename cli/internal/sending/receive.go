@@ -94,7 +94,7 @@ number is added, as in photo (2).jpg; --force replaces that file. A text is prin
 }
 
 // ReceiveCode downloads the offer that a code stands for. It runs receive CODE and get CODE.
-func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f DownloadFlags) error {
+func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f DownloadFlags) (err error) {
 	if _, err := share.ParseCodeLink(code); err != nil {
 		return err
 	}
@@ -102,6 +102,11 @@ func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f Downlo
 	if err != nil {
 		return err
 	}
+	undo, err := console.MakeOutputDir(s.Home, f.Output)
+	if err != nil {
+		return err
+	}
+	defer undo(&err)
 	req, err := f.makeRequest(cmd)
 	if err != nil {
 		return console.ExplainUnmountedTarget(s.Home, f.Output, err)

@@ -21,7 +21,7 @@ import (
 
 // requestFiles prints a code and a link with which others can send files to this device, and
 // waits for the files.
-func requestFiles(con *console.Console, cmd *cobra.Command, args []string, f receiveFlags) error {
+func requestFiles(con *console.Console, cmd *cobra.Command, args []string, f receiveFlags) (err error) {
 	if err := f.checkLinkFlags(cmd, args); err != nil {
 		return err
 	}
@@ -29,6 +29,11 @@ func requestFiles(con *console.Console, cmd *cobra.Command, args []string, f rec
 	if err != nil {
 		return err
 	}
+	undo, err := console.MakeOutputDir(s.Home, f.Output)
+	if err != nil {
+		return err
+	}
+	defer undo(&err)
 	req, err := f.makeRequest(cmd)
 	if err != nil {
 		return console.ExplainUnmountedTarget(s.Home, f.Output, err)

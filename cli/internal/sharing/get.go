@@ -39,7 +39,7 @@ type getFlags struct {
 func GetCommand(con *console.Console) *cobra.Command {
 	var f getFlags
 	cmd := &cobra.Command{
-		Use:   "get WHAT",
+		Use:   "get WHAT…",
 		Short: "Download a file or directory, and verify it",
 		Long: `WHAT is one of
 
@@ -47,6 +47,7 @@ func GetCommand(con *console.Console) *cobra.Command {
   talk.mp4#9f3c21ab      a name, and the beginning of its content ID
   9f3c21ab               a short ID, which lan, ls and find print
   ann/talk.mp4           a name published by ann: a petname, peer ID or device
+  photos/a.jpg           one file of a directory
   ann/photos/a.jpg       one file of a directory that ann publishes
   @office/talk.mp4       a name in a group of this peer
   @office/photos/a.jpg   one file of a pinned directory
@@ -63,11 +64,11 @@ then publishers with a petname, then strangers. If they still disagree, you choo
 The file is saved under its name in the current directory. After an interruption
 the partial file stays, and the same command resumes the download. With -o DIR a
 directory is saved as DIR, or inside DIR if that exists. If DIR is an earlier copy of
-it, the copy is completed, and with --force updated.
+it, the copy is completed, and with --force updated. -o DIR/ makes the directory.
 
 If some files of a directory can't be saved, they are listed, the others are saved,
 and the exit code is 12.`,
-		Example: "  p2pshare get talk.mp4\n  p2pshare get talk.mp4 -o - | mpv -\n  p2pshare get photos --path 2024/01.jpg",
+		Example: "  p2pshare get talk.mp4\n  p2pshare get talk.mp4 -o - | mpv -\n  p2pshare get photos/a.jpg photos/b.jpg -o new/",
 		Args:    func(cmd *cobra.Command, args []string) error { return checkGetArgs(con, cmd, args) },
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if len(args) == 0 {
@@ -77,6 +78,9 @@ and the exit code is 12.`,
 			}
 			if what := strings.Join(args, " "); !f.Literal && share.LooksLikeCode(what) {
 				return getByCode(con, cmd, what, f)
+			}
+			if len(args) > 1 {
+				return getSeveral(con, cmd, args, f)
 			}
 			if group, ok := cutWholeGroup(args[0]); ok && !f.Literal {
 				return getWholeGroup(con, cmd, group, f)
@@ -104,18 +108,21 @@ and the exit code is 12.`,
 	config.AddPartialOKFlag(cmd)
 	flags.BoolVar(&f.background, "background", false, "let the daemon download it, and return at once")
 	console.HideRareFlags(cmd, "seed-from", "mirror", "mirrors", "literal", "sync", "partial-ok")
-	config.AddNetworkFlags(cmd)
+	config.AddNetworkFlags(cmd, "max_down")
 	return cmd
 }
 
-// checkGetArgs accepts one argument, or the words of a code that p2pshare send has printed. On a terminal the
+// checkGetArgs accepts names, or the words of one code that p2pshare send has printed. On a terminal the
 // argument may be missing, because askCode asks for it.
 func checkGetArgs(con *console.Console, cmd *cobra.Command, args []string) error {
 	literal, _ := cmd.Flags().GetBool("literal")
 	if len(args) > 1 && !literal && console.IsTypedCode(args) || len(args) == 0 && con.IsInteractive() {
 		return nil
 	}
-	return console.ExpectArgs("one WHAT", 1, 1)(cmd, args)
+	if !literal && share.LooksLikeCode(strings.Join(args, " ")) {
+		return console.ExpectArgs("one WHAT", 1, 1)(cmd, args)
+	}
+	return console.ExpectArgs("one WHAT", 1, -1)(cmd, args)
 }
 
 func askCode(con *console.Console, cmd *cobra.Command) ([]string, error) {
@@ -143,7 +150,7 @@ func getByCode(con *console.Console, cmd *cobra.Command, code string, f getFlags
 	return sending.ReceiveCode(con, cmd, code, sending.DownloadFlags{Output: f.output, Force: f.Force, Background: f.background})
 }
 
-func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) error {
+func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) (err error) {
 	s, err := config.Read(con, cmd)
 	if err != nil {
 		return err
@@ -151,6 +158,11 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) e
 	if f.From, err = con.ExpandDevice(f.From); err != nil {
 		return err
 	}
+	undo, err := console.MakeOutputDir(s.Home, f.output)
+	if err != nil {
+		return err
+	}
+	defer undo(&err)
 	req, err := f.makeRequest(cmd, s, what)
 	if err != nil {
 		return console.ExplainUnmountedTarget(s.Home, f.output, err)
@@ -210,7 +222,7 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what stri
 	req := f.GetRequest
 	req.What = what
 	req = req.WithPathSplitOff()
-	if err := checkNameLinkOrID(cmd, s, req.What, f.Literal); err != nil {
+	if err := checkNameLinkOrID(cmd, s, what, f.Literal); err != nil {
 		return req, err
 	}
 	if _, err := share.ReadTrust(s.Home).ParsePublisher(f.From); err != nil && f.From != "" {

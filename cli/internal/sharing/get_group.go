@@ -3,19 +3,16 @@ package sharing
 import (
 	"context"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
 )
 
 // cutWholeGroup returns the name in @GROUP. @GROUP/ lacks its NAME, as in a script with an empty variable.
@@ -38,41 +35,8 @@ func getWholeGroup(con *console.Console, cmd *cobra.Command, group string, f get
 	if err != nil {
 		return err
 	}
-	if f.dir, err = makeOutputDir(con, cmd, f.output); err != nil {
-		return err
-	}
-	f.output = ""
-	failed := 0
-	for _, what := range all {
-		err := runGet(con, cmd, what, f)
-		if cmd.Context().Err() != nil {
-			return cmd.Context().Err()
-		}
-		if err != nil {
-			failed++
-			named := *fault.Of(err)
-			named.Message = share.Escape(what) + ": " + named.Message
-			con.ReportError(&named)
-		}
-	}
-	if failed > 0 {
-		con.PrintNote("%d of %s failed", failed, human.Plural(len(all), "pin"))
-	}
-	return nil
-}
-
-func makeOutputDir(con *console.Console, cmd *cobra.Command, output string) (dir string, err error) {
-	s, err := config.Read(con, cmd)
-	if err != nil || output == "" {
-		return "", err
-	}
-	if dir, err = console.AbsolutePath(output); err != nil {
-		return "", err
-	}
-	if err := share.CheckMounted(s.Home, dir); err != nil {
-		return "", err
-	}
-	return dir, os.MkdirAll(dir, 0o755)
+	_, err = getEach(con, cmd, all, f, "pin")
+	return err
 }
 
 // listPinRequests returns an argument of get for each pin of a group that this device can open.

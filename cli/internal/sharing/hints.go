@@ -2,14 +2,11 @@ package sharing
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -17,20 +14,24 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
 )
 
 // checkNameLinkOrID checks the name, link or ID that the user has given. If it is invalid, the error has a hint. A
-// publisher that is not in the trust book is left to the peer if it may be a device on the local network.
+// publisher that is not in the trust book is left to the peer because it may be a device or a folder.
 func checkNameLinkOrID(cmd *cobra.Command, s *config.Settings, what string, literal bool) error {
-	parsed, err := api.ParseWhat(what, literal)
+	front := what
+	if !literal {
+		front, _ = api.SplitOffPath(what)
+	}
+	parsed, err := api.ParseWhat(front, literal)
 	_, notHere := os.Stat(what)
-	if err == nil && (notHere == nil || s.NoLAN) {
+	if err == nil && notHere == nil {
 		err = share.ReadTrust(s.Home).Knows(parsed)
 	}
 	if err == nil {
 		return nil
 	}
-	dir, inside, _ := strings.Cut(what, "/")
 	switch word, command, refusal := api.FindGroupWord(what); {
 	case refusal != nil:
 		return refusal.WithHint("p2pshare group %s %s", command, word)
@@ -40,10 +41,8 @@ func checkNameLinkOrID(cmd *cobra.Command, s *config.Settings, what string, lite
 		return console.WithHint(err, "that is not shared; p2pshare ls without an argument lists what is", fault.Usage)
 	case notHere == nil:
 		return console.WithHint(err, "that is a file on this machine; to share it, run p2pshare add "+fault.QuoteForShell(what), fault.Usage)
-	case filepath.IsAbs(what) || strings.HasPrefix(dir, ".") || dir == "" || inside == "" || strings.Contains(what, ":") || errors.Is(err, api.ErrCode):
-		return err
 	}
-	return console.WithHint(err, api.HintForPath(dir, inside), fault.Usage)
+	return err
 }
 
 // addNotSharedHint adds a hint to the error for an argument that names no share: a share with a similar name, or

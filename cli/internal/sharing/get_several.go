@@ -1,0 +1,71 @@
+package sharing
+
+import (
+	"os"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
+)
+
+// getSeveral downloads the arguments of get into one folder.
+func getSeveral(con *console.Console, cmd *cobra.Command, all []string, f getFlags) error {
+	for _, name := range []string{"path", "mirror", "serve"} {
+		if cmd.Flags().Changed(name) {
+			return console.UsageError(cmd, "--%s needs exactly one WHAT, not %d", name, len(all))
+		}
+	}
+	if f.output == console.ToStdout {
+		return console.UsageError(cmd, "-o - needs exactly one WHAT, not %d", len(all))
+	}
+	failed, err := getEach(con, cmd, all, f, "download")
+	if failed == len(all) && con.ExitCode == fault.NotFound {
+		con.PrintNote("a name with spaces needs quotes: p2pshare get %s", fault.QuoteForShell(strings.Join(all, " ")))
+	}
+	return err
+}
+
+// getEach downloads into one folder, and prints each failure, which stops no other download. noun is what they are called.
+func getEach(con *console.Console, cmd *cobra.Command, all []string, f getFlags, noun string) (failed int, err error) {
+	if f.dir, err = makeOutputDir(con, cmd, f.output); err != nil {
+		return 0, err
+	}
+	f.output = ""
+	for _, what := range all {
+		err := runGet(con, cmd, what, f)
+		if cmd.Context().Err() != nil {
+			return failed, cmd.Context().Err()
+		}
+		if err == nil {
+			continue
+		}
+		failed++
+		named := *fault.Of(err)
+		if !strings.Contains(named.Message, `"`+share.Escape(what)+`"`) {
+			named.Message = share.Escape(what) + ": " + named.Message
+		}
+		con.ReportError(&named)
+	}
+	if failed > 0 {
+		con.PrintNote("%d of %s failed", failed, human.Plural(len(all), noun))
+	}
+	return failed, nil
+}
+
+func makeOutputDir(con *console.Console, cmd *cobra.Command, output string) (dir string, err error) {
+	s, err := config.Read(con, cmd)
+	if err != nil || output == "" {
+		return "", err
+	}
+	if dir, err = console.AbsolutePath(output); err != nil {
+		return "", err
+	}
+	if err := share.CheckMounted(s.Home, dir); err != nil {
+		return "", err
+	}
+	return dir, os.MkdirAll(dir, 0o755)
+}
