@@ -216,15 +216,11 @@ func (b *bootstrapper) completeAddr(ctx context.Context, a ma.Multiaddr) ([]ma.M
 	if netaddr.Has(a, ma.P_DNSADDR) {
 		return madns.DefaultResolver.Resolve(ctx, a)
 	}
-	network, address, err := parseDialTarget(a)
+	p, err := b.identifyOverTCPOrQUIC(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	id, err := dialAndIdentifyPeer(ctx, b.Key, b.Proxy, network, address)
-	if err != nil {
-		return nil, learnFailureCause(ctx, err)
-	}
-	return peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: id, Addrs: []ma.Multiaddr{a}})
+	return peer.AddrInfoToP2pAddrs(&p)
 }
 
 // logFailedDial logs the first failure of a series for operators, and the others for debugging.

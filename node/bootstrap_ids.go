@@ -72,7 +72,7 @@ func (n *Node) BootstrapChanges() []BootstrapChange {
 
 // checkID reports a change if p, which has answered at its first address, is not the expected peer.
 func (b *bootstrapper) checkID(p peer.AddrInfo) {
-	i := slices.IndexFunc(b.Peers, func(set peer.AddrInfo) bool { return slices.EqualFunc(set.Addrs, p.Addrs, ma.Multiaddr.Equal) })
+	i := slices.IndexFunc(b.Peers, func(set peer.AddrInfo) bool { return haveSameFirstAddr(set, p) })
 	if i < 0 || len(p.Addrs) == 0 || netaddr.Has(p.Addrs[0], ma.P_DNSADDR) { // the DNS names these peers
 		return
 	}

@@ -10,7 +10,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/transport"
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/client"
 	ma "github.com/multiformats/go-multiaddr"
+	manet "github.com/multiformats/go-multiaddr/net"
+	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/relay"
 )
 
 // circuitTransport is libp2p's transport for connections through relays. libp2p dials all addresses of a peer at
@@ -72,4 +75,61 @@ func (n *Node) addOtherRelayPorts(addrs []ma.Multiaddr) []ma.Multiaddr {
 		}
 	}
 	return all
+}
+
+// reservationTag is the tag with which AutoRelay protects the connection to a relay at which this peer has a slot.
+const reservationTag = "autorelay"
+
+// updateNearRelayAddrs derives the addresses through a bootstrap peer at home or on an intranet from the present addresses of that
+// peer. AutoRelay uses only those that were public at the time of the reservation. But a server behind a router learns its
+// public address later, and the connection from its own network outlasts a change of that address.
+func (n *Node) updateNearRelayAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
+	if !lifecycle.IsClosed(n.listening) || n.bootstrapper == nil {
+		return addrs
+	}
+	for _, relay := range n.bootstrapper.knownPeers() {
+		if !n.isNearRelay(relay.ID) {
+			continue
+		}
+		present := slices.DeleteFunc(n.host.Peerstore().Addrs(relay.ID), func(a ma.Multiaddr) bool {
+			return !manet.IsPublicAddr(a) || netaddr.Has(a, ma.P_WEBRTC_DIRECT)
+		})
+		if near := n.AddrOf(relay.ID); len(present) == 0 && near != nil {
+			present = append(present, near)
+		}
+		addrs = slices.DeleteFunc(addrs, func(a ma.Multiaddr) bool { return netaddr.RelayOf(a).ID == relay.ID })
+		circuit := ma.StringCast("/p2p/" + relay.ID.String() + "/p2p-circuit")
+		for _, a := range present[:min(len(present), nearRelayAddrsMax)] {
+			addrs = append(addrs, a.Encapsulate(circuit))
+		}
+	}
+	return addrs
+}
+
+const nearRelayAddrsMax = 16
+
+// isNearRelay reports whether this peer has a slot at the relay p, and reaches it at a private address.
+func (n *Node) isNearRelay(p peer.ID) bool {
+	scope, ok := narrowestScopeTo(n.host.Network(), p)
+	return ok && scope == netaddr.ScopePrivate && n.host.ConnManager().IsProtected(p, reservationTag)
+}
+
+// The reasons for which a relay that carries content refuses that. An ErrRelayOnly may match one of them.
+var (
+	ErrRelayDailyLimit = relay.ErrDailyLimit
+	ErrRelayBusy       = relay.ErrBusy
+)
+
+// addRelayRefusal adds the reason of the relay to an ErrRelayOnly.
+func (n *Node) addRelayRefusal(p peer.ID, err error) error {
+	if !errors.Is(err, ErrRelayOnly) {
+		return err
+	}
+	for _, c := range n.host.Network().ConnsToPeer(p) {
+		limit, _ := c.Stat().Extra[client.StatLimitData].(uint64)
+		if refusal := relay.RefusalOf(limit); refusal != nil {
+			return fmt.Errorf("%w, and %w", err, refusal)
+		}
+	}
+	return err
 }

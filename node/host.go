@@ -70,7 +70,8 @@ func (n *Node) newHost() (host.Host, error) {
 		libp2p.ConnectionGater(&n.gater),
 		libp2p.UserAgent(cmp.Or(n.cfg.UserAgent, "p2pshare")),
 		libp2p.AddrsFactory(func(known []ma.Multiaddr) []ma.Multiaddr {
-			return n.outside.addExternalAddrs(n.moves.replaceStaleAddrs(known, func() ([]ma.Multiaddr, error) { return netaddr.ResolveListen(n.host.Network().ListenAddresses()) }))
+			known = n.moves.replaceStaleAddrs(known, func() ([]ma.Multiaddr, error) { return netaddr.ResolveListen(n.host.Network().ListenAddresses()) })
+			return n.updateNearRelayAddrs(n.outside.addExternalAddrs(known))
 		}),
 		metricsOption(n.cfg.Metrics),
 		// By default, libp2p stops dialling over IPv6 or UDP if nearly all such dials fail. A dial also

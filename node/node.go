@@ -34,7 +34,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,10 +41,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/event"
 	"github.com/libp2p/go-libp2p/core/host"
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/host/autorelay"
-	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/home"
@@ -390,7 +387,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		n.bootstrapper.keepBootstrapPeersConnected(ctx, g)
 		g.Go(func() error { return n.announceAddrChanges(ctx) })
 		if n.cfg.Role == RoleHelper {
-			g.Go(func() error { return n.outside.collectObservedAddrs(ctx, n.host, n.IsOutsider) })
+			g.Go(func() error { return n.outside.collectObservedAddrs(ctx, n.host, n.IsOutsider, n.pushAddrs) })
 		} else {
 			g.Go(func() error { return n.checker.CloseIdle(ctx, n.mustKeepIdleConn) })
 		}
@@ -416,7 +413,11 @@ const addrSettle = 500 * time.Millisecond
 // announceAddrChanges sends a signal to Changed when this peer's addresses have changed, because its provider records
 // then contain old addresses.
 func (n *Node) announceAddrChanges(ctx context.Context) error {
-	sub, err := n.host.EventBus().Subscribe([]any{new(event.EvtLocalAddressesUpdated), new(event.EvtAutoRelayAddrsUpdated)})
+	events := []any{new(event.EvtLocalAddressesUpdated), new(event.EvtAutoRelayAddrsUpdated)}
+	if n.cfg.Role == RolePeer && len(n.cfg.Bootstrap) > 0 { // see updateNearRelayAddrs
+		events = append(events, new(event.EvtPeerIdentificationCompleted))
+	}
+	sub, err := n.host.EventBus().Subscribe(events)
 	if err != nil {
 		return fmt.Errorf("watch own addresses: %w", err)
 	}
@@ -428,8 +429,10 @@ func (n *Node) announceAddrChanges(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-sub.Out():
-			settle.Reset(addrSettle)
+		case e := <-sub.Out():
+			if met, isOtherPeer := e.(event.EvtPeerIdentificationCompleted); !isOtherPeer || n.isNearRelay(met.Peer) {
+				settle.Reset(addrSettle)
+			}
 		case <-settle.C:
 			had := public
 			if public = hasPublicAddr(n.host); public != had {
@@ -512,99 +515,3 @@ func (n *Node) Role() Role { return n.cfg.Role }
 func (n *Node) Addrs() []ma.Multiaddr { return netaddr.PreferNonLoopback(n.host.Addrs()) }
 
 func (n *Node) AddrInfo() peer.AddrInfo { return peer.AddrInfo{ID: n.ID(), Addrs: n.Addrs()} }
-
-// Connect dials p at the given and all known addresses, including those on the local network. If no address
-// is known or none answers, it asks the DHTs for newer addresses. If p has no ID, it calls Learn first. ctx
-// limits the time for all steps. The error matches ErrNoAnswer if nothing answers at p's addresses.
-func (n *Node) Connect(ctx context.Context, p peer.AddrInfo) error {
-	return n.connectPeer(ctx, p, n.dht != nil, n.host.Connect)
-}
-
-// Dial is like Connect, but does not ask the DHTs for addresses. It is for callers that limit their DHT
-// requests.
-func (n *Node) Dial(ctx context.Context, p peer.AddrInfo) error {
-	return n.connectPeer(ctx, p, false, n.host.Connect)
-}
-
-// connectPeer connects to p with the function dial, which is libp2p's host.Connect or connectWithoutIdentify.
-// If p has no ID, connectPeer calls Learn first.
-func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, dial func(context.Context, peer.AddrInfo) error) (err error) {
-	ctx, end, err := n.life.Use(ctx)
-	if err != nil {
-		return err
-	}
-	defer end(&err)
-	p, err = n.Learn(ctx, p)
-	if err != nil {
-		return err
-	}
-	if p.ID == n.ID() {
-		return fmt.Errorf("connect to %s: it is this peer itself", p.ID)
-	}
-	p.Addrs = slices.Concat(p.Addrs, n.lan.Load().Addrs(p.ID))
-	defer n.recordExclusion(ctx, p.ID)
-	if n.Connected(p.ID) {
-		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
-	}
-	return n.checker.DialAndExplain(ctx, p.ID, slices.Concat(p.Addrs, n.host.Peerstore().Addrs(p.ID)), func() error {
-		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
-	})
-}
-
-// dialWithDHTFallback dials p at its known addresses or, if these fail and askDHT is set, at those in the DHTs.
-func (n *Node) dialWithDHTFallback(ctx context.Context, p peer.AddrInfo, askDHT bool, dial func(context.Context, peer.AddrInfo) error) error {
-	err := dial(ctx, p)
-	if haveDialsCrossed(err) && pauseAfterCrossedDials(ctx) == nil {
-		err = dial(ctx, p)
-	}
-	if s, ok := n.host.Network().(*swarm.Swarm); ok && errors.Is(err, swarm.ErrDialBackoff) && !n.checker.SlowRecently(p.ID) {
-		// libp2p refuses to dial p for some seconds after a failed dial. That dial may have failed at once,
-		// because p was just starting, or was made by a DHT lookup with a short timeout. So p may answer now.
-		s.Backoff().Clear(p.ID)
-		err = dial(ctx, p)
-	}
-	if err == nil || ctx.Err() != nil || !askDHT {
-		return err
-	}
-	if found := n.findPeer(ctx, p.ID); len(found.Addrs) > 0 {
-		return dial(ctx, found)
-	}
-	return err
-}
-
-// AddrOf returns the remote address of a connection to p, or nil if p is not connected. It prefers a direct
-// connection to a relayed one.
-func (n *Node) AddrOf(p peer.ID) ma.Multiaddr {
-	var addr ma.Multiaddr
-	for _, c := range n.host.Network().ConnsToPeer(p) {
-		if addr == nil || netaddr.ViaConn(c) != ViaRelay {
-			addr = c.RemoteMultiaddr()
-		}
-	}
-	return addr
-}
-
-type Conn struct {
-	Peer      peer.ID
-	Addr      ma.Multiaddr // the remote address
-	Inbound   bool
-	Via       Via
-	Streams   int
-	Opened    time.Time
-	UserAgent string // as sent by the peer; untrusted text
-}
-
-// Conns returns the open connections, in no particular order.
-func (n *Node) Conns() []Conn {
-	var conns []Conn
-	for _, c := range n.host.Network().Conns() {
-		stat := c.Stat()
-		agent, _ := n.host.Peerstore().Get(c.RemotePeer(), "AgentVersion")
-		name, _ := agent.(string)
-		conns = append(conns, Conn{
-			Peer: c.RemotePeer(), Addr: c.RemoteMultiaddr(), Inbound: stat.Direction == network.DirInbound,
-			Via: netaddr.ViaConn(c), Streams: stat.NumStreams, Opened: stat.Opened, UserAgent: name,
-		})
-	}
-	return conns
-}

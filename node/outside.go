@@ -95,7 +95,7 @@ func hasScope(a ma.Multiaddr, want netaddr.ReachScope, v6 bool) bool {
 }
 
 // collectObservedAddrs records the addresses at which other peers reach this peer, until ctx ends.
-func (ea *externalAddrs) collectObservedAddrs(ctx context.Context, h host.Host, isOutsider func(peer.ID) bool) error {
+func (ea *externalAddrs) collectObservedAddrs(ctx context.Context, h host.Host, isOutsider func(peer.ID) bool, changed func()) error {
 	sub, err := h.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted))
 	if err != nil {
 		return fmt.Errorf("watch who calls: %w", err)
@@ -119,13 +119,25 @@ func (ea *externalAddrs) collectObservedAddrs(ctx context.Context, h host.Host, 
 			if public && netaddr.SamePort(met.ObservedAddr, met.Conn.LocalMultiaddr()) {
 				voting.TryGo(func() error {
 					if !isOutsider(met.Peer) {
+						before := ea.mostObservedPublicIP(at.Is6())
 						ea.recordObservedAddr(at, netaddr.NetworkOf(met.Conn.RemoteMultiaddr()))
 						ea.dropOutdatedVotes(at, hasConnFrom(h.Network().Conns()))
+						if ea.mostObservedPublicIP(at.Is6()) != before {
+							changed()
+						}
 					}
 					return nil
 				})
 			}
 		}
+	}
+}
+
+// pushAddrs makes a bootstrap peer send its addresses to its devices now. libp2p reads them after each event about its
+// reachability, and otherwise every five seconds.
+func (n *Node) pushAddrs() {
+	if err := n.assumeReachability(network.ReachabilityPublic); err != nil {
+		n.log.Debug("the new address is announced later", "err", err)
 	}
 }
 

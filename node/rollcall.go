@@ -165,11 +165,19 @@ func (b *bootstrapper) otherPeers() []peer.AddrInfo {
 	defer b.mu.Unlock()
 	peers := slices.DeleteFunc(slices.Clone(b.known), func(p peer.AddrInfo) bool { return p.ID == b.Host.ID() })
 	for _, p := range b.Peers {
-		if p.ID == "" && !b.resolved[p.String()] {
+		if p.ID == "" && !b.resolved[p.String()] && !b.isOtherAddrOfKnownPeer(p) {
 			peers = append(peers, p)
 		}
 	}
 	return peers
+}
+
+// isOtherAddrOfKnownPeer reports whether a bootstrap peer that has answered elsewhere also has the address of p. A server
+// is configured once for each IP family, and many networks have only one. The caller holds b.mu.
+func (b *bootstrapper) isOtherAddrOfKnownPeer(p peer.AddrInfo) bool {
+	return len(p.Addrs) > 0 && slices.ContainsFunc(b.known, func(known peer.AddrInfo) bool {
+		return ma.Contains(b.Host.Peerstore().Addrs(known.ID), p.Addrs[0])
+	})
 }
 
 // markResolved records that the IDs behind p, a bootstrap peer without an ID, are known.
@@ -215,7 +223,7 @@ func (n *Node) setAbsentBootstrapPeers(a *Absent, peers []peer.AddrInfo) {
 	}
 	for _, set := range n.cfg.Bootstrap {
 		for i, p := range peers {
-			if set.ID == "" && slices.EqualFunc(set.Addrs, p.Addrs, ma.Multiaddr.Equal) {
+			if set.ID == "" && haveSameFirstAddr(set, p) {
 				peers[i] = set
 			}
 		}

@@ -111,7 +111,7 @@ func (n *Node) OpenContent(ctx context.Context, p peer.ID, proto protocol.ID, o 
 		broke := errors.Is(err, network.ErrReset) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
 			slices.ContainsFunc(conns, network.Conn.IsClosed)
 		if err == nil || ctx.Err() != nil || tries == openTries || !broke {
-			return n.markConnUsed(s, err)
+			return n.markConnUsed(s, n.addRelayRefusal(p, err))
 		}
 	}
 }
@@ -136,7 +136,7 @@ func (n *Node) OpenAtOnce(ctx context.Context, p peer.AddrInfo, proto protocol.I
 	s, err := n.OpenContent(ctx, p.ID, proto, OpenOptions{Relay: true})
 	hasOnlyUselessRelay := n.host.Network().Connectedness(p.ID) == network.Limited && n.bestContentConn(p.ID) == nil
 	if errors.Is(err, context.DeadlineExceeded) && hasOnlyUselessRelay {
-		err = ErrRelayOnly
+		err = n.addRelayRefusal(p.ID, ErrRelayOnly)
 	}
 	return s, err
 }

@@ -1,8 +1,10 @@
 package control
 
 import (
+	"net"
 	"slices"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/cli/control/internal/health"
@@ -18,13 +20,30 @@ func (s *Server) flagsToFindThisPeer() (flags []string) {
 		flags = append([]string{"--ipfs"}, repeatFlag("--ipfs-peer", s.cfg.IPFSPeers)...)
 	}
 	if n.HasDHT() {
-		flags = append(flags, repeatFlag("--bootstrap", s.cfg.Bootstrap)...)
+		flags = append(flags, repeatFlag("--bootstrap", slices.Concat(s.cfg.Bootstrap, s.publicAddrsOfNearServers()))...)
 	}
 	if n.LANStatus().Port != node.LANPortDefault && s.judgeCodeReach() == share.LinkNetwork {
 		// Unlike --lan-port, --peer also works beside a daemon.
 		flags = append(flags, repeatFlag("--peer", s.addrForNeighbors())...)
 	}
 	return flags
+}
+
+// publicAddrsOfNearServers returns HOST:PORT for the relays that this peer reaches at a private address, and others at a
+// public one.
+func (s *Server) publicAddrsOfNearServers() (public []string) {
+	for _, a := range s.cfg.Node.LinkAddrs() {
+		id, _ := a.ValueForProtocol(ma.P_P2P)
+		relay, err := peer.Decode(id)
+		if err != nil || a[1].Code() != ma.P_TCP || !manet.IsPublicAddr(a) {
+			continue
+		}
+		hostPort := net.JoinHostPort(a[0].Value(), a[1].Value())
+		if via, _ := s.cfg.Node.ContentVia(relay); via == node.ViaLAN && !slices.Contains(s.cfg.Bootstrap, hostPort) {
+			public = append(public, hostPort)
+		}
+	}
+	return public
 }
 
 func repeatFlag(flag string, values []string) (flags []string) {

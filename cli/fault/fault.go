@@ -206,6 +206,8 @@ var causes = []struct {
 	{share.ErrAmbiguous, Ambiguous, "ambiguous", "choose one with NAME#PREFIX, the first digits of its ID, or with b3:HASH, or with --from PEER"},
 	{share.ErrCorrupt, Integrity, "corrupt", "no wrong data was kept; try again later, or name another peer with --peer"},
 	{content.ErrCorrupt, Integrity, "corrupt", "no wrong data was kept; try again later, or name another peer with --peer"},
+	{node.ErrRelayDailyLimit, Unreachable, "relay_daily", "run the same command again tomorrow: it resumes; the operator of the bootstrap peer can raise the limit with --relay-daily"},
+	{node.ErrRelayBusy, Unreachable, "relay_busy", "try again later; the operator of the bootstrap peer can allow more transfers with a higher --relay RATE"},
 	{node.ErrRelayOnly, Unreachable, "relay_only", "the NATs or firewalls of both block direct connections. Use another network on one side, for example another Wi-Fi or a phone's hotspot; or run p2pshare bootstrap --relay RATE on a machine that both can reach, and name it on both with --bootstrap; or use IPv6 on both; or open a port in one of the routers"},
 	{node.ErrNotPeer, Unreachable, "not_peer", "check the address and the port: p2pshare id on that machine prints them"},
 	{node.ErrElsewhere, Unreachable, "elsewhere", "ask for a new link: add prints one that works from anywhere if its peer has --bootstrap or --ipfs"},

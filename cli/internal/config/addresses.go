@@ -59,7 +59,11 @@ func parseOwnAddr(text string) (ma.Multiaddr, error) {
 	return a, nil
 }
 
+// parseAnnounce parses a multiaddr without a peer ID, or HOST:PORT.
 func parseAnnounce(text string) (ma.Multiaddr, error) {
+	if p, err := share.ParsePeer(text); err == nil && p.ID == "" {
+		text = p.Addrs[0].String()
+	}
 	a, err := parseOwnAddr(text)
 	if err != nil {
 		return nil, err

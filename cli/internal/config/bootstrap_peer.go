@@ -3,17 +3,17 @@ package config
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"strings"
 
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/spf13/cobra"
 )
 
 // This file has what the commands bootstrap and service install share about a bootstrap peer.
@@ -67,8 +67,15 @@ func PrintNextStep(con *console.Console, addrs []string) {
 	con.PrintInfo("next   open %s in the firewall, and type this line on each device", strings.Join(ports, ", "))
 }
 
-// NoteIfAddrsPrivate prints a note if the JoinLine of a bootstrap peer with these addresses works only on its own network.
+// NoteIfAddrsPrivate prints a note if the JoinLine of a bootstrap peer with these addresses works only on its own network,
+// or only over IPv6.
 func NoteIfAddrsPrivate(con *console.Console, addrs []string) {
+	if line := chooseJoinAddr(addrs); len(line) == 1 {
+		if only, err := netip.ParseAddrPort(line[0]); err == nil && only.Addr().Is6() && node.IsPublic(only.Addr()) {
+			con.PrintNote("this machine knows no public IPv4 address of its own: if it has one, for example in a cloud, add ADDRESS:%d to the line for devices without IPv6", only.Port())
+			return
+		}
+	}
 	onlyLoopback := true
 	for _, addr := range addrs {
 		m, err := ma.NewMultiaddr(addr)

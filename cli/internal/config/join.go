@@ -12,7 +12,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
-
+	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -36,15 +36,15 @@ func JoinLine(bootstrap []string, key node.NetworkKey) string {
 	return "echo " + addrs + " " + key.Reveal() + " | p2pshare config set bootstrap -"
 }
 
-// JoinAddrs returns the addresses for the JoinLine of a bootstrap peer with these settings: one of its own, and those of
+// JoinAddrs returns the addresses for the JoinLine of a bootstrap peer with these settings: its own, and those of
 // the bootstrap peers that it uses itself.
 func (s *Settings) JoinAddrs(own []string) []string {
 	addrs := chooseJoinAddr(own)
 	return append(addrs, slices.DeleteFunc(slices.Clone(s.Values["bootstrap"].Texts), func(a string) bool { return slices.Contains(addrs, a) })...)
 }
 
-// chooseJoinAddr returns the one of a bootstrap peer's addresses that most devices can reach, as HOST:PORT if possible. The
-// addresses end in /p2p/ID.
+// chooseJoinAddr returns the one of a bootstrap peer's addresses that most devices can reach, as HOST:PORT if possible. If
+// that is a public IPv4 address, a public IPv6 address follows. The addresses end in /p2p/ID.
 func chooseJoinAddr(addrs []string) []string {
 	var all []ma.Multiaddr
 	for _, text := range addrs {
@@ -55,13 +55,22 @@ func chooseJoinAddr(addrs []string) []string {
 	if len(all) == 0 {
 		return nil
 	}
-	best := slices.MinFunc(all, func(a, b ma.Multiaddr) int {
+	slices.SortStableFunc(all, func(a, b ma.Multiaddr) int {
 		return cmp.Or(cmp.Compare(rankHost(a), rankHost(b)), cmp.Compare(rankPort(a), rankPort(b)))
 	})
-	if best[1].Code() != ma.P_TCP {
-		return []string{best.String()}
+	chosen := []string{formatJoinAddr(all[0])}
+	isPublicIPv6 := func(a ma.Multiaddr) bool { return a[0].Code() == ma.P_IP6 && manet.IsPublicAddr(a) }
+	if i := slices.IndexFunc(all, isPublicIPv6); i > 0 && all[0][0].Code() == ma.P_IP4 {
+		chosen = append(chosen, formatJoinAddr(all[i]))
 	}
-	return []string{net.JoinHostPort(best[0].Value(), best[1].Value())}
+	return chosen
+}
+
+func formatJoinAddr(a ma.Multiaddr) string {
+	if a[1].Code() != ma.P_TCP {
+		return a.String()
+	}
+	return net.JoinHostPort(a[0].Value(), a[1].Value())
 }
 
 func rankHost(a ma.Multiaddr) int {

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"math"
 	"net/netip"
@@ -38,6 +39,30 @@ const (
 // arranging hole punches.
 var plain = circuitLimits{bytes: 512 << 10, lasts: 2 * time.Minute, buffer: 4 << 10}
 
+// The reasons for which a relay refuses content.
+var (
+	ErrDailyLimit = errors.New("the relay's daily limit for one of the two networks is used up")
+	ErrBusy       = errors.New("the relay carries too many other transfers")
+)
+
+// refusals lists the reasons in the order of their numbers. libp2p's messages have no field for a reason, so its number is added
+// to the bytes of a plain circuit.
+var refusals = []error{nil, ErrDailyLimit, ErrBusy}
+
+func refuseContent(reason error) circuitLimits {
+	limits := plain
+	limits.bytes += int64(slices.Index(refusals, reason))
+	return limits
+}
+
+// RefusalOf returns why a circuit with this limit of bytes carries no content, or nil if its relay has given no reason.
+func RefusalOf(limit uint64) error {
+	if number := limit - uint64(plain.bytes); number < uint64(len(refusals)) {
+		return refusals[number]
+	}
+	return nil
+}
+
 // computeCircuitLimits returns the limits of a circuit, which depend on how many bytes the networks of its peers may
 // still use today.
 func (r *Relay) computeCircuitLimits(ends ...asker) circuitLimits {
@@ -52,7 +77,7 @@ func (r *Relay) computeCircuitLimits(ends ...asker) circuitLimits {
 		t.bytes = min(t.bytes, r.days.bytesLeft(end.network, time.Now()))
 	}
 	if t.bytes < contentMin {
-		return plain
+		return refuseContent(ErrDailyLimit)
 	}
 	return t
 }
@@ -60,13 +85,16 @@ func (r *Relay) computeCircuitLimits(ends ...asker) circuitLimits {
 // grantCircuitLimits returns the limits of a new circuit. The caller must call done when the circuit ends.
 func (r *Relay) grantCircuitLimits(ctx context.Context, from, to asker) (t circuitLimits, done func()) {
 	t = r.computeCircuitLimits(from, to)
-	if !t.content || !r.config.Ours(ctx, from.id) || !r.config.Ours(ctx, to.id) {
+	if !t.content {
+		return t, func() {}
+	}
+	if !r.config.Ours(ctx, from.id) || !r.config.Ours(ctx, to.id) {
 		return plain, func() {}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.carrying.reserveIfUnderLimit(from.network) {
-		return plain, func() {}
+		return refuseContent(ErrBusy), func() {}
 	}
 	return t, func() {
 		r.mu.Lock()

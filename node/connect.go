@@ -1,0 +1,111 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/p2p/net/swarm"
+	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+)
+
+// Connect dials p at the given and all known addresses, including those on the local network. If no address
+// is known or none answers, it asks the DHTs for newer addresses. If p has no ID, it calls Learn first. ctx
+// limits the time for all steps. The error matches ErrNoAnswer if nothing answers at p's addresses.
+func (n *Node) Connect(ctx context.Context, p peer.AddrInfo) error {
+	return n.connectPeer(ctx, p, n.dht != nil, n.host.Connect)
+}
+
+// Dial is like Connect, but does not ask the DHTs for addresses. It is for callers that limit their DHT
+// requests.
+func (n *Node) Dial(ctx context.Context, p peer.AddrInfo) error {
+	return n.connectPeer(ctx, p, false, n.host.Connect)
+}
+
+// connectPeer connects to p with the function dial, which is libp2p's host.Connect or connectWithoutIdentify.
+// If p has no ID, connectPeer calls Learn first.
+func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, dial func(context.Context, peer.AddrInfo) error) (err error) {
+	ctx, end, err := n.life.Use(ctx)
+	if err != nil {
+		return err
+	}
+	defer end(&err)
+	p, err = n.Learn(ctx, p)
+	if err != nil {
+		return err
+	}
+	if p.ID == n.ID() {
+		return fmt.Errorf("connect to %s: it is this peer itself", p.ID)
+	}
+	p.Addrs = slices.Concat(p.Addrs, n.lan.Load().Addrs(p.ID))
+	defer n.recordExclusion(ctx, p.ID)
+	if n.Connected(p.ID) {
+		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
+	}
+	return n.checker.DialAndExplain(ctx, p.ID, slices.Concat(p.Addrs, n.host.Peerstore().Addrs(p.ID)), func() error {
+		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
+	})
+}
+
+// dialWithDHTFallback dials p at its known addresses or, if these fail and askDHT is set, at those in the DHTs.
+func (n *Node) dialWithDHTFallback(ctx context.Context, p peer.AddrInfo, askDHT bool, dial func(context.Context, peer.AddrInfo) error) error {
+	err := dial(ctx, p)
+	if haveDialsCrossed(err) && pauseAfterCrossedDials(ctx) == nil {
+		err = dial(ctx, p)
+	}
+	if s, ok := n.host.Network().(*swarm.Swarm); ok && errors.Is(err, swarm.ErrDialBackoff) && !n.checker.SlowRecently(p.ID) {
+		// libp2p refuses to dial p for some seconds after a failed dial. That dial may have failed at once,
+		// because p was just starting, or was made by a DHT lookup with a short timeout. So p may answer now.
+		s.Backoff().Clear(p.ID)
+		err = dial(ctx, p)
+	}
+	if err == nil || ctx.Err() != nil || !askDHT {
+		return err
+	}
+	if found := n.findPeer(ctx, p.ID); len(found.Addrs) > 0 {
+		return dial(ctx, found)
+	}
+	return err
+}
+
+// AddrOf returns the remote address of a connection to p, or nil if p is not connected. It prefers a direct
+// connection to a relayed one.
+func (n *Node) AddrOf(p peer.ID) ma.Multiaddr {
+	var addr ma.Multiaddr
+	for _, c := range n.host.Network().ConnsToPeer(p) {
+		if addr == nil || netaddr.ViaConn(c) != ViaRelay {
+			addr = c.RemoteMultiaddr()
+		}
+	}
+	return addr
+}
+
+type Conn struct {
+	Peer      peer.ID
+	Addr      ma.Multiaddr // the remote address
+	Inbound   bool
+	Via       Via
+	Streams   int
+	Opened    time.Time
+	UserAgent string // as sent by the peer; untrusted text
+}
+
+// Conns returns the open connections, in no particular order.
+func (n *Node) Conns() []Conn {
+	var conns []Conn
+	for _, c := range n.host.Network().Conns() {
+		stat := c.Stat()
+		agent, _ := n.host.Peerstore().Get(c.RemotePeer(), "AgentVersion")
+		name, _ := agent.(string)
+		conns = append(conns, Conn{
+			Peer: c.RemotePeer(), Addr: c.RemoteMultiaddr(), Inbound: stat.Direction == network.DirInbound,
+			Via: netaddr.ViaConn(c), Streams: stat.NumStreams, Opened: stat.Opened, UserAgent: name,
+		})
+	}
+	return conns
+}
