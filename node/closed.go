@@ -6,9 +6,11 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"iter"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node/internal/membership"
 )
 
@@ -68,6 +70,16 @@ func (n *Node) AdmitOutsiders(protos ...protocol.ID) {
 func (n *Node) IsOutsider(p peer.ID) bool {
 	return n.gate != nil && p != n.ID() && !n.gate.IsMember(p)
 }
+
+// WantFromOutsiders is like Want, but asks the devices on the local network that have no NetworkKey. The question does not say
+// who asks. In an open network it yields nothing.
+func (n *Node) WantFromOutsiders(ctx context.Context, key mh.Multihash) iter.Seq[peer.AddrInfo] {
+	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[peer.AddrInfo] { return n.lan.Load().WantFromOutsiders(ctx, key) })
+}
+
+// OverheardOutsiders receives the devices without the NetworkKey that have appeared on the local network, so that Connect can
+// find them. Call it after Listening. Only one goroutine should read the channel.
+func (n *Node) OverheardOutsiders() <-chan peer.ID { return n.lan.Load().Overheard() }
 
 // compareKeys returns a KeyMismatch if the connected peer p is known to be in another network, and otherwise nil.
 func (n *Node) compareKeys(p peer.ID) error {

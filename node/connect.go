@@ -42,7 +42,7 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 	if p.ID == n.ID() {
 		return fmt.Errorf("connect to %s: it is this peer itself", p.ID)
 	}
-	p.Addrs = slices.Concat(p.Addrs, n.lan.Load().Addrs(p.ID))
+	p.Addrs = slices.Concat(p.Addrs, n.lan.Load().Addrs(p.ID), n.lan.Load().OutsiderAddrs(p.ID))
 	defer n.recordExclusion(ctx, p.ID)
 	if n.Connected(p.ID) {
 		return n.dialWithDHTFallback(ctx, p, askDHT, dial)

@@ -75,6 +75,9 @@ type Network struct {
 	answered map[peerRun]time.Time  // guarded by mu: when unverified senders were last answered
 	wants    map[*wantCall]struct{} // guarded by mu
 	change   chans.Bell             // guarded by mu: wakes goroutines that wait for a change of the neighbors
+
+	outsiders map[peer.ID]outsider // guarded by mu
+	overheard chan peer.ID
 }
 
 // peerRun identifies one run of a peer's program and the address from which its datagrams came. It includes the
@@ -95,7 +98,8 @@ func Open(c Config) (*Network, error) {
 	l := &Network{
 		config: c, self: self, start: now, boot: now.UnixMilli(), requests: make(chan presenceType, 8),
 		table: newTable(), answered: map[peerRun]time.Time{},
-		wants: map[*wantCall]struct{}{},
+		wants:     map[*wantCall]struct{}{},
+		outsiders: map[peer.ID]outsider{}, overheard: make(chan peer.ID, foundMax),
 	}
 	l.alias.Store(&c.Alias)
 	l.limits.init()
@@ -222,6 +226,7 @@ func (l *Network) processReceivedDatagram(d lan.Datagram) {
 	}
 	data, ok := l.config.NetworkKey.Open(d.Data)
 	if !ok {
+		l.overhear(d, now)
 		return
 	}
 	sender, p, err := verifyAndDecodePresence(data)

@@ -137,6 +137,9 @@ func (f *codeSearch) keepAskingLAN(ctx context.Context) {
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: searchAgain, Max: searchEvery}) {
 		round, cancel := patience.WithTimeout(ctx, attempt.Pause)
 		attempt.Pause = 0
+		if attempt.Number > 1 { // outsiders need not hear the number of a member's code
+			f.group.Go(func() { f.startAskingPeers(ctx, f.desk.cfg.Node.WantFromOutsiders(round, f.code.Key()), false) })
+		}
 		f.startAskingPeers(ctx, f.desk.cfg.Node.Want(round, f.code.Key()), false)
 		<-round.Done() // without a local network, Want returns immediately, so wait here for the end of the round
 		cancel()

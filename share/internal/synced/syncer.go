@@ -171,6 +171,7 @@ func (s *Syncer) Run(ctx context.Context) error {
 	}
 	s.mu.Unlock()
 	s.changed.Ring()
+	running.Go(func() { s.watchOutsiders(ctx) })
 	s.watchNeighbors(ctx)
 	<-ctx.Done()
 	s.mu.Lock()
@@ -192,6 +193,21 @@ func (s *Syncer) watchNeighbors(ctx context.Context) {
 			}
 		}
 		known = now
+	}
+}
+
+// watchOutsiders is watchNeighbors for the devices that are not in this peer's closed network.
+func (s *Syncer) watchOutsiders(ctx context.Context) {
+	chans.Await(ctx, s.Node.Listening()) // the loop also ends with ctx
+	for {
+		select {
+		case p := <-s.Node.OverheardOutsiders():
+			for _, f := range s.listFolders() {
+				f.signalDeviceSeen(p, "")
+			}
+		case <-ctx.Done():
+			return
+		}
 	}
 }
 
