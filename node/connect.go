@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"github.com/p2pshare/p2pshare/node/internal/relay"
 	"slices"
 	"time"
 
@@ -93,6 +94,9 @@ type Conn struct {
 	Streams   int
 	Opened    time.Time
 	UserAgent string // as sent by the peer; untrusted text
+
+	Mismatch KeyMismatch // why the peer is in another network; empty: it is in this one, as far as is known
+	IsRelay  bool        // it is a bootstrap peer, or another relay
 }
 
 // Conns returns the open connections, in no particular order.
@@ -102,9 +106,11 @@ func (n *Node) Conns() []Conn {
 		stat := c.Stat()
 		agent, _ := n.host.Peerstore().Get(c.RemotePeer(), "AgentVersion")
 		name, _ := agent.(string)
+		mismatch, _ := errors.AsType[KeyMismatch](n.compareKeys(c.RemotePeer()))
 		conns = append(conns, Conn{
 			Peer: c.RemotePeer(), Addr: c.RemoteMultiaddr(), Inbound: stat.Direction == network.DirInbound,
 			Via: netaddr.ViaConn(c), Streams: stat.NumStreams, Opened: stat.Opened, UserAgent: name,
+			Mismatch: mismatch, IsRelay: n.Speaks(c.RemotePeer(), relay.Protocol),
 		})
 	}
 	return conns

@@ -235,29 +235,6 @@ func joinNetwork(con *console.Console, cmd *cobra.Command, line string) error {
 	return err
 }
 
-// replaceNetworkKey saves a new key, and prints the line for the other devices.
-func replaceNetworkKey(con *console.Console, cmd *cobra.Command) error {
-	home, err := FindHome(con, cmd)
-	if err != nil {
-		return err
-	}
-	key := node.NewNetworkKey()
-	var continued share.Network // a member that makes a key founds another network
-	var addrs []string          // only those of this peer, because other bootstrap peers lack the key and would refuse the line
-	if client, err := control.Connect(cmd.Context(), home); err == nil {
-		if hello := client.Hello(); hello.Bootstrap {
-			addrs = chooseJoinAddr(hello.Addrs)
-			continued = readSavedNetwork(home)
-		}
-		client.Close()
-	}
-	return changeSettings(con, cmd, map[string]any{"network_key": key.Reveal()}, func() error {
-		con.PrintInfo("next     type this line on each other device; those without the new key are shut out")
-		PrintJoinLine(con, "join     ", JoinLine(addrs, key))
-		return changeKnownNetworks(home, func(k *knownNetworks) { k.carryOver(continued, networkOf(key)) })
-	})
-}
-
 // PrintJoinLine prints a JoinLine after a label, or alone with -q.
 func PrintJoinLine(con *console.Console, label, line string) {
 	if con.Quiet && !con.JSON {

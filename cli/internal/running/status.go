@@ -141,6 +141,9 @@ func PeersCommand(con *console.Console) *cobra.Command {
 func listPeers(ctx context.Context, con *console.Console, use *connect.Session) error {
 	devices := sync.OnceValue(con.Devices) // a new peer learns names while it connects
 	return console.PrintLines(con, use.Peers(ctx), "no peer is connected; p2pshare doctor finds out why", func(c control.Conn) string {
+		if c.Mismatch != "" {
+			return connLine(c, devices()) + "  (" + c.Mismatch + ")"
+		}
 		return connLine(c, devices())
 	})
 }
