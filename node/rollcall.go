@@ -134,7 +134,7 @@ func (n *Node) callNeighbors(ctx context.Context) (blocked bool, silent []Neighb
 
 // LANBlocked reports whether this peer should use the local network, and can't: its sockets could not be opened, its
 // main interface has no connection or only an fe80:: address,
-// or it hears neither a neighbor nor its own multicasts there. Call Greet after the time since, and allow a moment for
+// or it hears no multicast there, not even its own. Call Greet after the time since, and allow a moment for
 // the echo. LANStatus has the details.
 func (n *Node) LANBlocked(since time.Time) bool {
 	if l := n.lan.Load(); l != nil {

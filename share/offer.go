@@ -237,7 +237,8 @@ func (l offeredFiles) findRestriction(path string, id content.ID) *report.Scope 
 
 func shareToOfferItem(s report.Share) report.OfferItem {
 	info, err := os.Stat(s.Path) // the mode may have changed since the file was shared
-	return report.OfferItem{Name: s.Name, Kind: s.Kind, Size: s.Size, ID: s.ID, Attrs: s.Attrs, Private: err == nil && disk.IsPrivateFile(info)}
+	return report.OfferItem{Name: s.Name, Kind: s.Kind, Size: s.Size, ID: s.ID, Attrs: s.Attrs,
+		LeftOut: s.ProblemCount, Private: err == nil && disk.IsPrivateFile(info)}
 }
 
 // shareAndDescribeItems returns the items of an offer in their current versions, and shares changed files again, because they may

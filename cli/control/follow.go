@@ -90,6 +90,10 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 		out.Note(expanded.Doubt)
 	}
 	f, err := s.followOrExplain(r.Context(), what, cmp.Or(req.Dir, made), share.FollowOptions{Peers: peers, Detached: req.Detached, Progress: out.Progress})
+	if err == nil && f.Changed.IsZero() && errors.Is(f.Err, share.ErrNotPublished) { // probably a typo
+		_, err = s.cfg.Library.Unfollow(f.Dir)
+		err = cmp.Or(err, f.Err)
+	}
 	if err != nil {
 		if made != "" {
 			os.Remove(made) // ignore the error: a directory that already has files must stay

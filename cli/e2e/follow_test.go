@@ -283,13 +283,16 @@ func TestPrivateDirectoryIsFollowedByItsReceiver(t *testing.T) {
 	for _, from := range []*lab.Process{a, b} {
 		other := filepath.Join(cat.Dir, "diary")
 		r := cat.Run(t, "follow", f.what, other, "--peer", from.Addr(t))
-		if len(r.Events) == 0 || r.Events[len(r.Events)-1].Text("state") != "waiting" {
-			t.Errorf("follow by another peer: exit %d, %v, want that it waits\n%s", r.Code, r.Events, r.Stderr)
+		waits := len(r.Events) > 0 && r.Events[len(r.Events)-1].Text("state") == "waiting"
+		if r.Code != 3 && (from == a || !waits) { // only the publisher can deny the name
+			t.Errorf("follow by another peer: exit %d, %v, want that it finds nothing\n%s", r.Code, r.Events, r.Stderr)
 		}
 		if files := readSumsIfThere(t, other); len(files) > 0 {
 			t.Errorf("another peer has got %v", slices.Collect(maps.Keys(files)))
 		}
-		cat.Must(t, "follow", "--stop", other)
+		if waits {
+			cat.Must(t, "follow", "--stop", other)
+		}
 	}
 }
 

@@ -203,6 +203,9 @@ func offerResult(o share.Offer) (*Sent, error) {
 		return nil, fault.Errorf(fault.Refused, "%d wrong codes were tried, so the offer has ended%s", codeTriesMax, some).
 			WithHint("send it again: it gets another code")
 	case share.OfferDeclined:
+		if o.Problem != "" {
+			return nil, fault.Errorf(fault.Refused, "the receiver has %s", o.Problem).WithHint("send it without --to, and pass the code on")
+		}
 		return nil, fault.Errorf(fault.Refused, "it was declined")
 	}
 	if o.Problem != "" {

@@ -21,7 +21,11 @@ func (d Devices) Transfer(t jobs.Transfer) string {
 		}
 		return fmt.Sprintf("%4s  up    %-7s  %9s  %11s  %s  to %s", "-", t.State, Size(t.Done), Rate(t.Rate), share.Escape(name), to)
 	}
-	parts := []string{fmt.Sprintf("%4s  down  %-7s  %9s  %11s  %s", t.ID, t.State, transferDoneText(t), Rate(t.Rate), share.Escape(name))}
+	state := string(t.State)
+	if t.State == jobs.TransferRunning && t.Phase == share.PhaseQueued {
+		state = "queued"
+	}
+	parts := []string{fmt.Sprintf("%4s  down  %-7s  %9s  %11s  %s", t.ID, state, transferDoneText(t), Rate(t.Rate), share.Escape(name))}
 	if t.ETA > 0 {
 		parts = append(parts, Span(math.Ceil(t.ETA))+" left")
 	}

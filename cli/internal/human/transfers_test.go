@@ -1,6 +1,7 @@
 package human
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
@@ -28,5 +29,12 @@ func TestTransferLines(t *testing.T) {
 		if got := (Devices{}).Transfer(transfer); got != want {
 			t.Errorf("Transfer = %q\nwant           %q", got, want)
 		}
+	}
+}
+
+func TestQueuedDownloadIsNotCalledRunning(t *testing.T) {
+	line := Devices{}.Transfer(jobs.Transfer{ID: "1", Name: "film", State: jobs.TransferRunning, Phase: share.PhaseQueued})
+	if !strings.Contains(line, "down  queued") {
+		t.Errorf("the line is %q, want the state queued", line)
 	}
 }

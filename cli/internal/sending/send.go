@@ -80,6 +80,8 @@ read the files. Wrong codes do not end such an offer.`,
 	flags.BoolVar(&f.Link, "link", false, "also let browsers on this network download it (default: on a terminal, without --to)")
 	flags.BoolVar(&f.noLink, "no-link", false, "let no browser download it")
 	flags.StringVar(&f.Address, "address", "", "`IP` address of this machine for browsers (default: its first private one)")
+	config.AddPartialOKFlag(cmd)
+	console.HideRareFlags(cmd, "partial-ok")
 	config.AddNetworkFlags(cmd)
 	return cmd
 }
@@ -121,7 +123,7 @@ func runSend(con *console.Console, cmd *cobra.Command, paths []string, f sendFla
 			if err == nil && f.Leave {
 				con.PrintNote("leave this machine on until p2pshare inbox --sent shows it as left")
 			}
-			return err
+			return cmp.Or(err, show.checkComplete(s.PartialOK))
 		})
 	}
 	for {
@@ -134,7 +136,7 @@ func runSend(con *console.Console, cmd *cobra.Command, paths []string, f sendFla
 			return err
 		})
 		if err != nil || !sent.Moved {
-			return err
+			return cmp.Or(err, show.checkComplete(s.PartialOK))
 		}
 		con.PrintNote("a daemon starts, and continues this offer")
 		req.Resume, req.ResumeLink = sent.ID, show.printed.Link

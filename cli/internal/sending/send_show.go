@@ -8,6 +8,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
@@ -15,14 +16,15 @@ import (
 
 // sendPrinter prints the progress of an offer. It is not safe for concurrent use.
 type sendPrinter struct {
-	con      *console.Console
-	progress *console.Progress
-	devices  human.Devices
-	to       string // the receiver, or the device that stores the offer, as the user named it; may be empty
-	link     bool   // the user set --link
-	noLink   bool   // the user set --no-link
-	detached bool
-	offered  bool // the offer was created, and its code works
+	con          *console.Console
+	progress     *console.Progress
+	devices      human.Devices
+	to           string // the receiver, or the device that stores the offer, as the user named it; may be empty
+	link         bool   // the user set --link
+	noLink       bool   // the user set --no-link
+	detached     bool
+	offered      bool // the offer was created, and its code works
+	isIncomplete bool // a warning has named a file that is left out
 
 	code    string
 	command string // what the receiver has to type, as it was printed
@@ -37,6 +39,9 @@ type sendPrinter struct {
 
 func (s *sendPrinter) printEvent(e api.Event) {
 	con := s.con
+	if w, ok := e.(*api.Warning); ok && w.Key == "add.left_out" {
+		s.isIncomplete = true
+	}
 	offered, isOffer := e.(*offers.Offered)
 	opened, isEarly := e.(*offers.Opened)
 	if isEarly {
@@ -217,4 +222,13 @@ func wrongCodeLine(e *offers.WrongCode) string {
 		return "somebody tried a wrong code: that was the last try"
 	}
 	return "somebody tried a wrong code: the right one still works"
+}
+
+// checkComplete returns the error of a command that has succeeded, except for files that it has left out.
+func (s *sendPrinter) checkComplete(partialOK bool) error {
+	if !s.isIncomplete || partialOK {
+		return nil
+	}
+	return fault.Errorf(fault.Partial, "some files were left out").
+		WithHint("the warnings name them; list them in a .p2pignore file, or use --partial-ok, to make the exit code 0")
 }

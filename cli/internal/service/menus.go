@@ -60,6 +60,8 @@ func (m Menus) DaemonVariables() ([]string, error) {
 	return record.Settings, err
 }
 
+var proxyVariables = []string{"P2PSHARE_PROXY", "HTTPS_PROXY", "https_proxy", "ALL_PROXY", "all_proxy", "NO_PROXY", "no_proxy"}
+
 // Switch writes or removes the entries, and returns their paths.
 func (m Menus) Switch(running *config.Settings, on bool) (paths []string, err error) {
 	if !m.IsSupported() {
@@ -74,6 +76,11 @@ func (m Menus) Switch(running *config.Settings, on bool) (paths []string, err er
 	}
 	if record.Settings, err = running.OverridesAsVariables(); err != nil {
 		return nil, err
+	}
+	for _, name := range proxyVariables { // they may have a password, but only this user can read the record
+		if value := m.env(name); value != "" {
+			record.Settings = append(record.Settings, name+"="+value)
+		}
 	}
 	if paths, err = m.writeEntries(&record); err != nil {
 		m.removeEntries(record) // the first error is the one to report

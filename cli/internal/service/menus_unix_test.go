@@ -101,3 +101,14 @@ func TestStartupScriptOfEarlierVersionsIsSwitchedOff(t *testing.T) {
 		t.Errorf("enabled before: %v; error: %v", was, err)
 	}
 }
+
+func TestMenusKeepTheProxy(t *testing.T) {
+	env := map[string]string{"HOME": t.TempDir(), "HTTPS_PROXY": "http://proxy:3128"}
+	m := Menus{"linux", t.TempDir(), func(key string) string { return env[key] }}
+	if _, err := m.Switch(new(config.Settings), true); err != nil {
+		t.Fatal(err)
+	}
+	if kept, err := m.DaemonVariables(); !slices.Contains(kept, "HTTPS_PROXY=http://proxy:3128") {
+		t.Errorf("the daemon gets %q, %v, want the proxy", kept, err)
+	}
+}

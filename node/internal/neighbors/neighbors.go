@@ -245,6 +245,9 @@ func (l *Network) processReceivedDatagram(d lan.Datagram) {
 		l.change.Ring()
 	}
 	l.mu.Unlock()
+	if d.Group && len(h.addrs) > 0 {
+		l.echoes.recordOtherMulticast(d.Link.Name, now)
+	}
 	l.logNeighborChange(what, h)
 	if what == effectNone || what == effectLeft {
 		return
@@ -358,8 +361,9 @@ func (l *Network) scheduleAnnouncement(p presenceType) {
 // echoTracker remembers on which links this peer has received its own multicasts. If it receives none, it
 // probably receives no multicasts of other peers either.
 type echoTracker struct {
-	mu    sync.Mutex
-	heard map[echoKey]time.Time // guarded by mu
+	mu     sync.Mutex
+	heard  map[echoKey]time.Time // guarded by mu
+	others map[string]time.Time  // guarded by mu: when a multicast of another peer last arrived on each link
 }
 
 type echoKey struct {
@@ -377,6 +381,15 @@ func (e *echoTracker) recordOwnMulticast(d lan.Datagram) {
 		e.heard = map[echoKey]time.Time{}
 	}
 	e.heard[echoKey{d.Link.Name, d.From.Addr().Is6()}] = time.Now()
+}
+
+func (e *echoTracker) recordOtherMulticast(link string, now time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.others == nil {
+		e.others = map[string]time.Time{}
+	}
+	e.others[link] = now
 }
 
 func (e *echoTracker) lastOwnMulticast(link string, v6 bool) time.Time {

@@ -47,7 +47,7 @@ func (s LANStatus) MainLinks() []LANLink {
 }
 
 // Blocked reports whether this peer is cut off from the local network: the main interface has no carrier or no usable
-// address, or neither a neighbor nor this peer's own multicast since the given time was heard there.
+// address, or no multicast was heard there since the given time, not even this peer's own.
 func (l *Network) Blocked(since time.Time) bool {
 	main := l.Status().MainLinks()
 	if len(main) == 0 {
@@ -56,6 +56,19 @@ func (l *Network) Blocked(since time.Time) bool {
 	if main[0].NoCarrier || main[0].LinkLocal() { // IPv4 would come first
 		return true
 	}
-	return !slices.ContainsFunc(main, func(link LANLink) bool { return link.Works(since) && !link.LinkLocal() }) &&
-		!slices.ContainsFunc(l.Neighbors(), func(n Neighbor) bool { return slices.Contains(n.Links, main[0].Name) })
+	if slices.ContainsFunc(main, func(link LANLink) bool { return link.Works(since) && !link.LinkLocal() }) {
+		return false
+	}
+	if main[0].Echo.IsZero() { // some systems never echo, and neighbors multicast only now and then
+		since = since.Add(-neighborAge)
+	}
+	return !l.hasHeardMulticast(main[0].Name, since)
+}
+
+// hasHeardMulticast reports whether a neighbor's multicast has arrived on a link since the given time. Its unicasts prove
+// nothing, because a firewall lets answers through.
+func (l *Network) hasHeardMulticast(link string, since time.Time) bool {
+	l.echoes.mu.Lock()
+	defer l.echoes.mu.Unlock()
+	return l.echoes.others[link].After(since)
 }

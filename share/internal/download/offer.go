@@ -345,6 +345,9 @@ func (t *offerDownload) downloadItem(ctx context.Context, i int) (Got, error) {
 
 // downloadToFreeName downloads item i under its name, with a number if another file has that name.
 func (t *offerDownload) downloadToFreeName(ctx context.Context, i int, item report.OfferItem) (Got, error) {
+	if item.LeftOut > 0 {
+		t.sendNote(fmt.Sprintf("warning: the sender could not include %s of %s", report.Count(int(item.LeftOut), "file"), names.Escape(string(item.Name))))
+	}
 	if item.ID.IsZero() {
 		return Got{}, errItemGone
 	}

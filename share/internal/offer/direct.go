@@ -3,6 +3,7 @@ package offer
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -36,9 +37,15 @@ func (s directOffer) keepSendingOffer(ctx context.Context, newMessage func() mes
 	})
 }
 
+// keyUnwanted marks the only problem that ends an offer, and that stays as its reason.
+const keyUnwanted = "offer.unwanted"
+
 // recordAnswer locks desk.mu, and stores the answer of the receiver to the offer.
 func (s directOffer) recordAnswer(answer message, err error) {
 	switch {
+	case strings.HasPrefix(answer.Error, errorNoOffers):
+		s.setProblem(names.Escape(err.Error()), keyUnwanted)
+		s.recordReceiverState(s.To, "", report.OfferDeclined)
 	case errors.Is(err, errRefused):
 		s.setProblem(names.Escape(err.Error()), "offer.refused")
 	case errors.Is(err, report.ErrBlocked):

@@ -85,13 +85,16 @@ func (d *Desk) addToInbox(t *inboxOffer) error {
 	return err
 }
 
+// errorNoOffers begins the refusals that come from the setting inbox, in all versions. Asking again does not help.
+const errorNoOffers = "it takes no offers"
+
 // inboxRefusalReason returns the reason why the inbox takes no offer of p, or "". The caller holds d.mu.
 func (d *Desk) inboxRefusalReason(p peer.ID, friend bool) string {
 	if d.cfg.Policy == report.InboxOff {
-		return "it takes no offers"
+		return errorNoOffers
 	}
 	if d.cfg.Policy == report.InboxKnown && !friend {
-		return "it takes no offers of strangers"
+		return errorNoOffers + " of strangers"
 	}
 	each, strangers, all := 0, 0, 0
 	for _, t := range d.store.Inbox {

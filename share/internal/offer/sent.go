@@ -323,7 +323,10 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 		return nil
 	}
 	s.reportEnd(state)
-	s.State, s.Problem, s.ProblemKey, s.Stored, s.Hashing = state, "", "", nil, false
+	s.State, s.Stored, s.Hashing = state, nil, false
+	if s.ProblemKey != keyUnwanted {
+		s.Problem, s.ProblemKey = "", ""
+	}
 	if state == report.OfferLeft {
 		s.Keep = true
 	} else {
