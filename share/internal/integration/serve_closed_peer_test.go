@@ -41,3 +41,27 @@ func TestOutsiderGetsOnlySharesForItself(t *testing.T) {
 		t.Error("the key opens a share for another peer")
 	}
 }
+
+func TestReplicaStaysInItsClosedNetwork(t *testing.T) {
+	t.Parallel()
+	work, home := node.Config{NoDHT: true, NetworkKey: node.NewNetworkKey()}, t.TempDir()
+	colleague, _ := librarytest.Start(t, work)
+	work.Dir = home
+	ann, stop := librarytest.Start(t, work)
+	pinned := colleague.Add(t, colleague.Write(t, "plan", []byte("plan")), share.AddOptions{})
+	if _, err := ann.Lib.Hold(t.Context(), pinned.ID, share.HoldOptions{Sources: []peer.AddrInfo{colleague.AddrInfo()}}); err != nil {
+		t.Fatal(err)
+	}
+	stop()
+
+	stranger, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	member, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	ann, _ = librarytest.StartWith(t, node.Config{NoDHT: true, Dir: home}, share.Config{IsMember: func(p peer.ID) bool { return p == member.ID() }})
+	fromAnn := share.GetOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}}
+	if _, err := stranger.Get(t, pinned.ID.String(), fromAnn); err == nil {
+		t.Error("a stranger in another network gets the replica")
+	}
+	if _, err := member.Get(t, pinned.ID.String(), fromAnn); err != nil {
+		t.Errorf("a member of the group: %v", err)
+	}
+}

@@ -1,0 +1,92 @@
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+)
+
+func TestShareIsResumedNoFartherThanItsScreenSaid(t *testing.T) {
+	t.Parallel()
+	inet := lab.NewNetwork(t).Internet()
+	online := " --bootstrap " + inet.StartBootstrap()
+	home := inet.Home("ann", lab.Router{})
+	ann, kid := newShellUser(t, home.Host("ann")), newShellUser(t, home.Host("kid"))
+	eve := newShellUser(t, inet.PublicHost("eve", "44.5.0.1"))
+	ann.typeLine(0, "echo 1 >payslip.pdf; echo 2 >flyer.pdf")
+	ann.Serve(t, "add", "payslip.pdf").End(t, os.Interrupt)
+
+	second := ann.Serve(t, strings.Fields("add flyer.pdf"+online)...)
+	eve.awaitScreen("p2pshare get flyer.pdf"+online, "saved")
+	ann.awaitScreen("p2pshare ls | grep payslip", "stopped")
+	kid.typeLine(3, "p2pshare get payslip.pdf")
+	second.End(t, os.Interrupt)
+
+	daemon := ann.Serve(t, strings.Fields("daemon"+online)...)
+	ann.expect(0, "p2pshare ls | grep payslip", "lan only until you add it again")
+	kid.typeLine(0, "p2pshare get payslip.pdf")
+	request := "p2pshare get " + daemon.ID() + "/payslip.pdf" + online
+	eve.awaitScreen(request, "offers no such name")
+	ann.typeLine(0, "p2pshare add payslip.pdf")
+	eve.awaitScreen(request, "saved")
+}
+
+func TestBothSidesLearnThatAShareHasChanged(t *testing.T) {
+	t.Parallel()
+	hosts := lab.NewNetwork(t).LAN(2)
+	ann, bob := newShellUser(t, hosts[0]), newShellUser(t, hosts[1])
+	ann.typeLine(0, "echo first >report.txt; echo 1 >handout.txt")
+	add := ann.Serve(t, "add", "report.txt")
+	for _, step := range [][2]string{{"mv report.txt away", "missing"}, {"mv away report.txt", "shared"}, {"echo 2 >report.txt", "modified"}} {
+		ann.typeLine(0, step[0])
+		add.Await(t, step[1], func(e lab.Event) bool { return e.Text("state") == step[1] })
+	}
+	bob.expect(3, "p2pshare get report.txt", "has changed the file")
+
+	ann.typeLine(0, "p2pshare add handout.txt --expire 5s")
+	add.Await(t, "the expiry", func(e lab.Event) bool { return e.Text("state") == "expired" })
+	bob.typeLine(3, "p2pshare get handout.txt")
+}
+
+func TestAddAsksBeforeItDropsRestrictions(t *testing.T) {
+	t.Parallel()
+	ann := newShellUser(t, lab.NewNetwork(t).Host("ann"))
+	ann.typeLine(0, "mkdir c; for f in a b new c/key c/text; do echo $f >$f; done; p2pshare add --exit a b c --lan-only --exclude key")
+	answer := func(keys string) {
+		term := ann.OnTerminal(t, 200, func(*exec.Cmd) {}, "add", "--exit", "a", "new", "b", "c")
+		term.Await(t, 0, regexp.MustCompile(`a and 1 more: so far it is shared with peers on the local network`))
+		term.Write(t, keys)
+		term.Await(t, 0, regexp.MustCompile(`c: so far .*, without key`))
+		term.Write(t, keys)
+		if code := term.End(); code != 0 {
+			t.Fatalf("add exits with %d", code)
+		}
+	}
+	answer("\n")
+	ann.typeLine(0, "test $(p2pshare ls | grep -c 'lan only') = 3 && ! p2pshare ls c | grep key")
+	answer("n\n")
+	ann.typeLine(0, "! p2pshare ls | grep 'lan only' && p2pshare ls c | grep key")
+}
+
+func TestSecondStepsBetweenNeighbors(t *testing.T) {
+	t.Parallel()
+	hosts := lab.NewNetwork(t).LAN(2)
+	ann, bob := newShellUser(t, hosts[0], "P2PSHARE_INBOX=off"), newShellUser(t, hosts[1])
+	lab.SeeEachOther(t, ann.Serve(t, "daemon", "-v", "--alias", "ann/laptop"), bob.Serve(t, "daemon", "-v"))
+	ann.typeLine(0, "mkdir Album; echo 1 >Album/a; echo 2 >Album/b; p2pshare add Album")
+	bob.typeLine(0, "p2pshare ls ann/laptop/Album && p2pshare get ann/laptop/Album/a Album/b -o new/ && cat new/a new/b")
+	bob.expect(3, "p2pshare follow ann/laptop/Albun copy", "no such name")
+	bob.expect(0, "p2pshare follow", "no directory is followed")
+	bob.expect(9, "p2pshare send --to ann/laptop new/a", "takes no offers")
+
+	bob.typeLine(0, "mkfifo new/pipe")
+	send, offered := bob.StartSend(t, "new")
+	ann.expect(0, "p2pshare get "+offered.Text("code"), "could not include 1 file")
+	if code, _ := send.AwaitEvents(t); code != 12 {
+		t.Errorf("send exits with %d although it has left out a file, want 12", code)
+	}
+}
