@@ -6,9 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
 // MoveShares updates the shares whose files were moved from one directory to another. Both paths are absolute. It considers the
@@ -64,4 +66,36 @@ func (l *Library) AddOptionsOf(path string) (o AddOptions, known bool) {
 	}
 	recorded, known := add.OptionsOf(r)
 	return AddOptions(recorded), known
+}
+
+// FindMovedShares returns a function that finds the share whose file or directory was moved to a path. It
+// considers only shares with a restriction, an expiry, or excluded files.
+func (l *Library) FindMovedShares() func(path string) (Share, bool) {
+	type lost struct {
+		share Share
+		file  catalog.File // its first one
+	}
+	var all []lost
+	for r, err := range l.catalog.Shares() {
+		how, _ := add.OptionsOf(r)
+		isOpen := r.Scope.Public() && r.HeldBack == "" && r.Term.Until.IsZero() && len(how.Exclude) == 0
+		if err != nil || isOpen || l.Kept(r.Scope) || l.files.StateForPeer(r) != StateMissing {
+			continue
+		}
+		for f, err := range l.catalog.FilesFrom(r.Key, r.Path) {
+			if err == nil && strings.HasPrefix(f.Path, r.Path) {
+				all = append(all, lost{r.Share, f})
+			}
+			break
+		}
+	}
+	return func(path string) (Share, bool) {
+		for _, one := range all {
+			now, err := disk.Identify(path + strings.TrimPrefix(one.file.Path, one.share.Path))
+			if was := one.file.Identity; err == nil && now.Size == was.Size && now.Mtime == was.Mtime {
+				return one.share, true
+			}
+		}
+		return Share{}, false
+	}
 }

@@ -29,10 +29,15 @@ const (
 // StandingOf returns whether the peers in the scope of a share can download it now.
 func (l *Library) StandingOf(s Share) Standing { return l.terms.Now().Judge(s) }
 
+// GoesFar reports whether this peer tries to be reachable from other networks.
+func (l *Library) GoesFar() bool {
+	return l.node.BootstrapPeers() > 0 || l.node.HasIPFS() || l.node.AsksRouter()
+}
+
 // BeginCommand serves the shares that have id in their Term.Commands, until EndCommand or Close. The caller chooses a random
-// id without spaces.
-func (l *Library) BeginCommand(id string) {
-	l.terms.BeginCommand(id)
+// id without spaces. Without mayGoFar, the shares stay on the local network if GoesFar becomes true.
+func (l *Library) BeginCommand(id string, mayGoFar bool) {
+	l.terms.BeginCommand(id, mayGoFar)
 	l.publisher.NotifyChange()
 }
 

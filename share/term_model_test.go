@@ -139,7 +139,7 @@ func (d *modelDevice) newFile() *promise {
 func (d *modelDevice) begin(kind string) (command string) {
 	command = fmt.Sprint(kind, len(d.history))
 	d.running = append(d.running, command)
-	d.lib.BeginCommand(command)
+	d.lib.BeginCommand(command, false)
 	d.updatePause()
 	return command
 }

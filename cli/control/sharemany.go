@@ -80,7 +80,8 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 	if i := slices.IndexFunc(req.Paths, func(p string) bool { return !filepath.IsAbs(p) }); i >= 0 {
 		return nil, localfiles.RelativePathError(req.Paths[i])
 	}
-	if err := cmp.Or(api.CheckPage(req.WebPage), req.check()); err != nil {
+	terms, err := s.checkTerms(req.AddTerms)
+	if err := cmp.Or(err, api.CheckPage(req.WebPage)); err != nil {
 		return nil, err
 	}
 	if err := s.folder.Sync(req.Paths...); err != nil {
@@ -103,7 +104,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 		out.SendLater(&AddOutcome{Path: path, Added: added})
 	}
 	hasOwnOptions := func(path string) bool {
-		_, dropped := s.findDroppedRestrictions(req.AddTerms, path, share.AddOptions{Scope: req.Scope, Term: req.term()})
+		_, dropped := s.findDroppedRestrictions(terms, path, share.AddOptions{Scope: req.Scope, Term: req.term()})
 		return len(dropped) > 0 || req.Continues != ""
 	}
 	for paths := req.Paths; len(paths) > 0 && r.Context().Err() == nil; {
@@ -112,7 +113,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 		if n > 1 {
 			s.addFilesTogether(r.Context(), req, paths[:n], files, out, took)
 		} else {
-			added, err := s.sharePath(r.Context(), req.singlePathRequest(paths[0]), out)
+			added, err := s.sharePath(r.Context(), req.singlePathRequest(paths[0]), terms, out)
 			out.AbortIfCutOff()
 			took(paths[0], added, err)
 		}

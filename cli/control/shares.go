@@ -172,18 +172,19 @@ func (s *Server) addShare(r *http.Request, req AddRequest, out *api.Stream) (api
 	if !filepath.IsAbs(req.Path) {
 		return nil, localfiles.RelativePathError(req.Path)
 	}
-	if err := cmp.Or(api.CheckPage(req.WebPage), req.check()); err != nil {
+	terms, err := s.checkTerms(req.AddTerms)
+	if err := cmp.Or(err, api.CheckPage(req.WebPage)); err != nil {
 		return nil, err
 	}
 	out.Begin(api.ContentTypeLines)
-	return s.sharePath(r.Context(), req, out)
+	return s.sharePath(r.Context(), req, terms, out)
 }
 
 // After adding a directory with at least manyFiles files, the server immediately returns unused memory to the system. Go would
 // keep that memory for minutes.
 const manyFiles = 10_000
 
-func (s *Server) sharePath(ctx context.Context, req AddRequest, out *api.Stream) (*Added, error) {
+func (s *Server) sharePath(ctx context.Context, req AddRequest, terms checkedTerms, out *api.Stream) (*Added, error) {
 	if err := s.folder.Sync(req.Path); err != nil {
 		return nil, err
 	}
@@ -191,7 +192,7 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, out *api.Stream)
 	if err != nil {
 		return nil, err
 	}
-	options, err := s.applyTerms(req.AddTerms, req.Path, share.AddOptions{
+	options, err := s.applyTerms(terms, req.Path, share.AddOptions{
 		Name: req.Name, Hidden: req.Hidden, Exclude: req.Exclude, Scope: scope, Mirrors: req.Mirrors, Note: req.Note, Watch: req.Watch,
 		Progress: skipProgressIfQuick(out.Progress), WarnMessage: out.WarnMessage,
 	})

@@ -32,12 +32,15 @@ type StayRequest struct {
 	// random letters and digits; the shares and downloads with this command are served meanwhile. With shares and without a
 	// command, the shares of commands that have ended are served, too.
 	Command string `json:"command,omitempty" older:"omit"`
+	// true: the shares of the command stay on the local network, because they did so with its earlier peer
+	Nearby bool `json:"nearby,omitempty" older:"omit"`
 }
 
 // Staying is sent when POST /stay has taken effect, and again whenever a command comes or goes.
 type Staying struct {
 	Sharers int  `json:"sharers"`           // number of commands for which the peer serves the shares
 	Resumes bool `json:"resumes,omitempty"` // true: one of them also serves the shares of commands that have ended
+	Nearby  bool `json:"nearby,omitempty"`  // the value for the request with which this command continues at another peer
 }
 
 // Emptied reports that the last share was removed.
@@ -118,7 +121,8 @@ func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Str
 		}
 	}
 	if req.Command != "" {
-		s.cfg.Library.BeginCommand(req.Command)
+		req.Nearby = req.Nearby || !s.cfg.Library.GoesFar()
+		s.cfg.Library.BeginCommand(req.Command, !req.Nearby)
 		defer s.cfg.Library.EndCommand(req.Command)
 	}
 	out.Begin(api.ContentTypeLines)
@@ -222,7 +226,7 @@ func (s *Server) streamStayEvents(ctx context.Context, req StayRequest, out *api
 		})
 	}
 	for range retry.OnChange(ctx, s.stays.changed.Next) {
-		out.Send(&Staying{Sharers: s.stays.countOpen(isSharing), Resumes: s.stays.countOpen(isResuming) > 0})
+		out.Send(&Staying{Sharers: s.stays.countOpen(isSharing), Resumes: s.stays.countOpen(isResuming) > 0, Nearby: req.Nearby})
 	}
 }
 

@@ -2,10 +2,10 @@ package control
 
 import (
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
@@ -32,10 +32,9 @@ const (
 	KindDropsRestrictions = "drops_restrictions"
 )
 
-var commandPattern = regexp.MustCompile(`^\w{0,64}$`)
-
 func checkCommand(id string) error {
-	if !commandPattern.MatchString(id) {
+	isOther := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+	if len(id) > 64 || strings.ContainsFunc(id, isOther) {
 		return fault.Errorf(fault.Usage, "command must have at most 64 letters and digits")
 	}
 	return nil
@@ -59,8 +58,22 @@ func (t AddTerms) term() share.Term {
 	return term
 }
 
+// checkedTerms are the terms of one request, with what is looked up once for all of its paths.
+type checkedTerms struct {
+	AddTerms
+	findMoved func(path string) (share.Share, bool) // nil without IfRestricted
+}
+
+func (s *Server) checkTerms(t AddTerms) (checkedTerms, error) {
+	checked := checkedTerms{AddTerms: t}
+	if t.IfRestricted != "" {
+		checked.findMoved = s.cfg.Library.FindMovedShares()
+	}
+	return checked, t.check()
+}
+
 // applyTerms completes the options with which a path is added.
-func (s *Server) applyTerms(t AddTerms, path string, o share.AddOptions) (share.AddOptions, error) {
+func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (share.AddOptions, error) {
 	o.Term = t.term()
 	if earlier, ok := s.findShareAt(t.Continues); ok {
 		o.Term, o.HeldBack = earlier.Term, earlier.HeldBack
@@ -85,12 +98,15 @@ func (s *Server) findShareAt(path string) (share.Share, bool) {
 
 // findDroppedRestrictions describes the restrictions of the share at path that o lacks, and returns o with them. It finds
 // none if the request does not care.
-func (s *Server) findDroppedRestrictions(t AddTerms, path string, o share.AddOptions) (kept share.AddOptions, dropped []string) {
+func (s *Server) findDroppedRestrictions(t checkedTerms, path string, o share.AddOptions) (kept share.AddOptions, dropped []string) {
 	if t.IfRestricted == "" {
 		return o, nil
 	}
 	library := s.cfg.Library
 	old, ok := s.findShareAt(path)
+	if !ok {
+		old, ok = t.findMoved(path)
+	}
 	isForUsersPurpose := !library.Kept(old.Scope) && !old.Scope.ByID // send and pin make shares for their own use
 	if !ok || !isForUsersPurpose || old.Term.HasExpired(time.Now()) {
 		return o, nil

@@ -21,6 +21,9 @@ func TestFilesStayInTheirClosedNetwork(t *testing.T) {
 	id := work.AddFile(t, "salaries.pdf").Text("id")
 	ann.typeLine(0, "p2pshare get salaries.pdf && mkdir plans && echo 1 >plans/1 && p2pshare add --watch plans")
 	ann.AddFile(t, "memo.pdf")
+	work.AddFile(t, "removed.txt")
+	work.AddFile(t, "unserved.txt")
+	ann.typeLine(0, "p2pshare get removed.txt && p2pshare rm removed.txt && p2pshare get --no-serve unserved.txt")
 	checkHeldBack := func(stranger shellUser) {
 		t.Helper()
 		stranger.awaitScreen("p2pshare find pdf", "flyer.pdf")
@@ -35,6 +38,9 @@ func TestFilesStayInTheirClosedNetwork(t *testing.T) {
 	ann.typeLine(0, "echo 2 >plans/2; echo edit >>memo.pdf; p2pshare serve-link memo.pdf --expire 1s && p2pshare get -o copy "+id)
 	checkHeldBack(club)
 	ann.AddFile(t, "party.jpg")
+	ann.typeLine(0, "mkdir public && p2pshare add --watch public && mv removed.txt unserved.txt public && cp party.jpg public")
+	ann.awaitScreen("p2pshare ls public", "party.jpg")
+	ann.typeLine(0, "! p2pshare ls public | grep txt")
 
 	ann.typeLine(0, joinLineOn(t, work.typeLine(0, "p2pshare config set network_key new")))
 	work.awaitScreen("p2pshare lan", "plans")

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
@@ -28,7 +29,9 @@ func TestShareIsResumedNoFartherThanItsScreenSaid(t *testing.T) {
 
 	daemon := ann.Serve(t, strings.Fields("daemon"+online)...)
 	ann.expect(0, "p2pshare ls | grep payslip", "lan only until you add it again")
-	kid.typeLine(0, "p2pshare get payslip.pdf")
+	kid.Serve(t, "daemon")
+	kid.expect(0, "p2pshare get payslip.pdf", "peers on the local network")
+	ann.expect(0, "p2pshare get payslip.pdf -o copy/", "for you only")
 	request := "p2pshare get " + daemon.ID() + "/payslip.pdf" + online
 	eve.awaitScreen(request, "offers no such name")
 	ann.typeLine(0, "p2pshare add payslip.pdf")
@@ -66,8 +69,9 @@ func TestAddAsksBeforeItDropsRestrictions(t *testing.T) {
 			t.Fatalf("add exits with %d", code)
 		}
 	}
+	ann.typeLine(0, "mv b old-b; mv c old-c; p2pshare rm b c; p2pshare add --exit old-b old-c --lan-only --exclude key; mv old-b b; mv old-c c")
 	answer("\n")
-	ann.typeLine(0, "test $(p2pshare ls | grep -c 'lan only') = 3 && ! p2pshare ls c | grep key")
+	ann.typeLine(0, "p2pshare rm old-b old-c && test $(p2pshare ls | grep -c 'lan only') = 3 && ! p2pshare ls c | grep key")
 	answer("n\n")
 	ann.typeLine(0, "! p2pshare ls | grep 'lan only' && p2pshare ls c | grep key")
 }
@@ -89,4 +93,17 @@ func TestSecondStepsBetweenNeighbors(t *testing.T) {
 	if code, _ := send.AwaitEvents(t); code != 12 {
 		t.Errorf("send exits with %d although it has left out a file, want 12", code)
 	}
+}
+
+func TestAddStaysNearWhenAnotherCommandTakesOver(t *testing.T) {
+	t.Parallel()
+	inet := lab.NewNetwork(t).Internet()
+	ann := newShellUser(t, inet.Home("ann", lab.Router{}).Host("ann"))
+	ann.typeLine(0, "for f in first payslip flyer; do echo $f >$f; done")
+	first, near := ann.Serve(t, "add", "first"), ann.Serve(t, "add", "payslip")
+	lab.NoError(t, near.Cmd.Process.Signal(syscall.SIGSTOP))
+	first.End(t, os.Kill)
+	ann.Serve(t, "add", "flyer", "--bootstrap", inet.StartBootstrap())
+	lab.NoError(t, near.Cmd.Process.Signal(syscall.SIGCONT))
+	ann.awaitScreen("p2pshare ls | grep payslip", "lan only")
 }

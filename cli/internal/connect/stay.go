@@ -107,6 +107,7 @@ func stayWithPeer(ctx context.Context, con *console.Console, use *Session, c *St
 	}
 	for range stay.events { // ends with the request
 	}
+	c.Request.Nearby = req.Nearby || stay.last.Nearby
 	return explainEndOfStay(ctx, con, use, c, stay)
 }
 

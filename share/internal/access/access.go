@@ -44,6 +44,9 @@ func Any(catalog.Record) bool { return true }
 // IsPublic reports whether all peers may download the share r.
 func IsPublic(r catalog.Record) bool { return r.Scope.To == "" && !r.Scope.LANOnly && r.HeldBack == "" }
 
+// IsPublicForGood is like IsPublic, but false for a share that ends by itself.
+func IsPublicForGood(r catalog.Record) bool { return IsPublic(r) && r.Term.IsZero() }
+
 // Own returns the condition for the shares whose files may be used for a download: IsPublic if the
 // downloaded content will be passed on to other peers, and otherwise Any.
 func Own(passedOn bool) func(catalog.Record) bool {
@@ -95,7 +98,7 @@ func (ru *Rules) MayDownload(to Asker) func(catalog.Record) bool {
 // MayReadReplica reports whether an asker may download a file that this peer stores for a group. Knowing its ID is enough,
 // except for an outsider. Outside the closed network in which the file was stored, the asker must be in a group with this peer.
 func (ru *Rules) MayReadReplica(id content.ID, from Asker) bool {
-	return !from.IsOutsider && (!ru.Catalog.Replicas.IsHeldBack(id) || isTrue(from.isMember))
+	return !from.IsOutsider && (!ru.Catalog.IsHeldBack(id) || isTrue(from.isMember))
 }
 
 // ScopeFor returns the scope that is reported to an asker for the content with this ID: the least restrictive
@@ -104,6 +107,9 @@ func (ru *Rules) ScopeFor(id content.ID, from Asker) (*report.Scope, error) {
 	_, shares, err := ru.Catalog.Files(id)
 	if err != nil {
 		return nil, err
+	}
+	for i, r := range shares {
+		shares[i].Scope = *from.ScopeToTell(r)
 	}
 	if scope := combineShareScopes(shares, from.Allows); scope != nil {
 		return scope, nil

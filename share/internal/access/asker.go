@@ -55,6 +55,14 @@ func (a Asker) Allows(r catalog.Record) bool {
 // AllowsTerm is Allows for a share that is listed for one of the asker's audiences.
 func (a Asker) AllowsTerm(t report.Term) bool { return a.isServed(report.Share{Term: t}) }
 
+// ScopeToTell returns the restrictions that the asker's copy of a share must have.
+func (a Asker) ScopeToTell(r catalog.Record) *report.Scope {
+	if a.terms.Now().Judge(r.Share) == report.StandingNearby && a.isLocal() {
+		r.Scope.LANOnly = true
+	}
+	return &r.Scope
+}
+
 func (a Asker) isInScope(s report.Scope) bool {
 	switch {
 	case a.IsOutsider && s.To == "":

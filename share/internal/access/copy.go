@@ -11,7 +11,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
-	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -41,8 +40,8 @@ func (ru *Rules) ScopeForDownload(ctx context.Context, id content.ID, told *repo
 			told = ru.InferScope(ctx, m)
 		}
 	}
-	switch { // if the user downloads one of this peer's restricted shares, the copy must not be open to all peers
-	case slices.ContainsFunc(shares, IsPublic):
+	switch { // if the user downloads one of this peer's restricted or ending shares, the copy must not be open to all peers
+	case slices.ContainsFunc(shares, IsPublicForGood):
 	case len(shares) > 0:
 		told = &report.Scope{To: ru.Node.ID()}
 	case told != nil:
@@ -116,19 +115,24 @@ func (ru *Rules) RememberRead(id content.ID, told report.Scope) {
 func (ru *Rules) KeepRestriction(r catalog.Record) error {
 	isForOffer := r.Own && ru.IsPrivate(r.Scope)
 	r.Scope = ru.PresentScope(r.Share)
-	if r.Scope.Public() || r.IsForPin() || isForOffer {
+	isClosed := ru.Node.InClosedNetwork() && !r.WasOpen && r.Scope.To == ""
+	if r.IsForPin() || isForOffer || r.Scope.Public() && !isClosed {
 		return nil
 	}
 	ids := []content.ID{r.ID}
-	if r.Kind == names.KindDir && ru.IsPrivate(r.Scope) { // the directory is for this peer alone, so restrict each of its files as well
-		err := ru.Catalog.ContentsOfShare(r.Key, func(id content.ID, _ int64) {
-			if len(ids) < catalog.RestrictedFiles {
-				ids = append(ids, id)
-			}
-		})
-		if err != nil {
-			return err
+	err := ru.Catalog.ContentsOfShare(r.Key, func(id content.ID, _ int64) {
+		if id != r.ID && len(ids) < catalog.RestrictedFiles {
+			ids = append(ids, id)
 		}
+	})
+	if err == nil && isClosed {
+		err = ru.Catalog.KeepInNetwork(ids)
+	}
+	if err != nil || r.Scope.Public() {
+		return err
+	}
+	if !ru.IsPrivate(r.Scope) { // other directories may well have some of its files, such as a licence
+		ids = ids[:1]
 	}
 	return ru.Catalog.Restrict(r.Path, r.Scope, ids...)
 }

@@ -13,7 +13,7 @@ type Situation struct {
 	Now      time.Time
 	IsPaused bool
 	Resumes  bool // it also serves the shares of commands that have ended, as a daemon does
-	InIPFS   bool
+	GoesFar  bool // it uses a bootstrap peer, the IPFS network, or a port of the router
 
 	Commands map[string]Command
 	PassedOn map[string][]string // the commands that pass on a download, by its path
@@ -21,9 +21,9 @@ type Situation struct {
 
 // Command is what is known about an entry of report.Term.Commands. The zero value allows the least.
 type Command struct {
-	IsRunning   bool
-	BeganInIPFS bool
-	ReachedFar  bool // its user was told that its shares can be downloaded from anywhere
+	IsRunning  bool
+	MayGoFar   bool // its first peer went far when it began
+	ReachedFar bool // its user was told that its shares can be downloaded from anywhere
 }
 
 // Judge decides whether a share is served. Every answer to another peer, and every announcement, depends on it.
@@ -59,7 +59,7 @@ func (s Situation) HasReachedFar(t report.Term) bool {
 
 // keepsItsNetworks reports whether a command runs, and no other one has taken its peer to the internet.
 func (s Situation) keepsItsNetworks(c Command) bool {
-	return c.IsRunning && (c.BeganInIPFS || !s.InIPFS)
+	return c.IsRunning && (c.MayGoFar || !s.GoesFar)
 }
 
 func (s Situation) anyCommand(t report.Term, has func(Command) bool) bool {

@@ -12,7 +12,7 @@ import (
 // Terms keeps the Situation of a peer. It is in memory, so that neither a crash nor a full disk can keep a share alive after
 // its command. Its methods are safe for concurrent use.
 type Terms struct {
-	inIPFS func() bool
+	goesFar func() bool
 
 	mu  sync.Mutex
 	now Situation // guarded by mu
@@ -21,12 +21,12 @@ type Terms struct {
 }
 
 // NewTerms returns the terms of a peer that is about to start. reachedFar lists the earlier commands with Command.ReachedFar.
-func NewTerms(first Situation, reachedFar []string, inIPFS func() bool) *Terms {
+func NewTerms(first Situation, reachedFar []string, goesFar func() bool) *Terms {
 	first.Commands, first.PassedOn = map[string]Command{}, map[string][]string{}
 	for _, id := range reachedFar {
 		first.Commands[id] = Command{ReachedFar: true}
 	}
-	return &Terms{inIPFS: inIPFS, now: first}
+	return &Terms{goesFar: goesFar, now: first}
 }
 
 // Now returns the present situation. With a nil receiver, no command runs and nothing is paused.
@@ -37,7 +37,7 @@ func (t *Terms) Now() Situation {
 	t.mu.Lock()
 	s := t.now
 	t.mu.Unlock()
-	s.Now, s.InIPFS = time.Now(), t.inIPFS()
+	s.Now, s.GoesFar = time.Now(), t.goesFar()
 	return s
 }
 
@@ -67,9 +67,8 @@ func (t *Terms) setFlag(flag *bool, value, widens bool) (changed bool) {
 }
 
 // BeginCommand serves the shares of a command until EndCommand.
-func (t *Terms) BeginCommand(id string) {
-	inIPFS := t.inIPFS()
-	t.changeCommand(id, func(c *Command) { c.IsRunning, c.BeganInIPFS = true, inIPFS })
+func (t *Terms) BeginCommand(id string, mayGoFar bool) {
+	t.changeCommand(id, func(c *Command) { c.IsRunning, c.MayGoFar = true, mayGoFar })
 	t.Widened.Ring()
 }
 

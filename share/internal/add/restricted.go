@@ -148,6 +148,9 @@ func (a *addJob) findNarrowerShare(path string, now disk.Identity, id content.ID
 		return by, nil
 	}
 	known, err := ad.Catalog.RestrictedFile(path, id)
+	if a.omitsRestricted() && a.options.HeldBack == "" && ad.Catalog.IsHeldBack(id) {
+		known = &report.Scope{To: ad.Access.Node.ID()}
+	}
 	if err != nil || known == nil || !a.effectiveScope().Wider(*known) {
 		return nil, err
 	}

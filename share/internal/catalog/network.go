@@ -25,7 +25,7 @@ func (c *Catalog) Network() (last report.Network, known bool, err error) {
 }
 
 // ChangeNetwork records the network of this peer. In the same transaction, it passes each share to decide, which may change
-// its fields HeldBack and WasOpen. The files of replicas are passed as public shares.
+// its fields HeldBack and WasOpen. Contents without a share are passed as public shares.
 func (c *Catalog) ChangeNetwork(now report.Network, decide func(Record) Record) error {
 	return c.db.Update(func(tx *bbolt.Tx) error {
 		// The loop reads one bucket and changes others, because a change invalidates a cursor.
@@ -43,7 +43,7 @@ func (c *Catalog) ChangeNetwork(now report.Network, decide func(Record) Record) 
 		if err != nil {
 			return err
 		}
-		if err := judgeStoredFiles(tx, decide); err != nil {
+		if err := judgeContents(tx, decide); err != nil {
 			return err
 		}
 		b, err := tx.CreateBucketIfNotExists(bucketNetwork)
@@ -57,17 +57,34 @@ func (c *Catalog) ChangeNetwork(now report.Network, decide func(Record) Record) 
 	})
 }
 
-// bucketStoredNetworks has Record.WasOpen and Share.HeldBack for the files of replicas, unless both are zero:
+// Contents without a share also belong to a network: the files of replicas, and what was downloaded or shared in a closed one.
 //
-//	content ID(32) → was open(1) network
-var bucketStoredNetworks = []byte("stored_networks")
+//	closed_contents   content ID(32) → 1                     the contents of the second kind
+//	content_networks  content ID(32) → was open(1) network   Record.WasOpen and Share.HeldBack, unless both are zero
+var (
+	bucketClosedContents  = []byte("closed_contents")
+	bucketContentNetworks = []byte("content_networks")
+)
 
-func judgeStoredFiles(tx *bbolt.Tx, decide func(Record) Record) error {
-	b, err := tx.CreateBucketIfNotExists(bucketStoredNetworks)
+// KeepInNetwork records that contents belong to the present closed network, although no share has them.
+func (c *Catalog) KeepInNetwork(ids []content.ID) error {
+	return c.db.Update(func(tx *bbolt.Tx) error {
+		b, err := tx.CreateBucketIfNotExists(bucketClosedContents)
+		for _, id := range ids[:min(len(ids), RestrictedFiles)] {
+			if err == nil {
+				err = putEvictingRandom(b, id[:], []byte{1}, restrictedMax)
+			}
+		}
+		return err
+	})
+}
+
+func judgeContents(tx *bbolt.Tx, decide func(Record) Record) error {
+	b, err := tx.CreateBucketIfNotExists(bucketContentNetworks)
 	if err != nil {
 		return err
 	}
-	return tx.Bucket(bucketStored).ForEach(func(id, _ []byte) error {
+	judge := func(id, _ []byte) error {
 		var r Record
 		if v := b.Get(id); len(v) > 0 {
 			r.WasOpen, r.HeldBack = v[0] == 1, report.Network(v[1:])
@@ -77,14 +94,24 @@ func judgeStoredFiles(tx *bbolt.Tx, decide func(Record) Record) error {
 			return b.Delete(id)
 		}
 		return b.Put(id, append([]byte{encodeBool(r.WasOpen)}, r.HeldBack...))
+	}
+	stored, closed := tx.Bucket(bucketStored), tx.Bucket(bucketClosedContents)
+	if err := stored.ForEach(judge); err != nil || closed == nil {
+		return err
+	}
+	return closed.ForEach(func(id, _ []byte) error {
+		if stored.Get(id) != nil {
+			return nil
+		}
+		return judge(id, nil)
 	})
 }
 
-// IsHeldBack reports whether a stored file belongs to a closed network that this peer is not in. It is also true if the catalog
-// can't be read.
-func (rs Replicas) IsHeldBack(id content.ID) bool {
-	isHeldBack, err := queryInReadTx(rs.db, func(tx *bbolt.Tx) (bool, error) {
-		return len(getOptional(tx, bucketStoredNetworks, id[:])) > 1, nil
+// IsHeldBack reports whether a content without a share belongs to a closed network that this peer is not in. It is also true if
+// the catalog can't be read.
+func (c *Catalog) IsHeldBack(id content.ID) bool {
+	isHeldBack, err := queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
+		return len(getOptional(tx, bucketContentNetworks, id[:])) > 1, nil
 	})
 	return isHeldBack || err != nil
 }

@@ -35,6 +35,9 @@ func (d *Download) WillReshare() bool {
 // If something exists at path, its restriction stays, because the download may fail, or only add files to a
 // directory.
 func (d *Download) RememberScope(path string, id content.ID, listFiles func() ([]content.ID, error)) error {
+	if err := d.rememberNetwork(id, listFiles); err != nil {
+		return err
+	}
 	if d.Scope.Public() {
 		if _, err := os.Lstat(path); err == nil {
 			return nil
@@ -53,12 +56,29 @@ func (d *Download) RememberScope(path string, id content.ID, listFiles func() ([
 		}
 		ids = append(ids, files...)
 	}
-	err := disk.NoSpace(d.Catalog.Restrict(path, d.Scope, ids...))
-	if errors.Is(err, report.ErrNoSpace) { // continue, because the download may be saved on another disk that has space
+	return d.excuseFullDisk(d.Catalog.Restrict(path, d.Scope, ids...))
+}
+
+func (d *Download) excuseFullDisk(err error) error {
+	if errors.Is(disk.NoSpace(err), report.ErrNoSpace) { // continue, because the download may be saved on another disk that has space
 		d.Meter.Note("the disk of the data directory is full, so access restrictions of downloads can't be saved: do not save downloads in shared directories")
 		return nil
 	}
 	return err
+}
+
+// rememberNetwork keeps a download in its closed network if no share does that.
+func (d *Download) rememberNetwork(id content.ID, listFiles func() ([]content.ID, error)) (err error) {
+	if !d.Node.InClosedNetwork() || d.WillReshare() {
+		return nil
+	}
+	ids := []content.ID{id}
+	if listFiles != nil {
+		if ids, err = listFiles(); err != nil {
+			return err
+		}
+	}
+	return d.excuseFullDisk(d.Catalog.KeepInNetwork(ids))
 }
 
 // NewRecord returns the catalog's record for the saved copy of c, with the publisher's manifest if there is one.

@@ -209,8 +209,7 @@ type AdoptableShares struct{ Files *Files }
 func (a AdoptableShares) adoptableRecords(id content.ID, kind names.Kind) ([]catalog.Record, error) {
 	records, err := a.Files.Catalog.ByID(id, catalog.LookupMax)
 	return slices.DeleteFunc(records, func(r catalog.Record) bool {
-		isLasting := r.Term.IsZero() && !a.Files.IsTemporary(r.Path)
-		return r.Kind != kind || !isLasting || !access.IsPublic(r)
+		return r.Kind != kind || a.Files.IsTemporary(r.Path) || !access.IsPublicForGood(r)
 	}), err
 }
 

@@ -115,7 +115,7 @@ func (s *Store) describeReplica(id content.ID, r catalog.ReplicaRecord) (report.
 // Keys returns the DHT keys under which a replica is announced: those of its ID and, for a directory, of its
 // largest files. A replica has no name, so only peers that know the ID find it.
 func (s *Store) Keys(id content.ID) ([]multihash.Multihash, error) {
-	if s.Catalog.Replicas.IsHeldBack(id) {
+	if s.Catalog.IsHeldBack(id) {
 		return nil, nil
 	}
 	largest := catalog.NewTopList(catalog.FilesAnnouncedMax)

@@ -76,7 +76,7 @@ func (s *Server) writePage(w io.Writer, before catalog.Key, from access.Asker, t
 		if !from.Allows(r) || !r.Listable() || time.Until(r.Expires) < 0 || !s.Files.Servable(r) {
 			continue
 		}
-		if err := wire.WriteLine(w, wire.MetaAnswer{Manifest: r.Envelope.Encode(), Scope: wire.ScopeOf(&r.Scope, from.ID)}); err != nil {
+		if err := wire.WriteLine(w, wire.MetaAnswer{Manifest: r.Envelope.Encode(), Scope: wire.ScopeOf(from.ScopeToTell(r), from.ID)}); err != nil {
 			return err
 		}
 		shown++
@@ -189,7 +189,7 @@ func (s *Server) writeSearchResults(w io.Writer, q names.Query, from access.Aske
 		if !s.Files.Servable(r) {
 			continue
 		}
-		if err := wire.WriteLine(w, wire.MetaAnswer{Manifest: r.Envelope.Encode(), Scope: wire.ScopeOf(&r.Scope, from.ID)}); err != nil {
+		if err := wire.WriteLine(w, wire.MetaAnswer{Manifest: r.Envelope.Encode(), Scope: wire.ScopeOf(from.ScopeToTell(r), from.ID)}); err != nil {
 			return err
 		}
 	}

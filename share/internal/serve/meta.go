@@ -81,7 +81,7 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 			end.Edited = end.Edited || isEdited
 			continue
 		}
-		if err := wire.WriteLine(w, wire.MetaAnswer{Manifest: r.Envelope.Encode(), Scope: wire.ScopeOf(&r.Scope, from.ID)}); err != nil {
+		if err := wire.WriteLine(w, wire.MetaAnswer{Manifest: r.Envelope.Encode(), Scope: wire.ScopeOf(from.ScopeToTell(r), from.ID)}); err != nil {
 			return err
 		}
 	}
