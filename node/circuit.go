@@ -108,6 +108,15 @@ func (n *Node) updateNearRelayAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
 
 const nearRelayAddrsMax = 16
 
+// HasNearBootstrapPeer reports whether this peer uses a bootstrap peer at a private address. It can't know from where others
+// reach that peer.
+func (n *Node) HasNearBootstrapPeer() bool {
+	return slices.ContainsFunc(n.bootstrapper.knownPeers(), func(p peer.AddrInfo) bool {
+		scope, ok := narrowestScopeTo(n.host.Network(), p.ID)
+		return ok && scope == netaddr.ScopePrivate && n.canUseBootstrapPeer(p.ID)
+	})
+}
+
 // isNearRelay reports whether this peer has a slot at the relay p, and reaches it at a private address.
 func (n *Node) isNearRelay(p peer.ID) bool {
 	scope, ok := narrowestScopeTo(n.host.Network(), p)

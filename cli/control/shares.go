@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"path"
 	"path/filepath"
@@ -68,6 +69,8 @@ type Added struct {
 
 	Until    time.Time `json:"until,omitzero"`      // time at which the share is removed; left out: never
 	HeldBack bool      `json:"held_back,omitempty"` // true: it belongs to a closed network that this peer is not in
+	// true: although the reach is network, all devices of this peer's bootstrap peer can get it, also later ones from elsewhere
+	ViaBootstrap bool `json:"via_bootstrap,omitempty"`
 
 	Obstacles []api.Obstacle `json:"obstacles,omitempty"` // why fewer people can reach this peer than its settings allow
 	api.Problems
@@ -248,7 +251,8 @@ func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced sh
 	return &Added{Name: sh.Name, ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Files: sh.Files,
 		Announced: announced, Link: link.String(), Reach: reach, Path: sh.Path, Scope: sh.Scope, Watched: sh.Watched,
 		Until: sh.Term.Until, HeldBack: sh.HeldBack != "",
-		WebLink: s.links.ShareOnPage(sh, webPage), Problems: api.ProblemsOf(sh), Obstacles: s.findShareObstacles(ctx, sh, reach)}
+		ViaBootstrap: reach == share.LinkNetwork && !sh.Scope.LANOnly && s.cfg.Node.HasNearBootstrapPeer(),
+		WebLink:      s.links.ShareOnPage(sh, webPage), Problems: api.ProblemsOf(sh), Obstacles: s.findShareObstacles(ctx, sh, reach)}
 }
 
 // quickAdd is how long sharing a file may take before its progress is reported.
@@ -335,7 +339,11 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 		state = string(here[0].State)
 		literal = literal || share.LooksLikeCode(text) // it is the name of a share, and not the secret code of an offer
 	}
-	what, err := s.parseWhat(r.Context(), text, literal)
+	inside := ""
+	if !literal {
+		text, inside = api.SplitOffPath(text)
+	}
+	what, err := api.ParseWhat(text, literal)
 	if err != nil {
 		return err
 	}
@@ -344,6 +352,7 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 		return err
 	}
 	if !literal {
+		what, inside = s.regroupPath(r.Context(), what, inside, append(peers, s.cfg.Peers...))
 		expanded, err := s.expandWhat(r.Context(), what, peers)
 		if err != nil {
 			return err
@@ -351,15 +360,23 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 		what = expanded.What
 	}
 	out.Begin(api.ContentTypeLines)
+	isFound := inside == ""
 	for e, err := range s.cfg.Library.Entries(r.Context(), what, share.FindOptions{Peers: append(peers, s.cfg.Peers...)}) {
 		if err != nil {
 			return s.explainDownloadError(r.Context(), what, err)
 		}
+		if inside != "" && !strings.HasPrefix(string(e.Path)+"/", inside+"/") {
+			continue
+		}
+		isFound = true
 		err = out.SendLine(&Listed{Name: path.Base(string(e.Path)), ID: e.ID, Kind: e.Kind, Size: e.Size,
 			Path: string(e.Path), State: state, Executable: e.Executable})
 		if out.AbortIfCutOff(); err != nil {
 			return err
 		}
+	}
+	if !isFound {
+		return fmt.Errorf("it does not contain %q: %w", share.Escape(inside), share.ErrNotInside)
 	}
 	return nil
 }

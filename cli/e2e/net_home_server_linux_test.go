@@ -20,7 +20,7 @@ func TestServerAtHomeServesRelatives(t *testing.T) {
 			inet.RunIn(home.Router, "nft", `add rule ip nat enter iifname "wan0" `+forwarded+" dport 4001 dnat to "+home.Address(10))
 			nas.Serve(t, "bootstrap", "--listen", "4001")
 			ann.Serve(t, "daemon", "--bootstrap", home.Address(10)+":4001")
-			ann.AddFile(t, "photo")
+			ann.awaitScreen("echo 1 >photo; p2pshare add photo", "through your bootstrap peer")
 			bob.typeLine(0, "p2pshare config set bootstrap 44.101.0.1:4001")
 			bob.awaitScreen("p2pshare get photo", "saved")
 			ann.expect(0, "p2pshare send photo --background", "--bootstrap 44.101.0.1:4001")
@@ -98,4 +98,15 @@ func TestFirewallIsNamedBesideAKnownNeighbor(t *testing.T) {
 	lab.SeeEachOther(t, ann.Serve(t, "daemon", "-v"), bob.Serve(t, "daemon", "-v"))
 	nw.RunIn(hosts[0], "nft", "table inet f { chain in { type filter hook input priority 0; ip daddr 224.0.0.0/4 drop; ip6 daddr ff00::/8 drop; }; }")
 	ann.awaitScreen("echo 1 >a; p2pshare add a", "firewall")
+}
+
+func TestDailyLimitOfARelayIsNamed(t *testing.T) {
+	t.Parallel()
+	inet := lab.NewNetwork(t).Internet()
+	online, strict := "P2PSHARE_BOOTSTRAP="+inet.StartBootstrap("--relay", "5M", "--relay-daily", "2M"), lab.Router{Mapping: lab.Symmetric}
+	ann, bob := newShellUser(t, inet.Home("ann", strict).Host("ann"), online), newShellUser(t, inet.Home("bob", strict).Host("bob"), online)
+	ann.Serve(t, "daemon")
+	ann.typeLine(0, "head -c 6M /dev/urandom >film")
+	ann.awaitScreen("p2pshare add film", "anywhere")
+	bob.Start(t, "get", ann.Must(t, "add", "film").Text("link")).Await(t, "the reason", lab.HasMessage("daily limit"))
 }

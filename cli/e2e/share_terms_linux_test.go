@@ -48,7 +48,7 @@ func TestBothSidesLearnThatAShareHasChanged(t *testing.T) {
 		ann.typeLine(0, step[0])
 		add.Await(t, step[1], func(e lab.Event) bool { return e.Text("state") == step[1] })
 	}
-	bob.expect(3, "p2pshare get report.txt", "has changed the file")
+	bob.expect(3, "p2pshare get report.txt", "has changed or moved the file")
 
 	ann.typeLine(0, "p2pshare add handout.txt --expire 5s")
 	add.Await(t, "the expiry", func(e lab.Event) bool { return e.Text("state") == "expired" })
@@ -83,6 +83,11 @@ func TestSecondStepsBetweenNeighbors(t *testing.T) {
 	lab.SeeEachOther(t, ann.Serve(t, "daemon", "-v", "--alias", "ann/laptop"), bob.Serve(t, "daemon", "-v"))
 	ann.typeLine(0, "mkdir Album; echo 1 >Album/a; echo 2 >Album/b; p2pshare add Album")
 	bob.typeLine(0, "p2pshare ls ann/laptop/Album && p2pshare get ann/laptop/Album/a Album/b -o new/ && cat new/a new/b")
+	bob.typeLine(0, "p2pshare get Album --no-serve && p2pshare get Album/a && test $(p2pshare ls Album/b | wc -l) = 1")
+	bob.expect(3, "p2pshare get Album/c", "p2pshare ls NAME")
+	bob.expect(2, "p2pshare get Album/a Other/a --force", "the same name")
+	ann.typeLine(0, "head -c 8M /dev/urandom >film; p2pshare add film")
+	bob.typeLine(0, "! p2pshare get film --max-down 64K --timeout 3s 2>screen && ! grep ignored screen")
 	bob.expect(3, "p2pshare follow ann/laptop/Albun copy", "no such name")
 	bob.expect(0, "p2pshare follow", "no directory is followed")
 	bob.expect(9, "p2pshare send --to ann/laptop new/a", "takes no offers")

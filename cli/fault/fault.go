@@ -148,6 +148,8 @@ func (e *Error) PlainKey() string {
 // the request.
 var ErrGone = errors.New("the running peer stopped")
 
+const addAgainRemedy = "ask the publisher to add it again"
+
 // causes maps the errors of the packages node, share and coord to exit codes, kinds and hints. The first
 // match counts, so specific errors must come before the errors that they wrap.
 //
@@ -200,7 +202,8 @@ var causes = []struct {
 	{share.ErrBadBook, Refused, "bad_book", "correct or remove that line of trust.txt; p2pshare trust lists what can't be read"},
 	{share.ErrBookFull, Refused, "book_full", "p2pshare forget NAME removes what was chosen for a name"},
 	{share.ErrWithdrawn, NotFound, "withdrawn", "other peers may still have the file: ask for it by its ID, b3:HASH"},
-	{share.ErrEdited, NotFound, "edited", "ask the publisher to add it again"},
+	{share.ErrEdited, NotFound, "edited", addAgainRemedy},
+	{share.ErrNotInside, NotFound, "", "p2pshare ls NAME lists the files of a shared folder"},
 	{share.ErrChanged, Ambiguous, "changed", "--accept-change accepts the new file; p2pshare forget NAME removes your choice; NAME#PREFIX selects a file once"},
 	{share.ErrMustKnow, Unreachable, "must_know", "--any also asks strangers; --from PEER accepts only files of that publisher"},
 	{share.ErrAmbiguous, Ambiguous, "ambiguous", "choose one with NAME#PREFIX, the first digits of its ID, or with b3:HASH, or with --from PEER"},
@@ -322,6 +325,10 @@ func Of(err error) *Error {
 	case Failed:
 		if locked, ok := errors.AsType[*node.HomeLockedError](err); ok {
 			e.Message = lockHolderText(locked)
+		}
+	case Integrity:
+		if bad, ok := errors.AsType[*share.CorruptError](err); ok && bad.Modified {
+			e.Kind, e.Hint = "edited", addAgainRemedy
 		}
 	case Unreachable:
 		if unasked, ok := errors.AsType[*share.UnaskedError](err); ok {

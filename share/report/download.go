@@ -64,6 +64,8 @@ type GetOptions struct {
 	PassOn bool
 	// Command, if set, also ends PassOn when that command ends; see Library.BeginCommand.
 	Command string
+	// RateMax limits the bytes per second that this download gets from peers, besides the limit for all downloads. 0: no limit.
+	RateMax int64
 	// NoActivity keeps the download out of the activity list.
 	NoActivity bool
 	// Sync has no effect any more: Get always returns after the data was written to the disk.

@@ -171,3 +171,6 @@ func (l *Problems) Add(p Problem) {
 	l.First = slices.Insert(l.First, at, p)
 	l.First = l.First[:min(len(l.First), ProblemsMax)]
 }
+
+// ErrNotInside: a share was found, and lacks the requested path. It matches ErrNotFound.
+var ErrNotInside = fmt.Errorf("%w", ErrNotFound)

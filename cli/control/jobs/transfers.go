@@ -54,6 +54,8 @@ type GetRequest struct {
 	PassOn bool `json:"pass_on,omitempty" older:"omit"`
 	// with pass_on: the command of the request POST /stay with which that ends
 	Command string `json:"command,omitempty" older:"omit"`
+	// bytes per second that this download may get from peers; 0: only the limit for all downloads applies
+	MaxDown int64 `json:"max_down,omitempty" older:"omit"`
 
 	AnyMirrors   bool       `json:"any_mirrors,omitempty"`   // true: also download from mirrors that only unknown publishers name
 	AcceptChange bool       `json:"accept_change,omitempty"` // true: download what the name refers to now, even if the user chose different content for it earlier
@@ -237,7 +239,7 @@ func (s *Server) parseGet(req GetRequest) (what share.What, o share.GetOptions, 
 	}
 	o = share.GetOptions{Dir: req.Dir, Target: req.Target, Force: req.Force, SeedFrom: req.SeedFrom,
 		Include: req.Include, Strict: req.Strict, Any: req.Any, NoServe: req.NoServe, PassOn: req.PassOn, Sync: req.Sync,
-		AcceptChange: req.AcceptChange, Pick: req.Pick, Command: req.Command,
+		AcceptChange: req.AcceptChange, Pick: req.Pick, Command: req.Command, RateMax: req.MaxDown,
 		Mirrors: req.Mirrors, AnyMirrors: req.AnyMirrors}
 	if req.From != "" {
 		if o.From, err = s.cfg.Library.ParsePublisher(req.From); err != nil {

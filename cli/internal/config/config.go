@@ -79,6 +79,7 @@ type CommandOptions struct {
 	Recovery *seal.Recovery // opens sealed files instead of this peer's key; nil: see sealed.Config
 
 	SharesNothing  bool // with --ipfs, a daemon may join the IPFS network for this command, because the command announces no shares
+	LimitsItself   bool // the command sends its --max-down with its request
 	AddsShares     bool // the command adds shares, even if it needs no network
 	Stays          bool // the command runs until Ctrl-C; see connect.RunAndStay
 	ReceivesOffers bool // the command waits for offers, even if the setting inbox turns them off

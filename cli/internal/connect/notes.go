@@ -63,7 +63,7 @@ func NoteEarlierShares(ctx context.Context, con *console.Console, use *Session, 
 		return except[l.Path]
 	})
 	if s := use.Settings; far && (s.IPFS || len(s.Bootstrap) > 0 || s.Router == node.RouterAlways) {
-		names += "; also to other networks"
+		names += "; also to other networks, unless ls says \"lan only\""
 	}
 	if names != "" {
 		con.PrintNote("this peer also shares what was added earlier: %s; p2pshare ls lists it, and p2pshare rm NAME stops sharing it", names)

@@ -29,6 +29,9 @@ func reconcileSettings(ctx context.Context, con *console.Console, use *Session, 
 		return nil // the command's own request reports the error
 	}
 	ignored := s.ListIgnoredSettings(running, onlyFlags)
+	if s.LimitsItself && hello.Version == con.Version {
+		ignored = slices.DeleteFunc(ignored, func(key string) bool { return key == "max_down" })
+	}
 	use.ipfsObstacle = s.FindIPFSObstacle(ignored)
 	joins := s.IPFS && use.ipfsObstacle == nil && (s.SharesNothing || s.Stays && hello.Temporary)
 	if joins {

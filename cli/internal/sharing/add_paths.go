@@ -242,6 +242,8 @@ func reachText(e *control.Added) string {
 		return human.QualifiedReach("anywhere", e.Reach, e.Obstacles)
 	case e.Reach == share.LinkNetwork && console.IsOffline():
 		return "on this machine, which is on no network"
+	case e.ViaBootstrap:
+		return human.QualifiedReach("on this network and through your bootstrap peer", e.Reach, e.Obstacles)
 	case e.Reach == share.LinkNetwork:
 		return human.Reach(e.Reach, e.Obstacles)
 	}

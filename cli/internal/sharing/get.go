@@ -175,6 +175,9 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) (
 	if req.PassOn {
 		req.Command = rand.Text()
 	}
+	if s.MaxDown > 0 && s.Values["max_down"].IsFromFlag() {
+		s.LimitsItself, req.MaxDown = true, s.MaxDown
+	}
 	req.Peers, req.Sync = s.TakePeersForRequest(), s.Sync
 	timeout := s.Timeout
 	if f.Explain && timeout > 0 { // the peer applies the timeout itself, so that it can still report what it has tried
@@ -222,7 +225,7 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what stri
 	req := f.GetRequest
 	req.What = what
 	req = req.WithPathSplitOff()
-	if err := checkNameLinkOrID(cmd, s, what, f.Literal); err != nil {
+	if err := checkNameLinkOrID(cmd, what, f.Literal); err != nil {
 		return req, err
 	}
 	if _, err := share.ReadTrust(s.Home).ParsePublisher(f.From); err != nil && f.From != "" {
@@ -272,6 +275,10 @@ func newDownloadAttempt(con *console.Console, s *config.Settings, req jobs.GetRe
 	out := console.NewResumingWriter(con.IO.Out)
 	return func(ctx context.Context, use *connect.Session) (bool, error) {
 		out.SkipWritten()
+		req := req
+		if use.Own != nil { // the peer has the limit, and p2pshare limits can change it
+			req.MaxDown = 0
+		}
 		show := con.NewProgress()
 		show.Streaming = req.Stream
 		got, err := use.Get(ctx, req, out, show.PrintEvent)

@@ -2,8 +2,11 @@ package sharing
 
 import (
 	"os"
+	"path"
+	"slices"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -22,11 +25,41 @@ func getSeveral(con *console.Console, cmd *cobra.Command, all []string, f getFla
 	if f.output == console.ToStdout {
 		return console.UsageError(cmd, "-o - needs exactly one WHAT, not %d", len(all))
 	}
+	if first, second, found := findSameName(all, f.Literal); found {
+		return console.UsageError(cmd, "%s and %s would be saved under the same name", share.Escape(first), share.Escape(second)).
+			WithHint("get one of them separately, with another -o")
+	}
+	if f.Force && !f.Literal && slices.ContainsFunc(all, hasNoName) {
+		return console.UsageError(cmd, "with --force, get one ID at a time, because two may have the same name")
+	}
 	failed, err := getEach(con, cmd, all, f, "download")
 	if failed == len(all) && con.ExitCode == fault.NotFound {
 		con.PrintNote("a name with spaces needs quotes: p2pshare get %s", fault.QuoteForShell(strings.Join(all, " ")))
 	}
 	return err
+}
+
+// hasNoName reports whether text is a content ID, or may be a short one.
+func hasNoName(text string) bool {
+	what, err := share.ParseWhat(text)
+	isShortID := len(text) >= share.PrefixMin && strings.Trim(text, "0123456789abcdefABCDEF") == ""
+	return isShortID || err == nil && what.Name == ""
+}
+
+// findSameName returns two different arguments that have the same name at their end.
+func findSameName(all []string, literal bool) (first, second string, found bool) {
+	byName := map[string]string{}
+	for _, text := range all {
+		name := share.Name(path.Base(text))
+		if what, err := api.ParseWhat(text, literal); err == nil && what.Name != "" {
+			name = what.Name
+		}
+		if other, ok := byName[name.Lookup()]; ok && other != text {
+			return other, text, true
+		}
+		byName[name.Lookup()] = text
+	}
+	return "", "", false
 }
 
 // getEach downloads into one folder, and prints each failure, which stops no other download. noun is what they are called.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/share"
@@ -19,19 +18,16 @@ import (
 
 // checkNameLinkOrID checks the name, link or ID that the user has given. If it is invalid, the error has a hint. A
 // publisher that is not in the trust book is left to the peer because it may be a device or a folder.
-func checkNameLinkOrID(cmd *cobra.Command, s *config.Settings, what string, literal bool) error {
+func checkNameLinkOrID(cmd *cobra.Command, what string, literal bool) error {
 	front := what
 	if !literal {
 		front, _ = api.SplitOffPath(what)
 	}
-	parsed, err := api.ParseWhat(front, literal)
-	_, notHere := os.Stat(what)
-	if err == nil && notHere == nil {
-		err = share.ReadTrust(s.Home).Knows(parsed)
-	}
+	_, err := api.ParseWhat(front, literal)
 	if err == nil {
 		return nil
 	}
+	_, notHere := os.Stat(what)
 	switch word, command, refusal := api.FindGroupWord(what); {
 	case refusal != nil:
 		return refusal.WithHint("p2pshare group %s %s", command, word)

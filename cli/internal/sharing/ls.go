@@ -40,7 +40,7 @@ another one shares.`,
 				})
 			}
 			isName := literal || share.LooksLikeCode(args[0]) // the peer refuses a code if it shares nothing of this name
-			if err := checkNameLinkOrID(cmd, s, args[0], isName); err != nil {
+			if err := checkNameLinkOrID(cmd, args[0], isName); err != nil {
 				return err
 			}
 			req := control.EntriesRequest{What: args[0], Literal: literal, Peers: s.TakePeersForRequest()}

@@ -50,6 +50,9 @@ func newRow(action report.ActivityAction, err error, idParts ...string) report.A
 	if missing := (*report.MissingError)(nil); errors.As(err, &missing) {
 		err = missing.First
 	}
+	if bad, ok := errors.AsType[*report.CorruptError](err); ok && bad.Modified { // nothing was damaged
+		err = report.ErrNotFound
+	}
 	for _, r := range reasons {
 		if errors.Is(err, r.err) {
 			a.Reason = cmp.Or(a.Reason, r.word)

@@ -129,6 +129,10 @@ func (dl *Downloader) NewDownload(w names.What, o Options) *Download {
 	m.Notes = o.Note
 	sourceSet := dl.Engine.NewSourceSet(m)
 	sourceSet.Patience = cmp.Or(o.Patience, patienceDefault)
+	if o.RateMax > 0 {
+		sourceSet.Pace = new(fetch.Limiter)
+		sourceSet.Pace.SetRate(max(o.RateMax, fetch.LimitMin))
+	}
 	if o.Tried != nil {
 		sourceSet.Trail = report.NewTrail()
 	}
@@ -246,7 +250,7 @@ func baseName(p names.Path) names.Name { return names.Name(path.Base(string(p)))
 // downloadFile downloads a content that is a file. It refuses options that need a directory.
 func (d *Download) downloadFile(ctx context.Context, c resolve.Candidate) (Got, error) {
 	if d.options.Path != "" {
-		return Got{}, fmt.Errorf("%s is a file, so it does not contain %q: %w", names.Escape(d.what.String()), names.Escape(string(d.options.Path)), report.ErrNotFound)
+		return Got{}, fmt.Errorf("%s is a file, so it does not contain %q: %w", names.Escape(d.what.String()), names.Escape(string(d.options.Path)), report.ErrNotInside)
 	}
 	if len(d.options.Include) > 0 {
 		return Got{}, fmt.Errorf("%s is a file, but patterns need a directory: %w", names.Escape(d.what.String()), report.ErrNotFound)

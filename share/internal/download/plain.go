@@ -155,7 +155,7 @@ func (d *Download) findSelectedFile(ctx context.Context, find func(context.Conte
 	case err != nil:
 		return nil, err
 	case !found:
-		return nil, fmt.Errorf("it does not contain %q: %w", names.Escape(string(p)), report.ErrNotFound)
+		return nil, fmt.Errorf("it does not contain %q: %w", names.Escape(string(p)), report.ErrNotInside)
 	case e.Path == p && e.Kind == names.KindFile:
 		return &e, nil
 	}

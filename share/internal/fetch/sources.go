@@ -48,6 +48,7 @@ type SourceSet struct {
 	unscoped atomic.Bool // see LeaveOutScoped
 
 	restricted atomic.Bool // see Restricted
+	limitNoted sync.Once   // the user was told of a relay's daily limit
 
 	mu            sync.Mutex // guards all below
 	live          []Source

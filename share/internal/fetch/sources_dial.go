@@ -217,6 +217,9 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 	} else {
 		ss.Trail.Reached(ss.engine.node, p.ID, "", err)
 	}
+	if wasUseful && errors.Is(err, node.ErrRelayDailyLimit) {
+		ss.limitNoted.Do(func() { ss.Meter.Note("%s; the download can resume within 24 hours", node.ErrRelayDailyLimit) })
+	}
 	count, expected := 0, int64(0)
 	defer func() {
 		if count > 0 {

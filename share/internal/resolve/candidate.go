@@ -195,7 +195,7 @@ var ErrEdited error = editedError{}
 type editedError struct{}
 
 func (editedError) Error() string {
-	return "its publisher has changed the file, and has not shared the new version"
+	return "its publisher has changed or moved the file, and has not shared it again"
 }
 
 func (editedError) Is(target error) bool { return target == report.ErrNotFound }

@@ -98,7 +98,7 @@ func (s *tierSearch) lastDownloadedOrChosen(f *Outcome, choice report.Choice, q 
 	case s.search.firstUnwithdrawnSeq(choice.Publisher) > 0:
 		why = "has withdrawn it"
 	case s.search.hasEditedFile(choice.Publisher):
-		why = "has changed the file, and has not shared the new version"
+		why = "has changed or moved the file, and has not shared it again"
 	case !q.answered:
 		why = "is unreachable"
 	}

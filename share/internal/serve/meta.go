@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -77,7 +78,7 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 		}
 		r, state := s.lendOrExamine(ctx, r, from, q.Op == wire.OpName)
 		if state != report.StateShared {
-			isEdited := r.Own && state == report.StateModified
+			isEdited := r.Own && r.Kind == names.KindFile
 			end.Edited = end.Edited || isEdited
 			continue
 		}
