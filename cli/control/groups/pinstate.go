@@ -215,10 +215,16 @@ func findSilentHolder(p coord.Pin, answers map[coord.Peer]coord.Holding) coord.P
 // isReplicationStuck reports whether waiting for more replicas is useless. This is so if a planned member's disk is
 // full or broken, or if all planned members have their replicas and no other member can store one.
 func isReplicationStuck(p coord.Pin, h coord.PinHealth, awaited int) bool {
-	if h.Health == coord.HealthNoRoom && h.DiskFull != "" || h.DiskBroken != "" && h.Health != coord.HealthCopying && h.Health != coord.HealthUnknown {
+	switch {
+	case h.Health == coord.HealthCopying || h.Health == coord.HealthUnknown:
+		return false
+	case h.DiskBroken != "":
 		return true
-	}
-	if h.Health == coord.HealthCopying || h.Health == coord.HealthUnknown || h.Health == coord.HealthOK || p.Lack == "" || awaited > 0 && awaited <= len(p.Holders) {
+	case h.Health == coord.HealthNoRoom && h.DiskFull != "":
+		return true
+	case h.Health == coord.HealthOK || p.Lack == "":
+		return false
+	case awaited > 0 && awaited <= len(p.Holders): // the planned members are enough
 		return false
 	}
 	return areHoldersComplete(p)

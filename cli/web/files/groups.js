@@ -170,7 +170,10 @@ function makePin(group, p) {
 }
 
 // need describes what the user can do if a pin has too few copies.
-const need = p => p.lack === 'members' && p.wanted > p.verified ? t.inviteMore(p.wanted - p.verified) : p.health === 'ok' ? '' : saidIn(p, 'remedy')
+function need(p) {
+  if (p.lack === 'members' && p.wanted > p.verified) return t.inviteMore(p.wanted - p.verified)
+  return p.health === 'ok' ? '' : saidIn(p, 'remedy')
+}
 
 function makeCopy(c) {
   const element = h('li', { class: c.there ? '' : 'gone' })
