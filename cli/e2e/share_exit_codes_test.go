@@ -20,10 +20,10 @@ func TestFailuresHaveDifferentExitCodes(t *testing.T) {
 	testset.Long(t, "it waits for what never answers")
 	lab.NeedNFT(t)
 	l := lab.NewNetwork(t)
-	hosts := l.LAN(6)
+	hosts := l.LAN(7)
 	boot := lab.NewPeer(t, "--no-lan")
 	boot.Netns = hosts[0]
-	ready := boot.Serve(t, "bootstrap")
+	ready := boot.Serve(t, "bootstrap", "--relay-block", "10.77.0.3") // the host of wall.bin
 	flags := []string{"--no-lan", "--bootstrap", bridgeAddr(t, ready)}
 	sharer := func(host int, name, data string, size int64, more ...string) *lab.Process {
 		t.Helper()
@@ -38,6 +38,8 @@ func TestFailuresHaveDifferentExitCodes(t *testing.T) {
 	}
 	dead := sharer(1, "dead.bin", "dead", lab.MiB)
 	sharer(2, "wall.bin", "wall", lab.MiB)
+	sharer(6, "relayed.bin", "relayed", lab.MiB) // a DHT server that only the relay reaches must delay nothing
+	dropPacketsFrom(l, hosts[6], "10.77.0.6")
 	sharer(3, "two.bin", "one", lab.MiB)
 	sharer(4, "two.bin", "another", lab.MiB)
 	sharer(4, "slow.bin", "slow", 16*lab.MiB, "--max-up", "512K")

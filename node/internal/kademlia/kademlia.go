@@ -145,7 +145,7 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 		// kad-dht would dial the members of an earlier run, although the user may have removed the bootstrap peer since.
 		dht.RoutingTablePersistence(0),
 	}
-	r.Dual, err = dual.New(r.Host,
+	r.Dual, err = dual.New(directHost{r.Host},
 		dual.DHTOption(common...),
 		dual.WanDHTOption(dht.ProtocolPrefix(ProtocolPrefix), dht.Mode(mode),
 			dht.RoutingTableFilter(mayEnterWANTable), dht.RoutingTablePeerDiversityFilter(newDiversityFilter(r.Host)),
@@ -179,6 +179,22 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 		}
 	}
 	return r, nil
+}
+
+// directHost gives up at once on a server that only a relay reaches, as on an intranet. libp2p would wait for a hole punch, and
+// so would the whole lookup.
+type directHost struct{ host.Host }
+
+func (h directHost) NewStream(ctx context.Context, p peer.ID, protocols ...protocol.ID) (network.Stream, error) {
+	if noDial, _ := network.GetNoDial(ctx); !noDial {
+		if err := h.Connect(ctx, peer.AddrInfo{ID: p}); err != nil {
+			return nil, err
+		}
+	}
+	if h.Network().Connectedness(p) == network.Limited {
+		return nil, network.ErrLimitedConn
+	}
+	return h.Host.NewStream(ctx, p, protocols...)
 }
 
 // mayEnterLANTable reports whether a peer may enter the LAN DHT's table. It must be connected over the local network
