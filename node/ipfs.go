@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -104,6 +105,11 @@ func runSearches[T any](n *Node, ctx context.Context, searches ...lifecycle.Sear
 
 // findPeer asks all DHTs at the same time, and returns the first answer with an address.
 func (n *Node) findPeer(ctx context.Context, id peer.ID) peer.AddrInfo {
+	if !lifecycle.IsClosed(n.dht.Joined()) && len(n.cfg.Bootstrap) > 0 { // this peer may just have started
+		entering, cancel := context.WithTimeout(ctx, time.Second)
+		n.bootstrapper.waitDHT(entering)
+		cancel()
+	}
 	for found := range lifecycle.Gather(ctx, n.dht.FindPeer(id), n.ipfs.Load().FindPeer(id)) {
 		if len(found.Addrs) > 0 {
 			return found

@@ -33,6 +33,7 @@ func TestShareIsResumedNoFartherThanItsScreenSaid(t *testing.T) {
 	kid.expect(0, "p2pshare get payslip.pdf", "peers on the local network")
 	ann.expect(0, "p2pshare get payslip.pdf -o copy/", "for you only")
 	request := "p2pshare get " + daemon.ID() + "/payslip.pdf" + online
+	ann.awaitScreen("p2pshare add flyer.pdf", "anywhere")
 	eve.awaitScreen(request, "offers no such name")
 	ann.typeLine(0, "p2pshare add payslip.pdf")
 	eve.awaitScreen(request, "saved")
