@@ -21,7 +21,7 @@ type AddTerms struct {
 	// for a path that is shared already, with restrictions that this request lacks: "keep" keeps them, and "refuse" answers
 	// with an error of the kind drops_restrictions; left out: they are dropped with a warning
 	IfRestricted string `json:"if_restricted,omitempty" older:"omit"`
-	// absolute path of a share whose end and closed network the new one takes over
+	// absolute path of an earlier share; the new one ends when that would, and stays in the same closed network
 	Continues string `json:"continues,omitempty"`
 }
 

@@ -44,7 +44,7 @@ downloads them; with --exit it only records them, for a daemon that starts later
 Announcing many names to other networks takes longer, and a note says so.
 With -v it always prints the link and the content ID.
 After Ctrl-C, only daemon, bootstrap and ui share the files again, and no farther
-than before. p2pshare rm ends a share for good.
+than before. p2pshare rm removes a share permanently.
 
 Files that can't be shared are listed, and the exit code is 12. Files left out by
 --exclude or by a .p2pignore file do not count as errors. Both follow the rules of

@@ -26,7 +26,7 @@ type servingPrinter struct {
 	shared   map[string]bool // the paths that the command has added, until they are removed
 }
 
-// expiryNoticeMax is how long a command whose shares have expired waits for the peer to report that.
+// expiryNoticeMax is how long add waits for the peer to report that its shares have expired.
 const expiryNoticeMax = 2 * time.Second
 
 // printEvents prints the events of POST /stay until the channel is closed. If the shares expire at the time until, it ends
