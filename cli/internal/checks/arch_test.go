@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"os"
 	"path"
@@ -198,7 +199,7 @@ func TestFilesAreOpenedByOsfile(t *testing.T) {
 			}
 			pkg, _ := sel.X.(*ast.Ident)
 			inOS := pkg != nil && pkg.Name == "os" && slices.Contains([]string{"Open", "OpenFile", "Create", "CreateTemp"}, sel.Sel.Name)
-			if inOS || sel.Sel.Name == "Rename" && (pkg == nil || pkg.Name != path.Base(osfile) && pkg.Name != "fsnotify") {
+			if inOS || sel.Sel.Name == "Rename" && (pkg == nil || pkg.Name != path.Base(osfile) && pkg.Name != "disk" && pkg.Name != "fsnotify") {
 				t.Errorf("%s uses %s: use package osfile", s.path, sel.Sel.Name)
 			}
 			return true
@@ -235,4 +236,20 @@ func TestNoInitAndNoExit(t *testing.T) {
 // within reports whether an import path is prefix or lies below it.
 func within(imported, prefix string) bool {
 	return imported == prefix || strings.HasPrefix(imported, prefix+"/")
+}
+
+// TestFoldersAreChangedThroughTheGate checks that the simulation of sync sees each change in a synced or followed folder.
+func TestFoldersAreChangedThroughTheGate(t *testing.T) {
+	changesFolders := regexp.MustCompile(`^share/internal/(synced|placing|follow)`)
+	bypasses := regexp.MustCompile(`^osfile\.RenameIn$|[rR]oot\.(Remove|Mkdir|Chmod|Chtimes|Link|WriteFile)`)
+	for _, s := range parseModule(t) {
+		if s.test || !changesFolders.MatchString(s.pkg) {
+			continue
+		}
+		for n := range ast.Preorder(s.file) {
+			if sel, ok := n.(*ast.SelectorExpr); ok && bypasses.MatchString(types.ExprString(sel)) {
+				t.Errorf("%s uses %s: use disk/gate.go", s.path, types.ExprString(sel))
+			}
+		}
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"go.etcd.io/bbolt"
@@ -50,10 +51,11 @@ func (c *Catalog) ChangeSynced(key Key, changed []HashedFile, gone []string) err
 	if len(changed)+len(gone) == 0 {
 		return nil
 	}
-	return c.db.Update(func(tx *bbolt.Tx) error {
+	change := func(tx *bbolt.Tx) error {
 		_, err := changeFileRecords(tx, key, changed, gone)
 		return err
-	})
+	}
+	return disk.Change(disk.StepWrite, "", c.db.Path(), func() error { return c.db.Update(change) })
 }
 
 // PreloadSynced reads the records of the synced folder at dir, so that the next reader finds them in memory. The database reads its

@@ -12,5 +12,5 @@ func Exchange(root *os.Root, a, b string) error {
 	}
 	var d OpenDir
 	defer d.Close()
-	return d.callInParents(root, a, b, exchangeAt)
+	return moveEntry(StepMove, root, a, b, func() error { return d.callInParents(root, a, b, exchangeAt) })
 }

@@ -87,6 +87,10 @@ func RenameNew(root *os.Root, from, to string) error {
 
 // RenameNew is like the function RenameNew, and keeps the directory of from open.
 func (d *OpenDir) RenameNew(root *os.Root, from, to string) error {
+	return moveEntry(StepMove, root, from, to, func() error { return d.renameNew(root, from, to) })
+}
+
+func (d *OpenDir) renameNew(root *os.Root, from, to string) error {
 	if d.tryRenameNew(root, from, to) {
 		return nil
 	}

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// RemoveDir removes a directory if it is empty. Unlike root.Remove, it never removes a file.
-func RemoveDir(root *os.Root, dir string) error {
+// removeDir removes a directory if it is empty. Unlike root.Remove, it never removes a file.
+func removeDir(root *os.Root, dir string) error {
 	parent, err := root.Open(path.Dir(dir))
 	if err != nil {
 		return err

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// RemoveDir removes a directory if it is empty. Unlike root.Remove, it never removes a file.
-func RemoveDir(root *os.Root, dir string) error {
+// removeDir removes a directory if it is empty. Unlike root.Remove, it never removes a file.
+func removeDir(root *os.Root, dir string) error {
 	info, err := root.Lstat(dir)
 	if err != nil || !info.IsDir() {
 		return err

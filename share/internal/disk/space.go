@@ -17,7 +17,7 @@ func CheckSpace(f *os.File, need int64) error {
 	if need <= 0 {
 		return nil
 	}
-	if free := freeSpaceAt(f); free >= 0 && need > free {
+	if free := freeSpaceOf(f); free >= 0 && need > free {
 		err := fmt.Errorf("%d bytes are needed, and %d are free: %w", need, free, report.ErrNoSpace)
 		return report.WithKey(err, "error.space", report.Values{"needed_bytes": need, "free_bytes": free})
 	}

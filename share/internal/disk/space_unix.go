@@ -31,8 +31,7 @@ func NoSpace(err error) error {
 	return err
 }
 
-// FreeSpace returns how many bytes are free for this user on the disk of dir; -1 if that is unknown.
-func FreeSpace(dir string) int64 {
+func freeSpaceIn(dir string) int64 {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
 		return -1

@@ -29,8 +29,7 @@ func NoSpace(err error) error {
 	return err
 }
 
-// FreeSpace returns how many bytes are free for this user on the disk of dir; -1 if that is unknown.
-func FreeSpace(dir string) int64 {
+func freeSpaceIn(dir string) int64 {
 	name, err := windows.UTF16PtrFromString(strings.TrimSuffix(dir, `\`) + `\`) // the root of a network disk needs the backslash
 	if err != nil {
 		return -1

@@ -43,7 +43,7 @@ func isJournalDamaged(path string) bool {
 // setAsideDamagedJournal keeps the lines before the damage from being taken for the whole journal.
 func (u *Update) setAsideDamagedJournal() {
 	if isJournalDamaged(filepath.Join(u.Record.Dir, journalPath)) {
-		osfile.RenameIn(u.Root, journalPath, damagedJournalPath) // a read-only disk gets no update either
+		disk.Rename(u.Root, journalPath, damagedJournalPath) // a read-only disk gets no update either
 	}
 }
 

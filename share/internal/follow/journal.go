@@ -14,7 +14,6 @@ import (
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
@@ -177,12 +176,12 @@ func (u *Update) isSameFileAsWritten(w *catalog.FollowedFile) bool {
 func (u *Update) writeJournal() {
 	f := u.Record
 	f.Journal = catalog.JournalMark{}
-	if u.Root.MkdirAll(disk.OldDir, 0o700) != nil {
+	if disk.MkdirAll(u.Root, disk.OldDir, 0o700) != nil {
 		return
 	}
 	disk.SetHidden(u.Root, disk.OldDir, true)
 	mark := catalog.JournalMark{ID: rand.Text()}
-	u.Root.Remove(newJournalPath) // left by a killed process
+	disk.Remove(u.Root, newJournalPath) // left by a killed process
 	err := u.appendLines(newJournalPath, os.O_CREATE|os.O_EXCL, &mark, func(add func(any) error) error {
 		err := add(journalHead{mark.ID, f.Name, f.Publisher, f.Group})
 		for _, w := range u.written {
@@ -191,10 +190,10 @@ func (u *Update) writeJournal() {
 		return err
 	})
 	if err == nil {
-		err = osfile.RenameIn(u.Root, newJournalPath, journalPath)
+		err = disk.Rename(u.Root, newJournalPath, journalPath)
 	}
 	if err != nil {
-		u.Root.Remove(newJournalPath)
+		disk.Remove(u.Root, newJournalPath)
 		return
 	}
 	u.MarkChanged(disk.OldDir)

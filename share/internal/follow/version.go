@@ -111,7 +111,7 @@ func (fo *Follower) openOrCreateDir(f *catalog.Followed) (*os.Root, error) {
 func narrowIfEmpty(root *os.Root, mode fs.FileMode) {
 	info, err := root.Stat(".")
 	if err == nil && !slices.ContainsFunc(disk.NamesIn(root, "."), func(name string) bool { return name != disk.OldDir }) {
-		root.Chmod(".", info.Mode()&^(fs.ModePerm&^mode)) // ignore the error: the disk may have no modes, or another owner
+		disk.Chmod(root, ".", info.Mode()&^(fs.ModePerm&^mode)) // ignore the error: the disk may have no modes, or another owner
 	}
 }
 

@@ -10,11 +10,11 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -57,7 +57,7 @@ func (b *Batch) OpenStaging(targets []*Target) (*os.Root, error) {
 	for _, t := range targets {
 		t.replaces, t.foreign = b.Leaving[t.Local] != nil, b.Foreign
 	}
-	if err := b.Root.MkdirAll(stagingPath, 0o700); err != nil {
+	if err := disk.MkdirAll(b.Root, stagingPath, 0o700); err != nil {
 		return nil, disk.NoSpace(err)
 	}
 	return b.Root.OpenRoot(stagingPath)
@@ -77,7 +77,7 @@ func (b *Batch) PlaceStaged(ctx context.Context, f Staged, to *Target) error {
 // CleanStaging deletes what was downloaded for other targets than these.
 func (b *Batch) CleanStaging(keep []*Target) error {
 	if len(keep) == 0 {
-		err := b.Root.RemoveAll(stagingPath)
+		err := disk.RemoveAll(b.Root, stagingPath)
 		disk.RemoveDir(b.Root, disk.OldDir) // ignore the error: the directory must stay if it has old versions
 		return err
 	}
@@ -94,7 +94,7 @@ func (b *Batch) CleanStaging(keep []*Target) error {
 		delete(outdated, stagedName(t))
 	}
 	for _, name := range outdated {
-		b.Root.Remove(path.Join(stagingPath, name)) // ignore the error: the next update tries again
+		disk.Remove(b.Root, path.Join(stagingPath, name)) // ignore the error: the next update tries again
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (b *Batch) MoveStaged(from, to *Target) {
 	partial := func(t *Target) string {
 		return path.Join(stagingPath, disk.PartialPrefix+stagedName(t)+disk.PartialSuffix)
 	}
-	osfile.RenameIn(b.Root, partial(from), partial(to)) // after an error, the download begins again
+	disk.Rename(b.Root, partial(from), partial(to)) // after an error, the download begins again
 }
 
 const stagedNameBytes = 16
@@ -252,7 +252,7 @@ func (s *staging) stageCopy(from string, to *Target) error {
 	}
 	defer original.Close()
 	name := stagedName(to)
-	s.root.Remove(name) // left by an earlier update
+	disk.Remove(s.root, name) // left by an earlier update
 	f, err := s.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, to.Attrs.FileMode(to.Entry.Executable))
 	if err != nil {
 		return disk.NoSpace(err)
@@ -264,7 +264,7 @@ func (s *staging) stageCopy(from string, to *Target) error {
 			err = cmp.Or(s.ctx.Err(), err)
 		}
 		if err != io.EOF {
-			s.root.Remove(name) // it may have filled the disk
+			disk.Remove(s.root, name) // it may have filled the disk
 			return disk.NoSpace(err)
 		}
 	}
@@ -294,8 +294,9 @@ func (s *staging) handOverWhole() error {
 	if s.whole, s.bytes = nil, 0; len(whole) == 0 {
 		return nil
 	}
-	if err := s.synced.Sync(); err != nil {
+	if err := disk.Change(disk.StepWrite, s.root.Name(), ".", s.synced.Sync); err != nil {
 		return err
 	}
+	slices.SortFunc(whole, func(a, b Staged) int { return cmp.Compare(a.Target.Local, b.Target.Local) })
 	return s.handOver(whole)
 }

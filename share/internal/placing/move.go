@@ -122,7 +122,10 @@ func (b *Batch) applyAttrs(from string, t *Target, old *disk.FileProperties) (di
 	}
 	info, err := disk.LstatIn(in, name)
 	if err != nil || old != nil || !t.hasAttrs(info) {
-		info, err = t.setAttrs(in, name, old)
+		err = disk.Change(disk.StepAttrs, b.Root.Name(), from, func() error {
+			info, err = t.setAttrs(in, name, old)
+			return err
+		})
 	}
 	if err != nil {
 		return disk.Identity{}, err
@@ -255,19 +258,19 @@ func (b *Batch) Discard(s *Source) error {
 	if present, err := b.prepareToLeave(s); !present || err != nil {
 		return cmp.Or(err, ErrBusy)
 	}
-	if err := osfile.RenameIn(b.Root, s.Path, discardedPath); err != nil {
+	if err := disk.Rename(b.Root, s.Path, discardedPath); err != nil {
 		return err
 	}
 	b.changed[path.Dir(s.Path)] = true
 	if info, err := disk.LstatIn(b.Root, discardedPath); err == nil && isSameFileAndMtime(disk.IdentityOf(info), s.Found) && !b.HasWriter(discardedPath) {
-		return b.Root.Remove(discardedPath)
+		return disk.Remove(b.Root, discardedPath)
 	}
 	if disk.RenameNew(b.Root, discardedPath, s.Path) == nil {
 		return ErrBusy
 	}
 	at, err := b.makeOldPlace(s.Path, true) // the file was edited, and then another one was saved at its path
 	if err == nil {
-		err = osfile.RenameIn(b.Root, discardedPath, at)
+		err = disk.Rename(b.Root, discardedPath, at)
 	}
 	return errors.Join(ErrBusy, err)
 }
@@ -300,16 +303,16 @@ func (b *Batch) exchangeFiles(from string, s *Source) (exchanged bool, err error
 	if err != nil {
 		return false, err
 	}
-	if err := osfile.RenameIn(b.Root, from, at); err != nil {
+	if err := disk.Rename(b.Root, from, at); err != nil {
 		return false, disk.NoSpace(err)
 	}
 	if disk.Exchange(b.Root, at, s.Path) != nil {
-		return false, osfile.RenameIn(b.Root, at, from)
+		return false, disk.Rename(b.Root, at, from)
 	}
 	info, err := disk.LstatIn(b.Root, at)
 	if err == nil && !isSameFileAndMtime(disk.IdentityOf(info), s.Found) { // the file was edited just before, so move it back
 		if err = disk.Exchange(b.Root, at, s.Path); err == nil {
-			err = osfile.RenameIn(b.Root, at, from)
+			err = disk.Rename(b.Root, at, from)
 		}
 		return false, errors.Join(ErrBusy, err)
 	}
@@ -332,7 +335,7 @@ func (b *Batch) MoveToOld(local string, own bool) (at string, err error) {
 	if at, err = b.makeOldPlace(local, own); err != nil {
 		return "", err
 	}
-	if err := osfile.RenameIn(b.Root, local, at); err != nil { // not a hard link, which would follow later edits of the file
+	if err := disk.Rename(b.Root, local, at); err != nil { // not a hard link, which would follow later edits of the file
 		return "", disk.NoSpace(err)
 	}
 	b.changed[path.Dir(local)] = true
@@ -354,7 +357,7 @@ func (b *Batch) MakeDir(dir string) error {
 		return err
 	}
 	b.changed[path.Dir(dir)] = true
-	if err := b.Root.Mkdir(dir, cmp.Or(b.ModeOfDir(dir), disk.UsualDirMode)); !errors.Is(err, fs.ErrExist) {
+	if err := disk.Mkdir(b.Root, dir, cmp.Or(b.ModeOfDir(dir), disk.UsualDirMode)); !errors.Is(err, fs.ErrExist) {
 		return disk.NoSpace(err)
 	}
 	return nil

@@ -42,7 +42,7 @@ func ExpireOld(f *catalog.OldVersions, root *os.Root, now time.Time, ran, keep t
 		if f.Clock.Sub(since) >= keep {
 			if changedSince(root, path.Join(disk.OldDir, day), since) {
 				since = f.Clock // a program still writes to one of the files
-			} else if e := root.RemoveAll(path.Join(disk.OldDir, day)); e != nil {
+			} else if e := disk.RemoveAll(root, path.Join(disk.OldDir, day)); e != nil {
 				err = errors.Join(err, e)
 			} else {
 				continue

@@ -17,11 +17,13 @@ import (
 const (
 	// RecentFor is how long the user may need to notice that a file was replaced.
 	RecentFor = 24 * time.Hour
-	// roomMore is the space that a download needs in addition to the size of its files, for example for directories.
-	roomMore = 4 << 20
 	// reserveMax is the free space that old versions leave for other programs.
 	reserveMax = 1 << 30
 )
+
+// SpareBytes is the space that a download needs in addition to the size of its files, for example for directories. Only
+// simulations change it, because their disks are tiny.
+var SpareBytes int64 = 4 << 20
 
 // SumTargets returns the total size of the targets.
 func (b *Batch) SumTargets() (size int64) {
@@ -35,7 +37,7 @@ func (b *Batch) SumTargets() (size int64) {
 // would not be enough anyway.
 func (b *Batch) MakeRoom(need int64, ageMin time.Duration) {
 	free := disk.FreeSpace(b.Root.Name())
-	lack := need + need/64 + roomMore - free
+	lack := need + need/64 + SpareBytes - free
 	if free < 0 || lack <= 0 {
 		return
 	}
@@ -53,7 +55,7 @@ func LeaveRoom(old *catalog.OldVersions, root *os.Root) {
 	}
 	b := &Batch{Root: root, Old: old}
 	all := b.listExpiring()
-	b.deleteVersions(b.listDispensable(all, RecentFor), min(sumSizes(all)/2-roomMore, reserveMax)-free)
+	b.deleteVersions(b.listDispensable(all, RecentFor), min(sumSizes(all)/2-SpareBytes, reserveMax)-free)
 }
 
 // MeasureOld returns the total size of the old versions, including the user's own files.
@@ -142,7 +144,7 @@ func (b *Batch) deleteVersions(versions []oldVersion, lack int64) {
 		if lack <= 0 {
 			return
 		}
-		if b.Root.Remove(oldPath(v.dir, v.local)) != nil {
+		if disk.Remove(b.Root, oldPath(v.dir, v.local)) != nil {
 			continue
 		}
 		lack -= v.info.Size()

@@ -54,7 +54,7 @@ func (b *Batch) makeOldPlace(local string, own bool) (at string, err error) {
 func (b *Batch) makeOldDirs(dir, local string) (at string, err error) {
 	at = oldPath(dir, local)
 	b.changed[path.Dir(at)] = true
-	return at, b.Root.MkdirAll(path.Dir(at), 0o700)
+	return at, disk.MkdirAll(b.Root, path.Dir(at), 0o700)
 }
 
 // lookAtOldPlace returns the entry at the place of local in dir, or nil. The place is not usable if a file is where one of its
@@ -101,7 +101,7 @@ func (b *Batch) thinOutToday(local string) (string, error) {
 		if lived > briefLife && len(kept) < lastingFactor*limit {
 			break
 		}
-		if err := b.Root.Remove(oldPath(kept[i].dir, local)); err != nil {
+		if err := disk.Remove(b.Root, oldPath(kept[i].dir, local)); err != nil {
 			return "", err
 		}
 		kept = slices.Delete(kept, i, i+1)
@@ -112,7 +112,7 @@ func (b *Batch) thinOutToday(local string) (string, error) {
 		}
 		at, err := b.makeOldDirs(dirs[i], local)
 		if err == nil {
-			err = osfile.RenameIn(b.Root, oldPath(v.dir, local), at)
+			err = disk.Rename(b.Root, oldPath(v.dir, local), at)
 		}
 		if err != nil {
 			return "", err

@@ -470,7 +470,7 @@ func (u *update) createDir(ctx context.Context, p names.Path, local string, v in
 			return err
 		}
 	}
-	if err := u.Root.Mkdir(local, modes.OfVersion(v)); err != nil {
+	if err := disk.Mkdir(u.Root, local, modes.OfVersion(v)); err != nil {
 		return err
 	}
 	u.MarkChanged(path.Dir(local))

@@ -69,7 +69,7 @@ func (f *folder) setAsideJournal(j *state.Journal, root *os.Root) {
 	if j.Fault == nil {
 		return
 	}
-	osfile.RenameIn(root, j.Name, j.Name+asideSuffix) // after an error, only the log names the file
+	disk.Rename(root, j.Name, j.Name+asideSuffix) // after an error, only the log names the file
 	f.noteSetAside(filepath.Join(root.Name(), filepath.FromSlash(j.Name+asideSuffix)), j.Fault)
 	j.Fault = nil
 }

@@ -74,16 +74,21 @@ func (u *update) startDownloads(ctx context.Context, postponed []names.Path) err
 	// an edit wait for the many new files that have come with it.
 	type group struct{ large, earlier, edit bool }
 	groups, waiting := map[group][]*placing.Target{}, int64(0)
+	var order []group // the smallest file first
 	for _, p := range postponed {
 		waiting += u.state.Get(p).Size
 	}
 	for _, t := range u.Targets {
 		g := group{t.IsLarge(), d.Resumes[u.paths[t]] == t.Entry.ID, !t.IsLarge() && u.Leaving[t.Local] != nil}
+		if groups[g] == nil {
+			order = append(order, g)
+		}
 		groups[g], waiting = append(groups[g], t), waiting+t.Entry.Size
 	}
 	u.meters.SetWaiting(waiting)
 	clear(d.Resumes)
-	for g, targets := range groups {
+	for _, g := range order {
+		targets := groups[g]
 		if !g.large { // the files that are placed together are then in few directories, each of which has to be listed
 			slices.SortFunc(targets, func(a, b *placing.Target) int { return cmp.Compare(a.Local, b.Local) })
 		}

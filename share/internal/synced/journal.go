@@ -35,7 +35,7 @@ func (f *folder) saveState(root *os.Root) error {
 		return disk.NoSpace(failure)
 	}
 	if !stored[0] {
-		root.Remove(f.inFolder.Name) // ignore the error: the mark makes this process ignore the file
+		disk.Remove(root, f.inFolder.Name) // ignore the error: the mark makes this process ignore the file
 	}
 	for i, j := range journals {
 		if !stored[i] {

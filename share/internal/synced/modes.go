@@ -136,7 +136,7 @@ func (u *update) changeMode(p names.Path, local string) error {
 	}
 	set := info.Mode() // not read again afterwards, because a chmod of the user would then be taken for this one
 	if mode != info.Mode().Perm() && u.system.HasModes() && !u.describeDisk(u.Root).ProbeModes().Fixed {
-		err := u.Root.Chmod(local, mode|info.Mode()&(fs.ModeSetgid|fs.ModeSticky))
+		err := disk.Chmod(u.Root, local, mode|info.Mode()&(fs.ModeSetgid|fs.ModeSticky))
 		if errors.Is(err, fs.ErrPermission) && modes.FindReadRights(info.Mode()&^mode, info.IsDir()) != 0 {
 			return problems.ErrModeStays
 		} else if err != nil && !disk.RefusesModes(err) {

@@ -310,5 +310,6 @@ func (f *folder) listOnline() (online []peer.AddrInfo) {
 			online = append(online, peer.AddrInfo{ID: p})
 		}
 	}
+	slices.SortFunc(online, func(a, b peer.AddrInfo) int { return cmp.Compare(a.ID, b.ID) })
 	return online
 }

@@ -7,7 +7,6 @@ import (
 	"path"
 	"slices"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -162,7 +161,7 @@ func (u *update) renameDir(ctx context.Context, m renames.Move, entries []names.
 	if _, err := u.Root.Lstat(to); err == nil && own != u.nameKey(index.Parent(m.To), path.Base(to)) {
 		return false
 	}
-	if !u.staysExcluded(from, to) || osfile.RenameIn(u.Root, from, to) != nil {
+	if !u.staysExcluded(from, to) || disk.Rename(u.Root, from, to) != nil {
 		return false
 	}
 	u.MarkChanged(path.Dir(from))

@@ -139,7 +139,8 @@ func (f *folder) saveRecord() error {
 	}
 	data, err := json.Marshal(r)
 	if err == nil {
-		err = disk.NoSpace(osfile.WriteFile(filepath.Join(f.syncer.Dir, f.id+recordSuffix), data))
+		path := filepath.Join(f.syncer.Dir, f.id+recordSuffix)
+		err = disk.NoSpace(disk.Change(disk.StepWrite, "", path, func() error { return osfile.WriteFile(path, data) }))
 	}
 	if err != nil {
 		f.syncer.Log.Warn("storing a synced folder failed", "dir", f.dir, "err", err)

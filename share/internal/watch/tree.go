@@ -22,6 +22,8 @@ type Tree struct {
 	sifted  bool // DropStale was called in this scan
 	partial bool // some changes are not reported
 
+	simulated chan fsnotify.Event // nil outside of simulations
+
 	mu      sync.Mutex
 	changed map[string]bool // guarded by mu: see Take
 	quiet   chan struct{}   // has a value when the changes have come to rest; capacity 1
@@ -34,28 +36,45 @@ const (
 	treePathsMax = 100_000
 )
 
+// Simulated, if set, sends the changes in a directory to a Tree in place of the system. A goroutine that waits for the system
+// would stop the clock of a simulation.
+var Simulated func(dir string, to chan<- fsnotify.Event)
+
+// simulatedMax is more events than a simulation causes at once.
+const simulatedMax = 1024
+
 // NewTree returns a Tree for the directory at the absolute path root. The caller must call Run.
 func NewTree(root string) *Tree {
-	return &Tree{root: root, dirs: newDirEvents(), changed: map[string]bool{}, quiet: make(chan struct{}, 1)}
+	t := &Tree{root: root, changed: map[string]bool{}, quiet: make(chan struct{}, 1)}
+	if Simulated != nil {
+		t.simulated = make(chan fsnotify.Event, simulatedMax)
+	} else {
+		t.dirs = newDirEvents()
+	}
+	return t
 }
 
 // Run collects the system's notifications until ctx ends.
 func (t *Tree) Run(ctx context.Context) {
-	notify := t.dirs.notify
-	if notify == nil {
-		return
+	if t.simulated != nil {
+		t.collectEvents(ctx, t.simulated, nil)
+	} else if notify := t.dirs.notify; notify != nil {
+		defer notify.Close()
+		t.collectEvents(ctx, notify.Events, notify.Errors)
 	}
-	defer notify.Close()
+}
+
+func (t *Tree) collectEvents(ctx context.Context, events <-chan fsnotify.Event, failures <-chan error) {
 	var rest, late <-chan time.Time
 	for {
 		select {
-		case e := <-notify.Events:
+		case e := <-events:
 			local, err := filepath.Rel(t.root, e.Name)
 			if local = filepath.ToSlash(local); err != nil || disk.HasPartialName(local) {
 				continue
 			}
 			t.markChanged(local, e.Has(fsnotify.Write))
-		case <-notify.Errors: // some notifications were lost
+		case <-failures: // some notifications were lost
 			t.markChanged(".", false)
 		case <-rest:
 			rest, late = nil, nil
@@ -129,6 +148,10 @@ func (t *Tree) Enter(local string) {
 		return
 	}
 	dir := filepath.Join(t.root, filepath.FromSlash(local))
+	if t.simulated != nil {
+		Simulated(dir, t.simulated)
+		return
+	}
 	if now, _ := disk.Identify(dir); !t.sifted && t.mayBeWatchedWrongly(dir, now) {
 		t.unwatchStaleDirs()
 	}

@@ -11,6 +11,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
 // SQLite keeps up to three logs beside a database. They are never synced, because they would damage a database that is not from
@@ -155,7 +157,7 @@ func RemoveDatabaseLogs(root *os.Root, local string) error {
 	for _, suffix := range []string{walSuffix, shmSuffix} {
 		start, size, err := readFileStart(root, local+suffix, 4)
 		if slices.Contains(logMagics[suffix], start) || err == nil && size == 0 && IsDatabaseLog(root, local+suffix) {
-			if err := root.Remove(local + suffix); err != nil {
+			if err := disk.Remove(root, local+suffix); err != nil {
 				return err
 			}
 		}

@@ -19,7 +19,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
@@ -377,21 +376,21 @@ func (j *Journal) StoreState(root *os.Root, folder string, s *Folder) error {
 // rewriteFile writes the whole state to a new file, which then replaces the journal.
 func (j *Journal) rewriteFile(root *os.Root, folder string, s *Folder) error {
 	next, temp := Journal{Name: j.Name, Mark: JournalMark{ID: rand.Text()}, Current: true}, j.Name+".new"
-	if err := root.MkdirAll(path.Dir(j.Name), 0o700); err != nil {
+	if err := disk.MkdirAll(root, path.Dir(j.Name), 0o700); err != nil {
 		return err
 	}
 	disk.SetHidden(root, disk.OldDir, true)
 	if info, err := root.Lstat(gitIgnoreFile); j.Name == JournalInFolder && (err != nil || info.Size() == 0) {
-		root.WriteFile(gitIgnoreFile, []byte("*\n"), 0o600) // the journal works without it
+		disk.WriteFile(root, gitIgnoreFile, []byte("*\n"), 0o600) // the journal works without it
 	}
 	f, err := root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
-	defer root.Remove(temp) // after an error
+	defer disk.Remove(root, temp) // after an error
 	err = next.appendCommit(f, s, s.listAllPaths, JournalLine{V: journalVersion, Journal: next.Mark.ID, Folder: folder})
 	if err = errors.Join(err, f.Close()); err == nil {
-		err = osfile.RenameIn(root, temp, j.Name)
+		err = disk.Rename(root, temp, j.Name)
 	}
 	if err != nil {
 		return err

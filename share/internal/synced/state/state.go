@@ -158,8 +158,8 @@ func (s *Folder) CollectContents() map[content.ID]bool {
 	return all
 }
 
-// NewRandomRunID returns a value for index.Index.Run.
-func NewRandomRunID() uint64 { return rand.Uint64() }
+// NewRandomRunID returns a value for index.Index.Run. Only simulations replace it.
+var NewRandomRunID = rand.Uint64
 
 // WithModes returns the record of an entry that has the mode onDisk, which it has just got from v.
 func WithModes(now LocalFile, v index.Version, onDisk fs.FileMode) LocalFile {
