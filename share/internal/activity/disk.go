@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/internal/jsonlog"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -84,18 +85,12 @@ func (l *List) loadHeader() error {
 }
 
 func (l *List) loadRows() ([]report.Activity, error) {
-	f, err := osfile.Open(l.path)
+	first, lines, intact, err := l.readLines()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
-	data, err := io.ReadAll(io.LimitReader(f, fileMax))
-	if f.Close(); err != nil {
-		return nil, err
-	}
-	first, rest, _ := bytes.Cut(data, []byte("\n"))
-	lines, intact := decodeLines(rest)
 	if h := (header{}); json.Unmarshal(first, &h) != nil || h.V != version {
 		l.header, intact = l.newClearedHeader(), false // the periods that the user wanted to hide are unknown
 	}
@@ -109,17 +104,33 @@ func (l *List) loadRows() ([]report.Activity, error) {
 	return rows, l.replaceFile(l.header, rows)
 }
 
-// decodeLines returns the valid lines, and reports whether there are no others.
-func decodeLines(data []byte) (lines []line, intact bool) {
-	intact = true
-	for text := range bytes.Lines(data) {
-		if next := (line{length: len(text)}); json.Unmarshal(text, &next) == nil && next.ID != "" {
+func (l *List) file() jsonlog.File { return jsonlog.File{Name: l.path} }
+
+var errFileTooLong = errors.New("the file is too long")
+
+// readLines returns the first line and the valid ones after it, and reports whether there are no others.
+func (l *List) readLines() (first []byte, lines []line, intact bool, err error) {
+	read, invalid := 0, 0
+	_, err = l.file().Read(fileMax, func(text []byte) error {
+		read += len(text)
+		switch next := (line{length: len(text)}); {
+		case read > fileMax:
+			return errFileTooLong
+		case first == nil:
+			first = bytes.Clone(text)
+		case json.Unmarshal(text, &next) == nil && next.ID != "":
 			lines = append(lines, next)
-		} else {
-			intact = false
+		default:
+			invalid++
 		}
+		return nil
+	})
+	if err == errFileTooLong || err == jsonlog.ErrLineTooLong {
+		return first, lines, false, nil
 	}
-	return lines, intact
+	info, statErr := os.Stat(l.path)
+	isCutOff := statErr == nil && info.Size() > int64(read) // the row may have had a message that is stored nowhere else
+	return first, lines, invalid == 0 && !isCutOff, err
 }
 
 // mergeLines returns one line for each ID, in the order of their last changes. It overwrites its argument.
@@ -186,22 +197,16 @@ func (l *List) appendLine(next line) error {
 			return err
 		}
 	}
-	f, err := osfile.OpenFile(l.path, os.O_WRONLY, 0)
+	info, err := os.Stat(l.path)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	end, err := f.Seek(0, io.SeekEnd)
-	if err != nil {
-		return err
-	}
-	if err := json.NewEncoder(f).Encode(next); err != nil {
-		return errors.Join(err, f.Truncate(end)) // a full disk must not leave half a line
-	}
+	add := l.file().AppendUnsynced
 	if next.Text != "" {
-		return f.Sync()
+		add = l.file().Append
 	}
-	return nil
+	_, err = add(info.Size(), func(out io.Writer) error { return json.NewEncoder(out).Encode(next) })
+	return err
 }
 
 // isAppendable reports whether the file ends with a whole line, and has not grown too long.
@@ -228,10 +233,11 @@ func (l *List) replaceFile(h header, rows []report.Activity) error {
 		}
 	}
 	h.V, h.RowBytes = version, int64(body.Len())
-	first, err := json.Marshal(h)
-	if err == nil {
-		err = osfile.WriteFile(l.path, slices.Concat(first, []byte("\n"), body.Bytes()))
-	}
+	_, err := l.file().Rewrite(func(out io.Writer) error {
+		err := json.NewEncoder(out).Encode(h)
+		body.WriteTo(out)
+		return err
+	})
 	if err == nil {
 		l.header = h
 	}

@@ -1,16 +1,16 @@
 package follow
 
 import (
-	"bufio"
 	"encoding/json"
 	"errors"
-	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/jsonlog"
 	"golang.org/x/sync/singleflight"
 )
 
@@ -23,21 +23,11 @@ const (
 
 // isJournalDamaged reports whether a complete line of a journal can't be read. A crash may cut off the last line.
 func isJournalDamaged(path string) bool {
-	file, err := osfile.Open(path)
-	if err != nil {
+	size, err := jsonlog.File{Name: path}.Read(journalLineMax, func(line []byte) error { return json.Unmarshal(line, new(journalLine)) })
+	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Op == "open" {
 		return false
 	}
-	defer file.Close()
-	lines := bufio.NewReaderSize(file, journalLineMax)
-	for isHead := true; ; isHead = false {
-		line, err := lines.ReadSlice('\n')
-		if errors.Is(err, io.EOF) {
-			return isHead // a journal gets its name only when its head is on the disk
-		}
-		if err != nil || json.Unmarshal(line, new(journalLine)) != nil {
-			return true
-		}
-	}
+	return err != nil || size == 0 // a journal gets its name only when its head is on the disk
 }
 
 // setAsideDamagedJournal keeps the lines before the damage from being taken for the whole journal.

@@ -1,12 +1,10 @@
 package follow
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"io"
 	"maps"
 	"os"
@@ -16,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/jsonlog"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -30,10 +29,7 @@ import (
 // It is only appended to. When too many lines are outdated, a new journal with another ID replaces it. So its ID and
 // its size identify its state.
 
-var (
-	journalPath    = path.Join(disk.OldDir, ".journal")
-	newJournalPath = path.Join(disk.OldDir, ".journal.new")
-)
+var journalPath = path.Join(disk.OldDir, ".journal")
 
 type journalHead struct {
 	Journal   string     `json:"journal"` // random ID
@@ -74,29 +70,29 @@ func isUnchangedSinceUpdate(f *catalog.Followed, root *os.Root) bool {
 // readJournal returns the records in the journal by path, or nil if the directory has no journal of this
 // publisher's directory. It ignores an incomplete last line, which a crash may have left.
 func (u *Update) readJournal() map[string]*catalog.FollowedFile {
-	file, err := u.Root.Open(journalPath)
-	if err != nil {
-		return nil
-	}
-	defer file.Close()
-	lines, f := json.NewDecoder(bufio.NewReader(file)), u.Record
 	var head journalHead
-	if lines.Decode(&head) != nil || head.Journal == "" || head.Name.Lookup() != f.Name.Lookup() || head.Publisher != f.Publisher || head.Group != f.Group {
-		return nil
-	}
-	records := map[string]*catalog.FollowedFile{}
-	for {
-		var l journalLine
-		if lines.Decode(&l) != nil {
-			return records
+	records, f := map[string]*catalog.FollowedFile{}, u.Record
+	_, err := u.locateJournal().Read(journalLineMax, func(text []byte) error {
+		if head.Journal == "" {
+			return json.Unmarshal(text, &head)
 		}
+		var l journalLine
+		err := json.Unmarshal(text, &l)
 		if l.File == nil {
 			delete(records, l.Path)
 		} else {
 			l.File.Path, records[l.Path] = l.Path, l.File
 		}
+		return err
+	})
+	isSameShare := head.Name.Lookup() == f.Name.Lookup() && head.Publisher == f.Publisher && head.Group == f.Group
+	if err != nil || head.Journal == "" || !isSameShare {
+		return nil
 	}
+	return records
 }
+
+func (u *Update) locateJournal() jsonlog.File { return jsonlog.File{Root: u.Root, Name: journalPath} }
 
 // reconcileRecordsWithJournal compares the catalog's records in u.written with the journal, and corrects them if the
 // directory is not as the last update left it.
@@ -180,24 +176,18 @@ func (u *Update) writeJournal() {
 		return
 	}
 	disk.SetHidden(u.Root, disk.OldDir, true)
-	mark := catalog.JournalMark{ID: rand.Text()}
-	disk.Remove(u.Root, newJournalPath) // left by a killed process
-	err := u.appendLines(newJournalPath, os.O_CREATE|os.O_EXCL, &mark, func(add func(any) error) error {
-		err := add(journalHead{mark.ID, f.Name, f.Publisher, f.Group})
+	id := rand.Text()
+	size, err := u.locateJournal().Rewrite(func(out io.Writer) error {
+		lines := json.NewEncoder(out)
+		err := lines.Encode(journalHead{id, f.Name, f.Publisher, f.Group})
 		for _, w := range u.written {
-			err = cmp.Or(err, add(journalLine{w.Path, w}))
+			err = cmp.Or(err, lines.Encode(journalLine{w.Path, w}))
 		}
 		return err
 	})
 	if err == nil {
-		err = disk.Rename(u.Root, newJournalPath, journalPath)
+		f.Journal = catalog.JournalMark{ID: id, Size: size, Lines: 1 + len(u.written)}
 	}
-	if err != nil {
-		disk.Remove(u.Root, newJournalPath)
-		return
-	}
-	u.MarkChanged(disk.OldDir)
-	f.Journal = mark
 }
 
 // appendToJournal appends changes of the records to the journal. After an error, the next update writes a new journal.
@@ -206,37 +196,19 @@ func (u *Update) appendToJournal(put []catalog.FollowedFile, gone []string) {
 		return
 	}
 	mark := u.Record.Journal
-	err := u.appendLines(journalPath, 0, &mark, func(add func(any) error) (err error) {
+	size, err := u.locateJournal().Append(mark.Size, func(out io.Writer) (err error) {
+		lines := json.NewEncoder(out)
 		for _, path := range gone {
-			err = cmp.Or(err, add(journalLine{Path: path}))
+			err = cmp.Or(err, lines.Encode(journalLine{Path: path}))
 		}
 		for i := range put {
-			err = cmp.Or(err, add(journalLine{put[i].Path, &put[i]}))
+			err = cmp.Or(err, lines.Encode(journalLine{put[i].Path, &put[i]}))
 		}
 		return err
 	})
+	mark.Size, mark.Lines = size, mark.Lines+len(gone)+len(put)
 	if err != nil {
 		mark = catalog.JournalMark{}
 	}
 	u.Record.Journal = mark
-}
-
-// appendLines appends JSON lines to a file, and waits until they are on the disk. It updates the size and the
-// number of lines in mark.
-func (u *Update) appendLines(name string, flag int, mark *catalog.JournalMark, write func(add func(any) error) error) error {
-	file, err := u.Root.OpenFile(name, os.O_WRONLY|os.O_APPEND|flag, 0o600)
-	if err != nil {
-		return err
-	}
-	buffer := bufio.NewWriter(file)
-	lines := json.NewEncoder(buffer)
-	err = write(func(v any) error {
-		mark.Lines++
-		return lines.Encode(v)
-	})
-	err = cmp.Or(err, buffer.Flush(), file.Sync())
-	if err == nil {
-		mark.Size, err = file.Seek(0, io.SeekEnd)
-	}
-	return errors.Join(err, file.Close())
 }

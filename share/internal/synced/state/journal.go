@@ -1,7 +1,6 @@
 package state
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"crypto/rand"
@@ -10,6 +9,7 @@ import (
 	"hash/crc32"
 	"hash/maphash"
 	"io"
+	"io/fs"
 	"iter"
 	"maps"
 	"os"
@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/jsonlog"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
@@ -86,6 +87,8 @@ const (
 	JournalRest = time.Minute
 )
 
+func (j *Journal) locate(root *os.Root) jsonlog.File { return jsonlog.File{Root: root, Name: j.Name} }
+
 // ReadHead returns the first line of the file, and the size of the file. The line is zero if it is damaged.
 func (j *Journal) ReadHead(root *os.Root) (head JournalLine, size int64, err error) {
 	f, info, err := inuse.OpenFile(root, j.Name)
@@ -115,10 +118,7 @@ func (j *Journal) CheckFile(root *os.Root, folder string) (committed int64) {
 	case head.V > journalVersion:
 		j.Fault = ErrTooNew
 	default:
-		if f, _, err := inuse.OpenFile(root, j.Name); err == nil {
-			defer f.Close()
-			committed, j.changes = verifyCommits(f)
-		}
+		committed, j.changes = verifyCommits(j.locate(root))
 		if committed == 0 || head.Folder == "" {
 			j.Fault = ErrDamaged
 		}
@@ -133,31 +133,32 @@ var changesSeed = maphash.MakeSeed()
 
 // verifyCommits returns the offset after the last commit, or 0 if a checksum is wrong. It decodes only the commits. changes is a hash
 // of the committed lines, without the head and the commits, which differ between two journals that were written together.
-func verifyCommits(r io.Reader) (committed int64, changes uint64) {
+func verifyCommits(log jsonlog.File) (committed int64, changes uint64) {
 	var offset int64
 	var sum uint32
 	var lines maphash.Hash
 	lines.SetSeed(changesSeed)
-	for in := wire.NewLineReader(r); ; {
-		text, err := in.ReadSlice('\n')
-		if err == io.EOF {
-			return committed, changes
-		} else if err != nil {
-			return 0, 0
-		}
+	_, err := log.Read(wire.MetaLineMax, func(text []byte) error {
 		isHead := offset == 0
-		if offset += int64(len(text)); !bytes.HasPrefix(text, []byte(`{"commit":`)) {
-			if sum = crc32.Update(sum, crc32.IEEETable, text); !isHead {
+		offset += int64(len(text))
+		if !bytes.HasPrefix(text, []byte(`{"commit":`)) {
+			sum = crc32.Update(sum, crc32.IEEETable, text)
+			if !isHead {
 				lines.Write(text)
 			}
-			continue
+			return nil
 		}
 		var l JournalLine
 		if json.Unmarshal(text, &l) != nil || l.CRC != nil && *l.CRC != *newCommitLine(l.Commit, sum).CRC {
-			return 0, 0
+			return ErrDamaged
 		}
 		committed, changes, sum = offset, lines.Sum64(), 0
+		return nil
+	})
+	if err != nil {
+		return 0, 0
 	}
+	return committed, changes
 }
 
 // newCommitLine returns the line that commits the lines with this checksum.
@@ -242,30 +243,30 @@ func (j *Journal) readCommitted(root *os.Root, folder string, apply func(Journal
 	if committed == 0 {
 		return false
 	}
-	f, _, err := inuse.OpenFile(root, j.Name)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	stamps, in := index.News{Known: index.Known{}, Forgot: index.Known{}}, wire.NewLineReader(f)
-	for offset := int64(0); ; j.Lines++ {
-		text, err := wire.ReadLine(in)
-		if offset >= committed && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
-			j.Current, j.stamps = err == io.EOF && offset == committed, stamps
-			return true
-		}
-		offset += int64(len(text)) + 1
-		l, valid := decodeJournalLine(text)
+	stamps, offset := index.News{Known: index.Known{}, Forgot: index.Known{}}, int64(0)
+	_, err := j.locate(root).Read(wire.MetaLineMax, func(text []byte) error {
+		j.Lines++
+		offset += int64(len(text))
+		l, valid := decodeJournalLine(text[:len(text)-1])
 		if !valid || offset > committed && l.CRC != nil {
-			j.Fault = ErrDamaged
-			return false
+			return ErrDamaged
 		}
 		if offset <= committed {
 			stamps.Known.Add(l.Known...)
 			stamps.Forgot.Add(l.Forgot...)
 			apply(l)
 		}
+		return nil
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return false
 	}
+	if err != nil || offset < committed {
+		j.Fault = ErrDamaged
+		return false
+	}
+	j.Current, j.stamps = j.Mark.Size == committed, stamps
+	return true
 }
 
 func decodeJournalLine(text []byte) (l JournalLine, valid bool) {
@@ -359,23 +360,19 @@ func (j *Journal) StoreState(root *os.Root, folder string, s *Folder) error {
 	if s.Unsaved.Len() == 0 && j.stamps.Known.Covers(s.Known) {
 		return nil
 	}
-	f, err := root.OpenFile(j.Name, os.O_WRONLY, 0)
+	next := *j
+	size, err := j.locate(root).Append(j.Mark.Size, func(out io.Writer) error { return next.writeCommit(out, s, s.Unsaved.Paths()) })
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	if _, err = f.Seek(j.Mark.Size, io.SeekStart); err == nil {
-		err = j.appendCommit(f, s, s.Unsaved.Paths())
-	}
-	if err != nil && f.Truncate(j.Mark.Size) != nil {
-		j.Current = false
-	}
-	return err
+	next.Mark.Size = size
+	*j = next
+	return nil
 }
 
 // rewriteFile writes the whole state to a new file, which then replaces the journal.
 func (j *Journal) rewriteFile(root *os.Root, folder string, s *Folder) error {
-	next, temp := Journal{Name: j.Name, Mark: JournalMark{ID: rand.Text()}, Current: true}, j.Name+".new"
+	next := Journal{Name: j.Name, Mark: JournalMark{ID: rand.Text()}, Current: true}
 	if err := disk.MkdirAll(root, path.Dir(j.Name), 0o700); err != nil {
 		return err
 	}
@@ -383,25 +380,18 @@ func (j *Journal) rewriteFile(root *os.Root, folder string, s *Folder) error {
 	if info, err := root.Lstat(gitIgnoreFile); j.Name == JournalInFolder && (err != nil || info.Size() == 0) {
 		disk.WriteFile(root, gitIgnoreFile, []byte("*\n"), 0o600) // the journal works without it
 	}
-	f, err := root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
+	head := JournalLine{V: journalVersion, Journal: next.Mark.ID, Folder: folder}
+	size, err := j.locate(root).Rewrite(func(out io.Writer) error { return next.writeCommit(out, s, s.listAllPaths, head) })
+	next.Mark.Size = size
+	if err == nil || j.ReadMark(root, folder) == next.Mark { // the second: only syncing its directory has failed
+		*j = next
 	}
-	defer disk.Remove(root, temp) // after an error
-	err = next.appendCommit(f, s, s.listAllPaths, JournalLine{V: journalVersion, Journal: next.Mark.ID, Folder: folder})
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = disk.Rename(root, temp, j.Name)
-	}
-	if err != nil {
-		return err
-	}
-	*j = next
-	return disk.SyncRoot(root, path.Dir(j.Name))
+	return err
 }
 
-// appendCommit writes the head if there is one, the records of these paths, the new stamps and a commit.
-func (j *Journal) appendCommit(f *os.File, s *Folder, paths iter.Seq[names.Path], head ...JournalLine) (err error) {
-	out, sum, lines := bufio.NewWriterSize(f, 64<<10), crc32.NewIEEE(), 0
+// writeCommit writes the head if there is one, the records of these paths, the new stamps and a commit.
+func (j *Journal) writeCommit(out io.Writer, s *Folder, paths iter.Seq[names.Path], head ...JournalLine) (err error) {
+	sum, lines := crc32.NewIEEE(), 0
 	summed := io.MultiWriter(out, sum)
 	write := func(l JournalLine) {
 		lines++
@@ -430,13 +420,7 @@ func (j *Journal) appendCommit(f *os.File, s *Folder, paths iter.Seq[names.Path]
 		write(JournalLine{Forgot: stamps})
 	}
 	write(newCommitLine(max(s.Commit, 1), sum.Sum32()))
-	if err := cmp.Or(err, out.Flush(), disk.SyncOpen(f)); err != nil {
-		return err
-	}
-	size, err := f.Seek(0, io.SeekCurrent)
-	if err == nil {
-		j.Mark.Size, j.Lines, j.stamps = size, j.Lines+lines, s.copyStamps()
-	}
+	j.Lines, j.stamps = j.Lines+lines, s.copyStamps()
 	return err
 }
 
