@@ -26,7 +26,6 @@ type syncDevice struct {
 	t            testing.TB
 	name, folder string
 	daemon       *lab.Process // nil while the device is off
-	ignored      string       // the beginning of the names of files that stay on this device; empty: there are none
 }
 
 // newSyncDevice returns a device that is off, and has no folder yet.
@@ -185,14 +184,11 @@ func describeUnrest(all ...*syncDevice) string {
 	return ""
 }
 
-// walkFolder visits the entries of the folder, without the old versions and the ignored files. It leaves out what vanishes meanwhile.
+// walkFolder visits the entries of the folder, without the old versions. It leaves out what vanishes meanwhile.
 func (d *syncDevice) walkFolder(visit func(local string, e fs.DirEntry)) {
 	fs.WalkDir(os.DirFS(d.folder), ".", func(local string, e fs.DirEntry, err error) error {
 		if local == lab.OldVersions {
 			return fs.SkipDir
-		}
-		if err == nil && d.ignored != "" && strings.HasPrefix(e.Name(), d.ignored) {
-			return nil
 		}
 		if err == nil && local != "." && !strings.HasPrefix(local, ".Probe-") { // see lab.ReadSums
 			visit(local, e)

@@ -1,8 +1,7 @@
-package e2e
+package synclab
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -11,37 +10,38 @@ import (
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
-// This file has the checks of TestSyncSurvivesRequests.
+// This file has the checks of RunRequests.
 
 // awaitRest waits until the devices are at rest, their records agree with their disks, and there is no complaint.
 func (w *requestWorld) awaitRest(complaint func() string) {
 	w.t.Helper()
-	awaitNoComplaint(w.t, 50*time.Millisecond, func() string {
+	w.await(func() string {
 		var unscanned string
 		for _, m := range w.machines {
 			w.acceptQuestion(m)
 			_, files, size := m.summarize()
-			if s := m.readStatus(); s.Files != files || s.Size != size { // an earlier version is "up to date" until it scans
-				unscanned = m.name + " has other files than it reports"
+			if s := m.ReadStatus(); s.Files != files || s.Size != size { // an earlier version is "up to date" until it scans
+				unscanned = m.Name + " has other files than it reports"
 			}
 		}
-		return cmp.Or(unscanned, describeUnrest(w.devices...), complaint(), describeUnrest(w.devices...))
-	}, w.devices...)
+		return cmp.Or(unscanned, w.describeUnrest(), complaint(), w.describeUnrest())
+	})
 }
 
 // findTextsOnDisks returns the texts that are whole in a folder or among its old versions, all at the same moment.
 func (w *requestWorld) findTextsOnDisks() map[text]bool {
 	for _, m := range w.machines {
-		defer m.haltDaemon()()
+		defer m.Halt()()
 	}
 	found := map[text]bool{}
 	for _, m := range w.machines {
-		filepath.WalkDir(m.folder, func(path string, _ fs.DirEntry, _ error) error {
-			data, _ := os.ReadFile(path) // fails for a directory
-			found[w.saved[sha256.Sum256(data)]] = true
+		filepath.WalkDir(m.Folder, func(path string, e fs.DirEntry, err error) error {
+			if err == nil && isNamedLikeText(e) {
+				found[w.saved[hashFile(path)]] = true
+			}
 			return nil
 		})
 	}
@@ -83,13 +83,14 @@ func (w *requestWorld) checkOneOtherDeviceSuffices() {
 	ann, bob, nas := w.machines[0], w.machines[1], w.machines[2]
 	before := w.noteMoment(ann)
 	w.pauseFolder(bob)
-	if r := w.mustRequest(ann, "free", draftsDir, lab.Event{}); r.Freed != int64(len(pathsInArea)) || !slices.Equal(r.Holders, []string{nas.name}) {
+	if r := w.mustRequest(ann, "free", draftsDir, Request{}); r.Freed != int64(min(len(pathsInArea), w.Archived)) || !slices.Equal(r.Holders, []string{nas.Name}) {
 		w.t.Fatalf("the result of freeing is %+v, want all drafts verified on nas", r)
 	}
+	must(w.t, os.Chmod(ann.path(local), 0o600)) // it may be read-only
 	ann.write(local, "a mistake")
-	nas.awaitText(local, "a mistake")
-	w.mustRequest(ann, "undo", local, lab.Event{"time": before.at})
-	ann.awaitText(local, before.files[local])
+	w.awaitText(nas, local, "a mistake")
+	w.mustRequest(ann, "undo", local, Request{Time: before.at})
+	w.awaitText(ann, local, before.files[local])
 	w.settleRequests()
 	w.fetchEverywhere(before)
 }
@@ -97,7 +98,7 @@ func (w *requestWorld) checkOneOtherDeviceSuffices() {
 // checkFreesAtOnce lets the devices free all files at once, when each of them could verify all files for the others.
 func (w *requestWorld) checkFreesAtOnce() {
 	before := w.noteMoment(w.machines[0])
-	for range 5 {
+	for range w.FreesAtOnce {
 		w.freeAtOnce(".")
 		w.settleRequests()
 		w.checkTextsAreOnDisks()
@@ -108,10 +109,10 @@ func (w *requestWorld) checkFreesAtOnce() {
 // deleteOldVersions keeps the old versions of many rounds from reaching the limit for one day.
 func (w *requestWorld) deleteOldVersions() {
 	for _, m := range w.machines {
-		days, err := filepath.Glob(m.path(lab.OldVersions + "/[0-9]*/*"))
-		lab.NoError(w.t, err)
+		days, err := filepath.Glob(m.path(disk.OldDir + "/[0-9]*/*"))
+		must(w.t, err)
 		for _, dir := range days {
-			lab.NoError(w.t, os.RemoveAll(dir))
+			must(w.t, os.RemoveAll(dir))
 		}
 	}
 }
@@ -119,7 +120,7 @@ func (w *requestWorld) deleteOldVersions() {
 // quietMoment is the whole folder at a time when all devices were at rest.
 type quietMoment struct {
 	at    time.Time
-	sums  lab.Sums
+	sums  sums
 	files map[string]string
 }
 
@@ -130,7 +131,7 @@ func (w *requestWorld) noteMoment(m *machine) quietMoment {
 	for local, sum := range q.sums {
 		if data, err := os.ReadFile(m.path(local)); err == nil {
 			if q.files[local], w.alive[w.saved[sum]] = string(data), true; w.saved[sum] == 0 {
-				w.t.Fatalf("step %d: %s has a damaged text in %s", w.step, m.name, local)
+				w.t.Fatalf("step %d: %s has a damaged text in %s", w.step, m.Name, local)
 			}
 		}
 	}
@@ -140,18 +141,18 @@ func (w *requestWorld) noteMoment(m *machine) quietMoment {
 // checkGoingBack goes back to an earlier moment, and then undoes that, while devices have only parts of the folder.
 func (w *requestWorld) checkGoingBack(earlier quietMoment) {
 	m := pickOne(w.Rand, w.askers)
-	w.mustRequest(m, "fetch", ".", lab.Event{})
+	w.mustRequest(m, "fetch", ".", Request{})
 	w.checkTextsAreInFolders()
 	w.supplyDestroyedTexts(m, earlier)
 	latest := w.noteMoment(m)
-	w.startRequest(m, "free", w.pickEntry(m, photosDir), lab.Event{})
+	w.startRequest(m, "free", w.pickEntry(m, photosDir), Request{})
 	w.settleRequests()
 	for _, q := range []quietMoment{earlier, latest} {
 		m = pickOne(w.Rand, w.askers)
-		r := w.startRequest(m, "undo", ".", lab.Event{"time": q.at})
+		r := w.startRequest(m, "undo", ".", Request{Time: q.at})
 		w.disturbRequest(r)
 		if _, ok := r.awaitResult(); !ok {
-			w.mustRequest(m, "undo", ".", lab.Event{"time": q.at})
+			w.mustRequest(m, "undo", ".", Request{Time: q.at})
 		}
 		w.settleRequests()
 		w.checkTextsAreOnDisks()
@@ -167,7 +168,7 @@ func (w *requestWorld) supplyDestroyedTexts(m *machine, q quietMoment) {
 	found := w.findTextsOnDisks()
 	for local, data := range q.files {
 		if n := w.saved[q.sums[local]]; !found[n] && w.deleted[n] != nil {
-			m.write(fmt.Sprintf("%s/%s/text-%d", lab.OldVersions, q.at.Format(time.DateOnly), n), data)
+			m.write(fmt.Sprintf("%s/%s/text-%d", disk.OldDir, q.at.Format(time.DateOnly), n), data)
 			w.record(m, "supplies %d as an old version", n)
 			w.count["only copies destroyed"]++
 		}
@@ -180,7 +181,7 @@ func (w *requestWorld) compareParts(q quietMoment) string {
 	for _, m := range w.machines {
 		for local, sum := range m.readFolder() {
 			if want, ok := q.sums[local]; !ok || sum != want {
-				return fmt.Sprintf("%s %s has text %d in %s, want %d", prefix, m.name, w.saved[sum], local, w.saved[want])
+				return fmt.Sprintf("%s %s has text %d in %s, want %d", prefix, m.Name, w.saved[sum], local, w.saved[want])
 			}
 			delete(missing, local)
 		}
@@ -189,8 +190,8 @@ func (w *requestWorld) compareParts(q quietMoment) string {
 		return fmt.Sprintf("%s no device has %q", prefix, slices.Sorted(maps.Keys(missing)))
 	}
 	for _, m := range w.machines {
-		if s := m.readStatus(); s.Files+s.Elsewhere != int64(len(q.files)) {
-			return fmt.Sprintf("%s %s counts %d files, want %d", prefix, m.name, s.Files+s.Elsewhere, len(q.files))
+		if s := m.ReadStatus(); s.Files+s.Elsewhere != int64(len(q.files)) {
+			return fmt.Sprintf("%s %s counts %d files, want %d", prefix, m.Name, s.Files+s.Elsewhere, len(q.files))
 		}
 	}
 	return ""
@@ -200,12 +201,12 @@ func (w *requestWorld) compareParts(q quietMoment) string {
 func (w *requestWorld) fetchEverywhere(q quietMoment) {
 	w.t.Helper()
 	for _, m := range w.askers {
-		w.mustRequest(m, "fetch", ".", lab.Event{})
+		w.mustRequest(m, "fetch", ".", Request{})
 	}
 	w.awaitRest(func() string {
 		for _, m := range w.machines {
-			if differ := lab.DifferentFiles(q.sums, m.readFolder()); len(differ) > 0 {
-				return fmt.Sprintf("step %d: after fetching all files, %s differs in %q", w.step, m.name, differ)
+			if differ := listDifferent(q.sums, m.readFolder()); len(differ) > 0 {
+				return fmt.Sprintf("step %d: after fetching all files, %s differs in %q", w.step, m.Name, differ)
 			}
 		}
 		return ""

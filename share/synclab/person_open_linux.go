@@ -1,4 +1,4 @@
-package e2e
+package synclab
 
 import (
 	"fmt"
@@ -7,9 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
-
-	"github.com/p2pshare/p2pshare/cli/e2e/lab"
-	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // openFile is a file that a program of a person has open for writing. Its text is precious.
@@ -22,8 +19,8 @@ type openFile struct {
 }
 
 // keepOpen opens a file for some steps, to write a new text or nothing. Often the person renames it or its directory at once.
-func (w *syncWorld) keepOpen(m *machine, local string) {
-	o := &openFile{text: readText(m.path(local)), closeAt: w.step + w.IntN(testset.Count(0, 200, 600))}
+func (w *World) keepOpen(m *machine, local string) {
+	o := &openFile{text: readText(m.path(local)), closeAt: w.step + w.IntN(4*w.FaultSteps)}
 	if w.alive[o.text] && w.IntN(2) == 0 {
 		o.File, _ = os.OpenFile(m.path(local), os.O_WRONLY|syscall.O_NONBLOCK, 0) // see createText
 	} else if w.makeRoom(m, local) {
@@ -35,7 +32,7 @@ func (w *syncWorld) keepOpen(m *machine, local string) {
 	}
 	if o.data != nil { // with its whole size, because the disk may be full later
 		_, err := o.Write(append(o.data[:textHead:textHead], make([]byte, len(o.data)-textHead)...))
-		lab.NoError(m.t, err)
+		must(m.t, err)
 	}
 	m.open, w.precious[o.text] = append(m.open, o), true
 	w.count["open files"]++
@@ -49,7 +46,7 @@ func (m *machine) hasOpen(n text) bool {
 	return slices.ContainsFunc(m.open, func(o *openFile) bool { return o.text == n })
 }
 
-func (w *syncWorld) closeDueFiles(m *machine) {
+func (w *World) closeDueFiles(m *machine) {
 	m.open = slices.DeleteFunc(m.open, func(o *openFile) bool {
 		if o.closeAt > w.step {
 			return false
@@ -62,7 +59,7 @@ func (w *syncWorld) closeDueFiles(m *machine) {
 	})
 }
 
-func (w *syncWorld) closeFiles(m *machine) {
+func (w *World) closeFiles(m *machine) {
 	for _, o := range m.open {
 		o.closeAt = 0
 	}
@@ -71,15 +68,15 @@ func (w *syncWorld) closeFiles(m *machine) {
 
 // describeMissingOpenFile names a machine that has lost a file from the last quiet phase, although a program elsewhere only has
 // it open, perhaps under a new name. It returns "" if there is none.
-func (w *syncWorld) describeMissingOpenFile() string {
+func (w *World) describeMissingOpenFile() string {
 	for _, m := range w.machines {
 		for _, o := range m.open {
 			for _, other := range w.machines {
-				if w.agreed[o.text] == 0 || m.isEarlier() || other.isEarlier() || other == w.unlucky {
+				if w.agreed[o.text] == 0 || m.Earlier || other.Earlier || other == w.unlucky {
 					continue
 				}
 				if !slices.ContainsFunc(slices.Collect(maps.Values(other.seen)), func(it item) bool { return it.text == o.text }) {
-					return fmt.Sprintf("%s lacks text %d, which is open on %s%s", other.name, o.text, m.name, w.findInHistory(fmt.Sprintf("s %d ", o.text)))
+					return fmt.Sprintf("%s lacks text %d, which is open on %s%s", other.Name, o.text, m.Name, w.findInHistory(fmt.Sprintf("s %d ", o.text)))
 				}
 			}
 		}

@@ -1,4 +1,4 @@
-package e2e
+package synclab
 
 import (
 	"errors"
@@ -11,10 +11,10 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
-// The people of TestSyncSurvivesFaults keep secrets in projects. Each secret has an ignore rule of its own, which is written first. Nobody
+// People keep secrets in projects. Each secret has an ignore rule of its own, which is written first. Nobody
 // ever ends a rule: people only add lines, they delete and rename whole projects, and they use no name of a project twice.
 
 const (
@@ -38,7 +38,7 @@ func listSecrets(path string) (names []string) {
 }
 
 // workOnProject does one thing with a project. Often another person hides a secret in it at the same moment.
-func (w *syncWorld) workOnProject(m *machine, resume func()) {
+func (w *World) workOnProject(m *machine, resume func()) {
 	entries, _ := os.ReadDir(m.path(projects)) // a restored folder may lack it
 	if len(entries) == 0 || len(entries) < projectsMax && w.IntN(10) == 0 {
 		w.beginProject(m)
@@ -46,8 +46,8 @@ func (w *syncWorld) workOnProject(m *machine, resume func()) {
 	}
 	project := path.Join(projects, pickOne(w.Rand, entries).Name())
 	if other := pickOne(w.Rand, w.machines); other != m && !other.gone && !other.full && w.IntN(2) == 0 {
-		defer other.haltDaemon()()
-		if lab.Exists(other.path(project)) {
+		defer other.Halt()()
+		if exists(other.path(project)) {
 			w.hideSecret(other, project)
 		}
 	}
@@ -65,7 +65,7 @@ func (w *syncWorld) workOnProject(m *machine, resume func()) {
 		w.changeMode(m, ".")
 	default:
 		renamed := w.nameProject()
-		if w.moveEntry(m, project, renamed); !lab.Exists(m.path(renamed)) {
+		if w.moveEntry(m, project, renamed); !exists(m.path(renamed)) {
 			return
 		}
 		w.noteMode(m, original{dir: renamed}, renamed)
@@ -73,9 +73,9 @@ func (w *syncWorld) workOnProject(m *machine, resume func()) {
 	}
 }
 
-func (w *syncWorld) nameProject() string { return fmt.Sprintf("%s/app-%d", projects, w.step) }
+func (w *World) nameProject() string { return fmt.Sprintf("%s/app-%d", projects, w.step) }
 
-func (w *syncWorld) beginProject(m *machine) {
+func (w *World) beginProject(m *machine) {
 	if project := w.nameProject(); !m.full {
 		w.makeDir(m, project, pickOne(w.Rand, dirModes))
 		w.saveFile(m, project+"/main.c", w.pickSize(), func() {})
@@ -85,23 +85,23 @@ func (w *syncWorld) beginProject(m *machine) {
 }
 
 // makeDisposable lets people delete a project.
-func (w *syncWorld) makeDisposable(m *machine, project string) {
+func (w *World) makeDisposable(m *machine, project string) {
 	for _, n := range listTexts(m.path(project)) {
 		delete(w.precious, n)
 	}
 }
 
 // hideSecret adds a rule to the ignore file of a project or of the folder, and then saves a file that it matches.
-func (w *syncWorld) hideSecret(m *machine, project string) {
-	name, rules := fmt.Sprintf("%s%s-%d", secretPrefix, m.name, w.step), path.Join(pickOne(w.Rand, []string{project, project, "."}), ignoreFile)
+func (w *World) hideSecret(m *machine, project string) {
+	name, rules := fmt.Sprintf("%s%s-%d", secretPrefix, m.Name, w.step), path.Join(pickOne(w.Rand, []string{project, project, "."}), ignoreFile)
 	f, err := os.OpenFile(m.path(rules), os.O_WRONLY|os.O_CREATE|os.O_APPEND|syscall.O_NONBLOCK, 0o666)
 	if errors.Is(err, syscall.EWOULDBLOCK) { // see createText
 		return
 	}
-	lab.NoError(m.t, err)
+	must(m.t, err)
 	_, err = fmt.Fprintln(f, name)
-	lab.NoError(m.t, errors.Join(err, f.Close()))
-	if w.record(m, "ignores %s in %s", name, rules); m.isEarlier() {
+	must(m.t, errors.Join(err, f.Close()))
+	if w.record(m, "ignores %s in %s", name, rules); m.Earlier {
 		return
 	}
 	local := path.Join(project, pickOne(w.Rand, []string{".", "src"}), name)
@@ -111,29 +111,29 @@ func (w *syncWorld) hideSecret(m *machine, project string) {
 	w.record(m, "hides %s", local)
 }
 
-func (w *syncWorld) checkIsOwnSecret(m *machine, local string) {
-	if name := path.Base(local); isSecret(name) && !strings.HasPrefix(name, secretPrefix+m.name) {
-		w.t.Errorf("step %d: the ignored file %s has reached %s%s", w.step, local, m.name, w.findInHistory(name))
+func (w *World) checkIsOwnSecret(m *machine, local string) {
+	if name := path.Base(local); isSecret(name) && !strings.HasPrefix(name, secretPrefix+m.Name) {
+		w.t.Errorf("step %d: the ignored file %s has reached %s%s", w.step, local, m.Name, w.findInHistory(name))
 	}
 }
 
 // checkSecretsAreKept checks that each secret is in the folder, or is listed among the old versions that never expire.
-func (w *syncWorld) checkSecretsAreKept(m *machine) {
-	for _, name := range listSecrets(m.folder) {
+func (w *World) checkSecretsAreKept(m *machine) {
+	for _, name := range listSecrets(m.Folder) {
 		w.checkIsOwnSecret(m, name)
 	}
 	inFolder, kept := listSecrets(m.path(projects)), []string{}
-	dirs, err := filepath.Glob(m.path(lab.OldVersions + "/yours*")) // a second entry with the same path is in "yours (2)"
-	lab.NoError(m.t, err)
+	dirs, err := filepath.Glob(m.path(disk.OldDir + "/yours*")) // a second entry with the same path is in "yours (2)"
+	must(m.t, err)
 	for _, dir := range dirs {
 		kept = append(kept, listSecrets(dir)...)
 	}
 	for name := range m.secrets {
 		if !slices.Contains(inFolder, name) && !slices.Contains(kept, name) {
-			w.t.Errorf("step %d: %s has lost the only copy of %s%s", w.step, m.name, name, w.findInHistory(name))
+			w.t.Errorf("step %d: %s has lost the only copy of %s%s", w.step, m.Name, name, w.findInHistory(name))
 		}
 	}
-	if s := m.readStatus(); s.Kept < int64(len(kept)) {
-		w.t.Errorf("step %d: %s lists %d kept files, and keeps at least %q", w.step, m.name, s.Kept, kept)
+	if s := m.ReadStatus(); s.Kept < int64(len(kept)) {
+		w.t.Errorf("step %d: %s lists %d kept files, and keeps at least %q", w.step, m.Name, s.Kept, kept)
 	}
 }

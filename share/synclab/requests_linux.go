@@ -1,39 +1,30 @@
-package e2e
+package synclab
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
-	"io/fs"
 	"os"
 	"path"
 	"slices"
-	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/e2e/lab"
-	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 )
 
-// TestSyncSurvivesRequests lets the people of TestSyncSurvivesFaults undo, keep, free, fetch and pause while they work, and kills
-// daemons during these requests. It is a separate test, because that one expects all files on all devices. It checks that:
+// RunRequests lets people undo, keep, free, fetch and pause while they work, and kills
+// daemons during these requests. It is a separate history, because RunFaults expects all files on all devices. It checks that:
 //
 //  1. after each step, each text that no person has replaced or deleted is on some disk,
 //  2. after each round, such a text is in some folder, unless a request may have made it an old version, and
 //  3. going back to the beginning of the round gives exactly that folder, and so does the undo of that undo.
-//
-// With EARLIER_VERSION, the device nas of the first seed runs that program. The checks are in sync_requests_check_linux_test.go.
-func TestSyncSurvivesRequests(t *testing.T) {
-	t.Parallel()
-	runSyncSeeds(t, func(w *syncWorld) {
-		(&requestWorld{syncWorld: w, askers: slices.DeleteFunc(slices.Clone(w.machines), (*machine).isEarlier), isDraft: map[text]bool{}}).run()
-	})
+func (w *World) RunRequests() { w.withRequests().run() }
+
+func (w *World) withRequests() *requestWorld {
+	return &requestWorld{World: w, askers: slices.DeleteFunc(slices.Clone(w.machines), (*machine).isEarlier), isDraft: map[text]bool{}}
 }
 
-// requestWorld is a syncWorld whose people also send requests.
+// requestWorld is a World whose people also send requests.
 type requestWorld struct {
-	*syncWorld
+	*World
 	askers  []*machine // their program has the requests
 	running []*syncRequest
 	isDraft map[text]bool
@@ -43,33 +34,33 @@ type requestWorld struct {
 // know which versions an undo meets while others work.
 const draftsDir, photosDir = "drafts", "photos"
 
-const stepsPerRound = 60
-
 var pathsInArea = []string{"a.txt", "b.txt", "d/a", "d/b", "d/e/a", "d/e/b", "f/a", "f/b", "f/g/a"}
 
 func (w *requestWorld) run() {
 	w.makeDir(w.machines[0], ".", 0o755)
-	for _, local := range pathsInArea {
+	for _, local := range pathsInArea[:min(len(pathsInArea), w.Archived)] {
 		w.saveText(w.machines[0], path.Join(draftsDir, local))
 		w.saveText(w.machines[0], path.Join(photosDir, local))
 	}
-	joinDevices(w.devices...)
-	awaitSameFolder(w.devices...)
-	w.checkOneOtherDeviceSuffices()
-	for range testset.Count(0, 1, 20) {
+	w.joinAll()
+	w.awaitSameFolder()
+	if len(w.machines) > 2 {
+		w.checkOneOtherDeviceSuffices()
+	}
+	for range w.Rounds {
 		w.checkFreesAtOnce()
 		w.deleteOldVersions()
 		quiet := w.noteMoment(w.machines[0])
-		for i := range stepsPerRound {
+		for i := range w.Steps {
 			w.step++
-			w.takeStep(i >= stepsPerRound*3/4)
+			w.takeStep(i >= w.Steps*3/4)
+			w.think()
 			w.checkTextsAreOnDisks()
 		}
 		w.settleRequests()
 		w.checkTextsAreInFolders()
 		w.checkGoingBack(quiet)
 	}
-	w.t.Logf("%d steps: %v", w.step, w.count)
 }
 
 // takeStep deletes only late in a round, because a device's requests wait for the delay of its deletions.
@@ -83,11 +74,11 @@ func (w *requestWorld) takeStep(mayDelete bool) {
 	entry, usual := w.pickEntry(m, area), path.Join(area, pickOne(w.Rand, pathsInArea))
 	switch k := w.IntN(100); {
 	case mayDelete && w.IntN(3) == 0 && entry != area:
-		defer m.haltDaemon()()
+		defer m.Halt()()
 		w.deleteEntry(m, entry)
 	case k < 12:
 		w.saveText(m, usual)
-	case k < 15 && entry != area && !lab.Exists(asker.path(entry)): // it may be a freed directory
+	case k < 15 && entry != area && !exists(asker.path(entry)): // it may be a freed directory
 		w.saveText(asker, entry)
 	case k < 25:
 		w.saveText(m, usual)
@@ -96,53 +87,53 @@ func (w *requestWorld) takeStep(mayDelete bool) {
 		if dir := path.Dir(entry); dir != area && w.IntN(2) == 0 {
 			entry = dir
 		}
-		defer m.haltDaemon()()
+		defer m.Halt()()
 		w.moveEntry(m, entry, fmt.Sprintf("%s-%d", usual, w.step))
 	case k < 44:
 		w.pauseFolder(asker)
 	case k < 60:
-		w.disturbRequest(w.startRequest(asker, "free", entry, lab.Event{}))
+		w.disturbRequest(w.startRequest(asker, "free", entry, Request{}))
 	case k < 63:
-		w.disturbRequest(w.startRequest(asker, "free", ".", lab.Event{"only": []string{entry}}))
+		w.disturbRequest(w.startRequest(asker, "free", ".", Request{Only: []string{entry}}))
 	case k < 70:
 		w.disturbRequest(w.freeAtOnce(entry))
 	case k < 80:
-		w.disturbRequest(w.startRequest(asker, "fetch", entry, lab.Event{}))
+		w.disturbRequest(w.startRequest(asker, "fetch", entry, Request{}))
 	case k < 90:
-		w.disturbRequest(w.startRequest(asker, "undo", pickOne(w.Rand, []string{draftsDir, w.pickEntry(m, draftsDir)}), lab.Event{}))
+		w.disturbRequest(w.startRequest(asker, "undo", pickOne(w.Rand, []string{draftsDir, w.pickEntry(m, draftsDir)}), Request{}))
 	case area == draftsDir:
-		w.disturbRequest(w.startRequest(asker, "keep", area, lab.Event{"choice": pickOne(w.Rand, []string{"newer", m.name})}))
+		w.disturbRequest(w.startRequest(asker, "keep", area, Request{Choice: pickOne(w.Rand, []string{"newer", m.Name})}))
 	default:
-		w.disturbRequest(w.startRequest(asker, "keep", area, lab.Event{"choice": "both"}))
+		w.disturbRequest(w.startRequest(asker, "keep", area, Request{Choice: "both"}))
 	}
 }
 
 // pickEntry returns area, or a file or directory that a machine has in it.
 func (w *requestWorld) pickEntry(m *machine, area string) string {
 	entries := []string{area}
-	m.walkFolder(func(local string, _ fs.DirEntry) {
+	for _, local := range m.listEntries() {
 		if isWithin(local, area) {
 			entries = append(entries, local)
 		}
-	})
+	}
 	return pickOne(w.Rand, entries)
 }
 
 // saveText saves a new text. The times of texts are minutes apart, so that their old versions are not thinned out.
 func (w *requestWorld) saveText(m *machine, local string) {
-	defer m.haltDaemon()()
+	defer m.Halt()()
 	n := text(len(w.saved) + 1)
 	if w.saveFile(m, local, w.pickSize(), func() {}); w.alive[n] {
 		w.isDraft[n], w.precious[n] = isWithin(local, draftsDir), false
-		lab.NoError(w.t, os.Chtimes(m.path(local), time.Time{}, time.Now().Add(time.Duration(n)*2*time.Minute)))
+		must(w.t, os.Chtimes(m.path(local), time.Time{}, time.Now().Add(time.Duration(n)*2*time.Minute)))
 	}
 }
 
 func (w *requestWorld) pauseFolder(m *machine) {
 	w.beginFault(m, func() func() {
-		w.mustCall(m, "POST", lab.Event{"dir": m.folder, "pause": true})
+		m.SetPause(true)
 		w.noteFault(m, "pauses")
-		return func() { w.mustCall(m, "POST", lab.Event{"dir": m.folder, "resume": true}) }
+		return func() { m.SetPause(false) }
 	})
 	m.repairAt = w.step + w.IntN(10)
 }
@@ -158,36 +149,35 @@ type syncRequest struct {
 	asker  *machine
 	kind   string
 	step   int
-	done   chan struct{} // closed when answer is set
-	answer []byte        // the last event; after a kill, it may be empty
+	done   chan struct{} // closed when the fields below are set
+	result share.SyncResult
+	err    error
 }
 
-func (w *requestWorld) startRequest(m *machine, kind, local string, body lab.Event) *syncRequest {
-	w.record(m, "asks to %s %s %v", kind, local, body)
+func (w *requestWorld) startRequest(m *machine, kind, local string, body Request) *syncRequest {
+	w.record(m, "asks to %s %s %v %s %s", kind, local, body.Only, body.Choice, body.Time.Format(time.StampMilli))
 	r := &syncRequest{asker: m, kind: kind, step: w.step, done: make(chan struct{})}
-	w.running, body["path"], body["detached"] = append(w.running, r), m.path(local), true
+	w.running = append(w.running, r)
+	body.Kind, body.Path = kind, m.path(local)
 	go func() {
 		defer close(r.done)
-		events, _ := m.callRoute("POST", "/"+kind, body) // the daemon may be killed
-		events = bytes.TrimSpace(events)
-		r.answer = events[bytes.LastIndexByte(events, '\n')+1:]
+		r.result, r.err = m.Send(body)
 	}()
 	return r
 }
 
 func (r *syncRequest) awaitResult() (result share.SyncResult, ok bool) {
 	<-r.done
-	err := json.Unmarshal(r.answer, &result)
-	return result, err == nil && result.Dir != ""
+	return r.result, r.err == nil
 }
 
 // mustRequest sends a request that must succeed for all files.
-func (w *requestWorld) mustRequest(m *machine, kind, local string, body lab.Event) share.SyncResult {
+func (w *requestWorld) mustRequest(m *machine, kind, local string, body Request) share.SyncResult {
 	w.t.Helper()
 	r := w.startRequest(m, kind, local, body)
 	result, ok := r.awaitResult()
 	if !ok || kind != "fetch" && result.ProblemCount > 0 { // a person may have destroyed the only copy of a fetched file
-		w.t.Fatalf("step %d: %s answers %s %v with %s", w.step, m.name, kind, body, r.answer)
+		w.t.Fatalf("step %d: %s answers %s %v with %+v, %v", w.step, m.Name, kind, body, r.result, r.err)
 	}
 	return result
 }
@@ -195,7 +185,7 @@ func (w *requestWorld) mustRequest(m *machine, kind, local string, body lab.Even
 // freeAtOnce lets all devices free the same path, and returns one of the requests.
 func (w *requestWorld) freeAtOnce(local string) (r *syncRequest) {
 	for _, i := range w.Perm(len(w.askers)) {
-		r = w.startRequest(w.askers[i], "free", local, lab.Event{})
+		r = w.startRequest(w.askers[i], "free", local, Request{})
 	}
 	return r
 }
@@ -203,35 +193,17 @@ func (w *requestWorld) freeAtOnce(local string) (r *syncRequest) {
 // disturbRequest often kills the daemon that runs a request, or any daemon. A request stores each of its steps, so the kill follows
 // one of the next writes. A slow request continues beside the next steps.
 func (w *requestWorld) disturbRequest(r *syncRequest) {
-	kills, writes, victim := w.IntN(2) == 0, 1+w.IntN(3), pickOne(w.Rand, []*machine{r.asker, pickOne(w.Rand, w.machines)})
-	for began, size := time.Now(), r.asker.measureState(); time.Since(began) < time.Second/2; {
-		select {
-		case <-r.done:
-			return
-		case <-time.After(50 * time.Microsecond):
-		}
-		if now := r.asker.measureState(); now != size {
-			size, writes = now, writes-1
-		}
-		if kills && writes == 0 {
-			victim.turnOff(os.Kill)
-			w.noteFault(victim, "kills in "+r.kind)
-			w.startMachine(victim)
-			return
-		}
+	kills, victim := w.IntN(2) == 0, pickOne(w.Rand, []*machine{r.asker, pickOne(w.Rand, w.machines)})
+	resume := w.haltInUpdate(r.asker, r.done)
+	if resume == nil {
+		return
 	}
-}
-
-// measureState returns the total size of the journal, the history and the record in the data directory.
-func (m *machine) measureState() (size int64) {
-	entries, err := os.ReadDir(path.Join(m.Home, "synced"))
-	lab.NoError(m.t, err)
-	for _, e := range entries {
-		if info, err := e.Info(); err == nil {
-			size += info.Size()
-		}
+	if kills {
+		victim.Kill()
+		w.noteFault(victim, "kills in "+r.kind)
 	}
-	return size
+	resume()
+	w.startMachine(victim)
 }
 
 // settleRequests ends all pauses, and waits until the requests have ended and the devices are at rest.
@@ -245,7 +217,7 @@ func (w *requestWorld) settleRequests() {
 			w.count[r.kind]++
 			w.count["freed files"] += int(result.Freed)
 		}
-		w.record(r.asker, "has answered the %s of step %d with %s", r.kind, r.step, r.answer)
+		w.record(r.asker, "has answered the %s of step %d with %v %v, %v", r.kind, r.step, r.result.First, r.result.Problems, r.err)
 	}
 	w.running = nil
 	w.awaitRest(func() string { return "" })

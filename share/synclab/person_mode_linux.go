@@ -1,4 +1,4 @@
-package e2e
+package synclab
 
 import (
 	"fmt"
@@ -6,11 +6,9 @@ import (
 	"os"
 	"path"
 	"slices"
-
-	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 )
 
-// This file has what the people of TestSyncSurvivesFaults do with modes, and what they expect of them.
+// This file has what people do with modes, and what they expect of them.
 
 var (
 	fileModes = []fs.FileMode{0o644, 0o644, 0o600, 0o640, 0o444, 0o755, 0o700}
@@ -43,7 +41,7 @@ func findOriginal(local string, it item) original {
 }
 
 // findRights returns nil if people can expect nothing of an original. An earlier version brings a deleted project back with the mode 755.
-func (w *syncWorld) findRights(o original) *rights {
+func (w *World) findRights(o original) *rights {
 	if path.Dir(o.dir) == projects && slices.ContainsFunc(w.machines, (*machine).isEarlier) {
 		return nil
 	}
@@ -68,9 +66,9 @@ func (r *rights) findEver() (ever fs.FileMode) {
 }
 
 // noteMode records that a person has put an original at a path, with the mode that it has there.
-func (w *syncWorld) noteMode(m *machine, o original, local string) fs.FileMode {
+func (w *World) noteMode(m *machine, o original, local string) fs.FileMode {
 	info, err := os.Lstat(m.path(local))
-	lab.NoError(m.t, err)
+	must(m.t, err)
 	if w.rights[o] == nil {
 		w.rights[o] = &rights{taken: map[*machine]fs.FileMode{}}
 	}
@@ -78,13 +76,13 @@ func (w *syncWorld) noteMode(m *machine, o original, local string) fs.FileMode {
 	return info.Mode().Perm()
 }
 
-func (w *syncWorld) makeDir(m *machine, local string, mode fs.FileMode) {
-	lab.NoError(m.t, os.MkdirAll(path.Dir(m.path(local)), 0o777))
-	lab.NoError(m.t, os.Mkdir(m.path(local), mode))
+func (w *World) makeDir(m *machine, local string, mode fs.FileMode) {
+	must(m.t, os.MkdirAll(path.Dir(m.path(local)), 0o777))
+	must(m.t, os.Mkdir(m.path(local), mode))
 	w.record(m, "makes %s with the mode %o", local, w.noteMode(m, original{dir: local}, local))
 }
 
-func (w *syncWorld) changeMode(m *machine, local string) {
+func (w *World) changeMode(m *machine, local string) {
 	it, ok := m.lookAt(local)
 	if !ok {
 		return
@@ -93,36 +91,36 @@ func (w *syncWorld) changeMode(m *machine, local string) {
 	if it.mode.IsDir() {
 		mode = pickOne(w.Rand, dirModes)
 	}
-	lab.NoError(m.t, os.Chmod(m.path(local), mode))
+	must(m.t, os.Chmod(m.path(local), mode))
 	delete(m.seen, it.inode)
 	w.count["chmods"]++
 	w.chmodded[it.text] = true
 	w.record(m, "chmods %d in %s from %o to %o", it.text, local, it.mode.Perm(), mode)
 	if o := findOriginal(local, it); o != (original{}) {
 		w.noteMode(m, o, local)
-		if w.rights[o].given |= mode &^ it.mode; !m.isEarlier() {
+		if w.rights[o].given |= mode &^ it.mode; !m.Earlier {
 			w.rights[o].taken[m] |= it.mode &^ mode & forOthers
 		}
 	}
 }
 
 // forgetChmods records that the changes of modes on a machine may never leave it.
-func (w *syncWorld) forgetChmods(m *machine) {
+func (w *World) forgetChmods(m *machine) {
 	for _, r := range w.rights {
 		delete(r.taken, m)
 	}
 }
 
 // forgetChmodsOfDir records that a directory goes away. If another device's new file brings it back, it has its last synced mode.
-func (w *syncWorld) forgetChmodsOfDir(local string) {
+func (w *World) forgetChmodsOfDir(local string) {
 	if r := w.rights[original{dir: local}]; r != nil {
 		r.given = forOthers
 	}
 }
 
 // checkIsNoMoreOpen compares an item with its original, and with itself at the last step.
-func (w *syncWorld) checkIsNoMoreOpen(m *machine, local string, it item) {
-	if m.isEarlier() {
+func (w *World) checkIsNoMoreOpen(m *machine, local string, it item) {
+	if m.Earlier {
 		return
 	}
 	o := findOriginal(local, it)
@@ -136,21 +134,21 @@ func (w *syncWorld) checkIsNoMoreOpen(m *machine, local string, it item) {
 
 // checkModesHaveSpread checks that the owner has the same rights on all devices, and that no device gives others a right that a person
 // has taken away. That is only certain for a text that the folder has once, at the same path as before.
-func (w *syncWorld) checkModesHaveSpread(present map[text]int) {
+func (w *World) checkModesHaveSpread(present map[text]int) {
 	first := w.machines[0].look()
 	for _, m := range w.machines {
 		for local, it := range m.look() {
-			if m.isEarlier() || isSecret(local) {
+			if m.Earlier || isSecret(local) {
 				continue
 			}
 			if there := first[local].mode; (it.mode^there)&0o700 != 0 {
-				w.complainOfMode(m, local, it, fmt.Sprintf("%s has %o", w.machines[0].name, there.Perm()))
+				w.complainOfMode(m, local, it, fmt.Sprintf("%s has %o", w.machines[0].Name, there.Perm()))
 			}
 			o := findOriginal(local, it)
 			if r := w.findRights(o); r != nil && (o.dir != "" || present[o.text] == 1 && w.agreed[o.text] == 1 && !w.moved[o.text]) {
 				for by, taken := range r.taken {
 					if it.findOpenRights()&taken&^r.given != 0 {
-						w.complainOfMode(m, local, it, fmt.Sprintf("%s has taken %03o away", by.name, taken))
+						w.complainOfMode(m, local, it, fmt.Sprintf("%s has taken %03o away", by.Name, taken))
 					}
 				}
 			}
@@ -162,10 +160,10 @@ func (w *syncWorld) checkModesHaveSpread(present map[text]int) {
 	}
 }
 
-func (w *syncWorld) complainOfMode(m *machine, local string, it item, although string) {
+func (w *World) complainOfMode(m *machine, local string, it item, although string) {
 	about := fmt.Sprintf("s %d ", it.text)
 	if it.text == 0 {
 		about = " " + local + " "
 	}
-	w.t.Errorf("step %d: %s has %s with the mode %o, although %s%s", w.step, m.name, local, it.mode.Perm(), although, w.findInHistory(about))
+	w.t.Errorf("step %d: %s has %s with the mode %o, although %s%s", w.step, m.Name, local, it.mode.Perm(), although, w.findInHistory(about))
 }

@@ -1,4 +1,4 @@
-package e2e
+package synclab
 
 import (
 	"crypto/sha256"
@@ -6,19 +6,21 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sys/unix"
 )
 
-// This file has what the people of TestSyncSurvivesFaults do with their files.
+// This file has what people do with their files.
 
 // text is the number of a content that a person has saved. The content begins with it. 0: any other file, a directory, or nothing.
 type text int
@@ -29,8 +31,15 @@ const textHead = 16
 // usualPaths are few, so that people often change the same ones. Some are files on one device and directories on another.
 var usualPaths = strings.Fields("a.txt b.txt c.doc d e f d/a.txt d/b d/c e/a.txt e/f e/f/g e/f/h f/a g/a g/b g/c h/i/j h/i/k")
 
-// archive is a directory that nobody changes, and archived the number of its files.
-const archive, archived = "archive", 10
+// archive is a directory that nobody changes.
+const archive = "archive"
+
+// makeFilling returns the bytes that follow the beginning of each text.
+var makeFilling = sync.OnceValue(func() []byte {
+	filling := make([]byte, 18<<20)
+	rand.NewChaCha8([32]byte{}).Read(filling)
+	return filling
+})
 
 // readText returns the text of a file.
 func readText(path string) text {
@@ -52,7 +61,7 @@ func scanText(r io.Reader) (n text) {
 // listTexts returns the texts of the files at and below a path.
 func listTexts(path string) (all []text) {
 	filepath.WalkDir(path, func(path string, e fs.DirEntry, err error) error {
-		if err == nil && e.Type().IsRegular() && !strings.HasPrefix(e.Name(), ".") {
+		if err == nil && isNamedLikeText(e) {
 			all = append(all, readText(path))
 		}
 		return nil
@@ -60,23 +69,27 @@ func listTexts(path string) (all []text) {
 	return slices.DeleteFunc(all, func(n text) bool { return n == 0 })
 }
 
+func isNamedLikeText(e fs.DirEntry) bool {
+	return e.Type().IsRegular() && !strings.HasPrefix(e.Name(), ".")
+}
+
 // actAsPerson does one thing in the folder.
-func (w *syncWorld) actAsPerson(m *machine) {
-	resume := m.haltDaemon()
+func (w *World) actAsPerson(m *machine) {
+	resume := m.Halt()
 	defer resume()
 	if w.IntN(8) == 0 {
 		w.workOnProject(m, resume)
 		return
 	}
 	var present, copies []string
-	m.walkFolder(func(local string, _ fs.DirEntry) {
+	for _, local := range m.listEntries() {
 		if isWithin(local, archive) || isWithin(local, projects) || strings.HasPrefix(local, ignoreFile) {
-			return
+			continue
 		}
 		if present = append(present, local); strings.Contains(filepath.Base(local), " (") {
 			copies = append(copies, local)
 		}
-	})
+	}
 	at, to := pickOne(w.Rand, usualPaths), pickOne(w.Rand, usualPaths)
 	if len(present) > 0 && w.IntN(2) == 0 {
 		at = pickOne(w.Rand, present)
@@ -111,14 +124,16 @@ func (w *syncWorld) actAsPerson(m *machine) {
 func pickOne[T any](r *rand.Rand, list []T) T { return list[r.IntN(len(list))] }
 
 // giveUp records that a person destroys what is at a path. It returns false if that is precious.
-func (w *syncWorld) giveUp(m *machine, local string) bool {
+func (w *World) giveUp(m *machine, local string) bool {
 	texts := listTexts(m.path(local))
 	if slices.ContainsFunc(texts, func(n text) bool { return w.precious[n] }) {
 		return false
 	}
 	for _, n := range texts {
 		w.record(m, "destroys %d in %s", n, local)
-		w.deleted[n] = m
+		if !m.joins { // a join deletes nothing
+			w.deleted[n] = m
+		}
 		delete(w.alive, n)
 		delete(m.held, n)
 	}
@@ -128,16 +143,16 @@ func (w *syncWorld) giveUp(m *machine, local string) bool {
 	return true
 }
 
-func (w *syncWorld) deleteEntry(m *machine, local string) {
-	if w.giveUp(m, local) && lab.Exists(m.path(local)) {
+func (w *World) deleteEntry(m *machine, local string) {
+	if w.giveUp(m, local) && exists(m.path(local)) {
 		w.count["deletions"]++
 		w.record(m, "deletes %s", local)
 		w.forgetChmodsOfDir(local)
-		lab.NoError(m.t, os.RemoveAll(m.path(local)))
+		must(m.t, os.RemoveAll(m.path(local)))
 	}
 }
 
-func (w *syncWorld) truncateFile(m *machine, local string) {
+func (w *World) truncateFile(m *machine, local string) {
 	if readText(m.path(local)) != 0 && w.giveUp(m, local) {
 		w.count["truncations"]++
 		w.record(m, "empties %s", local)
@@ -146,7 +161,7 @@ func (w *syncWorld) truncateFile(m *machine, local string) {
 }
 
 // makeRoom makes the parents of a path directories, and removes a directory at the path. A file there stays, and is given up.
-func (w *syncWorld) makeRoom(m *machine, local string) bool {
+func (w *World) makeRoom(m *machine, local string) bool {
 	for dir := filepath.Dir(local); dir != "."; dir = filepath.Dir(dir) {
 		if info, err := os.Lstat(m.path(dir)); err == nil && !info.IsDir() {
 			w.deleteEntry(m, dir)
@@ -159,32 +174,32 @@ func (w *syncWorld) makeRoom(m *machine, local string) bool {
 		if w.IntN(4) == 0 {
 			w.deleteEntry(m, local)
 		}
-		return !lab.Exists(m.path(local))
+		return !exists(m.path(local))
 	}
 	return w.giveUp(m, local)
 }
 
 // pickSize returns the size of a text. One of twenty has several chunk groups, most of which other texts have as well.
-func (w *syncWorld) pickSize() int {
+func (w *World) pickSize() int {
 	size := w.IntN(2000)
 	if w.IntN(20) == 0 {
-		size += 2*lab.ChunkGroup + w.IntN(lab.ChunkGroup)
+		size += 2*content.GroupSize + w.IntN(content.GroupSize)
 	}
 	return size
 }
 
 // createText opens a file for a new text, which it returns. The file is nil if the daemon was halted while it asked whether the
-// file has a writer.
-func (w *syncWorld) createText(m *machine, local string, size int) (f *os.File, n text, data []byte) {
+// file has a writer, or if it is read-only and the test runs without root.
+func (w *World) createText(m *machine, local string, size int) (f *os.File, n text, data []byte) {
 	f, err := os.OpenFile(m.path(local), os.O_WRONLY|os.O_CREATE|os.O_TRUNC|syscall.O_NONBLOCK, pickOne(w.Rand, fileModes))
-	if errors.Is(err, syscall.EWOULDBLOCK) {
+	if errors.Is(err, syscall.EWOULDBLOCK) || errors.Is(err, fs.ErrPermission) {
 		delete(w.deleted, readText(m.path(local)))
 		return nil, 0, nil
 	}
-	lab.NoError(m.t, err)
-	n, filling := text(len(w.saved)+1), w.filling
-	if size == filmSize {
-		filling = filling[w.IntN(lab.ChunkGroup):] // it has to be downloaded
+	must(m.t, err)
+	n, filling := text(len(w.saved)+1), makeFilling()
+	if size == w.FilmSize {
+		filling = filling[w.IntN(content.GroupSize):] // it has to be downloaded
 	}
 	data = append(fmt.Appendf(nil, "%-*d\n", textHead-1, n), filling[:size]...)
 	w.saved[sha256.Sum256(data)], w.alive[n], w.precious[n], m.held[n] = n, true, w.IntN(5) == 0, true
@@ -196,13 +211,13 @@ func (w *syncWorld) createText(m *machine, local string, size int) (f *os.File, 
 func (m *machine) finishText(f *os.File, data []byte, from int) {
 	defer f.Close()
 	_, err := f.WriteAt(data[from:], int64(from))
-	lab.NoError(m.t, err)
+	must(m.t, err)
 	now := unix.NsecToTimeval(time.Now().Add(m.clockError).UnixNano())
-	lab.NoError(m.t, unix.Futimes(int(f.Fd()), []unix.Timeval{now, now}))
+	must(m.t, unix.Futimes(int(f.Fd()), []unix.Timeval{now, now}))
 }
 
 // saveFile saves a new text, in place or by a rename. In place, the daemon runs again when half of it is written.
-func (w *syncWorld) saveFile(m *machine, local string, size int, resume func()) {
+func (w *World) saveFile(m *machine, local string, size int, resume func()) {
 	if !w.makeRoom(m, local) {
 		return
 	}
@@ -213,7 +228,7 @@ func (w *syncWorld) saveFile(m *machine, local string, size int, resume func()) 
 	}
 	half := max(textHead, len(data)/2)
 	_, err := f.Write(data[:half])
-	if lab.NoError(m.t, err); written == local {
+	if must(m.t, err); written == local {
 		resume()
 	}
 	m.finishText(f, data, half)
@@ -223,11 +238,12 @@ func (w *syncWorld) saveFile(m *machine, local string, size int, resume func()) 
 }
 
 // noteMoved records that a person has put the contents at a path there.
-func (w *syncWorld) noteMoved(m *machine, how, from, to string) {
+func (w *World) noteMoved(m *machine, how, from, to string) {
 	w.count[how]++
 	w.record(m, "%s %s to %s", how, from, to)
-	for local, it := range m.look() {
-		if n := it.text; n != 0 && isWithin(local, to) {
+	items := m.look()
+	for _, local := range slices.Sorted(maps.Keys(items)) {
+		if n := items[local].text; n != 0 && isWithin(local, to) {
 			w.record(m, "%s %d from %s to %s", how, n, from, to)
 			w.moved[n], m.held[n] = true, true
 			delete(w.dead, n) // a restored backup has it until its device has caught up
@@ -244,7 +260,7 @@ func (w *syncWorld) noteMoved(m *machine, how, from, to string) {
 
 func isWithin(local, dir string) bool { return strings.HasPrefix(local+"/", dir+"/") }
 
-func (w *syncWorld) moveEntry(m *machine, from, to string) {
+func (w *World) moveEntry(m *machine, from, to string) {
 	info, err := os.Lstat(m.path(from))
 	if err != nil || from == "." || isWithin(from, to) || isWithin(to, from) || !w.makeRoom(m, to) {
 		return
@@ -252,7 +268,7 @@ func (w *syncWorld) moveEntry(m *machine, from, to string) {
 	if info.IsDir() {
 		w.count["directories moved"]++
 		w.forgetChmodsOfDir(from)
-		lab.NoError(m.t, os.RemoveAll(m.path(to)))
+		must(m.t, os.RemoveAll(m.path(to)))
 	}
 	m.rename(from, to)
 	if strings.Contains(from, " (") && !strings.Contains(to, " (") {
@@ -261,14 +277,14 @@ func (w *syncWorld) moveEntry(m *machine, from, to string) {
 	w.noteMoved(m, "moves", from, to)
 }
 
-func (w *syncWorld) copyFile(m *machine, from, to string) {
+func (w *World) copyFile(m *machine, from, to string) {
 	it, _ := m.lookAt(from)
-	if it.text == 0 || it.size > filmSize || m.hasOpen(it.text) || isWithin(from, to) || isWithin(to, from) || !w.makeRoom(m, to) {
+	if it.text == 0 || it.size > int64(w.FilmSize) || m.hasOpen(it.text) || isWithin(from, to) || isWithin(to, from) || !w.makeRoom(m, to) {
 		return
 	}
 	data, err := os.ReadFile(m.path(from))
-	lab.NoError(m.t, err)
-	lab.NoError(m.t, os.WriteFile(m.path(to+".tmp"), data, it.mode))
+	must(m.t, err)
+	must(m.t, os.WriteFile(m.path(to+".tmp"), data, it.mode))
 	m.rename(to+".tmp", to)
 	w.noteMoved(m, "copies", from, to)
 }

@@ -1,4 +1,4 @@
-package e2e
+package synclab
 
 import (
 	"bytes"
@@ -15,11 +15,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 	"github.com/p2pshare/p2pshare/share"
 )
 
-// This file has the checks of TestSyncSurvivesFaults. Those of ignored files and of modes are beside what people do with them.
+// This file has the checks of RunFaults. Those of ignored files and of modes are beside what people do with them.
 
 // item is a file or directory at one moment.
 type item struct {
@@ -74,14 +73,14 @@ func (m *machine) lookAt(local string) (it item, ok bool) {
 	}
 	defer f.Close()
 	info, err = f.Stat() // another file may have the path by now
-	lab.NoError(m.t, err)
+	must(m.t, err)
 	it = newItem(info)
 	it.text = scanText(f)
 	return it, true
 }
 
 // checkStep checks what must hold at every moment.
-func (w *syncWorld) checkStep() {
+func (w *World) checkStep() {
 	for _, m := range w.machines {
 		if m.gone {
 			continue
@@ -103,14 +102,14 @@ func (w *syncWorld) checkStep() {
 // lieMin, while nobody works. The first is for a busy machine. The second is shorter than the delay of a deletion.
 const lieAnswers, lieMin = 200, 6 * time.Second
 
-func (w *syncWorld) checkGoodNews() {
+func (w *World) checkGoodNews() {
 	lie := w.findFalseGoodNews()
 	for began, answers := time.Now(), 0; lie != ""; answers++ {
 		if answers >= lieAnswers && time.Since(began) >= lieMin {
-			w.t.Errorf("step %d: %s%s", w.step, lie, describeDevices(w.devices))
+			w.t.Errorf("step %d: %s%s", w.step, lie, w.describeMachines())
 			return
 		}
-		lab.Pause(w.t.Context(), min(time.Millisecond<<min(answers, 5), 25*time.Millisecond))
+		w.Pause(min(time.Millisecond<<min(answers, 5), 25*time.Millisecond))
 		if now := w.findFalseGoodNews(); now != lie {
 			lie, began, answers = now, time.Now(), 0
 		}
@@ -119,13 +118,13 @@ func (w *syncWorld) checkGoodNews() {
 
 // findFalseGoodNews describes a device that says "up to date", although it has not taken in all that is on its disk, or although a
 // device that it calls current has other files. It returns "" if there is none.
-func (w *syncWorld) findFalseGoodNews() string {
-	folders := map[string]lab.Sums{} // of the devices that are up to date
+func (w *World) findFalseGoodNews() string {
+	folders := map[string]sums{} // of the devices that are up to date
 	for _, m := range w.machines {
-		if m.daemon == nil || m.gone || m.left || m.isEarlier() {
+		if !m.IsOn() || m.gone || m.left || m.Earlier {
 			continue
 		}
-		s := m.readStatus()
+		s := m.ReadStatus()
 		if s.State != share.FollowCurrent {
 			continue
 		}
@@ -133,22 +132,22 @@ func (w *syncWorld) findFalseGoodNews() string {
 		m.joins = false
 		folder, files, size := m.summarize()
 		if s.Files != files || s.Size != size || s.Held > 0 {
-			return fmt.Sprintf("%s says that it is up to date with %d files of %d bytes, and has %d of %d", m.name, s.Files, s.Size, files, size)
+			return fmt.Sprintf("%s says that it is up to date with %d files of %d bytes, and has %d of %d", m.Name, s.Files, s.Size, files, size)
 		}
 		for _, other := range s.Devices {
 			m.outdated = m.outdated && !other.Current
 			if there, current := folders[other.Name]; current && other.Current && !maps.Equal(folder, there) {
-				return fmt.Sprintf("%s and %s say that they are up to date, and differ in %.1000q", m.name, other.Name, lab.DifferentFiles(folder, there))
+				return fmt.Sprintf("%s and %s say that they are up to date, and differ in %.1000q", m.Name, other.Name, listDifferent(folder, there))
 			}
 		}
-		folders[m.name] = folder
+		folders[m.Name] = folder
 	}
 	return ""
 }
 
 // summarize is like readFolder, but reads only the beginning of a file. It also counts the files and their bytes.
-func (m *machine) summarize() (folder lab.Sums, files, size int64) {
-	folder = lab.Sums{}
+func (m *machine) summarize() (folder sums, files, size int64) {
+	folder = sums{}
 	for local, it := range m.look() {
 		if it.mode.IsDir() {
 			folder[local] = [sha256.Size]byte{}
@@ -160,35 +159,35 @@ func (m *machine) summarize() (folder lab.Sums, files, size int64) {
 }
 
 // checkArchives checks that each device without a fault still has the archive, from which people delete nothing.
-func (w *syncWorld) checkArchives() {
+func (w *World) checkArchives() {
 	for _, m := range w.machines {
-		if n := len(listTexts(m.path(archive))); !m.gone && m != w.unlucky && n != archived {
-			w.t.Errorf("step %d: %s has %d of the %d files in %s", w.step, m.name, n, archived, archive)
+		if n := len(listTexts(m.path(archive))); !m.gone && m != w.unlucky && n != w.Archived {
+			w.t.Errorf("step %d: %s has %d of the %d files in %s", w.step, m.Name, n, w.Archived, archive)
 		}
 	}
 }
 
 // checkSmallFileFits checks that a note arrives on a machine that has no room for a film.
-func (w *syncWorld) checkSmallFileFits(m *machine) {
+func (w *World) checkSmallFileFits(m *machine) {
 	i := slices.IndexFunc(w.machines, func(other *machine) bool { return !other.full })
-	if !m.tight || m.isEarlier() || i < 0 {
+	if !m.tight || m.Earlier || i < 0 {
 		return
 	}
-	resume := m.haltDaemon()
-	resizeDisk(w.t, m.disk, tightRoom) // others have used the room
+	resume := m.Halt()
+	m.SetRoom(m.Disk, w.TightRoom) // others have used the room
 	resume()
-	local := fmt.Sprintf("note-%s-%d", m.name, w.step)
+	local := fmt.Sprintf("note-%s-%d", m.Name, w.step)
 	w.saveFile(w.machines[i], local, 0, func() {})
 	w.awaitAnswering(func() string {
-		if !lab.Exists(m.path(local)) {
-			return m.name + " has room for " + local + ", and does not get it"
+		if !exists(m.path(local)) {
+			return m.Name + " has room for " + local + ", and does not get it"
 		}
 		return ""
 	})
 }
 
 // checkQuietPhase checks the folders when they have become equal, and begins the expectations for the next quiet phase.
-func (w *syncWorld) checkQuietPhase() {
+func (w *World) checkQuietPhase() {
 	w.checkStep()
 	present := w.checkTexts()
 	w.checkModesHaveSpread(present)
@@ -210,7 +209,7 @@ var copyMarks = regexp.MustCompile(` \([^/)]*\)`)
 func stripCopyMarks(local string) string { return copyMarks.ReplaceAllString(local, "") }
 
 // checkTexts returns how often the folder has each text.
-func (w *syncWorld) checkTexts() (present map[text]int) {
+func (w *World) checkTexts() (present map[text]int) {
 	present = map[text]int{}
 	for local, sum := range w.machines[0].readFolder() {
 		n, whole := w.saved[sum]
@@ -237,41 +236,34 @@ func (w *syncWorld) checkTexts() (present map[text]int) {
 }
 
 // wasGivenUp reports whether a daemon has logged that no device has the newest version of a path.
-func (w *syncWorld) wasGivenUp(local string) bool {
+func (w *World) wasGivenUp(local string) bool {
 	line := regexp.MustCompile(`no device has this version.* path="?` + regexp.QuoteMeta(local) + `"? id=`)
-	return slices.ContainsFunc(w.machines, func(m *machine) bool {
-		log, err := os.ReadFile(m.log)
-		return err == nil && line.Match(log)
-	})
+	return slices.ContainsFunc(w.machines, func(m *machine) bool { return line.MatchString(m.ReadLog()) })
 }
 
 // checkOldVersions checks that a machine still has what only others have replaced or deleted. Old versions are thinned out, but the first
 // one of a path stays. That is the text of the last quiet phase, unless it was moved.
-func (w *syncWorld) checkOldVersions(m *machine) {
-	for _, n := range listTexts(m.folder) {
+func (w *World) checkOldVersions(m *machine) {
+	for _, n := range listTexts(m.Folder) {
 		delete(m.held, n)
 	}
 	for n := range m.held {
-		if m.isEarlier() || w.agreed[n] > 0 && !w.moved[n] {
-			w.complain(n, "was on "+m.name+", and is neither in its folder nor in its old versions")
+		if m.Earlier || w.agreed[n] > 0 && !w.moved[n] {
+			w.complain(n, "was on "+m.Name+", and is neither in its folder nor in its old versions")
 		}
 	}
 }
 
 // complain fails the test with the history of a text, and the places that have it now.
-func (w *syncWorld) complain(n text, what string) {
+func (w *World) complain(n text, what string) {
 	what += w.findInHistory(fmt.Sprintf("s %d ", n))
-	for _, m := range w.machines {
-		for local, sum := range lab.ReadSums(w.t, m.folder) {
-			if w.saved[sum] == n {
-				what += "\n" + m.name + " has it in " + local
-			}
-		}
+	for _, path := range w.findCopies(n) {
+		what += "\nit is in " + path
 	}
 	w.t.Errorf("step %d: text %d %s", w.step, n, what)
 }
 
-func (w *syncWorld) findInHistory(part string) (lines string) {
+func (w *World) findInHistory(part string) (lines string) {
 	for line := range bytes.Lines(w.history) {
 		if bytes.Contains(line, []byte(part)) {
 			lines += "\n" + string(bytes.TrimSpace(line))

@@ -1,66 +1,47 @@
-package e2e
+package synclab
 
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"golang.org/x/sys/unix"
 )
 
-// This file has what happens to the disks of TestSyncSurvivesFaults, and to whole folders.
+// This file has what happens to the disks of RunFaults, and to whole folders.
 
 // breakDisks is like beginFault, but the daemon is halted while fault runs.
-func (w *syncWorld) breakDisks(m *machine, fault func() (repair func())) {
+func (w *World) breakDisks(m *machine, fault func() (repair func())) {
 	w.beginFault(m, func() func() {
-		defer m.haltDaemon()()
+		defer m.Halt()()
 		return fault()
 	})
 }
 
-const (
-	wholeDisk = -1
-	// filmSize is the size of a file that is hashed and downloaded beside the others, and tightRoom is too little for it.
-	filmSize, tightRoom = 17 * lab.MiB, 12 * lab.MiB
-)
-
-// resizeDisk leaves a tmpfs so many bytes of room, or makes it large again.
-func resizeDisk(t testing.TB, disk string, room int64) {
-	size := int64(machineDiskMiB * lab.MiB)
-	if room != wholeDisk {
-		var s unix.Statfs_t
-		lab.NoError(t, unix.Statfs(disk, &s))
-		size = int64(max(1, s.Blocks-s.Bfree))*int64(s.Bsize) + room
-	}
-	lab.NoError(t, unix.Mount("", disk, "", unix.MS_REMOUNT, fmt.Sprint("size=", size)))
-}
-
-func (w *syncWorld) enlargeDisks(m *machine) {
-	resizeDisk(w.t, m.disk, wholeDisk)
-	resizeDisk(w.t, m.homeDisk, wholeDisk)
+func (w *World) enlargeDisks(m *machine) {
+	m.SetRoom(m.Disk, WholeDisk)
+	m.SetRoom(m.HomeDisk, WholeDisk)
 	if m.full {
 		clear(m.held) // old versions make room for downloads
 	}
 }
 
 // fillDisks fills the disk of the folder, that of the data directory, or both.
-func (w *syncWorld) fillDisks(m *machine) {
+func (w *World) fillDisks(m *machine) {
 	w.breakDisks(m, func() func() {
 		which := w.IntN(3)
 		if m.full = which != 0; m.full {
-			resizeDisk(w.t, m.disk, 0)
+			m.SetRoom(m.Disk, 0)
 		}
 		if which != 1 {
-			resizeDisk(w.t, m.homeDisk, 0)
+			m.SetRoom(m.HomeDisk, 0)
 		}
 		w.noteFault(m, "full disks", which)
 		return func() { w.enlargeDisks(m) }
@@ -68,62 +49,57 @@ func (w *syncWorld) fillDisks(m *machine) {
 }
 
 // saveTooLargeFile lets another person save a film for which a machine has no room.
-func (w *syncWorld) saveTooLargeFile(m *machine) {
+func (w *World) saveTooLargeFile(m *machine) {
 	w.breakDisks(m, func() func() {
 		m.full, m.tight = true, true
-		resizeDisk(w.t, m.disk, tightRoom)
+		m.SetRoom(m.Disk, w.TightRoom)
 		w.noteFault(m, "tight disks")
 		return func() { w.enlargeDisks(m) }
 	})
 	if other := pickOne(w.Rand, w.machines); !other.full && !other.gone {
-		resume := other.haltDaemon()
+		resume := other.Halt()
 		defer resume()
-		w.saveFile(other, pickOne(w.Rand, usualPaths), filmSize, resume)
+		w.saveFile(other, pickOne(w.Rand, usualPaths), w.FilmSize, resume)
 		w.count["films"]++
 	}
 }
 
 // removeDisk unmounts the disk of the folder, or takes the folder away, or leaves an empty directory in its place.
-func (w *syncWorld) removeDisk(m *machine) {
+func (w *World) removeDisk(m *machine) {
 	w.breakDisks(m, func() func() {
-		how, away := w.IntN(3), filepath.Join(m.Dir, "away")
+		how := w.IntN(3)
 		m.gone = true
 		w.noteFault(m, "disks away", how)
 		if how == 0 {
-			lab.NoError(w.t, os.MkdirAll(away, 0o777))
-			moveMount(w.t, m.disk, away)
+			mount := m.Unmount()
 			return func() {
-				if left, err := os.ReadDir(m.disk); err != nil || len(left) > 0 {
+				if left, err := os.ReadDir(m.Disk); err != nil || len(left) > 0 {
 					w.t.Errorf("the empty mount point has got %v, %v", left, err)
 				}
-				moveMount(w.t, away, m.disk)
+				mount()
 			}
 		}
-		lab.NoError(w.t, os.Rename(m.folder, m.folder+"-away"))
+		must(w.t, os.Rename(m.Folder, m.Folder+"-away"))
 		if how == 1 {
-			lab.NoError(w.t, os.Mkdir(m.folder, 0o777))
+			must(w.t, os.Mkdir(m.Folder, 0o777))
 		}
 		return func() {
-			defer m.haltDaemon()()
-			lab.NoError(w.t, errors.Join(os.RemoveAll(m.folder), os.Rename(m.folder+"-away", m.folder)))
+			defer m.Halt()()
+			must(w.t, errors.Join(os.RemoveAll(m.Folder), os.Rename(m.Folder+"-away", m.Folder)))
 		}
 	})
 }
 
-func moveMount(t testing.TB, from, to string) {
-	lab.NoError(t, errors.Join(unix.Mount(from, to, "", unix.MS_BIND, ""), unix.Unmount(from, unix.MNT_DETACH)))
-}
-
 // chooseUnlucky returns the only machine that may lose its files until the next quiet phase. The others must have what it forgets.
-func (w *syncWorld) chooseUnlucky(m *machine) *machine {
+func (w *World) chooseUnlucky(m *machine) *machine {
 	w.unlucky = cmp.Or(w.unlucky, m)
 	return w.unlucky
 }
 
 // forgetDevice records that a person destroys a device's folder, with the changes that may not have left it.
-func (w *syncWorld) forgetDevice(m *machine) {
+func (w *World) forgetDevice(m *machine) {
 	w.closeFiles(m)
-	for _, n := range listTexts(m.folder) {
+	for _, n := range listTexts(m.Folder) {
 		if w.agreed[n] == 0 {
 			delete(w.alive, n)
 		}
@@ -135,17 +111,17 @@ func (w *syncWorld) forgetDevice(m *machine) {
 }
 
 // emptyFolder deletes or empties all files by mistake. The device must ask, and its person answers with --restore.
-func (w *syncWorld) emptyFolder(m *machine) {
+func (w *World) emptyFolder(m *machine) {
 	m = w.chooseUnlucky(m)
 	w.endFault(m)
-	if m.joins && !m.isEarlier() || w.emptied && (m.daemon == nil || len(listTexts(m.path(archive))) < archived || m.readStatus().State == share.FollowUpdating) {
+	if m.joins && !m.Earlier || w.emptied && (!m.IsOn() || len(listTexts(m.path(archive))) < w.Archived || m.ReadStatus().State == share.FollowUpdating) {
 		return // there may be nothing to ask about: a join deletes nothing, and its files may not be back yet
 	}
 	w.emptied = true
 	w.breakDisks(m, func() func() {
 		w.forgetDevice(m)
 		how := pickOne(w.Rand, []string{"folders", "folders with their old versions", "files"})
-		if how == "files" && !m.isEarlier() {
+		if how == "files" && !m.Earlier {
 			m.emptyAllFiles()
 		} else {
 			m.deleteAllFiles(how != "folders")
@@ -154,12 +130,12 @@ func (w *syncWorld) emptyFolder(m *machine) {
 		w.noteFault(m, "emptied "+how)
 		return func() {
 			w.startMachine(m)
-			awaitNoComplaint(w.t, 100*time.Millisecond, func() string {
-				if m.readStatus().State != share.FollowAsking {
-					return m.name + " does not ask about its empty folder"
+			w.await(func() string {
+				if m.ReadStatus().State != share.FollowAsking {
+					return m.Name + " does not ask about its empty folder"
 				}
 				return ""
-			}, w.devices...)
+			})
 			w.checkArchives()
 			w.answer(m, "restore")
 		}
@@ -167,11 +143,11 @@ func (w *syncWorld) emptyFolder(m *machine) {
 }
 
 func (m *machine) deleteAllFiles(withOld bool) {
-	entries, err := os.ReadDir(m.folder)
-	lab.NoError(m.t, err)
+	entries, err := os.ReadDir(m.Folder)
+	must(m.t, err)
 	for _, e := range entries {
-		if withOld || e.Name() != lab.OldVersions {
-			lab.NoError(m.t, os.RemoveAll(m.path(e.Name())))
+		if withOld || e.Name() != disk.OldDir {
+			must(m.t, os.RemoveAll(m.path(e.Name())))
 		}
 	}
 }
@@ -181,7 +157,7 @@ func (m *machine) deleteAllFiles(withOld bool) {
 func (m *machine) emptyAllFiles() {
 	for local, it := range m.look() {
 		if isSecret(local) {
-			lab.NoError(m.t, os.Remove(m.path(local)))
+			must(m.t, os.Remove(m.path(local)))
 		} else if it.mode.IsRegular() && !(isWithin(local, projects) && strings.Contains(local, ignoreFile)) {
 			m.emptyFile(local)
 		}
@@ -195,29 +171,40 @@ func (m *machine) emptyFile(local string) {
 		return
 	}
 	info, err := os.Stat(m.path(local))
-	lab.NoError(m.t, err)
-	lab.NoError(m.t, errors.Join(os.Remove(m.path(local)), os.WriteFile(m.path(local), nil, info.Mode()&fs.ModePerm)))
+	must(m.t, err)
+	must(m.t, errors.Join(os.Remove(m.path(local)), os.WriteFile(m.path(local), nil, info.Mode()&fs.ModePerm)))
 }
 
+// copyTree replaces a directory by a copy of another one, with the modes and times.
 func copyTree(t testing.TB, from, to string) {
-	lab.NoError(t, os.RemoveAll(to))
-	if out, err := exec.Command("cp", "-a", from, to).CombinedOutput(); err != nil {
-		t.Fatalf("cp: %v: %s", err, out)
-	}
+	must(t, os.RemoveAll(to))
+	must(t, filepath.Walk(from, func(path string, info fs.FileInfo, err error) error {
+		copied := to + path[len(from):]
+		switch {
+		case err != nil:
+			return err
+		case info.IsDir():
+			return os.Mkdir(copied, info.Mode().Perm())
+		case !info.Mode().IsRegular(): // the socket of the daemon
+			return nil
+		}
+		data, err := os.ReadFile(path)
+		return errors.Join(err, os.WriteFile(copied, data, info.Mode()), os.Chtimes(copied, time.Time{}, info.ModTime()))
+	}))
 }
 
 // makeBackups copies the folders and data directories while the daemons run. It first deletes the old versions, as a person may.
-func (w *syncWorld) makeBackups() {
+func (w *World) makeBackups() {
 	for _, m := range w.machines {
-		resume, backup := m.haltDaemon(), w.t.TempDir()
-		old, _ := filepath.Glob(m.path(lab.OldVersions + "/[^.]*"))
+		resume, backup := m.Halt(), w.t.TempDir()
+		old, _ := filepath.Glob(m.path(disk.OldDir + "/[^.]*"))
 		for _, dir := range old {
 			for _, name := range listSecrets(dir) {
 				delete(m.secrets, name)
 			}
-			lab.NoError(w.t, os.RemoveAll(dir))
+			must(w.t, os.RemoveAll(dir))
 		}
-		copyTree(w.t, m.folder, filepath.Join(backup, "folder"))
+		copyTree(w.t, m.Folder, filepath.Join(backup, "folder"))
 		copyTree(w.t, m.Home, filepath.Join(backup, "home"))
 		resume()
 		m.backups = append(m.backups, backup)
@@ -225,20 +212,20 @@ func (w *syncWorld) makeBackups() {
 }
 
 // restoreBackup restores the folder, the data directory, or both. If it is only the folder, the daemon keeps running.
-func (w *syncWorld) restoreBackup(m *machine) {
+func (w *World) restoreBackup(m *machine) {
 	m = w.chooseUnlucky(m)
 	w.endFault(m)
 	which, backup := pickOne(w.Rand, []string{"folder", "home", "folder and home"}), w.IntN(len(m.backups))
 	if strings.Contains(which, "home") {
-		m.turnOff(os.Kill)
+		m.Kill()
 		m.outdated = true
 		copyTree(w.t, filepath.Join(m.backups[backup], "home"), m.Home)
 	}
 	if strings.Contains(which, "folder") {
-		defer m.haltDaemon()()
+		defer m.Halt()()
 		w.forgetDevice(m)
-		copyTree(w.t, filepath.Join(m.backups[backup], "folder"), m.folder)
-		for _, n := range listTexts(m.folder) {
+		copyTree(w.t, filepath.Join(m.backups[backup], "folder"), m.Folder)
+		for _, n := range listTexts(m.Folder) {
 			w.restored[n] = true
 		}
 	}

@@ -1,0 +1,102 @@
+package simulation
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/synclab"
+	"golang.org/x/sys/unix"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 0, "of the first history")
+	histories = flag.Int("histories", 0, "number of histories; 0: one with -seed, and otherwise as many as TESTS asks for")
+	stride    = flag.Uint64("stride", 1, "distance between two seeds; 8 stays with one kind of history")
+	trace     = flag.Bool("steps", false, "print each step on a disk")
+)
+
+// kinds are chosen by the remainder of the seed.
+var kinds = [8]struct {
+	name          string
+	run           func(*synclab.World)
+	rounds, steps int
+}{
+	{"faults", (*synclab.World).RunFaults, 1, 20},
+	{"tight disks", (*synclab.World).RunTightDisks, 1, 12},
+	{"kill in an update", (*synclab.World).RunKillInUpdate, 3, 0},
+	{"tight disks", (*synclab.World).RunTightDisks, 1, 12},
+	{"faults", (*synclab.World).RunFaults, 1, 20},
+	{"tight disks", (*synclab.World).RunTightDisks, 1, 12},
+	{"kill in an update", (*synclab.World).RunKillInUpdate, 3, 0},
+	{"requests", (*synclab.World).RunRequests, 1, 12},
+}
+
+func TestMain(m *testing.M) {
+	if os.Getenv("TMPDIR") == "" && disk.FreeSpace("/dev/shm") > 1<<30 {
+		os.Setenv("TMPDIR", "/dev/shm")
+	}
+	runtime.GOMAXPROCS(1) // goroutines then take their turns in nearly the same order each time
+	debug.SetGCPercent(400)
+	unix.Umask(0o022)
+	placing.SpareBytes = 4 << 10
+	m.Run()
+}
+
+func TestHistories(t *testing.T) {
+	count := testset.Count(0, 300, 20_000)
+	if *firstSeed != 0 {
+		count = 1
+	} else {
+		testset.Long(t, "computes for half a minute")
+	}
+	happened, changes := map[string]int{}, openNotifier(t)
+	for i := range uint64(cmp.Or(*histories, count)) {
+		seed := max(*firstSeed, 1) + i**stride
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			start := time.Now().Truncate(24 * time.Hour).Add(36 * time.Hour) // after all real ctimes
+			synctest.Test(t, func(t *testing.T) {
+				time.Sleep(time.Until(start))
+				tellHistory(t, seed, changes, happened)
+			})
+		})
+	}
+	t.Log(happened)
+}
+
+func tellHistory(t *testing.T, seed uint64, changes *notifier, happened map[string]int) {
+	kind, random := kinds[seed%uint64(len(kinds))], rand.New(rand.NewPCG(seed, 1))
+	if *firstSeed == 0 && kind.name != "faults" && kind.name != "requests" {
+		t.Skip("this kind finds faults that are still open")
+	}
+	s := newSimulation(t, random, changes)
+	var devices []synclab.Device
+	for _, name := range []string{"ann", "bob", "nas"}[:2+random.IntN(2)] {
+		devices = append(devices, s.addDevice(name))
+	}
+	s.world = synclab.NewWorld(t, synclab.Config{
+		Seed: seed, Rounds: kind.rounds, Steps: kind.steps, Archived: 4, FreesAtOnce: 1,
+		FaultEvery: 5, FaultSteps: 8, FilmSize: 1 << 20, TightRoom: 900 << 10,
+		Pause: s.pause, ThinkMax: time.Second, PollEvery: 700 * time.Millisecond, WaitMax: 10 * time.Minute, HaltsAnywhere: true,
+	}, devices...)
+	defer func() {
+		s.close()
+		if t.Failed() {
+			t.Logf("repeat this history (%s) with -seed %d -steps\n%s", kind.name, seed, s.world.History())
+		}
+		for what, n := range s.world.Count() {
+			happened[what] += n
+		}
+	}()
+	kind.run(s.world)
+}

@@ -1,0 +1,14 @@
+// Package synclab lets random people work in a synced folder while things go wrong, and checks the promises of sync. It is only
+// for the tests of this repository, and runs on Linux.
+//
+// The same people and checks meet two kinds of Device: simulated ones in share/internal/synced/simulation, and real processes in
+// cli/e2e. Begin with World in world_linux.go. Each of its methods whose name begins with Run tells one kind of history.
+//
+//	device_linux.go, rest_linux.go   what a test has to provide; waiting for the devices
+//	person*_linux.go                 what people do: with any file, with open ones, with ignored ones, and with modes
+//	faults_linux.go, check_linux.go  RunFaults and its checks
+//	daemon_linux.go, disk_linux.go   what happens to daemons, clocks and memberships; to disks and whole folders
+//	requests*_linux.go               RunRequests and its checks
+//	tight_linux.go, kill_linux.go    RunTightDisks; RunKillInUpdate
+//	last_copy_linux.go               the check before each step that destroys a file
+package synclab
