@@ -18,13 +18,11 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
-	"github.com/p2pshare/p2pshare/share/internal/synced/doubts"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
-	"github.com/p2pshare/p2pshare/share/internal/synced/renames"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -41,7 +39,7 @@ type update struct {
 	listed map[string]listedDir  // by local path
 	taken  map[string]names.Path // by nameKey: the entries of the directories that get new ones
 
-	restoredFiles doubts.Changes      // they differ from a restored backup, and wait for the user's answer
+	restoredFiles doubts              // they differ from a restored backup, and wait for the user's answer
 	unavailable   map[names.Path]bool // no device that is online has their content
 	tooLarge      map[names.Path]bool
 	succeeded     []string // local paths of the deleted files that wait for their successors
@@ -64,9 +62,9 @@ func (f *folder) newUpdate(root *os.Root) *update {
 // are counted in f.missing, and are tried again later.
 func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 	u, d := f.newUpdate(root), f.downloads
-	if len(d.Failed) > 0 && !time.Now().Before(d.RetryAt) && (f.backlog.known == nil || len(d.Failed) < DownloadsMax) { // or some would never be tried
-		clear(d.Failed)
-		clear(d.Problems)
+	if len(d.failed) > 0 && !time.Now().Before(d.retryAt) && (f.backlog.known == nil || len(d.failed) < DownloadsMax) { // or some would never be tried
+		clear(d.failed)
+		clear(d.problems)
 	}
 	u.restoredFiles = u.findRestoredFiles()
 	gone, wanted := u.findDifferences()
@@ -76,7 +74,7 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 		f.showBusy()
 		gone, wanted, err = u.carryOut(ctx, gone, wanted)
 	}
-	f.missing, f.fromBackup, f.applyAt = int64(len(gone)+len(wanted))-u.done, int(u.restoredFiles.CountLost()), time.Time{}
+	f.missing, f.fromBackup, f.applyAt = int64(len(gone)+len(wanted))-u.done, int(u.restoredFiles.countLost()), time.Time{}
 	f.backlog.restUntil = time.Now().Add(time.Duration(f.missing) * restPerFile)
 	f.unapplied, f.succeeded, f.firstUnavailable = &u.Problems, u.succeeded, ""
 	for p := range u.unavailable {
@@ -132,7 +130,7 @@ func (u *update) isIncluded(p names.Path, id content.ID) bool {
 
 // mustWait reports whether an entry can't be changed now, because the user's own change is not entered yet, or the user is asked.
 func (u *update) mustWait(p names.Path) bool {
-	_, asked := u.vanished.Asked[p]
+	_, asked := u.vanished.asked[p]
 	_, restored := u.restoredFiles[p]
 	return asked && u.state.Get(p).ID == u.state.Here.Get(p).ID || restored || u.readings.Has(u.state.FindLocalPath(p))
 }
@@ -145,7 +143,7 @@ func (u *update) carryOut(ctx context.Context, gone, wanted []names.Path) (_, _ 
 	defer u.Close()
 	defer func() { err = cmp.Or(u.recordRemovalsAndSave(context.WithoutCancel(ctx)), err) }()
 	for _, p := range gone {
-		u.carryTakenRights(renames.Move{From: p, To: u.state.Get(p).Next})
+		u.carryTakenRights(move{from: p, to: u.state.Get(p).Next})
 	}
 	renamed, err := u.renameDirs(ctx, gone, wanted)
 	if renamed {
@@ -164,9 +162,9 @@ func (u *update) carryOut(ctx context.Context, gone, wanted []names.Path) (_, _ 
 // saveAndRemoveEntries saves the wanted entries or starts their downloads, and then removes the entries in gone. Two kinds of
 // entries are removed first: those that are in the way, and those that are renamed.
 func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.Path) error {
-	unclaimed := slices.DeleteFunc(slices.Clone(wanted), func(p names.Path) bool { return u.downloads.Has(p, u.state.Get(p).ID) })
+	unclaimed := slices.DeleteFunc(slices.Clone(wanted), func(p names.Path) bool { return u.downloads.has(p, u.state.Get(p).ID) })
 	first, last := u.splitRemovals(slices.DeleteFunc(slices.Clone(gone), u.leavesWithItsDir), unclaimed)
-	if err := u.removeEntries(ctx, first, renames.Awaited{}); err != nil && ctx.Err() == nil {
+	if err := u.removeEntries(ctx, first, awaitedFiles{}); err != nil && ctx.Err() == nil {
 		return err
 	}
 	unclaimed, postponed := u.postponeSurplus(unclaimed)
@@ -188,7 +186,7 @@ func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.
 			u.tooLarge[p] = true
 		}
 	}
-	return u.removeEntries(ctx, last, renames.CollectAwaited(u.state, wanted, u.tooLarge, u.unavailable))
+	return u.removeEntries(ctx, last, collectAwaited(u.state, wanted, u.tooLarge, u.unavailable))
 }
 
 // saveLocalEntries creates directories, changes modes and renames files. It leaves the files that need a download in u.Targets.
@@ -238,11 +236,11 @@ func (u *update) splitRemovals(gone, wanted []names.Path) (first, last []names.P
 }
 
 // removeEntries removes the entries, except for the files that wait for one of those in a, and for their directories.
-func (u *update) removeEntries(ctx context.Context, paths []names.Path, a renames.Awaited) error {
+func (u *update) removeEntries(ctx context.Context, paths []names.Path, a awaitedFiles) error {
 	stays := map[names.Path]bool{}
 	for _, p := range paths {
 		local, err := u.state.FindLocalPath(p), errLater
-		if a.LacksSuccessor(u.state, p) {
+		if a.lacksSuccessor(u.state, p) {
 			u.succeeded = append(u.succeeded, local)
 		} else if !stays[p] && !u.mustWait(p) {
 			err = u.removeEntry(ctx, p)
@@ -333,7 +331,7 @@ func (u *update) removeEntry(ctx context.Context, p names.Path) error {
 			return err
 		}
 		u.dropped[u.makeAbsolute(local)] = true
-		u.vanished.Most--
+		u.vanished.most--
 		if s != nil {
 			u.Leaving[local] = s
 		}
@@ -378,7 +376,7 @@ func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string
 		if _, err := u.MoveToOld(index.JoinPath(dir, name), true); err != nil {
 			return err
 		}
-		u.kept.NoteAdded()
+		u.kept.noteAdded()
 		u.noteOwnWrite(index.JoinPath(dir, name))
 	}
 	if err := u.removeIgnoreFiles(ctx, p); err != nil {
@@ -545,7 +543,7 @@ func (u *update) recordRemovalsAndSave(ctx context.Context) error {
 	err := u.fsyncAndSaveState(ctx)
 	for _, s := range u.Leaving {
 		if s.Origin != catalog.Written && s.At != s.Path {
-			u.kept.NoteAdded()
+			u.kept.noteAdded()
 			break
 		}
 	}

@@ -31,7 +31,7 @@ type backlog struct {
 // another update. A few files that are new since the last update never wait.
 func (u *update) postponeSurplus(wanted []names.Path) (now, postponed []names.Path) {
 	d, before := u.downloads, u.backlog.known
-	room := max(0, DownloadsMax-len(d.ByPath))
+	room := max(0, DownloadsMax-len(d.byPath))
 	if u.backlog.known = nil; len(wanted) <= max(room, fewFiles) || len(u.listOnline()) == 0 {
 		return wanted, nil
 	}
@@ -48,11 +48,11 @@ func (u *update) postponeSurplus(wanted []names.Path) (now, postponed []names.Pa
 	for i := range wanted {
 		p := wanted[(first+i)%len(wanted)]
 		switch v := u.state.Get(p); {
-		case !index.IsFile(v.ID) || v.Size > content.GroupSize || movable[v.ID] || d.Failed[p] == v.ID || excludes.IsIgnoreFile(p),
+		case !index.IsFile(v.ID) || v.Size > content.GroupSize || movable[v.ID] || d.failed[p] == v.ID || excludes.IsIgnoreFile(p),
 			!u.state.Here.Get(p).ID.IsZero() || fresh <= fewFiles && !before.Has(v.Stamp):
 			now = append(now, p)
 		case room > 0:
-			now, room, u.backlog.last, d.Resumes[p] = append(now, p), room-1, p, v.ID
+			now, room, u.backlog.last, d.resumes[p] = append(now, p), room-1, p, v.ID
 		default:
 			postponed = append(postponed, p)
 		}
@@ -65,8 +65,8 @@ func (u *update) postponeSurplus(wanted []names.Path) (now, postponed []names.Pa
 
 // findApplyTime returns when the index is applied again, or zero.
 func (f *folder) findApplyTime() time.Time {
-	for j := range f.downloads.Jobs {
-		if j.Many && f.answering == "" && !f.applyAt.IsZero() && f.applyAt.Before(f.backlog.restUntil) {
+	for j := range f.downloads.jobs {
+		if j.many && f.answering == "" && !f.applyAt.IsZero() && f.applyAt.Before(f.backlog.restUntil) {
 			return f.backlog.restUntil
 		}
 	}
@@ -75,5 +75,5 @@ func (f *folder) findApplyTime() time.Time {
 
 // chooseRetryRest returns the shortest pause before an update that only repeats what has failed. News and the end of a job come sooner.
 func (f *folder) chooseRetryRest() time.Duration {
-	return min(retryMax, time.Duration(len(f.downloads.ByPath))*restPerFile*restFactor)
+	return min(retryMax, time.Duration(len(f.downloads.byPath))*restPerFile*restFactor)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
-	"github.com/p2pshare/p2pshare/share/internal/synced/jobs"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -23,7 +22,7 @@ func limitDownloads(t *testing.T, limit int) {
 
 func TestOnlyNewSmallFilesArePostponed(t *testing.T) {
 	limitDownloads(t, 2)
-	u := &update{folder: &folder{state: state.New(), devices: map[peer.ID]*device{"ann": {online: true}}, loopFields: loopFields{downloads: jobs.New()}}}
+	u := &update{folder: &folder{state: state.New(), devices: map[peer.ID]*device{"ann": {online: true}}, loopFields: loopFields{downloads: newJobList()}}}
 	var wanted []names.Path
 	want := func(p names.Path, v index.Version) {
 		u.state.Enter(p, v)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/synced/doubts"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -98,12 +97,12 @@ const restoredFor = 7 * 24 * time.Hour
 
 // findRestoredFiles returns the paths at which changes from before the restore would alter a restored backup. It returns none if
 // these only add something, or if the user has answered. If the backup is to stay, it enters it again.
-func (u *update) findRestoredFiles() doubts.Changes {
+func (u *update) findRestoredFiles() doubts {
 	at := u.getRecord().RestoredAt
 	if at == 0 {
 		return nil
 	}
-	files := doubts.Changes{}
+	files := doubts{}
 	for p := range u.state.Differing() {
 		if v, was := u.state.Get(p), u.state.Here.Get(p); index.IsFile(was.ID) && v.ID != was.ID && v.Time < at && u.isIncluded(p, was.ID) {
 			files[p] = true

@@ -17,7 +17,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
-	"github.com/p2pshare/p2pshare/share/internal/synced/jobs"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -35,10 +34,10 @@ const (
 // cancelOutdated cancels the jobs with a large file that is no longer wanted, or with any file that the user no longer wants here.
 // wanted is sorted.
 func (u *update) cancelOutdated(wanted []names.Path) {
-	for p, c := range u.downloads.ByPath {
-		if _, isWanted := slices.BinarySearch(wanted, p); u.state.IsAway(p) || c.Job.Large && (!isWanted || u.state.Get(p).ID != c.Target.Entry.ID) {
-			c.Job.Cancelled = true
-			c.Job.Cancel()
+	for p, c := range u.downloads.byPath {
+		if _, isWanted := slices.BinarySearch(wanted, p); u.state.IsAway(p) || c.job.large && (!isWanted || u.state.Get(p).ID != c.target.Entry.ID) {
+			c.job.cancelled = true
+			c.job.cancel()
 		}
 	}
 }
@@ -47,25 +46,25 @@ func (u *update) cancelOutdated(wanted []names.Path) {
 func (u *update) startDownloads(ctx context.Context, postponed []names.Path) error {
 	d, online := u.downloads, u.listOnline()
 	ending := map[content.ID]bool{}
-	for _, c := range d.ByPath {
-		if c.Job.Cancelled {
-			ending[c.Target.Entry.ID] = true
+	for _, c := range d.byPath {
+		if c.job.cancelled {
+			ending[c.target.Entry.ID] = true
 		}
 	}
-	defer clear(d.Begun)
+	defer clear(d.begun)
 	u.Targets = slices.DeleteFunc(u.Targets, func(t *placing.Target) bool {
 		p := u.paths[t]
-		if c, claimed := d.ByPath[p]; claimed && c.Job.Large || ending[t.Entry.ID] {
+		if c, claimed := d.byPath[p]; claimed && c.job.large || ending[t.Entry.ID] {
 			return true // that job is about to end
 		}
-		if earlier := d.Begun[t.Entry.ID]; earlier != nil && d.Resumes[p] != t.Entry.ID {
+		if earlier := d.begun[t.Entry.ID]; earlier != nil && d.resumes[p] != t.Entry.ID {
 			u.MoveStaged(earlier, t)
 		}
-		if problem, has := d.Problems[names.Escape(t.Local)]; has && d.Failed[p] == t.Entry.ID {
+		if problem, has := d.problems[names.Escape(t.Local)]; has && d.failed[p] == t.Entry.ID {
 			u.Problems.Add(problem)
 			return true
 		}
-		u.unavailable[p] = d.Failed[p] == t.Entry.ID || len(online) == 0 && !u.isOnThisMachine(t)
+		u.unavailable[p] = d.failed[p] == t.Entry.ID || len(online) == 0 && !u.isOnThisMachine(t)
 		return u.unavailable[p]
 	})
 	maps.DeleteFunc(u.unavailable, func(_ names.Path, is bool) bool { return !is })
@@ -79,14 +78,14 @@ func (u *update) startDownloads(ctx context.Context, postponed []names.Path) err
 		waiting += u.state.Get(p).Size
 	}
 	for _, t := range u.Targets {
-		g := group{t.IsLarge(), d.Resumes[u.paths[t]] == t.Entry.ID, !t.IsLarge() && u.Leaving[t.Local] != nil}
+		g := group{t.IsLarge(), d.resumes[u.paths[t]] == t.Entry.ID, !t.IsLarge() && u.Leaving[t.Local] != nil}
 		if groups[g] == nil {
 			order = append(order, g)
 		}
 		groups[g], waiting = append(groups[g], t), waiting+t.Entry.Size
 	}
-	u.meters.SetWaiting(waiting)
-	clear(d.Resumes)
+	u.meters.setWaiting(waiting)
+	clear(d.resumes)
 	for _, g := range order {
 		targets := groups[g]
 		if !g.large { // the files that are placed together are then in few directories, each of which has to be listed
@@ -114,7 +113,7 @@ const (
 // dropTooLarge takes the targets out that do not fit on the disk, even without the oldest old versions. The targets are sorted
 // by their size.
 func (u *update) dropTooLarge() {
-	free, needed, triesRoom := disk.FreeSpace(u.dir), u.meters.CountBytesToFetch(), true
+	free, needed, triesRoom := disk.FreeSpace(u.dir), u.meters.countBytesToFetch(), true
 	if free < 0 || len(u.Targets) == 0 {
 		return
 	}
@@ -143,15 +142,15 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 	if len(targets) == 0 {
 		return nil
 	}
-	d, j, others := u.downloads, &jobs.Job{Paths: map[*placing.Target]names.Path{}, Kind: jobs.Kind{Large: targets[0].IsLarge(), Many: len(targets) > fewFiles}}, 0
-	for other := range d.Jobs {
-		if other.Kind == j.Kind {
+	d, j, others := u.downloads, &job{paths: map[*placing.Target]names.Path{}, jobKind: jobKind{large: targets[0].IsLarge(), many: len(targets) > fewFiles}}, 0
+	for other := range d.jobs {
+		if other.jobKind == j.jobKind {
 			others++
 		}
 	}
 	if others >= jobsMax {
 		for _, t := range targets {
-			d.Resumes[u.paths[t]] = t.Entry.ID
+			d.resumes[u.paths[t]] = t.Entry.ID
 		}
 		return nil
 	}
@@ -161,24 +160,24 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 	}
 	size := int64(0)
 	for _, t := range targets {
-		j.Paths[t], d.ByPath[u.paths[t]], size = u.paths[t], jobs.Claim{Job: j, Target: t}, size+t.Entry.Size
+		j.paths[t], d.byPath[u.paths[t]], size = u.paths[t], claim{job: j, target: t}, size+t.Entry.Size
 	}
-	ctx, j.Cancel = context.WithCancel(ctx)
-	d.Jobs[j] = true
+	ctx, j.cancel = context.WithCancel(ctx)
+	d.jobs[j] = true
 	f, how := u.folder, saving.Job{System: u.system, Previous: u.pairWithRivals(targets)}
-	meter, end := f.meters.Begin(report.PhaseFetching, size, f.syncer.changed.Ring)
-	d.Running.Go(func() {
-		send := func(r jobs.Result) {
-			d.Results[j.Many] <- r // the loop takes all results, also when it ends
+	meter, end := f.meters.begin(report.PhaseFetching, size, f.syncer.changed.Ring)
+	d.running.Go(func() {
+		send := func(r jobResult) {
+			d.results[j.many] <- r // the loop takes all results, also when it ends
 			f.wakeUp()
 		}
 		problems, err := f.stageTargets(ctx, dir, &how, meter, targets, func(files []placing.Staged) error {
-			send(jobs.Result{Job: j, Staged: files})
+			send(jobResult{job: j, staged: files})
 			return nil
 		})
 		dir.Close()
 		end(err == nil && len(problems) == 0)
-		send(jobs.Result{Job: j, Ended: true, Err: err, Problems: problems})
+		send(jobResult{job: j, ended: true, err: err, problems: problems})
 	})
 	return nil
 }
@@ -245,25 +244,25 @@ func (f *folder) offerDevices(ctx context.Context, crowd *fetch.SourceSet, offer
 // placeDownloads moves the files that jobs have completed to their places, if the index still wants them. It takes only one
 // group of files, and prefers the jobs with few, so that no change waits long.
 func (f *folder) placeDownloads(ctx context.Context, root *os.Root) error {
-	for _, results := range []chan jobs.Result{f.downloads.Results[false], f.downloads.Results[true]} {
+	for _, results := range []chan jobResult{f.downloads.results[false], f.downloads.results[true]} {
 		for len(results) > 0 {
 			r := <-results
-			if !r.Ended {
+			if !r.ended {
 				f.wakeUp()
 				return f.newUpdate(root).placeStaged(ctx, r)
 			}
-			f.downloads.NoteEnd(r, f.state.Index)
+			f.downloads.noteEnd(r, f.state.Index)
 			f.applyAt = time.Now()
 		}
 	}
 	return nil
 }
 
-func (u *update) placeStaged(ctx context.Context, r jobs.Result) (err error) {
+func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 	d := u.downloads
 	defer func() {
-		for _, file := range r.Staged {
-			d.Release(r.Job, file.Target)
+		for _, file := range r.staged {
+			d.release(r.job, file.Target)
 		}
 	}()
 	if err := u.Open(); err != nil {
@@ -277,8 +276,8 @@ func (u *update) placeStaged(ctx context.Context, r jobs.Result) (err error) {
 		u.missing = max(0, u.missing-u.done)
 	}()
 	u.fetches = true
-	for _, file := range r.Staged {
-		p, id := r.Job.Paths[file.Target], file.Target.Entry.ID
+	for _, file := range r.staged {
+		p, id := r.job.paths[file.Target], file.Target.Entry.ID
 		if u.state.Get(p).ID != id || u.state.Here.Get(p).ID == id || u.state.IsAway(p) || !u.isIncluded(p, id) {
 			continue
 		}
@@ -288,11 +287,11 @@ func (u *update) placeStaged(ctx context.Context, r jobs.Result) (err error) {
 			err = u.PlaceStaged(ctx, file, t)
 		}
 		if err == nil {
-			d.Pause = 0
+			d.pause = 0
 			continue
 		}
-		d.Failed[p], d.Problems[names.Escape(local)] = id, problems.Describe(local, explainEntryError(u.Root, local, err))
-		d.ScheduleRetry()
+		d.failed[p], d.problems[names.Escape(local)] = id, problems.Describe(local, explainEntryError(u.Root, local, err))
+		d.scheduleRetry()
 		if err := u.collectProblem(local, err); err != nil {
 			return err
 		}
@@ -303,15 +302,15 @@ func (u *update) placeStaged(ctx context.Context, r jobs.Result) (err error) {
 // cleanStaging deletes the downloaded parts of files that are no longer wanted.
 func (u *update) cleanStaging(wanted []names.Path) {
 	var keep []*placing.Target
-	for j := range u.downloads.Jobs {
-		keep = slices.AppendSeq(keep, maps.Keys(j.Paths))
+	for j := range u.downloads.jobs {
+		keep = slices.AppendSeq(keep, maps.Keys(j.paths))
 	}
 	for _, p := range wanted {
-		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here.Get(p).ID && !u.downloads.Has(p, v.ID) {
+		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here.Get(p).ID && !u.downloads.has(p, v.ID) {
 			keep = append(keep, &placing.Target{Local: u.state.FindLocalPath(p), Entry: names.Entry{ID: v.ID, Size: v.Size}})
 		}
 	}
-	if len(keep) > 0 || len(u.downloads.Jobs) == 0 {
+	if len(keep) > 0 || len(u.downloads.jobs) == 0 {
 		u.CleanStaging(keep) // ignore the error: the next update tries again
 	}
 }

@@ -13,12 +13,10 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/synced/doubts"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
-	"github.com/p2pshare/p2pshare/share/internal/synced/renames"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -178,19 +176,19 @@ func (s *scan) inheritNameAndMode() {
 // enterDueDeletions records in the index the deletions whose delay has passed. The old path of a renamed file has no delay.
 // It returns the absolute paths of all files that this device no longer has. The caller holds mu.
 func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool) (dropped []string) {
-	arrived, files, unread := map[content.ID]bool{}, map[names.Path]bool{}, renames.Likenesses{}
+	arrived, files, unread := map[content.ID]bool{}, map[names.Path]bool{}, likenesses{}
 	for _, e := range s.found {
 		if index.IsFile(e.now.ID) {
 			arrived[e.now.ID], files[e.path] = true, true
 		} else if e.unread == readings.ErrReading && s.state.Here.Get(e.path).ID.IsZero() {
-			unread.Add(e.path, true)
+			unread.add(e.path, true)
 		}
 	}
 	isDue := func(g goneFile) bool {
 		if g.next != nil {
 			return !g.next.now.ID.IsZero()
 		}
-		return arrived[g.was.ID] || due(g.path) && !unread.Has(g.path) && (!s.holdsBack || excludes.IsIgnoreFile(g.local))
+		return arrived[g.was.ID] || due(g.path) && !unread.has(g.path) && (!s.holdsBack || excludes.IsIgnoreFile(g.local))
 	}
 	waits, deleted := map[names.Path]bool{}, map[names.Path]bool{}
 	s.goneRules = map[names.Path]bool{}
@@ -212,13 +210,13 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 			s.state.Edit(g.path, v)
 			deleted[g.path] = true
 		} else if state.CountsAsLossIfGone(g.path, g.was) {
-			s.vanished.Most--
+			s.vanished.most--
 		}
 		if excludes.IsIgnoreFile(g.local) {
 			s.rescan[path.Dir(g.local)] = false
 		}
 		s.state.SetLocalFile(g.path, state.LocalFile{})
-		delete(s.vanished.Since, g.path)
+		delete(s.vanished.since, g.path)
 		dropped = append(dropped, s.makeAbsolute(g.local))
 	}
 	for _, p := range ignored {
@@ -248,22 +246,22 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	now.Name = state.NameIfOther(e.path, e.info.Name())
 	mode := s.recordModes(e, &now)
 	early := s.predatesJoin(e.local)
-	outdated := early && was.ID.IsZero() && isOutdatedCopy(e, wanted, inIndex) || s.vanished.Answered[e.path] == Restore && now.ID != was.ID
+	outdated := early && was.ID.IsZero() && isOutdatedCopy(e, wanted, inIndex) || s.vanished.answered[e.path] == Restore && now.ID != was.ID
 	now.Own = now.Identity.Size > 0 && (outdated || early && now.ID != was.ID && now.ID != wanted.ID || was.Own && now.ID == was.ID)
 	switch {
 	case outdated:
 	case now.ID != was.ID && now.ID != wanted.ID:
 		v := index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Mode: mode, By: s.syncer.readName(),
 			Time: disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info)).Mtime}
-		if early && index.IsFile(wanted.ID) || s.vanished.Answered[e.path] != "" && s.hasRulesInIndex(e.path) {
+		if early && index.IsFile(wanted.ID) || s.vanished.answered[e.path] != "" && s.hasRulesInIndex(e.path) {
 			v.Was = content.ID{} // it may be a damaged or outdated copy and no edit, so both stay
 		}
 		s.state.EnterEdit(e.path, was, now, v)
 	case index.IsFile(now.ID) == index.IsFile(wanted.ID) && mode != modes.OfVersion(wanted):
 		s.state.ChangeMode(e.path, mode)
 	}
-	if delete(s.vanished.Since, e.path); doubts.IsEmptied(e.path, e.info, was) && !outdated {
-		s.vanished.Emptied[e.path] = true
+	if delete(s.vanished.since, e.path); isEmptied(e.path, e.info, was) && !outdated {
+		s.vanished.emptied[e.path] = true
 	}
 	s.state.SetLocalFile(e.path, now)
 }

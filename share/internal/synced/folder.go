@@ -16,14 +16,10 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
-	"github.com/p2pshare/p2pshare/share/internal/synced/chmods"
-	"github.com/p2pshare/p2pshare/share/internal/synced/doubts"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/history"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
-	"github.com/p2pshare/p2pshare/share/internal/synced/jobs"
-	"github.com/p2pshare/p2pshare/share/internal/synced/kept"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
@@ -63,9 +59,9 @@ type folder struct {
 
 	loopFields
 	growing inuse.GrowingFiles
-	kept    kept.Files
+	kept    keptFiles
 	history history.Log
-	meters  jobs.Progress
+	meters  workProgress
 
 	mu         sync.Mutex // guards the fields below; the loop reads state without it
 	record     state.Record
@@ -97,12 +93,12 @@ type loopFields struct {
 	old              catalog.OldVersions
 	oldMeasureAt     time.Time // when tendOldVersions runs again
 
-	modes    chmods.Probe
+	modes    modeProbe
 	dirNames disk.NameCache // a scan of the whole folder empties it
 
 	readings  *readings.Queue
 	readers   *sync.WaitGroup
-	downloads *jobs.List
+	downloads *jobList
 	answering Answer // the user's answer that this update applies
 	task      *task  // that this update runs; may be nil
 
@@ -117,7 +113,7 @@ type loopFields struct {
 	scanTook       time.Duration   // how long the last scan took
 	scanAt, tidied time.Time       // when the whole folder is scanned again; when expireOld last ran
 	looked         time.Time       // when the last update began
-	vanished       doubts.Vanishings
+	vanished       vanishings
 	restored       bool                      // the folder comes from a backup, which may lack files; true until it is scanned
 	compared       bool                      // a scan has ended since the state was loaded, so a joining device has only the files in late left
 	late           map[string]bool           // local paths that the scan of a joining device had to skip
@@ -148,16 +144,16 @@ func (f *folder) keepInSync(ctx context.Context) {
 	}
 	f.loopFields = loopFields{tree: watch.NewTree(f.dir), inFolder: state.Journal{Name: state.JournalInFolder}, inHome: state.Journal{Name: f.id + journalSuffix},
 		rescan: map[string]bool{}, late: map[string]bool{}, unscanned: map[string]report.Problem{}, unapplied: new(report.Problems), looked: time.Now(),
-		readings: new(readings.Queue), readers: new(sync.WaitGroup), downloads: jobs.New()}
+		readings: new(readings.Queue), readers: new(sync.WaitGroup), downloads: newJobList()}
 	f.withLock(func() { f.old, f.watched = cloneOld(f.record.OldVersions), f.tree })
 	var running sync.WaitGroup
 	running.Go(func() { f.tree.Run(ctx) })
 	running.Go(func() { f.syncer.Catalog.PreloadSynced(ctx, f.dir) }) // while the loop loads the journal
 	running.Go(func() { f.keepPullingAll(ctx) })
 	f.keepUpdated(ctx)
-	f.downloads.Stop()
+	f.downloads.stop()
 	f.readers.Wait()
-	f.meters.Reset()
+	f.meters.reset()
 	running.Wait()
 	f.withLock(func() {
 		f.record.OldVersions = cloneOld(f.old)
@@ -196,7 +192,7 @@ func (f *folder) keepUpdated(ctx context.Context) {
 		if f.endTask(err); f.task != nil {
 			continue
 		}
-		if len(f.downloads.Jobs) > 0 && time.Since(f.takenAt) > watch.Quiet && f.hasUnscannedChanges() {
+		if len(f.downloads.jobs) > 0 && time.Since(f.takenAt) > watch.Quiet && f.hasUnscannedChanges() {
 			f.takeNotifications() // the downloads may keep the folder from becoming quiet
 			f.wakeUp()
 		}
@@ -215,7 +211,7 @@ func (f *folder) keepUpdated(ctx context.Context) {
 
 // takeNotifications adds the changes that the system has reported to the next scan.
 func (f *folder) takeNotifications() {
-	if f.vanished.Taken, f.takenAt = true, time.Now(); f.hasUnscannedChanges() {
+	if f.vanished.taken, f.takenAt = true, time.Now(); f.hasUnscannedChanges() {
 		f.showBusy()
 	}
 	for local, written := range f.tree.Take() {
@@ -249,8 +245,8 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 		defer root.Close()
 	}
 	if err != nil {
-		f.rescan["."], f.verified, f.modes = false, false, chmods.Probe{}
-		f.downloads.Stop()
+		f.rescan["."], f.verified, f.modes = false, false, modeProbe{}
+		f.downloads.stop()
 		return err
 	}
 	defer f.tendOldVersions(root)
@@ -263,8 +259,8 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 		return errNoAnswer // the files here must be compared with those of the others, and not be taken for new ones
 	}
 	if err := f.scanChanges(ctx, root); err != nil {
-		if doubts.IsQuestion(err) {
-			f.downloads.Stop()
+		if isQuestion(err) {
+			f.downloads.stop()
 			f.applyAt = time.Now()
 		}
 		return err
@@ -288,7 +284,7 @@ func (f *folder) isApplyDue() bool {
 }
 
 // isWorking reports whether files are read or downloaded beside the loop.
-func (f *folder) isWorking() bool { return len(f.downloads.Jobs) > 0 || !f.readings.IsEmpty() }
+func (f *folder) isWorking() bool { return len(f.downloads.jobs) > 0 || !f.readings.IsEmpty() }
 
 // openRootAndLoadState opens the folder, and loads the state if necessary. The caller closes the root, even
 // after an error.
@@ -314,14 +310,14 @@ func (f *folder) openRootAndLoadState() (root *os.Root, err error) {
 // replaceState replaces the state with one that was loaded from a journal. If loaded is nil, the device has to join again with
 // the files that it has.
 func (f *folder) replaceState(loaded *state.Folder) (err error) {
-	f.rescan["."], f.verified, f.applyAt, f.vanished = false, false, time.Now(), doubts.NewVanishings()
+	f.rescan["."], f.verified, f.applyAt, f.vanished = false, false, time.Now(), newVanishings()
 	f.compared = false
-	f.kept.NoteAdded()  // they may have been counted while the disk was away
+	f.kept.noteAdded()  // they may have been counted while the disk was away
 	defer f.news.Ring() // the streams end, because their devices believe that this one knows other stamps
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.state, f.heard, f.settled = cmp.Or(loaded, state.New()), false, false
-	f.vanished.Added = f.state.ListAddedSince(f.record.AddedSince)
+	f.vanished.added = f.state.ListAddedSince(f.record.AddedSince)
 	if loaded == nil && len(f.members.Changes) > 1 {
 		f.record.Joining = true
 		return f.saveRecord()
@@ -362,7 +358,7 @@ func (f *folder) mergeReceivedNews() (heard bool) {
 	}
 	if len(f.inbox) > 0 || f.retry && f.missing > 0 {
 		f.applyAt, f.pause = time.Now(), 0
-		f.downloads.ForgetFailures()
+		f.downloads.forgetFailures()
 	}
 	f.inbox, f.retry = nil, false
 	f.trackChanges()

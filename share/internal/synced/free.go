@@ -166,7 +166,7 @@ func (u *update) discardEntry(ctx context.Context, local string, was state.Local
 		return err
 	}
 	u.dropped[u.makeAbsolute(local)] = true
-	u.vanished.Most--
+	u.vanished.most--
 	return nil
 }
 

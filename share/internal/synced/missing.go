@@ -28,7 +28,7 @@ import (
 // that no device has. It reports whether the index must be applied again.
 func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path) (applyAgain bool) {
 	wanted = slices.AppendSeq(slices.Clip(wanted), maps.Keys(u.state.UndoneAway))
-	if len(u.downloads.Jobs) > 0 { // the end of each job leads to another update, but an undo must not wait for a long download
+	if len(u.downloads.jobs) > 0 { // the end of each job leads to another update, but an undo must not wait for a long download
 		undone := map[content.ID]int64{}
 		for _, p := range wanted {
 			if v := u.state.Get(p); v.Cause == index.ByUndo && index.IsFile(v.ID) {
@@ -179,7 +179,7 @@ func (u *update) findAndShareOldVersions(ctx context.Context, missing map[conten
 		return false // the next update searches again
 	}
 	if u.searched = searched; len(found) > 0 {
-		u.downloads.ForgetFailures()
+		u.downloads.forgetFailures()
 	}
 	return len(found) > 0
 }

@@ -8,11 +8,9 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/synced/chmods"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
-	"github.com/p2pshare/p2pshare/share/internal/synced/renames"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -30,11 +28,11 @@ func (s *scan) recordModes(e *foundFile, now *state.LocalFile) fs.FileMode {
 	if movedOntoOther := !e.inherited.ID.IsZero() && e.inherited.ID != wanted.ID; movedOntoOther || wanted.ID.IsZero() || isDir != (wanted.ID == index.Dir) {
 		wanted = index.Version{}
 	}
-	return s.describeDisk(s.root).RecordModes(e.info, was, wanted, now)
+	return s.describeDisk(s.root).recordModes(e.info, was, wanted, now)
 }
 
-func (f *folder) describeDisk(root *os.Root) chmods.Disk {
-	return chmods.Disk{Root: root, HasModes: f.system.HasModes(), Probe: &f.modes}
+func (f *folder) describeDisk(root *os.Root) modeDisk {
+	return modeDisk{root: root, hasModes: f.system.HasModes(), probe: &f.modes}
 }
 
 // isMoreOpen reports whether a file gives others a right that its record does not have.
@@ -60,7 +58,7 @@ func (s *scan) enterFolderMode() {
 	if !s.system.HasModes() || was.DiskMode == modes.OnDisk(s.rootInfo) && (wanted.ID == index.Dir || s.state.Files == 0) {
 		return
 	}
-	entered, agreed := s.describeDisk(s.root).FollowChmod(s.rootInfo, was, wanted)
+	entered, agreed := s.describeDisk(s.root).followChmod(s.rootInfo, was, wanted)
 	switch {
 	case s.joining && s.state.Files == 0 && was.DiskMode == 0: // the mode protects nothing yet
 		if modes.FindReadRights(modes.OnDisk(s.rootInfo)&^modes.OfVersion(wanted), true) == 0 {
@@ -75,15 +73,15 @@ func (s *scan) enterFolderMode() {
 }
 
 // carryTakenRights repeats at the new path of an entry a chmod that the device which has renamed it did not know of.
-func (u *update) carryTakenRights(m renames.Move) {
-	deletion, was, v := u.state.Get(m.From), u.state.Here.Get(m.From), u.state.Get(m.To)
+func (u *update) carryTakenRights(m move) {
+	deletion, was, v := u.state.Get(m.from), u.state.Here.Get(m.from), u.state.Get(m.to)
 	if !deletion.ID.IsZero() || was.Mode == 0 || v.Mode == 0 {
 		return
 	}
-	left := was.Mode &^ u.findUnscannedChmod(u.state.FindLocalPath(m.From))
+	left := was.Mode &^ u.findUnscannedChmod(u.state.FindLocalPath(m.from))
 	taken := modes.WithRightToRun(deletion.Mode&^left&0o077, was.ID == index.Dir) &^ left
 	if v.Mode&taken != 0 {
-		u.withLock(func() { u.state.ChangeMode(m.To, v.Mode&^taken) })
+		u.withLock(func() { u.state.ChangeMode(m.to, v.Mode&^taken) })
 	}
 }
 
@@ -135,7 +133,7 @@ func (u *update) changeMode(p names.Path, local string) error {
 		mode = mode&0o077 | info.Mode()&0o700
 	}
 	set := info.Mode() // not read again afterwards, because a chmod of the user would then be taken for this one
-	if mode != info.Mode().Perm() && u.system.HasModes() && !u.describeDisk(u.Root).ProbeModes().Fixed {
+	if mode != info.Mode().Perm() && u.system.HasModes() && !u.describeDisk(u.Root).probeModes().fixed {
 		err := disk.Chmod(u.Root, local, mode|info.Mode()&(fs.ModeSetgid|fs.ModeSticky))
 		if errors.Is(err, fs.ErrPermission) && modes.FindReadRights(info.Mode()&^mode, info.IsDir()) != 0 {
 			return problems.ErrModeStays
@@ -148,4 +146,99 @@ func (u *update) changeMode(p names.Path, local string) error {
 	u.setLocalFile(p, state.WithModes(now, v, set))
 	u.countDone(local)
 	return nil
+}
+
+// modeDisk works out what the user has changed of a mode on one disk.
+type modeDisk struct {
+	root     *os.Root
+	hasModes bool       // false on Windows
+	probe    *modeProbe // kept between scans
+}
+
+// modeProbe is what a disk does with modes.
+type modeProbe struct {
+	done  bool
+	fixed bool        // all files have the same mode
+	usual fs.FileMode // the rights that a new file can get
+}
+
+// probeModes tries what the disk does with modes, unless that is known.
+func (d modeDisk) probeModes() modeProbe {
+	if !d.probe.done {
+		open, err1 := disk.NewFileMode(d.root, ".", 0o777)
+		closed, err2 := disk.NewFileMode(d.root, ".", 0o600)
+		*d.probe = modeProbe{done: true, fixed: err1 == nil && err2 == nil && open == closed, usual: open}
+	}
+	return *d.probe
+}
+
+// followChmod returns the mode that the index gets for an entry, and the new value of state.LocalFile.Mode. They differ while the
+// mode of another device is not on the disk yet. wanted is zero unless it is of the same kind as the entry, and so is was.
+func (d modeDisk) followChmod(info fs.FileInfo, was state.LocalFile, wanted index.Version) (entered, agreed fs.FileMode) {
+	now, isDir := modes.OnDisk(info), info.IsDir()
+	if !d.hasModes {
+		mode := cmp.Or(wanted.Mode, was.Mode, 0o755)
+		return mode, mode
+	}
+	if was.DiskMode != 0 {
+		taken, given := modes.WithRightToRun(was.DiskMode&^now, isDir)&^now, now&^was.DiskMode
+		if taken|given != 0 && d.probeModes().fixed { // the disk was mounted with other options
+			taken, given = 0, 0
+		}
+		if agreed = was.Mode&^taken | given; wanted.ID.IsZero() {
+			return agreed, agreed
+		}
+		if wanted.ID != was.ID { // the user has not seen that content
+			given &= 0o700
+		}
+		return modes.OfVersion(wanted)&^taken | given, agreed
+	}
+	if wanted.ID.IsZero() {
+		return now, now
+	}
+	// The entry was here before the join, or before modes were synced. The more private of the two modes counts.
+	entered = d.limitToDisk(modes.OfVersion(wanted), info)
+	if modes.FindReadRights(now&^entered, isDir) != 0 {
+		return entered, now
+	}
+	return entered, entered
+}
+
+// limitToDisk returns mode without the rights that an entry does not give to others. That does not count if no new file
+// on this disk could give them.
+func (d modeDisk) limitToDisk(mode fs.FileMode, info fs.FileInfo) fs.FileMode {
+	now := modes.OnDisk(info)
+	if taken := modes.FindReadRights(mode&^now, info.IsDir()); taken != 0 && d.hasModes && taken&d.probeModes().usual != 0 {
+		return mode & (now | 0o700)
+	}
+	return mode
+}
+
+// recordModes sets the modes in the new record of an entry, and returns the mode that the index gets. The other arguments are those of
+// followChmod.
+func (d modeDisk) recordModes(info fs.FileInfo, was state.LocalFile, wanted index.Version, now *state.LocalFile) fs.FileMode {
+	isDir := info.IsDir()
+	now.Executable, now.SeemExecutable, now.DiskMode = was.Executable, !isDir && info.Mode()&0o100 != 0, modes.OnDisk(info)
+	equal := was.ID.IsZero() && now.ID == wanted.ID // of two equal files, the one in the index has the rights of the owner
+	if d.hasModes && now.SeemExecutable != was.SeemExecutable {
+		now.Executable = now.SeemExecutable
+	}
+	entered, agreed := d.followChmod(info, was, wanted)
+	if isDir {
+		now.Mode = agreed
+		return entered
+	}
+	if now.ID != was.ID && now.ID != wanted.ID { // this file is the original of a new content
+		entered, agreed = d.limitToDisk(entered, info), d.limitToDisk(agreed, info)
+	}
+	if was.ID.IsZero() && d.hasModes {
+		if agreed = agreed&^0o200 | now.DiskMode&0o200; !equal {
+			entered = entered&^0o200 | now.DiskMode&0o200
+		}
+	}
+	now.Mode = modes.SetExecutable(agreed, now.Executable)
+	if wanted.ID.IsZero() || !equal && (was.ID.IsZero() && d.hasModes || now.Executable != was.Executable) {
+		return modes.SetExecutable(entered, now.Executable)
+	}
+	return modes.SetExecutable(entered, wanted.IsExecutable())
 }

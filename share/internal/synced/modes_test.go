@@ -8,7 +8,6 @@ import (
 	"testing/fstest"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/synced/chmods"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 )
@@ -19,7 +18,7 @@ func TestRecordOfAnEditedPrivateCopyIsPrivate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &scan{folder: &folder{state: state.New(), loopFields: loopFields{modes: chmods.Probe{Done: true, Usual: 0o755}}}}
+	s := &scan{folder: &folder{state: state.New(), loopFields: loopFields{modes: modeProbe{done: true, usual: 0o755}}}}
 	template := content.Root([]byte("template"))
 	s.state.Enter("key", index.Version{ID: template, Mode: 0o644})
 	s.state.SetLocalFile("key", state.LocalFile{ID: template, Mode: 0o644, DiskMode: 0o600})

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/synced/doubts"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
@@ -21,47 +20,41 @@ import (
 // mistake. These changes are then held back until they are undone, or the user has answered. All other changes go on, unless the
 // journal has vanished as well, because the folder may then be the empty place of a disk.
 
-// Answer is the user's decision about files that have vanished, or come from a backup.
-type Answer = doubts.Answer
-
-// The values of Answer.
-const Accept, Restore, Dismiss = doubts.Accept, doubts.Restore, doubts.Dismiss
-
 // holdBackDoubtfulChanges takes the changes that the user is asked about out of the scan, and applies the user's answer.
 func (s *scan) holdBackDoubtfulChanges(whole bool) error {
-	v, wasAsked := &s.vanished, len(s.vanished.Asked)+len(s.vanished.Answered) == 0 && s.getRecord().Asked
+	v, wasAsked := &s.vanished, len(s.vanished.asked)+len(s.vanished.answered) == 0 && s.getRecord().Asked
 	all, outdated := s.findDoubts()
-	maps.DeleteFunc(v.Answered, func(p names.Path, _ Answer) bool {
+	maps.DeleteFunc(v.answered, func(p names.Path, _ Answer) bool {
 		_, has := all[p]
 		return !has && index.IsAtOrBelowAny(s.state.FindLocalPath(p), s.scope)
 	})
-	maps.DeleteFunc(all, func(p names.Path, _ bool) bool { return v.Answered[p] != "" })
-	maps.DeleteFunc(v.Asked, func(p names.Path, _ bool) bool { _, has := all[p]; return !has })
-	held := v.Asked.CountLost()
+	maps.DeleteFunc(all, func(p names.Path, _ bool) bool { return v.answered[p] != "" })
+	maps.DeleteFunc(v.asked, func(p names.Path, _ bool) bool { _, has := all[p]; return !has })
+	held := v.asked.countLost()
 	if held == 0 {
-		clear(v.Asked)
+		clear(v.asked)
 	}
-	lost := all.CountLost() - held
-	left := v.CountPresent(s.state, held) - lost - outdated
-	if lost > 0 && (2*left < v.Most-outdated || wasAsked || s.restored || s.hasLostItsData() || s.wasEmptiedDuringDownload(all) || held > 0 && lost > 1 && time.Since(v.AskedAt) < s.syncer.DeleteAfter) {
+	lost := all.countLost() - held
+	left := v.countPresent(s.state, held) - lost - outdated
+	if lost > 0 && (2*left < v.most-outdated || wasAsked || s.restored || s.hasLostItsData() || s.wasEmptiedDuringDownload(all) || held > 0 && lost > 1 && time.Since(v.askedAt) < s.syncer.DeleteAfter) {
 		if !whole { // more may have vanished, which the answer must cover as well
 			s.rescan["."] = false
 			s.wakeUp()
 			return errInterrupted
 		}
 		if held == 0 {
-			v.Of, v.Before, v.OfBackup = left+lost+outdated, max(0, v.Most-left-lost-outdated), s.restored && 2*left >= v.Most-outdated
+			v.of, v.before, v.ofBackup = left+lost+outdated, max(0, v.most-left-lost-outdated), s.restored && 2*left >= v.most-outdated
 		}
-		v.Asked, v.AskedAt, v.Most = all, time.Now(), left
+		v.asked, v.askedAt, v.most = all, time.Now(), left
 	}
 	if s.answering != "" {
 		s.applyAnswer()
 	}
-	s.setQuestionPending(len(v.Asked) > 0 || v.IsRestoring())
-	if len(v.Asked) > 0 && s.inFolder.Mark == (state.JournalMark{}) {
-		return v.NewQuestion("sync.disk_missing", "%d of %s have vanished here; its disk may be missing")
+	s.setQuestionPending(len(v.asked) > 0 || v.isRestoring())
+	if len(v.asked) > 0 && s.inFolder.Mark == (state.JournalMark{}) {
+		return v.newQuestion("sync.disk_missing", "%d of %s have vanished here; its disk may be missing")
 	}
-	if whole || v.Taken {
+	if whole || v.taken {
 		s.forgetDownloaded()
 	}
 	if whole && len(all) == 0 && s.journalGone && time.Since(s.inFolder.Failed) >= retryMin { // only the old versions were deleted
@@ -74,23 +67,23 @@ func (s *scan) holdBackDoubtfulChanges(whole bool) error {
 // forgetEnteredAnswers keeps only the answers about the files that this scan has left for a later one.
 func (s *scan) forgetEnteredAnswers() {
 	v := &s.vanished
-	maps.DeleteFunc(v.Answered, func(p names.Path, _ Answer) bool {
+	maps.DeleteFunc(v.answered, func(p names.Path, _ Answer) bool {
 		local := s.state.FindLocalPath(p)
 		_, held := s.unscanned[local]
 		return !held && !s.readings.Has(local) && !index.IsAtOrBelowAny(local, s.rescan)
 	})
-	s.setQuestionPending(len(v.Asked) > 0 || v.IsRestoring())
+	s.setQuestionPending(len(v.asked) > 0 || v.isRestoring())
 }
 
 func (s *scan) applyAnswer() {
 	v := &s.vanished
-	for p := range v.Asked {
-		v.Answered[p], v.Since[p] = s.answering, time.Time{} // due at once
+	for p := range v.asked {
+		v.answered[p], v.since[p] = s.answering, time.Time{} // due at once
 		if s.lacksRules(s.root, p) {
-			v.Answered[p] = Restore
+			v.answered[p] = Restore
 		}
 	}
-	clear(v.Asked)
+	clear(v.asked)
 	s.forgetDownloaded()
 	s.inFolder.Failed = time.Time{} // the folder stays, so it gets its journal back at once
 }
@@ -99,7 +92,7 @@ func (s *scan) applyAnswer() {
 // only missing, so that they are downloaded again.
 func (s *scan) dropAskedChanges() {
 	v, stays := &s.vanished, map[names.Path]bool{}
-	for p := range v.Asked {
+	for p := range v.asked {
 		for ; p != "." && !stays[p]; p = index.Parent(p) {
 			stays[p] = true
 		}
@@ -108,7 +101,7 @@ func (s *scan) dropAskedChanges() {
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool { return stays[e.path] && !e.info.IsDir() })
 	restores := map[names.Path]bool{}
 	for i, g := range s.gone {
-		if v.Answered[g.path] == Restore || restores[g.path] {
+		if v.answered[g.path] == Restore || restores[g.path] {
 			s.gone[i].deleted, restores[index.Parent(g.path)] = false, true
 		}
 	}
@@ -118,8 +111,8 @@ func (s *scan) dropAskedChanges() {
 func (s *scan) hasLostItsData() bool {
 	return slices.ContainsFunc(s.found, func(e *foundFile) bool {
 		was := s.state.Here.Get(e.path)
-		_, asked := s.vanished.Asked[e.path]
-		return doubts.IsEmptied(e.path, e.info, was) && disk.IdentityOf(e.info).Mtime == was.Identity.Mtime && was.Identity.Ctime != disk.CtimeUnknown && !asked &&
+		_, asked := s.vanished.asked[e.path]
+		return isEmptied(e.path, e.info, was) && disk.IdentityOf(e.info).Mtime == was.Identity.Mtime && was.Identity.Ctime != disk.CtimeUnknown && !asked &&
 			!s.isBeingSaved(e)
 	})
 }
@@ -142,15 +135,15 @@ func (s *scan) isBeingSaved(e *foundFile) bool {
 // noteDownloaded records a file that was saved where there was none.
 func (f *folder) noteDownloaded(p names.Path) {
 	v := &f.vanished
-	if v.Added == nil {
-		v.Added = map[names.Path]bool{}
+	if v.added == nil {
+		v.added = map[names.Path]bool{}
 		f.setAddedSince(f.state.Here.Get(p).Identity.Ctime)
 	}
-	v.Added[p], v.Taken = true, false
+	v.added[p], v.taken = true, false
 }
 
 func (f *folder) forgetDownloaded() {
-	f.vanished.Added = nil
+	f.vanished.added = nil
 	f.setAddedSince(0)
 }
 
@@ -165,12 +158,12 @@ func (f *folder) setAddedSince(ctime int64) {
 
 // wasEmptiedDuringDownload reports whether all files from before the last downloads were deleted. The files that have arrived
 // since then must not outweigh them.
-func (s *scan) wasEmptiedDuringDownload(all doubts.Changes) bool {
-	added := s.vanished.Added
+func (s *scan) wasEmptiedDuringDownload(all doubts) bool {
+	added := s.vanished.added
 	if len(added) == 0 {
 		return false
 	}
-	earlier, lost := s.state.Counted, all.CountLost()
+	earlier, lost := s.state.Counted, all.countLost()
 	for p := range added {
 		if state.CountsAsLossIfGone(p, s.state.Here.Get(p)) {
 			earlier--
@@ -190,16 +183,16 @@ func (s *scan) wasEmptiedDuringDownload(all doubts.Changes) bool {
 // findDoubts returns the files that were emptied, have become older, or have vanished and were not moved within the folder. A
 // missing file counts as outdated if its absence is no deletion, for example because another device has changed it. Outdated files
 // count neither as lost nor as remaining.
-func (s *scan) findDoubts() (all doubts.Changes, outdated int64) {
+func (s *scan) findDoubts() (all doubts, outdated int64) {
 	type likeness struct{ size, mtime int64 }
-	all = doubts.Changes{}
+	all = doubts{}
 	arrived, leftByMove := map[likeness]int{}, map[names.Path]bool{}
 	for _, e := range s.found {
 		was, now := s.state.Here.Get(e.path), likeness{e.info.Size(), e.info.ModTime().UnixNano()}
 		if now != (likeness{was.Identity.Size, was.Identity.Mtime}) {
 			arrived[now]++
 		}
-		if (doubts.IsEmptied(e.path, e.info, was) || doubts.IsOlder(e.info, was)) && !s.predatesJoin(e.local) {
+		if (isEmptied(e.path, e.info, was) || isOlder(e.info, was)) && !s.predatesJoin(e.local) {
 			// An earlier time alone proves nothing, because the times of all files on a FAT disk change with the time zone.
 			all[e.path] = state.CountsAsLossIfGone(e.path, was) && now.size != was.Identity.Size
 		}
@@ -222,7 +215,7 @@ func (s *scan) findDoubts() (all doubts.Changes, outdated int64) {
 func (s *scan) delayEmptiedFiles() (due func(names.Path) bool) {
 	vanished := map[names.Path]bool{}
 	for _, e := range s.found {
-		if doubts.IsEmptied(e.path, e.info, s.state.Here.Get(e.path)) && !s.predatesJoin(e.local) {
+		if isEmptied(e.path, e.info, s.state.Here.Get(e.path)) && !s.predatesJoin(e.local) {
 			vanished[e.path] = true
 		}
 	}
@@ -235,7 +228,7 @@ func (s *scan) delayEmptiedFiles() (due func(names.Path) bool) {
 	if s.hasUnscannedChanges() { // they may show where the files are now
 		delay = max(delay, retryMin)
 	}
-	due, s.delayed = s.vanished.TrackPendingDeletions(vanished, delay), false
+	due, s.delayed = s.vanished.trackPendingDeletions(vanished, delay), false
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
 		waits := vanished[e.path] && !due(e.path)
 		if waits {
@@ -268,7 +261,7 @@ func (f *folder) openDirOrAskUser() (*os.Root, error) {
 	}
 	if f.answering == "" {
 		f.setQuestionPending(true)
-		return nil, report.WithKey(doubts.Question("the folder has vanished here; its disk may be missing; if you have moved it, run p2pshare sync with its new path"), "sync.folder_vanished", nil)
+		return nil, report.WithKey(question("the folder has vanished here; its disk may be missing; if you have moved it, run p2pshare sync with its new path"), "sync.folder_vanished", nil)
 	}
 	if err := os.MkdirAll(f.dir, 0o777); err != nil { // it gets its mode before its files
 		return nil, err

@@ -104,7 +104,7 @@ func (f *folder) readFiles(ctx context.Context, root *os.Root, files []*readings
 	for _, one := range files {
 		total += one.Found.Size
 	}
-	meter, end := f.meters.Begin(report.PhaseHashing, total, f.syncer.changed.Ring)
+	meter, end := f.meters.begin(report.PhaseHashing, total, f.syncer.changed.Ring)
 	defer end(true)
 	for len(files) > 0 {
 		group := f.readNextGroup(ctx, root, files, meter)

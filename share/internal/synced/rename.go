@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -15,7 +17,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
-	"github.com/p2pshare/p2pshare/share/internal/synced/renames"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -25,20 +26,20 @@ import (
 
 // findExcludedInRenamedDirs returns the moves of the entries that only other devices have, because this one leaves them out, and
 // whose directory the user has renamed.
-func (s *scan) findExcludedInRenamedDirs(ignored []names.Path) (carried []renames.Move) {
-	count, goneDirs := renames.NewMoveCount(), map[names.Path]bool{}
+func (s *scan) findExcludedInRenamedDirs(ignored []names.Path) (carried []move) {
+	count, goneDirs := newMoveCount(), map[names.Path]bool{}
 	for _, g := range s.gone {
 		if g.was.ID == index.Dir {
 			goneDirs[g.path] = g.deleted
 		} else if g.next != nil {
-			count.AddFile(g.path, g.next.path)
+			count.addFile(g.path, g.next.path)
 		} else {
-			count.AddFile(g.path)
+			count.addFile(g.path)
 		}
 	}
-	renamed, from := map[names.Path]renames.Move{}, map[names.Path]bool{}
-	for _, m := range count.ListRenamedDirs(func(m renames.Move) bool { return goneDirs[m.From] && s.state.Get(m.To).ID.IsZero() }) {
-		renamed[m.From], from[m.From] = m, true
+	renamed, from := map[names.Path]move{}, map[names.Path]bool{}
+	for _, m := range count.listRenamedDirs(func(m move) bool { return goneDirs[m.from] && s.state.Get(m.to).ID.IsZero() }) {
+		renamed[m.from], from[m.from] = m, true
 	}
 	if len(renamed) == 0 {
 		return nil
@@ -50,9 +51,9 @@ func (s *scan) findExcludedInRenamedDirs(ignored []names.Path) (carried []rename
 		}
 		for dir := index.Parent(p); dir != "."; dir = index.Parent(dir) {
 			if m, ok := renamed[dir]; ok {
-				to, _ := m.FindNewPath(p)
+				to, _ := m.findNewPath(p)
 				if excluded, _ := s.rules.Excludes(string(p), v.ID == index.Dir); (excluded || s.state.IsAway(p)) && messages.IsValidPath(to) && !s.seen.Has(to) {
-					carried = append(carried, renames.Move{From: p, To: to})
+					carried = append(carried, move{from: p, to: to})
 				}
 			}
 		}
@@ -61,13 +62,13 @@ func (s *scan) findExcludedInRenamedDirs(ignored []names.Path) (carried []rename
 }
 
 // enterCarried moves entries in the index. The caller holds mu.
-func (s *scan) enterCarried(carried []renames.Move) {
+func (s *scan) enterCarried(carried []move) {
 	for _, m := range carried {
-		v := s.state.Get(m.From)
+		v := s.state.Get(m.from)
 		gone := s.newDeletionVersion(v.ID)
-		v.Was, v.GivenUp, v.Cause, gone.Next, gone.Mode = content.ID{}, false, index.ByCarrying, m.To, v.Mode
-		s.state.Enter(m.To, v)
-		s.state.Enter(m.From, gone)
+		v.Was, v.GivenUp, v.Cause, gone.Next, gone.Mode = content.ID{}, false, index.ByCarrying, m.to, v.Mode
+		s.state.Enter(m.to, v)
+		s.state.Enter(m.from, gone)
 	}
 }
 
@@ -84,7 +85,7 @@ func (u *update) renameDirs(ctx context.Context, gone, wanted []names.Path) (ren
 	if !slices.ContainsFunc(gone, func(p names.Path) bool { return u.state.Here.Get(p).ID == index.Dir }) {
 		return false, nil
 	}
-	added, count := map[likeness][]names.Path{}, renames.NewMoveCount()
+	added, count := map[likeness][]names.Path{}, newMoveCount()
 	for _, p := range wanted {
 		if key := (likeness{u.state.Get(p).ID, path.Base(string(p))}); u.state.Here.Get(p).ID.IsZero() && len(added[key]) < candidatesMax {
 			added[key] = append(added[key], p)
@@ -93,14 +94,14 @@ func (u *update) renameDirs(ctx context.Context, gone, wanted []names.Path) (ren
 	for _, p := range gone {
 		v, id := u.state.Get(p), u.state.Here.Get(p).ID
 		if to := added[likeness{cmp.Or(u.state.Get(v.Next).ID, id), path.Base(string(p))}]; slices.Contains(to, v.Next) {
-			count.AddFile(p, v.Next)
+			count.addFile(p, v.Next)
 		} else if index.IsFile(id) {
-			count.AddFile(p, to...)
+			count.addFile(p, to...)
 		}
 	}
-	moves := count.ListRenamedDirs(func(m renames.Move) bool {
-		_, isWanted := slices.BinarySearch(wanted, m.To)
-		return u.state.Get(m.From).ID.IsZero() && isWanted && u.state.Get(m.To).ID == index.Dir && u.state.Here.Get(m.To).ID.IsZero()
+	moves := count.listRenamedDirs(func(m move) bool {
+		_, isWanted := slices.BinarySearch(wanted, m.to)
+		return u.state.Get(m.from).ID.IsZero() && isWanted && u.state.Get(m.to).ID == index.Dir && u.state.Here.Get(m.to).ID.IsZero()
 	})
 	if len(moves) == 0 {
 		return false, nil
@@ -108,11 +109,11 @@ func (u *update) renameDirs(ctx context.Context, gone, wanted []names.Path) (ren
 	u.collectTakenNames(wanted)
 	below := u.listEntriesBelow(moves)
 	for _, m := range moves {
-		for _, p := range append(below[m.From], m.From) {
-			to, _ := m.FindNewPath(p)
-			u.carryTakenRights(renames.Move{From: p, To: to})
+		for _, p := range append(below[m.from], m.from) {
+			to, _ := m.findNewPath(p)
+			u.carryTakenRights(move{from: p, to: to})
 		}
-		if u.createParents(ctx, m.To) && u.renameDir(ctx, m, below[m.From]) {
+		if u.createParents(ctx, m.to) && u.renameDir(ctx, m, below[m.from]) {
 			renamed = true
 		}
 	}
@@ -120,11 +121,11 @@ func (u *update) renameDirs(ctx context.Context, gone, wanted []names.Path) (ren
 }
 
 // listEntriesBelow returns, for each directory that moves, the paths of its records.
-func (u *update) listEntriesBelow(moves []renames.Move) map[names.Path][]names.Path {
+func (u *update) listEntriesBelow(moves []move) map[names.Path][]names.Path {
 	below := map[names.Path][]names.Path{}
 	for _, m := range moves {
-		for p := range u.state.Here.Below(m.From) {
-			below[m.From] = append(below[m.From], p)
+		for p := range u.state.Here.Below(m.from) {
+			below[m.from] = append(below[m.from], p)
 		}
 	}
 	return below
@@ -138,27 +139,27 @@ func (u *update) createParents(ctx context.Context, p names.Path) (exist bool) {
 	return u.isDirIntact(dir)
 }
 
-func (u *update) renameDir(ctx context.Context, m renames.Move, entries []names.Path) (renamed bool) {
-	from, was := u.state.FindLocalPath(m.From), u.state.Here.Get(m.From)
-	if !u.isDirIntact(m.From) || u.mustWait(m.To) || !u.state.Here.Get(m.To).ID.IsZero() || slices.ContainsFunc(entries, func(p names.Path) bool { return u.mustWait(p) }) {
+func (u *update) renameDir(ctx context.Context, m move, entries []names.Path) (renamed bool) {
+	from, was := u.state.FindLocalPath(m.from), u.state.Here.Get(m.from)
+	if !u.isDirIntact(m.from) || u.mustWait(m.to) || !u.state.Here.Get(m.to).ID.IsZero() || slices.ContainsFunc(entries, func(p names.Path) bool { return u.mustWait(p) }) {
 		return false
 	}
 	if slices.ContainsFunc(entries, func(p names.Path) bool { return u.getsOtherRules(m, p) }) {
 		return false
 	}
-	own := u.nameKey(index.Parent(m.From), u.state.FindLocalName(m.From))
+	own := u.nameKey(index.Parent(m.from), u.state.FindLocalName(m.from))
 	delete(u.taken, own) // the new name may differ only in case
 	defer func() {
 		if !renamed {
-			u.taken[own] = m.From
-			u.setLocalFile(m.To, state.LocalFile{})
+			u.taken[own] = m.from
+			u.setLocalFile(m.to, state.LocalFile{})
 		}
 	}()
-	if !u.reserveName(m.To) || u.state.Here.Get(m.To).Name != "" && u.fsyncAndSaveState(ctx) != nil {
+	if !u.reserveName(m.to) || u.state.Here.Get(m.to).Name != "" && u.fsyncAndSaveState(ctx) != nil {
 		return false
 	}
-	to := u.state.FindLocalPath(m.To)
-	if _, err := u.Root.Lstat(to); err == nil && own != u.nameKey(index.Parent(m.To), path.Base(to)) {
+	to := u.state.FindLocalPath(m.to)
+	if _, err := u.Root.Lstat(to); err == nil && own != u.nameKey(index.Parent(m.to), path.Base(to)) {
 		return false
 	}
 	if !u.staysExcluded(from, to) || disk.Rename(u.Root, from, to) != nil {
@@ -167,9 +168,9 @@ func (u *update) renameDir(ctx context.Context, m renames.Move, entries []names.
 	u.MarkChanged(path.Dir(from))
 	u.MarkChanged(path.Dir(to))
 	u.moveRecords(m, entries)
-	was.Name = u.state.Here.Get(m.To).Name
-	u.setLocalFile(m.To, was)
-	u.setLocalFile(m.From, state.LocalFile{})
+	was.Name = u.state.Here.Get(m.to).Name
+	u.setLocalFile(m.to, was)
+	u.setLocalFile(m.from, state.LocalFile{})
 	clear(u.usable)
 	u.usable["."], u.rescan[from], u.rescan[to] = true, false, false
 	u.noteOwnWrite(from)
@@ -178,8 +179,8 @@ func (u *update) renameDir(ctx context.Context, m renames.Move, entries []names.
 }
 
 // moveRecords gives the records below a renamed directory their new paths, also in the catalog.
-func (u *update) moveRecords(m renames.Move, entries []names.Path) {
-	from, to := u.state.FindLocalPath(m.From), u.state.FindLocalPath(m.To)
+func (u *update) moveRecords(m move, entries []names.Path) {
+	from, to := u.state.FindLocalPath(m.from), u.state.FindLocalPath(m.to)
 	for _, p := range entries {
 		if was, local := u.state.Here.Get(p), u.state.FindLocalPath(p); index.IsFile(was.ID) {
 			u.dropped[u.makeAbsolute(local)] = true
@@ -187,7 +188,7 @@ func (u *update) moveRecords(m renames.Move, entries []names.Path) {
 		}
 	}
 	for _, p := range entries {
-		next, _ := m.FindNewPath(p)
+		next, _ := m.findNewPath(p)
 		was := u.state.Here.Get(p)
 		if u.setLocalFile(p, state.LocalFile{}); messages.IsValidPath(next) {
 			u.setLocalFile(next, was)
@@ -197,8 +198,8 @@ func (u *update) moveRecords(m renames.Move, entries []names.Path) {
 
 // getsOtherRules reports whether p is an ignore file that would be replaced after a rename. The new directory may be
 // unrelated and only have equal files. Its ignore file then lacks these rules.
-func (u *update) getsOtherRules(m renames.Move, p names.Path) bool {
-	to, _ := m.FindNewPath(p)
+func (u *update) getsOtherRules(m move, p names.Path) bool {
+	to, _ := m.findNewPath(p)
 	return excludes.IsIgnoreFile(p) && index.IsFile(u.state.Here.Get(p).ID) && u.state.Get(to).ID != u.state.Here.Get(p).ID
 }
 
@@ -226,4 +227,48 @@ func (u *update) staysExcluded(from, to string) bool {
 		}
 		return nil
 	}) == nil
+}
+
+// move is the old and the new path of a file or directory.
+type move struct{ from, to names.Path }
+
+// moveCount finds renamed directories by the moves of their files.
+type moveCount struct {
+	files map[names.Path]int // by directory: the files below it that are gone
+	votes map[move]int       // by pair of directories: the files that have kept their path below it
+}
+
+// newMoveCount returns a count without files.
+func newMoveCount() moveCount { return moveCount{map[names.Path]int{}, map[move]int{}} }
+
+// addFile counts a file that is gone, and may have moved to one of these paths.
+func (c moveCount) addFile(from names.Path, candidates ...names.Path) {
+	for dir := index.Parent(from); dir != "."; dir = index.Parent(dir) {
+		c.files[dir]++
+	}
+	for _, to := range candidates {
+		for m := (move{from, to}); m.from != "." && m.to != "." && path.Base(string(m.from)) == path.Base(string(m.to)); {
+			m = move{index.Parent(m.from), index.Parent(m.to)}
+			c.votes[m]++
+		}
+	}
+}
+
+// listRenamedDirs returns the renames that accept allows, parents first, with each directory at most once.
+func (c moveCount) listRenamedDirs(accept func(move) bool) (renamed []move) {
+	used := map[names.Path]bool{}
+	for _, m := range slices.SortedFunc(maps.Keys(c.votes), func(a, b move) int {
+		return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(c.votes[b], c.votes[a]), cmp.Compare(a.to, b.to))
+	}) {
+		if 2*c.votes[m] >= c.files[m.from] && m.from != "." && m.to != "." && !index.IsAtOrBelowAny(m.from, used) && !used[m.to] && accept(m) {
+			used[m.from], used[m.to], renamed = true, true, append(renamed, m)
+		}
+	}
+	return renamed
+}
+
+// findNewPath returns the path of p after the rename of a directory, if p is at or below it.
+func (m move) findNewPath(p names.Path) (names.Path, bool) {
+	rest, ok := strings.CutPrefix(string(p), string(m.from))
+	return m.to + names.Path(rest), ok && (rest == "" || rest[0] == '/')
 }

@@ -154,7 +154,7 @@ func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
 	if info, err := disk.StatIn(root, "."); err == nil && f.system.HasModes() && f.isOtherDir(info) { // only a whole scan can tell what it is
 		addToScope(s.scope, ".")
 	}
-	for p := range f.vanished.Asked { // they may be back under other names
+	for p := range f.vanished.asked { // they may be back under other names
 		addToScope(s.scope, f.state.FindLocalPath(p))
 	}
 	s.rules = f.newRules(root, func(p report.Problem) { f.unscanned[p.Path] = p })

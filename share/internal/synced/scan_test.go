@@ -70,7 +70,7 @@ func TestEmptiedFileCountsAlthoughTheIndexHasForgottenIt(t *testing.T) {
 	if err := s.walkDir(place{path: ".", local: ".", info: info, whole: true, unsure: true}); err != nil {
 		t.Fatal(err)
 	}
-	if all, _ := s.findDoubts(); all.CountLost() != 1 || s.seen.Has("old/new") {
+	if all, _ := s.findDoubts(); all.countLost() != 1 || s.seen.Has("old/new") {
 		t.Errorf("doubts = %v, seen = %v; want the emptied file, and that the new one waits", all, s.seen)
 	}
 }

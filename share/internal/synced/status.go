@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/share/internal/synced/doubts"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
@@ -78,7 +77,7 @@ func (f *folder) collectProblems() (all, held *report.Problems) {
 		}
 	}
 	all.Count += f.unapplied.Count - int64(len(f.unapplied.First))
-	if len(f.downloads.Jobs) == 0 {
+	if len(f.downloads.jobs) == 0 {
 		for _, local := range f.succeeded {
 			all.Add(problems.Describe(local, problems.ErrSuccessor))
 		}
@@ -90,12 +89,12 @@ func (f *folder) collectProblems() (all, held *report.Problems) {
 // none of the cases here applies.
 func (f *folder) reportUpdateResult(err error) {
 	listed, held := f.collectProblems()
-	due, asked := f.isApplyDue(), f.vanished.FindQuestion(int64(f.fromBackup))
+	due, asked := f.isApplyDue(), f.vanished.findQuestion(int64(f.fromBackup))
 	working := due || f.isWorking()
 	if !working {
-		f.meters.Reset()
+		f.meters.reset()
 	}
-	if doubts.IsQuestion(err) {
+	if isQuestion(err) {
 		asked = err
 	}
 	defer f.syncer.changed.Ring()
@@ -104,7 +103,7 @@ func (f *folder) reportUpdateResult(err error) {
 	s := &f.status
 	s.Missing, s.Held, s.Problems, s.ProblemCount = f.missing, held.Count, listed.First, listed.Count
 	s.ScanEvery = int64(f.polledEvery / time.Second)
-	f.settled, f.working, f.reads = err == nil && !due && len(f.downloads.Jobs) == 0, false, !f.readings.IsEmpty()
+	f.settled, f.working, f.reads = err == nil && !due && len(f.downloads.jobs) == 0, false, !f.readings.IsEmpty()
 	switch {
 	case asked != nil && f.answer == "":
 		s.State, s.Err = report.FollowAsking, asked
@@ -200,12 +199,12 @@ func (f *folder) nameDevice(p peer.ID) string {
 // describeFolder returns the folder as the user sees it.
 func (f *folder) describeFolder() report.Synced {
 	invitations, setAside := f.syncer.Offers.Invitations(f.id), f.listSetAside()
-	kept, keptPaths := f.kept.List(f.dir, pathsShown)
+	kept, keptPaths := f.kept.list(f.dir, pathsShown)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := f.status
 	s.Kept, s.KeptPaths, s.SetAside = kept, keptPaths, setAside
-	s.Done, s.Total = f.meters.Sum()
+	s.Done, s.Total = f.meters.sum()
 	s.Dir, s.Name, s.Exclude, s.AlsoSyncedBy = f.dir, f.record.Name, f.record.Exclude, f.record.AlsoSyncedBy
 	s.Files, s.Size, s.Devices, s.Problems = f.record.Files, f.record.Size, []report.SyncedDevice{}, append([]report.Problem{}, s.Problems...)
 	s.StignoreRules, s.Elsewhere, s.ElsewhereSize = f.record.CountStignoreRules(), f.record.AwayFiles, f.record.AwaySize

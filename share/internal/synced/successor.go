@@ -3,9 +3,13 @@ package synced
 import (
 	"path"
 	"slices"
+	"strings"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // A file is not deleted while its successor is missing, or the other devices would have neither. The device of the user does not
@@ -51,3 +55,80 @@ func (f *folder) keepFilesOfFailedUndo() {
 }
 
 func isFailedUndo(v index.Version) bool { return v.GivenUp && v.ID.IsZero() && v.Cause == index.ByUndo }
+
+// awaitedFiles are the files that an update has not saved.
+type awaitedFiles struct {
+	paths    map[names.Path]bool
+	contents map[content.ID]bool
+	alike    map[string]likenesses // of the new ones, by the device that has made them
+	offline  map[string]bool       // the devices that have made a new one which nobody can send now
+	undone   bool                  // an undo is to bring back a deleted one
+}
+
+// collectAwaited returns those of the wanted files that are not on the disk. The maps say why some can't be downloaded.
+func collectAwaited(s *state.Folder, wanted []names.Path, tooLarge, unavailable map[names.Path]bool) awaitedFiles {
+	a := awaitedFiles{map[names.Path]bool{}, map[content.ID]bool{}, map[string]likenesses{}, map[string]bool{}, false}
+	for _, p := range wanted {
+		v, was := s.Get(p), s.Here.Get(p)
+		if !index.IsFile(v.ID) || v.ID == was.ID {
+			continue
+		}
+		if a.paths[p], a.contents[v.ID] = true, true; !was.ID.IsZero() && !index.IsInGitDir(p) {
+			continue
+		}
+		if a.alike[v.By] == nil {
+			a.alike[v.By] = likenesses{}
+		}
+		a.alike[v.By].add(p, !tooLarge[p]) // the user may be deleting similar files to make room
+		a.undone = a.undone || v.Cause == index.ByUndo
+		a.offline[v.By] = a.offline[v.By] || unavailable[p]
+	}
+	return a
+}
+
+// renamesMax is the number of renames of one file that are followed.
+const renamesMax = 100
+
+// lacksSuccessor reports whether the deleted file at p may live on in one that has not arrived.
+func (a awaitedFiles) lacksSuccessor(s *state.Folder, p names.Path) bool {
+	v, was := s.Get(p), s.Here.Get(p)
+	if !index.IsFile(was.ID) {
+		return false
+	}
+	for next, i := v.Next, 0; next != "" && i < renamesMax; next, i = s.Get(next).Next, i+1 {
+		if a.paths[next] {
+			return true
+		}
+	}
+	return a.contents[was.ID] || a.contents[v.Was] || a.offline[v.By] || a.alike[v.By].has(p) || a.undone && v.Cause == index.ByUndo
+}
+
+// likenesses are traits of new files. A deleted file with one of them may live on in such a file.
+type likenesses map[string]bool
+
+// listTraits returns the name of a file without its extension, and then its kind, if it has one.
+func listTraits(p names.Path) []string {
+	name := path.Base(string(p))
+	traits := []string{strings.TrimSuffix(name, path.Ext(name)) + "/"}
+	switch ext := path.Ext(name); {
+	case index.IsInGitDir(p): // without its new pack, a repository needs its old objects
+		return []string{"/git"}
+	case ext == name:
+		return []string{name + "/"}
+	case ext != "":
+		return append(traits, strings.ToLower(ext))
+	}
+	return traits
+}
+
+// add notes the name of a new file, and also its kind if withKind is true.
+func (l likenesses) add(p names.Path, withKind bool) {
+	for i, trait := range listTraits(p) {
+		l[trait] = l[trait] || i == 0 || withKind
+	}
+}
+
+// has reports whether the file at p has one of the traits.
+func (l likenesses) has(p names.Path) bool {
+	return len(l) > 0 && slices.ContainsFunc(listTraits(p), func(trait string) bool { return l[trait] })
+}

@@ -290,7 +290,7 @@ func (s *Syncer) Answer(dir string, a Answer) error {
 	if f.status.State != report.FollowAsking || f.record.Paused {
 		return newRefusal("sync.no_question", "%s: there is no question to answer", names.Escape(dir))
 	}
-	f.answer, f.status.State, f.status.Err = a.LimitTo(f.status.Err), report.FollowUpdating, nil
+	f.answer, f.status.State, f.status.Err = a.limitTo(f.status.Err), report.FollowUpdating, nil
 	f.wakeUp()
 	return nil
 }

@@ -1,4 +1,4 @@
-package jobs
+package synced
 
 import (
 	"sync"
@@ -7,25 +7,25 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// ProgressEvery is how often the progress of a job is reported.
-const ProgressEvery = 500 * time.Millisecond
+// progressEvery is how often the progress of a job is reported.
+const progressEvery = 500 * time.Millisecond
 
-// Progress adds up the bytes of the jobs that have ended, that run, and that wait. So a large download that needs many jobs is shown
+// workProgress adds up the bytes of the jobs that have ended, that run, and that wait. So a large download that needs many jobs is shown
 // as one. The zero value is ready, and safe for concurrent use.
-type Progress struct {
+type workProgress struct {
 	mu      sync.Mutex
 	running map[*report.Meter]report.Progress
-	fetched int64 // by the downloads that have ended since Reset
+	fetched int64 // by the downloads that have ended since reset
 	waiting int64
 }
 
-// Begin returns the meter of a job, which calls changed now and then. The argument of end says whether all files are complete.
-func (p *Progress) Begin(phase report.Phase, total int64, changed func()) (meter *report.Meter, end func(complete bool)) {
+// begin returns the meter of a job, which calls changed now and then. The argument of end says whether all files are complete.
+func (p *workProgress) begin(phase report.Phase, total int64, changed func()) (meter *report.Meter, end func(complete bool)) {
 	var shown time.Time
 	meter = report.NewMeter(nil, phase)
 	meter.Begin(phase, total)
 	meter.Report = func(now report.Progress) {
-		if time.Since(shown) >= ProgressEvery {
+		if time.Since(shown) >= progressEvery {
 			shown = time.Now()
 			p.setDone(meter, min(now.Done, total))
 			changed()
@@ -48,7 +48,7 @@ func (p *Progress) Begin(phase report.Phase, total int64, changed func()) (meter
 	}
 }
 
-func (p *Progress) setDone(meter *report.Meter, done int64) {
+func (p *workProgress) setDone(meter *report.Meter, done int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if job, runs := p.running[meter]; runs {
@@ -57,22 +57,22 @@ func (p *Progress) setDone(meter *report.Meter, done int64) {
 	}
 }
 
-// SetWaiting sets the size of the files that will be downloaded, but have no job yet.
-func (p *Progress) SetWaiting(bytes int64) {
+// setWaiting sets the size of the files that will be downloaded, but have no job yet.
+func (p *workProgress) setWaiting(bytes int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.waiting = bytes
 }
 
-// Reset is called when the folder has come to rest.
-func (p *Progress) Reset() {
+// reset is called when the folder has come to rest.
+func (p *workProgress) reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.fetched, p.waiting = 0, 0
 }
 
-// Sum returns the progress of all jobs together.
-func (p *Progress) Sum() (done, total int64) {
+// sum returns the progress of all jobs together.
+func (p *workProgress) sum() (done, total int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	done, total = p.fetched, p.fetched+p.waiting
@@ -82,8 +82,8 @@ func (p *Progress) Sum() (done, total int64) {
 	return done, total
 }
 
-// CountBytesToFetch returns how much the running downloads have yet to write.
-func (p *Progress) CountBytesToFetch() (bytes int64) {
+// countBytesToFetch returns how much the running downloads have yet to write.
+func (p *workProgress) countBytesToFetch() (bytes int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, job := range p.running {
