@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -23,6 +24,8 @@ import (
 // A new disk at the same mount point is accepted. The mount points are in a text file, one path per line. To
 // give up a disk, the user removes its line.
 type Mounts struct {
+	lastChecked atomic.Value // a checkedDir
+
 	file string
 	home string // data directory; its disk is certainly mounted, so it is not checked
 
@@ -42,9 +45,10 @@ func NewMounts(home string) *Mounts {
 // Check returns report.ErrNotMounted if dir is at or below a recorded mount point where no disk is mounted
 // now. Otherwise it records the mount point of dir. dir need not exist.
 func (m *Mounts) Check(dir string) error {
-	known, real, mounted := m.readSavedMountPoints(), realPath(dir), readMountPoints(mountInfo, 4)
+	known, real := m.readSavedMountPoints(), realPath(dir)
+	mounted := sync.OnceValue(func() []string { return readMountPoints(mountInfo, 4) }) // takes longer than all the rest
 	for _, at := range known {
-		if !IsWithin(real, at) || IsMountPoint(at) || slices.Contains(mounted, at) { // mountInfo also lists bind mounts, which IsMountPoint misses if they have their parent's device number
+		if !IsWithin(real, at) || IsMountPoint(at) || slices.Contains(mounted(), at) { // mountInfo also lists bind mounts, which IsMountPoint misses if they have their parent's device number
 			continue
 		}
 		if IsWithin(at, m.home) && IsGone(at) { // the user must have deleted this mount point in the data directory, so it is no longer expected
@@ -55,15 +59,32 @@ func (m *Mounts) Check(dir string) error {
 		}
 		return notMountedError(dir, at, m.file)
 	}
-	at := findMountPoint(real, mounted)
+	if m.isSameAsLastCheck(real, len(known)) {
+		return nil
+	}
+	at := findMountPoint(real, mounted())
 	if at == "" || slices.Contains(known, at) || IsWithin(m.home, at) || strings.ContainsAny(at, "\r\n") {
 		return nil
 	}
 	if IsWithin(realPath(os.TempDir()), at) { // do not record the disk of the temporary directory, which may be in memory
 		return nil
 	}
+	m.lastChecked.Store(checkedDir{}) // storing it may fail
 	m.rememberMount(at)
 	return nil
+}
+
+type checkedDir struct {
+	path     string
+	dev, ino uint64
+	known    int // number of recorded mount points
+}
+
+// isSameAsLastCheck reports whether the last call was about the same directory, as it is for each update of a synced folder.
+func (m *Mounts) isSameAsLastCheck(real string, known int) bool {
+	id, err := Identify(real)
+	now := checkedDir{real, id.Dev, id.Ino, known}
+	return m.lastChecked.Swap(now) == now && err == nil
 }
 
 func notMountedError(dir, at, list string) error {
