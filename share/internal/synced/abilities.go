@@ -20,13 +20,13 @@ var (
 )
 
 // noteAbilities records the greeting of a member. It returns messages.ErrOutdatedHere if the member needs more than this release can do.
-func (f *folder) noteAbilities(p peer.ID, hello messages.Summary) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if d := f.devices[p]; d != nil {
+func (x *exchange) noteAbilities(p peer.ID, hello messages.Summary) error {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	if d := x.devices[p]; d != nil {
 		if d.greeted, d.paused = true, hello.Paused; !slices.Equal(d.Can, hello.Can) {
 			d.Can = hello.Can
-			f.saveRecord()
+			x.saveDevices()
 		}
 	}
 	if !members.HasAll(members.Abilities, hello.Needs) {
@@ -41,22 +41,22 @@ func (d *device) lacks(ability string) bool {
 }
 
 // isOutdated reports whether the folder has grown beyond what a device can do. The caller holds mu.
-func (f *folder) isOutdated(d *device) bool {
-	return len(f.members.Changes) > members.FirstChangesMax && d.lacks(members.CanManyChanges) ||
-		f.state != nil && len(f.state.Known) > members.FirstRunsMax && d.lacks(members.CanManyRuns) ||
-		len(f.members.Unclear) > 0 && d.lacks(members.CanReadNeeds)
+func (x *exchange) isOutdated(d *device) bool {
+	return len(x.members.Changes) > members.FirstChangesMax && d.lacks(members.CanManyChanges) ||
+		x.store.state != nil && len(x.store.state.Known) > members.FirstRunsMax && d.lacks(members.CanManyRuns) ||
+		len(x.members.Unclear) > 0 && d.lacks(members.CanReadNeeds)
 }
 
 // checkRoomForDevice returns ErrRefused if this device or another one would not accept a further addition.
-func (f *folder) checkRoomForDevice() error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if len(f.members.Changes) >= members.ChangesMax || f.members.Signed[f.syncer.Node.ID()] >= members.SignedMax {
-		return newRefusal("sync.too_many_changes", "%s has had too many devices: make the code on another device, or stop syncing it on all devices and begin again", names.Escape(f.dir))
+func (x *exchange) checkRoomForDevice() error {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	if len(x.members.Changes) >= members.ChangesMax || x.members.Signed[x.syncer.Node.ID()] >= members.SignedMax {
+		return newRefusal("sync.too_many_changes", "%s has had too many devices: make the code on another device, or stop syncing it on all devices and begin again", names.Escape(x.dir))
 	}
-	for p, d := range f.devices {
-		if name := f.nameDevice(p); d.lacks(members.CanManyChanges) && !f.members.FitsFirstRelease() {
-			err := refusal(fmt.Sprintf("%s needs an update of p2pshare before %s can have further devices", name, names.Escape(f.dir)))
+	for p, d := range x.devices {
+		if name := x.nameDevice(p); d.lacks(members.CanManyChanges) && !x.members.FitsFirstRelease() {
+			err := refusal(fmt.Sprintf("%s needs an update of p2pshare before %s can have further devices", name, names.Escape(x.dir)))
 			return report.WithKey(err, "sync.device_needs_update", report.Values{"device": name})
 		}
 	}
@@ -64,10 +64,10 @@ func (f *folder) checkRoomForDevice() error {
 }
 
 // explainRefusals adds to s which devices need an update, and which removal has ended this device's membership. The caller holds mu.
-func (f *folder) explainRefusals(s *report.Synced) {
+func (x *exchange) explainRefusals(s *report.Synced) {
 	for i, shown := range s.Devices {
-		switch d := f.devices[shown.Peer]; {
-		case f.isOutdated(d):
+		switch d := x.devices[shown.Peer]; {
+		case x.isOutdated(d):
 			s.Devices[i].Problem = messages.ErrOutdated.Error()
 		case errors.Is(d.refusal, messages.ErrMalformed) && !members.HasAll(members.Abilities, d.Can):
 			s.Devices[i].Problem = messages.ErrOutdatedHere.Error()
@@ -75,11 +75,11 @@ func (f *folder) explainRefusals(s *report.Synced) {
 			s.Err = explainEnding(d.ending)
 		}
 	}
-	for _, p := range slices.Sorted(maps.Keys(f.members.Unclear)) {
-		if p == f.syncer.Node.ID() {
+	for _, p := range slices.Sorted(maps.Keys(x.members.Unclear)) {
+		if p == x.syncer.Node.ID() {
 			s.State, s.Err = report.FollowWaiting, errNeedsUpdate
 		} else {
-			s.Devices = append(s.Devices, report.SyncedDevice{Peer: p, Name: names.Escape(f.members.Unclear[p].Name), Problem: messages.ErrOutdatedHere.Error()})
+			s.Devices = append(s.Devices, report.SyncedDevice{Peer: p, Name: names.Escape(x.members.Unclear[p].Name), Problem: messages.ErrOutdatedHere.Error()})
 		}
 	}
 }

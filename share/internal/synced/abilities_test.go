@@ -44,7 +44,7 @@ func TestUnknownFieldsAreStoredAndPassedOn(t *testing.T) {
 }
 
 func TestFirstReleaseIsOutdatedOnlyIfTheFolderNeedsMore(t *testing.T) {
-	f, first, present := &folder{}, &device{greeted: true}, &device{greeted: true, Contact: state.Contact{Can: members.Abilities}}
+	f, first, present := newTestLoop(t, "").exchange, &device{greeted: true}, &device{greeted: true, Contact: state.Contact{Can: members.Abilities}}
 	if f.isOutdated(first) {
 		t.Error("the first release is outdated in a usual folder")
 	}

@@ -28,10 +28,33 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// update makes the disk like the index.
+// updater makes the disk like the index, and remembers what is left of that.
+type updater struct {
+	site
+	store    *store
+	board    *board
+	holdings *holdings
+	exchange *exchange
+	schedule *schedule
+	guard    *lossGuard
+	disk     *localDisk
+	served   *servedFiles
+	unread   *unreadFiles
+	old      *oldVersions
+
+	downloads        *jobList
+	backlog          backlog
+	missing          int64 // number of changes that are not on the disk
+	unapplied        *report.Problems
+	successorless    []string   // see update.succeeded
+	firstUnavailable names.Path // of the files that no device can send now; empty: there is none
+}
+
+// update is one round of changes on the disk.
 type update struct {
-	*folder
+	*updater
 	placing.Batch
+	state *state.Folder
 	rules *disk.Rules
 
 	paths  map[*placing.Target]names.Path
@@ -51,18 +74,18 @@ type update struct {
 	again   bool                 // an ignore file has changed, so that other files may be wanted now
 }
 
-func (f *folder) newUpdate(root *os.Root) *update {
-	u := &update{folder: f, rules: f.newRules(root, func(report.Problem) {}), paths: map[*placing.Target]names.Path{},
+func (up *updater) newUpdate(root *os.Root) *update {
+	u := &update{updater: up, state: up.store.state, rules: up.disk.newRules(root, func(report.Problem) {}), paths: map[*placing.Target]names.Path{},
 		usable: map[names.Path]bool{".": true}, listed: map[string]listedDir{}, unavailable: map[names.Path]bool{}, tooLarge: map[names.Path]bool{}, dropped: map[string]bool{}}
-	u.Batch = placing.Batch{Root: root, Old: &f.old, Now: time.Now(), ModeOfDir: f.chooseDirMode, Saved: u.recordSaved, Flush: u.fsyncAndSaveState, Prepare: u.prepareReplacement}
+	u.Batch = placing.Batch{Root: root, Old: &up.old.record, Now: time.Now(), ModeOfDir: up.store.chooseDirMode, Saved: u.recordSaved, Flush: u.fsyncAndSaveState, Prepare: u.prepareReplacement}
 	return u
 }
 
 // applyIndex carries out the changes of other devices, and starts the downloads for them. Those that are not on the disk afterwards
-// are counted in f.missing, and are tried again later.
-func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
-	u, d := f.newUpdate(root), f.downloads
-	if len(d.failed) > 0 && !time.Now().Before(d.retryAt) && (f.backlog.known == nil || len(d.failed) < DownloadsMax) { // or some would never be tried
+// are counted in up.missing, and are tried again later.
+func (up *updater) applyIndex(ctx context.Context, root *os.Root) error {
+	u, d := up.newUpdate(root), up.downloads
+	if len(d.failed) > 0 && !time.Now().Before(d.retryAt) && (up.backlog.known == nil || len(d.failed) < DownloadsMax) { // or some would never be tried
 		clear(d.failed)
 		clear(d.problems)
 	}
@@ -71,29 +94,27 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 	u.cancelOutdated(wanted)
 	var err error
 	if len(gone)+len(wanted) > 0 {
-		f.showBusy()
+		up.board.showBusy()
 		gone, wanted, err = u.carryOut(ctx, gone, wanted)
 	}
-	f.missing, f.fromBackup, f.applyAt = int64(len(gone)+len(wanted))-u.done, int(u.restoredFiles.countLost()), time.Time{}
-	f.backlog.restUntil = time.Now().Add(time.Duration(f.missing) * restPerFile)
-	f.unapplied, f.succeeded, f.firstUnavailable = &u.Problems, u.succeeded, ""
+	up.missing = int64(len(gone)+len(wanted)) - u.done
+	up.guard.fromBackup = int(u.restoredFiles.countLost())
+	up.backlog.restUntil = time.Now().Add(time.Duration(up.missing) * restPerFile)
+	up.unapplied, up.successorless, up.firstUnavailable = &u.Problems, u.succeeded, ""
 	for p := range u.unavailable {
-		f.firstUnavailable = min(cmp.Or(f.firstUnavailable, p), p)
+		up.firstUnavailable = min(cmp.Or(up.firstUnavailable, p), p)
 	}
-	f.pause = min(max(2*f.pause, retryMin), retryMax)
-	if u.done > 0 {
-		f.pause = retryMin
-	}
+	up.schedule.noteApplied(u.done > 0)
 	if err == nil {
 		u.cleanStaging(wanted)
 		u.again = u.recoverOrGiveUpMissing(ctx, wanted) || u.again
-		err = f.saveState(root)
+		err = up.store.saveState(root)
 	}
-	f.listLost()
+	up.board.listLost()
 	if u.again {
-		f.applyAt = time.Now()
-	} else if err != nil || f.missing > 0 {
-		f.applyAt = time.Now().Add(max(f.pause, f.chooseRetryRest()))
+		up.schedule.applyNow()
+	} else if err != nil || up.missing > 0 {
+		up.schedule.applyAfterPause(time.Now(), up.chooseRetryRest())
 	}
 	return err
 }
@@ -130,9 +151,9 @@ func (u *update) isIncluded(p names.Path, id content.ID) bool {
 
 // mustWait reports whether an entry can't be changed now, because the user's own change is not entered yet, or the user is asked.
 func (u *update) mustWait(p names.Path) bool {
-	_, asked := u.vanished.asked[p]
+	_, asked := u.guard.asked[p]
 	_, restored := u.restoredFiles[p]
-	return asked && u.state.Get(p).ID == u.state.Here.Get(p).ID || restored || u.readings.Has(u.state.FindLocalPath(p))
+	return asked && u.state.Get(p).ID == u.state.Here.Get(p).ID || restored || u.unread.readings.Has(u.state.FindLocalPath(p))
 }
 
 // carryOut renames directories, and then saves and removes entries. It returns the differences that the renames have left.
@@ -147,7 +168,7 @@ func (u *update) carryOut(ctx context.Context, gone, wanted []names.Path) (_, _ 
 	}
 	renamed, err := u.renameDirs(ctx, gone, wanted)
 	if renamed {
-		u.rules = u.newRules(u.Root, func(report.Problem) {})
+		u.rules = u.disk.newRules(u.Root, func(report.Problem) {})
 	}
 	if renamed || u.done > 0 {
 		u.done = 0
@@ -217,7 +238,7 @@ func (u *update) splitRemovals(gone, wanted []names.Path) (first, last []names.P
 	}
 	contents, keys, inTheWay := map[content.ID]bool{}, map[string]bool{}, map[names.Path]bool{}
 	for _, p := range wanted {
-		allowed, _ := u.system.Name(names.Name(path.Base(string(p))))
+		allowed, _ := u.disk.system.Name(names.Name(path.Base(string(p))))
 		contents[u.state.Get(p).ID], keys[u.nameKey(index.Parent(p), allowed)] = true, true
 	}
 	for _, p := range gone {
@@ -263,7 +284,7 @@ func (u *update) collectProblem(local string, err error) (fatal error) {
 	case err == nil:
 	case errors.Is(err, errLater):
 		for dir := path.Dir(local); dir != "."; dir = path.Dir(dir) {
-			if above, has := u.unscanned[dir]; has && (problems.IsLink(above) || !problems.HoldsBackChange(above)) {
+			if above, has := u.unread.problems[dir]; has && (problems.IsLink(above) || !problems.HoldsBackChange(above)) {
 				u.Problems.Add(problems.DescribeBlocked(local, above))
 			}
 		}
@@ -271,7 +292,7 @@ func (u *update) collectProblem(local string, err error) (fatal error) {
 		return err
 	default:
 		if u.Problems.Add(problems.Describe(local, err)); err == problems.ErrUnscanned {
-			u.rescan[local] = true
+			u.schedule.scanPath(local, true)
 		}
 	}
 	return nil
@@ -300,8 +321,8 @@ func (u *update) isDirIntact(dir names.Path) bool {
 	if u.state.Here.Get(dir).ID == index.Dir && u.isDirIntact(index.Parent(dir)) {
 		local := u.state.FindLocalPath(dir)
 		info, err := u.Root.Lstat(local)
-		if usable = err == nil && info.IsDir() && !u.isMountPoint(local); !usable {
-			u.rescan[local] = false
+		if usable = err == nil && info.IsDir() && !u.unread.isMountPoint(local); !usable {
+			u.schedule.scanPath(local, false)
 		}
 	}
 	u.usable[dir] = usable
@@ -331,12 +352,12 @@ func (u *update) removeEntry(ctx context.Context, p names.Path) error {
 			return err
 		}
 		u.dropped[u.makeAbsolute(local)] = true
-		u.vanished.most--
+		u.guard.most--
 		if s != nil {
 			u.Leaving[local] = s
 		}
 	}
-	u.setLocalFile(p, state.LocalFile{})
+	u.store.setLocalFile(p, state.LocalFile{})
 	u.countDone(local)
 	return nil
 }
@@ -344,7 +365,7 @@ func (u *update) removeEntry(ctx context.Context, p names.Path) error {
 // isBehindLink reports whether the user has replaced an entry, or a directory above it, by a symbolic link.
 func (u *update) isBehindLink(local string) bool {
 	for ; local != "."; local = path.Dir(local) {
-		if problems.IsLink(u.unscanned[local]) {
+		if problems.IsLink(u.unread.problems[local]) {
 			return true
 		}
 	}
@@ -366,7 +387,7 @@ func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string
 			return err
 		}
 		excluded, _ := u.rules.Excludes(local, info.IsDir()) // after an error it is not excluded, and stays
-		why := u.unscanned[local].Key
+		why := u.unread.problems[local].Key
 		staysLocal := excluded || inuse.IsDatabaseLog(u.Root, local) || why == report.ProblemKeyOf(names.ErrBadName) || why == problems.Describe(local, problems.ErrSameName).Key
 		if !staysLocal && (info.IsDir() || osfile.IsRegular(info)) || disk.IsWithin(u.syncer.Dir, u.makeAbsolute(local)) {
 			return problems.ErrUnscanned
@@ -376,8 +397,8 @@ func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string
 		if _, err := u.MoveToOld(index.JoinPath(dir, name), true); err != nil {
 			return err
 		}
-		u.kept.noteAdded()
-		u.noteOwnWrite(index.JoinPath(dir, name))
+		u.board.kept.noteAdded()
+		u.board.noteOwnWrite(index.JoinPath(dir, name))
 	}
 	if err := u.removeIgnoreFiles(ctx, p); err != nil {
 		return err
@@ -455,7 +476,7 @@ func (u *update) prepareTarget(ctx context.Context, p names.Path, local string) 
 	if s != nil {
 		u.Leaving[local] = s
 	}
-	t := &placing.Target{Local: local, Attrs: disk.Attrs{Path: p, Mtime: v.Time, Mode: modes.OfVersion(v)}, ReadOnly: u.system.HasModes() && v.Mode&0o200 == 0,
+	t := &placing.Target{Local: local, Attrs: disk.Attrs{Path: p, Mtime: v.Time, Mode: modes.OfVersion(v)}, ReadOnly: u.disk.system.HasModes() && v.Mode&0o200 == 0,
 		Entry: names.Entry{Path: names.Path(local), Kind: names.KindFile, ID: v.ID, Size: v.Size, Executable: v.IsExecutable()}}
 	u.paths[t] = p
 	return t, nil
@@ -476,16 +497,17 @@ func (u *update) createDir(ctx context.Context, p names.Path, local string, v in
 	if err != nil {
 		return err
 	}
-	u.setLocalFile(p, state.WithModes(state.LocalFile{ID: index.Dir, Name: name}, v, info.Mode()))
+	u.store.setLocalFile(p, state.WithModes(state.LocalFile{ID: index.Dir, Name: name}, v, info.Mode()))
 	delete(u.usable, p)
 	u.countDone(local)
 	return nil
 }
 
 func (u *update) countDone(local string) {
-	u.noteOwnWrite(local)
+	u.board.noteOwnWrite(local)
 	if u.done++; excludes.IsIgnoreFile(local) {
-		u.again, u.rescan[path.Dir(local)] = true, false
+		u.again = true
+		u.schedule.scanPath(path.Dir(local), false)
 	}
 }
 
@@ -493,10 +515,10 @@ func (u *update) countDone(local string) {
 func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, origin catalog.Origin) {
 	p, absolute := u.paths[t], u.makeAbsolute(t.Local)
 	now := state.LocalFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.Here.Get(p).Name, Own: origin != catalog.Written}
-	u.setLocalFile(p, state.WithModes(now, u.state.Get(p), t.Mode))
+	u.store.setLocalFile(p, state.WithModes(now, u.state.Get(p), t.Mode))
 	u.shared = append(u.shared, catalog.HashedFile{Path: absolute, Record: catalog.FileRecord{ID: t.Entry.ID, Identity: t.Identity}, Outboard: outboard})
 	if delete(u.dropped, absolute); u.fetches && u.Leaving[t.Local] == nil {
-		u.noteDownloaded(p)
+		u.guard.noteDownloaded(p)
 	}
 	u.countDone(t.Local)
 }
@@ -511,12 +533,13 @@ func (u *update) fsyncAndSaveState(ctx context.Context) error {
 	shared := u.shared
 	u.shared = nil
 	for batch := range slices.Chunk(shared, placing.GroupMax) {
-		if err := u.shareFiles(ctx, batch); err != nil {
-			u.verified, u.rescan["."] = false, false
-			return cmp.Or(u.saveState(u.Root), err)
+		if err := u.served.shareFiles(ctx, batch); err != nil {
+			u.served.verified = false
+			u.schedule.scanAll()
+			return cmp.Or(u.store.saveState(u.Root), err)
 		}
 	}
-	return u.saveState(u.Root)
+	return u.store.saveState(u.Root)
 }
 
 // recordMovedAway records the files that were moved away and are not replaced yet. A moved file must never be stored with both
@@ -529,10 +552,10 @@ func (u *update) recordMovedAway() {
 		if s := u.Leaving[t.Local]; s == nil || t.Identity != (disk.Identity{}) {
 			continue
 		} else if s.At != s.Path {
-			u.setLocalFile(p, state.LocalFile{Name: u.state.Here.Get(p).Name})
+			u.store.setLocalFile(p, state.LocalFile{Name: u.state.Here.Get(p).Name})
 			u.dropped[u.makeAbsolute(t.Local)] = true
 		} else if s.Edited {
-			u.rescan[t.Local] = true
+			u.schedule.scanPath(t.Local, true)
 		}
 	}
 }
@@ -543,12 +566,12 @@ func (u *update) recordRemovalsAndSave(ctx context.Context) error {
 	err := u.fsyncAndSaveState(ctx)
 	for _, s := range u.Leaving {
 		if s.Origin != catalog.Written && s.At != s.Path {
-			u.kept.noteAdded()
+			u.board.kept.noteAdded()
 			break
 		}
 	}
 	for batch := range slices.Chunk(slices.Sorted(maps.Keys(u.dropped)), catalog.BatchMax) {
-		err = cmp.Or(err, disk.NoSpace(u.syncer.Catalog.ChangeSynced(u.key, nil, batch)))
+		err = cmp.Or(err, disk.NoSpace(u.syncer.Catalog.ChangeSynced(u.served.key, nil, batch)))
 	}
 	return err
 }

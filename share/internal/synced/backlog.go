@@ -32,7 +32,7 @@ type backlog struct {
 func (u *update) postponeSurplus(wanted []names.Path) (now, postponed []names.Path) {
 	d, before := u.downloads, u.backlog.known
 	room := max(0, DownloadsMax-len(d.byPath))
-	if u.backlog.known = nil; len(wanted) <= max(room, fewFiles) || len(u.listOnline()) == 0 {
+	if u.backlog.known = nil; len(wanted) <= max(room, fewFiles) || len(u.exchange.listOnline()) == 0 {
 		return wanted, nil
 	}
 	movable, fresh := map[content.ID]bool{}, 0 // the contents that a rename may provide
@@ -64,16 +64,25 @@ func (u *update) postponeSurplus(wanted []names.Path) (now, postponed []names.Pa
 }
 
 // findApplyTime returns when the index is applied again, or zero.
-func (f *folder) findApplyTime() time.Time {
-	for j := range f.downloads.jobs {
-		if j.many && f.answering == "" && !f.applyAt.IsZero() && f.applyAt.Before(f.backlog.restUntil) {
-			return f.backlog.restUntil
+func (up *updater) findApplyTime() time.Time {
+	for j := range up.downloads.jobs {
+		if j.many && up.guard.answering == "" && !up.schedule.applyAt.IsZero() && up.schedule.applyAt.Before(up.backlog.restUntil) {
+			return up.backlog.restUntil
 		}
 	}
-	return f.applyAt
+	return up.schedule.applyAt
 }
 
 // chooseRetryRest returns the shortest pause before an update that only repeats what has failed. News and the end of a job come sooner.
-func (f *folder) chooseRetryRest() time.Duration {
-	return min(retryMax, time.Duration(len(f.downloads.byPath))*restPerFile*restFactor)
+func (up *updater) chooseRetryRest() time.Duration {
+	return min(retryMax, time.Duration(len(up.downloads.byPath))*restPerFile*restFactor)
+}
+
+func (up *updater) isApplyDue() bool {
+	return !up.schedule.applyAt.IsZero() && !time.Now().Before(up.findApplyTime())
+}
+
+// isWorking reports whether files are read or downloaded beside the loop.
+func (up *updater) isWorking() bool {
+	return len(up.downloads.jobs) > 0 || !up.unread.readings.IsEmpty()
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
@@ -22,7 +21,8 @@ func limitDownloads(t *testing.T, limit int) {
 
 func TestOnlyNewSmallFilesArePostponed(t *testing.T) {
 	limitDownloads(t, 2)
-	u := &update{folder: &folder{state: state.New(), devices: map[peer.ID]*device{"ann": {online: true}}, loopFields: loopFields{downloads: newJobList()}}}
+	u := newTestLoop(t, "").updater.newUpdate(nil)
+	u.exchange.devices["ann"] = &device{online: true}
 	var wanted []names.Path
 	want := func(p names.Path, v index.Version) {
 		u.state.Enter(p, v)
@@ -49,6 +49,6 @@ func TestOnlyNewSmallFilesArePostponed(t *testing.T) {
 	check("100", "101")
 	want("the latest", index.Version{ID: content.ID{1}})
 	check("101", "102") // the earlier ones have failed
-	u.devices["ann"].online = false
+	u.exchange.devices["ann"].online = false
 	check(wanted[:100]...) // the update must learn that they are unavailable
 }

@@ -46,15 +46,15 @@ func (s *scan) isSameFile(was disk.Identity, at place) (same, certain bool) {
 }
 
 // isOtherDir reports whether another directory has taken the folder's place since the last scan.
-func (f *folder) isOtherDir(root fs.FileInfo) bool {
-	was := f.state.Here.Get(state.FolderEntry).Identity.Ino
+func (st *store) isOtherDir(root fs.FileInfo) bool {
+	was := st.state.Here.Get(state.FolderEntry).Identity.Ino
 	return was != 0 && was != disk.IdentityOf(root).Ino
 }
 
 // isOtherCopy reports whether another directory, with most of the files but without a journal, has taken the folder's place. Its
 // differences may be older than the records, so it is scanned like the folder of a joining device.
 func (s *scan) isOtherCopy() bool {
-	if !s.isOtherDir(s.rootInfo) || s.inFolder.Mark != (state.JournalMark{}) {
+	if !s.store.isOtherDir(s.rootInfo) || s.store.inFolder.Mark != (state.JournalMark{}) {
 		return false
 	}
 	present := int64(0)
@@ -73,22 +73,22 @@ func (s *scan) isOtherCopy() bool {
 func (s *scan) noteRestoredBackup() {
 	switch c := s.rewrites; {
 	case s.joining:
-		s.restored = false
-	case s.restored:
-		s.setRestoredAt(time.Now().UnixNano())
+		s.guard.restored = false
+	case s.guard.restored:
+		s.store.setRestoredAt(time.Now().UnixNano())
 	case c.LooksRestored():
-		if s.restored = true; c.Replaced >= state.RewrittenMin {
-			s.setRestoredAt(c.First)
+		if s.guard.restored = true; c.Replaced >= state.RewrittenMin {
+			s.store.setRestoredAt(c.First)
 		}
 	}
 }
 
-func (f *folder) setRestoredAt(at int64) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.record.RestoredAt != at {
-		f.record.RestoredAt = at
-		f.saveRecord()
+func (st *store) setRestoredAt(at int64) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.record.RestoredAt != at {
+		st.record.RestoredAt = at
+		st.saveRecord()
 	}
 }
 
@@ -98,7 +98,7 @@ const restoredFor = 7 * 24 * time.Hour
 // findRestoredFiles returns the paths at which changes from before the restore would alter a restored backup. It returns none if
 // these only add something, or if the user has answered. If the backup is to stay, it enters it again.
 func (u *update) findRestoredFiles() doubts {
-	at := u.getRecord().RestoredAt
+	at := u.store.getRecord().RestoredAt
 	if at == 0 {
 		return nil
 	}
@@ -113,30 +113,18 @@ func (u *update) findRestoredFiles() doubts {
 			files[p] = index.IsFile(v.ID)
 		}
 	}
-	if u.answering == Accept {
-		maps.DeleteFunc(files, func(p names.Path, _ bool) bool { return u.lacksRules(u.Root, p) })
-		u.withLock(func() {
+	if u.guard.answering == Accept {
+		maps.DeleteFunc(files, func(p names.Path, _ bool) bool { return u.store.lacksRules(u.Root, p) })
+		u.store.withLock(func() {
 			for _, p := range slices.Sorted(maps.Keys(files)) {
 				u.enterAccepted(p)
 			}
 			u.state.RestoreParents()
 		})
 	}
-	if u.answering == Accept || u.answering == Restore || len(files) == 0 && (u.knowsChangesOfAll() || time.Since(time.Unix(0, at)) > restoredFor) {
-		u.setRestoredAt(0)
+	if u.guard.answering == Accept || u.guard.answering == Restore || len(files) == 0 && (u.exchange.knowsChangesOfAll() || time.Since(time.Unix(0, at)) > restoredFor) {
+		u.store.setRestoredAt(0)
 		return nil
 	}
 	return files
-}
-
-// knowsChangesOfAll reports whether all devices have answered since the start, and their news are merged.
-func (f *folder) knowsChangesOfAll() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, d := range f.devices {
-		if d.known == nil || !f.state.Known.Covers(d.known) {
-			return false
-		}
-	}
-	return true
 }

@@ -33,7 +33,7 @@ func (s *Syncer) loadFolder(id string) error {
 			err = nil
 			data, _ := os.ReadFile(path)          // it is kept as far as it can be read
 			writeUnsynced(path+asideSuffix, data) // after a rename, a crash would leave no record
-			f.noteSetAside(path+asideSuffix, state.ErrDamaged)
+			f.store.noteSetAside(path+asideSuffix, state.ErrDamaged)
 		}
 	}
 	if err == nil {
@@ -51,8 +51,8 @@ func (s *Syncer) readFolder(id, path string) (*folder, error) {
 }
 
 // storeCopyOfRecord is called when the record is on the disk. So a crash can't damage both, and the copy need not be synced.
-func (f *folder) storeCopyOfRecord(data []byte) {
-	writeUnsynced(filepath.Join(f.syncer.Dir, f.id+copySuffix), data)
+func (st *store) storeCopyOfRecord(data []byte) {
+	writeUnsynced(filepath.Join(st.syncer.Dir, st.id+copySuffix), data)
 }
 
 // writeUnsynced replaces a file that the folder can do without, and ignores errors.
@@ -65,32 +65,32 @@ func writeUnsynced(path string, data []byte) {
 }
 
 // setAsideJournal renames a journal that can't be used, before a new one replaces it.
-func (f *folder) setAsideJournal(j *state.Journal, root *os.Root) {
+func (st *store) setAsideJournal(j *state.Journal, root *os.Root) {
 	if j.Fault == nil {
 		return
 	}
 	disk.Rename(root, j.Name, j.Name+asideSuffix) // after an error, only the log names the file
-	f.noteSetAside(filepath.Join(root.Name(), filepath.FromSlash(j.Name+asideSuffix)), j.Fault)
+	st.noteSetAside(filepath.Join(root.Name(), filepath.FromSlash(j.Name+asideSuffix)), j.Fault)
 	j.Fault = nil
 }
 
-func (f *folder) setAsideHistory(why error) {
-	osfile.Rename(f.history.Path, f.history.Path+asideSuffix) // after an error, only the log names the file
-	f.noteSetAside(f.history.Path+asideSuffix, why)
+func (st *store) setAsideHistory(why error) {
+	osfile.Rename(st.history.Path, st.history.Path+asideSuffix) // after an error, only the log names the file
+	st.noteSetAside(st.history.Path+asideSuffix, why)
 }
 
-func (f *folder) noteSetAside(path string, why error) {
-	f.syncer.Log.Warn("a file of a synced folder can't be used", "path", path, "err", why)
-	others := slices.DeleteFunc(f.listSetAside(), func(p report.SetAsideFile) bool { return p.Path == path })
-	f.withLock(func() {
-		f.record.SetAside = append(others, report.SetAsideFile{Path: path, Why: why.Error()})
-		f.saveRecord()
+func (st *store) noteSetAside(path string, why error) {
+	st.syncer.Log.Warn("a file of a synced folder can't be used", "path", path, "err", why)
+	others := slices.DeleteFunc(st.listSetAside(), func(p report.SetAsideFile) bool { return p.Path == path })
+	st.withLock(func() {
+		st.record.SetAside = append(others, report.SetAsideFile{Path: path, Why: why.Error()})
+		st.saveRecord()
 	})
 }
 
 // listSetAside returns the files that were set aside, and that the user has not deleted yet.
-func (f *folder) listSetAside() []report.SetAsideFile {
-	return slices.DeleteFunc(slices.Clone(f.getRecord().SetAside), func(p report.SetAsideFile) bool { return disk.IsGone(p.Path) })
+func (st *store) listSetAside() []report.SetAsideFile {
+	return slices.DeleteFunc(slices.Clone(st.getRecord().SetAside), func(p report.SetAsideFile) bool { return disk.IsGone(p.Path) })
 }
 
 // unloadedFolder is a folder whose record can't be loaded.

@@ -52,6 +52,18 @@ func isQuestion(err error) bool {
 // mostFor is how long the largest number of files is remembered, because files may vanish in several steps.
 const mostFor = time.Hour
 
+// lossGuard keeps accidents on this device from reaching the others. question.go collects the facts, and judgeLoss decides.
+type lossGuard struct {
+	site
+	store *store
+
+	vanishings
+	answering  Answer // the user's answer that this update applies
+	delayed    bool   // deleted or emptied files wait for their delay
+	restored   bool   // the folder comes from a backup, which may lack files; true until it is scanned
+	fromBackup int    // number of files in update.restoredFiles
+}
+
 // vanishings remembers which files have vanished lately.
 type vanishings struct {
 	since   map[names.Path]time.Time // the deleted and emptied files that are not entered yet

@@ -44,7 +44,7 @@ func (u *update) cancelOutdated(wanted []names.Path) {
 
 // startDownloads starts jobs for the targets that were not renamed, and records which can't be downloaded now.
 func (u *update) startDownloads(ctx context.Context, postponed []names.Path) error {
-	d, online := u.downloads, u.listOnline()
+	d, online := u.downloads, u.exchange.listOnline()
 	ending := map[content.ID]bool{}
 	for _, c := range d.byPath {
 		if c.job.cancelled {
@@ -84,7 +84,7 @@ func (u *update) startDownloads(ctx context.Context, postponed []names.Path) err
 		}
 		groups[g], waiting = append(groups[g], t), waiting+t.Entry.Size
 	}
-	u.meters.setWaiting(waiting)
+	u.board.meters.setWaiting(waiting)
 	clear(d.resumes)
 	for _, g := range order {
 		targets := groups[g]
@@ -113,7 +113,7 @@ const (
 // dropTooLarge takes the targets out that do not fit on the disk, even without the oldest old versions. The targets are sorted
 // by their size.
 func (u *update) dropTooLarge() {
-	free, needed, triesRoom := disk.FreeSpace(u.dir), u.meters.countBytesToFetch(), true
+	free, needed, triesRoom := disk.FreeSpace(u.dir), u.board.meters.countBytesToFetch(), true
 	if free < 0 || len(u.Targets) == 0 {
 		return
 	}
@@ -164,14 +164,14 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 	}
 	ctx, j.cancel = context.WithCancel(ctx)
 	d.jobs[j] = true
-	f, how := u.folder, saving.Job{System: u.system, Previous: u.pairWithRivals(targets)}
-	meter, end := f.meters.begin(report.PhaseFetching, size, f.syncer.changed.Ring)
+	up, how := u.updater, saving.Job{System: u.disk.system, Previous: u.pairWithRivals(targets)}
+	meter, end := up.board.meters.begin(report.PhaseFetching, size, up.syncer.changed.Ring)
 	d.running.Go(func() {
 		send := func(r jobResult) {
 			d.results[j.many] <- r // the loop takes all results, also when it ends
-			f.wakeUp()
+			up.wakeUp()
 		}
-		problems, err := f.stageTargets(ctx, dir, &how, meter, targets, func(files []placing.Staged) error {
+		problems, err := up.stageTargets(ctx, dir, &how, meter, targets, func(files []placing.Staged) error {
 			send(jobResult{job: j, staged: files})
 			return nil
 		})
@@ -198,8 +198,8 @@ func (u *update) pairWithRivals(targets []*placing.Target) map[content.ID]conten
 
 // stageTargets copies what is on this machine, also the unchanged parts of a file's earlier version, and gets the rest from the
 // devices that are online. No other peer learns about it.
-func (f *folder) stageTargets(ctx context.Context, dir *os.Root, how *saving.Job, meter *report.Meter, targets []*placing.Target, handOver func([]placing.Staged) error) ([]report.Problem, error) {
-	seeds, size := saving.SeedsForUpdate(f.dir), int64(0)
+func (up *updater) stageTargets(ctx context.Context, dir *os.Root, how *saving.Job, meter *report.Meter, targets []*placing.Target, handOver func([]placing.Staged) error) ([]report.Problem, error) {
+	seeds, size := saving.SeedsForUpdate(up.dir), int64(0)
 	defer seeds.Close()
 	if err := seeds.Open(); err != nil {
 		return nil, err
@@ -207,9 +207,9 @@ func (f *folder) stageTargets(ctx context.Context, dir *os.Root, how *saving.Job
 	for _, t := range targets {
 		size += t.Entry.Size
 	}
-	crowd := f.syncer.Engine.NewSourceSet(meter)
+	crowd := up.syncer.Engine.NewSourceSet(meter)
 	defer crowd.Close()
-	source, copies := f.syncer.Files.CopiesForSynced(f.key)
+	source, copies := up.syncer.Files.CopiesForSynced(up.served.key)
 	crowd.UseOnly(source)
 	crowd.Private = true
 	crowd.Scoped.Store(true)
@@ -219,10 +219,10 @@ func (f *folder) stageTargets(ctx context.Context, dir *os.Root, how *saving.Job
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	offered := map[peer.ID]bool{}
-	f.offerDevices(ctx, crowd, offered)
+	up.exchange.offerDevices(ctx, crowd, offered)
 	offering.Go(func() {
 		for chans.Await(ctx, time.After(retryMin)) == nil {
-			f.offerDevices(ctx, crowd, offered)
+			up.exchange.offerDevices(ctx, crowd, offered)
 		}
 	})
 	how.Sources, how.Meter, how.Note, how.Seeds, how.Here = crowd, meter, meter.Note, seeds, copies
@@ -232,8 +232,8 @@ func (f *folder) stageTargets(ctx context.Context, dir *os.Root, how *saving.Job
 }
 
 // offerDevices lets a download use the devices that have come online.
-func (f *folder) offerDevices(ctx context.Context, crowd *fetch.SourceSet, offered map[peer.ID]bool) {
-	for _, p := range f.listOnline() {
+func (x *exchange) offerDevices(ctx context.Context, crowd *fetch.SourceSet, offered map[peer.ID]bool) {
+	for _, p := range x.listOnline() {
 		if !offered[p.ID] {
 			offered[p.ID] = true
 			crowd.TryPeer(ctx, p)
@@ -243,16 +243,16 @@ func (f *folder) offerDevices(ctx context.Context, crowd *fetch.SourceSet, offer
 
 // placeDownloads moves the files that jobs have completed to their places, if the index still wants them. It takes only one
 // group of files, and prefers the jobs with few, so that no change waits long.
-func (f *folder) placeDownloads(ctx context.Context, root *os.Root) error {
-	for _, results := range []chan jobResult{f.downloads.results[false], f.downloads.results[true]} {
+func (up *updater) placeDownloads(ctx context.Context, root *os.Root) error {
+	for _, results := range []chan jobResult{up.downloads.results[false], up.downloads.results[true]} {
 		for len(results) > 0 {
 			r := <-results
 			if !r.ended {
-				f.wakeUp()
-				return f.newUpdate(root).placeStaged(ctx, r)
+				up.wakeUp()
+				return up.newUpdate(root).placeStaged(ctx, r)
 			}
-			f.downloads.noteEnd(r, f.state.Index)
-			f.applyAt = time.Now()
+			up.downloads.noteEnd(r, up.store.state.Index)
+			up.schedule.applyNow()
 		}
 	}
 	return nil
@@ -271,7 +271,7 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 	defer u.Close()
 	defer func() {
 		if err = cmp.Or(u.recordRemovalsAndSave(context.WithoutCancel(ctx)), err); u.again {
-			u.applyAt = time.Now()
+			u.schedule.applyNow()
 		}
 		u.missing = max(0, u.missing-u.done)
 	}()

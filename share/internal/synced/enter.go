@@ -26,7 +26,7 @@ import (
 func (s *scan) enterChanges(whole bool) error {
 	changed := len(s.found)+len(s.gone) > 0
 	if changed {
-		s.showBusy()
+		s.board.showBusy()
 	}
 	if err := s.holdBackDoubtfulChanges(whole); err != nil {
 		return err
@@ -44,8 +44,8 @@ func (s *scan) enterChanges(whole bool) error {
 	carried := s.findExcludedInRenamedDirs(ignored)
 	var dropped []string
 	var entered bool
-	s.withLock(func() {
-		defer s.guardIgnoreFiles()()
+	s.store.withLock(func() {
+		defer s.guard.guardIgnoreFiles()()
 		before := s.state.Known[s.state.Run]
 		s.inheritNameAndMode()
 		s.enterCarried(carried)
@@ -55,7 +55,7 @@ func (s *scan) enterChanges(whole bool) error {
 			s.enterFound(e, inIndex)
 		}
 		if s.joining || len(s.skipped) > 0 { // the news have arrived before these files were known
-			s.reclaimGivenUp(s.state.GivenUp())
+			s.store.reclaimGivenUp(s.state.GivenUp())
 		}
 		s.enterFolderMode()
 		if entered = s.state.Known[s.state.Run] != before; entered {
@@ -65,32 +65,32 @@ func (s *scan) enterChanges(whole bool) error {
 			s.keepOutdatedForEver()
 		}
 	})
-	if s.state.Unsaved.Len() > 0 || s.answering != "" {
-		s.applyAt = time.Now()
+	if s.state.Unsaved.Len() > 0 || s.guard.answering != "" {
+		s.schedule.applyNow()
 	}
-	if err := s.saveState(s.root); err != nil {
+	if err := s.store.saveState(s.root); err != nil {
 		return err
 	}
 	if s.forgetEnteredAnswers(); entered {
-		s.withLock(s.announceProgress)
+		s.store.withLock(s.board.announceProgress)
 	}
-	if whole && !s.verified && (changed || len(s.stale) > 0) {
-		dropped, s.unshared = s.state.CompareWithCatalog(s.syncer.Catalog, s.key, s.dir)
+	if whole && !s.served.verified && (changed || len(s.stale) > 0) {
+		dropped, s.served.unshared = s.state.CompareWithCatalog(s.syncer.Catalog, s.served.key, s.dir)
 	}
 	for batch := range slices.Chunk(dropped, catalog.BatchMax) {
-		if err := s.syncer.Catalog.ChangeSynced(s.key, nil, batch); err != nil {
+		if err := s.syncer.Catalog.ChangeSynced(s.served.key, nil, batch); err != nil {
 			return disk.NoSpace(err)
 		}
 	}
-	s.verified, s.restored = s.verified || whole, false
+	s.served.verified, s.guard.restored = s.served.verified || whole, false
 	s.compared = true
-	if err := s.startReader(s.ctx, s.root); err != nil || !s.getRecord().Joining || !s.readings.IsEmpty() {
+	if err := s.startReader(s.ctx, s.root); err != nil || !s.store.getRecord().Joining || !s.unread.readings.IsEmpty() {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.record.Joining = false
-	return s.saveRecord()
+	s.store.mu.Lock()
+	defer s.store.mu.Unlock()
+	s.store.record.Joining = false
+	return s.store.saveRecord()
 }
 
 // keepOutdatedForEver marks the files of a joining device that the index replaces or deletes. The caller holds mu.
@@ -136,7 +136,7 @@ func (s *scan) findIgnoredInGoneDirs() (ignored []names.Path) {
 	if len(dirs) == 0 {
 		return nil
 	}
-	shared := disk.NewRules(s.root, s.system, nil, func(report.Problem) {})
+	shared := disk.NewRules(s.root, s.disk.system, nil, func(report.Problem) {})
 	shared.Original = findOriginal
 	for p, v := range s.state.BelowAny(dirs) {
 		if !v.ID.IsZero() {
@@ -156,7 +156,7 @@ func (s *scan) inheritNameAndMode() {
 	}
 	moved := map[likeness]goneFile{}
 	for _, g := range s.gone {
-		if index.IsFile(g.was.ID) && (g.was.Name != "" || g.was.Executable != g.was.SeemExecutable || g.was.Mode != g.was.DiskMode || !s.system.HasModes()) {
+		if index.IsFile(g.was.ID) && (g.was.Name != "" || g.was.Executable != g.was.SeemExecutable || g.was.Mode != g.was.DiskMode || !s.disk.system.HasModes()) {
 			moved[likeness{g.was.ID, ""}], moved[likeness{g.was.ID, path.Base(g.local)}] = g, g
 		}
 	}
@@ -191,14 +191,15 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 		return arrived[g.was.ID] || due(g.path) && !unread.has(g.path) && (!s.holdsBack || excludes.IsIgnoreFile(g.local))
 	}
 	waits, deleted := map[names.Path]bool{}, map[names.Path]bool{}
-	s.goneRules = map[names.Path]bool{}
+	s.holdings.goneRules = map[names.Path]bool{}
 	for _, g := range s.gone {
 		dir := index.Parent(g.path)
 		withDir := excludes.IsIgnoreFile(g.local) && dir != "." && (!s.seen.Has(dir) || files[dir])
 		if waits[g.path] || withDir && waits[dir] || g.deleted && g.was.ID != index.Dir && !index.IsAtOrBelowAny(g.path, files) && !isDue(g) {
-			waits[dir], s.rescan[g.local], s.delayed = true, false, true
+			waits[dir], s.guard.delayed = true, true
+			s.schedule.scanPath(g.local, false)
 			if withDir && s.holdsBack {
-				s.goneRules[g.path] = true
+				s.holdings.goneRules[g.path] = true
 			}
 			continue
 		}
@@ -210,13 +211,13 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 			s.state.Edit(g.path, v)
 			deleted[g.path] = true
 		} else if state.CountsAsLossIfGone(g.path, g.was) {
-			s.vanished.most--
+			s.guard.most--
 		}
 		if excludes.IsIgnoreFile(g.local) {
-			s.rescan[path.Dir(g.local)] = false
+			s.schedule.scanPath(path.Dir(g.local), false)
 		}
 		s.state.SetLocalFile(g.path, state.LocalFile{})
-		delete(s.vanished.since, g.path)
+		delete(s.guard.since, g.path)
 		dropped = append(dropped, s.makeAbsolute(g.local))
 	}
 	for _, p := range ignored {
@@ -227,8 +228,8 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 	return dropped
 }
 
-func (f *folder) newDeletionVersion(was content.ID) index.Version {
-	v := index.Version{Was: was, By: f.syncer.readName()}
+func (at *site) newDeletionVersion(was content.ID) index.Version {
+	v := index.Version{Was: was, By: at.syncer.readName()}
 	if now := time.Now().UnixNano(); (disk.Attrs{Mtime: now}).Fits() {
 		v.Time = now
 	}
@@ -246,22 +247,22 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	now.Name = state.NameIfOther(e.path, e.info.Name())
 	mode := s.recordModes(e, &now)
 	early := s.predatesJoin(e.local)
-	outdated := early && was.ID.IsZero() && isOutdatedCopy(e, wanted, inIndex) || s.vanished.answered[e.path] == Restore && now.ID != was.ID
+	outdated := early && was.ID.IsZero() && isOutdatedCopy(e, wanted, inIndex) || s.guard.answered[e.path] == Restore && now.ID != was.ID
 	now.Own = now.Identity.Size > 0 && (outdated || early && now.ID != was.ID && now.ID != wanted.ID || was.Own && now.ID == was.ID)
 	switch {
 	case outdated:
 	case now.ID != was.ID && now.ID != wanted.ID:
 		v := index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Mode: mode, By: s.syncer.readName(),
 			Time: disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info)).Mtime}
-		if early && index.IsFile(wanted.ID) || s.vanished.answered[e.path] != "" && s.hasRulesInIndex(e.path) {
+		if early && index.IsFile(wanted.ID) || s.guard.answered[e.path] != "" && s.store.hasRulesInIndex(e.path) {
 			v.Was = content.ID{} // it may be a damaged or outdated copy and no edit, so both stay
 		}
 		s.state.EnterEdit(e.path, was, now, v)
 	case index.IsFile(now.ID) == index.IsFile(wanted.ID) && mode != modes.OfVersion(wanted):
 		s.state.ChangeMode(e.path, mode)
 	}
-	if delete(s.vanished.since, e.path); isEmptied(e.path, e.info, was) && !outdated {
-		s.vanished.emptied[e.path] = true
+	if delete(s.guard.since, e.path); isEmptied(e.path, e.info, was) && !outdated {
+		s.guard.emptied[e.path] = true
 	}
 	s.state.SetLocalFile(e.path, now)
 }

@@ -24,7 +24,7 @@ func checkRules(dir string, exclude []string) error {
 // changePatterns replaces the patterns of this device, unless exclude is empty. The pattern "" stands for none. The loop is
 // stopped meanwhile, so that no step sees both lists. The caller holds Syncer.editing.
 func (f *folder) changePatterns(exclude []string) error {
-	former, texts := f.getRecord().Exclude, excludes.WithoutEmpty(exclude)
+	former, texts := f.store.getRecord().Exclude, excludes.WithoutEmpty(exclude)
 	if len(exclude) == 0 || slices.Equal(texts, former) {
 		return nil
 	}
@@ -39,14 +39,14 @@ func (f *folder) changePatterns(exclude []string) error {
 		}
 	}
 	defer f.pauseLoop()()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.record.Exclude = texts
-	if err := f.saveRecord(); err != nil {
-		f.record.Exclude = former
+	f.store.mu.Lock()
+	defer f.store.mu.Unlock()
+	f.store.record.Exclude = texts
+	if err := f.store.saveRecord(); err != nil {
+		f.store.record.Exclude = former
 		return err
 	}
-	f.exclude = patterns
+	f.store.exclude = patterns
 	return nil
 }
 
@@ -63,7 +63,7 @@ func (f *folder) pauseLoop() (resume func()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.start != nil {
-			f.withLock(func() { f.status.State, f.status.Err = report.FollowUpdating, nil })
+			f.store.withLock(func() { f.board.status.State, f.board.status.Err = report.FollowUpdating, nil })
 			s.start(f)
 		}
 	}

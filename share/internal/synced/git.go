@@ -19,17 +19,17 @@ const refreshMax = 100 * time.Millisecond
 
 // readUnknownGitIndexes completes the records of the indexes that an earlier version of this program has entered, before git
 // replaces them.
-func (f *folder) readUnknownGitIndexes(root *os.Root) {
-	for p := range f.state.GitIndexes {
-		if here, v := f.state.Here.Get(p), f.state.Get(p); here.Git.Staged == 0 && index.IsFile(here.ID) {
-			if staged, err := gitfile.DigestIndexFile(root, f.state.FindLocalPath(p), here.Identity); err == nil {
+func (st *store) readUnknownGitIndexes(root *os.Root) {
+	for p := range st.state.GitIndexes {
+		if here, v := st.state.Here.Get(p), st.state.Get(p); here.Git.Staged == 0 && index.IsFile(here.ID) {
+			if staged, err := gitfile.DigestIndexFile(root, st.state.FindLocalPath(p), here.Identity); err == nil {
 				if here.Git = (state.GitWork{Staged: staged, Time: here.Identity.Mtime}); v.ID == here.ID {
 					here.Git.Since = v.Origin()
 				}
-				f.setLocalFile(p, here)
+				st.setLocalFile(p, here)
 			}
 		}
-		delete(f.state.GitIndexes, p)
+		delete(st.state.GitIndexes, p)
 	}
 }
 
@@ -60,7 +60,7 @@ func (s *scan) examineGitFiles() {
 		case staged == was.Git.Before && e.now.Identity.Mtime < was.Identity.Ctime+int64(refreshMax):
 			// A refresh that was under way has overwritten the index that had just arrived. It is no edit, so that one is fetched again.
 			was.ID, was.Identity = e.now.ID, e.now.Identity
-			s.setLocalFile(e.path, was)
+			s.store.setLocalFile(e.path, was)
 		case was.Git.Staged != 0:
 			e.now.Git.Time = max(e.now.Identity.Mtime, was.Git.Time+1) // the clock of the device before may be fast
 		}

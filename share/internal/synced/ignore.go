@@ -19,11 +19,22 @@ import (
 // Only a person ends an ignore rule. The conflict copies of an ignore file count as well (see disk.IsIgnoreFile), nothing is sent
 // while an ignore file is on its way, and an ignore file stays as long as its directory does.
 
+// localDisk is what the loop knows about the folder's disk: which names and modes it can store, and which entries stay on it.
+type localDisk struct {
+	site
+	store    *store
+	schedule *schedule
+
+	system   disk.System
+	modes    modeProbe
+	dirNames disk.NameCache // a scan of the whole folder empties it
+}
+
 // newRules returns all rules that apply on this device. Only the loop calls it.
-func (f *folder) newRules(root *os.Root, problem func(report.Problem)) *disk.Rules {
-	rules := disk.NewRules(root, f.system, f.exclude, problem)
-	rules.Original, rules.Names = findOriginal, &f.dirNames
-	rules.Foreign = func(dir string) ([]disk.Filter, error) { return f.loadStignores(dir, problem) }
+func (ld *localDisk) newRules(root *os.Root, problem func(report.Problem)) *disk.Rules {
+	rules := disk.NewRules(root, ld.system, ld.store.exclude, problem)
+	rules.Original, rules.Names = findOriginal, &ld.dirNames
+	rules.Foreign = func(dir string) ([]disk.Filter, error) { return ld.loadStignores(dir, problem) }
 	return rules
 }
 
@@ -48,7 +59,7 @@ func (s *scan) isIgnoreFileChanging(in *os.Root, dir names.Path) bool {
 func (s *scan) holdBackUnsureEdits() {
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
 		id := e.now.ID
-		if !e.unsure || !index.IsFile(id) || id == s.state.Here.Get(e.path).ID || id == s.state.Get(e.path).ID || s.vanished.answered[e.path] == Restore {
+		if !e.unsure || !index.IsFile(id) || id == s.state.Here.Get(e.path).ID || id == s.state.Get(e.path).ID || s.guard.answered[e.path] == Restore {
 			return false
 		}
 		s.holdsBack = true
@@ -60,30 +71,30 @@ func (s *scan) holdBackUnsureEdits() {
 // dropNewlyExcluded takes the entries out of s.found that a rule excludes by now. The user may have written the rule after the scan
 // has read the ignore file, and the entry before the scan has reached its directory.
 func (s *scan) dropNewlyExcluded() {
-	rules := s.newRules(s.root, func(report.Problem) {})
+	rules := s.disk.newRules(s.root, func(report.Problem) {})
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
 		excluded, err := rules.Excludes(e.local, e.info.IsDir())
 		if excluded = excluded || err != nil && !excludes.IsIgnoreFile(e.local); excluded {
-			s.rescan[e.local] = s.scope[e.local]
+			s.schedule.scanPath(e.local, s.scope[e.local])
 		}
 		return excluded
 	})
 }
 
 // guardIgnoreFiles is state.Folder.GuardIgnoreFiles. The caller holds mu, also when it calls the result.
-func (f *folder) guardIgnoreFiles() (restore func()) {
-	return f.state.GuardIgnoreFiles(f.restored || f.record.RestoredAt != 0, f.newVersionFromLocalFile)
+func (lg *lossGuard) guardIgnoreFiles() (restore func()) {
+	return lg.store.state.GuardIgnoreFiles(lg.restored || lg.store.record.RestoredAt != 0, lg.store.newVersionFromLocalFile)
 }
 
 // The answer Accept never removes an ignore rule, because the rule may protect files on other devices. A missing or empty ignore file
 // is downloaded again. An ignore file with different rules causes a conflict, so that both versions apply.
 
 // lacksRules reports whether p is an ignore file of the index that is missing or empty in a directory on this disk.
-func (f *folder) lacksRules(root *os.Root, p names.Path) bool {
-	if !f.hasRulesInIndex(p) {
+func (st *store) lacksRules(root *os.Root, p names.Path) bool {
+	if !st.hasRulesInIndex(p) {
 		return false
 	}
-	local := f.state.FindLocalPath(p)
+	local := st.state.FindLocalPath(p)
 	if file, err := root.Lstat(local); err == nil {
 		return file.Size() == 0
 	}
@@ -91,14 +102,14 @@ func (f *folder) lacksRules(root *os.Root, p names.Path) bool {
 	return err == nil && dir.IsDir()
 }
 
-func (f *folder) hasRulesInIndex(p names.Path) bool {
-	return excludes.IsIgnoreFile(p) && index.IsFile(f.state.Get(p).ID)
+func (st *store) hasRulesInIndex(p names.Path) bool {
+	return excludes.IsIgnoreFile(p) && index.IsFile(st.state.Get(p).ID)
 }
 
 // enterAccepted enters the file at p in a restored backup, or its absence. The caller holds mu.
 func (u *update) enterAccepted(p names.Path) {
-	switch v := u.newVersionFromLocalFile(p); {
-	case !u.hasRulesInIndex(p):
+	switch v := u.store.newVersionFromLocalFile(p); {
+	case !u.store.hasRulesInIndex(p):
 		u.state.Enter(p, v)
 	case v.ID.IsZero():
 		v.WithDir = true
@@ -150,6 +161,6 @@ func (u *update) removeIgnoreFiles(ctx context.Context, dir names.Path) error {
 func (s *scan) markExcluded(p names.Path) {
 	if was := s.state.Here.Get(p); was.ID == index.Dir && !was.Excluded {
 		was.Excluded = true
-		s.setLocalFile(p, was)
+		s.store.setLocalFile(p, was)
 	}
 }

@@ -18,11 +18,12 @@ func TestFirstReleaseEndsNoRuleOfASubfolderByADeletion(t *testing.T) {
 		mode  fs.FileMode // of the deletion
 		stays bool
 	}{{"app/.p2pignore", 0, true}, {"app/.p2pignore", 0o644, false}, {".p2pignore", 0, false}} {
-		f := &folder{state: state.New(), syncer: &Syncer{readName: func() string { return "ann" }}}
+		l := newTestLoop(t, "")
+		f := l.store
 		f.state.Enter("app", index.Version{ID: index.Dir})
 		f.state.Enter(c.path, index.Version{ID: rules, Mode: 0o644})
 		f.state.SetLocalFile(c.path, state.LocalFile{ID: rules})
-		restore := f.guardIgnoreFiles()
+		restore := l.guard.guardIgnoreFiles()
 		f.state.Enter(c.path, index.Version{Was: rules, Mode: c.mode})
 		restore()
 		if stays := f.state.Get(c.path).ID == rules; stays != c.stays {

@@ -2,11 +2,9 @@ package synced
 
 import (
 	"path"
-	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
-	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -34,7 +32,7 @@ type listedDir struct {
 func (u *update) listParent(local string) listedDir {
 	dir := path.Dir(local)
 	if _, known := u.listed[dir]; !known {
-		entries, err := u.dirNames.ReadNames(u.Root, dir)
+		entries, err := u.disk.dirNames.ReadNames(u.Root, dir)
 		u.listed[dir] = listedDir{err == nil && len(entries) == 0, map[string]bool{}}
 		for _, name := range entries {
 			if database, suffix := inuse.SplitLogName(name); suffix != "" {
@@ -51,17 +49,6 @@ func (u *update) mayHaveLogs(local string) bool {
 	return len(databases) > 0 && databases[names.Caseless(path.Base(local))]
 }
 
-// The system does not report a change through a memory map, or through a hard link in another directory. Only a scan of the whole
-// folder finds it. The pause between these scans is quietScanFactor times as long as a scan, but at least quietScanMin.
-const (
-	quietScanFactor = 1000
-	quietScanMin    = 10 * time.Second
-)
-
-func chooseQuietScanPause(took time.Duration) time.Duration {
-	return min(max(quietScanMin, quietScanFactor*took), watch.Interval)
-}
-
 // visitDatabaseLog is inuse.IsDatabaseLog for a scan. If the log has changes, it reports that as a problem of the database, which itself
 // may be unchanged.
 func (s *scan) visitDatabaseLog(local string) bool {
@@ -75,7 +62,7 @@ func (s *scan) visitDatabaseLog(local string) bool {
 	}
 	if err := inuse.CheckDatabaseLog(s.root, local); err != nil {
 		s.reportProblem(database, err)
-		s.rescan[local] = false // the system does not report that a program has ended
+		s.schedule.scanPath(local, false) // the system does not report that a program has ended
 	}
 	return true
 }

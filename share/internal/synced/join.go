@@ -129,7 +129,7 @@ func (s *Syncer) createFolder(id string, r state.Record) error {
 		err = os.MkdirAll(s.Dir, 0o700)
 	}
 	if err == nil {
-		err = f.saveRecord()
+		err = f.store.saveRecord()
 	}
 	if err == nil {
 		s.addFolder(f)
@@ -144,14 +144,14 @@ func (s *Syncer) Invite(dir string, life time.Duration) error {
 		return err
 	}
 	switch now := f.describeFolder(); {
-	case now.Err == errStoredByLater || errors.Is(now.Err, report.ErrRefused) && f.isRemoved():
+	case now.Err == errStoredByLater || errors.Is(now.Err, report.ErrRefused) && f.exchange.isRemoved():
 		return now.Err
 	case now.Paused:
 		return f.checkRunning()
 	case len(now.Devices)+1 >= members.DevicesMax:
 		return newRefusal("sync.full", "%s has %d devices already: remove one first", names.Escape(dir), members.DevicesMax)
 	default:
-		if err := f.checkRoomForDevice(); err != nil {
+		if err := f.exchange.checkRoomForDevice(); err != nil {
 			return err
 		}
 		_, err = s.Offers.Create(report.Offer{Sync: &report.OfferedFolder{ID: f.id, Name: now.Name}, Left: 1, Expires: time.Now().Add(life)}, nil, nil, true)
@@ -161,11 +161,11 @@ func (s *Syncer) Invite(dir string, life time.Duration) error {
 }
 
 // isRemoved reports whether this device is no member, by its own knowledge or by that of another device.
-func (f *folder) isRemoved() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	removed := !f.members.IncludesDevice(f.syncer.Node.ID())
-	for _, d := range f.devices {
+func (x *exchange) isRemoved() bool {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	removed := !x.members.IncludesDevice(x.syncer.Node.ID())
+	for _, d := range x.devices {
 		removed = removed || d.refusal == messages.ErrRemoved
 	}
 	return removed
@@ -185,9 +185,9 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 	case moves && !f.hasLeftFor(dir):
 		return "", newRefusal("sync.twice", "this device syncs that folder already, as %s; to have it elsewhere, move it there, and run p2pshare sync with its new path", names.Escape(f.dir))
 	case moves:
-		known, err = f.getMembers(), cmp.Or(s.CheckNew(dir, exclude), f.checkSamePatterns(exclude))
+		known, err = f.exchange.getMembers(), cmp.Or(s.CheckNew(dir, exclude), f.checkSamePatterns(exclude))
 	case f != nil:
-		dir, known, err = f.dir, f.getMembers(), f.changePatterns(exclude)
+		dir, known, err = f.dir, f.exchange.getMembers(), f.changePatterns(exclude)
 	case dir == "":
 		name, _ := disk.SystemOf("windows").Name(o.Sync.Name)
 		if dir = filepath.Join(parent, download.VisibleName(name)); !disk.IsGone(dir) {
@@ -224,9 +224,9 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 		}
 	}
 	if f != nil {
-		f.withLock(func() { f.record.Only = only })
-		f.signalDeviceSeen(o.From, "")
-		return dir, f.rejoinFolder(o.From, known)
+		f.store.withLock(func() { f.store.record.Only = only })
+		f.exchange.signalDeviceSeen(o.From, "")
+		return dir, f.exchange.rejoinFolder(o.From, known)
 	}
 	return dir, s.createFolder(known.FolderID, state.Record{Dir: dir, Name: o.Sync.Name, Exclude: exclude, Members: known.ListEnvelopes(), Joining: true, Only: only})
 }
@@ -262,13 +262,13 @@ func (s *Syncer) askToJoin(ctx context.Context, o report.Offer, known members.Se
 }
 
 // rejoinFolder continues with a folder from which this device was removed.
-func (f *folder) rejoinFolder(inviter peer.ID, m members.Set) error {
-	if err := f.mergeMembersAndAuthorize(inviter, m.ListEnvelopes()); err != nil {
+func (x *exchange) rejoinFolder(inviter peer.ID, m members.Set) error {
+	if err := x.mergeMembersAndAuthorize(inviter, m.ListEnvelopes()); err != nil {
 		return err
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for p, d := range f.devices {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	for p, d := range x.devices {
 		if d.refusal = nil; p == inviter && !d.online {
 			d.expected = true
 		}
@@ -289,7 +289,7 @@ func (s *Syncer) Remove(ctx context.Context, dir, which string) (report.SyncedDe
 		return device, err
 	}
 	f.endInvitations(ctx)
-	return device, f.commitMemberChange(f.getMembers().NewRemoval(device.Peer)...)
+	return device, f.exchange.commitMemberChange(f.exchange.getMembers().NewRemoval(device.Peer)...)
 }
 
 func (f *folder) endInvitations(ctx context.Context) {
@@ -315,16 +315,16 @@ func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
 		return report.Synced{}, err
 	}
 	last := f.describeFolder()
-	f.mu.Lock()
+	f.store.mu.Lock()
 	err = os.Remove(filepath.Join(s.Dir, f.id+recordSuffix))
-	f.stopped = err == nil
-	f.mu.Unlock()
+	f.store.stopped = err == nil
+	f.store.mu.Unlock()
 	if err != nil {
 		return last, err
 	}
 	s.removeFolder(f)
 	f.endInvitations(ctx)
-	f.leaveAndTellDevices(ctx)
+	f.exchange.leaveAndTellDevices(ctx)
 	return last, s.forgetFolder(f.id, dir)
 }
 
@@ -345,18 +345,18 @@ func (s *Syncer) removeFromCatalog(dir string) error {
 	return s.Catalog.Remove(key)
 }
 
-func (f *folder) leaveAndTellDevices(ctx context.Context) {
-	if f.commitMemberChange(f.getMembers().NewRemoval(f.syncer.Node.ID())...) != nil {
+func (x *exchange) leaveAndTellDevices(ctx context.Context) {
+	if x.commitMemberChange(x.getMembers().NewRemoval(x.syncer.Node.ID())...) != nil {
 		return // it was removed already
 	}
 	ctx, cancel := patience.WithTimeout(ctx, leaveMax)
 	defer cancel()
 	var telling sync.WaitGroup
 	defer telling.Wait()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for p, d := range f.devices {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	for p, d := range x.devices {
 		addr := d.ToAddrInfo(p)
-		telling.Go(func() { f.dialAndGreetDevice(ctx, addr) }) // the greeting delivers the removal; ignore the refusal that follows
+		telling.Go(func() { x.dialAndGreetDevice(ctx, addr) }) // the greeting delivers the removal; ignore the refusal that follows
 	}
 }

@@ -52,18 +52,18 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 	if found || u.isWorking() {
 		return found
 	}
-	u.withLock(func() { u.settled = true }) // only now may other devices ask what this one has
+	u.store.withLock(func() { u.board.settled = true }) // only now may other devices ask what this one has
 	lost := slices.Collect(maps.Keys(missing))
 	if lost = u.askWhichAreLost(ctx, lost[:min(len(lost), messages.AskedMax)]); len(lost) == 0 {
 		return false
 	}
-	u.withLock(func() {
-		defer u.guardIgnoreFiles()()
-		keepFiles := sync.OnceFunc(u.keepFilesOfFailedUndo)
+	u.store.withLock(func() {
+		defer u.guard.guardIgnoreFiles()()
+		keepFiles := sync.OnceFunc(u.store.keepFilesOfFailedUndo)
 		for _, p := range unsaved {
 			if id := u.state.Get(p).ID; slices.Contains(lost, id) {
 				u.syncer.Log.Warn("no device has this version any more", "dir", u.dir, "path", p, "id", id)
-				v := u.newVersionFromLocalFile(p)
+				v := u.store.newVersionFromLocalFile(p)
 				v.GivenUp, v.Time, v.Cause = true, u.newDeletionVersion(id).Time, u.state.Get(p).Cause
 				if u.state.Enter(p, v); isFailedUndo(v) {
 					keepFiles()
@@ -76,9 +76,9 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 
 // newVersionFromLocalFile returns the file at p on this disk, or its absence, as the version that replaces the
 // one in the index.
-func (f *folder) newVersionFromLocalFile(p names.Path) index.Version {
-	wanted, here := f.state.Get(p), f.state.Here.Get(p)
-	v := f.newDeletionVersion(wanted.ID)
+func (st *store) newVersionFromLocalFile(p names.Path) index.Version {
+	wanted, here := st.state.Get(p), st.state.Here.Get(p)
+	v := st.newDeletionVersion(wanted.ID)
 	if v.Mode = wanted.Mode; index.IsFile(here.ID) {
 		v.ID, v.Size, v.Mode = here.ID, here.Identity.Size, modes.SetExecutable(cmp.Or(here.Mode, wanted.Mode, 0o644), here.Executable)
 		if (disk.Attrs{Mtime: here.Identity.Mtime}).Fits() {
@@ -90,67 +90,47 @@ func (f *folder) newVersionFromLocalFile(p names.Path) index.Version {
 
 // reclaimGivenUp enters the files again that other devices have given up while this one, or its disk, was away. If somebody
 // has edited such a file since, that is a conflict. The caller holds mu.
-func (f *folder) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
-	displaced, keepFiles := sync.OnceValue(f.state.FindDisplacedFiles), sync.OnceFunc(f.keepFilesOfFailedUndo)
+func (st *store) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
+	displaced, keepFiles := sync.OnceValue(st.state.FindDisplacedFiles), sync.OnceFunc(st.keepFilesOfFailedUndo)
 	for p := range versions {
-		v, at := f.state.Get(p), p
+		v, at := st.state.Get(p), p
 		id := v.FindGivenUp()
-		if f.state.Here.Get(p).ID != id && v.GivenUp {
+		if st.state.Here.Get(p).ID != id && v.GivenUp {
 			at = displaced()[id]
 		}
-		if !index.IsFile(id) || f.state.Here.Get(at).ID != id {
-			if f.keepPredecessor(p); isFailedUndo(f.state.Get(p)) {
+		if !index.IsFile(id) || st.state.Here.Get(at).ID != id {
+			if st.keepPredecessor(p); isFailedUndo(st.state.Get(p)) {
 				keepFiles()
 			}
 			continue
 		}
-		own := f.newVersionFromLocalFile(at)
+		own := st.newVersionFromLocalFile(at)
 		if own.Was = v.ID; !v.GivenUp {
 			own.Was = content.ID{}
 		}
-		f.state.Edit(p, own)
-		f.state.RestoreParents()
+		st.state.Edit(p, own)
+		st.state.RestoreParents()
 	}
 }
 
 // keepPredecessor enters the file at p again if a device that had none there has given up the version which was to replace it. Nobody
 // has deleted the file. The caller holds mu.
-func (f *folder) keepPredecessor(p names.Path) {
-	v, dir := f.state.Get(p), index.Parent(p)
-	if v.GivenUp && v.ID.IsZero() && index.IsFile(f.state.Here.Get(p).ID) && (dir == "." || f.state.Get(dir).ID == index.Dir) {
-		own := f.newVersionFromLocalFile(p)
+func (st *store) keepPredecessor(p names.Path) {
+	v, dir := st.state.Get(p), index.Parent(p)
+	if v.GivenUp && v.ID.IsZero() && index.IsFile(st.state.Here.Get(p).ID) && (dir == "." || st.state.Get(dir).ID == index.Dir) {
+		own := st.newVersionFromLocalFile(p)
 		own.Was, own.GivenUp, own.Time, own.Cause = v.Was, true, v.Time, v.Cause
-		f.state.Enter(p, own)
+		st.state.Enter(p, own)
 	}
-}
-
-// listLost shows the files whose newest version was given up.
-func (f *folder) listLost() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	var lost []names.Path
-	for p, v := range f.state.GivenUp() {
-		if v.GivenUp && v.Time > f.record.LostSeen && v.Cause != index.ByUndo { // an undo has lost no newest version
-			lost, f.lostAt = append(lost, p), max(f.lostAt, v.Time)
-		}
-	}
-	slices.Sort(lost)
-	f.status.Lost, f.status.LostPaths = int64(len(lost)), lost[:min(len(lost), pathsShown)]
-}
-
-// forgetLost takes the lost files off the list. The caller holds mu.
-func (f *folder) forgetLost() error {
-	f.record.LostSeen, f.status.Lost, f.status.LostPaths = max(f.record.LostSeen, f.lostAt), 0, nil
-	return f.saveRecord()
 }
 
 // findAndShareOldVersions looks for the missing contents among the old versions, and shares the files that it finds, so that
 // downloads can copy them. It looks for each content only once.
 func (u *update) findAndShareOldVersions(ctx context.Context, missing map[content.ID]int64) (foundAny bool) {
-	u.forgetUnservedOldVersions()
+	u.old.forgetUnservedOldVersions()
 	sizes, searched := map[int64]bool{}, map[content.ID]bool{}
 	for id, size := range missing {
-		if searched[id] = true; !u.searched[id] {
+		if searched[id] = true; !u.old.searched[id] {
 			sizes[size] = true
 		}
 	}
@@ -169,79 +149,50 @@ func (u *update) findAndShareOldVersions(ctx context.Context, missing map[conten
 		}
 		return nil
 	})
-	u.withLock(func() {
-		maps.DeleteFunc(u.inOld, func(id content.ID, _ string) bool { return !searched[id] })
+	u.store.withLock(func() {
+		maps.DeleteFunc(u.holdings.inOld, func(id content.ID, _ string) bool { return !searched[id] })
 		for _, file := range found {
-			u.inOld[file.Record.ID] = file.Path
+			u.holdings.inOld[file.Record.ID] = file.Path
 		}
 	})
-	if u.shareFiles(ctx, found) != nil {
+	if u.served.shareFiles(ctx, found) != nil {
 		return false // the next update searches again
 	}
-	if u.searched = searched; len(found) > 0 {
+	if u.old.searched = searched; len(found) > 0 {
 		u.downloads.forgetFailures()
 	}
 	return len(found) > 0
 }
 
-// forgetUnservedOldVersions lets the next search look again for the old versions that have left the disk or the catalog. Otherwise
-// this device would claim to have them, and all devices would wait for ever.
-func (f *folder) forgetUnservedOldVersions() {
-	for id, absolute := range f.inOld { // only the loop changes it
-		shared, ok, _ := f.syncer.Catalog.File(f.key, absolute) // after an error, it is searched again
-		if !ok || shared.Modified || shared.ID != id || disk.IsGone(absolute) {
-			f.withLock(func() { delete(f.inOld, id) })
-			delete(f.searched, id)
-		}
-	}
-}
-
 // askWhichAreLost returns those of the contents that no device has. It returns none unless all devices are online, have
 // looked at their disks, and know exactly what this one knows.
 func (u *update) askWhichAreLost(ctx context.Context, ids []content.ID) []content.ID {
-	before, online := u.getMembers(), u.listOnline()
+	before, online := u.exchange.getMembers(), u.exchange.listOnline()
 	if len(online) != len(before.ByPeer)-1 {
 		return nil
 	}
 	var had []content.ID
-	if u.withLock(func() { had = u.selectPresent(ids) }); len(had) == len(ids) {
+	if u.store.withLock(func() { had = u.holdings.selectPresent(ids) }); len(had) == len(ids) {
 		return nil
 	}
 	for _, p := range online {
-		answer, err := u.askWhichArePresent(ctx, p, ids)
+		answer, err := u.exchange.askWhichArePresent(ctx, p, ids)
 		if err != nil || !maps.Equal(answer.IndexNews.Known, u.state.Known) {
 			return nil
 		}
 		had = append(had, answer.IDs...)
 	}
-	if len(u.getMembers().Changes) != len(before.Changes) {
+	if len(u.exchange.getMembers().Changes) != len(before.Changes) {
 		return nil
 	}
 	return slices.DeleteFunc(ids, func(id content.ID) bool { return slices.Contains(had, id) })
 }
 
-// selectPresent returns those of the contents that this device has. The caller holds mu.
-func (f *folder) selectPresent(ids []content.ID) []content.ID {
-	if len(ids) == 0 {
-		return nil
-	}
-	present := map[content.ID]bool{}
-	for _, id := range ids {
-		present[id] = f.inOld[id] != ""
-	}
-	for p, file := range f.state.Here.All() {
-		if _, asked := present[file.ID]; asked && !f.goneRules[p] { // or two devices could wait for each other's rules
-			present[file.ID] = true
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(ids), func(id content.ID) bool { return !present[id] })
-}
-
-func (f *folder) askWhichArePresent(ctx context.Context, p peer.AddrInfo, ids []content.ID) (messages.Message, error) {
-	c, closeConn, err := f.dialAndGreetDevice(ctx, p)
+func (x *exchange) askWhichArePresent(ctx context.Context, p peer.AddrInfo, ids []content.ID) (messages.Message, error) {
+	c, closeConn, err := x.dialAndGreetDevice(ctx, p)
 	if err != nil {
 		return messages.Message{}, err
 	}
 	defer closeConn()
-	return f.askDevice(c, messages.Summary{Op: messages.OpHas, IDs: ids}, index.News{}, 0)
+	return x.askDevice(c, messages.Summary{Op: messages.OpHas, IDs: ids}, index.News{}, 0)
 }

@@ -28,11 +28,11 @@ func (s *scan) recordModes(e *foundFile, now *state.LocalFile) fs.FileMode {
 	if movedOntoOther := !e.inherited.ID.IsZero() && e.inherited.ID != wanted.ID; movedOntoOther || wanted.ID.IsZero() || isDir != (wanted.ID == index.Dir) {
 		wanted = index.Version{}
 	}
-	return s.describeDisk(s.root).recordModes(e.info, was, wanted, now)
+	return s.disk.describeDisk(s.root).recordModes(e.info, was, wanted, now)
 }
 
-func (f *folder) describeDisk(root *os.Root) modeDisk {
-	return modeDisk{root: root, hasModes: f.system.HasModes(), probe: &f.modes}
+func (ld *localDisk) describeDisk(root *os.Root) modeDisk {
+	return modeDisk{root: root, hasModes: ld.system.HasModes(), probe: &ld.modes}
 }
 
 // isMoreOpen reports whether a file gives others a right that its record does not have.
@@ -52,13 +52,13 @@ func (s *scan) enterModeOfUnread(e *foundFile) {
 // enterFolderMode enters a change of the mode of the folder itself. The caller holds mu.
 func (s *scan) enterFolderMode() {
 	was, wanted, now := s.state.Here.Get(state.FolderEntry), s.state.Get(state.FolderEntry), disk.IdentityOf(s.rootInfo)
-	if was.Identity.Ino != now.Ino || s.answering != "" { // the folder may have been made again
+	if was.Identity.Ino != now.Ino || s.guard.answering != "" { // the folder may have been made again
 		was = state.LocalFile{}
 	}
-	if !s.system.HasModes() || was.DiskMode == modes.OnDisk(s.rootInfo) && (wanted.ID == index.Dir || s.state.Files == 0) {
+	if !s.disk.system.HasModes() || was.DiskMode == modes.OnDisk(s.rootInfo) && (wanted.ID == index.Dir || s.state.Files == 0) {
 		return
 	}
-	entered, agreed := s.describeDisk(s.root).followChmod(s.rootInfo, was, wanted)
+	entered, agreed := s.disk.describeDisk(s.root).followChmod(s.rootInfo, was, wanted)
 	switch {
 	case s.joining && s.state.Files == 0 && was.DiskMode == 0: // the mode protects nothing yet
 		if modes.FindReadRights(modes.OnDisk(s.rootInfo)&^modes.OfVersion(wanted), true) == 0 {
@@ -81,7 +81,7 @@ func (u *update) carryTakenRights(m move) {
 	left := was.Mode &^ u.findUnscannedChmod(u.state.FindLocalPath(m.from))
 	taken := modes.WithRightToRun(deletion.Mode&^left&0o077, was.ID == index.Dir) &^ left
 	if v.Mode&taken != 0 {
-		u.withLock(func() { u.state.ChangeMode(m.to, v.Mode&^taken) })
+		u.store.withLock(func() { u.state.ChangeMode(m.to, v.Mode&^taken) })
 	}
 }
 
@@ -89,25 +89,25 @@ func (u *update) carryTakenRights(m move) {
 // with the mode that it had before.
 func (u *update) keepRestoredDirClosed(p names.Path) {
 	v, was := u.state.Get(p), u.state.Here.Get(p)
-	if restored := v.ID == index.Dir && v.Was != index.Dir && v.By == ""; restored && was.Mode != 0 && u.system.HasModes() {
-		u.withLock(func() { u.state.ChangeMode(p, v.Mode&(was.Mode|0o700)) })
+	if restored := v.ID == index.Dir && v.Was != index.Dir && v.By == ""; restored && was.Mode != 0 && u.disk.system.HasModes() {
+		u.store.withLock(func() { u.state.ChangeMode(p, v.Mode&(was.Mode|0o700)) })
 	}
 }
 
 // chooseDirMode implements placing.Batch.ModeOfDir. Directories are only removed if the index says so. One is only created if
 // the user has deleted it while a file was saved in it, and then gets the mode that it had.
-func (f *folder) chooseDirMode(dir string) fs.FileMode {
+func (st *store) chooseDirMode(dir string) fs.FileMode {
 	if strings.HasPrefix(dir, disk.OldDir+"/") {
 		return 0
 	}
-	return cmp.Or(f.state.Here.Get(f.state.ParseLocalPath(dir)).DiskMode, disk.UsualDirMode)
+	return cmp.Or(st.state.Here.Get(st.state.ParseLocalPath(dir)).DiskMode, disk.UsualDirMode)
 }
 
 // findUnscannedChmod returns the rights that the user has taken from a file since the last scan. The ctime of a new file does
 // not show that. The file's next version would inherit the mode, and the other devices would never learn of it.
 func (u *update) findUnscannedChmod(local string) (taken fs.FileMode) {
 	info, err := u.Root.Lstat(local)
-	if err != nil || !u.system.HasModes() {
+	if err != nil || !u.disk.system.HasModes() {
 		return 0
 	}
 	was := u.state.Here.Get(u.state.ParseLocalPath(local))
@@ -116,7 +116,7 @@ func (u *update) findUnscannedChmod(local string) (taken fs.FileMode) {
 
 // hasOtherMode reports whether the mode of v is not on the disk yet.
 func (u *update) hasOtherMode(v index.Version, was state.LocalFile) bool {
-	return v.IsExecutable() != was.Executable || u.system.HasModes() && was.Mode != 0 && modes.OfVersion(v) != was.Mode
+	return v.IsExecutable() != was.Executable || u.disk.system.HasModes() && was.Mode != 0 && modes.OfVersion(v) != was.Mode
 }
 
 // changeMode gives an entry the mode of the index. It keeps the recorded identity, so that the next scan reads the file. The user
@@ -133,7 +133,7 @@ func (u *update) changeMode(p names.Path, local string) error {
 		mode = mode&0o077 | info.Mode()&0o700
 	}
 	set := info.Mode() // not read again afterwards, because a chmod of the user would then be taken for this one
-	if mode != info.Mode().Perm() && u.system.HasModes() && !u.describeDisk(u.Root).probeModes().fixed {
+	if mode != info.Mode().Perm() && u.disk.system.HasModes() && !u.disk.describeDisk(u.Root).probeModes().fixed {
 		err := disk.Chmod(u.Root, local, mode|info.Mode()&(fs.ModeSetgid|fs.ModeSticky))
 		if errors.Is(err, fs.ErrPermission) && modes.FindReadRights(info.Mode()&^mode, info.IsDir()) != 0 {
 			return problems.ErrModeStays
@@ -143,7 +143,7 @@ func (u *update) changeMode(p names.Path, local string) error {
 			set = set&^fs.ModePerm | mode
 		}
 	}
-	u.setLocalFile(p, state.WithModes(now, v, set))
+	u.store.setLocalFile(p, state.WithModes(now, v, set))
 	u.countDone(local)
 	return nil
 }

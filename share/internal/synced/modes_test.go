@@ -18,7 +18,9 @@ func TestRecordOfAnEditedPrivateCopyIsPrivate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &scan{folder: &folder{state: state.New(), loopFields: loopFields{modes: modeProbe{done: true, usual: 0o755}}}}
+	l := newTestLoop(t, "")
+	l.disk.modes = modeProbe{done: true, usual: 0o755}
+	s := &scan{scanner: l.scanner, state: l.store.state}
 	template := content.Root([]byte("template"))
 	s.state.Enter("key", index.Version{ID: template, Mode: 0o644})
 	s.state.SetLocalFile("key", state.LocalFile{ID: template, Mode: 0o644, DiskMode: 0o600})
@@ -37,9 +39,9 @@ func TestDirectoryThatIsDeletedWhileAFileArrivesStaysPrivate(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	f := &folder{state: state.New()}
-	f.state.SetLocalFile("keys", state.LocalFile{ID: index.Dir, Mode: 0o750, DiskMode: 0o700})
-	u := f.newUpdate(root)
+	l := newTestLoop(t, "")
+	l.store.state.SetLocalFile("keys", state.LocalFile{ID: index.Dir, Mode: 0o750, DiskMode: 0o700})
+	u := l.updater.newUpdate(root)
 	if err := u.Open(); err != nil {
 		t.Fatal(err)
 	}

@@ -56,6 +56,6 @@ func (s *scan) hasLostAllEntries(dir names.Path) bool {
 }
 
 // isMountPoint reports whether a directory is on another mount than the folder, or should be.
-func (f *folder) isMountPoint(local string) bool {
-	return problems.HasCause(f.unscanned[local], problems.ErrOtherDisk, problems.ErrUnmounted) || disk.IsMountPoint(f.makeAbsolute(local))
+func (r *unreadFiles) isMountPoint(local string) bool {
+	return problems.HasCause(r.problems[local], problems.ErrOtherDisk, problems.ErrUnmounted) || disk.IsMountPoint(r.makeAbsolute(local))
 }

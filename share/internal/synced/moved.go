@@ -39,7 +39,7 @@ func (f *folder) hasLeftFor(dir string) bool {
 		return false
 	}
 	entries, err := os.ReadDir(f.dir)
-	return err == nil && len(entries) == 0 || f.getRecord().Asked || state.ReadFolderID(dir) == f.id && disk.IsGone(f.makeAbsolute(disk.OldDir))
+	return err == nil && len(entries) == 0 || f.store.getRecord().Asked || state.ReadFolderID(dir) == f.id && disk.IsGone(f.makeAbsolute(disk.OldDir))
 }
 
 // moveFolder replaces f by a folder at dir, and returns it. If dir does not have the journal of f, its files are merged as in a
@@ -47,12 +47,12 @@ func (f *folder) hasLeftFor(dir string) bool {
 func (s *Syncer) moveFolder(f *folder, dir string) (*folder, error) {
 	s.removeFolder(f)
 	var before state.Record
-	f.withLock(func() {
-		f.stopped = true
-		f.saveRecord() // only updates f.record
-		before = f.record
+	f.store.withLock(func() {
+		f.store.stopped = true
+		f.exchange.saveDevices() // only updates f.store.record
+		before = f.store.record
 	})
-	f.news.Ring() // ends the streams of the other devices
+	f.board.news.Ring() // ends the streams of the other devices
 	r := before
 	r.Dir, r.Asked = dir, false
 	if state.ReadFolderID(dir) != f.id {
@@ -70,7 +70,7 @@ func (s *Syncer) moveFolder(f *folder, dir string) (*folder, error) {
 
 // checkSamePatterns refuses new patterns for a folder that moves, because its files are not where they could be checked.
 func (f *folder) checkSamePatterns(exclude []string) error {
-	if len(exclude) > 0 && !slices.Equal(excludes.WithoutEmpty(exclude), f.getRecord().Exclude) {
+	if len(exclude) > 0 && !slices.Equal(excludes.WithoutEmpty(exclude), f.store.getRecord().Exclude) {
 		return newRefusal("sync.other_patterns", "the folder was moved from %s: run the command without --exclude first, and then change the patterns", names.Escape(f.dir))
 	}
 	return nil

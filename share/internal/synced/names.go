@@ -13,7 +13,7 @@ import (
 
 // nameKey is the same for two names in a directory if this disk can't have both.
 func (u *update) nameKey(dir names.Path, name string) string {
-	if u.system.FoldCase {
+	if u.disk.system.FoldCase {
 		return string(dir) + "/" + names.Caseless(name)
 	}
 	return string(dir) + "/" + names.Normalize(name)
@@ -22,7 +22,7 @@ func (u *update) nameKey(dir names.Path, name string) string {
 func (u *update) collectTakenNames(wanted []names.Path) {
 	dirs := map[names.Path]bool{}
 	for _, p := range wanted {
-		if u.state.Here.Get(p) == (state.LocalFile{}) && (u.system.FoldCase || len(u.state.Renamed) > 0) {
+		if u.state.Here.Get(p) == (state.LocalFile{}) && (u.disk.system.FoldCase || len(u.state.Renamed) > 0) {
 			dirs[index.Parent(p)] = true
 		}
 	}
@@ -42,7 +42,7 @@ func (u *update) reserveName(p names.Path) (reserved bool) {
 		return true
 	}
 	dir := index.Parent(p)
-	allowed, _ := u.system.Name(names.Name(path.Base(string(p))))
+	allowed, _ := u.disk.system.Name(names.Name(path.Base(string(p))))
 	for number := 1; ; number++ {
 		name := disk.NumberedName(allowed, number)
 		other, taken := u.taken[u.nameKey(dir, name)]
@@ -52,7 +52,7 @@ func (u *update) reserveName(p names.Path) (reserved bool) {
 		}
 		if owner := index.JoinPath(dir, name); !taken && (owner == p || u.state.Get(owner).ID.IsZero()) {
 			u.taken[u.nameKey(dir, name)] = p
-			u.setLocalFile(p, state.LocalFile{Name: state.NameIfOther(p, name)})
+			u.store.setLocalFile(p, state.LocalFile{Name: state.NameIfOther(p, name)})
 			return true
 		}
 	}

@@ -4,11 +4,10 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
-	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 )
 
 func TestPathKeepsTheNameThatItHasReserved(t *testing.T) {
-	u := &update{folder: &folder{state: state.New()}}
+	u := newTestLoop(t, "").updater.newUpdate(nil)
 	u.state.Enter("docs", index.Version{ID: index.Dir})
 	u.collectTakenNames(nil)
 	for range 2 {

@@ -1,7 +1,9 @@
 package synced
 
 import (
+	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -10,10 +12,49 @@ import (
 	"sync"
 	"time"
 
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
+
+// oldVersions looks after the directory .p2pshare-old. Package placing decides which of its files may go.
+type oldVersions struct {
+	site
+	store    *store
+	board    *board
+	holdings *holdings
+	served   *servedFiles
+
+	record    catalog.OldVersions
+	measureAt time.Time           // when tendOldVersions runs again
+	searched  map[content.ID]bool // missing contents that were looked for
+}
+
+func cloneOld(o catalog.OldVersions) catalog.OldVersions {
+	return catalog.OldVersions{Old: maps.Clone(o.Old), Clock: o.Clock}
+}
+
+// deleteOldVersionsIfFull deletes the oldest old versions after the disk was too full for the journal.
+func (o *oldVersions) deleteOldVersionsIfFull(root *os.Root, err error) {
+	if errors.Is(err, report.ErrNoSpace) {
+		(&placing.Batch{Root: root, Old: &o.record}).MakeRoom(o.store.inFolder.Mark.Size, placing.RecentFor)
+	}
+}
+
+// forgetUnservedOldVersions lets the next search look again for the old versions that have left the disk or the catalog. Otherwise
+// this device would claim to have them, and all devices would wait for ever.
+func (o *oldVersions) forgetUnservedOldVersions() {
+	for id, absolute := range o.holdings.inOld { // only the loop changes it
+		shared, ok, _ := o.syncer.Catalog.File(o.served.key, absolute) // after an error, it is searched again
+		if !ok || shared.Modified || shared.ID != id || disk.IsGone(absolute) {
+			o.store.withLock(func() { delete(o.holdings.inOld, id) })
+			delete(o.searched, id)
+		}
+	}
+}
 
 // Measuring the old versions is followed by a pause that is measureFactor times as long, unless it took less than measureFree.
 // A running total would miss the files that the user deletes there.
@@ -23,15 +64,15 @@ const (
 )
 
 // tendOldVersions lets old versions give way if the disk is nearly full, and records their size in the status.
-func (f *folder) tendOldVersions(root *os.Root) {
+func (o *oldVersions) tendOldVersions(root *os.Root) {
 	start := time.Now()
-	if start.Before(f.oldMeasureAt) {
+	if start.Before(o.measureAt) {
 		return
 	}
-	placing.LeaveRoom(&f.old, root)
+	placing.LeaveRoom(&o.record, root)
 	size := placing.MeasureOld(root)
-	f.withLock(func() { f.status.OldSize = size })
-	f.oldMeasureAt = start.Add(min(measureFactor*(time.Since(start)-measureFree), tidyEvery))
+	o.store.withLock(func() { o.board.status.OldSize = size })
+	o.measureAt = start.Add(min(measureFactor*(time.Since(start)-measureFree), tidyEvery))
 }
 
 // keptFiles are the old versions that never expire, because they may be the only copies. They are listed until the user has

@@ -31,31 +31,6 @@ const (
 	redialMax = 5 * time.Minute
 )
 
-// device is another member of the folder. Its fields are guarded by folder.mu.
-type device struct {
-	state.Contact
-	appeared chans.Bell // rings when the device was heard from, so that a dial may succeed now
-
-	online   bool
-	tried    bool           // a dial has ended since this peer was started, and not only because one side was busy
-	greeted  bool           // state.Contact.Can was received since this peer was started
-	refusal  error          // one of messages.Refusals, messages.ErrMalformed or errTooManyRuns; nil: none
-	ending   members.Ending // with messages.ErrRemoved
-	known    index.Known
-	expected bool // it has invited this device a moment ago
-	answers  bool // it has answered the greeting of the open stream; its news may take long to arrive
-	behind   bool
-	waits    bool
-	excludes bool
-	asks     bool
-	paused   bool   // as its last greeting has said
-	conn     string // ID of the connection of the stream
-
-	appearedAt time.Time     // when appeared has last rung for a sign of the device
-	merged     chan struct{} // of its last delivery
-	runsPaid   time.Time     // see admitRuns
-}
-
 // partsFor is how long the parts are kept while their device is offline.
 const partsFor = 24 * time.Hour
 
@@ -63,14 +38,14 @@ const partsFor = 24 * time.Hour
 var lastingErrors = []error{messages.ErrUnknown, messages.ErrMalformed, errTooManyRuns, messages.ErrOutdated, messages.ErrOutdatedHere}
 
 // keepPullingAll asks each member for news until ctx ends.
-func (f *folder) keepPullingAll(ctx context.Context) {
+func (x *exchange) keepPullingAll(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	pulling := map[*device]context.CancelFunc{}
 	for {
-		changed := f.news.Next()
+		changed := x.board.news.Next()
 		var devices map[peer.ID]*device
-		f.withLock(func() { devices = maps.Clone(f.devices) })
+		x.store.withLock(func() { devices = maps.Clone(x.devices) })
 		for d, stop := range pulling {
 			if !slices.Contains(slices.Collect(maps.Values(devices)), d) {
 				stop()
@@ -81,7 +56,7 @@ func (f *folder) keepPullingAll(ctx context.Context) {
 			if pulling[d] == nil {
 				ctx, stop := context.WithCancel(ctx)
 				pulling[d] = stop
-				running.Go(func() { f.keepPulling(ctx, p, d) })
+				running.Go(func() { x.keepPulling(ctx, p, d) })
 			}
 		}
 		if chans.Await(ctx, changed) != nil {
@@ -90,17 +65,17 @@ func (f *folder) keepPullingAll(ctx context.Context) {
 	}
 }
 
-func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
-	n, begun := f.syncer.Node, new(state.BegunNews)
+func (x *exchange) keepPulling(ctx context.Context, p peer.ID, d *device) {
+	n, begun := x.syncer.Node, new(state.BegunNews)
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: redialMin, Max: redialMax, Jitter: true}, n.Moved, d.appeared.Next) {
-		changes := len(f.getMembers().Changes)
+		changes := len(x.getMembers().Changes)
 		if time.Since(begun.Added) > partsFor {
 			*begun = state.BegunNews{}
 		}
-		err := f.pullFrom(ctx, p, d, begun)
-		f.syncer.Log.Debug("a device of a synced folder is offline", "dir", f.dir, "peer", p, "err", err)
-		f.withLock(func() {
-			if _, removed := errors.AsType[messages.RemovedError](err); removed && len(f.members.Changes) != changes {
+		err := x.pullFrom(ctx, p, d, begun)
+		x.syncer.Log.Debug("a device of a synced folder is offline", "dir", x.dir, "peer", p, "err", err)
+		x.store.withLock(func() {
+			if _, removed := errors.AsType[messages.RemovedError](err); removed && len(x.members.Changes) != changes {
 				err = messages.ErrBusy // this device may have joined again since the refusal
 			}
 			readySoon := errors.Is(err, messages.ErrBusy) && attempt.Number < 10 // one of the two devices may still be loading its state
@@ -115,8 +90,8 @@ func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
 				d.refusal = err
 			}
 		})
-		f.wakeUp()
-		f.syncer.changed.Ring()
+		x.wakeUp()
+		x.syncer.changed.Ring()
 		if chans.Await(ctx, time.After(redialMin/10)) == nil { // two devices must not wake each other without a pause
 			n.Refresh(ctx, p)
 		}
@@ -124,31 +99,31 @@ func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
 }
 
 // pullFrom asks a device for news whenever it has some, until the stream breaks.
-func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device, begun *state.BegunNews) error {
+func (x *exchange) pullFrom(ctx context.Context, p peer.ID, d *device, begun *state.BegunNews) error {
 	var addr peer.AddrInfo
-	f.withLock(func() { addr = d.ToAddrInfo(p) })
-	c, closeConn, err := f.dialAndGreetDevice(ctx, addr)
+	x.store.withLock(func() { addr = d.ToAddrInfo(p) })
+	c, closeConn, err := x.dialAndGreetDevice(ctx, addr)
 	if err != nil {
 		return err
 	}
 	defer closeConn()
-	f.withLock(func() { d.answers = true })
-	defer f.withLock(func() { d.answers = false })
-	f.wakeUp()
+	x.store.withLock(func() { d.answers = true })
+	defer x.store.withLock(func() { d.answers = false })
+	x.wakeUp()
 	var checking sync.WaitGroup
 	defer checking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	checking.Go(func() { f.keepClosingDeadConns(ctx, p, d) })
+	checking.Go(func() { x.keepClosingDeadConns(ctx, p, d) })
 	var asked *state.Folder
 	for next := (messages.Message{Summary: messages.Summary{News: true}}); ; {
 		var own index.News
 		var digest uint64
-		f.withLock(func() {
+		x.store.withLock(func() {
 			if asked == nil {
-				asked = f.state
+				asked = x.store.state
 			}
-			if asked != nil && asked == f.state {
+			if asked != nil && asked == x.store.state {
 				own, digest = index.News{Known: maps.Clone(asked.Known)}, asked.Digest
 			}
 			if begun.State != asked || !slices.Contains(d.Can, members.CanParts) {
@@ -158,7 +133,7 @@ func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device, begun *stat
 		if own.Known == nil {
 			return messages.ErrBusy // the state is not loaded, or was replaced
 		}
-		answer, err := f.askDevice(c, messages.Summary{Op: messages.OpPull, Digest: digest, Got: begun.Got}, own, messages.VersionsMax)
+		answer, err := x.askDevice(c, messages.Summary{Op: messages.OpPull, Digest: digest, Got: begun.Got}, own, messages.VersionsMax)
 		if err == nil {
 			answer.IndexNews, err = begun.AddPart(own.Known, answer.IndexNews)
 		}
@@ -166,10 +141,10 @@ func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device, begun *stat
 			continue
 		}
 		if err == nil {
-			err = f.checkNewRuns(d, own.Known, answer.IndexNews.Known)
+			err = x.checkNewRuns(d, own.Known, answer.IndexNews.Known)
 		}
 		if err == nil {
-			err = f.awaitMerge(ctx, c, f.deliverNews(d, c, answer, asked, next.News))
+			err = x.awaitMerge(ctx, c, x.deliverNews(d, c, answer, asked, next.News))
 		}
 		if err == nil {
 			next, err = c.ReadMessage(0)
@@ -182,25 +157,25 @@ func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device, begun *stat
 
 // keepClosingDeadConns closes dead connections to p as soon as one of the two devices may have moved to another
 // network.
-func (f *folder) keepClosingDeadConns(ctx context.Context, p peer.ID, d *device) {
+func (x *exchange) keepClosingDeadConns(ctx context.Context, p peer.ID, d *device) {
 	for {
 		select {
-		case <-f.syncer.Node.Moved():
+		case <-x.syncer.Node.Moved():
 		case <-d.appeared.Next():
 		case <-ctx.Done():
 			return
 		}
-		f.syncer.Node.EndDead(ctx, p)
+		x.syncer.Node.EndDead(ctx, p)
 	}
 }
 
 // deliverNews passes an answer to the loop. It returns a channel that is closed when the loop has merged it, or nil if there is
 // nothing to merge. changed is false if the answer follows a heartbeat.
-func (f *folder) deliverNews(d *device, c *messages.Conn, answer messages.Message, asked *state.Folder, changed bool) (merged chan struct{}) {
-	defer f.syncer.changed.Ring()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.devices[c.Conn().RemotePeer()] != d {
+func (x *exchange) deliverNews(d *device, c *messages.Conn, answer messages.Message, asked *state.Folder, changed bool) (merged chan struct{}) {
+	defer x.syncer.changed.Ring()
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	if x.devices[c.Conn().RemotePeer()] != d {
 		return nil // it was removed meanwhile
 	}
 	d.online, d.refusal, d.known, d.behind, d.conn, d.Seen = true, nil, answer.IndexNews.Known, answer.Behind, c.Conn().ID(), time.Now().UTC().Truncate(time.Second)
@@ -208,21 +183,21 @@ func (f *folder) deliverNews(d *device, c *messages.Conn, answer messages.Messag
 	d.excludes = answer.Excludes || d.lacks(members.CanVerify)
 	if d.Partial != answer.Partial {
 		d.Partial = answer.Partial
-		f.saveRecord()
+		x.saveDevices()
 	}
 	if answer.Complete || !asked.Known.Covers(answer.IndexNews.Known) {
 		merged = make(chan struct{})
-		f.inbox, d.merged = append(f.inbox, delivery{answer.IndexNews, asked, merged}), merged
+		x.inbox, d.merged = append(x.inbox, delivery{answer.IndexNews, asked, merged}), merged
 	} else if !changed {
 		return nil
 	}
-	f.heard, f.retry = f.heard || merged == nil && asked == f.state, true
-	f.wakeUp()
+	x.heard, x.retry = x.heard || merged == nil && asked == x.store.state, true
+	x.wakeUp()
 	return merged
 }
 
 // awaitMerge keeps the stream alive while the loop is busy, or waits for the user.
-func (f *folder) awaitMerge(ctx context.Context, c *messages.Conn, merged chan struct{}) error {
+func (x *exchange) awaitMerge(ctx context.Context, c *messages.Conn, merged chan struct{}) error {
 	for merged != nil {
 		select {
 		case <-merged:
@@ -230,8 +205,8 @@ func (f *folder) awaitMerge(ctx context.Context, c *messages.Conn, merged chan s
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(messages.Heartbeat):
-			if err := c.WriteMessage(messages.Summary{Op: messages.OpWait}, f.getMembers(), index.News{}); err != nil {
-				f.withLock(func() { f.dropNews(merged) })
+			if err := c.WriteMessage(messages.Summary{Op: messages.OpWait}, x.getMembers(), index.News{}); err != nil {
+				x.store.withLock(func() { x.dropNews(merged) })
 				return err
 			}
 		}
@@ -240,25 +215,25 @@ func (f *folder) awaitMerge(ctx context.Context, c *messages.Conn, merged chan s
 }
 
 // dropNews takes a delivery back, unless the loop has merged it. The caller holds mu.
-func (f *folder) dropNews(merged chan struct{}) {
-	f.inbox = slices.DeleteFunc(f.inbox, func(d delivery) bool { return d.merged == merged })
+func (x *exchange) dropNews(merged chan struct{}) {
+	x.inbox = slices.DeleteFunc(x.inbox, func(d delivery) bool { return d.merged == merged })
 }
 
 // dialAndGreetDevice opens a stream to a member, and greets it. The caller must call closeConn.
-func (f *folder) dialAndGreetDevice(ctx context.Context, p peer.AddrInfo) (c *messages.Conn, closeConn func(), err error) {
-	if c, closeConn, err = f.syncer.dialDevice(ctx, p, f.id); err != nil {
+func (x *exchange) dialAndGreetDevice(ctx context.Context, p peer.AddrInfo) (c *messages.Conn, closeConn func(), err error) {
+	if c, closeConn, err = x.syncer.dialDevice(ctx, p, x.id); err != nil {
 		return nil, nil, err
 	}
-	answer, err := f.askDevice(c, messages.Summary{Op: messages.OpHello, Addrs: f.listAddrsToSend(p.ID), Can: members.Abilities}, index.News{}, 0)
+	answer, err := x.askDevice(c, messages.Summary{Op: messages.OpHello, Addrs: x.listAddrsToSend(p.ID), Can: members.Abilities}, index.News{}, 0)
 	if err == nil {
-		err = f.noteAbilities(p.ID, answer.Summary)
+		err = x.noteAbilities(p.ID, answer.Summary)
 	}
 	if err != nil {
 		closeConn()
 		return nil, nil, err
 	}
 	c.Admitted = true
-	f.storeAddrs(p.ID, answer.Addrs)
+	x.storeAddrs(p.ID, answer.Addrs)
 	return c, closeConn, nil
 }
 
@@ -290,26 +265,13 @@ func (s *Syncer) dialDevice(ctx context.Context, p peer.AddrInfo, folder string)
 }
 
 // askDevice sends a request, and returns the answer, which may have the given number of versions.
-func (f *folder) askDevice(c *messages.Conn, request messages.Summary, own index.News, versions int) (messages.Message, error) {
-	if err := c.WriteMessage(request, f.getMembers(), own); err != nil {
+func (x *exchange) askDevice(c *messages.Conn, request messages.Summary, own index.News, versions int) (messages.Message, error) {
+	if err := c.WriteMessage(request, x.getMembers(), own); err != nil {
 		return messages.Message{}, err
 	}
 	answer, err := c.ReadMessage(versions)
 	if err == nil {
-		err = f.mergeMembersAndAuthorize(c.Conn().RemotePeer(), answer.Members)
+		err = x.mergeMembersAndAuthorize(c.Conn().RemotePeer(), answer.Members)
 	}
 	return answer, err
-}
-
-// listOnline returns the devices that answer now.
-func (f *folder) listOnline() (online []peer.AddrInfo) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for p, d := range f.devices {
-		if d.online {
-			online = append(online, peer.AddrInfo{ID: p})
-		}
-	}
-	slices.SortFunc(online, func(a, b peer.AddrInfo) int { return cmp.Compare(a.ID, b.ID) })
-	return online
 }

@@ -22,7 +22,7 @@ import (
 
 // holdBackDoubtfulChanges takes the changes that the user is asked about out of the scan, and applies the user's answer.
 func (s *scan) holdBackDoubtfulChanges(whole bool) error {
-	v, wasAsked := &s.vanished, len(s.vanished.asked)+len(s.vanished.answered) == 0 && s.getRecord().Asked
+	v, wasAsked := s.guard, len(s.guard.asked)+len(s.guard.answered) == 0 && s.store.getRecord().Asked
 	all, outdated := s.findDoubts()
 	maps.DeleteFunc(v.answered, func(p names.Path, _ Answer) bool {
 		_, has := all[p]
@@ -36,29 +36,29 @@ func (s *scan) holdBackDoubtfulChanges(whole bool) error {
 	}
 	lost := all.countLost() - held
 	left := v.countPresent(s.state, held) - lost - outdated
-	if lost > 0 && (2*left < v.most-outdated || wasAsked || s.restored || s.hasLostItsData() || s.wasEmptiedDuringDownload(all) || held > 0 && lost > 1 && time.Since(v.askedAt) < s.syncer.DeleteAfter) {
+	if lost > 0 && (2*left < v.most-outdated || wasAsked || s.guard.restored || s.hasLostItsData() || s.wasEmptiedDuringDownload(all) || held > 0 && lost > 1 && time.Since(v.askedAt) < s.syncer.DeleteAfter) {
 		if !whole { // more may have vanished, which the answer must cover as well
-			s.rescan["."] = false
+			s.schedule.scanAll()
 			s.wakeUp()
 			return errInterrupted
 		}
 		if held == 0 {
-			v.of, v.before, v.ofBackup = left+lost+outdated, max(0, v.most-left-lost-outdated), s.restored && 2*left >= v.most-outdated
+			v.of, v.before, v.ofBackup = left+lost+outdated, max(0, v.most-left-lost-outdated), s.guard.restored && 2*left >= v.most-outdated
 		}
 		v.asked, v.askedAt, v.most = all, time.Now(), left
 	}
-	if s.answering != "" {
+	if s.guard.answering != "" {
 		s.applyAnswer()
 	}
-	s.setQuestionPending(len(v.asked) > 0 || v.isRestoring())
-	if len(v.asked) > 0 && s.inFolder.Mark == (state.JournalMark{}) {
+	s.store.setQuestionPending(len(v.asked) > 0 || v.isRestoring())
+	if len(v.asked) > 0 && s.store.inFolder.Mark == (state.JournalMark{}) {
 		return v.newQuestion("sync.disk_missing", "%d of %s have vanished here; its disk may be missing")
 	}
 	if whole || v.taken {
-		s.forgetDownloaded()
+		s.guard.forgetDownloaded()
 	}
-	if whole && len(all) == 0 && s.journalGone && time.Since(s.inFolder.Failed) >= retryMin { // only the old versions were deleted
-		s.inFolder.Failed, s.journalGone = time.Time{}, false
+	if whole && len(all) == 0 && s.store.journalGone && time.Since(s.store.inFolder.Failed) >= retryMin { // only the old versions were deleted
+		s.store.inFolder.Failed, s.store.journalGone = time.Time{}, false
 	}
 	s.dropAskedChanges()
 	return nil
@@ -66,32 +66,32 @@ func (s *scan) holdBackDoubtfulChanges(whole bool) error {
 
 // forgetEnteredAnswers keeps only the answers about the files that this scan has left for a later one.
 func (s *scan) forgetEnteredAnswers() {
-	v := &s.vanished
+	v := s.guard
 	maps.DeleteFunc(v.answered, func(p names.Path, _ Answer) bool {
 		local := s.state.FindLocalPath(p)
-		_, held := s.unscanned[local]
-		return !held && !s.readings.Has(local) && !index.IsAtOrBelowAny(local, s.rescan)
+		_, held := s.unread.problems[local]
+		return !held && !s.unread.readings.Has(local) && !s.schedule.willScan(local)
 	})
-	s.setQuestionPending(len(v.asked) > 0 || v.isRestoring())
+	s.store.setQuestionPending(len(v.asked) > 0 || v.isRestoring())
 }
 
 func (s *scan) applyAnswer() {
-	v := &s.vanished
+	v := s.guard
 	for p := range v.asked {
-		v.answered[p], v.since[p] = s.answering, time.Time{} // due at once
-		if s.lacksRules(s.root, p) {
+		v.answered[p], v.since[p] = s.guard.answering, time.Time{} // due at once
+		if s.store.lacksRules(s.root, p) {
 			v.answered[p] = Restore
 		}
 	}
 	clear(v.asked)
-	s.forgetDownloaded()
-	s.inFolder.Failed = time.Time{} // the folder stays, so it gets its journal back at once
+	s.guard.forgetDownloaded()
+	s.store.inFolder.Failed = time.Time{} // the folder stays, so it gets its journal back at once
 }
 
 // dropAskedChanges takes the changes that the question is about out of the scan. Deleted files that the user wants back count as
 // only missing, so that they are downloaded again.
 func (s *scan) dropAskedChanges() {
-	v, stays := &s.vanished, map[names.Path]bool{}
+	v, stays := s.guard, map[names.Path]bool{}
 	for p := range v.asked {
 		for ; p != "." && !stays[p]; p = index.Parent(p) {
 			stays[p] = true
@@ -111,7 +111,7 @@ func (s *scan) dropAskedChanges() {
 func (s *scan) hasLostItsData() bool {
 	return slices.ContainsFunc(s.found, func(e *foundFile) bool {
 		was := s.state.Here.Get(e.path)
-		_, asked := s.vanished.asked[e.path]
+		_, asked := s.guard.asked[e.path]
 		return isEmptied(e.path, e.info, was) && disk.IdentityOf(e.info).Mtime == was.Identity.Mtime && was.Identity.Ctime != disk.CtimeUnknown && !asked &&
 			!s.isBeingSaved(e)
 	})
@@ -133,33 +133,32 @@ func (s *scan) isBeingSaved(e *foundFile) bool {
 }
 
 // noteDownloaded records a file that was saved where there was none.
-func (f *folder) noteDownloaded(p names.Path) {
-	v := &f.vanished
-	if v.added == nil {
-		v.added = map[names.Path]bool{}
-		f.setAddedSince(f.state.Here.Get(p).Identity.Ctime)
+func (lg *lossGuard) noteDownloaded(p names.Path) {
+	if lg.added == nil {
+		lg.added = map[names.Path]bool{}
+		lg.store.setAddedSince(lg.store.state.Here.Get(p).Identity.Ctime)
 	}
-	v.added[p], v.taken = true, false
+	lg.added[p], lg.taken = true, false
 }
 
-func (f *folder) forgetDownloaded() {
-	f.vanished.added = nil
-	f.setAddedSince(0)
+func (lg *lossGuard) forgetDownloaded() {
+	lg.added = nil
+	lg.store.setAddedSince(0)
 }
 
-func (f *folder) setAddedSince(ctime int64) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.record.AddedSince != ctime {
-		f.record.AddedSince = ctime
-		f.saveRecord()
+func (st *store) setAddedSince(ctime int64) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.record.AddedSince != ctime {
+		st.record.AddedSince = ctime
+		st.saveRecord()
 	}
 }
 
 // wasEmptiedDuringDownload reports whether all files from before the last downloads were deleted. The files that have arrived
 // since then must not outweigh them.
 func (s *scan) wasEmptiedDuringDownload(all doubts) bool {
-	added := s.vanished.added
+	added := s.guard.added
 	if len(added) == 0 {
 		return false
 	}
@@ -225,46 +224,42 @@ func (s *scan) delayEmptiedFiles() (due func(names.Path) bool) {
 		}
 	}
 	delay := s.syncer.DeleteAfter
-	if s.hasUnscannedChanges() { // they may show where the files are now
+	if s.board.hasUnscannedChanges() { // they may show where the files are now
 		delay = max(delay, retryMin)
 	}
-	due, s.delayed = s.vanished.trackPendingDeletions(vanished, delay), false
+	due, s.guard.delayed = s.guard.trackPendingDeletions(vanished, delay), false
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
 		waits := vanished[e.path] && !due(e.path)
 		if waits {
-			s.rescan[e.local], s.delayed = s.scope[e.local], true
+			s.schedule.scanPath(e.local, s.scope[e.local])
+			s.guard.delayed = true
 		}
 		return waits
 	})
 	return due
 }
 
-func (f *folder) getUserAnswer() (a Answer) {
-	f.withLock(func() { a = f.answer })
-	return a
-}
-
-func (f *folder) setQuestionPending(asked bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.record.Asked != asked {
-		f.record.Asked = asked
-		f.saveRecord()
+func (st *store) setQuestionPending(asked bool) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.record.Asked != asked {
+		st.record.Asked = asked
+		st.saveRecord()
 	}
 }
 
 // openDirOrAskUser opens the folder. If it is missing, it returns a question, or creates it again after the answer.
-func (f *folder) openDirOrAskUser() (*os.Root, error) {
-	root, err := os.OpenRoot(f.dir)
+func (lg *lossGuard) openDirOrAskUser() (*os.Root, error) {
+	root, err := os.OpenRoot(lg.dir)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return root, err
 	}
-	if f.answering == "" {
-		f.setQuestionPending(true)
+	if lg.answering == "" {
+		lg.store.setQuestionPending(true)
 		return nil, report.WithKey(question("the folder has vanished here; its disk may be missing; if you have moved it, run p2pshare sync with its new path"), "sync.folder_vanished", nil)
 	}
-	if err := os.MkdirAll(f.dir, 0o777); err != nil { // it gets its mode before its files
+	if err := os.MkdirAll(lg.dir, 0o777); err != nil { // it gets its mode before its files
 		return nil, err
 	}
-	return os.OpenRoot(f.dir)
+	return os.OpenRoot(lg.dir)
 }

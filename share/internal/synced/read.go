@@ -32,19 +32,19 @@ func (s *scan) hashAndShareFound() error {
 			e.now.ID, e.now.Identity, batch = file.Record.ID, file.Record.Identity, append(batch, file)
 		}
 		if len(batch) == placing.GroupMax || i == len(s.found)-1 || e.now.Identity.Size > disk.ReadWholeMax {
-			if err := s.shareFiles(s.ctx, batch); err != nil {
+			if err := s.served.shareFiles(s.ctx, batch); err != nil {
 				return err
 			}
 			batch = nil
 		}
 	}
 	for _, e := range s.surplus {
-		if waiting[e.file.Local] = true; !s.readings.Has(e.file.Local) {
-			s.readings.Add(e.file)
+		if waiting[e.file.Local] = true; !s.unread.readings.Has(e.file.Local) {
+			s.unread.readings.Add(e.file)
 		}
 		s.reportProblem(e.file.Local, readings.ErrReading)
 	}
-	s.readings.Forget(s.scope, waiting)
+	s.unread.readings.Forget(s.scope, waiting)
 	inuse.FsyncFiles(s.root, s.read.recent)
 	return s.ctx.Err()
 }
@@ -55,22 +55,17 @@ type readByScan struct {
 	recent       []string // the local paths of those that were just written
 }
 
-// shareFiles lets the other devices download these files.
-func (f *folder) shareFiles(ctx context.Context, files []catalog.HashedFile) error {
-	return disk.NoSpace(placing.ShareFiles(ctx, files, func(files []catalog.HashedFile) error { return f.syncer.Catalog.ChangeSynced(f.key, files, nil) }))
-}
-
 // lookUpOrHashFile hashes a file, unless it was only moved, or was hashed before. If that would take long, it returns readings.ErrReading.
 func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID) (catalog.HashedFile, error) {
 	now := disk.IdentityOf(e.info)
-	if file, ok, err := s.readings.Take(e.local, now); ok {
+	if file, ok, err := s.unread.readings.Take(e.local, now); ok {
 		return file, err
 	}
 	file := catalog.HashedFile{Path: s.makeAbsolute(e.local), Record: catalog.FileRecord{Identity: now}}
 	if now.Ino != 0 && !now.Settable() {
 		file.Record.ID = moved[now]
 	}
-	if known, ok, _ := s.syncer.Catalog.File(s.key, file.Path); ok && known.Identity == now && !known.Modified && !(s.scope[e.local] && now.Settable()) {
+	if known, ok, _ := s.syncer.Catalog.File(s.served.key, file.Path); ok && known.Identity == now && !known.Modified && !(s.scope[e.local] && now.Settable()) {
 		file.Record.ID = known.ID
 	}
 	if !file.Record.ID.IsZero() {
@@ -82,7 +77,7 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 				return file, err
 			}
 		}
-		s.readings.Add(&readings.File{Local: e.local, Found: now})
+		s.unread.readings.Add(&readings.File{Local: e.local, Found: now})
 		return file, readings.ErrReading
 	}
 	file, err := s.hashFound(e)
@@ -105,13 +100,13 @@ func (s *scan) hashFound(e *foundFile) (catalog.HashedFile, error) {
 	return file, err
 }
 
-func (f *folder) newReader(root *os.Root) *inuse.Reader {
-	return &inuse.Reader{Root: root, Dir: f.dir, Growing: &f.growing}
+func (at *site) newReader(root *os.Root) *inuse.Reader {
+	return &inuse.Reader{Root: root, Dir: at.dir, Growing: at.growing}
 }
 
 // hashFile is inuse.Reader.HashFile for a single file.
-func (f *folder) hashFile(ctx context.Context, root *os.Root, local string) (catalog.HashedFile, error) {
-	reader := f.newReader(root)
+func (at *site) hashFile(ctx context.Context, root *os.Root, local string) (catalog.HashedFile, error) {
+	reader := at.newReader(root)
 	defer reader.Close()
 	return reader.HashFile(ctx, local, func(int) {})
 }

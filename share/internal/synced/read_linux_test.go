@@ -8,7 +8,7 @@ import (
 
 func TestFileWithAWriterIsNotReadWhileItsDirectoryMoves(t *testing.T) {
 	t.Parallel()
-	f := &folder{dir: t.TempDir()}
+	f := newTestLoop(t, t.TempDir())
 	root, err := os.OpenRoot(f.dir)
 	if err != nil {
 		t.Fatal(err)

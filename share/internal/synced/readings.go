@@ -63,51 +63,51 @@ func (s *scan) moveSurplusToFound() {
 
 // scheduleReadings adds the files that were read to the next scan. While deletions wait, it adds all, because any of them may be
 // the successor of a deleted file.
-func (f *folder) scheduleReadings() {
-	locals, more := f.readings.ListDone(resultsMax)
-	if f.delayed {
-		locals = f.readings.ListAll()
+func (sn *scanner) scheduleReadings() {
+	locals, more := sn.unread.readings.ListDone(resultsMax)
+	if sn.guard.delayed {
+		locals = sn.unread.readings.ListAll()
 	}
 	for _, local := range locals {
-		addToScope(f.rescan, local)
+		sn.schedule.scanPath(local, false)
 	}
 	if more {
-		f.wakeUp()
+		sn.wakeUp()
 	}
 }
 
 // startReader begins to read the files that nobody reads yet, the large ones last.
-func (f *folder) startReader(ctx context.Context, root *os.Root) error {
-	if f.readings.IsEmpty() {
+func (sn *scanner) startReader(ctx context.Context, root *os.Root) error {
+	if sn.unread.readings.IsEmpty() {
 		return nil
 	}
 	root, err := root.OpenRoot(".")
 	if err != nil {
 		return err
 	}
-	files := f.readings.BeginReader(quickFileBytes)
+	files := sn.unread.readings.BeginReader(quickFileBytes)
 	if files == nil {
 		return root.Close()
 	}
-	f.readers.Go(func() {
-		defer f.wakeUp()
-		defer f.readings.EndReader()
+	sn.readers.Go(func() {
+		defer sn.wakeUp()
+		defer sn.unread.readings.EndReader()
 		defer root.Close()
-		f.readFiles(ctx, root, files)
+		sn.readFiles(ctx, root, files)
 	})
 	return nil
 }
 
 // readFiles reads the files, and gives the results to the scans in groups, when they are on the disk.
-func (f *folder) readFiles(ctx context.Context, root *os.Root, files []*readings.File) {
+func (sn *scanner) readFiles(ctx context.Context, root *os.Root, files []*readings.File) {
 	total := int64(0)
 	for _, one := range files {
 		total += one.Found.Size
 	}
-	meter, end := f.meters.begin(report.PhaseHashing, total, f.syncer.changed.Ring)
+	meter, end := sn.board.meters.begin(report.PhaseHashing, total, sn.syncer.changed.Ring)
 	defer end(true)
 	for len(files) > 0 {
-		group := f.readNextGroup(ctx, root, files, meter)
+		group := sn.readNextGroup(ctx, root, files, meter)
 		var recent []string
 		for _, one := range group {
 			if one.Err == nil && inuse.IsRecent(one.Found) {
@@ -115,21 +115,21 @@ func (f *folder) readFiles(ctx context.Context, root *os.Root, files []*readings
 			}
 		}
 		inuse.FsyncFiles(root, recent)
-		f.readings.Finish(group)
+		sn.unread.readings.Finish(group)
 		clear(group) // the scans free them
-		f.wakeUp()
+		sn.wakeUp()
 		files = files[len(group):]
 	}
 }
 
 // readNextGroup reads the first files, and returns them.
-func (f *folder) readNextGroup(ctx context.Context, root *os.Root, files []*readings.File, meter *report.Meter) []*readings.File {
+func (sn *scanner) readNextGroup(ctx context.Context, root *os.Root, files []*readings.File, meter *report.Meter) []*readings.File {
 	return readings.ReadGroup(files[:min(len(files), resultsMax)], quickFileBytes, retryMin, func(next iter.Seq[*readings.File]) {
-		reader := f.newReader(root)
+		reader := sn.newReader(root)
 		defer reader.Close()
 		for one := range next {
 			file, err := catalog.HashedFile{}, ctx.Err()
-			if !f.readings.Has(one.Local) {
+			if !sn.unread.readings.Has(one.Local) {
 				err = report.ErrModified
 			} else if err == nil {
 				file, err = reader.HashFile(ctx, one.Local, func(n int) { meter.Add(int64(n)) })

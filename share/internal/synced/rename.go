@@ -152,7 +152,7 @@ func (u *update) renameDir(ctx context.Context, m move, entries []names.Path) (r
 	defer func() {
 		if !renamed {
 			u.taken[own] = m.from
-			u.setLocalFile(m.to, state.LocalFile{})
+			u.store.setLocalFile(m.to, state.LocalFile{})
 		}
 	}()
 	if !u.reserveName(m.to) || u.state.Here.Get(m.to).Name != "" && u.fsyncAndSaveState(ctx) != nil {
@@ -169,12 +169,14 @@ func (u *update) renameDir(ctx context.Context, m move, entries []names.Path) (r
 	u.MarkChanged(path.Dir(to))
 	u.moveRecords(m, entries)
 	was.Name = u.state.Here.Get(m.to).Name
-	u.setLocalFile(m.to, was)
-	u.setLocalFile(m.from, state.LocalFile{})
+	u.store.setLocalFile(m.to, was)
+	u.store.setLocalFile(m.from, state.LocalFile{})
 	clear(u.usable)
-	u.usable["."], u.rescan[from], u.rescan[to] = true, false, false
-	u.noteOwnWrite(from)
-	u.noteOwnWrite(to)
+	u.usable["."] = true
+	u.schedule.scanPath(from, false)
+	u.schedule.scanPath(to, false)
+	u.board.noteOwnWrite(from)
+	u.board.noteOwnWrite(to)
 	return true
 }
 
@@ -190,8 +192,8 @@ func (u *update) moveRecords(m move, entries []names.Path) {
 	for _, p := range entries {
 		next, _ := m.findNewPath(p)
 		was := u.state.Here.Get(p)
-		if u.setLocalFile(p, state.LocalFile{}); messages.IsValidPath(next) {
-			u.setLocalFile(next, was)
+		if u.store.setLocalFile(p, state.LocalFile{}); messages.IsValidPath(next) {
+			u.store.setLocalFile(next, was)
 		}
 	}
 }
@@ -211,7 +213,7 @@ func (u *update) staysExcluded(from, to string) bool {
 	}
 	after := u.rules.AfterRename(from, to)
 	return fs.WalkDir(u.Root.FS(), from, func(local string, d fs.DirEntry, err error) error {
-		if err != nil || problems.HasCause(u.unscanned[local], problems.ErrOtherDisk, problems.ErrSubvolume, problems.ErrUnmounted, problems.ErrInHome) {
+		if err != nil || problems.HasCause(u.unread.problems[local], problems.ErrOtherDisk, problems.ErrSubvolume, problems.ErrUnmounted, problems.ErrInHome) {
 			return errLater
 		}
 		if d.Type().IsRegular() && inuse.CheckReadyToReplace(u.Root, local) != nil { // its program may need it at its old path

@@ -32,16 +32,16 @@ func (d *device) admitRuns(n int, now time.Time) bool {
 }
 
 // checkNewRuns returns errTooManyRuns if the stamps of an answer must not be merged with own. A device that joins takes all runs.
-func (f *folder) checkNewRuns(d *device, own, answer index.Known) error {
+func (x *exchange) checkNewRuns(d *device, own, answer index.Known) error {
 	added := 0
 	for run := range answer {
 		if own[run] == 0 {
 			added++
 		}
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.record.Joining || d.admitRuns(added, time.Now()) {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	if x.store.record.Joining || d.admitRuns(added, time.Now()) {
 		return nil
 	}
 	return errTooManyRuns

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -17,14 +18,43 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/pathtree"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
+	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
+	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
+// scanner finds the user's changes, and enters them into the index. It changes none of the user's files, and knows no other device.
+type scanner struct {
+	site
+	store    *store
+	board    *board
+	holdings *holdings
+	schedule *schedule
+	guard    *lossGuard
+	disk     *localDisk
+	served   *servedFiles
+	unread   *unreadFiles
+
+	tree     *watch.Tree
+	takenAt  time.Time // see takeNotifications
+	readers  sync.WaitGroup
+	compared bool            // a scan has ended since the state was loaded, so a joining device has only the files in late left
+	late     map[string]bool // local paths that the scan of a joining device had to skip
+}
+
+// unreadFiles are the entries whose changes the scans could not enter yet. Updates leave them alone.
+type unreadFiles struct {
+	site
+	readings readings.Queue
+	problems map[string]report.Problem // by local path
+}
+
 // scan compares a part of the disk with what was there before.
 type scan struct {
-	*folder
+	*scanner
+	state   *state.Folder
 	ctx     context.Context
 	root    *os.Root
 	rules   *disk.Rules
@@ -48,7 +78,7 @@ type scan struct {
 	rewrites  state.RewriteCount
 	holdsBack bool // new files wait for an ignore file, so a file that is gone may only have been renamed
 
-	skipped map[string]bool // folder.late before this scan
+	skipped map[string]bool // scanner.late before this scan
 	joining bool            // missing files are no deletions, and other files than those of the index are no edits
 
 	otherCopy bool // see isOtherCopy
@@ -71,93 +101,79 @@ type goneFile struct {
 	deleted bool       // by the user, who has seen its current version; otherwise it is only missing here
 }
 
-// scanChanges enters the changes in f.rescan into the index, or those in the whole folder if that is due.
-func (f *folder) scanChanges(ctx context.Context, root *os.Root) error {
-	if !time.Now().Before(f.scanAt) || f.answering != "" {
-		f.rescan["."] = false
+// takeNotifications adds the changes that the system has reported to the next scan.
+func (sn *scanner) takeNotifications() {
+	sn.guard.taken, sn.takenAt = true, time.Now()
+	if sn.board.hasUnscannedChanges() {
+		sn.board.showBusy()
 	}
-	f.retryUnreadable()
-	f.scheduleReadings()
-	if len(f.rescan) == 0 {
-		return f.startReader(ctx, root)
+	for local, written := range sn.tree.Take() {
+		sn.schedule.scanPath(local, written)
 	}
-	s := f.newScan(ctx, root)
+}
+
+// scanChanges enters the changes at the scheduled paths into the index, or those in the whole folder if that is due.
+func (sn *scanner) scanChanges(ctx context.Context, root *os.Root) error {
+	if sn.schedule.isWholeScanDue(time.Now()) || sn.guard.answering != "" {
+		sn.schedule.scanAll()
+	}
+	sn.retryUnreadable()
+	sn.scheduleReadings()
+	if !sn.schedule.hasScan() {
+		return sn.startReader(ctx, root)
+	}
+	s := sn.newScan(ctx, root)
 	_, whole := s.scope["."]
 	if whole {
-		f.dirNames = disk.NameCache{}
+		sn.disk.dirNames = disk.NameCache{}
 	}
 	start := time.Now()
 	err := s.findChanges(whole)
-	f.scanTook = time.Since(start)
+	sn.schedule.noteWalk(time.Since(start))
 	if err == nil {
 		err = s.enterChanges(whole)
 	}
 	if err != nil {
-		maps.Copy(f.rescan, s.scope)
-		maps.Copy(f.late, s.skipped)
+		for local, written := range s.scope {
+			sn.schedule.scanPath(local, written)
+		}
+		maps.Copy(sn.late, s.skipped)
 		return err
 	}
-	f.withLock(func() { f.ignorable = s.ignorable })
-	f.scheduleWholeScan(whole)
-	if f.journalGone = f.journalGone && !f.inFolder.Current; f.journalGone && time.Since(f.inFolder.Failed) < state.JournalRest {
-		f.scanAt = time.Now().Add(max(retryMin, restFactor*f.scanTook))
+	sn.store.withLock(func() { sn.board.ignorable = s.ignorable })
+	sn.schedule.planWholeScan(time.Now(), whole, sn.tree.ReportsAll())
+	if sn.store.awaitsLostJournal() {
+		sn.schedule.scanAllSoon(time.Now())
 	}
 	return nil
 }
 
-// wholeScansKept is the number of whole scans of which the fastest decides the pause. One scan may stall, as when a disk spins up.
-const wholeScansKept = 3
-
-// scheduleWholeScan sets the time of the next whole scan, after a scan that may have been one.
-func (f *folder) scheduleWholeScan(whole bool) {
-	if whole {
-		f.wholeScans = append(f.wholeScans[max(0, len(f.wholeScans)+1-wholeScansKept):], f.scanTook)
-	}
-	every := pollEvery
-	if len(f.wholeScans) > 1 {
-		every = max(every, restFactor*slices.Min(f.wholeScans))
-	}
-	if f.polledEvery = 0; !f.tree.ReportsAll() {
-		if f.polledEvery = every; whole || time.Until(f.scanAt) > every {
-			f.scanAt = time.Now().Add(every)
-		}
-	} else if whole {
-		f.scanAt = time.Now().Add(max(every, chooseQuietScanPause(slices.Min(f.wholeScans))))
-	}
-}
-
-// rereadMax is the longest pause between two attempts to read a file.
-const rereadMax = 15 * time.Second
-
 // retryUnreadable schedules a scan of the entries that could not be read, with growing pauses. The system does not report the end
 // of a lock, or of a disk's fault.
-func (f *folder) retryUnreadable() {
-	if time.Now().Before(f.rereadAt) {
+func (sn *scanner) retryUnreadable() {
+	if !sn.schedule.isRereadDue(time.Now()) {
 		return
 	}
-	f.rereadAt, f.rereadPause = time.Time{}, min(max(2*f.rereadPause, retryMin), rereadMax)
-	for local, p := range f.unscanned {
+	var locals []string
+	for local, p := range sn.unread.problems {
 		if problems.MayBecomeReadable(p) {
-			addToScope(f.rescan, local)
-			f.rereadAt = time.Now().Add(max(f.rereadPause, restFactor*f.scanTook))
+			locals = append(locals, local)
 		}
 	}
-	if f.rereadAt.IsZero() {
-		f.rereadPause = 0
-	}
+	sn.schedule.reread(time.Now(), locals)
 }
 
-func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
-	s := &scan{folder: f, ctx: ctx, root: root, reader: f.newReader(root), scope: f.rescan, parents: map[string]bool{}, seen: f.state.Here.NewMarks(),
-		kept: map[names.Path]bool{}, ignorable: map[string]bool{}, joining: f.getRecord().Joining && !f.compared}
-	f.rescan = map[string]bool{}
-	if info, err := disk.StatIn(root, "."); err == nil && f.system.HasModes() && f.isOtherDir(info) { // only a whole scan can tell what it is
+func (sn *scanner) newScan(ctx context.Context, root *os.Root) *scan {
+	s := &scan{scanner: sn, state: sn.store.state, ctx: ctx, root: root, reader: sn.newReader(root), scope: sn.schedule.takeScope(), parents: map[string]bool{}, seen: sn.store.state.Here.NewMarks(),
+		kept: map[names.Path]bool{}, ignorable: map[string]bool{}, joining: sn.store.getRecord().Joining && !sn.compared}
+
+	if info, err := disk.StatIn(root, "."); err == nil && sn.disk.system.HasModes() && sn.store.isOtherDir(info) { // only a whole scan can tell what it is
 		addToScope(s.scope, ".")
 	}
-	for p := range f.vanished.asked { // they may be back under other names
-		addToScope(s.scope, f.state.FindLocalPath(p))
+	for p := range sn.guard.asked { // they may be back under other names
+		addToScope(s.scope, sn.store.state.FindLocalPath(p))
 	}
-	s.rules = f.newRules(root, func(p report.Problem) { f.unscanned[p.Path] = p })
+	s.rules = sn.disk.newRules(root, func(p report.Problem) { sn.unread.problems[p.Path] = p })
 	for local := range s.scope {
 		if excludes.IsIgnoreFile(local) {
 			s.scope[path.Dir(local)] = false
@@ -166,10 +182,10 @@ func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
 			s.parents[dir] = true
 		}
 	}
-	s.skipped = maps.Clone(f.late)
-	maps.DeleteFunc(f.late, func(local string, _ bool) bool { return index.IsAtOrBelowAny(local, s.scope) })
+	s.skipped = maps.Clone(sn.late)
+	maps.DeleteFunc(sn.late, func(local string, _ bool) bool { return index.IsAtOrBelowAny(local, s.scope) })
 	s.wasHeld = map[string]bool{}
-	maps.DeleteFunc(f.unscanned, func(local string, _ report.Problem) bool {
+	maps.DeleteFunc(sn.unread.problems, func(local string, _ report.Problem) bool {
 		s.wasHeld[local] = index.IsAtOrBelowAny(local, s.scope)
 		return s.wasHeld[local]
 	})
@@ -191,15 +207,15 @@ func (s *scan) predatesJoin(local string) bool {
 // findChanges sets s.found and s.gone. It reads no file.
 func (s *scan) findChanges(whole bool) error {
 	files := s.state.Files
-	if !s.verified {
+	if !s.served.verified {
 		files = math.MaxInt32 // not known yet
-		s.stale, s.unshared = s.state.CompareWithCatalog(s.syncer.Catalog, s.key, s.dir)
+		s.stale, s.served.unshared = s.state.CompareWithCatalog(s.syncer.Catalog, s.served.key, s.dir)
 	}
 	s.tree.BeginScan(whole, files)
 	info, err := disk.StatIn(s.root, ".")
 	if s.rootInfo = info; err == nil {
 		s.otherCopy = whole && s.isOtherCopy()
-		s.joining = s.joining || s.otherCopy && !s.getRecord().Asked // an open question stays for the missing files
+		s.joining = s.joining || s.otherCopy && !s.store.getRecord().Asked // an open question stays for the missing files
 		err = s.walkDir(place{path: ".", local: ".", info: info, whole: whole})
 		s.ahead.Wait()
 	}

@@ -1,7 +1,6 @@
 package synced
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -18,15 +17,12 @@ import (
 )
 
 func TestOneStalledScanDelaysNoOther(t *testing.T) {
-	f := &folder{loopFields: loopFields{tree: watch.NewTree(t.TempDir())}}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	f.tree.Run(ctx)
+	f := new(schedule)
 	for i, c := range []struct{ took, pause time.Duration }{
 		{time.Hour, watch.Interval}, {time.Second, watch.Interval}, {time.Hour, watch.Interval}, {time.Hour, watch.Interval}, {time.Hour, restFactor * time.Hour},
 	} {
 		f.scanTook = c.took
-		if f.scheduleWholeScan(true); time.Until(f.scanAt).Round(watch.Interval) != c.pause {
+		if f.planWholeScan(time.Now(), true, true); time.Until(f.scanAt).Round(watch.Interval) != c.pause {
 			t.Errorf("after scan %d, the next one is in %v, want %v", i+1, time.Until(f.scanAt), c.pause)
 		}
 	}
@@ -43,7 +39,7 @@ func TestFileThatIsReplacedAfterTheWalkIsNotEntered(t *testing.T) {
 	if err := errors.Join(err, statErr, root.Rename("key", "a")); err != nil {
 		t.Fatal(err)
 	}
-	s := &scan{ctx: t.Context(), reader: new(folder).newReader(root)}
+	s := &scan{ctx: t.Context(), reader: newTestLoop(t, "").newReader(root)}
 	if _, err := s.hashFound(&foundFile{place: place{local: "a", info: info}}); !errors.Is(err, report.ErrModified) {
 		t.Errorf("hashFound = %v, want ErrModified", err)
 	}
@@ -62,10 +58,11 @@ func TestEmptiedFileCountsAlthoughTheIndexHasForgottenIt(t *testing.T) {
 	if err := errors.Join(err, statErr); err != nil {
 		t.Fatal(err)
 	}
-	f := &folder{dir: dir, state: state.New(), loopFields: loopFields{tree: watch.NewTree(dir), rescan: map[string]bool{}, unscanned: map[string]report.Problem{}}}
+	l := newTestLoop(t, dir)
+	f := l.store
 	f.state.SetLocalFile("old", state.LocalFile{ID: index.Dir})
 	f.state.SetLocalFile("old/emptied", state.LocalFile{ID: content.ID{1}, Identity: disk.Identity{Size: 4}})
-	s := f.newScan(t.Context(), root)
+	s := l.scanner.newScan(t.Context(), root)
 	s.mounts.Mounted = map[string]bool{}
 	if err := s.walkDir(place{path: ".", local: ".", info: info, whole: true, unsure: true}); err != nil {
 		t.Fatal(err)
@@ -88,8 +85,9 @@ func TestOtherDirectoryIsScannedAsAWhole(t *testing.T) {
 	}
 	now := disk.IdentityOf(info).Ino
 	for recorded, want := range map[uint64]bool{now: false, now + 1: true} {
-		f := &folder{state: state.New(), loopFields: loopFields{rescan: map[string]bool{"a": true}}}
-		f.state.SetLocalFile(state.FolderEntry, state.LocalFile{Identity: disk.Identity{Ino: recorded}, DiskMode: 0o755})
+		f := newTestLoop(t, "").scanner
+		f.schedule.scanPath("a", true)
+		f.store.state.SetLocalFile(state.FolderEntry, state.LocalFile{Identity: disk.Identity{Ino: recorded}, DiskMode: 0o755})
 		if _, whole := f.newScan(t.Context(), root).scope["."]; whole != want {
 			t.Errorf("the directory is %d and was %d: whole = %v, want %v", now, recorded, whole, want)
 		}
@@ -102,7 +100,9 @@ func TestMovedFileDoesNotGetTheModeOfAnotherFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &scan{folder: &folder{state: state.New(), loopFields: loopFields{system: disk.SystemOf("linux")}}}
+	l := newTestLoop(t, "")
+	l.disk.system = disk.SystemOf("linux")
+	s := &scan{scanner: l.scanner, state: l.store.state}
 	s.state.Enter("a", index.Version{ID: other, Mode: 0o444}) // of another device, and not on this disk yet
 	moved := &foundFile{place: place{path: "a", info: info}, inherited: state.LocalFile{ID: own, Mode: 0o640, DiskMode: 0o600}}
 	if mode := s.recordModes(moved, &state.LocalFile{ID: own}); mode != 0o640 {

@@ -29,13 +29,13 @@ func (s *Syncer) serveStream(ctx context.Context, stream network.Stream) error {
 	f := s.findFolder(func(f *folder) bool { return f.id == first.Folder })
 	var hello messages.Message
 	if err == nil {
-		c.Familiar = f != nil && f.getMembers().HasEverAdded(c.Conn().RemotePeer())
+		c.Familiar = f != nil && f.exchange.getMembers().HasEverAdded(c.Conn().RemotePeer())
 		hello, err = c.ReadMessage(0)
 	}
 	if asked(); err == nil && f == nil {
 		err = messages.ErrUnknown
 	} else if err == nil {
-		err = f.serveDevice(ctx, c, hello)
+		err = f.exchange.serveDevice(ctx, c, hello)
 	}
 	var why members.Ending
 	if removed, ok := errors.AsType[messages.RemovedError](err); ok {
@@ -52,13 +52,13 @@ func (s *Syncer) serveStream(ctx context.Context, stream network.Stream) error {
 	return err
 }
 
-func (f *folder) serveDevice(ctx context.Context, c *messages.Conn, request messages.Message) error {
+func (x *exchange) serveDevice(ctx context.Context, c *messages.Conn, request messages.Message) error {
 	p := c.Conn().RemotePeer()
-	if request.Offer != "" && len(request.Name) <= members.NameBytesMax && f.syncer.Offers.Redeem(request.Offer, f.id, p) {
-		if !slices.Contains(request.Can, members.CanManyChanges) && !f.getMembers().FitsFirstRelease() {
+	if request.Offer != "" && len(request.Name) <= members.NameBytesMax && x.syncer.Offers.Redeem(request.Offer, x.id, p) {
+		if !slices.Contains(request.Can, members.CanManyChanges) && !x.getMembers().FitsFirstRelease() {
 			return messages.ErrOutdatedHere
 		}
-		if err := f.commitMemberChange(members.Change{Add: p, Name: request.Name}); err != nil {
+		if err := x.commitMemberChange(members.Change{Add: p, Name: request.Name}); err != nil {
 			return err
 		}
 	}
@@ -68,16 +68,16 @@ func (f *folder) serveDevice(ctx context.Context, c *messages.Conn, request mess
 		partLen = messages.PartVersions
 	}
 	for {
-		if err := f.mergeMembersAndAuthorize(p, request.Members); err != nil {
+		if err := x.mergeMembersAndAuthorize(p, request.Members); err != nil {
 			return err
 		}
 		c.Admitted = true
-		changed := f.news.Next()
-		answer, news, err := f.answerRequest(c, request, partLen, &served)
+		changed := x.board.news.Next()
+		answer, news, err := x.answerRequest(c, request, partLen, &served)
 		if err == nil && request.Op == messages.OpVerify {
-			err = f.answerVerify(ctx, c, maps.Collect(request.IndexNews.Versions.All()))
+			err = x.answerVerify(ctx, c, maps.Collect(request.IndexNews.Versions.All()))
 		} else if err == nil && request.Op != messages.OpWait {
-			err = c.WriteMessage(answer, f.getMembers(), news)
+			err = c.WriteMessage(answer, x.getMembers(), news)
 		}
 		if err == nil && request.Op == messages.OpPull && !news.More {
 			err = awaitChangeAndNotify(ctx, c, changed)
@@ -93,32 +93,32 @@ func (f *folder) serveDevice(ctx context.Context, c *messages.Conn, request mess
 
 // answerRequest returns the answer to a member. served is the state that earlier answers on this stream came from. If the state
 // was replaced since, the result is messages.ErrBusy.
-func (f *folder) answerRequest(c *messages.Conn, request messages.Message, partLen int, served **state.Folder) (answer messages.Summary, news index.News, err error) {
+func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, partLen int, served **state.Folder) (answer messages.Summary, news index.News, err error) {
 	switch p := c.Conn().RemotePeer(); request.Op {
 	case messages.OpHello:
-		f.storeAddrs(p, request.Addrs)
-		f.signalDeviceSeen(p, c.Conn().ID())
-		f.noteAbilities(p, request.Summary) // ignore the error: the device may still ask, and this one learns of the error when it asks
-		return messages.Summary{Addrs: f.listAddrsToSend(p), Can: members.Abilities, Paused: f.getRecord().Paused}, news, nil
+		x.storeAddrs(p, request.Addrs)
+		x.signalDeviceSeen(p, c.Conn().ID())
+		x.noteAbilities(p, request.Summary) // ignore the error: the device may still ask, and this one learns of the error when it asks
+		return messages.Summary{Addrs: x.listAddrsToSend(p), Can: members.Abilities, Paused: x.store.getRecord().Paused}, news, nil
 	case messages.OpWait, messages.OpVerify:
 		return answer, news, nil
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
 	if *served == nil {
-		*served = f.state
+		*served = x.store.state
 	}
 	switch {
-	case f.state == nil || f.state != *served || request.Op == messages.OpHas && (!f.settled || f.reads):
+	case x.store.state == nil || x.store.state != *served || request.Op == messages.OpHas && (!x.board.settled || x.board.reads):
 		return answer, news, messages.ErrBusy
 	case request.Op == messages.OpPull:
-		answer.Behind = f.measureProgress().behind
-		answer.Waits, answer.Asks, answer.Partial = f.announced.waits, f.announced.asks, f.state.HasChoices()
-		answer.Excludes = len(f.record.Exclude)+len(f.record.Stignores) > 0
-		f.announced.behind = f.announced.behind || answer.Behind
-		return answer, f.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, partLen), nil
+		answer.Behind = x.board.measureProgress().behind
+		answer.Waits, answer.Asks, answer.Partial = x.board.announced.waits, x.board.announced.asks, x.store.state.HasChoices()
+		answer.Excludes = len(x.store.record.Exclude)+len(x.store.record.Stignores) > 0
+		x.board.announced.behind = x.board.announced.behind || answer.Behind
+		return answer, x.store.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, partLen), nil
 	case request.Op == messages.OpHas && len(request.IDs) <= messages.AskedMax:
-		return messages.Summary{IDs: f.selectPresent(request.IDs)}, index.News{Known: maps.Clone(f.state.Known)}, nil
+		return messages.Summary{IDs: x.holdings.selectPresent(request.IDs)}, index.News{Known: maps.Clone(x.store.state.Known)}, nil
 	}
 	return answer, news, messages.ErrMalformed
 }
@@ -139,40 +139,35 @@ func awaitChangeAndNotify(ctx context.Context, c *messages.Conn, changed <-chan 
 // signalDeviceSeen is called when a device was heard from, on the connection with this ID if it is not empty. If the device
 // counts as offline, it is dialled again. If this side's stream uses another connection, that connection is checked, because it
 // may be dead.
-func (f *folder) signalDeviceSeen(p peer.ID, conn string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if d := f.devices[p]; d != nil && (!d.online || d.conn != conn) {
+func (x *exchange) signalDeviceSeen(p peer.ID, conn string) {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	if d := x.devices[p]; d != nil && (!d.online || d.conn != conn) {
 		d.appearedAt = time.Now()
 		d.appeared.Ring()
 	}
 }
 
-func (f *folder) getMembers() (m members.Set) {
-	f.withLock(func() { m = f.members })
-	return m
-}
-
 // mergeMembersAndAuthorize adds the membership changes that p has sent, if p is a member before or after these changes. So a new
 // device can prove that it was added, and a leaving device can report that it leaves. It returns a refusal unless p is a member
 // now.
-func (f *folder) mergeMembersAndAuthorize(p peer.ID, changes []node.Envelope) error {
-	if f.syncer.Book.Blocked(p, content.ID{}) {
+func (x *exchange) mergeMembersAndAuthorize(p peer.ID, changes []node.Envelope) error {
+	if x.syncer.Book.Blocked(p, content.ID{}) {
 		return messages.ErrUnknown
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	more := f.members
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	more := x.members
 	if len(changes) > 0 {
-		more, _ = f.members.AddChanges(changes...) // a change that is left out must not hold up the others
-		if len(more.Changes) > len(f.members.Changes) && (f.members.IncludesDevice(p) || more.IncludesDevice(p)) {
-			f.setMembers(more)
-			f.saveRecord()
+		more, _ = x.members.AddChanges(changes...) // a change that is left out must not hold up the others
+		if len(more.Changes) > len(x.members.Changes) && (x.members.IncludesDevice(p) || more.IncludesDevice(p)) {
+			x.setMembers(more)
+			x.saveDevices()
 		}
 	}
 	switch {
-	case f.members.IncludesDevice(p):
-		if d := f.devices[p]; d != nil && d.refusal == messages.ErrUnknown { // it was asked before it had stored the folder
+	case x.members.IncludesDevice(p):
+		if d := x.devices[p]; d != nil && d.refusal == messages.ErrUnknown { // it was asked before it had stored the folder
 			d.refusal, d.Seen = nil, time.Now().UTC().Truncate(time.Second)
 		}
 		return nil
@@ -185,47 +180,47 @@ func (f *folder) mergeMembersAndAuthorize(p peer.ID, changes []node.Envelope) er
 }
 
 // setMembers changes the set of devices. The caller holds mu.
-func (f *folder) setMembers(m members.Set) {
-	f.members = m
-	for p, d := range f.devices {
+func (x *exchange) setMembers(m members.Set) {
+	x.members, x.store.record.Members = m, m.ListEnvelopes()
+	for p, d := range x.devices {
 		if !m.IncludesDevice(p) {
-			f.dropNews(d.merged)
-			delete(f.devices, p)
+			x.dropNews(d.merged)
+			delete(x.devices, p)
 		}
 	}
 	for p := range m.ByPeer {
-		if f.devices[p] == nil && p != f.syncer.Node.ID() {
-			f.devices[p] = &device{Contact: f.record.Contacts[p.String()]}
+		if x.devices[p] == nil && p != x.syncer.Node.ID() {
+			x.devices[p] = &device{Contact: x.store.record.Contacts[p.String()]}
 		}
 	}
-	f.retry = true // the last device that might have a missing file may be gone
-	f.wakeUp()
-	f.news.Ring()
-	f.syncer.changed.Ring()
-	f.syncer.Publisher.NotifyChange() // makes the server check again whether the running uploads are allowed
+	x.retry = true // the last device that might have a missing file may be gone
+	x.wakeUp()
+	x.board.news.Ring()
+	x.syncer.changed.Ring()
+	x.syncer.Publisher.NotifyChange() // makes the server check again whether the running uploads are allowed
 }
 
 // commitMemberChange makes changes of the members in the name of this device, and stores them.
-func (f *folder) commitMemberChange(changes ...members.Change) (err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	as := f.members.ByPeer[f.syncer.Node.ID()].ID
+func (x *exchange) commitMemberChange(changes ...members.Change) (err error) {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	as := x.members.ByPeer[x.syncer.Node.ID()].ID
 	if as == "" {
 		return errRemovedHere
 	}
 	signed := make([]node.Envelope, len(changes))
 	for i, c := range changes {
 		c.As = as
-		if signed[i], _, err = members.SignChange(f.syncer.Node.Key(), c); err != nil {
+		if signed[i], _, err = members.SignChange(x.syncer.Node.Key(), c); err != nil {
 			return err
 		}
 	}
-	more, err := f.members.AddChanges(signed...)
-	if len(more.Changes) == len(f.members.Changes) {
+	more, err := x.members.AddChanges(signed...)
+	if len(more.Changes) == len(x.members.Changes) {
 		return err
 	}
-	f.setMembers(more)
-	return f.saveRecord()
+	x.setMembers(more)
+	return x.saveDevices()
 }
 
 // Protocol is the protocol by which a device learns the index of another one.

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
@@ -17,15 +16,15 @@ import (
 )
 
 // loadStignores implements disk.Rules.Foreign.
-func (f *folder) loadStignores(dir string, problem func(report.Problem)) (filters []disk.Filter, err error) {
-	for _, at := range excludes.ListStignoreDirs(f.dir, dir) {
-		lines, err := f.updateStignore(at)
+func (ld *localDisk) loadStignores(dir string, problem func(report.Problem)) (filters []disk.Filter, err error) {
+	for _, at := range excludes.ListStignoreDirs(ld.dir, dir) {
+		lines, err := ld.updateStignore(at)
 		if err == nil && len(lines) == 0 {
 			continue
 		}
 		var rules *stignore.Rules
 		if err == nil {
-			rules, err = stignore.Parse(lines, f.system.FoldCase)
+			rules, err = stignore.Parse(lines, ld.system.FoldCase)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", report.ErrIgnoreFile, err)
@@ -34,14 +33,14 @@ func (f *folder) loadStignores(dir string, problem func(report.Problem)) (filter
 			problem(report.Problem{Path: names.Escape(path.Join(at, excludes.StignoreFile)), Key: "entry.pattern", Pattern: true,
 				Why: fmt.Sprintf("\"%s\" brings nothing back from an ignored directory: write whole paths, as in !/photos/2026", names.Escape(line))})
 		}
-		filters = append(filters, f.newStignoreFilter(at, rules))
+		filters = append(filters, ld.newStignoreFilter(at, rules))
 	}
 	return filters, nil
 }
 
 // newStignoreFilter applies the rules of the directory at to local paths.
-func (f *folder) newStignoreFilter(at string, rules *stignore.Rules) disk.Filter {
-	base, folder := names.Normalize(filepath.ToSlash(f.makeAbsolute(at))), names.Normalize(filepath.ToSlash(f.dir))
+func (ld *localDisk) newStignoreFilter(at string, rules *stignore.Rules) disk.Filter {
+	base, folder := names.Normalize(filepath.ToSlash(ld.makeAbsolute(at))), names.Normalize(filepath.ToSlash(ld.dir))
 	return func(local string, dir bool) bool {
 		return rules.Excludes(strings.TrimPrefix(strings.TrimPrefix(path.Join(folder, local), base), "/"), dir)
 	}
@@ -49,21 +48,22 @@ func (f *folder) newStignoreFilter(at string, rules *stignore.Rules) disk.Filter
 
 // updateStignore returns the lines that apply in the directory at. If its file has other ones than the record, it stores them, and
 // has the whole folder compared again.
-func (f *folder) updateStignore(at string) ([]string, error) {
-	stored := f.getRecord().Stignores[at]
-	lines, exists, err := excludes.ReadStignore(f.dir, at)
+func (ld *localDisk) updateStignore(at string) ([]string, error) {
+	stored := ld.store.getRecord().Stignores[at]
+	lines, exists, err := excludes.ReadStignore(ld.dir, at)
 	if err != nil || !exists || slices.Equal(lines, stored) {
 		return stored, err
 	}
-	f.rescan["."], f.applyAt = false, time.Now()
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	ld.schedule.scanAll()
+	ld.schedule.applyNow()
+	ld.store.mu.Lock()
+	defer ld.store.mu.Unlock()
 	all := map[string][]string{} // copies of the record share the former map
-	maps.Copy(all, f.record.Stignores)
+	maps.Copy(all, ld.store.record.Stignores)
 	if all[at] = lines; len(lines) == 0 {
 		delete(all, at)
 	}
-	f.record.Stignores = all
-	f.saveRecord()
+	ld.store.record.Stignores = all
+	ld.store.saveRecord()
 	return lines, nil
 }

@@ -43,15 +43,15 @@ func (s *scan) findSuccessors() {
 
 // keepFilesOfFailedUndo enters the files on this disk again that an undo was about to remove. It is called when a deleted file can't
 // be brought back, because any of them may be what became of it. The caller holds mu.
-func (f *folder) keepFilesOfFailedUndo() {
-	for _, p := range slices.Sorted(f.state.Differing()) {
-		if v := f.state.Get(p); v.ID.IsZero() && v.Cause == index.ByUndo && index.IsFile(v.Was) && v.Was == f.state.Here.Get(p).ID {
-			own := f.newVersionFromLocalFile(p)
+func (st *store) keepFilesOfFailedUndo() {
+	for _, p := range slices.Sorted(st.state.Differing()) {
+		if v := st.state.Get(p); v.ID.IsZero() && v.Cause == index.ByUndo && index.IsFile(v.Was) && v.Was == st.state.Here.Get(p).ID {
+			own := st.newVersionFromLocalFile(p)
 			own.Cause, own.CausedBy = index.ByUndo, v.By
-			f.state.Enter(p, own)
+			st.state.Enter(p, own)
 		}
 	}
-	f.state.RestoreParents()
+	st.state.RestoreParents()
 }
 
 func isFailedUndo(v index.Version) bool { return v.GivenUp && v.ID.IsZero() && v.Cause == index.ByUndo }

@@ -3,7 +3,6 @@ package synced
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -16,8 +15,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/node/osfile"
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
@@ -91,13 +88,13 @@ func (s *Syncer) newFolder(id string, r state.Record) (*folder, error) {
 	if err := errors.Join(err, badPattern); err != nil {
 		return nil, err
 	}
-	f := &folder{syncer: s, id: id, dir: r.Dir, exclude: exclude, wake: make(chan struct{}, 1), record: r, devices: map[peer.ID]*device{},
-		tasks: make(chan *task), disclaimed: map[names.Path]int{}, inOld: map[content.ID]string{}, status: report.Synced{State: report.FollowUpdating}}
-	f.history.Path, f.history.SetAside = filepath.Join(s.Dir, id+historySuffix), f.setAsideHistory
+	f := assembleFolder(site{syncer: s, id: id, dir: r.Dir})
+	f.store.record, f.store.exclude = r, exclude
+	f.store.history.Path, f.store.history.SetAside = filepath.Join(s.Dir, id+historySuffix), f.store.setAsideHistory
 	if s.Idle {
-		f.status = report.Synced{State: report.FollowWaiting, Err: errNotRunning}
+		f.board.status = report.Synced{State: report.FollowWaiting, Err: errNotRunning}
 	}
-	f.setMembers(m)
+	f.exchange.setMembers(m)
 	return f, nil
 }
 
@@ -121,33 +118,6 @@ func (s *Syncer) removeFolder(f *folder) {
 	if end != nil {
 		end()
 	}
-}
-
-// saveRecord stores the record. It logs an error, because most callers can continue: the record is stored again every hour, and
-// other devices have the members as well. The caller holds mu.
-func (f *folder) saveRecord() error {
-	r := &f.record
-	r.V, r.Members, r.Contacts = state.RecordVersion, f.members.ListEnvelopes(), map[string]state.Contact{}
-	for p, d := range f.devices {
-		r.Contacts[p.String()] = d.Contact
-	}
-	if f.state != nil {
-		r.Files, r.Size, r.AwayFiles, r.AwaySize = f.state.Files, f.state.Size, f.state.AwayFiles, f.state.AwaySize
-	}
-	if f.stopped {
-		return nil
-	}
-	data, err := json.Marshal(r)
-	if err == nil {
-		path := filepath.Join(f.syncer.Dir, f.id+recordSuffix)
-		err = disk.NoSpace(disk.Change(disk.StepWrite, "", path, func() error { return osfile.WriteFile(path, data) }))
-	}
-	if err != nil {
-		f.syncer.Log.Warn("storing a synced folder failed", "dir", f.dir, "err", err)
-	} else {
-		f.storeCopyOfRecord(data)
-	}
-	return err
 }
 
 // Run keeps the folders in sync until ctx ends.
@@ -189,7 +159,7 @@ func (s *Syncer) watchNeighbors(ctx context.Context) {
 		for _, n := range all {
 			if now[n.ID] = n.First; !known[n.ID].Equal(n.First) {
 				for _, f := range s.listFolders() {
-					f.signalDeviceSeen(n.ID, "")
+					f.exchange.signalDeviceSeen(n.ID, "")
 				}
 			}
 		}
@@ -204,7 +174,7 @@ func (s *Syncer) watchOutsiders(ctx context.Context) {
 		select {
 		case p := <-s.Node.OverheardOutsiders():
 			for _, f := range s.listFolders() {
-				f.signalDeviceSeen(p, "")
+				f.exchange.signalDeviceSeen(p, "")
 			}
 		case <-ctx.Done():
 			return
@@ -272,7 +242,7 @@ func (s *Syncer) Changed() <-chan struct{} { return s.changed.Next() }
 // HasMember reports whether p is one of the devices of the folder at dir, and the folder is not paused.
 func (s *Syncer) HasMember(dir string, p peer.ID) bool {
 	f, err := s.findByDir(dir)
-	return err == nil && f.getMembers().IncludesDevice(p) && !f.getRecord().Paused
+	return err == nil && f.exchange.getMembers().IncludesDevice(p) && !f.store.getRecord().Paused
 }
 
 // Answer decides about the files that have vanished from the folder at dir. It returns ErrRefused if the folder does not ask.
@@ -282,15 +252,15 @@ func (s *Syncer) Answer(dir string, a Answer) error {
 		return err
 	}
 	defer s.changed.Ring()
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.store.mu.Lock()
+	defer f.store.mu.Unlock()
 	if a == Dismiss {
-		return f.forgetLost()
+		return f.board.forgetLost()
 	}
-	if f.status.State != report.FollowAsking || f.record.Paused {
+	if f.board.status.State != report.FollowAsking || f.store.record.Paused {
 		return newRefusal("sync.no_question", "%s: there is no question to answer", names.Escape(dir))
 	}
-	f.answer, f.status.State, f.status.Err = a.limitTo(f.status.Err), report.FollowUpdating, nil
+	f.board.answer, f.board.status.State, f.board.status.Err = a.limitTo(f.board.status.Err), report.FollowUpdating, nil
 	f.wakeUp()
 	return nil
 }

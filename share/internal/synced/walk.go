@@ -37,14 +37,14 @@ type place struct {
 // walkDir visits those entries of a directory that are in the scope of the scan, or lead to one that is.
 func (s *scan) walkDir(dir place) error {
 	early := s.ahead.Take(dir.local, dir.info)
-	s.dirNames.Remember(early)
+	s.disk.dirNames.Remember(early)
 	s.tree.Enter(dir.local)
 	in, err := s.root.OpenRoot(dir.local)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	entries, err := s.dirNames.ReadNames(in, ".")
+	entries, err := s.disk.dirNames.ReadNames(in, ".")
 	if err != nil {
 		return err
 	}
@@ -151,16 +151,16 @@ func (s *scan) mayHaveChanged(at place, was state.LocalFile) bool {
 		return chmod
 	}
 	now := disk.IdentityOf(at.info)
-	if !s.verified {
+	if !s.served.verified {
 		s.countRewrite(at, was.Identity)
 	}
-	if chmod || !placing.IsSame(was.Identity, now) || s.scope[at.local] && now.Settable() || s.readings.Has(at.local) {
+	if chmod || !placing.IsSame(was.Identity, now) || s.scope[at.local] && now.Settable() || s.unread.readings.Has(at.local) {
 		return true
 	}
-	if !s.unshared[at.local] {
+	if !s.served.unshared[at.local] {
 		return false
 	}
-	shared, ok, _ := s.syncer.Catalog.File(s.key, s.makeAbsolute(at.local)) // after an error, the file counts as changed
+	shared, ok, _ := s.syncer.Catalog.File(s.served.key, s.makeAbsolute(at.local)) // after an error, the file counts as changed
 	return !ok || shared.ID != was.ID
 }
 
@@ -168,11 +168,11 @@ func (s *scan) mayHaveChanged(at place, was state.LocalFile) bool {
 // is scanned again soon.
 func (s *scan) reportProblem(local string, err error) {
 	if err != readings.ErrReading {
-		s.unscanned[local] = problems.Describe(local, err)
+		s.unread.problems[local] = problems.Describe(local, err)
 	}
 	if err == readings.ErrReading || errors.Is(err, inuse.ErrInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, problems.ErrNoRules) {
 		if err != readings.ErrReading { // see scheduleReadings
-			s.rescan[local] = s.scope[local]
+			s.schedule.scanPath(local, s.scope[local])
 		}
 		if s.predatesJoin(local) {
 			s.late[local] = true

@@ -1,0 +1,113 @@
+package synced
+
+import (
+	"slices"
+
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/watch"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// board has what the loop shows to the user and to the other devices between two updates. status.go fills and reads it.
+type board struct {
+	site
+	store  *store
+	news   chans.Bell // rings when the other devices should ask for news
+	meters workProgress
+	kept   keptFiles
+
+	// store.mu guards the fields below.
+	status    report.Synced
+	answer    Answer          // the user's answer that the next update applies
+	announced progress        // as the other devices know it
+	watched   *watch.Tree     // nil while the folder does not run
+	ignorable map[string]bool // local paths whose notifications are no changes of the user
+	settled   bool            // the last update has read the disk, and has tried all that the index wants
+	working   bool            // an update runs, or files are read or downloaded; not only a deletion waits
+	reads     bool            // files are read beside the loop, so this device does not know yet what it has
+	lostAt    int64           // the time of the newest version that was given up
+}
+
+// showBusy ends the state "up to date" until the result of this update is known.
+func (b *board) showBusy() {
+	defer b.syncer.changed.Ring()
+	b.store.mu.Lock()
+	defer b.store.mu.Unlock()
+	if b.status.State == report.FollowCurrent {
+		b.status.State, b.working = report.FollowUpdating, true
+	}
+}
+
+// noteOwnWrite records that an update has changed an entry, so that the notification does not count as a change of the user.
+func (b *board) noteOwnWrite(local string) {
+	b.store.withLock(func() {
+		if b.ignorable != nil {
+			b.ignorable[local] = true
+		}
+	})
+}
+
+// hasUnscannedChanges reports whether the system has reported changes of the user that no scan has looked at.
+func (b *board) hasUnscannedChanges() bool {
+	b.store.mu.Lock()
+	defer b.store.mu.Unlock()
+	return b.watched != nil && b.watched.HasChanged(func(local string) bool { return !b.ignorable[local] })
+}
+
+func (b *board) getUserAnswer() (a Answer) {
+	b.store.withLock(func() { a = b.answer })
+	return a
+}
+
+// progress is what the other devices can learn about this one.
+type progress struct {
+	stamps  uint64 // number of known stamps
+	missing int64
+	behind  bool // the disk may lack something that the index has
+	waits   bool // changes of the user can't be sent
+	asks    bool
+	partial bool
+}
+
+// measureProgress returns the present progress. The caller holds mu.
+func (b *board) measureProgress() progress {
+	now := progress{missing: b.status.Missing, behind: !b.settled || b.status.Missing > 0,
+		waits: b.status.Held > 0, asks: b.status.State == report.FollowAsking}
+	if b.store.state != nil {
+		now.partial = b.store.state.HasChoices()
+		for _, number := range b.store.state.Known {
+			now.stamps += number
+		}
+	}
+	return now
+}
+
+// announceProgress tells the other devices to ask for news, if there are any. The caller holds mu.
+func (b *board) announceProgress() {
+	if now := b.measureProgress(); now != b.announced {
+		b.announced = now
+		b.news.Ring()
+	}
+}
+
+// listLost shows the files whose newest version was given up.
+func (b *board) listLost() {
+	b.store.mu.Lock()
+	defer b.store.mu.Unlock()
+	var lost []names.Path
+	for p, v := range b.store.state.GivenUp() {
+		if v.GivenUp && v.Time > b.store.record.LostSeen && v.Cause != index.ByUndo { // an undo has lost no newest version
+			lost, b.lostAt = append(lost, p), max(b.lostAt, v.Time)
+		}
+	}
+	slices.Sort(lost)
+	b.status.Lost, b.status.LostPaths = int64(len(lost)), lost[:min(len(lost), pathsShown)]
+}
+
+// forgetLost takes the lost files off the list. The caller holds mu.
+func (b *board) forgetLost() error {
+	b.store.record.LostSeen, b.status.Lost, b.status.LostPaths = max(b.store.record.LostSeen, b.lostAt), 0, nil
+	return b.store.saveRecord()
+}

@@ -1,0 +1,154 @@
+package synced
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// exchange talks to the other devices of a folder, and collects their news for the loop. pull.go has the side that asks, and
+// serve.go the side that answers. It changes neither the index nor the user's files.
+type exchange struct {
+	site
+	store    *store
+	board    *board
+	holdings *holdings
+
+	// store.mu guards the fields below.
+	members members.Set
+	devices map[peer.ID]*device
+	inbox   []delivery
+	heard   bool // a device has answered since the state was loaded
+	retry   bool // a device may have content now that was missing
+}
+
+// device is another member of the folder. Its fields are guarded by store.mu.
+type device struct {
+	state.Contact
+	appeared chans.Bell // rings when the device was heard from, so that a dial may succeed now
+
+	online   bool
+	tried    bool           // a dial has ended since this peer was started, and not only because one side was busy
+	greeted  bool           // state.Contact.Can was received since this peer was started
+	refusal  error          // one of messages.Refusals, messages.ErrMalformed or errTooManyRuns; nil: none
+	ending   members.Ending // with messages.ErrRemoved
+	known    index.Known
+	expected bool // it has invited this device a moment ago
+	answers  bool // it has answered the greeting of the open stream; its news may take long to arrive
+	behind   bool
+	waits    bool
+	excludes bool
+	asks     bool
+	paused   bool   // as its last greeting has said
+	conn     string // ID of the connection of the stream
+
+	appearedAt time.Time     // when appeared has last rung for a sign of the device
+	merged     chan struct{} // of its last delivery
+	runsPaid   time.Time     // see admitRuns
+}
+
+// delivery is the news of one device, for the loop.
+type delivery struct {
+	news   index.News
+	state  *state.Folder // for which they were requested
+	merged chan struct{} // closed by the loop
+}
+
+// takeNews empties the inbox, and reports whether missing files should be tried again. The caller holds mu.
+func (x *exchange) takeNews() (inbox []delivery, retry bool) {
+	inbox, retry = x.inbox, x.retry
+	x.inbox, x.retry = nil, false
+	return inbox, retry
+}
+
+// saveDevices stores the record with what is known about the devices. The caller holds mu.
+func (x *exchange) saveDevices() error {
+	contacts := map[string]state.Contact{}
+	for p, d := range x.devices {
+		contacts[p.String()] = d.Contact
+	}
+	x.store.record.Contacts = contacts
+	return x.store.saveRecord()
+}
+
+// forgetAttempts makes the devices count as not dialled yet. The caller holds mu.
+func (x *exchange) forgetAttempts() {
+	for _, d := range x.devices {
+		d.tried = false
+	}
+}
+
+// expectsNewsSoon reports whether news wait for the loop, or a device is about to come online.
+func (x *exchange) expectsNewsSoon() bool {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	for _, d := range x.devices {
+		isConnecting := d.answers || !d.tried || time.Since(d.appearedAt) < catchUpMax
+		if isConnecting && !d.online && !d.paused {
+			return true
+		}
+	}
+	return len(x.inbox) > 0
+}
+
+// awaitsNews reports whether changes of other devices are about to arrive, or to be applied. The caller holds mu.
+func (x *exchange) awaitsNews() bool {
+	for _, d := range x.devices {
+		if d.expected {
+			return true
+		}
+	}
+	return len(x.inbox) > 0 || !x.board.settled
+}
+
+// mayDeviceAnswerSoon reports whether a device may answer soon. The caller holds mu.
+func (x *exchange) mayDeviceAnswerSoon() bool {
+	for _, d := range x.devices {
+		if d.online || d.answers || !d.tried {
+			return true
+		}
+	}
+	return false
+}
+
+// nameDevice returns the name of a member for the user. The caller holds mu.
+func (x *exchange) nameDevice(p peer.ID) string {
+	return cmp.Or(string(x.syncer.Book.Petname(p)), names.Escape(x.members.ByPeer[p].Name), names.ShortPeer(p))
+}
+
+// knowsChangesOfAll reports whether all devices have answered since the start, and their news are merged.
+func (x *exchange) knowsChangesOfAll() bool {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	for _, d := range x.devices {
+		if d.known == nil || !x.store.state.Known.Covers(d.known) {
+			return false
+		}
+	}
+	return true
+}
+
+// listOnline returns the devices that answer now.
+func (x *exchange) listOnline() (online []peer.AddrInfo) {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	for p, d := range x.devices {
+		if d.online {
+			online = append(online, peer.AddrInfo{ID: p})
+		}
+	}
+	slices.SortFunc(online, func(a, b peer.AddrInfo) int { return cmp.Compare(a.ID, b.ID) })
+	return online
+}
+
+func (x *exchange) getMembers() (m members.Set) {
+	x.store.withLock(func() { m = x.members })
+	return m
+}

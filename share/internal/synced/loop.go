@@ -1,0 +1,299 @@
+package synced
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
+	"github.com/p2pshare/p2pshare/share/internal/watch"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+const (
+	// retryMin and retryMax are the shortest and the longest pause before a step that has failed is repeated.
+	retryMin = 2 * time.Second
+	retryMax = time.Minute
+	// pollEvery is how often the folder is scanned if the system does not report its changes.
+	pollEvery = 3 * time.Second
+	// restFactor limits the time that repeated scans take: the pause is that many times as long as the scan.
+	restFactor = 20
+	// tidyEvery is how often old versions and the versions of deletions expire.
+	tidyEvery = time.Hour
+	// jumpMin is the smallest jump of the clock that begins a new run. A virtual machine may have been set back to a snapshot.
+	jumpMin = time.Minute
+)
+
+// errInterrupted ends an update that the next one repeats at once.
+var errInterrupted = errors.New("other changes come first")
+
+// loop is the goroutine that reads and writes the files of a folder, and changes its state. It calls the steps in their order.
+type loop struct {
+	site
+	store    *store
+	board    *board
+	exchange *exchange
+	tasks    <-chan *task
+
+	// These belong to the loop alone, and begin anew after a pause.
+	schedule *schedule
+	guard    *lossGuard
+	disk     *localDisk
+	served   *servedFiles
+	unread   *unreadFiles
+	old      *oldVersions
+	scanner  *scanner
+	updater  *updater
+	task     *task     // that this update runs; may be nil
+	tidied   time.Time // when expireOld last ran
+}
+
+// newLoop gives each part of the loop the others that it needs.
+func (f *folder) newLoop() *loop {
+	l := &loop{site: f.site, store: f.store, board: f.board, exchange: f.exchange, tasks: f.tasks}
+	l.schedule = &schedule{deleteAfter: f.syncer.DeleteAfter}
+	l.guard = &lossGuard{site: f.site, store: f.store}
+	l.disk = &localDisk{site: f.site, store: f.store, schedule: l.schedule}
+	l.served = &servedFiles{site: f.site}
+	l.unread = &unreadFiles{site: f.site, problems: map[string]report.Problem{}}
+	l.old = &oldVersions{site: f.site, store: f.store, board: f.board, holdings: f.holdings, served: l.served,
+		record: cloneOld(f.store.getRecord().OldVersions)}
+	l.scanner = &scanner{site: f.site, store: f.store, board: f.board, holdings: f.holdings,
+		schedule: l.schedule, guard: l.guard, disk: l.disk, served: l.served, unread: l.unread,
+		tree: watch.NewTree(f.dir), late: map[string]bool{}}
+	l.updater = &updater{site: f.site, store: f.store, board: f.board, holdings: f.holdings, exchange: f.exchange,
+		schedule: l.schedule, guard: l.guard, disk: l.disk, served: l.served, unread: l.unread, old: l.old,
+		downloads: newJobList(), unapplied: new(report.Problems)}
+	return l
+}
+
+// run updates the folder, watches its disk and asks its devices for news, until ctx ends.
+func (l *loop) run(ctx context.Context) {
+	l.store.open()
+	defer l.store.close()
+	l.store.withLock(func() { l.board.watched = l.scanner.tree })
+	var running sync.WaitGroup
+	running.Go(func() { l.scanner.tree.Run(ctx) })
+	running.Go(func() { l.syncer.Catalog.PreloadSynced(ctx, l.dir) }) // while the loop loads the journal
+	running.Go(func() { l.exchange.keepPullingAll(ctx) })
+	l.keepUpdated(ctx)
+	l.updater.downloads.stop()
+	l.scanner.readers.Wait()
+	l.board.meters.reset()
+	running.Wait()
+	l.store.withLock(func() {
+		l.store.record.OldVersions = cloneOld(l.old.record)
+		l.exchange.saveDevices()
+		l.exchange.takeNews()
+		l.board.settled, l.board.watched = false, nil
+	})
+}
+
+func (l *loop) keepUpdated(ctx context.Context) {
+	defer l.endTask(context.Canceled)
+	for {
+		l.guard.answering = l.board.getUserAnswer()
+		err := l.updateOnce(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		if l.guard.answering != "" { // clear the answer even after an error, or it could be applied to a later question, such as one about a missing disk
+			l.store.withLock(func() { l.board.answer = "" })
+		}
+		l.reportUpdateResult(err)
+		if l.endTask(err); l.task != nil {
+			continue
+		}
+		if len(l.updater.downloads.jobs) > 0 && time.Since(l.scanner.takenAt) > watch.Quiet && l.board.hasUnscannedChanges() {
+			l.scanner.takeNotifications() // the downloads may keep the folder from becoming quiet
+			l.wakeUp()
+		}
+		select {
+		case <-l.scanner.tree.Quiet():
+			l.scanner.takeNotifications()
+		case t := <-l.tasks:
+			l.beginTask(t)
+		case <-l.wake:
+		case <-time.After(l.schedule.choosePause(time.Now(), err != nil && !errors.Is(err, errInterrupted), l.updater.findApplyTime())):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// updateOnce enters the user's changes, merges the news of other devices, and makes the disk like the index. Each step is saved
+// before the next one, and a crash between them leaves only work that the next scan recognizes.
+func (l *loop) updateOnce(ctx context.Context) (err error) {
+	root, err := l.openRootAndLoadState()
+	if root != nil {
+		defer root.Close()
+	}
+	if err != nil {
+		l.schedule.scanAll()
+		l.served.verified, l.disk.modes = false, modeProbe{}
+		l.updater.downloads.stop()
+		return err
+	}
+	defer l.old.tendOldVersions(root)
+	defer func() { l.old.deleteOldVersionsIfFull(root, err) }()
+	l.store.beginRunIfClockJumped()
+	l.store.withLock(l.store.trackChanges)
+	l.expireOld(root)
+	l.store.readUnknownGitIndexes(root)
+	if l.store.getRecord().Joining && !l.mergeReceivedNews() {
+		return errNoAnswer // the files here must be compared with those of the others, and not be taken for new ones
+	}
+	if err := l.scanner.scanChanges(ctx, root); err != nil {
+		if isQuestion(err) {
+			l.updater.downloads.stop()
+			l.schedule.applyNow()
+		}
+		return err
+	}
+	l.mergeReceivedNews()
+	if err := l.store.saveState(root); err != nil {
+		return err
+	}
+	if err := l.updater.applyFirstChoice(root); err != nil {
+		return err
+	}
+	l.runTask(root)
+	if err := l.updater.placeDownloads(ctx, root); err != nil || !l.updater.isApplyDue() {
+		return err
+	}
+	return l.updater.applyIndex(ctx, root)
+}
+
+// openRootAndLoadState opens the folder, and loads the state if necessary. The caller closes the root, even
+// after an error.
+func (l *loop) openRootAndLoadState() (root *os.Root, err error) {
+	if l.store.home == nil {
+		if l.store.home, err = os.OpenRoot(l.syncer.Dir); err != nil {
+			return nil, err
+		}
+	}
+	if err = l.syncer.Mounts.Check(l.dir); err == nil {
+		root, err = l.guard.openDirOrAskUser()
+	}
+	if err = cmp.Or(l.loadStateIfNeeded(root), err); err != nil || l.served.verified {
+		return root, err
+	}
+	if l.served.key == 0 {
+		l.disk.system = l.syncer.System.On(root)
+		l.served.key, err = l.syncer.Catalog.OpenSynced(l.dir, l.syncer.Node.ID())
+	}
+	return root, disk.NoSpace(err)
+}
+
+// loadStateIfNeeded loads the state at the start. It loads the state again if the journal in the folder is not the one that this
+// process last wrote. root is nil if the folder can't be opened.
+func (l *loop) loadStateIfNeeded(root *os.Root) error {
+	if l.store.inHome.Current && l.store.inHome.ReadMark(l.store.home, l.id) != l.store.inHome.Mark {
+		l.store.inHome.Current = false
+	}
+	var loaded *state.Folder
+	if root != nil && l.store.inFolder.ReadMark(root, l.id) != l.store.inFolder.Mark {
+		loaded = l.store.inFolder.LoadStateBeside(root, l.id, &l.store.inHome, l.store.home)
+		l.schedule.scanAll()
+		if loaded == nil && l.store.inFolder.Fault == nil {
+			l.store.inFolder.Failed, l.store.journalGone = time.Now(), true // the user may be deleting the folder, which a new file would prevent
+		} else if loaded != nil {
+			last := l.store.inHome.ReadLastCommit(l.store.home)
+			l.guard.restored = loaded.Commit < last
+			loaded.Commit = max(loaded.Commit, last)
+		}
+	}
+	if loaded == nil && l.store.state != nil {
+		return nil
+	}
+	if loaded == nil && root != nil && l.store.inFolder.Mark.ID == "" {
+		l.store.inFolder.CheckFile(root, l.id) // the damage may be in the ID of the folder
+	}
+	if loaded == nil {
+		loaded = l.store.inHome.LoadState(l.store.home, l.id)
+	}
+	if loaded == nil && errors.Is(l.store.inHome.Fault, state.ErrTooNew) {
+		return errStoredByLater
+	}
+	return l.replaceState(loaded)
+}
+
+// replaceState replaces the state with one that was loaded from a journal. If loaded is nil, the device has to join again with
+// the files that it has.
+func (l *loop) replaceState(loaded *state.Folder) (err error) {
+	l.schedule.scanAll()
+	l.schedule.applyNow()
+	l.served.verified, l.scanner.compared = false, false
+	l.guard.vanishings = newVanishings()
+	l.board.kept.noteAdded()  // they may have been counted while the disk was away
+	defer l.board.news.Ring() // the streams end, because their devices believe that this one knows other stamps
+	l.store.mu.Lock()
+	defer l.store.mu.Unlock()
+	l.store.state, l.exchange.heard, l.board.settled = cmp.Or(loaded, state.New()), false, false
+	l.guard.added = l.store.state.ListAddedSince(l.store.record.AddedSince)
+	if loaded == nil && len(l.exchange.members.Changes) > 1 {
+		l.store.record.Joining = true
+		return l.store.saveRecord()
+	}
+	return nil
+}
+
+// mergeReceivedNews merges the news that have arrived. It reports whether another device has ever answered, or
+// there is none.
+func (l *loop) mergeReceivedNews() (heard bool) {
+	l.store.mu.Lock()
+	defer l.store.mu.Unlock()
+	defer l.guard.guardIgnoreFiles()()
+	inbox, retry := l.exchange.takeNews()
+	for _, d := range inbox {
+		if d.state == l.store.state {
+			l.mergeNews(d.news)
+		}
+		close(d.merged)
+	}
+	if len(inbox) > 0 || retry && l.updater.missing > 0 {
+		l.schedule.applyAfresh()
+		l.updater.downloads.forgetFailures()
+	}
+	l.store.trackChanges()
+	return l.exchange.heard || len(l.exchange.devices) == 0
+}
+
+// mergeNews merges the news of one device into the index. The caller holds mu.
+func (l *loop) mergeNews(news index.News) {
+	if news.Known[l.store.state.Run] > l.store.state.Known[l.store.state.Run] { // this device was set back to a snapshot
+		l.store.state.Run = state.NewRandomRunID()
+	}
+	l.store.state.Learn(news)
+	l.store.reclaimGivenUp(news.Versions.All())
+	l.exchange.heard, l.board.settled = true, false
+}
+
+// expireOld lets old versions, the history and the versions of deletions expire, at the start and then regularly.
+func (l *loop) expireOld(root *os.Root) {
+	ran := time.Since(l.tidied)
+	if l.tidied.IsZero() {
+		ran = 0
+	} else if ran < min(tidyEvery, l.syncer.KeepOld) {
+		return
+	}
+	l.tidied = time.Now()
+	err := placing.ExpireOld(&l.old.record, root, time.Now(), ran, l.syncer.KeepOld)
+	if err = errors.Join(err, l.store.history.Expire(l.old.record.Clock, l.syncer.KeepOld)); err != nil {
+		l.syncer.Log.Warn("deleting old versions failed", "dir", l.dir, "err", err)
+	}
+	other := excludes.FindOtherSyncProgram(l.dir)
+	l.store.withLock(func() {
+		l.store.record.AlsoSyncedBy = other
+		l.store.state.ForgetOldDeletions(time.Now())
+		l.store.record.OldVersions = cloneOld(l.old.record)
+		l.exchange.saveDevices()
+	})
+}
