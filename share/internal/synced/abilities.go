@@ -24,7 +24,8 @@ func (x *exchange) noteAbilities(p peer.ID, hello messages.Summary) error {
 	x.store.mu.Lock()
 	defer x.store.mu.Unlock()
 	if d := x.devices[p]; d != nil {
-		if d.greeted, d.paused = true, hello.Paused; !slices.Equal(d.Can, hello.Can) {
+		d.greeted, d.paused = true, hello.Paused
+		if !slices.Equal(d.Can, hello.Can) {
 			d.Can = hello.Can
 			x.saveDevices()
 		}

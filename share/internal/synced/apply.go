@@ -429,12 +429,13 @@ func (u *update) checkReplaceable(ctx context.Context, local string, was state.L
 	if was.Own {
 		s.Origin = catalog.Users
 	}
-	switch {
-	case !index.IsFile(was.ID) || !osfile.IsRegular(info) || !placing.IsSame(was.Identity, s.Found.Like(was.Identity)):
+	switch judgeOccupant(was, s.Found, osfile.IsRegular(info)) {
+	case occupantIsUnknown, occupantHasChanged:
 		return nil, problems.ErrUnscanned
-	case was.Identity.Ctime == disk.CtimeUnknown: // it was read right after a change, so its times prove nothing
+	case occupantNeedsReading:
 		now, err := u.hashFile(ctx, u.Root, local)
-		if s.Read = time.Now(); err != nil || now.Record.ID != was.ID {
+		s.Read = time.Now()
+		if err != nil || now.Record.ID != was.ID {
 			return nil, problems.ErrUnscanned
 		}
 	}
@@ -505,7 +506,8 @@ func (u *update) createDir(ctx context.Context, p names.Path, local string, v in
 
 func (u *update) countDone(local string) {
 	u.board.noteOwnWrite(local)
-	if u.done++; excludes.IsIgnoreFile(local) {
+	u.done++
+	if excludes.IsIgnoreFile(local) {
 		u.again = true
 		u.schedule.scanPath(path.Dir(local), false)
 	}
@@ -517,7 +519,8 @@ func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, orig
 	now := state.LocalFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.Here.Get(p).Name, Own: origin != catalog.Written}
 	u.store.setLocalFile(p, state.WithModes(now, u.state.Get(p), t.Mode))
 	u.shared = append(u.shared, catalog.HashedFile{Path: absolute, Record: catalog.FileRecord{ID: t.Entry.ID, Identity: t.Identity}, Outboard: outboard})
-	if delete(u.dropped, absolute); u.fetches && u.Leaving[t.Local] == nil {
+	delete(u.dropped, absolute)
+	if u.fetches && u.Leaving[t.Local] == nil {
 		u.guard.noteDownloaded(p)
 	}
 	u.countDone(t.Local)

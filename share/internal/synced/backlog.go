@@ -32,7 +32,8 @@ type backlog struct {
 func (u *update) postponeSurplus(wanted []names.Path) (now, postponed []names.Path) {
 	d, before := u.downloads, u.backlog.known
 	room := max(0, DownloadsMax-len(d.byPath))
-	if u.backlog.known = nil; len(wanted) <= max(room, fewFiles) || len(u.exchange.listOnline()) == 0 {
+	u.backlog.known = nil
+	if len(wanted) <= max(room, fewFiles) || len(u.exchange.listOnline()) == 0 {
 		return wanted, nil
 	}
 	movable, fresh := map[content.ID]bool{}, 0 // the contents that a rename may provide
@@ -40,7 +41,8 @@ func (u *update) postponeSurplus(wanted []names.Path) (now, postponed []names.Pa
 		movable[s.ID] = true
 	}
 	for _, p := range wanted {
-		if movable[u.state.Here.Get(p).ID] = true; !before.Has(u.state.Get(p).Stamp) {
+		movable[u.state.Here.Get(p).ID] = true
+		if !before.Has(u.state.Get(p).Stamp) {
 			fresh++
 		}
 	}

@@ -77,7 +77,8 @@ func (s *scan) noteRestoredBackup() {
 	case s.guard.restored:
 		s.store.setRestoredAt(time.Now().UnixNano())
 	case c.LooksRestored():
-		if s.guard.restored = true; c.Replaced >= state.RewrittenMin {
+		s.guard.restored = true
+		if c.Replaced >= state.RewrittenMin {
 			s.store.setRestoredAt(c.First)
 		}
 	}

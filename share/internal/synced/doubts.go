@@ -141,6 +141,17 @@ func (v *vanishings) countPresent(s *state.Folder, held int64) int64 {
 	return present
 }
 
+// askAbout opens a question about these changes, or widens the open one. outdated is the second result of scan.findDoubts.
+func (v *vanishings) askAbout(all doubts, l loss, outdated int64) {
+	if len(v.asked) == 0 {
+		v.of = l.left + l.lost + outdated
+		v.before = max(0, l.most-l.left-l.lost)
+		v.ofBackup = l.fromBackup && !l.isOfMost()
+	}
+	v.asked, v.askedAt = all, time.Now()
+	v.most = l.left
+}
+
 // findQuestion returns the question that holds back some files, or nil. differ counts the files of a restored backup that wait.
 func (v *vanishings) findQuestion(differ int64) error {
 	if differ > 0 || len(v.asked) > 0 && v.ofBackup {

@@ -185,17 +185,23 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 		}
 	}
 	isDue := func(g goneFile) bool {
-		if g.next != nil {
-			return !g.next.now.ID.IsZero()
-		}
-		return arrived[g.was.ID] || due(g.path) && !unread.has(g.path) && (!s.holdsBack || excludes.IsIgnoreFile(g.local))
+		return deletionIsDue == judgeDeletion(deletion{
+			dirIsFile:        index.IsAtOrBelowAny(g.path, files),
+			renamedUnread:    g.next != nil && g.next.now.ID.IsZero(),
+			livesOn:          g.next != nil || arrived[g.was.ID],
+			delayIsOver:      due(g.path),
+			similarUnread:    unread.has(g.path),
+			rulesAreChanging: s.holdsBack && !excludes.IsIgnoreFile(g.local),
+		})
 	}
 	waits, deleted := map[names.Path]bool{}, map[names.Path]bool{}
 	s.holdings.goneRules = map[names.Path]bool{}
 	for _, g := range s.gone {
 		dir := index.Parent(g.path)
 		withDir := excludes.IsIgnoreFile(g.local) && dir != "." && (!s.seen.Has(dir) || files[dir])
-		if waits[g.path] || withDir && waits[dir] || g.deleted && g.was.ID != index.Dir && !index.IsAtOrBelowAny(g.path, files) && !isDue(g) {
+		waitsForOthers := waits[g.path] || withDir && waits[dir]
+		isDeletedFile := g.deleted && g.was.ID != index.Dir
+		if waitsForOthers || isDeletedFile && !isDue(g) {
 			waits[dir], s.guard.delayed = true, true
 			s.schedule.scanPath(g.local, false)
 			if withDir && s.holdsBack {
@@ -205,7 +211,8 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 		}
 		if g.deleted {
 			v := s.newDeletionVersion(g.was.ID)
-			if v.Mode, v.WithDir = s.state.Get(g.path).Mode, withDir; g.next != nil {
+			v.Mode, v.WithDir = s.state.Get(g.path).Mode, withDir
+			if g.next != nil {
 				v.Next = g.next.path
 			}
 			s.state.Edit(g.path, v)
@@ -247,11 +254,17 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	now.Name = state.NameIfOther(e.path, e.info.Name())
 	mode := s.recordModes(e, &now)
 	early := s.predatesJoin(e.local)
-	outdated := early && was.ID.IsZero() && isOutdatedCopy(e, wanted, inIndex) || s.guard.answered[e.path] == Restore && now.ID != was.ID
-	now.Own = now.Identity.Size > 0 && (outdated || early && now.ID != was.ID && now.ID != wanted.ID || was.Own && now.ID == was.ID)
+	changed := now.ID != was.ID
+	isEdit := changed && now.ID != wanted.ID
+	outdated := changed && s.guard.answered[e.path] == Restore
+	if early && was.ID.IsZero() {
+		outdated = outdated || isOutdatedCopy(e, wanted, inIndex)
+	}
+	mayBeOnlyCopy := outdated || early && isEdit || was.Own && !changed
+	now.Own = mayBeOnlyCopy && now.Identity.Size > 0
 	switch {
 	case outdated:
-	case now.ID != was.ID && now.ID != wanted.ID:
+	case isEdit:
 		v := index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Mode: mode, By: s.syncer.readName(),
 			Time: disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info)).Mtime}
 		if early && index.IsFile(wanted.ID) || s.guard.answered[e.path] != "" && s.store.hasRulesInIndex(e.path) {
@@ -261,15 +274,15 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	case index.IsFile(now.ID) == index.IsFile(wanted.ID) && mode != modes.OfVersion(wanted):
 		s.state.ChangeMode(e.path, mode)
 	}
-	if delete(s.guard.since, e.path); isEmptied(e.path, e.info, was) && !outdated {
+	delete(s.guard.since, e.path)
+	if isEmptied(e.path, e.info, was) && !outdated {
 		s.guard.emptied[e.path] = true
 	}
 	s.state.SetLocalFile(e.path, now)
 }
 
-// isOutdatedCopy reports whether an entry that a joining device has brought is one that the others have replaced or renamed. A
-// file that they have deleted comes back instead, unless it would confuse git.
+// isOutdatedCopy reports whether an entry that a joining device has brought is one that the others have replaced or renamed.
 func isOutdatedCopy(e *foundFile, wanted index.Version, inIndex func() map[content.ID]bool) bool {
-	return wanted.Was == e.now.ID && wanted.ID != e.now.ID && !wanted.GivenUp && !excludes.IsIgnoreFile(e.path) &&
-		(!wanted.ID.IsZero() || e.now.ID == index.Dir || index.IsInGitDir(e.path) || inIndex()[e.now.ID])
+	wasDeleted := wanted.ID.IsZero() && wanted.Was == e.now.ID // only then is it worth a walk of the index
+	return judgeBrought(broughtEntry{e.path, e.now.ID, wanted, wasDeleted && inIndex()[e.now.ID]}) == broughtIsOutdated
 }

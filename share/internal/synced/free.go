@@ -30,7 +30,8 @@ func (h Handle) Disclaim(files Files) (end func()) {
 	paths := slices.Collect(maps.Keys(files))
 	count := func(n int) {
 		for _, p := range paths {
-			if h.f.holdings.disclaimed[p] += n; h.f.holdings.disclaimed[p] == 0 {
+			h.f.holdings.disclaimed[p] += n
+			if h.f.holdings.disclaimed[p] == 0 {
 				delete(h.f.holdings.disclaimed, p)
 			}
 		}
@@ -107,7 +108,8 @@ func (e Editor) Discard(ctx context.Context, paths []names.Path) (failures map[n
 	defer u.Close()
 	failures = map[names.Path]error{}
 	for _, p := range paths {
-		if records[p], locals[p] = u.state.Here.Get(p), u.state.FindLocalPath(p); !u.isDirIntact(index.Parent(p)) {
+		records[p], locals[p] = u.state.Here.Get(p), u.state.FindLocalPath(p)
+		if !u.isDirIntact(index.Parent(p)) {
 			failures[p] = inuse.ErrChangedMeanwhile
 		}
 	}
@@ -118,7 +120,8 @@ func (e Editor) Discard(ctx context.Context, paths []names.Path) (failures map[n
 		}
 	})
 	for _, p := range paths {
-		if failures[p] = cmp.Or(err, failures[p]); failures[p] == nil {
+		failures[p] = cmp.Or(err, failures[p])
+		if failures[p] == nil {
 			failures[p] = u.discardEntry(ctx, locals[p], records[p])
 		}
 		if failures[p] != nil {

@@ -23,7 +23,8 @@ func (st *store) readUnknownGitIndexes(root *os.Root) {
 	for p := range st.state.GitIndexes {
 		if here, v := st.state.Here.Get(p), st.state.Get(p); here.Git.Staged == 0 && index.IsFile(here.ID) {
 			if staged, err := gitfile.DigestIndexFile(root, st.state.FindLocalPath(p), here.Identity); err == nil {
-				if here.Git = (state.GitWork{Staged: staged, Time: here.Identity.Mtime}); v.ID == here.ID {
+				here.Git = (state.GitWork{Staged: staged, Time: here.Identity.Mtime})
+				if v.ID == here.ID {
 					here.Git.Since = v.Origin()
 				}
 				st.setLocalFile(p, here)

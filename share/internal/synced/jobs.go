@@ -131,7 +131,8 @@ func (l *jobList) noteEnd(r jobResult, wanted *index.Index) {
 	}
 	for t, p := range j.paths {
 		if l.release(j, t); j.cancelled {
-			if l.resumes[p] = t.Entry.ID; wanted.Get(p).ID.IsZero() {
+			l.resumes[p] = t.Entry.ID
+			if wanted.Get(p).ID.IsZero() {
 				l.begun[t.Entry.ID] = t
 			}
 		} else if !j.retry {

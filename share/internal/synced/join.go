@@ -269,7 +269,8 @@ func (x *exchange) rejoinFolder(inviter peer.ID, m members.Set) error {
 	x.store.mu.Lock()
 	defer x.store.mu.Unlock()
 	for p, d := range x.devices {
-		if d.refusal = nil; p == inviter && !d.online {
+		d.refusal = nil
+		if p == inviter && !d.online {
 			d.expected = true
 		}
 		d.appeared.Ring()

@@ -175,7 +175,8 @@ func (l *loop) updateOnce(ctx context.Context) (err error) {
 // after an error.
 func (l *loop) openRootAndLoadState() (root *os.Root, err error) {
 	if l.store.home == nil {
-		if l.store.home, err = os.OpenRoot(l.syncer.Dir); err != nil {
+		l.store.home, err = os.OpenRoot(l.syncer.Dir)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -79,7 +79,8 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 func (st *store) newVersionFromLocalFile(p names.Path) index.Version {
 	wanted, here := st.state.Get(p), st.state.Here.Get(p)
 	v := st.newDeletionVersion(wanted.ID)
-	if v.Mode = wanted.Mode; index.IsFile(here.ID) {
+	v.Mode = wanted.Mode
+	if index.IsFile(here.ID) {
 		v.ID, v.Size, v.Mode = here.ID, here.Identity.Size, modes.SetExecutable(cmp.Or(here.Mode, wanted.Mode, 0o644), here.Executable)
 		if (disk.Attrs{Mtime: here.Identity.Mtime}).Fits() {
 			v.Time = here.Identity.Mtime
@@ -105,7 +106,8 @@ func (st *store) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
 			continue
 		}
 		own := st.newVersionFromLocalFile(at)
-		if own.Was = v.ID; !v.GivenUp {
+		own.Was = v.ID
+		if !v.GivenUp {
 			own.Was = content.ID{}
 		}
 		st.state.Edit(p, own)
@@ -130,7 +132,8 @@ func (u *update) findAndShareOldVersions(ctx context.Context, missing map[conten
 	u.old.forgetUnservedOldVersions()
 	sizes, searched := map[int64]bool{}, map[content.ID]bool{}
 	for id, size := range missing {
-		if searched[id] = true; !u.old.searched[id] {
+		searched[id] = true
+		if !u.old.searched[id] {
 			sizes[size] = true
 		}
 	}
@@ -158,7 +161,8 @@ func (u *update) findAndShareOldVersions(ctx context.Context, missing map[conten
 	if u.served.shareFiles(ctx, found) != nil {
 		return false // the next update searches again
 	}
-	if u.old.searched = searched; len(found) > 0 {
+	u.old.searched = searched
+	if len(found) > 0 {
 		u.downloads.forgetFailures()
 	}
 	return len(found) > 0
@@ -172,7 +176,8 @@ func (u *update) askWhichAreLost(ctx context.Context, ids []content.ID) []conten
 		return nil
 	}
 	var had []content.ID
-	if u.store.withLock(func() { had = u.holdings.selectPresent(ids) }); len(had) == len(ids) {
+	u.store.withLock(func() { had = u.holdings.selectPresent(ids) })
+	if len(had) == len(ids) {
 		return nil
 	}
 	for _, p := range online {

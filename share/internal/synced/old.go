@@ -122,7 +122,8 @@ func (k *keptFiles) recount(dir string, firstMax int) {
 		}
 		fs.WalkDir(root.FS(), path.Join(disk.OldDir, name), func(local string, d fs.DirEntry, err error) error {
 			if err != nil || !d.IsDir() { // what can't be read counts as one file
-				if k.count++; len(k.first) < firstMax {
+				k.count++
+				if len(k.first) < firstMax {
 					k.first = append(k.first, local)
 				}
 			}

@@ -36,13 +36,15 @@ func (p *workProgress) begin(phase report.Phase, total int64, changed func()) (m
 	if p.running == nil {
 		p.running = map[*report.Meter]report.Progress{}
 	}
-	if p.running[meter] = (report.Progress{Phase: phase, Total: total}); phase == report.PhaseFetching {
+	p.running[meter] = (report.Progress{Phase: phase, Total: total})
+	if phase == report.PhaseFetching {
 		p.waiting = max(0, p.waiting-total)
 	}
 	return meter, func(complete bool) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if delete(p.running, meter); complete && phase == report.PhaseFetching {
+		delete(p.running, meter)
+		if complete && phase == report.PhaseFetching {
 			p.fetched += total
 		}
 	}

@@ -36,16 +36,24 @@ func (s *scan) holdBackDoubtfulChanges(whole bool) error {
 	}
 	lost := all.countLost() - held
 	left := v.countPresent(s.state, held) - lost - outdated
-	if lost > 0 && (2*left < v.most-outdated || wasAsked || s.guard.restored || s.hasLostItsData() || s.wasEmptiedDuringDownload(all) || held > 0 && lost > 1 && time.Since(v.askedAt) < s.syncer.DeleteAfter) {
+	facts := loss{
+		lost:               lost,
+		left:               left,
+		most:               v.most - outdated,
+		askedBeforeRestart: wasAsked,
+		askedJustNow:       held > 0 && time.Since(v.askedAt) < s.syncer.DeleteAfter,
+		fromBackup:         v.restored,
+		emptiedByCrash:     lost > 0 && s.hasLostItsData(),
+		onlyDownloadsLeft:  lost > 0 && s.wasEmptiedDuringDownload(all),
+	}
+	if verdict := judgeLoss(facts); verdict != lossIsOrdinary {
 		if !whole { // more may have vanished, which the answer must cover as well
 			s.schedule.scanAll()
 			s.wakeUp()
 			return errInterrupted
 		}
-		if held == 0 {
-			v.of, v.before, v.ofBackup = left+lost+outdated, max(0, v.most-left-lost-outdated), s.guard.restored && 2*left >= v.most-outdated
-		}
-		v.asked, v.askedAt, v.most = all, time.Now(), left
+		s.syncer.Log.Info("changes of a synced folder wait for an answer", "dir", s.dir, "why", verdict)
+		v.askAbout(all, facts, outdated)
 	}
 	if s.guard.answering != "" {
 		s.applyAnswer()

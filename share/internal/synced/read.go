@@ -39,7 +39,8 @@ func (s *scan) hashAndShareFound() error {
 		}
 	}
 	for _, e := range s.surplus {
-		if waiting[e.file.Local] = true; !s.unread.readings.Has(e.file.Local) {
+		waiting[e.file.Local] = true
+		if !s.unread.readings.Has(e.file.Local) {
 			s.unread.readings.Add(e.file)
 		}
 		s.reportProblem(e.file.Local, readings.ErrReading)

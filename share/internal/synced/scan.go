@@ -213,7 +213,8 @@ func (s *scan) findChanges(whole bool) error {
 	}
 	s.tree.BeginScan(whole, files)
 	info, err := disk.StatIn(s.root, ".")
-	if s.rootInfo = info; err == nil {
+	s.rootInfo = info
+	if err == nil {
 		s.otherCopy = whole && s.isOtherCopy()
 		s.joining = s.joining || s.otherCopy && !s.store.getRecord().Asked // an open question stays for the missing files
 		err = s.walkDir(place{path: ".", local: ".", info: info, whole: whole})
@@ -229,7 +230,12 @@ func (s *scan) findChanges(whole bool) error {
 		}
 		if local := s.state.FindLocalPath(p); !index.IsAtOrBelowAny(p, s.kept) {
 			excluded, err := s.rules.Excludes(local, was.ID == index.Dir)
-			s.gone = append(s.gone, goneFile{path: p, local: local, was: was, deleted: err == nil && !excluded && !s.state.WasExcluded(p) && !s.joining && s.state.Get(p).ID == was.ID})
+			verdict := judgeAbsence(absence{
+				excluded: excluded || err != nil || s.state.WasExcluded(p),
+				joining:  s.joining,
+				outdated: s.state.Get(p).ID != was.ID,
+			})
+			s.gone = append(s.gone, goneFile{path: p, local: local, was: was, deleted: verdict == deletedByUser})
 		}
 	}
 	slices.SortFunc(s.gone, func(a, b goneFile) int { return cmp.Compare(b.path, a.path) })

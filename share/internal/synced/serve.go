@@ -211,7 +211,8 @@ func (x *exchange) commitMemberChange(changes ...members.Change) (err error) {
 	signed := make([]node.Envelope, len(changes))
 	for i, c := range changes {
 		c.As = as
-		if signed[i], _, err = members.SignChange(x.syncer.Node.Key(), c); err != nil {
+		signed[i], _, err = members.SignChange(x.syncer.Node.Key(), c)
+		if err != nil {
 			return err
 		}
 	}

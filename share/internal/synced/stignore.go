@@ -60,7 +60,8 @@ func (ld *localDisk) updateStignore(at string) ([]string, error) {
 	defer ld.store.mu.Unlock()
 	all := map[string][]string{} // copies of the record share the former map
 	maps.Copy(all, ld.store.record.Stignores)
-	if all[at] = lines; len(lines) == 0 {
+	all[at] = lines
+	if len(lines) == 0 {
 		delete(all, at)
 	}
 	ld.store.record.Stignores = all

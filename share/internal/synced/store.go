@@ -140,7 +140,8 @@ func (st *store) trackChanges() {
 // recordChanges adds the changes of the index to the history. Syncing continues if that fails.
 func (st *store) recordChanges() {
 	var changes []state.Replaced
-	if st.withLock(func() { changes = st.state.SettleChanges() }); !st.state.TracksChanges {
+	st.withLock(func() { changes = st.state.SettleChanges() })
+	if !st.state.TracksChanges {
 		return
 	}
 	if err := st.history.Record(st.state, changes, st.syncer.readName(), time.Now()); err != nil {

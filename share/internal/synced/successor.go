@@ -73,7 +73,8 @@ func collectAwaited(s *state.Folder, wanted []names.Path, tooLarge, unavailable 
 		if !index.IsFile(v.ID) || v.ID == was.ID {
 			continue
 		}
-		if a.paths[p], a.contents[v.ID] = true, true; !was.ID.IsZero() && !index.IsInGitDir(p) {
+		a.paths[p], a.contents[v.ID] = true, true
+		if !was.ID.IsZero() && !index.IsInGitDir(p) {
 			continue
 		}
 		if a.alike[v.By] == nil {

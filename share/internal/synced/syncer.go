@@ -157,7 +157,8 @@ func (s *Syncer) watchNeighbors(ctx context.Context) {
 	for all := range s.Node.WatchNeighbors(ctx) {
 		now := map[peer.ID]time.Time{}
 		for _, n := range all {
-			if now[n.ID] = n.First; !known[n.ID].Equal(n.First) {
+			now[n.ID] = n.First
+			if !known[n.ID].Equal(n.First) {
 				for _, f := range s.listFolders() {
 					f.exchange.signalDeviceSeen(n.ID, "")
 				}

@@ -59,7 +59,8 @@ func (s *scan) walkDir(dir place) error {
 			return err
 		}
 		at := place{local: local, whole: dir.whole || inScope, unsure: dir.unsure && !excludes.IsIgnoreFile(name)}
-		if at.info, err = early.Lstat(in, name); errors.Is(err, fs.ErrNotExist) {
+		at.info, err = early.Lstat(in, name)
+		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		} else if err == nil && at.info.IsDir() && dir.whole {
 			s.readAhead(dir, in, entries[i+1:])
