@@ -26,6 +26,11 @@ type Followed struct {
 	// Files that could not be updated: the first ones, sorted by path.
 	Problems     []Problem `json:"problems,omitempty"`
 	ProblemCount int64     `json:"problem_count,omitempty"` // number of all problems
+
+	// number of files in .p2pshare-old that may be nowhere else, and so stay until the user moves or deletes them
+	Kept int64 `json:"kept,omitempty"`
+	// the first 20 of those, as paths in the directory; safe for a terminal
+	KeptPaths []string `json:"kept_paths,omitempty"`
 }
 
 // FollowState is the state of a followed directory.

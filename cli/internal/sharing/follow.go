@@ -161,6 +161,9 @@ func printFollowed(con *console.Console, f share.Followed) (asText bool) {
 	for _, p := range f.Problems {
 		con.PrintNote("%s: %s", p.Path, p.Why)
 	}
+	if len(f.KeptPaths) > 0 {
+		con.PrintNote("%s may be nowhere else, and will not expire: %s", human.Plural(int(f.Kept), "old version"), strings.Join(f.KeptPaths, ", "))
+	}
 	return true
 }
 

@@ -24,6 +24,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/download"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
@@ -333,6 +334,7 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 		}
 	})
 	err = cmp.Or(err, fo.Catalog.PutFollowed(&f))
+	kept, keptPaths := new(placing.KeptFiles).List(f.Dir, keptShown)
 	fo.mu.Lock()
 	defer fo.mu.Unlock()
 	j.record = f
@@ -352,6 +354,7 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 		problem = checkConfirmed(f, start)
 	}
 	j.setStatus(state, problem)
+	j.status.Kept, j.status.KeptPaths = kept, keptPaths
 	j.status.Problems, j.status.ProblemCount = got.Problems, got.ProblemCount
 	fo.changed.Ring()
 	return err
@@ -409,3 +412,6 @@ func (fo *Follower) recordConfirmation(j *job) (wasUnconfirmed bool) {
 	j.status.Checked = time.Now()
 	return errors.As(j.status.Err, new(*unconfirmedError))
 }
+
+// keptShown is the length of report.Followed.KeptPaths.
+const keptShown = 20

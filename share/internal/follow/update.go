@@ -63,6 +63,7 @@ type Update struct {
 // that are replaced or removed are moved to [disk.OldDir].
 func (u *Update) Run(ctx context.Context) error {
 	u.Old, u.Saved, u.Flush = &u.Record.OldVersions, u.recordSaved, u.flushBatch
+
 	u.ModeOfDir = func(dir string) fs.FileMode { return u.modes[dir] }
 	if err := u.Open(); err != nil {
 		return err
@@ -89,11 +90,12 @@ func (u *Update) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	if len(u.Targets) > 0 {
-		u.MakeRoom(u.SumTargets(), 0)
+	u.Wanted = u.listWanted
+	if err := u.findRoom(ctx); err != nil {
+		return err
 	}
 	if err := u.DownloadMissing(ctx, u.Tree); err != nil {
-		return err
+		return u.ExplainNoSpace(err)
 	}
 	for _, s := range u.gone {
 		if err := u.setAsideRemovedFile(ctx, s); err != nil {

@@ -24,7 +24,7 @@ func TestEditedFileWithRestoredTimesStays(t *testing.T) {
 	defer root.Close()
 	published := content.Root([]byte("publisher"))
 	settable := disk.Identity{Size: 9, Mtime: 7e9, Ctime: 7e9} // as exFAT has it
-	u := &Update{Batch: placing.Batch{Root: root}, written: map[string]*catalog.FollowedFile{}, isFile: map[string]bool{}}
+	u := &Update{Batch: placing.Batch{Archive: placing.Archive{Root: root}}, written: map[string]*catalog.FollowedFile{}, isFile: map[string]bool{}}
 	s := &placing.Source{Path: "safe.hc", At: "safe.hc", ID: published, Found: settable}
 	if err := u.setAsideRemovedFile(t.Context(), s); err != nil || s.At != s.Path {
 		t.Errorf("the edited file was moved to %s (%v)", s.At, err)
@@ -59,7 +59,7 @@ func TestFileFromTheFutureIsReadOnce(t *testing.T) {
 	}
 	defer root.Close()
 	id := content.Root([]byte("film"))
-	u := &Update{Batch: placing.Batch{Root: root}, written: map[string]*catalog.FollowedFile{"film": {Next: id}}}
+	u := &Update{Batch: placing.Batch{Archive: placing.Archive{Root: root}}, written: map[string]*catalog.FollowedFile{"film": {Next: id}}}
 	first, err := u.examineFile(t.Context(), "film", 4, id)
 	for err == nil && first.identity.Ctime == disk.CtimeUnknown { // the file is so new that an edit might not change its ctime
 		first, err = u.examineFile(t.Context(), "film", 4, id)

@@ -71,7 +71,7 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 		return got, err
 	}
 	defer root.Close()
-	if err := placing.ExpireOld(&f.OldVersions, root, time.Now(), ran, fo.KeepOld); err != nil {
+	if err := (&placing.Archive{Root: root, Old: &f.OldVersions}).Expire(time.Now(), ran, fo.KeepOld); err != nil {
 		fo.Log.Warn("deleting old versions failed", "dir", f.Dir, "err", err)
 	}
 	if f.Tried == f.Version && !f.Unfinished && f.Scope == m.Scope && isUnchangedSinceUpdate(f, root) {
@@ -230,7 +230,7 @@ func (k *followKind) updateChanged(ctx context.Context, m report.Manifest) (u *U
 func (k *followKind) newUpdate() *Update {
 	f := k.record
 	who := cmp.Or(f.Group, string(k.Book.Petname(f.Publisher)), names.ShortPeer(f.Publisher))
-	return &Update{Catalog: k.Catalog, Record: f, Batch: placing.Batch{Root: k.root, Now: time.Now(), Foreign: true}, System: k.system, Who: who, Meter: k.Meter}
+	return &Update{Catalog: k.Catalog, Record: f, Batch: placing.Batch{Archive: placing.Archive{Root: k.root}, Now: time.Now(), Foreign: true}, System: k.system, Who: who, Meter: k.Meter}
 }
 
 // runUpdate saves the files in v, which may be a part of the publisher's version.

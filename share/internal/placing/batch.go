@@ -3,8 +3,9 @@
 // edited stays where it is.
 //
 // It does not decide which files are wanted, and keeps no records of them: packages follow and synced do. Begin with Batch
-// in this file. move.go renames files and sets old ones aside, download.go saves new ones, and thin.go chooses the place of
-// an old version. old.go deletes old versions after some time, and room.go when the disk is nearly full.
+// in this file. move.go places one file and sets the old one aside, download.go gets new ones, and reuse.go renames those that
+// are here already. archive.go finds old versions by their content. They go if a file has too many (thin.go), after some time
+// (old.go), or when the disk is nearly full (room.go), but only if judge.go agrees.
 package placing
 
 import (
@@ -28,9 +29,8 @@ import (
 // Batch is one update of a directory. The caller opens it, fills Targets and Leaving, and then calls MoveLocal and
 // DownloadMissing. Paths are relative to Root, with '/'. It is not safe for concurrent use.
 type Batch struct {
-	Root *os.Root
-	Old  *catalog.OldVersions // the caller stores it after the update
-	Now  time.Time
+	Archive
+	Now time.Time
 	// Foreign is true if the files come from other people; see disk.MarkForeign.
 	Foreign bool
 	// ModeOfDir returns the mode with which a directory is created. 0: it is not wanted, and is removed when it becomes empty.
@@ -39,6 +39,8 @@ type Batch struct {
 	Saved func(*Target, *content.Outboard, catalog.Origin)
 	// Flush is called after a number of files were saved. It calls SyncDirs, and then records them.
 	Flush func(context.Context) error
+	// Intend is called before files move from disk.OldDir to their targets; see WasPlaced. Flush follows. It may be nil.
+	Intend func(context.Context, []Move) error
 	// Prepare is called right before a file is saved, replaced or moved away. After an error the file counts as busy. It may be nil.
 	Prepare func(local string) error
 
@@ -61,6 +63,7 @@ type Target struct {
 	Identity disk.Identity // identity of the saved file; zero until the file is saved
 	Mode     fs.FileMode   // the mode that the saved file has got
 	ReadOnly bool          // even its owner may not write to it
+	Chosen   bool          // the user has asked for this very version
 
 	replaces bool // there is a file at its path
 	foreign  bool // see Batch.Foreign

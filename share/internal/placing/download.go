@@ -69,9 +69,17 @@ type Staged struct {
 	outboard *content.Outboard
 }
 
+// Path returns where the file is.
+func (f Staged) Path() string { return path.Join(stagingPath, stagedName(f.Target)) }
+
 // PlaceStaged moves a file from the staging directory to a target with the same content. Call SyncDirs after a series of files.
 func (b *Batch) PlaceStaged(ctx context.Context, f Staged, to *Target) error {
-	return b.placeFile(ctx, path.Join(stagingPath, stagedName(f.Target)), to, f.outboard, catalog.Written)
+	b.arriving = to.Entry.ID
+	defer func() { b.arriving = content.ID{} }()
+	if s := b.Leaving[to.Local]; s != nil && b.mayBeLastIntact(s, to) {
+		s.Origin = max(s.Origin, catalog.Users)
+	}
+	return b.placeFile(ctx, f.Path(), to, f.outboard, catalog.Written)
 }
 
 // CleanStaging deletes what was downloaded for other targets than these.

@@ -70,7 +70,7 @@ func TestOpenStagingLeavesTheTargetsOfOtherDownloadsAlone(t *testing.T) {
 	}
 	defer root.Close()
 	own, other := &Target{Local: "note"}, &Target{Local: "film"}
-	b := Batch{Root: root, Foreign: true, Targets: []*Target{own, other}, Leaving: map[string]*Source{"note": {}, "film": {}}}
+	b := Batch{Archive: Archive{Root: root}, Foreign: true, Targets: []*Target{own, other}, Leaving: map[string]*Source{"note": {}, "film": {}}}
 	dir, err := b.OpenStaging([]*Target{own})
 	if err != nil {
 		t.Fatal(err)

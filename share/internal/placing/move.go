@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
-	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -16,52 +14,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
-
-// MoveLocal saves new files by moving local files that have the same content and are no longer needed at
-// their old path. So a file that another peer has renamed is also renamed on this machine, and not
-// downloaded again.
-func (b *Batch) MoveLocal(ctx context.Context) error {
-	free := map[content.ID][]*Source{}
-	for _, path := range slices.Sorted(maps.Keys(b.Leaving)) {
-		s := b.Leaving[path]
-		if s.Path != path {
-			continue // the same file under a name that differs only in case
-		}
-		free[s.ID] = append(free[s.ID], s)
-	}
-	var downloads []*Target
-	for i, t := range b.Targets {
-		if (i+1)%catalog.BatchMax == 0 {
-			if err := b.Flush(ctx); err != nil {
-				return err
-			}
-		}
-		all := free[t.Entry.ID]
-		if len(all) == 0 {
-			downloads = append(downloads, t)
-			continue
-		}
-		s := all[0]
-		free[t.Entry.ID] = all[1:]
-		err := b.SetAside(s)
-		if err == nil && s.At == s.Path {
-			err = ErrBusy // the file was deleted here in the meantime
-		}
-		if err == nil {
-			err = b.placeFile(ctx, s.At, t, nil, s.Origin)
-			b.from.Close()
-		}
-		if errors.Is(err, ErrBusy) {
-			downloads = append(downloads, t)
-		} else if err = cmp.Or(ctx.Err(), b.CollectProblem(t.Local, err)); err != nil {
-			return err
-		}
-		b.RemoveEmptyDirs(path.Dir(s.Path))
-		b.RemoveEmptyDirs(path.Dir(s.At))
-	}
-	b.Targets = downloads
-	return nil
-}
 
 // ErrBusy means that a file is being written to, or has changed during the update. The next update treats it
 // as edited.

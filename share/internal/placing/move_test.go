@@ -42,8 +42,8 @@ func TestExpireDoesNotTrustTheClock(t *testing.T) {
 		{"some hours later", now.Add(35*day + 20*time.Hour), 20 * time.Hour, true},
 		{"two days later", now.Add(37 * day), 28 * time.Hour, false},
 	} {
-		if err := ExpireOld(f, root, step.now, step.ran, 30*day); err != nil || there("2026-12-20") != step.kept {
-			t.Errorf("%s: ExpireOld = %v, and the old version is there: %t, want %t (clock %v)", step.name, err, there("2026-12-20"), step.kept, f.Clock.Sub(now))
+		if err := (&Archive{Root: root, Old: f}).Expire(step.now, step.ran, 30*day); err != nil || there("2026-12-20") != step.kept {
+			t.Errorf("%s: Expire = %v, and the old version is there: %t, want %t (clock %v)", step.name, err, there("2026-12-20"), step.kept, f.Clock.Sub(now))
 		}
 	}
 	if !there(OwnDir) || !there(stagingDir) {
@@ -73,7 +73,7 @@ func TestDressSetsTheExactTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	got, err := (&Batch{Root: root}).applyAttrs("a", to, nil)
+	got, err := (&Batch{Archive: Archive{Root: root}}).applyAttrs("a", to, nil)
 	if err != nil || got.Mtime != published.UnixNano() {
 		t.Errorf("the file has the time %v (%v), want %v", time.Unix(0, got.Mtime), err, published)
 	}

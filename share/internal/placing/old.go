@@ -1,6 +1,7 @@
 package placing
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -11,7 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
-// oldVersionTimestamp returns the time to record for old versions that are moved now. ExpireOld compares this time with
+// oldVersionTimestamp returns the time to record for old versions that are moved now. Expire compares this time with
 // f.Clock, which never goes back. So if the clock of this machine was set back, oldVersionTimestamp returns f.Clock.
 func oldVersionTimestamp(f *catalog.OldVersions, now time.Time) time.Time {
 	if now.After(f.Clock) {
@@ -20,10 +21,11 @@ func oldVersionTimestamp(f *catalog.OldVersions, now time.Time) time.Time {
 	return f.Clock
 }
 
-// ExpireOld deletes old versions in the directory root that have been kept for the given time. The argument ran
-// is the time since the last call. f.Clock follows this machine's clock, but advances at most a day for each
+// Expire deletes the old versions that have been kept for the given time. The argument ran
+// is the time since the last call. Old.Clock follows this machine's clock, but advances at most a day for each
 // hour that this program runs, so that a wrong clock does not delete everything. It then calls LeaveRoom.
-func ExpireOld(f *catalog.OldVersions, root *os.Root, now time.Time, ran, keep time.Duration) (err error) {
+func (a *Archive) Expire(now time.Time, ran, keep time.Duration) (err error) {
+	f, root := a.Old, a.Root
 	if f.Clock.IsZero() {
 		f.Clock = now.Round(0) // with a monotonic reading, comparisons would not see that the clock is set back
 	}
@@ -42,17 +44,28 @@ func ExpireOld(f *catalog.OldVersions, root *os.Root, now time.Time, ran, keep t
 		if f.Clock.Sub(since) >= keep {
 			if changedSince(root, path.Join(disk.OldDir, day), since) {
 				since = f.Clock // a program still writes to one of the files
-			} else if e := disk.RemoveAll(root, path.Join(disk.OldDir, day)); e != nil {
-				err = errors.Join(err, e)
-			} else {
+			} else if e := a.deleteExpiredDir(day); e == nil {
 				continue
+			} else if e != errStays {
+				err = errors.Join(err, e)
 			}
 		}
 		old[day] = since
 	}
 	f.Old = old
-	LeaveRoom(f, root)
+	a.LeaveRoom()
 	return err
+}
+
+func (a *Archive) deleteExpiredDir(dir string) (err error) {
+	walkOld(a.Root, dir, func(v oldVersion) {
+		v.facts.expired = true
+		err = cmp.Or(err, a.deleteVersion(v))
+	})
+	if err != nil {
+		return err
+	}
+	return disk.RemoveAll(a.Root, oldPath(dir, ""))
 }
 
 // changedSince reports whether a file in dir was modified more than an hour after the given time. It ignores

@@ -17,7 +17,7 @@ func TestClockOfOldVersionsIsAWallClock(t *testing.T) {
 	}
 	defer root.Close()
 	var old catalog.OldVersions
-	if err := ExpireOld(&old, root, time.Now(), 0, time.Hour); err != nil || old.Clock != old.Clock.Round(0) {
-		t.Errorf("ExpireOld = %v, and the clock is %v; want one without a monotonic reading", err, old.Clock)
+	if err := (&Archive{Root: root, Old: &old}).Expire(time.Now(), 0, time.Hour); err != nil || old.Clock != old.Clock.Round(0) {
+		t.Errorf("Expire = %v, and the clock is %v; want one without a monotonic reading", err, old.Clock)
 	}
 }

@@ -2,7 +2,8 @@ package placing
 
 import (
 	"cmp"
-	"io/fs"
+	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"path"
@@ -10,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 const (
@@ -33,29 +34,38 @@ func (b *Batch) SumTargets() (size int64) {
 	return size
 }
 
+// MeasureLack returns how many more bytes must be free for a download of this size. It returns 0 if that is unknown.
+func (a *Archive) MeasureLack(need int64) int64 {
+	free := disk.FreeSpace(a.Root.Name())
+	if free < 0 {
+		return 0
+	}
+	return need + need/64 + SpareBytes - free
+}
+
 // MakeRoom deletes old versions if a download of this size needs their space; see listDispensable. It deletes nothing if the space
 // would not be enough anyway.
 func (b *Batch) MakeRoom(need int64, ageMin time.Duration) {
-	free := disk.FreeSpace(b.Root.Name())
-	lack := need + need/64 + SpareBytes - free
-	if free < 0 || lack <= 0 {
+	lack := b.MeasureLack(need)
+	if lack <= 0 {
 		return
 	}
-	if dispensable := b.listDispensable(b.listExpiring(), ageMin); sumSizes(dispensable) >= lack {
+	if dispensable := b.listDispensable(b.listExpiring(), ageMin, b.Targets); sumSizes(dispensable) >= lack {
 		b.deleteVersions(dispensable, lack)
 	}
 }
 
 // LeaveRoom deletes old versions before the disk is full. It keeps reserveMax free, or half the size of the old versions if that
 // is less. So a few small ones survive when something else fills the disk.
-func LeaveRoom(old *catalog.OldVersions, root *os.Root) {
-	free := disk.FreeSpace(root.Name())
+func (a *Archive) LeaveRoom() {
+	free := disk.FreeSpace(a.Root.Name())
 	if free < 0 || free >= reserveMax {
 		return
 	}
-	b := &Batch{Root: root, Old: old}
-	all := b.listExpiring()
-	b.deleteVersions(b.listDispensable(all, RecentFor), min(sumSizes(all)/2-SpareBytes, reserveMax)-free)
+	all := a.listExpiring()
+	if lack := min(sumSizes(all)/2-SpareBytes, reserveMax) - free; lack > 0 {
+		a.deleteVersions(a.listDispensable(all, RecentFor, nil), lack)
+	}
 }
 
 // MeasureOld returns the total size of the old versions, including the user's own files.
@@ -68,67 +78,60 @@ func MeasureOld(root *os.Root) (size int64) {
 	return size
 }
 
-// walkOld visits the files in a directory of disk.OldDir that can be read.
-func walkOld(root *os.Root, dir string, visit func(oldVersion)) {
-	in, err := root.OpenRoot(path.Join(disk.OldDir, dir))
-	if err != nil {
-		return
-	}
-	defer in.Close()
-	fs.WalkDir(in.FS(), ".", func(local string, d fs.DirEntry, err error) error {
-		if err == nil && !d.IsDir() {
-			if info, err := d.Info(); err == nil {
-				visit(oldVersion{dir, local, info})
-			}
-		}
-		return nil
-	})
-}
-
 // listExpiring returns the old versions that are not the user's own files, by their day and number.
-func (b *Batch) listExpiring() (all []oldVersion) {
-	for _, dir := range slices.SortedFunc(maps.Keys(b.Old.Old), func(a, b string) int {
-		return cmp.Or(cmp.Compare(dayOfDir(a), dayOfDir(b)), cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
+func (a *Archive) listExpiring() (all []oldVersion) {
+	for _, dir := range slices.SortedFunc(maps.Keys(a.Old.Old), func(x, y string) int {
+		return cmp.Or(cmp.Compare(dayOfDir(x), dayOfDir(y)), cmp.Compare(len(x), len(y)), cmp.Compare(x, y))
 	}) {
-		walkOld(b.Root, dir, func(v oldVersion) { all = append(all, v) })
+		walkOld(a.Root, dir, func(v oldVersion) { all = append(all, v) })
 	}
 	return all
 }
 
 func dayOfDir(dir string) string { return dir[:min(len(dir), len(time.DateOnly))] }
 
-// listDispensable returns the versions that may give way, in this order:
-//  1. those between the first and the newest version of a file on one day, except the last lasting one, which an undo would need;
-//  2. those that are older than ageMin, the oldest first;
-//  3. the newest one of a target, unless it is also the first of its day, because a newer one is about to follow.
-func (b *Batch) listDispensable(all []oldVersion, ageMin time.Duration) []oldVersion {
-	type fileAndDay struct{ local, day string }
-	first, newest, targets := map[fileAndDay]string{}, map[fileAndDay]string{}, map[string]bool{}
-	previous, lasting := map[string]oldVersion{}, map[string]string{}
-	for _, v := range all {
-		if before, has := previous[v.local]; has && v.info.ModTime().Sub(before.info.ModTime()).Abs() > briefLife {
-			lasting[v.local] = before.dir
+// listDispensable returns the versions that may give way to the targets, in the order in which they do.
+func (a *Archive) listDispensable(all []oldVersion, ageMin time.Duration, targets []*Target) []oldVersion {
+	byFile, isTarget := map[string][]*oldVersion{}, map[string]bool{}
+	for _, t := range targets {
+		isTarget[t.Local] = true
+	}
+	for i, v := range all {
+		all[i].facts.aged = ageMin == 0 || a.Old.Clock.Sub(a.Old.Old[v.dir]) >= ageMin
+		byFile[v.local] = append(byFile[v.local], &all[i])
+	}
+	for local, versions := range byFile {
+		compareVersions(versions, isTarget[local])
+	}
+	dispensable := slices.DeleteFunc(slices.Clone(all), func(v oldVersion) bool { return !a.mayDelete(v) })
+	slices.SortStableFunc(dispensable, func(v, w oldVersion) int {
+		return cmp.Or(cmp.Compare(judgeOld(v.facts), judgeOld(w.facts)), a.Old.Old[v.dir].Compare(a.Old.Old[w.dir]))
+	})
+	return dispensable
+}
+
+// compareVersions sets the facts that follow from the order of the versions of one file, which begins with the oldest.
+func compareVersions(versions []*oldVersion, isTarget bool) {
+	var firstOfDay, lasting *oldVersion
+	for i, v := range versions {
+		if firstOfDay == nil || dayOfDir(firstOfDay.dir) != dayOfDir(v.dir) {
+			firstOfDay = v
+		} else if before := versions[i-1]; before != firstOfDay {
+			before.facts.between = true
 		}
-		previous[v.local] = v
-		key := fileAndDay{v.local, dayOfDir(v.dir)}
-		first[key], newest[key] = cmp.Or(first[key], v.dir), v.dir
-	}
-	for _, t := range b.Targets {
-		targets[t.Local] = true
-	}
-	var between, aged, superseded []oldVersion
-	for _, v := range all {
-		switch key := (fileAndDay{v.local, dayOfDir(v.dir)}); {
-		case v.dir != first[key] && v.dir != newest[key] && v.dir != lasting[v.local]:
-			between = append(between, v)
-		case ageMin == 0 || b.Old.Clock.Sub(b.Old.Old[v.dir]) >= ageMin:
-			aged = append(aged, v)
-		case v.dir != first[key] && v.dir == newest[key] && targets[v.local]:
-			superseded = append(superseded, v)
+		if i > 0 && rateLife(versions[i-1].info, v.info) > briefLife {
+			lasting = versions[i-1]
 		}
 	}
-	slices.SortStableFunc(aged, func(v, w oldVersion) int { return b.Old.Old[v.dir].Compare(b.Old.Old[w.dir]) })
-	return slices.Concat(between, aged, superseded)
+	if lasting != nil { // an undo would need it
+		lasting.facts.between = false
+	}
+	newest := versions[len(versions)-1]
+	if isTarget && newest != firstOfDay && !newest.facts.aged {
+		newest.facts.superseded, firstOfDay.facts.last = true, true
+	} else {
+		newest.facts.last = true
+	}
 }
 
 func sumSizes(versions []oldVersion) (size int64) {
@@ -139,20 +142,28 @@ func sumSizes(versions []oldVersion) (size int64) {
 }
 
 // deleteVersions deletes the first of the versions that together have the size lack, and the directories that become empty.
-func (b *Batch) deleteVersions(versions []oldVersion, lack int64) {
+func (a *Archive) deleteVersions(versions []oldVersion, lack int64) {
 	for _, v := range versions {
 		if lack <= 0 {
 			return
 		}
-		if disk.Remove(b.Root, oldPath(v.dir, v.local)) != nil {
+		if a.deleteVersion(v) != nil {
 			continue
 		}
 		lack -= v.info.Size()
-		for dir := path.Dir(v.local); disk.RemoveDir(b.Root, oldPath(v.dir, dir)) == nil; dir = path.Dir(dir) {
+		for dir := path.Dir(v.local); disk.RemoveDir(a.Root, oldPath(v.dir, dir)) == nil; dir = path.Dir(dir) {
 			if dir == "." {
-				delete(b.Old.Old, v.dir)
+				delete(a.Old.Old, v.dir)
 				break
 			}
 		}
 	}
+}
+
+// ExplainNoSpace adds to the error of a full disk that the user can delete the old versions which must not give way by themselves.
+func (a *Archive) ExplainNoSpace(err error) error {
+	if errors.Is(err, report.ErrNoSpace) && MeasureOld(a.Root) > 0 {
+		return fmt.Errorf("%w; free some space, for example in %s", err, disk.OldDir)
+	}
+	return err
 }

@@ -14,7 +14,7 @@ import (
 func TestMakeRoom(t *testing.T) {
 	const gib = 1 << 30
 	dir, now := t.TempDir(), time.Now()
-	b := &Batch{Old: &catalog.OldVersions{Old: map[string]time.Time{"2026-12-02": now, "2026-12-02 (2)": now.Add(-time.Hour)}}}
+	b := &Batch{Archive: Archive{Old: &catalog.OldVersions{Old: map[string]time.Time{"2026-12-02": now, "2026-12-01": now.Add(-time.Hour)}}}}
 	for name := range b.Old.Old {
 		path := filepath.Join(dir, disk.OldDir, name, "mail")
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {

@@ -25,15 +25,6 @@ const (
 	lastingFactor = 4
 )
 
-// oldVersion is a file in a directory for old versions.
-type oldVersion struct {
-	dir   string // name of the directory in disk.OldDir
-	local string // path that the file had
-	info  fs.FileInfo
-}
-
-func oldPath(dir, local string) string { return path.Join(disk.OldDir, dir, local) }
-
 // makeOldPlace returns a free path for the old version of local, and creates its directory.
 func (b *Batch) makeOldPlace(local string, own bool) (at string, err error) {
 	var dir string
@@ -97,11 +88,14 @@ func (b *Batch) thinOutToday(local string) (string, error) {
 		limit = largeVersionsMax
 	}
 	for len(kept) >= limit {
-		i, lived := findShortestLived(kept, next.ModTime())
+		i, lived := findShortestLived(kept, next)
 		if lived > briefLife && len(kept) < lastingFactor*limit {
 			break
 		}
-		if err := disk.Remove(b.Root, oldPath(kept[i].dir, local)); err != nil {
+		kept[i].facts.between = true
+		if err := b.deleteVersion(kept[i]); err == errStays {
+			break
+		} else if err != nil {
 			return "", err
 		}
 		kept = slices.Delete(kept, i, i+1)
@@ -137,20 +131,29 @@ func (b *Batch) listVersionsOfToday(local string) (dirs []string, kept []oldVers
 			continue
 		}
 		if dirs = append(dirs, dir); info != nil {
-			kept = append(kept, oldVersion{dir, local, info})
+			kept = append(kept, oldVersion{dir: dir, local: local, info: info})
 		}
 	}
 }
 
-// findShortestLived returns the index of the version that its successor followed soonest, but never 0. next is the modification
-// time of the successor of the last one.
-func findShortestLived(kept []oldVersion, next time.Time) (shortest int, least time.Duration) {
+// findShortestLived returns the index of the version that its successor followed soonest, but never 0. next is the
+// successor of the last one.
+func findShortestLived(kept []oldVersion, next fs.FileInfo) (shortest int, least time.Duration) {
 	for i := len(kept) - 1; i > 0; i-- {
-		written := kept[i].info.ModTime()
-		if lived := next.Sub(written).Abs(); shortest == 0 || lived <= least {
+		if lived := rateLife(kept[i].info, next); shortest == 0 || lived <= least {
 			shortest, least = i, lived
 		}
-		next = written
+		next = kept[i].info
 	}
 	return shortest, least
+}
+
+// rateLife returns how long a version was current. If the next one has less than half of its size, the file may have been wiped by
+// mistake, so the version counts as if it had lasted for at least an hour.
+func rateLife(version, next fs.FileInfo) time.Duration {
+	lived := next.ModTime().Sub(version.ModTime()).Abs()
+	if next.Size() < version.Size()/2 {
+		return max(lived, time.Hour)
+	}
+	return lived
 }

@@ -27,7 +27,7 @@ func must(t *testing.T, err error) {
 func openTestBatch(t *testing.T) *Batch {
 	root, err := os.OpenRoot(t.TempDir())
 	must(t, err)
-	b := &Batch{Root: root, Old: &catalog.OldVersions{}, Now: time.Now(), Saved: func(*Target, *content.Outboard, catalog.Origin) {}}
+	b := &Batch{Archive: Archive{Root: root, Old: &catalog.OldVersions{}}, Now: time.Now(), Saved: func(*Target, *content.Outboard, catalog.Origin) {}}
 	must(t, b.Open())
 	t.Cleanup(func() { b.Close(); root.Close() })
 	return b
@@ -92,7 +92,7 @@ func TestOrderInWhichOldVersionsGiveWay(t *testing.T) {
 	keepVersion(t, b, "other", "late", 9, 1, false)
 	keepVersion(t, b, "own", "mine", 9, 0, true)
 	for _, want := range []string{"aged first early late newest", "first early late newest", "first early late", "first early late"} {
-		b.deleteVersions(b.listDispensable(b.listExpiring(), RecentFor), 1)
+		b.deleteVersions(b.listDispensable(b.listExpiring(), RecentFor, b.Targets), 1)
 		if got := strings.Join(listVersions(b), " "); got != want {
 			t.Errorf("%q are left, want %q", got, want)
 		}
@@ -156,7 +156,7 @@ func TestVersionsThatAnUndoNeedsStay(t *testing.T) {
 	if got, want := listVersions(b), slices.Concat([]string{"brief"}, lasting, []string{"garbage"}); !slices.Equal(got, want) {
 		t.Errorf("old versions: %q, want %q", got, want)
 	}
-	b.deleteVersions(b.listDispensable(b.listExpiring(), RecentFor), 1<<20)
+	b.deleteVersions(b.listDispensable(b.listExpiring(), RecentFor, b.Targets), 1<<20)
 	if got := strings.Join(listVersions(b), " "); got != "brief 90 garbage" {
 		t.Errorf("a full disk leaves %q, want the first, the newest, and the one that the last step has replaced", got)
 	}

@@ -77,7 +77,8 @@ type update struct {
 func (up *updater) newUpdate(root *os.Root) *update {
 	u := &update{updater: up, state: up.store.state, rules: up.disk.newRules(root, func(report.Problem) {}), paths: map[*placing.Target]names.Path{},
 		usable: map[names.Path]bool{".": true}, listed: map[string]listedDir{}, unavailable: map[names.Path]bool{}, tooLarge: map[names.Path]bool{}, dropped: map[string]bool{}}
-	u.Batch = placing.Batch{Root: root, Old: &up.old.record, Now: time.Now(), ModeOfDir: up.store.chooseDirMode, Saved: u.recordSaved, Flush: u.fsyncAndSaveState, Prepare: u.prepareReplacement}
+	u.Batch = placing.Batch{Archive: *up.old.open(root), Now: time.Now(), ModeOfDir: up.store.chooseDirMode,
+		Intend: u.intendMoves, Saved: u.recordSaved, Flush: u.endIntents, Prepare: u.prepareReplacement}
 	return u
 }
 
@@ -223,7 +224,7 @@ func (u *update) saveLocalEntries(ctx context.Context, wanted []names.Path) erro
 		}
 	}
 	slices.SortStableFunc(u.Targets, func(a, b *placing.Target) int { return cmp.Compare(a.Entry.Size, b.Entry.Size) })
-	for _, step := range []func(context.Context) error{u.fsyncAndSaveState, u.MoveLocal, u.fsyncAndSaveState} {
+	for _, step := range []func(context.Context) error{u.fsyncAndSaveState, u.MoveLocal, u.restoreOldVersions, u.fsyncAndSaveState} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -397,7 +398,7 @@ func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string
 		if _, err := u.MoveToOld(index.JoinPath(dir, name), true); err != nil {
 			return err
 		}
-		u.board.kept.noteAdded()
+		u.board.kept.NoteAdded()
 		u.board.noteOwnWrite(index.JoinPath(dir, name))
 	}
 	if err := u.removeIgnoreFiles(ctx, p); err != nil {
@@ -479,6 +480,7 @@ func (u *update) prepareTarget(ctx context.Context, p names.Path, local string) 
 	}
 	t := &placing.Target{Local: local, Attrs: disk.Attrs{Path: p, Mtime: v.Time, Mode: modes.OfVersion(v)}, ReadOnly: u.disk.system.HasModes() && v.Mode&0o200 == 0,
 		Entry: names.Entry{Path: names.Path(local), Kind: names.KindFile, ID: v.ID, Size: v.Size, Executable: v.IsExecutable()}}
+	t.Chosen = v.Cause == index.ByUndo || v.Cause == index.ByKeep
 	u.paths[t] = p
 	return t, nil
 }
@@ -566,11 +568,14 @@ func (u *update) recordMovedAway() {
 // recordRemovalsAndSave is like fsyncAndSaveState, but also removes the files that were moved away from the catalog. That
 // comes last, because a renamed file needs the hash tree that is stored under its old path.
 func (u *update) recordRemovalsAndSave(ctx context.Context) error {
-	err := u.fsyncAndSaveState(ctx)
+	err := u.endIntents(ctx)
+	u.old.changed = true
 	for _, s := range u.Leaving {
-		if s.Origin != catalog.Written && s.At != s.Path {
-			u.board.kept.noteAdded()
-			break
+		if s.At != s.Path {
+			delete(u.old.searched, s.ID)
+		}
+		if placing.IsOwn(s.At) {
+			u.board.kept.NoteAdded()
 		}
 	}
 	for batch := range slices.Chunk(slices.Sorted(maps.Keys(u.dropped)), catalog.BatchMax) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -16,7 +17,7 @@ type board struct {
 	store  *store
 	news   chans.Bell // rings when the other devices should ask for news
 	meters workProgress
-	kept   keptFiles
+	kept   placing.KeptFiles
 
 	// store.mu guards the fields below.
 	status    report.Synced

@@ -18,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -276,11 +277,18 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 		u.missing = max(0, u.missing-u.done)
 	}()
 	u.fetches = true
+	var wanted []placing.Staged
+	var intents []state.Intent
 	for _, file := range r.staged {
-		p, id := r.job.paths[file.Target], file.Target.Entry.ID
-		if u.state.Get(p).ID != id || u.state.Here.Get(p).ID == id || u.state.IsAway(p) || !u.isIncluded(p, id) {
-			continue
+		if p := r.job.paths[file.Target]; u.stillNeeds(p, file.Target.Entry.ID) {
+			wanted, intents = append(wanted, file), append(intents, state.Intent{Path: p, From: file.Path()})
 		}
+	}
+	if err := u.intend(ctx, intents); err != nil {
+		return err
+	}
+	for _, file := range wanted {
+		p, id := r.job.paths[file.Target], file.Target.Entry.ID
 		local := u.state.FindLocalPath(p)
 		t, err := u.prepareTarget(ctx, p, local)
 		if err == nil {
@@ -297,6 +305,12 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 		}
 	}
 	return nil
+}
+
+// stillNeeds reports whether this disk lacks a content at p, and is to have it there.
+func (u *update) stillNeeds(p names.Path, id content.ID) bool {
+	lacks := u.state.Get(p).ID == id && u.state.Here.Get(p).ID != id
+	return lacks && !u.state.IsAway(p) && u.isIncluded(p, id)
 }
 
 // cleanStaging deletes the downloaded parts of files that are no longer wanted.

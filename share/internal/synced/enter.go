@@ -267,6 +267,9 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	case isEdit:
 		v := index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Mode: mode, By: s.syncer.readName(),
 			Time: disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info)).Mtime}
+		if wanted.ID == was.ID && index.IsFile(was.ID) && now.Identity.Mtime == was.Identity.Mtime {
+			v.Time = wanted.Time // this disk may have rounded it, and the others must see that it has stayed
+		}
 		if early && index.IsFile(wanted.ID) || s.guard.answered[e.path] != "" && s.store.hasRulesInIndex(e.path) {
 			v.Was = content.ID{} // it may be a damaged or outdated copy and no edit, so both stay
 		}

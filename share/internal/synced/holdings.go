@@ -16,10 +16,11 @@ import (
 // holdings answers which contents this device has, for the loop and for other devices.
 type holdings struct {
 	site
-	store *store
+	store  *store
+	hashes placing.Hashes
 
 	// store.mu guards the fields below.
-	inOld      map[content.ID]string // wanted contents that were found among the old versions, with their absolute paths
+	inOld      map[content.ID]string // wanted contents that were found among the old versions, with their local paths
 	disclaimed map[names.Path]int    // see Handle.Disclaim
 	goneRules  map[names.Path]bool   // ignore files that the user has deleted, but that scan.holdsBack keeps in the index
 }

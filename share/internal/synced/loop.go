@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
@@ -64,7 +64,7 @@ func (f *folder) newLoop() *loop {
 	l.served = &servedFiles{site: f.site}
 	l.unread = &unreadFiles{site: f.site, problems: map[string]report.Problem{}}
 	l.old = &oldVersions{site: f.site, store: f.store, board: f.board, holdings: f.holdings, served: l.served,
-		record: cloneOld(f.store.getRecord().OldVersions)}
+		record: cloneOld(f.store.getRecord().OldVersions), searched: map[content.ID]bool{}}
 	l.scanner = &scanner{site: f.site, store: f.store, board: f.board, holdings: f.holdings,
 		schedule: l.schedule, guard: l.guard, disk: l.disk, served: l.served, unread: l.unread,
 		tree: watch.NewTree(f.dir), late: map[string]bool{}}
@@ -145,6 +145,9 @@ func (l *loop) updateOnce(ctx context.Context) (err error) {
 	defer func() { l.old.deleteOldVersionsIfFull(root, err) }()
 	l.store.beginRunIfClockJumped()
 	l.store.withLock(l.store.trackChanges)
+	if err := l.updater.completeIntents(ctx, root); err != nil {
+		return err
+	}
 	l.expireOld(root)
 	l.store.readUnknownGitIndexes(root)
 	if l.store.getRecord().Joining && !l.mergeReceivedNews() {
@@ -233,7 +236,7 @@ func (l *loop) replaceState(loaded *state.Folder) (err error) {
 	l.schedule.applyNow()
 	l.served.verified, l.scanner.compared = false, false
 	l.guard.vanishings = newVanishings()
-	l.board.kept.noteAdded()  // they may have been counted while the disk was away
+	l.board.kept.NoteAdded()  // they may have been counted while the disk was away
 	defer l.board.news.Ring() // the streams end, because their devices believe that this one knows other stamps
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
@@ -285,8 +288,8 @@ func (l *loop) expireOld(root *os.Root) {
 	} else if ran < min(tidyEvery, l.syncer.KeepOld) {
 		return
 	}
-	l.tidied = time.Now()
-	err := placing.ExpireOld(&l.old.record, root, time.Now(), ran, l.syncer.KeepOld)
+	l.tidied, l.old.changed = time.Now(), true
+	err := l.old.open(root).Expire(time.Now(), ran, l.syncer.KeepOld)
 	if err = errors.Join(err, l.store.history.Expire(l.old.record.Clock, l.syncer.KeepOld)); err != nil {
 		l.syncer.Log.Warn("deleting old versions failed", "dir", l.dir, "err", err)
 	}

@@ -3,17 +3,15 @@ package synced
 import (
 	"cmp"
 	"context"
-	"io/fs"
 	"iter"
 	"maps"
-	"path"
 	"slices"
 	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
@@ -29,7 +27,7 @@ import (
 func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path) (applyAgain bool) {
 	wanted = slices.AppendSeq(slices.Clip(wanted), maps.Keys(u.state.UndoneAway))
 	if len(u.downloads.jobs) > 0 { // the end of each job leads to another update, but an undo must not wait for a long download
-		undone := map[content.ID]int64{}
+		undone := placing.Contents{}
 		for _, p := range wanted {
 			if v := u.state.Get(p); v.Cause == index.ByUndo && index.IsFile(v.ID) {
 				undone[v.ID] = v.Size
@@ -37,7 +35,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 		}
 		return len(undone) > 0 && u.findAndShareOldVersions(ctx, undone)
 	}
-	missing := map[content.ID]int64{} // with their sizes
+	missing := placing.Contents{}
 	unsaved := slices.Concat(slices.Collect(maps.Keys(u.unavailable)), slices.Collect(maps.Keys(u.tooLarge)))
 	for _, p := range unsaved {
 		missing[u.state.Get(p).ID] = u.state.Get(p).Size
@@ -48,6 +46,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 			waiting[v.ID] = v.Size
 		}
 	}
+	u.old.forgetAllBut(waiting)
 	found := u.findAndShareOldVersions(ctx, waiting)
 	if found || u.isWorking() {
 		return found
@@ -126,46 +125,28 @@ func (st *store) keepPredecessor(p names.Path) {
 	}
 }
 
-// findAndShareOldVersions looks for the missing contents among the old versions, and shares the files that it finds, so that
-// downloads can copy them. It looks for each content only once.
-func (u *update) findAndShareOldVersions(ctx context.Context, missing map[content.ID]int64) (foundAny bool) {
-	u.old.forgetUnservedOldVersions()
-	sizes, searched := map[int64]bool{}, map[content.ID]bool{}
-	for id, size := range missing {
-		searched[id] = true
-		if !u.old.searched[id] {
-			sizes[size] = true
-		}
-	}
-	var found []catalog.HashedFile
-	fs.WalkDir(u.Root.FS(), disk.OldDir, func(local string, d fs.DirEntry, err error) error { // ignore errors: an unreadable file is no source
-		if len(sizes) == 0 || ctx.Err() != nil {
-			return fs.SkipAll
-		}
-		if err != nil || !d.Type().IsRegular() || path.Dir(local) == disk.OldDir {
-			return nil
-		}
-		if info, err := d.Info(); err == nil && sizes[info.Size()] {
-			if file, err := u.hashFile(ctx, u.Root, local); err == nil && searched[file.Record.ID] {
-				found = append(found, file)
-			}
-		}
-		return nil
-	})
-	u.store.withLock(func() {
-		maps.DeleteFunc(u.holdings.inOld, func(id content.ID, _ string) bool { return !searched[id] })
-		for _, file := range found {
-			u.holdings.inOld[file.Record.ID] = file.Path
-		}
-	})
-	if u.served.shareFiles(ctx, found) != nil {
-		return false // the next update searches again
-	}
-	u.old.searched = searched
-	if len(found) > 0 {
+// findAndShareOldVersions is oldVersions.findAndShare, and lets downloads try again if it finds something.
+func (u *update) findAndShareOldVersions(ctx context.Context, missing placing.Contents) (foundAny bool) {
+	if foundAny = u.old.findAndShare(ctx, u.Root, missing); foundAny {
 		u.downloads.forgetFailures()
 	}
-	return len(found) > 0
+	return foundAny
+}
+
+// restoreOldVersions saves the targets whose contents are among the old versions. It searches only for those that a user has asked
+// for, because there may be many old versions. Other contents are searched for when their downloads have failed.
+func (u *update) restoreOldVersions(ctx context.Context) error {
+	chosen := placing.Contents{}
+	for _, t := range u.Targets {
+		if t.Chosen {
+			chosen[t.Entry.ID] = t.Entry.Size
+		}
+	}
+	u.findAndShareOldVersions(ctx, chosen)
+	if len(u.holdings.inOld) == 0 { // only the loop changes it
+		return nil
+	}
+	return u.RestoreOld(ctx, u.holdings.inOld)
 }
 
 // askWhichAreLost returns those of the contents that no device has. It returns none unless all devices are online, have

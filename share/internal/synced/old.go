@@ -1,22 +1,18 @@
 package synced
 
 import (
+	"context"
 	"errors"
-	"io/fs"
 	"maps"
 	"os"
-	"path"
-	"path/filepath"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
-	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -29,7 +25,8 @@ type oldVersions struct {
 	served   *servedFiles
 
 	record    catalog.OldVersions
-	measureAt time.Time           // when tendOldVersions runs again
+	measureAt time.Time           // when tendOldVersions may run again
+	changed   bool                // since it has run
 	searched  map[content.ID]bool // missing contents that were looked for
 }
 
@@ -37,98 +34,101 @@ func cloneOld(o catalog.OldVersions) catalog.OldVersions {
 	return catalog.OldVersions{Old: maps.Clone(o.Old), Clock: o.Clock}
 }
 
+// open returns the old versions for one update.
+func (o *oldVersions) open(root *os.Root) *placing.Archive {
+	return &placing.Archive{Root: root, Old: &o.record, Wanted: o.listWanted, Hashes: &o.holdings.hashes}
+}
+
+// listWanted implements placing.Archive.Wanted. It includes the files that this device leaves to others, which may have lost them.
+func (o *oldVersions) listWanted() placing.Contents {
+	wanted := placing.Contents{}
+	for p := range o.store.state.Lacking {
+		if v := o.store.state.Get(p); index.IsFile(v.ID) && v.Size > 0 {
+			wanted[v.ID] = v.Size
+		}
+	}
+	return wanted
+}
+
 // deleteOldVersionsIfFull deletes the oldest old versions after the disk was too full for the journal.
 func (o *oldVersions) deleteOldVersionsIfFull(root *os.Root, err error) {
 	if errors.Is(err, report.ErrNoSpace) {
-		(&placing.Batch{Root: root, Old: &o.record}).MakeRoom(o.store.inFolder.Mark.Size, placing.RecentFor)
+		(&placing.Batch{Archive: *o.open(root)}).MakeRoom(o.store.inFolder.Mark.Size, placing.RecentFor)
 	}
 }
 
-// forgetUnservedOldVersions lets the next search look again for the old versions that have left the disk or the catalog. Otherwise
-// this device would claim to have them, and all devices would wait for ever.
-func (o *oldVersions) forgetUnservedOldVersions() {
-	for id, absolute := range o.holdings.inOld { // only the loop changes it
-		shared, ok, _ := o.syncer.Catalog.File(o.served.key, absolute) // after an error, it is searched again
-		if !ok || shared.Modified || shared.ID != id || disk.IsGone(absolute) {
+// findAndShare looks for the missing contents among the old versions, and lets all devices download those that it finds. It looks for
+// each content only once.
+func (o *oldVersions) findAndShare(ctx context.Context, root *os.Root, missing placing.Contents) (foundAny bool) {
+	o.forget(o.isUnserved)
+	missing = maps.Clone(missing)
+	maps.DeleteFunc(missing, func(id content.ID, _ int64) bool { return o.searched[id] })
+	if len(missing) == 0 {
+		return false
+	}
+	found := o.open(root).Find(ctx, missing)
+	o.store.withLock(func() {
+		for at, file := range found {
+			o.holdings.inOld[file.Record.ID] = at
+		}
+	})
+	if o.served.shareFiles(ctx, slices.Collect(maps.Values(found))) != nil {
+		return false // the next update searches again
+	}
+	for id := range missing {
+		o.searched[id] = true
+	}
+	return len(found) > 0
+}
+
+// isUnserved reports whether an old version that was found has left the disk or the catalog. If this device still claimed to have it,
+// all devices would wait for ever.
+func (o *oldVersions) isUnserved(id content.ID, at string) bool {
+	shared, ok, _ := o.syncer.Catalog.File(o.served.key, o.makeAbsolute(at)) // after an error, it is searched again
+	now, err := disk.Identify(o.makeAbsolute(at))
+	return !ok || shared.Modified || shared.ID != id || err != nil || now.Like(shared.Identity) != shared.Identity
+}
+
+// forgetAllBut forgets the searches for other contents than these.
+func (o *oldVersions) forgetAllBut(missing placing.Contents) {
+	isOther := func(id content.ID) bool {
+		_, has := missing[id]
+		return !has
+	}
+	o.forget(func(id content.ID, _ string) bool { return isOther(id) })
+	maps.DeleteFunc(o.searched, func(id content.ID, _ bool) bool { return isOther(id) })
+}
+
+// forget stops serving some of the old versions that were found.
+func (o *oldVersions) forget(match func(id content.ID, at string) bool) {
+	var paths []string
+	for id, at := range o.holdings.inOld { // only the loop changes it
+		if match(id, at) {
 			o.store.withLock(func() { delete(o.holdings.inOld, id) })
 			delete(o.searched, id)
+			paths = append(paths, o.makeAbsolute(at))
 		}
 	}
+	o.syncer.Catalog.ChangeSynced(o.served.key, nil, paths) // after an error, the next start drops them
 }
 
 // Measuring the old versions is followed by a pause that is measureFactor times as long, unless it took less than measureFree.
 // A running total would miss the files that the user deletes there.
 const (
 	measureFactor = 200
+	measureEvery  = 5 * time.Second // unless an update has changed files
 	measureFree   = 5 * time.Millisecond
 )
 
 // tendOldVersions lets old versions give way if the disk is nearly full, and records their size in the status.
 func (o *oldVersions) tendOldVersions(root *os.Root) {
 	start := time.Now()
-	if start.Before(o.measureAt) {
+	if start.Before(o.measureAt) || !o.changed && start.Sub(o.measureAt) < measureEvery {
 		return
 	}
-	placing.LeaveRoom(&o.record, root)
+	o.changed = false
+	o.open(root).LeaveRoom()
 	size := placing.MeasureOld(root)
 	o.store.withLock(func() { o.board.status.OldSize = size })
 	o.measureAt = start.Add(min(measureFactor*(time.Since(start)-measureFree), tidyEvery))
-}
-
-// keptFiles are the old versions that never expire, because they may be the only copies. They are listed until the user has
-// moved or deleted them. Its methods are safe for concurrent use.
-type keptFiles struct {
-	mu      sync.Mutex
-	count   int64
-	first   []string  // local paths
-	counted time.Time // zero: more may have been added
-}
-
-// recountAfter is how long the number stays if the first files are still there.
-const recountAfter = time.Minute
-
-// noteAdded makes the next call of list count again.
-func (k *keptFiles) noteAdded() {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.counted = time.Time{}
-}
-
-// list returns the number of the kept files of the folder at dir, and the first ones, at most firstMax.
-func (k *keptFiles) list(dir string, firstMax int) (count int64, first []string) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	isGone := func(local string) bool { return disk.IsGone(filepath.Join(dir, filepath.FromSlash(local))) }
-	if k.counted.IsZero() || k.count > 0 && time.Since(k.counted) > recountAfter || slices.ContainsFunc(k.first, isGone) {
-		k.recount(dir, firstMax)
-	}
-	for _, local := range k.first {
-		first = append(first, names.Escape(local))
-	}
-	return k.count, first
-}
-
-func (k *keptFiles) recount(dir string, firstMax int) {
-	k.count, k.first = 0, nil
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		k.counted = time.Time{}
-		return
-	}
-	defer root.Close()
-	for _, name := range slices.Sorted(slices.Values(disk.NamesIn(root, disk.OldDir))) {
-		if !strings.HasPrefix(name, placing.OwnDir) {
-			continue
-		}
-		fs.WalkDir(root.FS(), path.Join(disk.OldDir, name), func(local string, d fs.DirEntry, err error) error {
-			if err != nil || !d.IsDir() { // what can't be read counts as one file
-				k.count++
-				if len(k.first) < firstMax {
-					k.first = append(k.first, local)
-				}
-			}
-			return nil
-		})
-	}
-	k.counted = time.Now()
 }

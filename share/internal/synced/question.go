@@ -149,6 +149,13 @@ func (lg *lossGuard) noteDownloaded(p names.Path) {
 	lg.added[p], lg.taken = true, false
 }
 
+func (lg *lossGuard) noteDownloadedBeforeCrash(p names.Path) {
+	if lg.added == nil {
+		lg.added = map[names.Path]bool{}
+	}
+	lg.added[p] = true
+}
+
 func (lg *lossGuard) forgetDownloaded() {
 	lg.added = nil
 	lg.store.setAddedSince(0)

@@ -106,6 +106,9 @@ func (u *update) renameDirs(ctx context.Context, gone, wanted []names.Path) (ren
 	if len(moves) == 0 {
 		return false, nil
 	}
+	if err := u.intendRenames(ctx, moves); err != nil {
+		return false, err
+	}
 	u.collectTakenNames(wanted)
 	below := u.listEntriesBelow(moves)
 	for _, m := range moves {
@@ -117,7 +120,7 @@ func (u *update) renameDirs(ctx context.Context, gone, wanted []names.Path) (ren
 			renamed = true
 		}
 	}
-	return renamed, u.fsyncAndSaveState(ctx)
+	return renamed, u.endIntents(ctx)
 }
 
 // listEntriesBelow returns, for each directory that moves, the paths of its records.
@@ -140,7 +143,7 @@ func (u *update) createParents(ctx context.Context, p names.Path) (exist bool) {
 }
 
 func (u *update) renameDir(ctx context.Context, m move, entries []names.Path) (renamed bool) {
-	from, was := u.state.FindLocalPath(m.from), u.state.Here.Get(m.from)
+	from := u.state.FindLocalPath(m.from)
 	if !u.isDirIntact(m.from) || u.mustWait(m.to) || !u.state.Here.Get(m.to).ID.IsZero() || slices.ContainsFunc(entries, func(p names.Path) bool { return u.mustWait(p) }) {
 		return false
 	}
@@ -168,9 +171,6 @@ func (u *update) renameDir(ctx context.Context, m move, entries []names.Path) (r
 	u.MarkChanged(path.Dir(from))
 	u.MarkChanged(path.Dir(to))
 	u.moveRecords(m, entries)
-	was.Name = u.state.Here.Get(m.to).Name
-	u.store.setLocalFile(m.to, was)
-	u.store.setLocalFile(m.from, state.LocalFile{})
 	clear(u.usable)
 	u.usable["."] = true
 	u.schedule.scanPath(from, false)
@@ -180,7 +180,7 @@ func (u *update) renameDir(ctx context.Context, m move, entries []names.Path) (r
 	return true
 }
 
-// moveRecords gives the records below a renamed directory their new paths, also in the catalog.
+// moveRecords gives the records at and below a renamed directory their new paths, also in the catalog.
 func (u *update) moveRecords(m move, entries []names.Path) {
 	from, to := u.state.FindLocalPath(m.from), u.state.FindLocalPath(m.to)
 	for _, p := range entries {
@@ -196,6 +196,10 @@ func (u *update) moveRecords(m move, entries []names.Path) {
 			u.store.setLocalFile(next, was)
 		}
 	}
+	was := u.state.Here.Get(m.from)
+	was.Name = u.state.Here.Get(m.to).Name
+	u.store.setLocalFile(m.to, was)
+	u.store.setLocalFile(m.from, state.LocalFile{})
 }
 
 // getsOtherRules reports whether p is an ignore file that would be replaced after a rename. The new directory may be

@@ -116,7 +116,7 @@ func (up *updater) explainMissing() error {
 // describeFolder returns the folder as the user sees it.
 func (f *folder) describeFolder() report.Synced {
 	invitations, setAside := f.syncer.Offers.Invitations(f.id), f.store.listSetAside()
-	kept, keptPaths := f.board.kept.list(f.dir, pathsShown)
+	kept, keptPaths := f.board.kept.List(f.dir, pathsShown)
 	f.store.mu.Lock()
 	defer f.store.mu.Unlock()
 	s := f.board.status

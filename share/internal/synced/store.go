@@ -106,7 +106,7 @@ func (st *store) saveState(root *os.Root) error {
 	journals, roots := [...]*state.Journal{&st.inFolder, &st.inHome}, [...]*os.Root{root, st.home}
 	st.setAsideJournal(&st.inFolder, root)
 	st.setAsideJournal(&st.inHome, st.home)
-	if st.state.Unsaved.Len() > 0 {
+	if st.state.HasUnsaved() {
 		st.state.Commit++
 	}
 	var stored [2]bool
@@ -128,7 +128,7 @@ func (st *store) saveState(root *os.Root) error {
 			j.Mark, j.Current = j.ReadMark(roots[i], st.id), false
 		}
 	}
-	st.withLock(st.state.Unsaved.Clear) // it changes the tree of paths
+	st.withLock(st.state.MarkSaved) // it changes the tree of paths
 	return nil
 }
 

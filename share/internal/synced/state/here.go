@@ -157,3 +157,14 @@ func mayDiffer(v index.Version, here LocalFile) bool {
 // Differing yields the paths whose record has another content or mode than the index, or is left of an entry that the index lacks.
 // It leaves out the entries that are Away. The caller may change the state meanwhile.
 func (s *Folder) Differing() iter.Seq[names.Path] { return s.differing.Paths() }
+
+// Lacking yields the paths at which the index has a content that this disk does not have there, including those that are Away.
+func (s *Folder) Lacking(yield func(names.Path) bool) {
+	for _, paths := range []iter.Seq[names.Path]{s.differing.Paths(), s.choices.Paths()} {
+		for p := range paths {
+			if id := s.Get(p).ID; !id.IsZero() && id != s.Here.Get(p).ID && !yield(p) {
+				return
+			}
+		}
+	}
+}

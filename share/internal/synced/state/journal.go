@@ -54,7 +54,7 @@ type JournalMark struct {
 	Size int64
 }
 
-// JournalLine is one line of a journal: the head, the records of a path, some stamps, or a commit.
+// JournalLine is one line of a journal: the head, the records of a path, some intents or stamps, or a commit.
 type JournalLine struct {
 	V       int    `json:"v,omitempty"`       // in the head: journalVersion; the first release writes none
 	Journal string `json:"journal,omitempty"` // in the head: a random ID
@@ -64,6 +64,8 @@ type JournalLine struct {
 	Version index.Version `json:"version,omitzero"`
 	Here    LocalFile     `json:"here,omitzero"`
 	Choice  Choice        `json:"choice,omitempty"`
+
+	Intents []Intent `json:"intents,omitempty"`
 
 	Known  []index.Stamp `json:"known,omitempty"`
 	Forgot []index.Stamp `json:"forgot,omitempty"`
@@ -322,7 +324,10 @@ func (s *Folder) applyLine(l JournalLine) {
 		s.setChoice(l.Path, l.Choice)
 		s.SetLocalFile(l.Path, l.Here)
 	}
-	s.Commit = cmp.Or(l.Commit, s.Commit)
+	s.uncommitted = append(s.uncommitted, slices.DeleteFunc(l.Intents, Intent.isInvalid)...)
+	if l.Commit != 0 {
+		s.Commit, s.intents, s.uncommitted = l.Commit, s.uncommitted, nil
+	}
 }
 
 func (s *Folder) copyStamps() index.News {
@@ -357,7 +362,7 @@ func (j *Journal) StoreState(root *os.Root, folder string, s *Folder) error {
 			return err
 		}
 	}
-	if s.Unsaved.Len() == 0 && j.stamps.Known.Covers(s.Known) {
+	if !s.HasUnsaved() && j.stamps.Known.Covers(s.Known) {
 		return nil
 	}
 	next := *j
@@ -412,6 +417,9 @@ func (j *Journal) writeCommit(out io.Writer, s *Folder, paths iter.Seq[names.Pat
 		if err != nil {
 			return err
 		}
+	}
+	for intents := range s.splitIntents {
+		write(JournalLine{Intents: intents})
 	}
 	for stamps := range slices.Chunk(s.Known.Beyond(j.stamps.Known), messages.StampsPerLine) {
 		write(JournalLine{Known: stamps})

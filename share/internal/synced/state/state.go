@@ -47,6 +47,7 @@ type Folder struct {
 	*index.Index
 	specialPaths
 	selection
+	intentions
 	Here    LocalFiles
 	Renamed map[names.Path]names.Path // the directory of a path and its LocalFile.Name, in NFC -> the path
 	Unsaved *pathtree.Map[bool]       // the paths whose records are not in the journal yet
