@@ -40,7 +40,7 @@ type device struct {
 	refusal  error          // one of messages.Refusals, messages.ErrMalformed or errTooManyRuns; nil: none
 	ending   members.Ending // with messages.ErrRemoved
 	known    index.Known
-	expected bool // it has invited this device a moment ago
+	expected bool // it is about to answer, for example because it has just invited this device
 	answers  bool // it has answered the greeting of the open stream; its news may take long to arrive
 	behind   bool
 	waits    bool
@@ -49,6 +49,7 @@ type device struct {
 	paused   bool   // as its last greeting has said
 	conn     string // ID of the connection of the stream
 
+	hangUp     func()        // ends the open stream; nil: there is none
 	appearedAt time.Time     // when appeared has last rung for a sign of the device
 	merged     chan struct{} // of its last delivery
 	runsPaid   time.Time     // see admitRuns
@@ -76,6 +77,22 @@ func (x *exchange) saveDevices() error {
 	}
 	x.store.record.Contacts = contacts
 	return x.store.saveRecord()
+}
+
+// restartPulls asks all devices again, because the state was replaced. They have no news by their own knowledge, so they would stay
+// silent until their next heartbeat.
+func (x *exchange) restartPulls() {
+	var hangUps []func()
+	x.store.withLock(func() {
+		for _, d := range x.devices {
+			if d.hangUp != nil {
+				d.expected, hangUps = true, append(hangUps, d.hangUp)
+			}
+		}
+	})
+	for _, hangUp := range hangUps {
+		hangUp()
+	}
 }
 
 // forgetAttempts makes the devices count as not dialled yet. The caller holds mu.

@@ -238,6 +238,7 @@ func (l *loop) replaceState(loaded *state.Folder) (err error) {
 	l.guard.vanishings = newVanishings()
 	l.board.kept.NoteAdded()  // they may have been counted while the disk was away
 	defer l.board.news.Ring() // the streams end, because their devices believe that this one knows other stamps
+	defer l.exchange.restartPulls()
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
 	l.store.state, l.exchange.heard, l.board.settled = cmp.Or(loaded, state.New()), false, false

@@ -108,7 +108,7 @@ func (x *exchange) pullFrom(ctx context.Context, p peer.ID, d *device, begun *st
 	}
 	defer closeConn()
 	x.store.withLock(func() { d.answers = true })
-	defer x.store.withLock(func() { d.answers = false })
+	defer x.store.withLock(func() { d.answers, d.hangUp = false, nil })
 	x.wakeUp()
 	var checking sync.WaitGroup
 	defer checking.Wait()
@@ -124,6 +124,7 @@ func (x *exchange) pullFrom(ctx context.Context, p peer.ID, d *device, begun *st
 				asked = x.store.state
 			}
 			if asked != nil && asked == x.store.state {
+				d.hangUp = closeConn
 				own, digest = index.News{Known: maps.Clone(asked.Known)}, asked.Digest
 			}
 			if begun.State != asked || !slices.Contains(d.Can, members.CanParts) {
@@ -148,6 +149,9 @@ func (x *exchange) pullFrom(ctx context.Context, p peer.ID, d *device, begun *st
 		}
 		if err == nil {
 			next, err = c.ReadMessage(0)
+		}
+		if err != nil && !x.store.hasState(asked) {
+			return messages.ErrBusy // see restartPulls
 		}
 		if err != nil {
 			return err

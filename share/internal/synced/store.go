@@ -60,6 +60,11 @@ func (st *store) getRecord() (r state.Record) {
 	return r
 }
 
+func (st *store) hasState(s *state.Folder) (has bool) {
+	st.withLock(func() { has = st.state == s })
+	return has
+}
+
 // saveRecord stores the record. It logs an error, because most callers can continue: the record is stored again every hour, and
 // other devices have the members as well. The caller holds mu.
 func (st *store) saveRecord() error {
