@@ -26,6 +26,8 @@ type Synced struct {
 	Elsewhere int64 `json:"elsewhere,omitempty"`
 	// their total size in bytes
 	ElsewhereSize int64 `json:"elsewhere_size,omitempty"`
+	// number of files on this device that no other one keeps, because they all have freed or excluded them
+	OnlyHere int64 `json:"only_here,omitempty"`
 	// this device leaves files to the others, or will do so with new files at the top of the folder; known only while it syncs
 	Partial bool `json:"partial,omitempty"`
 

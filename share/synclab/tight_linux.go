@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
@@ -14,8 +15,9 @@ import (
 // RunTightDisks lets a person overwrite, rename, delete, undo, free and fetch photos, while disks have room for only a few more,
 // daemons are killed, and days pass. It relies on CheckRemoval, and needs a clock that costs no real time. It also checks that:
 //
-//  1. a request that frees nothing changes nothing, and
-//  2. with enough room, the devices agree in the end, and have each text that nobody has replaced or deleted.
+//  1. a request that frees nothing changes nothing,
+//  2. each device counts the files that no other one has, and
+//  3. with enough room, the devices agree in the end, and have each text that nobody has replaced or deleted.
 func (w *World) RunTightDisks() {
 	r, ann := w.withRequests(), w.machines[0]
 	w.makeDir(ann, ".", 0o755)
@@ -41,6 +43,7 @@ func (w *World) RunTightDisks() {
 	}
 	r.settleRequests()
 	r.checkTextsAreInFolders()
+	r.awaitRest(w.describeUncountedFiles)
 	for _, m := range w.machines {
 		r.mustRequest(m, "fetch", ".", Request{})
 	}
@@ -118,4 +121,21 @@ func (w *World) passDays(span time.Duration) {
 		data, err := json.Marshal(record)
 		must(w.t, cmp.Or(err, os.WriteFile(paths[0], data, 0o600)))
 	}
+}
+
+// describeUncountedFiles names a device that is wrong about the files that only it has, or returns "".
+func (w *World) describeUncountedFiles() string {
+	for _, m := range w.machines {
+		var sole []string
+		for local, it := range m.look() {
+			has := func(other *machine) bool { return other != m && exists(other.path(local)) }
+			if !it.mode.IsDir() && !slices.ContainsFunc(w.machines, has) {
+				sole = append(sole, local)
+			}
+		}
+		if counted := m.ReadStatus().OnlyHere; counted != int64(len(sole)) {
+			return fmt.Sprintf("%s counts %d files that only it has, and has %q", m.Name, counted, sole)
+		}
+	}
+	return ""
 }

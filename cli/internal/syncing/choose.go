@@ -72,6 +72,9 @@ func (a *action) freeFiles(ctx context.Context) error {
 		lines[0] += "; verified on " + strings.Join(o.Holders, ", ")
 		lines = append(lines, "get back  p2pshare sync --fetch "+a.con.FolderArgument(a.path))
 	}
+	if o.InGit > 0 {
+		lines = append(lines, "kept      "+human.Plural(int(o.InGit), "file")+" in git repositories, which need all of their files")
+	}
 	if o.Files > 0 {
 		lines = append(lines, "fetched   "+amountText(o.Files, o.Size))
 	}

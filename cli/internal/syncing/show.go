@@ -109,6 +109,9 @@ func syncStateText(d *control.SyncedDir, detailed bool) string {
 		}
 	}
 	parts := []string{syncStateWords(d), folderSizeText(d)}
+	if d.OnlyHere > 0 {
+		parts = append(parts, human.Plural(int(d.OnlyHere), "file")+" only on this device")
+	}
 	if len(with) > 0 {
 		parts = append(parts, "with "+strings.Join(with, ", "))
 	}

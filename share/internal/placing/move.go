@@ -202,31 +202,6 @@ func (b *Batch) moveAside(s *Source) error {
 	return err
 }
 
-// discardedPath is where Discard checks a file for the last time. It needs no new directory, because the disk may be full.
-var discardedPath = path.Join(disk.OldDir, ".freed")
-
-// Discard deletes a file without keeping an old version. It returns ErrBusy if the file has changed, or is in use.
-func (b *Batch) Discard(s *Source) error {
-	if present, err := b.prepareToLeave(s); !present || err != nil {
-		return cmp.Or(err, ErrBusy)
-	}
-	if err := disk.Rename(b.Root, s.Path, discardedPath); err != nil {
-		return err
-	}
-	b.changed[path.Dir(s.Path)] = true
-	if info, err := disk.LstatIn(b.Root, discardedPath); err == nil && isSameFileAndMtime(disk.IdentityOf(info), s.Found) && !b.HasWriter(discardedPath) {
-		return disk.Remove(b.Root, discardedPath)
-	}
-	if disk.RenameNew(b.Root, discardedPath, s.Path) == nil {
-		return ErrBusy
-	}
-	at, err := b.makeOldPlace(s.Path, true) // the file was edited, and then another one was saved at its path
-	if err == nil {
-		err = disk.Rename(b.Root, discardedPath, at)
-	}
-	return errors.Join(ErrBusy, err)
-}
-
 // moveIntoPlace renames a file to local. s is the file that is there now, or nil.
 func (b *Batch) moveIntoPlace(from, local string, s *Source) error {
 	if s != nil && s.Path == local && disk.CanExchange {

@@ -123,6 +123,7 @@ func (up *updater) applyIndex(ctx context.Context, root *os.Root) error {
 // findDifferences returns the paths that must be removed, children first, and those that must be saved, parents first. It leaves
 // out what is excluded on this device.
 func (u *update) findDifferences() (gone, wanted []names.Path) {
+	var excluded []names.Path
 	for p := range u.state.Differing() {
 		v, was := u.state.Get(p), u.state.Here.Get(p)
 		if p == state.FolderEntry {
@@ -131,17 +132,27 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 			}
 			continue
 		}
-		if !v.ID.IsZero() && (v.ID != was.ID || u.hasOtherMode(v, was)) && u.isIncluded(p, v.ID) {
+		switch {
+		case v.ID.IsZero() || v.ID == was.ID && !u.hasOtherMode(v, was):
+		case u.isIncluded(p, v.ID):
 			wanted = append(wanted, p)
+		case v.ID != was.ID && !u.isInMissingExcludedDir(p):
+			excluded = append(excluded, p)
 		}
 		if (v.ID.IsZero() || !was.ID.IsZero() && index.IsFile(v.ID) != index.IsFile(was.ID)) && u.isIncluded(p, was.ID) {
 			gone = append(gone, p)
 		}
 	}
+	u.store.withLock(func() { u.holdings.excluded = excluded })
 	slices.Sort(wanted)
 	slices.Sort(gone)
 	slices.Reverse(gone)
 	return gone, wanted
+}
+
+func (u *update) isInMissingExcludedDir(p names.Path) bool {
+	dir := index.Parent(p)
+	return dir != "." && u.state.Here.Get(dir).ID.IsZero() && !u.isIncluded(dir, index.Dir)
 }
 
 // isIncluded reports whether this device syncs p if it has this content.

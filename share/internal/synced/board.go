@@ -64,12 +64,13 @@ func (b *board) getUserAnswer() (a Answer) {
 
 // progress is what the other devices can learn about this one.
 type progress struct {
-	stamps  uint64 // number of known stamps
-	missing int64
-	behind  bool // the disk may lack something that the index has
-	waits   bool // changes of the user can't be sent
-	asks    bool
-	partial bool
+	stamps      uint64 // number of known stamps
+	missing     int64
+	behind      bool // the disk may lack something that the index has
+	waits       bool // changes of the user can't be sent
+	asks        bool
+	partial     bool
+	files, away int64
 }
 
 // measureProgress returns the present progress. The caller holds mu.
@@ -78,6 +79,9 @@ func (b *board) measureProgress() progress {
 		waits: b.status.Held > 0, asks: b.status.State == report.FollowAsking}
 	if b.store.state != nil {
 		now.partial = b.store.state.HasChoices()
+		if now.partial {
+			now.files, now.away = b.store.state.Files, b.store.state.AwayFiles
+		}
 		for _, number := range b.store.state.Known {
 			now.stamps += number
 		}

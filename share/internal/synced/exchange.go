@@ -17,9 +17,10 @@ import (
 // serve.go the side that answers. It changes neither the index nor the user's files.
 type exchange struct {
 	site
-	store    *store
-	board    *board
-	holdings *holdings
+	store       *store
+	board       *board
+	holdings    *holdings
+	newsArrived chans.Bell // rings when a device has reported a change
 
 	// store.mu guards the fields below.
 	members members.Set

@@ -6,11 +6,11 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
@@ -40,28 +40,17 @@ func (h Handle) Disclaim(files Files) (end func()) {
 	return func() { h.f.store.withLock(func() { count(-1) }) }
 }
 
-// AskToVerify returns those of at most messages.AskedMax files that a device has just read at their paths. It returns
-// messages.ErrOutdated if the device's release can't do that.
-func (h Handle) AskToVerify(ctx context.Context, device peer.ID, files Files) (Files, error) {
-	c, closeConn, err := h.f.exchange.dialAndGreetDevice(ctx, peer.AddrInfo{ID: device})
+// AskToVerify returns those of at most messages.AskedMax files that a device has just read at their paths. apart is true if these
+// are known to be other files than the ones here. It returns messages.ErrOutdated if the device's release can't verify.
+func (h Handle) AskToVerify(ctx context.Context, device peer.ID, files Files) (verified Files, apart bool, err error) {
+	mark, removeMark := placing.WriteMark(h.Dir)
+	defer removeMark()
+	x := h.f.exchange
+	answer, err := x.askSlowly(ctx, device, members.CanVerify, messages.Summary{Op: messages.OpVerify, Mark: mark}, files, messages.AskedMax)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	defer closeConn()
-	var outdated bool
-	if h.f.store.withLock(func() {
-		outdated = h.f.exchange.devices[device] == nil || h.f.exchange.devices[device].lacks(members.CanVerify)
-	}); outdated {
-		return nil, messages.ErrOutdated
-	}
-	answer, err := h.f.exchange.askDevice(c, messages.Summary{Op: messages.OpVerify}, index.NewsOf(files), messages.AskedMax)
-	for err == nil && answer.Op == messages.OpWait {
-		answer, err = c.ReadMessage(messages.AskedMax)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return maps.Collect(answer.IndexNews.Versions.All()), nil
+	return maps.Collect(answer.IndexNews.Versions.All()), mark != "" && x.isAble(device, members.CanMarks), nil
 }
 
 // AskWhichArePresent returns those of at most messages.AskedMax contents that a device has by its records.
@@ -70,27 +59,15 @@ func (h Handle) AskWhichArePresent(ctx context.Context, device peer.ID, ids []co
 	return answer.IDs, err
 }
 
-// answerVerify answers messages.OpVerify, and keeps the stream alive meanwhile.
-func (x *exchange) answerVerify(ctx context.Context, c *messages.Conn, asked Files) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	result := make(chan Files)
-	go func() { result <- x.holdings.verifyFiles(ctx, asked) }()
-	for {
-		select {
-		case files := <-result:
-			x.store.withLock(func() { // after the reading, during which the user may have begun to free them
-				maps.DeleteFunc(files, func(p names.Path, v index.Version) bool {
-					return x.holdings.disclaimed[p] > 0 || x.store.state == nil || !x.store.state.HasCurrent(p, v.ID)
-				})
-			})
-			return c.WriteMessage(messages.Summary{}, x.getMembers(), index.NewsOf(files))
-		case <-time.After(messages.Heartbeat):
-			if c.WriteMessage(messages.Summary{Op: messages.OpWait}, members.Set{}, index.News{}) != nil {
-				cancel()
-			}
-		}
-	}
+// verifyForOther answers messages.OpVerify.
+func (h *holdings) verifyForOther(ctx context.Context, asked Files) Files {
+	files := h.verifyFiles(ctx, asked)
+	h.store.withLock(func() { // after the reading, during which the user may have begun to free them
+		maps.DeleteFunc(files, func(p names.Path, v index.Version) bool {
+			return h.disclaimed[p] > 0 || h.store.state == nil || !h.store.state.HasCurrent(p, v.ID)
+		})
+	})
+	return files
 }
 
 // VerifyHere reads the files on this device, and returns those that have the contents of their versions.
@@ -99,8 +76,9 @@ func (h Handle) VerifyHere(ctx context.Context, files Files) Files {
 }
 
 // Discard deletes unchanged files and empty directories on this device only, in the given order. It returns why the others stay. The
-// records go first, so that a crash leaves files that the next scan finds again, and nothing that looks like a deletion.
-func (e Editor) Discard(ctx context.Context, paths []names.Path) (failures map[names.Path]error, err error) {
+// records go first, so that a crash leaves files that the next scan finds again, and nothing that looks like a deletion. confirm is
+// called with each file when it has left its path; after an error, the file stays.
+func (e Editor) Discard(ctx context.Context, paths []names.Path, confirm func(names.Path) error) (failures map[names.Path]error, err error) {
 	u, records, locals := e.u, map[names.Path]state.LocalFile{}, map[names.Path]string{}
 	if err := u.Open(); err != nil {
 		return nil, err
@@ -122,7 +100,7 @@ func (e Editor) Discard(ctx context.Context, paths []names.Path) (failures map[n
 	for _, p := range paths {
 		failures[p] = cmp.Or(err, failures[p])
 		if failures[p] == nil {
-			failures[p] = u.discardEntry(ctx, locals[p], records[p])
+			failures[p] = u.discardEntry(ctx, locals[p], records[p], func() error { return confirm(p) })
 		}
 		if failures[p] != nil {
 			u.store.setLocalFile(p, records[p])
@@ -131,7 +109,7 @@ func (e Editor) Discard(ctx context.Context, paths []names.Path) (failures map[n
 	return failures, cmp.Or(err, u.recordRemovalsAndSave(context.WithoutCancel(ctx)))
 }
 
-func (u *update) discardEntry(ctx context.Context, local string, was state.LocalFile) error {
+func (u *update) discardEntry(ctx context.Context, local string, was state.LocalFile, confirm func() error) error {
 	if u.board.noteOwnWrite(local); was.ID == index.Dir {
 		return disk.RemoveDir(u.Root, local)
 	}
@@ -139,7 +117,7 @@ func (u *update) discardEntry(ctx context.Context, local string, was state.Local
 	if err != nil || s == nil {
 		return cmp.Or(err, inuse.ErrChangedMeanwhile)
 	}
-	if err := u.Batch.Discard(s); err != nil {
+	if err := u.Batch.Discard(s, confirm); err != nil {
 		return err
 	}
 	u.dropped[u.makeAbsolute(local)] = true

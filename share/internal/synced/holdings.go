@@ -9,6 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -23,6 +24,7 @@ type holdings struct {
 	inOld      map[content.ID]string // wanted contents that were found among the old versions, with their local paths
 	disclaimed map[names.Path]int    // see Handle.Disclaim
 	goneRules  map[names.Path]bool   // ignore files that the user has deleted, but that scan.holdsBack keeps in the index
+	excluded   []names.Path          // the topmost entries that this device lacks because of a rule
 }
 
 // selectPresent returns those of the contents that this device has. The caller holds mu.
@@ -58,7 +60,11 @@ func (h *holdings) verifyFiles(ctx context.Context, files Files) Files {
 		}
 	})
 	rules := disk.NewRules(root, h.syncer.System.On(root), exclude, func(report.Problem) {})
+	mounted := h.syncer.Mounts.ListBelow(h.dir).Mounted
 	for p, local := range locals {
+		if index.IsAtOrBelowAny(local, mounted) { // it may be the file of the device that asks
+			continue
+		}
 		if excluded, err := rules.Excludes(local, false); excluded || err != nil { // the user may delete it without a trace
 			continue
 		}

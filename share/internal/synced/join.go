@@ -18,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/download"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
@@ -211,7 +212,7 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 		}()
 	}
 	for range retry.Attempts(ctx, retry.Plan{Min: time.Second, Tries: joinTries}) {
-		if known, err = s.askToJoin(ctx, o, known); err == nil || errors.Is(err, report.ErrRefused) {
+		if known, err = s.askToJoin(ctx, o, dir, known); err == nil || errors.Is(err, report.ErrRefused) {
 			break
 		}
 	}
@@ -232,18 +233,23 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 }
 
 // askToJoin asks the inviting device to add this device to the folder. It returns the members, including this device.
-func (s *Syncer) askToJoin(ctx context.Context, o report.Offer, known members.Set) (members.Set, error) {
+func (s *Syncer) askToJoin(ctx context.Context, o report.Offer, dir string, known members.Set) (members.Set, error) {
 	c, closeConn, err := s.dialDevice(ctx, peer.AddrInfo{ID: o.From}, o.Sync.ID)
 	if err != nil {
 		return known, fmt.Errorf("the other device can't be reached: %w", errors.Join(report.ErrUnreachable, err))
 	}
 	defer closeConn()
+	mark, removeMark := placing.WriteMark(dir)
+	defer removeMark()
 	var answer messages.Message
-	if err = c.WriteMessage(messages.Summary{Op: messages.OpHello, Offer: o.ID, Name: s.readName(), Can: members.Abilities}, known, index.News{}); err == nil {
+	if err = c.WriteMessage(messages.Summary{Op: messages.OpHello, Offer: o.ID, Mark: mark, Name: s.readName(), Can: members.Abilities}, known, index.News{}); err == nil {
 		answer, err = c.ReadMessage(0)
 	}
 	if errors.Is(err, messages.ErrUnknown) || errors.Is(err, messages.ErrRemoved) {
 		return known, newRefusal("code.used", "the code is no longer valid")
+	}
+	if errors.Is(err, messages.ErrSameFolder) {
+		return known, newRefusal("sync.same_folder", "%s is the very folder that the other device syncs, so it would be no second copy: choose a folder on a disk of this device", names.Escape(dir))
 	}
 	if errors.Is(err, messages.ErrOutdatedHere) {
 		return known, errNeedsUpdate

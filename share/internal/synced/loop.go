@@ -10,6 +10,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
@@ -83,6 +84,7 @@ func (l *loop) run(ctx context.Context) {
 	running.Go(func() { l.scanner.tree.Run(ctx) })
 	running.Go(func() { l.syncer.Catalog.PreloadSynced(ctx, l.dir) }) // while the loop loads the journal
 	running.Go(func() { l.exchange.keepPullingAll(ctx) })
+	running.Go(func() { l.exchange.keepCountingSoleFiles(ctx) })
 	l.keepUpdated(ctx)
 	l.updater.downloads.stop()
 	l.scanner.readers.Wait()
@@ -293,6 +295,9 @@ func (l *loop) expireOld(root *os.Root) {
 	err := l.old.open(root).Expire(time.Now(), ran, l.syncer.KeepOld)
 	if err = errors.Join(err, l.store.history.Expire(l.old.record.Clock, l.syncer.KeepOld)); err != nil {
 		l.syncer.Log.Warn("deleting old versions failed", "dir", l.dir, "err", err)
+	}
+	if (&placing.Batch{Archive: *l.old.open(root)}).ClearLeftovers() {
+		l.board.kept.NoteAdded()
 	}
 	other := excludes.FindOtherSyncProgram(l.dir)
 	l.store.withLock(func() {

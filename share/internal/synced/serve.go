@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
@@ -54,6 +55,9 @@ func (s *Syncer) serveStream(ctx context.Context, stream network.Stream) error {
 
 func (x *exchange) serveDevice(ctx context.Context, c *messages.Conn, request messages.Message) error {
 	p := c.Conn().RemotePeer()
+	if placing.SeesMark(x.dir, request.Mark) {
+		return messages.ErrSameFolder
+	}
 	if request.Offer != "" && len(request.Name) <= members.NameBytesMax && x.syncer.Offers.Redeem(request.Offer, x.id, p) {
 		if !slices.Contains(request.Can, members.CanManyChanges) && !x.getMembers().FitsFirstRelease() {
 			return messages.ErrOutdatedHere
@@ -74,8 +78,8 @@ func (x *exchange) serveDevice(ctx context.Context, c *messages.Conn, request me
 		c.Admitted = true
 		changed := x.board.news.Next()
 		answer, news, err := x.answerRequest(c, request, partLen, &served)
-		if err == nil && request.Op == messages.OpVerify {
-			err = x.answerVerify(ctx, c, maps.Collect(request.IndexNews.Versions.All()))
+		if err == nil && isInquiry(request.Op) {
+			err = x.answerInquiry(ctx, c, request)
 		} else if err == nil && request.Op != messages.OpWait {
 			err = c.WriteMessage(answer, x.getMembers(), news)
 		}
@@ -94,13 +98,13 @@ func (x *exchange) serveDevice(ctx context.Context, c *messages.Conn, request me
 // answerRequest returns the answer to a member. served is the state that earlier answers on this stream came from. If the state
 // was replaced since, the result is messages.ErrBusy.
 func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, partLen int, served **state.Folder) (answer messages.Summary, news index.News, err error) {
-	switch p := c.Conn().RemotePeer(); request.Op {
-	case messages.OpHello:
+	if p := c.Conn().RemotePeer(); request.Op == messages.OpHello {
 		x.storeAddrs(p, request.Addrs)
 		x.signalDeviceSeen(p, c.Conn().ID())
 		x.noteAbilities(p, request.Summary) // ignore the error: the device may still ask, and this one learns of the error when it asks
 		return messages.Summary{Addrs: x.listAddrsToSend(p), Can: members.Abilities, Paused: x.store.getRecord().Paused}, news, nil
-	case messages.OpWait, messages.OpVerify:
+	}
+	if request.Op == messages.OpWait || isInquiry(request.Op) {
 		return answer, news, nil
 	}
 	x.store.mu.Lock()

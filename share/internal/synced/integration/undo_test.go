@@ -211,6 +211,7 @@ func TestUndoOfAFreedFileSurvivesACrash(t *testing.T) {
 	ann.free("2025", share.ChooseOptions{})
 	bob.free("2026", share.ChooseOptions{})
 	bob.pause(0)
+	ann.awaitStatus("the pause", func(s share.Synced) bool { return !s.Devices[0].Online })
 	ann.undo("2025/oslo/b", share.UndoOptions{Detached: true})
 	ann.pause(0)
 	journals, _ := filepath.Glob(filepath.Join(ann.home, "synced", "*.journal"))

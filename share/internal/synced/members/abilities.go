@@ -10,10 +10,12 @@ const (
 	CanManyRuns    = "many_runs"      // accepts more than FirstRunsMax runs
 	CanParts       = "index_parts"    // see index.Parts
 	CanVerify      = "verify"         // answers messages.OpVerify
+	CanMarks       = "marks"          // refuses a request whose messages.Summary.Mark it sees
+	CanLeftOut     = "left_out"       // answers messages.OpLeftOut
 )
 
 // Abilities lists all that this release can do.
-var Abilities = []string{canPassFields, CanReadNeeds, CanManyChanges, CanManyRuns, CanParts, CanVerify}
+var Abilities = []string{canPassFields, CanReadNeeds, CanManyChanges, CanManyRuns, CanParts, CanVerify, CanMarks, CanLeftOut}
 
 const (
 	// FirstChangesMax and FirstRunsMax are the limits of the first release.

@@ -43,11 +43,12 @@ const (
 
 // Values of Summary.Op.
 const (
-	OpHello  = "hello"  // begins a stream
-	OpPull   = "pull"   // asks for news
-	OpWait   = "wait"   // the last news are not merged yet; has no answer
-	OpHas    = "has"    // asks which of some contents the device has
-	OpVerify = "verify" // asks which of some versions the device can read at their paths
+	OpHello   = "hello"    // begins a stream
+	OpPull    = "pull"     // asks for news
+	OpWait    = "wait"     // the last news are not merged yet; has no answer
+	OpHas     = "has"      // asks which of some contents the device has
+	OpVerify  = "verify"   // asks which of some versions the device can read at their paths
+	OpLeftOut = "left_out" // asks which entries the device does not keep
 )
 
 // Line is one line of a message. It has only one of the fields, except that Path and Version come together. Its content is
@@ -75,6 +76,8 @@ type Summary struct {
 	Needs  []string            `json:"needs,omitempty"`  // there too: the abilities without which the sender does not sync
 	Paused bool                `json:"paused,omitempty"` // in the answer to OpHello: the user has paused the folder
 
+	Mark string `json:"mark,omitempty"` // in OpVerify, and with Offer: see placing.WriteMark
+
 	Ending members.Ending `json:"ending,omitzero"` // with the error "removed"
 
 	Digest   uint64 `json:"digest,omitempty,string"` // in OpPull: see index.Index.Digest
@@ -100,13 +103,15 @@ type Message struct {
 }
 
 // Refusals are the errors that a device can send, by their texts in the protocol. They are worded for the receiver.
-var Refusals = map[string]error{"unknown": ErrUnknown, "removed": ErrRemoved, "busy": ErrBusy, "update": ErrOutdatedHere, "outdated": ErrOutdated}
+var Refusals = map[string]error{"unknown": ErrUnknown, "removed": ErrRemoved, "busy": ErrBusy, "update": ErrOutdatedHere, "outdated": ErrOutdated, "same_folder": ErrSameFolder}
 
 // The reasons why another device does not answer a request.
 var (
 	ErrUnknown = errors.New("it does not sync this folder with this device")
 	ErrRemoved = errors.New("it has removed this device")
 	ErrBusy    = errors.New("it is busy")
+
+	ErrSameFolder = errors.New("it syncs the very same directory")
 )
 
 // Conn is one end of a stream. Each side sends only those changes of the members, and those stamps, that it has not sent before

@@ -28,27 +28,54 @@ const (
 	askTries = 5
 )
 
-// findHolders returns, for each of the files, the name of another device that has just verified it.
-func findHolders(ctx context.Context, h synced.Handle, files synced.Files) map[names.Path]string {
-	holders, open := map[names.Path]string{}, maps.Clone(files)
+// holder is another device that has just verified some files.
+type holder struct {
+	report.SyncedDevice
+	apart   bool // its files are known to be other ones than those here
+	doubted bool // one of them has vanished together with the one here
+}
+
+// findHolders returns a holder for each of the files that has one.
+func findHolders(ctx context.Context, h synced.Handle, files synced.Files) map[names.Path]*holder {
+	holders, open := map[names.Path]*holder{}, maps.Clone(files)
 	for _, d := range listOnline(h.Describe()) {
 		if len(open) == 0 {
 			break
 		}
-		ctx, cancel := context.WithTimeout(ctx, verifyMin+time.Duration(sumSizes(open)/verifyBytesPerSecond)*time.Second)
-		verified, err := h.AskToVerify(ctx, d.Peer, open) // after other errors, the device has verified nothing
-		if errors.Is(err, messages.ErrOutdated) {
-			verified = verifyByDownload(ctx, h, d.Peer, open)
-		}
-		cancel()
+		verified, apart := askToVerify(ctx, h, d.Peer, open)
+		found := &holder{SyncedDevice: d, apart: apart}
 		for p, v := range open {
 			if verified[p].ID == v.ID {
-				holders[p] = d.Name
+				holders[p] = found
 				delete(open, p)
 			}
 		}
 	}
 	return holders
+}
+
+func askToVerify(ctx context.Context, h synced.Handle, device peer.ID, files synced.Files) (verified synced.Files, apart bool) {
+	ctx, cancel := context.WithTimeout(ctx, verifyMin+time.Duration(sumSizes(files)/verifyBytesPerSecond)*time.Second)
+	defer cancel()
+	verified, apart, err := h.AskToVerify(ctx, device, files) // after other errors, the device has verified nothing
+	if errors.Is(err, messages.ErrOutdated) {
+		verified = verifyByDownload(ctx, h, device, files)
+	}
+	return verified, apart
+}
+
+// confirmCopy is called when a file has left its path here. If no mark has shown that the holder has other files, because of its release
+// or a full disk, it must verify the first such file once more.
+func (d *holder) confirmCopy(ctx context.Context, h synced.Handle, p names.Path, v index.Version) error {
+	if !d.apart && !d.doubted {
+		verified, _ := askToVerify(ctx, h, d.Peer, synced.Files{p: v})
+		d.doubted = verified[p].ID != v.ID
+		d.apart = !d.doubted && v.Size > 0 // an empty file needs no download
+	}
+	if d.doubted {
+		return errOnlyHere
+	}
+	return nil
 }
 
 // verifyByDownload returns the files that a device of an earlier release sends whole. Such a device does not say at which path it has a

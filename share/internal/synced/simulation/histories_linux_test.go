@@ -76,9 +76,7 @@ func TestHistories(t *testing.T) {
 
 func tellHistory(t *testing.T, seed uint64, changes *notifier, happened map[string]int) {
 	kind, random := kinds[seed%uint64(len(kinds))], rand.New(rand.NewPCG(seed, 1))
-	if *firstSeed == 0 && kind.name != "faults" && kind.name != "requests" {
-		t.Skip("this kind finds faults that are still open")
-	}
+
 	s := newSimulation(t, random, changes)
 	var devices []synclab.Device
 	for _, name := range []string{"ann", "bob", "nas"}[:2+random.IntN(2)] {

@@ -90,6 +90,9 @@ type Record struct {
 	Size      int64 `json:"size"`
 	AwayFiles int64 `json:"away_files,omitempty"`
 	AwaySize  int64 `json:"away_size,omitempty"`
+	// OnlyHere is the last count of the files that no other device keeps.
+	OnlyHere int64 `json:"only_here,omitempty"`
+
 	// SetAside has the files that could not be used; see ../damage.go.
 	SetAside []report.SetAsideFile `json:"set_aside,omitempty"`
 	catalog.OldVersions

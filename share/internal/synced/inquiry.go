@@ -1,0 +1,77 @@
+package synced
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+)
+
+// An inquiry is a request about the files on a device. It has a stream of its own, because its answer may take long.
+
+// askSlowly sends an inquiry about some files, and returns its answer, which may have the given number of versions. It returns
+// messages.ErrOutdated if the device lacks the ability.
+func (x *exchange) askSlowly(ctx context.Context, device peer.ID, ability string, request messages.Summary, about Files, versions int) (messages.Message, error) {
+	c, closeConn, err := x.dialAndGreetDevice(ctx, peer.AddrInfo{ID: device})
+	if err != nil {
+		return messages.Message{}, err
+	}
+	defer closeConn()
+	if !x.isAble(device, ability) {
+		return messages.Message{}, messages.ErrOutdated
+	}
+	answer, err := x.askDevice(c, request, index.NewsOf(about), versions)
+	for err == nil && answer.Op == messages.OpWait {
+		answer, err = c.ReadMessage(versions)
+	}
+	return answer, err
+}
+
+func (x *exchange) isAble(device peer.ID, ability string) (able bool) {
+	x.store.withLock(func() { able = x.devices[device] != nil && !x.devices[device].lacks(ability) })
+	return able
+}
+
+func isInquiry(op string) bool { return op == messages.OpVerify || op == messages.OpLeftOut }
+
+// answerInquiry keeps the stream alive until the answer is ready.
+func (x *exchange) answerInquiry(ctx context.Context, c *messages.Conn, request messages.Message) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var answer messages.Message
+	ready := make(chan error)
+	go func() { ready <- x.holdings.prepareAnswer(ctx, request, &answer) }()
+	for {
+		select {
+		case err := <-ready:
+			if err != nil {
+				return err
+			}
+			return c.WriteMessage(answer.Summary, x.getMembers(), answer.IndexNews)
+		case <-time.After(messages.Heartbeat):
+			if c.WriteMessage(messages.Summary{Op: messages.OpWait}, members.Set{}, index.News{}) != nil {
+				cancel()
+			}
+		}
+	}
+}
+
+func (h *holdings) prepareAnswer(ctx context.Context, request messages.Message, answer *messages.Message) (err error) {
+	var files Files
+	switch request.Op {
+	case messages.OpVerify:
+		if placing.SeesMark(h.dir, request.Mark) {
+			return messages.ErrSameFolder
+		}
+		files = h.verifyForOther(ctx, maps.Collect(request.IndexNews.Versions.All()))
+	case messages.OpLeftOut:
+		files, err = h.listLeftOut()
+	}
+	answer.IndexNews = index.NewsOf(files)
+	return err
+}

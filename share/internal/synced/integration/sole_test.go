@@ -1,0 +1,73 @@
+package integration
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"runtime"
+	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+func TestRefusedFreeChangesNothing(t *testing.T) {
+	t.Parallel()
+	ann, nas := startPair(t, filler)
+	ann.free(".", share.ChooseOptions{})
+	nas.awaitStatus("the count of its only copies", func(s share.Synced) bool { return s.OnlyHere == 5 })
+	if r := nas.free(".", share.ChooseOptions{}); r.Freed > 0 || nas.status().Partial {
+		t.Fatalf("the last device has freed %d files, and is now %+v", r.Freed, nas.status())
+	}
+	ann.write(tree{"new": "photo"})
+	nas.awaitText("new", "photo")
+	ann.fetch(".")
+	nas.awaitStatus("the end of that count", func(s share.Synced) bool { return s.OnlyHere == 0 })
+}
+
+func TestFilesThatOthersExcludeAreOnlyHere(t *testing.T) {
+	t.Parallel()
+	ann, bob := newDevice(t, "ann", with(filler, tree{"raw/a": "a", "raw/b": "b"})), newDevice(t, "bob", nil)
+	bob.join(ann, share.SyncOptions{Exclude: []string{"raw"}})
+	ann.awaitStatus("the count of its only copies", func(s share.Synced) bool { return s.OnlyHere == 2 })
+}
+
+func TestJoinWithTheSameDirectoryIsRefused(t *testing.T) {
+	t.Parallel()
+	ann, bob := newDevice(t, "ann", filler), newDevice(t, "bob", nil)
+	_, err := bob.Lib.JoinSync(t.Context(), ann.invite(), ann.dir, share.SyncOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}})
+	if key, _ := report.KeyOf(err); key != "sync.same_folder" || len(ann.status().Devices) > 0 {
+		t.Errorf("JoinSync = %v, and ann has %+v; want a refusal", err, ann.status().Devices)
+	}
+}
+
+func TestOneDirectoryIsNoSecondCopy(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs a symbolic link")
+	}
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	bob.stop()
+	must(t, errors.Join(os.RemoveAll(bob.dir), os.Symlink(ann.dir, bob.dir)))
+	bob.start()
+	await(t, func() string { // each device loads the journal again when the other one has written it
+		ann.Lib.AnswerSync(t.Context(), ann.dir, share.SyncRestore, share.SyncOptions{})
+		if _, err := ann.Lib.FreeSynced(t.Context(), ann.dir, share.ChooseOptions{}); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+	if got := readTree(ann.dir); !maps.Equal(got, filler) {
+		t.Errorf("the directory has %q left, want all files", got)
+	}
+}
+
+func TestOldFilesOfARepositoryAreNotFreed(t *testing.T) {
+	t.Parallel()
+	ann, _ := startPair(t, tree{"app/.git/HEAD": "main", "app/src/main.c": "code", "photo": "old"})
+	if r := ann.free(".", share.ChooseOptions{Older: time.Nanosecond}); r.Freed != 1 || r.InGit != 2 {
+		t.Errorf("the result is %+v, want only the photo freed", r)
+	}
+}
