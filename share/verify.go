@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/synced"
+	"github.com/p2pshare/p2pshare/share/internal/synced/requests"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -20,10 +23,11 @@ type VerifyOptions struct {
 
 // Verified is what Verify found in one share, or in one replica that this peer stores for a group.
 type Verified struct {
-	ID   content.ID
-	Kind names.Kind
-	Name names.Name // empty for a replica
-	Path string     // empty for a replica
+	ID     content.ID
+	Kind   names.Kind
+	Name   names.Name // empty for a replica
+	Path   string     // empty for a replica
+	Synced bool       // it is a synced folder, or a path in one, and has no ID; Damaged and Repaired count files
 	Scrubbed
 	// Err is the reason why damage was not repaired; nil: nothing is damaged any more.
 	Err error
@@ -34,6 +38,9 @@ type Verified struct {
 //
 // It repairs damaged replicas as Scrub does. It never writes to shared files, because they belong to the
 // user. A modified file is no longer served. Verify returns ErrNotShared if this peer has no such content.
+//
+// It also reads synced folders. While Run runs, it gets their damaged files again from other devices, and keeps the damaged ones
+// among the old versions.
 func (l *Library) Verify(ctx context.Context, what string, o VerifyOptions, found func(Verified) error) (err error) {
 	ctx, end, err := l.life.Use(ctx)
 	if err != nil {
@@ -78,6 +85,17 @@ func (l *Library) Verify(ctx context.Context, what string, o VerifyOptions, foun
 			return err
 		}
 	}
+	for _, h := range l.locateSynced(what) {
+		v := Verified{Kind: names.KindDir, Name: h.Describe().Name, Path: filepath.Join(h.Dir, h.Local), Synced: true}
+		result, err := requests.Verify(ctx, h, o.Progress)
+		if errors.Is(err, report.ErrNotFound) {
+			continue
+		}
+		v.Read, v.Damaged, v.Repaired, v.Fetched = result.Read, result.Damaged, result.Repaired, result.Fetched
+		if err := each(v, err); err != nil {
+			return err
+		}
+	}
 	if !any && what != "" {
 		return fmt.Errorf("%s: %w", names.Escape(what), report.ErrNotShared)
 	}
@@ -103,4 +121,23 @@ func (l *Library) Collect(ctx context.Context) (c Collected, err error) {
 	cache, failed := l.opener.ClearCache()
 	c.Cache, c.Bytes = cache, c.Bytes+cache
 	return c, errors.Join(err, failed)
+}
+
+// locateSynced returns the synced folders that the argument what of Verify means.
+func (l *Library) locateSynced(what string) (found []synced.Handle) {
+	var paths []string
+	if filepath.IsAbs(what) {
+		paths = append(paths, resolveLinks(filepath.Clean(what)))
+	}
+	for _, f := range l.syncer.List() {
+		if what == "" || what == filepath.Base(f.Dir) {
+			paths = append(paths, f.Dir)
+		}
+	}
+	for _, path := range paths {
+		if h, err := l.syncer.Locate(path); err == nil {
+			found = append(found, h)
+		}
+	}
+	return found
 }

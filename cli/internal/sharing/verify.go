@@ -19,12 +19,14 @@ import (
 func VerifyCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify [WHAT]",
-		Short: "Verify shared files and copies for groups, and repair the copies",
-		Long: `It reads all shared files again and all copies that this peer keeps for groups, or
-only WHAT: a name, a content ID, a link, or a path with a slash in it.
+		Short: "Verify shared and synced files and copies for groups",
+		Long: `It reads all shared files again, all synced folders, and all copies that this
+peer keeps for groups, or only WHAT: a name, a content ID, a link, or a path with
+a slash in it.
 
-The damaged parts of a copy are downloaded again from other members. Your own files
-are never changed: if a shared file no longer matches, this peer stops serving it.`,
+The damaged parts of a copy are downloaded again from other members. A daemon also
+gets a damaged synced file from another device, and keeps the damaged one. Shared
+files are never changed: if one no longer matches, this peer stops serving it.`,
 		Example: "  p2pshare verify\n  p2pshare verify talk.mp4",
 		Args:    console.ExpectArgs("at most one WHAT", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -83,7 +85,12 @@ func printVerified(con *console.Console, v *control.Verified) {
 		name, where = "held for a group", ""
 	}
 	line := fmt.Sprintf("%-9s %s  %s  %s", v.State, name, v.ID, where)
-	if v.State == control.VerifyRepaired {
+	if v.Synced {
+		line = fmt.Sprintf("%-9s %s  synced  %s", v.State, name, where)
+	}
+	if v.Synced && v.Repaired > 0 {
+		line += "  " + human.Plural(int(v.Repaired), "file") + " fetched again; the damaged copies are in .p2pshare-old/yours"
+	} else if v.State == control.VerifyRepaired {
 		line += fmt.Sprintf("  %s, %s fetched", human.Plural(int(v.Repaired), "chunk group"), human.Size(v.BytesFetched))
 	}
 	if v.Message != "" {

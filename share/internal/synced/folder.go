@@ -7,6 +7,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -36,7 +37,8 @@ func assembleFolder(at site) *folder {
 	at.wake, at.growing = make(chan struct{}, 1), new(inuse.GrowingFiles)
 	f := &folder{site: at, store: &store{site: at}, tasks: make(chan *task)}
 	f.board = &board{site: at, store: f.store, status: report.Synced{State: report.FollowUpdating}}
-	f.holdings = &holdings{site: at, store: f.store, inOld: map[content.ID]string{}, disclaimed: map[names.Path]int{}}
+	f.holdings = &holdings{site: at, store: f.store, inOld: map[content.ID]string{}, disclaimed: map[names.Path]int{},
+		mismatches: map[names.Path]catalog.HashedFile{}}
 	f.exchange = &exchange{site: at, store: f.store, board: f.board, holdings: f.holdings, devices: map[peer.ID]*device{}}
 	return f
 }

@@ -21,10 +21,11 @@ type holdings struct {
 	hashes placing.Hashes
 
 	// store.mu guards the fields below.
-	inOld      map[content.ID]string // wanted contents that were found among the old versions, with their local paths
-	disclaimed map[names.Path]int    // see Handle.Disclaim
-	goneRules  map[names.Path]bool   // ignore files that the user has deleted, but that scan.holdsBack keeps in the index
-	excluded   []names.Path          // the topmost entries that this device lacks because of a rule
+	inOld      map[content.ID]string             // wanted contents that were found among the old versions, with their local paths
+	disclaimed map[names.Path]int                // see Handle.Disclaim
+	goneRules  map[names.Path]bool               // ignore files that the user has deleted, but that scan.holdsBack keeps in the index
+	excluded   []names.Path                      // the topmost entries that this device lacks because of a rule
+	mismatches map[names.Path]catalog.HashedFile // see noteMismatch
 }
 
 // selectPresent returns those of the contents that this device has. The caller holds mu.
@@ -70,6 +71,8 @@ func (h *holdings) verifyFiles(ctx context.Context, files Files) Files {
 		}
 		if file, err := h.hashFile(ctx, root, local); err == nil && file.Record.ID == files[p].ID {
 			verified[p] = files[p]
+		} else if err == nil {
+			h.noteMismatch(p, file)
 		}
 	}
 	return verified

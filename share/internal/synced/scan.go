@@ -117,6 +117,9 @@ func (sn *scanner) scanChanges(ctx context.Context, root *os.Root) error {
 	if sn.schedule.isWholeScanDue(time.Now()) || sn.guard.answering != "" {
 		sn.schedule.scanAll()
 	}
+	if err := sn.enterMismatches(ctx); err != nil {
+		return err
+	}
 	sn.retryUnreadable()
 	sn.scheduleReadings()
 	if !sn.schedule.hasScan() {

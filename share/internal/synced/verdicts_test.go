@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
@@ -82,5 +83,20 @@ func TestJudgeOccupant(t *testing.T) {
 		record(1, 4):                 occupantHasChanged,
 		record(1, disk.CtimeUnknown): occupantNeedsReading,
 		record(2, disk.CtimeUnknown): occupantHasChanged,
+	})
+}
+
+func TestJudgeReading(t *testing.T) {
+	found := func(id byte, mtime, ctime int64) catalog.FileRecord {
+		return catalog.FileRecord{ID: content.ID{id}, Identity: disk.Identity{Ino: 1, Mtime: mtime, Ctime: ctime}}
+	}
+	judge := func(now catalog.FileRecord) readingVerdict {
+		return judgeReading(state.LocalFile{ID: content.ID{1}, Identity: found(1, 3, 4).Identity}, now)
+	}
+	checkVerdicts(t, judge, map[catalog.FileRecord]readingVerdict{
+		found(1, 5, 5): readingIsEqual,
+		found(2, 5, 5): readingIsEdit,
+		found(2, 3, 5): readingIsUnclear,
+		found(2, 3, 4): readingIsDamage,
 	})
 }

@@ -1,11 +1,18 @@
 package integration
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"runtime"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 func (d *device) stat(local string) fs.FileInfo {
@@ -36,5 +43,48 @@ func TestChangeWithTheSameSizeAndTimeKeepsTheFirstVersion(t *testing.T) {
 	}
 	if s := ann.status(); s.Kept != 1 || !strings.Contains(ann.listOld(), "yours/photo=good") {
 		t.Errorf("ann lists %q as kept, and has %s; want only the first version kept", s.KeptPaths, ann.listOld())
+	}
+}
+
+// damage changes a file as a disk does. No program can keep the ctime, so the record gets the new one.
+func (d *device) damage(local, text string) {
+	d.editSilently(local, text)
+	root, err := os.OpenRoot(d.dir)
+	must(d.t, err)
+	defer root.Close()
+	j, id := &state.Journal{Name: state.JournalInFolder}, state.ReadFolderID(d.dir)
+	s := j.LoadState(root, id)
+	record := s.Here.Get(names.Path(local))
+	record.Identity, err = disk.Identify(d.path(local))
+	s.SetLocalFile(names.Path(local), record)
+	must(d.t, errors.Join(err, j.StoreState(root, id, s)))
+	await(d.t, func() string {
+		if record.Identity.Settled(time.Now()) != record.Identity {
+			return "the file has just changed"
+		}
+		return ""
+	})
+	d.start()
+}
+
+func TestVerifyRepairsADamagedFile(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Wine has no ctimes")
+	}
+	t.Parallel()
+	files := with(filler, tree{"photo": "good"})
+	ann, bob := startPair(t, files)
+	bob.damage("photo", "g0od")
+	var got share.Verified
+	must(t, bob.Lib.Verify(t.Context(), "", share.VerifyOptions{}, func(v share.Verified) error {
+		got = v
+		return nil
+	}))
+	if !got.Synced || got.Read != 23 || got.Damaged != 1 || got.Repaired != 1 || got.Err != nil {
+		t.Fatalf("Verify finds %+v, want one damaged and repaired file in 23 bytes", got)
+	}
+	awaitFiles(t, files, ann, bob)
+	if old := bob.listOld(); old != "yours/photo=g0od" {
+		t.Errorf("bob's old versions are %s, want the damaged file kept", old)
 	}
 }

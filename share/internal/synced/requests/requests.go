@@ -2,7 +2,7 @@
 // this device keeps. A request changes the index or the choices, and package synced then makes the disks follow. So the files that a
 // request replaces become old versions on this device too.
 //
-// Each request has a file: undo.go, conflicts.go, choose.go and free.go. This file has what they share.
+// Each request has a file: undo.go, conflicts.go, choose.go, free.go and verify.go. This file has what they share.
 package requests
 
 import (

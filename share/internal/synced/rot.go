@@ -1,0 +1,75 @@
+package synced
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// A disk may change the bytes of a file without a trace in its times. No scan finds that, but a verification does. The damaged file
+// then counts as an outdated version, which the next update replaces. It is kept, because it may be an edit after all.
+
+// noteMismatch tells the loop that the file at p has another content than its record.
+func (h *holdings) noteMismatch(p names.Path, found catalog.HashedFile) {
+	h.store.withLock(func() { h.mismatches[p] = found })
+	h.wakeUp()
+}
+
+// enterMismatches schedules a repair of the damaged files, and a scan of the edited ones.
+func (sn *scanner) enterMismatches(ctx context.Context) error {
+	var mismatches map[names.Path]catalog.HashedFile
+	sn.store.withLock(func() {
+		mismatches = maps.Clone(sn.holdings.mismatches)
+		clear(sn.holdings.mismatches)
+	})
+	var damaged []catalog.HashedFile
+	for p, found := range mismatches {
+		was := sn.store.state.Here.Get(p)
+		if judgeReading(was, found.Record) != readingIsDamage {
+			sn.schedule.scanPath(sn.store.state.FindLocalPath(p), true)
+			continue
+		}
+		sn.syncer.Log.Warn("a synced file is damaged", "dir", sn.dir, "path", p)
+		was.ID, was.Own = found.Record.ID, true
+		sn.store.setLocalFile(p, was)
+		sn.schedule.applyAfresh()
+		damaged = append(damaged, found)
+	}
+	return sn.served.shareFiles(ctx, damaged)
+}
+
+// CheckFile reads a file from the disk itself, and reports whether it is damaged. A running folder then repairs it. A file that is in
+// use, or that the user has changed, counts as whole.
+func (h Handle) CheckFile(ctx context.Context, root *os.Root, p names.Path, local string, was state.LocalFile, read func(n int)) (damaged bool, err error) {
+	if file, _, err := inuse.OpenFile(root, local); err == nil {
+		disk.DropFromCache(file)
+		file.Close()
+	}
+	reader := h.f.newReader(root)
+	defer reader.Close()
+	found, err := reader.HashFile(ctx, local, read)
+	if errors.Is(err, inuse.ErrInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	verdict := judgeReading(was, found.Record)
+	if verdict != readingIsEqual {
+		h.f.holdings.noteMismatch(p, found)
+	}
+	if verdict == readingIsUnclear {
+		return false, errUnclearChange
+	}
+	return verdict == readingIsDamage, nil
+}
+
+var errUnclearChange = errors.New("it has changed, but has kept its size and time; if that is no edit, p2pshare sync --undo brings the earlier version back")
