@@ -35,12 +35,21 @@ func (l *Library) SyncHistory(path string) (SyncHistory, error) {
 	return readSyncedFolder(l, path, requests.ListHistory)
 }
 
+// SyncVersions returns the versions of a file in a synced folder that the devices still have, the newest first. It asks the devices that
+// are online. A directory has none.
+func (l *Library) SyncVersions(ctx context.Context, path string) ([]FileVersion, error) {
+	return inSyncedFolder(ctx, l, path, requests.ListVersions)
+}
+
 // UndoOptions are the options of Library.UndoSync. The zero value undoes the last step.
 type UndoOptions struct {
 	// Step is the number of the step to undo. Files that were changed again later stay as they are.
 	Step int64
-	// Time, instead of Step, undoes all changes that this device has seen from then on.
+	// Time, instead of Step, undoes all changes that this device has seen from then on. A file stays if it was changed while the
+	// devices were apart, and perhaps before that time.
 	Time time.Time
+	// Version, instead of Step or Time, is the FileVersion.Name to which one file returns.
+	Version string
 	// Through is SyncResult.Through of a plan that the user has agreed to. Files that have changed since stay as they are.
 	Through int64
 	// DryRun changes nothing, and returns the plan. The plan does not know whether a device still has the earlier versions.

@@ -121,7 +121,7 @@ func (l *live) changeSyncedFiles(t *testing.T, dir string) {
 		t.Errorf("after the undo, the conflict is %+v", c)
 	}
 
-	for _, route := range []string{syncfiles.PathHistory, syncfiles.PathConflicts, syncfiles.PathEntries, syncfiles.PathSole} {
+	for _, route := range []string{syncfiles.PathHistory, syncfiles.PathVersions, syncfiles.PathConflicts, syncfiles.PathEntries, syncfiles.PathSole} {
 		l.ask(l.client.HTTP, "GET", api.ObjectPrefix+route+at, 200, "")
 		l.ask(l.client.HTTP, "GET", route+at, 200, "", "Accept", "application/json")
 	}

@@ -202,3 +202,18 @@ func TestPageOffersTheFoldersAfterAMistypedChoice(t *testing.T) {
 	_, bob := startSyncedNotes(t, "tirps", "trips/a.jpg")
 	bob.at("trips").sees("not here")
 }
+
+func TestPageRestoresAVersion(t *testing.T) {
+	t.Parallel()
+	ann, bob := startSyncedNotes(t, "", "plan.txt", "a.txt", "b.txt")
+	for _, text := range []string{"the good version", "oops"} {
+		ann.save("plan.txt", text)
+		bob.awaitFile("plan.txt", text)
+	}
+	ann.press("History and undo")
+	ann.at("Changed: plan.txt").press("Versions")
+	ann.at("16 B").press("Restore")
+	ann.sees("1 file was restored.")
+	ann.check("sync-versions")
+	bob.awaitFile("plan.txt", "the good version")
+}

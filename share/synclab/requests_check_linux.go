@@ -138,13 +138,26 @@ func (w *requestWorld) noteMoment(m *machine) quietMoment {
 	return q
 }
 
+// noteLastingMoment is like noteMoment. A pause then makes each device store that it was in sync at that moment, which a kill would
+// otherwise leave in doubt.
+func (w *requestWorld) noteLastingMoment(m *machine) quietMoment {
+	q := w.noteMoment(m)
+	for _, paused := range []bool{true, false} {
+		for _, asker := range w.askers {
+			asker.SetPause(paused)
+		}
+	}
+	w.settleRequests()
+	return q
+}
+
 // checkGoingBack goes back to an earlier moment, and then undoes that, while devices have only parts of the folder.
 func (w *requestWorld) checkGoingBack(earlier quietMoment) {
 	m := pickOne(w.Rand, w.askers)
 	w.mustRequest(m, "fetch", ".", Request{})
 	w.checkTextsAreInFolders()
 	w.supplyDestroyedTexts(m, earlier)
-	latest := w.noteMoment(m)
+	latest := w.noteLastingMoment(m)
 	w.startRequest(m, "free", w.pickEntry(m, photosDir), Request{})
 	w.settleRequests()
 	for _, q := range []quietMoment{earlier, latest} {

@@ -50,7 +50,7 @@ func (w *requestWorld) run() {
 	for range w.Rounds {
 		w.checkFreesAtOnce()
 		w.deleteOldVersions()
-		quiet := w.noteMoment(w.machines[0])
+		quiet := w.noteLastingMoment(w.machines[0])
 		for i := range w.Steps {
 			w.step++
 			w.takeStep(i >= w.Steps*3/4)

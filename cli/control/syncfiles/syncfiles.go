@@ -19,6 +19,7 @@ import (
 // The paths of the routes.
 const (
 	PathHistory   = "/api/v1/sync/history"
+	PathVersions  = "/api/v1/sync/versions"
 	PathUndo      = "/api/v1/sync/undo"
 	PathConflicts = "/api/v1/sync/conflicts"
 	PathKeep      = "/api/v1/sync/keep"
@@ -28,11 +29,12 @@ const (
 	PathSole      = "/api/v1/sync/sole"
 )
 
-// UndoRequest is the body of POST /sync/undo. Without step and time, it undoes the last step that has changed the path.
+// UndoRequest is the body of POST /sync/undo. Without step, time and version, it undoes the last step that has changed the path.
 type UndoRequest struct {
 	Path     string    `json:"path"`               // absolute path of a synced folder, or of anything that is or was in it
 	Step     int64     `json:"step,omitempty"`     // number of the step; files that were changed again later stay
 	Time     time.Time `json:"time,omitzero"`      // undo all changes from this time on
+	Version  string    `json:"version,omitempty"`  // name of the version to which the file at the path returns
 	Through  int64     `json:"through,omitempty"`  // that field of the plan; files that have changed since then stay
 	DryRun   bool      `json:"dry_run,omitempty"`  // true: change nothing, and answer with the plan
 	Detached bool      `json:"detached,omitempty"` // true: answer before the files have arrived
@@ -82,6 +84,7 @@ func Routes(l *share.Library) []api.Route {
 	s := server{l}
 	return []api.Route{
 		api.On("GET", PathHistory, listAtPath(s.listSteps)).Listing("steps", ""),
+		api.On("GET", PathVersions, api.Lists(s.listVersions)).Listing("versions", ""),
 		api.On("POST", PathUndo, api.Runs(s.undoChanges)),
 		api.On("GET", PathConflicts, listAtPath(s.listConflicts)).Listing("conflicts", ""),
 		api.On("POST", PathKeep, api.Runs(s.keepVersions)),
@@ -97,11 +100,15 @@ func (s server) listSteps(path string) ([]share.SyncStep, error) {
 	return h.Steps, err
 }
 
+func (s server) listVersions(r *http.Request) ([]share.FileVersion, error) {
+	return callAtPath(r.URL.Query().Get("path"), func(path string) ([]share.FileVersion, error) { return s.SyncVersions(r.Context(), path) })
+}
+
 func (s server) undoChanges(r *http.Request, req UndoRequest, out *api.Stream) (api.Event, error) {
 	if req.Step < 0 || req.Step > 0 && !req.Time.IsZero() {
 		return nil, fault.Errorf(fault.Usage, "give a positive step, or a time, but not both")
 	}
-	return runAtPath(r, out, req.Path, s.UndoSync, share.UndoOptions{Step: req.Step, Time: req.Time, Through: req.Through, DryRun: req.DryRun, Detached: req.Detached, Progress: out.Progress})
+	return runAtPath(r, out, req.Path, s.UndoSync, share.UndoOptions{Step: req.Step, Time: req.Time, Version: req.Version, Through: req.Through, DryRun: req.DryRun, Detached: req.Detached, Progress: out.Progress})
 }
 
 func (s server) keepVersions(r *http.Request, req KeepRequest, out *api.Stream) (api.Event, error) {
@@ -150,6 +157,7 @@ func runAtPath[O any](r *http.Request, out *api.Stream, path string, run func(co
 var hints = map[string]string{
 	"sync.no_history":      "p2pshare sync --history DIR lists all changes",
 	"sync.no_such_step":    "p2pshare sync --history DIR lists the steps; each device has its own numbers",
+	"sync.version_gone":    "p2pshare sync --history FILE lists the versions of a file",
 	"sync.no_conflict":     "p2pshare sync --conflicts DIR lists the conflicts",
 	"sync.no_such_version": "p2pshare sync --conflicts DIR lists the versions",
 	"sync.no_such_entry":   "p2pshare sync --list DIR shows what the devices have",

@@ -3,13 +3,12 @@ package config
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -19,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
 )
 
 // This file saves changed settings, and brings them to a running peer.
@@ -125,6 +125,9 @@ func printSaved(con *console.Console, row setting, value any, before []string) {
 	default:
 		literal, _ := encodeTOMLValue(value) // Save has encoded it before
 		text += " = " + literal
+	}
+	if span, err := human.ParseSpan(fmt.Sprint(value)); err == nil && span > 0 && row.key == "keep_old" {
+		text += ": old versions are deleted after " + human.SpanInWords(span)
 	}
 	if list, ok := value.([]string); ok && slices.ContainsFunc(before, func(old string) bool { return !slices.Contains(list, old) }) {
 		text += ", instead of " + strings.Join(before, ", ")

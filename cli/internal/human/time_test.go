@@ -36,12 +36,15 @@ func TestParseSpan(t *testing.T) {
 		{"d", 0, true},
 		{"-1d", 0, true},
 		{"-5s", 0, true},
-		{"1d2w", 0, true},
+		{"1d2w", 15 * 24 * time.Hour, false},
 		{"1d-1h", 0, true},
 		{"99999999d", 0, true},
 		{"NaNd", 0, true},
 		{"Infd", 0, true},
-		{"3 days", 0, true},
+		{"3 days", 72 * time.Hour, false},
+		{"1y6mo", 545 * 24 * time.Hour, false},
+		{"1 hour 10min", 70 * time.Minute, false},
+		{"6ms", 6 * time.Millisecond, false},
 	} {
 		got, err := ParseSpan(c.text)
 		if (err != nil) != c.bad || err == nil && got != c.want {

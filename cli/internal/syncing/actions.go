@@ -116,6 +116,7 @@ func (a *action) printOutcome(ctx context.Context, o *syncfiles.SyncOutcome, lin
 	}
 	con.Out.Flush()
 	a.printLeftOut(o)
+	a.printNearest(o)
 	if o.Waiting > 0 {
 		con.PrintOnStderr("waits     %s can't be updated yet; p2pshare sync says why, and p2pshare daemon continues automatically", human.Plural(int(o.Waiting), "file"))
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/syncfiles"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -63,6 +64,9 @@ func (a *action) fetchFiles(ctx context.Context) error {
 }
 
 func (a *action) freeFiles(ctx context.Context) error {
+	if now := time.Now(); a.older > 0 {
+		a.con.PrintInfo("older     than %s", pastText(now.Add(-a.older), now))
+	}
 	o, err := a.sendRequest(ctx, syncfiles.PathFree, syncfiles.FreeRequest{Path: a.path, Only: relativeTo(a.path, a.only), Older: a.older.Seconds()})
 	if err != nil {
 		return err

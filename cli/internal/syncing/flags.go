@@ -24,10 +24,11 @@ type syncFlags struct {
 	expire, older                  time.Duration
 
 	// checkArgs sets these.
-	action   string // the name of the flag that acts on a folder that is synced already; may be empty
-	undoStep int64
-	undoTime time.Time
-	pauseFor time.Duration
+	action      string // the name of the flag that acts on a folder that is synced already; may be empty
+	undoStep    int64
+	undoTime    time.Time
+	undoVersion string
+	pauseFor    time.Duration
 }
 
 func (f *syncFlags) addTo(cmd *cobra.Command) {
@@ -39,8 +40,8 @@ func (f *syncFlags) addTo(cmd *cobra.Command) {
 	flags.BoolVar(&f.restore, "restore", false, "if DIR asks: get the files back from the other devices")
 	flags.BoolVar(&f.accept, "accept", false, "if DIR asks: make the other devices like this one")
 	flags.BoolVar(&f.dismiss, "dismiss", false, "clear the list of the lost files of DIR")
-	flags.BoolVar(&f.history, "history", false, "list who has changed what in PATH, by steps")
-	flags.BoolVar(&f.undo, "undo", false, "undo the last step in PATH on all devices; before PATH, name another STEP, or a TIME to go back to")
+	flags.BoolVar(&f.history, "history", false, "list who has changed what in PATH, and the versions of a file")
+	flags.BoolVar(&f.undo, "undo", false, "undo the last step in PATH on all devices; before PATH, name another STEP, a VERSION of a file, or a TIME")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "with --undo: only show what would change")
 	flags.BoolVar(&f.conflicts, "conflicts", false, "show the versions of the files in PATH that were edited on two devices")
 	flags.StringVar(&f.keep, "keep", "", "settle the conflicts in PATH with this `VERSION`: a device, newer, both, or this for the named file")
@@ -101,7 +102,7 @@ func (f *syncFlags) checkArgs(cmd *cobra.Command, args []string) error {
 
 func looksLikeStepOrTime(text string) bool {
 	_, isTime := parseMoment(text, time.Now())
-	return isTime || strings.Trim(text, "0123456789") == ""
+	return isTime || isVersionName(text) || strings.Trim(text, "0123456789") == ""
 }
 
 func (f *syncFlags) parseUndoTarget(cmd *cobra.Command, text string) error {
@@ -109,12 +110,16 @@ func (f *syncFlags) parseUndoTarget(cmd *cobra.Command, text string) error {
 		f.undoStep = step
 		return nil
 	}
+	if isVersionName(text) {
+		f.undoVersion = text
+		return nil
+	}
 	at, ok := parseMoment(text, time.Now())
 	switch f.undoTime = at; {
 	case !ok:
-		return console.UsageError(cmd, "%q is neither the number of a step nor a time", text).WithHint("write it as in 3, 2h, 14:02, yesterday 18:00 or 2026-12-20 09:15, and then one PATH")
+		return console.UsageError(cmd, "%q is neither the number of a step nor a time", text).WithHint("write it as in 3, 2h, 9am, 14:02, yesterday 18:00 or 2026-12-20 09:15, and then one PATH")
 	case at.After(time.Now()):
-		return console.UsageError(cmd, "%s is in the future", momentText(at, time.Now())).WithHint("name the day too, as in yesterday 18:00")
+		return console.UsageError(cmd, "%s is in the future", momentText(at, time.Now())).WithHint("name an earlier day, as in yesterday 18:00")
 	}
 	return nil
 }

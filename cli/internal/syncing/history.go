@@ -44,6 +44,7 @@ func (a *action) printHistory(ctx context.Context) error {
 	} else if !con.JSON {
 		con.PrintNote("p2pshare sync --undo %d %s undoes step %[1]d; a time in place of the number undoes all from then on", newest, con.FolderArgument(a.path))
 	}
+	a.printVersions(ctx)
 	a.noteIfOutdated(ctx)
 	return nil
 }
@@ -110,7 +111,17 @@ func splitChanges(all []share.SyncChange) (saved, deleted []share.SyncChange) {
 
 // undoChanges asks for the plan first. The second request then names its step, even if another one has begun meanwhile.
 func (a *action) undoChanges(ctx context.Context) error {
-	con, req := a.con, syncfiles.UndoRequest{Path: a.path, Step: a.undoStep, Time: a.undoTime, DryRun: true}
+	con, req := a.con, syncfiles.UndoRequest{Path: a.path, Step: a.undoStep, Time: a.undoTime, Version: a.undoVersion, DryRun: true}
+	if !a.undoTime.IsZero() {
+		con.PrintInfo("time      %s", pastText(a.undoTime, time.Now()))
+	}
+	if a.undoVersion != "" { // a daemon that knows no versions must not undo the last step instead
+		for _, err := range listAtPath[share.FileVersion](ctx, a, syncfiles.PathVersions) {
+			if err != nil {
+				return err
+			}
+		}
+	}
 	o, err := a.sendRequest(ctx, syncfiles.PathUndo, req)
 	if err != nil {
 		return err
@@ -134,6 +145,9 @@ func (a *action) undoChanges(ctx context.Context) error {
 		return err
 	}
 	a.printOutcome(ctx, o, undoneLines(o)...)
+	if o.Undone != nil && o.Files == 1 {
+		a.noteSkippedVersions(ctx)
+	}
 	if o.Undone != nil && slices.ContainsFunc(o.Problems, func(p share.Problem) bool { return p.Key == "entry.changed_later" }) {
 		con.PrintNote("to undo the later changes too: p2pshare sync --undo %s %s", o.Undone.Began.Local().Format(exactTime), con.FolderArgument(a.path))
 	}

@@ -5,6 +5,7 @@ import { ask, h, keyed, pages, setText } from './dom.js'
 import { lastName, pathIn } from './here.js'
 import { t } from './lang.js'
 import { buttonFor, isUsable, listSkipped, makeLoader, makeOutcome, plain } from './syncparts.js'
+import { makeVersions } from './syncversions.js'
 import { among, clock } from './text.js'
 
 /** @typedef {{path: string, kind: string, to?: string, is_dir?: boolean}} Change */
@@ -12,7 +13,7 @@ import { among, clock } from './text.js'
  * @typedef {{number: number, began: string, ended: string, by: string, here?: boolean, cause?: string, added: number, changed: number,
  *   deleted: number, renamed: number, within?: string, first: Change[]}} Step
  */
-/** @typedef {{path: string, step?: number, time?: string}} UndoRequest */
+/** @typedef {{path: string, step?: number, time?: string, version?: string}} UndoRequest */
 
 const unaskedMax = 20 // files
 const stepsPerPage = 10
@@ -26,17 +27,30 @@ export function makeHistory(path, name) {
   let steps = []
   let scope = path // of steps
   const filter = /** @type {HTMLInputElement} */ (h('input', { autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false', oninput: () => loader.refresh() }))
-  const undo = request => undoChanges(request, outcome, scope === path ? '' : scope).finally(loader.refresh)
-  const draw = () => pages(list, steps, step => scope + '/' + step.number, step => makeStep(step, path, scope, undo),
+  /** @type {(request: UndoRequest) => Promise<void>} */
+  const undo = async request => {
+    nearest.show([])
+    nearest.show(await undoChanges(request, outcome, scope === path ? '' : scope).finally(loader.refresh) ?? [])
+  }
+  const versions = makeVersions(t.versions, path, undo)
+  const nearest = makeVersions(t.nearestVersions, path, undo)
+  const showFile = (/** @type {string} */ local) => {
+    filter.value = local
+    filter.focus()
+    loader.refresh()
+  }
+  const draw = () => pages(list, steps, step => scope + '/' + step.number, step => makeStep(step, path, scope, undo, showFile),
     scope === path ? t.noHistory : t.noHistoryOfPath, draw, stepsPerPage)
   const loader = makeLoader(async () => {
     const wanted = filter.value.split('/').filter(name => !['', '.', '..'].includes(name.trim())).reduce(pathIn, path)
     steps = await all('sync/history', { path: wanted }, Infinity)
     scope = wanted
     draw()
+    versions.show(wanted === path ? [] : await all('sync/versions', { path: wanted }, Infinity))
   }, () => element.open)
   const element = h('details', { class: 'panel', ontoggle: loader.refresh },
-    h('summary', {}, t.history), pending, h('label', {}, h('span', {}, t.historyOnly), filter), loader.element, outcome.element, list)
+    h('summary', {}, t.history), pending, h('label', {}, h('span', {}, t.historyOnly), filter), loader.element, outcome.element,
+    nearest.element, versions.element, list)
   return {
     element,
     update(dir) {
@@ -52,6 +66,7 @@ export function makeHistory(path, name) {
  * @param {UndoRequest} request
  * @param {import('./syncparts.js').Outcome} outcome
  * @param {string} only the path to which the list is limited, or ''
+ * @returns {Promise<import('./syncversions.js').Version[] | undefined>} the nearest versions of the files that could not be restored
  */
 async function undoChanges(request, outcome, only) {
   const plan = await outcome.run('sync/undo', { ...request, dry_run: true }, t.checkingUndo)
@@ -64,6 +79,7 @@ async function undoChanges(request, outcome, only) {
   const result = await outcome.run('sync/undo', { ...request, through: plan.through }, t.undoing)
   const done = [result.files && t.filesRestored(result.files), result.removed && t.filesRemoved(result.removed)].filter(Boolean).join(' ')
   outcome.show(result, done || (result.waiting || result.problems.length ? '' : result.step ? t.undone : t.nothingToUndo))
+  return result.nearest
 }
 
 /** @type {(step: Step) => number} */
@@ -91,8 +107,12 @@ const findScope = (step, dir, scope) => countChanges(step) === 1 && lastName(ste
  * @param {string} path of the folder
  * @param {string} scope the path whose changes the row shows and undoes
  * @param {(request: UndoRequest) => Promise<void>} undo
+ * @param {(local: string) => void} showFile limits the history to one file, with its versions
  */
-function makeStep(step, path, scope, undo) {
+function makeStep(step, path, scope, undo, showFile) {
+  const versionsOf = (/** @type {Change} */ change) =>
+    scope === path && change && !change.is_dir && plain(buttonFor(t.versions, among(change.path), async () => showFile(change.to ?? change.path)))
+  const toVersions = h('span', {}, versionsOf(step.first[0]))
   const canUndo = step.cause !== 'lost'
   const what = h('p')
   const meta = h('p', { class: 'meta' })
@@ -105,10 +125,10 @@ function makeStep(step, path, scope, undo) {
   ] : []
   const makeChange = (/** @type {Change} */ change) => ({
     element: h('li', { class: 'item short' }, h('p', { class: 'text' }, canUndo ? describeChange(change) : among(change.path)), canUndo &&
-      h('div', { class: 'acts' }, plain(buttonFor(t.undo, describeChange(change), () => undo({ path: pathIn(path, change.path), step: step.number }))))),
+      h('div', { class: 'acts' }, versionsOf(change), plain(buttonFor(t.undo, describeChange(change), () => undo({ path: pathIn(path, change.path), step: step.number }))))),
   })
   return {
-    element: h('li', {}, h('div', { class: 'item' }, h('div', { class: 'text' }, what, meta), h('div', { class: 'acts' }, buttons)), files),
+    element: h('li', {}, h('div', { class: 'item' }, h('div', { class: 'text' }, what, meta), h('div', { class: 'acts' }, toVersions, buttons)), files),
     update(/** @type {Step} */ now) {
       step = now
       const count = countChanges(step)
@@ -117,6 +137,7 @@ function makeStep(step, path, scope, undo) {
       setText(meta, [clock(step.ended), author, t.stepCauses[step.cause], count > 1 && step.within && among(step.within) + '/'].filter(Boolean).join(' · '))
       for (const b of buttons) b.setAttribute('aria-label', t.onThing(b.textContent, what.textContent + ', ' + meta.textContent))
       files.hidden = count < 2
+      toVersions.hidden = count > 1
       keyed(list, files.hidden ? [] : step.first, describeChange, makeChange)
       setText(more, count > step.first.length ? t.moreFiles(count - step.first.length) : '')
     },

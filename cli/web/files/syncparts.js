@@ -20,6 +20,7 @@ import { causeOf, said } from './words.js'
  * @property {string[]} [holders]
  * @property {{path: string, why: string, key?: string}[]} problems
  * @property {number} [problem_count]
+ * @property {any} [nearest] the version to offer if the wanted one is gone
  */
 
 /** @type {(element: HTMLElement) => HTMLElement} */

@@ -31,6 +31,9 @@ export function clock(time) {
   return at.toLocaleString(locale, { ...(!today && { month: 'short', day: 'numeric' }), hour: '2-digit', minute: '2-digit' })
 }
 
+/** @type {(time: string) => string} */
+export const exactClock = time => new Date(time).toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'medium' })
+
 // shortPeer returns the end of a peer ID, because all peer IDs begin alike.
 export const shortPeer = id => id ? '…' + id.slice(-8) : ''
 

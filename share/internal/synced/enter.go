@@ -46,6 +46,8 @@ func (s *scan) enterChanges(whole bool) error {
 	var entered bool
 	s.store.withLock(func() {
 		defer s.guard.guardIgnoreFiles()()
+		defer s.state.CatchUpSince(s.offSince)()
+		s.offSince = time.Time{}
 		before := s.state.Known[s.state.Run]
 		s.inheritNameAndMode()
 		s.enterCarried(carried)

@@ -9,6 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -56,11 +57,16 @@ type device struct {
 	runsPaid   time.Time     // see admitRuns
 }
 
+// isFresh reports whether the device has missed no heartbeat, as it does while this one sleeps.
+func (d *device) isFresh() bool { return time.Since(d.Seen) < messages.Heartbeat+retryMin }
+
 // delivery is the news of one device, for the loop.
 type delivery struct {
 	news   index.News
 	state  *state.Folder // for which they were requested
 	merged chan struct{} // closed by the loop
+
+	apartSince time.Time // the device was offline from then on; zero: it was not
 }
 
 // takeNews empties the inbox, and reports whether missing files should be tried again. The caller holds mu.

@@ -37,7 +37,9 @@ func (x *exchange) isAble(device peer.ID, ability string) (able bool) {
 	return able
 }
 
-func isInquiry(op string) bool { return op == messages.OpVerify || op == messages.OpLeftOut }
+func isInquiry(op string) bool {
+	return op == messages.OpVerify || op == messages.OpLeftOut || op == messages.OpVersions
+}
 
 // answerInquiry keeps the stream alive until the answer is ready.
 func (x *exchange) answerInquiry(ctx context.Context, c *messages.Conn, request messages.Message) error {
@@ -71,6 +73,8 @@ func (h *holdings) prepareAnswer(ctx context.Context, request messages.Message, 
 		files = h.verifyForOther(ctx, maps.Collect(request.IndexNews.Versions.All()))
 	case messages.OpLeftOut:
 		files, err = h.listLeftOut()
+	case messages.OpVersions:
+		answer.Copies, err = h.listCopies(ctx, request.Path)
 	}
 	answer.IndexNews = index.NewsOf(files)
 	return err

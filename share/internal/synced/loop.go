@@ -68,7 +68,7 @@ func (f *folder) newLoop() *loop {
 		record: cloneOld(f.store.getRecord().OldVersions), searched: map[content.ID]bool{}}
 	l.scanner = &scanner{site: f.site, store: f.store, board: f.board, holdings: f.holdings,
 		schedule: l.schedule, guard: l.guard, disk: l.disk, served: l.served, unread: l.unread,
-		tree: watch.NewTree(f.dir), late: map[string]bool{}}
+		tree: watch.NewTree(f.dir), late: map[string]bool{}, offSince: f.store.getRecord().LastContact()}
 	l.updater = &updater{site: f.site, store: f.store, board: f.board, holdings: f.holdings, exchange: f.exchange,
 		schedule: l.schedule, guard: l.guard, disk: l.disk, served: l.served, unread: l.unread, old: l.old,
 		downloads: newJobList(), unapplied: new(report.Problems)}
@@ -261,7 +261,7 @@ func (l *loop) mergeReceivedNews() (heard bool) {
 	inbox, retry := l.exchange.takeNews()
 	for _, d := range inbox {
 		if d.state == l.store.state {
-			l.mergeNews(d.news)
+			l.mergeNews(d.news, d.apartSince)
 		}
 		close(d.merged)
 	}
@@ -274,7 +274,8 @@ func (l *loop) mergeReceivedNews() (heard bool) {
 }
 
 // mergeNews merges the news of one device into the index. The caller holds mu.
-func (l *loop) mergeNews(news index.News) {
+func (l *loop) mergeNews(news index.News, apartSince time.Time) {
+	defer l.store.state.CatchUpSince(apartSince)()
 	if news.Known[l.store.state.Run] > l.store.state.Known[l.store.state.Run] { // this device was set back to a snapshot
 		l.store.state.Run = state.NewRandomRunID()
 	}

@@ -82,6 +82,9 @@ func (x *exchange) keepPulling(ctx context.Context, p peer.ID, d *device) {
 			if d.online || readySoon {
 				attempt.Pause, attempt.Next = redialMin, redialMin
 			}
+			if d.online && d.isFresh() {
+				d.Seen = time.Now().UTC()
+			}
 			d.paused = d.paused && errors.Is(err, messages.ErrBusy)
 			d.online, d.tried, d.expected = false, !readySoon, d.expected && readySoon
 			if removed, ok := errors.AsType[messages.RemovedError](err); ok {
@@ -182,7 +185,12 @@ func (x *exchange) deliverNews(d *device, c *messages.Conn, answer messages.Mess
 	if x.devices[c.Conn().RemotePeer()] != d {
 		return nil // it was removed meanwhile
 	}
-	d.online, d.refusal, d.known, d.behind, d.conn, d.Seen = true, nil, answer.IndexNews.Known, answer.Behind, c.Conn().ID(), time.Now().UTC().Truncate(time.Second)
+	var apartSince time.Time
+	if !d.online || !d.isFresh() {
+		apartSince = d.Seen
+	}
+	d.online, d.refusal, d.conn, d.Seen = true, nil, c.Conn().ID(), time.Now().UTC()
+	d.known, d.behind = answer.IndexNews.Known, answer.Behind
 	d.waits, d.asks, d.expected = answer.Waits, answer.Asks, false
 	d.excludes = answer.Excludes || d.lacks(members.CanVerify)
 	if d.Partial != answer.Partial {
@@ -191,7 +199,7 @@ func (x *exchange) deliverNews(d *device, c *messages.Conn, answer messages.Mess
 	}
 	if answer.Complete || !asked.Known.Covers(answer.IndexNews.Known) {
 		merged = make(chan struct{})
-		x.inbox, d.merged = append(x.inbox, delivery{answer.IndexNews, asked, merged}), merged
+		x.inbox, d.merged = append(x.inbox, delivery{answer.IndexNews, asked, merged, apartSince}), merged
 	} else if !changed {
 		return nil
 	}

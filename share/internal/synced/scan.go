@@ -40,6 +40,7 @@ type scanner struct {
 	tree     *watch.Tree
 	takenAt  time.Time // see takeNotifications
 	readers  sync.WaitGroup
+	offSince time.Time       // the changes that the first scan finds may be as old as this
 	compared bool            // a scan has ended since the state was loaded, so a joining device has only the files in late left
 	late     map[string]bool // local paths that the scan of a joining device had to skip
 }

@@ -12,10 +12,11 @@ const (
 	CanVerify      = "verify"         // answers messages.OpVerify
 	CanMarks       = "marks"          // refuses a request whose messages.Summary.Mark it sees
 	CanLeftOut     = "left_out"       // answers messages.OpLeftOut
+	CanVersions    = "versions"       // answers messages.OpVersions
 )
 
 // Abilities lists all that this release can do.
-var Abilities = []string{canPassFields, CanReadNeeds, CanManyChanges, CanManyRuns, CanParts, CanVerify, CanMarks, CanLeftOut}
+var Abilities = []string{canPassFields, CanReadNeeds, CanManyChanges, CanManyRuns, CanParts, CanVerify, CanMarks, CanLeftOut, CanVersions}
 
 const (
 	// FirstChangesMax and FirstRunsMax are the limits of the first release.

@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"time"
@@ -43,12 +44,13 @@ const (
 
 // Values of Summary.Op.
 const (
-	OpHello   = "hello"    // begins a stream
-	OpPull    = "pull"     // asks for news
-	OpWait    = "wait"     // the last news are not merged yet; has no answer
-	OpHas     = "has"      // asks which of some contents the device has
-	OpVerify  = "verify"   // asks which of some versions the device can read at their paths
-	OpLeftOut = "left_out" // asks which entries the device does not keep
+	OpHello    = "hello"    // begins a stream
+	OpPull     = "pull"     // asks for news
+	OpWait     = "wait"     // the last news are not merged yet; has no answer
+	OpHas      = "has"      // asks which of some contents the device has
+	OpVerify   = "verify"   // asks which of some versions the device can read at their paths
+	OpLeftOut  = "left_out" // asks which entries the device does not keep
+	OpVersions = "versions" // asks which versions of one file the device has
 )
 
 // Line is one line of a message. It has only one of the fields, except that Path and Version come together. Its content is
@@ -93,6 +95,25 @@ type Summary struct {
 	Got index.Known `json:"-"` // in OpPull: see index.Parts; it has lines of its own, which count only for this message
 
 	IDs []content.ID `json:"ids,omitempty"` // in OpHas; in its answer: those that the device has
+
+	Path   names.Path `json:"path,omitempty"`   // in OpVersions
+	Copies []Copy     `json:"copies,omitempty"` // in its answer: the newest CopiesMax
+}
+
+// Copy is a version of a file that a device has in its folder, or among its old versions.
+type Copy struct {
+	ID   content.ID  `json:"id"`
+	Size int64       `json:"size"`
+	Time int64       `json:"time"`
+	Mode fs.FileMode `json:"mode"`
+}
+
+// CopiesMax is the number of copies that fit into a line.
+const CopiesMax = 600
+
+// IsInvalid reports whether no index may have this version.
+func (c Copy) IsInvalid() bool {
+	return !index.IsFile(c.ID) || !IsValidEntry("file", index.Version{Stamp: index.Stamp{Number: 1}, Size: c.Size, Time: c.Time, Mode: c.Mode})
 }
 
 // Message is a request or an answer.

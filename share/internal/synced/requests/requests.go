@@ -2,7 +2,8 @@
 // this device keeps. A request changes the index or the choices, and package synced then makes the disks follow. So the files that a
 // request replaces become old versions on this device too.
 //
-// Each request has a file: undo.go, conflicts.go, choose.go, free.go and verify.go. This file has what they share.
+// Each request has a file: undo.go with versions.go, conflicts.go, choose.go, free.go and verify.go.
+// This file has what they share.
 package requests
 
 import (
@@ -61,10 +62,13 @@ type request struct {
 	problems report.Problems
 	changes  map[names.Path]history.Change // what is to happen on the disk
 	fetches  bool                          // the files must come to this device
+
+	unrestored map[names.Path]int64 // the files whose wanted versions are gone or not known, with the times of those
 }
 
 func newRequest(h synced.Handle, progress func(report.Progress)) *request {
-	return &request{Handle: h, progress: progress, result: report.SyncResult{Dir: h.Dir}, changes: map[names.Path]history.Change{}}
+	return &request{Handle: h, progress: progress, result: report.SyncResult{Dir: h.Dir}, changes: map[names.Path]history.Change{},
+		unrestored: map[names.Path]int64{}}
 }
 
 func (r *request) skipFile(p names.Path, why error) {
@@ -147,6 +151,7 @@ func (r *request) dropDecided(s *state.Folder, pending map[names.Path]history.Ch
 			delete(r.changes, p)
 		case v.GivenUp:
 			r.skipFile(p, errNobodyHas)
+			r.unrestored[p] = c.Now.Time
 		case v.Cause == index.ByUndo && v.ID == c.Was.ID && c.Now.ID.IsZero():
 			r.skipFile(p, errMayBeRenamed)
 		default:

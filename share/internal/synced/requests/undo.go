@@ -3,6 +3,7 @@ package requests
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -22,6 +23,7 @@ import (
 type UndoOptions struct {
 	Step     int64
 	Time     time.Time
+	Version  string
 	Through  int64
 	DryRun   bool
 	Detached bool
@@ -50,9 +52,17 @@ func Undo(ctx context.Context, h synced.Handle, o UndoOptions) (report.SyncResul
 	if err := h.CatchUp(ctx); err != nil {
 		return r.result, err
 	}
+	if o.Version != "" && (o.Step != 0 || !o.Time.IsZero()) {
+		return r.result, failure{"a version goes with neither a step nor a time", report.ErrRefused}
+	}
+	findPast := r.findPast
+	if o.Version != "" { // not in the loop, because it asks the other devices
+		past, err := r.findNamedVersion(ctx, o.Version)
+		findPast = func(names.Path, UndoOptions) (history.Past, error) { return past, err }
+	}
 	err := h.Edit(ctx, func(e synced.Editor) error {
 		scope := e.State.ParseLocalPath(h.Local)
-		past, err := r.findPast(scope, o)
+		past, err := findPast(scope, o)
 		if err != nil {
 			return err
 		}
@@ -64,6 +74,9 @@ func Undo(ctx context.Context, h synced.Handle, o UndoOptions) (report.SyncResul
 	})
 	if r.result.Planned = o.DryRun; err == nil && !o.DryRun {
 		err = r.awaitChanges(ctx, o.Detached)
+	}
+	if err == nil && !o.Detached {
+		r.offerNearest(ctx)
 	}
 	return r.summarize(), err
 }
@@ -100,8 +113,10 @@ func (r *request) planUndo(e synced.Editor, past history.Past, scope names.Path,
 		current := e.State.Get(p)
 		switch {
 		case current.ID == earlier.ID:
-		case o.Time.IsZero() && current.ID != earlier.Replacement, o.Through > 0 && earlier.LastStep > o.Through:
+		case r.result.Undone != nil && current.ID != earlier.Replacement, o.Through > 0 && earlier.LastStep > o.Through:
 			r.skipFile(p, errChangedLater)
+		case earlier.MayPredate(o.Time):
+			r.skipUndated(p, earlier, current, o.Time)
 		case !e.IsIncluded(p, cmp.Or(earlier.ID, current.ID)):
 			r.skipFile(p, errExcluded)
 		case e.IsUnread(p):
@@ -117,6 +132,19 @@ func (r *request) planUndo(e synced.Editor, past history.Past, scope names.Path,
 		}
 	}
 	r.skipBlocked(e.State, scope)
+}
+
+// skipUndated leaves an entry as it is, because this device does not know what it had at the given time.
+func (r *request) skipUndated(p names.Path, earlier history.Earlier, current index.Version, at time.Time) {
+	if !index.IsFile(earlier.ID) && !index.IsFile(current.ID) {
+		return
+	}
+	remedy := "undo its step instead"
+	if earlier.Witness != "" {
+		remedy = "go back on " + r.NameAuthor(earlier.Witness) + ", or undo its step"
+	}
+	r.skipFile(p, report.WithKey(errors.New("it was changed while not in sync, perhaps before that time; "+remedy), "entry.undated", nil))
+	r.unrestored[p] = at.UnixNano()
 }
 
 // skipBlocked leaves out the changes that would remove or hide an entry that stays, or end a rule for a directory that stays.

@@ -16,7 +16,7 @@ import (
 // Contact is what the data directory stores about another device.
 type Contact struct {
 	Addrs   []string  `json:"addrs,omitempty"`
-	Seen    time.Time `json:"seen,omitzero"`
+	Seen    time.Time `json:"seen,omitzero"`     // until when this device has had its news
 	Can     []string  `json:"can,omitempty"`     // see members.Abilities
 	Partial bool      `json:"partial,omitempty"` // see messages.Summary.Partial
 }
@@ -101,4 +101,14 @@ type Record struct {
 // IsPaused reports whether the folder is paused. The pause ends as soon as the wall clock or the monotonic clock says so.
 func (r Record) IsPaused(now time.Time) bool {
 	return r.Paused && (r.PausedUntil.IsZero() || now.Before(r.PausedUntil) && now.Round(0).Before(r.PausedUntil))
+}
+
+// LastContact returns until when the folder was last in sync with another device, or zero.
+func (r Record) LastContact() (last time.Time) {
+	for _, c := range r.Contacts {
+		if c.Seen.After(last) {
+			last = c.Seen
+		}
+	}
+	return last
 }

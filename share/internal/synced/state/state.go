@@ -57,6 +57,7 @@ type Folder struct {
 
 	TracksChanges bool       // SettleChanges gets the changes; false while they would be the whole index
 	replaced      []Replaced // since the last call of SettleChanges
+	unseenSince   int64      // see CatchUpSince
 
 	Commit int64 // see JournalLine.Commit
 
