@@ -214,12 +214,7 @@ func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.
 	if len(last) == 0 {
 		return nil
 	}
-	for _, p := range postponed {
-		if len(u.tooLarge) > 0 { // the disk is full for these as well
-			u.tooLarge[p] = true
-		}
-	}
-	return u.removeEntries(ctx, last, collectAwaited(u.state, wanted, u.tooLarge, u.unavailable))
+	return u.removeEntries(ctx, last, collectAwaited(u.state, wanted))
 }
 
 // saveLocalEntries creates directories, changes modes and renames files. It leaves the files that need a download in u.Targets.

@@ -183,7 +183,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 		if index.IsFile(e.now.ID) {
 			arrived[e.now.ID], files[e.path] = true, true
 		} else if e.unread == readings.ErrReading && s.state.Here.Get(e.path).ID.IsZero() {
-			unread.add(e.path, true)
+			unread.add(e.path)
 		}
 	}
 	isDue := func(g goneFile) bool {

@@ -1,6 +1,7 @@
 package synced
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -61,13 +62,13 @@ type awaitedFiles struct {
 	paths    map[names.Path]bool
 	contents map[content.ID]bool
 	alike    map[string]likenesses // of the new ones, by the device that has made them
-	offline  map[string]bool       // the devices that have made a new one which nobody can send now
-	undone   bool                  // an undo is to bring back a deleted one
+
+	undone bool // an undo is to bring back a deleted one
 }
 
-// collectAwaited returns those of the wanted files that are not on the disk. The maps say why some can't be downloaded.
-func collectAwaited(s *state.Folder, wanted []names.Path, tooLarge, unavailable map[names.Path]bool) awaitedFiles {
-	a := awaitedFiles{map[names.Path]bool{}, map[content.ID]bool{}, map[string]likenesses{}, map[string]bool{}, false}
+// collectAwaited returns those of the wanted files that are not on the disk.
+func collectAwaited(s *state.Folder, wanted []names.Path) awaitedFiles {
+	a := awaitedFiles{map[names.Path]bool{}, map[content.ID]bool{}, map[string]likenesses{}, false}
 	for _, p := range wanted {
 		v, was := s.Get(p), s.Here.Get(p)
 		if !index.IsFile(v.ID) || v.ID == was.ID {
@@ -80,9 +81,9 @@ func collectAwaited(s *state.Folder, wanted []names.Path, tooLarge, unavailable 
 		if a.alike[v.By] == nil {
 			a.alike[v.By] = likenesses{}
 		}
-		a.alike[v.By].add(p, !tooLarge[p]) // the user may be deleting similar files to make room
+		a.alike[v.By].add(p)
 		a.undone = a.undone || v.Cause == index.ByUndo
-		a.offline[v.By] = a.offline[v.By] || unavailable[p]
+
 	}
 	return a
 }
@@ -101,35 +102,22 @@ func (a awaitedFiles) lacksSuccessor(s *state.Folder, p names.Path) bool {
 			return true
 		}
 	}
-	return a.contents[was.ID] || a.contents[v.Was] || a.offline[v.By] || a.alike[v.By].has(p) || a.undone && v.Cause == index.ByUndo
+	isMoved := a.contents[was.ID] || a.contents[v.Was]
+	isPartOfUndo := a.undone && v.Cause == index.ByUndo
+	return isMoved || isPartOfUndo || a.alike[v.By].has(p)
 }
 
-// likenesses are traits of new files. A deleted file with one of them may live on in such a file.
+// likenesses are the names of new files without their extensions. A deleted file with such a name may have been converted.
 type likenesses map[string]bool
 
-// listTraits returns the name of a file without its extension, and then its kind, if it has one.
-func listTraits(p names.Path) []string {
+func (l likenesses) add(p names.Path) { l[findLikeness(p)] = true }
+
+func (l likenesses) has(p names.Path) bool { return len(l) > 0 && l[findLikeness(p)] }
+
+func findLikeness(p names.Path) string {
+	if index.IsInGitDir(p) { // without its new pack, a repository needs its old objects
+		return "/git"
+	}
 	name := path.Base(string(p))
-	traits := []string{strings.TrimSuffix(name, path.Ext(name)) + "/"}
-	switch ext := path.Ext(name); {
-	case index.IsInGitDir(p): // without its new pack, a repository needs its old objects
-		return []string{"/git"}
-	case ext == name:
-		return []string{name + "/"}
-	case ext != "":
-		return append(traits, strings.ToLower(ext))
-	}
-	return traits
-}
-
-// add notes the name of a new file, and also its kind if withKind is true.
-func (l likenesses) add(p names.Path, withKind bool) {
-	for i, trait := range listTraits(p) {
-		l[trait] = l[trait] || i == 0 || withKind
-	}
-}
-
-// has reports whether the file at p has one of the traits.
-func (l likenesses) has(p names.Path) bool {
-	return len(l) > 0 && slices.ContainsFunc(listTraits(p), func(trait string) bool { return l[trait] })
+	return cmp.Or(strings.TrimSuffix(name, path.Ext(name)), name)
 }

@@ -56,7 +56,7 @@ func TestMoreFilesThanAScanReadsArrive(t *testing.T) {
 
 func TestFileStaysUntilItsSuccessorHasArrived(t *testing.T) {
 	t.Parallel()
-	for name, successor := range map[string]string{"draft": "final", "draft.doc": "final.doc", "song.wav": "song.flac"} {
+	for name, successor := range map[string]string{"draft": "final", "song.wav": "song.flac"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if name == "draft" && runtime.GOOS != "linux" {
@@ -118,12 +118,12 @@ func TestFileThatIsRenamedDuringItsDownloadResumes(t *testing.T) {
 	awaitFiles(t, with(filler, tree{"holiday": film}), ann, bob)
 }
 
-func TestFileThatCantBeSentHoldsBackOnlyDeletionsOfItsKind(t *testing.T) {
+func TestFileThatCantBeSentHoldsBackOnlyItsPredecessor(t *testing.T) {
 	t.Parallel()
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a symbolic link, which keeps a file in the index that can't be sent")
 	}
-	ann, bob := startPair(t, with(filler, tree{"draft.doc": "the thesis", "cat.jpg": "a cat"}))
+	ann, bob := startPair(t, with(filler, tree{"draft.doc": "the thesis", "final.txt": "notes"}))
 	bob.stop()
 	ann.write(tree{"dir/final.doc": "the longer thesis"})
 	ann.awaitStatus("the new file", func(s share.Synced) bool { return s.Files == 8 })
@@ -135,8 +135,11 @@ func TestFileThatCantBeSentHoldsBackOnlyDeletionsOfItsKind(t *testing.T) {
 	bob.start()
 	bob.join(ann, share.SyncOptions{}) // both have new ports
 	bob.awaitStatus("the failed download", func(s share.Synced) bool { return strings.Contains(s.Problem, "no device can send dir/final.doc") })
-	ann.remove("draft.doc", "cat.jpg")
+	ann.remove("draft.doc", "final.txt")
 	bob.awaitStatus("one deletion", func(s share.Synced) bool { return s.Files == 6 })
-	bob.awaitProblem("draft.doc", "entry.successor")
-	bob.awaitText("draft.doc", "the thesis")
+	bob.awaitProblem("final.txt", "entry.successor")
+	bob.awaitText("final.txt", "notes")
+	if old := bob.listOld(); !strings.Contains(old, "draft.doc=the thesis") {
+		t.Errorf("the old versions are %s, want the deleted file", old)
+	}
 }

@@ -172,3 +172,17 @@ func TestStopLeavesNoRenamedFileAmongTheOldVersions(t *testing.T) {
 		t.Errorf("bob has %d of %d files; old versions: %.100s", left, len(files), bob.listOld())
 	}
 }
+
+func TestDeletionDoesNotWaitForAnUnrelatedFile(t *testing.T) {
+	t.Parallel()
+	all := startFolder(t, with(filler, tree{"blurred.jpg": "bad"}), "ann", "bob", "nas")
+	ann, bob, nas := all[0], all[1], all[2]
+	bob.stop()
+	ann.write(tree{"new.jpg": "sharp"})
+	awaitFiles(t, readTree(ann.dir), ann, nas)
+	ann.free("new.jpg", share.ChooseOptions{})
+	nas.stop()
+	ann.remove("blurred.jpg")
+	bob.start()
+	bob.awaitStatus("the deletion", func(s share.Synced) bool { return s.Files == 5 && s.Missing == 1 })
+}
