@@ -506,7 +506,7 @@ func (u *update) createDir(ctx context.Context, p names.Path, local string, v in
 	if err != nil {
 		return err
 	}
-	u.store.setLocalFile(p, state.WithModes(state.LocalFile{ID: index.Dir, Name: name}, v, info.Mode()))
+	u.store.setLocalFile(p, state.WithModes(state.LocalFile{ID: index.Dir, Identity: u.identifyDir(local, info), Name: name}, v, info.Mode()))
 	delete(u.usable, p)
 	u.countDone(local)
 	return nil

@@ -2,6 +2,8 @@ package synced
 
 import (
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
@@ -102,8 +104,13 @@ func (b *board) listLost() {
 	b.store.mu.Lock()
 	defer b.store.mu.Unlock()
 	var lost []names.Path
+	renamedTo := sync.OnceValue(b.store.state.CollectNewPaths)
 	for p, v := range b.store.state.GivenUp() {
-		if v.GivenUp && v.Time > b.store.record.LostSeen && v.Cause != index.ByUndo { // an undo has lost no newest version
+		switch {
+		case !v.GivenUp || v.Time <= b.store.record.LostSeen:
+		case v.Cause == index.ByUndo: // an undo has lost no newest version
+		case v.Cause == index.ByCarrying && !renamedTo()[p]: // a user has changed the file at its old path meanwhile
+		default:
 			lost, b.lostAt = append(lost, p), max(b.lostAt, v.Time)
 		}
 	}

@@ -41,7 +41,7 @@ func (s *scan) enterChanges(whole bool) error {
 	s.markRenamedCopiesGone()
 	s.findSuccessors()
 	ignored := s.findIgnoredInGoneDirs()
-	carried := s.findExcludedInRenamedDirs(ignored)
+	carried := s.findAbsentInRenamedDirs(ignored)
 	var dropped []string
 	var entered bool
 	s.store.withLock(func() {

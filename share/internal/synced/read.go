@@ -24,7 +24,7 @@ func (s *scan) hashAndShareFound() error {
 	waiting := map[string]bool{}
 	for i, e := range s.found {
 		if e.info.IsDir() {
-			e.now.ID = index.Dir
+			e.now.ID, e.now.Identity = index.Dir, s.identifyDir(e.local, e.info)
 		} else if file, err := s.lookUpOrHashFile(e, moved); err != nil {
 			e.unread, waiting[e.local] = err, err == readings.ErrReading
 			s.reportProblem(e.local, err)

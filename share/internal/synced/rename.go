@@ -22,42 +22,74 @@ import (
 )
 
 // The index has no renames. A directory counts as renamed if it is gone, and most of its files are in one new directory. It is
-// then renamed with all that is in it, also with the files that are not synced.
+// then renamed with all that is in it, also with the files that are not synced. The device of the user also knows it by its inode.
 
-// findExcludedInRenamedDirs returns the moves of the entries that only other devices have, because this one leaves them out, and
-// whose directory the user has renamed.
-func (s *scan) findExcludedInRenamedDirs(ignored []names.Path) (carried []move) {
-	count, goneDirs := newMoveCount(), map[names.Path]bool{}
+// identifyDir returns what a directory keeps when it is renamed: its inode, and in the place of the ctime the time of its creation.
+// That time is 0 if the disk does not know it.
+func (at *site) identifyDir(local string, info fs.FileInfo) disk.Identity {
+	id := disk.Identity{Ino: disk.IdentityOf(info).Ino}
+	if born, known := disk.BirthTime(at.makeAbsolute(local), info); known && id.Ino != 0 {
+		id.Ctime = born.UnixNano()
+	}
+	return id
+}
+
+// findRenamedDirs returns the new paths of the directories that the user has renamed, by their old ones.
+func (s *scan) findRenamedDirs() map[names.Path]names.Path {
+	count, goneDirs, byIdentity := newMoveCount(), map[names.Path]bool{}, map[disk.Identity]names.Path{}
 	for _, g := range s.gone {
-		if g.was.ID == index.Dir {
-			goneDirs[g.path] = g.deleted
-		} else if g.next != nil {
+		switch {
+		case g.was.ID == index.Dir:
+			goneDirs[g.path], byIdentity[g.was.Identity] = g.deleted, g.path
+		case g.next != nil:
 			count.addFile(g.path, g.next.path)
-		} else {
+		default:
 			count.addFile(g.path)
 		}
 	}
-	renamed, from := map[names.Path]move{}, map[names.Path]bool{}
-	for _, m := range count.listRenamedDirs(func(m move) bool { return goneDirs[m.from] && s.state.Get(m.to).ID.IsZero() }) {
-		renamed[m.from], from[m.from] = m, true
+	for _, e := range s.found { // the user may have made a new directory with the old name
+		if was := s.state.Here.Get(e.path); was.ID == index.Dir && was.Identity.Ctime != 0 && was.Identity.Ino != e.now.Identity.Ino {
+			goneDirs[e.path], byIdentity[was.Identity] = !s.joining, e.path
+		}
 	}
-	if len(renamed) == 0 {
-		return nil
+	isRename := func(m move) bool {
+		return goneDirs[m.from] && s.state.Here.Get(m.to).ID.IsZero() && !index.IsFile(s.state.Get(m.to).ID)
+	}
+	renamed := map[names.Path]names.Path{}
+	for _, m := range count.listRenamedDirs(isRename) {
+		renamed[m.from] = m.to
+	}
+	for _, e := range s.found {
+		isCertain := e.now.Identity.Ctime != 0 // a new directory may get the inode of a deleted one
+		if from := byIdentity[e.now.Identity]; isCertain && isRename(move{from, e.path}) {
+			renamed[from] = e.path
+		}
+	}
+	return renamed
+}
+
+// findAbsentInRenamedDirs returns the moves of the entries that are not on this disk, and whose directory the user has renamed.
+func (s *scan) findAbsentInRenamedDirs(ignored []names.Path) (carried []move) {
+	renamed, tops := s.findRenamedDirs(), map[names.Path]bool{}
+	for from := range renamed {
+		tops[from] = true
 	}
 	slices.Sort(ignored)
-	for p, v := range s.state.BelowAny(from) {
+	for p, v := range s.state.BelowAny(tops) {
 		if _, isIgnored := slices.BinarySearch(ignored, p); v.ID.IsZero() || isIgnored || !s.state.Here.Get(p).ID.IsZero() {
 			continue
 		}
-		for dir := index.Parent(p); dir != "."; dir = index.Parent(dir) {
-			if m, ok := renamed[dir]; ok {
-				to, _ := m.findNewPath(p)
-				if excluded, _ := s.rules.Excludes(string(p), v.ID == index.Dir); (excluded || s.state.IsAway(p)) && messages.IsValidPath(to) && !s.seen.Has(to) {
-					carried = append(carried, move{from: p, to: to})
-				}
-			}
+		dir := index.Parent(p)
+		for renamed[dir] == "" {
+			dir = index.Parent(dir)
+		}
+		to, _ := move{dir, renamed[dir]}.findNewPath(p)
+		taken := s.state.Get(to).ID
+		if messages.IsValidPath(to) && !s.seen.Has(p) && !s.seen.Has(to) && (taken.IsZero() || taken == v.ID) {
+			carried = append(carried, move{from: p, to: to})
 		}
 	}
+	slices.SortFunc(carried, func(a, b move) int { return cmp.Compare(a.from, b.from) })
 	return carried
 }
 
@@ -66,7 +98,8 @@ func (s *scan) enterCarried(carried []move) {
 	for _, m := range carried {
 		v := s.state.Get(m.from)
 		gone := s.newDeletionVersion(v.ID)
-		v.Was, v.GivenUp, v.Cause, gone.Next, gone.Mode = content.ID{}, false, index.ByCarrying, m.to, v.Mode
+		gone.Next, gone.Mode = m.to, v.Mode
+		v.Was, v.Since, v.GivenUp, v.Cause = content.ID{}, index.Stamp{}, false, index.ByCarrying
 		s.state.Enter(m.to, v)
 		s.state.Enter(m.from, gone)
 	}

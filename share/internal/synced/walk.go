@@ -149,7 +149,7 @@ func (s *scan) mayHaveChanged(at place, was state.LocalFile) bool {
 	}
 	chmod := modes.OnDisk(at.info) != was.DiskMode
 	if at.info.IsDir() {
-		return chmod
+		return chmod || disk.IdentityOf(at.info).Ino != was.Identity.Ino
 	}
 	now := disk.IdentityOf(at.info)
 	if !s.served.verified {

@@ -186,3 +186,20 @@ func TestDeletionDoesNotWaitForAnUnrelatedFile(t *testing.T) {
 	bob.start()
 	bob.awaitStatus("the deletion", func(s share.Synced) bool { return s.Files == 5 && s.Missing == 1 })
 }
+
+func TestDirectoryMovesWithTheFilesThatAreNotHere(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"freed/a": "a", "part/b": "b", "part/away/c": "c", "unselected/d": "d"}))
+	if _, known := disk.BirthTime(bob.dir, bob.stat(".")); !known {
+		t.Skip("this disk can't tell a renamed directory from a new one")
+	}
+	for _, local := range []string{"freed/a", "part/away", "unselected"} {
+		bob.free(local, share.ChooseOptions{})
+	}
+	bob.stop()
+	bob.rename("freed", "2025")
+	bob.write(tree{"freed/": ""})
+	bob.rename("part", "unselected")
+	bob.start()
+	awaitFiles(t, with(filler, tree{"freed/": "", "2025/a": "a", "unselected/b": "b", "unselected/away/c": "c", "unselected/d": "d"}), ann)
+}

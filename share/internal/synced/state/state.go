@@ -25,8 +25,8 @@ import (
 
 // LocalFile is what was at a path on this disk when this device last looked, or last wrote there.
 type LocalFile struct {
-	ID       content.ID    `json:"id,omitzero"` // zero: nothing was there
-	Identity disk.Identity `json:"identity,omitzero"`
+	ID       content.ID    `json:"id,omitzero"`       // zero: nothing was there
+	Identity disk.Identity `json:"identity,omitzero"` // for a directory, see identifyDir in ../rename.go
 	// Name is the name on this disk if it differs from that in the index, as a_b does from a:b on Windows.
 	Name string `json:"name,omitempty"`
 
@@ -156,6 +156,15 @@ func (s *Folder) CollectContents() map[content.ID]bool {
 	all := map[content.ID]bool{}
 	for _, v := range s.All() {
 		all[v.ID] = true
+	}
+	return all
+}
+
+// CollectNewPaths returns the paths to which deleted entries were renamed.
+func (s *Folder) CollectNewPaths() map[names.Path]bool {
+	all := map[names.Path]bool{}
+	for _, v := range s.All() {
+		all[v.Next] = true
 	}
 	return all
 }
