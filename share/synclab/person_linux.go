@@ -106,6 +106,8 @@ func (w *World) actAsPerson(m *machine) {
 		w.keepOpen(m, at)
 	case k < 65:
 		w.truncateFile(m, at)
+	case k < 67:
+		w.touchFile(m, at)
 	case k < 72:
 		w.changeMode(m, at)
 	case k < 84:
@@ -157,6 +159,15 @@ func (w *World) truncateFile(m *machine, local string) {
 		w.count["truncations"]++
 		w.record(m, "empties %s", local)
 		m.emptyFile(local)
+	}
+}
+
+func (w *World) touchFile(m *machine, local string) {
+	if n := readText(m.path(local)); n != 0 {
+		w.count["touches"]++
+		w.chmodded[n] = true
+		w.record(m, "touches %d in %s", n, local)
+		must(m.t, os.Chtimes(m.path(local), time.Time{}, time.Now()))
 	}
 }
 

@@ -110,7 +110,7 @@ type expectations struct {
 	precious map[text]bool     // nobody will replace or delete it before the next quiet phase
 	agreed   map[text]int      // how often the folder had it in the last quiet phase
 	moved    map[text]bool     // since then, a person has moved or copied it
-	chmodded map[text]bool     // since then, a person has changed its mode, which outlasts a forgotten deletion
+	chmodded map[text]bool     // since then, a person has changed its mode or time, which outlasts a forgotten deletion
 	restored map[text]bool     // since then, a backup has brought it to one device
 	deleted  map[text]*machine // since then, it was replaced or deleted there, and nobody has asked to get it back
 	dead     map[text]bool     // it was missing in a quiet phase, and must not come back

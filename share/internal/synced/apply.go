@@ -133,7 +133,7 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 			continue
 		}
 		switch {
-		case v.ID.IsZero() || v.ID == was.ID && !u.hasOtherMode(v, was):
+		case v.ID.IsZero() || v.ID == was.ID && !u.hasOtherMode(v, was) && !state.LacksTime(v, was):
 		case u.isIncluded(p, v.ID):
 			wanted = append(wanted, p)
 		case v.ID != was.ID && !u.isInMissingExcludedDir(p):
@@ -460,7 +460,7 @@ func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
 	v, local, was := u.state.Get(p), u.state.FindLocalPath(p), u.state.Here.Get(p)
 	switch {
 	case v.ID == was.ID:
-		return u.changeMode(p, local)
+		return u.changeAttrs(p, local)
 	case v.ID == index.Dir && was.ID.IsZero():
 		return u.createDir(ctx, p, local, v)
 	}

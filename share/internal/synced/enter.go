@@ -279,6 +279,9 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	case index.IsFile(now.ID) == index.IsFile(wanted.ID) && mode != modes.OfVersion(wanted):
 		s.state.ChangeMode(e.path, mode)
 	}
+	if !changed {
+		s.enterTime(e.path, was, &now)
+	}
 	delete(s.guard.since, e.path)
 	if isEmptied(e.path, e.info, was) && !outdated {
 		s.guard.emptied[e.path] = true

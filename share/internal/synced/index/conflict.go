@@ -35,6 +35,9 @@ func (x *Index) resolveConflict(p names.Path, winner, loser Version) {
 }
 
 func (x *Index) enterWinner(p names.Path, winner, loser Version) {
+	if IsFile(winner.ID) && IsFile(loser.ID) {
+		winner = mergeModes(winner, loser)
+	}
 	if winner.Staged != 0 || IsInGitDir(p) {
 		winner.Since = winner.Origin()
 	}

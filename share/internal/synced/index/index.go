@@ -13,7 +13,6 @@ package index
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"io/fs"
@@ -54,9 +53,14 @@ type Version struct {
 	// CausedBy is the name of the device that has made that request, if By is the device that once saved the file; untrusted.
 	CausedBy string `json:"caused_by,omitempty"`
 
+	// Chmod has the rights of the owner that users have changed since the content was entered.
+	Chmod fs.FileMode `json:"chmod,omitempty"`
+	// Touched is true if a user has changed Time since then. Copies that exist already get it too.
+	Touched bool `json:"touched,omitempty"`
+
 	// Staged is a digest of what an index of git stages; 0: it is another file, or that is unknown.
 	Staged uint64 `json:"staged,omitempty,string"`
-	// Since is the stamp of an earlier change of one of git's files, to which this version adds no work; see git.go.
+	// Since is the stamp of an earlier change, to whose content this version adds no work; see git.go and attrs.go.
 	Since Stamp `json:"since,omitzero"`
 
 	// Unknown has the fields of later releases as JSON, each followed by a comma. They are stored and passed on.
@@ -134,23 +138,6 @@ func (v Version) FindGivenUp() content.ID {
 		return v.Was
 	}
 	return v.Lacks
-}
-
-// LimitMode returns mode without the rights of the group and of others that a concurrent version does not give. Only a file
-// that can be run says something about the right to run it.
-func LimitMode(mode, other fs.FileMode) fs.FileMode {
-	if other&0o100 == 0 {
-		other |= other & 0o044 >> 2
-	}
-	return mode & (other | 0o700)
-}
-
-// ChangeMode gives the present version of p another mode.
-func (x *Index) ChangeMode(p names.Path, mode fs.FileMode) {
-	if v := x.Get(p); !v.ID.IsZero() && v.Mode != mode {
-		v.Mode, v.Was = mode, cmp.Or(v.Was, v.ID) // a deletion that has not seen the new mode still counts
-		x.Enter(p, v)
-	}
 }
 
 func (x *Index) takeNextStamp() Stamp {

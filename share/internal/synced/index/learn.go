@@ -100,7 +100,13 @@ func (x *Index) mergeEqualContents(p names.Path, own, other Version) {
 		x.Put(p, other)
 		own, other = other, own
 	}
-	x.ChangeMode(p, LimitMode(own.Mode, other.Mode))
+	merged := mergeModes(own, other)
+	if other.Touched && !own.Touched && !own.GivenUp {
+		merged.Time, merged.Touched = other.Time, true
+	}
+	if !own.ID.IsZero() && (merged.Mode != own.Mode || merged.Time != own.Time) {
+		x.enterAttrs(p, merged)
+	}
 }
 
 // treatDifferencesAsConflicts treats each file that another device lacks, or has with other content, as a conflict.

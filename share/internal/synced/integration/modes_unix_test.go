@@ -228,3 +228,17 @@ func TestDirectoryThatANewFileBringsBackStaysClosed(t *testing.T) {
 	awaitFiles(t, with(filler, tree{"taxes/2026": "new"}), ann, bob)
 	awaitModes(t, modes{"taxes": 0o700}, ann, bob)
 }
+
+func TestNewTimeAloneIsSynced(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	taken := time.Date(2014, 7, 1, 12, 0, 0, 0, time.UTC)
+	must(t, os.Chtimes(ann.path("1"), taken, taken))
+	bob.awaitStatus("the time", func(share.Synced) bool { return bob.stat("1").ModTime().Equal(taken) })
+	awaitFiles(t, filler, ann, bob)
+	checkSkipped(t, ann.free("1", share.ChooseOptions{}), "")
+	ann.fetch("1")
+	if got := ann.stat("1").ModTime(); !got.Equal(taken) || bob.listOld() != "" {
+		t.Errorf("the file is back with the time %v, and bob has the old versions %q; want %v, and none", got, bob.listOld(), taken)
+	}
+}

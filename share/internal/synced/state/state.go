@@ -36,6 +36,8 @@ type LocalFile struct {
 	Mode     fs.FileMode `json:"mode,omitempty"`      // in the index, when the two last agreed; see ../modes.go
 	DiskMode fs.FileMode `json:"disk_mode,omitempty"` // on this disk; 0: an earlier version has made the record
 
+	Touched int64 `json:"touched,omitempty"` // the time of the last version with index.Version.Touched that the file has got
+
 	Own bool `json:"own,omitempty"` // no other device may ever have had the content, so its old version is kept for ever
 
 	Excluded bool    `json:"excluded,omitempty"` // see markExcluded in ../ignore.go
@@ -177,6 +179,11 @@ func WithModes(now LocalFile, v index.Version, onDisk fs.FileMode) LocalFile {
 	now.Executable, now.Mode = v.IsExecutable(), modes.OfVersion(v)
 	now.SeemExecutable, now.DiskMode = v.ID != index.Dir && onDisk&0o100 != 0, modes.WithOwnRights(onDisk, v.ID == index.Dir)
 	return now
+}
+
+// LacksTime reports whether a user has given a file another time than it has got on this disk.
+func LacksTime(v index.Version, here LocalFile) bool {
+	return v.Touched && index.IsFile(v.ID) && here.Touched != v.Time && here.Identity.Mtime != v.Time
 }
 
 // CountsAsLossIfGone reports whether it matters if this entry vanishes. Git replaces most of its files whenever
