@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -25,6 +26,9 @@ type SyncOptions struct {
 	Detached bool
 	// Progress, if set, is called from the calling goroutine.
 	Progress func(report.Progress)
+
+	// Note, if set, is called from the calling goroutine with a reason for a wait.
+	Note func(string)
 
 	// Expire is how long the code of Sync is valid; 0: an hour.
 	Expire time.Duration
@@ -132,6 +136,10 @@ func (l *Library) awaitUpdateEnd(ctx context.Context, dir string, phase report.P
 		s, err := l.syncer.Describe(dir)
 		if err != nil || s.State != report.FollowUpdating || o.Detached || !working && !l.syncer.IsWorking(dir) {
 			return s, err
+		}
+		if i := slices.IndexFunc(s.Devices, func(d SyncedDevice) bool { return d.Reading }); i >= 0 && o.Note != nil {
+			o.Note(s.Devices[i].Name + " is still reading its files, and sends them afterwards")
+			o.Note = nil
 		}
 		if o.Progress != nil && s.Total > 0 {
 			o.Progress(report.Progress{Phase: phase, Done: s.Done, Total: s.Total})

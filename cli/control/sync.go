@@ -106,7 +106,7 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 		return nil, fault.Errorf(fault.Refused, "this peer runs for one command only, and syncs nothing").WithHint("start p2pshare daemon")
 	}
 	api.DescribeTask(r.Context(), "syncing a folder", req.Code == "" && req.Answer == "") // a code and an answer work only once
-	o := share.SyncOptions{Exclude: req.Exclude, Only: req.Only, Detached: req.Detached, Expire: time.Duration(req.Expire * float64(time.Second)), Progress: out.Progress}
+	o := share.SyncOptions{Exclude: req.Exclude, Only: req.Only, Detached: req.Detached, Expire: time.Duration(req.Expire * float64(time.Second)), Progress: out.Progress, Note: out.Note}
 	var f share.Synced
 	var err error
 	switch {

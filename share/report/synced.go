@@ -86,6 +86,8 @@ type SyncedDevice struct {
 	Waits bool `json:"waits,omitempty"` // it is online, and has changes that it can't send yet
 	Asks  bool `json:"asks,omitempty"`  // it is online, and its user has to answer a question
 
+	Reading bool `json:"reading,omitempty"` // it sends the files of a new folder when it has read them all
+
 	Paused     bool `json:"paused,omitempty"`      // its user has paused the folder, so it does not count as online
 	Partial    bool `json:"partial,omitempty"`     // it keeps only the files that its user has chosen
 	MayExclude bool `json:"may_exclude,omitempty"` // it has rules of its own that leave files out, or its release does not say

@@ -25,6 +25,9 @@ func printInvitation(con *console.Console, d *control.SyncedDir) {
 	if d.State != share.FollowCurrent || len(d.Devices) > 0 {
 		text = syncStateText(markFalseContacts(con, d), false)
 	}
+	if d.State == share.FollowUpdating && len(d.Devices) == 0 {
+		text = "its files are still being read; a device that joins gets them afterwards"
+	}
 	printSynced(con, d, text)
 	printOwnRules(con, d)
 	con.PrintInfo("\n    %s\n", con.OutStyle().Bold(human.ShortCode(d.Code)))
@@ -94,6 +97,8 @@ func syncStateText(d *control.SyncedDir, detailed bool) string {
 		switch {
 		case device.Problem != "":
 			others = append(others, device.Name+": "+device.Problem)
+		case device.Reading:
+			others = append(others, device.Name+" is still reading its files")
 		case device.Online && (device.Current || !detailed), d.IsIdle() || d.Paused:
 			with = append(with, device.Name)
 		case device.Online:

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -20,7 +18,9 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
 )
 
 // Command returns the command p2pshare sync.
@@ -190,7 +190,11 @@ func requestSync(ctx context.Context, con *console.Console, use *connect.Session
 	progress := con.NewProgress()
 	defer progress.EraseBar()
 	if req.Code == "" {
+		req.Detached = req.Answer == "" && !con.JSON // the result in JSON has the number of all files
 		d, err = use.Sync(ctx, req, progress.PrintEvent)
+		if err == nil && req.Detached {
+			return awaitQuickScan(ctx, use, d)
+		}
 		if e := fault.Of(err); e != nil && e.Kind == "no_such_path" {
 			err = e.WithHint("to begin, name a directory that exists; to join, type the code first: p2pshare sync CODE DIR")
 		}
@@ -218,6 +222,35 @@ func requestSync(ctx context.Context, con *console.Console, use *connect.Session
 		return nil, console.WithHint(err, resumes, fault.Interrupted, fault.Timeout)
 	}
 	return d, err
+}
+
+// A code waits for the size of its folder for at most walkMax, and only for readMax once files are being read.
+const (
+	readMax = 2 * time.Second
+	walkMax = 8 * time.Second
+)
+
+// awaitQuickScan returns the state of a folder with a new code when its files are read, or when that takes too long.
+func awaitQuickScan(ctx context.Context, use *connect.Session, d *control.SyncedDir) (*control.SyncedDir, error) {
+	for start := time.Now(); d.State == share.FollowUpdating; {
+		waited, isBusy := time.Since(start), d.Total > 0 || len(d.Devices) > 0
+		if waited > walkMax || waited > readMax && isBusy {
+			break
+		}
+		if err := chans.Await(ctx, time.After(10*time.Millisecond+waited/10)); err != nil {
+			return nil, err
+		}
+		for now, err := range use.Synced(ctx) {
+			if err != nil {
+				return nil, err
+			}
+			if now.Dir == d.Dir {
+				now.Code, now.Expires = d.Code, d.Expires
+				d.Synced, d.Kind, d.ProblemKey, d.ProblemValues = now.Synced, now.Kind, now.ProblemKey, now.ProblemValues
+			}
+		}
+	}
+	return d, nil
 }
 
 // noteTemporaryNetworkSettings warns if this peer finds devices on other networks by settings that are not saved in

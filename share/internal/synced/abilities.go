@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
@@ -24,7 +25,10 @@ func (x *exchange) noteAbilities(p peer.ID, hello messages.Summary) error {
 	x.store.mu.Lock()
 	defer x.store.mu.Unlock()
 	if d := x.devices[p]; d != nil {
-		d.greeted, d.paused = true, hello.Paused
+		if hello.Reading {
+			d.Seen = time.Now().UTC()
+		}
+		d.greeted, d.paused, d.reading = true, hello.Paused, hello.Reading
 		if !slices.Equal(d.Can, hello.Can) {
 			d.Can = hello.Can
 			x.saveDevices()

@@ -86,13 +86,25 @@ func (s *scan) enterChanges(whole bool) error {
 	}
 	s.served.verified, s.guard.restored = s.served.verified || whole, false
 	s.compared = true
-	if err := s.startReader(s.ctx, s.root); err != nil || !s.store.getRecord().Joining || !s.unread.readings.IsEmpty() {
+	if err := s.startReader(s.ctx, s.root); err != nil {
 		return err
 	}
-	s.store.mu.Lock()
-	defer s.store.mu.Unlock()
-	s.store.record.Joining = false
-	return s.store.saveRecord()
+	return s.endFirstReading()
+}
+
+// endFirstReading records that a device which has begun or joined the folder has read its files.
+func (sn *scanner) endFirstReading() error {
+	was, reads := sn.store.getRecord(), !sn.unread.readings.IsEmpty()
+	joining := was.Joining && reads
+	reading := was.Reading && reads && !sn.triedAll // a large file that keeps changing must not hold up the others
+	if joining == was.Joining && reading == was.Reading {
+		return nil
+	}
+	defer sn.wakeUp() // the next update begins the history
+	sn.store.mu.Lock()
+	defer sn.store.mu.Unlock()
+	sn.store.record.Joining, sn.store.record.Reading = joining, reading
+	return sn.store.saveRecord()
 }
 
 // keepOutdatedForEver marks the files of a joining device that the index replaces or deletes. The caller holds mu.

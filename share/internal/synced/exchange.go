@@ -49,6 +49,7 @@ type device struct {
 	excludes bool
 	asks     bool
 	paused   bool   // as its last greeting has said
+	reading  bool   // the same
 	conn     string // ID of the connection of the stream
 
 	hangUp     func()        // ends the open stream; nil: there is none
@@ -175,4 +176,16 @@ func (x *exchange) listOnline() (online []peer.AddrInfo) {
 func (x *exchange) getMembers() (m members.Set) {
 	x.store.withLock(func() { m = x.members })
 	return m
+}
+
+// nameReadingDevice returns the name of a device that is reading its files for the first time, or "".
+func (x *exchange) nameReadingDevice() string {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	for p, d := range x.devices {
+		if d.reading {
+			return x.nameDevice(p)
+		}
+	}
+	return ""
 }

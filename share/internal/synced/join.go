@@ -120,7 +120,7 @@ func (s *Syncer) Begin(dir string, exclude []string) error {
 	if err != nil {
 		return err
 	}
-	return s.createFolder(id, state.Record{Dir: dir, Name: name, Exclude: exclude, Members: []node.Envelope{first}})
+	return s.createFolder(id, state.Record{Dir: dir, Name: name, Exclude: exclude, Members: []node.Envelope{first}, Reading: true})
 }
 
 func (s *Syncer) createFolder(id string, r state.Record) error {

@@ -78,7 +78,8 @@ func (x *exchange) keepPulling(ctx context.Context, p peer.ID, d *device) {
 			if _, removed := errors.AsType[messages.RemovedError](err); removed && len(x.members.Changes) != changes {
 				err = messages.ErrBusy // this device may have joined again since the refusal
 			}
-			readySoon := errors.Is(err, messages.ErrBusy) && attempt.Number < 10 // one of the two devices may still be loading its state
+			d.reading = d.reading && errors.Is(err, messages.ErrBusy)
+			readySoon := d.reading || errors.Is(err, messages.ErrBusy) && attempt.Number < 10 // one of the two devices may still be loading its state
 			if d.online || readySoon {
 				attempt.Pause, attempt.Next = redialMin, redialMin
 			}
@@ -190,6 +191,7 @@ func (x *exchange) deliverNews(d *device, c *messages.Conn, answer messages.Mess
 		apartSince = d.Seen
 	}
 	d.online, d.refusal, d.conn, d.Seen = true, nil, c.Conn().ID(), time.Now().UTC()
+	d.reading = false
 	d.known, d.behind = answer.IndexNews.Known, answer.Behind
 	d.waits, d.asks, d.expected = answer.Waits, answer.Asks, false
 	d.excludes = answer.Excludes || d.lacks(members.CanVerify)

@@ -64,7 +64,9 @@ func (s *scan) moveSurplusToFound() {
 // scheduleReadings adds the files that were read to the next scan. While deletions wait, it adds all, because any of them may be
 // the successor of a deleted file.
 func (sn *scanner) scheduleReadings() {
+	ended := sn.firstReaderEnded.Load()
 	locals, more := sn.unread.readings.ListDone(resultsMax)
+	sn.triedAll = ended && !more
 	if sn.guard.delayed {
 		locals = sn.unread.readings.ListAll()
 	}
@@ -89,11 +91,16 @@ func (sn *scanner) startReader(ctx context.Context, root *os.Root) error {
 	if files == nil {
 		return root.Close()
 	}
+	isFirst := !sn.hadReader
+	sn.hadReader = true
 	sn.readers.Go(func() {
 		defer sn.wakeUp()
 		defer sn.unread.readings.EndReader()
 		defer root.Close()
 		sn.readFiles(ctx, root, files)
+		if isFirst {
+			sn.firstReaderEnded.Store(true)
+		}
 	})
 	return nil
 }

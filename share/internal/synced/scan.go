@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -37,12 +38,15 @@ type scanner struct {
 	served   *servedFiles
 	unread   *unreadFiles
 
-	tree     *watch.Tree
-	takenAt  time.Time // see takeNotifications
-	readers  sync.WaitGroup
-	offSince time.Time       // the changes that the first scan finds may be as old as this
-	compared bool            // a scan has ended since the state was loaded, so a joining device has only the files in late left
-	late     map[string]bool // local paths that the scan of a joining device had to skip
+	tree             *watch.Tree
+	takenAt          time.Time // see takeNotifications
+	readers          sync.WaitGroup
+	hadReader        bool
+	firstReaderEnded atomic.Bool
+	triedAll         bool            // the scans have taken all results of that reader
+	offSince         time.Time       // the changes that the first scan finds may be as old as this
+	compared         bool            // a scan has ended since the state was loaded, so a joining device has only the files in late left
+	late             map[string]bool // local paths that the scan of a joining device had to skip
 }
 
 // unreadFiles are the entries whose changes the scans could not enter yet. Updates leave them alone.

@@ -102,7 +102,8 @@ func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, par
 		x.storeAddrs(p, request.Addrs)
 		x.signalDeviceSeen(p, c.Conn().ID())
 		x.noteAbilities(p, request.Summary) // ignore the error: the device may still ask, and this one learns of the error when it asks
-		return messages.Summary{Addrs: x.listAddrsToSend(p), Can: members.Abilities, Paused: x.store.getRecord().Paused}, news, nil
+		record := x.store.getRecord()
+		return messages.Summary{Addrs: x.listAddrsToSend(p), Can: members.Abilities, Paused: record.Paused, Reading: record.Reading && !record.Paused}, news, nil
 	}
 	if request.Op == messages.OpWait || isInquiry(request.Op) {
 		return answer, news, nil
@@ -113,7 +114,8 @@ func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, par
 		*served = x.store.state
 	}
 	switch {
-	case x.store.state == nil || x.store.state != *served || request.Op == messages.OpHas && (!x.board.settled || x.board.reads):
+	case x.store.state == nil || x.store.state != *served || x.store.record.Reading,
+		request.Op == messages.OpHas && (!x.board.settled || x.board.reads):
 		return answer, news, messages.ErrBusy
 	case request.Op == messages.OpPull:
 		answer.Behind = x.board.measureProgress().behind

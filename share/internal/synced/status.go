@@ -140,7 +140,8 @@ func (f *folder) describeFolder() report.Synced {
 		shown := report.SyncedDevice{Peer: p, Name: f.exchange.nameDevice(p), Seen: d.Seen.Truncate(time.Second), Online: d.online, Paused: d.paused && !d.online, Partial: d.Partial, MayExclude: d.excludes}
 		shown.Current = d.online && !d.behind && f.store.state != nil && d.known.Covers(f.store.state.Known)
 		shown.Waits, shown.Asks = d.online && d.waits, d.online && d.asks
-		if d.answers && f.store.record.Joining && !f.exchange.heard { // its index is arriving, and this device has nothing to offer yet
+		shown.Reading = d.reading
+		if d.reading || d.answers && f.store.record.Joining && !f.exchange.heard { // its index is arriving, and this device has nothing to offer yet
 			shown.Online, shown.Current = true, true
 		}
 		if d.refusal != nil {

@@ -139,7 +139,8 @@ func (st *store) saveState(root *os.Root) error {
 
 // trackChanges begins the history when the folder has a second device, and this one has the first index. The caller holds mu.
 func (st *store) trackChanges() {
-	st.state.TracksChanges = len(st.record.Members) > 1 && (!st.record.Joining || st.state.Len() > 0)
+	hasFirstIndex := !st.record.Reading && (!st.record.Joining || st.state.Len() > 0)
+	st.state.TracksChanges = hasFirstIndex && len(st.record.Members) > 1
 }
 
 // recordChanges adds the changes of the index to the history. Syncing continues if that fails.

@@ -71,12 +71,13 @@ type Summary struct {
 	Op    string `json:"op,omitempty"`    // in requests; OpWait also before the answer to OpVerify
 	Error string `json:"error,omitempty"` // only in answers: a key of Refusals
 
-	Offer  string              `json:"offer,omitempty"`  // in OpHello: ID of the invitation whose code the device has proved
-	Name   string              `json:"name,omitempty"`   // with Offer: name of the new device
-	Addrs  map[string][]string `json:"addrs,omitempty"`  // in OpHello and its answer: addresses by peer ID
-	Can    []string            `json:"can,omitempty"`    // in OpHello and its answer: see members.Abilities
-	Needs  []string            `json:"needs,omitempty"`  // there too: the abilities without which the sender does not sync
-	Paused bool                `json:"paused,omitempty"` // in the answer to OpHello: the user has paused the folder
+	Offer   string              `json:"offer,omitempty"`   // in OpHello: ID of the invitation whose code the device has proved
+	Name    string              `json:"name,omitempty"`    // with Offer: name of the new device
+	Addrs   map[string][]string `json:"addrs,omitempty"`   // in OpHello and its answer: addresses by peer ID
+	Can     []string            `json:"can,omitempty"`     // in OpHello and its answer: see members.Abilities
+	Needs   []string            `json:"needs,omitempty"`   // there too: the abilities without which the sender does not sync
+	Paused  bool                `json:"paused,omitempty"`  // in the answer to OpHello: the user has paused the folder
+	Reading bool                `json:"reading,omitempty"` // there too: the device is still reading its files for the first time
 
 	Mark string `json:"mark,omitempty"` // in OpVerify, and with Offer: see placing.WriteMark
 

@@ -69,6 +69,9 @@ type Record struct {
 	Contacts     map[string]Contact `json:"contacts,omitempty"` // by peer ID
 	// Stignores has the patterns of Syncthing's ignore files, by the local paths of their directories.
 	Stignores map[string][]string `json:"stignores,omitempty"`
+	// Reading is true until the first device has read all of its files. Other devices get no index before that, because it might lack
+	// an ignore file, and because they would call a part of the folder up to date.
+	Reading bool `json:"reading,omitempty"`
 	// Joining is true until the files that were here before were compared with those of the other devices.
 	Joining bool `json:"joining,omitempty"`
 	// Only has the paths that the user has chosen when joining, until the journal has that choice.
