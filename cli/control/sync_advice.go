@@ -107,6 +107,14 @@ func (d *SyncedDir) LostRemedy(dir string) string {
 
 const oldVersionsDir = ".p2pshare-old"
 
+// OldRemovedText describes a folder that has lost its old versions.
+const OldRemovedText = oldVersionsDir + " was deleted here, so only other devices have the old versions from before"
+
+// OldRemovedRemedy returns what the user can do about that. dir stands for the folder in commands.
+func OldRemovedRemedy(dir string) string {
+	return "git clean -x does that unless you add -e " + oldVersionsDir + ", and so does git clean -X; p2pshare sync --dismiss " + dir + " clears this note"
+}
+
 // OldVersionsText describes the size of the folder's old versions.
 func (d *SyncedDir) OldVersionsText() string {
 	return "old versions: " + SizeText(d.OldSize) + " in " + oldVersionsDir
@@ -143,6 +151,9 @@ func examineSynced(d *SyncedDir, now time.Time) (findings []Finding) {
 	if d.AlsoSyncedBy != "" {
 		findings = append(findings, d.newFinding(Warn, "doctor.sync_other_program", share.Values{"program": d.AlsoSyncedBy}, d.AlsoSyncedBy+" also syncs this folder",
 			"let only one program sync it, because each takes the other's work for changes by you"))
+	}
+	if d.OnlyHere > 0 {
+		findings = append(findings, d.newFinding(OK, "doctor.sync_only_here", share.Values{"n": d.OnlyHere}, fmt.Sprintf("files that no other device keeps: %d", d.OnlyHere), ""))
 	}
 	if d.OldSize > 0 {
 		findings = append(findings, d.newFinding(OK, "doctor.sync_old", share.Values{"size_bytes": d.OldSize}, d.OldVersionsText(), ""))
@@ -192,6 +203,9 @@ func (d *SyncedDir) examineFiles() (findings []Finding) {
 	}
 	if d.Kept > 0 {
 		warn("doctor.sync_kept", share.Values{"n": d.Kept}, fmt.Sprintf("files kept in %s: %d", oldVersionsDir, d.Kept), "p2pshare sync lists them; "+KeptRemedy)
+	}
+	if !d.OldRemoved.IsZero() {
+		warn("doctor.sync_old_removed", nil, OldRemovedText, OldRemovedRemedy("DIR"))
 	}
 	if d.Lost > 0 {
 		warn("doctor.sync_lost", share.Values{"n": d.Lost}, fmt.Sprintf("files whose newest version no device has: %d", d.Lost), "p2pshare sync lists them; "+d.LostRemedy("DIR"))

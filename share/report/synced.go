@@ -46,6 +46,8 @@ type Synced struct {
 	LostPaths []names.Path `json:"lost_paths,omitempty"`
 	// total size of the old versions in bytes, including the kept files
 	OldSize int64 `json:"old_size,omitempty"`
+	// when .p2pshare-old was found deleted, with the old versions in it; the answer dismiss clears this
+	OldRemoved time.Time `json:"old_removed,omitzero"`
 	// seconds between two scans if the system does not report the changes of the folder; left out: it does
 	ScanEvery int64 `json:"scan_every_s,omitempty"`
 

@@ -182,6 +182,9 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 	if d.Lost > 0 {
 		lines = append(append(lines, fileListLines("newest version lost", "newest version lost", escapePaths(d.LostPaths), d.Lost)...), "do: "+d.LostRemedy(dir))
 	}
+	if !d.OldRemoved.IsZero() {
+		lines = append(lines, control.OldRemovedText, "do: "+control.OldRemovedRemedy(dir))
+	}
 	for _, file := range d.SetAside {
 		lines = append(lines, fmt.Sprintf("set aside: %s, because %s; if no file is missing, delete it", con.TildePath(file.Path), share.Escape(file.Why)))
 	}

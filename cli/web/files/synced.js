@@ -117,7 +117,8 @@ function makeRow({ dir: path, name: given }) {
       bar.hidden = !total
       if (total) bar.value = done / total
       const elsewhere = dir.elsewhere && t.filesElsewhere(t.files(dir.elsewhere), size(dir.elsewhere_size ?? 0))
-      setText(meta, [total && t.ofTotal(size(done), size(total)), t.files(dir.files), size(dir.size), elsewhere, among(path)].filter(Boolean).join(' · '))
+      setText(meta, [total && t.ofTotal(size(done), size(total)), t.files(dir.files), size(dir.size), elsewhere,
+        dir.only_here && t.filesOnlyHere(dir.only_here), among(path)].filter(Boolean).join(' · '))
       problem.className = blocked ? 'warn' : 'meta'
       setText(problem, describeProblem(dir))
       setText(other, dir.also_synced_by ? t.alsoSyncedBy(dir.also_synced_by) : '')
@@ -216,11 +217,12 @@ function makeDevice(device, path, folder) {
 
 const longAgo = 2 * 86400e3 // ms
 
-function describeDevice({ online, current, seen, problem, waits, asks, paused, partial, pausedHere }) {
+function describeDevice({ online, current, seen, problem, waits, asks, reading, paused, partial, pausedHere }) {
   const lastSeen = seen ? t.lastSeen(Date.now() - new Date(seen).getTime() > longAgo ? ago(seen) : clock(seen)) : ''
   if (pausedHere) return lastSeen // a paused folder does not know which devices are online
   if (paused) return t.devicePaused
   if (problem) return t.deviceRefuses
+  if (reading) return t.online + ' · ' + t.deviceReading
   if (asks) return t.online + ' · ' + t.deviceAsks
   if (waits) return t.online + ' · ' + t.deviceWaits
   if (online) return t.online + ' · ' + (!current ? t.catchingUp : partial ? t.hasChosenPart : t.hasEverything)
@@ -266,9 +268,9 @@ function makeUpkeep() {
   const element = h('p', { class: 'meta upkeep' })
   return {
     element,
-    update({ old_size: old, scan_every_s: every }) {
-      setText(element, [old && t.oldVersionsSize(size(old)), every && t.checkedEvery(every)].filter(Boolean).join(' · '))
-      return old || every
+    update({ old_size: old, old_removed: removed, scan_every_s: every }) {
+      setText(element, [old && t.oldVersionsSize(size(old)), every && t.checkedEvery(every), removed && t.oldVersionsRemoved].filter(Boolean).join(' · '))
+      return old || every || removed
     },
   }
 }

@@ -118,8 +118,9 @@ func (b *board) listLost() {
 	b.status.Lost, b.status.LostPaths = int64(len(lost)), lost[:min(len(lost), pathsShown)]
 }
 
-// forgetLost takes the lost files off the list. The caller holds mu.
+// forgetLost takes the lost files and old versions off the list. The caller holds mu.
 func (b *board) forgetLost() error {
+	b.store.record.OldRemoved = time.Time{}
 	b.store.record.LostSeen, b.status.Lost, b.status.LostPaths = max(b.store.record.LostSeen, b.lostAt), 0, nil
 	return b.store.saveRecord()
 }

@@ -210,7 +210,9 @@ func (l *loop) loadStateIfNeeded(root *os.Root) error {
 		l.schedule.scanAll()
 		if loaded == nil && l.store.inFolder.Fault == nil {
 			l.store.inFolder.Failed, l.store.journalGone = time.Now(), true // the user may be deleting the folder, which a new file would prevent
+			l.old.noteIfRemoved(root)
 		} else if loaded != nil {
+			l.old.noteJournalIsBack()
 			last := l.store.inHome.ReadLastCommit(l.store.home)
 			l.guard.restored = loaded.Commit < last
 			loaded.Commit = max(loaded.Commit, last)
@@ -220,6 +222,7 @@ func (l *loop) loadStateIfNeeded(root *os.Root) error {
 		return nil
 	}
 	if loaded == nil && root != nil && l.store.inFolder.Mark.ID == "" {
+		l.old.noteIfRemoved(root)
 		l.store.inFolder.CheckFile(root, l.id) // the damage may be in the ID of the folder
 	}
 	if loaded == nil {

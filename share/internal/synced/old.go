@@ -3,6 +3,7 @@ package synced
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"maps"
 	"os"
 	"slices"
@@ -24,10 +25,11 @@ type oldVersions struct {
 	holdings *holdings
 	served   *servedFiles
 
-	record    catalog.OldVersions
-	measureAt time.Time           // when tendOldVersions may run again
-	changed   bool                // since it has run
-	searched  map[content.ID]bool // missing contents that were looked for
+	record        catalog.OldVersions
+	measureAt     time.Time           // when tendOldVersions may run again
+	changed       bool                // since it has run
+	missesJournal bool                // see noteIfRemoved
+	searched      map[content.ID]bool // missing contents that were looked for
 }
 
 func cloneOld(o catalog.OldVersions) catalog.OldVersions {
@@ -48,6 +50,29 @@ func (o *oldVersions) listWanted() placing.Contents {
 		}
 	}
 	return wanted
+}
+
+// noteIfRemoved is called when the journal in the folder is missing. A program such as git clean may have removed the old versions with
+// it, and the user must not rely on them.
+func (o *oldVersions) noteIfRemoved(root *os.Root) {
+	if _, err := root.Lstat(disk.OldDir); len(o.record.Old) > 0 && errors.Is(err, fs.ErrNotExist) {
+		o.setRemoved(time.Now().UTC())
+		o.missesJournal, o.changed = true, true
+	}
+}
+
+// noteJournalIsBack is called when a journal was loaded from the folder. If it was missing, then only its disk was.
+func (o *oldVersions) noteJournalIsBack() {
+	if o.missesJournal || o.store.getRecord().Asked {
+		o.setRemoved(time.Time{})
+	}
+}
+
+func (o *oldVersions) setRemoved(at time.Time) {
+	o.store.withLock(func() {
+		o.store.record.OldRemoved = at
+		o.store.saveRecord()
+	})
 }
 
 // deleteOldVersionsIfFull deletes the oldest old versions after the disk was too full for the journal.

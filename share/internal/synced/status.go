@@ -122,6 +122,9 @@ func (f *folder) describeFolder() report.Synced {
 	s := f.board.status
 	s.Kept, s.KeptPaths, s.SetAside = kept, keptPaths, setAside
 	s.OnlyHere = f.store.record.OnlyHere
+	if removed := f.store.record.OldRemoved; time.Since(removed) < f.syncer.KeepOld && s.State != report.FollowAsking {
+		s.OldRemoved = removed
+	}
 	s.Done, s.Total = f.board.meters.sum()
 	s.Dir, s.Name, s.Exclude, s.AlsoSyncedBy = f.dir, f.store.record.Name, f.store.record.Exclude, f.store.record.AlsoSyncedBy
 	s.Files, s.Size, s.Devices, s.Problems = f.store.record.Files, f.store.record.Size, []report.SyncedDevice{}, append([]report.Problem{}, s.Problems...)

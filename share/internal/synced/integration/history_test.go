@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/synced/history"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
@@ -80,5 +81,18 @@ func TestPastSurvivesWrongClocksAndBackups(t *testing.T) {
 	r.enter(300, "bob", "a", 3)
 	if past, err := r.AtTime(atSecond(200), "."); err != nil || past["a"].ID != (content.ID{2}) {
 		t.Errorf("AtTime = %v, %v; want the second content", past, err)
+	}
+}
+
+func TestStateSaysThatTheOldVersionsWereDeleted(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	ann.change(filler, tree{"1": "edited"}, ann, bob)
+	bob.stop()
+	bob.remove(".p2pshare-old")
+	bob.start()
+	bob.awaitStatus("the note", func(s share.Synced) bool { return !s.OldRemoved.IsZero() })
+	if s, err := bob.Lib.AnswerSync(t.Context(), bob.dir, share.SyncDismiss, share.SyncOptions{}); err != nil || !s.OldRemoved.IsZero() {
+		t.Errorf("after the answer dismiss: %+v, %v; want no note", s, err)
 	}
 }

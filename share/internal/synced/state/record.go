@@ -93,6 +93,9 @@ type Record struct {
 	Size      int64 `json:"size"`
 	AwayFiles int64 `json:"away_files,omitempty"`
 	AwaySize  int64 `json:"away_size,omitempty"`
+	// OldRemoved is when the directory with the old versions has vanished, until the user dismisses that, or they would have expired.
+	OldRemoved time.Time `json:"old_removed,omitzero"`
+
 	// OnlyHere is the last count of the files that no other device keeps.
 	OnlyHere int64 `json:"only_here,omitempty"`
 
