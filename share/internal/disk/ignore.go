@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"os"
 	"path"
 	"path/filepath"
@@ -117,17 +118,33 @@ type ignoreProblem struct {
 	fatal bool
 }
 
+// SplitIgnoreText yields the lines of a list of patterns with their numbers, whichever line ends it has.
+func SplitIgnoreText(text []byte) iter.Seq2[int, string] {
+	return func(yield func(int, string) bool) {
+		for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n") {
+			if !yield(i+1, strings.TrimPrefix(line, names.ByteOrderMark)) { // it may be on any line if files were concatenated
+				return
+			}
+		}
+	}
+}
+
+// CheckRuleText returns an error for a rule in another encoding, which would silently match nothing.
+func CheckRuleText(rule string) error {
+	if !utf8.ValidString(rule) {
+		return fmt.Errorf("\"%s\" is not UTF-8", names.Escape(rule))
+	}
+	return nil
+}
+
 func parseIgnore(text []byte) (list []Pattern, problems []ignoreProblem) {
-	n := 0
-	for line := range strings.SplitSeq(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n") {
-		n++
-		line = strings.TrimPrefix(line, names.ByteOrderMark) // a byte order mark may be on any line if files were concatenated
+	for n, line := range SplitIgnoreText(text) {
 		bare, exact := strings.TrimSpace(line), trimTrailingSpaces(line)
 		if bare == "" || line[0] == '#' {
 			continue
 		}
-		if !utf8.ValidString(line) {
-			problems = append(problems, ignoreProblem{n, fmt.Sprintf("\"%s\" is not UTF-8", names.Escape(bare)), true})
+		if err := CheckRuleText(bare); err != nil {
+			problems = append(problems, ignoreProblem{n, err.Error(), true})
 			continue
 		}
 		found, err := ReadPattern(exact)

@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
@@ -280,7 +281,11 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 	var wanted []placing.Staged
 	var intents []state.Intent
 	for _, file := range r.staged {
-		if p := r.job.paths[file.Target]; u.stillNeeds(p, file.Target.Entry.ID) {
+		p := r.job.paths[file.Target]
+		if !u.stillNeeds(p, file.Target.Entry.ID) {
+			continue
+		}
+		if !excludes.IsIgnoreFile(p) || !u.keepRulesIfRewritten(p, file.Path()) {
 			wanted, intents = append(wanted, file), append(intents, state.Intent{Path: p, From: file.Path()})
 		}
 	}

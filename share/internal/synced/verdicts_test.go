@@ -100,3 +100,15 @@ func TestJudgeReading(t *testing.T) {
 		found(2, 3, 4): readingIsDamage,
 	})
 }
+
+func TestJudgeRewrite(t *testing.T) {
+	checkVerdicts(t, judgeRewrite, map[rewrite]rewriteVerdict{
+		{before: 2, after: 3, common: 2, amongMany: true}: rewriteIsEdit,
+		{before: 2, after: 2, common: 1, amongMany: true}: rewriteOfMany,
+		{before: 2, after: 2, common: 1}:                  rewriteIsEdit,
+		{before: 2}:                                       rewriteIsEdit,
+		{before: 2, after: 1}:                             rewriteIsNonsense,
+		{before: 2, after: 1, plausible: true}:            rewriteIsEdit,
+		{before: 2, after: 1, chosen: true}:               rewriteIsEdit,
+	})
+}

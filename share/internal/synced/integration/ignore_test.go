@@ -344,3 +344,13 @@ func TestDevicesDoNotWaitForRulesThatBothHaveDeleted(t *testing.T) {
 	bob.answer(share.SyncAccept)
 	awaitFiles(t, with(filler, tree{"ann/new": "from bob", "bob/new": "from ann"}), ann, bob)
 }
+
+func TestRewrittenIgnoreFileEndsNoRule(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{".p2pignore": "*.key\n"}))
+	bob.write(tree{"bank.key": "secret"})
+	ann.write(tree{".p2pignore": "Ki5rZXkK\n"})
+	want := with(filler, tree{".p2pignore": "Ki5rZXkK\n", ".p2pignore (bob *)": "*.key\n"})
+	awaitFiles(t, with(want, tree{"bank.key": "secret"}), bob)
+	bob.change(want, tree{"later": "file"}, ann)
+}
