@@ -257,13 +257,13 @@ type patterns struct {
 	list   []Pattern
 	fold   bool // true if the disk ignores case
 
-	byName, byPath patternIndex // indexes of the patterns: those without a '/' are compared with names, the others with paths
+	byName, byPath PatternIndex // indexes of the patterns: those without a '/' are compared with names, the others with paths
 }
 
-// patternIndex finds patterns by the literal text at their beginning or end, whichever is longer, with all
-// letters converted to one case. The values are positions in patterns.list. Patterns without literal text
+// PatternIndex finds patterns by the literal text at their beginning or end, whichever is longer, with all
+// letters converted to one case. The values are positions in a list of patterns. Patterns without literal text
 // have the key "" in starts.
-type patternIndex struct {
+type PatternIndex struct {
 	starts, ends map[string][]int
 	// The lengths of the keys, by their first or last byte, so that a text needs only a few lookups.
 	startLengths, endLengths map[byte][]int
@@ -290,7 +290,7 @@ func indexPatterns(base string, list []Pattern, around *patterns) *patterns {
 	return s
 }
 
-func (x *patternIndex) add(p Pattern, at int) {
+func (x *PatternIndex) add(p Pattern, at int) {
 	end := len(p.tokens)
 	for end > 0 && p.tokens[end-1].kind == tokenRune {
 		end--
@@ -299,11 +299,16 @@ func (x *patternIndex) add(p Pattern, at int) {
 	for _, t := range p.tokens[end:] {
 		last = append(last, t.is)
 	}
+	x.Add(p.start, string(last), at)
+}
+
+// Add adds a pattern that matches only texts with this prefix and this suffix.
+func (x *PatternIndex) Add(prefix, suffix string, at int) {
 	if x.starts == nil {
 		x.starts, x.ends = map[string][]int{}, map[string][]int{}
 		x.startLengths, x.endLengths = map[byte][]int{}, map[byte][]int{}
 	}
-	prefix, suffix := strings.Map(foldRune, p.start), strings.Map(foldRune, string(last))
+	prefix, suffix = strings.Map(foldRune, prefix), strings.Map(foldRune, suffix)
 	if len(suffix) > len(prefix) {
 		x.ends[suffix] = append(x.ends[suffix], at)
 		addLength(x.endLengths, suffix[len(suffix)-1], len(suffix))
@@ -318,8 +323,8 @@ func addLength(lengths map[byte][]int, edge byte, n int) {
 	}
 }
 
-// findCandidates yields lists of the patterns that may match text.
-func (x *patternIndex) findCandidates(text string, yield func([]int)) {
+// FindCandidates yields lists of the patterns that may match text.
+func (x *PatternIndex) FindCandidates(text string, yield func([]int)) {
 	if yield(x.starts[""]); text == "" {
 		return
 	}
@@ -364,11 +369,11 @@ func (s *patterns) excludesPath(local string, dir bool) bool {
 
 // lastMatch returns the position of the last pattern in x that matches text. It tries only patterns at positions
 // above the argument after, and returns that argument if none of them matches.
-func (s *patterns) lastMatch(x *patternIndex, text string, dir bool, after int) int {
+func (s *patterns) lastMatch(x *PatternIndex, text string, dir bool, after int) int {
 	if x.starts == nil {
 		return after
 	}
-	x.findCandidates(text, func(found []int) {
+	x.FindCandidates(text, func(found []int) {
 		for i := len(found) - 1; i >= 0 && found[i] > after; i-- {
 			if s.list[found[i]].matchesText(text, dir, s.fold) {
 				after = found[i]

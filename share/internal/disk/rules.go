@@ -29,7 +29,7 @@ type Rules struct {
 	dirs     map[string]dirRules
 }
 
-// Filter reports whether a path from the root is excluded. The path is in NFC.
+// Filter reports whether a path from the root is excluded. The path is spelled as on the disk.
 type Filter func(local string, dir bool) bool
 
 // dirRules are the rules for the entries of one directory.
@@ -64,8 +64,7 @@ func (r *Rules) Excludes(local string, dir bool) (bool, error) {
 }
 
 func (r *Rules) excludesEntry(in dirRules, local string, dir bool) bool {
-	local = names.Normalize(local)
-	return r.walker.isExcluded(local, dir, in.ignored) || slices.ContainsFunc(in.foreign, func(excludes Filter) bool { return excludes(local, dir) })
+	return r.walker.isExcluded(names.Normalize(local), dir, in.ignored) || slices.ContainsFunc(in.foreign, func(excludes Filter) bool { return excludes(local, dir) })
 }
 
 func (r *Rules) readDirRules(dir string) dirRules {

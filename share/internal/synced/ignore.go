@@ -25,16 +25,17 @@ type localDisk struct {
 	store    *store
 	schedule *schedule
 
-	system   disk.System
-	modes    modeProbe
-	dirNames disk.NameCache // a scan of the whole folder empties it
+	system    disk.System
+	modes     modeProbe
+	dirNames  disk.NameCache            // a scan of the whole folder empties it
+	stignores map[string]parsedStignore // by the local path of its directory
 }
 
 // newRules returns all rules that apply on this device. Only the loop calls it.
 func (ld *localDisk) newRules(root *os.Root, problem func(report.Problem)) *disk.Rules {
 	rules := disk.NewRules(root, ld.system, ld.store.exclude, problem)
 	rules.Original, rules.Names = findOriginal, &ld.dirNames
-	rules.Foreign = func(dir string) ([]disk.Filter, error) { return ld.loadStignores(dir, problem) }
+	rules.Foreign = ld.loadStignores
 	return rules
 }
 

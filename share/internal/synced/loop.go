@@ -61,7 +61,7 @@ func (f *folder) newLoop() *loop {
 	l := &loop{site: f.site, store: f.store, board: f.board, exchange: f.exchange, tasks: f.tasks}
 	l.schedule = &schedule{deleteAfter: f.syncer.DeleteAfter}
 	l.guard = &lossGuard{site: f.site, store: f.store}
-	l.disk = &localDisk{site: f.site, store: f.store, schedule: l.schedule}
+	l.disk = &localDisk{site: f.site, store: f.store, schedule: l.schedule, stignores: map[string]parsedStignore{}}
 	l.served = &servedFiles{site: f.site}
 	l.unread = &unreadFiles{site: f.site, problems: map[string]report.Problem{}}
 	l.old = &oldVersions{site: f.site, store: f.store, board: f.board, holdings: f.holdings, served: l.served,

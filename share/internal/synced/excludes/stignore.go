@@ -9,7 +9,6 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/stignore"
 )
 
@@ -33,7 +32,7 @@ func ReadStignore(folder, at string) (lines []string, exists bool, err error) {
 	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
 		return nil, false, nil
 	}
-	lines, err = stignore.Read(file, disk.ReadIgnoreText)
+	lines, err = stignore.Read(file)
 	return lines, true, err
 }
 

@@ -1,8 +1,8 @@
 // Package stignore reads the ignore files of Syncthing, and translates their patterns to regular expressions. Patterns of
 // .gitignore would not do: here the first match decides, "**" may stand anywhere, and braces list alternatives.
 //
-// It differs from Syncthing in one point, and then excludes more: a pattern with '!' reaches into an ignored directory only if it
-// begins with '/' and spells out that directory. Source: https://docs.syncthing.net/users/ignoring.html, version 1.19.
+// The lines are read and indexed like those of .p2pignore. Source: https://docs.syncthing.net/users/ignoring.html;
+// testdata/syncthing.txt has the results of Syncthing 2.
 package stignore
 
 import (
@@ -14,18 +14,20 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// linesMax limits the number of patterns, because each path is compared with all of them. filesMax limits the included files.
+// linesMax limits the number of patterns, and filesMax that of the included files.
 const (
 	linesMax = 10_000
 	filesMax = 100
 )
 
 // Read returns the patterns of a file, and of those that it includes. Its errors name the file and the line.
-func Read(file string, readText func(file string) ([]byte, error)) ([]string, error) {
-	r := reader{readText: readText}
+// In the result, a backslash escapes the next character.
+func Read(file string) ([]string, error) {
+	var r reader
 	if err := r.readFile(file); err != nil {
 		return nil, err
 	}
@@ -33,7 +35,6 @@ func Read(file string, readText func(file string) ([]byte, error)) ([]string, er
 }
 
 type reader struct {
-	readText     func(file string) ([]byte, error)
 	files, lines []string
 }
 
@@ -42,72 +43,128 @@ func (r *reader) readFile(file string) error {
 		return nil // its patterns have had their turn
 	}
 	r.files = append(r.files, file)
-	text, err := r.readText(file)
+	text, err := disk.ReadIgnoreText(file)
 	if err != nil {
 		return fmt.Errorf("%s: %w", names.Escape(file), err)
 	}
-	for i, line := range strings.Split(string(text), "\n") {
-		line = filepath.ToSlash(strings.TrimSpace(strings.TrimPrefix(line, names.ByteOrderMark)))
+	escape, mayChooseEscape := findUsualEscape(), true
+	for number, line := range disk.SplitIgnoreText(text) {
+		line = strings.TrimSpace(line)
 		included, includes := strings.CutPrefix(line, "#include")
 		switch {
 		case line == "" || strings.HasPrefix(line, "//"):
 		case len(r.lines) >= linesMax || len(r.files) > filesMax:
 			err = fmt.Errorf("there are more than %d patterns or %d files", linesMax, filesMax)
+		case strings.HasPrefix(line, "#escape") && mayChooseEscape:
+			escape, err = parseEscape(line)
+			mayChooseEscape = false
 		case includes:
 			err = r.readFile(filepath.Join(filepath.Dir(file), strings.TrimSpace(included)))
 		default:
-			_, err = parsePattern(line, false)
+			line, mayChooseEscape = escapeByBackslash(line, escape), false
+			if err = disk.CheckRuleText(line); err == nil {
+				_, err = parsePattern(line, false)
+			}
 			r.lines = append(r.lines, line)
 		}
 		if err != nil {
-			return fmt.Errorf("%s:%d: %w", names.Escape(file), i+1, err)
+			return fmt.Errorf("%s:%d: %w", names.Escape(file), number, err)
 		}
 	}
 	return nil
 }
 
-// Rules are the patterns of one file.
+func findUsualEscape() string {
+	if filepath.Separator == '\\' {
+		return "|"
+	}
+	return `\`
+}
+
+// parseEscape returns the character that a line such as "#escape=|" chooses.
+func parseEscape(line string) (string, error) {
+	name, escape, _ := strings.Cut(line, "=")
+	escape = strings.TrimSpace(escape)
+	if strings.TrimSpace(name) != "#escape" || utf8.RuneCountInString(escape) != 1 {
+		return "", errors.New("#escape needs one character, as in #escape=|")
+	}
+	return escape, nil
+}
+
+func escapeByBackslash(line, escape string) string {
+	if escape == `\` {
+		return line
+	}
+	return strings.NewReplacer(escape+escape, `\`+escape, escape, `\`).Replace(filepath.ToSlash(line))
+}
+
+// Rules are the patterns of one file. Paths are relative to the directory of the file, with '/', and in NFC.
 type Rules struct {
-	// Limited has the patterns with '!' that have less effect than in Syncthing, because a later one ignores all directories.
-	Limited []string
-	list    []pattern
+	list       []pattern
+	byName     disk.PatternIndex // by some name that a matching path has
+	exceptions []int             // positions of the patterns with '!'
 }
 
 type pattern struct {
 	matches *regexp.Regexp // the paths that it names, and all below them
 	keep    bool
-	start   string // if it begins with '/': its text up to the first special character
+	rooted  bool   // it begins with '/'
+	glob    string // without its prefixes
 }
+
+const special = `*?[]{}\`
 
 // Parse translates a result of Read. If foldCase is true, all patterns ignore case.
 func Parse(lines []string, foldCase bool) (*Rules, error) {
 	r := &Rules{}
-	var floating []string
-	for _, line := range lines {
+	for i, line := range lines {
 		p, err := parsePattern(line, foldCase)
 		if err != nil {
 			return nil, err
 		}
-		if r.list = append(r.list, p); p.keep && p.start == "" {
-			floating = append(floating, line)
-		} else if !p.keep && p.matches.MatchString("\x00") { // only wildcards match that name
-			r.Limited = floating
+		r.list = append(r.list, p)
+		glob := strings.TrimSuffix(p.glob, "/**")
+		r.byName.Add(glob[:strings.IndexAny(glob+"/", special+"/")], glob[strings.LastIndexAny(glob, special+"/")+1:], i)
+		if p.keep {
+			r.exceptions = append(r.exceptions, i)
 		}
 	}
 	return r, nil
 }
 
-// Excludes reports whether a path is ignored. It is relative to the directory of the file, with '/', and in NFC.
-func (r *Rules) Excludes(local string, dir bool) bool {
-	for _, p := range r.list {
-		if p.keep && dir && strings.HasPrefix(p.start, local+"/") {
-			return false
-		}
-		if p.matches.MatchString(local) {
-			return !p.keep
-		}
+// Match reports whether a path is ignored, and if so, whether a pattern with '!' may match something below it. Syncthing syncs an
+// ignored directory if it has such an entry.
+func (r *Rules) Match(local string) (ignored, mayHaveExceptions bool) {
+	first := r.findFirstMatch(local)
+	if first == len(r.list) || r.list[first].keep {
+		return false, false
 	}
-	return false
+	return true, slices.ContainsFunc(r.exceptions, func(i int) bool { return i < first && r.list[i].mayMatchBelow(local) })
+}
+
+func (r *Rules) findFirstMatch(local string) (first int) {
+	first = len(r.list)
+	for name := range strings.SplitSeq(local, "/") {
+		r.byName.FindCandidates(name, func(candidates []int) {
+			for _, i := range candidates {
+				if i < first && r.list[i].matches.MatchString(local) {
+					first = i
+				}
+			}
+		})
+	}
+	return first
+}
+
+func (p pattern) mayMatchBelow(dir string) bool {
+	if !p.rooted {
+		return true
+	}
+	if !strings.Contains(p.glob, "/") && !strings.Contains(p.glob, "**") {
+		return false
+	}
+	start, below := names.Caseless(p.glob[:strings.IndexAny(p.glob+"*", special)]), names.Caseless(dir+"/")
+	return strings.HasPrefix(start, below) || strings.HasPrefix(below, start)
 }
 
 func parsePattern(line string, foldCase bool) (p pattern, err error) {
@@ -127,17 +184,16 @@ func parsePattern(line string, foldCase bool) (p pattern, err error) {
 	if foldCase || has["(?i)"] {
 		head = "(?si)^"
 	}
-	glob, rooted := strings.CutPrefix(glob, "/")
-	if rooted {
-		p.start = glob[:strings.IndexAny(glob+"*", `*?[{\`)]
-	} else {
+	glob, p.rooted = strings.CutPrefix(glob, "/")
+	if !p.rooted {
 		glob, head = strings.TrimPrefix(glob, "**/"), head+"(?:.*/)?"
 	}
 	body, err := translateGlob(glob)
 	if err == nil {
 		p.matches, err = regexp.Compile(head + body + "(?:/.*)?$")
 	}
-	if p.keep = has["!"]; err != nil || glob == "" || strings.HasPrefix(line, "#escape") {
+	p.keep, p.glob = has["!"], glob
+	if err != nil || glob == "" || strings.HasPrefix(line, "#escape") {
 		return p, fmt.Errorf("\"%s\" is not a pattern that p2pshare understands", names.EscapeCut(line, names.WhatShownMax))
 	}
 	return p, nil

@@ -27,7 +27,9 @@ func TestExcludes(t *testing.T) {
 		}
 		for want, paths := range map[bool]string{true: c.excluded, false: c.included} {
 			for _, p := range strings.Fields(paths) {
-				if got := rules.Excludes(strings.CutSuffix(p, "/")); got != want {
+				local, isDir := strings.CutSuffix(p, "/")
+				ignored, entered := rules.Match(local)
+				if got := ignored && !(isDir && entered); got != want {
 					t.Errorf("%q excludes %q: %v, want %v", c.lines, p, got, want)
 				}
 			}
