@@ -26,7 +26,8 @@ func TestGrowingFilesWait(t *testing.T) {
 		"another user copies slowly": {true, []step{{0, mib, true}, {8, mib, true}, {9, 2 * mib, true}, {18, 2 * mib, true}, {19, 2 * mib, false}}},
 		"another user writes a log":  {true, log},
 		"a mailbox gets small mails": {false, []step{{0, mib, false}, {3, mib + 100, false}, {6, mib + 200, false}}},
-		"a copy is closed each time": {false, []step{{0, mib, false}, {3, 2 * mib, true}, {6, 2*mib + 1, true}, {16, 2*mib + 1, false}}},
+		"a copy is closed each time": {false, []step{{0, mib, false}, {1, 2 * mib, false}, {3, 3 * mib, true}, {6, 3*mib + 1, true}, {16, 3*mib + 1, false}}},
+		"a file is appended to":      {false, []step{{0, mib, false}, {1, 2 * mib, false}, {2, 2*mib + 1, false}, {20, 3 * mib, false}}},
 	} {
 		var g inuse.GrowingFiles
 		start := time.Now()

@@ -56,6 +56,7 @@ type growth struct {
 	looked  time.Time // time of the last look
 	changed time.Time // time of the first look that showed this version
 	waits   bool      // this version must come to rest
+	grew    bool      // by growthMin, since the file was last at rest
 
 	base   int64 // the space of the file at baseAt
 	baseAt time.Time
@@ -86,7 +87,10 @@ func (g growth) advance(l Look, now time.Time) growth {
 	continues := now.Sub(g.changed) < restFor
 	grows := continues && l.Space-g.base >= growthMin && (l.Hidden || l.Identity.Ino == g.last.Identity.Ino)
 	overdue := continues && !grows && now.Sub(g.baseAt) >= editsWaitMax
-	if g.waits = !overdue && (grows || l.Hidden || continues && g.waits); !continues || grows || !g.waits {
+	isCopied := grows && g.grew // a single step is an append, if its writer is seen to have closed the file
+	g.grew = grows || continues && g.grew
+	g.waits = !overdue && (isCopied || l.Hidden || continues && g.waits)
+	if !continues || grows || !g.waits {
 		g.base, g.baseAt = l.Space, now
 	}
 	g.last, g.changed = l, now
