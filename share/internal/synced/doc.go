@@ -5,35 +5,46 @@
 // state.LocalFile), and the one that the folder should have (package index). A difference between the first two is a change of the
 // user, and a difference between the last two is a change of another device.
 //
-// Begin with folder.updateOnce in folder.go, which calls the other steps.
+// # The way of one edit
 //
-//	syncer.go, join.go     the list of folders; how a device begins, joins and leaves
-//	moved.go, damage.go    how a folder continues at another path, or after a damage of its stored data
-//	scan.go, walk.go       finds the user's changes
-//	read.go, readings.go   hashes the files that were found, the large ones beside the loop
-//	enter.go               enters the changes into the index
-//	question.go, backup.go holds some of them back if most files have vanished, or a backup was restored
-//	apply.go               makes the disk like the index, with package placing
-//	download.go            downloads beside the loop
-//	backlog.go             limits the time and memory that a large number of missing files takes
-//	modes.go               permissions, in both directions
-//	rename.go              renames directories as a whole
-//	successor.go           keeps a deleted file until its successor has arrived
-//	missing.go             gives up content that no device has any more
-//	names.go               chooses the names that entries get on this disk
-//	ignore.go              which files stay on this device; with exclude.go and stignore.go
-//	git.go                 tells a person's work in a repository from git's housekeeping
-//	inuse.go               which files must wait, because a program is using them
-//	mounts.go              leaves out the mounts inside the folder
-//	old.go                 measures the old versions
-//	journal.go             stores the index, in the data directory and in the folder
-//	addrs.go               passes on where each device was last reached
-//	pull.go, serve.go      the two sides of the protocol
-//	abilities.go           what devices of other releases can do
-//	runs.go                limits how fast a device may enlarge the sets of stamps
-//	pause.go               pauses a folder
-//	handle.go, free.go     what package requests needs to undo changes, settle conflicts and free space
-//	status.go              decides the state that the user sees
+// Each device runs loop.updateOnce (loop.go) whenever something happens. Ann saves a file, and Bob gets it:
+//
+//  1. The system reports the path. When the folder is quiet, the scanner adds it to the schedule (scan.go, schedule.go).
+//  2. A scan finds that the file differs from its record (walk.go), and hashes it (read.go). The catalog now serves it.
+//  3. The lossGuard holds the change back if it looks like part of an accident (question.go).
+//  4. scan.enterFound puts a new version into the index (enter.go), and the store writes the journals (store.go).
+//  5. The board rings (board.go), so Ann's exchange tells Bob's that there are news (serve.go). Bob's asks for them (pull.go).
+//  6. Bob's loop scans first, so that it knows his own changes. Then it merges the news into its index.
+//  7. An update finds that the disk differs from the index (apply.go). A job downloads the file beside the loop (download.go).
+//  8. update.placeStaged stores its intent (intent.go). Package placing moves the file into place, and the old one aside.
+//  9. The loop decides which state Bob sees, and Ann learns that he is up to date (status.go).
+//
+// folder.go and loop.go show which part owns which state. verdicts.go has the decisions that can delete or overwrite a file.
+//
+// # The other files
+//
+//	syncer.go, join.go       the list of folders; how a device begins, joins and leaves
+//	moved.go, damage.go      how a folder continues at another path, or after a damage of its stored data
+//	pause.go                 pauses a folder
+//	readings.go              hashes large files beside the loop
+//	doubts.go, backup.go     what the lossGuard remembers; restored backups
+//	jobs.go, progress.go     the running downloads
+//	backlog.go               limits the time and memory that a large number of missing files takes
+//	modes.go, times.go       permissions and times, in both directions
+//	rename.go                renames directories as a whole
+//	successor.go             keeps a deleted file until its successor has arrived
+//	old.go, missing.go       finds wanted content among the old versions, and gives up what no device has
+//	rot.go                   repairs the files that a disk has damaged
+//	names.go                 chooses the names that entries get on this disk
+//	ignore.go                which files stay on this device; with exclude.go, stignore.go and rewritten.go
+//	git.go                   tells a person's work in a repository from git's housekeeping
+//	inuse.go, mounts.go      which files must wait for a program, or are on another disk
+//	exchange.go, addrs.go    the other devices, and where each was last reached
+//	abilities.go, runs.go    what devices of other releases can do; how fast a device may enlarge the sets of stamps
+//	holdings.go, inquiry.go  what this device tells others about its files; with copies.go and sole.go
+//	handle.go, free.go       what package requests needs to undo changes, settle conflicts and free space
+//
+// Packages integration and simulation have the tests with whole peers.
 //
 // Package requests imports this one. The other packages below it know nothing of a running folder:
 //
@@ -45,14 +56,11 @@
 //	messages               the lines of the protocol
 //	plainjson              writes and reads the most common lines of messages and journals quickly
 //	readings               the queue of the files that are hashed beside the loop
-//	jobs                   the list of running downloads, and the progress of all work
-//	doubts                 the changes that may be accidents, and the question about them
 //	inuse                  finds writers, lock files, the logs of SQLite, and files that are still growing
 //	excludes, stignore     read the patterns of a device, and the ignore files of Syncthing
 //	gitfile                reads the index and the logs of git
-//	renames                guesses where vanished files live on
-//	modes, chmods          compute with permissions, and find what the user has changed of them
-//	problems, kept         the details of the status: why an entry waits, and which old versions never expire
+//	modes                  computes with permissions
+//	problems               words why an entry waits
 //
 // The protocol carries only the index; cli/manual/protocols-sync.md describes it. Files are downloaded by /p2pshare/data/1 like
 // any other content, but only from and by the devices of the folder.
