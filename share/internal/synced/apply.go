@@ -65,7 +65,8 @@ type update struct {
 	restoredFiles doubts              // they differ from a restored backup, and wait for the user's answer
 	unavailable   map[names.Path]bool // no device that is online has their content
 	tooLarge      map[names.Path]bool
-	succeeded     []string // local paths of the deleted files that wait for their successors
+	stranded      map[content.ID]names.Path // a device that lacks these contents has put them at paths that are excluded here
+	succeeded     []string                  // local paths of the deleted files that wait for their successors
 
 	shared  []catalog.HashedFile // saved files that are not in the catalog yet
 	dropped map[string]bool      // absolute paths of the files that were moved away
@@ -124,6 +125,7 @@ func (up *updater) applyIndex(ctx context.Context, root *os.Root) error {
 // out what is excluded on this device.
 func (u *update) findDifferences() (gone, wanted []names.Path) {
 	var excluded []names.Path
+	u.stranded = map[content.ID]names.Path{}
 	for p := range u.state.Differing() {
 		v, was := u.state.Get(p), u.state.Here.Get(p)
 		if p == state.FolderEntry {
@@ -136,8 +138,13 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 		case v.ID.IsZero() || v.ID == was.ID && !u.hasOtherMode(v, was) && !state.LacksTime(v, was):
 		case u.isIncluded(p, v.ID):
 			wanted = append(wanted, p)
-		case v.ID != was.ID && !u.isInMissingExcludedDir(p):
-			excluded = append(excluded, p)
+		case v.ID != was.ID:
+			if v.Cause != "" && v.Size > 0 {
+				u.stranded[v.ID] = p
+			}
+			if !u.isInMissingExcludedDir(p) {
+				excluded = append(excluded, p)
+			}
 		}
 		if (v.ID.IsZero() || !was.ID.IsZero() && index.IsFile(v.ID) != index.IsFile(was.ID)) && u.isIncluded(p, was.ID) {
 			gone = append(gone, p)
@@ -433,7 +440,7 @@ func (u *update) checkReplaceable(ctx context.Context, local string, was state.L
 		return nil, saving.Explain(local, err)
 	}
 	s := &placing.Source{Path: local, At: local, ID: was.ID, Found: disk.IdentityOf(info)}
-	if was.Own {
+	if was.Own || u.stranded[was.ID] != "" {
 		s.Origin = catalog.Users
 	}
 	switch judgeOccupant(was, s.Found, osfile.IsRegular(info)) {

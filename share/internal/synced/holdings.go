@@ -26,6 +26,7 @@ type holdings struct {
 	goneRules  map[names.Path]bool               // ignore files that the user has deleted, but that scan.holdsBack keeps in the index
 	excluded   []names.Path                      // the topmost entries that this device lacks because of a rule
 	mismatches map[names.Path]catalog.HashedFile // see noteMismatch
+	orphans    []names.Path                      // see adoptOrphans
 }
 
 // selectPresent returns those of the contents that this device has. The caller holds mu.

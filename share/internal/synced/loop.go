@@ -163,6 +163,7 @@ func (l *loop) updateOnce(ctx context.Context) (err error) {
 		return err
 	}
 	l.mergeReceivedNews()
+	l.updater.adoptOrphans()
 	if err := l.store.saveState(root); err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ import (
 // that no device has. It reports whether the index must be applied again.
 func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path) (applyAgain bool) {
 	wanted = slices.AppendSeq(slices.Clip(wanted), maps.Keys(u.state.UndoneAway))
+	wanted = slices.AppendSeq(wanted, maps.Values(u.stranded))
 	if len(u.downloads.jobs) > 0 { // the end of each job leads to another update, but an undo must not wait for a long download
 		undone := placing.Contents{}
 		for _, p := range wanted {

@@ -71,9 +71,11 @@ func (x *exchange) countSoleFiles(ctx context.Context, leftOut map[peer.ID]map[n
 		clear(leftOut)
 		return 0, true
 	}
+	answers := 0
 	for _, d := range x.listOnline() {
 		if paths, err := x.askWhatIsLeftOut(ctx, d.ID); err == nil {
 			leftOut[d.ID] = paths
+			answers++
 		}
 	}
 	x.store.mu.Lock()
@@ -82,7 +84,12 @@ func (x *exchange) countSoleFiles(ctx context.Context, leftOut map[peer.ID]map[n
 	if len(leftOut) == 0 || len(leftOut) < len(x.devices) || x.store.state == nil {
 		return 0, false
 	}
-	return countLeftOutByAll(x.store.state, slices.Collect(maps.Values(leftOut))), true
+	count, orphans := findLeftOutByAll(x.store.state, slices.Collect(maps.Values(leftOut)))
+	if len(orphans) > 0 && answers == len(x.devices) {
+		x.holdings.orphans = orphans
+		x.wakeUp()
+	}
+	return count, true
 }
 
 // needsNoCount reports whether some device keeps all files, or there is none, which the state says anyway.
@@ -108,19 +115,36 @@ func (x *exchange) askWhatIsLeftOut(ctx context.Context, device peer.ID) (map[na
 	return paths, err
 }
 
-func countLeftOutByAll(s *state.Folder, lists []map[names.Path]bool) (count int64) {
+// findLeftOutByAll returns the number of files that only this device keeps, and the orphans; see adoptOrphans.
+func findLeftOutByAll(s *state.Folder, lists []map[names.Path]bool) (count int64, orphans []names.Path) {
 	for top := range lists[0] {
 		if index.IsAtOrBelowAny(index.Parent(top), lists[0]) {
 			continue
 		}
 		for p, v := range s.AtAndBelow(top) {
 			isKeptBy := func(leftOut map[names.Path]bool) bool { return !index.IsAtOrBelowAny(p, leftOut) }
-			if index.IsFile(v.ID) && s.HasCurrent(p, v.ID) && !slices.ContainsFunc(lists[1:], isKeptBy) {
+			switch {
+			case !index.IsFile(v.ID) || slices.ContainsFunc(lists[1:], isKeptBy):
+			case s.HasCurrent(p, v.ID):
 				count++
+			case s.IsAway(p) && v.Cause != "":
+				orphans = append(orphans, p)
 			}
 		}
 	}
-	return count
+	return count, orphans
+}
+
+// adoptOrphans makes this device want the files that an undo or a rename has put where no device keeps them. They may be only among
+// old versions.
+func (up *updater) adoptOrphans() {
+	up.store.mu.Lock()
+	defer up.store.mu.Unlock()
+	for _, p := range up.holdings.orphans {
+		up.store.state.Choose(p, state.Wanted)
+		up.schedule.applyAfresh()
+	}
+	up.holdings.orphans = nil
 }
 
 func (x *exchange) storeSoleFiles(count int64) {

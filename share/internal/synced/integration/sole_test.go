@@ -71,3 +71,15 @@ func TestOldFilesOfARepositoryAreNotFreed(t *testing.T) {
 		t.Errorf("the result is %+v, want only the photo freed", r)
 	}
 }
+
+func TestFileThatIsMovedWhereNobodyKeepsItStays(t *testing.T) {
+	t.Parallel()
+	files := with(filler, tree{"trip/a.raw": "the only copy", "trip/b": "b"})
+	bob, ann := newDevice(t, "bob", files), newDevice(t, "ann", nil)
+	ann.join(bob, share.SyncOptions{Exclude: []string{"/archive"}})
+	awaitFiles(t, files, ann, bob)
+	checkSkipped(t, bob.free("trip/a.raw", share.ChooseOptions{}), "")
+	bob.rename("trip", "archive")
+	bob.awaitText("archive/a.raw", "the only copy")
+	ann.awaitStatus("the kept file", func(s share.Synced) bool { return s.Kept == 1 })
+}
