@@ -223,7 +223,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 			}
 			continue
 		}
-		if g.deleted {
+		if g.deleted && (withDir || !g.returns) {
 			v := s.newDeletionVersion(g.was.ID)
 			v.Mode, v.WithDir = s.state.Get(g.path).Mode, withDir
 			if g.next != nil {

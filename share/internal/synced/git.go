@@ -2,12 +2,15 @@ package synced
 
 import (
 	"os"
+	"path"
 	"slices"
 	"time"
 
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/gitfile"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // Git also writes its files when nobody works: git status refreshes the index, and git gc packs the branches and trims their logs.
@@ -67,4 +70,19 @@ func (s *scan) examineGitFiles() {
 		}
 		return false
 	})
+}
+
+// mayGitEndRules reports whether p was an ignore file in a repository, which git clean, stash and checkout remove without meaning its
+// rules. It needs another device to come back from.
+func (s *scan) mayGitEndRules(p names.Path, was state.LocalFile) bool {
+	if path.Base(string(p)) != disk.IgnoreFile || was.Identity.Size == 0 || len(s.store.getRecord().Members) < 2 {
+		return false
+	}
+	for dir := s.state.FindLocalPath(p); dir != "."; {
+		dir = path.Dir(dir)
+		if _, err := s.root.Lstat(path.Join(dir, ".git")); err == nil {
+			return true
+		}
+	}
+	return false
 }

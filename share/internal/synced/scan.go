@@ -104,6 +104,7 @@ type goneFile struct {
 	was     state.LocalFile
 	next    *foundFile // the same file under another name; may be nil
 	deleted bool       // by the user, who has seen its current version; otherwise it is only missing here
+	returns bool       // when its deletion is due, it is downloaded again instead, if its directory has stayed
 }
 
 // takeNotifications adds the changes that the system has reported to the next scan.
@@ -243,7 +244,7 @@ func (s *scan) findChanges(whole bool) error {
 				joining:  s.joining,
 				outdated: s.state.Get(p).ID != was.ID,
 			})
-			s.gone = append(s.gone, goneFile{path: p, local: local, was: was, deleted: verdict == deletedByUser})
+			s.gone = append(s.gone, goneFile{path: p, local: local, was: was, deleted: verdict == deletedByUser, returns: s.mayGitEndRules(p, was)})
 		}
 	}
 	slices.SortFunc(s.gone, func(a, b goneFile) int { return cmp.Compare(b.path, a.path) })

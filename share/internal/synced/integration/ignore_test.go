@@ -354,3 +354,13 @@ func TestRewrittenIgnoreFileEndsNoRule(t *testing.T) {
 	awaitFiles(t, with(want, tree{"bank.key": "secret"}), bob)
 	bob.change(want, tree{"later": "file"}, ann)
 }
+
+func TestIgnoreFileThatGitRemovesComesBack(t *testing.T) {
+	t.Parallel()
+	files := with(filler, tree{".p2pignore": "*.key\n", ".git/HEAD": "main"})
+	ann, bob := startPair(t, files)
+	ann.write(tree{"ann.key": "secret"})
+	bob.write(tree{"bob.key": "secret"})
+	bob.remove(".p2pignore")
+	awaitParts(t, ann, with(files, tree{"ann.key": "secret"}), bob, with(files, tree{"bob.key": "secret"}))
+}
