@@ -1,10 +1,17 @@
 package follow
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // listWanted implements placing.Archive.Wanted.
@@ -31,4 +38,32 @@ func (u *Update) findRoom(ctx context.Context) error {
 	}
 	u.MakeRoom(u.SumTargets(), 0)
 	return nil
+}
+
+// downloadWhatFits leaves the files for which the disk has no room to the next update, so that they hold up no others. If none seems to
+// fit, it tries all, because sparse and cloned files need less than their size.
+func (u *Update) downloadWhatFits(ctx context.Context) error {
+	free := disk.FreeSpace(u.Root.Name())
+	if free < 0 || u.SumTargets() <= free {
+		return u.DownloadMissing(ctx, u.Tree)
+	}
+	slices.SortStableFunc(u.Targets, func(a, b *placing.Target) int { return cmp.Compare(a.Entry.Size, b.Entry.Size) })
+	fitting := slices.IndexFunc(u.Targets, func(t *placing.Target) bool {
+		free -= t.Entry.Size - u.CountStagedBytes(t)
+		return free < 0
+	})
+	if fitting < 0 {
+		return u.DownloadMissing(ctx, u.Tree)
+	}
+	var postponed error
+	first := u.Targets[fitting].Local
+	if fitting > 0 {
+		u.Targets, postponed = u.Targets[:fitting], report.ErrNoSpace
+		u.Problems.Add(report.ProblemOf(first, postponed)) // also keeps what has arrived of it
+	}
+	err := cmp.Or(u.DownloadMissing(ctx, u.Tree), postponed)
+	if errors.Is(err, report.ErrNoSpace) {
+		return fmt.Errorf("%s does not fit: %w", names.Escape(first), err)
+	}
+	return err
 }

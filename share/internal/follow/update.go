@@ -94,7 +94,7 @@ func (u *Update) Run(ctx context.Context) error {
 	if err := u.findRoom(ctx); err != nil {
 		return err
 	}
-	if err := u.DownloadMissing(ctx, u.Tree); err != nil {
+	if err := u.downloadWhatFits(ctx); err != nil {
 		return u.ExplainNoSpace(err)
 	}
 	for _, s := range u.gone {
