@@ -56,7 +56,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	h := w.Header()
 	h.Set("Content-Type", "text/event-stream")
-	h.Set("Cache-Control", "no-store")
+	api.MarkAsStream(h)
 	h.Set("X-Content-Type-Options", "nosniff")
 	g, ctx := errgroup.WithContext(r.Context())
 	out := &api.EventStream{W: w}

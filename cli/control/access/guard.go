@@ -193,8 +193,8 @@ func isPathBelow(path, prefix string) bool {
 }
 
 // originAllowed returns false for requests from pages of other origins. Behind a proxy with TLS, this
-// server's own origin begins with https. The proxy reports the use of TLS in a header that pages of other
-// origins can't set.
+// server's own origin begins with https. Its port may also differ from that in the Host header. So the
+// browser's own verdict counts, or else a header of the proxy. Pages of other origins can set neither.
 func (g *guard) originAllowed(r *http.Request) bool {
 	origins := r.Header.Values("Origin")
 	if len(origins) != 1 {
@@ -205,7 +205,7 @@ func (g *guard) originAllowed(r *http.Request) bool {
 		if r.Header.Get("X-Forwarded-Proto") == "https" {
 			scheme = "https://"
 		}
-		return origins[0] == scheme+r.Host
+		return origins[0] == scheme+r.Host || r.Header.Get("Sec-Fetch-Site") == "same-origin"
 	}
 	origin, ok := strings.CutPrefix(origins[0], "http://")
 	return ok && slices.Contains(g.hosts, origin)

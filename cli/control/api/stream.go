@@ -61,8 +61,14 @@ func NewStream(w http.ResponseWriter, r *http.Request, contentType string) *Stre
 // ones are events.
 func (s *Stream) Begin(contentType string) {
 	s.w.Header().Set("Content-Type", contentType)
-	s.w.Header().Set("Cache-Control", "no-store")
+	MarkAsStream(s.w.Header())
 	s.begun = true
+}
+
+// MarkAsStream sets the headers that keep caches and proxies from storing a response or holding it back.
+func MarkAsStream(h http.Header) {
+	h.Set("Cache-Control", "no-store")
+	h.Set("X-Accel-Buffering", "no")
 }
 
 // Send sends one event. It returns no error because the request's context ends when the connection breaks.
