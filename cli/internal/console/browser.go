@@ -45,7 +45,7 @@ func (c *Console) OpenBrowser(ctx context.Context, url string) (started bool) {
 		return false // xdg-open would start a text browser in this terminal
 	case runtime.GOOS == "android" || env("WSL_DISTRO_NAME") != "" || env("SOMMELIER_VERSION") != "":
 		// On Android, in WSL and in the Linux of ChromeOS, the system belongs to one person, and the browser runs outside of it.
-		return startProgram(FindProgram("xdg-open"), url)
+		return c.startOnDesktop(ctx, exec.Command(FindProgram("xdg-open"), url)) == nil
 	}
 	browser := queryDefaultProgram(ctx, "x-scheme-handler/http")
 	file, err := writeLoginFile(chooseLoginFileDir(env, browser), url)
@@ -53,18 +53,9 @@ func (c *Console) OpenBrowser(ctx context.Context, url string) (started bool) {
 		return false
 	}
 	if launch := FindProgram("gtk-launch"); browser != "" && filepath.IsAbs(launch) && queryDefaultProgram(ctx, "text/html") != browser {
-		return startProgram(launch, browser, file) // xdg-open would start the other program, such as an editor
+		return c.startOnDesktop(ctx, exec.Command(launch, browser, file)) == nil // xdg-open would start the other program, such as an editor
 	}
-	return startProgram(FindProgram("xdg-open"), file)
-}
-
-func startProgram(name string, args ...string) (started bool) {
-	program := exec.Command(name, args...)
-	if program.Start() != nil {
-		return false
-	}
-	go program.Wait() // ends when the user closes the browser, which may be after this process has ended
-	return true
+	return c.startOnDesktop(ctx, exec.Command(FindProgram("xdg-open"), file)) == nil
 }
 
 // queryDefaultProgram returns the desktop file of the program that opens a media type, such as firefox.desktop, or "".

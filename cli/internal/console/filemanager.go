@@ -32,10 +32,9 @@ func (c *Console) FindFileManager() func(ctx context.Context, path string) error
 		words := chooseFileManagerCommand(runtime.GOOS, path)
 		show := exec.Command(FindProgram(words[0]), words[1:]...)
 		show.Dir = filepath.Dir(path)
-		if err := show.Start(); err != nil {
+		if err := c.startOnDesktop(ctx, show); err != nil {
 			return fault.Errorf(fault.Failed, "no file manager could be started: %s", fault.OneLine(err.Error())).OfKind("not_here")
 		}
-		go show.Wait() // ends when the user closes the window, which may be after this process has ended
 		return nil
 	}
 }
