@@ -340,6 +340,9 @@ func Of(err error) *Error {
 			e.Hint = strings.Replace(e.Hint, "forget NAME", "forget "+QuoteForShell(string(ambiguous.Name)), 1)
 		}
 	}
+	if errors.Is(err, share.ErrSenderStopped) {
+		e.Key = "offer.cancelled"
+	}
 	if errors.Is(err, coord.ErrUnsure) {
 		e.markOutcomeUnknown()
 	}

@@ -14,7 +14,7 @@ type Activity struct {
 	Time    time.Time       `json:"time"`    // when the last transfer of the row ended, by this machine's clock
 	Action  ActivityAction  `json:"action"`  // what this peer did
 	Outcome ActivityOutcome `json:"outcome"` // how it ended
-	// why a download is incomplete: no_space, unreachable, not_found, integrity, timeout, refused, exists or no_permission; left out: another reason
+	// why a download is incomplete: no_space, cancelled (by the sender), unreachable, not_found, integrity, timeout, refused, exists or no_permission; left out: another reason
 	Reason string `json:"reason,omitempty"`
 	// for another reason: a short text, such as the message of the operating system; left out: unknown
 	Cause string `json:"cause,omitempty"`

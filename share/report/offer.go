@@ -2,6 +2,7 @@ package report
 
 import (
 	"encoding/json"
+	"fmt"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -142,3 +143,6 @@ const (
 	InboxKnown   InboxPolicy = "known"   // accept offers of publishers with a petname automatically; refuse all others
 	InboxOff     InboxPolicy = "off"     // refuse all offers
 )
+
+// ErrSenderStopped reports that the sender has ended an offer during its download. It matches ErrUnreachable.
+var ErrSenderStopped = fmt.Errorf("the sender stopped: %w", ErrUnreachable)

@@ -18,6 +18,7 @@ var activityVerbs = map[share.ActivityAction]string{
 
 var activityReasons = map[string]string{
 	"no_space": "the disk was full", "exists": "another file had that name", "no_permission": "permission was denied", "integrity": "damaged data arrived",
+	"cancelled":   "the sender has cancelled",
 	"unreachable": "the source stopped or was offline", "not_found": "no source had it", "refused": "it was refused", "timeout": "the time ran out",
 }
 

@@ -33,6 +33,7 @@ var reasons = []struct {
 	word string
 }{
 	{report.ErrNoSpace, "no_space"}, {report.ErrExists, "exists"}, {fs.ErrPermission, "no_permission"}, {report.ErrCorrupt, "integrity"},
+	{report.ErrSenderStopped, "cancelled"},
 	{report.ErrUnreachable, "unreachable"}, {report.ErrNotFound, "not_found"}, {report.ErrRefused, "refused"}, {context.DeadlineExceeded, "timeout"},
 }
 

@@ -138,7 +138,7 @@ func (t *offerDownload) prepareItems(ctx context.Context) (err error) {
 func (t *offerDownload) requestItems(ctx context.Context, hashed func(bytes int64)) ([]report.OfferItem, error) {
 	items, err := t.Offers.RequestItems(ctx, t.offer, hashed)
 	if errors.Is(err, offer.ErrEnded) {
-		err = &lostError{t.sender + " stopped sending", ErrSenderStopped}
+		err = &lostError{t.sender + " stopped sending", report.ErrSenderStopped}
 	}
 	return items, err
 }
@@ -189,10 +189,6 @@ const (
 	smallSizeMax  = 4 << 20 // maximum size of a small file in bytes
 )
 
-// ErrSenderStopped is returned by DownloadOffer when the sender ends the offer during the download. It matches
-// ErrUnreachable.
-var ErrSenderStopped = fmt.Errorf("the sender stopped: %w", report.ErrUnreachable)
-
 // lostError is ErrSenderStopped or ErrUnreachable with the name of the sender and the progress.
 type lostError struct {
 	text string
@@ -208,7 +204,7 @@ func (e *lostError) Unwrap() error { return e.why }
 func (t *offerDownload) explainInterruption(err error, senderEnded bool) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	text, why := "%s stopped sending at %d %%", ErrSenderStopped
+	text, why := "%s stopped sending at %d %%", report.ErrSenderStopped
 	if !senderEnded {
 		if t.arrived == 0 || !errors.Is(err, report.ErrUnreachable) {
 			return err
