@@ -82,6 +82,17 @@ func (l *Library) ClearActivity() error {
 	return callIfOpen(l, func() error { return errors.Join(l.activity.Clear(), l.offers.EraseEndedTexts()) })
 }
 
+// RemoveActivity removes the row with this ID from the activity list, and erases its message from the ended offers.
+func (l *Library) RemoveActivity(id string) error {
+	return callIfOpen(l, func() error {
+		text, err := l.activity.Remove(id)
+		if err != nil || text == "" {
+			return err
+		}
+		return l.offers.EraseText(text)
+	})
+}
+
 // SwitchActivity starts or stops adding rows to the activity list, until Close; see Config.NoActivity.
 func (l *Library) SwitchActivity(on bool) error {
 	return callIfOpen(l, func() error { return l.activity.Switch(on) })

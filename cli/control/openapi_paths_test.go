@@ -108,6 +108,8 @@ var describedOperations = map[string]describedOperation{
 		params: operations("pause", "resume", "cancel", "again"), body: jobs.TransferRequest{}, answer: jobs.TransferChanged{}, lines: []any{jobs.TransferChanged{}}},
 	"GET " + jobs.PathActivity: {id: "listActivity", tag: "transfers", about: "List what was sent, received, uploaded and synced, the newest first.",
 		params: []object{query("limit", "integer", "maximum number of rows; 0: all")}, answer: listAnswer{"ActivityList"}, lines: []any{share.Activity{}}},
+	"POST " + jobs.PathActivity + "/remove": {id: "removeActivity", tag: "transfers", about: "Remove one row from the activity list.",
+		body: jobs.RemoveActivityRequest{}, answer: jobs.ActivityCleared{}, lines: []any{jobs.ActivityCleared{}}},
 	"DELETE " + jobs.PathActivity: {id: "clearActivity", tag: "transfers", about: "Empty the activity list.",
 		body: jobs.ClearActivityRequest{}, answer: jobs.ActivityCleared{}, lines: []any{jobs.ActivityCleared{}}},
 	"POST " + pathLimits: {id: "changeLimits", tag: "transfers", about: "Tell how fast bytes may move, once what the request sets is set.",

@@ -18,6 +18,8 @@ type Activity struct {
 	Reason string `json:"reason,omitempty"`
 	// for another reason: a short text, such as the message of the operating system; left out: unknown
 	Cause string `json:"cause,omitempty"`
+	// for a send or a receive: ID of the offer; left out: unknown
+	Offer string `json:"offer,omitempty"`
 
 	Peer    peer.ID       `json:"peer,omitempty"`    // the other device; for a download, the source of the most bytes; left out: unknown, or no peer
 	Petname names.Petname `json:"petname,omitempty"` // name that the user has given to the other device

@@ -20,7 +20,7 @@ type ActivityChanged struct {
 // ClearActivityRequest is the body of DELETE /activity.
 type ClearActivityRequest struct{}
 
-// ActivityCleared reports that the activity list was emptied.
+// ActivityCleared reports that the activity list was emptied, or that a row was removed.
 type ActivityCleared struct{ ActivityChanged }
 
 func (*ActivityCleared) Event() string { return "cleared" }
@@ -50,6 +50,25 @@ func (s *Server) listActivity(r *http.Request) ([]share.Activity, error) {
 // clearActivity answers DELETE /activity.
 func (s *Server) clearActivity(*http.Request, ClearActivityRequest) (api.Event, error) {
 	if err := s.cfg.Library.ClearActivity(); err != nil {
+		return nil, err
+	}
+	return &ActivityCleared{s.DescribeActivity()}, nil
+}
+
+// RemoveActivityRequest is the body of POST /activity/remove.
+type RemoveActivityRequest struct {
+	ID string `json:"id"` // ID of the row, from GET /activity
+}
+
+// rowIDMax is the maximum length of the ID of a row.
+const rowIDMax = 64
+
+// removeActivity answers POST /activity/remove.
+func (s *Server) removeActivity(_ *http.Request, req RemoveActivityRequest) (api.Event, error) {
+	if req.ID == "" || len(req.ID) > rowIDMax {
+		return nil, fault.Errorf(fault.Usage, "id must be that of a row in the activity list")
+	}
+	if err := s.cfg.Library.RemoveActivity(req.ID); err != nil {
 		return nil, err
 	}
 	return &ActivityCleared{s.DescribeActivity()}, nil

@@ -134,6 +134,7 @@ type Transfer struct {
 	Problem   string                 `json:"problem,omitempty"` // reason why the transfer failed
 	Error     *fault.Error           `json:"error,omitempty"`   // why the transfer failed, with details such as what the user can do
 	What      string                 `json:"what,omitempty"`    // for a download: name, ID or link from the request
+	Offer     string                 `json:"offer,omitempty"`   // for the download of an offer: its ID
 
 	Again bool `json:"again,omitempty"` // true: the transfer has failed, and can be started again
 	// Alternative absolute path to save as. It is set if the download failed because another file already
@@ -406,6 +407,7 @@ func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
 		})),
 		api.On("GET", PathActivity, api.Lists(s.listActivity)).Listing("activity", ""),
 		api.On("DELETE", PathActivity, api.Answers(s.clearActivity)),
+		api.On("POST", PathActivity+"/remove", api.Answers(s.removeActivity)),
 		api.On("POST", PathReceive, api.Runs(func(r *http.Request, req ReceiveRequest, out *api.Stream) (api.Event, error) {
 			return s.receiveFiles(ctx, g, r, req, out)
 		})).Listing("saved", "done").Later("offered"),

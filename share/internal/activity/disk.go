@@ -30,6 +30,7 @@ const (
 	growthMin   = 256 << 10 // bytes that may be appended to a short file before it is rewritten
 	fileMax     = 64 << 20  // bytes; a longer file is damaged
 	pausesMax   = 100
+	removalsMax = 1000
 )
 
 type header struct {
@@ -37,6 +38,14 @@ type header struct {
 	RowBytes int64     `json:"row_bytes,omitempty"` // length of the rows when the file was last rewritten
 	Cleared  time.Time `json:"cleared,omitzero"`
 	Pauses   []pause   `json:"pauses,omitempty"` // oldest first
+
+	// Removed has the rows of synced folders that the user has removed, oldest first. Such rows are not in the file.
+	Removed []removal `json:"removed,omitempty"`
+}
+
+type removal struct {
+	ID string    `json:"id"`
+	At time.Time `json:"at"`
 }
 
 // pause is a period in which the list was off.

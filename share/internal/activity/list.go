@@ -153,6 +153,34 @@ func (l *List) Clear() error {
 	return errors.Join(l.removeDamagedCopies(), l.replaceFile(l.newClearedHeader(), nil))
 }
 
+// Remove deletes one row, and returns its message. The row of a synced folder returns with the next change.
+func (l *List) Remove(id string) (text string, _ error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	defer l.revision.Add(1)
+	rows, err := l.loadRows()
+	if err != nil {
+		return "", err
+	}
+	h := l.header
+	if i := slices.IndexFunc(rows, func(a report.Activity) bool { return a.ID == id }); i >= 0 {
+		text = rows[i].Text
+		rows = slices.Delete(rows, i, i+1)
+	} else {
+		newest := h.Removed[max(0, len(h.Removed)+1-removalsMax):]
+		h.Removed = append(slices.Clone(newest), removal{id, time.Now().UTC()})
+	}
+	delete(l.failures, id)
+	return text, l.replaceFile(h, rows)
+}
+
+// wasRemovedAfter reports whether the user has removed the row of a synced folder after a time.
+func (l *List) wasRemovedAfter(id string, at time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.header.Removed, func(r removal) bool { return r.ID == id && !r.At.Before(at) })
+}
+
 // IsOn reports whether the list records rows.
 func (l *List) IsOn() bool {
 	l.mu.Lock()

@@ -124,6 +124,7 @@ func DescribeReceived(o report.Offer, saved []report.Got, err error) report.Acti
 		err = nil // the message has arrived with the offer
 	}
 	a := newRow(report.ActivityReceive, err, string(o.From), o.ID, o.Text) // a sender that uses an ID again must not replace its earlier message
+	a.Offer = o.ID
 	a.Alias, a.Text, a.Count = o.Alias, o.Text, max(o.Count, len(saved))
 	if !o.Sealed { // otherwise From has only stored the files
 		a.Peer = o.From
@@ -154,7 +155,7 @@ var offerOutcomes = map[report.OfferState]report.ActivityOutcome{
 // DescribeSent returns the row for one receiver of an offer. The arguments are those of offer.Config.Settled.
 func DescribeSent(o report.Offer, paths []string, to report.OfferTaker) report.Activity {
 	a := report.Activity{Action: report.ActivitySend, Outcome: offerOutcomes[to.State], Time: to.At, Peer: to.Peer, Alias: to.Alias,
-		Count: o.Count, Size: o.Size, Text: o.Text, Picked: to.Picked}
+		Offer: o.ID, Count: o.Count, Size: o.Size, Text: o.Text, Picked: to.Picked}
 	if to.Picked.Count > 0 { // these files have arrived, however the offer ends
 		a.Outcome = report.OutcomeDone
 	}

@@ -21,12 +21,15 @@ func (l *List) SummarizeSteps(h report.SyncHistory) (rows []report.Activity) {
 			continue
 		}
 		a := newRow(report.ActivitySync, nil, h.Dir, step.By, fmt.Sprint(step.Here), formatDay(step.Ended))
+		if l.wasRemovedAfter(a.ID, step.Ended) {
+			continue
+		}
 		if _, known := indexes[a.ID]; !known {
 			a.Time, a.Alias, a.Here = step.Ended.UTC(), step.By, step.Here
 			a.Items = []report.ActivityItem{{Name: filepath.Base(h.Dir), Kind: names.KindDir, Path: h.Dir}}
 			indexes[a.ID], rows = len(rows), append(rows, a)
 		}
-		if l.Covers(step.Began) { // otherwise its counts and names include changes that the user wants to hide
+		if l.Covers(step.Began) && !l.wasRemovedAfter(a.ID, step.Began) { // otherwise its counts and names include changes that the user wants to hide
 			addStep(&rows[indexes[a.ID]].Changes, step)
 		}
 	}

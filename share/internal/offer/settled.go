@@ -70,20 +70,28 @@ func (s *sentOffer) recordListedSize(p peer.ID, size int64) {
 
 // EraseEndedTexts erases the messages of ended offers. It keeps a received message unless the user has accepted or declined
 // its offer, because it may be unread.
-//
-// A sealed offer without files is removed as a whole, because it would look like one that is stored for another peer.
 func (d *Desk) EraseEndedTexts() error {
+	return d.eraseTexts(func(_ string, isRead bool) bool { return isRead })
+}
+
+// EraseText erases one message from all ended offers.
+func (d *Desk) EraseText(message string) error {
+	return d.eraseTexts(func(text string, _ bool) bool { return text == message })
+}
+
+// eraseTexts removes a sealed offer without files as a whole, because it would look like one that is stored for another peer.
+func (d *Desk) eraseTexts(isMeant func(text string, isRead bool) bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.store.Sent = slices.DeleteFunc(d.store.Sent, func(s *sentOffer) bool {
-		if s.Text == "" || s.canBeReceived() {
+		if s.Text == "" || s.canBeReceived() || !isMeant(s.Text, true) {
 			return false
 		}
 		s.Text = ""
 		return s.Sealed && len(s.Items) == 0 && !s.Untold
 	})
 	d.store.Inbox = slices.DeleteFunc(d.store.Inbox, func(t *inboxOffer) bool {
-		if t.State.Open() || !t.Seen && t.State != report.OfferDeclined {
+		if t.State.Open() || !isMeant(t.Text, t.Seen || t.State == report.OfferDeclined) {
 			return false
 		}
 		t.Text = ""
