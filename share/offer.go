@@ -363,6 +363,17 @@ func openOfferDesk(l *Library) (err error) {
 	return err
 }
 
+// AllowOfferUses lets the code and the links of an open offer or request work at least this often from now on.
+// ErrNotFound: the offer has ended, has no code, or is stored at another peer.
+func (l *Library) AllowOfferUses(id string, uses int) error {
+	return callIfOpen(l, func() error { return l.offers.AllowUses(id, uses) })
+}
+
+// OfferPicked is like OfferLoaded for a browser that has only some of the files. It does not count as a receiver yet.
+func (l *Library) OfferPicked(id, address string, picked OfferPick) error {
+	return callIfOpen(l, func() error { return l.offers.RecordBrowserPick(id, address, picked) })
+}
+
 // OfferLoaded records that a browser at an IP address has completely downloaded an offer of this peer. The
 // browser counts as one of the receivers, but has no peer ID. ErrNotFound: the offer has ended.
 func (l *Library) OfferLoaded(id, address string) error {

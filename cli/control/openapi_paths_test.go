@@ -145,6 +145,8 @@ var describedOperations = map[string]describedOperation{
 		answer: listAnswer{"OfferList"}, lines: []any{offers.OfferLine{}}},
 	"POST " + offers.PathOffers: {id: "linkOffer", tag: "sending", about: "Serve an open offer that has a code to browsers on this network.",
 		body: offers.OfferRequest{}, answer: offers.Offered{}, lines: []any{offers.Offered{}}},
+	"POST " + offers.PathOffers + "/uses": {id: "allowOfferUses", tag: "sending", about: "Let the code and the links of an open offer work more often.",
+		body: offers.UsesRequest{}, answer: offers.OfferChanged{}, lines: []any{offers.OfferChanged{}}},
 	"DELETE " + offers.PathOffers: {id: "endOffer", tag: "sending", about: "End an offer that was sent from here.",
 		params: []object{needed(query("id", "string", "of the offer"))}, body: offers.OfferRequest{}, answer: offers.OfferChanged{}, lines: []any{offers.OfferChanged{}}},
 	"POST " + jobs.PathReceive: {id: "receive", tag: "sending", about: "Get what a code leads to, or an offer of the inbox; with ask, what others send with a new code. The answer comes when it is saved, or with detached at once. With ask, the answer of one object has the code, and the rest is detached.",

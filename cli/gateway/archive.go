@@ -229,5 +229,9 @@ func (g *Gateway) addArchiveEntry(r *http.Request, out *archiver, p archiveEntry
 	if from.Size() != p.entry.Size {
 		return io.ErrUnexpectedEOF
 	}
-	return out.addFile(p, from)
+	err = out.addFile(p, from)
+	if err == nil && g.cfg.Packed != nil {
+		g.cfg.Packed(p.name, p.entry)
+	}
+	return err
 }

@@ -82,6 +82,8 @@ type Config struct {
 	PagePolicy string
 	// Scripts is true if listings may run the folder view: see Listing.AllowScript.
 	Scripts bool
+	// Packed, if set, is called for each file that was written into an archive, with its name there.
+	Packed func(name string, file share.Entry)
 }
 
 // Gateway serves shared files and directories. Its methods are safe for concurrent use.

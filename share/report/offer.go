@@ -34,6 +34,7 @@ type Offer struct {
 	Hashing bool `json:"hashing,omitempty"`
 
 	Left   int          `json:"left,omitempty"`   // only at the sender: number of peers that may still accept the offer
+	Uses   int          `json:"uses,omitempty"`   // only at the sender: how often the code still works, which includes the transfers that have begun
 	Tries  int          `json:"tries,omitempty"`  // only at the sender: number of wrong codes so far; the 64th one ends the offer. They are not counted for a sealed offer, which has a longer code
 	Takers []OfferTaker `json:"takers,omitempty"` // only at the sender: peers and browsers that have received the details of the offer
 
@@ -107,6 +108,9 @@ func (t *OfferTaker) UnmarshalJSON(data []byte) (err error) {
 type OfferPick struct {
 	Count int   `json:"count"` // number of files and directories; a directory counts as one
 	Size  int64 `json:"size"`  // their total size in bytes
+
+	// for a browser: number of all files of the offer. Count then also includes each file in a directory; left out: unknown
+	Of int `json:"of,omitempty"`
 }
 
 type OfferState string

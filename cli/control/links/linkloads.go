@@ -15,6 +15,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/gateway"
+	"github.com/p2pshare/p2pshare/share"
 )
 
 // linkLoads records which addresses have downloaded everything that a link serves. Data that was written may
@@ -23,8 +24,12 @@ import (
 //
 // A nil linkLoads records nothing.
 type linkLoads struct {
-	items int                   // number of items that the link serves
-	told  func(from netip.Addr) // called once for each address that has downloaded everything
+	items      int                               // number of items that the link serves
+	told       func(from netip.Addr)             // called once for each address that has downloaded everything
+	picked     func(netip.Addr, share.OfferPick) // called when an address has further files, but not all
+	countFiles func() int                        // of all items together; 0: unknown
+
+	reporting sync.Mutex // keeps the calls of told and picked in order
 
 	mu    sync.Mutex
 	by    map[netip.Addr]*linkLoad  // guarded by mu; at most loadersMax
@@ -34,7 +39,22 @@ type linkLoads struct {
 // linkLoad records what one IP address has downloaded from a link.
 type linkLoad struct {
 	items []loadedItem
+	files fileSizes       // the complete files; nil after told
+	pick  share.OfferPick // their number and size
 	told  bool
+}
+
+// fileSizes has the sizes of files, by their paths. A path begins with the name of its item.
+type fileSizes map[string]int64
+
+func (g *linkLoad) addFiles(files fileSizes) {
+	for path, size := range files {
+		if _, known := g.files[path]; !known {
+			g.files[path] = size
+			g.pick.Count++
+			g.pick.Size += size
+		}
+	}
 }
 
 type loadedItem struct {
@@ -56,7 +76,8 @@ const (
 )
 
 func newLinkLoads(items int, told func(netip.Addr)) *linkLoads {
-	return &linkLoads{items: items, told: told, by: map[netip.Addr]*linkLoad{}, conns: map[string]*confirmedConn{}}
+	return &linkLoads{items: items, told: told, picked: func(netip.Addr, share.OfferPick) {}, countFiles: func() int { return 0 },
+		by: map[netip.Addr]*linkLoad{}, conns: map[string]*confirmedConn{}}
 }
 
 // serveAndRecordDownload calls f to answer a request. After the connection has ended, it calls note(g, sent, whole,
@@ -86,7 +107,7 @@ func (t *linkLoads) hasDownloadedAll(from netip.Addr) bool {
 	return t.by[from] != nil && t.by[from].told
 }
 
-// countBytesOfIncomplete returns how many bytes of item n were sent to each address that has not downloaded everything.
+// countBytesOfIncomplete returns how many bytes of item n were sent to each address that has no complete file.
 func (t *linkLoads) countBytesOfIncomplete(n int, size int64) map[netip.Addr]int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -99,7 +120,7 @@ func (t *linkLoads) countBytesOfIncomplete(n int, size int64) map[netip.Addr]int
 		if bytes = max(bytes, item.cut.end-item.cut.first); item.whole {
 			bytes = size
 		}
-		if !g.told && bytes > 0 {
+		if !g.told && g.pick.Count == 0 && bytes > 0 {
 			sent[from] = bytes
 		}
 	}
@@ -120,25 +141,39 @@ func (t *linkLoads) setCloseCallback(remote string, note func(g *linkLoad, confi
 	}
 }
 
-// recordDownload records a download after its connection has ended. It returns true once for each address: after the download
-// with which that address has everything.
-func (t *linkLoads) recordDownload(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) (nowHasAll bool) {
+// recordDownload records a download after its connection has ended, and reports what the address has now.
+func (t *linkLoads) recordDownload(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) {
+	t.reporting.Lock()
+	defer t.reporting.Unlock()
+	switch pick, hasAll := t.updateLoad(from, t.countFiles(), func(g *linkLoad) { note(g, confirmed) }); {
+	case hasAll:
+		t.told(from)
+	case pick.Count > 0:
+		t.picked(from, pick)
+	}
+}
+
+// updateLoad applies a change to the record of an address. Its results are zero unless they are news.
+func (t *linkLoads) updateLoad(from netip.Addr, allFiles int, change func(*linkLoad)) (_ share.OfferPick, hasAll bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.by[from] == nil && len(t.by) < loadersMax {
+		t.by[from] = &linkLoad{items: make([]loadedItem, t.items), files: fileSizes{}, pick: share.OfferPick{Of: allFiles}}
+	}
 	g := t.by[from]
-	if g == nil {
-		if len(t.by) >= loadersMax {
-			return false
-		}
-		g = &linkLoad{items: make([]loadedItem, t.items)}
-		t.by[from] = g
+	if g == nil || g.told {
+		return share.OfferPick{}, false
 	}
-	note(g, confirmed)
-	if g.told || slices.ContainsFunc(g.items, func(i loadedItem) bool { return !i.whole }) {
-		return false
+	before := g.pick
+	change(g)
+	hasEachFile := allFiles > 0 && g.pick.Count >= allFiles
+	lacksItem := slices.ContainsFunc(g.items, func(i loadedItem) bool { return !i.whole })
+	if hasEachFile || !lacksItem {
+		g.told, g.files = true, nil
+	} else if g.pick != before {
+		return g.pick, false
 	}
-	g.told = true
-	return true
+	return share.OfferPick{}, g.told
 }
 
 // addRange records that a range of an item was sent. size is the size of the whole item in bytes. If the range is not confirmed,
@@ -240,9 +275,7 @@ func (c *confirmedConn) Close() error {
 	c.taken.mu.Unlock()
 	if note := c.note.Swap(nil); note != nil {
 		from, _ := netip.ParseAddrPort(remote)
-		if c.taken.recordDownload(from.Addr(), *note, c.closeWriteAndAwaitEOF()) {
-			c.taken.told(from.Addr())
-		}
+		c.taken.recordDownload(from.Addr(), *note, c.closeWriteAndAwaitEOF())
 	}
 	return c.Conn.Close()
 }

@@ -6,17 +6,16 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/gateway"
-	"github.com/p2pshare/p2pshare/cli/language"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 	"golang.org/x/net/netutil"
@@ -83,9 +82,16 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 		taken = nil
 	}
 	isFile := false // as opposed to the page of a directory
+	files := fileSizes{}
 	answer := func(w http.ResponseWriter) {
-		l.newGateway(base).Answer(w, r, m)
+		c := l.configureGateway(base)
+		c.Packed = func(_ string, file share.Entry) { files[path.Join(string(m.Name), string(file.Path))] = file.Size }
+		gateway.New(c).Answer(w, r, m)
 		isFile = w.Header().Get("Accept-Ranges") == "bytes"
+		if isFile && r.Header.Get("Range") == "" && r.URL.Query().Get("format") != "zip" {
+			size, _ := strconv.ParseInt(w.Header().Get("Content-Length"), 10, 64) // the gateway knows the size of each file
+			files[path.Join(string(m.Name), r.URL.Query().Get("path"))] = size
+		}
 	}
 	taken.serveAndRecordDownload(w, r, answer, func(g *linkLoad, sent byteRange, whole, confirmed bool) {
 		q := r.URL.Query()
@@ -97,12 +103,42 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 		case confirmed && (isFile || q.Get("format") == "zip"):
 			g.items[n].picked += sent.end - sent.first
 		}
+		if m.Kind == share.KindDir && whole && confirmed {
+			g.addFiles(files)
+		}
+		if m.Kind != share.KindDir && g.items[n].whole {
+			g.addFiles(fileSizes{string(m.Name): m.Size})
+		}
 	})
+}
+
+// countFiles returns the number of files in all items, or 0 if a directory can't be read.
+func (l *servedLink) countFiles(ctx context.Context) (count int) {
+	for _, m := range l.items {
+		if m.Kind != share.KindDir {
+			count++
+			continue
+		}
+		for e, err := range l.contents.Library.ReadMeant(ctx, m, share.OpenOptions{}) {
+			if err != nil {
+				return 0
+			} else if e.Kind != share.KindDir {
+				count++
+			}
+		}
+	}
+	return count
 }
 
 func (l *servedLink) serveArchive(w http.ResponseWriter, r *http.Request) {
 	name := share.Name("p2pshare " + l.made.Format("2006-01-02 15.04") + ".zip")
-	l.taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { l.newGateway("").AnswerAll(w, r, name, l.listCurrentItems()) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
+	files, c := fileSizes{}, l.configureGateway("")
+	c.Packed = func(name string, file share.Entry) { files[name] = file.Size }
+	answer := func(w http.ResponseWriter) { gateway.New(c).AnswerAll(w, r, name, l.listCurrentItems()) }
+	l.taken.serveAndRecordDownload(w, r, answer, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
+		if whole && confirmed {
+			g.addFiles(files)
+		}
 		picks, _ := gateway.ParsePicks(r) // they are valid, because the archive was sent
 		for n := range g.items {
 			g.items[n].whole = g.items[n].whole || whole && confirmed && picks.Includes(n)
@@ -124,9 +160,13 @@ func (l *servedLink) recordIncompleteDownloads() {
 
 // newGateway serves the files of the link. The argument base is the beginning of the URLs in directory listings.
 func (l *servedLink) newGateway(base string) *gateway.Gateway {
+	return gateway.New(l.configureGateway(base))
+}
+
+func (l *servedLink) configureGateway(base string) gateway.Config {
 	c := l.contents
 	c.Base, c.PagePolicy, c.Scripts, c.OnlyLocal = base, contentSecurityPolicy(), true, l.path != "" || l.offer != ""
-	return gateway.New(c)
+	return c
 }
 
 const (
@@ -220,6 +260,10 @@ func (s *Server) serveOfferAsLink(ctx context.Context, g *errgroup.Group, o shar
 		return "", err
 	}
 	ctx, l.stop = context.WithCancel(ctx)
+	l.taken.countFiles = sync.OnceValue(func() int { return l.countFiles(ctx) })
+	l.taken.picked = func(from netip.Addr, picked share.OfferPick) {
+		s.Cfg.Contents.Library.OfferPicked(o.ID, from.String(), picked) // the offer may have ended already
+	}
 	if o.Hashing {
 		l.hashing.Store(true)
 		g.Go(func() error {
@@ -259,90 +303,4 @@ func (s *Server) awaitOfferEnd(ctx context.Context, id string) {
 			return
 		}
 	}
-}
-
-// linkView is the data for the page of a link. If neither Opened nor Notice is set, the page only asks for
-// the code that opens the link.
-type linkView struct {
-	language.Texts
-	Notice string // shown below Title on a page that has nothing else
-
-	Opened, Offered bool
-	From, Title     string
-	Text            string // the message of an offer, unchanged
-	Size            string // total size of the items; empty if it is unknown
-	Items           []gateway.ListedFile
-	Listing         *gateway.Listing // of several items, or of the only directory; otherwise nil
-	More            int              // number of items that are not in the list
-	ID              string           // content ID, if there is only one item
-	Expires         string
-	Peers           string // the sender in the form of a page link; empty: no encrypted download
-	Receive, Sent   bool
-	Max             int64  // maximum size of a received file in bytes
-	MaxSize         string // Max as text
-}
-
-// linkItemsShown is how many items the page lists; the archive has all of them.
-const linkItemsShown = 10_000
-
-func (l *servedLink) pageView(r *http.Request) *linkView {
-	in := preferredLanguageTexts(r)
-	v := &linkView{Texts: in, Opened: true, Offered: l.offer != "", From: escapeForPage(l.from), Text: l.text, More: max(0, len(l.items)-linkItemsShown),
-		Expires: l.expires.Format(in.Say("dayAndTime")),
-		Receive: l.req.Receive != "", Sent: r.URL.Query().Get("sent") != "", Max: l.req.ReceiveBytes, MaxSize: in.Size(l.req.ReceiveBytes)}
-	sum, known, dirs := int64(0), true, false
-	items := l.listCurrentItems()
-	for n, m := range items {
-		sum += m.Size
-		known = known && m.Size >= 0
-		dirs = dirs || m.Kind == share.KindDir
-		if n >= linkItemsShown {
-			continue
-		}
-		v.Items = append(v.Items, gateway.ListedFile{Name: escapeForPage(string(m.Name)), URL: "/file/" + strconv.Itoa(n), Position: n, Size: m.Size, Dir: m.Kind == share.KindDir})
-	}
-	if len(l.items) > 1 {
-		v.Listing = &gateway.Listing{Texts: in, Files: v.Items, Archive: &url.URL{Path: "/all.zip"}}
-	} else if dirs {
-		v.Listing, _ = l.newGateway(v.Items[0].URL).List(r, items[0]) // after an error, the page links to the directory, which explains it
-	}
-	if known {
-		v.Size = in.Size(sum)
-	}
-	if l.offer != "" && l.contents.Node != nil {
-		if peers := l.contents.Node.BrowserAddrs(); len(peers) > 0 {
-			v.Peers = strings.TrimPrefix(share.CodeLink{Peers: peers}.OnPage(""), "#/")
-		}
-	}
-	switch {
-	case len(l.items) == 0 && l.offer != "":
-		v.Title = in.Say("message")
-	case len(l.items) == 0 && v.From != "":
-		v.Title = in.Say("sendFilesTo", "{name}", v.From)
-		v.From = ""
-	case len(l.items) == 0:
-		v.Title = in.Say("sendFiles")
-	case len(l.items) == 1:
-		v.Title, v.ID = v.Items[0].Name, items[0].ID.String()
-	case dirs:
-		v.Title = in.Say("filesAndFolders", "{count}", strconv.Itoa(len(l.items)))
-	default:
-		v.Title = in.Say("filesForYou", "{count}", strconv.Itoa(len(l.items)))
-	}
-	return v
-}
-
-// respondWithNotice answers with a page that has only a title and a notice, given by the keys of their texts. The
-// page's script gets them as plain text.
-func respondWithNotice(w http.ResponseWriter, r *http.Request, status int, title, notice string, values ...string) {
-	in := preferredLanguageTexts(r)
-	title, notice = in.Say(title), in.Say(notice, values...)
-	if r.Method == http.MethodPut || r.URL.Path == "/takes" {
-		http.Error(w, title+" "+notice, status)
-		return
-	}
-	w.Header().Set("Content-Security-Policy", contentSecurityPolicy())
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.WriteHeader(status)
-	linkTemplate().Execute(w, &linkView{Texts: in, Title: title, Notice: notice})
 }

@@ -301,7 +301,12 @@ func (l *servedLink) redeemToken(w http.ResponseWriter, r *http.Request) {
 	if i := strings.LastIndexByte(code, '#'); i >= 0 { // the whole link was pasted
 		code = code[i+1:]
 	}
-	if !equalSecrets(strings.TrimSpace(code), l.token) {
+	if words, err := share.ParseCode(code); err == nil && l.listPagePeers() != "" { // that page proves the words, and wrong ones are counted
+		w.Header().Set("Location", "/page#"+words.String()+"/"+l.listPagePeers())
+		w.WriteHeader(http.StatusSeeOther)
+		return
+	}
+	if !equalSecrets(strings.ToUpper(strings.Join(strings.Fields(code), "")), l.token) {
 		respondWithNotice(w, r, http.StatusForbidden, "wrongCode", "goBack")
 		return
 	}

@@ -113,7 +113,7 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 			news = append(news, &Taking{Receiver: t.Peer, Alias: t.Alias})
 		}
 		if t.State.Open() && t.Picked != was.Picked {
-			news = append(news, &api.Note{Message: fmt.Sprintf("%s has picked and saved %d of the files; the link still works", receiverDisplayName(t), t.Picked.Count)})
+			news = append(news, &api.Note{Message: describePick(t) + "; the link still works"})
 		}
 		if was.State == t.State {
 			continue
@@ -139,10 +139,17 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 	return news
 }
 
+func describePick(t share.OfferTaker) string {
+	if t.Picked.Of > 0 {
+		return fmt.Sprintf("%s has %d of %d files", receiverDisplayName(t), t.Picked.Count, t.Picked.Of)
+	}
+	return fmt.Sprintf("%s has picked and saved %d of the files", receiverDisplayName(t), t.Picked.Count)
+}
+
 // earlierReceiverState returns the earlier state of a receiver, or an empty one if the receiver is new.
 func earlierReceiverState(before share.Offer, now share.OfferTaker) share.OfferTaker {
 	for _, was := range before.Takers {
-		if was.Peer == now.Peer && (now.Peer != "" || was == now) { // a browser without a peer ID is recorded once, when it has everything
+		if was.Peer == now.Peer && (now.Peer != "" || was == now) { // a browser has no peer ID, and each change replaces its entry
 			return was
 		}
 	}

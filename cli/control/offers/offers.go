@@ -77,6 +77,7 @@ func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
 		})),
 		api.On("GET", PathOffers, api.Lists(s.listOffers)).Listing("offers", ""),
 		api.On("POST", PathOffers, api.Answers(func(_ *http.Request, req OfferRequest) (api.Event, error) { return s.serveOfferToBrowsers(ctx, g, req) })),
+		api.On("POST", PathOffers+"/uses", api.Answers(s.allowUses)),
 		api.On("DELETE", PathOffers, api.Answers(s.endOffer)),
 		api.On("GET", PathInbox, api.Streams(s.listInbox)).Listing("offers", ""),
 		api.On("GET", PathInbox+"/files", api.Objects(s.listOfferedFiles)),
@@ -126,6 +127,25 @@ func (s *Server) serveOfferToBrowsers(ctx context.Context, g *errgroup.Group, re
 		link, err = s.cfg.Links.LinkOffered(ctx, g, o, req.Address)
 	}
 	return &Offered{Offer: o, Link: link, WebLink: s.cfg.Links.OfferOnPage(o, "")}, err
+}
+
+// UsesRequest is the body of POST /offers/uses.
+type UsesRequest struct {
+	ID   string `json:"id"`   // ID of an offer or a request for files, from GET /offers
+	Uses int    `json:"uses"` // how often its code and its links work from now on, at least; from 1 to 10,000
+}
+
+const usesMax = 10_000
+
+// allowUses answers POST /offers/uses.
+func (s *Server) allowUses(_ *http.Request, req UsesRequest) (api.Event, error) {
+	if req.Uses < 1 || req.Uses > usesMax {
+		return nil, fault.Errorf(fault.Usage, "uses must be a number from 1 to %d", usesMax)
+	}
+	if err := s.cfg.Library.AllowOfferUses(req.ID, req.Uses); err != nil {
+		return nil, explainUnknownOffer(err, req.ID)
+	}
+	return &OfferChanged{s.RereadSent(share.Offer{ID: req.ID})}, nil
 }
 
 // endOffer answers DELETE /offers. This also ends the request that made the offer, if it is still open.

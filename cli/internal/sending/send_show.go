@@ -192,6 +192,9 @@ func openOfferLines(style console.Style, e *offers.Offered, to, howToEnd string,
 	}
 	lines := []string{verb + human.Clip(what, human.ScreenColumns-len(verb)-len(amount)) + amount}
 	until := "until     " + offers.Clock(e.Expires, now) + ", or " + howToEnd
+	if e.Left == 1 && e.Link+e.WebLink != "" {
+		until += "; it works once"
+	}
 	if e.Sealed {
 		lines = append(lines, "at        "+to+", encrypted")
 	} else if e.Code == "" {

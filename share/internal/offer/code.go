@@ -107,6 +107,7 @@ func (d *Desk) describeOffer(ctx context.Context, o *sentOffer, number string, c
 		return message{Offer: o.Stored.newHead(o.Offer, d.cfg.Node.Alias(), number)}
 	}
 	h := newHead(o.Offer, d.cfg.Node.Alias())
+	h.Uses = o.Uses
 	if o.Hashing || o.Count == 0 || o.Count > report.OfferItemsShown {
 		return message{Offer: h}
 	}

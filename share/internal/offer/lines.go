@@ -77,6 +77,8 @@ type head struct {
 	Size  int64              `json:"size"`
 	Items []report.OfferItem `json:"items,omitempty"`
 
+	Uses int `json:"uses,omitempty"` // how often the code works, with this use; 0: unknown
+
 	Receive bool  `json:"receive,omitempty"` // true: a request, so the peer that knows the code sends files
 	Max     int64 `json:"max,omitempty"`     // for a request: number of bytes that are still accepted; 0: any number
 

@@ -111,6 +111,7 @@ func (s *sentOffer) snapshotOffer() *sentOffer {
 	s.desk.mu.Lock()
 	defer s.desk.mu.Unlock()
 	now := *s
+	now.Uses = s.countUses()
 	return &now
 }
 
@@ -160,6 +161,7 @@ func (d *Desk) Sent() (all []report.Offer) {
 			continue
 		}
 		o := s.asKind().offerForDisplay()
+		o.Uses = s.countUses()
 		if o.Left == 0 && !o.Receive && o.State.Open() && s.findIdleReceiver() >= 0 {
 			o.Left = 1 // the code still works for another peer
 		}

@@ -45,7 +45,7 @@ func (s *sentOffer) findIdleReceiver() int {
 		return -1
 	}
 	return slices.IndexFunc(s.Takers, func(t report.OfferTaker) bool {
-		return t.Peer != "" && t.State.Open() && s.watchers[t.Peer] == 0 && !s.desk.cfg.Giving(t.Peer) && s.countOpenOffers(t.Peer) == 0
+		return holdsSlot(t) && s.watchers[t.Peer] == 0 && !s.desk.cfg.Giving(t.Peer) && s.countOpenOffers(t.Peer) == 0
 	})
 }
 
@@ -94,8 +94,39 @@ func (d *Desk) Allows(path string, p peer.ID) bool {
 	return slices.ContainsFunc(d.allowed[path], func(s *sentOffer) bool { return s.keepOrRegainSlot(p) })
 }
 
-func (s *sentOffer) hasUnfinishedReceiver() bool {
-	return slices.ContainsFunc(s.Takers, func(t report.OfferTaker) bool { return t.State.Open() })
+// holdsSlot reports whether a receiver has a slot that is not used up. A browser takes its slot only when it has everything.
+func holdsSlot(t report.OfferTaker) bool { return t.Peer != "" && t.State.Open() }
+
+func (s *sentOffer) hasUnfinishedReceiver() bool { return slices.ContainsFunc(s.Takers, holdsSlot) }
+
+// hasOwnCode reports whether the offer is open to those who know its code, and this peer's user decides how many they are.
+func (s *sentOffer) hasOwnCode() bool {
+	return s.State.Open() && s.To == "" && !s.Sealed && s.Sync == nil
+}
+
+// countUses returns the value of Offer.Uses.
+func (s *sentOffer) countUses() int {
+	if !s.hasOwnCode() {
+		return 0
+	}
+	uses := s.Left
+	for _, t := range s.Takers {
+		if holdsSlot(t) {
+			uses++
+		}
+	}
+	return uses
+}
+
+// AllowUses lets the code of an offer or request work at least this often from now on.
+func (d *Desk) AllowUses(id string, uses int) error {
+	return d.withOpenOffer(id, func(s *sentOffer) error {
+		if !s.hasOwnCode() || s.hasExpired() {
+			return errNoOffer
+		}
+		s.Left += max(0, uses-s.countUses())
+		return d.saveOffers()
+	})
 }
 
 // endStateIfUsedUp returns the state in which an offer or request with a code ends because all its slots are
@@ -119,12 +150,29 @@ func (d *Desk) RecordBrowserDownload(id, address string) error {
 	}
 	s.changeAndMaybeFinish(func() report.OfferState {
 		s.takeFreeOrIdleSlot() // without a slot, the browser has downloaded the offer in addition to the other receivers
-		s.Takers = append(s.Takers, report.OfferTaker{Alias: address, State: report.OfferDelivered, At: makeTimestamp()})
-		s.reportReceiver(s.Takers[len(s.Takers)-1])
-		d.saveOffers()
+		s.putBrowser(report.OfferTaker{Alias: address, State: report.OfferDelivered})
 		return s.endStateIfUsedUp()
 	})
 	return nil
+}
+
+// RecordBrowserPick records that the browser at the given address has some files of an offer. That uses no slot.
+func (d *Desk) RecordBrowserPick(id, address string, picked report.OfferPick) error {
+	return d.withOpenOffer(id, func(s *sentOffer) error {
+		s.putBrowser(report.OfferTaker{Alias: address, State: report.OfferWaiting, Browsing: true, Picked: picked})
+		return nil
+	})
+}
+
+// putBrowser stores and reports the state of a browser, in place of its unfinished one.
+func (s *sentOffer) putBrowser(t report.OfferTaker) {
+	t.At = makeTimestamp()
+	isEarlier := func(other report.OfferTaker) bool {
+		return other.Peer == "" && other.Alias == t.Alias && other.State.Open()
+	}
+	s.Takers = append(slices.DeleteFunc(s.Takers, isEarlier), t)
+	s.reportReceiver(t)
+	s.desk.saveOffers()
 }
 
 // Needs reports whether an open offer includes the share at path.

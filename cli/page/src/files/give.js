@@ -33,11 +33,11 @@ async function serveOffer (stream, offer) {
   const { op, id, state } = await readLine(stream) ?? {}
   const known = offer?.id === id
   if (op === 'follow') return known ? tellStates(stream, offer) : sendLine(stream, { state: 'ended' })
-  if (op !== 'take' && op !== 'tell') return sendLine(stream, { error: 'unknown op' })
+  if (!['take', 'look', 'tell'].includes(op)) return sendLine(stream, { error: 'unknown op' })
   if (!known || isOver(offer)) return sendLine(stream, { error: 'no such offer, or it is over' })
-  if (op === 'take') for (const item of offer.items) await sendLine(stream, { item })
+  if (op !== 'tell') for (const item of offer.items) await sendLine(stream, { item })
   await sendLine(stream, { end: true })
-  offer.change(op === 'take' ? 'accepted' : state)
+  if (op !== 'look') offer.change(op === 'take' ? 'accepted' : state)
 }
 
 // Sends the state of the offer until it is over, or until the receiver stops.

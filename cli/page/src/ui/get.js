@@ -36,7 +36,8 @@ export function showOffer (remote, offer) {
     count > 0 && about,
     message && [message, ...copier(message)],
     count > 1 && h('label', { class: 'check' }, zip, ' ', t.asZip),
-    count > 0 && downloader(remote, offer, { about, zip: count > 1 && zip })
+    count > 0 && downloader(remote, offer, { about, zip: count > 1 && zip }),
+    offer.uses === 1 && h('p', { class: 'quiet' }, t.worksOnce)
   )
   if (count === 0) tellDelivered(remote, offer.id).then(() => remote.close())
 }

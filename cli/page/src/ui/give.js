@@ -3,6 +3,7 @@
 import { giveFiles } from '../files/give.js'
 import { isText } from '../files/names.js'
 import { textMax } from '../files/offer.js'
+import { takePastedFiles } from '../../../web/files/paste.js'
 import { visible } from '../../../web/files/visible.js'
 import { awake } from './awake.js'
 import { button, h, setText, show } from './dom.js'
@@ -13,8 +14,8 @@ import { newProgress } from './progress.js'
 import { deviceName, ownName, setOwnName } from './store.js'
 
 /**
- * Shows the form. computer is { name, max, remember, sent }: its name, how many bytes it accepts, a
- * function that remembers it for the next time, and one to call when everything has arrived. Only the
+ * Shows the form. computer is { name, max, uses, remember, sent }: its name, how many bytes it accepts,
+ * how often its link works, a function that remembers it for the next time, and one to call when everything has arrived. Only the
  * name is necessary. files and text are the first choice.
  */
 export function showGiving (remote, computer, { files = [], text = '' } = {}) {
@@ -73,6 +74,11 @@ export function showGiving (remote, computer, { files = [], text = '' } = {}) {
     if (items.some(isFolder)) setText(alarm, t.noFolders)
   }, drop)
 
+  addEventListener('paste', event => {
+    chosen.push(...takePastedFiles(event))
+    draw()
+  }, drop)
+
   async function send () {
     const total = chosen.reduce((sum, file) => sum + file.size, 0)
     const text = message.value.trim()
@@ -85,7 +91,7 @@ export function showGiving (remote, computer, { files = [], text = '' } = {}) {
   }
 
   draw()
-  show(h('h1', {}, ...t.sendTo(h('bdi', {}, name))), h('p', { class: 'quiet' }, t.directly), form)
+  show(h('h1', {}, ...t.sendTo(h('bdi', {}, name))), h('p', { class: 'quiet' }, t.directly, computer.uses === 1 && ' ' + t.worksOnce), form)
 }
 
 /** Sends files and a text, and shows how far it is. */
@@ -144,8 +150,8 @@ export async function sendTo (remote, computer, { files, text }) {
   setText(state, good ? t.arrived + ' ' + t.close : result === 'cancelled' ? t.cancelled : '')
   if (!good && result !== 'cancelled') setText(alarm, result === 'declined' ? t.declined(name) : result instanceof Error ? explain(result) : t.stopped)
   if (!good) after.append(button(t.again, () => showGiving(remote, computer, { files, text })))
-  else if (!computer.sent) remote.close()
-  else after.append(button(t.sendMore, () => showGiving(remote, computer), { class: 'second' })) // a link works only once
+  else if (computer.sent || computer.uses > 1) after.append(button(t.sendMore, () => showGiving(remote, computer), { class: 'second' }))
+  else remote.close()
   state.focus()
 }
 

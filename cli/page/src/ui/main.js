@@ -62,7 +62,7 @@ async function openLink (fragment) {
     if (!offer.receive) return showOffer(remote, offer)
     const computer = { id: remote.id, name: offer.alias, link: fragment, secret: identity.secret }
     const known = computers().some(c => c.id === remote.id)
-    showGiving(remote, { ...computer, max: offer.max, remember: await phone && !known && (() => remember(computer)) })
+    showGiving(remote, { ...computer, max: offer.max, uses: offer.uses, remember: await phone && !known && (() => remember(computer)) })
   } catch (error) {
     remote.close()
     throw error

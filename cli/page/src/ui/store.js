@@ -55,9 +55,11 @@ export function remember ({ id, name, link, secret }) {
 
 export const forget = id => write('p2pshare.computers', (read('p2pshare.computers') ?? []).filter(c => c.id !== id))
 
+const systems = ['Android', 'iPhone', 'iPad', 'Windows', 'Mac', 'CrOS', 'Linux'] // phones first, because they also name Linux or Mac
+
 /** Returns a name for this device, which the other side shows. Other peers refuse a longer one. */
 export function deviceName () {
-  const [, system] = navigator.userAgent.match(/(Android|iPhone|iPad|Windows|Mac|CrOS|Linux)/) ?? []
+  const system = systems.find(name => navigator.userAgent.includes(name))
   const name = utf8ToBytes(ownName() || [system, 'browser'].filter(Boolean).join(' '))
   return new TextDecoder().decode(name.subarray(0, aliasMax), { stream: true }) // without a part of a character
 }
