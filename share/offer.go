@@ -327,7 +327,7 @@ func (l *Library) ResumeOffer(id string) (report.Offer, error) {
 }
 
 // AcceptOffer accepts an offer in the inbox. Take then downloads it to dir, which is absolute. If always is
-// true, later offers of this sender are accepted automatically, until Block is called for the sender.
+// true, later offers of this sender are accepted automatically, as after SetAccepting.
 // ErrNotFound: there is no such offer.
 func (l *Library) AcceptOffer(id, dir string, always bool) (report.Offer, error) {
 	return returnResultIfOpen(l, func() (report.Offer, error) { return l.offers.Accept(id, dir, always) })

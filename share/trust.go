@@ -2,7 +2,9 @@ package share
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -58,10 +60,31 @@ func (l *Library) TrustName(n names.Name, p peer.ID) (Choice, error) {
 	return l.resolver.TrustName(n, p)
 }
 
-// Untrust removes a publisher's petname, or returns ErrNotInBook if it has none. The user's choices for names
-// remain.
+// Untrust removes a peer's petname, and the choice to accept its offers without asking. It returns ErrNotInBook if
+// there is neither. The user's choices for names remain.
 func (l *Library) Untrust(p peer.ID) error {
-	return callIfOpen(l, func() error { return l.book.Untrust(p) })
+	return callIfOpen(l, func() error {
+		wasAccepted := slices.Contains(l.offers.ListAccepted(), p)
+		if err := l.offers.SetAccepting(p, false); err != nil {
+			return err
+		}
+		err := l.book.Untrust(p)
+		if wasAccepted && errors.Is(err, ErrNotInBook) {
+			return nil
+		}
+		return err
+	})
+}
+
+// SetAccepting sets whether the offers of a peer are accepted without asking.
+func (l *Library) SetAccepting(p peer.ID, on bool) error {
+	return callIfOpen(l, func() error { return l.offers.SetAccepting(p, on) })
+}
+
+// Accepting returns the peers that were chosen with SetAccepting or AcceptOffer. It also reports whether Config.Inbox
+// accepts the offers of all peers with a petname.
+func (l *Library) Accepting() (chosen []peer.ID, allFriends bool) {
+	return l.offers.ListAccepted(), l.offers.AcceptsFriends()
 }
 
 // Forget removes the user's choice of a publisher for a name, or returns ErrNotInBook if there is none.
@@ -86,7 +109,7 @@ func (l *Library) Block(p peer.ID, id content.ID) error {
 	if err := l.book.Block(p, id); err != nil {
 		return err
 	}
-	return l.offers.StopAccepting(p)
+	return l.offers.SetAccepting(p, false)
 }
 
 // Unblock removes a block, or returns ErrNotInBook if there is none.

@@ -21,21 +21,25 @@ import (
 // TrustCommand returns the command p2pshare trust.
 func TrustCommand(con *console.Console) *cobra.Command {
 	var petname string
+	var accept bool
 	cmd := &cobra.Command{
-		Use:   "trust [PEER [--as PETNAME] | PEER/NAME]",
-		Short: "Give a publisher a petname, or decide whose file a name means",
-		Long: `Without an argument it lists the trust book: petnames, the names for which you
-chose a file, and blocks.
+		Use:   "trust [DEVICE [--as NAME] [--accept] | DEVICE/NAME]",
+		Short: "Save a device as a contact, or list your contacts",
+		Long: `Without an argument it lists your contacts, the names for which you chose a
+file, and what you have blocked.
 
-With --as it gives the publisher with that peer ID a petname. Its files are then
-called PETNAME/NAME, and for a plain NAME its word counts more than that of
+With --as it saves the device with that ID as a contact. Its files are then
+called CONTACT/NAME, and for a plain NAME its word counts more than that of
 strangers.
 
-With PEER/NAME it decides that NAME alone means the file of that publisher, whatever
-others publish. PEER is a peer ID or a petname.
+With --accept, what the contact sends is saved without asking. --accept=false
+takes that back.
 
-The trust book is the file trust.txt in the data directory. You can edit it.`,
-		Example: "  p2pshare trust 12D3KooW… --as ann\n  p2pshare get ann/report.pdf\n  p2pshare trust ann/report.pdf",
+With DEVICE/NAME it decides that NAME alone means the file of that device,
+whatever others publish. DEVICE is a device ID or a contact.
+
+Your contacts are in the file trust.txt in the data directory. You can edit it.`,
+		Example: "  p2pshare trust 12D3KooW… --as ann\n  p2pshare trust ann --accept\n  p2pshare trust ann/report.pdf",
 		Args: func(cmd *cobra.Command, args []string) error {
 			err := console.ExpectArgs("at most one PEER or PEER/NAME", 0, 1)(cmd, args)
 			if len(args) == 2 { // the user forgot --as
@@ -44,10 +48,12 @@ The trust book is the file trust.txt in the data directory. You can edit it.`,
 			return err
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			named := cmd.Flags().Changed("as")
+			named, setsAccept := cmd.Flags().Changed("as"), cmd.Flags().Changed("accept")
 			if len(args) == 0 {
 				if named {
 					return console.UsageError(cmd, "--as needs a PEER")
+				} else if setsAccept {
+					return console.UsageError(cmd, "--accept needs a DEVICE")
 				}
 				return connect.RunCommand(con, cmd, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
 					return listTrust(ctx, con, use)
@@ -55,8 +61,11 @@ The trust book is the file trust.txt in the data directory. You can edit it.`,
 			}
 			who, name, hasName := strings.Cut(args[0], "/")
 			req := control.NamesRequest{Who: who, Petname: petname, Name: name}
+			if setsAccept {
+				req.Accept = &accept
+			}
 			switch {
-			case named == hasName:
+			case (named || setsAccept) == hasName:
 				return console.UsageError(cmd, "trust needs either PEER --as PETNAME or PEER/NAME")
 			case named && petname == "":
 				return console.UsageError(cmd, "--as needs a petname")
@@ -64,7 +73,8 @@ The trust book is the file trust.txt in the data directory. You can edit it.`,
 			return changeTrust(con, cmd, "trust", req)
 		},
 	}
-	cmd.Flags().StringVar(&petname, "as", "", "call the publisher `PETNAME`")
+	cmd.Flags().StringVar(&petname, "as", "", "save the device as the contact `NAME`")
+	cmd.Flags().BoolVar(&accept, "accept", false, "accept what the contact sends without asking")
 	return cmd
 }
 
@@ -144,7 +154,7 @@ func changeTrust(con *console.Console, cmd *cobra.Command, op string, req contro
 	}
 	if err == nil && req.Petname != "" {
 		_, err = share.ParsePetname(req.Petname)
-	} else if err == nil && (op == "trust" || op == "forget") {
+	} else if err == nil && (op == "trust" && req.Accept == nil || op == "forget") {
 		_, err = share.ParseName(req.Name)
 	}
 	if err != nil {
@@ -159,8 +169,13 @@ func changeTrust(con *console.Console, cmd *cobra.Command, op string, req contro
 			con.EmitJSON(done)
 			return nil
 		}
-		con.PrintRows(trustChangeLine(done))
-		if op == "trust" && done.Kind == "petname" {
+		if req.Accept == nil || req.Petname != "" {
+			con.PrintRows(trustChangeLine(done))
+		}
+		if req.Accept != nil {
+			con.PrintRows(acceptChangeLine(con.Devices().PetnameOrName(done.Peer), *req.Accept))
+		}
+		if req.Petname != "" {
 			con.NotePeerWords("p2pshare id on that device must show these words: %s", done.Peer)
 		}
 		if done.Mixed != "" {
@@ -171,6 +186,13 @@ func changeTrust(con *console.Console, cmd *cobra.Command, op string, req contro
 		}
 		return nil
 	})
+}
+
+func acceptChangeLine(who string, accepts bool) string {
+	if accepts {
+		return "accepts   what " + who + " sends, without asking"
+	}
+	return "asks      before it accepts what " + who + " sends"
 }
 
 func trustChangeLine(d *control.NamesChanged) string {
@@ -207,8 +229,14 @@ func trustLine(e control.TrustEntry, devices human.Devices) string {
 	if e.Like != "" {
 		warning += "  (warning: " + human.LookalikeWarning(e.Like) + ")"
 	}
+	warning = acceptTexts[e.Accept] + warning
 	switch e.Kind {
+	case "device":
+		return "device   " + devices.Name(e.Peer) + warning
 	case "petname":
+		if devices.Brief {
+			return fmt.Sprintf("contact  %s  %s%s", share.Escape(string(e.Petname)), e.Peer, warning)
+		}
 		return fmt.Sprintf("petname  %s  %s  since %s%s", share.Escape(string(e.Petname)), e.Peer, since, warning)
 	case "choice":
 		means := "not downloaded yet"
@@ -233,3 +261,8 @@ func trustLine(e control.TrustEntry, devices human.Devices) string {
 // choiceText describes how the file for a name was chosen. The index is the field Tier of the choice: the
 // lower the number, the more this peer trusted the source.
 var choiceText = []string{"chosen with p2pshare trust", "from a group", "from a petname", "from a stranger"}
+
+var acceptTexts = map[string]string{
+	control.AcceptChosen:    "  accepted without asking",
+	control.AcceptBySetting: "  accepted without asking, by the setting inbox",
+}

@@ -56,7 +56,7 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 	refusal := ""
 	if r, ok := d.findOpenFileRequest(p); ok {
 		refusal = r.acceptOffer(&o) // the sender is told later when a text has arrived, too
-	} else if refusal = d.inboxRefusalReason(p, friend || always); always || friend && (d.cfg.Policy == report.InboxTrusted || d.cfg.Policy == report.InboxKnown) {
+	} else if refusal = d.inboxRefusalReason(p, friend || always); always || friend && d.AcceptsFriends() {
 		o.State = report.OfferAccepted
 		if o.Count == 0 { // the text has arrived with the offer
 			o.State = report.OfferDelivered
@@ -158,16 +158,31 @@ func (d *Desk) Accept(id, dir string, always bool) (report.Offer, error) {
 	return t.Offer, d.saveOffers()
 }
 
-// StopAccepting cancels the user's choice to accept all offers of p, if the user has made that choice.
-func (d *Desk) StopAccepting(p peer.ID) error {
+// SetAccepting sets whether the offers of p are accepted without asking.
+func (d *Desk) SetAccepting(p peer.ID, on bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	i := slices.Index(d.store.Always, p)
-	if i < 0 {
+	switch i := slices.Index(d.store.Always, p); {
+	case on == (i >= 0):
 		return nil
+	case on:
+		d.store.Always = append(d.store.Always, p)
+	default:
+		d.store.Always = slices.Delete(d.store.Always, i, i+1)
 	}
-	d.store.Always = slices.Delete(d.store.Always, i, i+1)
 	return d.saveOffers()
+}
+
+// ListAccepted returns the peers whose offers the user has chosen to accept without asking.
+func (d *Desk) ListAccepted() []peer.ID {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.store.Always)
+}
+
+// AcceptsFriends reports whether the policy accepts the offers of all peers with a petname.
+func (d *Desk) AcceptsFriends() bool {
+	return d.cfg.Policy == report.InboxTrusted || d.cfg.Policy == report.InboxKnown
 }
 
 // Release sets an accepted offer back to waiting.
