@@ -39,6 +39,8 @@ type SyncOptions struct {
 	SearchMax time.Duration
 	// Only has paths in the folder. If it has any, JoinSync downloads nothing else; see Library.FetchSynced.
 	Only []string
+	// ChooseLater makes JoinSync download nothing until Library.FetchSynced is called.
+	ChooseLater bool
 	// Parent is the absolute path of the directory in which JoinSync makes a new folder if it is given none.
 	Parent string
 }
@@ -90,6 +92,9 @@ func (l *Library) JoinSync(ctx context.Context, code names.Code, dir string, o S
 		only, err := requests.ParseOnly(o.Only)
 		if err != nil {
 			return Synced{}, err
+		}
+		if o.ChooseLater && len(only) == 0 {
+			only = synced.ChooseNothing()
 		}
 		if dir != "" {
 			dir = resolveLinks(filepath.Clean(dir))

@@ -29,10 +29,11 @@ type SyncRequest struct {
 	Answer string `json:"answer,omitempty"`
 	Remove string `json:"remove,omitempty"` // name or peer ID of a device to remove from the folder
 
-	Only     []string `json:"only,omitempty"`    // with a code: download nothing but these paths in the folder
-	Pause    bool     `json:"pause,omitempty"`   // true: pause the folder
-	PauseFor float64  `json:"pause_s,omitempty"` // with pause: its length in seconds; 0: until a request with resume
-	Resume   bool     `json:"resume,omitempty"`  // true: end the pause
+	Only        []string `json:"only,omitempty"`         // with a code: download nothing but these paths in the folder
+	ChooseLater bool     `json:"choose_later,omitempty"` // with a code: true: download nothing until POST /sync/fetch
+	Pause       bool     `json:"pause,omitempty"`        // true: pause the folder
+	PauseFor    float64  `json:"pause_s,omitempty"`      // with pause: its length in seconds; 0: until a request with resume
+	Resume      bool     `json:"resume,omitempty"`       // true: end the pause
 }
 
 // SyncedDir reports the state of a synced folder. It is the last event of POST /sync, and the event of DELETE /sync.
@@ -106,7 +107,8 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 		return nil, fault.Errorf(fault.Refused, "this peer runs for one command only, and syncs nothing").WithHint("start p2pshare daemon")
 	}
 	api.DescribeTask(r.Context(), "syncing a folder", req.Code == "" && req.Answer == "") // a code and an answer work only once
-	o := share.SyncOptions{Exclude: req.Exclude, Only: req.Only, Detached: req.Detached, Expire: time.Duration(req.Expire * float64(time.Second)), Progress: out.Progress, Note: out.Note}
+	o := share.SyncOptions{Exclude: req.Exclude, Only: req.Only, ChooseLater: req.ChooseLater,
+		Detached: req.Detached, Expire: time.Duration(req.Expire * float64(time.Second)), Progress: out.Progress, Note: out.Note}
 	var f share.Synced
 	var err error
 	switch {
@@ -136,7 +138,7 @@ func (req SyncRequest) checkFields() error {
 	switch answer := share.SyncAnswer(req.Answer); {
 	case len(actions) > 1:
 		return fault.Errorf(fault.Usage, "code, answer, remove, pause and resume exclude each other")
-	case len(req.Only) > 0 && req.Code == "" || req.PauseFor != 0 && !req.Pause:
+	case (len(req.Only) > 0 || req.ChooseLater) && req.Code == "" || req.PauseFor != 0 && !req.Pause:
 		return fault.Errorf(fault.Usage, "only needs code, and pause_s needs pause")
 	case req.PauseFor != 0 && (req.PauseFor < 1 || req.PauseFor > api.TimeoutMax.Seconds()):
 		return fault.Errorf(fault.Usage, "a pause lasts for a second to a year")

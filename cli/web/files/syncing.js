@@ -61,10 +61,9 @@ export function shown() {
 }
 
 async function join(code, on, signal) {
-  const only = $('join').only.value.trim()
-  const dir = await post('sync', { code, ...(place && { dir: place }), ...(only && { only: [only] }), detached: true }, on, signal)
+  const dir = await post('sync', { code, ...(place && { dir: place }), choose_later: $('join').later.checked, detached: true }, on, signal)
   setPlace('')
-  $('join').only.value = ''
+  $('join').later.checked = false
   showFolder(dir)
   tell(t.folderJoined(among(lastName(dir.dir))))
 }

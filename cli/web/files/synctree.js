@@ -30,7 +30,7 @@ export function makeTree(dir, name) {
     element,
     update(folder) {
       partial = !!folder.partial
-      const empty = folder.elsewhere > 0 && !folder.files && folder.state === 'current' // for example after a join with a mistyped subfolder
+      const empty = folder.elsewhere > 0 && !folder.files && folder.state === 'current' // the user has joined, and wants to choose
       if (empty && !wasEmpty) element.open = wasEmpty = true
       loader.refresh()
       return isUsable(folder) && (folder.devices.length || folder.elsewhere)

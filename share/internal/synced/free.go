@@ -125,11 +125,17 @@ func (u *update) discardEntry(ctx context.Context, local string, was state.Local
 	return nil
 }
 
+// ChooseNothing returns the choice for Syncer.Join that leaves out the whole folder.
+func ChooseNothing() map[names.Path]bool { return map[names.Path]bool{".": false} }
+
 // applyFirstChoice leaves out what the user has not chosen when joining, as soon as the index is known.
 func (up *updater) applyFirstChoice(root *os.Root) error {
 	only := up.store.getRecord().Only
 	if len(only) == 0 {
 		return nil
+	}
+	if maps.Equal(only, ChooseNothing()) {
+		only = nil
 	}
 	e := Editor{State: up.store.state, u: up.newUpdate(root)}
 	if err := e.Commit(func() { up.store.state.LeaveOut(".", only, e.IsSetAside) }); err != nil {
