@@ -28,7 +28,7 @@ import (
 // other page may show them in a frame. The login page can be opened without a token, but can't load other
 // files without one. So it contains its script and its style, which the policy allows by their digests.
 const (
-	webPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob:; connect-src 'self'; " +
+	webPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob:; media-src 'self' blob:; connect-src 'self'; " +
 		"form-action 'none'; base-uri 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 	loginPolicy = "default-src 'none'; script-src '%s'; style-src '%s'; img-src data:; connect-src 'self'; " +
 		"form-action 'none'; base-uri 'none'; frame-ancestors 'none'"

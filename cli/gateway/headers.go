@@ -22,7 +22,7 @@ const (
 	policyPlayed = "sandbox allow-same-origin; default-src 'none'; media-src 'self'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 	// Without allow-same-origin, the page would have a separate origin. Browsers would then not send the
 	// cookie of a link for guests when the user follows a link in the page. Scripts are still forbidden.
-	policyPage = "sandbox allow-same-origin allow-downloads allow-forms; default-src 'none'; img-src 'self' data:; style-src 'unsafe-inline'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
+	policyPage = "sandbox allow-same-origin allow-downloads allow-forms; default-src 'none'; img-src 'self' data:; media-src 'self'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 )
 
 func setFileHeaders(h http.Header, name share.Name) {

@@ -56,6 +56,7 @@ const policy = [
   `script-src ${hash(script)}`,
   `style-src ${hash(style)}`,
   "img-src 'self' data: blob:",
+  'media-src blob:',
   "manifest-src 'self'",
   "worker-src 'self'",
   "base-uri 'none'",

@@ -90,7 +90,7 @@ var linkPage string
 var linkTemplate = sync.OnceValue(func() *template.Template { return template.Must(template.New("link").Parse(linkPage)) })
 
 func contentSecurityPolicy() string {
-	policy := "default-src 'none'; style-src 'unsafe-inline'; img-src 'self' data:; connect-src 'self'; form-action 'self'; base-uri 'none'; " +
+	policy := "default-src 'none'; style-src 'unsafe-inline'; img-src 'self' data:; media-src 'self'; connect-src 'self'; form-action 'self'; base-uri 'none'; " +
 		"frame-ancestors 'none'; script-src"
 	for _, rest := range strings.Split(linkPage, "<script>")[1:] {
 		script, _, _ := strings.Cut(rest, "</script>")

@@ -34,7 +34,8 @@ form.replaceWith(folderView({
   size: sizes(lang, units.split(' ')),
   list: () => entries,
   thumbnail: entry => entry.thumbnail,
-  picture: entry => entry.look,
+  picture: entry => entry.file + (entry.file.includes('?') ? '&' : '?') + 'look',
+  save: entry => { download([entry], { all: false }) },
   address: entry => entry.look,
   download,
 }))

@@ -29,8 +29,14 @@ const endings = {
   archive: /\.(zip|tar|t?gz|bz2|xz|zst|7z|rar|iso|dmg)$/i,
 }
 
-/** @type {(name: string) => boolean} isPicture reports whether browsers can show a file as a picture. */
-export const isPicture = name => /\.(png|jpe?g|gif|webp|avif|bmp)$/i.test(name)
+/** @type {(name: string) => string} */
+export const typeOf = name => Object.keys(endings).find(type => endings[type].test(name)) ?? 'file'
+
+/** @type {(name: string) => boolean} Only a try shows whether this browser can display it. */
+export const isPicture = name => typeOf(name) === 'picture'
+
+/** @type {(name: string) => boolean} */
+export const isViewable = name => ['picture', 'video'].includes(typeOf(name))
 
 /**
  * make creates an element with these properties. Strings among the children stay text, and false ones are left out.
@@ -66,9 +72,9 @@ export function drawIcon(name) {
  * @returns {HTMLElement}
  */
 export function fileIcon({ name = '', kind }, load) {
-  const type = kind === 'dir' ? 'folder' : Object.keys(endings).find(type => endings[type].test(name)) ?? 'file'
+  const type = kind === 'dir' ? 'folder' : typeOf(name)
   const icon = make('span', { className: 'fv-icon fv-' + type }, drawIcon(type))
-  if (load && type === 'picture' && isPicture(name)) {
+  if (load && type === 'picture') {
     loaders.set(icon, load)
     watcher ??= new IntersectionObserver(noteSight)
     watcher.observe(icon)
@@ -76,6 +82,7 @@ export function fileIcon({ name = '', kind }, load) {
   return icon
 }
 
+const panoramaRatio = 2.5 // a square of a wider thumbnail would be blurred
 const loadsMax = 4 // at a time: a browser has six connections to a server, and clicks need some of them
 /** @type {WeakMap<Element, () => Source>} */
 const loaders = new WeakMap()
@@ -102,6 +109,7 @@ function loadWaiting() {
     loads++
     loadImage(loaders.get(icon)).then(image => {
       if (image) icon.replaceChildren(image)
+      icon.classList.toggle('fv-panorama', image?.naturalWidth > panoramaRatio * image?.naturalHeight)
       loads--
       loadWaiting()
     })

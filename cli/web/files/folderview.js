@@ -1,7 +1,7 @@
 // The folder view: a list of files, or a grid if most of them are pictures. It does not depend on the web
 // interface: the pages for guests (cli/gateway) and for links (cli/page) also use it.
 
-import { fileIcon, isPicture, make } from './folderview-icon.js'
+import { fileIcon, isViewable, make } from './folderview-icon.js'
 import { showViewer } from './folderview-viewer.js'
 import { visible } from './visible.js'
 
@@ -17,8 +17,9 @@ import { visible } from './visible.js'
  * @property {(folder?: Entry) => Entry[] | Promise<Entry[]>} list returns what is directly in a folder, or in the outermost one
  * @property {(entry: Entry) => Source} [thumbnail]
  * @property {(entry: Entry, signal: AbortSignal) => Source} [picture] without it, the viewer enlarges the thumbnail
- * @property {(entry: Entry) => string | undefined} [address] of the link that opens an entry that is no picture
+ * @property {(entry: Entry) => string | undefined} [address] of the link that opens an entry that is neither picture nor video
  * @property {(entries: Entry[], from: { all: boolean, folder?: Entry }) => any} [download] without it, there are no ticks
+ * @property {(entry: Entry) => (() => void) | void} [save] saves the file in the viewer. If it returns a function, the viewer closes and calls it
  * @property {(ticked: number) => string} [downloadText]
  * @property {(error: Error) => string} [explain]
  * @property {Node[]} [actions] further buttons for the bar
@@ -27,7 +28,7 @@ import { visible } from './visible.js'
 const batch = 120 // rows that are added when the end of the list comes into sight
 
 /** @type {(entry: Entry) => boolean} */
-const isViewed = entry => entry.kind !== 'dir' && isPicture(entry.name)
+const isViewed = entry => entry.kind !== 'dir' && isViewable(entry.name)
 
 /** @type {(options: Options) => HTMLElement} */
 export const folderView = options => new FolderView(options).element

@@ -2,8 +2,9 @@
 
 import { one, post } from './api.js'
 import { $, alarm, button, h, setText } from './dom.js'
+import { isViewable, typeOf } from './folderview-icon.js'
 import { t } from './lang.js'
-import { addressOf, showFolder } from './pictures.js'
+import { addressOf, showFile, showFolder } from './pictures.js'
 import { among, setAlias } from './text.js'
 
 // elsewhere is true if the web interface is open on another machine than the peer.
@@ -54,8 +55,8 @@ export function revealer(path, label) {
   return element
 }
 
-// Browsers show or play these files. The gateway lets them only save all others.
-const shownTypes = /\.(png|jpe?g|gif|webp|avif|bmp|txt|text|log|pdf|mp3|m4a|aac|flac|og[agv]|opus|wav|mp4|m4v|mkv|mov|webm|avi|mpe?g)$/i
+/** @type {(name: string) => boolean} All browsers show these files in a tab. */
+const opensInTab = name => /\.(png|jpe?g|gif|webp|mp4|webm|txt|text|log|pdf)$/i.test(name) || typeOf(name) === 'sound'
 
 // opener returns a link that opens a file in a new tab, or a folder in the folder view. If it is not on this
 // machine, the gateway downloads it at that moment.
@@ -68,13 +69,15 @@ export function opener(thing, label) {
 // setTarget changes the target of an opener: content with an ID, or else a file of the peer's computer.
 export function setTarget(link, /** @type {{ id?: string, path?: string, name?: string, kind?: string }} */ { id, path, name = '', kind }, label) {
   link.href = addressOf({ id, path, name })
-  link.onclick = kind !== 'dir' ? null : event => {
+  const needsViewer = isViewable(name) && !opensInTab(name)
+  link.onclick = kind !== 'dir' && !needsViewer ? null : event => {
     if (id && (event.ctrlKey || event.metaKey)) return
     event.preventDefault()
-    showFolder({ id, path, name: name || label })
+    if (kind === 'dir') showFolder({ id, path, name: name || label })
+    else showFile({ id, path, name })
   }
-  const shown = kind === 'dir' || shownTypes.test(name) || !kind && !name.includes('.')
+  const shown = kind === 'dir' || isViewable(name) || opensInTab(name) || !kind && !name.includes('.')
   link.classList.toggle('saves', !shown && !elsewhere)
   setText(link, shown ? t.open : t.download)
-  link.setAttribute('aria-label', kind === 'dir' ? t.onThing(t.open, label) : shown ? t.openInTab(label) : t.downloadThing(label))
+  link.setAttribute('aria-label', link.onclick ? t.onThing(t.open, label) : shown ? t.openInTab(label) : t.downloadThing(label))
 }

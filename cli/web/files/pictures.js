@@ -4,6 +4,8 @@ import { all, blob, one } from './api.js'
 import { $, h, show } from './dom.js'
 import { fileIcon } from './folderview-icon.js'
 import { folderView, listerOf } from './folderview.js'
+import { showViewer } from './folderview-viewer.js'
+import { revealer } from './here.js'
 import { folderWords, t } from './lang.js'
 import { passFor } from './session.js'
 import { size, visible } from './text.js'
@@ -52,8 +54,19 @@ const localAddress = ({ path }, more) => addressOf({ path }, more)
 const sourcesAt = locate => ({
   thumbnail: entry => locate(entry, small),
   picture: entry => locate(entry),
+  save: entry => { h('a', { download: entry.name, href: locate(entry) }).click() },
   address: entry => entry.kind === 'dir' ? undefined : locate(entry),
 })
+
+/**
+ * showFile lets the browser try one picture or video.
+ * @param {Thing & Entry} file
+ */
+export async function showFile(file) {
+  const parent = document.querySelector('main').appendChild(h('div', { class: 'fv' }))
+  await showViewer(parent, [file], file, { words: folderWords, ...sourcesAt(addressOf) })
+  parent.remove()
+}
 
 /**
  * showFiles shows files and folders of the peer's computer.
@@ -93,7 +106,8 @@ export function showFolder({ id, peer, path, name }, receive, at) {
       $('dialog').close()
     } else h('a', { download: true, href: locate(folder, { format: 'zip', ...!all && { pick: entries.map(entry => entry.position).join('.') } }) }).click()
   }
-  showView({ name, list, download, ...sourcesAt(locate) })
+  const isOnThisDisk = path && !receive && document.body.classList.contains('desktop')
+  showView({ name, list, ...sourcesAt(locate), ...isOnThisDisk ? { actions: [revealer(() => path, name)] } : { download } })
 }
 
 /** @type {(id: string, at?: string) => Promise<(folder?: Entry) => Entry[]>} */

@@ -2,6 +2,7 @@
 
 import { all } from './api.js'
 import { ask, h, pages } from './dom.js'
+import { isPicture } from './folderview-icon.js'
 import { lastName, opener, pathIn } from './here.js'
 import { locale, t } from './lang.js'
 import { buttonFor, isUsable, makeLoader, makeOutcome, plain } from './syncparts.js'
@@ -13,7 +14,6 @@ import { among, size, visible } from './text.js'
 /** @typedef {(request: {path: string, choice: string, seen?: string[]}, done: string) => Promise<void>} Keep */
 
 const conflictsPerPage = 5
-const pictureTypes = /\.(png|jpe?g|gif|webp|avif|bmp)$/i
 
 /**
  * formatTime includes the year and the seconds, because two versions may differ only in those.
@@ -72,7 +72,7 @@ function showConflict({ path, versions, in_git: inGit, differences = [] }, dir, 
       h('p', {}, h('strong', {}, device), ' ', isNewer && h('span', { class: 'tag' }, t.newerVersion)),
       h('p', { class: 'meta' }, [formatTime(version.time), size(version.size), !open && t.notHere].filter(Boolean).join(' · ')),
       difference && showDifference(difference, i ? '+' : '-', label),
-      open && pictureTypes.test(path) && showPicture(open.href, version.id, label),
+      open && isPicture(path) && showPicture(open.href, version.id, label),
       !inGit && h('div', { class: 'row acts' }, buttonFor(t.keepThis, label, () => choose(version.path, 'this', t.keptVersion(device, name))), open))
   })
   const keepAll = !inGit && versions.length > 1 && plain(buttonFor(versions.length > 2 ? t.keepAll : t.keepBoth, name, () => choose(path, 'both', t.keptAll(name))))

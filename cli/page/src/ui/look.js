@@ -8,7 +8,7 @@ import { folderWords, size } from './lang.js'
 
 /** @import { Entry } from '../../../web/files/folderview.js' */
 
-const viewedMax = 50e6 // bytes of a picture that the viewer loads into memory
+const viewedMax = 50e6 // bytes of a picture or video that the viewer loads into memory
 
 /**
  * Shows items, which come from expand, in an element. It returns true if they have a button for the download.
@@ -34,6 +34,7 @@ export function showItems (element, remote, items, { pick, connected }) {
     list: (folder = only) => folder ? childrenOf(folder) : items,
     thumbnail,
     picture: (file, signal) => file.size > viewedMax ? undefined : connected(() => downloadPicture(remote, file, signal)),
+    save: file => () => pick([file]),
     download: (entries, { all, folder }) => pick(all ? folder && [folder] : entries)
   }))
   return true
@@ -49,5 +50,5 @@ function childrenOf ({ files }) {
 async function downloadPicture (remote, file, signal) {
   const all = new Uint8Array(file.size)
   await download(remote, file, { write: (at, bytes) => all.set(bytes, at) }, { signal })
-  return new Blob([all], { type: 'image/jpeg' }) // browsers detect the real format, but never one with scripts
+  return new Blob([all], { type: isPicture(file.name) ? 'image/jpeg' : 'video/mp4' }) // browsers detect the real format, but never one with scripts
 }
