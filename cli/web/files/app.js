@@ -32,7 +32,7 @@ import * as syncing from './syncing.js'
 import * as transfers from './transfers.js'
 
 async function start() {
-  for (const part of [send, receive, find, transfers, activity, asked, inbox, sharing, shares, links, syncing, groups, people, names, settings, answers, status, files]) part.start()
+  for (const part of [send, receive, find, activity, asked, inbox, sharing, shares, links, syncing, groups, people, names, settings, answers, status, files]) part.start()
   links.onChange(shares.redraw)
   names.onChange(drawPeople)
   places.onChange(questions.draw)

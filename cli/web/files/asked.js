@@ -6,7 +6,8 @@ import { here } from './here.js'
 import { t } from './lang.js'
 import { field, picture } from './links.js'
 import { makeRoom } from './now.js'
-import { clock, visible } from './text.js'
+import { visible } from './text.js'
+import { describeUses, makeLimitLifter, manyUses } from './uses.js'
 import { said } from './words.js'
 
 let asking = false // the user waits for a new link
@@ -18,7 +19,7 @@ export function start() {
     makeRoom()
     asking = true
     before = new Set($('asked').rows?.keys())
-    await post('receive', { ask: true, dir: here.folder, detached: true }, line => line.event === 'warning' && tell(said(line)))
+    await post('receive', { ask: true, senders: manyUses, dir: here.folder, detached: true }, line => line.event === 'warning' && tell(said(line)))
   }))
 }
 
@@ -34,19 +35,18 @@ export function update({ offers }) {
 function makeRow(o) {
   const state = h('p', { class: 'meta', role: 'status' })
   const give = h('div', { class: 'give' })
-  const end = button(t.cancel, t.endRequest, async () => {
-    await remove('offers', { id: o.id })
-    tell(t.requestEnded)
-  })
+  const end = button(t.cancel, t.endRequest, () => remove('offers', { id: o.id }))
   end.className = 'plain'
+  const lifter = makeLimitLifter(o.id)
   return {
     element: h('li', {}, h('div', { class: 'item short' },
-      h('div', { class: 'text' }, h('p', { class: 'title' }, t.filesForYou), state), h('div', { class: 'acts' }, end)), give),
+      h('div', { class: 'text' }, h('p', { class: 'title' }, t.filesForYou), state), h('div', { class: 'acts' }, end)), give, lifter.element),
     update(now) {
       o = now
       const locked = o.state === 'locked'
-      setText(state, locked ? t.lockedRequest : [t.untilTime(clock(o.expires)), t.savesInto(visible(o.dir)), o.tries && t.wrongCodes(o.tries)].filter(Boolean).join(' · '))
+      setText(state, locked ? t.lockedRequest : [describeUses(o), t.savesInto(visible(o.dir)), o.tries && t.wrongCodes(o.tries)].filter(Boolean).join(' · '))
       end.hidden = locked
+      lifter.update(o)
       if (locked || !o.web_link) give.replaceChildren()
       else if (!give.childElementCount) give.append(...show(o.web_link))
     },

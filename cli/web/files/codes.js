@@ -1,6 +1,6 @@
 // The search for the device that has made a code: a sender, or a device of a synced folder.
 
-import { alarm, button, h, setText } from './dom.js'
+import { alarm, button, h, remover, setText } from './dom.js'
 import { searchInternet } from './internet.js'
 import { t } from './lang.js'
 import { said } from './words.js'
@@ -69,9 +69,7 @@ function begin(list, texts, number, again) {
       failed = true
       state.className = 'bad'
       setText(state, said(error))
-      const dismiss = row.querySelector('button')
-      setText(dismiss, t.dismiss)
-      dismiss.setAttribute('aria-label', t.dismissThing(t.codeNumber(number)))
+      row.querySelector('button').replaceWith(remover(t.codeNumber(number), mine.end))
     },
     end() {
       clearTimeout(late)

@@ -164,6 +164,9 @@ export function button(text, label, work) {
   return h('button', { type: 'button', 'aria-label': label || undefined, onclick: act(work) }, text)
 }
 
+/** @type {(name: string, work: () => any) => HTMLElement} remover returns the button × of a row or a notice. */
+export const remover = (name, work) => Object.assign(button('×', t.onThing(t.remove, name), work), { className: 'plain remover', title: t.remove })
+
 // copier returns a button that copies text. Browsers provide navigator.clipboard only to
 // pages on this machine; pages that other machines load over plain HTTP use execCommand.
 export function copier(text, copied, label = t.copy, said = label) {

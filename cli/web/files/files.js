@@ -2,9 +2,10 @@
 // reveal only the content of a file, not its path.
 
 import { remove, upload } from './api.js'
-import { $, act, alarm, button, h, setText, tell } from './dom.js'
+import { $, act, alarm, button, h, remover, setText, tell } from './dom.js'
 import { elsewhere } from './here.js'
 import { t } from './lang.js'
+import { takePastedFiles } from './paste.js'
 import { size, visible } from './text.js'
 import { said } from './words.js'
 
@@ -28,7 +29,7 @@ export function chooser(name, take, inPlace) {
   }
 }
 
-// startDrop calls take with files that are dropped anywhere on the page, and with the element below them.
+// startDrop calls take with files that are dropped or pasted anywhere on the page, and with the element below them.
 export function startDrop(take) {
   let inside = 0
   const over = on => document.body.classList.toggle('over', on)
@@ -43,6 +44,10 @@ export function startDrop(take) {
     // The entries are only available until this listener returns, so get all of them first.
     const entries = [...event.dataTransfer.items].map(item => item.webkitGetAsEntry()).filter(Boolean)
     take(async found => (await Promise.all(entries.map(entry => walk(entry, entry.name, found)))).flat(), event.target).catch(alarm)
+  })
+  document.addEventListener('paste', event => {
+    const files = document.querySelector('dialog[open]') ? [] : takePastedFiles(event)
+    if (files.length) take(() => files.map(file => ({ file, path: file.name })), document.body).catch(alarm) // never the circle with the focus
   })
 }
 
@@ -197,7 +202,7 @@ export function working(list, name, stop) {
       acts.replaceChildren(...again ? [button(t.tryAgain, t.tryAgainThing(name), async () => {
         row.end()
         await again()
-      })] : [], button(t.dismiss, t.dismissThing(name), async () => row.end()))
+      })] : [], remover(name, async () => row.end()))
     },
   }
   atWork.add(row)

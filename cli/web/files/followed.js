@@ -20,6 +20,7 @@ let dirs = []
 
 export function update(now) {
   dirs = now.dirs
+  $('followed-tab').classList.toggle('unused', !dirs.length)
   keyed($('followed-list'), dirs, dir => dir.dir, makeRow, t.nothingFollowed)
   questions.update('followed', dirs)
 }

@@ -29,6 +29,7 @@ export function start() {
 
 export function update(now) {
   groups = now.groups
+  $('groups-tab').classList.toggle('unused', !groups.length)
   for (const m of groups.flatMap(g => g.members)) if (m.alias && !m.self) setAlias(m.peer, visible(m.alias))
   if (isShown('groups')) drawGroups()
 }

@@ -3,30 +3,61 @@
 
 import * as attention from './attention.js'
 import { one, post } from './api.js'
-import { $, alarm, button, copier, h, keyed, setText } from './dom.js'
-import { fileIcon, isPicture } from './folderview-icon.js'
+import { browse } from './browse.js'
+import { $, alarm, button, h, keyed, remover, setText } from './dom.js'
+import { fileIcon, isViewable } from './folderview-icon.js'
 import { here } from './here.js'
 import { offerToJoinGroup } from './invitations.js'
 import { t } from './lang.js'
-import { makeRoom } from './now.js'
+import { messageBox, messageCopier } from './message.js'
+import { load as loadNames, trust } from './names.js'
+import { isSaved, makeRoom, subjectOf } from './now.js'
 import { title } from './offers.js'
 import { offeredThumbnail, showOffer } from './pictures.js'
 import { isShown } from './places.js'
-import { isInvitation, petname, setAlias, size, visible, visibleText, who } from './text.js'
+import { isInvitation, petname, setAlias, size, visible, who } from './text.js'
 
 let offers = []
 let coming = [] // downloads
 
-export function start() { attention.offer($('notify')) }
+export function start() {
+  attention.offer($('notify'))
+  document.addEventListener('visibilitychange', moveMessagesToList)
+}
 
 export function update(now) {
   offers = now.offers
-  for (const o of offers) { // after accepting a message without files, remove its offer; the sender has already been notified
-    if (!read.has(o.id) || o.state !== 'delivered' || ended.has(o.id)) continue
+  moveMessagesToList()
+}
+
+let strangersMessagesLeft = 20 // further ones wait as notices, so that they can't displace the saved rows
+
+/** moveMessagesToList ends the notices of messages that the user can read in the list of the first page. */
+export function moveMessagesToList() {
+  const isListSeen = isShown('send') && !document.hidden && $('activity-off').hidden
+  for (const o of offers.filter(o => o.text && !ended.has(o.id))) {
+    if (isListSeen && isSaved(subjectOf({ offer: o.id }), true)) read.add(o.id)
+    const waits = o.state === 'waiting' && isOnlyMessage(o) && !read.has(o.id)
+    if (isListSeen && waits && (petname(o.from) !== undefined || strangersMessagesLeft-- > 0)) confirmMessage(o).catch(alarm)
+    if (!read.has(o.id) || o.state !== 'delivered') continue
     ended.add(o.id)
-    post('inbox/decline', { id: o.id }).catch(alarm)
+    post('inbox/decline', { id: o.id }).catch(() => {}) // removes the offer, unless another tab has done that
   }
   draw()
+}
+
+/** @type {(offer: {items?: any[], text?: string}) => boolean} */
+const isOnlyMessage = offer => !offer.items?.length && !isInvitation(offer.text)
+
+/** @type {(offer: {id: string}) => Promise<void>} confirmMessage tells the sender that the message has arrived. */
+async function confirmMessage({ id }) {
+  read.add(id)
+  await post('inbox/accept', { id }).catch(error => {
+    if (error.key === 'error.no_offer') return // another tab was faster
+    ended.add(id) // the notice stays, without a further try
+    read.delete(id)
+    throw error
+  })
 }
 
 // moving updates the progress of accepted offers from the list of all transfers.
@@ -37,7 +68,7 @@ export function moving({ transfers }) {
 
 const taken = new Set() // offers accepted in this tab while it did not show the transfers, until the user dismisses their notice
 const isComing = o => taken.has(o.id) && o.state === 'accepted' && o.items?.length > 0
-const read = new Set() // messages without files that were accepted in this tab
+const read = new Set() // messages that need no notice any more
 const ended = new Set() // messages in `read` whose offers were removed
 const isMessage = o => o.text && !read.has(o.id) && (o.state === 'accepted' || o.state === 'delivered')
 
@@ -47,8 +78,8 @@ const shownMax = 5 // number of notices
 // messages until the user dismisses them.
 function draw() {
   for (const o of offers) if (o.alias) setAlias(o.from, visible(o.alias))
-  const asking = offers.filter(o => o.state === 'waiting')
-  const shown = [...asking, ...offers.filter(o => isMessage(o) || isComing(o))]
+  const asking = offers.filter(o => o.state === 'waiting' && !read.has(o.id))
+  const shown = [...asking, ...offers.filter(o => isMessage(o) || isComing(o) && !isShown('send'))]
   $('inbox-list').hidden = !shown.length
   keyed($('inbox-list'), shown.slice(0, shownMax), o => o.id, makeNotice)
   const more = shown.length - shownMax
@@ -70,7 +101,7 @@ function makeNotice(o) {
     if (!o.items?.length) read.add(o.id)
     await post('inbox/accept', { id: o.id, ...more })
   }
-  const accept = button(o.items?.length ? t.accept : invites ? t.join : t.gotIt, '', take())
+  const accept = button(invites ? t.join : t.accept, '', take())
   accept.classList.add('main')
   const first = o.items?.[0]
   const icon = first && fileIcon(first, () => petname(o.from) !== undefined && offeredThumbnail(o.id, first.name) || undefined) // a stranger's picture needs a click
@@ -80,33 +111,43 @@ function makeNotice(o) {
     files = text
     if (text) draw()
   })
-  const always = button('', '', take({ always: true }))
-  always.className = 'plain'
-  const decline = button('', '', async () => {
-    if (!isComing(o)) await post('inbox/decline', { id: o.id })
-    taken.delete(o.id)
-    draw()
+  const elsewhere = button(t.saveElsewhere, '', async () => {
+    const folder = await browse(t.saveElsewhereAsk(title(o)))
+    if (folder) await take({ dir: folder.path })()
   })
+  const always = button('', '', async () => {
+    if (petname(o.from) === undefined && !await trust(o.from, who(o.from))) return
+    await take({ always: true })()
+    await loadNames()
+  })
+  elsewhere.className = always.className = 'plain'
+  const decline = button(t.decline, '', () => post('inbox/decline', { id: o.id }))
+  const cross = remover(title(o, t.aMessage), async () => {
+    if (o.state === 'waiting') await confirmMessage(o)
+    read.add(o.id)
+    taken.delete(o.id)
+    moveMessagesToList()
+  })
+  const text = !(invites && o.state === 'waiting') && o.text
   return {
     element: h('li', {}, h('div', { class: 'item' }, icon, h('div', { class: 'text' }, h('p', {}, h('strong', {}, from), ' ' + t.sendsYou + ' ', h('bdi', {}, title(o, t.aMessage))), bar, meta),
-      h('div', { class: 'acts' }, accept, look, decline, always)), o.text && !(invites && o.state === 'waiting') && messageBox(o.text)),
+      h('div', { class: 'acts' }, accept, look, decline, elsewhere, always, text && messageCopier(text))), text && messageBox(text), cross),
     update(now) {
       o = now
-      const asks = o.state === 'waiting'
-      const load = isComing(o) && coming.find(down => down.what === o.items[0].name || down.name?.startsWith(o.items[0].name))
+      const asks = o.state === 'waiting' && !isOnlyMessage(o)
+      const load = isComing(o) && coming.find(down => down.offer === o.id)
       setText(from, who(o.from))
       setText(meta, isComing(o) ? t.receiving(load?.total ? Math.floor(100 * load.done / load.total) : 0)
         : [files, o.items?.length ? size(o.size) + ' · ' + t.savedIn(here.folder) : '', petname(o.from) === undefined ? t.notAContact : ''].filter(Boolean).join(' · '))
       bar.hidden = !isComing(o)
       bar.value = load?.total ? load.done / load.total : 0
-      look.hidden = !asks || !first || !!o.sealed || o.count === 1 && first.kind !== 'dir' && !isPicture(first.name)
-      accept.hidden = !asks
-      always.hidden = !asks || !o.items?.length // a message is already complete
-      decline.hidden = asks && !o.items?.length && !invites // the user has read it already
+      look.hidden = !asks || !first || !!o.sealed || o.count === 1 && first.kind !== 'dir' && !isViewable(first.name)
+      accept.hidden = decline.hidden = !asks
+      elsewhere.hidden = always.hidden = !asks || invites
+      cross.hidden = asks
       setText(always, t.acceptAlways(who(o.from)))
-      setText(decline, asks ? t.decline : t.dismiss)
-      if (!invites) accept.setAttribute('aria-label', (o.items?.length ? t.acceptThing : t.gotItFrom)(title(o, t.aMessage), who(o.from)))
-      decline.setAttribute('aria-label', (asks ? t.declineThing : t.dismissFrom)(title(o, t.aMessage), who(o.from)))
+      if (!invites) accept.setAttribute('aria-label', t.acceptThing(title(o, t.aMessage), who(o.from)))
+      decline.setAttribute('aria-label', t.declineThing(title(o, t.aMessage), who(o.from)))
     },
   }
 }
@@ -120,12 +161,4 @@ async function countFiles({ id, state, count, items }) {
   if (items.length === count && items.every(item => item.kind !== 'dir')) return count > 1 ? t.files(count) : ''
   const tree = await one('inbox/files', { id }).catch(() => undefined)
   return tree ? (tree.more ? '> ' : '') + t.files(tree.files.filter(file => file.kind !== 'dir').length) : ''
-}
-
-// messageBox shows a message and a button that copies the visible text.
-export function messageBox(text) {
-  const seen = visibleText(text)
-  return h('div', { class: 'sent-text' },
-    h('div', { class: 'text-box', tabindex: 0, role: 'group', 'aria-label': t.theMessage, dir: 'auto' }, seen),
-    copier(seen, t.messageCopied, t.copy, t.copyMessage))
 }

@@ -1,12 +1,11 @@
 // Links to shares: for people with p2pshare, and for browsers. The latter can also receive files.
 
 import { one, post, remove } from './api.js'
-import { $, act, button, copier, h, keyed, pages, setText, show as showDialog, tell } from './dom.js'
+import { $, act, button, copier, h, keyed, setText, show as showDialog, tell } from './dom.js'
 import { here, lastName, opener, revealer } from './here.js'
 import { reachText } from './internet.js'
 import { t } from './lang.js'
 import * as library from './library.js'
-import { topList } from './now.js'
 import { thumbnail } from './pictures.js'
 import { size, until, visible } from './text.js'
 import { said } from './words.js'
@@ -14,7 +13,7 @@ import { said } from './words.js'
 let served = []
 
 let told // whether the list was received before
-const files = new Map() // files received from browsers, by path; they stay listed when their link has ended
+const files = new Map() // files received from browsers, by path
 
 export function update({ links }) {
   const fresh = links.flatMap(l => l.files ?? []).filter(f => !files.has(f.path))
@@ -50,8 +49,6 @@ export function start() {
 // openLink returns the active browser link of a share, if there is one.
 export const openLink = share => served.find(l => l.id === share.id && l.name === share.name)
 
-const selectTop = topList(f => 'file ' + f.path, () => false, draw)
-
 // draw lists the links and the files received through them. The link of a share is shown in
 // the row of that share instead.
 function draw() {
@@ -60,7 +57,6 @@ function draw() {
   $('links').hidden = !others.length
   keyed($('links-list'), others, l => l.url, makeRow)
   const newest = [...files.values()].reverse()
-  pages($('guest-files'), selectTop(newest), f => f.path, arrived, '', draw, 5)
   const shown = $('dialog').querySelector('.arriving')
   if (shown) keyed(shown, newest.filter(f => served.find(l => l.url === shown.getAttribute('data-url'))?.files?.some(of => of.path === f.path)), f => f.path, arrived, t.nothingArrived)
   changed()

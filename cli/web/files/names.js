@@ -24,7 +24,8 @@ let changed = () => {}
 // onChange sets the function to call after the contacts were loaded.
 export function onChange(f) { changed = f }
 
-// trust saves a device as a contact, after the user has compared its words and confirmed its name.
+// trust saves a device as a contact, after the user has compared its words and confirmed its name. It reports
+// whether the user has agreed.
 export async function trust(peer, name) {
   const device = await one('device', { peer })
   const field = h('input', { name: 'answer', required: true, autocomplete: 'off', value: device.suggested })
@@ -34,6 +35,7 @@ export async function trust(peer, name) {
   field.focus()
   field.select()
   if (await saved) tell(t.contactSaved(visible(field.value.trim())))
+  return saved
 }
 
 export const untrust = (peer, name) => ask(t.removeContactAsk(name), '', t.remove, () => change('untrust', { who: peer }))

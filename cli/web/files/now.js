@@ -1,29 +1,68 @@
-// Decides which transfers stand at the top of the first page: those that run, and those that have
-// ended since the user last began or accepted one. activity.js lists the others.
+// Gives each transfer one row in the list of the first page. While a transfer runs, transfers.js or offers.js draws it.
+// When it has ended, the row that the peer has saved takes its place, and activity.js draws that. Both have the same subject.
 
-const fresh = new Set() // keys of transfers that ran or appeared while this page was open
-const running = new Set()
+/** @type {(transfer: {offer?: string, name?: string}) => string} */
+export const subjectOf = ({ offer, name }) => offer ? 'offer ' + offer : 'name ' + name
+
+/** @type {Map<string, boolean>} the subjects of the saved rows, and whether one of them is complete */
+let saved = new Map()
+/** @type {{open: Set<string>, recent: Set<string>, redraw: () => void}[]} */
 const lists = []
+let past = { redraw() {}, makeRoom() {} }
 
-// topList returns a function that selects the transfers of one kind for the top. redraw is called
-// when ended transfers have to leave it.
-export function topList(key, runs, redraw) {
-  let known // keys of the previous call; the first call has the transfers from before this page was opened
-  lists.push(redraw)
-  return items => {
-    for (const item of items) {
-      if (runs(item)) running.add(key(item))
-      else running.delete(key(item))
-      if (runs(item) || known && !known.has(key(item))) fresh.add(key(item))
-    }
-    known = new Set(items.map(key))
-    return items.filter(item => fresh.has(key(item)))
+/** @param {typeof past} list the functions of the list of saved rows */
+export function setSavedList(list) { past = list }
+
+/** @param {typeof saved} subjects */
+export function setSaved(subjects) {
+  saved = subjects
+  for (const list of lists) list.redraw()
+}
+
+/** @type {(subject: string, mustBeComplete: boolean) => boolean} */
+export const isSaved = (subject, mustBeComplete) => mustBeComplete ? !!saved.get(subject) : saved.has(subject)
+
+/** @type {(subject: string) => boolean} */
+export const isRunning = subject => lists.some(list => list.open.has(subject))
+
+/**
+ * runningList returns the functions that select and remove the rows of one kind of transfer. A transfer that ends
+ * while the page is open stays until its saved row is loaded. If the peer saves no rows, it stays until it is removed.
+ * @param {(item: any) => {subject: string, isOpen: boolean, isComplete: boolean}} describe
+ * @param {() => void} redraw
+ * @returns {{select: (items: any[]) => any[], remove: (id: string) => void}}
+ */
+export function runningList(describe, redraw) {
+  const list = { open: new Set(), recent: new Set(), redraw }
+  let known // IDs of the previous call; the first call has the transfers from before this page was opened
+  lists.push(list)
+  return {
+    select(items) {
+      const openBefore = [...list.open].join()
+      list.open.clear()
+      for (const item of items) {
+        const { subject, isOpen, isComplete } = describe(item)
+        if (isOpen || known && !known.has(item.id)) list.recent.add(item.id)
+        if (isOpen) list.open.add(subject)
+        else if (isSaved(subject, isComplete)) list.recent.delete(item.id)
+      }
+      known = new Set(items.map(item => item.id))
+      if ([...list.open].join() !== openBefore) past.redraw()
+      return items.filter(item => list.recent.has(item.id))
+    },
+    remove(id) {
+      list.recent.delete(id)
+      redraw()
+    },
   }
 }
 
-// makeRoom removes the ended transfers, and scrolls to the top, where a new one is about to appear.
+/** makeRoom moves the ended transfers down, and scrolls to the top, where a new one is about to appear. */
 export function makeRoom() {
-  for (const key of fresh) if (!running.has(key)) fresh.delete(key)
-  for (const redraw of lists) redraw()
+  for (const list of lists) {
+    list.recent.clear()
+    list.redraw()
+  }
+  past.makeRoom()
   scrollTo(0, 0)
 }

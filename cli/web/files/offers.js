@@ -1,14 +1,15 @@
 // Offers that were sent from this device, and their state.
 
 import { post, remove } from './api.js'
-import { $, button, copier, h, pages, setText, tell } from './dom.js'
+import { $, button, copier, h, pages, remover, setText, tell } from './dom.js'
 import { codeReach } from './internet.js'
 import { t } from './lang.js'
 import { anyBrowser, field, picture } from './links.js'
-import { topList } from './now.js'
+import { runningList, subjectOf } from './now.js'
 import { thumbnail } from './pictures.js'
 import { isShown } from './places.js'
-import { clock, isInvitation, rate, setAlias, size, span, visible, who } from './text.js'
+import { isInvitation, rate, setAlias, size, span, visible, who } from './text.js'
+import { describeUses, hasNoLimit, makeLimitLifter } from './uses.js'
 import { saidIn } from './words.js'
 
 let offers = [] // newest first
@@ -21,9 +22,10 @@ const byLink = new Set() // IDs of the offers that show their link instead of th
 // made immediately shows an offer that was created in this tab. files are the sources for its thumbnail.
 export function made(offer, withLink, files = []) {
   if (withLink) byLink.add(offer.id)
-  offers = [offer, ...offers.filter(o => o.id !== offer.id)]
+  offers = [offers.find(o => o.id === offer.id && !isOpen(o)) ?? { uses: offer.left, ...offer }, ...offers.filter(o => o.id !== offer.id)]
   draw()
-  const row = $('offers').rows.get(offer.id).element
+  const row = $('offers').rows.get(offer.id)?.element
+  if (!row) return // it has ended already
   const first = files.find(file => file.name === offer.items?.[0].name)
   if (first) row.querySelector('.fv-icon').replaceWith(thumbnail({ ...first, kind: offer.items[0].kind }))
   row.querySelector('h3').focus({ preventScroll: true })
@@ -36,7 +38,7 @@ export function update(now) {
     for (const taker of o.takers ?? []) {
       if (taker.peer && taker.alias) setAlias(taker.peer, visible(taker.alias))
       const key = o.id + ' ' + (taker.peer || taker.alias)
-      if (told && !isShown('send') && states.get(key) !== taker.state && news[taker.state]) tell(taker.picked ? title(o) + ': ' + describePick(taker) : news[taker.state](title(o), whoTakes(taker)))
+      if (told && !isShown('send') && states.get(key) !== taker.state && news[taker.state]) tell(taker.picked ? title(o) + ': ' + describeTakerPick(taker) : news[taker.state](title(o), whoTakes(taker)))
       states.set(key, taker.state)
     }
   }
@@ -56,10 +58,10 @@ export function moving({ transfers }) {
 }
 
 const isOpen = o => o.state === 'waiting' || o.state === 'accepted'
-const selectTop = topList(o => 'offer ' + o.id, o => isOpen(o) || o.state === 'left', () => told && draw())
+const list = runningList(o => ({ subject: subjectOf({ offer: o.id }), isOpen: isOpen(o) || o.state === 'left', isComplete: false }), () => told && draw())
 
 function draw() {
-  pages($('offers'), selectTop(offers), o => o.id, makeRow, '', draw, 5)
+  pages($('offers'), list.select(offers), o => o.id, makeRow, '', draw, 5)
 }
 
 // title returns the name of an offer: its first file, or the beginning of its message.
@@ -78,10 +80,13 @@ function begin(text) {
 // whoTakes returns the name of a receiver: a device, or a browser with its address.
 const whoTakes = taker => taker.peer ? who(taker.peer) : t.browserAt(visible(taker.alias ?? ''))
 
-/** @type {(taker: { picked: { count: number } }) => string} */
-const describePick = taker => t.pickedBy(whoTakes(taker), taker.picked.count)
+/** @type {(who: string, picked: { count: number, of?: number }) => string} */
+export const describePick = (who, { count, of }) => of ? t.hasFiles(who, count, of) : t.pickedBy(who, count)
 
-const ends = { delivered: t.delivered, declined: t.declined, expired: t.expired, locked: t.lockedOffer, ended: t.ended, left: t.leftThere }
+/** @type {(taker: any) => string} */
+const describeTakerPick = taker => describePick(whoTakes(taker), taker.picked)
+
+const ends = { delivered: t.delivered, declined: t.declined, expired: t.expired, locked: t.lockedOffer, ended: t.activityOutcomes.stopped, left: t.leftThere }
 
 function makeRow(o) {
   const meta = h('p', { class: 'meta' })
@@ -89,24 +94,25 @@ function makeRow(o) {
   const bar = h('progress', { max: 1, hidden: true, 'aria-label': title(o) })
   const numbers = h('p', { class: 'meta' })
   const code = h('div')
-  const cancel = button(t.cancel, t.cancelSending(title(o)), async () => {
-    await remove('offers', { id: o.id })
-    tell(t.notOffered(title(o)))
-  })
+  const cancel = button(t.cancel, t.cancelSending(title(o)), () => remove('offers', { id: o.id }))
   cancel.className = 'plain'
+  const cross = remover(title(o), () => list.remove(o.id))
+  const lifter = makeLimitLifter(o.id)
   const element = h('li', {}, h('div', { class: 'item short' }, o.items?.[0] && thumbnail({ name: o.items[0].name, kind: o.items[0].kind }),
-    h('div', { class: 'text' }, h('h3', { tabindex: -1 }, h('bdi', {}, title(o))), meta, state, bar, numbers), h('div', { class: 'acts' }, cancel)), code)
+    h('div', { class: 'text' }, h('h3', { tabindex: -1 }, h('bdi', {}, title(o))), meta, state, bar, numbers), h('div', { class: 'acts' }, cancel)), code, lifter.element, cross)
   return {
     element,
     update(now) {
       o = now
       const open = isOpen(o)
       const lasts = open || o.state === 'left'
-      setText(meta, [o.to && o.state !== 'delivered' && t.to(who(o.to)), o.items?.length && (o.size || !o.hashing) ? size(o.size) : '', lasts ? t.untilTime(clock(o.expires)) : ''].filter(Boolean).join(' · '))
+      setText(meta, [o.to && o.state !== 'delivered' && t.to(who(o.to)), o.items?.length && (o.size || !o.hashing) ? size(o.size) : '', lasts && describeUses(o)].filter(Boolean).join(' · '))
       const taking = (o.takers ?? []).filter(taker => taker.state === 'accepted')
       setText(state, describe(o, open, taking))
       state.className = o.state === 'locked' || o.problem ? 'warn' : o.state === 'delivered' ? 'good' : ''
       cancel.hidden = !lasts
+      cross.hidden = lasts
+      lifter.update(o)
       element.className = o.state === 'delivered' ? 'done' : lasts ? 'running' : 'failed'
       bar.hidden = numbers.hidden = !open || !taking.length
       meta.hidden = !bar.hidden && !!o.to // the other lines then have the receiver and the size
@@ -119,15 +125,15 @@ function makeRow(o) {
 function describe(o, open, taking) {
   const all = takers => takers.map(whoTakes).join(', ')
   const have = (o.takers ?? []).filter(taker => taker.state === 'delivered' && !taker.picked)
-  const results = [have.length && t.deliveredTo(all(have)), ...(o.takers ?? []).filter(taker => taker.picked).map(describePick)].filter(Boolean)
+  const results = [have.length && t.deliveredTo(all(have)), ...(o.takers ?? []).filter(taker => taker.picked).map(describeTakerPick)].filter(Boolean)
   const browsing = (o.takers ?? []).filter(taker => taker.browsing && !taker.picked)
-  if (!open) return results.length ? results.join(' · ') + (o.state === 'delivered' ? '' : ' · ' + t.ended) : ends[o.state]
+  if (!open) return results.join(' · ') || ends[o.state]
   return [
     ...results,
     browsing.length && t.linkOpenedBy(all(browsing)),
     taking.length && t.downloading(all(taking), taking.length),
     o.problem ? visible(saidIn(o, 'problem')) : o.sealed && o.items?.length ? t.leaving : o.to ? !taking.length && t.mustAccept
-      : o.left > 0 && t.waitingFor(o.left),
+      : o.left > 0 && !hasNoLimit(o) && (o.left > 1 || !o.takers?.some(taker => taker.browsing)) && t.waitingFor(o.left),
     o.tries && t.wrongCodes(o.tries),
   ].filter(Boolean).join(' · ')
 }

@@ -20,16 +20,18 @@ const search = codeSearch($('get').what, $('received'),
 // partOfCode matches a number that is no year, alone or with words. The peer then says what is missing or wrong.
 const partOfCode = /^(?!(19|20)\d\d\b)\d{4,6}([\s-]+[a-z]+)*$/i
 
+const searchFilter = /(^|\s)(ext|size):/
+
 export function start() {
   const field = $('get').what
   remember($('pass-on'))
-  $('get').addEventListener('submit', act(async event => {
+  $('get').addEventListener('submit', act(async () => {
     const what = field.value.trim()
     search.end()
     closeResults()
-    if (event.submitter !== $('search') && partOfCode.test(what)) return void take().catch(alarm)
+    if (partOfCode.test(what)) return void take().catch(alarm)
     try {
-      await (event.submitter === $('search') ? searchFor(what) : get({ what }))
+      await (searchFilter.test(what) ? searchFor(what) : get({ what }))
     } catch (error) { // codes and invitations are secret, so the API refuses to search for them as names
       if (error.key === 'error.is_invitation') {
         if (await offerToJoinGroup(what)) field.value = ''
@@ -40,7 +42,7 @@ export function start() {
       take().catch(alarm) // not awaited, because the next click may cancel it
       return
     }
-    if (event.submitter === $('search')) return
+    if (!$('find').hidden) return
     if (field.value.trim() === what) field.value = '' // otherwise the user is already typing the next one
   }))
 }

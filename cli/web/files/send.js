@@ -37,6 +37,7 @@ export function start() {
     sendOnly(pressed, () => files).catch(alarm)
   })
   for (const type of ['dragover', 'dragleave', 'drop']) document.addEventListener(type, markDropTarget)
+  addEventListener('paste', takePastedText)
   drawNextStep()
 }
 
@@ -78,6 +79,36 @@ export function chooseFor(receiver) {
 export function preselect(paths) {
   go('send')
   put(paths.filter(path => !chosen.some(thing => thing.path === path)).map(path => ({ path, name: lastName(path) })))
+}
+
+/** @type {Map<string, any[]>} what this tab has sent, by offer. The peer deletes its copies of such files. */
+const sentThings = new Map()
+
+/**
+ * chooseAgain makes an earlier transfer the draft, in place of the chosen files. It sends nothing.
+ * @param {{offer?: string, files?: {name: string, kind: string, path?: string}[], text?: string}} earlier without files if their places are unknown
+ */
+export function chooseAgain({ offer, files, text }) {
+  const again = sentThings.get(offer)?.map(withoutCopy) ?? files?.map(({ path, kind }) => ({ path, kind, name: lastName(path) }))
+  if (text) $('send-text').value = text
+  chosen = chosen.filter(thing => thing.sending)
+  put(again ?? [])
+  if (again) return $('receivers').querySelector('button').focus()
+  tell(t.chooseFilesAgain)
+  $('choose-send-files').focus()
+}
+
+/** @type {(thing: any) => any} */
+const withoutCopy = thing => ({ ...thing, root: undefined, batch: undefined, files: thing.files?.map(file => ({ ...file, copied: false })) })
+
+/**
+ * takePastedText adds a text to the message if it was pasted outside of all fields.
+ * @param {ClipboardEvent} event
+ */
+function takePastedText(event) {
+  if (event.defaultPrevented || $('send').hidden || document.querySelector('dialog[open], :is(input, textarea):focus')) return
+  $('send-text').value += event.clipboardData.getData('text/plain')
+  drawNextStep()
 }
 
 // add adds files that were dropped or chosen.
@@ -202,6 +233,7 @@ async function send({ to, byLink }, now, text) {
     chosen = chosen.filter(thing => !now.includes(thing))
     if ($('send-text').value === text) $('send-text').value = ''
     row.end()
+    sentThings.set(offered.id, now)
     made(offered, byLink, now.map(describeThing))
   } catch (error) {
     row.end()

@@ -27,7 +27,7 @@ export function start() {
   $('network').addEventListener('submit', act(joinNetwork))
   for (const name of [...rates, 'bootstrap']) field(name).addEventListener('input', () => edited.add(name))
   $('restart').addEventListener('click', act(() => ask(t.restartAsk, t.restartMeans, t.restart, () => post('restart'))))
-  for (const id of ['quit', 'quit-top']) $(id).addEventListener('click', act(() => ask(t.quitAsk, t.quitMeans, t.quit, () => post('quit'))))
+  $('quit-top').addEventListener('click', act(() => ask(t.quitAsk, t.quitMeans, t.quit, () => post('quit'))))
   $('logout').addEventListener('click', act(async () => {
     await post('logout')
     forgetLogin()
@@ -95,7 +95,7 @@ function draw(now) {
   $('save-server').disabled = field('bootstrap').disabled
   field('ipfs').disabled ||= !!now.closed_network
   setText($('needs-restart'), now.needs_restart ? t.afterRestart : '')
-  $('restart').hidden = $('quit').hidden = !now.can_restart
+  $('restart').hidden = !now.can_restart
   $('restart').className = now.needs_restart ? 'main' : ''
 }
 

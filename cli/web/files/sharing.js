@@ -4,7 +4,7 @@
 import { post, remove } from './api.js'
 import { makeAudience } from './audience.js'
 import { browse } from './browse.js'
-import { $, alarm, ask, button, h, remember, tell } from './dom.js'
+import { $, alarm, ask, button, h, remember, remover, tell } from './dom.js'
 import { chooser, copyIn, missing, things, title, working } from './files.js'
 import { t } from './lang.js'
 import * as library from './library.js'
@@ -136,8 +136,7 @@ export function showNew(share) {
   const name = visible(share.name)
   newest = share.path
   const forSome = !!share.scope?.to
-  const dismiss = button(t.dismiss, t.dismissThing(name), async () => notice.remove())
-  dismiss.className = 'plain'
+  const dismiss = remover(name, async () => notice.remove())
   const notice = h('div', { class: 'notice' }, h('div', { class: 'item short' }, h('p', { class: 'text title' }, t.isShared(name)), h('div', { class: 'acts' }, dismiss)),
     h('p', { class: 'quiet' }, forSome ? t.theyFindIt : t.giveLink), field(share.link, t.link),
     !forSome && h('p', {}, button(t.forPhones, t.forPhonesThing(name), () => showLink(share))))

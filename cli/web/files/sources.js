@@ -22,7 +22,7 @@ export function drawSources(box, sources, running) {
   const rates = shown.reduce((sum, s) => sum + s.rate, 0) || 1
   const height = shown.length * rowHeight
   const middle = height / 2
-  const names = shown.map(s => s.mirror ? host(s.mirror) : who(s.peer))
+  const names = shown.map(nameSource)
   const said = shown.map((s, i) => t.atRate(names[i], size(s.bytes), s.rate && rate(s.rate))).join('; ')
   box.replaceChildren(svg('svg', { class: 'flow', viewBox: `0 0 ${width} ${height}`, width, height, role: 'img', 'aria-label': t.whoSends(said) },
     shown.map((s, i) => {
@@ -40,6 +40,9 @@ export function drawSources(box, sources, running) {
     svg('text', { x: right + 18, y: middle + 4, class: 'you' }, t.you)),
   sources.length > sourcesMax ? h('p', { class: 'meta' }, t.moreFiles(sources.length - sourcesMax)) : '')
 }
+
+/** @type {(source: {peer?: string, mirror?: string}) => string} */
+export const nameSource = source => source.mirror ? host(source.mirror) : who(source.peer)
 
 const cut = (text, max) => text.length > max ? text.slice(0, max - 1) + '…' : text
 function host(url) { try { return new URL(url).host } catch { return url } }

@@ -1,7 +1,7 @@
 // Common parts of the history, the conflicts and the tree of a synced folder.
 
 import { post } from './api.js'
-import { button, h, setText } from './dom.js'
+import { button, h, remover, setText } from './dom.js'
 import { t } from './lang.js'
 import { visible } from './text.js'
 import { causeOf, said } from './words.js'
@@ -107,10 +107,10 @@ export function makeOutcome() {
       const skipped = listSkipped(result)
       const summary = [text, result.waiting && t.changesWait(result.waiting)].filter(Boolean).join(' ')
       if (!summary && !skipped.length) return
-      const dismiss = plain(button(t.gotIt, '', () => {
+      const dismiss = remover(summary || t.messageTitle, () => {
         element.focus({ preventScroll: true })
         notice.remove()
-      }))
+      })
       const notice = h('div', { class: 'notice ended item short' + (skipped.length || result.waiting ? ' warn' : '') },
         h('div', { class: 'text' }, summary && h('p', {}, summary), skipped), h('div', { class: 'acts' }, dismiss))
       element.append(notice)

@@ -34,8 +34,8 @@ export function clock(time) {
 /** @type {(time: string) => string} */
 export const exactClock = time => new Date(time).toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'medium' })
 
-// shortPeer returns the end of a peer ID, because all peer IDs begin alike.
-export const shortPeer = id => id ? '…' + id.slice(-8) : ''
+// shortPeer returns the same short ID as the commands print.
+export const shortPeer = id => id ? id.slice(0, 12) + '…' : ''
 
 /** @type {(text?: string) => boolean} */
 export const isInvitation = text => /^p2pshare-invite-[\w=.-]+$/.test(text ?? '')
@@ -56,13 +56,18 @@ export const petnames = () => [...book]
 const aliases = new Map()
 export const setAlias = (id, name) => aliases.set(id, name)
 
+/** @type {(id: string, name: string) => void} rememberAlias keeps a name that is known already, because it is newer. */
+export const rememberAlias = (id, name) => { setAlias(id, aliases.get(id) ?? name) }
+
 // who returns the name of a device: that of the contact, otherwise its own alias. If
-// another device has a similar name, the end of the ID is added.
+// another device has a similar name, the ID is added.
 export function who(id) {
   const name = book.get(id) ?? aliases.get(id)
   if (!name) return shortPeer(id)
-  const alike = [...book, ...aliases].some(([other, theirs]) => other !== id && plainly(theirs) === plainly(name))
-  return alike && !book.has(id) ? among(name) + ' ' + shortPeer(id) : among(name)
+  const alike = [...book, ...aliases].filter(([other, theirs]) => other !== id && plainly(theirs) === plainly(name))
+  if (!alike.length || book.has(id)) return among(name)
+  const isImitated = alike.some(([other]) => shortPeer(other) === shortPeer(id))
+  return among(name) + ' ' + (isImitated ? id : shortPeer(id))
 }
 
 const plainly = name => name.normalize('NFKC').replace(/\s+/g, '').toLowerCase()

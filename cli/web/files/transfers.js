@@ -1,26 +1,20 @@
 // Lists downloads and uploads.
 
+import { removeFailure } from './activity.js'
 import { post, remove } from './api.js'
 import { browse } from './browse.js'
-import { $, act, ask, button, h, keyed, pages, setText, tell } from './dom.js'
+import { $, alarm, ask, button, h, keyed, remover, setText, tell } from './dom.js'
+import { fileIcon } from './folderview-icon.js'
 import { here, lastName, opener, revealer, setTarget } from './here.js'
 import { t } from './lang.js'
 import * as library from './library.js'
-import { makeRoom, topList } from './now.js'
+import { makeRoom, runningList, subjectOf } from './now.js'
 import { title as offerTitle } from './offers.js'
-import { thumbnail } from './pictures.js'
+import { setDownloads } from './onward.js'
 import { go, isShown } from './places.js'
-import { drawSources } from './sources.js'
-import { makeStrip } from './strip.js'
+import { drawSources, nameSource } from './sources.js'
 import { among, rate, size, span, visible, who } from './text.js'
 import { said } from './words.js'
-
-export function start() {
-  library.follow('send', shares => {
-    kept = shares.filter(share => share.kept && share.state !== 'missing')
-    draw()
-  })
-}
 
 let searchFor
 
@@ -37,6 +31,8 @@ export async function get({ name = undefined, ...request }) {
   if (accepted.note) tell(t.unverifiedShortcut)
   go('send')
   draw()
+  const early = down?.find(one => one.id === accepted.id) // the event may come before the answer
+  if (early && isUnknownName(early)) await searchInstead(early)
 }
 
 const called = new Map() // names of the downloads that were started in this tab, by ID
@@ -47,34 +43,34 @@ const linked = what => !/p2pshare:|:\/\//i.test(what) ? what : what.match(/(?:p2
 const seen = new Map() // last known state of each download
 
 let down // downloads, newest first
-let kept = [] // downloaded files that are not shared with other devices
-let accepted = [] // offers to this device with several files
+let accepted = [] // offers of files to this device
 
-// offerOf returns the offer of a download with several files, if it is still known.
-const offerOf = one => accepted.find(o => one.what?.startsWith(o.items[0].name + ' ') && one.what.includes(` ${o.count - 1} `))
+// offerOf returns the offer of a download, if it is still known.
+const offerOf = one => accepted.find(o => o.id === one.offer)
 
-// partsOf returns the files and folders of a finished download that has several.
-function partsOf(one) {
-  const items = one.state === 'done' && offerOf(one)?.items || []
-  return items.map(item => kept.find(share => share.id === item.id) ?? // an offer may have been made before the IDs were known
-    kept.find(share => share.name === item.name && share.size === item.size)).filter(Boolean)
-}
+/** @type {(one: any) => boolean} */
+const wasSentAgain = one => !!one.offer && down.some(other => other.offer && other.what === one.what && +other.id > +one.id)
 
-const selectTop = topList(one => 'download ' + one.id, one => one.state !== 'done', draw)
+const list = runningList(one => ({
+  subject: subjectOf(one),
+  isOpen: one.state === 'failed' ? !wasSentAgain(one) : one.state !== 'done', // a failed download has buttons that help
+  isComplete: one.state === 'done',
+}), draw)
 
 // draw lists the downloads that run, have failed, or have just ended.
 function draw() {
   if (!down) return
-  keyed($('down'), selectTop(down), one => one.id, makeDown)
+  keyed($('down'), list.select(down), one => one.id, makeDown)
 }
 
 export function updateOffers({ offers }) {
-  accepted = offers.filter(o => o.count > 1 && o.items?.length).reverse()
+  accepted = offers.filter(o => o.items?.length)
   draw()
 }
 
 export function update({ transfers }) {
   down = transfers.filter(one => one.direction === 'down').reverse()
+  setDownloads(down)
   const up = transfers.filter(one => one.direction === 'up')
   draw()
   $('uploads').hidden = !up.length
@@ -87,6 +83,7 @@ export function update({ transfers }) {
     const before = seen.get(one.id)
     const ended = before !== one.state && (before || called.has(one.id))
     if (ended && one.state === 'done') tell(t.isHere(title(one)))
+    if (ended && called.has(one.id) && isShown('send') && isUnknownName(one)) searchInstead(one).catch(alarm)
     if (ended && one.state === 'failed' && !isShown('send')) tell(t.didNotCome(title(one), said(one.error)))
     seen.set(one.id, one.state)
   }
@@ -100,22 +97,22 @@ function makeDown(one) {
   const look = opener()
   const reveal = revealer(() => one.path, title(one))
   const icon = h('div', { class: 'icon' })
-  const parts = h('div')
   const meta = h('p', { class: 'meta' })
   const result = h('p', { class: 'good' }, t.receivedFrom(''))
   const problem = h('p', { class: 'bad', role: 'status', hidden: true })
   const choices = h('ul', { class: 'inner', hidden: true, 'aria-label': t.filesOfThatName })
   const picture = h('div')
-  const onward = makeOnward()
   const change = (op, how) => post('transfers/' + op, { id: one.id, ...how })
   const pause = button(t.pause, '', () => change(one.state === 'paused' ? 'resume' : 'pause'))
-  const cancel = button(t.cancel, '', async () => {
+  const end = async () => {
     const loses = one.state === 'running' || one.state === 'paused' || one.state === 'failed' && one.done > 0
     if (loses && !await ask(t.cancelAsk(title(one)), t.cancelMeans, t.cancelYes)) return
+    if (one.state === 'failed') await removeFailure(subjectOf(one))
     await change('cancel', one.state !== 'done' && { remove: true })
     if (loses) tell(t.nothingLeftOf(title(one)))
-  })
-  cancel.className = 'plain'
+  }
+  const cancel = Object.assign(button(t.cancel, '', end), { className: 'plain' })
+  const cross = remover('', end)
   const again = ways.map(way => {
     const element = button('', '', async () => {
       const how = await way.how(one)
@@ -125,7 +122,7 @@ function makeDown(one) {
   })
   const element = h('li', {}, h('div', { class: 'item' }, icon,
     h('div', { class: 'text' }, h('h3', {}, name), result, bar, meta, problem, choices),
-    h('div', { class: 'acts' }, look, reveal, pause, again.map(way => way.element), cancel)), parts, onward.element, picture)
+    h('div', { class: 'acts' }, look, reveal, pause, again.map(way => way.element), cancel)), picture, cross)
   return {
     element,
     update(now) {
@@ -142,17 +139,14 @@ function makeDown(one) {
       setText(meta, describe(one))
       problem.hidden = one.state !== 'failed'
       const several = one.state === 'failed' && one.error?.candidates?.length > 0
-      problem.className = several ? 'warn' : 'bad'
+      problem.className = several || one.error?.key === 'offer.cancelled' ? 'warn' : 'bad'
       setText(problem, several ? t.whichOne
         : one.state === 'failed' ? said(one.error) : '')
       look.hidden = !one.content || one.state === 'failed'
       if (one.content) setTarget(look, describeTarget(one), title(one))
       reveal.hidden = one.state !== 'done'
       label(reveal, reveal.textContent)
-      const items = partsOf(one)
-      keyed(icon, [describeIcon(one, items)], file => JSON.stringify(file), file => ({ element: thumbnail(file) }))
-      keyed(parts, items.length ? [items] : [], () => items.length, () => ({ element: makeStrip(title(one), items, offerOf(one).count) ?? makePartList(items) }))
-      onward.update(one)
+      keyed(icon, [offerOf(one)?.items[0] ?? { name: title(one) }], file => file.name, file => ({ element: fileIcon(file) }))
       pause.hidden = !live
       setText(pause, one.state === 'paused' ? t.resume : t.pause)
       label(pause, pause.textContent)
@@ -162,11 +156,13 @@ function makeDown(one) {
         setText(element, text(one))
         label(element, element.textContent)
       }
-      setText(cancel, live ? t.cancel : one.state === 'failed' ? t.giveUp : t.clear)
-      label(cancel, cancel.textContent)
+      cancel.hidden = !live
+      cross.hidden = live
+      label(cancel, t.cancel)
+      label(cross, t.remove)
       choices.hidden = !several
       if (!choices.hidden && !choices.children.length) choices.append(...one.error.candidates.map(c => candidate(one, c, change)))
-      drawSources(picture, live ? listOtherSources(one) : [], one.state === 'running')
+      drawSources(picture, live && listOtherSources(one).length > 1 ? listOtherSources(one) : [], one.state === 'running')
     },
   }
   function label(button, text) { button.setAttribute('aria-label', t.onThing(text, title(one))) }
@@ -181,77 +177,24 @@ function describeTarget({ content, name, path, is_dir }) {
   return is_dir && share?.id !== content ? { path, name: lastName(path), kind: 'dir' } : { id: content, name, kind: share?.kind }
 }
 
-/**
- * describeIcon returns the file whose thumbnail stands for a download. It has a path only when it is complete.
- * @param {any} one
- * @param {any[]} parts
- */
-function describeIcon(one, parts) {
-  const saved = one.state === 'done' && (one.content ? library.at(one.path) ?? { ...one, kind: one.is_dir && 'dir' } : parts[0])
-  const { name, kind, path } = saved || offerOf(one)?.items[0] || { name: title(one) }
-  return { name, kind, path }
-}
+/** @type {(one: any) => boolean} */
+const isUnknownName = one => ['not_found', 'unasked'].includes(one.error?.kind) && !one.offer && !one.done && !/:/.test(one.what ?? ':')
 
-/**
- * makePartList lists the files of a download that has several.
- * @param {any[]} items
- * @returns {HTMLElement}
- */
-function makePartList(items) {
-  const list = h('ul', { class: 'inner', 'aria-label': t.arrivedFiles })
-  const box = h('div', {}, list)
-  const drawItems = () => pages(list, items, item => item.path, item => ({ element: h('li', { class: 'item' }, thumbnail({ ...item, id: undefined }),
-    h('div', { class: 'text' }, h('bdi', {}, visible(item.name)), ' ', h('span', { class: 'quiet' }, size(item.size))),
-    h('div', { class: 'acts' }, opener(item, visible(item.name)))) }), '', drawItems, 3)
-  drawItems()
-  return box
-}
-
-// makeOnward creates the switch with which the user decides whether others can download a received file from
-// here. It also applies to later downloads. Files that were only for this device have none.
-function makeOnward() {
-  let one
-  const box = h('input', { type: 'checkbox', onchange: act(async () => {
-    const on = box.checked
-    try { // downloading it again keeps the restrictions of its publisher, and sharing its path would not
-      await (on ? post('transfers', { what: one.what || one.content, pick: one.content, target: one.path }) : remove('shares', { what: one.path }))
-    } catch (error) {
-      box.checked = !on
-      throw error
-    }
-    $('pass-on').checked = on
-    $('pass-on').dispatchEvent(new Event('change'))
-  }) })
-  const element = h('label', { class: 'check meta', hidden: true }, box, t.othersCanDownload)
-  let shared
-  return {
-    element,
-    update(now) {
-      one = now
-      const share = one.state === 'done' && one.content && library.at(one.path)
-      if (share) element.hidden = !!share.kept // it stays when the user switches it off
-      if (shared !== !!share) box.checked = shared = !!share
-    },
-  }
+/** @type {(one: any) => Promise<void>} searchInstead takes a name that nobody has for words to search. */
+async function searchInstead(one) {
+  await post('transfers/cancel', { id: one.id })
+  $('get').what.value ||= one.what
+  await searchFor(one.what)
 }
 
 // ways lists the buttons for a failed download, with the errors for which they are shown.
 const inTheWay = ['exists', 'in_the_way']
 const elsewhere = ['no_space', 'too_large_for_disk', 'read_only', 'disk_fails', 'not_mounted', 'no_permission', 'no_such_path']
+/** @type {{text: (one: any) => string, fits: (one: any, kind: string) => boolean, how: (one: any) => any}[]} */
 const ways = [{
-  text: one => t.insteadGet(visible(one.error.similar[0])),
-  fits: one => !!one.error?.similar,
-  how: async one => {
-    await get({ what: one.error.similar[0], literal: true })
-    await post('transfers/cancel', { id: one.id })
-  },
-}, {
   text: () => t.searchInstead,
-  fits: (one, kind) => kind === 'not_found' && !/:/.test(one.what ?? ':'),
-  how: async one => {
-    await post('transfers/cancel', { id: one.id })
-    await searchFor($('get').what.value = one.what)
-  },
+  fits: isUnknownName,
+  how: searchInstead,
 }, {
   text: one => t.saveAs(visible(lastName(one.beside))),
   fits: one => !!one.beside,
@@ -295,7 +238,8 @@ function describe(one) {
     parts.push(t.ofTotal(size(one.done), one.total && size(one.total)))
     if (one.rate) parts.push(rate(one.rate))
     if (one.eta_s) parts.push(t.left(span(one.eta_s)))
-    parts.push(t.fromDevices(listOtherSources(one).length))
+    const sources = listOtherSources(one)
+    parts.push(sources.length === 1 ? t.fromAddress(nameSource(sources[0])) : t.fromDevices(sources.length))
   }
   return parts.filter(Boolean).join(' · ')
 }
