@@ -1,7 +1,7 @@
 // Knows the devices that the user can choose from: the contacts, and the neighbors on the local network.
 
 import { lang } from './lang.js'
-import { isBlocked, petname, petnames, setAlias, visible } from './text.js'
+import { accepted, isBlocked, petname, petnames, setAlias, visible, who } from './text.js'
 
 const nearby = new Map()
 const order = new Intl.Collator(lang)
@@ -17,8 +17,8 @@ export function updateNeighbor(n) {
 // devices returns the contacts and the neighbors, without blocked ones. Contacts come first, and
 // among them those nearby.
 export function devices() {
-  const ids = new Set([...petnames().map(([peer]) => peer), ...nearby.keys()])
+  const ids = new Set([...petnames().map(([peer]) => peer), ...accepted.keys(), ...nearby.keys()])
   return [...ids].filter(peer => !isBlocked(peer))
-    .map(peer => ({ peer, neighbor: nearby.get(peer), contact: petname(peer) !== undefined, name: petname(peer) ?? nearby.get(peer).name }))
+    .map(peer => ({ peer, neighbor: nearby.get(peer), contact: petname(peer) !== undefined, name: petname(peer) ?? nearby.get(peer)?.name ?? who(peer) }))
     .sort((a, b) => +b.contact - +a.contact || +!a.neighbor - +!b.neighbor || order.compare(a.name, b.name) || (a.peer < b.peer ? -1 : 1))
 }

@@ -38,6 +38,9 @@ export async function trust(peer, name) {
   return saved
 }
 
+/** @type {(peer: string, accept: boolean) => Promise<void>} */
+export const setAccepting = (peer, accept) => change('trust', { who: peer, accept })
+
 export const untrust = (peer, name) => ask(t.removeContactAsk(name), '', t.remove, () => change('untrust', { who: peer }))
 
 // block blocks a peer or a file after a confirmation.

@@ -4,14 +4,14 @@
 import { one } from './api.js'
 import { avatar } from './avatar.js'
 import { devices } from './devices.js'
-import { $, button, h, pages, setText, showFilter } from './dom.js'
+import { $, act, button, h, pages, setText, showFilter } from './dom.js'
 import { follower, publisherOf } from './followed.js'
 import { opener } from './here.js'
 import { t } from './lang.js'
 import * as names from './names.js'
 import { chooseFor } from './send.js'
 import { showFolder, thumbnail } from './pictures.js'
-import { size, visible, who } from './text.js'
+import { accepted, size, visible, who } from './text.js'
 import { get } from './transfers.js'
 import { saidIn } from './words.js'
 
@@ -48,18 +48,25 @@ function makeCard(device) {
   const send = button(t.sendDots, '', () => chooseFor({ to: peer }))
   const trust = button('', '', () => device.contact ? names.untrust(peer, called()) : names.trust(peer, called()))
   const block = button(t.block, '', () => names.block(peer, called()))
+  const tick = h('input', { type: 'checkbox', onchange: act(() => names.setAccepting(peer, tick.checked).finally(draw)) })
+  const accepts = h('label', { class: 'check' }, tick, t.acceptWithoutAsking)
   send.className = 'main'
   block.className = 'plain'
   const drawShares = () => pages(shares, device.neighbor?.first ?? [], s => s.id + ' ' + s.name, s => makeShare(device.neighbor, s), '', drawShares, sharesFirst)
   return {
     element: h('li', { class: 'card' }, h('div', { class: 'item' }, avatar(peer),
-      h('div', { class: 'text' }, h('h3', {}, name, tag), meta), h('div', { class: 'acts' }, send, trust, block)), h('div', {}, shares)),
+      h('div', { class: 'text' }, h('h3', {}, name, tag), meta), h('div', { class: 'acts' }, send, trust, block)), accepts, h('div', {}, shares)),
     update(now) {
       device = now
       const n = device.neighbor
       const label = called()
       setText(name, label)
       tag.hidden = !device.contact
+      tick.checked = accepted.has(peer)
+      tick.disabled = accepted.get(peer) === 'setting'
+      tick.setAttribute('aria-label', t.onThing(t.acceptWithoutAsking, label))
+      accepts.title = tick.disabled ? t.lockedAtStart('inbox') : ''
+      accepts.hidden = !device.contact && !tick.checked
       send.setAttribute('aria-label', t.onThing(t.sendDots, label))
       setText(trust, device.contact ? t.remove : t.saveAsContact)
       trust.className = device.contact ? 'plain' : ''

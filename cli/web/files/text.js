@@ -42,12 +42,17 @@ export const isInvitation = text => /^p2pshare-invite-[\w=.-]+$/.test(text ?? ''
 
 const book = new Map()
 const blocked = new Set()
+/** @type {Map<string, 'chosen' | 'setting'>} the devices that are accepted without asking, with the reason */
+export const accepted = new Map()
 export function setPetnames(entries) {
   book.clear()
   blocked.clear()
+  accepted.clear()
   for (const e of entries) {
     if (e.kind === 'petname') book.set(e.peer, e.petname)
     if (e.kind === 'block' && e.peer) blocked.add(e.peer)
+    if (e.accept) accepted.set(e.peer, e.accept)
+    if (e.kind === 'device' && e.label) rememberAlias(e.peer, visible(e.label))
   }
 }
 export const isBlocked = id => blocked.has(id)
