@@ -94,8 +94,8 @@ func isCommand(name string) bool {
 func newRootCommand(con *console.Console, args ...string) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "p2pshare",
-		Short: "Share files between peers, found by name and verified",
-		Long: `p2pshare shares files and directories between peers. They are found by name or
+		Short: "Share files between devices, found by name and verified",
+		Long: `p2pshare shares files and folders between devices. They are found by name or
 content ID, fetched from whoever has them, and every byte is verified.`,
 		Version: programVersion(),
 		Args:    console.RejectUnknownSubcommand,
@@ -114,7 +114,7 @@ content ID, fetched from whoever has them, and every byte is verified.`,
 		},
 	}
 	flags := root.PersistentFlags()
-	flags.String("home", "", "data directory `DIR`, with this peer's identity (P2PSHARE_HOME)")
+	flags.String("home", "", "data directory `DIR`, with this device's identity (P2PSHARE_HOME)")
 	flags.BoolVar(&con.JSON, "json", false, "print JSON Lines on stdout, one object a line")
 	flags.BoolVarP(&con.Quiet, "quiet", "q", false, "print only errors; with --json only final lines")
 	flags.CountVarP(&con.Verbose, "verbose", "v", "show full IDs, and log to stderr; `(-vv)` logs more")

@@ -335,9 +335,9 @@ func (c *Coord) checkBackupMayReplace(id GroupID, refuseIfHalted bool) error {
 	}
 	switch why := g.stopError(); {
 	case why == nil:
-		return fmt.Errorf("this peer takes part in the group: %w", ErrExists)
+		return fmt.Errorf("this device takes part in the group: %w", ErrExists)
 	case refuseIfHalted && errors.Is(why, ErrHalted):
-		return fmt.Errorf("this peer's data of the group is intact, and a backup would replace it: %w", why)
+		return fmt.Errorf("this device's data of the group is intact, and a backup would replace it: %w", why)
 	}
 	return nil
 }
@@ -377,7 +377,7 @@ func (c *Coord) MayRestore(r io.Reader, key ed25519.PrivateKey) (Backup, error) 
 func chooseEpochSigningKey(f record.File, recovery ed25519.PrivateKey, own crypto.PrivKey, self pinset.Peer) (crypto.PrivKey, error) {
 	if recovery == nil {
 		if !slices.Contains(f.Admins, self) {
-			return nil, wire.Denied("this peer is not an admin of the group: use the recovery key that p2pshare group create printed")
+			return nil, wire.Denied("this device is not an admin of the group: use the recovery key that p2pshare group create printed")
 		}
 		return own, nil
 	}

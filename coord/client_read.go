@@ -456,7 +456,7 @@ func (c *Coord) SearchGroup(ctx context.Context, k Known, match func(share.Name,
 			}
 		}
 		if page.Cut {
-			return fmt.Errorf("group %s does not answer, and this peer has only stored a part of its list: %w", share.Escape(k.Name), ErrUnreachable)
+			return fmt.Errorf("group %s does not answer, and this device has only stored a part of its list: %w", share.Escape(k.Name), ErrUnreachable)
 		}
 	}
 	return nil

@@ -190,7 +190,7 @@ func (cl *Client) RevokeVote(ctx context.Context, p peer.ID) error {
 	}
 	i := slices.IndexFunc(members, func(m Member) bool { return m.Peer == Peer(p.String()) && m.MayVote })
 	if i < 0 {
-		return wire.Errorf(wire.WordNotFound, "that peer has no vote")
+		return wire.Errorf(wire.WordNotFound, "that device has no vote")
 	}
 	if members[i].Vote == Voter { // a voter has these roles without a grant
 		for _, role := range []Roles{RoleWriter, RoleStorage} {

@@ -217,7 +217,7 @@ type Coord struct {
 func Open(n *node.Node, config Config) (*Coord, error) {
 	config.Dir = cmp.Or(config.Dir, n.Dir())
 	if config.Dir == "" {
-		return nil, errors.New("coord: Config.Dir is empty, and so is the node's: groups need a directory")
+		return nil, errors.New("coord: Config.Dir is empty, and so is the node's: groups need a folder")
 	}
 	if config.Timing < LAN || config.Timing > WAN {
 		return nil, fmt.Errorf("coord: Config.Timing is %d, want LAN or WAN", config.Timing)
@@ -351,7 +351,7 @@ func (c *Coord) Groups() []*Group {
 	})
 }
 
-var ErrNoGroup = errors.New("this peer is not in the group")
+var ErrNoGroup = errors.New("this device is not in the group")
 
 func (c *Coord) groupByID(id GroupID) (*Group, error) {
 	c.mu.Lock()

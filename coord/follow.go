@@ -78,10 +78,10 @@ func (c *Coord) Follow(ctx context.Context, l Link, name string) (_ Known, err e
 		return Known{}, err
 	}
 	if k, err := c.FindKnown(l.Group.String()); err == nil && (k.Follows || !c.isFormerMember(k.ID)) {
-		return Known{}, fmt.Errorf("this peer is in the group or follows it, as %q: %w", k.Name, ErrExists)
+		return Known{}, fmt.Errorf("this device is in the group or follows it, as %q: %w", k.Name, ErrExists)
 	}
 	if len(c.followed.All()) >= follower.Max {
-		return Known{}, fmt.Errorf("this peer already follows %d groups, the maximum: %w", follower.Max, ErrInvalid)
+		return Known{}, fmt.Errorf("this device already follows %d groups, the maximum: %w", follower.Max, ErrInvalid)
 	}
 	cl := c.Client(l.Group)
 	cl.follows = c.followed.New(l, name)
@@ -116,7 +116,7 @@ func (c *Coord) Unfollow(what string) (Known, error) {
 		return k, err
 	}
 	if !k.Follows {
-		return k, fmt.Errorf("this peer is a member of %q: %w", k.Name, ErrInvalid)
+		return k, fmt.Errorf("this device is a member of %q: %w", k.Name, ErrInvalid)
 	}
 	return k, c.followed.Remove(k.ID)
 }

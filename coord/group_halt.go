@@ -29,7 +29,7 @@ var (
 	// automatically when the problem is solved.
 	ErrHalted = errors.New("this member has stopped taking part in the group")
 	// ErrNoRoom is returned when this peer's disk has no space for the log of a group.
-	ErrNoRoom = errors.New("this peer's disk has no room for the log of the group")
+	ErrNoRoom = errors.New("this device's disk has no room for the log of the group")
 )
 
 // haltPause is the time after which a member that has stopped tries to continue.

@@ -184,7 +184,7 @@ func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions)
 		return nil, err
 	}
 	if g, err := c.groupByID(t.Group); err == nil && g.groupFile().WhyInactive() == nil && !errors.Is(g.stopError(), ErrUnreadable) {
-		return nil, fmt.Errorf("this peer is in the group, as %q: %w", g.Name(), ErrExists)
+		return nil, fmt.Errorf("this device is in the group, as %q: %w", g.Name(), ErrExists)
 	}
 	if err := c.checkDiskSpace(); err != nil {
 		return nil, err
@@ -262,7 +262,7 @@ func (c *Coord) deleteGroupData(ctx context.Context, id GroupID) error {
 		return err
 	}
 	if g.groupFile().WhyInactive() == nil && g.stopError() == nil {
-		return fmt.Errorf("this peer takes part in the group: %w", ErrExists)
+		return fmt.Errorf("this device takes part in the group: %w", ErrExists)
 	}
 	c.mu.Lock()
 	runs := c.runs[id]

@@ -35,8 +35,8 @@ type KeyMismatch string
 
 const (
 	KeyDiffers  KeyMismatch = "has another network key"
-	KeyMissing  KeyMismatch = "belongs to a closed network, and this peer lacks the key"
-	KeyUnwanted KeyMismatch = "has no network key, and this peer belongs to a closed network"
+	KeyMissing  KeyMismatch = "belongs to a closed network, and this device lacks the key"
+	KeyUnwanted KeyMismatch = "has no network key, and this device belongs to a closed network"
 )
 
 func (m KeyMismatch) Error() string { return string(m) }
@@ -112,5 +112,5 @@ func (n *Node) checkProtocolAllowed(p peer.ID, proto protocol.ID) error {
 	if err == nil || n.gate != nil && n.gate.AdmitsOutsiders(proto) || n.gate == nil && n.Speaks(p, proto) {
 		return nil
 	}
-	return fmt.Errorf("the peer %s %w", p, err)
+	return fmt.Errorf("the device %s %w", p, err)
 }

@@ -41,7 +41,7 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 		return err
 	}
 	if p.ID == n.ID() {
-		return fmt.Errorf("connect to %s: it is this peer itself", p.ID)
+		return fmt.Errorf("connect to %s: it is this device itself", p.ID)
 	}
 	p.Addrs = slices.Concat(p.Addrs, n.lan.Load().Addrs(p.ID), n.lan.Load().OutsiderAddrs(p.ID))
 	defer n.recordExclusion(ctx, p.ID)

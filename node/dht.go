@@ -13,7 +13,7 @@ import (
 )
 
 // ErrNoDHT is returned by UseIPFS if this peer is in no DHT.
-var ErrNoDHT = errors.New("this peer is not in a DHT")
+var ErrNoDHT = errors.New("this device is not in a DHT")
 
 // ErrNoAddress is returned by Provide while this peer has no address that the other members of a DHT could
 // dial, for example behind a NAT until it has a relay. Changed gets a signal when it has such an address.

@@ -36,7 +36,7 @@ func dialFailureCause(dial *swarm.DialError) string {
 	}
 	switch {
 	case errors.As(dial, new(sec.ErrPeerIDMismatch)):
-		return "another peer listens at its address"
+		return "another device listens at its address"
 	case strings.Contains(dial.Error(), "NO_RESERVATION"): // libp2p has no error value for this status
 		return "it is not connected to its relay, so it is probably offline"
 	case errors.Is(dial, errno.ConnRefused):

@@ -57,7 +57,7 @@ func (n *Node) checkListedPeers() (unlisted []dialled) {
 		switch {
 		case err == KeyUnwanted || n.bootstrapper.isBootstrapPeer(d.peer):
 		case err != nil && !d.at.Before(e.at):
-			e.last, e.at = fmt.Errorf("the peer %s %w", d.peer, err), d.at
+			e.last, e.at = fmt.Errorf("the device %s %w", d.peer, err), d.at
 		case !isListed:
 			unlisted = append(unlisted, d)
 		}

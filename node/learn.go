@@ -61,7 +61,7 @@ func (n *Node) Learn(ctx context.Context, p peer.AddrInfo) (_ peer.AddrInfo, err
 		return p, nil
 	}
 	if len(p.Addrs) == 0 {
-		return p, errors.New("a peer without ID and address can't be learnt")
+		return p, errors.New("a device without ID and address can't be learnt")
 	}
 	addr := p.Addrs[0]
 	network, address, err := parseDialTarget(addr)
@@ -69,7 +69,7 @@ func (n *Node) Learn(ctx context.Context, p peer.AddrInfo) (_ peer.AddrInfo, err
 		return p, err
 	}
 	if n.cfg.Offline {
-		return p, fmt.Errorf("identify the peer at %s: this peer is offline", address)
+		return p, fmt.Errorf("identify the device at %s: this device is offline", address)
 	}
 	ctx, cancel := patience.WithTimeout(ctx, learnMax)
 	defer cancel()
@@ -81,10 +81,10 @@ func (n *Node) Learn(ctx context.Context, p peer.AddrInfo) (_ peer.AddrInfo, err
 		return id, err
 	})
 	if err == nil && id == n.ID() {
-		err = errors.New("it is this peer itself")
+		err = errors.New("it is this device itself")
 	}
 	if err != nil {
-		return p, fmt.Errorf("identify the peer at %s: %w", address, learnFailureCause(ctx, err))
+		return p, fmt.Errorf("identify the device at %s: %w", address, learnFailureCause(ctx, err))
 	}
 	return peer.AddrInfo{ID: id, Addrs: []ma.Multiaddr{addr}}, nil
 }
@@ -98,7 +98,7 @@ func parseDialTarget(a ma.Multiaddr) (network, address string, err error) {
 			return manet.DialArgs(a)
 		}
 	}
-	return "", "", fmt.Errorf("identify the peer at %s: not an address like /ip4/192.0.2.7/tcp/4001", a)
+	return "", "", fmt.Errorf("identify the device at %s: not an address like /ip4/192.0.2.7/tcp/4001", a)
 }
 
 // lookupError is the reason why the DNS has returned no address for a name.

@@ -221,7 +221,7 @@ func TestLearnTellsWhatListensInstead(t *testing.T) {
 			if !errors.Is(err, ErrNotPeer) || errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), tt.why) {
 				t.Errorf("Learn = %v, %v, want ErrNotPeer because %q", got, err, tt.why)
 			}
-			if _, address, _ := parseDialTarget(at.Addrs[0]); err != nil && !strings.HasPrefix(err.Error(), "identify the peer at "+address+": ") {
+			if _, address, _ := parseDialTarget(at.Addrs[0]); err != nil && !strings.HasPrefix(err.Error(), "identify the device at "+address+": ") {
 				t.Errorf("Learn: %v, want an error that begins with %s", err, address)
 			}
 		})
@@ -261,7 +261,7 @@ func TestLearnTellsWhenItIsHungUpOn(t *testing.T) {
 func TestLearnRefusesItself(t *testing.T) {
 	n := learner(t)
 	for range 2 { // asked, and remembered
-		if got, err := n.Learn(t.Context(), unknown(n)); err == nil || !strings.HasSuffix(err.Error(), "it is this peer itself") {
+		if got, err := n.Learn(t.Context(), unknown(n)); err == nil || !strings.HasSuffix(err.Error(), "it is this device itself") {
 			t.Errorf("Learn of the own address = %v, %v, want that it is this peer itself", got, err)
 		}
 	}

@@ -162,7 +162,7 @@ func TestAddManyAgainIsAddOfEach(t *testing.T) {
 			paths := []string{
 				file("same", "same"), file("edited", "one"), file("grown", "one"), file("touched", "one"), file("mode", "one file"), file("gone", "gone"),
 				file("replaced", "the data stays"), file("linked", "linked"), file("old name", "renamed"), file("for fewer", "for fewer"), file("seen", "seen"),
-				file("first/name", "first"), file("second/name", "second"), file("watched/in", "in a watched directory"), file("watched/edited", "one"),
+				file("first/name", "first"), file("second/name", "second"), file("watched/in", "in a watched folder"), file("watched/edited", "one"),
 			}
 			settle()
 			libraries := []*Library{openLibrary(t, Config{}), openLibrary(t, Config{}), openLibrary(t, Config{})}

@@ -228,7 +228,7 @@ func TestSearchRequestsThatAreRefused(t *testing.T) {
 	}
 	for _, q := range []names.Query{{}, {Not: []string{"a"}}, {Words: many}, {Words: []string{""}}, {Words: []string{strings.Repeat("a", names.QueryBytesMax+1)}},
 		{Words: []string{"a"}, Min: -1}, {Words: []string{"a"}, Max: -1}} {
-		if _, _, err := searchOf(t, l, direct(t), q); err == nil || !strings.Contains(err.Error(), "peer responded") {
+		if _, _, err := searchOf(t, l, direct(t), q); err == nil || !strings.Contains(err.Error(), "device responded") {
 			t.Errorf("a search for %+v is answered %v", q, err)
 		}
 	}

@@ -49,9 +49,9 @@ func (l *Library) Follow(ctx context.Context, w names.What, dir string, o Follow
 	}
 	switch {
 	case f.Publisher == l.node.ID():
-		return Followed{}, fmt.Errorf("%s: this peer is its publisher: %w", names.Escape(string(w.Name)), report.ErrRefused)
+		return Followed{}, fmt.Errorf("%s: this device is its publisher: %w", names.Escape(string(w.Name)), report.ErrRefused)
 	case w.Name == "" || f.Publisher == "" && f.Group == "":
-		return Followed{}, fmt.Errorf("%s: only the directory of a publisher or a group can be followed, such as ann/photos or @team/photos: %w",
+		return Followed{}, fmt.Errorf("%s: only the folder of a publisher or a group can be followed, such as ann/photos or @team/photos: %w",
 			names.Escape(w.String()), report.ErrRefused)
 	}
 	if err := l.syncer.CheckApart(f.Dir); err != nil {

@@ -73,7 +73,7 @@ type SendOptions struct {
 
 // ErrNoHolder is returned by Send if no peer in SendOptions.LeaveAt can store the offer. It matches
 // report.ErrRefused.
-var ErrNoHolder = fmt.Errorf("no peer can store it until it is received: %w", report.ErrRefused)
+var ErrNoHolder = fmt.Errorf("no device can store it until it is received: %w", report.ErrRefused)
 
 var errOfferLife = fmt.Errorf("an offer stands for a second to a year: %w", report.ErrRefused)
 
@@ -83,7 +83,7 @@ func (o *SendOptions) applyDefaultsAndCheck(self peer.ID) error {
 	case len(o.Paths) == 0 && o.Text == "":
 		return fmt.Errorf("there is nothing to send: %w", report.ErrRefused)
 	case len(o.Paths) > report.OfferItemsMax:
-		return fmt.Errorf("%d things are too many for one offer (%d): send the directory that they are in: %w", len(o.Paths), report.OfferItemsMax, report.ErrRefused)
+		return fmt.Errorf("%d things are too many for one offer (%d): send the folder that they are in: %w", len(o.Paths), report.OfferItemsMax, report.ErrRefused)
 	case len(o.Text) > report.OfferTextMax || !utf8.ValidString(o.Text):
 		return fmt.Errorf("a text of %d bytes is sent as a file: %w", len(o.Text), report.ErrRefused)
 	case o.Expire < time.Second || o.Expire > offerLifeMax:
@@ -91,13 +91,13 @@ func (o *SendOptions) applyDefaultsAndCheck(self peer.ID) error {
 	case o.Receivers < 1 || o.To != "" && o.Receivers > 1:
 		return fmt.Errorf("%d receivers make no sense: %w", o.Receivers, report.ErrRefused)
 	case o.To == self:
-		return fmt.Errorf("it is this peer itself: %w", report.ErrRefused)
+		return fmt.Errorf("it is this device itself: %w", report.ErrRefused)
 	case o.Leave && o.Expire > offer.StoredLifeMax:
-		return fmt.Errorf("files can be left at another peer for 30 days at most: %w", report.ErrRefused)
+		return fmt.Errorf("files can be left at another device for 30 days at most: %w", report.ErrRefused)
 	case o.Leave && o.To != "":
-		return fmt.Errorf("only an offer with a code can be left at another peer: %w", report.ErrRefused)
+		return fmt.Errorf("only an offer with a code can be left at another device: %w", report.ErrRefused)
 	case o.Leave && len(o.Paths) > report.OfferItemsShown:
-		return fmt.Errorf("%d things are too many to be left at another peer (%d): put them into a directory: %w", len(o.Paths), report.OfferItemsShown, report.ErrRefused)
+		return fmt.Errorf("%d things are too many to be left at another device (%d): put them into a folder: %w", len(o.Paths), report.OfferItemsShown, report.ErrRefused)
 	}
 	return nil
 }
@@ -510,7 +510,7 @@ func (l *Library) ResolveReceiver(text string) (peer.ID, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return "", fmt.Errorf("\"%s\" is neither a petname, nor a device that is online, nor a peer ID: %w", names.EscapeCut(text, names.WhatShownMax), report.ErrNotFound)
+		return "", fmt.Errorf("\"%s\" is neither a contact, nor a device that is online, nor a device ID: %w", names.EscapeCut(text, names.WhatShownMax), report.ErrNotFound)
 	}
 	var all []string
 	for _, p := range found {

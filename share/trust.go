@@ -101,10 +101,10 @@ func (l *Library) Block(p peer.ID, id content.ID) error {
 		return err
 	}
 	if (p == "") == id.IsZero() {
-		return fmt.Errorf("%w: give either a peer or a content ID to block", names.ErrBadWhat)
+		return fmt.Errorf("%w: give either a device or a content ID to block", names.ErrBadWhat)
 	}
 	if p == l.node.ID() {
-		return fmt.Errorf("this is the ID of this peer: %w", report.ErrRefused)
+		return fmt.Errorf("this is the ID of this device: %w", report.ErrRefused)
 	}
 	if err := l.book.Block(p, id); err != nil {
 		return err

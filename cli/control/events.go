@@ -51,7 +51,7 @@ type SharesChanged struct {
 func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 	defer s.watchers.Add(-1)
 	if s.watchers.Add(1) > watchersMax {
-		api.WriteError(w, fault.Errorf(fault.Refused, "%d clients follow the events already", watchersMax).WithHint("close a page of this peer"))
+		api.WriteError(w, fault.Errorf(fault.Refused, "%d clients follow the events already", watchersMax).WithHint("close a page of this device"))
 		return
 	}
 	h := w.Header()

@@ -173,9 +173,9 @@ func examineFollowed(list []share.Followed) (findings []Finding) {
 		case f.State == share.FollowAsking:
 			found.Remedy = "run p2pshare follow --accept DIR to allow it, or --stop DIR to keep the files as they are"
 		case f.State == share.FollowWaiting && f.Checked.IsZero():
-			found.Remedy = "the directory is updated when the publisher is online and the disk is writable"
+			found.Remedy = "the folder is updated when the publisher is online and the disk is writable"
 		case f.State == share.FollowWaiting && f.Err != nil && !isPublisherAway(f.Err):
-			found.Remedy = "remove the cause, and the directory is updated by itself; p2pshare follow shows the files that wait"
+			found.Remedy = "remove the cause, and the folder is updated by itself; p2pshare follow shows the files that wait"
 		default:
 			continue
 		}

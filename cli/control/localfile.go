@@ -24,7 +24,7 @@ func (*Shown) Event() string { return "shown" }
 // showInFileManager answers POST /show.
 func (s *Server) showInFileManager(r *http.Request, req ShowRequest) (api.Event, error) {
 	if s.cfg.ShowFile == nil || !access.IsLocalClient(r) {
-		return nil, fault.Errorf(fault.Refused, "files can be shown only on the screen of the machine that runs this peer").OfKind("not_here")
+		return nil, fault.Errorf(fault.Refused, "files can be shown only on the screen of the device that runs p2pshare").OfKind("not_here")
 	}
 	path, _, err := localfiles.CheckPath(req.Path)
 	if err != nil {

@@ -138,7 +138,7 @@ func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, watch bool, pro
 
 func lanError(err error) *fault.Error {
 	if errors.Is(err, node.ErrNoLAN) {
-		return fault.Errorf(fault.Refused, "the local network is switched off for this peer").WithKey("doctor.lan_off", nil).
+		return fault.Errorf(fault.Refused, "the local network is switched off for this device").WithKey("doctor.lan_off", nil).
 			WithHint("run it without --no-lan (no_lan in config.toml, P2PSHARE_NO_LAN)")
 	}
 	return fault.Errorf(fault.Failed, "no local network: %s", fault.OneLine(err.Error())).WithHint("p2pshare doctor says what to do")

@@ -94,7 +94,7 @@ func (s *Server) listObstacles(reach share.LinkReach) (all []api.Obstacle) {
 		}
 	}
 	if addrs := s.cfg.Node.Addrs(); len(all) == 0 && len(addrs) > 0 && !slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool { return !manet.IsIPLoopback(a) }) {
-		all = append(all, api.Obstacle{Local: true, Message: "this peer listens only on loopback", Key: api.KeyOnlyLoopback})
+		all = append(all, api.Obstacle{Local: true, Message: "this device listens only on loopback", Key: api.KeyOnlyLoopback})
 	}
 	if absent, dialling := s.cfg.Node.Disconnected(); reach == share.LinkNetwork && !dialling {
 		all = append(all, describeDisconnected(absent)...)
@@ -145,7 +145,7 @@ func describeDisconnected(a node.Absent) (all []api.Obstacle) {
 	return all
 }
 
-const isolationHint = "no other peer was seen on this network. If one runs there, its firewall may be in the way (run p2pshare doctor on it), " +
+const isolationHint = "no other device was seen on this network. If one runs there, its firewall may be in the way (run p2pshare doctor on it), " +
 	"or the network keeps devices apart (client isolation, guest Wi-Fi)"
 
 // addLANHint adds to e what doctor knows about the local network, if err says that a search has found nothing.
@@ -159,7 +159,7 @@ func (s *Server) addLANHint(err error, e *fault.Error) *fault.Error {
 	}
 	if e.Kind == "not_found" && len(n.LANStatus().MainLinks()) > 0 && len(n.Neighbors()) == 0 && n.DHTPeers()+n.IPFSPeers() == 0 {
 		if n.InClosedNetwork() {
-			return e.AddHint("no other peer with the same network key was seen on this network; p2pshare config network_key shows the fingerprint of a key")
+			return e.AddHint("no other device with the same network key was seen on this network; p2pshare config network_key shows the fingerprint of a key")
 		}
 		return e.AddHint(isolationHint)
 	}

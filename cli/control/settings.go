@@ -107,7 +107,7 @@ const (
 	LockedUnsupported   LockedBy = "unsupported" // this system has no way to do it
 )
 
-var errNoSettings = fault.Errorf(fault.Refused, "this peer keeps no settings")
+var errNoSettings = fault.Errorf(fault.Refused, "this device keeps no settings")
 
 func (s *Server) readAlias() string { return *cmp.Or(s.alias.Load(), &s.cfg.Alias) }
 
@@ -255,7 +255,7 @@ func (s *Server) joinIPFS(ctx context.Context, use func(context.Context) error) 
 	return err
 }
 
-var errNoDHT = fault.Errorf(fault.Refused, "this peer searches no DHT, so it can't use the public IPFS network").
+var errNoDHT = fault.Errorf(fault.Refused, "this device searches no DHT, so it can't use the public IPFS network").
 	WithHint("start it without no_dht").WithKey("doctor.dht_off", nil)
 
 // withConfiguredLanguage makes the pages of next use the language of the settings instead of the browser's.

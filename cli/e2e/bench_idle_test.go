@@ -81,5 +81,5 @@ func rowIdlePublic(x *trial) {
 		time.Sleep(*idleFor)
 	}
 	x.rounds = 1
-	x.atMost(fmt.Sprintf("packets sent a second by one of %d peers", peers), (sent()-before)/time.Since(began).Seconds()/float64(peers), 5, "")
+	x.atMost(fmt.Sprintf("packets sent a second by one of %d devices", peers), (sent()-before)/time.Since(began).Seconds()/float64(peers), 5, "")
 }

@@ -28,7 +28,7 @@ func TestOpenAPIIsReachableFromOtherMachines(t *testing.T) {
 		t.Errorf("the API is at %s for this machine, want 127.0.0.1", api)
 	}
 	daemon.Await(t, "a word of its being open", func(e lab.Event) bool {
-		return e.Text("event") == "note" && strings.Contains(e.Text("message"), "other machines can open")
+		return e.Text("event") == "note" && strings.Contains(e.Text("message"), "other devices can open")
 	})
 	const bearer = "Authorization: Bearer " + token
 	for _, ask := range []struct {

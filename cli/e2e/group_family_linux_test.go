@@ -123,7 +123,7 @@ func TestPinIsOnlyForItsGroup(t *testing.T) {
 	ann.awaitScreen("p2pshare status", "shares   1,")
 	ann.expect(0, "p2pshare pin tool --wait && p2pshare status", "shares   1,") // the offer still needs it
 	ann.typeLine(0, "rm -r papers tool; ! p2pshare status | grep problem")
-	nas.expect(0, "p2pshare get @fam", "with peers that know its ID")
+	nas.expect(0, "p2pshare get @fam", "with devices that know its ID")
 	checkHidden()
 }
 

@@ -140,7 +140,7 @@ func (r *recovery) awaitRefusal(person string) {
 }
 
 const (
-	askedForName = "begin epoch 2 of office with this peer as only voter? Type the group's name: office"
+	askedForName = "begin epoch 2 of office with this device as only voter? Type the group's name: office"
 	recovered    = "recovered office"
 )
 
@@ -191,7 +191,7 @@ func loseOwner(r *recovery) {
 	r.follow("carol", "get @GROUP", []string{"GROUP", "office -o all"}, "saved …")
 	r.follow("bob", "group link", nil, "p2pshare-group-office")
 	r.run("dave", "cat recovery.txt; rm -r restored")
-	r.follow("dave", "--key - ", []string{"LINK", "p2pshare-group-office <recovery.txt"}, "restored 1 of 1 files and directories")
+	r.follow("dave", "--key - ", []string{"LINK", "p2pshare-group-office <recovery.txt"}, "restored 1 of 1 files and folders")
 }
 
 func setBackDisk(r *recovery) {

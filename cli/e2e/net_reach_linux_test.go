@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	reachNearby   = regexp.MustCompile(`reach     on this (network|machine only: .*)\. Press i to let people elsewhere get it\r\n`)
+	reachNearby   = regexp.MustCompile(`reach     on this (network|device only: .*)\. Press i to let people elsewhere get it\r\n`)
 	reachAnywhere = regexp.MustCompile(`reach     from anywhere`)
 	askedInternet = regexp.MustCompile(`Search the internet\?.* \[Y/n/always\] $`)
 	typedCommand  = regexp.MustCompile(`get it    p2pshare get (\S+)`)

@@ -41,7 +41,7 @@ type runningDaemon struct {
 const albumName = "Ann's album"
 
 // album has the texts of the files that each album has, by their paths.
-var album = map[string]string{"a.txt": "the first file", "trip/b.txt": "a file in a directory", "z.txt": "the last file"}
+var album = map[string]string{"a.txt": "the first file", "trip/b.txt": "a file in a folder", "z.txt": "the last file"}
 
 func albumTexts() []string { return slices.Collect(maps.Values(album)) }
 

@@ -115,7 +115,7 @@ var byFollow = &way{
 		return s.bob, []string{"catalog.db"}
 	},
 
-	noFileMode: "only directories can be followed",
+	noFileMode: "only folders can be followed",
 }
 
 var bySync = &way{
@@ -137,7 +137,7 @@ var bySync = &way{
 	},
 
 	forOnePerson: true,
-	noFileMode:   "only directories can be synced",
+	noFileMode:   "only folders can be synced",
 }
 
 // byPin needs daemons. Bob's runs only until he has his replica, unless the scene had it before. The replicas are then

@@ -30,7 +30,7 @@ func TestShareIsResumedNoFartherThanItsScreenSaid(t *testing.T) {
 	daemon := ann.Serve(t, strings.Fields("daemon"+online)...)
 	ann.expect(0, "p2pshare ls | grep payslip", "lan only until you add it again")
 	kid.Serve(t, "daemon")
-	kid.expect(0, "p2pshare get payslip.pdf", "peers on the local network")
+	kid.expect(0, "p2pshare get payslip.pdf", "devices on the local network")
 	ann.expect(0, "p2pshare get payslip.pdf -o copy/", "for you only")
 	request := "p2pshare get " + daemon.ID() + "/payslip.pdf" + online
 	ann.awaitScreen("p2pshare add flyer.pdf", "anywhere")
@@ -90,7 +90,7 @@ func TestSecondStepsBetweenNeighbors(t *testing.T) {
 	ann.typeLine(0, "head -c 8M /dev/urandom >film; p2pshare add film")
 	bob.typeLine(0, "! p2pshare get film --max-down 64K --timeout 3s 2>screen && ! grep ignored screen")
 	bob.expect(3, "p2pshare follow ann/laptop/Albun copy", "no such name")
-	bob.expect(0, "p2pshare follow", "no directory is followed")
+	bob.expect(0, "p2pshare follow", "no folder is followed")
 	bob.expect(9, "p2pshare send --to ann/laptop new/a", "takes no offers")
 
 	bob.typeLine(0, "mkfifo new/pipe")

@@ -13,11 +13,11 @@ import (
 const (
 	BootstrapRemedy = "check that the bootstrap peer runs, that its address is spelled right (p2pshare config), and that no firewall blocks its port"
 	IPFSRemedy      = "check that this network allows TCP and UDP to port 4001; or name an IPFS server that can be reached with --ipfs-peer MULTIADDR; " +
-		"or run p2pshare bootstrap on a machine that both sides can reach, and name it with --bootstrap"
+		"or run p2pshare bootstrap on a device that both sides can reach, and name it with --bootstrap"
 	NoDHTRemedy = "remove no_dht from config.toml, or P2PSHARE_NO_DHT from the environment: p2pshare config shows where it is set"
 	// LANRemedy is for callers that can't run the checks of doctor.
-	LANRemedy  = "a firewall on this machine may be in the way: p2pshare doctor names the cause and the remedy"
-	peerRemedy = "a peer that does not answer may be offline, busy or behind a firewall: try again, or keep searching with --timeout"
+	LANRemedy  = "a firewall on this device may be in the way: p2pshare doctor names the cause and the remedy"
+	peerRemedy = "a device that does not answer may be offline, busy or behind a firewall: try again, or keep searching with --timeout"
 )
 
 // LeaveClosedNetwork is the remedy for what a member of a closed network can't do.

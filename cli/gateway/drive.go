@@ -125,7 +125,7 @@ func (d *drive) serveGet(w http.ResponseWriter, r *http.Request) error {
 		return err
 	case n.dir:
 		w.Header().Set("Allow", driveDirMethods)
-		d.gateway.serveMessage(w, r, http.StatusMethodNotAllowed, "this is a directory: a WebDAV client lists it")
+		d.gateway.serveMessage(w, r, http.StatusMethodNotAllowed, "this is a folder: a WebDAV client lists it")
 	default:
 		w.Header().Set("Cache-Control", "no-cache")
 		return d.gateway.serveContent(w, r, n.meant, d.gateway.openOptions())

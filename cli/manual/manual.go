@@ -22,7 +22,7 @@ func Parts() []Part {
 	return []Part{
 		{"Begin", strings.Fields("first-steps install")},
 		{"Use", strings.Fields("sending sharing downloads syncing syncing-undo web")},
-		{"Connect", strings.Fields("networks own-network daemon desktop privacy troubleshooting")},
+		{"Connect", strings.Fields("networks own-network daemon tls-proxy desktop privacy troubleshooting")},
 		{"Groups", strings.Fields("groups replicas recovery")},
 		{"Look up", strings.Fields("reference speed names activity first-steps-fr")},
 		{"For developers", strings.Fields(`developing testing embedding
@@ -33,6 +33,9 @@ func Parts() []Part {
 // aliases maps other names of pages to their topics. Most are the names of pages that have become part of another one.
 var aliases = map[string]string{
 	"browser":       "web",
+	"contact":       "names",
+	"contacts":      "names",
+	"history":       "activity",
 	"copies":        "groups",
 	"internet":      "networks",
 	"local-network": "networks",

@@ -123,7 +123,7 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 		case len(all) > 0:
 			return nil, replacedError(name)
 		case err == nil:
-			err = fmt.Errorf("this peer can't open what is sealed under this name: %w", share.ErrNotFound)
+			err = fmt.Errorf("this device can't open what is sealed under this name: %w", share.ErrNotFound)
 		}
 		return nil, err
 	}
@@ -138,7 +138,7 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 	}
 	all, missing := x.cfg.Coord.Resolve(ctx, group, name)
 	if errors.Is(missing, share.ErrNotFound) && listErr != nil {
-		missing = fmt.Errorf("%w, but this peer does not know all of its sealed contents now", missing)
+		missing = fmt.Errorf("%w, but this device does not know all of its sealed contents now", missing)
 	}
 	return all, missing
 }

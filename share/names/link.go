@@ -127,12 +127,12 @@ func (w What) withQuery(query string) (What, error) {
 	}
 	addrs := values["peer"]
 	if len(addrs) > linkAddrsMax {
-		return badLinkError("more than %d peers", linkAddrsMax)
+		return badLinkError("more than %d devices", linkAddrsMax)
 	}
 	for _, text := range addrs { // don't use ParsePeers, because a peer in a link must have an ID
 		p, err := peer.AddrInfoFromString(text)
 		if err != nil {
-			return badLinkError("peer address %q is not a multiaddr like /ip4/192.0.2.7/tcp/4001/p2p/12D3Koo…", Escape(text))
+			return badLinkError("device address %q is not a multiaddr like /ip4/192.0.2.7/tcp/4001/p2p/12D3Koo…", Escape(text))
 		}
 		w.Peers = addOrMergePeer(w.Peers, *p)
 	}

@@ -106,7 +106,7 @@ func (raw rawEntry) checkEntry(line []byte) (Entry, error) {
 		}
 	case KindDir:
 	default:
-		return bad("an entry is neither a file nor a directory")
+		return bad("an entry is neither a file nor a folder")
 	}
 	if !bytes.Equal(AppendEntry(make([]byte, 0, 256), e), line) {
 		return bad("a line is not in canonical form")
@@ -144,7 +144,7 @@ func ReadListing(r io.Reader) iter.Seq2[Entry, error] {
 			}
 			for _, p := range prefixes {
 				if err == nil && e.Path[len(p)] == '/' {
-					err = fmt.Errorf("%w: an entry lies inside a file or an empty directory", ErrBadListing)
+					err = fmt.Errorf("%w: an entry lies inside a file or an empty folder", ErrBadListing)
 				}
 			}
 			if err != nil {

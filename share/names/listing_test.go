@@ -79,8 +79,8 @@ func TestListingVectors(t *testing.T) {
 			{fileLine("b") + fileLine("a"), "out of order"},
 			{fileLine("a") + fileLine("a"), "a path twice"},
 			{fileLine("a") + fileLine("a/b"), "a file inside a file"},
-			{dirLine("a") + fileLine("a/b"), "a file inside an empty directory"},
-			{fileLine("../a"), "a reference to a directory"},
+			{dirLine("a") + fileLine("a/b"), "a file inside an empty folder"},
+			{fileLine("../a"), "a reference to a folder"},
 			{fileLine("/a"), "an absolute path"},
 		},
 	}
@@ -128,9 +128,9 @@ func TestReadListingRefuses(t *testing.T) {
 	}
 	good := entry("a")
 	for _, tt := range []struct{ what, in, reason string }{
-		{"parent", entry("../../etc/passwd"), "reference to a directory"},
-		{"parent inside", entry("a/../b"), "reference to a directory"},
-		{"here", entry("./a"), "reference to a directory"},
+		{"parent", entry("../../etc/passwd"), "reference to a folder"},
+		{"parent inside", entry("a/../b"), "reference to a folder"},
+		{"here", entry("./a"), "reference to a folder"},
 		{"absolute", entry("/etc/passwd"), "begins with '/'"},
 		{"trailing slash", entry("a/"), "is empty"},
 		{"double slash", entry("a//b"), "is empty"},
@@ -156,10 +156,10 @@ func TestReadListingRefuses(t *testing.T) {
 		{"file as directory, siblings between", entry("a") + entry("a!") + entry("a.txt") + entry("a/b"), "inside a file"},
 		{"file as directory, subtree between", entry("a") + entry("a-/x") + entry("a-/y") + entry("a.txt") + entry("a/b/c"), "inside a file"},
 		{"deeper file as directory", entry("x/a") + entry("x/a.txt") + entry("x/a/b"), "inside a file"},
-		{"empty directory as directory", dirLine("a") + entry("a.txt") + entry("a/b"), "inside a file or an empty directory"},
+		{"empty directory as directory", dirLine("a") + entry("a.txt") + entry("a/b"), "inside a file or an empty folder"},
 		{"file and empty directory", entry("a") + dirLine("a"), "out of order"},
-		{"kind link", strings.Replace(good, `"file"`, `"link"`, 1), "neither a file nor a directory"},
-		{"no kind", `{"path":"a"}` + "\n", "neither a file nor a directory"},
+		{"kind link", strings.Replace(good, `"file"`, `"link"`, 1), "neither a file nor a folder"},
+		{"no kind", `{"path":"a"}` + "\n", "neither a file nor a folder"},
 		{"no ID", `{"path":"a","kind":"file","size":1}` + "\n", "no content ID"},
 		{"bare hex ID", strings.Replace(good, "b3:", "", 1), "canonical form"},
 		{"ID in upper case", strings.Replace(good, id, "b3:"+strings.ToUpper(id[3:]), 1), "canonical form"},

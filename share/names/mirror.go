@@ -66,7 +66,7 @@ func checkMirrors(kind Kind, mirrors []string, lengthMax int) error {
 	case len(mirrors) == 0:
 		return nil
 	case kind == KindDir:
-		return fmt.Errorf("%w: a directory can't have mirrors", ErrBadMirror)
+		return fmt.Errorf("%w: a folder can't have mirrors", ErrBadMirror)
 	case len(mirrors) > MirrorsMax:
 		return fmt.Errorf("%w: got %d mirrors; at most %d are allowed", ErrBadMirror, len(mirrors), MirrorsMax)
 	}

@@ -109,13 +109,15 @@ func displayForm(s string) (form, reason string) {
 	case strings.HasPrefix(s, ".") && strings.ContainsFunc(given, isDirectionMark): // without its marks, it could be the name of an ignore file or a partial file
 		return "", "begins with a dot and contains a direction mark"
 	case s == "." || s == "..":
-		return "", "is a reference to a directory"
+		return "", "is a reference to a folder"
 	case len(s) > NameBytesMax:
 		return "", tooLongReason(NameBytesMax)
 	}
 	visible := false
 	for _, r := range s {
-		if what := describeForbiddenRune(r); what != "" {
+		if what := describeForbiddenRune(r); r == '/' || r == '\\' {
+			return "", "contains " + what
+		} else if what != "" {
 			return "", fmt.Sprintf("contains %s (U+%04X)", what, r)
 		}
 		visible = visible || !isIgnorable(r)

@@ -16,8 +16,8 @@ import (
 func TestParseNameRefuses(t *testing.T) {
 	for _, tt := range []struct{ what, in, reason string }{
 		{"empty", "", "is empty"},
-		{"here", ".", "is a reference to a directory"},
-		{"parent", "..", "is a reference to a directory"},
+		{"here", ".", "is a reference to a folder"},
+		{"parent", "..", "is a reference to a folder"},
 		{"slash", "a/b", "contains a slash (U+002F)"},
 		{"leading slash", "/etc", "contains a slash (U+002F)"},
 		{"backslash", `a\b`, "contains a backslash (U+005C)"},
@@ -86,8 +86,8 @@ func TestParsePathRefuses(t *testing.T) {
 		{"absolute", "/a", "begins with '/'"},
 		{"trailing slash", "a/", "has a component (number 2) that is empty"},
 		{"double slash", "a//b", "has a component (number 2) that is empty"},
-		{"parent", "a/../../b", "has a component (number 2) that is a reference to a directory"},
-		{"here", "./a", "has a component (number 1) that is a reference to a directory"},
+		{"parent", "a/../../b", "has a component (number 2) that is a reference to a folder"},
+		{"here", "./a", "has a component (number 1) that is a reference to a folder"},
 		{"backslash", `a/..\b`, "has a component (number 2) that contains a backslash (U+005C)"},
 		{"component of 256 bytes", "a/" + strings.Repeat("b", 256), "has a component (number 2) that is longer than 255 bytes"},
 		{"4097 bytes", strings.Repeat("a/", 2048) + "b", "is longer than 4096 bytes"},

@@ -24,7 +24,7 @@ func IsShortPeer(text string, p peer.ID) bool {
 }
 
 // ErrBadPeer matches the errors of ParsePeer and ParsePeers.
-var ErrBadPeer = errors.New("invalid peer address")
+var ErrBadPeer = errors.New("invalid device address")
 
 // ParsePeer reads a peer address in one of the forms that users type:
 //
@@ -49,7 +49,7 @@ func ParsePeers(texts []string) ([]peer.AddrInfo, error) {
 	for _, s := range texts {
 		p, err := ParsePeer(s)
 		if err != nil {
-			return nil, fmt.Errorf("peer %q: %w", Escape(s), err)
+			return nil, fmt.Errorf("device %q: %w", Escape(s), err)
 		}
 		peers = addOrMergePeer(peers, p)
 	}
@@ -132,7 +132,7 @@ func convertHostToMultiaddr(host string) (prefix, reason string) {
 	ip = ip.Unmap()
 	switch {
 	case ip.IsUnspecified() || ip.IsMulticast():
-		return "", "it is not the address of a single machine"
+		return "", "it is not the address of a single device"
 	case ip.Is4():
 		return "/ip4/" + ip.String(), ""
 	case ip.IsLinkLocalUnicast() || ip.Zone() != "":
@@ -163,7 +163,7 @@ func ParsePublisher(s string) (peer.ID, Petname, error) {
 	}
 	petname, err := ParsePetname(s)
 	if err != nil {
-		return "", "", fmt.Errorf("\"%s\" is neither a peer ID nor a valid petname", EscapeCut(s, WhatShownMax))
+		return "", "", fmt.Errorf("\"%s\" is neither a device ID nor a valid name for a contact", EscapeCut(s, WhatShownMax))
 	}
 	return "", petname, nil
 }
@@ -205,7 +205,7 @@ const peerIDMin = 34
 type Petname string
 
 // ErrBadPetname matches the errors of ParsePetname.
-var ErrBadPetname = errors.New("invalid petname")
+var ErrBadPetname = errors.New("invalid name for a contact")
 
 func ParsePetname(s string) (Petname, error) {
 	n, err := ParseName(s)

@@ -51,7 +51,7 @@ func TestParsePeerRefuses(t *testing.T) {
 		{"a b:4001", "neither an IP"}, {"a/b:4001", "neither an IP"}, {"-a:4001", "neither an IP"}, {"a..b:4001", "neither an IP"},
 		{"[a:b]:4001", "neither an IP"}, {"bücher.example:4001", "neither an IP"}, {strings.Repeat("a", 64) + ":4001", "neither an IP"},
 		{strings.Repeat("a.", 127) + "a:4001", "neither an IP"}, {"\x1b[31m:4001", "neither an IP"}, {"http://192.0.2.7:4001", "neither an IP"},
-		{"0.0.0.0:4001", "single machine"}, {"[::]:4001", "single machine"}, {"239.192.42.42:4001", "single machine"},
+		{"0.0.0.0:4001", "single device"}, {"[::]:4001", "single device"}, {"239.192.42.42:4001", "single device"},
 		{"[fe80::1%eth0]:4001", "link-local"}, {"[fe80::1]:4001", "link-local"}, {"[2001:db8::7%eth0]:4001", "link-local"},
 		{"/ip4/192.0.2.7/tcp/4001", "/p2p/ID part is missing"}, {"/ip4/300.0.2.7/tcp/1/p2p/" + ann, "not a multiaddr"}, {"/nonsense", "not a multiaddr"},
 	} {

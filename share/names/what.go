@@ -51,7 +51,7 @@ var ErrBadWhat = errors.New("invalid request")
 
 // ErrBadWho matches errors for text that does not refer to a known peer. Such errors also match ErrBadWhat,
 // as in earlier versions.
-var ErrBadWho = errors.New("unknown peer")
+var ErrBadWho = errors.New("unknown device")
 
 // BadWho wraps err so that it matches ErrBadWho.
 func BadWho(err error) error { return badWho{err} }
@@ -133,7 +133,7 @@ func parseWholeWhat(s string) (What, error) {
 	}
 	if publisherText, name, ok := strings.Cut(s, "/"); ok {
 		if publisherText == "" || publisherText == "." || publisherText == ".." || publisherText == "~" {
-			return What{}, fmt.Errorf("%w: \"%s\" is a path on this machine", ErrBadWhat, EscapeCut(s, WhatShownMax))
+			return What{}, fmt.Errorf("%w: \"%s\" is a path on this device", ErrBadWhat, EscapeCut(s, WhatShownMax))
 		}
 		publisher, petname, err := ParsePublisher(publisherText)
 		if err != nil {

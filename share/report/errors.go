@@ -43,7 +43,7 @@ var (
 	// ErrNotFollowed: no directory with this path is followed.
 	ErrNotFollowed = errors.New("not followed")
 	// ErrNotShared: the local library has no share with this name, ID or path.
-	ErrNotShared = errors.New("not shared by this peer")
+	ErrNotShared = errors.New("not shared by this device")
 	// ErrNotShareable: this path can't be shared, because it is a device, socket, FIFO, or the data
 	// directory.
 	ErrNotShareable = errors.New("can't be shared")
@@ -121,7 +121,7 @@ func (p Problem) IsDamagedListing() bool { return p.Key == keyDamagedListing }
 func (p Problem) String() string {
 	switch {
 	case p.IsDamagedListing():
-		return p.Why + ": add the directory again"
+		return p.Why + ": add the folder again"
 	case p.Pattern:
 		return p.Path + ": " + p.Why
 	case p.Kept:

@@ -31,12 +31,12 @@ func (c Scope) WhoNamed(name func(peer.ID) string) string {
 		audience = append(audience, strings.Join(people, " and ")+" only")
 	}
 	if c.LANOnly {
-		audience = append(audience, "peers on the local network")
+		audience = append(audience, "devices on the local network")
 	}
 	if c.ByID && c.To == "" {
-		audience = append(audience, "peers that know its ID")
+		audience = append(audience, "devices that know its ID")
 	} else if c.Unlisted && c.To == "" {
-		audience = append(audience, "peers that know its exact name or ID")
+		audience = append(audience, "devices that know its exact name or ID")
 	}
 	if audience == nil {
 		return "everybody"
@@ -218,21 +218,21 @@ func Searched(n *node.Node, r SearchReport) string {
 	}
 	switch {
 	case !r.DHT && r.Asked == 0 && r.LAN:
-		return "no peer on the local network has it, and " + whyNoDHT(n)
+		return "no device on the local network has it, and " + whyNoDHT(n)
 	case !r.DHT && r.Asked == 0:
-		return "no peers to ask, " + whyNoDHT(n)
+		return "no devices to ask, " + whyNoDHT(n)
 	case !r.DHT:
-		return "asked " + Count(r.Asked, "peer") + ", and no DHT"
+		return "asked " + Count(r.Asked, "device") + ", and nobody further away"
 	}
-	where := "the DHT"
+	where := "the wider network"
 	if r.LAN {
-		where = "the local network and the DHT"
+		where = "the local and the wider network"
 	}
 	partial := ""
 	if r.Partial {
 		partial = fmt.Sprintf("; only %d of them were asked", AskedMax)
 	}
-	return fmt.Sprintf("asked %s (%s connected) and found %s%s", where, Count(r.DHTPeers, "peer"), Count(r.Announced, "provider"), partial)
+	return fmt.Sprintf("asked %s (%s connected) and found %s%s", where, Count(r.DHTPeers, "device"), Count(r.Announced, "provider"), partial)
 }
 
 func whyNoDHT(n *node.Node) string {

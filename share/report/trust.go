@@ -63,13 +63,13 @@ type Trust struct {
 
 var (
 	// ErrPetnameTaken: another peer has this petname. Remove the petname from that peer first.
-	ErrPetnameTaken = errors.New("petname is already used")
+	ErrPetnameTaken = errors.New("another contact has this name")
 	// ErrNotInBook: the trust book has no such entry.
-	ErrNotInBook = errors.New("not in the trust book")
+	ErrNotInBook = errors.New("not among your contacts, choices and blocks")
 	// ErrBadBook: the list of blocked peers can't be read, so all transfers are refused.
-	ErrBadBook = errors.New("the trust book has errors")
+	ErrBadBook = errors.New("trust.txt has errors")
 	// ErrBookFull: the trust book is full. Remove an entry first.
-	ErrBookFull = errors.New("the trust book is full")
+	ErrBookFull = errors.New("trust.txt is full")
 )
 
 // peerIDPrefix is the beginning of all peer IDs.
@@ -84,9 +84,9 @@ func (t Trust) ParsePublisher(s string) (peer.ID, error) {
 		switch {
 		case ok:
 		case strings.HasPrefix(s, peerIDPrefix):
-			err = fmt.Errorf("\"%s\" is not a whole peer ID, and others can make an ID with the same beginning", names.EscapeCut(s, names.WhatShownMax))
+			err = fmt.Errorf("\"%s\" is not a whole device ID, and others can make an ID with the same beginning", names.EscapeCut(s, names.WhatShownMax))
 		default:
-			err = fmt.Errorf("\"%s\" is neither a peer ID nor a petname in the trust book", names.EscapeCut(s, names.WhatShownMax))
+			err = fmt.Errorf("\"%s\" is neither a device ID nor a contact", names.EscapeCut(s, names.WhatShownMax))
 		}
 	}
 	if err != nil {
@@ -122,7 +122,7 @@ func (t Trust) Meant(w names.What) (names.What, error) {
 	}
 	friend, ok := t.Friend(w.Petname)
 	if !ok {
-		return w, fmt.Errorf("%w: %q: %q is neither a peer ID nor a petname in the trust book", names.ErrBadWhat, names.Escape(w.String()), names.Escape(string(w.Petname)))
+		return w, fmt.Errorf("%w: %q: %q is neither a device ID nor a contact", names.ErrBadWhat, names.Escape(w.String()), names.Escape(string(w.Petname)))
 	}
 	w.Publisher, w.Petname = friend.Peer, ""
 	return w, nil

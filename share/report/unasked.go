@@ -53,7 +53,7 @@ func Unanswered(p peer.ID, err error) error {
 	if p == "" {
 		return err
 	}
-	return fmt.Errorf("the peer %s does not answer (%s)", p, ErrorText(err))
+	return fmt.Errorf("the device %s does not answer (%s)", p, ErrorText(err))
 }
 
 // DescribeAbsent returns a sentence for each kind of absence, safe for a terminal.
@@ -78,7 +78,7 @@ func DescribeAbsent(a node.Absent) (who []string) {
 		who = append(who, "no server of the IPFS network answers")
 	}
 	if a.LAN {
-		who = append(who, "this peer is cut off from the local network")
+		who = append(who, "this device is cut off from the local network")
 	}
 	if len(a.Neighbors) > 0 {
 		n := a.Neighbors[0]

@@ -49,7 +49,7 @@ func writeEncryptedDir(w io.Writer, k Key, entries []names.Entry, attrs []byte, 
 			return Head{}, err
 		}
 		if h.Size += e.Size; h.Size > content.SizeMax {
-			return Head{}, fmt.Errorf("seal a directory: %w", content.ErrInvalidSize)
+			return Head{}, fmt.Errorf("seal a folder: %w", content.ErrInvalidSize)
 		}
 	}
 	if len(listing) > indexMax || len(attrs) > indexMax {
@@ -159,7 +159,7 @@ func (h Head) Files(plain io.ReaderAt) iter.Seq2[File, error] {
 		var offset int64
 		for e, err := range names.ReadListing(listing) {
 			if err == nil && e.Size > h.Size-offset {
-				err = fmt.Errorf("%w: the files are larger than the directory", names.ErrBadListing)
+				err = fmt.Errorf("%w: the files are larger than the folder", names.ErrBadListing)
 			}
 			if err != nil {
 				yield(File{}, err)

@@ -81,7 +81,7 @@ const (
 
 var (
 	// ErrNotReader is returned by OpenHead if the head was not sealed for any of the identities.
-	ErrNotReader = errors.New("this peer can't open the sealed content: it is not one of its readers")
+	ErrNotReader = errors.New("this device can't open the sealed content: it is not one of its readers")
 	// ErrBadHead is returned for a file keys that is damaged or was not written by this format.
 	ErrBadHead = errors.New("invalid keys of a sealed content")
 	// ErrNewVersion is returned for a file keys that a later version of the program has written. It also
@@ -189,14 +189,14 @@ func decodeHead(data []byte) (Head, error) {
 	h.Key = Key(key)
 	if j.Kind == names.KindDir {
 		if len(j.Index) != 2 || len(j.Attrs) != 2 {
-			return Head{}, fmt.Errorf("%w: a directory without an index", ErrBadHead)
+			return Head{}, fmt.Errorf("%w: a folder without an index", ErrBadHead)
 		}
 		h.Index, h.Attrs = [2]int64(j.Index), [2]int64(j.Attrs)
 	}
 	for _, text := range j.Readers {
 		id, err := peer.Decode(text)
 		if err != nil || id.String() != text {
-			return Head{}, fmt.Errorf("%w: a reader is not a peer ID", ErrBadHead)
+			return Head{}, fmt.Errorf("%w: a reader is not a device ID", ErrBadHead)
 		}
 		h.Readers = append(h.Readers, id)
 	}
@@ -235,7 +235,7 @@ func (h Head) checkFields() error {
 			return bad("its index is in the wrong place")
 		}
 	default:
-		return bad("it is neither a file nor a directory")
+		return bad("it is neither a file nor a folder")
 	}
 	return nil
 }

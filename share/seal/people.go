@@ -34,7 +34,7 @@ func ParseRecipient(s string) (Recipient, error) {
 
 // RecipientOf returns the recipient for a peer's public key, converted from Ed25519 to X25519.
 func RecipientOf(id peer.ID) (Recipient, error) {
-	bad := fmt.Errorf("peer %s has no Ed25519 key", id)
+	bad := fmt.Errorf("device %s has no Ed25519 key", id)
 	public, err := id.ExtractPublicKey()
 	if err != nil || public.Type() != crypto.Ed25519 {
 		return Recipient{}, bad
@@ -76,7 +76,7 @@ func edwardsToMontgomery(point []byte) (u []byte, ok bool) {
 func IdentityOf(key crypto.PrivKey) (Identity, error) {
 	raw, err := key.Raw()
 	if err != nil || key.Type() != crypto.Ed25519 {
-		return Identity{}, errors.New("the peer's key is not an Ed25519 key")
+		return Identity{}, errors.New("the device's key is not an Ed25519 key")
 	}
 	scalar := sha512.Sum512(raw[:32]) // RFC 8032, section 5.1.5; X25519 sets and clears the same bits
 	return identityOfScalar(scalar[:32]), nil

@@ -116,7 +116,7 @@ func (g *guard) checkTCPRequest(r *http.Request, inSession bool) *refusal {
 	if !known && !g.others.acceptsHost(r.Host) {
 		e := fault.Errorf(fault.Refused, "the Host header must be %s", strings.Join(g.hosts, " or "))
 		if g.others.open {
-			e = fault.Errorf(fault.Refused, "the Host header names no address of this machine, and no name that is known to be its own").
+			e = fault.Errorf(fault.Refused, "the Host header names no address of this device, and no name that is known to be its own").
 				WithHint("call it by its address, or have the daemon know the name: --api-host NAME")
 		}
 		return &refusal{e, http.StatusMisdirectedRequest}

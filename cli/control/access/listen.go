@@ -36,11 +36,11 @@ func ParseAddr(text string) (netip.AddrPort, error) {
 		text = "127.0.0.1:" + port
 	}
 	if port, err := strconv.ParseUint(strings.TrimPrefix(text, ":"), 10, 16); err == nil {
-		return netip.AddrPort{}, fmt.Errorf("write %d for this machine only, or 0.0.0.0:%d also for others", port, port)
+		return netip.AddrPort{}, fmt.Errorf("write %d for this device only, or 0.0.0.0:%d also for others", port, port)
 	}
 	a, err := netip.ParseAddrPort(text)
 	if err != nil {
-		return a, errors.New("not a port, or an address like 127.0.0.1:9464, or 0.0.0.0:9464 for all of this machine's")
+		return a, errors.New("not a port, or an address like 127.0.0.1:9464, or 0.0.0.0:9464 for all of this device's")
 	}
 	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()), nil
 }
@@ -55,7 +55,7 @@ func ListenOnUserAddr(at netip.AddrPort, purpose, flag string) (net.Listener, er
 	e := fault.Errorf(fault.Failed, "the address %s for %s can't be had: %s", at, purpose, fault.OneLine(err.Error()))
 	switch {
 	case errors.Is(err, errno.AddrNotAvail):
-		return nil, e.WithHint("this machine has no such address; %s 0.0.0.0:%d takes all that it has", flag, at.Port())
+		return nil, e.WithHint("this device has no such address; %s 0.0.0.0:%d takes all that it has", flag, at.Port())
 	case errors.Is(err, errno.Access):
 		return nil, e.WithHint("ports below 1024 need special rights: %s uses a higher one", flag)
 	}

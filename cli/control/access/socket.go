@@ -96,7 +96,7 @@ func linkToSocket(socket, link string) error {
 
 func removeStaleSocket(path string) error {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remove the control socket of a dead peer: %w", err)
+		return fmt.Errorf("remove the control socket of a dead device: %w", err)
 	}
 	return nil
 }
@@ -112,7 +112,7 @@ func makePrivateDir(dir string) error {
 		return err
 	}
 	if !info.IsDir() || info.Mode().Perm()&0o077 != 0 || !ownedByUs(info) {
-		return fmt.Errorf("%s must be a directory that only you can enter: correct or remove it, or use a shorter home", dir)
+		return fmt.Errorf("%s must be a folder that only you can enter: correct or remove it, or use a shorter home", dir)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ import (
 )
 
 // ErrNoPeer is returned by Connect if no peer is running for the data directory.
-var ErrNoPeer = errors.New("no peer is running")
+var ErrNoPeer = errors.New("no device is running")
 
 // AnswerTimeout is the usual time limit for Connect. A peer that accepts the connection but sends nothing is
 // starting, stopping or stuck.
@@ -251,7 +251,7 @@ func decodeListLine[T any](line []byte) (v T, err error) {
 		return v, err
 	}
 	if err := json.Unmarshal(line, &v); err != nil {
-		return v, fmt.Errorf("read answer of the running peer: %w", err)
+		return v, fmt.Errorf("read answer of the running p2pshare: %w", err)
 	}
 	return v, nil
 }
@@ -319,7 +319,7 @@ func (s *Service) UnmarshalText(text []byte) error {
 //   - every other refusal of a field, route or operation becomes the error of olderPeerError.
 
 // ErrNotOffered is returned if the running peer is of an earlier version that does not support the request.
-var ErrNotOffered = errors.New("the running peer does not support this request")
+var ErrNotOffered = errors.New("the running p2pshare does not support this request")
 
 type notOffered struct{ told *fault.Error }
 
@@ -380,7 +380,7 @@ func (c *Client) unexpectedResponseError(answer *http.Response) error {
 	if answer.StatusCode == http.StatusNotFound || answer.StatusCode == http.StatusMethodNotAllowed {
 		return c.olderPeerError("this command")
 	}
-	return fault.Errorf(fault.Failed, "the running peer answered %q", answer.Status).
+	return fault.Errorf(fault.Failed, "the running p2pshare answered %q", answer.Status).
 		WithHint("it may be of another version: %s", restartHint(c.hello.PID))
 }
 

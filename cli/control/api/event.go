@@ -124,7 +124,7 @@ func DecodeEvent(line []byte, kinds ...Event) (Event, error) {
 			Event string `json:"event"`
 		}
 		if err := json.Unmarshal(line, &head); err != nil {
-			return nil, fmt.Errorf("read answer of the running peer: %w", err)
+			return nil, fmt.Errorf("read answer of the running p2pshare: %w", err)
 		}
 		kind = head.Event
 	}
@@ -135,7 +135,7 @@ func DecodeEvent(line []byte, kinds ...Event) (Event, error) {
 		}
 		e := reflect.New(reflect.TypeOf(known[i]).Elem()).Interface().(Event)
 		if err := json.Unmarshal(line, e); err != nil {
-			return nil, fmt.Errorf("read %s of the running peer: %w", kind, err)
+			return nil, fmt.Errorf("read %s of the running p2pshare: %w", kind, err)
 		}
 		return e, nil
 	}

@@ -341,7 +341,7 @@ func (l *LineReader) Next(ctx context.Context) ([]byte, error) {
 			return long, nil
 		case err == bufio.ErrBufferFull && len(long) <= LineMax:
 		case err == bufio.ErrBufferFull:
-			return nil, errors.New("the running peer sent a line that is too long")
+			return nil, errors.New("the running p2pshare sent a line that is too long")
 		case err == io.EOF && len(long) == 0:
 			return nil, io.EOF
 		default:
@@ -357,7 +357,7 @@ func (l *LineReader) Buffered() int { return l.r.Buffered() }
 // caller's output, for example from a full disk or a closed pipe.
 func (l *LineReader) copyData(ctx context.Context, out io.Writer, n int64) error {
 	if n < 0 || n > frameMax || out == nil {
-		return errors.New("the running peer sent unrequested data")
+		return errors.New("the running p2pshare sent unrequested data")
 	}
 	if l.data == nil {
 		l.data = make([]byte, frameMax)

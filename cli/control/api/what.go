@@ -69,7 +69,7 @@ func FindGroupWord(text string) (word, command string, refusal *fault.Error) {
 // HintForPath returns the hint for a request dir/inside, if dir is not a known publisher.
 func HintForPath(dir, inside string) string {
 	return "no device or shared folder " + fault.QuoteForShell(dir) + " was found that could have " + fault.QuoteForShell(inside) +
-		"\np2pshare lan shows the devices here, and p2pshare trust PEER --as PETNAME gives a publisher a name of your own, for PETNAME/NAME"
+		"\np2pshare lan shows the devices here, and p2pshare trust DEVICE --as CONTACT saves one as a contact, for CONTACT/NAME"
 }
 
 // Expanded is a request in which a short ID or the name of a device was replaced. Neither proves anything.

@@ -269,7 +269,7 @@ func (f *Folder) prepareUploadPath(root *os.Root, r *http.Request) (name, top st
 	dir, rest, ok := strings.Cut(string(p), "/")
 	id := query.Get("batch")
 	if !ok || id == "" || len(id) > BatchMax || dir == sentDir {
-		return "", "", fault.Errorf(fault.Usage, "a name, or a path inside a directory and a batch, are needed")
+		return "", "", fault.Errorf(fault.Usage, "a name, or a path inside a folder and a batch, are needed")
 	}
 	if api.QueryFlag(r, "for_send") {
 		dir = path.Join(sentDir, dir)

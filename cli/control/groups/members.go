@@ -205,7 +205,7 @@ func (s *Server) drainAndLeave(ctx context.Context, c *coord.Coord, req GroupReq
 		return nil, err
 	}
 	if left.Contents > 0 && !req.Force {
-		return nil, fault.Errorf(fault.NoSpace, "this peer has not left the group: no other member has room for %s", pinnedCountText(left.Contents)).
+		return nil, fault.Errorf(fault.NoSpace, "this device has not left the group: no other member has room for %s", pinnedCountText(left.Contents)).
 			WithHint("invite another member, or raise a member's capacity: p2pshare group set --capacity SIZE; to leave %q anyway: p2pshare group leave --drain --force; to stay: p2pshare group set --no-store=false", share.Escape(g.Name()))
 	}
 	if !req.Force { // the other members report that they have all replicas; now they must prove it

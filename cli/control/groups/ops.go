@@ -118,7 +118,7 @@ func (s *Server) joinGroup(ctx context.Context, c *coord.Coord, req GroupRequest
 	}
 	g, err := c.Join(ctx, t, req.Group, o)
 	if _, answered := errors.AsType[*coord.AnswerError](err); answered && errors.Is(err, coord.ErrExists) {
-		return nil, fault.Errorf(fault.Refused, "this peer is a member of the group already, but its data of the group is not on this disk").WithKey("error.member_already", nil).
+		return nil, fault.Errorf(fault.Refused, "this device is a member of the group already, but its data of the group is not on this disk").WithKey("error.member_already", nil).
 			WithHint("ask an admin of the group to run p2pshare group remove %s, and then run this command again", s.cfg.Node.ID())
 	}
 	if err != nil {
@@ -149,7 +149,7 @@ func (s *Server) followGroup(ctx context.Context, c *coord.Coord, req GroupReque
 	}
 	k, err := c.Follow(ctx, AddPeers(ctx, s.cfg.Node, l, s.cfg.Peers), req.Group)
 	if refused, ok := errors.AsType[*coord.RefusedError](err); ok && refused.Why == coord.RefusedStranger {
-		return nil, fault.Errorf(fault.Refused, "this peer has no permission to read group %q", share.Escape(l.Name)).
+		return nil, fault.Errorf(fault.Refused, "this device has no permission to read group %q", share.Escape(l.Name)).
 			WithHint("ask an admin of the group for permission: p2pshare group grant %s reader (or: p2pshare group grant everyone reader)", s.cfg.Node.ID())
 	}
 	if err != nil {
@@ -160,7 +160,7 @@ func (s *Server) followGroup(ctx context.Context, c *coord.Coord, req GroupReque
 
 func (c groupChange) unfollowGroup(_ context.Context, _ *GroupDone) error {
 	if !c.group.Follows {
-		return fault.Errorf(fault.Usage, "this peer is a member of %q", share.Escape(c.group.Name)).WithHint("p2pshare group leave")
+		return fault.Errorf(fault.Usage, "this device is a member of %q", share.Escape(c.group.Name)).WithHint("p2pshare group leave")
 	}
 	_, err := c.coord.Unfollow(c.group.ID.String())
 	return err
@@ -218,7 +218,7 @@ func (c groupChange) createInvitation(ctx context.Context, done *GroupDone) erro
 
 func (c groupChange) leaveGroup(ctx context.Context, done *GroupDone) error {
 	if c.group.Follows {
-		return fault.Errorf(fault.Usage, "this peer follows %q but is not a member", share.Escape(c.group.Name)).WithHint("p2pshare group unfollow")
+		return fault.Errorf(fault.Usage, "this device follows %q but is not a member", share.Escape(c.group.Name)).WithHint("p2pshare group unfollow")
 	}
 	if err := c.refuseUnsafeChange(ctx, "leave", true); err != nil {
 		return err

@@ -33,12 +33,12 @@ func (*RecoveryPhrase) Event() string { return "recovery_phrase" }
 // FormatRecoveryFile returns the content of a recovery file. A line with the link of each group follows it.
 func FormatRecoveryFile(r seal.Recovery) string {
 	return fmt.Sprintf(`Recovery phrase for sealed files of p2pshare. It opens all of them, so keep this
-file secret, and away from the machines that it is for. On a new machine:
+file secret, and away from the devices that it is for. On a new device:
 
   p2pshare group restore --sealed --key FILE -o DIR
 
 If your devices use a bootstrap peer or a closed network, first type its line on
-the new machine. "p2pshare bootstrap --line" prints that on the bootstrap peer.
+the new device. "p2pshare bootstrap --line" prints that on the bootstrap peer.
 Without one, copy the setting network_key from config.toml of any member.
 
 words: %s

@@ -181,7 +181,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 		return nil, nil, err
 	}
 	if req.Adopt && g.Follows {
-		return nil, nil, fault.Errorf(fault.Usage, "this peer is not a member of %q, so its copy can't count as a replica", share.Escape(g.Name))
+		return nil, nil, fault.Errorf(fault.Usage, "this device is not a member of %q, so its copy can't count as a replica", share.Escape(g.Name))
 	}
 	if err := s.refuseIfNameSealed(ctx, g, req.What); err != nil {
 		return nil, nil, err
@@ -290,7 +290,7 @@ func (s *Server) isSelf(p coord.Peer) bool { return p == coord.Peer(s.cfg.Node.I
 // peerDisplayName returns the name of a peer for messages: its ID, after the petname if the user has given it one.
 func (s *Server) peerDisplayName(p coord.Peer) string {
 	if s.isSelf(p) {
-		return "this peer"
+		return "this device"
 	}
 	text := share.Escape(string(p))
 	if id, err := peer.Decode(string(p)); err == nil {

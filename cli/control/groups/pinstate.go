@@ -54,7 +54,7 @@ func suggestRemedy(p coord.Pin, h coord.PinHealth, anyStoresNothing bool) (text,
 		if slices.ContainsFunc(p.Names, sealed.IsSealed) {
 			again = "pin it again with --sealed"
 		}
-		return "start a member that has a replica, or " + again + " on a machine that has the file", "pin.lost"
+		return "start a member that has a replica, or " + again + " on a device that has the file", "pin.lost"
 	case coord.HealthDegraded:
 		if len(p.Holders) >= h.Wanted && len(p.Absent) == 0 { // the missing copies are planned
 			return "", ""

@@ -82,9 +82,9 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (o toPin,
 		o.unlisted = here[0].Scope.Unlisted && !here[0].Scope.ByID
 		return o, nil
 	} else if len(here) > 1 {
-		return o, fault.Errorf(fault.Ambiguous, "%q matches %d shares of this peer", share.Escape(req.What), len(here)).WithHint("give the ID or path of one of them")
+		return o, fault.Errorf(fault.Ambiguous, "%q matches %d shares of this device", share.Escape(req.What), len(here)).WithHint("give the ID or path of one of them")
 	}
-	notHere := fault.Errorf(fault.NotFound, "%s is not shared by this peer", share.Escape(req.What)).WithHint("add or download it first, or pin it by name").OfKind("not_shared")
+	notHere := fault.Errorf(fault.NotFound, "%s is not shared by this device", share.Escape(req.What)).WithHint("add or download it first, or pin it by name").OfKind("not_shared")
 	if filepath.IsAbs(req.What) {
 		return o, notHere
 	}

@@ -106,7 +106,7 @@ func (s *Server) parseProposal(req PlanRequest) (p coord.Proposal, err error) {
 	case "invite":
 		p.Admit, err = parseAdmission(req.Role, req.Force)
 	default:
-		err = fault.Errorf(fault.Usage, "unknown change %q", share.Escape(req.Op)).WithHint("use remove PEER, leave, invite ROLE or revoke PEER ROLE")
+		err = fault.Errorf(fault.Usage, "unknown change %q", share.Escape(req.Op)).WithHint("use remove DEVICE, leave, invite ROLE or revoke DEVICE ROLE")
 	}
 	return p, err
 }
@@ -166,10 +166,10 @@ func (s *Server) refuseUnsafeChange(ctx context.Context, cl *coord.Client, req P
 		}
 		hint += " shows the effects; --force makes the change anyway"
 		if i < 0 { // the roles of a peer that is no member are unknown
-			hint += ", if this peer is an admin"
+			hint += ", if this device is an admin"
 		}
 		if plan.MoreAdmins {
-			hint += "; to add another admin first: p2pshare group grant PEER admin"
+			hint += "; to add another admin first: p2pshare group grant DEVICE admin"
 		}
 		return fault.Errorf(fault.Refused, "%s", fault.OneLine(plan.Unsafe)).WithHint("%s", hint)
 	}
@@ -193,7 +193,7 @@ func (s *Server) refuseIfLastReplica(ctx context.Context, cl *coord.Client, who 
 	case last.Contents == 0:
 		return nil
 	case s.isSelf(who):
-		return fault.Errorf(fault.Refused, "%s: this peer has not left", lastCopiesText(last)).
+		return fault.Errorf(fault.Refused, "%s: this device has not left", lastCopiesText(last)).
 			WithHint("to move the replicas to other members first: p2pshare group leave --drain; to leave anyway: --force (the replicas stay on this disk, and p2pshare gc lists them)")
 	}
 	return fault.Errorf(fault.Refused, "%s: the member was not removed", lastCopiesText(last)).
@@ -217,7 +217,7 @@ func lastCopiesText(last coord.LastCopies) string {
 
 func pinnedCountText(n int) string {
 	if n == 1 {
-		return "1 pinned file or directory"
+		return "1 pinned file or folder"
 	}
-	return strconv.Itoa(n) + " pinned files or directories"
+	return strconv.Itoa(n) + " pinned files or folders"
 }

@@ -63,7 +63,7 @@ const KindOtherOwner = "other_sealed_owner"
 func (s *Server) sealAndPin(r *http.Request, c *coord.Coord, req PinRequest, out *api.Stream) (_ api.Event, err error) {
 	ctx := r.Context()
 	if !filepath.IsAbs(req.Path) || req.Adopt || req.Literal {
-		return nil, fault.Errorf(fault.Usage, "a sealed pin needs the absolute path of a file or directory on this machine, and no other peer's name")
+		return nil, fault.Errorf(fault.Usage, "a sealed pin needs the absolute path of a file or folder on this device, and no other device's name")
 	}
 	g, err := pickKnownGroup(c, req.Group)
 	if err != nil {
@@ -148,7 +148,7 @@ func explainSealingError(err error, path string) error {
 	case errors.Is(err, sealed.ErrOtherVersion):
 		return fault.Errorf(fault.Refused, "%s: %s", name, err.Error()).WithHint("--replace deletes these copies; to keep both versions, rename this one").OfKind(kindPinConflict)
 	case errors.Is(err, sealed.ErrUnknownReaders):
-		return fault.Errorf(fault.Refused, "%s", fault.OneLine(err.Error())).WithHint("name all readers with --reader PEER, or use --reader none")
+		return fault.Errorf(fault.Refused, "%s", fault.OneLine(err.Error())).WithHint("name all readers with --reader DEVICE, or use --reader none")
 	}
 	if e := fault.Of(err); e.Code == fault.NoSpace {
 		return e.WithHint("free some space and run the same command again: until members have copies, the data directory needs room for the encrypted files")

@@ -175,13 +175,13 @@ func pickByName[G any](name string, find func(string) (G, error), all []G, relat
 	switch {
 	case name != "":
 		if g, err = find(name); err != nil {
-			err = fault.Errorf(fault.NotFound, "this peer %s no group named %q", relation, share.Escape(name)).WithHint("to list the groups: p2pshare group status")
+			err = fault.Errorf(fault.NotFound, "this device %s no group named %q", relation, share.Escape(name)).WithHint("to list the groups: p2pshare group status")
 		}
 		return g, err
 	case len(all) == 0:
-		return g, fault.Errorf(fault.NotFound, "this peer is in no group").WithHint("create one with p2pshare group create NAME, or join one with p2pshare group join TOKEN")
+		return g, fault.Errorf(fault.NotFound, "this device is in no group").WithHint("create one with p2pshare group create NAME, or join one with p2pshare group join TOKEN")
 	case len(all) > 1:
-		return g, fault.Errorf(fault.Usage, "this peer %s %d groups", relation, len(all)).WithHint("choose one with --group NAME")
+		return g, fault.Errorf(fault.Usage, "this device %s %d groups", relation, len(all)).WithHint("choose one with --group NAME")
 	}
 	return all[0], nil
 }
@@ -270,7 +270,7 @@ func (s *Server) Measure(gauge func(string, string, float64, ...string)) {
 			continue
 		}
 		leads, stale := st.Leader == coord.Peer(s.cfg.Node.ID().String()), freshness.Stale || st.Leader == ""
-		gauge("group_leader", "Whether this peer leads the group.", Bit[leads], "group", g.Name)
+		gauge("group_leader", "Whether this device leads the group.", Bit[leads], "group", g.Name)
 		gauge("group_stale", "Whether the group is without a leader, as far as is known here.", Bit[stale], "group", g.Name)
 		gauge("group_epoch", "The group's epoch.", float64(st.Epoch), "group", g.Name)
 		gauge("group_term", "Raft's term.", float64(st.Term), "group", g.Name)

@@ -173,7 +173,7 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 	noAdmin := line.areAllAdminsOffline(st.Admins)
 	line.NoAdmin = noAdmin && line.Leader != ""
 	if st.Admins == 1 && len(members) > 1 && !noAdmin {
-		line.addWarning("group.one_admin", "the group has only one admin: if that disk fails, changes to members need the recovery key; to add a second admin: p2pshare group grant PEER admin")
+		line.addWarning("group.one_admin", "the group has only one admin: if that disk fails, changes to members need the recovery key; to add a second admin: p2pshare group grant DEVICE admin")
 	}
 	return line
 }
@@ -191,10 +191,10 @@ func (line *GroupStatus) addWarning(key, text string) {
 }
 
 // LedElsewhereText describes a group with GroupStatus.LedElsewhere. An election can cause this for a moment.
-const LedElsewhereText = "the other members have a leader, but this peer has no contact with it"
+const LedElsewhereText = "the other members have a leader, but this device has no contact with it"
 
 // TwinRemedy tells the user what to do if two machines run with the same identity.
-const TwinRemedy = "one data directory is a copy of the other: on one of the two machines, stop p2pshare, remove identity.key and the directory groups from the data directory, and start it again"
+const TwinRemedy = "one data directory is a copy of the other: on one of the two devices, stop p2pshare, remove identity.key and the folder groups from the data directory, and start it again"
 
 // anyVoterHasLeader reports whether a voter has answered that it has a leader. The caller knows that this peer has no leader. A
 // leader with this peer's ID counts, too, because another machine may run with the same identity.
@@ -237,7 +237,7 @@ func (line *GroupStatus) addMembers(members []coord.Member, answered map[coord.P
 }
 
 // NoAdminRemedy tells the user what to do if no admin is online.
-const NoAdminRemedy = "start an admin's peer; if all admins are permanently lost, run on the leader: p2pshare group recover --key FILE, with the recovery key that group create printed"
+const NoAdminRemedy = "start an admin's device; if all admins are permanently lost, run on the leader: p2pshare group recover --key FILE, with the recovery key that group create printed"
 
 // areAllAdminsOffline reports whether all admins are offline. The parameter admins is the number of admins in the
 // group. If some of them are not members, areAllAdminsOffline returns false, because only members were asked.
@@ -255,4 +255,4 @@ func (line *GroupStatus) areAllAdminsOffline(admins int) bool {
 
 // NewAddresses tells the user what to do if members are running but can't be reached. After a power cut, all
 // of them may have new addresses.
-const NewAddresses = "if they are running, their addresses may have changed: start this peer with p2pshare daemon --peer ADDRESS (p2pshare id prints the address there)"
+const NewAddresses = "if they are running, their addresses may have changed: start this device with p2pshare daemon --peer ADDRESS (p2pshare id prints the address there)"

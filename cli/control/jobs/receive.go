@@ -138,7 +138,7 @@ func (s *Server) parseReceive(req ReceiveRequest) (code share.Code, o share.Rece
 // downloadOfferForClient downloads an offer for a request, and sends an event to out for each item that is complete.
 func (s *Server) downloadOfferForClient(ctx context.Context, out *api.Stream, req ReceiveRequest, offer share.Offer) error {
 	if offer.Count > 1 && (req.Stream || req.Target != "") {
-		return fault.Errorf(fault.Refused, "%d things can't be saved as one file", offer.Count).WithHint("name an existing directory: -o DIR")
+		return fault.Errorf(fault.Refused, "%d things can't be saved as one file", offer.Count).WithHint("name an existing folder: -o DIR")
 	}
 	t := newOfferDownload(offer, req.Dir)
 	t.req.Stream = req.Stream

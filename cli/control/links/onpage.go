@@ -67,7 +67,7 @@ func (s *Server) NewOfferOnPage(ctx context.Context, o share.Offer, page string,
 	case link == "" && o.Sealed:
 		out.Warn("link.none", "no link for the web page: browsers can't connect to the device that stores the files")
 	case link == "":
-		out.Warn("link.none", "no link for the web page: browsers can't connect to this peer")
+		out.Warn("link.none", "no link for the web page: browsers can't connect to this device")
 	case !near && o.Sealed && !node.Anywhere(peers[0].Addrs):
 		out.Warn("link.only_at_holder", "the link for browsers works only on the network of the device that stores the files")
 	case !near && len(peers) > 0 && !node.Anywhere(peers[0].Addrs):

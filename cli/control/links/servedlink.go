@@ -136,7 +136,7 @@ func explainListenError(err error, addr netip.Addr, port int) error {
 	case errors.Is(err, errno.Access):
 		return fault.Errorf(fault.Refused, "port %d needs root or the right to bind it", port).WithHint("choose one from 1024 up")
 	case errors.Is(err, errno.AddrNotAvail):
-		return fault.Errorf(fault.Usage, "%s is not an address of this machine", addr).WithKey("error.not_own_address", nil)
+		return fault.Errorf(fault.Usage, "%s is not an address of this device", addr).WithKey("error.not_own_address", nil)
 	}
 	return err
 }

@@ -330,13 +330,13 @@ func chooseListenAddr(given string) (netip.Addr, error) {
 	if given != "" {
 		a, err := netip.ParseAddr(given)
 		if err != nil || a.IsUnspecified() {
-			return a, fault.Errorf(fault.Usage, "%q is not an IP address of this machine", given).WithKey("error.not_own_address", nil)
+			return a, fault.Errorf(fault.Usage, "%q is not an IP address of this device", given).WithKey("error.not_own_address", nil)
 		}
 		return a, nil
 	}
 	a := node.HomeAddr()
 	if !a.IsValid() {
-		return a, fault.Errorf(fault.Failed, "this machine has no private IPv4 address").WithHint("name the one to serve at: --address IP").OfKind("no_network_address")
+		return a, fault.Errorf(fault.Failed, "this device has no private IPv4 address").WithHint("name the one to serve at: --address IP").OfKind("no_network_address")
 	}
 	return a, nil
 }

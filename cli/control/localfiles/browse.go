@@ -64,7 +64,7 @@ func ReadPage(r *http.Request, places []Place, scanMax int) (*FolderPage, error)
 		return nil, err
 	}
 	if !info.IsDir() {
-		return nil, fault.Errorf(fault.Usage, "%s is not a directory", share.Escape(dir))
+		return nil, fault.Errorf(fault.Usage, "%s is not a folder", share.Escape(dir))
 	}
 	keys, partial, err := scanFolder(dir, api.QueryFlag(r, "files"), query.Get("after"), scanMax)
 	if err != nil {

@@ -203,7 +203,7 @@ func offerResult(o share.Offer) (*Sent, error) {
 		return &Sent{ID: o.ID, Receivers: got, Holder: o.Holder, Seconds: api.Seconds(time.Since(o.Made))}, nil
 	case share.OfferExpired:
 		if o.Sealed {
-			return nil, fault.Errorf(fault.Timeout, "the offer has expired before everything was stored at the other peer").WithHint("send it again")
+			return nil, fault.Errorf(fault.Timeout, "the offer has expired before everything was stored at the other device").WithHint("send it again")
 		}
 		return nil, fault.Errorf(fault.Timeout, "the offer has expired%s", some).WithHint("send it again; --expire gives more time")
 	case share.OfferLocked:

@@ -37,8 +37,8 @@ func (s *Server) Find(ctx context.Context, code share.Code, o share.ReceiveOptio
 func (s *Server) Search(ctx context.Context, code share.Code, note func(string), try func(wait time.Duration) error) (err error) {
 	if slices.ContainsFunc(s.cfg.Library.Offers(), func(o share.Offer) bool { return o.Code == code.String() && o.State.Open() }) ||
 		slices.ContainsFunc(s.cfg.Library.Syncing(), func(f share.Synced) bool { return strings.HasSuffix(f.Code, "-"+code.Words) }) {
-		return fault.Errorf(fault.Refused, "this peer made the code: the files are already on this machine").
-			WithHint("type it on the other machine; to try it on this one, give the second peer a home of its own: --home DIR").OfKind("own_code")
+		return fault.Errorf(fault.Refused, "this device made the code: the files are already here").
+			WithHint("type it on the other device; to try it on this one, give the second p2pshare a data directory of its own: --home DIR").OfKind("own_code")
 	}
 	first, second := findOfferSoon, findOfferMax
 	end, limited := share.SearchDeadline(ctx)
@@ -48,7 +48,7 @@ func (s *Server) Search(ctx context.Context, code share.Code, note func(string),
 		}
 	}
 	if err = try(first); errors.Is(err, share.ErrNotFound) && second >= findOfferSoon && (limited || s.cfg.SearchesDHT()) {
-		note("no peer answers to the number " + code.Number + " yet: is it right, and does the sender still wait?")
+		note("no device answers to the number " + code.Number + " yet: is it right, and does the sender still wait?")
 		err = try(second)
 	}
 	switch {

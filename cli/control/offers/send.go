@@ -287,7 +287,7 @@ func (s *Server) explainNoHolder(err error, req SendRequest, asked int) error {
 	e := fault.Of(err)
 	e.Message = strings.Replace(e.Message, ": "+share.ErrRefused.Error(), "", 1)
 	if asked == 0 {
-		e = fault.Errorf(fault.Refused, "this peer knows no device that could store it: no peer has a petname, and there is no group").OfKind(e.Kind)
+		e = fault.Errorf(fault.Refused, "no device is known that could store it: you have no contact and no group").OfKind(e.Kind)
 	}
 	hint := fmt.Sprintf("on a device that stays on, run p2pshare trust %s --as NAME, and then p2pshare daemon --accept-left 2G", s.cfg.Self)
 	if req.At == "" {
@@ -312,7 +312,7 @@ func (s *Server) parseSendAndFindPeers(ctx context.Context, req SendRequest, not
 	case req.Receivers < 0 || req.To != "" && req.Receivers > 1:
 		return o, fault.Errorf(fault.Usage, "give either a device or a number of receivers, not both")
 	case req.Leave && (req.To != "" || req.Link):
-		return o, fault.Errorf(fault.Usage, "what is left at another peer is for whoever has the code, and has no link for the local network")
+		return o, fault.Errorf(fault.Usage, "what is left at another device is for whoever has the code, and has no link for the local network")
 	case req.At != "" && !req.Leave:
 		return o, fault.Errorf(fault.Usage, "at goes with leave")
 	case expire < 0 || req.Expire != 0 && expire < time.Second || req.Expire > api.TimeoutMax.Seconds():
@@ -399,7 +399,7 @@ func (s *Server) FindDevice(ctx context.Context, name string) (peer.ID, error) {
 		p, err = s.cfg.Library.ResolveReceiver(name)
 	}
 	if errors.Is(err, share.ErrNotFound) {
-		return "", fault.Of(err).WithHint("p2pshare lan shows the devices that are here, and p2pshare trust the petnames; p2pshare id on the other device prints its ID").OfKind("no_such_device")
+		return "", fault.Of(err).WithHint("p2pshare lan shows the devices that are here, and p2pshare trust your contacts; p2pshare id on the other device prints its ID").OfKind("no_such_device")
 	}
 	return p, err
 }

@@ -95,7 +95,7 @@ func parseBootstrap(text string) (ma.Multiaddr, error) {
 		return a, nil
 	}
 	return nil, fault.Errorf(fault.Usage, "the /p2p/ID part is missing").
-		WithHint("p2pshare id on that machine prints its addresses in full; HOST:PORT also works")
+		WithHint("p2pshare id on that device prints its addresses in full; HOST:PORT also works")
 }
 
 func (s *Settings) parseIPFSPeers() (err error) {
@@ -120,11 +120,11 @@ func parseIPFSPeer(text string) (ma.Multiaddr, error) {
 	a, err := ma.NewMultiaddr(text)
 	if err != nil {
 		return nil, fault.Errorf(fault.Usage, "not a multiaddr like /ip4/192.0.2.7/tcp/4001/p2p/12D3Koo…").
-			WithHint("ipfs id on that machine prints its addresses in full")
+			WithHint("ipfs id on that device prints its addresses in full")
 	}
 	if rest, id := ma.SplitLast(a); id == nil || id.Protocol().Code != ma.P_P2P || len(rest) == 0 {
 		return nil, fault.Errorf(fault.Usage, "it must have an address, and end with /p2p/ID").
-			WithHint("ipfs id on that machine prints its addresses in full")
+			WithHint("ipfs id on that device prints its addresses in full")
 	}
 	return a, nil
 }

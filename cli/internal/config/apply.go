@@ -84,7 +84,7 @@ func changeSettings(con *console.Console, cmd *cobra.Command, values map[string]
 	}
 	noteIfNetworkLeft(con, home, lastNetwork)
 	if len(applied) > 0 {
-		printApplied(con, false, "the running peer uses it now")
+		printApplied(con, false, "the running p2pshare uses it now")
 	}
 	if client == nil || client.Hello().Service == api.ServiceHome {
 		return nil
@@ -196,7 +196,7 @@ func applyByRestart(con *console.Console, cmd *cobra.Command, client *control.Cl
 		row := findSetting(key)
 		theirs, known := running[key]
 		if v := (Value{from: theirs.From}); v.IsExplicit() {
-			con.PrintNote("warning: the running peer (process %d) does not use it, because it was started with %s", hello.PID, sourceName(v.from))
+			con.PrintNote("warning: the running p2pshare (process %d) does not use it, because it was started with %s", hello.PID, sourceName(v.from))
 			return true
 		}
 		return slices.Contains(commandSettings, key) || known && s.isForPeer(row) && key != "bootstrap" && !s.differsFromPeer(row, theirs)
@@ -214,7 +214,7 @@ func applyByRestart(con *console.Console, cmd *cobra.Command, client *control.Cl
 	} else if hello.Temporary {
 		how = endCommandsHint
 	}
-	con.PrintNote("warning: the running peer (process %d) uses %s only after a restart: %s", hello.PID, strings.Join(keys, " and "), how)
+	con.PrintNote("warning: the running p2pshare (process %d) uses %s only after a restart: %s", hello.PID, strings.Join(keys, " and "), how)
 	return nil
 }
 

@@ -35,7 +35,7 @@ func CloseNetwork(con *console.Console, cmd *cobra.Command) (made bool, _ error)
 	if client, err := control.Connect(cmd.Context(), s.Home); err == nil {
 		defer client.Close()
 		if !client.Hello().Temporary {
-			return false, fault.Of(&node.HomeLockedError{Dir: s.Home, PID: client.Hello().PID}).WithHint("p2pshare config set network_key new closes the network of that peer")
+			return false, fault.Of(&node.HomeLockedError{Dir: s.Home, PID: client.Hello().PID}).WithHint("p2pshare config set network_key new closes the network of that device")
 		}
 	}
 	if err := createHome(s.Home); err != nil {
@@ -72,7 +72,7 @@ func PrintNextStep(con *console.Console, addrs []string) {
 func NoteIfAddrsPrivate(con *console.Console, addrs []string) {
 	if line := chooseJoinAddr(addrs); len(line) == 1 {
 		if only, err := netip.ParseAddrPort(line[0]); err == nil && only.Addr().Is6() && node.IsPublic(only.Addr()) {
-			con.PrintNote("this machine knows no public IPv4 address of its own: if it has one, for example in a cloud, add ADDRESS:%d to the line for devices without IPv6", only.Port())
+			con.PrintNote("this device knows no public IPv4 address of its own: if it has one, for example in a cloud, add ADDRESS:%d to the line for devices without IPv6", only.Port())
 			return
 		}
 	}
@@ -86,10 +86,10 @@ func NoteIfAddrsPrivate(con *console.Console, addrs []string) {
 		onlyLoopback = onlyLoopback && ip.IsLoopback()
 	}
 	if onlyLoopback {
-		con.PrintInfo("reach  this machine only, because it listens on loopback")
+		con.PrintInfo("reach  this device only, because it listens on loopback")
 		return
 	}
-	con.PrintNote("these addresses are private: if this machine also has a public one, for example in a cloud, others must use that instead")
+	con.PrintNote("these addresses are private: if this device also has a public one, for example in a cloud, others must use that instead")
 }
 
 // PrintLineOfBootstrapPeer prints the JoinLine of the bootstrap peer that runs with the data directory home.
@@ -116,7 +116,7 @@ func PrintLineOfBootstrapPeer(ctx context.Context, con *console.Console, home st
 	}
 	if !slices.Equal(running["network_key"].Values, s.Values["network_key"].Texts) {
 		return fault.Errorf(fault.Failed, "the bootstrap peer (process %d) has another network key than the settings of this command", hello.PID).
-			WithHint("set P2PSHARE_NETWORK_KEY as for that peer, or restart it with p2pshare config apply")
+			WithHint("set P2PSHARE_NETWORK_KEY as for that device, or restart it with p2pshare config apply")
 	}
 	PrintNextStep(con, hello.Addrs)
 	PrintJoinLine(con, "join   ", JoinLine(s.JoinAddrs(hello.Addrs), s.NetworkKey))

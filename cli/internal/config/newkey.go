@@ -54,7 +54,7 @@ func askAboutOldNetwork(ctx context.Context, home string) (old oldNetwork, _ err
 	defer client.Close()
 	running, _ := client.Config(ctx) // nil for an earlier version
 	if v := (Value{from: running["network_key"].From}); v.IsExplicit() {
-		return old, fault.Errorf(fault.Refused, "nothing was saved: the running peer has its key from %s, and would keep it", sourceName(v.from)).
+		return old, fault.Errorf(fault.Refused, "nothing was saved: the running p2pshare has its key from %s, and would keep it", sourceName(v.from)).
 			WithHint("stop it, run this command again, and start it without that variable")
 	}
 	if hello := client.Hello(); hello.Bootstrap {

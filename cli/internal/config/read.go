@@ -149,7 +149,7 @@ func findDataDirectory(con *console.Console, cmd *cobra.Command) (Value, error) 
 			data = filepath.Join(home, ".local", "share")
 		}
 		if data == "" {
-			return v, console.GeneralUsageError("the home directory is unknown").WithHint("name a data directory with --home DIR or P2PSHARE_HOME")
+			return v, console.GeneralUsageError("the home folder is unknown").WithHint("name a data directory with --home DIR or P2PSHARE_HOME")
 		}
 		v.Texts = []string{filepath.Join(data, "p2pshare")}
 	}

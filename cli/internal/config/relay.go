@@ -37,7 +37,7 @@ func parseNetwork(text string) (netip.Prefix, error) {
 	}
 	network, err := netip.ParsePrefix(text)
 	if err != nil {
-		return network, errors.New("not a peer ID, an IP address or a network like 203.0.113.0/24")
+		return network, errors.New("not a device ID, an IP address or a network like 203.0.113.0/24")
 	}
 	return network.Masked(), nil
 }

@@ -114,7 +114,7 @@ func (s *Settings) ListIgnoredSettings(running PeerSettings, onlyFlags bool) (ig
 func (s *Settings) FindIPFSObstacle(ignored []string) error {
 	for _, key := range ignored {
 		if key == "ipfs_peer" || key == "open_router" && s.Router == node.RouterNever {
-			return fault.Errorf(fault.Refused, "the running peer would ignore %s", s.NameSources([]string{key})[0])
+			return fault.Errorf(fault.Refused, "the running p2pshare would ignore %s", s.NameSources([]string{key})[0])
 		}
 	}
 	return nil

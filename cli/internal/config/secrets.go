@@ -89,6 +89,6 @@ func (s *Settings) CheckNetworkKey(running PeerSettings, pid int, temporary bool
 	if !s.IsClosed() || slices.Equal(running["network_key"].Values, s.Values["network_key"].Texts) {
 		return nil
 	}
-	return fault.Errorf(fault.Refused, "the running peer (process %d) is not in the closed network of %s", pid, s.NameSources([]string{"network_key"})[0]).
+	return fault.Errorf(fault.Refused, "the running p2pshare (process %d) is not in the closed network of %s", pid, s.NameSources([]string{"network_key"})[0]).
 		WithHint("%s", s.HowToApply([]string{"network_key"}, running, temporary))
 }

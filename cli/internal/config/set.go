@@ -30,7 +30,7 @@ stdin, which keeps a secret out of the list of processes.
 A running daemon applies the setting at once if it can. For bootstrap and network_key
 it restarts. Otherwise the command says that the daemon needs a restart.
 
-For bootstrap, the command also tries the peer. If that does not answer, the setting
+For bootstrap, the command also tries the device. If that does not answer, the setting
 is saved, and the exit code is 7. If it has another network key, nothing is saved,
 and the exit code is 9. The VALUE new for network_key makes a new key.`,
 		Example: "  p2pshare config set max_up 10M\n  p2pshare config set bootstrap boot.example.org:4001\n  p2pshare config set network_key new",
@@ -120,7 +120,7 @@ func readValueArgs(con *console.Console, cmd *cobra.Command, row setting, args [
 		}
 		args = []string{text}
 	} else if text := strings.Join(args, " "); hasNetworkKey(text) || row.key == "api_token" && text != "" || row.key == "proxy" && strings.Contains(text, "@") {
-		con.PrintNote("other users of this machine could see the secret while this command ran; with the value -, it is read from stdin")
+		con.PrintNote("other users of this device could see the secret while this command ran; with the value -, it is read from stdin")
 	}
 	if row.kind == listSetting {
 		args = strings.FieldsFunc(strings.Join(args, ","), func(r rune) bool { return r == ',' || r <= ' ' })

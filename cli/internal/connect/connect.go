@@ -81,7 +81,7 @@ func Run(ctx context.Context, con *console.Console, s *config.Settings, need Nee
 		case replaced:
 			AwaitReplacementPeer(ctx, s.Home)
 		case use.Hello().Service > api.ServiceHome: // print no note about an offline peer, which runs only for one short command
-			con.PrintNote("the running peer (process %d) stopped; continuing without it", use.Hello().PID)
+			con.PrintNote("the running p2pshare (process %d) stopped; continuing without it", use.Hello().PID)
 		}
 		s = config.Reread(con, s)
 	}
@@ -145,7 +145,7 @@ func RunInBackground(ctx context.Context, con *console.Console, s *config.Settin
 	}
 	reconcileSettings(ctx, con, use, false)
 	if client.Hello().Temporary {
-		con.PrintNote("this pauses when process %d ends, until a peer runs again; to continue in the background, run p2pshare daemon", client.Hello().PID)
+		con.PrintNote("this pauses when process %d ends, until a device runs again; to continue in the background, run p2pshare daemon", client.Hello().PID)
 	}
 	return fn(client)
 }

@@ -66,7 +66,7 @@ func NoteEarlierShares(ctx context.Context, con *console.Console, use *Session, 
 		names += "; also to other networks, unless ls says \"lan only\""
 	}
 	if names != "" {
-		con.PrintNote("this peer also shares what was added earlier: %s; p2pshare ls lists it, and p2pshare rm NAME stops sharing it", names)
+		con.PrintNote("this device also shares what was added earlier: %s; p2pshare ls lists it, and p2pshare rm NAME stops sharing it", names)
 	}
 	return err
 }
@@ -82,7 +82,7 @@ func NoteLastingFolders(con *console.Console, library *share.Library, own string
 		if len(dirs) > 1 {
 			what += fmt.Sprintf(" and %d more", len(dirs)-1)
 		}
-		con.PrintNote("this peer also %s %s; p2pshare %s --stop DIR ends that", verb, what, command)
+		con.PrintNote("this device also %s %s; p2pshare %s --stop DIR ends that", verb, what, command)
 	}
 	var synced, followed []string
 	for _, f := range library.Syncing() {
@@ -125,7 +125,7 @@ func PrintServingNotice(ctx context.Context, con *console.Console, use *Session)
 // NoteBrokenTrustBook warns if the trust book in the data directory home is so damaged that a peer stops all transfers.
 func NoteBrokenTrustBook(con *console.Console, home string) {
 	if err := share.CheckTrust(home); errors.Is(err, share.ErrBadBook) {
-		con.PrintNote("warning: this peer stops all transfers: %s; %s", fault.OneLine(err.Error()), fault.Of(err).Hint)
+		con.PrintNote("warning: this device stops all transfers: %s; %s", fault.OneLine(err.Error()), fault.Of(err).Hint)
 	}
 }
 

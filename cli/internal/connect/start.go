@@ -48,7 +48,7 @@ func connectOrStartPeer(ctx context.Context, con *console.Console, s *config.Set
 			if busy != "" {
 				if !noted && time.Since(began) >= waitNoteAfter {
 					noted = true
-					con.PrintNote("this peer starts when process %d, which is still %s", client.Hello().PID, busy)
+					con.PrintNote("this device starts when process %d, which is still %s", client.Hello().PID, busy)
 				}
 				deadline = time.Now().Add(homeWait)
 				continue
@@ -101,7 +101,7 @@ func startPeer(ctx context.Context, con *console.Console, s *config.Settings, ne
 		return nil, err
 	}
 	if len(inherited) > 0 {
-		con.PrintNote("this peer keeps the settings of the one that it replaces: %s", strings.Join(inherited, " "))
+		con.PrintNote("this device keeps the settings of the one that it replaces: %s", strings.Join(inherited, " "))
 	}
 	return &Session{Own: own, Settings: s}, nil
 }
@@ -118,7 +118,7 @@ func OpenExclusivePeer(ctx context.Context, con *console.Console, s *config.Sett
 	}
 	use.Close()
 	return nil, fault.Of(&node.HomeLockedError{Dir: s.Home, PID: use.Hello().PID}).
-		WithHint("all commands use that peer; to run another one, give it a data directory of its own with --home DIR")
+		WithHint("all commands use that device; to run another one, give it a data directory of its own with --home DIR")
 }
 
 // awaitOtherCommands waits until no other command needs the peer that this command has started, or until the user interrupts

@@ -80,7 +80,10 @@ func (c *Console) shortenNote(text string) string {
 	return text
 }
 
-var logIndexPattern = compileLater(`,? at log index \d+`)
+var (
+	logIndexPattern = compileLater(`,? at log index \d+`)
+	peersPattern    = compileLater(`^(\d+) peer`)
+)
 
 // briefDownloadLine is the line of a download for brief output.
 func (c *Console) briefDownloadLine(d *api.Done, where string) string {
@@ -88,6 +91,7 @@ func (c *Console) briefDownloadLine(d *api.Done, where string) string {
 	if devices := c.Devices(); len(d.Sources) == 1 && devices.HasName(d.Sources[0].Peer) {
 		from = strings.Replace(from, "1 peer", devices.Peer(d.Sources[0].Peer, ""), 1)
 	}
+	from = peersPattern().ReplaceAllString(from, "$1 device")
 	line := "saved     " + where + "  " + human.ContentSize(d.Kind, d.Size, d.Files)
 	if len(d.Sources) > 0 {
 		line += " from " + from

@@ -82,7 +82,7 @@ func GeneralUsageError(format string, args ...any) *fault.Error {
 
 func addOfflineHint(e *fault.Error) *fault.Error {
 	if slices.Contains([]string{"not_found", "no_sender", "unreachable"}, e.Kind) && len(e.Similar) == 0 && !strings.HasPrefix(e.Key, "sync.") && IsOffline() {
-		return e.WithHint("this machine has no network: connect it, and run the same command again")
+		return e.WithHint("this device has no network: connect it, and run the same command again")
 	}
 	return e
 }

@@ -105,7 +105,7 @@ func (c *Console) ExpandHomeInPathFlags(cmd *cobra.Command) (err error) {
 // it must be an existing directory.
 func ResolveOutputFlag(cmd *cobra.Command, output string) (string, error) {
 	if os.IsPathSeparator(output[len(output)-1]) && !IsDir(output) {
-		return "", UsageError(cmd, "-o %s is not a directory", osfile.Quote(output))
+		return "", UsageError(cmd, "-o %s is not a folder", osfile.Quote(output))
 	}
 	return AbsolutePath(output)
 }
@@ -158,9 +158,9 @@ func ExplainFlagError(cmd *cobra.Command, err error) error {
 
 var unneededFlags = map[string]struct{ flags, why string }{
 	"ls":  {"l a h t S R 1 long all recursive", "p2pshare ls needs no such flag: it shows sizes, states and paths as it is"},
-	"rm":  {"r f R i recursive force", "p2pshare rm needs no such flag: it also stops sharing a directory, and deletes no file"},
-	"add": {"r R recursive", "p2pshare add needs no such flag: it shares a directory with everything in it"},
-	"get": {"r R recursive", "p2pshare get needs no such flag: it downloads a directory with everything in it"},
+	"rm":  {"r f R i recursive force", "p2pshare rm needs no such flag: it also stops sharing a folder, and deletes no file"},
+	"add": {"r R recursive", "p2pshare add needs no such flag: it shares a folder with everything in it"},
+	"get": {"r R recursive", "p2pshare get needs no such flag: it downloads a folder with everything in it"},
 }
 
 // MakeOutputDir makes the directory that -o names with a final separator. If the command has failed, the result undo removes it

@@ -52,7 +52,7 @@ func (c *Console) OpenLog(path string, minLevel *slog.Level) (closeLog func() er
 	if path != "" {
 		f := &logFile{path: path}
 		if err := f.open(); err != nil {
-			return nil, fault.Errorf(fault.Failed, "log: %s", fault.OneLine(err.Error())).WithHint("choose a file in an existing directory with --log-file")
+			return nil, fault.Errorf(fault.Failed, "log: %s", fault.OneLine(err.Error())).WithHint("choose a file in an existing folder with --log-file")
 		}
 		out, closeLog = f, f.close
 	}

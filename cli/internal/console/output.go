@@ -55,7 +55,7 @@ func PrintLines[T any](c *Console, lines iter.Seq2[T, error], noteIfEmpty string
 	printed := false
 	for l, err := range lines {
 		if errors.Is(err, fault.ErrGone) && printed {
-			return fault.Errorf(fault.Failed, "the running peer stopped in the middle").WithHint("run the same command again")
+			return fault.Errorf(fault.Failed, "the running p2pshare stopped in the middle").WithHint("run the same command again")
 		}
 		if err != nil {
 			return err

@@ -20,7 +20,7 @@ func AbsolutePath(path string) (string, error) {
 	abs, err := filepath.Abs(path)
 	if err == nil && !utf8.ValidString(abs) {
 		return "", GeneralUsageError("the path \"%s\" is not UTF-8", share.Escape(abs)).
-			WithHint("rename that directory, for example with convmv -f latin1 -t utf8, or use another one")
+			WithHint("rename that folder, for example with convmv -f latin1 -t utf8, or use another one")
 	}
 	return abs, err
 }
@@ -113,8 +113,8 @@ func (c *Console) ExpandHome(path string) (string, error) {
 		}
 	}
 	if home == "" {
-		return "", GeneralUsageError("the home directory %s is unknown", share.Escape(first)).
-			WithHint("write the whole path, or ./%s for a directory of that name", share.Escape(first))
+		return "", GeneralUsageError("the home folder %s is unknown", share.Escape(first)).
+			WithHint("write the whole path, or ./%s for a folder of that name", share.Escape(first))
 	}
 	return home + path[len(first):], nil
 }

@@ -20,7 +20,7 @@ func backupCommand(con *console.Console) *cobra.Command {
 		Use:   "backup FILE",
 		Short: "Save the state of a group in a file",
 		Long: `The backup contains everything that the group has agreed on, with a checksum and
-this peer's signature. Without a quorum it contains what this member knows. There
+this device's signature. Without a quorum it contains what this member knows. There
 is no secret in it, but whoever can read it can read all names.`,
 		Args: console.ExpectArgs("a FILE", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -62,16 +62,16 @@ func restoreCommand(con *console.Console) *cobra.Command {
 	var sealed sealedRestoreFlags
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
-		Short: "Continue a group from a backup, on this peer",
-		Long: `The group continues in a new epoch, with this peer as the only voter. Its earlier
-members are refused when they return, and can be invited again. This peer must have
+		Short: "Continue a group from a backup, on this device",
+		Long: `The group continues in a new epoch, with this device as the only voter. Its earlier
+members are refused when they return, and can be invited again. This device must have
 been an admin's at the time of the backup, or have the recovery key that group
 create printed: --key FILE, or - for standard input.
 
 The command first looks for the earlier members. It refuses to restore a group that
 still works, because that would end it. To test a backup, use p2pshare group verify.
 
-With --sealed, it downloads the files of pin --sealed instead, on any machine. --key
+With --sealed, it downloads the files of pin --sealed instead, on any device. --key
 then names the file of pin --recovery-file, or - to type the 12 words; in that case
 FILE is the group's link. The group does not change. One member with copies is enough.`,
 		Example: "  p2pshare group restore office.backup --key office.key\n  p2pshare group restore --sealed --key recovery.txt -o restored\n  p2pshare group restore --sealed --check --key recovery.txt",

@@ -91,7 +91,7 @@ func briefStateText(g groups.GroupStatus, names memberNames) string {
 		fmt.Fprintf(&b, "\n  pinning works, even with %s offline", human.Plural(g.CanLose, "more member"))
 	}
 	if g.Follows {
-		b.WriteString("\n  this peer follows the group, and is not a member")
+		b.WriteString("\n  this device follows the group, and is not a member")
 	}
 	return b.String() + names.style.Sprintf("\n  %s; p2pshare pins shows the copies", human.Plural(g.Pins, "pin"))
 }
@@ -122,7 +122,7 @@ func findMember(con *console.Console, cmd *cobra.Command, group, text string) (p
 		return p, nil
 	}
 	var members []peer.ID
-	unknown := console.UsageError(cmd, "%q is not a peer ID, a petname or the name of a member", text).WithHint("p2pshare group members lists them")
+	unknown := console.UsageError(cmd, "%q is not a device ID, a contact or the name of a member", text).WithHint("p2pshare group members lists them")
 	if connect.RunWithDaemon(con, cmd, func(ctx context.Context, client *control.Client) error {
 		for m, err := range client.GroupMembers(ctx, url.Values{"group": {group}, "stale": {"true"}}) {
 			if err != nil {

@@ -26,7 +26,7 @@ import (
 func GroupCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "group",
-		Short: "Create or join a group of peers that keeps copies of files",
+		Short: "Create or join a group of devices that keeps copies of files",
 		Long: `The members of a group keep copies of the files that you pin, so that these stay
 available while you are offline. Each member runs a daemon; the commands offer to
 start it.`,
@@ -38,9 +38,9 @@ start it.`,
 		createCommand(con), inviteCommand(con), joinCommand(con), statusCommand(con),
 		membersCommand(con), logCommand(con), planCommand(con),
 		setCommand(con), leaveCommand(con),
-		memberOpCommand(con, "remove", "PEER", "Remove a member from the group, online or not"),
-		memberOpCommand(con, "grant", "PEER ROLE", "Give a peer a role: admin, writer, reader or storage"),
-		memberOpCommand(con, "revoke", "PEER ROLE", "Take a role from a peer"),
+		memberOpCommand(con, "remove", "DEVICE", "Remove a member from the group, online or not"),
+		memberOpCommand(con, "grant", "DEVICE ROLE", "Give a device a role: admin, writer, reader or storage"),
+		memberOpCommand(con, "revoke", "DEVICE ROLE", "Take a role from a device"),
 		recoverCommand(con), backupCommand(con), verifyCommand(con), restoreCommand(con),
 		linkCommand(con), followCommand(con), unfollowCommand(con),
 	)
@@ -48,14 +48,14 @@ start it.`,
 }
 
 func addGroupFlag(cmd *cobra.Command, group *string) {
-	cmd.Flags().StringVar(group, "group", "", "local `NAME` of the group, if this peer is in several")
+	cmd.Flags().StringVar(group, "group", "", "local `NAME` of the group, if this device is in several")
 }
 
 func addMemberFlags(cmd *cobra.Command, req *groups.GroupRequest) {
-	cmd.Flags().StringVar(&req.Zone, "zone", "", "`ZONE` of this peer, for example a building: members of one zone may fail together")
+	cmd.Flags().StringVar(&req.Zone, "zone", "", "`ZONE` of this device, for example a building: members of one zone may fail together")
 	cmd.Flags().BoolVar(&req.NoStore, "no-store", false, "keep no copies")
 	addCapacityFlag(cmd, &req.Capacity, "keep at most `SIZE` of copies, for example 500M or 20G (default: the setting capacity)")
-	cmd.Flags().BoolVar(&req.Adopt, "adopt", false, "count the files that this peer shares as copies")
+	cmd.Flags().BoolVar(&req.Adopt, "adopt", false, "count the files that this device shares as copies")
 }
 
 // addCapacityFlag adds the flag --capacity for the space that a member offers to its group, in bytes.
@@ -78,7 +78,7 @@ func createCommand(con *console.Console) *cobra.Command {
 	var grace time.Duration
 	cmd := &cobra.Command{
 		Use:   "create NAME",
-		Short: "Create a group with this peer as its admin and first voter",
+		Short: "Create a group with this device as its admin and first voter",
 		Long: `It prints a recovery key once, and stores it nowhere: write it down, and keep it
 away from the members' disks.`,
 		Args: console.ExpectArgs("a NAME", 1, 1),
@@ -97,7 +97,7 @@ func joinCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "join TOKEN",
 		Short: "Join a group with an invitation",
-		Long: `The peer joins without a vote. A voter gets its vote when it has caught up and the
+		Long: `The device joins without a vote. A voter gets its vote when it has caught up and the
 number of votes stays odd: 1, 3 or 5. With an invitation made by invite --force it
 does not wait for that.`,
 		Args: console.ExpectArgs("a TOKEN", 1, 1),
@@ -130,7 +130,7 @@ func inviteCommand(con *console.Console) *cobra.Command {
 			return runGroupOp(con, cmd, "invite", req)
 		},
 	}
-	cmd.Flags().StringVar(&req.Role, "role", "voter", "`ROLE` of the peer that joins: voter, storage, writer or reader")
+	cmd.Flags().StringVar(&req.Role, "role", "voter", "`ROLE` of the device that joins: voter, storage, writer or reader")
 	cmd.Flags().BoolVar(&req.Force, "force", false, "give a voter its vote even if that makes an even number of votes")
 	ttl = groups.InvitationLife
 	console.AddSpanFlag(cmd, &ttl, "ttl", "the invitation expires after this `SPAN`, for example 12h or 3d (default 24h)")
@@ -159,7 +159,7 @@ func memberOpCommand(con *console.Console, op, args, short string) *cobra.Comman
 		},
 	}
 	if count > 1 {
-		cmd.Long = "PEER is a peer ID, a petname, the name of a member, or everyone for the role reader.\n" +
+		cmd.Long = "DEVICE is a device ID, a contact, the name of a member, or everyone for the role reader.\n" +
 			"ROLE is admin, voter, writer, reader or storage. Without its vote, a member still pins\nand keeps copies."
 	}
 	addGroupFlag(cmd, &req.Group)
@@ -209,7 +209,7 @@ func runGroupOp(con *console.Console, cmd *cobra.Command, op string, req groups.
 // already. The new error prevents a retry, and tells the user to run checkCommand.
 func markUnknownIfDaemonStopped(err error, checkCommand string) error {
 	if connect.IsDaemonStopped(err) {
-		return fault.Errorf(fault.Failed, "the running peer stopped in the middle").WithHint("%s shows whether it was done", checkCommand)
+		return fault.Errorf(fault.Failed, "the running p2pshare stopped in the middle").WithHint("%s shows whether it was done", checkCommand)
 	}
 	return err
 }
@@ -243,7 +243,7 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 		}
 		con.PrintInfo("recovery   %s", d.RecoveryKey)
 		con.PrintNote("the recovery key is stored nowhere: write it down, and keep it away from the members' disks")
-		con.PrintNote("the recovery key is needed if the disk of the only admin fails; when another peer has joined, make it an admin too: p2pshare group grant PEER admin")
+		con.PrintNote("the recovery key is needed if the disk of the only admin fails; when another device has joined, make it an admin too: p2pshare group grant DEVICE admin")
 	case d.Link != "":
 		fmt.Fprintln(con.Out, d.Link)
 	case d.Everyone:
@@ -259,7 +259,7 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 		con.PrintNote("warning: %s", d.Warning)
 	}
 	if d.Copies > 0 {
-		con.PrintNote("this peer still has and serves %s of the group, %s: p2pshare gc lists them", human.Copies(d.Copies), human.Size(d.CopiesSize))
+		con.PrintNote("this device still has and serves %s of the group, %s: p2pshare gc lists them", human.Copies(d.Copies), human.Size(d.CopiesSize))
 	}
 }
 
@@ -271,9 +271,9 @@ func setCommand(con *console.Console) *cobra.Command {
 	var noStore, adopt bool
 	cmd := &cobra.Command{
 		Use:   "set",
-		Short: "Change the grace time, or what this peer contributes",
+		Short: "Change the grace time, or what this device contributes",
 		Long: `The grace time is the group's, and only an admin can change it. The other settings
-are this peer's own: its capacity, its zone, and whether it keeps copies. Copies
+are this device's own: its capacity, its zone, and whether it keeps copies. Copies
 that it is to keep no longer are first made on other members.`,
 		Example: "  p2pshare group set --grace 1h\n  p2pshare group set --capacity 200G",
 		Args:    console.ExpectArgs("", 0, 0),
@@ -290,9 +290,9 @@ that it is to keep no longer are first made on other members.`,
 	addGraceFlag(cmd, &grace)
 	flags := cmd.Flags()
 	addCapacityFlag(cmd, &capacity, "keep at most `SIZE` of copies here, for example 500M or 20G; also ends --no-store")
-	flags.StringVar(&zone, "zone", "", "`ZONE` of this peer, for example a building: members of one zone may fail together")
+	flags.StringVar(&zone, "zone", "", "`ZONE` of this device, for example a building: members of one zone may fail together")
 	flags.BoolVar(&noStore, "no-store", false, "keep no copies here; --no-store=false keeps copies again")
-	flags.BoolVar(&adopt, "adopt", false, "count the files that this peer shares as copies; --adopt=false ends that")
+	flags.BoolVar(&adopt, "adopt", false, "count the files that this device shares as copies; --adopt=false ends that")
 	addGroupFlag(cmd, &req.Group)
 	return cmd
 }
@@ -302,7 +302,7 @@ func leaveCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "leave",
 		Short: "Leave the group",
-		Long: `With --drain other members first copy what this peer keeps, and the command shows
+		Long: `With --drain other members first copy what this device keeps, and the command shows
 what remains. After Ctrl-C, run the same command to continue, or
 p2pshare group set --no-store=false to stay.`,
 		Args: console.ExpectArgs("", 0, 0),
@@ -320,7 +320,7 @@ p2pshare group set --no-store=false to stay.`,
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&req.Drain, "drain", false, "first let other members copy what this peer keeps")
+	cmd.Flags().BoolVar(&req.Drain, "drain", false, "first let other members copy what this device keeps")
 	cmd.Flags().BoolVar(&req.Force, "force", false, "do it even if it endangers the group: see p2pshare group plan")
 	addGroupFlag(cmd, &req.Group)
 	return cmd
@@ -343,7 +343,7 @@ func linkCommand(con *console.Console) *cobra.Command {
 		Use:   "link",
 		Short: "Print the link with which others follow the group",
 		Long: `The link contains the group's ID and the addresses of some members. It is no secret
-and gives no access: only members and peers with a role can read the group, until
+and gives no access: only members and devices with a role can read the group, until
 p2pshare group grant everyone reader.`,
 		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runGroupOp(con, cmd, "link", req) },

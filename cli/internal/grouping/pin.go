@@ -33,7 +33,7 @@ func PinCommand(con *console.Console) *cobra.Command {
 		Use:   "pin WHAT",
 		Short: "Let the group keep copies of a file, under its name",
 		Long: `WHAT is, in this order: a path that exists, a share that you have added, a name or ID
-from p2pshare pins, a download, or a name to search for. A file on this machine is pinned
+from p2pshare pins, a download, or a name to search for. A file on this device is pinned
 as it is now, with its mode and time. Only the group finds it by its name, unless you
 also share it. Members that are to keep a copy download it from here and from each
 other. Keep the file until they have it: --wait waits for that. Other members
@@ -46,7 +46,7 @@ With - as WHAT, each line of standard input is pinned. What can't be pinned is
 reported, everything else is pinned, and the exit code is that of the first error.
 
 With --sealed, members store the file without being able to read it or its name. Only
-this peer, peers named with --reader and the owner of the recovery phrase can open it.`,
+this device, devices named with --reader and the owner of the recovery phrase can open it.`,
 		Example: "  p2pshare pin report.pdf --wait\n  p2pshare pin photos --replicas all --expire 30d\n  p2pshare pin report.pdf --replace\n  p2pshare pin taxes --sealed --recovery-file recovery.txt\n  find . -name '*.pdf' | p2pshare pin -",
 		Args:    console.ExpectArgs("a WHAT", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -88,7 +88,7 @@ this peer, peers named with --reader and the owner of the recovery phrase can op
 	flags.BoolVar(&req.Wait, "wait", false, "wait until the copies are there and verified")
 	flags.IntVar(&req.Copies, "copies", 0, "wait only until `K` copies are there and verified")
 	flags.BoolVar(&req.Hidden, "hidden", false, "include hidden files, also in later versions")
-	flags.BoolVar(&req.Adopt, "adopt", false, "count the file that this peer shares as its copy")
+	flags.BoolVar(&req.Adopt, "adopt", false, "count the file that this device shares as its copy")
 	flags.BoolVar(&req.Replace, "replace", false, "pin it even if the name means another file in the group")
 	console.AddSpanFlag(cmd, &expire, "expire", "unpin it after this `SPAN`, for example 12h or 30d; if a file has several names, the longest counts")
 	flags.BoolVar(&req.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
@@ -170,7 +170,7 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 	case d.Again:
 		con.PrintNote("%s was edited, and is now shared in its new version", share.Escape(d.Shared))
 	case d.Shared != "" && !waited:
-		con.PrintNote("%s is now shared with peers that know its ID, until the members have their copies", share.Escape(d.Shared))
+		con.PrintNote("%s is now shared with devices that know its ID, until the members have their copies", share.Escape(d.Shared))
 	}
 	if d.Unverified != "" {
 		con.PrintNote("warning: unverified name: %s; the group vouches for it from now on", d.Unverified)

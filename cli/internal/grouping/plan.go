@@ -19,15 +19,15 @@ func planCommand(con *console.Console) *cobra.Command {
 		Short: "Show what a change would do to the group, without making it",
 		Long: `It shows how many voters the group would have and how many of them may fail,
 whether the leader changes, and how many pins move to other members.`,
-		Example: "  p2pshare group plan remove PEER\n  p2pshare group plan invite voter",
+		Example: "  p2pshare group plan remove DEVICE\n  p2pshare group plan invite voter",
 		Args:    console.RejectUnknownSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
-		planOpCommand(con, "invite ROLE", "A peer joins as voter, storage, writer or reader"),
-		planOpCommand(con, "leave", "This peer leaves"),
-		planOpCommand(con, "remove PEER", "A member is removed"),
-		planOpCommand(con, "revoke PEER ROLE", "A member loses a role"),
+		planOpCommand(con, "invite ROLE", "A device joins as voter, storage, writer or reader"),
+		planOpCommand(con, "leave", "This device leaves"),
+		planOpCommand(con, "remove DEVICE", "A member is removed"),
+		planOpCommand(con, "revoke DEVICE ROLE", "A member loses a role"),
 	)
 	return cmd
 }

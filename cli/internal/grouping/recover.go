@@ -28,16 +28,16 @@ func recoverCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recover",
 		Short: "Continue a group that lost its quorum permanently",
-		Long: `The group continues in a new epoch, with this peer and the members that it reaches.
+		Long: `The group continues in a new epoch, with this device and the members that it reaches.
 Run the command on the member whose log is the longest. It shows which one that is
 and what may be lost, and asks before it changes anything.
 
-This peer must be an admin's, or have the recovery key that group create printed:
+This device must be an admin's, or have the recovery key that group create printed:
 --key FILE, or - for standard input.
 
-If the group still works but lacks changes that this peer knows, for example after
+If the group still works but lacks changes that this device knows, for example after
 a disk was restored to an older state, the command pins them again in the group,
-and this peer rejoins. Nothing is lost on either side. If that group has no leader
+and this device rejoins. Nothing is lost on either side. If that group has no leader
 any more, --force begins a new epoch.
 
 The command also makes a new admin when all admins are lost: run it with the
@@ -45,7 +45,7 @@ recovery key on the leader.
 
 Members that are not reached are excluded: they are refused when they return, and
 can be invited again. If they were only disconnected, they may have continued
-without this peer. Their changes since then are lost when they meet it.`,
+without this device. Their changes since then are lost when they meet it.`,
 		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
@@ -93,18 +93,18 @@ func confirmRecovery(con *console.Console, cmd *cobra.Command, s groups.GroupSur
 		return nil // this recovery loses no changes, so there is nothing to confirm
 	case s.Leader != "" && s.NoAdmin && req.Key == "":
 		return fault.Errorf(fault.Refused, "%s has a leader, but no admin answers", name).
-			WithHint("start the peer of an admin; if it is lost permanently, run this command on the leader, %s, with the recovery key that group create printed: --key FILE", share.Escape(string(s.Leader)))
+			WithHint("start the device of an admin; if it is lost permanently, run this command on the leader, %s, with the recovery key that group create printed: --key FILE", share.Escape(string(s.Leader)))
 	case s.Leader != "" && s.NoAdmin && s.Leader != s.Members[0].Peer: // s.Members[0] is this peer
 		return fault.Errorf(fault.Refused, "%s leads %s, and only the leader can continue without an admin", share.Escape(string(s.Leader)), name).
-			WithHint("run this command on that peer")
+			WithHint("run this command on that device")
 	case s.Leader != "" && !s.NoAdmin:
 		return fault.Errorf(fault.Refused, "%s has a leader, %s: there is nothing to recover", name, share.Escape(string(s.Leader))).
-			WithHint("p2pshare group remove PEER removes a lost member")
+			WithHint("p2pshare group remove DEVICE removes a lost member")
 	case s.Ahead != "" && !req.Force:
-		return fault.Errorf(fault.Refused, "the log of %s is longer than this peer's", share.Escape(string(s.Ahead))).
-			WithHint("run this command on that peer; --force continues without its changes")
+		return fault.Errorf(fault.Refused, "the log of %s is longer than this device's", share.Escape(string(s.Ahead))).
+			WithHint("run this command on that device; --force continues without its changes")
 	case !s.Admin && req.Key == "":
-		return fault.Errorf(fault.Refused, "this peer is not an admin of %s", name).
+		return fault.Errorf(fault.Refused, "this device is not an admin of %s", name).
 			WithHint("give the recovery key that group create printed: --key FILE")
 	case yes:
 		return nil
@@ -112,7 +112,7 @@ func confirmRecovery(con *console.Console, cmd *cobra.Command, s groups.GroupSur
 	if !console.IsTerminal(con.IO.In) {
 		return console.UsageError(cmd, "this command asks first, and standard input is no terminal").WithHint("read what it prints, and run it again with --yes")
 	}
-	fmt.Fprintf(con.IO.Err, "begin epoch %d of %s with this peer as only voter? Type the group's name: ", s.Epoch+1, name)
+	fmt.Fprintf(con.IO.Err, "begin epoch %d of %s with this device as only voter? Type the group's name: ", s.Epoch+1, name)
 	answer, err := bufio.NewReader(io.LimitReader(con.IO.In, 1<<10)).ReadString('\n')
 	if err != nil || strings.TrimSpace(answer) != s.Group {
 		return fault.Errorf(fault.Refused, "that is not the name of the group: nothing was changed")
@@ -131,12 +131,12 @@ func showSurvey(con *console.Console, s groups.GroupSurvey) {
 	name := share.Escape(s.Group)
 	if s.Diverged != "" {
 		say("%s: %s", name, s.Diverged)
-		say("the missing pins are added to the group again, and this peer rejoins")
+		say("the missing pins are added to the group again, and this device rejoins")
 		return
 	}
 	if s.Split != "" {
 		say("%s: %s", name, s.Split)
-		say("a new epoch makes this peer's side the group; members of the other side stay stopped until")
+		say("a new epoch makes this device's side the group; members of the other side stay stopped until")
 		say("they leave and join again. Their changes since the split are lost.")
 		return
 	}
@@ -144,7 +144,7 @@ func showSurvey(con *console.Console, s groups.GroupSurvey) {
 	if s.Age >= 0 {
 		heard = "heard from a leader " + time.Duration(s.Age*float64(time.Second)).Round(time.Second).String() + " ago"
 	}
-	say("%s is in epoch %d; this peer %s", name, s.Epoch, heard)
+	say("%s is in epoch %d; this device %s", name, s.Epoch, heard)
 	silent := 0
 	for _, m := range s.Members {
 		what := "does not answer"
@@ -155,7 +155,7 @@ func showSurvey(con *console.Console, s groups.GroupSurvey) {
 			silent++
 		}
 		if m.Self {
-			what += ", this peer"
+			what += ", this device"
 		}
 		say("  %s  %-7s  %s", share.Escape(string(m.Peer)), m.Vote, what)
 	}
@@ -165,7 +165,7 @@ func showSurvey(con *console.Console, s groups.GroupSurvey) {
 	if silent > 0 {
 		say("%s not reached: their changes after log index %d are lost, and they are excluded", human.Plural(silent, "voter"), s.Members[0].Last)
 	}
-	say("the group continues with this peer's log, up to log index %d", s.Members[0].Last)
+	say("the group continues with this device's log, up to log index %d", s.Members[0].Last)
 }
 
 // readRecoveryKey reads the recovery key from a file, or returns "" if no file is named. The key is no command-line

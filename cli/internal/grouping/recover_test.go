@@ -24,7 +24,7 @@ func TestConfirmRecovery(t *testing.T) {
 	}{
 		{"a leader, an admin", "me", false, "key", "there is nothing to recover", "group remove"},
 		{"a leader, no admin, no key", "other", true, "", "no admin answers", "on the leader, other, with the recovery key"},
-		{"no admin, the leader elsewhere", "other", true, "key", "other leads office", "run this command on that peer"},
+		{"no admin, the leader elsewhere", "other", true, "key", "other leads office", "run this command on that device"},
 		{"no admin, the leader here", "me", true, "key", "", ""},
 		{"no leader", "", true, "key", "", ""},
 		{"no leader, no key", "", true, "", "not an admin of office", "--key FILE"},

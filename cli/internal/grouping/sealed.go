@@ -32,7 +32,7 @@ type sealFlags struct {
 
 func (f *sealFlags) addFlagsTo(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.on, "sealed", false, "encrypt it, so that members can't read what they store")
-	console.AddListFlag(cmd, &f.readers, "reader", "let only this `PEER` and your own open it: a peer ID or a petname (repeatable: name all readers; none: only your own; default: as before)")
+	console.AddListFlag(cmd, &f.readers, "reader", "let only this `DEVICE` and your own open it: a device ID or a contact (repeatable: name all readers; none: only your own; default: as before)")
 	cmd.Flags().StringVar(&f.recoveryFile, "recovery-file", "", "save the recovery phrase for sealed files in `FILE`, or use the one that FILE has")
 }
 
@@ -51,8 +51,8 @@ func (f *sealFlags) parseReaders(cmd *cobra.Command, trust share.Trust) (readers
 		}
 		p, err := trust.ParsePublisher(text)
 		if err != nil {
-			return nil, console.UsageError(cmd, "--reader %q is no peer ID, and no petname of the trust book", text).
-				WithHint("p2pshare id shows the peer ID of a machine; p2pshare trust PEER --as NAME gives it a petname")
+			return nil, console.UsageError(cmd, "--reader %q is neither a device ID nor a contact", text).
+				WithHint("p2pshare id shows the ID of a device; p2pshare trust DEVICE --as NAME saves it as a contact")
 		}
 		readers = append(readers, p)
 	}
@@ -112,7 +112,7 @@ func pinSealed(con *console.Console, cmd *cobra.Command, req groups.PinRequest, 
 // key, because nobody could restore files with a phrase that the user has never seen.
 func pinWithNewRecoveryPhrase(ctx context.Context, con *console.Console, use *connect.Session, req groups.PinRequest, on func(api.Event)) (*groups.Pinned, error) {
 	if con.JSON || con.Quiet {
-		return nil, fault.Errorf(fault.Usage, "this peer has no recovery phrase for sealed files yet").
+		return nil, fault.Errorf(fault.Usage, "this device has no recovery phrase for sealed files yet").
 			WithHint("--recovery-file FILE saves one; it is never part of the output with --json or --quiet")
 	}
 	r := seal.NewRecovery()
@@ -146,7 +146,7 @@ func printRecoveryPhrase(con *console.Console, r seal.Recovery) {
 	for i := 0; i < len(words); i += 4 {
 		con.PrintInfo("  %2d %-9s %2d %-9s %2d %-9s %2d %s", i+1, words[i], i+2, words[i+1], i+3, words[i+2], i+4, words[i+3])
 	}
-	con.PrintInfo("\nwrite it down, and keep it away from this machine; if an interrupted command has printed another one, this one replaces it\n")
+	con.PrintInfo("\nwrite it down, and keep it away from this device; if an interrupted command has printed another one, this one replaces it\n")
 }
 
 // saveOrPrintGroupLink stores the current link of the group in the recovery file, because a new machine needs the link to

@@ -38,7 +38,7 @@ type sealedRestoreFlags struct {
 func (r *sealedRestoreFlags) addFlagsTo(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&r.on, "sealed", false, "download your sealed files with their recovery phrase")
 	cmd.Flags().BoolVar(&r.check, "check", false, "with --sealed: download and verify everything, but save nothing")
-	cmd.Flags().StringVarP(&r.dir, "output", "o", "", "with --sealed: save the files in `DIR` (default: the current directory)")
+	cmd.Flags().StringVarP(&r.dir, "output", "o", "", "with --sealed: save the files in `DIR` (default: the current folder)")
 }
 
 // portPattern finds the ports in a multiaddr.
@@ -173,10 +173,10 @@ func restoreSealedPins(ctx context.Context, con *console.Console, use *connect.S
 	if len(all) == 0 {
 		return fault.Errorf(fault.NotFound, "the group %q has no sealed files of this recovery phrase", share.Escape(k.Name))
 	}
-	total := fmt.Sprintf("of %d files and directories", len(all))
+	total := fmt.Sprintf("of %d files and folders", len(all))
 	if unopened != nil {
 		con.ReportError(unopened)
-		total = "files and directories; some sealed contents of the group can't be opened now, and may be yours"
+		total = "files and folders; some sealed contents of the group can't be opened now, and may be yours"
 	}
 	complete := 0
 	for _, p := range all {

@@ -27,7 +27,7 @@ func statusCommand(con *console.Console) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
 				defer printDeviceProblems(ctx, con, use)
-				return console.PrintLines(con, use.Groups(ctx, group), "this peer is in no group; create one with p2pshare group create NAME, or join one with p2pshare group join TOKEN",
+				return console.PrintLines(con, use.Groups(ctx, group), "this device is in no group; create one with p2pshare group create NAME, or join one with p2pshare group join TOKEN",
 					func(g groups.GroupStatus) string { return groupText(g, readMemberNames(con)) })
 			})
 		},
@@ -81,7 +81,7 @@ func fullStateText(g groups.GroupStatus, names memberNames) string {
 	}
 	fmt.Fprintf(&b, "  %s, term %d, index %d, epoch %d\n", leader, g.Term, g.Index, g.Epoch)
 	if g.Follows {
-		b.WriteString("  this peer follows the group, and is not a member\n")
+		b.WriteString("  this device follows the group, and is not a member\n")
 	}
 	if g.Unreachable {
 		fmt.Fprintf(&b, "  no member answers: %s\n", staleText(g.Age))
@@ -98,7 +98,7 @@ func fullStateText(g groups.GroupStatus, names memberNames) string {
 		}
 		state += troubleText(m)
 		if m.Self {
-			state += ", this peer"
+			state += ", this device"
 		}
 		fmt.Fprintf(&b, "\n  %s  %-7s  %s  (%s)%s", share.Escape(string(m.Peer)), m.Vote, m.Roles, state, names.petnameSuffix(m.Peer))
 		if m.Waiting != "" {
@@ -240,7 +240,7 @@ func logCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "log",
 		Short: "Show the changes made in the group, newest last",
-		Long: `Each line has the log index, the time on the leader's clock, the peer that made the
+		Long: `Each line has the log index, the time on the leader's clock, the device that made the
 change, and the change. The group keeps the last 10,000 changes.`,
 		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {

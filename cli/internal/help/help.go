@@ -52,7 +52,7 @@ func helpCommand(con *console.Console) *cobra.Command {
 		Short:   "Show help for a command, or a page of the manual",
 		Example: "  p2pshare help get\n  p2pshare help first-steps\n  p2pshare help manual daemon",
 		Long: `Without arguments it lists the commands. p2pshare help manual lists the pages of
-the manual, and p2pshare help settings the settings of a peer. If a page has the
+the manual, and p2pshare help settings the settings. If a page has the
 name of a command, p2pshare help manual PAGE shows the page.`,
 		Args: console.ExpectArgs("[COMMAND [SUBCOMMAND]]", 0, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -91,7 +91,7 @@ name of a command, p2pshare help manual PAGE shows the page.`,
 const helpColumns = 80
 
 // firstScreen is the output of p2pshare without a command. It fits a terminal of 24 lines.
-const firstScreen = `p2pshare sends files directly from one machine to another: to one person, or
+const firstScreen = `p2pshare sends files directly from one device to another: to one person, or
 to everybody who looks for them.
 
   p2pshare send FILE…   send files to one person; prints a code
@@ -215,9 +215,10 @@ func writeHelp(w io.Writer, con *console.Console, cmd *cobra.Command, all bool) 
 		}
 		return
 	}
-	fmt.Fprintf(w, "\nAll flags:    p2pshare help %s\n", name)
-	if details != "" {
-		fmt.Fprintf(w, "More details: p2pshare help %s\n", name)
+	if details == "" {
+		fmt.Fprintf(w, "\nAll flags:    p2pshare help %s\n", name)
+	} else {
+		fmt.Fprintf(w, "\nAll flags and more details: p2pshare help %s\n", name)
 	}
 	if cmd.Flags().Lookup("max-repair") != nil {
 		fmt.Fprint(w, "All settings: p2pshare help settings\n")
@@ -264,7 +265,7 @@ func writeCommandList(w io.Writer, con *console.Console, root *cobra.Command, al
 More help:
   p2pshare help COMMAND   how to use a command
   p2pshare help manual    the pages of the manual
-  p2pshare help settings  the settings of a peer
+  p2pshare help settings  the settings
   p2pshare help --all     all commands and global flags, and the exit codes
 `))
 		return
@@ -290,7 +291,7 @@ func writeManualIndex(w io.Writer) {
 }
 
 func writeSettingsHelp(w io.Writer) {
-	fmt.Fprint(w, `Every command that runs a peer takes these flags. While a daemon runs, the
+	fmt.Fprint(w, `Every command that runs p2pshare takes these flags. While a daemon runs, the
 commands use it, and its settings count.
 
 To keep a setting, write it into config.toml, for example max_up = "10M", and
@@ -312,7 +313,7 @@ p2pshare config KEY explains a setting. A flag overrides the environment
 			others = append(others, f)
 		}
 	}
-	writeFlags(w, "Settings of every peer", others)
+	writeFlags(w, "Settings of every command", others)
 	writeFlags(w, "Settings of a daemon", daemon)
 	writeFlags(w, "Settings of a bootstrap peer", relay)
 }

@@ -21,7 +21,7 @@ func ManCommand(con *console.Console) *cobra.Command {
 		Use:   "man [COMMAND [SUBCOMMAND]]",
 		Short: "Print the manual page of a command, or write all of them",
 		Long: `The pages are for man(1). With --dir it writes the pages of all commands into an
-existing directory, for example share/man/man1.`,
+existing folder, for example share/man/man1.`,
 		Example: "  p2pshare man get | man -l -\n  p2pshare man --dir ~/.local/share/man/man1",
 		Args:    console.ExpectArgs("[COMMAND [SUBCOMMAND]]", 0, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -87,7 +87,7 @@ func moreCandidatesText(candidates []share.Candidate) string {
 
 // tierText has a word for each value of Candidate.Tier: the lower the number, the more this peer trusts the
 // source.
-var tierText = []string{"chosen", "group", "petname", "stranger"}
+var tierText = []string{"chosen", "group", "contact", "stranger"}
 
 // publishersText describes the publishers of a candidate. Publishers from the same network count as one.
 func publishersText(c share.Candidate, devices Devices) string {

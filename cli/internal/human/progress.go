@@ -54,7 +54,7 @@ func progressFields(e *api.Progress) []string {
 			asked = e.Asked
 		}
 		if asked > 0 {
-			parts = append(parts, Plural(int(asked), "peer")+" asked")
+			parts = append(parts, Plural(int(asked), "device")+" asked")
 		}
 		if e.Sources > 0 {
 			parts = append(parts, Plural(e.Sources, "provider")+" found")
@@ -90,7 +90,7 @@ var phaseText = map[share.Phase]string{
 	share.PhaseLocal:    "looking here",
 	share.PhaseGroup:    "asking the group",
 	share.PhaseLAN:      "asking the local network",
-	share.PhaseDHT:      "asking the DHT",
+	share.PhaseDHT:      "searching further away",
 	share.PhaseDialling: "dialling",
 }
 

@@ -30,7 +30,7 @@ func QualifiedReach(plain string, where share.LinkReach, obstacles []api.Obstacl
 	case len(why) == 0:
 		return plain
 	case obstacles[0].Key == api.KeyOnlyLoopback && where != share.LinkAnywhere:
-		plain = "on this machine only"
+		plain = "on this device only"
 	case !cutOff:
 		plain += " only"
 	case where == share.LinkAnywhere:

@@ -13,7 +13,7 @@ import (
 func TriedSource(e *api.Source) string {
 	who := e.Source
 	if e.Source == "peer" {
-		who = "peer " + e.Peer.String()
+		who = "device " + e.Peer.String()
 	}
 	parts := []string{"tried: " + who}
 	add := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
@@ -41,7 +41,7 @@ func TriedSource(e *api.Source) string {
 	return strings.Join(parts, ", ")
 }
 
-var foundText = map[string]string{"named": "its address", "publisher": "its name", "lan": "the local network", "dht": "the DHT", "told": "another peer"}
+var foundText = map[string]string{"named": "its address", "publisher": "its name", "lan": "the local network", "dht": "the DHT", "told": "another device"}
 
 // Sources returns where a finished download came from, such as "2 peers and 1 mirror".
 func Sources(sources []share.SourceStat) string {
@@ -59,7 +59,7 @@ func Sources(sources []share.SourceStat) string {
 	}
 	switch {
 	case peers+mirrors == 0:
-		return "this machine"
+		return "this device"
 	case mirrors == 0:
 		return peersViaText(peers, relayed)
 	case peers == 0:

@@ -18,12 +18,12 @@ func BootstrapCommand(con *console.Console) *cobra.Command {
 	var closed, onlyLine bool
 	cmd := &cobra.Command{
 		Use:   "bootstrap",
-		Short: "Run a public peer through which others find each other",
+		Short: "Run a public device through which others find each other",
 		Long: `It prints which port to open, and the line to type on each device. It runs until
 Ctrl-C or SIGTERM; p2pshare service install bootstrap starts it at each boot.
 
 It is a DHT server, and tests for others whether they can be reached. It also carries
-files between peers that can't connect directly, 512 KiB a second unless --relay says
+files between devices that can't connect directly, 512 KiB a second unless --relay says
 otherwise. Without --closed, everybody who knows its address can use it.`,
 		Example: "  p2pshare bootstrap --closed --listen 4001\n  p2pshare bootstrap --relay 10M --relay-daily 20G",
 		Args:    console.ExpectArgs("", 0, 0),
@@ -68,7 +68,7 @@ func mayPrintKey(con *console.Console, isNew bool) bool {
 func printBootstrapReady(con *console.Console, s *config.Settings, ready *control.Ready, isKeyNew bool) {
 	if s.NoDHT {
 		printReady(con, ready)
-		con.PrintNote("with no_dht, devices can't find each other through this peer")
+		con.PrintNote("with no_dht, devices can't find each other through this device")
 		return
 	}
 	if !s.IsClosed() || mayPrintKey(con, isKeyNew) {

@@ -34,7 +34,7 @@ func DaemonCommand(con *console.Console) *cobra.Command {
 	var background bool
 	cmd := &cobra.Command{
 		Use:   "daemon",
-		Short: "Run a peer until it is stopped",
+		Short: "Run a device until it is stopped",
 		Long: `It runs until Ctrl-C, p2pshare stop or SIGTERM. It serves your shares, keeps them announced, and does
 the work of all other commands with the same data directory (--home).`,
 		Args: console.ExpectArgs("", 0, 0),
@@ -105,7 +105,7 @@ func runDaemonUntilRestart(ctx context.Context, con *console.Console, s *config.
 		return nil
 	})
 	if started && err != nil && ctx.Err() != nil {
-		con.Logger().Warn("peer did not stop cleanly", "err", err)
+		con.Logger().Warn("device did not stop cleanly", "err", err)
 		return started, nil
 	}
 	if errors.Is(err, node.ErrListen) && strings.Contains(err.Error(), "permission denied") { // libp2p keeps only the text
@@ -146,8 +146,8 @@ func noteExposedAPI(con *console.Console, s *config.Settings, p *connect.OwnPeer
 	if !s.IsSet("api_token") && !s.IsSet("api_token_file") {
 		token = "the token in api.token of " + share.Escape(s.Home)
 	}
-	address := cmp.Or(p.Control.NetworkURL(), fmt.Sprintf("port %d of this machine", at.Port()))
-	con.PrintNote("other machines can open %s in a browser and log in with %s; the connection is not encrypted", address, token)
+	address := cmp.Or(p.Control.NetworkURL(), fmt.Sprintf("port %d of this device", at.Port()))
+	con.PrintNote("other devices can open %s in a browser and log in with %s; the connection is not encrypted", address, token)
 }
 
 // syncNoteDelay is the time from a change of the synced folders to the daemon's look at them. One look covers many changes.

@@ -19,7 +19,7 @@ import (
 func DoctorCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Find out what keeps this peer from reaching others",
+		Short: "Find out what keeps this device from reaching others",
 		Long: `It checks the local network with its interfaces, multicast and neighbors, the ports,
 the DHT, the NAT, the disk, the clock, watched shares, and the groups. Each problem
 is listed with a remedy. A ? marks what was not tested. The exit code is 1 if a check

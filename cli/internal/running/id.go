@@ -19,16 +19,16 @@ func IDCommand(con *console.Console) *cobra.Command {
 	var name string
 	var words bool
 	cmd := &cobra.Command{
-		Use:   "id [--words [PEER]]",
-		Short: "Print this peer's ID and addresses, or the key of a name",
+		Use:   "id [--words [DEVICE]]",
+		Short: "Print this device's ID and addresses, or the key of a name",
 		Long: `The addresses have the form that --peer and --bootstrap take. With --name it prints
-the key under which that name is announced; this starts no peer.
+the key under which that name is announced; this starts no device.
 
-With --words it prints four words that stand for this peer's ID, or for that of PEER.
+With --words it prints four words that stand for this device's ID, or for that of DEVICE.
 They are easier to compare than an ID, and the web interface shows the same ones.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if words {
-				return console.ExpectArgs("at most one PEER", 0, 1)(cmd, args)
+				return console.ExpectArgs("at most one DEVICE", 0, 1)(cmd, args)
 			}
 			return console.ExpectArgs("", 0, 0)(cmd, args)
 		},
@@ -47,7 +47,7 @@ They are easier to compare than an ID, and the web interface shows the same ones
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "", "print the normalized form and the key of this `NAME`")
-	cmd.Flags().BoolVar(&words, "words", false, "print the four words by which people compare a peer")
+	cmd.Flags().BoolVar(&words, "words", false, "print the four words by which people compare a device")
 	return cmd
 }
 

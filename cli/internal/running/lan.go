@@ -25,7 +25,7 @@ func LANCommand(con *console.Console) *cobra.Command {
 	var req control.ProbeRequest
 	cmd := &cobra.Command{
 		Use:   "lan",
-		Short: "Show the peers on the local network, and what they share",
+		Short: "Show the devices on the local network, and what they share",
 		Long: `The newest shares come first. This needs no internet, no bootstrap peer and no
 configuration. Without a daemon the command announces itself and listens for a
 second.
@@ -33,13 +33,13 @@ second.
 get, ls, follow and pin take a listed name, DEVICE/NAME, or the short ID.
 
 If the network blocks multicast, --probe contacts each address of a range in this
-machine's own networks, and --peer IP:PORT a single peer. p2pshare doctor detects this.`,
+device's own networks, and --peer IP:PORT a single device. p2pshare doctor detects this.`,
 		Example: "  p2pshare lan\n  p2pshare lan --watch\n  p2pshare lan --probe 192.168.1.0/24",
 		Args:    console.ExpectArgs("", 0, 0),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runLAN(con, cmd, req) },
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&req.Watch, "watch", false, "keep running, and show peers that arrive, change or leave")
+	flags.BoolVar(&req.Watch, "watch", false, "keep running, and show devices that arrive, change or leave")
 	flags.StringVar(&req.Range, "probe", "", "contact each address of this private `CIDR` range, a thousand a second")
 	config.AddNetworkFlags(cmd)
 	return cmd
@@ -56,7 +56,7 @@ func runLAN(con *console.Console, cmd *cobra.Command, req control.ProbeRequest) 
 			return console.UsageError(cmd, "--probe %s", err).WithHint("write it like 192.168.1.0/24")
 		}
 		if probed = r; isBeyondOwnNetworks(r) {
-			con.PrintNote("warning: %s reaches beyond this machine's own networks, and peers behind a router do not answer a probe; for them, use --peer IP:PORT or a bootstrap peer", r)
+			con.PrintNote("warning: %s reaches beyond this device's own networks, and devices behind a router do not answer a probe; for them, use --peer IP:PORT or a bootstrap peer", r)
 		}
 	}
 	s, err := config.Read(con, cmd)
@@ -109,7 +109,7 @@ func printNeighbors(con *console.Console, lines func(func(control.Neighbor, erro
 		}
 	}
 	if none && !watch {
-		con.PrintNote("no peer on the local network answers; p2pshare doctor finds out why")
+		con.PrintNote("no device on the local network answers; p2pshare doctor finds out why")
 	}
 	return nil
 }

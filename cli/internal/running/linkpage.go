@@ -21,7 +21,7 @@ func WebCommand(con *console.Console) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use:   "web -o DIR",
-		Short: "Write the web page that opens your links in any browser",
+		Short: "Write the page for links, to host (ui opens the web interface)",
 		Long: `Copy the files in DIR to any web host with https://, and write the address into
 config.toml, as the command prints it. From then on send, serve-link and add --link
 print links that work in every browser, without p2pshare.
@@ -36,7 +36,7 @@ they are an earlier version of this page.`,
 		Args:    console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if output == "" {
-				return console.UsageError(cmd, "name the directory for the files with -o DIR")
+				return console.UsageError(cmd, "name the folder for the files with -o DIR")
 			}
 			return runWeb(con, cmd, output, force)
 		},
@@ -89,7 +89,7 @@ func writeLinkPage(dir string, force bool) error {
 	for _, f := range files {
 		path := filepath.Join(dir, f.Name())
 		if _, err := os.Lstat(path); err == nil && !force && !isLinkPage(filepath.Join(dir, "index.html")) {
-			return fault.Errorf(fault.Refused, "%s is not a page of p2pshare", share.Escape(path)).WithHint("choose another directory, or replace the file with --force")
+			return fault.Errorf(fault.Refused, "%s is not a page of p2pshare", share.Escape(path)).WithHint("choose another folder, or replace the file with --force")
 		}
 	}
 	for _, f := range files {

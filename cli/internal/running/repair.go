@@ -18,9 +18,9 @@ func RepairCommand(con *console.Console) *cobra.Command {
 	return &cobra.Command{
 		Use:   "repair",
 		Short: "Make a new catalog of shares if the disk has damaged it",
-		Long: `The catalog, catalog.db in the data directory, lists what this peer shares. If it is
+		Long: `The catalog, catalog.db in the data directory, lists what this device shares. If it is
 damaged, the daemon stops and says so. This command copies its readable parts into a new
-one, and keeps the damaged file. It lists the files and directories that you have to
+one, and keeps the damaged file. It lists the files and folders that you have to
 share again. Copies for groups are not lost: the daemon finds and verifies them.`,
 		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {

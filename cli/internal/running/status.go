@@ -21,7 +21,7 @@ import (
 func StatusCommand(con *console.Console) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
-		Short: "Show the state of this peer at a glance",
+		Short: "Show the state of this device at a glance",
 		Args:  console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return connect.RunCommand(con, cmd, connect.NeedStatus, func(ctx context.Context, use *connect.Session) error {
@@ -58,7 +58,7 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 		con.Printf("network  %s, %d of the DHT; %s\n", human.Plural(st.Peers, "peer"), st.DHTPeers, human.Plural(st.Neighbors, "neighbor"))
 	}
 	if st.ClosedNetwork {
-		con.Printf("closed   only devices with the network key find this peer\n")
+		con.Printf("closed   only devices with the network key find this device\n")
 	}
 	if st.Running && st.IPFS {
 		con.Printf("ipfs     a client, connected to %s\n", human.Plural(st.IPFSPeers, "server"))
@@ -82,7 +82,7 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 		con.Printf("         %s waits: %s\n", f.Subject, f.Message)
 	}
 	syncing.PrintStatus(con, st)
-	con.Printf("names    %s, %s chosen, %d blocked\n", human.Plural(st.Trusted, "petname"), human.Plural(st.Choices, "name"), st.Blocked)
+	con.Printf("names    %s, %s chosen, %d blocked\n", human.Plural(st.Trusted, "contact"), human.Plural(st.Choices, "name"), st.Blocked)
 	con.Printf("store    %s\n", human.StoreSize(st.Kept))
 	con.Printf("cache    %s\n", human.CacheSize(st.Kept))
 	con.Printf("home     %s\n", share.Escape(st.Home))
@@ -126,7 +126,7 @@ func daemonStateText(st control.Status) string {
 func PeersCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "peers",
-		Short: "List the connected peers",
+		Short: "List the connected devices",
 		Args:  console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
@@ -140,7 +140,7 @@ func PeersCommand(con *console.Console) *cobra.Command {
 
 func listPeers(ctx context.Context, con *console.Console, use *connect.Session) error {
 	devices := sync.OnceValue(con.Devices) // a new peer learns names while it connects
-	return console.PrintLines(con, use.Peers(ctx), "no peer is connected; p2pshare doctor finds out why", func(c control.Conn) string {
+	return console.PrintLines(con, use.Peers(ctx), "no device is connected; p2pshare doctor finds out why", func(c control.Conn) string {
 		if c.Mismatch != "" {
 			return connLine(c, devices()) + "  (" + c.Mismatch + ")"
 		}

@@ -93,7 +93,7 @@ func quitAndWait(ctx context.Context, con *console.Console, client *control.Clie
 		return fault.Errorf(fault.Refused, "no daemon is running, but a command is still %s (process %d)", cmp.Or(hello.Activity, "working"), hello.PID).
 			WithHint("press Ctrl-C in the terminal of that command")
 	case errors.Is(err, api.ErrNotOffered):
-		return fault.Errorf(fault.Refused, "the running peer (process %d) has an earlier version, which this command can't stop", hello.PID).
+		return fault.Errorf(fault.Refused, "the running p2pshare (process %d) has an earlier version, which this command can't stop", hello.PID).
 			WithHint("press Ctrl-C in its terminal, or end that process")
 	default:
 		return err
@@ -108,7 +108,7 @@ func quitAndWait(ctx context.Context, con *console.Console, client *control.Clie
 		}
 		con.PrintResult(stopResult{"stopped", hello.PID}, "stopped  %s (process %d)", what, hello.PID)
 		if uninstall != "" {
-			con.PrintNote("it is a service, which systemd may start again with the machine; %s removes it", uninstall)
+			con.PrintNote("it is a service, which systemd may start again with the device; %s removes it", uninstall)
 		}
 		return nil
 	}

@@ -22,10 +22,10 @@ func UICommand(con *console.Console) *cobra.Command {
 		Use:   "ui [--send PATH… | --open [LINK]]",
 		Short: "Open the web interface in the browser",
 		Long: `Share and download files, and watch transfers, in the browser. If no daemon runs, the
-command runs a peer until Ctrl-C.
+command runs p2pshare until Ctrl-C.
 
 The printed address logs in one browser, once, within a minute. Files that you drop
-on the web interface are copied into the directory of the setting folder. Downloads
+on the web interface are copied into the folder of the setting folder. Downloads
 are also saved there, unless you choose another place.
 
 --send and --open are for the menus of the desktop. They start a daemon in the
@@ -123,14 +123,14 @@ func presentLoginURL(ctx context.Context, con *console.Console, use *connect.Ses
 	}
 	con.PrintResult(session, "%s", session.URL)
 	if session.NetworkURL != "" {
-		con.PrintInfo("%s on other machines of this network", session.NetworkURL)
+		con.PrintInfo("%s on other devices of this network", session.NetworkURL)
 	}
 	opened := browser && con.OpenBrowser(ctx, session.URL)
 	if browser && !opened {
 		con.PrintNote("no browser could be started: open that address in one")
 	}
 	if port := loopbackUIPort(session); port != "" && !opened && !con.JSON {
-		con.PrintNote("only this machine can open that address; for others, set api = \"0.0.0.0:%s\" in config.toml and restart the daemon", port)
+		con.PrintNote("only this device can open that address; for others, set api = \"0.0.0.0:%s\" in config.toml and restart the daemon", port)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func InboxCommand(con *console.Console) *cobra.Command {
 		Use:   "inbox",
 		Short: "List, accept or decline what others send to this device",
 		Long: `Others send files to this device with p2pshare send --to. Accepted files are saved in
-the directory of the setting folder, or with -o in another one. A daemon downloads
+the folder of the setting folder, or with -o in another one. A daemon downloads
 them as soon as the sender can be reached. The setting inbox decides whose offers are
 accepted or refused automatically.`,
 		Example: "  p2pshare inbox\n  p2pshare inbox accept\n  p2pshare inbox decline k3x7",
@@ -101,7 +101,7 @@ func runInboxAccept(con *console.Console, cmd *cobra.Command, ids []string, req 
 			return nil, err
 		}
 		if use.Own != nil {
-			con.PrintNote("it is downloaded while a peer runs: start p2pshare daemon, or p2pshare receive")
+			con.PrintNote("it is downloaded while a device runs: start p2pshare daemon, or p2pshare receive")
 		}
 		printReceivedText(con, changed.Text)
 		return changed, nil

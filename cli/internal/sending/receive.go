@@ -56,7 +56,7 @@ With --link it prints a code and a link for somebody who sends files to you, onc
 The link opens in any browser; with p2pshare, the code works in p2pshare send --to.
 What arrives is saved without asking.
 
-Files are saved in the current directory. If a name is taken by another file, a
+Files are saved in the current folder. If a name is taken by another file, a
 number is added, as in photo (2).jpg; --force replaces that file. A text is printed.`,
 		Example: "  p2pshare receive 4821-guitar-river-lamp\n  p2pshare receive\n  p2pshare receive --link -o ~/Downloads",
 		Args:    console.ExpectArgs("one CODE", 0, -1),
@@ -76,7 +76,7 @@ number is added, as in photo (2).jpg; --force replaces that file. A text is prin
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVarP(&f.Output, "output", "o", "", "save as this `PATH`, or inside it if it is a directory; - is stdout")
+	flags.StringVarP(&f.Output, "output", "o", "", "save as this `PATH`, or inside it if it is a folder; - is stdout")
 	flags.BoolVar(&f.Force, "force", false, "replace files that have the same names")
 	flags.BoolVar(&f.Background, "background", false, "with a code or --link: let the daemon download it, and return at once")
 	flags.BoolVar(&f.yes, "yes", false, "without a code: accept everything without asking")
@@ -85,7 +85,7 @@ number is added, as in photo (2).jpg; --force replaces that file. A text is prin
 	f.expire = time.Hour
 	console.AddSpanFlag(cmd, &f.expire, "expire", "with --link: end it after this `SPAN`, for example 10m or 3d (default 1h)")
 	flags.StringVar(&f.max, "max", "64G", "with --link: accept files of up to this `SIZE` in all")
-	flags.StringVar(&f.Address, "address", "", "with --link: `IP` address of this machine for browsers (default: its first private one)")
+	flags.StringVar(&f.Address, "address", "", "with --link: `IP` address of this device for browsers (default: its first private one)")
 	config.AddObsoleteSyncFlag(cmd)
 	config.AddPartialOKFlag(cmd)
 	console.HideRareFlags(cmd, "sync", "partial-ok")
@@ -158,7 +158,7 @@ func receiveOffer(ctx context.Context, con *console.Console, s *config.Settings,
 	received, err := receiveFromAnywhere(ctx, con, use, req, out, show)
 	show.progress.EraseBar()
 	if connect.IsDaemonStopped(err) && out.Written > 0 {
-		return fault.Errorf(fault.Failed, "the running peer stopped in the middle of the stream").WithHint("run the same command again")
+		return fault.Errorf(fault.Failed, "the running p2pshare stopped in the middle of the stream").WithHint("run the same command again")
 	}
 	if err != nil && !show.offered {
 		return err

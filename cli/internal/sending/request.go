@@ -39,7 +39,7 @@ func requestFiles(con *console.Console, cmd *cobra.Command, args []string, f rec
 		return console.ExplainUnmountedTarget(s.Home, f.Output, err)
 	}
 	if req.Dir == "" {
-		return console.UsageError(cmd, "-o %s is not a directory, and the names of the files are not known yet", osfile.Quote(f.Output))
+		return console.UsageError(cmd, "-o %s is not a folder, and the names of the files are not known yet", osfile.Quote(f.Output))
 	}
 	req.AskRequest = f.AskRequest
 	req.Ask, req.Expire, req.WebPage = true, f.expire.Seconds(), s.TakeWebPageForRequest()
@@ -62,7 +62,7 @@ func requestFiles(con *console.Console, cmd *cobra.Command, args []string, f rec
 		received, err := use.Receive(ctx, req, nil, show.printEvent)
 		show.progress.EraseBar()
 		if connect.IsDaemonStopped(err) && show.asked { // do not retry, because a new request would have another code
-			return fault.Errorf(fault.Failed, "the running peer stopped, and the code ended with it").WithHint("run the command again")
+			return fault.Errorf(fault.Failed, "the running p2pshare stopped, and the code ended with it").WithHint("run the command again")
 		}
 		if err == nil && con.JSON {
 			con.EmitJSON(received)
@@ -143,7 +143,7 @@ func (p *requestPrinter) printRequest(e *offers.Offered) {
 		con.PrintRows(line)
 	}
 	if console.IsOffline() {
-		con.PrintNote("this machine is on no network: nobody can send anything until it is connected")
+		con.PrintNote("this device is on no network: nobody can send anything until it is connected")
 	}
 }
 

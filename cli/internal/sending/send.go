@@ -42,13 +42,13 @@ func SendCommand(con *console.Console) *cobra.Command {
 	var f sendFlags
 	cmd := &cobra.Command{
 		Use:   "send PATH…",
-		Short: "Send files, directories or a text to one person",
+		Short: "Send files, folders or a text to one person",
 		Long: `It prints a code, for example 4821-guitar-river-lamp. Tell it to the other person,
 who types p2pshare get and the code. The code works once, and each device can try three
 wrong codes. The command waits until everything has arrived; Ctrl-C ends the offer.
 
-With --to it sends to a device without a code: a petname, the name of a device that
-p2pshare lan lists, or a peer ID. Somebody accepts the offer there: in the web
+With --to it sends to a device without a code: a contact, the name of a device that
+p2pshare lan lists, or a device ID. Somebody accepts the offer there: in the web
 interface, with p2pshare receive, or with p2pshare inbox. If the device is offline,
 the offer waits. With the code that p2pshare receive --link printed there, nobody
 has to accept it.
@@ -68,18 +68,18 @@ read the files. Wrong codes do not end such an offer.`,
 		RunE:    func(cmd *cobra.Command, args []string) error { return runSend(con, cmd, args, f) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.To, "to", "", "send to `WHO`: a petname, a device on this network, a peer ID, or the code of receive --link")
+	flags.StringVar(&f.To, "to", "", "send to `WHO`: a contact, a device on this network, a device ID, or the code of receive --link")
 	flags.StringVar(&f.Text, "text", "", "send this `TEXT`, alone or with files")
 	flags.StringVar(&f.name, "name", "", "`NAME` for standard input (default: stdin)")
 	flags.IntVar(&f.Receivers, "receivers", 1, "`NUMBER` of people that may use the code")
 	f.expire = time.Hour
 	console.AddSpanFlag(cmd, &f.expire, "expire", "end the offer after this `SPAN`, for example 10m or 3d (default 1h)")
 	console.AddSpanFlag(cmd, &f.leave, "leave", "leave it at a device that stays on, for this `SPAN`, for example 12h or 3d")
-	flags.StringVar(&f.At, "at", "", "with --leave: leave it at `WHO` (default: a peer with a petname, or a member of a group)")
+	flags.StringVar(&f.At, "at", "", "with --leave: leave it at `WHO` (default: a contact, or a member of a group)")
 	flags.BoolVar(&f.background, "background", false, "let the daemon send it, and return at once")
 	flags.BoolVar(&f.Link, "link", false, "also let browsers on this network download it (default: on a terminal, without --to)")
 	flags.BoolVar(&f.noLink, "no-link", false, "let no browser download it")
-	flags.StringVar(&f.Address, "address", "", "`IP` address of this machine for browsers (default: its first private one)")
+	flags.StringVar(&f.Address, "address", "", "`IP` address of this device for browsers (default: its first private one)")
 	config.AddPartialOKFlag(cmd)
 	console.HideRareFlags(cmd, "partial-ok")
 	config.AddNetworkFlags(cmd)
@@ -121,7 +121,7 @@ func runSend(con *console.Console, cmd *cobra.Command, paths []string, f sendFla
 				show.printEvent(offered)
 			}
 			if err == nil && f.Leave {
-				con.PrintNote("leave this machine on until p2pshare inbox --sent shows it as left")
+				con.PrintNote("leave this device on until p2pshare inbox --sent shows it as left")
 			}
 			return cmp.Or(err, show.checkComplete(s.PartialOK))
 		})
@@ -159,7 +159,7 @@ func sendOffer(ctx context.Context, con *console.Console, use *connect.Session, 
 	end()
 	show.progress.EraseBar()
 	if connect.IsDaemonStopped(err) && show.offered { // do not retry, because a new offer would have another code
-		return nil, fault.Errorf(fault.Failed, "the running peer stopped, and the offer ended with it").WithHint("send it again")
+		return nil, fault.Errorf(fault.Failed, "the running p2pshare stopped, and the offer ended with it").WithHint("send it again")
 	}
 	return sent, err
 }
@@ -203,7 +203,7 @@ func (f *sendFlags) checkArgs(cmd *cobra.Command, paths []string) error {
 	case f.Leave && f.To != "":
 		return console.UsageError(cmd, "what --leave leaves is for whoever has the code, so --to makes no sense").WithHint("to name the device that stores it, use --at")
 	case f.Leave && f.Link:
-		return console.UsageError(cmd, "--link is for files that this machine serves on its network, so it does not go with --leave").
+		return console.UsageError(cmd, "--link is for files that this device serves on its network, so it does not go with --leave").
 			WithHint("with the setting web_page, --leave prints a link that opens in any browser; see p2pshare help sending")
 	case f.Leave && cmd.Flags().Changed("expire"):
 		return console.UsageError(cmd, "--leave already says how long the code works, so --expire makes no sense")
@@ -240,7 +240,7 @@ func makeSendRequest(ctx context.Context, con *console.Console, paths []string, 
 			if _, missing := os.Stat(path); missing != nil {
 				name := filepath.Base(path)
 				if err = console.AddMissingPathHint(path, missing); err == missing && len(paths) > 1 && !strings.Contains(name, ".") {
-					err = console.WithHint(err, "to a device, or somebody with a petname: --to "+fault.QuoteForShell(name), fault.Failed)
+					err = console.WithHint(err, "to a device or a contact: --to "+fault.QuoteForShell(name), fault.Failed)
 				}
 			}
 		}

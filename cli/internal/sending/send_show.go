@@ -149,7 +149,7 @@ func (s *sendPrinter) printInitialReach(e *offers.Offered) {
 	}
 	if console.IsOffline() {
 		s.reach = ""
-		s.con.PrintNote("this machine is on no network: nobody else can download it until it is connected")
+		s.con.PrintNote("this device is on no network: nobody else can download it until it is connected")
 	}
 }
 
@@ -157,7 +157,7 @@ func (s *sendPrinter) printSent(sent *offers.Sent) {
 	if s.con.JSON {
 		s.con.EmitJSON(sent)
 	} else if sent.Holder != "" {
-		s.con.PrintInfo("left      everything is there: you can switch this machine off")
+		s.con.PrintInfo("left      everything is there: you can switch this device off")
 	}
 }
 

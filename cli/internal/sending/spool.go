@@ -43,7 +43,7 @@ func spoolStdin(ctx context.Context, con *console.Console, name string) (path st
 	}
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, errno.ReadOnly) { // containers often have no writable temporary directory
 		return "", clean, fault.Errorf(fault.Failed, "can't create a temporary file for standard input in %s", share.Escape(parent)).
-			WithHint("choose another directory: TMPDIR=DIR p2pshare send -")
+			WithHint("choose another folder: TMPDIR=DIR p2pshare send -")
 	}
 	if err != nil {
 		return "", clean, explainFullSpoolDisk(err, parent)
@@ -111,7 +111,7 @@ func RemoveAbandonedSpools(parent string) {
 func explainFullSpoolDisk(err error, dir string) error {
 	if errors.Is(err, errno.NoSpace) || errors.Is(err, errno.QuotaExceeded) {
 		return fault.Errorf(fault.NoSpace, "standard input does not fit into %s", share.Escape(dir)).
-			WithHint("choose a directory on another disk: TMPDIR=DIR p2pshare send -")
+			WithHint("choose a folder on another disk: TMPDIR=DIR p2pshare send -")
 	}
 	return err
 }

@@ -151,7 +151,7 @@ func installService(ctx context.Context, con *console.Console, inst installation
 		return err
 	}
 	if pid := otherDaemonPID(ctx, con, inst); pid != 0 {
-		con.PrintNote("process %d runs a peer with this data directory: the service starts when that process ends", pid)
+		con.PrintNote("process %d runs p2pshare with this data directory: the service starts when that process ends", pid)
 		return runSystemctl(ctx, con, inst, "restart", "--no-block", unitName)
 	}
 	if err := runSystemctl(ctx, con, inst, "restart", unitName); err != nil || inst.command == nil { // also starts a stopped service

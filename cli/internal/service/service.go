@@ -25,7 +25,7 @@ func Command(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "service",
 		Short: "Let systemd run the daemon",
-		Long: `systemd starts the daemon with the machine: as this user, or with --system as a user
+		Long: `systemd starts the daemon with the device: as this user, or with --system as a user
 of its own with few rights. With --system and the --home of a person it runs as that
 person.`,
 		Example: "  p2pshare service install\n  p2pshare service install --print\n  sudo p2pshare service install --system",
@@ -127,7 +127,7 @@ func installationFromFlags(con *console.Console, cmd *cobra.Command) (installati
 	}
 	configDir := cmp.Or(con.IO.Env("XDG_CONFIG_HOME"), filepath.Join(con.IO.Env("HOME"), ".config"))
 	if !filepath.IsAbs(configDir) {
-		return inst, console.GeneralUsageError("there is no directory for this user's units").WithHint("set HOME, or XDG_CONFIG_HOME")
+		return inst, console.GeneralUsageError("there is no folder for this user's units").WithHint("set HOME, or XDG_CONFIG_HOME")
 	}
 	inst.path = filepath.Join(configDir, "systemd", "user", unitName)
 	return inst, nil

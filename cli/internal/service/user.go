@@ -74,8 +74,8 @@ func (inst installation) makeDirs() error {
 	if inst.user == "" {
 		for _, dir := range inst.writes { // the unit makes the dynamic user the owner of these directories
 			if strings.HasPrefix(dir, "/tmp/") || strings.HasPrefix(dir, "/var/tmp/") {
-				return fault.Errorf(fault.Refused, "the service can't use %s, because it has temporary directories of its own", share.Escape(dir)).
-					WithHint("choose another directory, for example below /srv")
+				return fault.Errorf(fault.Refused, "the service can't use %s, because it has temporary folders of its own", share.Escape(dir)).
+					WithHint("choose another folder, for example below /srv")
 			}
 			if err := os.MkdirAll(dir, 0o700); err != nil {
 				return err
@@ -112,5 +112,5 @@ func checkEmptyOrDataDir(dir string) error {
 		return nil
 	}
 	return fault.Errorf(fault.Refused, "%s has files already, and the service's own user would become their owner", share.Escape(dir)).
-		WithHint("choose a directory that is empty or does not exist; or with --home the data directory of the person who is to run the peer")
+		WithHint("choose a folder that is empty or does not exist; or with --home the data directory of the person who is to run p2pshare")
 }

@@ -37,7 +37,7 @@ func AddCommand(con *console.Console) *cobra.Command {
 	var f addFlags
 	cmd := &cobra.Command{
 		Use:   "add PATH…",
-		Short: "Share files or directories where they are",
+		Short: "Share files or folders where they are",
 		Long: `Nothing is copied. If a daemon runs, the command returns when the files are
 hashed and recorded. Otherwise it shares them until Ctrl-C, and shows who
 downloads them; with --exit it only records them, for a daemon that starts later.
@@ -61,12 +61,12 @@ you add the path without --watch, or remove it.`,
 	flags := cmd.Flags()
 	flags.StringVar(&f.Name, "name", "", "share under this `NAME` instead of the path's own")
 	flags.BoolVar(&f.exit, "exit", false, "record the files and return; a daemon shares them later")
-	flags.BoolVar(&f.Hidden, "hidden", false, "include hidden files and directories")
+	flags.BoolVar(&f.Hidden, "hidden", false, "include hidden files and folders")
 	console.AddListFlag(cmd, &f.Exclude, "exclude", "leave out entries that match this `GLOB` (repeatable)")
 	console.AddListFlag(cmd, &f.Mirrors, "mirror", "tell others that this `URL` also has the file (repeatable)")
 	flags.StringVar(&f.Note, "note", "", "one line of `TEXT` that others see beside the name")
 	flags.BoolVar(&f.Scope.LANOnly, "lan-only", false, "announce and serve on the local network only")
-	console.AddListFlag(cmd, &f.To, "to", "share only with `WHO`: a petname, a device on this network, or a peer ID (repeatable)")
+	console.AddListFlag(cmd, &f.To, "to", "share only with `WHO`: a contact, a device on this network, or a device ID (repeatable)")
 	flags.BoolVar(&f.Scope.Unlisted, "unlisted", false, "list it nowhere: others need its exact name or ID")
 	console.AddSpanFlag(cmd, &f.expire, "expire", "remove the share after this `SPAN`, for example 1h or 3d")
 	flags.BoolVar(&f.Watch, "watch", false, "keep the share as it is on the disk")

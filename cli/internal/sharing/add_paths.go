@@ -241,7 +241,7 @@ func reachText(e *control.Added) string {
 	case e.Reach == share.LinkAnywhere:
 		return human.QualifiedReach("anywhere", e.Reach, e.Obstacles)
 	case e.Reach == share.LinkNetwork && console.IsOffline():
-		return "on this machine, which is on no network"
+		return "on this device, which is on no network"
 	case e.ViaBootstrap:
 		return human.QualifiedReach("on this network and through your bootstrap peer", e.Reach, e.Obstacles)
 	case e.Reach == share.LinkNetwork:

@@ -106,7 +106,7 @@ func (p *servingPrinter) printUploads(e *control.Uploads) {
 	largest := e.Running[0]
 	line := "sending  " + p.describeUpload(largest)
 	if len(e.Running) > 1 {
-		line = fmt.Sprintf("sending to %s: %s", human.Plural(len(e.Running), "peer"), p.describeUpload(largest))
+		line = fmt.Sprintf("sending to %s: %s", human.Plural(len(e.Running), "device"), p.describeUpload(largest))
 	}
 	if largest.Rate > 0 {
 		line += ", " + human.Size(largest.Rate) + "/s"

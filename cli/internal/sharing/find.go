@@ -25,18 +25,18 @@ func FindCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "find WORD…",
 		Short: "Search for shared files by words of their names",
-		Long: `It searches the shares of this peer, of its groups and of the local network, and
-asks the peers that the DHT lists for the rarest word. A name must contain all
+		Long: `It searches the shares of this device, of its groups and of the local network, and
+asks the devices that the DHT lists for the rarest word. A name must contain all
 words. Results appear on stderr as they arrive, and are listed at the end, the best
 first: more trusted, reachable, and reported from more networks. Names inside
-shared directories are not searched.
+shared folders are not searched.
 
   -WORD           leave out names with this word; --without WORD does the same
   "final report"  these words in this order; there are no operators in quotes
   ext:pdf         names that end in .pdf; of several, any one matches
   size:>10M       larger files; also <, >=, <= and 1M..10M
 
-A search asks a limited number of peers for a few seconds. It prints "partial" if
+A search asks a limited number of devices for a few seconds. It prints "partial" if
 there may be more results.`,
 		Example: "  p2pshare find report 2024\n  p2pshare find report -draft ext:pdf 'size:>1M'\n  p2pshare find '\"final report\"'",
 		Args:    console.ExpectArgs("a WORD", 1, -1),

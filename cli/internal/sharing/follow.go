@@ -22,8 +22,8 @@ func FollowCommand(con *console.Console) *cobra.Command {
 	var stop, accept bool
 	cmd := &cobra.Command{
 		Use:   "follow [WHAT DIR]",
-		Short: "Keep a directory as its publisher has it",
-		Long: `WHAT is the directory of a publisher (ann/photos) or of a group (@team/photos), or a
+		Short: "Keep your copy of somebody's folder up to date",
+		Long: `WHAT is the folder of a publisher (ann/photos) or of a group (@team/photos), or a
 link that its publisher has made. DIR gets its files, and then each change: within
 seconds while the publisher is connected, and otherwise within ten minutes. Only
 differences are downloaded. Without arguments it lists what is followed.
@@ -89,7 +89,7 @@ func runFollow(con *console.Console, cmd *cobra.Command, req control.FollowReque
 	printed := map[string]string{} // the last text about each directory
 	return connect.RunAndStay(ctx, con, s, &connect.StayingCommand{
 		Need:    connect.NeedServing,
-		Request: control.StayRequest{Activity: "following a directory"},
+		Request: control.StayRequest{Activity: "following a folder"},
 		Begin: func(ctx context.Context, use *connect.Session) error {
 			progress := con.NewProgress()
 			f, err := use.Follow(ctx, req, progress.PrintEvent)
@@ -146,7 +146,7 @@ func listFollowed(ctx context.Context, con *console.Console, use *connect.Sessio
 		}
 	}
 	if none {
-		con.PrintNote("no directory is followed; p2pshare follow PUBLISHER/NAME DIR begins")
+		con.PrintNote("no folder is followed; p2pshare follow PUBLISHER/NAME DIR begins")
 	}
 	return nil
 }

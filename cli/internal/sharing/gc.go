@@ -24,8 +24,8 @@ func GCCommand(con *console.Console) *cobra.Command {
 them again. It also empties the cache of the gateway and the drive, except for what is
 being read. Shared files are never touched.
 
-Copies that no group of this peer needs stay, because they may be the last ones: those
-for groups that it has left, and those on a disk that comes from another machine. They
+Copies that no group of this device needs stay, because they may be the last ones: those
+for groups that it has left, and those on a disk that comes from another device. They
 are listed with their age. p2pshare get b3:ID saves one as a file, joining the group
 makes them count again, and --leftovers deletes them.`,
 		Args: console.ExpectArgs("", 0, 0),
@@ -40,7 +40,7 @@ makes them count again, and --leftovers deletes them.`,
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&req.Leftovers, "leftovers", false, "also delete the copies that no group of this peer needs any more, permanently")
+	cmd.Flags().BoolVar(&req.Leftovers, "leftovers", false, "also delete the copies that no group of this device needs any more, permanently")
 	return cmd
 }
 
@@ -66,7 +66,7 @@ func printCollected(con *console.Console, c *control.Collected) {
 	con.PrintInfo("%s removed", human.Size(c.Bytes))
 	con.PrintInfo("left: store %s, cache %s", human.StoreSize(c.Left), human.CacheSize(c.Left))
 	if c.LeftoverCount > 0 && !c.Dropped {
-		con.PrintNote("%s, %s, that no group of this peer needs; they may be the last ones; p2pshare gc --leftovers deletes them",
+		con.PrintNote("%s, %s, that no group of this device needs; they may be the last ones; p2pshare gc --leftovers deletes them",
 			human.Copies(c.LeftoverCount), human.Size(c.LeftoverBytes))
 	}
 }

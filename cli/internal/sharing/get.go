@@ -40,17 +40,17 @@ func GetCommand(con *console.Console) *cobra.Command {
 	var f getFlags
 	cmd := &cobra.Command{
 		Use:   "get WHAT…",
-		Short: "Download a file or directory, and verify it",
+		Short: "Download a file or folder, and verify it",
 		Long: `WHAT is one of
 
   talk.mp4               a name
   talk.mp4#9f3c21ab      a name, and the beginning of its content ID
   9f3c21ab               a short ID, which lan, ls and find print
-  ann/talk.mp4           a name published by ann: a petname, peer ID or device
-  photos/a.jpg           one file of a directory
-  ann/photos/a.jpg       one file of a directory that ann publishes
-  @office/talk.mp4       a name in a group of this peer
-  @office/photos/a.jpg   one file of a pinned directory
+  ann/talk.mp4           a name published by ann: a contact, device ID or device
+  photos/a.jpg           one file of a folder
+  ann/photos/a.jpg       one file of a folder that ann publishes
+  @office/talk.mp4       a name in a group of this device
+  @office/photos/a.jpg   one file of a pinned folder
   @office                all that the group has pinned
   b3:9f3c21ab…           a content ID, which is what b3sum prints
   p2pshare:NAME/CODE     a link, which add -v prints
@@ -59,14 +59,14 @@ func GetCommand(con *console.Console) *cobra.Command {
                          optional
 
 If several publishers use a name, your earlier choice counts first, then groups,
-then publishers with a petname, then strangers. If they still disagree, you choose.
+then contacts, then strangers. If they still disagree, you choose.
 
-The file is saved under its name in the current directory. After an interruption
+The file is saved under its name in the current folder. After an interruption
 the partial file stays, and the same command resumes the download. With -o DIR a
-directory is saved as DIR, or inside DIR if that exists. If DIR is an earlier copy of
-it, the copy is completed, and with --force updated. -o DIR/ makes the directory.
+folder is saved as DIR, or inside DIR if that exists. If DIR is an earlier copy of
+it, the copy is completed, and with --force updated. -o DIR/ makes the folder.
 
-If some files of a directory can't be saved, they are listed, the others are saved,
+If some files of a folder can't be saved, they are listed, the others are saved,
 and the exit code is 12.`,
 		Example: "  p2pshare get talk.mp4\n  p2pshare get talk.mp4 -o - | mpv -\n  p2pshare get photos/a.jpg photos/b.jpg -o new/",
 		Args:    func(cmd *cobra.Command, args []string) error { return checkGetArgs(con, cmd, args) },
@@ -89,12 +89,12 @@ and the exit code is 12.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVarP(&f.output, "output", "o", "", "save as this `PATH`, or inside it if it is a directory; - is stdout")
+	flags.StringVarP(&f.output, "output", "o", "", "save as this `PATH`, or inside it if it is a folder; - is stdout")
 	flags.BoolVar(&f.Force, "force", false, "replace a different file")
 	console.AddListFlag(cmd, &f.seedFrom, "seed-from", "copy parts that this `DIR` has instead of downloading them (repeatable)")
-	flags.StringVar(&f.From, "from", "", "accept only files of this `PEER`: a peer ID or a petname")
-	flags.StringVar(&f.Path, "path", "", "download only this `PATH` in the directory")
-	console.AddListFlag(cmd, &f.Include, "include", "download only files in the directory that match this `GLOB` (repeatable)")
+	flags.StringVar(&f.From, "from", "", "accept only files of this `DEVICE`: a device ID or a contact")
+	flags.StringVar(&f.Path, "path", "", "download only this `PATH` in the folder")
+	console.AddListFlag(cmd, &f.Include, "include", "download only files in the folder that match this `GLOB` (repeatable)")
 	flags.BoolVar(&f.Strict, "strict", false, "refuse a name that only strangers publish")
 	flags.BoolVar(&f.Any, "any", false, "ask strangers if the group or the trusted publisher of a name can't be reached")
 	flags.BoolVar(&f.AcceptChange, "accept-change", false, "accept that a group or trusted publisher now means another file by this name")
@@ -229,8 +229,8 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what stri
 		return req, err
 	}
 	if _, err := share.ReadTrust(s.Home).ParsePublisher(f.From); err != nil && f.From != "" {
-		return req, console.UsageError(cmd, "--from %q is no peer ID, and no petname of the trust book", f.From).
-			WithHint("a peer ID looks like 12D3Koo…, with 52 characters; p2pshare trust PEER --as NAME gives it a petname")
+		return req, console.UsageError(cmd, "--from %q is neither a device ID nor a contact", f.From).
+			WithHint("a device ID looks like 12D3Koo…, with 52 characters; p2pshare trust DEVICE --as NAME saves it as a contact")
 	}
 	if err := share.CheckIncludes(f.Include); err != nil {
 		return req, console.UsageError(cmd, "--%s", err)
@@ -246,7 +246,7 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what stri
 			return req, err
 		}
 		if !console.IsDir(abs) {
-			return req, console.UsageError(cmd, "--seed-from %s is not a directory", osfile.Quote(dir))
+			return req, console.UsageError(cmd, "--seed-from %s is not a folder", osfile.Quote(dir))
 		}
 		req.SeedFrom = append(req.SeedFrom, abs)
 	}
@@ -284,7 +284,7 @@ func newDownloadAttempt(con *console.Console, s *config.Settings, req jobs.GetRe
 		got, err := use.Get(ctx, req, out, show.PrintEvent)
 		show.EraseBar()
 		if connect.IsDaemonStopped(err) && out.Written > 0 && !isRequestByID(req) {
-			return false, fault.Errorf(fault.Failed, "the running peer stopped in the middle of the stream").
+			return false, fault.Errorf(fault.Failed, "the running p2pshare stopped in the middle of the stream").
 				WithHint("run the same command again; a download by b3:HASH would have continued")
 		}
 		if err != nil {

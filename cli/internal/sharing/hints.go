@@ -36,7 +36,7 @@ func checkNameLinkOrID(cmd *cobra.Command, what string, literal bool) error {
 	case notHere == nil && cmd.Name() == "ls":
 		return console.WithHint(err, "that is not shared; p2pshare ls without an argument lists what is", fault.Usage)
 	case notHere == nil:
-		return console.WithHint(err, "that is a file on this machine; to share it, run p2pshare add "+fault.QuoteForShell(what), fault.Usage)
+		return console.WithHint(err, "that is a file on this device; to share it, run p2pshare add "+fault.QuoteForShell(what), fault.Usage)
 	}
 	return err
 }

@@ -17,13 +17,13 @@ import (
 func LimitsCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "limits",
-		Short: "Show or change the rates and the cache size of the running peer",
-		Long: `A change applies at once, also to transfers in progress, and lasts until the peer
+		Short: "Show or change the rates and the cache size of the running p2pshare",
+		Long: `A change applies at once, also to transfers in progress, and lasts until the device
 stops. If the cache is larger than the new size, the rest is deleted. To keep a
 limit, set max_up, max_down or cache_max in config.toml: p2pshare config explains
 them.
 
-The space for copies that this peer keeps for groups is not changed here, because
+The space for copies that this device keeps for groups is not changed here, because
 the groups plan with it: p2pshare group set --capacity changes it permanently.`,
 		Example: "  p2pshare limits\n  p2pshare limits --max-up 2M\n  p2pshare limits --max-up 0 --max-down 10M --cache-max 500M",
 		Args: func(cmd *cobra.Command, args []string) error {

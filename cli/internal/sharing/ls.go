@@ -21,9 +21,9 @@ func LsCommand(con *console.Console) *cobra.Command {
 	var literal bool
 	cmd := &cobra.Command{
 		Use:   "ls [WHAT]",
-		Short: "List what you share, or the files in a shared directory",
-		Long: `Without WHAT it lists what this peer shares, and whether the files have changed on
-the disk. With WHAT it lists the files in that directory, which this peer or
+		Short: "List what you share, or the files in a shared folder",
+		Long: `Without WHAT it lists what this device shares, and whether the files have changed on
+the disk. With WHAT it lists the files in that folder, which this device or
 another one shares.`,
 		Args: console.ExpectArgs("at most one WHAT", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -45,7 +45,7 @@ another one shares.`,
 			}
 			req := control.EntriesRequest{What: args[0], Literal: literal, Peers: s.TakePeersForRequest()}
 			return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-				return console.PrintLines(con, use.Entries(ctx, req), "the directory is empty", func(l control.Listed) string {
+				return console.PrintLines(con, use.Entries(ctx, req), "the folder is empty", func(l control.Listed) string {
 					return entryLine(l, con.OutStyle())
 				})
 			})
@@ -62,11 +62,11 @@ func listShares(ctx context.Context, con *console.Console, use *connect.Session,
 	defer func() {
 		con.Out.Flush() // the note belongs below the list
 		if forOthers && use.Own != nil {
-			con.PrintNote("no peer is running, so nobody can download this now; p2pshare daemon shares it")
+			con.PrintNote("no device is running, so nobody can download this now; p2pshare daemon shares it")
 		} else if hello := use.Hello(); forOthers && hello.PassesOn && !hello.ServesShares() {
-			con.PrintNote("the running peer serves only the download of get --serve; p2pshare daemon shares everything")
+			con.PrintNote("the running p2pshare serves only the download of get --serve; p2pshare daemon shares everything")
 		} else if forOthers && !use.Hello().ServesShares() {
-			con.PrintNote("the running peer serves no shares, so nobody can download this now; p2pshare daemon shares it")
+			con.PrintNote("the running p2pshare serves no shares, so nobody can download this now; p2pshare daemon shares it")
 		}
 	}()
 	return console.PrintLines(con, use.Shares(ctx), "nothing is shared; p2pshare add PATH shares a file", func(l control.Listed) string {

@@ -20,8 +20,8 @@ func RmCommand(con *console.Console) *cobra.Command {
 		Short: "Stop sharing; the files stay where they are",
 		Long: `WHAT is a name, a content ID, a link, or a path with a slash in it.
 
-The name is also withdrawn: peers that ask for it as published by this peer learn
-that it is no longer shared. This takes effect the next time that a peer with this
+The name is also withdrawn: devices that ask for it as published by this device learn
+that it is no longer shared. This takes effect the next time that a device with this
 data directory is connected to the DHT.`,
 		Example: "  p2pshare rm talk.mp4\n  p2pshare rm ./talk.mp4",
 		Args: func(cmd *cobra.Command, args []string) error {

@@ -30,7 +30,7 @@ func ServeLinkCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve-link [WHAT]",
 		Short: "Share a file with browsers on the local network, by a link",
-		Long: `It serves a file or directory as a web page until Ctrl-C, or until the link
+		Long: `It serves a file or folder as a web page until Ctrl-C, or until the link
 expires. Everyone on the local network who has the link can open it in a browser,
 without p2pshare. The part behind the # is a secret that browsers send to no other
 server. The page is plain HTTP: whoever can listen on the network can read it all.
@@ -39,7 +39,7 @@ A local file that is not shared yet is shared by the link only.
 With the setting web_page it also prints a link that opens in any browser, on any
 network, and is encrypted.
 
-With --receive people can also send files. They are saved in that directory under
+With --receive people can also send files. They are saved in that folder under
 checked names, and replace nothing. Without WHAT the page only receives files.`,
 		Example: "  p2pshare serve-link talk.mp4\n  p2pshare serve-link --receive ~/Downloads --expire 10m",
 		Args:    console.ExpectArgs("one WHAT", 0, 1),
@@ -48,7 +48,7 @@ checked names, and replace nothing. Without WHAT the page only receives files.`,
 	flags := cmd.Flags()
 	f.expire = time.Hour
 	console.AddSpanFlag(cmd, &f.expire, "expire", "serve it for this `SPAN`, for example 10m or 3d (default 1h)")
-	flags.StringVar(&f.Address, "address", "", "serve at this `IP` address of this machine (default: the one on the local network)")
+	flags.StringVar(&f.Address, "address", "", "serve at this `IP` address of this device (default: the one on the local network)")
 	flags.IntVar(&f.Port, "port", 0, "serve at this TCP `PORT` (default: a random one)")
 	flags.StringVar(&f.Receive, "receive", "", "save files that people send in this `DIR`")
 	flags.StringVar(&f.max, "receive-max", "64G", "accept files of up to this `SIZE` each")
@@ -117,7 +117,7 @@ func (f *serveLinkFlags) makeRequest(cmd *cobra.Command, what string) (req links
 			return req, err
 		}
 		if !console.IsDir(req.Receive) {
-			return req, console.UsageError(cmd, "--receive %s is not a directory", osfile.Quote(f.Receive))
+			return req, console.UsageError(cmd, "--receive %s is not a folder", osfile.Quote(f.Receive))
 		}
 	}
 	return req, nil

@@ -41,9 +41,9 @@ whatever others publish. DEVICE is a device ID or a contact.
 Your contacts are in the file trust.txt in the data directory. You can edit it.`,
 		Example: "  p2pshare trust 12D3KooW… --as ann\n  p2pshare trust ann --accept\n  p2pshare trust ann/report.pdf",
 		Args: func(cmd *cobra.Command, args []string) error {
-			err := console.ExpectArgs("at most one PEER or PEER/NAME", 0, 1)(cmd, args)
+			err := console.ExpectArgs("at most one DEVICE or DEVICE/NAME", 0, 1)(cmd, args)
 			if len(args) == 2 { // the user forgot --as
-				return console.WithHint(err, "p2pshare trust PEER --as "+fault.QuoteForShell(args[1]), fault.Usage)
+				return console.WithHint(err, "p2pshare trust DEVICE --as "+fault.QuoteForShell(args[1]), fault.Usage)
 			}
 			return err
 		},
@@ -51,7 +51,7 @@ Your contacts are in the file trust.txt in the data directory. You can edit it.`
 			named, setsAccept := cmd.Flags().Changed("as"), cmd.Flags().Changed("accept")
 			if len(args) == 0 {
 				if named {
-					return console.UsageError(cmd, "--as needs a PEER")
+					return console.UsageError(cmd, "--as needs a DEVICE")
 				} else if setsAccept {
 					return console.UsageError(cmd, "--accept needs a DEVICE")
 				}
@@ -66,9 +66,9 @@ Your contacts are in the file trust.txt in the data directory. You can edit it.`
 			}
 			switch {
 			case (named || setsAccept) == hasName:
-				return console.UsageError(cmd, "trust needs either PEER --as PETNAME or PEER/NAME")
+				return console.UsageError(cmd, "trust needs either DEVICE --as CONTACT or DEVICE/NAME")
 			case named && petname == "":
-				return console.UsageError(cmd, "--as needs a petname")
+				return console.UsageError(cmd, "--as needs a name")
 			}
 			return changeTrust(con, cmd, "trust", req)
 		},
@@ -81,11 +81,11 @@ Your contacts are in the file trust.txt in the data directory. You can edit it.`
 // UntrustCommand returns the command p2pshare untrust.
 func UntrustCommand(con *console.Console) *cobra.Command {
 	return &cobra.Command{
-		Use:   "untrust PEER",
-		Short: "Remove a publisher's petname",
-		Long: `PEER is a peer ID or a petname. Names for which you chose a file of this publisher
+		Use:   "untrust DEVICE",
+		Short: "Remove a contact",
+		Long: `DEVICE is a device ID or a contact. Names for which you chose a file of this publisher
 keep their meaning, until p2pshare forget NAME.`,
-		Args: console.ExpectArgs("one PEER", 1, 1),
+		Args: console.ExpectArgs("one DEVICE", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return changeTrust(con, cmd, "untrust", control.NamesRequest{Who: args[0]})
 		},
@@ -108,10 +108,10 @@ func ForgetCommand(con *console.Console) *cobra.Command {
 func BlockCommand(con *console.Console) *cobra.Command {
 	return &cobra.Command{
 		Use:   "block WHAT",
-		Short: "Block a peer, or a file",
-		Long: `WHAT is a peer, by its ID or petname, or a content ID. A blocked peer is not asked,
+		Short: "Block a device, or a file",
+		Long: `WHAT is a device, by its ID or its name as a contact, or a content ID. A blocked device is not asked,
 not trusted and not served. Blocked content is neither downloaded nor served.
-Transfers in progress end. If you have chosen to accept all offers of the peer,
+Transfers in progress end. If you have chosen to accept all offers of the device,
 block cancels that choice, and unblock does not restore it.`,
 		Example: "  p2pshare block 12D3KooW…\n  p2pshare block b3:9f3c21ab…",
 		Args:    console.ExpectArgs("one WHAT", 1, 1),
@@ -204,7 +204,7 @@ func trustChangeLine(d *control.NamesChanged) string {
 		}
 		return fmt.Sprintf("trusted   %s means the file that %s publishes", share.Escape(string(d.Name)), d.Peer)
 	case "untrust":
-		return "untrusted " + what + " has no petname any more"
+		return "untrusted " + what + " is not a contact any more"
 	case "forget":
 		return fmt.Sprintf("forgotten %s", share.Escape(string(d.Name)))
 	case "block":
@@ -215,7 +215,7 @@ func trustChangeLine(d *control.NamesChanged) string {
 
 func listTrust(ctx context.Context, con *console.Console, use *connect.Session) error {
 	devices := con.Devices()
-	return console.PrintLines(con, use.Names(ctx), "the trust book is empty", func(e control.TrustEntry) string {
+	return console.PrintLines(con, use.Names(ctx), "you have no contacts, choices or blocks", func(e control.TrustEntry) string {
 		return con.OutStyle().Rows(trustLine(e, devices))
 	})
 }
@@ -253,14 +253,14 @@ func trustLine(e control.TrustEntry, devices human.Devices) string {
 	case "unread":
 		return "unread   " + e.Problem + ": correct it in trust.txt"
 	case "damaged":
-		return "damaged  " + share.Escape(e.Path) + "  is an earlier trust book that could not be read: repair it and put it back, or delete it"
+		return "damaged  " + share.Escape(e.Path) + "  is an earlier trust.txt that could not be read: repair it and put it back, or delete it"
 	}
 	return share.Escape(e.Kind)
 }
 
 // choiceText describes how the file for a name was chosen. The index is the field Tier of the choice: the
 // lower the number, the more this peer trusted the source.
-var choiceText = []string{"chosen with p2pshare trust", "from a group", "from a petname", "from a stranger"}
+var choiceText = []string{"chosen with p2pshare trust", "from a group", "from a contact", "from a stranger"}
 
 var acceptTexts = map[string]string{
 	control.AcceptChosen:    "  accepted without asking",

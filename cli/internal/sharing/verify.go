@@ -21,12 +21,12 @@ func VerifyCommand(con *console.Console) *cobra.Command {
 		Use:   "verify [WHAT]",
 		Short: "Verify shared and synced files and copies for groups",
 		Long: `It reads all shared files again, all synced folders, and all copies that this
-peer keeps for groups, or only WHAT: a name, a content ID, a link, or a path with
+device keeps for groups, or only WHAT: a name, a content ID, a link, or a path with
 a slash in it.
 
 The damaged parts of a copy are downloaded again from other members. A daemon also
 gets a damaged synced file from another device, and keeps the damaged one. Shared
-files are never changed: if one no longer matches, this peer stops serving it.`,
+files are never changed: if one no longer matches, this device stops serving it.`,
 		Example: "  p2pshare verify\n  p2pshare verify talk.mp4",
 		Args:    console.ExpectArgs("at most one WHAT", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -100,7 +100,7 @@ func (a *action) sendRequest(ctx context.Context, route string, req any) (*syncf
 	defer progress.EraseBar()
 	o, err := api.Run[*syncfiles.SyncOutcome](ctx, a.use.Client.Client, "POST", route, req, progress.PrintEvent, nil)
 	if connect.IsDaemonStopped(err) { // a second attempt would not know what the first one has done
-		return nil, fault.Errorf(fault.Failed, "the running peer stopped").WithHint("p2pshare daemon completes what was begun; p2pshare sync --history DIR and --list show the result")
+		return nil, fault.Errorf(fault.Failed, "the running p2pshare stopped").WithHint("p2pshare daemon completes what was begun; p2pshare sync --history DIR and --list show the result")
 	}
 	return o, console.WithHint(err, "what was begun continues while p2pshare daemon runs, except that no further file is freed", fault.Interrupted, fault.Timeout)
 }

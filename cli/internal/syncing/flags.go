@@ -36,7 +36,7 @@ func (f *syncFlags) addTo(cmd *cobra.Command) {
 	console.AddListFlag(cmd, &f.exclude, "exclude", "on this device, leave out the files that match this `PATTERN` (repeatable; replaces earlier ones)")
 	console.AddSpanFlag(cmd, &f.expire, "expire", "end the code after this `SPAN`, for example 10m or 3d (default 1h)")
 	flags.BoolVar(&f.stop, "stop", false, "stop syncing DIR on this device, and keep its files")
-	flags.StringVar(&f.remove, "remove", "", "remove this `DEVICE` from DIR: its name or peer ID")
+	flags.StringVar(&f.remove, "remove", "", "remove this `DEVICE` from DIR: its name or device ID")
 	flags.BoolVar(&f.restore, "restore", false, "if DIR asks: get the files back from the other devices")
 	flags.BoolVar(&f.accept, "accept", false, "if DIR asks: make the other devices like this one")
 	flags.BoolVar(&f.dismiss, "dismiss", false, "clear the list of the lost files of DIR")

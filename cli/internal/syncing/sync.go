@@ -31,7 +31,7 @@ func Command(con *console.Console) *cobra.Command {
 		Short: "Keep a folder the same on several devices",
 		Long: `sync DIR begins to sync a folder, and prints a code for one more device. On that
 device, sync CODE DIR joins it. Files that are in DIR already are merged with the
-others; without DIR, a new directory in the setting folder is used. From then on, a
+others; without DIR, a new folder in the setting folder is used. From then on, a
 change on any device reaches all others. Without arguments it lists the folders.
 
 If two devices edit a file at the same time, both versions stay until you --keep one.
@@ -196,7 +196,7 @@ func requestSync(ctx context.Context, con *console.Console, use *connect.Session
 			return awaitQuickScan(ctx, use, d)
 		}
 		if e := fault.Of(err); e != nil && e.Kind == "no_such_path" {
-			err = e.WithHint("to begin, name a directory that exists; to join, type the code first: p2pshare sync CODE DIR")
+			err = e.WithHint("to begin, name a folder that exists; to join, type the code first: p2pshare sync CODE DIR")
 		}
 		return d, err
 	}
@@ -217,7 +217,7 @@ func requestSync(ctx context.Context, con *console.Console, use *connect.Session
 	const resumes = "if p2pshare sync lists the folder, this device has joined, and p2pshare daemon downloads the rest"
 	switch {
 	case found && connect.IsDaemonStopped(err): // do not retry, because the code works once
-		return nil, fault.Errorf(fault.Failed, "the running peer stopped").WithHint(resumes)
+		return nil, fault.Errorf(fault.Failed, "the running p2pshare stopped").WithHint(resumes)
 	case found && err != nil:
 		return nil, console.WithHint(err, resumes, fault.Interrupted, fault.Timeout)
 	}
@@ -265,7 +265,7 @@ func noteTemporaryNetworkSettings(ctx context.Context, con *console.Console, use
 		lines = append(lines, "ipfs = true")
 	}
 	if len(lines) > 0 {
-		con.PrintNote("warning: devices on other networks are found only until this peer stops; to keep them in sync, write %s into %s",
+		con.PrintNote("warning: devices on other networks are found only until p2pshare stops; to keep them in sync, write %s into %s",
 			strings.Join(lines, " and "), share.Escape(s.FilePath()))
 	}
 }

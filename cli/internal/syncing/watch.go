@@ -46,7 +46,7 @@ func (w *folderWatcher) awaitDevice(ctx context.Context, use *connect.Session) e
 	w.con.PrintNote("waiting for the other device; after Ctrl-C the code still works")
 	err := w.watchFoldersAndKeys(ctx, use, nil)
 	if connect.IsDaemonStopped(err) {
-		return fault.Errorf(fault.Failed, "the running peer stopped").WithHint("the folder is synced again when p2pshare daemon runs")
+		return fault.Errorf(fault.Failed, "the running p2pshare stopped").WithHint("the folder is synced again when p2pshare daemon runs")
 	}
 	return err
 }

@@ -239,9 +239,9 @@ func CheckAllowed(s *pinset.State, p pinset.Peer, r wire.Request) error {
 	roles := s.Roles(p)
 	switch _, member := s.Member(p); {
 	case required == 0 && !member:
-		return wire.Denied("this peer is not a member of the group")
+		return wire.Denied("this device is not a member of the group")
 	case required != 0 && roles == 0:
-		return wire.Denied("this peer has no role in the group")
+		return wire.Denied("this device has no role in the group")
 	case !roles.Has(required):
 		return wire.Denied("only one with the role %q may do that", required)
 	case r.Op == wire.OpVote || r.Op == wire.OpUnvote:

@@ -80,7 +80,7 @@ func (w linkJSON) toLink(what string) (Link, error) {
 	for _, k := range w.Members {
 		info, err := k.Info()
 		if err != nil || len(k.Addrs) > pinset.AddrsMax {
-			return Link{}, fmt.Errorf("the %s is cut or changed: a member in it is no peer", what)
+			return Link{}, fmt.Errorf("the %s is cut or changed: a member in it is no device", what)
 		}
 		l.Members = append(l.Members, info)
 	}

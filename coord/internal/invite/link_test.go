@@ -46,8 +46,8 @@ func TestParseLinkChecksFields(t *testing.T) {
 		"an epoch too high": {with("epoch", uint64(1)<<60), "beyond its limit"},
 		"a long name":       {with("name", strings.Repeat("n", 256)), "beyond its limit"},
 		"many members":      {with("members", []any{member, member, member, member, member, member}), "beyond its limit"},
-		"no peer":           {with("members", []any{map[string]any{"peer": "\x1b[31m"}}), "no peer"},
-		"many addresses":    {with("members", []any{crowd}), "no peer"},
+		"no peer":           {with("members", []any{map[string]any{"peer": "\x1b[31m"}}), "no device"},
+		"many addresses":    {with("members", []any{crowd}), "no device"},
 	} {
 		_, err := ParseLink(c.link)
 		if err == nil || !strings.Contains(err.Error(), c.want) {

@@ -23,7 +23,7 @@ func (l *Leader) HandleReport(n *raftnode.Node, from pinset.Peer, r wire.Request
 	var err error
 	n.FSM.View(func(s *pinset.State) {
 		if _, member := s.Member(from); !member {
-			err = wire.Denied("this peer is not a member of the group")
+			err = wire.Denied("this device is not a member of the group")
 			return
 		}
 		changes = findReplicaChanges(s, from, p)

@@ -85,7 +85,7 @@ const dialTimeout = 5 * time.Second
 func (l *streamLayer) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
 	to, err := peer.Decode(string(address))
 	if err != nil {
-		return nil, fmt.Errorf("member address %.70q is no peer ID", address)
+		return nil, fmt.Errorf("member address %.70q is no device ID", address)
 	}
 	if l.isMuted() {
 		return nil, ErrMuted

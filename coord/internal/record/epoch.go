@@ -80,7 +80,7 @@ func OpenEpoch(e node.Envelope, group GroupID, epoch uint64) (Epoch, error) {
 	}
 	for i, m := range r.Members {
 		if !ValidPeer(m.Peer) || i > 0 && r.Members[i-1].Peer >= m.Peer {
-			return r, fmt.Errorf("%w: its members are not peers, in order", ErrNotBelieved)
+			return r, fmt.Errorf("%w: its members are not devices, in order", ErrNotBelieved)
 		}
 	}
 	return r, nil
@@ -273,7 +273,7 @@ type Split struct {
 // Err returns ErrSplit with a description of how the group was split.
 func (s *Split) Err() error {
 	if s.Lives != "" {
-		return fmt.Errorf("%w: this peer restored a backup, and the group lives, as %s says", ErrSplit, s.Lives)
+		return fmt.Errorf("%w: this device restored a backup, and the group lives, as %s says", ErrSplit, s.Lives)
 	}
 	return fmt.Errorf("%w: epoch %d; the other one is by %s", ErrSplit, s.Epoch, s.Record.Sender)
 }

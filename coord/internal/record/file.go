@@ -114,7 +114,7 @@ func (f File) WhyInactive() error {
 	case r == nil:
 		return nil
 	case r.Epoch > 0:
-		return fmt.Errorf("%w: %s began epoch %d of it, after a recovery, without this peer", ErrRemoved, r.By, r.Epoch)
+		return fmt.Errorf("%w: %s began epoch %d of it, after a recovery, without this device", ErrRemoved, r.By, r.Epoch)
 	default:
 		return fmt.Errorf("%w: by %s, at log index %d", ErrRemoved, r.By, r.Index)
 	}
@@ -156,7 +156,7 @@ func Read(dir string, id GroupID) (f File, repaired, err error) {
 }
 
 var (
-	ErrRemoved = errors.New("this peer was removed from the group")
+	ErrRemoved = errors.New("this device was removed from the group")
 	// ErrUnreadable is returned when group.json and its copy are damaged. Remove the peer from the group, and
 	// let it join again.
 	ErrUnreadable = errors.New("stopped: group.json and its copy are damaged")

@@ -238,7 +238,7 @@ func decodeSender(s string) (peer.ID, error) {
 	}
 	id, err := peer.Decode(s)
 	if err != nil || id.String() != s {
-		return "", fmt.Errorf("sender %q is not a peer ID in base58", s)
+		return "", fmt.Errorf("sender %q is not a device ID in base58", s)
 	}
 	if _, err := PublicKey(id); err != nil {
 		return "", err

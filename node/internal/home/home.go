@@ -76,14 +76,14 @@ type Home struct {
 // other files, or it is not writable. In these cases Open has changed nothing.
 func Open(dir string) (*Home, error) {
 	if dir == "" {
-		return nil, errors.New("open home: no directory given")
+		return nil, errors.New("open home: no folder given")
 	}
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, fmt.Errorf("open home: %w", err)
 	}
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
-		return nil, fmt.Errorf("home %s is not a directory: choose another home", osfile.Quote(dir))
+		return nil, fmt.Errorf("home %s is not a folder: choose another home", osfile.Quote(dir))
 	}
 	if err := owner.MakeDirs(dir); err != nil {
 		return nil, explainUnusableHome(dir, err)
@@ -199,7 +199,7 @@ func checkUsableAsHome(dir string) error {
 		if i, err := e.Info(); err == nil && i.Mode().IsRegular() && i.Size() == 0 {
 			continue // an empty file, such as the new log file of this process
 		}
-		return fmt.Errorf("%s is not a p2pshare home and holds other files, such as %q: choose an empty directory", osfile.Quote(dir), e.Name())
+		return fmt.Errorf("%s is not a p2pshare home and holds other files, such as %q: choose an empty folder", osfile.Quote(dir), e.Name())
 	}
 	return nil
 }

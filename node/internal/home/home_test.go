@@ -119,8 +119,8 @@ func TestOpenRefusesAndLeavesAlone(t *testing.T) {
 		{"a format that is no number", "format", "one\n", "does not hold a version number"},
 		{"an empty format", "format", "", "does not hold a version number"},
 		{"a negative format", "format", "-1\n", "does not hold a version number"},
-		{"a file called store", "store", "x", `"store": choose an empty directory`},
-		{"a directory of other files", "thesis.odt", "x", `"thesis.odt": choose an empty directory`},
+		{"a file called store", "store", "x", `"store": choose an empty folder`},
+		{"a directory of other files", "thesis.odt", "x", `"thesis.odt": choose an empty folder`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -144,7 +144,7 @@ func TestOpenRefusesWhatIsNoDirectory(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(file); err == nil || !strings.Contains(err.Error(), "is not a directory: choose another home") {
+	if _, err := Open(file); err == nil || !strings.Contains(err.Error(), "is not a folder: choose another home") {
 		t.Errorf("Open of a file = %v", err)
 	}
 	if _, err := Open(filepath.Join(file, "below")); err == nil {

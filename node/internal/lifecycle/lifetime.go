@@ -20,7 +20,7 @@ var ErrClosed error = closedError{}
 
 type closedError struct{}
 
-func (closedError) Error() string { return "this peer is closed" }
+func (closedError) Error() string { return "this device is closed" }
 
 func (closedError) Is(target error) bool { return target == net.ErrClosed || target == fs.ErrClosed }
 

@@ -21,9 +21,9 @@ import (
 
 // These errors are documented in package node.
 var (
-	ErrNoAnswer  = errors.New("none of the peer's addresses answers: a firewall may block them")
-	ErrElsewhere = errors.New("the peer can only be reached from another local network")
-	ErrSlow      = errors.New("the peer's machine answers, but the peer is too slow")
+	ErrNoAnswer  = errors.New("none of the device's addresses answers: a firewall may block them")
+	ErrElsewhere = errors.New("the device can only be reached from another local network")
+	ErrSlow      = errors.New("the device answers, but its p2pshare is too slow")
 )
 
 // areAllOnOtherLANs reports whether all of addrs are private addresses on networks that this machine is not on.

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrOutsider is the error of a stream that only members may use.
-var ErrOutsider = errors.New("the peer does not belong to this closed network")
+var ErrOutsider = errors.New("the device does not belong to this closed network")
 
 // harmlessProtocols are open to outsiders in both directions, because they reveal only the machine at the other end.
 var harmlessProtocols = []protocol.ID{

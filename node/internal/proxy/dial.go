@@ -103,7 +103,7 @@ type unansweredError struct {
 
 func (e unansweredError) Unwrap() error { return e.cause }
 func (e unansweredError) Error() string {
-	return "has not connected to " + e.address + " in time: that machine may be off, or the proxy's URL has the wrong scheme"
+	return "has not connected to " + e.address + " in time: that device may be off, or the proxy's URL has the wrong scheme"
 }
 
 func withoutAddresses(err error) error {

@@ -65,7 +65,7 @@ func (s *observedAddrs) askRelayForOwnAddr(ctx context.Context, relay peer.AddrI
 		return nil, err
 	}
 	if kind, _ := netaddr.PortOf(at); kind != transport || !netaddr.Punchable(at) {
-		return nil, fmt.Errorf("it sees this peer at %s", at)
+		return nil, fmt.Errorf("it sees this device at %s", at)
 	}
 	return at, nil
 }

@@ -180,7 +180,7 @@ func (x *Puncher) forgetIdlePeers() {
 
 var (
 	errPunchBusy = errors.New("another hole punch is under way")
-	errNoAddress = errors.New("no public address is known at which others see this peer")
+	errNoAddress = errors.New("no public address is known at which others see this device")
 )
 
 // errPunchRefused is returned when the other side does not take part. It may not know its own address yet, or
@@ -385,4 +385,4 @@ func (x *Puncher) reconnectViaRelayIfIdle(ctx context.Context, p peer.ID) {
 
 // ErrRelayOnly is returned by node.Node.Open when the peer can only be reached through a relay, and the
 // protocol must not run over one.
-var ErrRelayOnly = errors.New("peer is reachable only through a relay")
+var ErrRelayOnly = errors.New("device is reachable only through a relay")

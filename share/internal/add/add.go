@@ -97,11 +97,11 @@ func (a *addJob) checkRequest() error {
 	}
 	for _, to := range people {
 		if _, err := names.ParsePeerID(to.String()); err != nil {
-			return fmt.Errorf("invalid peer ID to share with: %w", err)
+			return fmt.Errorf("invalid device ID to share with: %w", err)
 		}
 	}
 	if strings.Contains(a.path+string(filepath.Separator), string(filepath.Separator)+disk.OldDir+string(filepath.Separator)) {
-		return fmt.Errorf("old versions of a followed directory may be restricted, so copy them to another directory to share them: %w", report.ErrNotShareable)
+		return fmt.Errorf("old versions of a followed folder may be restricted, so copy them to another folder to share them: %w", report.ErrNotShareable)
 	}
 	if !utf8.ValidString(a.path) { // the catalog stores paths as JSON, which would change this path
 		return fmt.Errorf("the path \"%s\" is not UTF-8: %w: %w", names.Escape(a.path), report.ErrNotShareable, names.ErrBadName)

@@ -249,7 +249,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 	err = w.Walk(ctx)
 	a.linked = w.HasLinkedDirs()
 	if err == nil && w.HiddenCount > 0 {
-		a.warn(report.Message{Text: fmt.Sprintf("hidden files and directories that are left out: %d; --hidden includes them", w.HiddenCount),
+		a.warn(report.Message{Text: fmt.Sprintf("hidden files and folders that are left out: %d; --hidden includes them", w.HiddenCount),
 			Key: "add.hidden", Values: report.Values{"n": w.HiddenCount}})
 	}
 	if a.watch != nil {

@@ -23,7 +23,7 @@ type DamagedError struct {
 }
 
 func (e *DamagedError) Error() string {
-	return fmt.Sprintf("%s, the catalog of what this peer shares, is damaged: %v", e.Path, e.Err)
+	return fmt.Sprintf("%s, the catalog of what this device shares, is damaged: %v", e.Path, e.Err)
 }
 
 func (e *DamagedError) Is(target error) bool { return target == ErrDamaged }

@@ -119,7 +119,7 @@ const (
 
 func decodeFollowed(k, v []byte) (f Followed, err error) {
 	if f, err = unmarshalFollowed(v); err != nil || len(k) != 8 {
-		return f, fmt.Errorf("catalog: followed directory %x: %w", k, err)
+		return f, fmt.Errorf("catalog: followed folder %x: %w", k, err)
 	}
 	f.Key = Key(binary.BigEndian.Uint64(k))
 	return f, nil

@@ -42,7 +42,7 @@ func (rs Replicas) Recover(files []HashedFile, now time.Time) (recorded []conten
 // returns false if one of the files is not in the store. It uses a single transaction, so that a crash never
 // leaves an incomplete replica, which could be deleted.
 func (rs Replicas) RecoverDir(list HashedFile, entries iter.Seq2[names.Entry, error], now time.Time) (done bool, used Charge, err error) {
-	missing := errors.New("a file of the directory is missing")
+	missing := errors.New("a file of the folder is missing")
 	err = rs.db.Update(func(tx *bbolt.Tx) error {
 		id := list.Record.ID
 		r, free, err := checkRecoverable(tx, id)

@@ -21,6 +21,6 @@ var reasons = []struct {
 	{"permission denied", []error{fs.ErrPermission}},
 	{"this disk does not support this type of file", []error{errors.ErrUnsupported}},
 	{"its disk reported a read or write error", []error{unix.EIO}},
-	{"a file exists where a directory is needed", []error{unix.ENOTDIR}},
-	{"a directory exists where a file is needed", []error{unix.EISDIR}},
+	{"a file exists where a folder is needed", []error{unix.ENOTDIR}},
+	{"a folder exists where a file is needed", []error{unix.EISDIR}},
 }

@@ -18,5 +18,5 @@ var reasons = []struct {
 	{"this disk is read-only", []error{windows.ERROR_WRITE_PROTECT}},
 	{"permission denied", []error{fs.ErrPermission}},
 	{"its disk reported a read or write error", []error{windows.ERROR_CRC, windows.ERROR_IO_DEVICE}},
-	{"a file exists where a directory is needed", []error{windows.ERROR_DIRECTORY}},
+	{"a file exists where a folder is needed", []error{windows.ERROR_DIRECTORY}},
 }

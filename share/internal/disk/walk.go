@@ -215,7 +215,7 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 	case err == nil && w.isExcludedByRealPath(local, link, info.IsDir()):
 		return w.omitEntry(local)
 	case link && err != nil && !mayBeTemporary(err):
-		w.Problem(report.Problem{Path: names.Escape(local), Why: "the symbolic link points outside the directory or to a missing file", Key: "entry.link"})
+		w.Problem(report.Problem{Path: names.Escape(local), Why: "the symbolic link points outside the folder or to a missing file", Key: "entry.link"})
 		return WalkEntry{}, false
 	case errors.Is(err, fs.ErrNotExist): // deleted since the directory was read
 		return WalkEntry{}, false
@@ -424,7 +424,7 @@ func (w *Walker) keepAndReportUnreadable(f sortedEntry, ignored *patterns) error
 
 // Circle is the reason for leaving out a symbolic link that points to one of its parent directories. The
 // share has all files without the link.
-const Circle = "the symbolic link points to a parent directory"
+const Circle = "the symbolic link points to a parent folder"
 
 // hasSharedEntry reports whether a walk would visit at least one entry of dir. If not, dir is shared as an empty
 // directory, and the problems of its entries are reported to w.Problem.

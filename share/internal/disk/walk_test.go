@@ -203,10 +203,10 @@ func TestWalkFollowsLinksThatStayInside(t *testing.T) {
 	want := []string{"a/around/", "a/file", "b/up", "chain", "e/", "todir/around/", "todir/file", "tofile"}
 	var warnings []string
 	for _, name := range []string{"out1", "out2", "out3", "out4", "dangling", "self"} {
-		warnings = append(warnings, "left out "+name+": the symbolic link points outside the directory or to a missing file")
+		warnings = append(warnings, "left out "+name+": the symbolic link points outside the folder or to a missing file")
 	}
 	for _, name := range []string{"a/around/here", "a/around/up", "e/here", "e/up", "todir/around/here", "todir/around/up"} {
-		warnings = append(warnings, "left out "+name+": the symbolic link points to a parent directory")
+		warnings = append(warnings, "left out "+name+": the symbolic link points to a parent folder")
 	}
 	wantWalk(t, walkDir(t, dir, nil), want, warnings...)
 }
@@ -216,7 +216,7 @@ func TestWalkEndsWhereLinksLeadInACircle(t *testing.T) {
 	sharetest.Symlink(t, "../..", filepath.Join(dir, "a/b/root"))
 	sharetest.Symlink(t, "../../a", filepath.Join(dir, "a/b/parent"))
 	sharetest.Symlink(t, ".", filepath.Join(dir, "here"))
-	cycle := ": the symbolic link points to a parent directory"
+	cycle := ": the symbolic link points to a parent folder"
 	wantWalk(t, walkDir(t, dir, nil), []string{"a/b/file"},
 		"left out a/b/root"+cycle, "left out a/b/parent"+cycle, "left out here"+cycle)
 }

@@ -253,7 +253,7 @@ func (d *Download) downloadFile(ctx context.Context, c resolve.Candidate) (Got, 
 		return Got{}, fmt.Errorf("%s is a file, so it does not contain %q: %w", names.Escape(d.what.String()), names.Escape(string(d.options.Path)), report.ErrNotInside)
 	}
 	if len(d.options.Include) > 0 {
-		return Got{}, fmt.Errorf("%s is a file, but patterns need a directory: %w", names.Escape(d.what.String()), report.ErrNotFound)
+		return Got{}, fmt.Errorf("%s is a file, but patterns need a folder: %w", names.Escape(d.what.String()), report.ErrNotFound)
 	}
 	return d.streamOrSaveFile(ctx, c)
 }

@@ -184,7 +184,7 @@ func (p PlainKind) FetchAttrs(ctx context.Context, c resolve.Candidate, checked 
 		c.Envelope = p.request.ManifestOf(ctx, c.ID)
 	}
 	if c.Envelope.Sender == "" {
-		p.Meter.Note("the original times and modes of its files are unknown: they have those of new files, and only you can open a new directory")
+		p.Meter.Note("the original times and modes of its files are unknown: they have those of new files, and only you can open a new folder")
 	}
 	if m := OpenManifest(c); m.ID == c.ID {
 		return p.fetchAttrsByID(ctx, m.Attrs, checked)

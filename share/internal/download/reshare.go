@@ -61,7 +61,7 @@ func (d *Download) RememberScope(path string, id content.ID, listFiles func() ([
 
 func (d *Download) excuseFullDisk(err error) error {
 	if errors.Is(disk.NoSpace(err), report.ErrNoSpace) { // continue, because the download may be saved on another disk that has space
-		d.Meter.Note("the disk of the data directory is full, so access restrictions of downloads can't be saved: do not save downloads in shared directories")
+		d.Meter.Note("the disk of the data directory is full, so access restrictions of downloads can't be saved: do not save downloads in shared folders")
 		return nil
 	}
 	return err

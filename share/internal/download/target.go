@@ -81,7 +81,7 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 // openDirTarget is chooseAndOpenTarget for the directory c, or for the subdirectory that options.Path selects.
 func (d *Download) openDirTarget(c resolve.Candidate) (at target, err error) {
 	if d.options.Output != nil {
-		return at, fmt.Errorf("a directory can't be written to a stream; choose a file in it with --path: %w", report.ErrRefused)
+		return at, fmt.Errorf("a folder can't be written to a stream; choose a file in it with --path: %w", report.ErrRefused)
 	}
 	if d.options.Path != "" {
 		c.Name = baseName(d.options.Path)
@@ -176,7 +176,7 @@ func CheckArrived(parent *os.Root, base, path string, err error) error {
 	} else if _, dir := os.Stat(filepath.Dir(path)); !errors.Is(dir, fs.ErrNotExist) {
 		return err
 	}
-	return fmt.Errorf("%s: its disk was removed or its directory was moved during the download: %w", names.Escape(path), fs.ErrNotExist)
+	return fmt.Errorf("%s: its disk was removed or its folder was moved during the download: %w", names.Escape(path), fs.ErrNotExist)
 }
 
 // isDevice reports whether there is a device or a FIFO at path.

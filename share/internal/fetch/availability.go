@@ -190,7 +190,7 @@ func (s *havesStream) sendRequest(q wire.MetaRequest) (wire.MetaAnswer, error) {
 	case a.Error == NotHeldText:
 		return a, ErrNotHeld
 	case a.Error != "":
-		return a, fmt.Errorf("peer responded: %q", names.Escape(a.Error[:min(len(a.Error), wire.ErrorTextMax)]))
+		return a, fmt.Errorf("device responded: %q", names.Escape(a.Error[:min(len(a.Error), wire.ErrorTextMax)]))
 	}
 	return a, nil
 }

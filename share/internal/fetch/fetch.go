@@ -258,7 +258,7 @@ func (e *Engine) Learn(ctx context.Context, p peer.AddrInfo, m *report.Meter) (p
 		return known, err
 	}
 	if _, at, err := manet.DialArgs(known.Addrs[0]); err == nil {
-		m.NoteOnce(fmt.Sprintf("peer %s is %s", names.Escape(at), known.ID))
+		m.NoteOnce(fmt.Sprintf("device %s is %s", names.Escape(at), known.ID))
 	}
 	return known, nil
 }
@@ -292,7 +292,7 @@ var ErrBusy = errors.New("busy, try again later")
 
 // ErrAnswered is returned if a peer answers a request with an error code for which this package has no other
 // error.
-var ErrAnswered = errors.New("peer responded")
+var ErrAnswered = errors.New("device responded")
 
 // NotHeldText is the error text in the answer to wire.OpHaves for content that the peer does not have.
 const NotHeldText = "not held here"

@@ -58,7 +58,7 @@ func (k *followKind) checkShareForCircle(r catalog.Record, c content.ID, publish
 			return err
 		}
 	}
-	text := "the publisher has your own " + string(f.Returned) + ", and may follow this directory too, which makes copies without end: stop following it, and use p2pshare sync"
+	text := "the publisher has your own " + string(f.Returned) + ", and may follow this folder too, which makes copies without end: stop following it, and use p2pshare sync"
 	return (&Question{Version: c, Text: text, circle: true}).errorUnlessAccepted(f)
 }
 

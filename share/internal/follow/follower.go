@@ -375,7 +375,7 @@ func (e *unconfirmedError) Unwrap() error { return e.why }
 func checkConfirmed(f catalog.Followed, since time.Time) error {
 	switch {
 	case f.Withdrawn:
-		return report.WithKey(&unconfirmedError{"its publisher does not share it with this peer now", report.ErrNotFound}, "followed.withdrawn", nil)
+		return report.WithKey(&unconfirmedError{"its publisher does not share it with this device now", report.ErrNotFound}, "followed.withdrawn", nil)
 	case f.Heard.IsZero():
 		return &unconfirmedError{"its publisher has not answered yet", report.ErrUnreachable}
 	case f.Heard.Before(since):

@@ -21,7 +21,7 @@ type NestedError struct {
 
 func (e *NestedError) Error() string {
 	share := names.Escape(e.Share)
-	return fmt.Sprintf("the publisher's %s is a copy of your %s: each copy would contain the other, without end; follow it into a directory outside %s",
+	return fmt.Sprintf("the publisher's %s is a copy of your %s: each copy would contain the other, without end; follow it into a folder outside %s",
 		names.Escape(string(e.Copy)), share, share)
 }
 

@@ -90,7 +90,7 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 }
 
 func notDirectoryError(f *catalog.Followed) error {
-	return fmt.Errorf("%s is a file, and only directories can be followed: %w", names.Escape(string(f.Name)), report.ErrRefused)
+	return fmt.Errorf("%s is a file, and only folders can be followed: %w", names.Escape(string(f.Name)), report.ErrRefused)
 }
 
 // openOrCreateDir opens a followed directory. It creates the directory only before the first update.

@@ -292,7 +292,7 @@ func TestHoldersRefuse(t *testing.T) {
 		"a stranger":           {stranger, share.SendOptions{Text: "hi", LeaveAt: []peer.ID{n.nas.ID()}}, "stores nothing"},
 		"no room":              {n.ann, share.SendOptions{Paths: []string{large}, LeaveAt: []peer.ID{n.nas.ID()}}, "room"},
 		"nobody stores":        {n.ann, share.SendOptions{Text: "hi", LeaveAt: []peer.ID{stranger.ID()}}, "stores nothing"},
-		"only the peer itself": {n.ann, share.SendOptions{Text: "hi", LeaveAt: []peer.ID{n.ann.ID()}}, "no peer"},
+		"only the peer itself": {n.ann, share.SendOptions{Text: "hi", LeaveAt: []peer.ID{n.ann.ID()}}, "no device"},
 	} {
 		tt.o.Leave = true
 		if _, err := tt.from.Lib.Send(t.Context(), tt.o); !errors.Is(err, share.ErrNoHolder) || !strings.Contains(err.Error(), tt.want) {

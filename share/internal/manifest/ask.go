@@ -68,7 +68,7 @@ func Ask(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.MetaRequest,
 }
 
 // ErrBusy is returned if the peer is too busy to answer.
-var ErrBusy = errors.New("the peer is busy")
+var ErrBusy = errors.New("the device is busy")
 
 // errBroken is returned by AskConnected if the connection was closed before fn was called.
 var errBroken = errors.New("the connection was closed")
@@ -131,7 +131,7 @@ func Read(s io.ReadWriter, q wire.MetaRequest, fn func(report.Manifest, node.Env
 				return end, ErrBusy
 			}
 			if a.Error != "" {
-				return end, fmt.Errorf("peer responded: %q", names.Escape(a.Error[:min(len(a.Error), wire.ErrorTextMax)]))
+				return end, fmt.Errorf("device responded: %q", names.Escape(a.Error[:min(len(a.Error), wire.ErrorTextMax)]))
 			}
 			end.MetaAnswer = a
 			return end, nil

@@ -164,7 +164,7 @@ func whyInvalid(m report.Manifest) string {
 	case len(m.Note) > NoteMax || len(m.Mirrors) > names.MirrorsMax || len(m.Media) > 255:
 		return "too long"
 	case m.Kind != names.KindDir && !m.Attrs.IsZero():
-		return "only a directory has attributes"
+		return "only a folder has attributes"
 	}
 	if err := names.CheckMirrors(m.Kind, m.Mirrors); err != nil {
 		return err.Error()
@@ -189,7 +189,7 @@ func whyNameOrSeqInvalid(n names.Name, seq int64) string {
 // checkTimes returns an error that matches ErrBadManifest, unless a document with these values is valid at
 // the given time.
 func checkTimes(seq int64, issued, expires, now time.Time) error {
-	here := func() string { return "; by this machine's clock it is " + now.UTC().Format(time.DateOnly) } // the error names the local date, because this clock may be wrong
+	here := func() string { return "; by this device's clock it is " + now.UTC().Format(time.DateOnly) } // the error names the local date, because this clock may be wrong
 	switch {
 	case seq > now.Add(ClockSkew).UnixMilli():
 		return notNow(fmt.Sprintf("sequence number %d is from the future%s", seq, here()))

@@ -86,7 +86,7 @@ func parseKey(key string) (publisher peer.ID, digest [sha256.Size]byte, err erro
 		return "", digest, fmt.Errorf("%w: malformed key", errBadRecord)
 	}
 	if publisher, err = names.DecodePeerID(who); err != nil {
-		return "", digest, fmt.Errorf("%w: no peer ID in the key", errBadRecord)
+		return "", digest, fmt.Errorf("%w: no device ID in the key", errBadRecord)
 	}
 	if _, err := hex.Decode(digest[:], []byte(hexDigest)); err != nil || Key(publisher, digest) != key {
 		return "", digest, fmt.Errorf("%w: malformed key", errBadRecord)

@@ -118,7 +118,7 @@ func (s deposit) endEarly(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, exchangeMax)
 	defer cancel()
 	if _, err := d.askPeerWithRetries(ctx, s.Holder, s.newEndMessage()); err != nil {
-		return fmt.Errorf("the peer that stores the offer can't be reached, so the code still works: %w", errors.Join(report.ErrUnreachable, err))
+		return fmt.Errorf("the device that stores the offer can't be reached, so the code still works: %w", errors.Join(report.ErrUnreachable, err))
 	}
 	return s.finishOffer(report.OfferEnded)
 }

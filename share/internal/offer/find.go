@@ -84,7 +84,7 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 		keys := seal.KeysOfCode(code)
 		f.code.Words, f.note = keys.Verifier, &keys.Note
 		if _, own, err := d.findOfferAndCheckAdmission(code.Number, d.cfg.Node.ID()); err == nil && own.Words == f.code.Words {
-			return report.Offer{}, fmt.Errorf("this peer stores the files of the code for others: use the code on another one: %w", report.ErrRefused)
+			return report.Offer{}, fmt.Errorf("this device stores the files of the code for others: use the code on another one: %w", report.ErrRefused)
 		}
 	}
 	f.rendezvous = sync.OnceValue(f.code.Rendezvous)
@@ -124,7 +124,7 @@ func (f *codeSearch) notFoundError(absent node.Absent) error {
 			unanswered = append(unanswered, report.Unanswered(p, err))
 		}
 	}
-	err := report.NotFound("no peer has an offer with the number "+f.code.Number, absent, unanswered)
+	err := report.NotFound("no device has an offer with the number "+f.code.Number, absent, unanswered)
 	if errors.Is(err, report.ErrUnasked) {
 		err = fmt.Errorf("the offer with the number %s: %w", f.code.Number, err)
 	}
@@ -268,7 +268,7 @@ func (f *codeSearch) reserveCodeProof(byToken bool) error {
 	return nil
 }
 
-var errTooManyHave = errors.New("too many peers have the number")
+var errTooManyHave = errors.New("too many devices have the number")
 
 // admissionWriter calls admit before the second line is written, because a peer that has only the first line can't
 // test any guess of the words.

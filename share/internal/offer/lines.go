@@ -150,7 +150,7 @@ func whyItemInvalid(item report.OfferItem) string {
 	case name != item.Name:
 		return "a name is not in normal form"
 	case item.Kind != names.KindFile && item.Kind != names.KindDir:
-		return "a thing in it is neither a file nor a directory"
+		return "a thing in it is neither a file nor a folder"
 	case item.Size < 0 || item.Size > content.SizeMax:
 		return fmt.Sprintf("impossible size %d", item.Size)
 	}

@@ -43,7 +43,7 @@ func (e *wrongWordsError) Error() string { return "the words of the code are wro
 var (
 	// errImpostor is returned by Prove if the other peer accepts the receiver's proof, but can't prove that
 	// it knows the words itself.
-	errImpostor = report.WithKey(errors.New("the peer that answers to the code does not know its words"), "code.impostor", nil)
+	errImpostor = report.WithKey(errors.New("the device that answers to the code does not know its words"), "code.impostor", nil)
 	// errMalformed is matched by the errors for an invalid or unexpected line.
 	errMalformed = errors.New("malformed exchange of a code")
 )

@@ -85,7 +85,7 @@ func (r request) acceptOffer(o *report.Offer) (refusal string) {
 	case o.Size > r.countBytesLeftToReceive():
 		return fmt.Sprintf("the receiver accepts only %d bytes more", r.countBytesLeftToReceive())
 	case r.Count+o.Count > requestItemsMax:
-		return fmt.Sprintf("the receiver accepts only %d files more: put them into a directory", requestItemsMax-r.Count)
+		return fmt.Sprintf("the receiver accepts only %d files more: put them into a folder", requestItemsMax-r.Count)
 	case fault != "":
 		return fault
 	}
@@ -173,7 +173,7 @@ func (d *Desk) AdmitEntries(o report.Offer, entries int) error {
 		r = new(sentOffer)
 	}
 	if entries > requestEntriesMax-max(r.Entries, t.Entries) {
-		return fmt.Errorf("it has %d files and directories, and only %d more are accepted: %w", entries, requestEntriesMax-max(r.Entries, t.Entries), report.ErrRefused)
+		return fmt.Errorf("it has %d files and folders, and only %d more are accepted: %w", entries, requestEntriesMax-max(r.Entries, t.Entries), report.ErrRefused)
 	}
 	r.Entries += entries
 	t.Entries += entries

@@ -75,5 +75,5 @@ func findPlaintextRange(h seal.Head, plain *seal.ReaderAt, id content.ID) (at, s
 			}
 		}
 	}
-	return 0, 0, fmt.Errorf("%s is not in the sealed directory: %w", id, report.ErrNotFound)
+	return 0, 0, fmt.Errorf("%s is not in the sealed folder: %w", id, report.ErrNotFound)
 }

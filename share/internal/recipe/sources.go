@@ -25,8 +25,8 @@ const (
 
 var (
 	errFalseRecipes = errors.New("too many recipes were false")
-	errOffline      = errors.New("the peer is offline")
-	errTooSlow      = errors.New("the peer is too slow")
+	errOffline      = errors.New("the device is offline")
+	errTooSlow      = errors.New("the device is too slow")
 )
 
 // searchWithAnyPeer searches with one peer after the other until all groups were tried, beginning with first. If all peers

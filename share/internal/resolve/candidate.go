@@ -207,7 +207,7 @@ func (s *search) hasEditedFile(p peer.ID) bool {
 }
 
 // ErrNotPublished is documented in package share.
-var ErrNotPublished = errors.New("its publisher has answered, and offers no such name to this peer")
+var ErrNotPublished = errors.New("its publisher has answered, and offers no such name to this device")
 
 func (s *search) notFoundError(w names.What) error {
 	denied := s.from != "" && s.publisherInquiryResult(s.from).answered
@@ -219,7 +219,7 @@ func (s *search) notFoundError(w names.What) error {
 	case len(r.Corrupt) > 0:
 		return fmt.Errorf("%s: %w", what, r.Corrupt[0])
 	case len(s.outdated) > 0:
-		return fmt.Errorf("%s: peers offer only versions that are older than the one downloaded before: %w", what, report.ErrRefused)
+		return fmt.Errorf("%s: devices offer only versions that are older than the one downloaded before: %w", what, report.ErrRefused)
 	case len(s.edited) > 0:
 		return fmt.Errorf("%s: %w", what, ErrEdited)
 	case r.Asked == 0 && r.DialErr != nil:

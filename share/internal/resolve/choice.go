@@ -113,7 +113,7 @@ func (s *tierSearch) reportChangedContentConflict(f *Outcome, choice report.Choi
 	if s.options.AcceptChange {
 		return
 	}
-	f.conflict = fmt.Sprintf("%s now publishes something else; the content chosen on %s was published by %d peers",
+	f.conflict = fmt.Sprintf("%s now publishes something else; the content chosen on %s was published by %d devices",
 		s.trust.Who(choice.Publisher), choice.Since.Local().Format(time.DateOnly), choice.Among)
 	f.addCandidate(s.chosenContent(choice))
 }

@@ -115,7 +115,7 @@ func (q *Request) tellUserOfNewVersion(c Candidate, s *search, trust report.Trus
 		old, ok := s.replaced[publisher]
 		s.mu.Unlock()
 		if ok && old.ID != c.ID {
-			q.meter.Note("%s published a new version on %s: %s replaces %s of %s, which other peers still share", trust.Who(publisher),
+			q.meter.Note("%s published a new version on %s: %s replaces %s of %s, which other devices still share", trust.Who(publisher),
 				m.Issued.Local().Format(time.DateOnly), c.ID.Short(), old.ID.Short(), old.Issued.Local().Format(time.DateOnly))
 		}
 	}

@@ -67,19 +67,19 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 		q.options.From = f.work.options.From // if the request has a petname, this is the publisher's ID that Search has found for it
 	}
 	for _, path := range trust.Damaged {
-		q.meter.Note("a damaged trust book was saved as %s and is ignored: correct it and move it back, or delete it", names.Escape(path))
+		q.meter.Note("a damaged trust.txt was saved as %s and is ignored: correct it and move it back, or delete it", names.Escape(path))
 	}
 	for _, problem := range trust.Problems {
-		q.meter.Note("the trust book, %s: this line is ignored until it is corrected", problem)
+		q.meter.Note("trust.txt, %s: this line is ignored until it is corrected", problem)
 	}
 	for _, text := range f.notes {
 		q.meter.Note("%s", text)
 	}
 	if f.Partial {
-		q.meter.Note("partial: too many peers claim this name, so not all of them were asked")
+		q.meter.Note("partial: too many devices claim this name, so not all of them were asked")
 	}
 	if f.silent > 0 {
-		q.meter.Note("%d more peers claim this name but did not respond in time", f.silent)
+		q.meter.Note("%d more devices claim this name but did not respond in time", f.silent)
 	}
 	found, err := q.pickOrProbeCandidates(ctx, f)
 	if err != nil {
@@ -155,7 +155,7 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 		q.meter.Note("warning: the name %s mixes %s letters and may imitate another name", names.Escape(string(c.Name)), c.Mixed)
 	}
 	if c.Like != "" {
-		q.meter.Note("warning: the name %s looks like %s (%s) in the trust book, but is a different name", names.Escape(string(c.Name)),
+		q.meter.Note("warning: the name %s looks like %s (%s) in trust.txt, but is a different name", names.Escape(string(c.Name)),
 			names.Escape(string(c.Like)), strings.Join(names.Scripts(string(c.Like)), ", "))
 	}
 	if q.outcome.work != nil {

@@ -118,12 +118,12 @@ type AmbiguousError struct {
 }
 
 func (e *AmbiguousError) Error() string {
-	s := fmt.Sprintf("%q refers to %d different files or directories", names.Escape(string(e.Name)), len(e.Candidates))
+	s := fmt.Sprintf("%q refers to %d different files or folders", names.Escape(string(e.Name)), len(e.Candidates))
 	if e.Conflict != "" {
 		s += ": " + e.Conflict
 	}
 	if e.Partial {
-		s += " (partial: not all peers that claim it have responded)"
+		s += " (partial: not all devices that claim it have responded)"
 	}
 	return s
 }

@@ -216,7 +216,7 @@ func (s *tierSearch) resolvePublisherName(ctx context.Context, f *Outcome) error
 	if s.foundCorrupt() {
 		return nil // Search then reports that the name was not found
 	}
-	return s.search.withAbsent(fmt.Errorf("%q: %w: %s is unreachable, and no other peer has its manifest for this name: %s",
+	return s.search.withAbsent(fmt.Errorf("%q: %w: %s is unreachable, and no other device has its manifest for this name: %s",
 		names.Escape(s.what.String()), report.ErrUnreachable, s.trust.Who(p), report.ErrorText(cmp.Or(q.err, errNoAddress))))
 }
 
@@ -372,7 +372,7 @@ func (s *tierSearch) fallBackToDownloadedVersions(f *Outcome) error {
 		}
 		if held != nil {
 			f.addCandidate(*held)
-			f.notes = append(f.notes, fmt.Sprintf("peers offer only older versions of %s, which were rejected", s.trust.Who(p)))
+			f.notes = append(f.notes, fmt.Sprintf("devices offer only older versions of %s, which were rejected", s.trust.Who(p)))
 		}
 	}
 	return nil

@@ -35,7 +35,7 @@ func (t *Tree) run(ctx context.Context) error {
 	case err != nil:
 		return err
 	case !info.IsDir():
-		return InTheWay(fmt.Sprintf("%s is %s, but a directory is needed there", names.Escape(t.Target), disk.DescribeMode(info.Mode())))
+		return InTheWay(fmt.Sprintf("%s is %s, but a folder is needed there", names.Escape(t.Target), disk.DescribeMode(info.Mode())))
 	}
 	t.inPlace = true
 	root, err := t.openOrCreateTargetDir()

@@ -77,7 +77,7 @@ func (s *File) adoptOrCheckTarget(ctx context.Context) (same bool, err error) {
 		return false, nil
 	}
 	if errors.Is(err, syscall.ENOTDIR) {
-		return false, InTheWay("a file exists where a directory is needed, for " + names.Escape(s.Name))
+		return false, InTheWay("a file exists where a folder is needed, for " + names.Escape(s.Name))
 	}
 	if err != nil {
 		return false, cmp.Or(CheckParentLinks(s.Root, s.Name), err)

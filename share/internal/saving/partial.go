@@ -438,7 +438,7 @@ func (p *partialFile) swapWithTarget() error {
 		return err
 	}
 	if info.IsDir() {
-		return InTheWay(names.Escape(p.name) + " is a directory, but a file must be saved there")
+		return InTheWay(names.Escape(p.name) + " is a folder, but a file must be saved there")
 	}
 	aside := tempName(p.root, p.name+".old")
 	if err := osfile.RenameIn(p.root, p.name, aside); err != nil {

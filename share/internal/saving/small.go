@@ -95,7 +95,7 @@ func (m *dirMaker) makeAll(dir string, mode func(dir string) fs.FileMode) error 
 func checkIsDir(root *os.Root, dir string) error {
 	info, err := root.Stat(filepath.FromSlash(dir))
 	if err == nil && !info.IsDir() {
-		return InTheWay(fmt.Sprintf("%s is %s, but a directory is needed there", names.Escape(dir), disk.DescribeMode(info.Mode())))
+		return InTheWay(fmt.Sprintf("%s is %s, but a folder is needed there", names.Escape(dir), disk.DescribeMode(info.Mode())))
 	}
 	if err != nil {
 		return cmp.Or(CheckParentLinks(root, dir+"/"), err)
@@ -118,7 +118,7 @@ func CheckParentLinks(root *os.Root, name string) error {
 			continue
 		}
 		if _, err := root.Stat(filepath.FromSlash(name[:i])); err != nil {
-			return InTheWay(names.Escape(name[:i]) + " is a symbolic link to another place, but a directory is needed there")
+			return InTheWay(names.Escape(name[:i]) + " is a symbolic link to another place, but a folder is needed there")
 		}
 	}
 	return nil

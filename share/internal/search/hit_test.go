@@ -20,7 +20,7 @@ func tells(hits map[content.ID]*hit, ip, name, data string, tier int) {
 	if hits[id] == nil {
 		hits[id] = &hit{Hit: report.Hit{ID: id, Tier: report.TierStrangers}}
 	}
-	by := peer.ID("peer at " + ip)
+	by := peer.ID("device at " + ip)
 	hits[id].addReport(peerReport{manifest: report.Manifest{Name: names.Name(name), ID: id, Kind: names.KindFile, Size: 1, Publisher: by},
 		by: peer.AddrInfo{ID: by}, network: netip.PrefixFrom(netip.MustParseAddr(ip), 24).Masked(), where: whereDHT, tier: tier})
 }

@@ -481,15 +481,15 @@ func (s *search) whyIncomplete() (why, keys []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n := s.left; n > 0 {
-		why = append(why, report.Count(n, "peer")+" or more with possible matches were not asked")
+		why = append(why, report.Count(n, "device")+" or more with possible matches were not asked")
 		keys = append(keys, "search.not_asked")
 	}
 	if n := s.late; n > 0 {
-		why = append(why, report.Count(n, "peer")+" did not respond")
+		why = append(why, report.Count(n, "device")+" did not respond")
 		keys = append(keys, "search.no_answer")
 	}
 	if n := s.cut; n > 0 {
-		why = append(why, report.Count(n, "peer")+" had more matches than fit in one response: add a word")
+		why = append(why, report.Count(n, "device")+" had more matches than fit in one response: add a word")
 		keys = append(keys, "search.many")
 	}
 	if s.full {

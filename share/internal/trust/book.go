@@ -96,7 +96,7 @@ func (b *Book) reloadIfChanged() error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("read the trust book: %w", err)
+		return fmt.Errorf("read trust.txt: %w", err)
 	}
 	if b.file != nil && b.sure && os.SameFile(info, b.file) && info.Size() == b.file.Size() && info.ModTime().Equal(b.file.ModTime()) {
 		return nil
@@ -109,7 +109,7 @@ func (b *Book) reloadIfChanged() error {
 		b.replaceEntries(nil, info)
 		b.fault = bad
 	case err != nil:
-		return fmt.Errorf("read the trust book: %w", err)
+		return fmt.Errorf("read trust.txt: %w", err)
 	default:
 		b.replaceEntries(lines, info)
 	}

@@ -35,7 +35,7 @@ func (b *Book) TrustPeer(p peer.ID, name names.Petname) (report.Friend, error) {
 
 // Untrust removes a publisher's petname, or returns ErrNotInBook.
 func (b *Book) Untrust(p peer.ID) error {
-	return b.removeEntries(matchFriend(p), fmt.Sprintf("%s has no petname", p))
+	return b.removeEntries(matchFriend(p), fmt.Sprintf("%s is not a contact", p))
 }
 
 // Choose records the publisher to use for a name if the user does not say which one. It replaces an earlier
@@ -102,7 +102,7 @@ func (b *Book) editAndSaveEntries(drop func(entry any) bool, add ...any) (droppe
 	}
 	for _, e := range add { // refuse an entry that can't be parsed, because it would be lost when the book is read again
 		if again, err := parseBookEntry(formatEntry(e)); err != nil || again != e {
-			return 0, fmt.Errorf("%w: it needs a valid peer ID, name or content ID", names.ErrBadWhat)
+			return 0, fmt.Errorf("%w: it needs a valid device ID, name or content ID", names.ErrBadWhat)
 		}
 	}
 	lines := slices.Clone(b.lines)
@@ -133,7 +133,7 @@ func (b *Book) editAndSaveEntries(drop func(entry any) bool, add ...any) (droppe
 	}
 	info, err := writeBook(b.filePath(), lines)
 	if err != nil {
-		return 0, fmt.Errorf("write the trust book: %w", err)
+		return 0, fmt.Errorf("write trust.txt: %w", err)
 	}
 	b.replaceEntries(lines, info)
 	return dropped, nil

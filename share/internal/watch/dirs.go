@@ -53,7 +53,7 @@ func (d *dirEvents) IsRemote(dir string) bool {
 	return remote
 }
 
-var errDirsMax = fmt.Errorf("it has more than %d directories, which is the maximum for watching", dirsMax)
+var errDirsMax = fmt.Errorf("it has more than %d folders, which is the maximum for watching", dirsMax)
 
 // Add requests notifications for dir. The parameter more is true if the share had no notifications for dir
 // before. Add is called for each directory at each scan, because the system's notifications end when a
@@ -67,7 +67,7 @@ func (d *dirEvents) Add(dir string, more bool) error {
 	}
 	if err := d.notify.Add(dir); err != nil {
 		if errors.Is(err, syscall.ENOSPC) { // the limit of inotify
-			return errors.New("the system's limit for watched directories is reached (sysctl fs.inotify.max_user_watches)")
+			return errors.New("the system's limit for watched folders is reached (sysctl fs.inotify.max_user_watches)")
 		}
 		return err
 	}

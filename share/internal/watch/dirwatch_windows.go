@@ -48,7 +48,7 @@ const (
 )
 
 var (
-	errMoved     = errors.New("a watched directory was moved or removed")
+	errMoved     = errors.New("a watched folder was moved or removed")
 	errRemovable = errors.New("a removable disk can't be ejected while it is watched")
 )
 

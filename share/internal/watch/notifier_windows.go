@@ -37,7 +37,7 @@ const (
 	watchAgainAfter = time.Minute
 )
 
-var errWatchesMax = fmt.Errorf("%d directories are watched already, which is the maximum", watchesMax)
+var errWatchesMax = fmt.Errorf("%d folders are watched already, which is the maximum", watchesMax)
 
 func newNotifier() (*notifier, error) {
 	return &notifier{Events: make(chan fsnotify.Event), Errors: make(chan error),

@@ -41,18 +41,18 @@ const (
 // lostWith says what the user misses after a file was set aside, by the name of the file.
 var lostWith = map[string]string{
 	"catalog.db":          "shares and followed folders may be missing",
-	"trust.txt":           "petnames and blocks may be missing",
+	"trust.txt":           "contacts and blocks may be missing",
 	"offers.json":         "earlier codes have ended, and the inbox was emptied",
 	"follow.json":         "a group is no longer followed",
 	share.ActivityFile:    "past transfers and messages may be missing from the activity list",
 	jobs.TransfersName:    "background downloads have to be started again",
-	links.LinkSharesName:  "files of ended links may still be listed as shared with this peer",
+	links.LinkSharesName:  "files of ended links may still be listed as shared with this device",
 	access.SessionsName:   "browsers have to log in again",
 	aliases.FileName:      "devices have no names until they are online again",
 	LabelsFile:            "blocked devices are listed without their names",
-	listenPortName:        "this peer gets a new port, which firewall rules and saved addresses do not have",
+	listenPortName:        "this device gets a new port, which firewall rules and saved addresses do not have",
 	node.BootstrapIDsFile: "an earlier change of a bootstrap peer's ID is no longer reported",
-	HomesFile:             "shares are not found again if your home directory has moved",
+	HomesFile:             "shares are not found again if your home folder has moved",
 }
 
 // SetAsideDamagedLists checks the files that a peer reads only when it needs them. So the peer of a short command, such as
@@ -73,7 +73,7 @@ func (p *Peer) findDamage() []api.Finding {
 	}
 	if _, err := p.Sealed.Owner(); err != nil && !errors.Is(err, sealed.ErrNoOwner) {
 		findings = append(findings, api.Finding{Check: "damage", Subject: "owner.json", State: api.Fail, Key: "doctor.sealed_owner",
-			Message: "this peer can't seal files, or find sealed ones by name: " + fault.OneLine(err.Error()),
+			Message: "this device can't seal files, or find sealed ones by name: " + fault.OneLine(err.Error()),
 			Remedy:  "restore that file from a backup, or delete it and run p2pshare pin --sealed with your --recovery-file"})
 	}
 	return findings
@@ -96,8 +96,8 @@ func (p *Peer) examineTrustBook() (findings []api.Finding) {
 // peers are blocked.
 func UnreadableTrustFinding(err error) api.Finding {
 	return api.Finding{Check: "trust", Subject: "blocks", State: api.Fail, Key: "doctor.trust",
-		Message: "this peer refuses all uploads and downloads: " + fault.OneLine(err.Error()),
-		Remedy:  cmp.Or(fault.Of(err).Hint, "make trust.txt in the data directory readable for this peer")}
+		Message: "this device refuses all uploads and downloads: " + fault.OneLine(err.Error()),
+		Remedy:  cmp.Or(fault.Of(err).Hint, "make trust.txt in the data directory readable for this device")}
 }
 
 // examineActivity sets a damaged activity list aside for findSetAsideFiles, and reports one that can't be read at all.

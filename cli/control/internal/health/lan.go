@@ -90,22 +90,22 @@ func multicastRequiredInterfaces(s node.LANStatus) []node.LANLink {
 	return slices.DeleteFunc(slices.Clone(s.Links), func(l node.LANLink) bool { return l.V6 })
 }
 
-const portTaken = "stop the program that uses the port, or set another port on every peer with --lan-port"
+const portTaken = "stop the program that uses the port, or set another port on every device with --lan-port"
 
 // examineLAN checks the local network. The parameter since is the time of this peer's last discovery message.
 // If an interface works with either IPv4 or IPv6, a problem with the other one is only a warning.
 func examineLAN(s node.LANStatus, neighbors []node.Neighbor, since time.Time, listenPorts string) []api.Finding {
 	switch {
 	case errors.Is(s.Err, node.ErrNoLAN):
-		return []api.Finding{{Check: "lan", Subject: "multicast", State: api.Warn, Key: "doctor.lan_off", Message: "multicast is disabled, so peers on the local network are not found",
-			Remedy: "run the peer without --no-lan (no_lan in config.toml, P2PSHARE_NO_LAN)"}}
+		return []api.Finding{{Check: "lan", Subject: "multicast", State: api.Warn, Key: "doctor.lan_off", Message: "multicast is disabled, so devices on the local network are not found",
+			Remedy: "run p2pshare without --no-lan (no_lan in config.toml, P2PSHARE_NO_LAN)"}}
 	case s.Err != nil:
 		return []api.Finding{{Check: "lan", Subject: "sockets", State: api.Fail, Key: "doctor.lan_port_taken", Message: "no local network: " + fault.OneLine(s.Err.Error()),
 			Remedy: portTaken}}
 	}
 	links := multicastRequiredInterfaces(s)
 	if len(links) == 0 {
-		return []api.Finding{{Check: "lan", Subject: "interfaces", State: api.Fail, Key: "doctor.no_network", Message: "no active network interface has an address that this peer listens on",
+		return []api.Finding{{Check: "lan", Subject: "interfaces", State: api.Fail, Key: "doctor.no_network", Message: "no active network interface has an address that this device listens on",
 			Remedy: "connect a network, or listen on its address with --listen"}}
 	}
 	if links[0].NoCarrier {
@@ -114,8 +114,8 @@ func examineLAN(s node.LANStatus, neighbors []node.Neighbor, since time.Time, li
 	}
 	if !slices.ContainsFunc(links, func(l node.LANLink) bool { return !l.LinkLocal() }) {
 		return []api.Finding{{Check: "lan", Subject: "addresses", State: api.Fail, Key: "doctor.link_local",
-			Message: links[0].Name + " has only an fe80:: address, which peers can't connect to",
-			Remedy:  "connect a network with a router, or give both machines an IPv4 address, such as 169.254.1.1/16 and 169.254.1.2/16"}}
+			Message: links[0].Name + " has only an fe80:: address, which devices can't connect to",
+			Remedy:  "connect a network with a router, or give both devices an IPv4 address, such as 169.254.1.1/16 and 169.254.1.2/16"}}
 	}
 	var findings []api.Finding
 	works := map[string]bool{}
@@ -153,13 +153,13 @@ func examineInterfaceMulticast(l node.LANLink, port int, since time.Time, listen
 	case l.Sent != nil:
 		f.State, f.Message = api.Fail, "sending multicast failed: "+fault.OneLine(l.Sent.Error())
 		f.Key = "doctor.multicast_blocked"
-		f.Remedy = fmt.Sprintf("a firewall on this machine may block it: allow UDP to 239.192.42.42 and ff02::4242, port %d, and %s", port, firewallAdvice(l.Addr, port, listenPorts))
+		f.Remedy = fmt.Sprintf("a firewall on this device may block it: allow UDP to 239.192.42.42 and ff02::4242, port %d, and %s", port, firewallAdvice(l.Addr, port, listenPorts))
 		if isLocalNetworkDenied(l.Sent, runtime.GOOS) {
 			f.Remedy = "macOS must allow p2pshare in System Settings > Privacy & Security > Local Network; if it is not listed there, start the daemon as p2pshare help manual daemon describes for macOS"
 			f.Key = "doctor.macos_network"
 		}
 	case l.Echo.Before(since):
-		f.State, f.Message = api.Fail, "this peer does not receive its own multicast: a firewall on this machine probably blocks it"
+		f.State, f.Message = api.Fail, "p2pshare does not receive its own multicast: a firewall on this device probably blocks it"
 		f.Key = "doctor.multicast_blocked"
 		f.Remedy = firewallAdvice(l.Addr, port, listenPorts)
 	}
@@ -176,7 +176,7 @@ func firewallAdvice(addr netip.Prefix, port int, listenPorts string) string {
 	text := fmt.Sprintf("allow UDP ports %d-%d from the local network, for example: ufw allow proto udp from %s to any port %d:%d",
 		port, port+16, addr.Masked(), port, port+16)
 	if listenPorts != "" {
-		text += "; also allow TCP and UDP port " + listenPorts + ", where this peer listens"
+		text += "; also allow TCP and UDP port " + listenPorts + ", where this device listens"
 	}
 	return text
 }
@@ -211,15 +211,15 @@ func examineNeighbors(links []node.LANLink, neighbors []node.Neighbor, port int)
 		}
 	}
 	f := api.Finding{Check: "lan", Subject: "neighbors", State: api.Warn, Key: "doctor.no_neighbors",
-		Message: "no neighbors found: there is no other peer, or the network blocks multicast (guest Wi-Fi, client isolation, some switches)",
-		Remedy:  "run p2pshare daemon on another machine; if it is running there, try p2pshare lan --probe " + probe + ", or connect to it with --peer IP:PORT"}
+		Message: "no neighbors found: there is no other device, or the network blocks multicast (guest Wi-Fi, client isolation, some switches)",
+		Remedy:  "run p2pshare daemon on another device; if it is running there, try p2pshare lan --probe " + probe + ", or connect to it with --peer IP:PORT"}
 	if probe == "" {
-		f.Message = "no neighbors found: this machine has only a loopback interface, or this peer listens only there"
+		f.Message = "no neighbors found: this device has only a loopback interface, or p2pshare listens only there"
 		f.Key = "doctor.only_loopback"
-		f.Remedy = "connect a network, or run another peer on this machine"
+		f.Remedy = "connect a network, or run a second p2pshare on this device"
 	}
 	if port != node.LANPortDefault {
-		f.Message += fmt.Sprintf("; only peers with --lan-port %d are found", port)
+		f.Message += fmt.Sprintf("; only devices with --lan-port %d are found", port)
 	}
 	return f
 }
@@ -238,6 +238,6 @@ func examineNeighborClocks(neighbors []node.Neighbor) []api.Finding {
 		return nil
 	}
 	return []api.Finding{{Check: "lan", Subject: "clock", State: api.Warn, Key: "doctor.clocks_differ", Values: share.Values{"minutes": int(median.Abs().Minutes())},
-		Message: fmt.Sprintf("this machine's clock and its neighbors' differ by %s", median.Abs()),
+		Message: fmt.Sprintf("this device's clock and its neighbors' differ by %s", median.Abs()),
 		Remedy:  "set the clock: manifests that seem to be from the future or expired are rejected"}}
 }

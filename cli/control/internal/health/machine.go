@@ -50,7 +50,7 @@ func duplicateIdentityText(t node.Twin) string {
 	if t.Alias != "" {
 		name = share.Escape(t.Alias) + " at " + name
 	}
-	return "another machine runs with the same identity: " + name + ". Other peers find only one of the two"
+	return "another device runs with the same identity: " + name + ". Other devices find only one of the two"
 }
 
 func examineStoreMount(u share.Usage) []api.Finding {
@@ -58,7 +58,7 @@ func examineStoreMount(u share.Usage) []api.Finding {
 		return nil
 	}
 	told := fault.Of(u.NotMounted)
-	return []api.Finding{{Check: "disk", Subject: "store", State: api.Fail, Key: "doctor.store_away", Message: "this peer's replicas do not count: " + told.Message, Remedy: told.Hint}}
+	return []api.Finding{{Check: "disk", Subject: "store", State: api.Fail, Key: "doctor.store_away", Message: "this device's replicas do not count: " + told.Message, Remedy: told.Hint}}
 }
 
 func (p *Peer) examineDisks() []api.Finding {
@@ -87,7 +87,7 @@ func examineOwnClock(now, knownPast time.Time) []api.Finding {
 	if behind < clockOff {
 		return nil
 	}
-	return []api.Finding{{Check: "clock", Subject: "this machine's", State: api.Warn, Key: "doctor.clock_behind",
+	return []api.Finding{{Check: "clock", Subject: "this device's", State: api.Warn, Key: "doctor.clock_behind",
 		Message: fmt.Sprintf("it shows %s, and it was %s before: it is behind by %s at least",
 			now.Local().Format(time.DateTime), knownPast.Local().Format(time.DateTime), behind),
 		Remedy: "set the clock: manifests that seem to be from the future or expired are rejected"}}

@@ -26,7 +26,7 @@ type MissingFile struct {
 }
 
 var neededFiles = []MissingFile{
-	{"identity.key was missing, so this peer has a new identity, which other peers, groups and synced folders do not know",
+	{"identity.key was missing, so this device has a new identity, which other devices, groups and synced folders do not know",
 		"identity.key", "doctor.new_identity", []string{"catalog.db"}},
 	{"catalog.db was missing, so all shares and followed folders have to be added again",
 		"catalog.db", "doctor.new_catalog", []string{listenPortName, "listings"}},

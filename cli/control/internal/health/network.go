@@ -32,7 +32,7 @@ func (p *Peer) examineReachability() api.Finding {
 	}
 	f := examineNAT(n.Reachability(), n.HasDHT(), n.Addrs(), p.IsDaemon)
 	if n.Proxy() != nil && f.Key == "doctor.behind_nat" {
-		f.Message = "this peer is behind a proxy: other peers connect through a relay, which is slower"
+		f.Message = "this device is behind a proxy: other devices connect through a relay, which is slower"
 		f.Remedy = "raise the rate of the bootstrap peer with --relay"
 	}
 	return f
@@ -80,18 +80,18 @@ func examineListenAddrs(addrs []ma.Multiaddr, role node.Role) api.Finding {
 	}
 	switch {
 	case len(addrs) == 0 && role == node.RoleVisitor:
-		f.Untested, f.Message = true, "not tested: the temporary peer of this command does not listen; the daemon does"
+		f.Untested, f.Message = true, "not tested: the temporary p2pshare of this command does not listen; the daemon does"
 		f.Key = "doctor.not_listening_yet"
 	case len(addrs) == 0:
-		f.State, f.Message = api.Fail, "this peer listens on no address, so other peers can't reach it"
+		f.State, f.Message = api.Fail, "this device listens on no address, so other devices can't reach it"
 		f.Key = "doctor.not_listening"
-		f.Remedy = "set an address of this machine and a free port with --listen"
+		f.Remedy = "set an address of this device and a free port with --listen"
 	case !beyond:
-		f.State, f.Message = api.Warn, "this peer listens on loopback only, so other machines can't reach it"
+		f.State, f.Message = api.Warn, "this device listens on loopback only, so other devices can't reach it"
 		f.Key = "doctor.only_loopback"
-		f.Remedy = "connect this machine to a network, and run the peer without --listen (listen in config.toml) or with an address of that network"
+		f.Remedy = "connect this device to a network, and run p2pshare without --listen (listen in config.toml) or with an address of that network"
 	case !tcp || !quic:
-		f.State, f.Message = api.Warn, "this peer listens on "+map[bool]string{true: "TCP", false: "QUIC"}[tcp]+" only"
+		f.State, f.Message = api.Warn, "this device listens on "+map[bool]string{true: "TCP", false: "QUIC"}[tcp]+" only"
 		f.Key = "doctor.one_protocol"
 		f.Remedy = "listen on the same port of TCP and QUIC, because some routers and firewalls pass only one of them"
 	default:
@@ -107,20 +107,20 @@ func WithoutRelayAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
 
 // examineDHT checks whether this peer can find names and peers beyond the local network.
 func examineDHT(hasDHT bool, bootstrapPeers, dhtPeers int) api.Finding {
-	f := api.Finding{Check: "dht", Subject: "peers", State: api.OK, Message: fmt.Sprintf("%d connected peers are members of a DHT", dhtPeers),
+	f := api.Finding{Check: "dht", Subject: "peers", State: api.OK, Message: fmt.Sprintf("%d connected devices are members of a DHT", dhtPeers),
 		Key: "doctor.dht", Values: share.Values{"n": dhtPeers}}
 	if dhtPeers == 1 {
-		f.Message = "1 connected peer is a member of a DHT"
+		f.Message = "1 connected device is a member of a DHT"
 	}
 	switch {
 	case !hasDHT:
 		f.State, f.Message = api.Warn, "the DHT is disabled: shares are found only on the local network and through links"
 		f.Key = "doctor.dht_off"
-		f.Remedy = "run the peer without --no-dht (no_dht in config.toml)"
+		f.Remedy = "run p2pshare without --no-dht (no_dht in config.toml)"
 	case dhtPeers == 0 && bootstrapPeers == 0:
 		f.State, f.Message = api.Warn, "no bootstrap peer is configured and no DHT peer is connected: names are found only on the local network"
 		f.Key = "doctor.only_nearby"
-		f.Remedy = "run p2pshare bootstrap on a machine with a public address, and type the line that it prints here"
+		f.Remedy = "run p2pshare bootstrap on a device with a public address, and type the line that it prints here"
 	case dhtPeers == 0:
 		f.State, f.Message = api.Fail, fmt.Sprintf("none of %d bootstrap peers could be reached", bootstrapPeers)
 		f.Key = "doctor.no_bootstrap"
@@ -135,24 +135,24 @@ func examineNAT(r network.Reachability, hasDHT bool, addrs []ma.Multiaddr, isDae
 	public := PublicIP(own)
 	switch {
 	case r == network.ReachabilityPublic:
-		f.Message = "other peers can connect to this peer from the internet"
+		f.Message = "other devices can connect to this device from the internet"
 		f.Key = "doctor.reachable"
 	case !hasDHT || !isDaemon:
 		f.Untested, f.Message = true, "not tested: the test needs a daemon that has been connected to a DHT for some minutes"
 		f.Key = "doctor.nat_untested"
 	case public != "" && r == network.ReachabilityUnknown:
-		f.Untested, f.Message = true, "this peer has the public address "+public+", which has not been tested from outside yet"
+		f.Untested, f.Message = true, "this device has the public address "+public+", which has not been tested from outside yet"
 		f.Key = "doctor.nat_untested"
 	case public != "":
-		f.State, f.Message = api.Warn, "this peer has the public address "+public+", but other peers can't connect to it"
+		f.State, f.Message = api.Warn, "this device has the public address "+public+", but other devices can't connect to it"
 		f.Key = "doctor.firewall"
-		f.Remedy = "allow TCP and UDP to this peer's port in the firewall"
+		f.Remedy = "allow TCP and UDP to this device's port in the firewall"
 	case r == network.ReachabilityPrivate || len(own) < len(addrs):
-		f.State, f.Message = api.Warn, "this peer is behind a NAT or a firewall: other peers connect through relays and hole punching, which is slower and may fail"
+		f.State, f.Message = api.Warn, "this device is behind a NAT or a firewall: other devices connect through relays and hole punching, which is slower and may fail"
 		f.Key = "doctor.behind_nat"
-		f.Remedy = "enable UPnP or NAT-PMP in the router, or forward this peer's port (TCP and UDP) to this machine"
+		f.Remedy = "enable UPnP or NAT-PMP in the router, or forward p2pshare's port (TCP and UDP) to this device"
 	default:
-		f.Untested, f.Message = true, "not tested yet: whether other peers can connect to this peer"
+		f.Untested, f.Message = true, "not tested yet: whether other devices can connect to this device"
 		f.Key = "doctor.nat_untested"
 	}
 	return f
@@ -168,8 +168,8 @@ func examineRelays(relaysFull bool, addrs []ma.Multiaddr) []api.Finding {
 		return nil
 	}
 	return []api.Finding{{Check: "nat", Subject: "relays", State: api.Fail, Key: "doctor.relays_full",
-		Message: "only peers on the local network can connect to this peer: it is behind a NAT, and its relays are full",
-		Remedy:  "add another bootstrap peer with --bootstrap, or forward this peer's port (TCP and UDP) to this machine"}}
+		Message: "only devices on the local network can connect to this device: it is behind a NAT, and its relays are full",
+		Remedy:  "add another bootstrap peer with --bootstrap, or forward p2pshare's port (TCP and UDP) to this device"}}
 }
 
 // DescribeBootstrapChange returns a sentence about a bootstrap peer with an unexpected ID.
@@ -178,7 +178,7 @@ func DescribeBootstrapChange(c node.BootstrapChange) string {
 }
 
 // BootstrapChangeRemedy follows DescribeBootstrapChange.
-const BootstrapChangeRemedy = "if it was set up again, type the line that it prints; otherwise another machine has its address, and sees what you search for"
+const BootstrapChangeRemedy = "if it was set up again, type the line that it prints; otherwise another device has its address, and sees what you search for"
 
 func (p *Peer) findBootstrapChanges() (findings []api.Finding) {
 	for _, c := range p.Node.BootstrapChanges() {
@@ -193,7 +193,7 @@ func (p *Peer) examineNetwork(ctx context.Context) (findings []api.Finding) {
 	n := p.Node
 	if n.InClosedNetwork() {
 		findings = append(findings, api.Finding{Check: "dht", Subject: "network key", State: api.OK, Key: api.KeyClosed,
-			Message: "this peer belongs to a closed network: it finds only devices with the same key, also on the local network"})
+			Message: "this device belongs to a closed network: it finds only devices with the same key, also on the local network"})
 	}
 	if proxy := n.Proxy(); proxy.String() != "" {
 		findings = append(findings, api.Finding{Check: "ports", Subject: "proxy", State: api.OK, Key: "doctor.proxy", Values: share.Values{"proxy": proxy.String()},
@@ -242,7 +242,7 @@ func (p *Peer) describeBootstrapRole() api.Finding {
 
 // examineBootstrapPort replaces examineNAT for a bootstrap peer, which assumes that it can be reached instead of testing that.
 func (p *Peer) examineBootstrapPort() api.Finding {
-	f := api.Finding{Check: "nat", Subject: "reachability", State: api.OK, Key: "doctor.reachable", Message: "other peers have connected to this peer from the internet"}
+	f := api.Finding{Check: "nat", Subject: "reachability", State: api.OK, Key: "doctor.reachable", Message: "other devices have connected to this device from the internet"}
 	if !slices.ContainsFunc(p.Node.Conns(), func(c node.Conn) bool { return c.Inbound && c.Via == node.ViaDirect }) {
 		f.Untested, f.Key, f.Message = true, "doctor.nat_untested", "not tested: no device on the internet is connected now"
 		f.Remedy = "if devices can't connect, open port " + p.listenPorts() + " for TCP and UDP in the firewall, also in that of a cloud provider"
@@ -267,7 +267,7 @@ func examineIPFS(usesIPFS bool, servers int) []api.Finding {
 	f := api.Finding{Check: "ipfs", Subject: "network", State: api.OK, Message: fmt.Sprintf("a client of the IPFS network, connected to %d of its servers", servers),
 		Key: "doctor.ipfs", Values: share.Values{"n": servers}}
 	if servers == 0 {
-		f.State, f.Message = api.Fail, "no peer answers through which the IPFS network is entered"
+		f.State, f.Message = api.Fail, "no device answers through which the IPFS network is entered"
 		f.Key = "doctor.ipfs_silent"
 		f.Remedy = fault.IPFSRemedy
 	}

@@ -143,11 +143,11 @@ func explainMissingCertsOrDNS(err error, system, resolvers string, authorities f
 	case system == "windows" || system == "darwin": // these systems do not store certificates and DNS servers in files
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		if known, err := authorities(); err != nil || known.Equal(x509.NewCertPool()) {
-			return "this machine has no CA certificates (on Debian: apt install ca-certificates)"
+			return "this device has no CA certificates (on Debian: apt install ca-certificates)"
 		}
 	case errors.As(err, new(*net.DNSError)):
 		if _, err := os.Stat(resolvers); errors.Is(err, fs.ErrNotExist) {
-			return "this machine has no " + resolvers + ", which names its DNS servers"
+			return "this device has no " + resolvers + ", which names its DNS servers"
 		}
 	}
 	return ""

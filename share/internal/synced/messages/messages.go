@@ -133,7 +133,7 @@ var (
 	ErrRemoved = errors.New("it has removed this device")
 	ErrBusy    = errors.New("it is busy")
 
-	ErrSameFolder = errors.New("it syncs the very same directory")
+	ErrSameFolder = errors.New("it syncs the very same folder")
 )
 
 // Conn is one end of a stream. Each side sends only those changes of the members, and those stamps, that it has not sent before

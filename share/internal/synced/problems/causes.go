@@ -18,9 +18,9 @@ var ErrModeStays = report.WithKey(errors.New("its owner must take rights from it
 
 // Problems of mounts and subvolumes inside the folder.
 var (
-	ErrOtherDisk = report.WithKey(errors.New("disks and directories that are mounted inside the folder are not synced"), "entry.other_disk", nil)
+	ErrOtherDisk = report.WithKey(errors.New("disks and folders that are mounted inside the folder are not synced"), "entry.other_disk", nil)
 	ErrSubvolume = report.WithKey(errors.New("subvolumes inside the folder are not synced"), "entry.subvolume", nil)
-	ErrUnmounted = report.WithKey(errors.New("nothing is mounted there now; mount it again, or delete the directory to delete its files everywhere"), "entry.unmounted", nil)
+	ErrUnmounted = report.WithKey(errors.New("nothing is mounted there now; mount it again, or delete the folder to delete its files everywhere"), "entry.unmounted", nil)
 )
 
 // ErrSuccessor is the problem of a deleted file that may live on in one that is still missing.

@@ -20,7 +20,7 @@ var remedies = []struct {
 	{report.ErrIgnoreFile, "repair that file"},
 	{names.ErrBadName, "rename it, or exclude it"},
 	{ErrSameName, "rename one of the two"},
-	{fs.ErrPermission, "change its permissions or those of its directory, or exclude it"},
+	{fs.ErrPermission, "change its permissions or those of its folder, or exclude it"},
 	{report.ErrModified, "it is sent when it is quiet"},
 }
 
@@ -50,7 +50,7 @@ func DescribeBlocked(local string, above report.Problem) report.Problem {
 		above.Why = ErrLink.Error() // without a second remedy
 	}
 	p := Describe(local, ErrUnscanned)
-	p.Why = above.Path + " is in the way, because " + above.Why + "; put a directory in its place, or exclude it"
+	p.Why = above.Path + " is in the way, because " + above.Why + "; put a folder in its place, or exclude it"
 	return p
 }
 

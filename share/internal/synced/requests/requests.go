@@ -31,7 +31,7 @@ var (
 	errExcluded      = report.WithKey(errors.New("a rule excludes it on this device"), "entry.excluded_here", nil)
 	errHasRules      = report.WithKey(errors.New("its rules may keep files private; name this file itself to change it"), "entry.has_rules", nil)
 	errBothHaveRules = report.WithKey(errors.New("the rules of a renamed copy would end; put all rules into one version, and keep that one"), "entry.both_have_rules", nil)
-	errPlaceTaken    = report.WithKey(errors.New("a newer file or directory is in its place"), "entry.place_taken", nil)
+	errPlaceTaken    = report.WithKey(errors.New("a newer file or folder is in its place"), "entry.place_taken", nil)
 	errNobodyHas     = report.WithKey(errors.New("no device has that version any more"), "entry.nobody_has", nil)
 	errMayBeRenamed  = report.WithKey(errors.New("it may be the successor of a file that can't be brought back"), "entry.may_be_renamed", nil)
 	errNotHere       = report.WithKey(errors.New("that version is not on this device; fetch it first"), "entry.not_here", nil)
