@@ -58,13 +58,14 @@ type Uploads struct {
 // PeerUpload is the traffic to one peer.
 type PeerUpload struct {
 	Peer     peer.ID    `json:"peer"`
-	Alias    string     `json:"alias,omitempty"` // name that the peer gives itself; untrusted text: escape it before showing
-	ID       content.ID `json:"id"`              // the last content that the peer has requested
-	Name     share.Name `json:"name,omitempty"`  // name of that content; left out: unknown
-	Size     int64      `json:"size,omitempty"`  // bytes of that content; left out: unknown
-	Contents int        `json:"contents"`        // number of different contents that were sent
-	Bytes    int64      `json:"bytes"`           // bytes that were sent
-	Rate     int64      `json:"rate"`            // current bytes per second
+	Alias    string     `json:"alias,omitempty"`  // name that the peer gives itself; untrusted text: escape it before showing
+	ID       content.ID `json:"id"`               // the last content that the peer has requested
+	Name     share.Name `json:"name,omitempty"`   // name of that content; left out: unknown
+	Size     int64      `json:"size,omitempty"`   // bytes of that content; left out: unknown
+	Contents int        `json:"contents"`         // number of different contents that were sent
+	Bytes    int64      `json:"bytes"`            // bytes that were sent
+	Rate     int64      `json:"rate"`             // current bytes per second
+	Looked   bool       `json:"looked,omitempty"` // true: only the list of a directory was sent
 }
 
 // StayEnded is the last event of POST /stay. If neither field is true, the command should start a peer of its own.
@@ -299,17 +300,11 @@ func (s *Server) uploadsEndedAfter(skip int) (ended []share.Upload, count int) {
 }
 
 func (s *Server) describeUploads(list []share.Upload) (all []PeerUpload) {
-	if len(list) == 0 {
-		return nil
-	}
-	aliases := map[peer.ID]string{}
-	for _, n := range s.cfg.Node.Neighbors() {
-		aliases[n.ID] = n.Alias
-	}
 	for _, u := range list {
-		one := PeerUpload{Peer: u.Peer, Alias: aliases[u.Peer], ID: u.ID, Name: u.Name, Contents: u.Contents, Bytes: u.Bytes, Rate: u.Rate}
+		one := PeerUpload{Peer: u.Peer, Alias: s.findNeighborAlias(u.Peer), ID: u.ID, Name: u.Name, Contents: u.Contents, Bytes: u.Bytes, Rate: u.Rate}
 		if whole, err := s.cfg.Library.Lookup(u.ID.String()); err == nil && len(whole) > 0 {
 			one.Size = whole[0].Size
+			one.Looked = whole[0].Kind == share.KindDir && whole[0].ID == u.ID && u.Contents == 1
 		}
 		all = append(all, one)
 	}

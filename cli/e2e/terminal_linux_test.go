@@ -85,7 +85,7 @@ func TestTerminalAddAndGetAreBrief(t *testing.T) {
 	get := startStyled(t, bob, "get", "annual")
 	get.Await(t, 0, regexp.MustCompile(`Download "annual report.pdf"\?`))
 	get.Write(t, "\n")
-	checkScreen(t, get, `unverified name: claimed by "ann"`, `saved +annual report.pdf  300 KiB from "ann", every byte verified\n$`)
+	checkScreen(t, get, `saved +annual report.pdf  300 KiB from "ann", every byte verified\n$`)
 	add.Write(t, "\x03")
 	checkScreen(t, add, `added .*\nget it .*\nreach   on this network, until Ctrl-C\n`)
 	checkScreen(t, startStyled(t, bob, "trust", "ann", "--as", "anna"), `any device can pose as "ann"`, `trusted +12D3KooW\w{44} is anna`)

@@ -60,9 +60,8 @@ func (c *Console) ExpandDevice(text string) (string, error) {
 	return p.String(), nil
 }
 
-var claimPattern = compileLater(`^unverified name: claimed by 1 publisher \((\w+…), `)
-
-// shortenNote adapts a note of a download to brief output. The peer that writes the note does not know who reads it.
+// shortenNote adapts a note of a download to brief output, or returns "" to leave it out.
+// The peer that writes the note does not know who reads it.
 func (c *Console) shortenNote(text string) string {
 	if !c.IsBrief() {
 		return text
@@ -70,12 +69,8 @@ func (c *Console) shortenNote(text string) string {
 	if strings.HasPrefix(text, "named by group ") {
 		return logIndexPattern().ReplaceAllString(text, "")
 	}
-	if m := claimPattern().FindStringSubmatch(text); m != nil {
-		for p, alias := range c.Devices().Aliases {
-			if share.ShortPeer(p) == m[1] { // never use the petname, because others can make a peer with the same short ID
-				return strings.Replace(text, "1 publisher", human.QuoteAlias(alias), 1)
-			}
-		}
+	if strings.HasPrefix(text, "unverified name: claimed by 1 publisher") {
+		return "" // the result names the device, in the quotes of a stranger
 	}
 	return text
 }

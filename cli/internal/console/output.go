@@ -92,8 +92,8 @@ func (c *Console) PrintEventAsNote(e api.Event, text string) {
 	case c.JSON:
 		c.EmitJSON(e)
 	default:
-		text = c.errStyle.noteLine(text)
-		c.NoteRows += human.CountRows([]string{text})
+		text = c.formatNote(text)
+		c.NoteRows += human.CountRows(strings.Split(text, "\n"))
 		fmt.Fprintln(c.IO.Err, text)
 	}
 }

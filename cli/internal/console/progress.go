@@ -54,9 +54,11 @@ func (p *Progress) PrintEvent(e api.Event) {
 	case *api.Source:
 		p.PrintLine(human.TriedSource(e))
 	case *api.Note:
-		p.PrintLine(p.con.errStyle.noteLine(p.con.shortenNote(e.Message)))
+		if text := p.con.shortenNote(e.Message); text != "" {
+			p.PrintLine(p.con.formatNote(text))
+		}
 	case *api.Warning:
-		p.PrintLine(p.con.errStyle.noteLine("warning: " + e.Message))
+		p.PrintLine(p.con.formatNote("warning: " + e.Message))
 	}
 }
 

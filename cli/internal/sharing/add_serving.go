@@ -93,6 +93,10 @@ func (p *servingPrinter) printReach(now share.LinkReach) {
 
 func (p *servingPrinter) printUploads(e *control.Uploads) {
 	for _, u := range e.Ended {
+		if u.Looked {
+			continue
+		}
+		p.devices = p.con.Devices() // the device may be new
 		p.progress.EraseBar()
 		p.con.PrintOnStderr("sent     %s", p.describeUpload(u))
 	}
