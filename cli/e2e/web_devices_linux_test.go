@@ -102,7 +102,7 @@ func (w *household) dropOnDevice(t *testing.T) {
 }
 
 func (w *household) inviteDevice(*testing.T) {
-	w.ann.pressAll("My files", "Groups")
+	w.ann.pressAll("Sharing", "Groups")
 	w.ann.check("no-group")
 	w.ann.fill("Name of a new group", "family")
 	w.ann.pressAll("Create", "Next: invite a device")

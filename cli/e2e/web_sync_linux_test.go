@@ -34,7 +34,7 @@ func TestPageSyncsFolder(t *testing.T) {
 		o.press("Choose “{}”")
 	}
 
-	ann.pressAll("My files", "Synced", "Sync a folder…")
+	ann.pressAll("Sharing", "Synced", "Sync a folder…")
 	choose(ann, "notes")
 	code := ann.seesMatch(`^\d{4,6}(-[a-z]+){3}$`)
 	ann.sees("{} also syncs this folder. Two*")
@@ -111,7 +111,7 @@ func TestScreenshotOfSyncedFolders(t *testing.T) {
 		code := laptop.peer.Must(t, "sync", laptop.path(folder)).Text("code")
 		desktop.peer.Must(t, "sync", code, desktop.path(folder))
 	}
-	laptop.pressAll("My files", "Synced")
+	laptop.pressAll("Sharing", "Synced")
 	laptop.at("Notes").sees("has everything")
 	laptop.at("Photos").sees("has everything")
 	laptop.check("synced")

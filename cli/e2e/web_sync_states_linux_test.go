@@ -64,7 +64,7 @@ func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
 			u = newUser(b, h, p.RunPlain(t, "ui", "--no-browser").Events[0].Text("url"))
 			u.seesMatch(`^` + u.translate("running") + `$`)
 		}
-		u.pressAll("My files", "Synced")
+		u.pressAll("Sharing", "Synced")
 		for _, c := range cases {
 			c.folder.Dir, c.folder.Problems, c.folder.Devices = "/home/ann/"+c.name, []share.Problem{}, append([]share.SyncedDevice{}, c.folder.Devices...)
 			folder, err := json.Marshal(c.folder)

@@ -58,8 +58,8 @@ func startSyncedNotes(t *testing.T, only string, files ...string) (ann, bob note
 	if err := os.Mkdir(bob.path("notes"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	ann.pressAll("My files", "Synced")
-	bob.pressAll("My files", "Synced", "Change…", "Home folder", "notes")
+	ann.pressAll("Sharing", "Synced")
+	bob.pressAll("Sharing", "Synced", "Change…", "Home folder", "notes")
 	bob.sees("There is no other folder in it.")
 	bob.press("Choose “{}”")
 	if only != "" {

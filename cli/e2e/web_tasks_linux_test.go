@@ -254,7 +254,7 @@ const smallPDF = "%PDF-1.1\n1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj\n2 0 obj<
 
 func (w *household) shareFiles(t *testing.T) {
 	ann := w.ann
-	ann.press("My files")
+	ann.press("Sharing")
 	ann.chooseFiles("Choose files…", ann.write(t, 1000, "diary.txt"))
 	ann.seesAtOnce("{} is shared")
 	ann.at("diary.txt").sees("people with the link or the exact name")
@@ -408,14 +408,14 @@ func (w *household) fillDisk(t *testing.T) {
 
 func (w *household) keepCopies(t *testing.T) {
 	ann, bob := w.ann, w.bob
-	ann.pressAll("My files", "Groups")
+	ann.pressAll("Sharing", "Groups")
 	ann.fill("Name of a new group", "family")
 	ann.pressAll("Create", "Close", "Invite…", "Stores copies for the others.")
 	ann.check("invite")
 	ann.press("Make an invitation to copy")
 	invitation := ann.seesMatch(`^p2pshare-invite-`)
 	ann.press("Close")
-	bob.pressAll("My files", "Groups")
+	bob.pressAll("Sharing", "Groups")
 	bob.fill("Or an invitation", invitation)
 	bob.press("Join")
 	bob.at("bob-pc").sees("stores copies")
@@ -502,7 +502,7 @@ func (w *household) moveComputer(t *testing.T) {
 	ann.misses("p2pshare has stopped on*")
 	ann.press("People")
 	ann.at("Bob").sees("contact")
-	ann.press("My files")
+	ann.press("Sharing")
 	ann.at("menu.pdf").press("Find it…")
 	ann.pressAll("Documents", "Old", "menu.pdf")
 	ann.sees("What was in*")

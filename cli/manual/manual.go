@@ -17,7 +17,7 @@ type Part struct {
 	Topics []string // names of its pages
 }
 
-// Parts returns the parts of the manual, in the order of the README.
+// Parts returns the parts of the manual.
 func Parts() []Part {
 	return []Part{
 		{"Begin", strings.Fields("first-steps install")},
@@ -45,7 +45,7 @@ var aliases = map[string]string{
 	"sending-fr":    "first-steps-fr",
 }
 
-// Topics returns the names of all pages, in the order of the README.
+// Topics returns the names of all pages.
 func Topics() (topics []string) {
 	for _, part := range Parts() {
 		topics = append(topics, part.Topics...)
