@@ -44,10 +44,10 @@ func TestPageShowsActivity(t *testing.T) {
 	texts := func(selector string) string {
 		return `[...document.querySelectorAll('#activity ` + selector + `')].map(e => e.textContent).join('|')`
 	}
-	b.Await("the rows by day", `/^(Today|Yesterday)\|Message\|beach.jpg and 1 more\|\w+day, .*\|contract.pdf$/.test(`+texts(":is(h3, h4)")+`)`)
-	b.Await("the sender", texts(".result")+`.startsWith('Received from <i>Ann</i> (…')`)
+	b.Await("the rows by day", `/^(Today|Yesterday)\|Message\|beach.jpg and 1 more\|\w+day, .*\|contract.pdf$/.test(`+texts(":is(h2, h3)")+`)`)
+	b.Await("the sender", texts(".result")+`.startsWith('Received from <i>Ann</i>|')`)
 	b.Await("the message", texts(".text-box")+` === '<img src=x>\\u{202e} Wi-Fi: 4711'`)
-	b.Await("buttons for existing files only", texts(".acts > *")+` === 'Open|Show in folder|Open|Show in folder' && /no longer at/.test(`+texts(".meta")+`)`)
+	b.Await("buttons for existing files only", texts(".acts > *")+` === 'Copy|Open|Show in folder|Open|Show in folder|Send…' && /no longer at/.test(`+texts(".meta")+`)`)
 	b.Run(`fetch(document.querySelector('#activity a').href).then(r => r.blob()).then(file => { window.opened = file.size })`)
 	b.Await("the file", `window.opened === 1000`)
 	b.Run(`document.body.classList.add('desktop'); document.getElementById('activity').scrollIntoView()`)

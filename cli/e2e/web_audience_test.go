@@ -39,11 +39,11 @@ func TestPageSaysWhoCanDownload(t *testing.T) {
 	// A search with a typo must suggest the right name.
 	searchOnWeb(b, "tlak.txt")
 	b.Await("the right name", `document.querySelector('#find-state button')?.textContent === 'talk.txt' ||
-		(document.getElementById('find-state').textContent.startsWith('Nothing was found.') && document.getElementById('search').click(), false)`) // Ann has a second to answer
+		(document.getElementById('find-state').textContent.startsWith('Nothing was found.') && !document.querySelector('#down li') && document.getElementById('get').requestSubmit(), false)`) // Ann has a second to answer
 	b.Run(`document.querySelector('#find-state button').click()`)
 	b.Await("the file", `document.querySelector('#found [aria-label="Receive talk.txt"]')`)
 	b.Run(`document.querySelector('#found [aria-label="Receive talk.txt"]').click()`)
-	box := `document.querySelector('#down label.check:not([hidden]) input')`
+	box := `document.querySelector('.past label.check:not([hidden]) input')`
 	b.Await("that others can download it", box+`?.checked && `+box+`.parentElement.textContent === 'Others can download this from you too'`)
 	checkAllLooks(b, "onward")
 	for _, shares := range []int{1, 2, 1} {
@@ -58,7 +58,7 @@ func TestPageSaysWhoCanDownload(t *testing.T) {
 	b.Must("Page.reload", nil, nil)
 	b.Await("the page again", `document.querySelector('#activity li') && !document.querySelector('#down li') && document.getElementById('neighbors').textContent === '1'`)
 	receiveOnWeb(b, "plan.txt")
-	b.Await("the plan", `/saved as/.test(document.querySelector('#down li:has([aria-label="Clear: plan.txt"]) .meta')?.textContent)`)
+	b.Await("the plan", `/plan.txt[^]*Received/.test(document.querySelector('.past')?.textContent)`)
 	if r := here.RunPlain(t, "ls"); len(r.Events) != 1 || r.Events[0].Text("name") != "photo.jpg" {
 		t.Errorf("this is shared in the end: %v", r.Events)
 	}

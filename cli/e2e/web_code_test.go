@@ -53,14 +53,12 @@ func TestPageCorrectsACode(t *testing.T) {
 	b.Await("the question about the group", `/invitation to a group/.test(document.querySelector('dialog[open]')?.textContent)`)
 	b.Run(`document.querySelector('dialog[open]').close()`)
 	receiveOnWeb(b, "p2pshare get *"+code+"*")
-	b.Await("the photo", `document.querySelector('#down h3')?.textContent === 'photo.jpg' && !`+row)
-	b.Await("its end", `/saved as/.test(document.querySelector('#down .meta').textContent)`)
+	b.Await("the photo", `/photo.jpg[^]*Received/.test(document.querySelector('.past')?.textContent)`+` && !`+row)
 	lab.CheckSameFile(t, photo, filepath.Join(folder, "photo.jpg"))
 
 	// The photo is shared with this device only, so it must remain in the activity list, and must not
 	// appear as a share.
-	b.Run(`document.querySelector('#down [aria-label="Clear: photo.jpg"]').click()`)
-	b.Await("the photo for this device only", `document.querySelector('#activity [aria-label="Open photo.jpg in a new tab"]') && !document.querySelector('#down li')`)
+	b.Await("the photo for this device only", `document.querySelector('.past [aria-label="Open photo.jpg in a new tab"]') && !document.querySelector('#down li')`)
 	b.Run(`location.hash = 'shares'`)
 	b.Await("no share", `document.querySelector('#shares-list .none')?.textContent === 'Nothing shared yet. Choose files or a folder above.'`)
 }

@@ -46,7 +46,7 @@ func TestPageCopiesManyFiles(t *testing.T) {
 		/b\\u\{202e\}gpj.exe.*an invisible character/.test(`+row+`.querySelector('.inner').textContent)`)
 	b.Await("all else", `document.querySelectorAll('#shares-list li').length === 41`)
 	lab.CheckSameFile(t, filepath.Join(photos, "day", "a.jpg"), filepath.Join(folder, "photos", "day", "a.jpg"))
-	b.Run(`[...document.querySelectorAll('#sharing button')].find(e => e.textContent === 'Dismiss').click()`)
+	b.Run(`[...document.querySelectorAll('#sharing button')].find(e => e.textContent === '×').click()`)
 	b.Await("no row", `!`+row)
 
 	// Cancel must end the remaining uploads.

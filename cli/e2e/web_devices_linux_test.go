@@ -67,7 +67,7 @@ func (w *household) sendByKeyboard(t *testing.T) {
 		lab.CheckSameFile(t, photo, w.ann.path("p2pshare", filepath.Base(photo)))
 	}
 	w.bob.check("delivered")
-	w.ann.turn().Await("four thumbnails", `document.querySelectorAll('#down .strip img').length === 4`)
+	w.ann.turn().Await("four thumbnails", `document.querySelectorAll('.past .strip img').length === 4`)
 	w.ann.check("received")
 	w.ann.press("See all")
 	w.b.Await("the grid", `document.querySelectorAll('dialog[open] .fv-grid img').length >= 12`)
@@ -102,7 +102,7 @@ func (w *household) dropOnDevice(t *testing.T) {
 }
 
 func (w *household) inviteDevice(*testing.T) {
-	w.ann.pressAll("Sharing", "Groups")
+	w.ann.pressAll("People", "Keep copies together, in a group")
 	w.ann.check("no-group")
 	w.ann.fill("Name of a new group", "family")
 	w.ann.pressAll("Create", "Next: invite a device")

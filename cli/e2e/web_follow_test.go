@@ -54,7 +54,7 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	shows("up to date", " · 4 files · 5.0 kB")
 	lab.CheckSameFile(t, filepath.Join(photos, "a.jpg"), filepath.Join(followed, "a.jpg"))
 
-	searchOnWeb(b, "photos")
+	searchOnWeb(b, `"photos"`)
 	b.Enter(`#found [aria-label="Keep up to date: photos"]`)
 	b.Await("the same row", `!document.getElementById('followed').hidden && document.querySelectorAll('#followed-list > li').length === 1`)
 

@@ -101,11 +101,11 @@ func TestPageByKeyboard(t *testing.T) {
 	sharer.LimitUploads(t, "0")
 	b.TabTo(`#down [aria-label^="Resume"]`)
 	b.Press(" ")
-	b.Await("the end", `/saved as/.test(document.querySelector('#down .meta').textContent)`)
+	b.Await("the end", `/Received/.test(document.querySelector('.past')?.textContent)`)
 	lab.CheckSameFile(t, film, filepath.Join(folder, "film.mkv"))
-	b.TabTo(`#down [aria-label^="Clear"]`)
+	b.TabTo(`.past .remover`)
 	b.Press("Enter")
-	b.Await("an empty list", `!document.querySelector('#down li')`)
+	b.Await("an empty list", `!document.querySelector('#down li, .past .good')`)
 
 	// Save a contact by its ID.
 	openPlace(b, "people")

@@ -17,9 +17,9 @@ func TestPageInOtherLanguages(t *testing.T) {
 	agent := b.Text(`navigator.userAgent`)
 	openWeb(t, b, here)
 	for _, l := range []struct{ lang, accept, title string }{
-		{"es", "es-MX,en", "Mis archivos · p2pshare"},
-		{"fr", "xx,fr-CA,en", "Mes fichiers · p2pshare"},
-		{"de", "de-AT,de,en", "Meine Dateien · p2pshare"},
+		{"es", "es-MX,en", "Compartir · p2pshare"},
+		{"fr", "xx,fr-CA,en", "Partage · p2pshare"},
+		{"de", "de-AT,de,en", "Teilen · p2pshare"},
 	} {
 		b.Must("Emulation.setUserAgentOverride", lab.Event{"userAgent": agent, "acceptLanguage": l.accept}, nil)
 		b.Run(`location.hash = 'shares'`)

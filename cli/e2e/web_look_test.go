@@ -119,10 +119,10 @@ const wide = seen.filter(e => !e.closest('svg, nav') && e.getBoundingClientRect(
 return brief(wide.map(e => ({ e }))) + (document.documentElement.scrollWidth > innerWidth ? 'the page scrolls sideways' : '') +
 	(innerWidth >= 390 && [...document.querySelectorAll('nav')].some(e => e.scrollWidth > e.clientWidth) ? 'the sections do not fit' : '')`},
 
-	// The elements to press; for a checkbox or radio button, this is the label.
+	// The elements to press; for a checkbox or radio button, this is the label. WCAG exempts a link in a sentence.
 	{"too small to press", `
 const least = phone ? 40 : 34
-return brief(seen.filter(e => e.matches('button, a, input:not([type=file], [type=checkbox], [type=radio]), select, summary, label:has([type=checkbox], [type=radio])'))
+return brief(seen.filter(e => e.matches('button, a:not(.text-box a), input:not([type=file], [type=checkbox], [type=radio]), select, summary, label:has([type=checkbox], [type=radio])'))
 	.map(e => ({ e, r: e.getBoundingClientRect() })).filter(x => x.r.height < least || x.r.width < least)
 	.map(x => ({ e: x.e, why: x.r.width + ' by ' + x.r.height })))`},
 

@@ -65,13 +65,10 @@ func TestPageKeepsOfferVisible(t *testing.T) {
 	b.Run(`document.getElementById('send-text').value = 'See you at six'; document.querySelector('#devices button').click()`)
 	b.InTab(his, func() {
 		b.Await("the message", `document.querySelector('#inbox-list .text-box')?.textContent === 'See you at six'`)
-		if button := b.Text(`document.querySelector('#inbox-list button.main').textContent`); button != "Got it" {
-			t.Errorf("a message has the button %q", button)
-		}
-		b.Run(`document.querySelector('#inbox-list button.main').click()`)
+		b.Run(`document.querySelector('#inbox-list .remover').click()`)
 		b.Await("no message", `document.getElementById('inbox-list').hidden`)
 	})
-	b.Await("that it was read", `/^Delivered/.test(document.querySelector('#offers li [role=status]').textContent)`)
+	b.Await("that it was read", `/at six.*Delivered/.test(document.querySelector('.past')?.textContent)`)
 	isMessage := func(e lab.Event) bool { return e.Text("text") != "" }
 	for deadline := time.Now().Add(lab.BrowserMax); slices.ContainsFunc(bob.RunPlain(t, "inbox").Events, isMessage); lab.Pause(t.Context(), lab.LookEvery) {
 		if time.Now().After(deadline) {

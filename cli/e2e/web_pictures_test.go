@@ -116,7 +116,10 @@ func TestGuestsPickIsInTheActivity(t *testing.T) {
 	tickFive(b)
 	checkSavedArchive(t, b, func() { b.Enter(".fv-download") }, fivePhotos...)
 	send.End(t, os.Interrupt)
-	ann.Start(t, "transfers", "--history").Await(t, "the partial upload", func(e lab.Event) bool { return e.Text("outcome") == "partial" })
+	ann.Start(t, "transfers", "--history").Await(t, "5 of 41", func(e lab.Event) bool {
+		picked, _ := e["picked"].(map[string]any)
+		return fmt.Sprint(picked["count"], " of ", picked["of"]) == "5 of 41"
+	})
 }
 
 func TestNeighborPicksPhotos(t *testing.T) {
@@ -151,8 +154,8 @@ func TestNeighborPicksPhotos(t *testing.T) {
 	tickFive(b)
 	checkAllLooks(b, "photos-neighbor")
 	downloadFive(filepath.Join(saved, "Holiday"))
-	b.Await("the end of the download", `document.querySelector('#down .done a.button')`)
-	b.Enter("#down .done a.button")
+	b.Await("the end of the download", `document.querySelector('.past a.button')`)
+	b.Enter(".past a.button")
 	b.Await("only the saved photos", `document.querySelectorAll('dialog[open] .fv li').length === 5`)
 	b.Press("Escape")
 

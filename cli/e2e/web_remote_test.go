@@ -72,7 +72,7 @@ func TestPageFromAnotherMachine(t *testing.T) {
 		b.Await("the end", `/arrived/.test(document.getElementById('sent').textContent)`)
 	})
 	b.Await("its name", `document.querySelector('dialog[open] .arriving bdi')?.textContent === 'photo.jpg' &&
-		document.querySelector('#guest-files bdi')?.textContent === 'photo.jpg'`)
+		document.querySelector('.arriving bdi')?.textContent === 'photo.jpg'`)
 	b.Await("the way to open it", `document.querySelector('dialog .arriving [aria-label="Open photo.jpg in a new tab"]')?.checkVisibility()`)
 	if status := b.Text(`fetch(document.querySelector('dialog .arriving a').href).then(answer => answer.status + ' ' + answer.headers.get('Content-Type'))`); status != "200 image/jpeg" {
 		t.Errorf("the photo opens as %s", status)

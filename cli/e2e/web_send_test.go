@@ -43,17 +43,17 @@ func TestSendOnThePage(t *testing.T) {
 	b.InTab(his, func() {
 		b.Await("his page", `document.querySelector('#line.on')`)
 		receiveOnWeb(b, code)
-		b.Await("the end", `/saved in/.test(document.querySelector('#down .meta')?.textContent)`)
-		b.Await("the text", `document.querySelector('#inbox .text-box')?.textContent === 'See you <b>there</b>'`)
-		b.Run(`document.querySelector('#inbox-list button[aria-label^="Dismiss"]').click()`)
+		b.Await("the end", `/and 1 more[^]*Received/.test(document.querySelector('.past')?.textContent)`)
+		b.Must("Page.bringToFront", nil, nil)
+		b.Await("the text", `document.querySelector('.past .text-box')?.textContent === 'See you <b>there</b>'`)
 		b.Await("no notice", `document.getElementById('inbox-list').hidden`)
 	})
 	lab.CheckSameFile(t, photo, filepath.Join(folder, "photo.jpg"))
 	lab.CheckSameFile(t, filepath.Join(tree, "day 1", "beach.jpg"), filepath.Join(folder, "holiday", "day 1", "beach.jpg"))
-	delivered := `/^Delivered to Bob's laptop$/.test(` + hers + `?.querySelector('[role=status]').textContent)`
+	delivered := `document.querySelector('.past .result')?.textContent === "Delivered to Bob's laptop"`
 	b.Await("the delivery", delivered)
 	b.InTab(twin, func() {
-		b.Await("the delivery in another tab", `document.querySelector('#activity .result')?.textContent.startsWith("Delivered to Bob's laptop")`)
+		b.Await("the delivery in another tab", `document.querySelector('.past .result')?.textContent.startsWith("Delivered to Bob's laptop")`)
 	})
 
 	// Send to a device, which accepts it.
@@ -70,7 +70,7 @@ func TestSendOnThePage(t *testing.T) {
 		b.Run(`document.querySelector('#inbox-list button.main').click()`)
 		b.Await("no notice", `document.getElementById('inbox-list').hidden`)
 	})
-	b.Await("the delivery", `/notes.txt/.test(`+hers+`.textContent) && /^Delivered/.test(`+hers+`.querySelector('[role=status]').textContent)`)
+	b.Await("the delivery", `/^notes.txtDelivered/.test(document.querySelector('.past').textContent)`)
 	lab.CheckSameFile(t, notes, filepath.Join(folder, "notes.txt"))
 
 	// The code in a link for files must also work in p2pshare.
@@ -81,10 +81,9 @@ func TestSendOnThePage(t *testing.T) {
 		code, _, _ := strings.Cut(link, "/")
 		lab.WriteRandom(t, filepath.Join(ann.Dir, "asked.jpg"), 300*lab.KiB, "asked")
 		ann.Run(t, "send", "asked.jpg", "--to", code)
-		b.Await("the file", `/saved as .*asked.jpg/.test(document.querySelector('#down .meta')?.textContent) && !document.querySelector('#asked li')`)
+		b.Await("the file", `/asked.jpg[^]*Received/.test(document.querySelector('.past')?.textContent)`)
 		lab.CheckSameFile(t, filepath.Join(ann.Dir, "asked.jpg"), filepath.Join(folder, "asked.jpg"))
-		b.Run(`document.getElementById('ask').click()`)
-		b.Await("another link", `document.querySelector('#asked button[aria-label^="Cancel the link"]')`)
+		b.Await("that the link stays", `document.querySelector('#asked button[aria-label^="Cancel the link"]')`)
 		b.Run(`document.querySelector('#asked button[aria-label^="Cancel the link"]').click()`)
 		b.Await("its end", `!document.querySelector('#asked li')`)
 	})

@@ -63,12 +63,15 @@ func startSyncedNotes(t *testing.T, only string, files ...string) (ann, bob note
 	bob.sees("There is no other folder in it.")
 	bob.press("Choose “{}”")
 	if only != "" {
-		bob.press("Download only a part")
-		bob.fill("Only this subfolder", only)
+		bob.press("Let me choose what to download")
 	}
 	bob.fill("Code from the other device", ann.peer.Must(t, "sync", ann.path("notes")).Text("code"))
 	bob.press("Join")
 	bob.at("ann-laptop").sees("has everything")
+	if only != "" && only != nothingYet {
+		bob.press(only)
+		bob.press("Choose folders")
+	}
 	if strings.HasPrefix(files[0], only) {
 		bob.awaitFile(files[0], files[0])
 	}
@@ -197,9 +200,12 @@ func TestPageChoosesFolders(t *testing.T) {
 	ann.b.CheckNoProblems()
 }
 
-func TestPageOffersTheFoldersAfterAMistypedChoice(t *testing.T) {
+// nothingYet is the choice of a user who has not ticked a folder yet.
+const nothingYet = "-"
+
+func TestPageOffersTheFoldersBeforeItDownloads(t *testing.T) {
 	t.Parallel()
-	_, bob := startSyncedNotes(t, "tirps", "trips/a.jpg")
+	_, bob := startSyncedNotes(t, nothingYet, "trips/a.jpg")
 	bob.at("trips").sees("not here")
 }
 

@@ -187,7 +187,12 @@ func (w *household) getFromPhone(t *testing.T) {
 	if rows := w.b.Text(`String([...document.querySelectorAll('main .list > li')].filter(e => /cake|candles/.test(e.innerText)).length)`); rows != "1" {
 		t.Errorf("two photos that came together have %s rows", rows)
 	}
+	phone.press("Send more")
+	phone.chooseFiles("Choose files", w.bob.write(t, 1000, "guests.txt"))
+	phone.press("Send")
+	w.ann.at("guests.txt").sees("Open")
 	w.ann.check("arrived")
+	w.ann.at("Files for you").press("Cancel")
 	w.ann.at("candles.jpg").open("Open", func() { w.b.Await("the photo", `document.contentType === 'image/jpeg'`) })
 }
 
@@ -242,9 +247,8 @@ func (w *household) sendToDevice(t *testing.T) {
 	w.ann.press("Bob")
 	w.bob.seesAtOnce("See you at six")
 	w.bob.misses("Decline")
-	w.bob.press("Got it")
 	w.ann.at("See you at six").seesAtOnce("Delivered to {}")
-	w.bob.misses("Got it")
+	w.bob.misses("sends you")
 	w.bob.at("See you at six").sees("Received~")
 }
 
@@ -275,7 +279,7 @@ func (w *household) shareFiles(t *testing.T) {
 	ann.check("browse")
 	ann.press("Choose “{}”")
 	ann.at("Recipes").sees("changes are shared")
-	ann.at("Recipes").press("Dismiss")
+	ann.at("Recipes").press("×")
 	ann.pick("Who can see and download it", "people with the link or the exact name") // the manual's screenshot shows the default
 	ann.check("share")
 	if lab.Exists(ann.path("p2pshare", "Recipes")) {
@@ -291,7 +295,7 @@ func (w *household) findAndPlay(*testing.T) {
 	w.bob.check("people")
 	w.bob.press("Send and receive")
 	w.bob.fill("Code, link or file name", "birthday")
-	w.bob.press("Search")
+	w.bob.press("Receive")
 	w.bob.at("birthday.webm").seesAtOnce("Open")
 	w.bob.at("birthday.webm").open("Open", func() {
 		w.b.Await("the film", `document.querySelector('video')?.duration === 2`)
@@ -374,7 +378,7 @@ func (w *household) pauseAndCancel(t *testing.T) {
 	film.seesAtOnce("Paused at*")
 	film.pressAll("Resume", "Cancel")
 	w.bob.press("Stop and delete")
-	film.sees("Stopped") // in the activity list
+	film.sees("Cancelled")
 	w.bob.misses("Pause")
 	if lab.Exists(w.bob.path("p2pshare", "film.mkv")) {
 		t.Error("the cancelled film is there")
@@ -408,14 +412,14 @@ func (w *household) fillDisk(t *testing.T) {
 
 func (w *household) keepCopies(t *testing.T) {
 	ann, bob := w.ann, w.bob
-	ann.pressAll("Sharing", "Groups")
+	ann.pressAll("People", "Keep copies together, in a group")
 	ann.fill("Name of a new group", "family")
 	ann.pressAll("Create", "Close", "Invite…", "Stores copies for the others.")
 	ann.check("invite")
 	ann.press("Make an invitation to copy")
 	invitation := ann.seesMatch(`^p2pshare-invite-`)
 	ann.press("Close")
-	bob.pressAll("Sharing", "Groups")
+	bob.pressAll("People", "Keep copies together, in a group")
 	bob.fill("Or an invitation", invitation)
 	bob.press("Join")
 	bob.at("bob-pc").sees("stores copies")
@@ -453,7 +457,7 @@ func (w *household) keepCopies(t *testing.T) {
 func (w *household) changeLanguage(t *testing.T) {
 	w.bob.press("Settings")
 	w.bob.pick("Language", "Deutsch")
-	w.bob.sees("Meine Dateien")
+	w.bob.sees("Teilen")
 	w.bob.hasSetting(t, `language = "de"`)
 }
 
@@ -477,7 +481,7 @@ func (w *household) moveComputer(t *testing.T) {
 	if !lab.Exists(ann.path(".config", "autostart", "p2pshare.desktop")) {
 		t.Error("p2pshare would not start with the computer")
 	}
-	ann.press("Quit p2pshare")
+	ann.press("Quit")
 	ann.sees("Nobody can download from this computer*")
 	ann.press("Quit p2pshare")
 	ann.seesAtOnce("p2pshare has stopped on*")

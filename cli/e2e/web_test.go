@@ -49,10 +49,10 @@ func receiveOnWeb(b *lab.Chromium, what string) {
 	submitWhat(b, what, "#get .main")
 }
 
-// searchOnWeb enters words on the first page, and presses Search.
+// searchOnWeb enters a text on the first page, which is searched if no file has that name.
 func searchOnWeb(b *lab.Chromium, words string) {
 	b.T.Helper()
-	submitWhat(b, words, "#search")
+	submitWhat(b, words, "#get .main")
 }
 
 func submitWhat(b *lab.Chromium, text, button string) {
@@ -204,11 +204,14 @@ func TestPageInChromium(t *testing.T) {
 	b.Await("the bar to begin", `document.querySelector('#down progress')?.value > 0`)
 	first := b.Text(`String(document.querySelector('#down progress').value)`)
 	b.Await("the bar to move", `document.querySelector('#down progress').value > `+first+` && document.querySelector('#down progress').value < 1`)
-	b.Await("rate, time left and the picture", `/of 25.2 MB · .*\/s · .* left/.test(document.querySelector('#down .meta').textContent) &&
-		/Ann's laptop/.test(document.querySelector('#down svg.flow')?.getAttribute('aria-label'))`)
+	b.Await("rate, time left and the source", `/of 25.2 MB · .*\/s · .* left/.test(document.querySelector('#down .meta').textContent) &&
+		/Ann's laptop/.test(document.querySelector('#down .meta').textContent)`)
 	checkAllLooks(b, "get")
 	b.SetMedia("light", "no-preference")
+	b.Await("no drawing of a single source", `!document.querySelector('#down .flow')`)
+	b.Run(`import('/ui/sources.js').then(m => m.drawSources(document.getElementById('inbox-more'), ['a', 'b'].map(peer => ({ peer, bytes: 1, rate: 1 })), true))`)
 	b.Await("what flows to move", `document.getAnimations().some(a => a.animationName === 'flow' && a.playState === 'running')`)
+	b.Run(`document.getElementById('inbox-more').replaceChildren()`)
 	button := func(name string) string {
 		return `[...document.querySelectorAll('#down button')].find(e => e.textContent === '` + name + `')`
 	}
@@ -216,7 +219,7 @@ func TestPageInChromium(t *testing.T) {
 	b.Await("the pause", `/^Paused at/.test(document.querySelector('#down .meta').textContent)`)
 	ann.LimitUploads(t, "0")
 	b.Run(button("Resume") + `.click()`)
-	b.Await("the end", `/^25.2 MB · saved as /.test(document.querySelector('#down .meta').textContent)`)
+	b.Await("the end", `/Received.* 25.2 MB/.test(document.querySelector('.past')?.textContent)`)
 	b.Await("its telling", `/film.mkv is here/.test(document.getElementById('told').textContent)`)
 	lab.CheckSameFile(t, film, filepath.Join(folder, "film.mkv"))
 
@@ -281,7 +284,7 @@ func saveUnderOtherName(b *lab.Chromium, here, ann *lab.Peer, folder string) {
 	row := `document.querySelector('#down li')`
 	b.Await("the button", row+`?.querySelector('button:not([hidden])').textContent === 'Save as “talk (2).txt”'`)
 	b.Run(row + `.querySelector('button:not([hidden])').click()`)
-	b.Await("the end", `/saved as .*talk \(2\).txt/.test(`+row+`.querySelector('.meta').textContent)`)
+	b.Await("the end", `/saved as .*talk \(2\).txt/.test(document.querySelector('.past .meta')?.textContent)`)
 	lab.CheckSameFile(b.T, talk, filepath.Join(folder, "talk (2).txt"))
 	if info, err := os.Stat(mine); err != nil || info.Size() != 1000 {
 		b.T.Errorf("what was there is %v, %v", info, err)

@@ -39,10 +39,9 @@ export function makeRow(row, remove) {
   const mayPoseAsContact = row.action === 'receive' && row.alias && !row.petname && petnames().length > 0
   const onward = findOnward(row) && makeOnward(findOnward(row))
   const element = h('li', { class: 'past' },
-    h('div', { class: 'item' }, row.items?.[0] && makeIcon(row.items[0]),
+    h('div', { class: 'item' }, text && messageBox(text), row.items?.[0] && makeIcon(row.items[0]),
       h('div', { class: 'text' },
         h('h3', { class: text && !row.items ? 'title unseen' : 'title', tabindex: -1, title: only?.path }, h('bdi', {}, name)),
-        text && messageBox(text),
         h('p', { class: row.outcome === 'done' ? 'result good' : isFine ? 'result' : 'result warn' }, describeResult(row)), ' ',
         h('p', { class: 'meta' }, joinFacts(mayPoseAsContact && t.notAContact, time, describeAmount(row), only && describePlace(only, row))),
         row.action === 'sync' && h('p', { class: 'meta' }, h('a', { href: '#synced' }, t.history))),

@@ -20,7 +20,7 @@ const search = codeSearch($('get').what, $('received'),
 // partOfCode matches a number that is no year, alone or with words. The peer then says what is missing or wrong.
 const partOfCode = /^(?!(19|20)\d\d\b)\d{4,6}([\s-]+[a-z]+)*$/i
 
-const searchFilter = /(^|\s)(ext|size):/
+const searchFilter = /(^|\s)(ext:|size:|")/
 
 export function start() {
   const field = $('get').what

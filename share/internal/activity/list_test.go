@@ -179,3 +179,17 @@ func TestOnlyTheNextProcessSeesAnUnfinishedTransfer(t *testing.T) {
 		}
 	})
 }
+
+func TestRemovedRowOfAFolderReturnsOnlyWithANewChange(t *testing.T) {
+	dir, log := t.TempDir(), slog.New(slog.DiscardHandler)
+	l, at := Open(dir, true, log), time.Now()
+	history := report.SyncHistory{Steps: []report.SyncStep{{Began: at, Ended: at, Added: 5}}}
+	if _, err := l.Remove(l.SummarizeSteps(history)[0].ID); err != nil {
+		t.Fatal(err)
+	}
+	later := time.Now().Add(time.Second)
+	history.Steps = append(history.Steps, report.SyncStep{Began: later, Ended: later, Added: 1})
+	if rows := Open(dir, true, log).SummarizeSteps(history); len(rows) != 1 || rows[0].Changes.Added != 1 {
+		t.Errorf("rows = %+v, want only the new change", rows)
+	}
+}

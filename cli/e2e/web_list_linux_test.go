@@ -1,0 +1,135 @@
+package e2e
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/node/testset"
+)
+
+// TestSecondStepsOnTheFirstPage sends again, to a second guest, and into a second folder.
+func TestSecondStepsOnTheFirstPage(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "takes a browser")
+	ns := lab.NewNetwork(t).LAN(1)[0]
+	w := &household{t: t, b: lab.StartChromiumIn(t, ns)}
+	h := habit{"en", appearance{name: "desktop", width: 1280, height: 900, scheme: "light"}}
+	w.ann = newOwner(t, w.b, h, lab.NewLANPeer(t, ns), "ann-laptop")
+	w.bob = newOwner(t, w.b, h, lab.NewLANPeer(t, ns), "bob-pc")
+	w.sendPastedFileThreeTimes(t)
+	w.sendThreeMessages(t)
+	w.removeMessage(t)
+	w.cancelSending(t)
+	w.showAlbumToGuest(t)
+}
+
+func (w *household) sendPastedFileThreeTimes(t *testing.T) {
+	ann, bob := w.ann, w.bob
+	ann.turn().Run(`{ const clipboardData = new DataTransfer()
+		clipboardData.items.add(new File(['pasted'], 'plan.txt'))
+		document.body.dispatchEvent(new ClipboardEvent('paste', { clipboardData, bubbles: true })) }`)
+	ann.sees("plan.txt")
+	ann.press("bob-pc")
+	bob.write(t, 1, "Documents", "other")
+	bob.pressAll("Save elsewhere…", "Documents", "Choose “{}”")
+	bob.sees(bob.path("Documents", "plan.txt"))
+
+	ann.pressAll("Send again", "bob-pc")
+	bob.pressAll("Always accept from {}", "Save contact")
+	ann.awaitRows(2)
+	ann.pressAll("Send again", "bob-pc")
+	bob.awaitRows(3)
+	lab.CheckSameFile(t, bob.path("Documents", "plan.txt"), bob.path("p2pshare", "plan.txt"))
+
+	bob.pressAll("People", "Accept without asking")
+	w.b.Await("no tick", `document.querySelector('#people-list input:not(:checked, [aria-busy])')`)
+	bob.check("tick")
+	bob.press("Send and receive")
+}
+
+// awaitRows waits until the first page has so many ended transfers, and nothing else.
+func (o *owner) awaitRows(count int) {
+	o.b.T.Helper()
+	o.turn().Await(fmt.Sprint(count, " rows"), fmt.Sprintf(`['.past', ':is(#inbox, #send) .list > li'].every(s => document.querySelectorAll(s).length === %d)`, count))
+}
+
+func (w *household) sendThreeMessages(t *testing.T) {
+	for i, text := range []string{"See (https://example.org/a_(b)?c=d).", "javascript:alert(1) http://bank.example@example.org", "hunter2"} {
+		w.ann.fill("Or write a message", text)
+		w.ann.press("bob-pc")
+		w.ann.awaitRows(4 + i)
+	}
+	for _, o := range []*owner{w.ann, w.bob} {
+		o.awaitRows(6)
+		o.check("six-" + o.name)
+		w.b.Await("a page without scrolling", `document.documentElement.scrollHeight <= innerHeight`)
+		if links := w.b.Text(`[...document.querySelectorAll('.text-box a')].join(' ')`); links != "https://example.org/a_(b)?c=d" {
+			t.Errorf("the messages link to %q", links)
+		}
+	}
+}
+
+func (w *household) removeMessage(t *testing.T) {
+	for _, o := range []*owner{w.ann, w.bob} {
+		o.at("hunter2").press("×")
+		o.awaitRows(5)
+		for _, name := range []string{"activity.jsonl", "offers.json"} {
+			if data, err := os.ReadFile(filepath.Join(o.peer.Home, name)); err != nil || bytes.Contains(data, []byte("hunter2")) {
+				t.Errorf("%s of %s still has the message: %v", name, o.name, err)
+			}
+		}
+	}
+}
+
+func (w *household) cancelSending(t *testing.T) {
+	ann, bob := w.ann, w.bob
+	ann.peer.LimitUploads(t, "200K")
+	ann.dropFiles("bob-pc", ann.write(t, 20e6, "film.mkv"))
+	bob.press("Accept")
+	bob.seesMatch(`[1-9]\d* .B of 20`)
+	ann.press("Cancel")
+	bob.sees("The sender has cancelled.*")
+	ann.sees("Cancelled")
+	ann.peer.LimitUploads(t, "0")
+	ann.at("film.mkv").press("Send again")
+	ann.press("bob-pc")
+	bob.press("Accept")
+	bob.at("film.mkv").sees("Open")
+	bob.misses("The sender has cancelled.*")
+}
+
+func (w *household) showAlbumToGuest(t *testing.T) {
+	ann := w.ann
+	photos := ann.paintPhotos(t, "Album", 2)
+	makeFilm(t, ann.turn(), ann.path("Album", "party.MOV"), 2)
+	ann.dropFiles("Link", ann.path("Album"))
+	ann.seesMatch("works once")
+	address, token, _ := strings.Cut(ann.readField("^http:"), "#")
+	downloads := t.TempDir()
+	w.b.SaveTo(downloads)
+	guest := newUser(w.b, ann.habit, address)
+	guest.fill("Code (the part of the link after #)", strings.ToLower(token))
+	guest.press("Open")
+	guest.sees("This link works once*")
+	guest.pressAll("hills-02.jpg", "Save")
+	w.b.AwaitSaved()
+	lab.CheckSameFile(t, photos[1], filepath.Join(downloads, "hills-02.jpg"))
+	w.b.Press("ArrowRight")
+	w.b.Await("the video", `document.querySelector('dialog video')?.duration === 2`)
+	w.b.Run(`history.back()`)
+	w.b.Await("the album", `!document.querySelector('dialog') && document.querySelector('.fv-grid')`)
+	ann.seesMatch("1 of 3 files")
+	ann.check("guest")
+
+	ann.press("Let several people use it until {}")
+	ann.sees("works again and again until {}")
+	guest.press("Download all")
+	ann.at("Album").sees("Delivered to {}")
+	guest.turn().Reload()
+	guest.sees("This link works until {}.")
+}
