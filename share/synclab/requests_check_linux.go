@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -164,7 +165,7 @@ func (w *requestWorld) checkGoingBack(earlier quietMoment) {
 		m = pickOne(w.Rand, w.askers)
 		r := w.startRequest(m, "undo", ".", Request{Time: q.at})
 		w.disturbRequest(r)
-		if _, ok := r.awaitResult(); !ok {
+		if _, ok := r.awaitResult(); !ok && !strings.Contains(r.err.Error(), "the history has no change") { // nobody may have changed a file yet
 			w.mustRequest(m, "undo", ".", Request{Time: q.at})
 		}
 		w.settleRequests()
