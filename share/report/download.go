@@ -57,6 +57,8 @@ type GetOptions struct {
 	// Patience is how long Get waits for sources that have sent data and can't be reached any more. Meanwhile
 	// it looks for other sources. 0: five minutes. Negative: it does not wait.
 	Patience time.Duration
+	// InBackground means that nobody waits for the download, so it leaves most of a busy line to others.
+	InBackground bool
 	// NoServe does not share the download, neither while it runs nor afterwards. A node with node.RoleVisitor
 	// shares a download only while it runs, even without NoServe.
 	NoServe bool

@@ -41,7 +41,11 @@ type Meter struct {
 	// lastActivity is the time when bytes were last added or a phase began. It is not guarded by mu, because
 	// mu stays locked during calls of Report, and the method Still must not wait for them.
 	lastActivity atomic.Pointer[time.Time]
+	yielding     atomic.Int64 // number of connections whose senders yield
 }
+
+// AddYielding changes the number of connections whose senders yield to other traffic.
+func (m *Meter) AddYielding(n int64) { m.yielding.Add(n) }
 
 // NewMeter returns a Meter that calls report, which may be nil.
 func NewMeter(report func(Progress), phase Phase) *Meter {
@@ -262,6 +266,7 @@ func (m *Meter) measureRates(at time.Time) {
 		m.current.ETA = time.Duration(float64(m.current.Total-m.current.Done) / float64(m.current.Rate) * float64(time.Second))
 	}
 	m.current.Peers = m.bySource.measureSources(at)
+	m.current.Yielding = m.yielding.Load() > 0
 }
 
 // ViaMirror marks bytes from an HTTP mirror.
@@ -303,6 +308,8 @@ type Progress struct {
 	Files   int64            `json:"files,omitempty"` // for a directory: number of completed files
 	Name    string           `json:"name,omitempty"`  // name of the current file; untrusted text: escape it before showing
 	Waits   string           `json:"waits,omitempty"` // in the phase queued: reason for waiting
+
+	Yielding bool `json:"yielding,omitempty"` // true: a source has slowed down for other traffic on the line
 
 	// Checked counts bytes of local files that were read without raising Done, such as the old version of one file of a
 	// directory. It shows that an operation has not stalled.

@@ -19,6 +19,8 @@ type Upload struct {
 	Rate  int64      // current bytes per second
 	// Contents is the number of different contents that were sent to the peer, up to a limit.
 	Contents int
+	// Yielding reports that the upload has slowed down for other traffic on the line.
+	Yielding bool
 }
 
 // Serving describes the download of one file or listing from this peer by another peer.

@@ -273,7 +273,7 @@ func (t *transfer) describeTransfer() *Transfer {
 	line := &Transfer{Direction: DirectionDown, ID: t.id, Name: string(t.name), Content: t.content, Path: t.path,
 		State: t.state, Phase: p.Phase, Waits: p.Waits, Done: p.Done, Total: p.Total, Rate: p.Rate, ETA: api.Seconds(p.ETA),
 		Sources: slices.Clone(p.Peers), Error: t.failure, What: t.req.What, Offer: t.offer.ID,
-		Again: t.state == TransferFailed && t.req.Detached, Beside: t.beside}
+		Again: t.state == TransferFailed && t.req.Detached, Beside: t.beside, Yielding: p.Yielding && t.state == TransferRunning}
 	if t.failure != nil {
 		line.Problem = t.failure.Message
 	}

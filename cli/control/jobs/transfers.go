@@ -49,7 +49,9 @@ type GetRequest struct {
 	Strict   bool     `json:"strict,omitempty"`   // true: do not download content if only unknown publishers use the name for it
 	NoServe  bool     `json:"no_serve,omitempty"` // true: do not share the download with other peers, neither while it runs nor afterwards
 	Detached bool     `json:"detached,omitempty"` // true: answer immediately, and download in the background, even if the peer restarts
-	Sync     bool     `json:"sync,omitempty"`     // has no effect any more: the answer always comes after the data was written to the disk
+	// true: nobody waits for the download, so it leaves most of a busy line to others
+	Unhurried bool `json:"unhurried,omitempty" older:"omit"`
+	Sync      bool `json:"sync,omitempty"` // has no effect any more: the answer always comes after the data was written to the disk
 	// true: a temporary peer serves the finished download while a request POST /stay with passes_on is open
 	PassOn bool `json:"pass_on,omitempty" older:"omit"`
 	// with pass_on: the command of the request POST /stay with which that ends
@@ -135,6 +137,8 @@ type Transfer struct {
 	Error     *fault.Error           `json:"error,omitempty"`   // why the transfer failed, with details such as what the user can do
 	What      string                 `json:"what,omitempty"`    // for a download: name, ID or link from the request
 	Offer     string                 `json:"offer,omitempty"`   // for the download of an offer: its ID
+
+	Yielding bool `json:"yielding,omitempty"` // true: the transfer has slowed down for other traffic on the line
 
 	Again bool `json:"again,omitempty"` // true: the transfer has failed, and can be started again
 	// Alternative absolute path to save as. It is set if the download failed because another file already
@@ -239,7 +243,7 @@ func (s *Server) parseGet(req GetRequest) (what share.What, o share.GetOptions, 
 		}
 	}
 	o = share.GetOptions{Dir: req.Dir, Target: req.Target, Force: req.Force, SeedFrom: req.SeedFrom,
-		Include: req.Include, Strict: req.Strict, Any: req.Any, NoServe: req.NoServe, PassOn: req.PassOn, Sync: req.Sync,
+		Include: req.Include, Strict: req.Strict, Any: req.Any, NoServe: req.NoServe, InBackground: req.Unhurried, PassOn: req.PassOn, Sync: req.Sync,
 		AcceptChange: req.AcceptChange, Pick: req.Pick, Command: req.Command, RateMax: req.MaxDown,
 		Mirrors: req.Mirrors, AnyMirrors: req.AnyMirrors}
 	if req.From != "" {
@@ -291,7 +295,7 @@ func (s *Server) listTransfers(*http.Request) ([]*Transfer, error) {
 	uploads, err := s.cfg.Library.Uploads()
 	for _, u := range uploads {
 		lines = append(lines, &Transfer{Direction: DirectionUp, Name: string(u.Name), Content: u.ID,
-			State: TransferRunning, Peer: u.Peer, Via: u.Via, Done: u.Bytes, Rate: u.Rate})
+			State: TransferRunning, Peer: u.Peer, Via: u.Via, Done: u.Bytes, Rate: u.Rate, Yielding: u.Yielding})
 	}
 	return lines, err
 }

@@ -68,6 +68,7 @@ type Settings struct {
 	Timeout    time.Duration // 0: none
 
 	NoCompression bool
+	NoYielding    bool
 	NoActivity    bool
 	Muted         bool // the setting no_notifications
 

@@ -55,6 +55,7 @@ func (s *Settings) parseValues() error {
 		parseSetting(s, "max_up", &s.MaxUp, human.ParseRate),
 		parseSetting(s, "max_down", &s.MaxDown, human.ParseRate),
 		parseSetting(s, "no_compression", &s.NoCompression, parseBool),
+		parseSetting(s, "no_yielding", &s.NoYielding, parseBool),
 		parseSetting(s, "no_activity", &s.NoActivity, parseBool),
 		parseSetting(s, "no_notifications", &s.Muted, parseBool),
 		parseSetting(s, "max_repair", &s.MaxRepair, human.ParseRate),

@@ -81,6 +81,8 @@ var settingTable = []setting{
 		"How many bytes of files this device receives in a second. p2pshare limits changes it until the device stops."},
 	{"no_compression", boolSetting, "send and receive files without compression",
 		"By default, files are compressed on their way between two devices while the line is the bottleneck and the data shrinks. With this setting the device neither sends nor receives compressed data. That saves processor time, and the amount of traffic no longer shows how well a file compresses."},
+	{"no_yielding", boolSetting, "do not slow transfers down for others on the line",
+		"By default, a transfer between two devices watches the delay that it causes, and leaves a part of the line to other traffic. With this setting, the uploads and downloads of this device take what they can get."},
 	{"no_activity", boolSetting, "add nothing to the list of past transfers and messages",
 		"By default, this device saves what it has sent and received, and p2pshare transfers and the web interface show that list. With this setting the list gets no new rows. p2pshare transfers --clear-history deletes the existing ones."},
 	{"max_repair", textSetting, "download at most `RATE` bytes a second for the copies of groups (default 100M)",

@@ -92,7 +92,8 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 	if s.ReceivesOffers && inbox == share.InboxOff {
 		inbox = share.InboxAsk
 	}
-	if p.Library, err = share.Open(p.Node, share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, NoCompression: s.NoCompression, CacheMax: s.CacheMax, KeepOld: s.KeepOld,
+	if p.Library, err = share.Open(p.Node, share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, NoCompression: s.NoCompression, NoYielding: s.NoYielding,
+		CacheMax: s.CacheMax, KeepOld: s.KeepOld,
 		Inbox: inbox, Sync: s.Sync, Networks: config.ReadNetworkHistory(s.Home), AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith,
 		PinSources: p.listPinSources, Temporary: !need.stays,
 		NoWatch: !serving, NoActivity: s.NoActivity, Paused: !need.shares, IsMember: p.isInGroupWith, IsPinnedWith: p.isPinnedWith, Log: log}); err != nil {

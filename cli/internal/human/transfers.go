@@ -11,6 +11,8 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
+const yieldingText = "yielding to other traffic"
+
 // Transfer returns the line of a download or an upload in the list of transfers.
 func (d Devices) Transfer(t jobs.Transfer) string {
 	name := cmp.Or(t.Name, t.Content.Short())
@@ -18,6 +20,9 @@ func (d Devices) Transfer(t jobs.Transfer) string {
 		to := d.Name(t.Peer)
 		if t.Via == node.ViaRelay {
 			to += " via relay"
+		}
+		if t.Yielding {
+			to += "  " + yieldingText
 		}
 		return fmt.Sprintf("%4s  up    %-7s  %9s  %11s  %s  to %s", "-", t.State, Size(t.Done), Rate(t.Rate), share.Escape(name), to)
 	}
@@ -31,6 +36,9 @@ func (d Devices) Transfer(t jobs.Transfer) string {
 	}
 	if t.Rate > 0 {
 		parts = append(parts, "from "+sourcesText(t.Sources))
+	}
+	if t.Yielding {
+		parts = append(parts, yieldingText)
 	}
 	switch t.Phase {
 	case share.PhaseQueued:

@@ -304,6 +304,7 @@ func isRequestByID(req jobs.GetRequest) bool {
 }
 
 func getInBackground(ctx context.Context, con *console.Console, s *config.Settings, req jobs.GetRequest) error {
+	req.Unhurried = true
 	return connect.RunInBackground(ctx, con, s, func(client *control.Client) error {
 		accepted, err := client.GetDetached(ctx, req)
 		if err == nil && accepted.Note != "" && !con.JSON {

@@ -237,6 +237,7 @@ function describe(one) {
   if (one.phase === 'fetching' || one.done > 0 && one.total > 0 && one.phase !== 'lan' && one.phase !== 'dht') {
     parts.push(t.ofTotal(size(one.done), one.total && size(one.total)))
     if (one.rate) parts.push(rate(one.rate))
+    if (one.yielding) parts.push(t.yielding)
     if (one.eta_s) parts.push(t.left(span(one.eta_s)))
     const sources = listOtherSources(one)
     parts.push(sources.length === 1 ? t.fromAddress(nameSource(sources[0])) : t.fromDevices(sources.length))

@@ -35,10 +35,16 @@ func (r *Replicator) startFetches(ctx context.Context) {
 		}
 		o := share.HoldOptions{Kind: share.Kind(pin.Kind.String()), Size: pin.Size, Sources: r.listDownloadSources(r.State, r.plan, pin), Adopt: r.Member.Adopts() || r.Copies.isAdoptionPending(id)}
 		o.Previous = r.findPreviousVersion(id)
+		o.InBackground = isRepair(pin)
 		fetchCtx, cancel := context.WithCancel(ctx)
 		r.active[id] = cancel
 		r.fetches.Go(func() { r.fetchReplica(fetchCtx, pin, o, m) })
 	}
+}
+
+// isRepair reports whether a pin has reached another member before. Until then, the user who pinned it may be waiting.
+func isRepair(pin pinset.Pin) bool {
+	return slices.ContainsFunc(pin.Copies, func(member pinset.Peer) bool { return member != pin.By })
 }
 
 // findPreviousVersion returns the latest content that had one of the names of id, and of which this member has a replica. It

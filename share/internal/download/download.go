@@ -128,6 +128,7 @@ func (dl *Downloader) NewDownload(w names.What, o Options) *Download {
 	m := report.NewMeter(o.Progress, report.PhaseLocal)
 	m.Notes = o.Note
 	sourceSet := dl.Engine.NewSourceSet(m)
+	sourceSet.InBackground = o.InBackground
 	sourceSet.Patience = cmp.Or(o.Patience, patienceDefault)
 	if o.RateMax > 0 {
 		sourceSet.Pace = new(fetch.Limiter)

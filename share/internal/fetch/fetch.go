@@ -236,7 +236,10 @@ type Engine struct {
 	Log        *slog.Logger // nil: nothing is logged
 	// NoCompression makes this peer request all content uncompressed. Set it before the first download.
 	NoCompression bool
+	// NoYielding makes the sources send as fast as the connections allow. Set it before the first download.
+	NoYielding bool
 
+	began   time.Time
 	node    *node.Node
 	blocked func(peer.ID) bool
 	local   func(unscoped bool) Source
@@ -246,7 +249,7 @@ type Engine struct {
 // here(false) returns a source with this peer's own files, and here(true) one with only the files that every
 // peer may download. Equal calls must return equal sources, because a SourceSet compares them.
 func NewEngine(n *node.Node, blocked func(peer.ID) bool, here func(unscoped bool) Source) *Engine {
-	return &Engine{node: n, blocked: blocked, local: here, Distrusted: newDistrustList(),
+	return &Engine{began: time.Now(), node: n, blocked: blocked, local: here, Distrusted: newDistrustList(),
 		Transfers: Transfers{byID: map[content.ID]*Transfer{}}}
 }
 

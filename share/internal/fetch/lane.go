@@ -43,7 +43,8 @@ type lane struct {
 	decoder compression.Decoder // only used by the reading goroutine
 	saved   atomic.Int64        // number of bytes that compression has saved
 
-	writing sync.Mutex // held while writing frames
+	writing  sync.Mutex // held while writing frames
+	greeting []byte     // guarded by writing: a frame to send with the first request
 
 	mu      sync.Mutex
 	next    uint32              // guarded by mu: tag of the next request
@@ -67,11 +68,17 @@ type request struct {
 	ended  func(error) // if set, gets the result instead of the channel; mu is held during the call, so the function must not wait for the request
 }
 
-// newLane starts reading from s. gauge is nil if the peer must not compress. The caller must close the lane.
-func newLane(s node.Stream, gauge *compression.Gauge) *lane {
+// newLane starts reading from s. gauge is nil if the peer must not compress, and confirm if it gets no
+// confirmations. The caller must close the lane.
+func newLane(s node.Stream, gauge *compression.Gauge, confirm *confirmTerms) *lane {
 	l := &lane{stream: s, gauge: gauge, done: make(chan struct{}), pending: map[uint32]*request{}, in: patientReader{stream: s, begun: time.Now()}}
+	stopConfirming := func() {}
+	if confirm != nil {
+		stopConfirming = l.startConfirming(*confirm)
+	}
 	go func() { // close() ends this goroutine and waits for it
 		defer close(l.done)
+		defer stopConfirming()
 		l.resetAndFailRequests(l.readFrames())
 	}()
 	return l
@@ -93,6 +100,9 @@ func (l *lane) readFrames() error {
 		h, err := wire.ReadHeader(in, wire.AnswerMax)
 		if err != nil {
 			return err
+		}
+		if l.in.confirmer.takeNotice(h) {
+			continue
 		}
 		if h.Length > len(buf) {
 			buf = make([]byte, h.Length)
@@ -385,6 +395,9 @@ func (l *lane) cancelRequests(asked []*request, first uint32) {
 // then ends all requests with the actual error.
 func (l *lane) writeFrames(frames []byte) {
 	l.writing.Lock()
+	if l.greeting != nil {
+		frames, l.greeting = append(l.greeting, frames...), nil
+	}
 	err := l.stream.SetWriteDeadline(time.Now().Add(RequestWrite))
 	if err == nil {
 		_, err = l.stream.Write(frames)
@@ -464,6 +477,8 @@ type patientReader struct {
 	until  time.Time
 	set    time.Time // deadline currently set on the stream
 
+	confirmer *confirmer // may be nil
+
 	begun    time.Time
 	readFrom atomic.Int64 // since when Read has waited for data, in nanoseconds after begun; 0: data is being processed or held back
 	received atomic.Int64 // number of bytes; any goroutine may read this field and readFrom
@@ -482,6 +497,9 @@ func (p *patientReader) Read(b []byte) (int, error) {
 	if n > 0 {
 		p.received.Add(int64(n))
 		p.readFrom.Store(0)
+		if p.confirmer != nil {
+			p.confirmer.recordRead(p.received.Load())
+		}
 	}
 	p.until = p.until.Add(awaitRateLimit(p.stream, n) + time.Duration(n)*time.Second/rateMin)
 	if most := time.Now().Add(answerStall); p.until.After(most) {

@@ -72,11 +72,11 @@ const (
 // OpenRemote opens a data stream to a peer that is connected or has known addresses. Downloads are limited by
 // e.Down and by the argument pace, which may be nil. The caller must close the result.
 func (e *Engine) OpenRemote(ctx context.Context, p peer.ID, pace *Limiter) (*Remote, error) {
-	return e.openCountedRemote(ctx, p, pace, nil)
+	return e.openCountedRemote(ctx, p, pace, nil, nil)
 }
 
-// openCountedRemote is like OpenRemote, and adds the bytes that arrive to received, which may be nil.
-func (e *Engine) openCountedRemote(ctx context.Context, p peer.ID, pace *Limiter, received *atomic.Int64) (*Remote, error) {
+// openCountedRemote is like OpenRemote, and adds the bytes that arrive to received. That and confirm may be nil.
+func (e *Engine) openCountedRemote(ctx context.Context, p peer.ID, pace *Limiter, received *atomic.Int64, confirm *confirmTerms) (*Remote, error) {
 	limits := []*Limiter{&e.Down}
 	if pace != nil {
 		limits = append(limits, pace)
@@ -86,7 +86,7 @@ func (e *Engine) openCountedRemote(ctx context.Context, p peer.ID, pace *Limiter
 		down.received = received
 		return down
 	}
-	w := &streamOpener{node: e.node, to: p, paced: paced, reopening: make(chan struct{}, 1)}
+	w := &streamOpener{node: e.node, to: p, paced: paced, confirm: confirm, reopening: make(chan struct{}, 1)}
 	if !e.NoCompression {
 		w.gauge = &compression.Gauge{}
 	}
@@ -113,7 +113,7 @@ func (e *Engine) openCountedRemote(ctx context.Context, p peer.ID, pace *Limiter
 // NewRemote returns the peer at the other end of s as a source. openBulk opens a bulk connection; it is nil
 // if the peer has none. Tests call NewRemote with a pipe.
 func NewRemote(p peer.ID, s node.Stream, openBulk func(context.Context) (node.Stream, error)) *Remote {
-	return &Remote{id: p, main: newLane(s, nil), openBulk: openBulk}
+	return &Remote{id: p, main: newLane(s, nil, nil), openBulk: openBulk}
 }
 
 func (r *Remote) Peer() peer.ID { return r.id }
@@ -336,7 +336,7 @@ func (r *Remote) openLane(ctx context.Context, id content.ID) *lane {
 	if err != nil {
 		return nil // the main connection still works
 	}
-	l := newLane(s, r.opener.gaugeIfSupported())
+	l := r.opener.startLane(s)
 	ctx, cancel := context.WithTimeout(ctx, RequestWrite)
 	defer cancel()
 	err = l.askAndWait(ctx, wire.DataRequest{Kind: wire.FrameInfo, ID: id}, func(wire.DataAnswer) error { return nil })

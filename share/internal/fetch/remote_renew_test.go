@@ -41,7 +41,7 @@ func TestRenewalUsesABetterConnectionAfterAFailedDial(t *testing.T) {
 	}
 	better, _ := peertest.NewPipe()
 	r.mu.Lock()
-	r.main = newLane(node.StreamOf(better), nil)
+	r.main = newLane(node.StreamOf(better), nil, nil)
 	r.mu.Unlock()
 	dial.Close()
 	l.Close()

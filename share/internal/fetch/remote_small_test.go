@@ -107,7 +107,7 @@ func TestManyTinyFilesDoNotRetireTheirConnection(t *testing.T) {
 	const rate = 1e6
 	for size, want := range map[int64]bool{1000: false, content.GroupSize: true} {
 		near, far := peertest.NewPipe()
-		busy := newLane(node.StreamOf(near), nil)
+		busy := newLane(node.StreamOf(near), nil, nil)
 		go io.Copy(io.Discard, far) // until busy is closed
 		made := files(100)
 		for _, f := range made {
@@ -125,7 +125,7 @@ func TestManyTinyFilesDoNotRetireTheirConnection(t *testing.T) {
 // When a connection is no longer wanted, its peer must not first send all pending files over it.
 func TestRetiredConnectionsCancelSmallFiles(t *testing.T) {
 	near, far := peertest.NewPipe()
-	l := newLane(node.StreamOf(near), nil)
+	l := newLane(node.StreamOf(near), nil, nil)
 	defer l.close()
 	go func() {
 		l.requestSmallFiles(files(1), false, func(*SmallFile, []byte, error) {})

@@ -148,7 +148,7 @@ func TestBulkConnectionsAreOpenedAfterReplacement(t *testing.T) {
 	defer r.Close()
 	r.OpenBulkConns(t.Context(), content.ID{})
 	old := r.main
-	if !r.replaceMainConn(t.Context(), old, newLane(node.StreamOf(second), nil)) || !r.replaceMainConn(t.Context(), old, newLane(node.StreamOf(third), nil)) {
+	if !r.replaceMainConn(t.Context(), old, newLane(node.StreamOf(second), nil, nil)) || !r.replaceMainConn(t.Context(), old, newLane(node.StreamOf(third), nil, nil)) {
 		t.Error("there is no usable connection after the replacement")
 	}
 	close(replaced)

@@ -37,7 +37,8 @@ type streamOpener struct {
 	paced     func(node.Stream) node.Stream
 	reopening chan struct{} // capacity 1; full while a lost connection is being replaced
 
-	gauge *compression.Gauge // measures all lanes to the peer; nil: compression is turned off
+	gauge   *compression.Gauge // measures all lanes to the peer; nil: compression is turned off
+	confirm *confirmTerms      // nil: the peer must not yield
 }
 
 // gaugeIfSupported returns the gauge for a new lane, or nil if the peer must not compress. Call it after a stream was
@@ -77,7 +78,7 @@ func (w *streamOpener) openBestLane(ctx context.Context, o node.OpenOptions) (*l
 	if err != nil {
 		return nil, err
 	}
-	l := newLane(w.paced(node.StreamOf(s)), w.gaugeIfSupported())
+	l := w.startLane(w.paced(node.StreamOf(s)))
 	l.addrs = []ma.Multiaddr{s.Conn().RemoteMultiaddr()}
 	if l.stream.Via() != node.ViaRelay || l.pingWithin(ctx, relayAnswerMax) {
 		return l, nil
@@ -86,7 +87,7 @@ func (w *streamOpener) openBestLane(ctx context.Context, o node.OpenOptions) (*l
 	if s, err = w.node.Open(ctx, w.to, wire.DataProtocol, node.OpenOptions{}); err != nil {
 		return nil, fmt.Errorf("%w, which it does not accept for file data: %w", node.ErrRelayOnly, err)
 	}
-	return newLane(w.paced(node.StreamOf(s)), w.gaugeIfSupported()), nil
+	return w.startLane(w.paced(node.StreamOf(s))), nil
 }
 
 // openOverLAN returns a stream over the local network, or nil. The peer may have joined the local network while
@@ -96,7 +97,7 @@ func (w *streamOpener) openOverLAN(ctx context.Context) *lane {
 	if err != nil {
 		return nil
 	}
-	l := newLane(w.paced(s), w.gaugeIfSupported())
+	l := w.startLane(w.paced(s))
 	if !l.pingWithin(ctx, relayAnswerMax) { // only an answer shows that the peer has accepted the stream
 		l.close()
 		return nil

@@ -35,6 +35,8 @@ type SourceSet struct {
 	// Patience is how long to wait for a useful source that went offline. 0: do not wait, and do not redial
 	// peers that can't be reached at first.
 	Patience time.Duration
+	// InBackground means that nobody waits for the download, so it leaves most of a busy line to others.
+	InBackground bool
 
 	// Scoped is true if not all peers may download this content. It is set before the download starts, or by
 	// AcceptScoped.

@@ -205,7 +205,7 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 	err := ss.engine.node.Connect(bounded, p)
 	var r *Remote
 	if err == nil {
-		r, err = ss.engine.openCountedRemote(ctx, p.ID, ss.Pace, &ss.Received)
+		r, err = ss.engine.openCountedRemote(ctx, p.ID, ss.Pace, &ss.Received, ss.chooseConfirmTerms())
 	}
 	if err == nil {
 		r.lanes, r.wasUseful, r.removed = ss.bulkConnsPerSource, wasUseful, make(chan struct{})

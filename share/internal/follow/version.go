@@ -77,7 +77,7 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 	if f.Tried == f.Version && !f.Unfinished && f.Scope == m.Scope && isUnchangedSinceUpdate(f, root) {
 		return got, nil
 	}
-	d := fo.NewDownload(what, download.Options{AcceptChange: true, Peers: f.Peers, Patience: -1, Progress: progress, Note: func(text string) {
+	d := fo.NewDownload(what, download.Options{AcceptChange: true, InBackground: true, Peers: f.Peers, Patience: -1, Progress: progress, Note: func(text string) {
 		fo.Log.Debug("following a directory", "dir", f.Dir, "note", text)
 	}})
 	d.Seeds = saving.SeedsForUpdate(f.Dir)

@@ -110,6 +110,7 @@ func (s *Store) fetchReplica(ctx context.Context, id, attrs content.ID, o Option
 	m := report.NewMeter(o.Progress, report.PhaseLocal)
 	sources := s.Engine.NewSourceSet(m)
 	sources.Pace = &s.rate
+	sources.InBackground = o.InBackground
 	sources.LeaveOutScoped() // exclude restricted files, because every peer that knows the ID can download the replica
 	var serving saving.ServedTransfers
 	h := &replicaDownload{store: s, id: id, attrs: attrs, options: o, dir: s.incompleteDir(id), job: &saving.Job{

@@ -172,6 +172,7 @@ func (s *scrubRun) sourcesForRepair(ctx context.Context) *fetch.SourceSet {
 	if s.sourceSet == nil {
 		s.sourceSet = s.store.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseDialling))
 		s.sourceSet.Pace = &s.store.rate
+		s.sourceSet.InBackground = true
 		for _, p := range s.options.Sources {
 			s.sourceSet.TryPeer(ctx, p)
 		}

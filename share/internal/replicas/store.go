@@ -46,12 +46,13 @@ type Shares interface {
 
 // Options has the same fields as share.HoldOptions, which documents them.
 type Options struct {
-	Kind     names.Kind
-	Size     int64
-	Sources  []peer.AddrInfo
-	Adopt    bool
-	Previous content.ID
-	Progress func(report.Progress)
+	Kind         names.Kind
+	Size         int64
+	Sources      []peer.AddrInfo
+	Adopt        bool
+	Previous     content.ID
+	InBackground bool
+	Progress     func(report.Progress)
 }
 
 // ScrubOptions has the same fields as share.ScrubOptions, which documents them.

@@ -21,6 +21,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/local"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/internal/yielding"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -53,6 +54,9 @@ type dataServer struct {
 	used  int               // number of bytes in the buffer out
 	saved int               // number of bytes by which compression has shortened the frames in out
 
+	windowed   *yielding.Stream // the stream below the rate limit
+	isYielding bool             // what the peer was last told
+
 	compressor *compression.Sender
 	lineRate   atomic.Uint32 // DataRequest.LineRate of the newest request, which may still be in the queue
 	workBegan  time.Time     // end of the last wait, write or chunk group; the time since then was spent on the next group
@@ -72,13 +76,14 @@ var serveBatches = sync.Pool{New: func() any { return new([serveBatch]byte) }}
 func (s *Server) ServeData(ctx context.Context, stream node.Stream) error {
 	s.uploads.beginStream(stream.Peer(), stream.Via())
 	defer s.uploads.endStream(stream.Peer())
-	stream, stop := s.Limit.PaceUp(ctx, stream)
+	windowed := s.paths.Wrap(stream)
+	stream, stop := s.Limit.PaceUp(ctx, windowed)
 	defer stop()
 	from := s.Access.Asker(stream.Peer(), stream.Via())
 	d := &dataServer{
 		server: s, stream: stream, from: from, allow: s.Access.MayDownload(from),
 		queue: make(chan taggedRequest, wire.RequestsOpenMax), open: map[uint32]bool{},
-		compressor: compression.NewSender(s.encoders),
+		compressor: compression.NewSender(s.encoders), windowed: windowed,
 	}
 	d.sent.Store(new(time.Now()))
 	defer d.releaseBuffer()
@@ -87,6 +92,7 @@ func (s *Server) ServeData(ctx context.Context, stream node.Stream) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		defer close(d.queue)
+		defer windowed.End()
 		err := d.readRequests(ctx)
 		if err != nil {
 			stream.Reset() // ends answerQueuedRequests
@@ -118,6 +124,12 @@ func (d *dataServer) readRequests(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if h.Kind == wire.FrameConfirm {
+			if err := d.recordConfirmation(payload); err != nil {
+				return err
+			}
+			continue
+		}
 		q, err := wire.DecodeDataRequest(h.Kind, payload)
 		if err != nil {
 			return err
@@ -135,6 +147,27 @@ func (d *dataServer) readRequests(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+func (d *dataServer) recordConfirmation(payload []byte) error {
+	c, err := wire.DecodeConfirmation(payload)
+	if err != nil || d.server.NoYielding {
+		return err
+	}
+	return d.windowed.Confirm(c)
+}
+
+// reportYielding tells the peer if the stream has begun or ceased to yield.
+func (d *dataServer) reportYielding() error {
+	if d.isYielding == d.windowed.IsYielding() {
+		return nil
+	}
+	kind := wire.FrameFullSpeed
+	if d.isYielding = !d.isYielding; d.isYielding {
+		kind = wire.FrameYielding
+	}
+	_, err := d.stream.Write(wire.AppendHeader(nil, kind, 0, 0))
+	return err
 }
 
 // awaitRequest waits for the first byte of a request, and sets the deadline for the rest of the request. There is no
@@ -339,7 +372,10 @@ func (d *dataServer) flush() error {
 		return err
 	}
 	d.sending.Store(true)
-	_, err := d.stream.Write(d.out[:d.used])
+	err := d.reportYielding()
+	if err == nil {
+		_, err = d.stream.Write(d.out[:d.used])
+	}
 	d.sent.Store(new(time.Now()))
 	d.sending.Store(false)
 	if err == nil {

@@ -32,6 +32,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/thumbnail"
 	"github.com/p2pshare/p2pshare/share/internal/trust"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/internal/yielding"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -46,6 +47,8 @@ type Config struct {
 	Limit     *fetch.Limiter // limits the rate at which content is sent
 	// NoCompression makes this peer send all content uncompressed.
 	NoCompression bool
+	// NoYielding makes this peer send as fast as the connection allows.
+	NoYielding bool
 	// Visitor is true if this peer serves only the content that it is downloading.
 	Visitor bool
 	// Serving, if set, receives reports about the downloads of other peers; see share.Config.
@@ -59,6 +62,7 @@ type Config struct {
 type Server struct {
 	Config
 	uploads  uploads
+	paths    yielding.Paths
 	encoders *compression.Encoders
 	cursors  cursorMaker
 	lists    throttle // creates pages of the list of shares one at a time
@@ -111,13 +115,16 @@ const (
 
 // Handle registers the handlers of the protocols with the node.
 func (s *Server) Handle() {
-	s.Node.AdmitOutsiders(wire.MetaProtocol, wire.DataProtocol, wire.RecipeProtocol, wire.PassedOnProtocol, wire.CompressionProtocol)
+	s.Node.AdmitOutsiders(wire.MetaProtocol, wire.DataProtocol, wire.RecipeProtocol, wire.PassedOnProtocol, wire.CompressionProtocol, wire.ConfirmProtocol)
 	s.handleRecipes()
 	s.handleThumbnails()
 	s.Node.Handle(wire.MetaProtocol, node.HandlerConfig{PerPeer: MetaStreamsMax, Busy: answerMetaBusy}, s.serveMeta)
 	s.Node.HandleBulk(wire.DataProtocol, node.HandlerConfig{PerPeer: DataStreamsMax, Busy: answerDataBusy}, node.HandlerConfig{PerPeer: BulkConnsMax, Sure: bulkConnsSure, Total: bulkConnsInAll}, s.ServeData)
 	refuse := func(context.Context, network.Stream) error { return report.ErrRefused }
 	s.Node.Handle(wire.PassedOnProtocol, node.HandlerConfig{}, refuse)
+	if !s.NoYielding {
+		s.Node.Handle(wire.ConfirmProtocol, node.HandlerConfig{}, refuse)
+	}
 	if !s.NoCompression {
 		s.Node.Handle(wire.CompressionProtocol, node.HandlerConfig{}, refuse)
 	}

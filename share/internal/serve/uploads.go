@@ -91,7 +91,11 @@ func (u *uploads) countSent(p peer.ID, id content.ID, bytes int) {
 
 // Uploads returns the running uploads, the largest first.
 func (s *Server) Uploads() ([]report.Upload, error) {
-	return s.addNamesToUploads(s.uploads.listRunning(time.Now()))
+	running := s.uploads.listRunning(time.Now())
+	for i, u := range running {
+		running[i].Yielding = s.paths.IsYielding(u.Peer)
+	}
+	return s.addNamesToUploads(running)
 }
 
 // EndedUploads returns the uploads that have ended since the last call, 100 at most.

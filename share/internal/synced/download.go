@@ -214,6 +214,7 @@ func (up *updater) stageTargets(ctx context.Context, dir *os.Root, how *saving.J
 	source, copies := up.syncer.Files.CopiesForSynced(up.served.key)
 	crowd.UseOnly(source)
 	crowd.Private = true
+	crowd.InBackground = true
 	crowd.Scoped.Store(true)
 	crowd.ExpectBytes(ctx, size)
 	var offering sync.WaitGroup
