@@ -52,6 +52,15 @@ var rows = []struct {
 	{"far-send", rowFarSend},
 	{"lossy", rowLossy},
 	{"lossy-bbr", rowLossyBBR},
+	{"house", rowHouse},
+	{"house-5", rowHouseAt(5, false)},
+	{"house-5-quic", rowHouseAt(5, true)},
+	{"house-20", rowHouseAt(20, false)},
+	{"house-20-quic", rowHouseAt(20, true)},
+	{"house-100", rowHouseAt(100, false)},
+	{"house-100-quic", rowHouseAt(100, true)},
+	{"house-three", rowHouseThree},
+	{"house-rough", rowHouseRough},
 	{"liar", rowLiar},
 	{"slow", rowSlow},
 	{"besieged", rowBesieged},
@@ -107,7 +116,7 @@ func TestTransfer(t *testing.T) {
 	for _, row := range rows {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
-			if slices.Contains(variants, row.name) {
+			if slices.Contains(variants, row.name) || strings.HasPrefix(row.name, "house") {
 				testset.SoakOnly(t, "only measures")
 			}
 			x := &trial{TB: t, row: row.name, more: func() bool { return false }}

@@ -34,7 +34,7 @@ func (nw *Network) FarWithLoss(rtt time.Duration, loss float64, mtu string) (her
 	nw.T.Helper()
 	here, there = nw.Host("here"), nw.Host("there")
 	a, b := nw.tunnel(here, "tun0", "10.78.0.2/24", mtu), nw.tunnel(there, "tun0", FarAddress+"/24", mtu)
-	nw.connectTunnels(a, b, rtt/2, loss)
+	nw.connectTunnels(a, b, rtt/2, 0, loss)
 	return here, there
 }
 
@@ -46,18 +46,27 @@ func (nw *Network) FarApart(n int, rtt time.Duration, loss float64) (hosts []str
 	nw.RunIn(router, "sysctl", "-qw", "net.ipv4.ip_forward=1")
 	for i := 1; i <= n; i++ {
 		host, address, dev := nw.Host(fmt.Sprint("far", i)), fmt.Sprint("10.78.0.", i), fmt.Sprint("tun", i)
-		nw.connectTunnels(nw.tunnel(host, dev, address+"/24", "1500"), nw.tunnel(router, dev, "10.78.0.254/32", "1500"), rtt/4, loss/2)
+		nw.connectTunnels(nw.tunnel(host, dev, address+"/24", "1500"), nw.tunnel(router, dev, "10.78.0.254/32", "1500"), rtt/4, 0, loss/2)
 		nw.RunIn(router, "ip", "route", "add", address, "dev", dev)
 		hosts = append(hosts, host)
 	}
 	return hosts
 }
 
+// connectRouters creates two namespaces, whose interfaces tun0 have the delay and the loss of a line.
+func (nw *Network) connectRouters(l Line) (here, there string) {
+	nw.T.Helper()
+	here, there = nw.Host("here"), nw.Host("there")
+	a, b := nw.tunnel(here, "tun0", "10.78.0.2/24", "1500"), nw.tunnel(there, "tun0", FarAddress+"/24", "1500")
+	nw.connectTunnels(a, b, l.RoundTrip/2, l.Jitter, l.Loss)
+	return here, there
+}
+
 // connectTunnels carries packets in both directions until the test ends.
-func (nw *Network) connectTunnels(a, b *os.File, delay time.Duration, loss float64) {
+func (nw *Network) connectTunnels(a, b *os.File, delay, jitter time.Duration, loss float64) {
 	var carrying sync.WaitGroup
-	carrying.Go(func() { carry(a, b, delay, loss) })
-	carrying.Go(func() { carry(b, a, delay, loss) })
+	carrying.Go(func() { carry(a, b, delay, jitter, loss) })
+	carrying.Go(func() { carry(b, a, delay, jitter, loss) })
 	nw.T.Cleanup(func() {
 		if err := errors.Join(a.Close(), b.Close()); err != nil {
 			nw.T.Error(err)
@@ -115,7 +124,7 @@ func openTunnel(ns, dev string) (fd int, err error) {
 
 // carry forwards packets from one tunnel to another until one of them is closed. It drops some packets
 // according to loss.
-func carry(from, to *os.File, delay time.Duration, loss float64) {
+func carry(from, to *os.File, delay, jitter time.Duration, loss float64) {
 	type packet struct {
 		due  time.Time
 		data []byte
@@ -140,8 +149,12 @@ func carry(from, to *os.File, delay time.Duration, loss float64) {
 		if chance.Float64() < loss {
 			continue
 		}
+		late := delay
+		if jitter > 0 {
+			late += time.Duration(chance.Int64N(int64(jitter)))
+		}
 		select {
-		case queue <- packet{time.Now().Add(delay), append([]byte(nil), buf[:n]...)}:
+		case queue <- packet{time.Now().Add(late), append([]byte(nil), buf[:n]...)}:
 		default: // the queue is full, so the packet is lost
 		}
 	}

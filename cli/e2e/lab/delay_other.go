@@ -14,3 +14,5 @@ func (nw *Network) Far(time.Duration) (here, there string) {
 func (nw *Network) FarWithLoss(rtt time.Duration, _ float64, _ string) (here, there string) {
 	return nw.Far(rtt)
 }
+
+func (nw *Network) connectRouters(l Line) (here, there string) { return nw.Far(l.RoundTrip) }

@@ -1,0 +1,17 @@
+package lab
+
+import (
+	"os/exec"
+	"testing"
+)
+
+// Python is the interpreter that finds the modules of Debian's packages.
+const Python = "/usr/bin/python3"
+
+// NeedLibtorrent skips the test if libtorrent is missing.
+func NeedLibtorrent(t testing.TB) {
+	t.Helper()
+	if exec.Command(Python, "-c", "import libtorrent").Run() != nil {
+		t.Skip("needs the Debian package python3-libtorrent")
+	}
+}
