@@ -182,7 +182,7 @@ func TestDetailsAreOnlyInTheLongHelp(t *testing.T) {
 		if long := runCommand(t, strings.Fields("help "+name)...); !containsWords(long, details) {
 			t.Errorf("help %s lacks the details:\n%s", name, long)
 		}
-		if short := runCommand(t, strings.Fields(name+" --help")...); containsWords(short, details) || !strings.Contains(short, "More details: ") {
+		if short := runCommand(t, strings.Fields(name+" --help")...); containsWords(short, details) || !strings.Contains(short, "more details: ") {
 			t.Errorf("%s --help has the details, or lacks the way to them:\n%s", name, short)
 		}
 	})

@@ -101,7 +101,7 @@ type stayRequests struct {
 // serveStayRequest answers POST /stay.
 func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Stream) (api.Event, error) {
 	if s.cfg.Service < api.ServiceServing {
-		return nil, fault.Errorf(fault.Refused, "this device runs for one command only, and serves nothing").WithHint("start p2pshare daemon")
+		return nil, fault.Errorf(fault.Refused, "p2pshare runs for one command only, and serves nothing").WithHint("start p2pshare daemon")
 	}
 	if err := checkCommand(req.Command); err != nil {
 		return nil, err

@@ -104,7 +104,7 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 		return s.setSyncPause(req)
 	}
 	if s.cfg.Service < api.ServiceServing {
-		return nil, fault.Errorf(fault.Refused, "this device runs for one command only, and syncs nothing").WithHint("start p2pshare daemon")
+		return nil, fault.Errorf(fault.Refused, "p2pshare runs for one command only, and syncs nothing").WithHint("start p2pshare daemon")
 	}
 	api.DescribeTask(r.Context(), "syncing a folder", req.Code == "" && req.Answer == "") // a code and an answer work only once
 	o := share.SyncOptions{Exclude: req.Exclude, Only: req.Only, ChooseLater: req.ChooseLater,

@@ -80,7 +80,7 @@ func CheckHostName(name string) error {
 		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-._", r))
 	}
 	if name == "" || len(name) > 253 || strings.ContainsFunc(name, other) {
-		return errors.New("not the name of a device alone, like files.example.org")
+		return errors.New("not a host name alone, like files.example.org")
 	}
 	return nil
 }

@@ -42,8 +42,8 @@ func ExplainForbiddenSocket(home string, unread ...string) error {
 		defer open.Close()
 	}
 	if name := findForbiddenFile(home, unread); name != "" {
-		return fault.Errorf(fault.Failed, "a device that was started by another user, probably through sudo, has created files that you can't use, such as %s", share.Escape(filepath.Join(home, name))).
-			OfKind("no_permission").WithHint("when that device no longer runs, take them back: sudo chown -R %d %s", os.Getuid(), dir)
+		return fault.Errorf(fault.Failed, "a p2pshare that was started by another user, probably through sudo, has created files that you can't use, such as %s", share.Escape(filepath.Join(home, name))).
+			OfKind("no_permission").WithHint("when that process has ended, take them back: sudo chown -R %d %s", os.Getuid(), dir)
 	}
 	if err != nil {
 		return err

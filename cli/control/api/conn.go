@@ -22,7 +22,7 @@ import (
 )
 
 // ErrNoPeer is returned by Connect if no peer is running for the data directory.
-var ErrNoPeer = errors.New("no device is running")
+var ErrNoPeer = errors.New("no daemon is running")
 
 // AnswerTimeout is the usual time limit for Connect. A peer that accepts the connection but sends nothing is
 // starting, stopping or stuck.

@@ -255,4 +255,4 @@ func (line *GroupStatus) areAllAdminsOffline(admins int) bool {
 
 // NewAddresses tells the user what to do if members are running but can't be reached. After a power cut, all
 // of them may have new addresses.
-const NewAddresses = "if they are running, their addresses may have changed: start this device with p2pshare daemon --peer ADDRESS (p2pshare id prints the address there)"
+const NewAddresses = "if they are running, their addresses may have changed: run p2pshare daemon --peer ADDRESS (p2pshare id prints the address there)"

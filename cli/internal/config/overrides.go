@@ -78,7 +78,7 @@ func (s *Settings) FindOverride(key string) control.SettingLock {
 func (s *Settings) CheckNotOverridden(values map[string]any) error {
 	for key := range values {
 		if s.FindOverride(key).By != "" {
-			return fault.Errorf(fault.Refused, "this device was started with %s from the %s, which overrides %s", key, s.Values[key].from, FileName).
+			return fault.Errorf(fault.Refused, "p2pshare was started with %s from the %s, which overrides %s", key, s.Values[key].from, FileName).
 				WithHint("start it without, or change it there").OfKind("setting_locked")
 		}
 	}

@@ -145,7 +145,7 @@ func RunInBackground(ctx context.Context, con *console.Console, s *config.Settin
 	}
 	reconcileSettings(ctx, con, use, false)
 	if client.Hello().Temporary {
-		con.PrintNote("this pauses when process %d ends, until a device runs again; to continue in the background, run p2pshare daemon", client.Hello().PID)
+		con.PrintNote("this pauses when process %d ends, until p2pshare runs again; to continue in the background, run p2pshare daemon", client.Hello().PID)
 	}
 	return fn(client)
 }

@@ -48,7 +48,7 @@ func connectOrStartPeer(ctx context.Context, con *console.Console, s *config.Set
 			if busy != "" {
 				if !noted && time.Since(began) >= waitNoteAfter {
 					noted = true
-					con.PrintNote("this device starts when process %d, which is still %s", client.Hello().PID, busy)
+					con.PrintNote("p2pshare starts when process %d, which is still %s", client.Hello().PID, busy)
 				}
 				deadline = time.Now().Add(homeWait)
 				continue

@@ -93,7 +93,7 @@ func confirmRecovery(con *console.Console, cmd *cobra.Command, s groups.GroupSur
 		return nil // this recovery loses no changes, so there is nothing to confirm
 	case s.Leader != "" && s.NoAdmin && req.Key == "":
 		return fault.Errorf(fault.Refused, "%s has a leader, but no admin answers", name).
-			WithHint("start the device of an admin; if it is lost permanently, run this command on the leader, %s, with the recovery key that group create printed: --key FILE", share.Escape(string(s.Leader)))
+			WithHint("start p2pshare on an admin's device; if it is lost permanently, run this command on the leader, %s, with the recovery key that group create printed: --key FILE", share.Escape(string(s.Leader)))
 	case s.Leader != "" && s.NoAdmin && s.Leader != s.Members[0].Peer: // s.Members[0] is this peer
 		return fault.Errorf(fault.Refused, "%s leads %s, and only the leader can continue without an admin", share.Escape(string(s.Leader)), name).
 			WithHint("run this command on that device")

@@ -105,7 +105,7 @@ func runDaemonUntilRestart(ctx context.Context, con *console.Console, s *config.
 		return nil
 	})
 	if started && err != nil && ctx.Err() != nil {
-		con.Logger().Warn("device did not stop cleanly", "err", err)
+		con.Logger().Warn("p2pshare did not stop cleanly", "err", err)
 		return started, nil
 	}
 	if errors.Is(err, node.ErrListen) && strings.Contains(err.Error(), "permission denied") { // libp2p keeps only the text

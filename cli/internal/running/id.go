@@ -22,7 +22,7 @@ func IDCommand(con *console.Console) *cobra.Command {
 		Use:   "id [--words [DEVICE]]",
 		Short: "Print this device's ID and addresses, or the key of a name",
 		Long: `The addresses have the form that --peer and --bootstrap take. With --name it prints
-the key under which that name is announced; this starts no device.
+the key under which that name is announced; this starts no daemon.
 
 With --words it prints four words that stand for this device's ID, or for that of DEVICE.
 They are easier to compare than an ID, and the web interface shows the same ones.`,

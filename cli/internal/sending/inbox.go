@@ -101,7 +101,7 @@ func runInboxAccept(con *console.Console, cmd *cobra.Command, ids []string, req 
 			return nil, err
 		}
 		if use.Own != nil {
-			con.PrintNote("it is downloaded while a device runs: start p2pshare daemon, or p2pshare receive")
+			con.PrintNote("it is downloaded while p2pshare runs: start p2pshare daemon, or p2pshare receive")
 		}
 		printReceivedText(con, changed.Text)
 		return changed, nil

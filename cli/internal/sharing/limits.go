@@ -17,7 +17,7 @@ import (
 func LimitsCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "limits",
-		Short: "Show or change the rates and the cache size of the running p2pshare",
+		Short: "Show or change the rates and the cache size of the daemon",
 		Long: `A change applies at once, also to transfers in progress, and lasts until the device
 stops. If the cache is larger than the new size, the rest is deleted. To keep a
 limit, set max_up, max_down or cache_max in config.toml: p2pshare config explains

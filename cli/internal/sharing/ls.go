@@ -62,7 +62,7 @@ func listShares(ctx context.Context, con *console.Console, use *connect.Session,
 	defer func() {
 		con.Out.Flush() // the note belongs below the list
 		if forOthers && use.Own != nil {
-			con.PrintNote("no device is running, so nobody can download this now; p2pshare daemon shares it")
+			con.PrintNote("no daemon is running, so nobody can download this now; p2pshare daemon shares it")
 		} else if hello := use.Hello(); forOthers && hello.PassesOn && !hello.ServesShares() {
 			con.PrintNote("the running p2pshare serves only the download of get --serve; p2pshare daemon shares everything")
 		} else if forOthers && !use.Hello().ServesShares() {
