@@ -231,11 +231,11 @@ func TestLearnTellsWhatListensInstead(t *testing.T) {
 func TestLearnTellsWhenNothingListens(t *testing.T) {
 	free := port(t)
 	_, err := learner(t).Learn(t.Context(), unknownAt(free))
-	if want := fmt.Sprintf("identify the peer at 127.0.0.1:%d: connection refused", free); err == nil || !errors.Is(err, syscall.ECONNREFUSED) || err.Error() != want {
+	if want := fmt.Sprintf("identify the device at 127.0.0.1:%d: connection refused", free); err == nil || !errors.Is(err, syscall.ECONNREFUSED) || err.Error() != want {
 		t.Errorf("Learn = %v, want %s", err, want)
 	}
 	_, err = learner(t).Learn(t.Context(), peer.AddrInfo{Addrs: []ma.Multiaddr{ma.StringCast("/dns/name.invalid/tcp/1")}})
-	if err == nil || !strings.HasPrefix(err.Error(), "identify the peer at name.invalid:1: ") || errors.Is(err, ErrNotPeer) {
+	if err == nil || !strings.HasPrefix(err.Error(), "identify the device at name.invalid:1: ") || errors.Is(err, ErrNotPeer) {
 		t.Errorf("Learn of a name that does not exist = %v", err)
 	}
 }

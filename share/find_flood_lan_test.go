@@ -211,7 +211,7 @@ func TestWhoDoesNotAnswerInTimeIsTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn)
-	if !r.noted("3 more peers claim this name but did not respond in time") {
+	if !r.noted("3 more devices claim this name but did not respond in time") {
 		t.Errorf("notes %q do not tell of those that say nothing", r.notes)
 	}
 	if err := r.getter.lib.Block(r.ann.ID(), zeroID); err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
+	"github.com/p2pshare/p2pshare/share"
 )
 
 // awaitActivity waits until the activity list of p has exactly these rows, which are sorted.
@@ -52,11 +53,14 @@ func TestActivityListsWhatABrowserTookOfAnOffer(t *testing.T) {
 			b := newBrowser(t, &links.ServingLink{URL: o.Link})
 			b.open(o.Link)
 			b.do("GET", "/file/1", "", nil)
-			awaitThat(t, "the browser has left", func() bool { return !p.server.links.IsInUse(o.ID) })
+			awaitThat(t, "the browser has 1 of 2", func() bool {
+				takers := p.lib.Offers()[0].Takers
+				return len(takers) == 1 && takers[0].Picked == share.OfferPick{Count: 1, Size: 3, Of: 2}
+			})
 			p.lib.EndOffer(t.Context(), o.ID)
 		}
 	})
-	awaitActivity(t, p, "send stopped a.txt 0/5 ", "upload unconfirmed b.txt 3/3 127.0.0.1")
+	awaitActivity(t, p, "send done a.txt 0/5 127.0.0.1")
 }
 
 // The thumbnail is larger than this picture, so its bytes would count as a whole download.

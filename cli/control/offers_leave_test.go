@@ -29,12 +29,12 @@ func TestLeaveWithoutAHolder(t *testing.T) {
 			t.Errorf("send to leave at %q: %+v, want no_holder because %s", req.At, e, reason)
 		}
 	}
-	check(offers.SendRequest{}, "no device has a contact")
-	check(offers.SendRequest{At: bob.node.ID().String()}, "it stores nothing for this device")
+	check(offers.SendRequest{}, "you have no contact")
+	check(offers.SendRequest{At: bob.node.ID().String()}, "it stores nothing for this peer")
 	if _, err := ann.lib.TrustPeer(bob.node.ID(), "bob"); err != nil {
 		t.Fatal(err)
 	}
-	check(offers.SendRequest{}, "(bob: it stores nothing for this device)")
+	check(offers.SendRequest{}, "(bob: it stores nothing for this peer)")
 	for _, bad := range []offers.SendRequest{{Text: "x", At: "nas"}, {Text: "x", Leave: true, To: "bob"}, {Text: "x", Leave: true, Link: true}} {
 		if _, err := client.SendDetached(t.Context(), bad, func(api.Event) {}); fault.Of(err) == nil || fault.Of(err).Code != fault.Usage {
 			t.Errorf("%+v: %v, want a usage error", bad, err)

@@ -419,6 +419,8 @@ func (l *live) offers(t *testing.T) {
 			kinds = append(kinds, kind)
 		}
 		if e, ok := e.(*offers.Offered); ok {
+			l.ask(l.client.HTTP, "POST", offers.PathOffers+"/uses", 200, `{"id":"`+e.ID+`","uses":1}`)
+			l.ask(l.client.HTTP, "POST", jobs.PathActivity+"/remove", 200, `{"id":"1"}`)
 			l.ask(l.client.HTTP, "POST", offers.PathOffers, 200, `{"id":"`+e.ID+`","address":"127.0.0.1"}`)
 			wrong := jobs.ReceiveRequest{Code: e.Code[:4] + "-zoo-zoo-zoo", Dir: l.bob.dir}
 			checkError(t, second(l.his.Receive(ctx, wrong, nil, func(api.Event) {})), &fault.Error{Code: fault.Refused})

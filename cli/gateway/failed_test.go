@@ -12,7 +12,7 @@ func TestAPersonIsToldOnAPage(t *testing.T) {
 	p := startPeer(t)
 	address := p.url + "/b3/" + strings.Repeat("ab", 32)
 	for dest, want := range map[string][2]string{
-		"document": {"text/html; charset=utf-8", "<h1>No peer that can be reached has it</h1>"},
+		"document": {"text/html; charset=utf-8", "<h1>No device that can be reached has it</h1>"},
 		"video":    {"text/plain; charset=utf-8", "p2pshare: b3:abab"},
 		"":         {"text/plain; charset=utf-8", "p2pshare: b3:abab"},
 	} {

@@ -21,7 +21,7 @@ func TestProgressLines(t *testing.T) {
 		{api.NewProgress(share.Progress{Phase: share.PhaseHashing, Done: 5, Total: 5}), "hashing  100 %  5 B of 5 B"},
 		{api.NewProgress(share.Progress{Phase: share.PhaseHashing}), "hashing"},
 		{api.NewProgress(share.Progress{Phase: share.PhaseLocal}), "looking here"},
-		{api.NewProgress(share.Progress{Phase: share.PhaseDHT, Done: 2, Sources: 1}), "asking the DHT  2 peers asked  1 provider found"},
+		{api.NewProgress(share.Progress{Phase: share.PhaseDHT, Done: 2, Sources: 1}), "searching further away  2 devices asked  1 provider found"},
 		{&api.Progress{Progress: share.Progress{Phase: share.PhaseWaiting, Done: 1, Total: 2, Rate: 5}, ETA: 1}, "waiting   50 %  1 B of 2 B"},
 		{api.NewProgress(share.Progress{Phase: share.PhaseFetching, Done: 1, Total: 2, Files: 7}), "fetching   50 %  1 B of 2 B  7 files"},
 	}

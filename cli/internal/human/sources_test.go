@@ -10,7 +10,7 @@ import (
 func TestLocalFilesAreNoSources(t *testing.T) {
 	for want, via := range map[string][]node.Via{
 		"1 peer":               {share.ViaLocal, node.ViaDirect},
-		"this machine":         {share.ViaLocal},
+		"this device":          {share.ViaLocal},
 		"2 peers and 1 mirror": {node.ViaLAN, share.ViaMirror, node.ViaDirect},
 		"2 mirrors":            {share.ViaMirror, share.ViaLocal, share.ViaMirror},
 	} {

@@ -25,7 +25,7 @@ func UICommand(con *console.Console) *cobra.Command {
 command runs p2pshare until Ctrl-C.
 
 The printed address logs in one browser, once, within a minute. Files that you drop
-on the web interface are copied into the folder of the setting folder. Downloads
+on the web interface are copied into the folder for received files. Downloads
 are also saved there, unless you choose another place.
 
 --send and --open are for the menus of the desktop. They start a daemon in the

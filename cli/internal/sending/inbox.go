@@ -26,7 +26,7 @@ func InboxCommand(con *console.Console) *cobra.Command {
 		Use:   "inbox",
 		Short: "List, accept or decline what others send to this device",
 		Long: `Others send files to this device with p2pshare send --to. Accepted files are saved in
-the folder of the setting folder, or with -o in another one. A daemon downloads
+the folder for received files, or with -o in another one. A daemon downloads
 them as soon as the sender can be reached. The setting inbox decides whose offers are
 accepted or refused automatically.`,
 		Example: "  p2pshare inbox\n  p2pshare inbox accept\n  p2pshare inbox decline k3x7",

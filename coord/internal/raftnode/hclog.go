@@ -31,8 +31,8 @@ var errorsOfOthers = map[string]bool{
 	"failed to decode incoming command":                         true,
 	"failed to flush response":                                  true,
 	"failed to accept connection":                               true,
-	"device has newer term, stopping replication":               true,
-	"device sees incorrect leader":                              true,
+	"peer has newer term, stopping replication":                 true,
+	"peer sees incorrect leader":                                true,
 	"target does not support pre-vote RPC, treating as granted": true,
 }
 
