@@ -16,15 +16,20 @@ import (
 func TestSecondStepsOnTheFirstPage(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "takes a browser")
-	ns := lab.NewNetwork(t).LAN(1)[0]
-	w := &household{t: t, b: lab.StartChromiumIn(t, ns)}
+	network := lab.NewNetwork(t)
+	ns := network.LAN(1)[0]
+	w := &household{t: t, lab: network, b: lab.StartChromiumIn(t, ns)}
 	h := habit{"en", appearance{name: "desktop", width: 1280, height: 900, scheme: "light"}}
+	bob := lab.NewLANPeer(t, ns)
+	network.Run("mount", "--mkdir", "-t", "tmpfs", "-o", "size=1m", "tmpfs", filepath.Join(bob.Dir, "Stick"))
+	t.Cleanup(func() { network.Run("umount", "--lazy", filepath.Join(bob.Dir, "Stick")) })
 	w.ann = newOwner(t, w.b, h, lab.NewLANPeer(t, ns), "ann-laptop")
-	w.bob = newOwner(t, w.b, h, lab.NewLANPeer(t, ns), "bob-pc")
+	w.bob = newOwner(t, w.b, h, bob, "bob-pc")
 	w.sendPastedFileThreeTimes(t)
 	w.sendThreeMessages(t)
 	w.removeMessage(t)
 	w.cancelSending(t)
+	w.acceptOntoFullDisk(t)
 	w.showAlbumToGuest(t)
 }
 
@@ -36,15 +41,17 @@ func (w *household) sendPastedFileThreeTimes(t *testing.T) {
 	ann.sees("plan.txt")
 	ann.press("bob-pc")
 	bob.write(t, 1, "Documents", "other")
-	bob.pressAll("Save elsewhere…", "Documents", "Choose “{}”")
-	bob.sees(bob.path("Documents", "plan.txt"))
+	bob.pressAll("Save elsewhere…", "Documents")
+	bob.turn().Run(`document.querySelector('dialog [name=name]').value = 'Tax'`)
+	bob.press("Choose “{}”")
+	bob.sees(bob.path("Documents", "Tax", "plan.txt"))
 
 	ann.pressAll("Send again", "bob-pc")
 	bob.pressAll("Always accept from {}", "Save contact")
 	ann.awaitRows(2)
 	ann.pressAll("Send again", "bob-pc")
 	bob.awaitRows(3)
-	lab.CheckSameFile(t, bob.path("Documents", "plan.txt"), bob.path("p2pshare", "plan.txt"))
+	lab.CheckSameFile(t, bob.path("Documents", "Tax", "plan.txt"), bob.path("p2pshare", "plan.txt"))
 
 	bob.pressAll("People", "Accept without asking")
 	w.b.Await("no tick", `document.querySelector('#people-list input:not(:checked, [aria-busy])')`)
@@ -101,6 +108,16 @@ func (w *household) cancelSending(t *testing.T) {
 	bob.press("Accept")
 	bob.at("film.mkv").sees("Open")
 	bob.misses("The sender has cancelled.*")
+}
+
+func (w *household) acceptOntoFullDisk(t *testing.T) {
+	w.ann.dropFiles("bob-pc", w.ann.write(t, 3e6, "big.iso"))
+	w.bob.pressAll("Save elsewhere…", "Home folder", "Stick")
+	w.bob.sees("There is no other folder in it.")
+	w.bob.press("Choose “{}”")
+	w.bob.sees("Not enough space:*")
+	w.ann.sees("The download has stopped*")
+	w.ann.press("Cancel")
 }
 
 func (w *household) showAlbumToGuest(t *testing.T) {

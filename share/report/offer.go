@@ -89,6 +89,8 @@ type OfferTaker struct {
 
 	Picked   OfferPick `json:"picked,omitzero"`    // set if the receiver has chosen and saved only a part of the offer
 	Browsing bool      `json:"browsing,omitempty"` // true: the receiver waits because its user looks at the files, not because a download has stopped
+	// true: the receiver waits although it had accepted the offer, because its download has stopped
+	Stopped bool `json:"stopped,omitempty"`
 }
 
 // UnmarshalJSON accepts the empty peer ID of a browser, which peer.ID refuses.

@@ -176,7 +176,7 @@ func (s *Server) retryUntilDone(ctx context.Context, t *transfer, attempt func(c
 // earlier if this machine moves to another network or a user changes t. If the offer changes, it returns
 // early too, but not before retryMin. The result is false if there must not be another attempt.
 func (s *Server) awaitRetry(ctx context.Context, t *transfer, err error, wait time.Duration, moved <-chan struct{}) (tryAgain bool) {
-	asked, soonest, latest := s.transfers.markWaiting(t), time.After(retryMin), time.After(wait)
+	asked, soonest, latest := s.transfers.markWaiting(t, err), time.After(retryMin), time.After(wait)
 	for news := false; !news || soonest != nil; {
 		var changed <-chan struct{}
 		if t.offer.ID != "" {
@@ -205,10 +205,13 @@ func (s *Server) awaitRetry(ctx context.Context, t *transfer, err error, wait ti
 
 // markWaiting marks the transfer t as waiting for its sources. The returned channel is closed when the user pauses,
 // resumes or cancels t, or immediately if t was already cancelled.
-func (ts *transfers) markWaiting(t *transfer) (changed <-chan struct{}) {
+func (ts *transfers) markWaiting(t *transfer, cause error) (changed <-chan struct{}) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	t.progress.Phase, t.progress.Rate, t.progress.ETA = share.PhaseWaiting, 0, 0
+	if t.obstacle = fault.Of(cause); t.obstacle.Code == fault.Unreachable || t.obstacle.Code == fault.NoAnswer {
+		t.obstacle = nil
+	}
 	changed = t.changed.Next()
 	if t.cancelled {
 		t.changed.Ring()

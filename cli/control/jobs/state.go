@@ -42,6 +42,7 @@ type transfer struct {
 	path      string
 	savedDir  bool // the download has saved a directory at path
 	failure   *fault.Error
+	obstacle  *fault.Error            // see Transfer.Obstacle
 	stop      context.CancelCauseFunc // cancels the current attempt; nil before the first one
 	changed   chans.Bell              // rings when the user pauses, resumes or cancels the transfer
 	cancelled bool                    // the user has cancelled the transfer
@@ -237,7 +238,7 @@ func (ts *transfers) withProgressTracking(t *transfer, o share.GetOptions) share
 	tell := o.Progress
 	o.Progress = func(p share.Progress) {
 		ts.mu.Lock()
-		t.progress = p
+		t.progress, t.obstacle = p, nil
 		t.hasData = t.hasData || p.Phase == share.PhaseFetching && p.Done > 0
 		ts.mu.Unlock()
 		if tell != nil {
@@ -274,6 +275,9 @@ func (t *transfer) describeTransfer() *Transfer {
 		State: t.state, Phase: p.Phase, Waits: p.Waits, Done: p.Done, Total: p.Total, Rate: p.Rate, ETA: api.Seconds(p.ETA),
 		Sources: slices.Clone(p.Peers), Error: t.failure, What: t.req.What, Offer: t.offer.ID,
 		Again: t.state == TransferFailed && t.req.Detached, Beside: t.beside, Yielding: p.Yielding && t.state == TransferRunning}
+	if t.state == TransferRunning && p.Phase == share.PhaseWaiting {
+		line.Obstacle = t.obstacle
+	}
 	if t.failure != nil {
 		line.Problem = t.failure.Message
 	}

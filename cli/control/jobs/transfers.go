@@ -140,6 +140,9 @@ type Transfer struct {
 
 	Yielding bool `json:"yielding,omitempty"` // true: the transfer has slowed down for other traffic on the line
 
+	// why the download waits for its next attempt, such as a full disk; left out: it does not wait, or for a source
+	Obstacle *fault.Error `json:"obstacle,omitempty"`
+
 	Again bool `json:"again,omitempty"` // true: the transfer has failed, and can be started again
 	// Alternative absolute path to save as. It is set if the download failed because another file already
 	// exists at its path.

@@ -50,7 +50,7 @@ func TestACancelledTransferDoesNotWait(t *testing.T) {
 		t.Fatal(err)
 	}
 	select {
-	case <-ts.markWaiting(x):
+	case <-ts.markWaiting(x, share.ErrUnreachable):
 	case <-time.After(time.Minute):
 		t.Error("it waits for those who have it")
 	}

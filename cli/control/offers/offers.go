@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"os"
 	"path/filepath"
 	"reflect"
 	"time"
@@ -267,6 +268,11 @@ func (s *Server) Accept(req InboxRequest) (share.Offer, error) {
 	}
 	if err := s.cfg.Folder.Make(dir); err != nil {
 		return share.Offer{}, err
+	}
+	if _, err := os.Stat(dir); err != nil { // each attempt in the background would fail
+		if err := os.Mkdir(dir, 0o777); err != nil {
+			return share.Offer{}, err
+		}
 	}
 	return s.cfg.Library.AcceptOffer(req.ID, dir, req.Always)
 }

@@ -46,6 +46,9 @@ func (d Devices) Transfer(t jobs.Transfer) string {
 	case share.PhasePreparing:
 		parts = append(parts, t.Waits)
 	}
+	if t.Obstacle != nil {
+		parts = append(parts, t.Obstacle.Message)
+	}
 	if t.Problem != "" {
 		parts = append(parts, t.Problem)
 	}

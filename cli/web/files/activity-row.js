@@ -9,7 +9,7 @@ import { messageBox, messageCopier } from './message.js'
 import { describePick, title } from './offers.js'
 import { findOnward, makeOnward } from './onward.js'
 import { thumbnail } from './pictures.js'
-import { chooseAgain } from './send.js'
+import { chooseAgain, wasSentHere } from './send.js'
 import { isInPlace, makeStrip } from './strip.js'
 import { among, isInvitation, petnames, size, visible, who } from './text.js'
 
@@ -23,7 +23,7 @@ import { among, isInvitation, petnames, size, visible, who } from './text.js'
  */
 
 /** @type {(row: Row) => string} A row is drawn again when its key changes. */
-export const rowKey = row => JSON.stringify([row, nameOtherSide(row), row.items?.map(findFolderID), findOnward(row)?.id])
+export const rowKey = row => JSON.stringify([row, here.folder, nameOtherSide(row), row.items?.map(findFolderID), findOnward(row)?.id])
 
 /**
  * @param {Row} row
@@ -35,7 +35,7 @@ export function makeRow(row, remove) {
   const name = title(row, t.messageTitle) || t.unknown
   const text = !isInvitation(row.text) && row.text
   const isFine = ['done', 'left'].includes(row.outcome) || row.action === 'upload'
-  const time = new Date(row.time).toLocaleTimeString(locale, { hour: '2-digit', minute: '2-digit' })
+  const time = new Date(row.time).toLocaleTimeString(locale, { hour: '2-digit', minute: '2-digit' }).replace(' ', '\u00a0')
   const mayPoseAsContact = row.action === 'receive' && row.alias && !row.petname && petnames().length > 0
   const onward = findOnward(row) && makeOnward(findOnward(row))
   const element = h('li', { class: 'past' },
@@ -58,7 +58,7 @@ export function makeRow(row, remove) {
 function makeSender({ action, offer, count, items = [] }, text, name) {
   const files = items.length === count && items.every(isInPlace) ? items : undefined
   const canPassOn = ['receive', 'download'].includes(action) && files?.length
-  if (action === 'send' ? !count && !text : !canPassOn) return
+  if (action === 'send' ? !count && !text || !files && !wasSentHere(offer) : !canPassOn) return
   const label = canPassOn ? t.sendDots : t.sendAgain
   return Object.assign(button(label, t.onThing(label, name), () => chooseAgain(canPassOn ? { files } : { offer, files, text })), { className: 'plain' })
 }
@@ -78,7 +78,7 @@ function makeItemList(row) {
   const box = h('div', {}, list)
   const drawItems = () => pages(list, row.items, item => item, item => ({ element: h('li', { class: 'item' }, makeIcon(item),
     h('div', { class: 'text' }, h('bdi', {}, visible(item.name)),
-      h('p', { class: 'meta' }, describePlace(item, row) || row.action === 'receive' && t.activityOutcomes.failed)), h('div', { class: 'acts' }, makeButtons(item))) }), '', drawItems, 3)
+      h('p', { class: 'meta' }, describePlace(item, row) || !item.path && row.action === 'receive' && t.activityOutcomes.failed)), h('div', { class: 'acts' }, makeButtons(item))) }), '', drawItems, 3)
   drawItems()
   return box
 }

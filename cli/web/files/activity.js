@@ -13,6 +13,7 @@ import { rememberAlias, visible } from './text.js'
 /** @import { Row } from './activity-row.js' */
 
 const step = 20
+const recentMax = 2 // more would push the devices off a narrow screen
 let shownMax = step
 /** @type {Row[]} */
 let rows = [] // newest first; one more than is shown, if there are more
@@ -108,11 +109,11 @@ export function update(now) {
 }
 
 /** @returns {void} */
-function draw() {
+export function draw() {
   /** @type {Map<string, Row[]>} */
   const days = new Map()
   const ended = rows.slice(0, shownMax).filter(row => !isStillRunning(row))
-  const recent = ended.filter(row => isOwnTransfer(row) && Date.parse(row.time) > recentAfter)
+  const recent = ended.filter(row => isOwnTransfer(row) && Date.parse(row.time) > recentAfter).slice(0, recentMax)
   drawRows($('just-ended'), recent)
   for (const row of ended.filter(row => !recent.includes(row))) {
     const day = new Date(row.time).toDateString()

@@ -52,6 +52,7 @@ async function start() {
   })
   await meetPeer() // rows need the names of contacts and the folder
   syncing.shown()
+  activity.draw()
   listen()
   await doors.start()
 }

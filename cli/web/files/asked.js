@@ -17,6 +17,7 @@ export function start() {
   $('ask').addEventListener('click', act(async () => {
     if (!here.folder) throw new Error(t.noFolderToSave)
     makeRoom()
+    $('offers').before($('asked')) // the newest QR code is on top
     asking = true
     before = new Set($('asked').rows?.keys())
     await post('receive', { ask: true, senders: manyUses, dir: here.folder, detached: true }, line => line.event === 'warning' && tell(said(line)))

@@ -3,7 +3,7 @@
 
 import { one } from './api.js'
 import { $, alarm, button, h, openDialog, setText } from './dom.js'
-import { lastName } from './here.js'
+import { lastName, pathIn } from './here.js'
 import { t } from './lang.js'
 import { thumbnail } from './pictures.js'
 import { size, visible } from './text.js'
@@ -62,7 +62,7 @@ export async function browse(title, { files = false, options = undefined } = {})
     rows.focus()
   }
 
-  const typed = h('input', { name: 'path', required: true, autocomplete: 'off', spellcheck: 'false', placeholder: t.pathExample })
+  const typed = h('input', { name: 'path', required: true, autocomplete: 'off', spellcheck: 'false', placeholder: files && t.pathExample })
   const closed = openDialog(title, trail, rows, options,
     h('p', { class: 'row' }, yes, button(t.cancel, '', () => $('dialog').close())),
     h('details', {}, h('summary', {}, t.typePath), h('form', { class: 'row', onsubmit(event) {
@@ -79,4 +79,14 @@ function stepsTo({ trail = [], places = [] }) {
   const placeAt = step => places.find(place => place.path === step.path)
   return trail.slice(Math.max(0, trail.findLastIndex(placeAt)))
     .map(step => ({ path: step.path, name: placeAt(step) ? placeName(placeAt(step)) : visible(step.name) }))
+}
+
+/**
+ * browseOrName returns the path of a folder that exists, or of a new one in it. It returns nothing if the user cancels.
+ * @type {(title: string) => Promise<string | undefined>}
+ */
+export async function browseOrName(title) {
+  const name = h('input', { name: 'name', autocomplete: 'off' })
+  const folder = await browse(title, { options: h('label', {}, t.newFolderInIt, name) })
+  return folder && name.value.trim() ? pathIn(folder.path, name.value.trim()) : folder?.path
 }

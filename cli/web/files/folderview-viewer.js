@@ -12,7 +12,8 @@ const swipeMin = 50 // pixels
  * @param {HTMLElement} parent
  * @param {Entry[]} pictures
  * @param {Entry} first
- * @param {Partial<import('./folderview.js').Options>} options
+ * @param {{ words: Record<string, any>, thumbnail?(entry: Entry): Source, picture?(entry: Entry, signal: AbortSignal): Source,
+ *   save?(entry: Entry): (() => void) | void }} options
  * @param {{ has(entry: Entry): boolean, toggle(entry: Entry): void }} [ticks]
  * @returns {Promise<Entry>}
  */

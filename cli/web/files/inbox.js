@@ -3,7 +3,7 @@
 
 import * as attention from './attention.js'
 import { one, post } from './api.js'
-import { browse } from './browse.js'
+import { browseOrName } from './browse.js'
 import { $, alarm, button, h, keyed, remover, setText } from './dom.js'
 import { fileIcon, isViewable } from './folderview-icon.js'
 import { here } from './here.js'
@@ -16,6 +16,7 @@ import { title } from './offers.js'
 import { offeredThumbnail, showOffer } from './pictures.js'
 import { isShown } from './places.js'
 import { isInvitation, petname, setAlias, size, visible, who } from './text.js'
+import { said } from './words.js'
 
 let offers = []
 let coming = [] // downloads
@@ -112,8 +113,8 @@ function makeNotice(o) {
     if (text) draw()
   })
   const elsewhere = button(t.saveElsewhere, '', async () => {
-    const folder = await browse(t.saveElsewhereAsk(title(o)))
-    if (folder) await take({ dir: folder.path })()
+    const dir = await browseOrName(t.saveElsewhereAsk(title(o)))
+    if (dir) await take({ dir })()
   })
   const always = button('', '', async () => {
     if (petname(o.from) === undefined && !await trust(o.from, who(o.from))) return
@@ -137,7 +138,7 @@ function makeNotice(o) {
       const asks = o.state === 'waiting' && !isOnlyMessage(o)
       const load = isComing(o) && coming.find(down => down.offer === o.id)
       setText(from, who(o.from))
-      setText(meta, isComing(o) ? t.receiving(load?.total ? Math.floor(100 * load.done / load.total) : 0)
+      setText(meta, load?.obstacle ? said(load.obstacle) : isComing(o) ? t.receiving(load?.total ? Math.floor(100 * load.done / load.total) : 0)
         : [files, o.items?.length ? size(o.size) + ' · ' + t.savedIn(here.folder) : '', petname(o.from) === undefined ? t.notAContact : ''].filter(Boolean).join(' · '))
       bar.hidden = !isComing(o)
       bar.value = load?.total ? load.done / load.total : 0

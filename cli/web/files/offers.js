@@ -22,6 +22,7 @@ const byLink = new Set() // IDs of the offers that show their link instead of th
 // made immediately shows an offer that was created in this tab. files are the sources for its thumbnail.
 export function made(offer, withLink, files = []) {
   if (withLink) byLink.add(offer.id)
+  $('offers').after($('asked')) // the newest QR code is on top
   offers = [offers.find(o => o.id === offer.id && !isOpen(o)) ?? { uses: offer.left, ...offer }, ...offers.filter(o => o.id !== offer.id)]
   draw()
   const row = $('offers').rows.get(offer.id)?.element
@@ -132,7 +133,7 @@ function describe(o, open, taking) {
     ...results,
     browsing.length && t.linkOpenedBy(all(browsing)),
     taking.length && t.downloading(all(taking), taking.length),
-    o.problem ? visible(saidIn(o, 'problem')) : o.sealed && o.items?.length ? t.leaving : o.to ? !taking.length && t.mustAccept
+    o.problem ? visible(saidIn(o, 'problem')) : o.sealed && o.items?.length ? t.leaving : o.to ? !taking.length && (o.takers?.[0]?.stopped ? t.stoppedThere : t.mustAccept)
       : o.left > 0 && !hasNoLimit(o) && (o.left > 1 || !o.takers?.some(taker => taker.browsing)) && t.waitingFor(o.left),
     o.tries && t.wrongCodes(o.tries),
   ].filter(Boolean).join(' · ')

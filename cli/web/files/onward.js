@@ -14,7 +14,7 @@ let complete = []
 /** @param {Download[]} downloads */
 export function setDownloads(downloads) { complete = downloads.filter(one => one.state === 'done' && one.content) }
 
-/** @type {(row: import('./activity-row.js').Row) => Download | undefined} */
+/** @type {(row: {action: string, items?: {path?: string}[]}) => Download | undefined} */
 export const findOnward = row => complete.find(one => row.action === 'download' && one.path === row.items[0].path)
 
 /** @type {(one: Download) => {element: HTMLElement, update: () => void}} */

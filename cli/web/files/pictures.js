@@ -5,7 +5,6 @@ import { $, h, show } from './dom.js'
 import { fileIcon } from './folderview-icon.js'
 import { folderView, listerOf } from './folderview.js'
 import { showViewer } from './folderview-viewer.js'
-import { revealer } from './here.js'
 import { folderWords, t } from './lang.js'
 import { passFor } from './session.js'
 import { size, visible } from './text.js'
@@ -107,7 +106,7 @@ export function showFolder({ id, peer, path, name }, receive, at) {
     } else h('a', { download: true, href: locate(folder, { format: 'zip', ...!all && { pick: entries.map(entry => entry.position).join('.') } }) }).click()
   }
   const isOnThisDisk = path && !receive && document.body.classList.contains('desktop')
-  showView({ name, list, ...sourcesAt(locate), ...isOnThisDisk ? { actions: [revealer(() => path, name)] } : { download } })
+  showView({ name, list, ...sourcesAt(locate), ...!isOnThisDisk && { download } })
 }
 
 /** @type {(id: string, at?: string) => Promise<(folder?: Entry) => Entry[]>} */

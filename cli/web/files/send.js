@@ -88,15 +88,23 @@ const sentThings = new Map()
  * chooseAgain makes an earlier transfer the draft, in place of the chosen files. It sends nothing.
  * @param {{offer?: string, files?: {name: string, kind: string, path?: string}[], text?: string}} earlier without files if their places are unknown
  */
-export function chooseAgain({ offer, files, text }) {
+export async function chooseAgain({ offer, files, text }) {
   const again = sentThings.get(offer)?.map(withoutCopy) ?? files?.map(({ path, kind }) => ({ path, kind, name: lastName(path) }))
   if (text) $('send-text').value = text
   chosen = chosen.filter(thing => thing.sending)
-  put(again ?? [])
-  if (again) return $('receivers').querySelector('button').focus()
+  const isUnchanged = await canRead(again)
+  put(isUnchanged ? again : [])
+  if (isUnchanged) return $('receivers').querySelector('button').focus()
   tell(t.chooseFilesAgain)
   $('choose-send-files').focus()
 }
+
+/** @type {(offer?: string) => boolean} */
+export const wasSentHere = offer => sentThings.has(offer)
+
+/** @type {(things: any[]) => Promise<boolean>} A browser refuses to read a file that has changed since it was chosen. */
+const canRead = things => Promise.all(things.flatMap(thing => thing.files ?? []).map(({ file }) => file.slice(0, 1).arrayBuffer()))
+  .then(() => true, () => false)
 
 /** @type {(thing: any) => any} */
 const withoutCopy = thing => ({ ...thing, root: undefined, batch: undefined, files: thing.files?.map(file => ({ ...file, copied: false })) })

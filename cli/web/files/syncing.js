@@ -1,10 +1,10 @@
 // Begins to sync a folder, or joins one with a code. The synced folders are listed by synced.js.
 
 import { post } from './api.js'
-import { browse } from './browse.js'
+import { browse, browseOrName } from './browse.js'
 import { codeSearch } from './codes.js'
-import { $, act, h, setText, tell } from './dom.js'
-import { here, lastName, pathIn } from './here.js'
+import { $, act, setText, tell } from './dom.js'
+import { here, lastName } from './here.js'
 import { t } from './lang.js'
 import { go } from './places.js'
 import { invite, showFolder } from './synced.js'
@@ -43,9 +43,8 @@ export function offerToJoin(code) {
 }
 
 async function choosePlace() {
-  const name = h('input', { name: 'name', autocomplete: 'off' })
-  const folder = await browse(t.chooseJoinPlace, { options: h('label', {}, t.newFolderInIt, name) })
-  if (folder) setPlace(name.value.trim() ? pathIn(folder.path, name.value.trim()) : folder.path)
+  const path = await browseOrName(t.chooseJoinPlace)
+  if (path) setPlace(path)
 }
 
 function setPlace(path) {

@@ -107,6 +107,7 @@ function makeDown(one) {
   const end = async () => {
     const loses = one.state === 'running' || one.state === 'paused' || one.state === 'failed' && one.done > 0
     if (loses && !await ask(t.cancelAsk(title(one)), t.cancelMeans, t.cancelYes)) return
+    if (loses && down.find(now => now.id === one.id)?.state === 'done') return tell(t.isHere(title(one))) // it has arrived during the question
     if (one.state === 'failed') await removeFailure(subjectOf(one))
     await change('cancel', one.state !== 'done' && { remove: true })
     if (loses) tell(t.nothingLeftOf(title(one)))
@@ -137,6 +138,7 @@ function makeDown(one) {
       if (one.total && one.phase !== 'lan' && one.phase !== 'dht') bar.value = one.done / one.total
       else if (one.state === 'running') bar.removeAttribute('value')
       setText(meta, describe(one))
+      meta.classList.toggle('warn', !!one.obstacle)
       problem.hidden = one.state !== 'failed'
       const several = one.state === 'failed' && one.error?.candidates?.length > 0
       problem.className = several || one.error?.key === 'offer.cancelled' ? 'warn' : 'bad'
@@ -232,6 +234,7 @@ function describe(one) {
     case 'failed': return ''
     case 'paused': return t.pausedAt(size(one.done), one.total && size(one.total))
   }
+  if (one.obstacle) return said(one.obstacle) + ' ' + t.retriesAutomatically
   const parts = [t.phases[one.phase] ?? one.phase]
   if (one.phase === 'queued' && one.waits) parts[0] += ': ' + one.waits
   if (one.phase === 'fetching' || one.done > 0 && one.total > 0 && one.phase !== 'lan' && one.phase !== 'dht') {

@@ -266,6 +266,7 @@ func (s *sentOffer) mayReceiverReport(state report.OfferState) bool {
 
 func setTakerState(t *report.OfferTaker, state report.OfferState) {
 	if t.State != state {
+		t.Stopped = t.State == report.OfferAccepted && state == report.OfferWaiting && !t.Browsing
 		t.State, t.At = state, makeTimestamp()
 	}
 }
