@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
@@ -147,6 +148,12 @@ func (w *household) showAlbumToGuest(t *testing.T) {
 	ann.sees("works again and again until {}")
 	guest.press("Download all")
 	ann.at("Album").sees("Delivered to {}")
-	guest.turn().Reload()
+	ann.daemon.End(t, syscall.SIGTERM)
+	ann.start(t)
+	ann.turn().Reload()
+	ann.press("Show a link instead")
+	link := ann.readField(token)
+	guest.turn().Open("about:blank")
+	w.b.Open(link)
 	guest.sees("This link works until {}.")
 }

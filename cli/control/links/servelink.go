@@ -61,7 +61,8 @@ type Server struct {
 	arrivals chans.Bell       // rings when a browser has sent a file
 	ended    chan *servedLink // links whose offer or share has ended
 	forLinks linkShares
-	forPages sync.Map // IDs of the offers that were made for the web page of a link; see offerFileOnWebPage
+	keeping  sync.Mutex // held while the file OfferLinksName is changed
+	forPages sync.Map   // IDs of the offers that were made for the web page of a link; see offerFileOnWebPage
 }
 
 // New returns a server. If an earlier run was killed, New ends the shares that were created for the links of

@@ -116,7 +116,7 @@ func (s *Server) listOffers(*http.Request) ([]*OfferLine, error) {
 }
 
 // serveOfferToBrowsers answers POST /offers. It serves an open offer to browsers, like POST /send with the field link.
-// This is needed after a restart of the peer, which ends such links. The link is served in goroutines of g
+// This is needed if the link has lost its address in a restart. The link is served in goroutines of g
 // until ctx ends.
 func (s *Server) serveOfferToBrowsers(ctx context.Context, g *errgroup.Group, req OfferRequest) (_ api.Event, err error) {
 	o, ok := s.FindSent(req.ID)
@@ -126,6 +126,7 @@ func (s *Server) serveOfferToBrowsers(ctx context.Context, g *errgroup.Group, re
 	link := s.cfg.Links.OfOffer(o.ID)
 	if link == "" {
 		link, err = s.cfg.Links.LinkOffered(ctx, g, o, req.Address)
+		s.cfg.Links.KeepOfferLink(o.ID)
 	}
 	return &Offered{Offer: o, Link: link, WebLink: s.cfg.Links.OfferOnPage(o, "")}, err
 }
@@ -280,6 +281,7 @@ func (s *Server) Accept(req InboxRequest) (share.Offer, error) {
 // Asked returns the event for a new request for files, with the link that others open in a browser; see
 // links.Server.RequestOnPage.
 func (s *Server) Asked(ctx context.Context, g *errgroup.Group, r share.Offer, page, address string, out *api.Stream) *Offered {
+	defer s.cfg.Links.KeepOfferLink(r.ID)
 	return &Offered{Offer: r, WebLink: s.cfg.Links.RequestOnPage(ctx, g, r, page, address, out)}
 }
 

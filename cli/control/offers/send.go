@@ -193,6 +193,7 @@ func (s *Server) sendOffer(
 		offered = s.openOfferLinks(ctx, g, offer, req, out)
 	}
 	if req.Detached {
+		s.cfg.Links.KeepOfferLink(offer.ID)
 		return offered, nil
 	}
 	s.reportThenEndOffer(ctx, req, told, offered, out)

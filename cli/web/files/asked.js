@@ -45,7 +45,7 @@ function makeRow(o) {
     update(now) {
       o = now
       const locked = o.state === 'locked'
-      setText(state, locked ? t.lockedRequest : [describeUses(o), t.savesInto(visible(o.dir)), o.tries && t.wrongCodes(o.tries)].filter(Boolean).join(' · '))
+      setText(state, locked ? t.lockedRequest : !o.web_link ? t.linkIsGone : [describeUses(o), t.savesInto(visible(o.dir)), o.tries && t.wrongCodes(o.tries)].filter(Boolean).join(' · '))
       end.hidden = locked
       lifter.update(o)
       if (locked || !o.web_link) give.replaceChildren()

@@ -185,7 +185,7 @@ function drawCode(box, o) {
   const other = button(linked ? t.showCode : t.showLink, '', async () => {
     if (linked) byLink.delete(o.id)
     else byLink.add(o.id)
-    if (!o.link && !o.web_link) made(await post('offers', { id: o.id })) // a link ends when the peer restarts
+    if (!o.link && !o.web_link) made(await post('offers', { id: o.id })) // a link ends if its address is gone after a restart
     else draw()
   })
   other.className = 'plain'
