@@ -61,6 +61,7 @@ func (n *Node) newHost() (host.Host, error) {
 		libp2p.DisableRelay(),     // see addCircuitTransport
 		libp2p.ShareTCPListener(), // bulk connections use the same port
 		libp2p.Transport(n.transports.NewTCP),
+		libp2p.QUICReuse(transports.QUICSocketsConstructor(n.meetings.sockets.ListenUDP, n.cfg.Metrics)),
 		libp2p.Transport(transports.QUICConstructor(n.transports)),
 		libp2p.Security(libp2ptls.ID, transports.NewTLS),
 		libp2p.Security(noise.ID, noise.New),

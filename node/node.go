@@ -123,6 +123,14 @@ type Config struct {
 	// private addresses are allowed.
 	IPFSPeers []peer.AddrInfo
 
+	// Mainline makes this peer a client of BitTorrent's Mainline DHT, where it meets known devices and the users of its
+	// codes. The nodes there belong to strangers, and see its address. It has no effect with NoDHT, NetworkKey or Proxy, or
+	// in a private IPFS network unless MainlineNodes is set.
+	Mainline bool
+
+	// MainlineNodes lists the nodes through which this peer enters the Mainline DHT, as HOST:PORT. Nil: a built-in list.
+	MainlineNodes []string
+
 	// NoDHT disables all DHTs, including the public IPFS DHT.
 	NoDHT bool
 
@@ -182,8 +190,9 @@ type Node struct {
 
 	gate     *membership.Gate // nil in an open network
 	excluded exclusions
+	meetings meetings
 
-	joining    sync.Mutex           // held by UseIPFS
+	joining    sync.Mutex           // held by UseIPFS and UseMainline
 	joinedIPFS chan struct{}        // closed when ipfs is set
 	autoRelay  *autorelay.AutoRelay // nil while this peer looks for no relays; set by New, or under joining
 
@@ -288,6 +297,9 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 			return nil, err
 		}
 	}
+	if cfg.Mainline {
+		n.UseMainline()
+	}
 	if n.cfg.usesIPFS() {
 		if err = n.createIPFSClient(ctx); err != nil {
 			return nil, err
@@ -376,6 +388,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	}
 	if n.dht != nil {
 		g.Go(func() error { return n.dht.Run(ctx) })
+		g.Go(func() error { return n.runMainline(ctx) })
 	}
 	g.Go(func() error {
 		if chans.Await(ctx, n.joinedIPFS) != nil {

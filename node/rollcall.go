@@ -23,6 +23,7 @@ type Absent struct {
 	NotInDNS  bool            // the lookup of the name of Bootstrap[0] has failed
 	IPFS      bool            // no server of the public IPFS DHT is connected
 	NoDHT     bool            // IPFS is true because Config.NoDHT overrides Config.IPFS
+	Mainline  bool            // no node of the Mainline DHT answers; only those who search there set it
 	LAN       bool            // see LANBlocked
 	Neighbors []Neighbor
 
@@ -34,7 +35,7 @@ type Absent struct {
 
 // Any reports whether something is absent.
 func (a Absent) Any() bool {
-	return len(a.Bootstrap) > 0 || a.IPFS || a.LAN || len(a.Neighbors) > 0 || a.Excluded != nil
+	return len(a.Bootstrap) > 0 || a.IPFS || a.Mainline || a.LAN || len(a.Neighbors) > 0 || a.Excluded != nil
 }
 
 // callAgain has the pauses between two calls of the neighbors that have not answered, because datagrams get lost.

@@ -211,7 +211,7 @@ func (n *Node) EndSilent(ctx context.Context, to peer.AddrInfo) { n.checker.EndS
 
 // mustKeepIdleConn reports whether an idle connection to p must stay open.
 func (n *Node) mustKeepIdleConn(p peer.ID) bool {
-	return n.dht.Knows(p) || n.bootstrapper.isBootstrapPeer(p) || n.lan.Load().Has(p)
+	return n.dht.Knows(p) || n.bootstrapper.isBootstrapPeer(p) || n.lan.Load().Has(p) || !n.meetings.knownSince(p).IsZero()
 }
 
 // ErrClosed is returned by methods of a Node, Library or Coord after Close, or when Close interrupts them. It

@@ -1,0 +1,235 @@
+package mainline
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
+	manet "github.com/multiformats/go-multiaddr/net"
+	"github.com/p2pshare/p2pshare/node/retry"
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	// A board is read each pollSoon while a person may be waiting, and later each pollLater. That also keeps the mapping
+	// in the NAT alive.
+	pollSoon  = time.Second
+	pollLater = 20 * time.Second
+	// hostTurn is how long a guest waits for the host's dial before it dials itself. Behind a strict NAT, waiting helps less.
+	hostTurn         = 6 * time.Second
+	hostTurnIfStrict = 2 * time.Second
+	// oddAnswersMax is after how many polls in a row without an answer, or with another outside address, the lookup is repeated.
+	oddAnswersMax = 3
+	dialsMax      = 2 * cardsMax // at a time
+)
+
+// Meeting describes one side of a meeting.
+type Meeting struct {
+	Secret []byte
+	Self   peer.ID
+	IsHost bool
+	// Only is the known device that is to be met, and that may read the board seldom. Empty: anybody with the secret.
+	Only peer.ID
+	// EagerFor is how long the board is read each second.
+	EagerFor time.Duration
+
+	Addrs       func() []ma.Multiaddr // further addresses of this peer
+	IsConnected func(peer.ID) bool
+	// Reach is called when it is this peer's turn to dial, or when the other one has connected. Calls may overlap.
+	Reach func(context.Context, Card)
+}
+
+// attendee is a running Meeting. Only the goroutine of Meet changes its fields.
+type attendee struct {
+	Meeting
+	client *Client
+	board  board
+	began  time.Time
+	dials  errgroup.Group
+
+	place found
+	seq   int64  // of the newest item
+	cards []Card // of that item
+	own   Card
+
+	dialled      []Card    // at a host: the last guests
+	retryAt      time.Time // at a guest: when it approaches the same card of the host again
+	retryPause   time.Duration
+	stopApproach context.CancelFunc
+}
+
+// Meet attends a meeting until ctx ends.
+func (c *Client) Meet(ctx context.Context, m Meeting) {
+	a := &attendee{Meeting: m, client: c, board: newBoard(m.Secret), began: time.Now(), stopApproach: func() {}}
+	a.dials.SetLimit(dialsMax)
+	defer a.dials.Wait()
+	for attempt := range retry.Attempts(ctx, retry.Plan{Min: retryMin, Max: retryMax}, c.cfg.Moved) {
+		moved, began := c.cfg.Moved(), time.Now()
+		if a.place = c.lookUp(ctx, a.board.target()); len(a.place.holders) == 0 {
+			continue
+		}
+		a.read(a.place.items...)
+		a.renewCard()
+		a.watchBoard(ctx, moved)
+		if time.Since(began) >= retryMax {
+			attempt.Pause, attempt.Next = 0, retryMin
+		}
+	}
+}
+
+func (a *attendee) renewCard() {
+	a.own = Card{AddrInfo: peer.AddrInfo{ID: a.Self, Addrs: a.Addrs()}, IsStrict: a.place.isStrict, nonce: randomBytes(nonceLen)}
+	if at := a.place.outside; at.IsValid() {
+		a.own.Addrs = slices.Concat([]ma.Multiaddr{ma.StringCast(fmt.Sprintf("/ip4/%s/udp/%d/quic-v1", at.Addr(), at.Port()))}, a.own.Addrs)
+	}
+}
+
+// watchBoard asks one holder after the other, and acts on the cards, until a new lookup is due.
+func (a *attendee) watchBoard(ctx context.Context, moved <-chan struct{}) {
+	refresh := time.After(refreshEvery)
+	for turn, odd := 0, 0; odd < oddAnswersMax; turn++ {
+		if a.IsHost {
+			a.welcomeGuests(ctx)
+		} else {
+			a.visitHost(ctx)
+		}
+		pause := pollLater
+		if time.Since(a.began) < a.EagerFor || odd > 0 {
+			pause = pollSoon
+		}
+		select {
+		case <-time.After(pause):
+		case <-refresh:
+			return
+		case <-moved:
+			return
+		case <-ctx.Done():
+			return
+		}
+		if odd++; a.poll(ctx, &a.place.holders[turn%len(a.place.holders)]) {
+			odd = 0
+		}
+	}
+}
+
+// poll reads the board at one holder. It reports whether that has answered, and still sees the same outside address.
+func (a *attendee) poll(ctx context.Context, holder *answer) (isAsBefore bool) {
+	now, ok := a.client.ask(ctx, holder.from.addr, "get", dict{"target": a.board.target(), "seq": a.seq})
+	if !ok {
+		return false
+	}
+	holder.token = now.token
+	a.read(now.item)
+	return now.seenAs == holder.seenAs || a.place.isStrict && now.seenAs.Addr() == holder.seenAs.Addr()
+}
+
+// read takes the cards of the newest genuine item. An older one may be a replay.
+func (a *attendee) read(items ...item) {
+	for _, i := range items {
+		if i.seq <= a.seq {
+			continue
+		}
+		if cards, ok := a.board.open(i); ok {
+			a.seq, a.cards = i.seq, cards
+		}
+	}
+}
+
+// keepCardOnBoard writes the own card if it is missing, for example because another guest has written at the same time.
+// It does not wait for the answers, because one holder that has the item is enough.
+func (a *attendee) keepCardOnBoard() {
+	if slices.ContainsFunc(a.cards, a.own.isSame) {
+		return
+	}
+	a.seq, a.cards = max(a.seq+1, time.Now().UnixMicro()), withCard(a.cards, a.own)
+	i := a.board.seal(a.cards, a.seq)
+	for _, holder := range a.place.holders {
+		args := dict{"id": a.client.id, "token": holder.token, "k": string(a.board.public), "seq": i.seq, "sig": i.signature, "v": i.value}
+		a.client.cfg.Sockets.send(encodeQuery(randomBytes(4), "put", args), holder.from.addr)
+	}
+}
+
+func (c Card) isSame(other Card) bool { return c.ID == other.ID && c.nonce == other.nonce }
+
+func (a *attendee) isExpected(c Card) bool { return c.ID != a.Self && (a.Only == "" || c.ID == a.Only) }
+
+// welcomeGuests dials the guests that have read the present card, and so have opened their NATs for its address.
+func (a *attendee) welcomeGuests(ctx context.Context) {
+	for _, guest := range a.cards {
+		if guest.echo != a.own.nonce || !a.isExpected(guest) || slices.ContainsFunc(a.dialled, guest.isSame) {
+			continue
+		}
+		if a.startDial(func() { a.Reach(ctx, guest) }) {
+			a.dialled = append(a.dialled[max(0, len(a.dialled)-dialsMax):], guest)
+		}
+	}
+	a.keepCardOnBoard()
+}
+
+func (a *attendee) startDial(dial func()) (started bool) {
+	return a.dials.TryGo(func() error {
+		dial()
+		return nil
+	})
+}
+
+// visitHost answers each new card of the host. It answers the same one again after growing pauses.
+func (a *attendee) visitHost(ctx context.Context) {
+	if len(a.cards) == 0 || !a.cards[0].isHost() || !a.isExpected(a.cards[0]) {
+		return
+	}
+	host := a.cards[0]
+	if isNew := host.nonce != a.own.echo; isNew || time.Now().After(a.retryAt) {
+		turn := a.chooseHostTurn(host)
+		if a.retryPause *= 4; isNew {
+			a.retryPause = turn + 2*hostTurn
+		}
+		a.retryAt = time.Now().Add(a.retryPause)
+		a.own.nonce, a.own.echo = randomBytes(nonceLen), host.nonce
+		a.stopApproach()
+		ctx, a.stopApproach = context.WithCancel(ctx)
+		a.knock(host)
+		a.startDial(func() { a.approach(ctx, host, turn) })
+	}
+	a.keepCardOnBoard()
+}
+
+func (a *attendee) chooseHostTurn(host Card) time.Duration {
+	switch {
+	case host.IsStrict || a.place.isStrict:
+		return hostTurnIfStrict
+	case a.Only != "":
+		return pollLater + hostTurn
+	}
+	return hostTurn
+}
+
+// approach keeps the own NAT open while it is the host's turn to dial.
+func (a *attendee) approach(ctx context.Context, host Card, turn time.Duration) {
+	knock, look := time.Tick(2*pollSoon), time.Tick(pollSoon/20)
+	for end := time.Now().Add(turn); time.Now().Before(end) && !a.IsConnected(host.ID); {
+		select {
+		case <-knock:
+			a.knock(host)
+		case <-look:
+		case <-ctx.Done():
+			return
+		}
+	}
+	a.Reach(ctx, host)
+}
+
+// knock uses the first address of a card, which is the one that the nodes have seen.
+func (a *attendee) knock(host Card) {
+	if len(host.Addrs) == 0 {
+		return
+	}
+	kind, hostPort, _ := manet.DialArgs(host.Addrs[0]) // both are empty after an error
+	if addr, err := netip.ParseAddrPort(hostPort); err == nil && kind == "udp4" {
+		a.client.cfg.Sockets.knock(addr)
+	}
+}

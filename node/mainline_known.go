@@ -1,0 +1,134 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/internal/mainline"
+	"github.com/p2pshare/p2pshare/node/retry"
+)
+
+const (
+	// knownEvery is the interval at which the known devices are listed.
+	knownEvery = 2 * time.Second
+	// absentMax is for how many absent devices this peer waits in the Mainline DHT. Each costs some megabytes a day.
+	absentMax = 32
+	// knownEagerFor is long enough for a device that has waited for hours to read its board, and to dial.
+	knownEagerFor = 30 * time.Second
+)
+
+// AddKnownDevices adds a function that lists devices which may know this one too, the most important first. While this
+// peer uses the Mainline DHT, it meets them there, and stays connected to them.
+func (n *Node) AddKnownDevices(list func(context.Context) []peer.ID) {
+	n.meetings.mu.Lock()
+	defer n.meetings.mu.Unlock()
+	n.meetings.lists = append(n.meetings.lists, list)
+}
+
+// NextMeeting returns a channel that is closed when a known device is next connected after a wait in the Mainline DHT.
+func (n *Node) NextMeeting() <-chan struct{} { return n.meetings.met.Next() }
+
+// appointment is a meeting with a known device.
+type appointment struct {
+	with peer.ID
+	day  string
+}
+
+// runMainline waits for the absent known devices, until ctx ends.
+func (n *Node) runMainline(ctx context.Context) error {
+	client := n.awaitMainlineClient(ctx)
+	if client == nil {
+		return nil
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { client.Run(ctx) })
+	kept := map[appointment]context.CancelFunc{}
+	for range retry.Attempts(ctx, retry.Plan{Min: knownEvery}) {
+		due := n.listAppointments(ctx)
+		for a, cancel := range kept {
+			if !slices.Contains(due, a) {
+				cancel()
+				delete(kept, a)
+			}
+		}
+		for _, a := range due {
+			if kept[a] == nil {
+				ctx, cancel := context.WithCancel(ctx)
+				kept[a] = cancel
+				running.Go(func() { n.keepAppointment(ctx, client, a) })
+			}
+		}
+	}
+	return nil
+}
+
+func (n *Node) listAppointments(ctx context.Context) (due []appointment) {
+	absent := slices.DeleteFunc(n.meetings.updateKnown(ctx), func(p peer.ID) bool {
+		return p == n.ID() || n.Connected(p) || n.lan.Load().Has(p)
+	})
+	for _, p := range absent[:min(len(absent), absentMax)] {
+		for _, day := range mainline.ListDays(time.Now()) {
+			due = append(due, appointment{p, day})
+		}
+	}
+	return due
+}
+
+func (n *Node) keepAppointment(ctx context.Context, client *mainline.Client, a appointment) {
+	secret, err := mainline.PairSecret(n.key, a.with, a.day)
+	if err != nil {
+		return // that ID belongs to no p2pshare
+	}
+	m := n.newMeeting(secret)
+	m.IsHost, m.Only, m.EagerFor = n.ID() < a.with, a.with, knownEagerFor
+	client.Meet(ctx, m)
+	if n.Connected(a.with) {
+		n.meetings.met.Ring()
+	}
+}
+
+func (m *meetings) updateKnown(ctx context.Context) (all []peer.ID) {
+	m.mu.Lock()
+	lists, before := m.lists, m.known
+	m.mu.Unlock()
+	known := map[peer.ID]time.Time{}
+	for _, list := range lists {
+		for _, p := range list(ctx) {
+			if known[p].IsZero() {
+				all, known[p] = append(all, p), cmp.Or(before[p], time.Now())
+			}
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.known = known
+	return all
+}
+
+func (m *meetings) knownSince(p peer.ID) time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.known[p]
+}
+
+// awaitKnownDevice returns a search that waits for the first meeting with a device, because this peer may just have started.
+func (n *Node) awaitKnownDevice(p peer.ID) lifecycle.Search[peer.AddrInfo] {
+	return func(ctx context.Context, found func(peer.AddrInfo)) {
+		if n.AwaitMainline(ctx).Nodes == 0 {
+			return
+		}
+		for time.Since(n.meetings.knownSince(p)) < knownEagerFor && lifecycle.Sleep(ctx, knownEvery/10) == nil {
+			if addr := n.AddrOf(p); addr != nil {
+				found(peer.AddrInfo{ID: p, Addrs: []ma.Multiaddr{addr}})
+				return
+			}
+		}
+	}
+}
