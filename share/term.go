@@ -31,7 +31,7 @@ func (l *Library) StandingOf(s Share) Standing { return l.terms.Now().Judge(s) }
 
 // GoesFar reports whether this peer tries to be reachable from other networks.
 func (l *Library) GoesFar() bool {
-	return l.node.BootstrapPeers() > 0 || l.node.HasIPFS() || l.node.AsksRouter()
+	return l.node.BootstrapPeers() > 0 || l.node.HasIPFS() || l.node.HasMainline() || l.node.AsksRouter()
 }
 
 // BeginCommand serves the shares that have id in their Term.Commands, until EndCommand or Close. The caller chooses a random

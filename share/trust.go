@@ -2,6 +2,7 @@ package share
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -115,4 +116,21 @@ func (l *Library) Block(p peer.ID, id content.ID) error {
 // Unblock removes a block, or returns ErrNotInBook if there is none.
 func (l *Library) Unblock(p peer.ID, id content.ID) error {
 	return callIfOpen(l, func() error { return l.book.Unblock(p, id) })
+}
+
+// listKnownDevices returns the devices of the synced folders and the peers with a petname, without blocked ones.
+func (l *Library) listKnownDevices(context.Context) (known []peer.ID) {
+	trust, err := l.Trust()
+	if err != nil {
+		return nil // the blocks are unknown, or the library is closed
+	}
+	for _, folder := range l.Syncing() {
+		for _, d := range folder.Devices {
+			known = append(known, d.Peer)
+		}
+	}
+	for _, f := range trust.Friends {
+		known = append(known, f.Peer)
+	}
+	return slices.DeleteFunc(known, func(p peer.ID) bool { return l.book.Blocked(p, zeroID) })
 }

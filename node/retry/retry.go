@@ -11,6 +11,7 @@ import (
 	"context"
 	"iter"
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
@@ -31,13 +32,13 @@ type Attempt struct {
 }
 
 // Attempts yields the first attempt at once, and each further one after a pause, until ctx ends. restarts has at most
-// two functions. Before each attempt, Attempts gets a channel from each of them. When one of these channels is
+// three functions. Before each attempt, Attempts gets a channel from each of them. When one of these channels is
 // closed, the pause ends, and the pauses begin again with plan.Min.
 func Attempts(ctx context.Context, plan Plan, restarts ...func() <-chan struct{}) iter.Seq[*Attempt] {
 	return func(yield func(*Attempt) bool) {
 		for a := (Attempt{Next: plan.Min}); ; {
 			a = Attempt{a.Number + 1, a.Next, max(plan.Min, min(2*a.Next, plan.Max))}
-			var restart [2]<-chan struct{}
+			var restart [3]<-chan struct{}
 			for i, next := range restarts {
 				restart[i] = next()
 			}
@@ -51,12 +52,13 @@ func Attempts(ctx context.Context, plan Plan, restarts ...func() <-chan struct{}
 			case <-time.After(a.Pause):
 			case <-restart[0]:
 			case <-restart[1]:
+			case <-restart[2]:
 			case <-ctx.Done():
 			}
 			if ctx.Err() != nil {
 				return
 			}
-			if isClosed(restart[0]) || isClosed(restart[1]) {
+			if slices.ContainsFunc(restart[:], isClosed) {
 				a.Next = plan.Min
 			}
 		}

@@ -77,6 +77,9 @@ func DescribeAbsent(a node.Absent) (who []string) {
 	} else if a.IPFS {
 		who = append(who, "no server of the IPFS network answers")
 	}
+	if a.Mainline {
+		who = append(who, "no node of BitTorrent's network answers")
+	}
 	if a.LAN {
 		who = append(who, "this device is cut off from the local network")
 	}

@@ -95,6 +95,11 @@ func (d *Desk) Run(ctx context.Context) error {
 	}
 	var running sync.WaitGroup
 	running.Go(func() { d.watchNeighbors(ctx) })
+	running.Go(func() {
+		for chans.Await(ctx, d.cfg.Node.NextMeeting()) == nil {
+			d.wakeWaiters(&d.near)
+		}
+	})
 	running.Go(func() { d.expireOffers(ctx) })
 	d.awaitState(ctx, func() bool {
 		for _, s := range d.store.Sent {

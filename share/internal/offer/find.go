@@ -1,6 +1,7 @@
 package offer
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -113,7 +114,10 @@ func (f *codeSearch) callRollAtEnd(ctx context.Context) node.Absent {
 	if !ok || chans.Await(ctx, time.After(time.Until(end)-rollCallMax)) != nil {
 		return node.Absent{}
 	}
-	return f.desk.cfg.Node.RollCall(ctx)
+	n := f.desk.cfg.Node
+	absent := n.RollCall(ctx)
+	absent.Mainline = n.HasMainline() && n.Mainline().Nodes == 0
+	return absent
 }
 
 // The caller holds f.mu.
@@ -159,6 +163,9 @@ func (f *codeSearch) searchDHTs(ctx context.Context, searching func()) {
 				f.startAskingPeers(ctx, n.WatchProvidersIPFS(ctx, f.rendezvous().Key), true)
 			}
 		}
+	})
+	f.group.Go(func() {
+		f.startAskingPeers(ctx, n.FindInMainline(ctx, func() []byte { return f.rendezvous().MainlineSecret() }), true)
 	})
 	waited := false
 	for range attempts {
@@ -242,6 +249,9 @@ func (f *codeSearch) recordResult(p peer.AddrInfo, o report.Offer, err error) (f
 	case err == nil:
 		f.found = &o
 		f.done()
+	case f.isHopeless(err):
+		f.refused = cmp.Or(f.refused, err)
+		f.done()
 	case isRefusal(err):
 		if f.refused == nil {
 			patience.AfterFunc(settleMax, f.done)
@@ -255,6 +265,12 @@ func (f *codeSearch) recordResult(p peer.AddrInfo, o report.Offer, err error) (f
 			errors.Is(err, errTooManyHave) || errors.Is(err, report.ErrCorrupt)
 	}
 	return true
+}
+
+// isHopeless reports whether the sender can be reached only through a relay, and no DHT could name one.
+func (f *codeSearch) isHopeless(err error) bool {
+	n := f.desk.cfg.Node
+	return errors.As(err, new(*node.NoRouteError)) && n.DHTPeers()+n.IPFSPeers() == 0
 }
 
 // reserveCodeProof is called for each peer that claims to have an offer with the number or, with byToken, also the

@@ -67,7 +67,7 @@ func (x *exchange) keepPullingAll(ctx context.Context) {
 
 func (x *exchange) keepPulling(ctx context.Context, p peer.ID, d *device) {
 	n, begun := x.syncer.Node, new(state.BegunNews)
-	for attempt := range retry.Attempts(ctx, retry.Plan{Min: redialMin, Max: redialMax, Jitter: true}, n.Moved, d.appeared.Next) {
+	for attempt := range retry.Attempts(ctx, retry.Plan{Min: redialMin, Max: redialMax, Jitter: true}, n.Moved, n.NextMeeting, d.appeared.Next) {
 		changes := len(x.getMembers().Changes)
 		if time.Since(begun.Added) > partsFor {
 			*begun = state.BegunNews{}
