@@ -92,8 +92,8 @@ func TestShortHelpOmitsSettings(t *testing.T) {
 				t.Errorf("%s: %q is in the short help, or not in the whole one", command, f)
 			}
 		}
-		if !strings.Contains(short, "p2pshare help settings") || !strings.Contains(short, "  --ipfs ") {
-			t.Errorf("%s --help has neither --ipfs nor the way to the other settings:\n%s", command, short)
+		if !strings.Contains(short, "p2pshare help settings") || !strings.Contains(short, "  --internet ") {
+			t.Errorf("%s --help has neither --internet nor the way to the other settings:\n%s", command, short)
 		}
 	}
 	if settings := runCommand(t, "help", "settings"); !strings.Contains(settings, "  --relay-daily SIZE") || !strings.Contains(settings, "  --log-file FILE") {

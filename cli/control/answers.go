@@ -50,6 +50,7 @@ const (
 	ReachBlocked     ReachReason = "blocked"      // multicast does not work
 	ReachDirect      ReachReason = "direct"       // this peer has a public address
 	ReachRelay       ReachReason = "relay"        // this peer has a place at a relay
+	ReachByCode      ReachReason = "by_code"      // only with a code, or as a known device
 	ReachNoDHT       ReachReason = "no_dht"       // no_dht is set
 	ReachNoAnswer    ReachReason = "no_answer"    // no server of a DHT answers
 	ReachNoRoute     ReachReason = "no_route"     // others can find this peer, but it has no address that they can dial
@@ -79,9 +80,9 @@ const connectTime = time.Minute
 func (s *Server) checkReachabilityAndDisk(r *http.Request) (*Answers, error) {
 	n := s.cfg.Node
 	blocked := slices.ContainsFunc(s.findObstacles(r.Context(), ""), func(o api.Obstacle) bool { return o.Local })
-	far := farState{hasDHT: n.HasDHT(), wanted: n.HasIPFS() || n.BootstrapPeers() > 0,
+	far := farState{hasDHT: n.HasDHT(), wanted: n.HasIPFS() || n.HasMainline() || n.BootstrapPeers() > 0,
 		connected: n.IPFSPeers() > 0 || n.BootstrapPeers() > 0 && n.DHTPeers() > 0,
-		early:     time.Since(*s.joined.Load()) < connectTime, tested: n.Reachability(), addrs: n.Addrs()}
+		early:     time.Since(*s.joined.Load()) < connectTime, tested: n.Reachability(), addrs: n.Addrs(), meets: canMeetInMainline(n)}
 	dir, free := cmp.Or(s.folder.Path(), s.cfg.Home), int64(-1)
 	if existing, err := localfiles.NearestExistingPath(dir); err == nil && s.cfg.Library.CheckMounted(dir) == nil {
 		free = share.FreeSpace(existing)
@@ -108,6 +109,7 @@ type farState struct {
 	hasDHT    bool
 	wanted    bool // the peer uses the public IPFS network or bootstrap peers
 	connected bool // one of their servers answers
+	meets     bool // codes and known devices work through Mainline
 	early     bool // the peer has joined them less than connectTime ago
 	tested    network.Reachability
 	addrs     []ma.Multiaddr
@@ -124,6 +126,8 @@ func judgeInternetReachability(f farState) ReachAnswer {
 		return ReachAnswer{State: ReachYes, Why: ReachDirect}
 	case f.connected && node.Anywhere(relayed):
 		return ReachAnswer{State: ReachYes, Why: ReachRelay}
+	case f.meets:
+		return ReachAnswer{State: ReachYes, Why: ReachByCode}
 	case f.early:
 		return ReachAnswer{State: ReachUnknown, Why: ReachConnecting}
 	case f.connected:

@@ -16,7 +16,9 @@ import (
 // They name every server, because any of them may be off when the code is used.
 func (s *Server) flagsToFindThisPeer() (flags []string) {
 	n := s.cfg.Node
-	if n.HasIPFS() {
+	if n.HasMainline() {
+		flags = slices.Concat([]string{"--internet"}, repeatFlag("--ipfs-peer", s.cfg.IPFSPeers), repeatFlag("--mainline-nodes", s.cfg.MainlineNodes))
+	} else if n.HasIPFS() {
 		flags = append([]string{"--ipfs"}, repeatFlag("--ipfs-peer", s.cfg.IPFSPeers)...)
 	}
 	if n.HasDHT() {

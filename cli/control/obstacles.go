@@ -109,6 +109,20 @@ func (s *Server) listObstacles(reach share.LinkReach) (all []api.Obstacle) {
 	return all
 }
 
+// listCodeObstacles is listObstacles for a code, which is also found through Mainline.
+func (s *Server) listCodeObstacles(reach share.LinkReach) []api.Obstacle {
+	n, all := s.cfg.Node, s.listObstacles(reach)
+	if reach != share.LinkNetwork || !n.HasMainline() {
+		return all
+	}
+	status := n.Mainline()
+	f := health.JudgeMainline(status)
+	if !status.Tried || f.State == api.OK { // it may still be the way out
+		return slices.DeleteFunc(all, func(o api.Obstacle) bool { return !o.Local })
+	}
+	return append(all, api.Obstacle{Message: f.Message, Remedy: f.Remedy, Key: f.Key})
+}
+
 // findShareObstacles is findObstacles for a share. It also reports a first dial that is still running, because the answer
 // to add is not corrected later.
 func (s *Server) findShareObstacles(ctx context.Context, sh share.Share, reach share.LinkReach) []api.Obstacle {

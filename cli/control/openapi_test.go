@@ -98,7 +98,7 @@ func TestOpenAPIHasTheTypes(t *testing.T) {
 // readers do not know them.
 func TestOpenAPIHasNoGoNames(t *testing.T) {
 	goName := regexp.MustCompile(`\b(share|node|coord|control|fault)\.[A-Z]|\b[A-Z][a-z]+[A-Z]\w*|\b[a-z]+[A-Z]\w*`)
-	known := []string{"WebDAV", "OpenAPI", "GiB", "MiB", "KiB", "IPv4", "IPv6"}
+	known := []string{"WebDAV", "BitTorrent", "OpenAPI", "GiB", "MiB", "KiB", "IPv4", "IPv6"}
 	for name, schema := range described().Components.Schemas {
 		properties, _ := schema.(object)["properties"].(object)
 		for field, property := range properties {

@@ -39,6 +39,7 @@ type SettingsRequest struct {
 	MaxUp     *int64  `json:"max_up,omitempty"`    // bytes per second for uploads, at least 16384; 0: no limit
 	MaxDown   *int64  `json:"max_down,omitempty"`  // bytes per second for downloads, at least 16384; 0: no limit
 	IPFS      *bool   `json:"ipfs,omitempty"`      // true: use the public IPFS network, from now on; false: not after the next start
+	Internet  *bool   `json:"internet,omitempty"`  // the same for both IPFS and BitTorrent's Mainline DHT
 	Autostart *bool   `json:"autostart,omitempty"` // true: start a daemon when the user logs in
 	Activity  *bool   `json:"activity,omitempty"`  // false: add nothing to the activity list; the opposite of the setting no_activity
 
@@ -54,6 +55,7 @@ type Settings struct {
 	MaxUp     int64  `json:"max_up"`    // bytes per second for uploads; 0: no limit
 	MaxDown   int64  `json:"max_down"`  // bytes per second for downloads; 0: no limit
 	IPFS      bool   `json:"ipfs"`      // true: the user has chosen to use the public IPFS network
+	Internet  bool   `json:"internet"`  // true: the user has also chosen BitTorrent's Mainline DHT
 	Autostart bool   `json:"autostart"` // true: a daemon starts when the user logs in, or with the machine
 	Activity  bool   `json:"activity"`  // true: transfers are added to the activity list
 
@@ -169,7 +171,10 @@ func (s *Server) changeSettings(r *http.Request, req SettingsRequest) (api.Event
 			return nil, err
 		}
 	}
-	if req.IPFS != nil && *req.IPFS {
+	if req.startsMainline() {
+		s.cfg.Node.UseMainline()
+	}
+	if req.startsIPFS() {
 		if err := s.joinIPFS(r.Context(), s.cfg.Library.UseIPFS); err != nil {
 			return nil, err
 		}
@@ -188,10 +193,10 @@ func (s *Server) checkAndCleanSettings(req SettingsRequest) error {
 	if tag := req.Language; tag != nil && *tag != "" && !isSupportedLanguage(*tag) {
 		return fault.Errorf(fault.Usage, "there are no texts in the language %q", share.Escape(*tag))
 	}
-	if req.IPFS != nil && *req.IPFS && !s.cfg.Node.HasDHT() {
+	if req.startsIPFS() && !s.cfg.Node.HasDHT() {
 		return errNoDHT
 	}
-	if req.IPFS != nil && *req.IPFS && s.cfg.Node.InClosedNetwork() {
+	if req.startsIPFS() && s.cfg.Node.InClosedNetwork() {
 		return node.ErrClosedNetwork
 	}
 	if req.Folder == nil || *req.Folder == "" {
@@ -242,6 +247,10 @@ func (s *Server) setDownloadFolder(dir string) {
 		_ = s.cfg.Library.CheckMounted(dir)
 	}
 }
+
+func (r SettingsRequest) startsMainline() bool { return r.Internet != nil && *r.Internet }
+
+func (r SettingsRequest) startsIPFS() bool { return r.IPFS != nil && *r.IPFS || r.startsMainline() }
 
 // joinIPFS calls use, which makes the node a client of the public IPFS network.
 func (s *Server) joinIPFS(ctx context.Context, use func(context.Context) error) error {

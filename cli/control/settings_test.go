@@ -242,7 +242,7 @@ func TestAnswersFollowTheNetwork(t *testing.T) {
 	const private, public = "/ip4/192.168.1.5/tcp/1", "/ip4/11.1.1.1/tcp/1" // only parsed
 	const relay = public + "/p2p/12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN/p2p-circuit"
 	far := func(connected, early bool, tested network.Reachability, texts ...string) ReachAnswer {
-		return judgeInternetReachability(farState{true, true, connected, early, tested, addrs(texts...)})
+		return judgeInternetReachability(farState{true, true, connected, false, early, tested, addrs(texts...)})
 	}
 	for want, got := range map[string]ReachAnswer{
 		"no switched_off":     judgeLANReachability(node.LANStatus{Err: node.ErrNoLAN}, addrs(private), 0, false),

@@ -23,10 +23,11 @@ import (
 
 // StayRequest is the body of POST /stay. It lasts until the client closes the connection, or the peer stops.
 type StayRequest struct {
-	Activity string `json:"activity"`          // what the command does, for example "syncing a folder"
-	Shares   bool   `json:"shares,omitempty"`  // true: serve the shares meanwhile
-	IPFS     bool   `json:"ipfs,omitempty"`    // true: use the public IPFS network; with shares, also announce them there
-	Reports  bool   `json:"reports,omitempty"` // true: report uploads, and changes of the shares and of their reach
+	Activity string `json:"activity"`                        // what the command does, for example "syncing a folder"
+	Shares   bool   `json:"shares,omitempty"`                // true: serve the shares meanwhile
+	IPFS     bool   `json:"ipfs,omitempty"`                  // true: use the public IPFS network; with shares, also announce them there
+	Mainline bool   `json:"mainline,omitempty" older:"omit"` // true: also use BitTorrent's Mainline DHT
+	Reports  bool   `json:"reports,omitempty"`               // true: report uploads, and changes of the shares and of their reach
 	// true: serve the downloads that have the option pass_on meanwhile
 	PassesOn bool `json:"passes_on,omitempty" older:"omit"`
 	// random letters and digits; the shares and downloads with this command are served meanwhile. With shares and without a
@@ -112,6 +113,9 @@ func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Str
 	defer s.changeStays(func(open []*StayRequest) []*StayRequest {
 		return slices.DeleteFunc(open, func(other *StayRequest) bool { return other == &req })
 	})
+	if req.Mainline {
+		s.cfg.Node.UseMainline()
+	}
 	if req.IPFS && s.cfg.Node.HasDHT() {
 		use := s.cfg.Node.UseIPFS
 		if req.Shares {

@@ -75,7 +75,7 @@ func (s *Server) describeSynced(f share.Synced) *SyncedDir {
 	d := NewSyncedDir(f)
 	if f.Code != "" {
 		d.Reach, d.Flags = s.judgeCodeReach(), s.flagsToFindThisPeer()
-		d.Obstacles = s.listObstacles(d.Reach)
+		d.Obstacles = s.listCodeObstacles(d.Reach)
 	}
 	return d
 }

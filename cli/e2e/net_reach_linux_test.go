@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	reachNearby   = regexp.MustCompile(`reach     on this (network|device only: .*)\. Press i to let people elsewhere get it\r\n`)
+	reachNearby   = regexp.MustCompile(`reach     on this (network|device only: .*)\. Press i to go further, by IPFS and BitTorrent\r\n`)
 	reachAnywhere = regexp.MustCompile(`reach     from anywhere`)
 	askedInternet = regexp.MustCompile(`Search the internet\?.* \[Y/n/always\] $`)
 	typedCommand  = regexp.MustCompile(`get it    p2pshare get (\S+)`)
@@ -56,7 +56,7 @@ func TestOneKeyOnEachSideReachesOtherNetworks(t *testing.T) {
 	if exit := send.End(); exit != 0 {
 		t.Errorf("send exits with %d:\n%s", exit, send.Shown.String())
 	}
-	for p, want := range map[*lab.Peer]string{ann: "", bob: "ipfs = true\n"} {
+	for p, want := range map[*lab.Peer]string{ann: "", bob: "internet = true\n"} {
 		if kept, _ := os.ReadFile(filepath.Join(p.Home, "config.toml")); string(kept) != want {
 			t.Errorf("config.toml has %q, want %q", kept, want)
 		}

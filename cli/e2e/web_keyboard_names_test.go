@@ -188,7 +188,7 @@ func TestGroupAndLinksByKeyboard(t *testing.T) {
 	if on := here.RunPlain(t, "status").Events[0]["ipfs"]; on != true {
 		t.Errorf("the peer reports ipfs: %v", on)
 	}
-	if text, err := os.ReadFile(config); err != nil || !strings.Contains(string(text), "ipfs = true\n") || !strings.Contains(string(text), nobody) {
+	if text, err := os.ReadFile(config); err != nil || !strings.Contains(string(text), "internet = true\n") || !strings.Contains(string(text), nobody) {
 		t.Errorf("the page has written %q (%v)", text, err)
 	}
 	b.Await("why the folder can't be changed", `document.getElementById('set-folder').disabled && /--folder/.test(document.querySelector('.lock').textContent)`)

@@ -281,6 +281,9 @@ func Of(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
 	}
+	if route, ok := errors.AsType[*node.NoRouteError](err); ok && !errors.Is(err, context.Canceled) {
+		return explainNoRoute(route)
+	}
 	e := &Error{Message: OneLine(node.PlainText(err))}
 	e.Key, e.Values = share.KeyOf(err)
 	if op, rest, _ := strings.Cut(e.Message, " "); slices.Contains([]string{"stat", "lstat", "GetFileAttributesEx", "CreateFile"}, op) { // remove the name of the system call, which does not help the user

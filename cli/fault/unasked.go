@@ -12,6 +12,8 @@ import (
 // The remedies for the parts of the network that do not answer.
 const (
 	BootstrapRemedy = "check that the bootstrap peer runs, that its address is spelled right (p2pshare config), and that no firewall blocks its port"
+	MainlineRemedy  = "check that this network allows UDP and BitTorrent; or name a node that can be reached with --mainline-nodes HOST:PORT"
+	RelayRemedy     = "use another network, or a bootstrap peer as a relay: p2pshare help own-network"
 	IPFSRemedy      = "check that this network allows TCP and UDP to port 4001; or name an IPFS server that can be reached with --ipfs-peer MULTIADDR; " +
 		"or run p2pshare bootstrap on a device that both sides can reach, and name it with --bootstrap"
 	NoDHTRemedy = "remove no_dht from config.toml, or P2PSHARE_NO_DHT from the environment: p2pshare config shows where it is set"
@@ -55,6 +57,7 @@ func (e *Error) explainUnasked(u *share.UnaskedError) {
 		{u.Absent.Excluded != nil, "network.other_key", joinRemedy},
 		{u.Absent.NoDHT, "doctor.dht_off", NoDHTRemedy},
 		{u.Absent.IPFS && !u.Absent.NoDHT, "unasked.ipfs", IPFSRemedy},
+		{u.Absent.Mainline, "doctor.mainline_silent", MainlineRemedy},
 		{u.Absent.LAN, "unasked.lan", LANRemedy},
 		{len(u.Absent.Neighbors)+len(u.Peers) > 0, "unasked", peerRemedy},
 	} {
@@ -68,4 +71,12 @@ func (e *Error) explainUnasked(u *share.UnaskedError) {
 // AddHint returns a copy of e with one more line in its hint.
 func (e *Error) AddHint(line string) *Error {
 	return e.WithHint("%s", strings.Trim(e.Hint+"\n"+line, "\n"))
+}
+
+func explainNoRoute(route *node.NoRouteError) *Error {
+	e := Errorf(Unreachable, "%s", route.Error()).WithHint("%s", RelayRemedy)
+	if !route.IsStrictHere {
+		return e.WithKey("network.strict_there", nil)
+	}
+	return e.WithKey("network.strict_here", nil)
 }

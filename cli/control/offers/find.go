@@ -63,7 +63,7 @@ func (s *Server) Search(ctx context.Context, code share.Code, note func(string),
 	case errors.Is(err, share.ErrNotFound):
 		e := fault.Of(err).WithHint("look whether the code is right, and the sender still waits: a code works once, and for a time")
 		if !s.cfg.SearchesDHT() {
-			e = e.AddHint("on another network both need --bootstrap or --ipfs")
+			e = e.AddHint("on another network both need --bootstrap or --internet")
 		}
 		return s.cfg.AddLANHint(err, e).OfKind("no_sender")
 	}

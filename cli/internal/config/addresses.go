@@ -100,7 +100,7 @@ func parseBootstrap(text string) (ma.Multiaddr, error) {
 
 func (s *Settings) parseIPFSPeers() (err error) {
 	if s.IPFS && s.NoDHT && s.Values["ipfs"].IsFromFlag() && s.Values["no_dht"].IsFromFlag() {
-		return console.GeneralUsageError("--ipfs and --no-dht exclude each other")
+		return console.GeneralUsageError("%s and --no-dht exclude each other", s.nameInternetFlag())
 	}
 	v := s.Values["ipfs_peer"]
 	if len(v.Texts) == 0 && v.from != "default" {

@@ -169,6 +169,8 @@ func applyAtOnce(ctx context.Context, client *control.Client, values map[string]
 			req.Activity = new(value != true)
 		case key == "ipfs" && value == true && !client.Hello().Temporary:
 			req.IPFS = new(true)
+		case key == "internet" && value == true && !client.Hello().Temporary:
+			req.Internet = new(true)
 		default:
 			continue
 		}

@@ -30,7 +30,7 @@ func CloseNetwork(con *console.Console, cmd *cobra.Command) (made bool, _ error)
 		return false, err
 	}
 	if s.IPFS && s.Values["ipfs"].IsFromFlag() {
-		return false, console.UsageError(cmd, "--closed and --ipfs exclude each other")
+		return false, console.UsageError(cmd, "--closed and %s exclude each other", s.nameInternetFlag())
 	}
 	if client, err := control.Connect(cmd.Context(), s.Home); err == nil {
 		defer client.Close()

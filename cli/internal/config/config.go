@@ -30,42 +30,44 @@ type Settings struct {
 	Values map[string]Value // the text and the origin of each setting, by its key
 	CommandOptions
 
-	Listen     []ma.Multiaddr
-	Announce   []ma.Multiaddr
-	Bootstrap  []ma.Multiaddr  // each ends in /p2p/ID, except for dnsaddr addresses
-	Peers      []peer.AddrInfo // the ID may be empty; it is then learned when connecting
-	NetworkKey node.NetworkKey // zero: the network is open
-	NoLAN      bool
-	LANPort    int // 0: the default
-	NoDHT      bool
-	NoRelay    bool
-	NoBrowsers bool
-	Router     node.RouterPolicy
-	Relay      node.RelayConfig
-	IPFS       bool
-	IPFSPeers  []peer.AddrInfo // nil: the built-in ones
-	MaxUp      int64           // bytes a second; 0: no limit
-	MaxDown    int64
-	MaxRepair  int64         // 0: the default
-	Scrub      time.Duration // 0: the default
-	CacheMax   int64         // bytes; 0: the default
-	KeepOld    time.Duration // 0: the default
-	Capacity   int64         // bytes; 0: half of the free space
-	Alias      string
-	API        netip.AddrPort // zero: the port is chosen at the first start and then kept
-	APIHosts   []string
-	Metrics    netip.AddrPort // zero: none
-	Pprof      bool
-	LogFile    string      // absolute path; empty: stderr
-	LogLevel   *slog.Level // nil: depends on -v
-	Folder     string      // absolute path where the web interface saves files; empty if it is not set and the user has no home directory
-	Language   string      // tag of the web interface's language; empty: that of the browser
-	WebPage    string      // URL of the page that opens links in any browser; empty: none
-	Inbox      share.InboxPolicy
-	AcceptLeft int64 // bytes of sealed offers that others may leave here; 0: none
-	PartialOK  bool
-	Sync       bool
-	Timeout    time.Duration // 0: none
+	Listen        []ma.Multiaddr
+	Announce      []ma.Multiaddr
+	Bootstrap     []ma.Multiaddr  // each ends in /p2p/ID, except for dnsaddr addresses
+	Peers         []peer.AddrInfo // the ID may be empty; it is then learned when connecting
+	NetworkKey    node.NetworkKey // zero: the network is open
+	NoLAN         bool
+	LANPort       int // 0: the default
+	NoDHT         bool
+	NoRelay       bool
+	NoBrowsers    bool
+	Router        node.RouterPolicy
+	Relay         node.RelayConfig
+	IPFS          bool
+	Internet      bool // also use the Mainline DHT
+	MainlineNodes []string
+	IPFSPeers     []peer.AddrInfo // nil: the built-in ones
+	MaxUp         int64           // bytes a second; 0: no limit
+	MaxDown       int64
+	MaxRepair     int64         // 0: the default
+	Scrub         time.Duration // 0: the default
+	CacheMax      int64         // bytes; 0: the default
+	KeepOld       time.Duration // 0: the default
+	Capacity      int64         // bytes; 0: half of the free space
+	Alias         string
+	API           netip.AddrPort // zero: the port is chosen at the first start and then kept
+	APIHosts      []string
+	Metrics       netip.AddrPort // zero: none
+	Pprof         bool
+	LogFile       string      // absolute path; empty: stderr
+	LogLevel      *slog.Level // nil: depends on -v
+	Folder        string      // absolute path where the web interface saves files; empty if it is not set and the user has no home directory
+	Language      string      // tag of the web interface's language; empty: that of the browser
+	WebPage       string      // URL of the page that opens links in any browser; empty: none
+	Inbox         share.InboxPolicy
+	AcceptLeft    int64 // bytes of sealed offers that others may leave here; 0: none
+	PartialOK     bool
+	Sync          bool
+	Timeout       time.Duration // 0: none
 
 	NoCompression bool
 	NoYielding    bool

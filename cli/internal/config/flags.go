@@ -11,7 +11,7 @@ import (
 // AddNetworkFlags adds the flags for running a peer. The help of cmd shows only the common ones, and those with the given keys.
 func AddNetworkFlags(cmd *cobra.Command, shown ...string) {
 	addSettingFlagsExcept(cmd, slices.Concat(DaemonKeys, RelayKeys))
-	HideFlags(cmd, append(shown, "bootstrap", "peer", "ipfs")...)
+	HideFlags(cmd, append(shown, "bootstrap", "peer", "internet")...)
 }
 
 // AddDaemonFlags adds the flags for running a daemon to cmd, without the flags for a relay.

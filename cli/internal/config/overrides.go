@@ -90,7 +90,8 @@ func (s *Settings) CheckNotOverridden(values map[string]any) error {
 func (s *Settings) UnsavedNetworkLines() (lines []string) {
 	saved, _ := readFile(s.FilePath()) // ignore the error, because the settings were read from this file
 	for _, row := range settingTable {
-		findsPeers := row.key == "bootstrap" || s.IPFS && (row.key == "ipfs" || row.key == "ipfs_peer")
+		findsPeers := row.key == "bootstrap" || s.IPFS && (row.key == "ipfs" && !s.Internet || row.key == "ipfs_peer") ||
+			s.Internet && (row.key == "internet" || row.key == "mainline_nodes")
 		if v := s.Values[row.key]; findsPeers && v.IsFromFlag() && len(saved[row.key]) == 0 {
 			lines = append(lines, fileLine(row, v.Texts))
 		}

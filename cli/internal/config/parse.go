@@ -49,6 +49,7 @@ func (s *Settings) parseValues() error {
 		parseSetting(s, "open_router", &s.Router, parseRouterPolicy),
 		parseSetting(s, "web_page", &s.WebPage, api.ParsePage),
 		parseSetting(s, "language", &s.Language, parseLanguage),
+		s.parseInternet(),
 		parseSetting(s, "ipfs", &s.IPFS, parseBool),
 		s.parseIPFSPeers(),
 		parseSetting(s, "lan_port", &s.LANPort, parsePort),

@@ -39,7 +39,7 @@ func (s *Settings) isForPeer(row setting) bool {
 		return !s.webPageInRequest
 	case "network_key": // its placeholder has a fingerprint
 		return true
-	case "ipfs":
+	case "ipfs", "internet":
 		return !s.IsClosed()
 	}
 	return row.kind != secretSetting && !slices.Contains(commandSettings, row.key)
@@ -51,7 +51,7 @@ func (s *Settings) DescribeForPeer(daemon bool) (all []control.ConfigValue) {
 	for _, row := range settingTable {
 		v := s.Values[row.key]
 		// Each command asks a temporary peer to join the IPFS network, so the next peer needs no flag for that.
-		needed := !daemon && v.IsExplicit() && s.isForPeer(row) && row.key != "ipfs"
+		needed := !daemon && v.IsExplicit() && s.isForPeer(row) && !isInternetSwitch(row.key)
 		all = append(all, control.ConfigValue{Key: row.key, Values: v.Texts, From: v.from, Needed: needed})
 	}
 	return all
@@ -113,7 +113,7 @@ func (s *Settings) ListIgnoredSettings(running PeerSettings, onlyFlags bool) (ig
 // agreed only to another network, or has forbidden to ask the router.
 func (s *Settings) FindIPFSObstacle(ignored []string) error {
 	for _, key := range ignored {
-		if key == "ipfs_peer" || key == "open_router" && s.Router == node.RouterNever {
+		if key == "ipfs_peer" || key == "mainline_nodes" || key == "open_router" && s.Router == node.RouterNever {
 			return fault.Errorf(fault.Refused, "the running p2pshare would ignore %s", s.NameSources([]string{key})[0])
 		}
 	}
@@ -221,7 +221,7 @@ func (s *Settings) InheritSettings(earlier PeerSettings) (next *Settings, flags 
 	values := maps.Clone(s.Values)
 	for _, row := range settingTable {
 		mine, theirs := s.Values[row.key], earlier[row.key]
-		if !theirs.Needed || row.key == "ipfs" || row.kind == secretSetting || s.includesValue(row, mine.Texts, theirs.Values) || mine.IsExplicit() && row.kind != listSetting {
+		if !theirs.Needed || isInternetSwitch(row.key) || row.kind == secretSetting || s.includesValue(row, mine.Texts, theirs.Values) || mine.IsExplicit() && row.kind != listSetting {
 			continue
 		}
 		texts := theirs.Values

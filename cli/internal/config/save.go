@@ -45,7 +45,7 @@ func (s *Settings) SwitchIPFS(on *bool) (onAtNextStart bool, err error) {
 		return s.IPFS, nil
 	}
 	file, err := readFile(s.FilePath())
-	onAtNextStart, _ = strconv.ParseBool(strings.Join(file["ipfs"], "")) // false if it is not set
+	onAtNextStart, _ = strconv.ParseBool(cmp.Or(strings.Join(file["ipfs"], ""), strings.Join(file["internet"], ""))) // false if it is not set
 	return onAtNextStart && file["network_key"] == nil, err
 }
 

@@ -55,9 +55,10 @@ func (s *Settings) parseSecrets() (err error) {
 		return console.GeneralUsageError("network_key (%s): %s", v.from, err).WithHint("%s", badKeyHint)
 	}
 	if s.IsClosed() && s.IPFS && s.Values["ipfs"].IsFromFlag() {
-		return console.GeneralUsageError("--ipfs: %s", node.ErrClosedNetwork).WithHint("%s", fault.LeaveClosedNetwork)
+		return console.GeneralUsageError("%s: %s", s.nameInternetFlag(), node.ErrClosedNetwork).WithHint("%s", fault.LeaveClosedNetwork)
 	}
 	s.IPFS = s.IPFS && !s.IsClosed()
+	s.Internet = s.Internet && !s.IsClosed()
 	return nil
 }
 

@@ -158,7 +158,7 @@ func runSet(con *console.Console, cmd *cobra.Command, row setting, texts []strin
 	if err != nil {
 		return err
 	}
-	if row.key == "ipfs" && value == true {
+	if isInternetSwitch(row.key) && value == true {
 		if s, err := Read(con, cmd); err == nil && s.IsClosed() {
 			return fault.Of(node.ErrClosedNetwork)
 		}

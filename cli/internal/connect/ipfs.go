@@ -21,7 +21,7 @@ func JoinIPFS(ctx context.Context, con *console.Console, use *Session, req contr
 		return use.ipfsObstacle
 	}
 	before, err := use.SwitchIPFS(ctx, control.IPFSRequest{})
-	if err != nil || before.On && req.On == nil {
+	if err != nil || before.On && req.On == nil && !req.Mainline {
 		return err
 	}
 	if _, err := use.SwitchIPFS(ctx, req); err != nil {
@@ -108,18 +108,18 @@ func SearchLANThenInternet(ctx context.Context, con *console.Console, use *Sessi
 	return search.Run(on)
 }
 
-// IPFSConsequences is what a user must know before the setting ipfs is saved.
-const IPFSConsequences = "Servers of the public IPFS network then see your IP address, and what you share with add can be found from anywhere."
+// IPFSConsequences is what a user must know before the setting internet is saved.
+const IPFSConsequences = "Strangers in the networks of IPFS and BitTorrent then see your IP address, and what you share with add can be found from anywhere."
 
 // askToJoinIPFS asks whether to search the internet. If the user agrees, the running peer joins the IPFS network. The
-// setting ipfs is saved if saveSetting is true, or if the answer is "always". ctx ends when the question is no longer
+// setting internet is saved if saveSetting is true, or if the answer is "always". ctx ends when the question is no longer
 // needed.
 func askToJoinIPFS(ctx context.Context, con *console.Console, use *Session, saveSetting bool) (agreed bool) {
-	req := control.IPFSRequest{Now: true}
-	question := "Not on this network. Search the internet? Servers of the public IPFS network then see your IP address. [Y/n/always] "
+	req := control.IPFSRequest{Now: true, Mainline: true}
+	question := "Not on this network. Search the internet? Strangers in the networks of IPFS and BitTorrent then see your IP address. [Y/n/always] "
 	if saveSetting {
 		req.On = &req.Now
-		question = "Not on this network. Search the internet, now and from now on? That saves the setting ipfs = true.\n" + IPFSConsequences + " [Y/n] "
+		question = "Not on this network. Search the internet, now and from now on? That saves the setting internet = true.\n" + IPFSConsequences + " [Y/n] "
 	}
 	answer, err := con.Ask(ctx, bufio.NewReaderSize(con.IO.In, console.AnswerMax), question)
 	if err != nil {

@@ -72,6 +72,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		Listen: s.Listen, Announce: s.Announce, Bootstrap: entries, NoDHT: s.NoDHT, NoMulticast: s.NoLAN,
 		NoRelay: s.NoRelay, Relay: s.Relay, NoBrowsers: s.NoBrowsers, Router: s.Router,
 		IPFS: s.IPFS && (!s.NoDHT || s.Values["ipfs"].IsFromFlag()), IPFSPeers: s.IPFSPeers,
+		Mainline: s.Internet, MainlineNodes: s.MainlineNodes,
 		NetworkKey: s.NetworkKey, Proxy: s.FindProxy(con), BootstrapChanged: func(c node.BootstrapChange) { noteBootstrapChange(con, c) },
 		LANPort: s.LANPort, Alias: s.Alias, Values: share.ValueRecords(),
 		UserAgent: "p2pshare/" + con.Version, Metrics: registerer, Log: log})
@@ -128,6 +129,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		Values: s.DescribeForPeer(need.stays), Settings: store, TryNetwork: store.tryNetwork,
 		Peers: s.Peers, Bootstrap: s.Values["bootstrap"].Texts,
 		IPFSPeers: s.Values["ipfs_peer"].Texts, SwitchIPFS: s.SwitchIPFS, AskIPFS: s.LacksWANChoice(),
+		MainlineNodes: s.MainlineNodes, SaveInternet: s.SaveInternet,
 		Folder: s.Folder, DefaultFolder: config.DefaultFolder(con), UserHome: con.UserHome(), ShowFile: con.FindFileManager(),
 		Web: web.Files(), Language: s.Language, WebPage: s.WebPage,
 		Alias: s.Alias, Version: con.Version, Log: log,

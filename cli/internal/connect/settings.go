@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -35,8 +36,8 @@ func reconcileSettings(ctx context.Context, con *console.Console, use *Session, 
 	use.ipfsObstacle = s.FindIPFSObstacle(ignored)
 	joins := s.IPFS && use.ipfsObstacle == nil && (s.SharesNothing || s.Stays && hello.Temporary)
 	if joins {
-		ignored = slices.DeleteFunc(ignored, func(key string) bool { return key == "ipfs" })
-		if err := JoinIPFS(ctx, con, use, control.IPFSRequest{Now: true}); err != nil && s.Values["ipfs"].IsExplicit() {
+		ignored = slices.DeleteFunc(ignored, func(key string) bool { return key == "ipfs" || key == "internet" })
+		if err := JoinIPFS(ctx, con, use, control.IPFSRequest{Now: true, Mainline: s.Internet}); err != nil && s.Values["ipfs"].IsExplicit() {
 			ignored = append(ignored, "ipfs")
 		}
 	}
@@ -99,7 +100,7 @@ func (st settingsStore) Read() (*control.Settings, error) {
 	}
 	saved := config.Reread(st.con, st.Settings)
 	bootstrap := saved.Values["bootstrap"].Texts
-	return &control.Settings{IPFS: ipfs, Autostart: start.IsEnabled(), Menus: menus.IsEnabled(), Bootstrap: bootstrap, ClosedNetwork: saved.IsClosed(), File: st.FilePath(), Locked: locked,
+	return &control.Settings{IPFS: ipfs, Internet: saved.Internet, Autostart: start.IsEnabled(), Menus: menus.IsEnabled(), Bootstrap: bootstrap, ClosedNetwork: saved.IsClosed(), File: st.FilePath(), Locked: locked,
 		NeedsRestart: !slices.Equal(bootstrap, st.Values["bootstrap"].Texts) || saved.NetworkKey.String() != st.NetworkKey.String()}, nil
 }
 
@@ -145,6 +146,9 @@ func (st settingsStore) Save(req control.SettingsRequest) error {
 	}
 	if req.Notifications != nil {
 		values["no_notifications"] = !*req.Notifications
+	}
+	if req.Internet != nil {
+		maps.Copy(values, config.InternetValues(*req.Internet))
 	}
 	if req.IPFS != nil {
 		values["ipfs"] = *req.IPFS

@@ -79,6 +79,7 @@ func (c *StayingCommand) beginOnce(ctx context.Context, use *Session) (err error
 func stayWithPeer(ctx context.Context, con *console.Console, use *Session, c *StayingCommand) error {
 	req := c.Request
 	req.Shares, req.IPFS = c.Need.shares, use.Settings.IPFS && use.ipfsObstacle == nil
+	req.Mainline = req.IPFS && use.Settings.Internet
 	stay, err := openStay(ctx, use, req)
 	if errors.Is(err, api.ErrNotOffered) { // a command of an earlier version runs the peer
 		if err = c.beginOnce(ctx, use); err == nil {

@@ -60,6 +60,9 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 	if st.ClosedNetwork {
 		con.Printf("closed   only devices with the network key find this device\n")
 	}
+	if st.Running && st.Mainline {
+		con.Printf("mainline a client of BitTorrent's network, answered by %s\n", human.Plural(st.MainlineNodes, "node"))
+	}
 	if st.Running && st.IPFS {
 		con.Printf("ipfs     a client, connected to %s\n", human.Plural(st.IPFSPeers, "server"))
 	}

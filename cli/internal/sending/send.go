@@ -148,7 +148,7 @@ func runSend(con *console.Console, cmd *cobra.Command, paths []string, f sendFla
 // sendOffer makes or resumes an offer, and prints its events until it ends or moves to a daemon.
 func sendOffer(ctx context.Context, con *console.Console, use *connect.Session, req offers.SendRequest, show *sendPrinter) (*offers.Sent, error) {
 	if req.Resume != "" && show.joinedIPFS { // the code must still work where it did
-		connect.JoinIPFS(ctx, con, use, control.IPFSRequest{Now: true}) // ignore the error, because the line "reach" shows the result
+		connect.JoinIPFS(ctx, con, use, control.IPFSRequest{Now: true, Mainline: true}) // ignore the error, because the line "reach" shows the result
 	}
 	on, end := show.printEvent, func() {}
 	if con.IsInteractive() && console.IsTerminal(con.IO.Out) && req.To == "" && !req.Leave && use.Settings.LacksWANChoice() {
@@ -284,7 +284,7 @@ func joinIPFSOnKeyPress(ctx context.Context, con *console.Console, use *connect.
 			pressed := ctx.Err() == nil && show.invites && (key == 'i' || key == 'I')
 			if pressed {
 				show.invites, show.joinedIPFS = false, true
-				show.printReachLine("on this network; looking for servers of the IPFS network")
+				show.printReachLine("on this network; entering the networks of IPFS and BitTorrent")
 			}
 			mu.Unlock()
 			if !pressed {
@@ -292,7 +292,7 @@ func joinIPFSOnKeyPress(ctx context.Context, con *console.Console, use *connect.
 			}
 			mu.Lock()
 			noted := con.NoteRows
-			err := connect.JoinIPFS(ctx, con, use, control.IPFSRequest{Now: true})
+			err := connect.JoinIPFS(ctx, con, use, control.IPFSRequest{Now: true, Mainline: true})
 			if con.NoteRows != noted {
 				show.reach = "" // another line follows it
 			}

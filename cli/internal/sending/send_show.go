@@ -143,7 +143,7 @@ func (s *sendPrinter) printInitialReach(e *offers.Offered) {
 		s.command = receiverCommandText(e.Flags, s.code)
 		text := human.Reach(e.Reach, e.Obstacles)
 		if s.invites = s.hasKeys && !s.joinedIPFS && e.Reach == share.LinkNetwork; s.invites {
-			text += ". Press i to let people elsewhere get it"
+			text += ". Press i to go further, by IPFS and BitTorrent"
 		}
 		s.printReachLine(text, e.Obstacles...)
 	}
@@ -204,7 +204,7 @@ func openOfferLines(style console.Style, e *offers.Offered, to, howToEnd string,
 	gap, code := []string{""}, []string{"    " + style.Bold(short)}
 	last := []string{"get it    " + receiverCommandText(e.Flags, short), until}
 	if short != e.Code {
-		last = slices.Insert(last, 1, "or        "+receiverCommandText(e.Flags, e.Code)+" with earlier versions")
+		last = slices.Insert(last, 1, "or        "+receiverCommandText(omitMainline(e.Flags), e.Code)+" with earlier versions")
 	}
 	if e.WebLink != "" {
 		last = slices.Insert(last, 1, "browser   "+e.WebLink)
@@ -234,4 +234,19 @@ func (s *sendPrinter) checkComplete(partialOK bool) error {
 	}
 	return fault.Errorf(fault.Partial, "some files were left out").
 		WithHint("the warnings name them; list them in a .p2pignore file, or use --partial-ok, to make the exit code 0")
+}
+
+// omitMainline returns the flags of an offer for versions that know only IPFS.
+func omitMainline(flags []string) (known []string) {
+	for i := 0; i < len(flags); i++ {
+		switch flags[i] {
+		case "--internet":
+			known = append(known, "--ipfs")
+		case "--mainline-nodes":
+			i++ // its value
+		default:
+			known = append(known, flags[i])
+		}
+	}
+	return known
 }

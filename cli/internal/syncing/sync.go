@@ -262,7 +262,11 @@ func noteTemporaryNetworkSettings(ctx context.Context, con *console.Console, use
 		lines = s.UnsavedNetworkLines()
 	}
 	if now, err := use.SwitchIPFS(ctx, control.IPFSRequest{}); err == nil && now.On && !now.Next {
-		lines = append(lines, "ipfs = true")
+		key := "ipfs"
+		if status, err := use.Status(ctx); err == nil && status.Mainline {
+			key = "internet"
+		}
+		lines = append(lines, key+" = true")
 	}
 	if len(lines) > 0 {
 		con.PrintNote("warning: devices on other networks are found only until p2pshare stops; to keep them in sync, write %s into %s",

@@ -61,9 +61,9 @@ func (w *folderWatcher) presentReach(ctx context.Context) {
 	con, text := w.con, human.Reach(w.invited.Reach, w.invited.Obstacles)
 	if now, err := w.use.SwitchIPFS(ctx, control.IPFSRequest{}); err == nil && now.Ask && w.use.Settings.LacksWANChoice() {
 		if w.isOnTerminal() && w.startReadingKeys(ctx) {
-			text += ". Press i for a device elsewhere: that saves the setting ipfs = true.\n          " + connect.IPFSConsequences
+			text += ". Press i for a device elsewhere: that saves the setting internet = true.\n          " + connect.IPFSConsequences
 		} else {
-			text += "; a device elsewhere needs the setting ipfs: p2pshare help syncing"
+			text += "; a device elsewhere needs the setting internet: p2pshare help syncing"
 		}
 	}
 	con.PrintInfo("reach     %s", text)
@@ -177,8 +177,8 @@ func (w *folderWatcher) printInvitationNews(dirs []*control.SyncedDir) (stillOpe
 // after a restart.
 func (w *folderWatcher) joinIPFSPermanently(ctx context.Context) {
 	w.stopReadingKeys()
-	w.con.PrintInfo("reach     on this network; looking for servers of the IPFS network")
-	if err := connect.JoinIPFS(ctx, w.con, w.use, control.IPFSRequest{Now: true, On: new(true)}); err != nil && ctx.Err() == nil {
+	w.con.PrintInfo("reach     on this network; entering the networks of IPFS and BitTorrent")
+	if err := connect.JoinIPFS(ctx, w.con, w.use, control.IPFSRequest{Now: true, Mainline: true, On: new(true)}); err != nil && ctx.Err() == nil {
 		w.con.PrintNote("warning: %s", fault.Of(err).Message)
 	}
 }

@@ -30,7 +30,7 @@ function makeRow({ question }) {
   const reason = h('p', { class: 'meta' })
   const line = h('p', { role: 'status', tabindex: -1 }, question, ' ', answer)
   const change = button(t.change, t.changeReach, async () => {
-    if (!await ask(t.beFoundAsk, t.beFoundCosts, t.switchOn, () => save({ ipfs: true }))) return
+    if (!await ask(t.beFoundAsk, t.beFoundCosts, t.switchOn, () => save({ internet: true }))) return
     line.focus() // the button disappears
     await shown()
   })

@@ -1,4 +1,4 @@
-// Asks whether people on other networks may use a code. They meet through the public IPFS network, whose servers belong
+// Asks whether people on other networks may use a code. They meet through IPFS and BitTorrent, whose nodes belong
 // to strangers, so this needs consent.
 
 import { one, post } from './api.js'
@@ -9,7 +9,7 @@ import { said } from './words.js'
 const lookEvery = 1000 // ms
 
 // join uses the network until p2pshare stops.
-const join = () => post('ipfs', { now: true })
+const join = () => post('ipfs', { now: true, mainline: true })
 
 const explain = note => h('p', { class: 'quiet' }, t.serversSeeYou, note && ' ' + note)
 

@@ -21,7 +21,7 @@ export function start() {
   }))
   for (const id of ['set-alias', 'rename']) $(id).addEventListener('click', act(rename))
   field('folder').addEventListener('click', act(chooseFolder))
-  for (const name of switches) field(name).addEventListener('change', act(() => save({ [name]: field(name).checked })))
+  for (const name of switches) field(name).addEventListener('change', act(() => save({ [name === 'ipfs' ? 'internet' : name]: field(name).checked })))
   $('limits').addEventListener('submit', act(() => save(Object.fromEntries(rates.filter(name => !field(name).disabled)
     .map(name => [name, Math.round((Number(field(name).value) || 0) * megabyte)])))))
   $('network').addEventListener('submit', act(joinNetwork))
@@ -93,6 +93,7 @@ function draw(now) {
   setText($('server-state'), now.closed_network ? t.inClosedNetwork : '')
   for (const name of ['alias', 'folder', 'language', 'bootstrap', ...switches, ...rates]) drawLock(field(name), now.locked[name])
   $('save-server').disabled = field('bootstrap').disabled
+  $('only-ipfs').hidden = !now.ipfs || now.internet
   field('ipfs').disabled ||= !!now.closed_network
   setText($('needs-restart'), now.needs_restart ? t.afterRestart : '')
   $('restart').hidden = !now.can_restart

@@ -22,7 +22,7 @@ func (p *Peer) probeNetwork(ctx context.Context) []api.Finding {
 	n := p.Node
 	p.awaitDHTBriefly(ctx)
 	return slices.Concat([]api.Finding{examineListenAddrs(n.Addrs(), n.Role())}, p.examineNetwork(ctx),
-		examineIPFS(n.HasIPFS(), n.IPFSPeers()), []api.Finding{p.examineReachability()})
+		examineIPFS(n.HasIPFS(), n.IPFSPeers()), p.examineMainline(ctx), []api.Finding{p.examineReachability()})
 }
 
 func (p *Peer) examineReachability() api.Finding {
