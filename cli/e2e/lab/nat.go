@@ -122,11 +122,15 @@ func (n *Internet) Home(name string, r Router) *Home {
 	h.Router = n.Host("nat-" + name)
 	n.AddInterface(h.Router, "wan0", fmt.Sprintf("44.%d.0.1/8", 100+n.homes), n.hub)
 	n.Run("ip", "-n", h.Router, "route", "add", "default", "dev", "wan0") // leads nowhere
-	n.bridge(h.Router)
-	n.Run("ip", "-n", h.Router, "addr", "add", h.Address(1)+"/24", "dev", "br0")
-	n.RunIn(h.Router, "sysctl", "-qw", "net.ipv4.ip_forward=1")
-	n.RunIn(h.Router, "nft", r.Rules())
+	h.startRouter(r)
 	return h
+}
+
+func (h *Home) startRouter(r Router) {
+	h.bridge(h.Router)
+	h.Run("ip", "-n", h.Router, "addr", "add", h.Address(1)+"/24", "dev", "br0")
+	h.RunIn(h.Router, "sysctl", "-qw", "net.ipv4.ip_forward=1")
+	h.RunIn(h.Router, "nft", r.Rules())
 }
 
 // Address returns the address of the host with this number. The router has the number 1.

@@ -1,0 +1,106 @@
+package e2e
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/node/testset"
+)
+
+func startMainline(t *testing.T) *lab.Mainline {
+	t.Parallel()
+	return lab.NewNetwork(t).StartMainline()
+}
+
+func sendPhotoFar(t *testing.T, ann *lab.Peer, flags ...string) (_ *lab.Process, code string) {
+	t.Helper()
+	lab.WriteRandom(t, filepath.Join(ann.Dir, "photo.jpg"), 10*lab.KiB, "photo")
+	send, offered := ann.StartSend(t, append(flags, "photo.jpg")...)
+	return send, offered.Text("code")
+}
+
+// The soak set measures the time of 20 tries. The routers track packets that nobody has asked for.
+func TestMainlineFindsACode(t *testing.T) {
+	m := startMainline(t)
+	var times []time.Duration
+	for try := range testset.Count(1, 1, 21) {
+		receivers := 1
+		if try == 0 {
+			receivers = 3
+		}
+		ann, _ := m.Settle(lab.Router{Refuses: true}, "--internet")
+		_, code := sendPhotoFar(t, ann, fmt.Sprint("--receivers=", receivers))
+		gets := map[*lab.Peer]*lab.Process{}
+		for range receivers {
+			bob, _ := m.Settle(lab.Router{Refuses: true}, "--internet")
+			gets[bob] = nil
+		}
+		for bob := range gets {
+			gets[bob] = bob.Start(t, "get", code)
+		}
+		for bob, get := range gets {
+			get.Await(t, "the photo", lab.OfKind("done"))
+			times = append(times, time.Since(get.Started).Round(100*time.Millisecond))
+			lab.CheckSameFile(t, filepath.Join(ann.Dir, "photo.jpg"), filepath.Join(bob.Dir, "photo.jpg"))
+		}
+	}
+	t.Log(times)
+	if slices.Sort(times); testset.Soak() && times[len(times)-2] > 10*time.Second {
+		t.Error("more than one try took longer than 10 s")
+	}
+}
+
+func TestMainlineNeedsConsentAndNamesAStrictNetwork(t *testing.T) {
+	m := startMainline(t)
+	ann, annHome := m.Settle(lab.Router{})
+	bob, bobHome := m.Settle(lab.Router{})
+	carol, carolHome := m.Settle(lab.Router{Mapping: lab.Symmetric})
+	sendPhotoFar(t, carol, "--ipfs")
+	send := ann.OnTerminal(t, 400, func(*exec.Cmd) {}, "send", "--text", "hello")
+	code := typedCommand.FindStringSubmatch(send.Await(t, 0, reachNearby))[1]
+	get := bob.OnTerminal(t, 400, func(*exec.Cmd) {}, "get", code)
+	get.Await(t, 0, regexp.MustCompile(`BitTorrent.* \[Y/n/always\] $`))
+	for _, home := range []*lab.Home{annHome, bobHome, carolHome} {
+		if _, to := home.SentPackets(); strings.Contains(to, lab.MainlineEntry) {
+			t.Errorf("before consent, packets went to\n%s", to)
+		}
+	}
+	send.Write(t, "i")
+	send.Await(t, 0, reachAnywhere)
+	if r := carol.RunPlain(t, "get", "--internet", code); r.Code != 7 || !strings.Contains(r.Stderr, "your network is too strict") {
+		t.Errorf("behind a strict NAT: exit %d: %s", r.Code, r.Stderr)
+	}
+	get.Write(t, "y\n")
+	if exit := get.End(); exit != 0 || !strings.Contains(get.Shown.String(), "hello") {
+		t.Errorf("exit %d:\n%s", exit, get.Shown.String())
+	}
+}
+
+func TestMainlineKeepsAFolderInSyncAtNewAddresses(t *testing.T) {
+	m := startMainline(t)
+	ann, annHome := m.Settle(lab.Router{}, "--internet")
+	bob, bobHome := m.Settle(lab.Router{}, "--internet")
+	daemons := []*lab.Process{ann.Serve(t, "daemon"), bob.Serve(t, "daemon")}
+	lab.WriteRandom(t, filepath.Join(ann.Dir, "notes", "a"), 100, "a")
+	bob.Must(t, "sync", ann.Must(t, "sync", "notes").Text("code"), "notes")
+	m.Silence(lab.MainlineEntry)
+	m.Renumber(annHome)
+	m.Renumber(bobHome)
+	if !testset.Soak() { // running daemons first wait for their old connection
+		lab.EndAll(t, syscall.SIGTERM, daemons...)
+		ann.Serve(t, "daemon")
+		bob.Serve(t, "daemon")
+	}
+	began := time.Now()
+	lab.WriteRandom(t, filepath.Join(ann.Dir, "notes", "b"), 100, "b")
+	bob.AwaitLines(t, func(lab.Event) bool { return lab.Exists(filepath.Join(bob.Dir, "notes", "b")) }, "sync")
+	t.Log("the file has arrived after", time.Since(began))
+}
