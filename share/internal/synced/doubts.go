@@ -190,3 +190,15 @@ func (v *vanishings) trackPendingDeletions(vanished map[names.Path]bool, delay t
 	}
 	return func(p names.Path) bool { return now.Sub(v.last) >= delay || now.Sub(v.since[p]) >= 6*delay }
 }
+
+// followRename keeps the question about a file, or its answer, when another device renames the file's directory.
+func (v *vanishings) followRename(from, to names.Path) {
+	if isLoss, asked := v.asked[from]; asked {
+		v.asked[to] = isLoss
+		delete(v.asked, from)
+	}
+	if answer := v.answered[from]; answer != "" {
+		v.answered[to] = answer
+		delete(v.answered, from)
+	}
+}

@@ -227,6 +227,7 @@ func (u *update) moveRecords(m move, entries []names.Path) {
 		was := u.state.Here.Get(p)
 		if u.store.setLocalFile(p, state.LocalFile{}); messages.IsValidPath(next) {
 			u.store.setLocalFile(next, was)
+			u.guard.followRename(p, next)
 		}
 	}
 	was := u.state.Here.Get(m.from)

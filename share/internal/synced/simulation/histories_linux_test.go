@@ -61,8 +61,7 @@ func TestHistories(t *testing.T) {
 		testset.Long(t, "computes for half a minute")
 	}
 	happened, changes := map[string]int{}, openNotifier(t)
-	for i := range uint64(cmp.Or(*histories, count)) {
-		seed := max(*firstSeed, 1) + i**stride
+	for _, seed := range listSeeds(cmp.Or(*histories, count)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			start := time.Now().Truncate(24 * time.Hour).Add(36 * time.Hour) // after all real ctimes
 			synctest.Test(t, func(t *testing.T) {
@@ -72,6 +71,21 @@ func TestHistories(t *testing.T) {
 		})
 	}
 	t.Log(happened)
+}
+
+// rareSeeds have shown faults that the first few hundred do not.
+var rareSeeds = []uint64{
+	11944, 14336, // a directory is renamed while another device asks about an emptied file in it
+}
+
+func listSeeds(count int) (seeds []uint64) {
+	for i := range uint64(count) {
+		seeds = append(seeds, max(*firstSeed, 1)+i**stride)
+	}
+	if *firstSeed == 0 {
+		seeds = append(seeds, rareSeeds...)
+	}
+	return seeds
 }
 
 func tellHistory(t *testing.T, seed uint64, changes *notifier, happened map[string]int) {
