@@ -231,7 +231,8 @@ func (d modeDisk) recordModes(info fs.FileInfo, was state.LocalFile, wanted inde
 	if now.ID != was.ID && now.ID != wanted.ID { // this file is the original of a new content
 		entered, agreed = d.limitToDisk(entered, info), d.limitToDisk(agreed, info)
 	}
-	if was.ID.IsZero() && d.hasModes {
+	replacesUnknownMode := was.DiskMode == 0 && now.ID != was.ID && now.ID != wanted.ID
+	if (was.ID.IsZero() || replacesUnknownMode) && d.hasModes {
 		if agreed = agreed&^0o200 | now.DiskMode&0o200; !equal {
 			entered = entered&^0o200 | now.DiskMode&0o200
 		}

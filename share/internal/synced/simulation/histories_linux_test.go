@@ -76,6 +76,7 @@ func TestHistories(t *testing.T) {
 // rareSeeds have shown faults that the first few hundred do not.
 var rareSeeds = []uint64{
 	11944, 14336, // a directory is renamed while another device asks about an emptied file in it
+	17960, // a file is replaced by a read-only one after a kill
 }
 
 func listSeeds(count int) (seeds []uint64) {
