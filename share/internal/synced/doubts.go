@@ -30,8 +30,8 @@ const (
 // keyRestored is the key of the question about a backup.
 const keyRestored = "sync.restored"
 
-// limitTo returns the answer as far as it concerns the question that the user has seen.
-func (a Answer) limitTo(asked error) Answer {
+// LimitTo returns the answer as far as it concerns the question that the user has seen.
+func (a Answer) LimitTo(asked error) Answer {
 	if key, _ := report.KeyOf(asked); a == Accept && key != keyRestored {
 		return acceptVanished
 	}

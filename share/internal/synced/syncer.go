@@ -261,7 +261,7 @@ func (s *Syncer) Answer(dir string, a Answer) error {
 	if f.board.status.State != report.FollowAsking || f.store.record.Paused {
 		return newRefusal("sync.no_question", "%s: there is no question to answer", names.Escape(dir))
 	}
-	f.board.answer, f.board.status.State, f.board.status.Err = a.limitTo(f.board.status.Err), report.FollowUpdating, nil
+	f.board.answer, f.board.status.State, f.board.status.Err = a.LimitTo(f.board.status.Err), report.FollowUpdating, nil
 	f.wakeUp()
 	return nil
 }
