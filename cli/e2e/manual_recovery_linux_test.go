@@ -66,7 +66,7 @@ func (r *recovery) run(person, command string, output ...string) {
 	r.shells[person].play(r.T, example{r.Name(), "", person, command, output}, r.real)
 }
 
-// follow types the command of the page that contains part. Words such as PEER are replaced by the value after
+// follow types the command of the page that contains part. Words such as DEVICE are replaced by the value after
 // them in words. The output is that on the page, or else the given one.
 func (r *recovery) follow(person, part string, words []string, output ...string) {
 	r.Helper()
@@ -147,7 +147,7 @@ const (
 func loseMember(r *recovery) {
 	r.createGroup("bob", "carol")
 	r.lose("carol")
-	r.follow("ann", "group remove", []string{"PEER", r.peerOf("carol")}, "removed …")
+	r.follow("ann", "group remove", []string{"DEVICE", r.peerOf("carol")}, "removed …")
 	r.run("dave", "p2pshare daemon &")
 	r.join("ann", "dave")
 }
@@ -263,6 +263,6 @@ func damageDisks(r *recovery) {
 	r.follow("ann", "repair", nil, "the new catalog has 0 shares")
 	r.run("ann", "rm -r .local/share/p2pshare/[^i]*")
 	r.run("ann", "p2pshare daemon &")
-	r.follow("bob", "group remove", []string{"PEER", r.peerOf("ann")}, "removed …")
+	r.follow("bob", "group remove", []string{"DEVICE", r.peerOf("ann")}, "removed …")
 	r.join("bob", "ann")
 }

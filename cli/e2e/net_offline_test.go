@@ -13,7 +13,7 @@ func TestHintWithoutNetwork(t *testing.T) {
 	p := lab.NewPeer(t)
 	p.Netns = lab.NewNetwork(t).Host("alone")
 	r := p.RunPlain(t, "get", "talk.mp4")
-	if r.Code != 3 || !strings.HasSuffix(r.Stderr, "\nhint: this machine has no network: connect it, and run the same command again\n") {
+	if r.Code != 3 || !strings.HasSuffix(r.Stderr, "\nhint: this device has no network: connect it, and run the same command again\n") {
 		t.Errorf("exit %d, %s", r.Code, r.Stderr)
 	}
 }

@@ -244,7 +244,7 @@ func TestPageShowsWhatIsLeft(t *testing.T) {
 		b.Await("what it stores", `/^Encrypted files/.test(`+row+`?.querySelector('h3').textContent)`)
 		b.Run(row + `.querySelector('.acts button').click()`)
 	})
-	b.Await("its end", `/^Ended/.test(`+row+`.querySelector('[role=status]').textContent)`)
+	b.Await("its end", `/Cancelled/.test(document.querySelector('.past')?.textContent)`)
 	awaitLeftFilesGone(t, nas.Peer, "ended in the web interface")
 	if rows := nas.RunPlain(t, "transfers", "--history").Events; len(rows) > 0 {
 		t.Errorf("the holder lists the files of others: %v", rows)

@@ -62,7 +62,7 @@ func TestAddAsksBeforeItDropsRestrictions(t *testing.T) {
 	ann.typeLine(0, "mkdir c; for f in a b new c/key c/text; do echo $f >$f; done; p2pshare add --exit a b c --lan-only --exclude key")
 	answer := func(keys string) {
 		term := ann.OnTerminal(t, 200, func(*exec.Cmd) {}, "add", "--exit", "a", "new", "b", "c")
-		term.Await(t, 0, regexp.MustCompile(`a and 1 more: so far it is shared with peers on the local network`))
+		term.Await(t, 0, regexp.MustCompile(`a and 1 more: so far it is shared with devices on the local network`))
 		term.Write(t, keys)
 		term.Await(t, 0, regexp.MustCompile(`c: so far .*, without key`))
 		term.Write(t, keys)

@@ -18,9 +18,9 @@ func TestParseNameRefuses(t *testing.T) {
 		{"empty", "", "is empty"},
 		{"here", ".", "is a reference to a folder"},
 		{"parent", "..", "is a reference to a folder"},
-		{"slash", "a/b", "contains a slash (U+002F)"},
-		{"leading slash", "/etc", "contains a slash (U+002F)"},
-		{"backslash", `a\b`, "contains a backslash (U+005C)"},
+		{"slash", "a/b", "contains a slash"},
+		{"leading slash", "/etc", "contains a slash"},
+		{"backslash", `a\b`, "contains a backslash"},
 		{"NUL", "a\x00b", "contains a control character (U+0000)"},
 		{"ESC", "\x1b[2J", "contains a control character (U+001B)"},
 		{"newline", "a\nb", "contains a control character (U+000A)"},
@@ -88,7 +88,7 @@ func TestParsePathRefuses(t *testing.T) {
 		{"double slash", "a//b", "has a component (number 2) that is empty"},
 		{"parent", "a/../../b", "has a component (number 2) that is a reference to a folder"},
 		{"here", "./a", "has a component (number 1) that is a reference to a folder"},
-		{"backslash", `a/..\b`, "has a component (number 2) that contains a backslash (U+005C)"},
+		{"backslash", `a/..\b`, "has a component (number 2) that contains a backslash"},
 		{"component of 256 bytes", "a/" + strings.Repeat("b", 256), "has a component (number 2) that is longer than 255 bytes"},
 		{"4097 bytes", strings.Repeat("a/", 2048) + "b", "is longer than 4096 bytes"},
 		{"far too long", strings.Repeat("/", 1<<20), "is longer than 4096 bytes"},
@@ -124,7 +124,7 @@ func TestNameErrorIsOneShortSafeLine(t *testing.T) {
 		t.Errorf("Error() = %q, of %d characters, want at most 150 and none hidden", got, n)
 	}
 	_, err = ParseName(`a\b`)
-	if got, want := err.Error(), `bad name "a`+escapedBackslash()+`b": it contains a backslash (U+005C)`; got != want {
+	if got, want := err.Error(), `bad name "a`+escapedBackslash()+`b": it contains a backslash`; got != want {
 		t.Errorf("Error() = %s, want %s", got, want)
 	}
 }

@@ -49,7 +49,7 @@ func TestGetFromAPeerKnownByItsAddressAlone(t *testing.T) {
 				t.Fatalf("Get = %+v, %v, want %d bytes from %s", got, err, len(data), ann.ID())
 			}
 			_, at, _ := manet.DialArgs(ann.Addrs()[0])
-			if lines := told.About("peer "); len(lines) != 1 || lines[0] != "peer "+at+" is "+ann.ID().String() {
+			if lines := told.About("device "); len(lines) != 1 || lines[0] != "device "+at+" is "+ann.ID().String() {
 				t.Errorf("notes about peers: %q, want one that tells who is at %s", lines, at)
 			}
 		})

@@ -180,7 +180,7 @@ func TestOpenManifestRefuses(t *testing.T) {
 		{"five mirrors", set("mirrors", []string{"a", "b", "c", "d", "e"}), "too long"},
 		{"a mirror of another scheme", set("mirrors", []string{"ftp://example.org/x"}), "does not begin with http"},
 		{"a mirror with a user", set("mirrors", []string{"https://example.org/x", "https://me@example.org/x"}), "contains a user name"},
-		{"a mirror of a directory", func(m map[string]any) { m["kind"], m["mirrors"] = "dir", []string{"https://example.org/x"} }, "directory"},
+		{"a mirror of a directory", func(m map[string]any) { m["kind"], m["mirrors"] = "dir", []string{"https://example.org/x"} }, "folder"},
 		{"attributes of a file", set("attrs", content.Root(nil).String()), "only a folder"},
 		{"attributes of another form", func(m map[string]any) { m["kind"], m["attrs"] = "dir", map[string]string{"a": "b"} }, "bad JSON"},
 		{"attributes without an ID", func(m map[string]any) { m["kind"], m["attrs"] = "dir", "" }, "not a content ID"},

@@ -138,7 +138,7 @@ func (l *bookLine) parseBlockEntry(rest string) {
 		b.Peer, err = names.ParsePeerID(who)
 	}
 	if err != nil {
-		l.problem, l.blocksUnknown = fmt.Sprintf("%q is neither a peer ID nor a content ID, so it is unknown what to block", names.Escape(shortenText(words[0]))), true
+		l.problem, l.blocksUnknown = fmt.Sprintf("%q is neither a device ID nor a content ID, so it is unknown what to block", names.Escape(shortenText(words[0]))), true
 		return
 	}
 	l.entry = b
@@ -198,7 +198,7 @@ func parseBookEntry(line string) (any, error) {
 	case "peer":
 		f := report.Friend{Peer: p.readPeer()}
 		p.expectWord("as")
-		f.Name = readQuoted(p, names.ParsePetname, "%q is not a valid petname")
+		f.Name = readQuoted(p, names.ParsePetname, "%q is not a valid name for a contact")
 		f.Since = p.readSinceTime()
 		entry = f
 	case "name":
@@ -285,7 +285,7 @@ func (p *entryParser) readPeer() peer.ID {
 	w := p.nextWord()
 	id, err := names.ParsePeerID(w)
 	if err != nil || id.String() != w {
-		p.fail("%q is not a peer ID", w)
+		p.fail("%q is not a device ID", w)
 	}
 	return id
 }
