@@ -86,6 +86,9 @@ func (n *Node) AwaitMainline(ctx context.Context) MainlineStatus {
 	return MainlineStatus(n.meetings.client.Load().AwaitStatus(ctx))
 }
 
+// TestMainline finds out whether the nodes of the last lookup still answer, and corrects the result of Mainline.
+func (n *Node) TestMainline(ctx context.Context) { n.meetings.client.Load().Test(ctx) }
+
 // awaitMainlineClient waits until this peer listens and uses the Mainline DHT. It returns nil if ctx ends first.
 func (n *Node) awaitMainlineClient(ctx context.Context) *mainline.Client {
 	if joined := n.meetings.joined.Next(); !n.HasMainline() {

@@ -38,6 +38,7 @@ const bootstrapTestMax = 5 * time.Second
 // testNetwork finds out what the line "reach" needs to know.
 func (s *Server) testNetwork(ctx context.Context) {
 	s.testBootstrapPeers(ctx)
+	s.cfg.Node.TestMainline(ctx)
 	s.testLAN(ctx)
 }
 

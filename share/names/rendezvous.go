@@ -68,6 +68,6 @@ func (c Code) AddDigits() Code {
 
 // MainlineSecret returns the secret with which sender and receiver meet in the Mainline DHT. Key does not reveal it.
 func (r Rendezvous) MainlineSecret() []byte {
-	sum := sha256.Sum256(append([]byte("p2pshare mainline code 1"), r.secret...))
+	sum := sha256.Sum256(append([]byte("p2pshare/mainline/code/1"), r.secret...))
 	return sum[:]
 }

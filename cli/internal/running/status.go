@@ -61,7 +61,7 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 		con.Printf("closed   only devices with the network key find this device\n")
 	}
 	if st.Running && st.Mainline {
-		con.Printf("mainline a client of BitTorrent's network, answered by %s\n", human.Plural(st.MainlineNodes, "node"))
+		con.Printf("mainline a client of BitTorrent's network; %s answered its last search\n", human.Plural(st.MainlineNodes, "node"))
 	}
 	if st.Running && st.IPFS {
 		con.Printf("ipfs     a client, connected to %s\n", human.Plural(st.IPFSPeers, "server"))

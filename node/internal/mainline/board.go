@@ -43,7 +43,7 @@ type board struct {
 }
 
 func newBoard(secret []byte) board {
-	keys, _ := hkdf.Key(sha256.New, secret, nil, "p2pshare mainline board 1", 64) // these three fail only for other lengths
+	keys, _ := hkdf.Key(sha256.New, secret, nil, "p2pshare/mainline/board/1", 64) // these three fail only for other lengths
 	block, _ := aes.NewCipher(keys[32:])
 	aead, _ := cipher.NewGCMWithRandomNonce(block)
 	signer := ed25519.NewKeyFromSeed(keys[:32])

@@ -63,6 +63,7 @@ type Client struct {
 	cfg     Config
 	id      string
 	changed chans.Bell // rings after each lookup
+	lost    chans.Bell // rings when Test gets no answer
 
 	mu      sync.Mutex // guards the fields below
 	pending map[transaction]chan answer
@@ -94,7 +95,7 @@ func randomBytes(n int) string {
 
 // Run keeps the status and the remembered nodes fresh, until ctx ends.
 func (c *Client) Run(ctx context.Context) {
-	for attempt := range retry.Attempts(ctx, retry.Plan{Min: retryMin, Max: retryMax}, c.cfg.Moved) {
+	for attempt := range retry.Attempts(ctx, retry.Plan{Min: retryMin, Max: retryMax}, c.cfg.Moved, c.lost.Next) {
 		if len(c.lookUp(ctx, randomBytes(idLen)).holders) > 0 {
 			attempt.Pause, attempt.Next = refreshEvery, retryMin
 			c.saveNodes()
@@ -121,6 +122,28 @@ func (c *Client) AwaitStatus(ctx context.Context) Status {
 		chans.Await(ctx, changed)
 	}
 	return c.Status()
+}
+
+// Test corrects the status if the nodes that have answered last are silent now. If they answer, it takes one round trip.
+func (c *Client) Test(ctx context.Context) {
+	if c.Status().Nodes == 0 {
+		return
+	}
+	ctx, end := context.WithCancel(ctx)
+	defer end()
+	var asking sync.WaitGroup
+	known := c.listKnown()
+	for _, n := range known[max(0, len(known)-closest):] {
+		asking.Go(func() {
+			if _, ok := c.ask(ctx, n.addr, "find_node", dict{"target": c.id}); ok {
+				end()
+			}
+		})
+	}
+	if asking.Wait(); ctx.Err() == nil {
+		c.recordLookup(nil, nil, false)
+		c.lost.Ring()
+	}
 }
 
 func (c *Client) ask(ctx context.Context, to netip.AddrPort, method string, args dict) (_ answer, ok bool) {

@@ -67,6 +67,7 @@ func (c *Client) Meet(ctx context.Context, m Meeting) {
 	a := &attendee{Meeting: m, client: c, board: newBoard(m.Secret), began: time.Now(), stopApproach: func() {}}
 	a.dials.SetLimit(dialsMax)
 	defer a.dials.Wait()
+	defer a.withdraw()
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: retryMin, Max: retryMax}, c.cfg.Moved) {
 		moved, began := c.cfg.Moved(), time.Now()
 		if a.place = c.lookUp(ctx, a.board.target()); len(a.place.holders) == 0 {
@@ -140,12 +141,22 @@ func (a *attendee) read(items ...item) {
 }
 
 // keepCardOnBoard writes the own card if it is missing, for example because another guest has written at the same time.
-// It does not wait for the answers, because one holder that has the item is enough.
 func (a *attendee) keepCardOnBoard() {
-	if slices.ContainsFunc(a.cards, a.own.isSame) {
-		return
+	if !slices.ContainsFunc(a.cards, a.own.isSame) {
+		a.write(withCard(a.cards, a.own))
 	}
-	a.seq, a.cards = max(a.seq+1, time.Now().UnixMicro()), withCard(a.cards, a.own)
+}
+
+// withdraw empties the board of a code that has ended, so that a late guest does not wait for its host.
+func (a *attendee) withdraw() {
+	if a.IsHost && a.Only == "" {
+		a.write(nil)
+	}
+}
+
+// write does not wait for the answers, because one holder that has the item is enough.
+func (a *attendee) write(cards []Card) {
+	a.seq, a.cards = max(a.seq+1, time.Now().UnixMicro()), cards
 	i := a.board.seal(a.cards, a.seq)
 	for _, holder := range a.place.holders {
 		args := dict{"id": a.client.id, "token": holder.token, "k": string(a.board.public), "seq": i.seq, "sig": i.signature, "v": i.value}

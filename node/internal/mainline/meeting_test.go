@@ -189,6 +189,38 @@ func TestRememberedNodesReplaceSilentEntries(t *testing.T) {
 	})
 }
 
+func TestStatusNoticesALostLine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		h := w.addHome(1, "")
+		h.lookUp(t.Context(), h.id)
+		for _, isCut := range []bool{false, true} {
+			for addr := range w.silent {
+				w.silent[addr] = isCut
+			}
+			if h.Test(t.Context()); (h.Status().Nodes == 0) != isCut {
+				t.Errorf("the line is cut: %t; status: %+v", isCut, h.Status())
+			}
+		}
+	})
+}
+
+func TestLateGuestFindsNoHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		hosting, end := context.WithTimeout(t.Context(), time.Minute)
+		defer end()
+		w.addHome(1, "").attend(hosting, true, "")
+		time.Sleep(2 * time.Minute)
+		guest := w.addHome(2, "")
+		guest.attend(t.Context(), false, "")
+		time.Sleep(time.Minute)
+		if met := guest.listMet(); met != nil {
+			t.Errorf("the guest has dialled %q", met)
+		}
+	})
+}
+
 func TestOnlyTheNewestGenuineItemCounts(t *testing.T) {
 	card := Card{AddrInfo: peer.AddrInfo{ID: newWorld(t).addHome(1, "").self}, IsStrict: true, nonce: "1234", echo: "5678"}
 	for i := range 20 {

@@ -12,6 +12,7 @@ func (p *Peer) examineMainline(ctx context.Context) []api.Finding {
 	if !p.Node.HasMainline() {
 		return nil
 	}
+	p.Node.TestMainline(ctx)
 	return []api.Finding{JudgeMainline(p.Node.AwaitMainline(ctx))}
 }
 
