@@ -118,6 +118,16 @@ func (m *meetings) knownSince(p peer.ID) time.Time {
 	return m.known[p]
 }
 
+// AwaitFirstMeeting gives a known device the time to notice in the Mainline DHT that this peer has begun to look for it.
+// It returns false at once if that time is over.
+func (n *Node) AwaitFirstMeeting(ctx context.Context, p peer.ID) (hasWaited bool) {
+	if time.Since(n.meetings.knownSince(p)) >= knownEagerFor {
+		return false
+	}
+	n.awaitKnownDevice(p)(ctx, func(peer.AddrInfo) {})
+	return true
+}
+
 // awaitKnownDevice returns a search that waits for the first meeting with a device, because this peer may just have started.
 func (n *Node) awaitKnownDevice(p peer.ID) lifecycle.Search[peer.AddrInfo] {
 	return func(ctx context.Context, found func(peer.AddrInfo)) {

@@ -104,3 +104,21 @@ func TestMainlineKeepsAFolderInSyncAtNewAddresses(t *testing.T) {
 	bob.AwaitLines(t, func(lab.Event) bool { return lab.Exists(filepath.Join(bob.Dir, "notes", "b")) }, "sync")
 	t.Log("the file has arrived after", time.Since(began))
 }
+
+func TestMainlineWaitsForAContactThatLooksSeldom(t *testing.T) {
+	if !testset.Soak() {
+		t.Skip("depends on real times; TESTS=soak runs it")
+	}
+	m := startMainline(t)
+	ann, _ := m.Settle(lab.Router{}, "--internet")
+	bob, _ := m.Settle(lab.Router{}, "--internet")
+	ann.RunPlain(t, "trust", bob.RunPlain(t, "id").Events[0].Text("peer_id"), "--as", "bob")
+	bob.RunPlain(t, "trust", ann.RunPlain(t, "id").Events[0].Text("peer_id"), "--as", "ann")
+	daemon := ann.Serve(t, "daemon")
+	lab.WriteRandom(t, filepath.Join(ann.Dir, "a"), 100, "a")
+	ann.Must(t, "add", "a")
+	daemon.Cmd.Process.Signal(syscall.SIGSTOP)
+	defer time.AfterFunc(13*time.Second, func() { daemon.Cmd.Process.Signal(syscall.SIGCONT) }).Reset(0) // longer than a search
+	bob.Must(t, "get", "ann/a")
+	lab.CheckSameFile(t, filepath.Join(ann.Dir, "a"), filepath.Join(bob.Dir, "a"))
+}

@@ -5,14 +5,15 @@ import (
 	"fmt"
 	"os/exec"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 //go:embed mainline.py
 var mainlineScript string
 
 const (
-	mainlineNodes = 60
-	mainlineTrip  = 80 * time.Millisecond
+	mainlineTrip = 80 * time.Millisecond
 	// MainlineEntry is the first node of a Mainline.
 	MainlineEntry = "44.10.0.1"
 )
@@ -30,11 +31,12 @@ func (nw *Network) StartMainline() *Mainline {
 	nw.T.Helper()
 	NeedLibtorrent(nw.T)
 	NeedNFT(nw.T)
+	count := testset.Count(21, 21, 60)
 	m := &Mainline{Network: nw, core: nw.Host("core")}
 	nodes := nw.Host("nodes")
 	m.connectToCore(nodes, "nodes", MainlineEntry, "44.0.0.0/8")
 	args := []string{"netns", "exec", nodes, Python, "-c", mainlineScript}
-	for i := range mainlineNodes {
+	for i := range count {
 		args = append(args, fmt.Sprintf("44.%d.0.1", 10+i))
 		nw.Run("ip", "-n", nodes, "addr", "replace", args[len(args)-1]+"/8", "dev", "wan0")
 	}
@@ -44,7 +46,7 @@ func (nw *Network) StartMainline() *Mainline {
 		ip daddr 44.%d.0.0-44.255.0.0 drop
 		ip saddr 45.0.0.0/8 ip daddr 45.0.0.0/8 meta l4proto udp @th,64,32 0x64313a61 drop
 	}
-}`, 10+mainlineNodes*2/3))
+}`, 10+count*2/3))
 	StartProcess(nw.T, exec.CommandContext(nw.T.Context(), "ip", args...)).AwaitLine(nw.T, 0, CommandMax, "ready")
 	return m
 }

@@ -31,6 +31,8 @@ type Outcome struct {
 	silent     int            // number of unknown peers that announce the name and did not answer in time
 
 	work *tierSearch // the running search; requests to less trusted sources may continue until End is called
+
+	lacksPublisher bool // the one publisher that was wanted has not answered, and nobody else knows the name
 }
 
 // End ends the search if it is still running. It may be called twice.
@@ -94,6 +96,10 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 	err = fetch.RepeatSearch(ctx, r.SearchMax, m, func(round fetch.Round) (err error) {
 		f.End()
 		f, err = r.searchTiers(ctx, w, o, trust, round, trail)
+		if _, repeats := fetch.SearchDeadline(ctx); !repeats && f.lacksPublisher && r.Node.AwaitFirstMeeting(ctx, o.From) {
+			f.End()
+			f, err = r.searchTiers(ctx, w, o, trust, round, trail)
+		}
 		return err
 	})
 	return f, err
@@ -203,6 +209,7 @@ func (s *tierSearch) resolvePublisherName(ctx context.Context, f *Outcome) error
 	if q = s.search.publisherInquiryResult(p); q.answered {
 		return nil // the publisher is online and does not share anything under this name
 	}
+	f.lacksPublisher = true
 	held, err := s.lastDownloadedFrom(p)
 	if err != nil {
 		return err
