@@ -192,6 +192,7 @@ func (g *Group) runWithRaft(ctx context.Context, n *raftnode.Node) error {
 	tasks.Go(func() error { return g.watchMembership(ctx, n) })
 	tasks.Go(func() error { return g.leader.Run(ctx, n) })
 	tasks.Go(func() error { return g.keepOwnAddrsUpdated(ctx, n) })
+	tasks.Go(func() error { return g.keepHostingInvited(ctx, n) })
 	tasks.Go(func() error { return g.runReplicatorAndJudge(ctx, n) })
 	var interrupt error
 	tasks.Go(func() error {

@@ -189,7 +189,7 @@ func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions)
 	if err := c.checkDiskSpace(); err != nil {
 		return nil, err
 	}
-	a, err := c.askToJoin(ctx, t, c.withDefaults(o))
+	a, err := c.meetAndAskToJoin(ctx, t, c.withDefaults(o))
 	if err != nil {
 		return nil, err
 	}

@@ -122,3 +122,22 @@ func TestMainlineWaitsForAContactThatLooksSeldom(t *testing.T) {
 	bob.Must(t, "get", "ann/a")
 	lab.CheckSameFile(t, filepath.Join(ann.Dir, "a"), filepath.Join(bob.Dir, "a"))
 }
+
+func TestMainlineJoinsThreeHomesInAGroup(t *testing.T) {
+	m := startMainline(t)
+	ann, _ := m.Settle(lab.Router{}, "--internet")
+	ann.Serve(t, "daemon")
+	ann.Flags = nil // the commands of a group take no settings
+	ann.Must(t, "group", "create", "family")
+	var member *lab.Peer
+	for range 2 {
+		member, _ = m.Settle(lab.Router{}, "--internet")
+		member.Serve(t, "daemon")
+		member.Flags = nil
+		member.Must(t, "group", "join", ann.Must(t, "group", "invite").Text("token"))
+	}
+	lab.WriteRandom(t, filepath.Join(member.Dir, "a"), 100, "a")
+	member.Must(t, "pin", "a", "--wait")
+	ann.Must(t, "get", "@family/a")
+	lab.CheckSameFile(t, filepath.Join(member.Dir, "a"), filepath.Join(ann.Dir, "a"))
+}

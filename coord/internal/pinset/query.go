@@ -257,6 +257,16 @@ func (s *State) VotesAtOnce(m Member) bool {
 	return false
 }
 
+// OpenTokens returns the keys of the invitations that work at a time, in Unix milliseconds.
+func (s *State) OpenTokens(at int64) (keys []Key) {
+	for t := range s.tokens.all() {
+		if t.UsedBy == "" && t.Expires > at {
+			keys = append(keys, t.Token)
+		}
+	}
+	return keys
+}
+
 // Admins returns the peers with the role admin, sorted by peer ID.
 func (s *State) Admins() (list []Peer) {
 	for g := range s.grants.all() {
