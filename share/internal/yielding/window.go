@@ -39,7 +39,7 @@ const (
 	// At the beginning of each period the sender lets the queue drain, and sees the delay without it. Periods begin at the
 	// same wall-clock times for all transfers, so that a later one does not take the queue of an earlier one for distance.
 	period   = 10 * time.Second
-	drainMax = 2 * time.Second
+	drainMax = 4 * time.Second
 
 	// shareQueueMax is the longest queue in which a transfer keeps its share. The line may have become slower than that share.
 	shareQueueMax = 450 * time.Millisecond
@@ -174,7 +174,9 @@ func (w *Window) beginPeriod(now time.Time) {
 // forgetPeaksIfQueueWasOwn is called during a drain. If a long queue vanishes, no other traffic has caused it: the line has
 // become slower, or further transfers of p2pshare insist on their shares.
 func (w *Window) forgetPeaksIfQueueWasOwn(s Sample) {
-	if w.queue > w.manners.target*3/2 && w.measureQueue(s.OneWay) < w.manners.target/4 {
+	// On a very slow line, even the first piece needs a noticeable time to pass.
+	passage := time.Duration(float64(w.roundTrip) * min(2*float64(s.Bytes)/w.size, 1.0/piecesPerWindow))
+	if w.queue > w.manners.target*3/2 && w.measureQueue(s.OneWay) < w.manners.target/4+passage {
 		w.peaks = []float64{0}
 		w.second = beginSpan(s.Confirmed)
 		w.size = min(w.size, w.size*float64(s.Confirmed.Sub(s.Sent)+w.manners.target)/float64(w.roundTrip))

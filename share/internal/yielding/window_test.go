@@ -143,3 +143,16 @@ func TestWindowFollowsAChangeOfTheLine(t *testing.T) {
 		g.checkAlone(t, l, period)
 	})
 }
+
+func TestALineThatBeginsToCrawlIsNoHousemate(t *testing.T) {
+	for _, inBackground := range []bool{false, true} {
+		l := &line{rate: 4e6 / 8, now: time.Unix(1e9, 0)}
+		l.addFlow(inBackground)
+		l.run(period)
+		l.rate = 300e3 / 8
+		l.run(3 * period)
+		if _, queue := l.run(period / 2); l.flows[0].window.IsYielding() || queue > 200*time.Millisecond {
+			t.Errorf("background %t: the queue is %v, and yielding is %t", inBackground, queue, l.flows[0].window.IsYielding())
+		}
+	}
+}
