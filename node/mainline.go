@@ -19,10 +19,11 @@ import (
 
 // meetings is the state of a Node for BitTorrent's Mainline DHT.
 type meetings struct {
-	sockets mainline.Sockets
-	client  atomic.Pointer[mainline.Client] // nil while this peer does not use that DHT
-	joined  chans.Bell                      // rings when client is set
-	met     chans.Bell                      // see NextMeeting
+	sockets  mainline.Sockets
+	isWanted atomic.Bool
+	client   atomic.Pointer[mainline.Client] // nil while this peer does not use that DHT
+	joined   chans.Bell                      // rings when client is set
+	met      chans.Bell                      // see NextMeeting
 
 	mu     sync.Mutex // guards the fields below
 	lists  []func(context.Context) []peer.ID
@@ -61,6 +62,7 @@ func (e *NoRouteError) Unwrap() error { return e.Err }
 func (n *Node) UseMainline() {
 	n.joining.Lock()
 	defer n.joining.Unlock()
+	n.meetings.isWanted.Store(true)
 	if n.HasMainline() || !n.mayUseMainline() {
 		return
 	}
@@ -74,6 +76,9 @@ func (n *Node) mayUseMainline() bool {
 	staysPrivate := slices.ContainsFunc(n.cfg.IPFSPeers, isPrivate) && len(n.cfg.MainlineNodes) == 0
 	return n.dht != nil && n.cfg.Host == nil && n.cfg.Proxy == nil && !n.InClosedNetwork() && !staysPrivate
 }
+
+// WantsMainline reports whether this peer was told to use the Mainline DHT. Its other settings may prevent that.
+func (n *Node) WantsMainline() bool { return n.meetings.isWanted.Load() }
 
 // HasMainline reports whether this peer uses the Mainline DHT.
 func (n *Node) HasMainline() bool { return n.meetings.client.Load() != nil }

@@ -67,7 +67,7 @@ the line to type on each device.`,
 	cmd.Flags().BoolVar(&noStart, "no-start", false, "write the unit file, and do not call systemctl")
 	config.AddClosedFlag(cmd, &closed)
 	config.AddDaemonAndRelayFlags(cmd)
-	config.HideFlags(cmd, "ipfs", "folder", "listen", "relay")
+	config.HideFlags(cmd, "internet", "ipfs", "folder", "listen", "relay")
 	return cmd
 }
 
