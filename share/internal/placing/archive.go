@@ -66,6 +66,9 @@ func splitOldPath(at string) (dir, local string) {
 // IsOwn reports whether a path is among the old versions that never expire.
 func IsOwn(at string) bool { return strings.HasPrefix(at, oldPath(OwnDir, "")) }
 
+// IsStaged reports whether a path is that of a download which is not at its place yet.
+func IsStaged(at string) bool { return path.Dir(at) == stagingPath }
+
 // walkOld visits the files in a directory of disk.OldDir that can be read.
 func walkOld(root *os.Root, dir string, visit func(oldVersion)) {
 	in, err := root.OpenRoot(path.Join(disk.OldDir, dir))

@@ -59,7 +59,7 @@ func (b *Batch) RestoreOld(ctx context.Context, paths map[content.ID]string) err
 	taken := map[string]bool{}
 	find := func(t *Target) (Move, error) {
 		at := paths[t.Entry.ID]
-		if at == "" || taken[at] || path.Dir(at) == stagingPath {
+		if at == "" || taken[at] || IsStaged(at) {
 			return Move{}, ErrBusy
 		}
 		taken[at] = true

@@ -128,10 +128,12 @@ func (st *store) keepPredecessor(p names.Path) {
 
 // findAndShareOldVersions is oldVersions.findAndShare, and lets downloads try again if it finds something.
 func (u *update) findAndShareOldVersions(ctx context.Context, missing placing.Contents) (foundAny bool) {
-	if foundAny = u.old.findAndShare(ctx, u.Root, missing); foundAny {
+	found := u.old.findAndShare(ctx, u.Root, missing)
+	isOldVersion := func(at string) bool { return !placing.IsStaged(at) } // a download that the disk refuses leaves its files each time
+	if slices.ContainsFunc(found, isOldVersion) {
 		u.downloads.forgetFailures()
 	}
-	return foundAny
+	return len(found) > 0
 }
 
 // restoreOldVersions saves the targets whose contents are among the old versions. It searches only for those that a user has asked

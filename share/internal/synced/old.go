@@ -83,13 +83,13 @@ func (o *oldVersions) deleteOldVersionsIfFull(root *os.Root, err error) {
 }
 
 // findAndShare looks for the missing contents among the old versions, and lets all devices download those that it finds. It looks for
-// each content only once.
-func (o *oldVersions) findAndShare(ctx context.Context, root *os.Root, missing placing.Contents) (foundAny bool) {
+// each content only once, and returns the paths.
+func (o *oldVersions) findAndShare(ctx context.Context, root *os.Root, missing placing.Contents) []string {
 	o.forget(o.isUnserved)
 	missing = maps.Clone(missing)
 	maps.DeleteFunc(missing, func(id content.ID, _ int64) bool { return o.searched[id] })
 	if len(missing) == 0 {
-		return false
+		return nil
 	}
 	found := o.open(root).Find(ctx, missing)
 	o.store.withLock(func() {
@@ -98,12 +98,12 @@ func (o *oldVersions) findAndShare(ctx context.Context, root *os.Root, missing p
 		}
 	})
 	if o.served.shareFiles(ctx, slices.Collect(maps.Values(found))) != nil {
-		return false // the next update searches again
+		return nil // the next update searches again
 	}
 	for id := range missing {
 		o.searched[id] = true
 	}
-	return len(found) > 0
+	return slices.Collect(maps.Keys(found))
 }
 
 // isUnserved reports whether an old version that was found has left the disk or the catalog. If this device still claimed to have it,
