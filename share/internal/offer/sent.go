@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -51,6 +52,8 @@ type sentOffer struct {
 
 	hashed int64              // while Hashing is set: number of hashed bytes
 	items  []report.OfferItem // all items, for the receivers that have waited for the hashing
+
+	removeSealed func() // removes the encrypted files, or waits until they are gone; nil before finishOffer
 
 	arrived int64 // at the holder of a sealed offer: number of bytes that are here
 
@@ -319,8 +322,12 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if paths := s.Shares; s.Sealed && len(paths) > 0 { // remove the encrypted files first, because the user relies on the next state, and this process may exit right after it
-		s.Shares = nil
-		d.unsharePaths(paths)
+		s.Shares, s.removeSealed = nil, sync.OnceFunc(func() { d.cfg.Release(paths) })
+	}
+	if remove := s.removeSealed; remove != nil {
+		d.mu.Unlock()
+		remove()
+		d.mu.Lock()
 	}
 	if !s.canBeReceived() {
 		return nil
