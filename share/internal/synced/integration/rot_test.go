@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
@@ -58,6 +59,10 @@ func (d *device) damage(local, text string) {
 	record.Identity, err = disk.Identify(d.path(local))
 	s.SetLocalFile(names.Path(local), record)
 	must(d.t, errors.Join(err, j.StoreState(root, id, s)))
+	home, err := os.OpenRoot(filepath.Join(d.home, "synced"))
+	must(d.t, err)
+	defer home.Close()
+	must(d.t, (&state.Journal{Name: id + ".journal"}).StoreState(home, id, s))
 	await(d.t, func() string {
 		if record.Identity.Settled(time.Now()) != record.Identity {
 			return "the file has just changed"
