@@ -46,15 +46,15 @@ func (s *scan) isSameFile(was disk.Identity, at place) (same, certain bool) {
 }
 
 // isOtherDir reports whether another directory has taken the folder's place since the last scan.
-func (st *store) isOtherDir(root fs.FileInfo) bool {
-	was := st.state.Here.Get(state.FolderEntry).Identity.Ino
+func isOtherDir(s *state.Folder, root fs.FileInfo) bool {
+	was := s.Here.Get(state.FolderEntry).Identity.Ino
 	return was != 0 && was != disk.IdentityOf(root).Ino
 }
 
 // isOtherCopy reports whether another directory, with most of the files but without a journal, has taken the folder's place. Its
 // differences may be older than the records, so it is scanned like the folder of a joining device.
 func (s *scan) isOtherCopy() bool {
-	if !s.store.isOtherDir(s.rootInfo) || s.store.inFolder.Mark != (state.JournalMark{}) {
+	if !isOtherDir(s.state, s.rootInfo) || s.store.inFolder.Mark != (state.JournalMark{}) {
 		return false
 	}
 	present := int64(0)

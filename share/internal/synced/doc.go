@@ -23,7 +23,8 @@
 //
 // # The other files
 //
-//	syncer.go, join.go       the list of folders; how a device begins, joins and leaves
+//	syncer.go, join.go       the list of folders; how a device begins and joins
+//	leave.go                 how a device stops syncing a folder
 //	moved.go, damage.go      how a folder continues at another path, or after a damage of its stored data
 //	pause.go                 pauses a folder
 //	readings.go              hashes large files beside the loop

@@ -8,13 +8,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/errno"
-	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/download"
@@ -31,8 +29,6 @@ import (
 const (
 	// joinTries is how often a new device asks to be added. Its code stays valid for it.
 	joinTries = 3
-	// leaveMax is how long a device that stops tries to tell the others.
-	leaveMax = 3 * time.Second
 	// dirBytesMax is the length of a folder's path. The time for checking a path grows with the square of its length.
 	dirBytesMax = 4096
 )
@@ -229,6 +225,7 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 		f.exchange.signalDeviceSeen(o.From, "")
 		return dir, f.exchange.rejoinFolder(o.From, known)
 	}
+	s.dropJournalOfOtherDir(known.FolderID, dir)
 	return dir, s.createFolder(known.FolderID, state.Record{Dir: dir, Name: o.Sync.Name, Exclude: exclude, Members: known.ListEnvelopes(), Joining: true, Only: only})
 }
 
@@ -302,68 +299,5 @@ func (s *Syncer) Remove(ctx context.Context, dir, which string) (report.SyncedDe
 func (f *folder) endInvitations(ctx context.Context) {
 	for _, o := range f.syncer.Offers.Invitations(f.id) {
 		f.syncer.Offers.End(ctx, o.ID) // ignore the error: it may have ended already
-	}
-}
-
-// Stop stops syncing the folder at dir. Its files and old versions stay, and so does its journal, so that deleted files
-// do not come back if it joins again. The devices that can be reached now learn that this one has
-// left, and tell the others.
-func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
-	s.editing.Lock()
-	defer s.editing.Unlock()
-	if u, ok := s.findUnloaded(dir); ok {
-		if err := os.Remove(u.path); err != nil {
-			return u.describe(), err
-		}
-		return u.describe(), s.forgetFolder(u.id, dir)
-	}
-	f, err := s.findByDir(dir)
-	if err != nil {
-		return report.Synced{}, err
-	}
-	last := f.describeFolder()
-	f.store.mu.Lock()
-	err = os.Remove(filepath.Join(s.Dir, f.id+recordSuffix))
-	f.store.stopped = err == nil
-	f.store.mu.Unlock()
-	if err != nil {
-		return last, err
-	}
-	s.removeFolder(f)
-	f.endInvitations(ctx)
-	f.exchange.leaveAndTellDevices(ctx)
-	return last, s.forgetFolder(f.id, dir)
-}
-
-// forgetFolder removes what the data directory has about a folder, after its record was removed.
-func (s *Syncer) forgetFolder(id, dir string) error {
-	s.changed.Ring()
-	for _, suffix := range []string{copySuffix, journalSuffix, historySuffix, recordSuffix + asideSuffix, journalSuffix + asideSuffix, historySuffix + asideSuffix} {
-		os.Remove(filepath.Join(s.Dir, id+suffix)) // ignore the error: the file may be missing, and does no harm
-	}
-	return s.removeFromCatalog(dir)
-}
-
-func (s *Syncer) removeFromCatalog(dir string) error {
-	key, err := s.Catalog.OpenSynced(dir, s.Node.ID())
-	if err != nil {
-		return err
-	}
-	return s.Catalog.Remove(key)
-}
-
-func (x *exchange) leaveAndTellDevices(ctx context.Context) {
-	if x.commitMemberChange(x.getMembers().NewRemoval(x.syncer.Node.ID())...) != nil {
-		return // it was removed already
-	}
-	ctx, cancel := patience.WithTimeout(ctx, leaveMax)
-	defer cancel()
-	var telling sync.WaitGroup
-	defer telling.Wait()
-	x.store.mu.Lock()
-	defer x.store.mu.Unlock()
-	for p, d := range x.devices {
-		addr := d.ToAddrInfo(p)
-		telling.Go(func() { x.dialAndGreetDevice(ctx, addr) }) // the greeting delivers the removal; ignore the refusal that follows
 	}
 }

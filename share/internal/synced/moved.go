@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -57,7 +56,7 @@ func (s *Syncer) moveFolder(f *folder, dir string) (*folder, error) {
 	r.Dir, r.Asked = dir, false
 	if state.ReadFolderID(dir) != f.id {
 		r.Joining, r.AddedSince = true, 0
-		os.Remove(filepath.Join(s.Dir, f.id+journalSuffix)) // it describes other files; if it stays, Joining prevents deletions
+		s.removeJournalInHome(f.id) // it describes other files
 	}
 	if err := s.createFolder(f.id, r); err != nil {
 		if f, err := s.newFolder(f.id, before); err == nil {

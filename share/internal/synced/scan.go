@@ -176,7 +176,7 @@ func (sn *scanner) newScan(ctx context.Context, root *os.Root) *scan {
 	s := &scan{scanner: sn, state: sn.store.state, ctx: ctx, root: root, reader: sn.newReader(root), scope: sn.schedule.takeScope(), parents: map[string]bool{}, seen: sn.store.state.Here.NewMarks(),
 		kept: map[names.Path]bool{}, ignorable: map[string]bool{}, joining: sn.store.getRecord().Joining && !sn.compared}
 
-	if info, err := disk.StatIn(root, "."); err == nil && sn.disk.system.HasModes() && sn.store.isOtherDir(info) { // only a whole scan can tell what it is
+	if info, err := disk.StatIn(root, "."); err == nil && sn.disk.system.HasModes() && isOtherDir(s.state, info) { // only a whole scan can tell what it is
 		addToScope(s.scope, ".")
 	}
 	for p := range sn.guard.asked { // they may be back under other names

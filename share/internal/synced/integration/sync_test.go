@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 )
 
 // The comments name the reports about other programs that a test covers.
@@ -138,6 +139,36 @@ func TestEditThatWasNeverSentSurvivesLeaving(t *testing.T) {
 	ann.Lib.SetLimits(0, 0)
 	ann.join(bob, share.SyncOptions{})
 	awaitFiles(t, with(filler, tree{"thesis": "of bob", "thesis (ann *)": long}), ann, bob)
+}
+
+// leaveWithoutJournal stops syncing a folder that has lost its journal, as it does on a full disk.
+func (d *device) leaveWithoutJournal(t *testing.T) {
+	_, err := d.Lib.PauseSync(d.dir, 0)
+	must(t, err)
+	must(t, os.Remove(d.path(state.JournalInFolder)))
+	_, err = d.Lib.StopSync(t.Context(), d.dir)
+	must(t, err)
+}
+
+func TestDeletedFileStaysAwayAfterLeavingWithAFullDisk(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"draft": "old"}))
+	bob.leaveWithoutJournal(t)
+	must(t, os.Remove(ann.path("draft")))
+	ann.awaitStatus("the deletion", func(s share.Synced) bool { return s.Files == int64(len(filler)) })
+	bob.join(ann, share.SyncOptions{})
+	awaitFiles(t, filler, ann, bob)
+}
+
+func TestKeptJournalDoesNotApplyToAnotherDirectory(t *testing.T) {
+	t.Parallel()
+	files := with(filler, tree{"film": "large"})
+	ann, bob := startPair(t, files)
+	bob.free("film", share.ChooseOptions{})
+	bob.leaveWithoutJournal(t)
+	bob.dir += "-on-a-larger-disk"
+	bob.join(ann, share.SyncOptions{})
+	awaitFiles(t, files, ann, bob)
 }
 
 func TestWrongUsesKeepTheCode(t *testing.T) {

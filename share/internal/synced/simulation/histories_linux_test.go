@@ -77,6 +77,7 @@ func TestHistories(t *testing.T) {
 var rareSeeds = []uint64{
 	11944, 14336, // a directory is renamed while another device asks about an emptied file in it
 	17960, // a file is replaced by a read-only one after a kill
+	8488,  // a device leaves right after its disk was full, and joins again
 }
 
 func listSeeds(count int) (seeds []uint64) {
