@@ -194,6 +194,7 @@ func (w *World) checkQuietPhase() {
 	for _, m := range w.machines {
 		w.checkOldVersions(m)
 		w.checkSecretsAreKept(m)
+		m.forgot = false
 		m.held = maps.Clone(w.alive)
 		maps.DeleteFunc(m.held, func(_ text, alive bool) bool { return !alive })
 	}
@@ -219,7 +220,7 @@ func (w *World) checkTexts() (present map[text]int) {
 			w.complain(readText(w.machines[0].path(local)), "is damaged in "+local)
 		case stripCopyMarks(local) != local && w.brought[stripCopyMarks(local)]: // the first answer to a joining device was outdated
 		case w.chmodded[n]:
-		case (w.dead[n] || w.deleted[n] != nil) && w.restored[n] && w.wasGivenUp(local): // an old version is better than none
+		case (w.dead[n] || w.deleted[n] != nil) && w.restored[n] && w.lacksNewest(local): // an old version is better than none
 		case w.dead[n]:
 			w.complain(n, "was gone in an earlier quiet phase, and has come back in "+local)
 		case w.deleted[n] != nil && w.agreed[n] == 1 && !w.moved[n]:
@@ -233,6 +234,12 @@ func (w *World) checkTexts() (present map[text]int) {
 		w.alive[n] = present[n] > 0
 	}
 	return present
+}
+
+// lacksNewest reports whether the newest version of a path was given up, or whether no device can know of it any more.
+func (w *World) lacksNewest(local string) bool {
+	remembers := func(m *machine) bool { return !m.forgot }
+	return w.wasGivenUp(local) || !slices.ContainsFunc(w.machines, remembers)
 }
 
 // wasGivenUp reports whether a daemon has logged that no device has the newest version of a path.

@@ -84,6 +84,7 @@ func (w *World) leaveFolder(m *machine) {
 		return func() {
 			if !withJournal {
 				must(w.t, os.RemoveAll(m.path(disk.OldDir+"/.sync")))
+				m.forgot = true
 				w.noteBroughtBack(m)
 			}
 			w.joinAgain(m)

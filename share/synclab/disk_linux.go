@@ -225,6 +225,7 @@ func (w *World) restoreBackup(m *machine) {
 		defer m.Halt()()
 		w.forgetDevice(m)
 		copyTree(w.t, filepath.Join(m.backups[backup], "folder"), m.Folder)
+		m.forgot = true
 		for _, n := range listTexts(m.Folder) {
 			w.restored[n] = true
 		}

@@ -78,6 +78,7 @@ var rareSeeds = []uint64{
 	11944, 14336, // a directory is renamed while another device asks about an emptied file in it
 	17960, // a file is replaced by a read-only one after a kill
 	8488,  // a device leaves right after its disk was full, and joins again
+	19012, // one device deletes its journal, and the other is restored from a backup
 }
 
 func listSeeds(count int) (seeds []uint64) {
