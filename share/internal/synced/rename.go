@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -24,11 +25,17 @@ import (
 // The index has no renames. A directory counts as renamed if it is gone, and most of its files are in one new directory. It is
 // then renamed with all that is in it, also with the files that are not synced. The device of the user also knows it by its inode.
 
-// identifyDir returns what a directory keeps when it is renamed: its inode, and in the place of the ctime the time of its creation.
-// That time is 0 if the disk does not know it.
+// identifyDir returns what a directory keeps when it is renamed: its inode, and in the place of the ctime a mark that tells it from
+// earlier directories with that inode. The mark is 0 if the disk has none.
 func (at *site) identifyDir(local string, info fs.FileInfo) disk.Identity {
 	id := disk.Identity{Ino: disk.IdentityOf(info).Ino}
-	if born, known := disk.BirthTime(at.makeAbsolute(local), info); known && id.Ino != 0 {
+	if id.Ino == 0 {
+		return id
+	}
+	if runtime.GOOS == "windows" {
+		// NTFS counts the reuses in the number itself. Its time of creation won't do, because a name passes that on to its next owner.
+		id.Ctime = 1
+	} else if born, known := disk.BirthTime(at.makeAbsolute(local), info); known {
 		id.Ctime = born.UnixNano()
 	}
 	return id
