@@ -2,9 +2,11 @@ package integration
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -54,8 +56,9 @@ func TestOneDirectoryIsNoSecondCopy(t *testing.T) {
 	bob.start()
 	await(t, func() string { // each device loads the journal again when the other one has written it
 		ann.Lib.AnswerSync(t.Context(), ann.dir, share.SyncRestore, share.SyncOptions{})
-		if _, err := ann.Lib.FreeSynced(t.Context(), ann.dir, share.ChooseOptions{}); err != nil {
-			return err.Error()
+		r, err := ann.Lib.FreeSynced(t.Context(), ann.dir, share.ChooseOptions{})
+		if said := fmt.Sprint(r, err); !strings.Contains(said, "the very same folder") {
+			return said
 		}
 		return ""
 	})

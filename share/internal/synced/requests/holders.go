@@ -35,14 +35,18 @@ type holder struct {
 	doubted bool // one of them has vanished together with the one here
 }
 
-// findHolders returns a holder for each of the files that has one.
-func findHolders(ctx context.Context, h synced.Handle, files synced.Files) map[names.Path]*holder {
-	holders, open := map[names.Path]*holder{}, maps.Clone(files)
+// findHolders returns a holder for each of the files that has one, and why the others have none.
+func findHolders(ctx context.Context, h synced.Handle, files synced.Files) (holders map[names.Path]*holder, whyNone error) {
+	holders, whyNone = map[names.Path]*holder{}, errOnlyHere
+	open := maps.Clone(files)
 	for _, d := range listOnline(h.Describe()) {
 		if len(open) == 0 {
 			break
 		}
-		verified, apart := askToVerify(ctx, h, d.Peer, open)
+		verified, apart, err := askToVerify(ctx, h, d.Peer, open)
+		if errors.Is(err, messages.ErrSameFolder) {
+			whyNone = errSameFolder
+		}
 		found := &holder{SyncedDevice: d, apart: apart}
 		for p, v := range open {
 			if verified[p].ID == v.ID {
@@ -51,24 +55,24 @@ func findHolders(ctx context.Context, h synced.Handle, files synced.Files) map[n
 			}
 		}
 	}
-	return holders
+	return holders, whyNone
 }
 
-func askToVerify(ctx context.Context, h synced.Handle, device peer.ID, files synced.Files) (verified synced.Files, apart bool) {
+func askToVerify(ctx context.Context, h synced.Handle, device peer.ID, files synced.Files) (verified synced.Files, apart bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, verifyMin+time.Duration(sumSizes(files)/verifyBytesPerSecond)*time.Second)
 	defer cancel()
-	verified, apart, err := h.AskToVerify(ctx, device, files) // after other errors, the device has verified nothing
+	verified, apart, err = h.AskToVerify(ctx, device, files)
 	if errors.Is(err, messages.ErrOutdated) {
-		verified = verifyByDownload(ctx, h, device, files)
+		return verifyByDownload(ctx, h, device, files), false, nil
 	}
-	return verified, apart
+	return verified, apart, err
 }
 
 // confirmCopy is called when a file has left its path here. If no mark has shown that the holder has other files, because of its release
 // or a full disk, it must verify the first such file once more.
 func (d *holder) confirmCopy(ctx context.Context, h synced.Handle, p names.Path, v index.Version) error {
 	if !d.apart && !d.doubted {
-		verified, _ := askToVerify(ctx, h, d.Peer, synced.Files{p: v})
+		verified, _, _ := askToVerify(ctx, h, d.Peer, synced.Files{p: v}) // after an error, it has verified nothing
 		d.doubted = verified[p].ID != v.ID
 		d.apart = !d.doubted && v.Size > 0 // an empty file needs no download
 	}

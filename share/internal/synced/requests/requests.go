@@ -39,6 +39,7 @@ var (
 	errInGit         = report.WithKey(errors.New("it belongs to git; p2pshare help syncing says how to merge it"), "entry.in_git", nil)
 	errNoSuchAuthor  = report.WithKey(errors.New("that device has made none of its versions, or several"), "entry.no_such_author", nil)
 	errOnlyHere      = report.WithKey(errors.New("no other device has verified that it has this file"), "entry.only_here", nil)
+	errSameFolder    = report.WithKey(errors.New("the other device syncs the very same folder, so this is the only copy"), "entry.same_folder", nil)
 )
 
 // failure is an error with its own text that matches one of package report.
