@@ -62,6 +62,7 @@ func parseMoment(text string, now time.Time) (_ time.Time, ok bool) {
 
 // setClock returns the time of day that a text in lower case names, on the given day.
 func setClock(day time.Time, text string) (_ time.Time, ok bool) {
+	text = strings.Replace(text, "noon", "12pm", 1)
 	for _, layout := range []string{"", "15:04", time.TimeOnly, "3pm", "3 pm", "3:04pm", "3:04 pm"} {
 		if t, err := time.Parse(layout, strings.TrimSpace(text)); err == nil {
 			return time.Date(day.Year(), day.Month(), day.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), day.Location()), true

@@ -11,10 +11,11 @@ func TestParseMoment(t *testing.T) {
 		"2h": "today 13:30:00", "1d ago": "yesterday 15:30:00", "9:05": "today 09:05:00", "Today": "today 00:00:00",
 		"yesterday 18:00": "yesterday 18:00:00", "Monday 18:40": "2026-12-21 18:40:00", "sunday": "today 00:00:00",
 		"sunday 4pm": "2026-12-20 16:00:00", "9am": "today 09:00:00", "yesterday 9:30 PM": "yesterday 21:30:00", "12am": "today 00:00:00",
-		"2 hours ago": "today 13:30:00", "10min": "today 15:20:00", "6m": "today 15:24:00", "6mo": "2026-06-30 15:30:00", "1y": "2025-12-27 15:30:00",
+		"yesterday noon": "yesterday 12:00:00",
+		"2 hours ago":    "today 13:30:00", "10min": "today 15:20:00", "6m": "today 15:24:00", "6mo": "2026-06-30 15:30:00", "1y": "2025-12-27 15:30:00",
 		"13pm": "", "9": "", "6M": "",
 		"2026-12-01T09:15:02.250": "2026-12-01 09:15:02", "2026-12-27T10:00:00Z": "today 11:00:00",
-		"": "", "0": "", "-2h": "", "25:00": "", "yesterday noon": "", "0001-01-01": "",
+		"": "", "0": "", "-2h": "", "25:00": "", "yesterday afternoon": "", "0001-01-01": "",
 	} {
 		got, ok := parseMoment(text, now)
 		if ok != (want != "") || ok && momentText(got, now) != want {
