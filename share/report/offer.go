@@ -91,6 +91,8 @@ type OfferTaker struct {
 	Browsing bool      `json:"browsing,omitempty"` // true: the receiver waits because its user looks at the files, not because a download has stopped
 	// true: the receiver waits although it had accepted the offer, because its download has stopped
 	Stopped bool `json:"stopped,omitempty"`
+	// true: the receiver had accepted the offer before it declined
+	Cancelled bool `json:"cancelled,omitempty"`
 }
 
 // UnmarshalJSON accepts the empty peer ID of a browser, which peer.ID refuses.

@@ -133,7 +133,7 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 			}
 			news = append(news, d)
 		case share.OfferDeclined:
-			news = append(news, &Declined{Receiver: t.Peer, Alias: t.Alias})
+			news = append(news, &Declined{Receiver: t.Peer, Alias: t.Alias, Cancelled: t.Cancelled})
 		}
 	}
 	return news
@@ -212,6 +212,9 @@ func offerResult(o share.Offer) (*Sent, error) {
 	case share.OfferDeclined:
 		if o.Problem != "" {
 			return nil, fault.Errorf(fault.Refused, "the receiver has %s", o.Problem).WithHint("send it without --to, and pass the code on")
+		}
+		if slices.ContainsFunc(o.Takers, func(t share.OfferTaker) bool { return t.Cancelled }) {
+			return nil, fault.Errorf(fault.Refused, "the receiver has cancelled")
 		}
 		return nil, fault.Errorf(fault.Refused, "it was declined")
 	}

@@ -41,7 +41,7 @@ func TestOfferNews(t *testing.T) {
 			[]api.Event{&Taking{"ann", "Ann"}, &Delivered{Receiver: "ann", Alias: "Ann"}}},
 		{"another device has taken the place of the first one", offer("waiting", 0, share.OfferTaker{Peer: "bob", Alias: "Bob", State: "accepted"}),
 			offer("waiting", 0, ann("accepted", 0)), []api.Event{&Taking{"ann", "Ann"}}},
-		{"declined", offer("waiting", 0, ann("waiting", 0)), offer("declined", 0, ann("declined", 0)), []api.Event{&Declined{"ann", "Ann"}}},
+		{"declined", offer("waiting", 0, ann("waiting", 0)), offer("declined", 0, ann("declined", 0)), []api.Event{&Declined{Receiver: "ann", Alias: "Ann"}}},
 		{"a browser", offer("accepted", 0, ann("accepted", 0)), offer("accepted", 0, ann("accepted", 0), browser),
 			[]api.Event{&Delivered{Browser: "192.168.1.7"}}},
 	} {

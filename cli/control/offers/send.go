@@ -105,6 +105,8 @@ type Delivered struct {
 type Declined struct {
 	Receiver peer.ID `json:"receiver"`
 	Alias    string  `json:"alias,omitempty"` // name that the receiver gives itself; untrusted text: escape it before showing
+
+	Cancelled bool `json:"cancelled,omitempty"` // true: it had accepted the offer before
 }
 
 // Sent reports that all receivers have downloaded an offer, or that its holder has everything. It is the last

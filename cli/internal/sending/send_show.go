@@ -102,7 +102,11 @@ func (s *sendPrinter) printEvent(e api.Event) {
 		}
 		con.PrintInfo("delivered to %s", s.devices.Peer(e.Receiver, e.Alias))
 	case *offers.Declined:
-		s.progress.PrintLine("declined by " + s.devices.Peer(e.Receiver, e.Alias))
+		verb := "declined"
+		if e.Cancelled {
+			verb = "cancelled"
+		}
+		s.progress.PrintLine(verb + " by " + s.devices.Peer(e.Receiver, e.Alias))
 	default:
 		s.progress.PrintEvent(e)
 	}

@@ -39,7 +39,9 @@ export function update(now) {
     for (const taker of o.takers ?? []) {
       if (taker.peer && taker.alias) setAlias(taker.peer, visible(taker.alias))
       const key = o.id + ' ' + (taker.peer || taker.alias)
-      if (told && !isShown('send') && states.get(key) !== taker.state && news[taker.state]) tell(taker.picked ? title(o) + ': ' + describeTakerPick(taker) : news[taker.state](title(o), whoTakes(taker)))
+      const describeNews = taker.cancelled ? t.cancelledBy : news[taker.state]
+      const isNew = told && !isShown('send') && states.get(key) !== taker.state
+      if (isNew && describeNews) tell(taker.picked ? title(o) + ': ' + describeTakerPick(taker) : describeNews(title(o), whoTakes(taker)))
       states.set(key, taker.state)
     }
   }
@@ -128,7 +130,8 @@ function describe(o, open, taking) {
   const have = (o.takers ?? []).filter(taker => taker.state === 'delivered' && !taker.picked)
   const results = [have.length && t.deliveredTo(all(have)), ...(o.takers ?? []).filter(taker => taker.picked).map(describeTakerPick)].filter(Boolean)
   const browsing = (o.takers ?? []).filter(taker => taker.browsing && !taker.picked)
-  if (!open) return results.join(' · ') || ends[o.state]
+  const isCancelled = o.state === 'declined' && o.takers?.some(taker => taker.cancelled)
+  if (!open) return results.join(' · ') || (isCancelled ? ends.ended : ends[o.state])
   return [
     ...results,
     browsing.length && t.linkOpenedBy(all(browsing)),

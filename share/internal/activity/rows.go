@@ -156,6 +156,9 @@ var offerOutcomes = map[report.OfferState]report.ActivityOutcome{
 func DescribeSent(o report.Offer, paths []string, to report.OfferTaker) report.Activity {
 	a := report.Activity{Action: report.ActivitySend, Outcome: offerOutcomes[to.State], Time: to.At, Peer: to.Peer, Alias: to.Alias,
 		Offer: o.ID, Count: o.Count, Size: o.Size, Text: o.Text, Picked: to.Picked}
+	if to.Cancelled {
+		a.Outcome = report.OutcomeStopped
+	}
 	if to.Picked.Count > 0 { // these files have arrived, however the offer ends
 		a.Outcome = report.OutcomeDone
 	}

@@ -325,7 +325,10 @@ func TestAnOfferToADeviceWaitsInItsInbox(t *testing.T) {
 		if err := end.by(o.ID); err != nil {
 			t.Fatal(err)
 		}
-		librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Offers, o.ID, end.state)
+		ended := librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Offers, o.ID, end.state)
+		if got, want := ended.Takers[0].Cancelled, end.state == report.OfferDeclined; got != want {
+			t.Errorf("an accepted offer is %s: Cancelled = %t, want %t", end.state, got, want)
+		}
 		librarytest.AwaitOffer(t, bob.Lib, bob.Lib.Inbox, o.ID, end.state)
 	}
 }

@@ -269,6 +269,8 @@ func (s *sentOffer) mayReceiverReport(state report.OfferState) bool {
 
 func setTakerState(t *report.OfferTaker, state report.OfferState) {
 	if t.State != state {
+		hadAccepted := t.State == report.OfferAccepted || t.Stopped
+		t.Cancelled = hadAccepted && state == report.OfferDeclined
 		t.Stopped = t.State == report.OfferAccepted && state == report.OfferWaiting && !t.Browsing
 		t.State, t.At = state, makeTimestamp()
 	}
