@@ -33,6 +33,7 @@ type pathAdder struct {
 	last        control.Added // the share that was printed last
 	count       int           // number of shares that were printed
 	unannounced int           // number of added shares that are still being announced
+	staysNear   bool          // other networks can't reach them, even by a link
 
 	command    string           // see control.AddTerms; empty with --exit
 	shared     map[string]bool  // the paths that were added
@@ -210,6 +211,7 @@ func (p *pathAdder) printAdded(e *control.Added, wantsWebLink bool) {
 	}
 	if e.Announced == share.AnnouncedPending {
 		p.unannounced++
+		p.staysNear = e.Reach == share.LinkNetwork && !e.ViaBootstrap
 	}
 	if wantsWebLink && e.WebLink == "" {
 		con.PrintNote("no link for the web page: browsers can't download this from here now")
@@ -254,7 +256,11 @@ func reachText(e *control.Added) string {
 // result has the field "announced" instead.
 func (p *pathAdder) notePendingAnnouncements() {
 	if p.unannounced > 0 {
-		p.con.PrintNote("still announcing %s; until then, people on other networks need the link", human.Plural(p.unannounced, "name"))
+		note := "still announcing " + human.Plural(p.unannounced, "name")
+		if !p.staysNear {
+			note += "; until then, people on other networks need the link"
+		}
+		p.con.PrintNote("%s", note)
 	}
 	p.unannounced = 0
 }
