@@ -71,11 +71,23 @@ func (n *Node) UseMainline() {
 	n.meetings.joined.Ring()
 }
 
-func (n *Node) mayUseMainline() bool {
+// SettingAgainstMainline returns the setting that keeps this peer out of the Mainline DHT, or "".
+func (n *Node) SettingAgainstMainline() string {
 	isPrivate := func(p peer.AddrInfo) bool { return !slices.ContainsFunc(p.Addrs, manet.IsPublicAddr) }
-	staysPrivate := slices.ContainsFunc(n.cfg.IPFSPeers, isPrivate) && len(n.cfg.MainlineNodes) == 0
-	return n.dht != nil && n.cfg.Host == nil && n.cfg.Proxy == nil && !n.InClosedNetwork() && !staysPrivate
+	switch {
+	case n.InClosedNetwork():
+		return "network_key"
+	case n.cfg.Proxy != nil:
+		return "proxy"
+	case n.dht == nil:
+		return "no_dht"
+	case slices.ContainsFunc(n.cfg.IPFSPeers, isPrivate) && len(n.cfg.MainlineNodes) == 0:
+		return "ipfs_peer"
+	}
+	return ""
 }
+
+func (n *Node) mayUseMainline() bool { return n.cfg.Host == nil && n.SettingAgainstMainline() == "" }
 
 // WantsMainline reports whether this peer was told to use the Mainline DHT. Its other settings may prevent that.
 func (n *Node) WantsMainline() bool { return n.meetings.isWanted.Load() }

@@ -49,11 +49,11 @@ func TestSharedSocketKeepsTheGuardsAgainstFloods(t *testing.T) {
 
 func TestMainlineStaysOffWhereItMust(t *testing.T) {
 	for name, cfg := range map[string]Config{
-		"closed network":       {NetworkKey: NewNetworkKey()},
-		"proxy":                {Proxy: ProxyFromEnv(func(string) string { return "" }, "http://127.0.0.1:1")},
-		"no DHT":               {NoDHT: true},
-		"private IPFS network": {IPFSPeers: []peer.AddrInfo{{Addrs: []ma.Multiaddr{ma.StringCast("/ip4/10.0.0.1/tcp/1")}}}},
-		"":                     {},
+		"network_key": {NetworkKey: NewNetworkKey()},
+		"proxy":       {Proxy: ProxyFromEnv(func(string) string { return "" }, "http://127.0.0.1:1")},
+		"no_dht":      {NoDHT: true},
+		"ipfs_peer":   {IPFSPeers: []peer.AddrInfo{{Addrs: []ma.Multiaddr{ma.StringCast("/ip4/10.0.0.1/tcp/1")}}}},
+		"":            {},
 	} {
 		cfg.Mainline = true
 		n, err := New(t.Context(), cfg) // without Run, it sends nothing
@@ -62,6 +62,9 @@ func TestMainlineStaysOffWhereItMust(t *testing.T) {
 		}
 		if n.Close(); n.HasMainline() != (name == "") {
 			t.Errorf("with %q, HasMainline = %t", name, n.HasMainline())
+		}
+		if got := n.SettingAgainstMainline(); got != name {
+			t.Errorf("SettingAgainstMainline = %q, want %q", got, name)
 		}
 	}
 }

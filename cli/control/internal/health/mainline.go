@@ -6,9 +6,17 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share"
 )
 
 func (p *Peer) examineMainline(ctx context.Context) []api.Finding {
+	if setting := p.Node.SettingAgainstMainline(); setting != "" && p.Node.WantsMainline() {
+		return []api.Finding{{
+			Check: "mainline", Subject: "network", State: api.OK,
+			Message: "BitTorrent's network is not used, because of the setting " + setting,
+			Key:     "doctor.mainline_off", Values: share.Values{"name": setting},
+		}}
+	}
 	if !p.Node.HasMainline() {
 		return nil
 	}
