@@ -55,7 +55,11 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 		con.Printf("addr     %s\n", addr)
 	}
 	if st.Running {
-		con.Printf("network  %s, %d of the DHT; %s\n", human.Plural(st.Peers, "peer"), st.DHTPeers, human.Plural(st.Neighbors, "neighbor"))
+		noun := "peer" // scripts may read the line
+		if con.IsBrief() {
+			noun = "device"
+		}
+		con.Printf("network  %s, %d of the DHT; %s\n", human.Plural(st.Peers, noun), st.DHTPeers, human.Plural(st.Neighbors, "neighbor"))
 	}
 	if st.ClosedNetwork {
 		con.Printf("closed   only devices with the network key find this device\n")
