@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"runtime"
 	"runtime/debug"
+	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,14 +57,14 @@ func TestMain(m *testing.M) {
 }
 
 func TestHistories(t *testing.T) {
-	count := testset.Count(0, 300, 20_000)
-	if *firstSeed != 0 {
-		count = 1
-	} else {
-		testset.Long(t, "computes for half a minute")
+	seeds := listSeeds()
+	if *firstSeed == 0 {
+		testset.Long(t, "computes for a minute")
+		tellOnAllCores(t, cmp.Or(*histories, testset.Count(0, 300, 20_000)))
+		seeds = rareSeeds
 	}
 	happened, changes := map[string]int{}, openNotifier(t)
-	for _, seed := range listSeeds(cmp.Or(*histories, count)) {
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			start := time.Now().Truncate(24 * time.Hour).Add(36 * time.Hour) // after all real ctimes
 			synctest.Test(t, func(t *testing.T) {
@@ -81,14 +84,30 @@ var rareSeeds = []uint64{
 	19012, // one device deletes its journal, and the other is restored from a backup
 }
 
-func listSeeds(count int) (seeds []uint64) {
-	for i := range uint64(count) {
-		seeds = append(seeds, max(*firstSeed, 1)+i**stride)
-	}
-	if *firstSeed == 0 {
-		seeds = append(seeds, rareSeeds...)
+func listSeeds() (seeds []uint64) {
+	for i := range uint64(max(*histories, 1)) {
+		seeds = append(seeds, *firstSeed+i**stride)
 	}
 	return seeds
+}
+
+// tellOnAllCores divides the first histories among processes, because each process has one gate and one thread.
+func tellOnAllCores(t *testing.T, count int) {
+	var telling sync.WaitGroup
+	defer telling.Wait()
+	each := (count + runtime.NumCPU() - 1) / runtime.NumCPU()
+	for told := 0; told < count; told += each {
+		cmd := exec.Command(os.Args[0], "-test.run=^TestHistories$",
+			fmt.Sprint("-seed=", 1+uint64(told)**stride),
+			fmt.Sprint("-stride=", *stride),
+			fmt.Sprint("-histories=", min(each, count-told)))
+		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		telling.Go(func() {
+			if out, err := cmd.CombinedOutput(); err != nil {
+				t.Errorf("%v: %v\n%s", cmd.Args[2:], err, out)
+			}
+		})
+	}
 }
 
 func tellHistory(t *testing.T, seed uint64, changes *notifier, happened map[string]int) {
