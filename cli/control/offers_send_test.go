@@ -86,6 +86,33 @@ func TestABrowserIsAReceiver(t *testing.T) {
 	}
 }
 
+func TestSenderLearnsWhoHasOnlyLooked(t *testing.T) {
+	ann := startRunning(t)
+	client := connect(t, ann.home)
+	letter := filepath.Join(ann.dir, "letter.txt")
+	os.WriteFile(letter, []byte("0123456789"), 0o644)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	client.Send(ctx, offers.SendRequest{Paths: []string{letter}, Link: true, Address: "127.0.0.1"}, func(e api.Event) {
+		if e, ok := e.(*offers.Offered); ok {
+			b := newBrowser(t, &links.ServingLink{URL: e.Link})
+			_, token, _ := strings.Cut(e.Link, "#")
+			b.open(token)
+			b.do("GET", "/file/0?look", "", nil)
+			awaitThat(t, "the browser in the open offer", func() bool {
+				o := listed(t, "offers", client.Offers(ctx))[0]
+				return o.Uses == 1 && len(o.Takers) == 1 && o.Takers[0].Browsing
+			})
+			cancel()
+		}
+	})
+	awaitThat(t, "the browser in the activity list", func() bool {
+		return slices.ContainsFunc(must(ann.lib.Activity(t.Context(), 0))(t), func(a share.Activity) bool {
+			return a.Browser == "127.0.0.1" && a.Bytes == 10
+		})
+	})
+}
+
 // TestLinkOpensBeforeFilesAreHashed checks that a browser waits while the files of an offer are being hashed.
 func TestLinkOpensBeforeFilesAreHashed(t *testing.T) {
 	testset.Long(t, "takes much processor time")

@@ -26,7 +26,7 @@ import (
 type linkLoads struct {
 	items      int                               // number of items that the link serves
 	told       func(from netip.Addr)             // called once for each address that has downloaded everything
-	picked     func(netip.Addr, share.OfferPick) // called when an address has further files, but not all
+	picked     func(netip.Addr, share.OfferPick) // called when an address has further files but not all, or displays its first
 	countFiles func() int                        // of all items together; 0: unknown
 
 	reporting sync.Mutex // keeps the calls of told and picked in order
@@ -42,6 +42,8 @@ type linkLoad struct {
 	files fileSizes       // the complete files; nil after told
 	pick  share.OfferPick // their number and size
 	told  bool
+
+	hasLooked bool // it has displayed a file
 }
 
 // fileSizes has the sizes of files, by their paths. A path begins with the name of its item.
@@ -61,7 +63,7 @@ type loadedItem struct {
 	whole  bool
 	got    []byteRange // received ranges, sorted and not adjacent; at most rangesMax
 	cut    byteRange   // the last range of which the browser may have received only a part
-	picked int64       // for a directory: bytes of the single files and partial archives that were received
+	picked int64       // bytes that were displayed, or received as single files and partial archives of a directory
 }
 
 // byteRange has the bytes from first to end-1.
@@ -145,10 +147,16 @@ func (t *linkLoads) setCloseCallback(remote string, note func(g *linkLoad, confi
 func (t *linkLoads) recordDownload(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) {
 	t.reporting.Lock()
 	defer t.reporting.Unlock()
-	switch pick, hasAll := t.updateLoad(from, t.countFiles(), func(g *linkLoad) { note(g, confirmed) }); {
+	isFirstLook := false
+	pick, hasAll := t.updateLoad(from, t.countFiles(), func(g *linkLoad) {
+		isKnown := g.hasLooked || g.pick.Count > 0
+		note(g, confirmed)
+		isFirstLook = g.hasLooked && !isKnown
+	})
+	switch {
 	case hasAll:
 		t.told(from)
-	case pick.Count > 0:
+	case pick.Count > 0, isFirstLook:
 		t.picked(from, pick)
 	}
 }

@@ -78,7 +78,7 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	m, taken := l.listCurrentItems()[n], l.taken
-	if r.URL.Query().Has("look") || gateway.WantsThumbnail(r) { // the browser only displays the file, which does not count as a download
+	if gateway.WantsThumbnail(r) {
 		taken = nil
 	}
 	isFile := false // as opposed to the page of a directory
@@ -95,6 +95,11 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 	}
 	taken.serveAndRecordDownload(w, r, answer, func(g *linkLoad, sent byteRange, whole, confirmed bool) {
 		q := r.URL.Query()
+		if q.Has("look") { // the browser only displays the file, and must still be able to save it
+			g.hasLooked = true
+			g.items[n].picked += sent.end - sent.first
+			return
+		}
 		switch {
 		case m.Kind != share.KindDir:
 			g.items[n].addRange(sent, m.Size, confirmed)

@@ -156,7 +156,8 @@ func (d *Desk) RecordBrowserDownload(id, address string) error {
 	return nil
 }
 
-// RecordBrowserPick records that the browser at the given address has some files of an offer. That uses no slot.
+// RecordBrowserPick records that the browser at the given address has some files of an offer, or has only looked at them.
+// That uses no slot.
 func (d *Desk) RecordBrowserPick(id, address string, picked report.OfferPick) error {
 	return d.withOpenOffer(id, func(s *sentOffer) error {
 		s.putBrowser(report.OfferTaker{Alias: address, State: report.OfferWaiting, Browsing: true, Picked: picked})
