@@ -180,7 +180,7 @@ func (l *Library) markGoneItems(ctx context.Context, rows []Activity) {
 		for path, info := range found {
 			for _, item := range byPath[path] {
 				item.Gone = info == nil || info.IsDir() != (item.Kind == KindDir)
-				item.Changed = !item.Gone && item.Size != nil && *item.Size != info.Size()
+				item.Changed = !item.Gone && activity.HasChanged(*item, info)
 			}
 		}
 	case <-ctx.Done():

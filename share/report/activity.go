@@ -48,8 +48,10 @@ type ActivityItem struct {
 	Gone bool       `json:"gone,omitempty"` // true: nothing of this kind exists at that path now
 
 	Size    *int64 `json:"size,omitempty"`    // bytes of a file when it was saved here; left out: it is not such a file
-	Changed bool   `json:"changed,omitempty"` // true: the file at that path has another size now, so it was edited or replaced
+	Changed bool   `json:"changed,omitempty"` // true: the file at that path has another size or time now, so it was edited or replaced
 	Target  string `json:"target,omitempty"`  // absolute path at which an unfinished download was to be saved
+
+	Modified time.Time `json:"modified,omitzero"` // modification time of a file when it was saved here; left out: unknown
 }
 
 // ActivityChanges counts the changes in a synced folder. A file that was changed twice may count twice.

@@ -193,3 +193,21 @@ func TestRemovedRowOfAFolderReturnsOnlyWithANewChange(t *testing.T) {
 		t.Errorf("rows = %+v, want only the new change", rows)
 	}
 }
+
+func TestAnotherFileOfTheSameSizeCountsAsChanged(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "report.txt")
+	if err := os.WriteFile(path, []byte("May"), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	downloaded := DescribeDownload(report.GetOptions{}, report.Got{Kind: "file", Path: path, Size: 3}, nil).Items[0]
+	uploaded := DescribeBrowserFile("10.0.0.2", path, 3, nil).Items[0]
+	for shift, want := range map[time.Duration]bool{0: false, time.Second: false, time.Hour: true, -time.Hour: true} {
+		if err := os.Chtimes(path, time.Time{}, downloaded.Modified.Add(shift)); err != nil {
+			t.Fatal(err)
+		}
+		now, err := os.Stat(path)
+		if err != nil || HasChanged(downloaded, now) != want || HasChanged(uploaded, now) != want {
+			t.Errorf("with a time that differs by %v, HasChanged is not %v (error: %v)", shift, want, err)
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"syscall"
@@ -85,9 +86,28 @@ func describeSaved(got report.Got) report.ActivityItem {
 		item.Name = filepath.Base(got.Path)
 	}
 	if got.Kind == names.KindFile && got.Path != "" {
-		item.Size = &got.Size
+		item.Size, item.Modified = &got.Size, readModTime(got.Path)
 	}
 	return item
+}
+
+// readModTime returns the zero time after an error, and for a year that JSON can't store.
+func readModTime(path string) time.Time {
+	info, err := os.Stat(path)
+	if err != nil || info.ModTime().Year() < 1 || info.ModTime().Year() >= 9999 {
+		return time.Time{}
+	}
+	return info.ModTime().UTC()
+}
+
+// coarsestTime is the step to which FAT rounds the times of files.
+const coarsestTime = 2 * time.Second
+
+// HasChanged reports whether the file at the path of an item differs from the one that was saved there.
+func HasChanged(item report.ActivityItem, now fs.FileInfo) bool {
+	hasOtherSize := item.Size != nil && *item.Size != now.Size()
+	hasOtherTime := !item.Modified.IsZero() && now.ModTime().Sub(item.Modified).Abs() > coarsestTime
+	return hasOtherSize || hasOtherTime
 }
 
 // DescribeDownload returns the row of a download. All attempts of one day have the same row.
@@ -95,7 +115,7 @@ func DescribeDownload(o report.GetOptions, got report.Got, err error) report.Act
 	a := newRow(report.ActivityDownload, err, got.ID.Hex(), string(got.Name), o.Dir, o.Target, string(o.Path), formatDay(time.Now()))
 	a.Items, a.Size = []report.ActivityItem{describeSaved(got)}, got.Size
 	if err != nil && a.Outcome != report.OutcomePartial {
-		a.Items[0].Path, a.Items[0].Size, a.Items[0].Target = "", nil, got.Path // another file may be at that path
+		a.Items[0] = report.ActivityItem{Name: a.Items[0].Name, Kind: got.Kind, Target: got.Path} // another file may be at that path
 	}
 	remote := slices.DeleteFunc(slices.Clone(got.Sources), func(s report.SourceStat) bool { return s.Via == report.ViaLocal })
 	if len(remote) == 0 {
@@ -199,6 +219,7 @@ func DescribeBrowserFile(browser, path string, size int64, err error) report.Act
 	a.Browser, a.Items = browser, []report.ActivityItem{{Name: filepath.Base(path), Kind: names.KindFile}}
 	if err == nil {
 		a.Items[0].Path, a.Items[0].Size, a.Size = path, &size, size
+		a.Items[0].Modified = readModTime(path)
 	}
 	return a
 }
