@@ -92,9 +92,11 @@ export async function chooseAgain({ offer, files, text }) {
   const again = sentThings.get(offer)?.map(withoutCopy) ?? files?.map(({ path, kind }) => ({ path, kind, name: lastName(path) }))
   if (text) $('send-text').value = text
   chosen = chosen.filter(thing => thing.sending)
-  const isUnchanged = await canRead(again)
-  put(isUnchanged ? again : [])
-  if (isUnchanged) return $('receivers').querySelector('button').focus()
+  put(again) // before the check, because the next click may come first
+  $('receivers').querySelector('button').focus()
+  if (await canRead(again)) return
+  chosen = chosen.filter(thing => !again.includes(thing))
+  draw()
   tell(t.chooseFilesAgain)
   $('choose-send-files').focus()
 }
