@@ -42,7 +42,7 @@ func TestPageCopiesManyFiles(t *testing.T) {
 	b.DropFiles(append(files, photos)...)
 	b.Await("how many there are", `/^10 of 42 files/.test(`+row+`?.querySelector('.meta').textContent) && document.querySelectorAll('#sharing li').length === 1`)
 	b.Run(`release()`)
-	b.Await("what is missing", `/^1 file is missing$/.test(`+row+`.querySelector('.meta.bad')?.textContent) &&
+	b.Await("what is missing", `/^1 file could not be copied$/.test(`+row+`.querySelector('.meta.bad')?.textContent) &&
 		/b\\u\{202e\}gpj.exe.*an invisible character/.test(`+row+`.querySelector('.inner').textContent)`)
 	b.Await("all else", `document.querySelectorAll('#shares-list li').length === 41`)
 	lab.CheckSameFile(t, filepath.Join(photos, "day", "a.jpg"), filepath.Join(folder, "photos", "day", "a.jpg"))

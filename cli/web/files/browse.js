@@ -11,10 +11,11 @@ import { size, visible } from './text.js'
 const placeName = place => t.places[place.kind] ?? visible(place.name)
 
 // browse returns the chosen { path, name }, or null if the user cancels. With files, the user may also
-// choose a file. options is an element that is shown above the buttons.
+// choose a file. options is an element that is shown above the buttons. newName is its field for a new folder.
 /** @returns {Promise<{ path: string, name: string } | null>} */
-export async function browse(title, { files = false, options = undefined } = {}) {
+export async function browse(title, { files = false, options = undefined, newName = undefined } = {}) {
   let current, chosen
+  let currentName = ''
   let turn = 0 // number of the newest request
   const choose = path => {
     chosen = { path, name: lastName(path) }
@@ -25,6 +26,8 @@ export async function browse(title, { files = false, options = undefined } = {})
   const yes = button('', '', () => choose(current))
   yes.className = 'main'
   yes.hidden = true
+  const nameChoice = () => setText(yes, t.chooseThis(visible(newName?.value.trim() ?? '') || currentName))
+  newName?.addEventListener('input', nameChoice)
 
   const makeRow = (thing, name, about, work) => {
     const element = button('', '', event => event.detail < 2 && work()) // the second click of a double click would choose whatever has appeared there
@@ -57,7 +60,8 @@ export async function browse(title, { files = false, options = undefined } = {})
     else rows.append(...page.places.map(place => makeRow({ kind: 'dir' }, placeName(place), '', () => enter(place.path))))
     if (!rows.children.length) rows.append(h('li', { class: 'quiet' }, files ? t.emptyFolder : t.noFolderInside))
     yes.hidden = !path
-    if (path) setText(yes, t.chooseThis(steps.at(-1).name))
+    currentName = steps.at(-1)?.name ?? ''
+    nameChoice()
     rows.scrollTop = 0
     rows.focus()
   }
@@ -87,6 +91,6 @@ function stepsTo({ trail = [], places = [] }) {
  */
 export async function browseOrName(title) {
   const name = h('input', { name: 'name', autocomplete: 'off' })
-  const folder = await browse(title, { options: h('label', {}, t.newFolderInIt, name) })
+  const folder = await browse(title, { options: h('label', {}, t.newFolderInIt, name), newName: name })
   return folder && name.value.trim() ? pathIn(folder.path, name.value.trim()) : folder?.path
 }

@@ -189,6 +189,24 @@ export function copier(text, copied, label = t.copy, said = label) {
 let dialogEnded = () => {}
 $('dialog').addEventListener('close', () => { if (!$('dialog').open) dialogEnded() }) // otherwise it is a late event of an earlier dialog
 
+/**
+ * addStepForBack lets Back close the dialog and stay on the page. The step remains if the dialog is closed otherwise,
+ * because taking it back would race with the next change of the view.
+ * @returns {void}
+ */
+function addStepForBack() {
+  if (history.state === 'dialog') return
+  history.replaceState('below dialog', '')
+  history.pushState('dialog', '')
+}
+
+addEventListener('popstate', ({ state }) => {
+  if (state !== 'below dialog') return
+  history.replaceState(null, '')
+  if ($('dialog').open) $('dialog').close()
+  else history.back() // the user has seen no step yet
+})
+
 // openDialog opens the dialog, or replaces its content. Its promise resolves when that content is gone.
 export function openDialog(title, ...children) {
   const dialog = $('dialog')
@@ -198,6 +216,7 @@ export function openDialog(title, ...children) {
     h('p', { id: 'dialog-alarm', class: 'bad', role: 'alert' }), ...children.flat(2).filter(Boolean))
   if (dialog.open) $('dialog-h').focus()
   else dialog.showModal()
+  addStepForBack()
   return new Promise(resolve => { dialogEnded = resolve })
 }
 
@@ -208,14 +227,14 @@ export function show(title, ...children) {
 
 // ask shows a question with a text or with elements, and reports whether the user agreed. It then first
 // runs work. If that fails, the dialog stays open with the error.
-export async function ask(title, content, yes, work) {
+export async function ask(title, content, yes, work, no = t.cancel) {
   let agreed = false
   const form = h('form', { onsubmit: act(async () => {
     await work?.()
     agreed = true
     if (form.isConnected) $('dialog').close()
   }) }, typeof content === 'string' ? content && h('p', {}, content) : content,
-  h('p', { class: 'row end' }, h('button', { class: 'main', value: 'yes' }, yes), h('button', { type: 'button', onclick: () => $('dialog').close() }, t.cancel)))
+  h('p', { class: 'row end' }, h('button', { class: 'main', value: 'yes' }, yes), h('button', { type: 'button', onclick: () => $('dialog').close() }, no)))
   await openDialog(title, form)
   return agreed
 }

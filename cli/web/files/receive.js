@@ -37,7 +37,9 @@ export function start() {
         if (await offerToJoinGroup(what)) field.value = ''
         return
       }
-      if (error.key !== 'error.is_code' && (error.reason !== 'usage' || !/^(\S+#)?\d{4,6}(\D|$)/.test(what))) throw error
+      const mayBeCode = error.key === 'error.is_code' || error.reason === 'usage' && /^(\S+#)?\d{4,6}(\D|$)/.test(what)
+      const isWebAddress = error.kind === 'bad_what' && /^https?:\/\//i.test(what)
+      if (!mayBeCode) throw isWebAddress ? new Error(t.isWebAddress) : error
       closeResults()
       take().catch(alarm) // not awaited, because the next click may cancel it
       return

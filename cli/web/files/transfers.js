@@ -106,7 +106,7 @@ function makeDown(one) {
   const pause = button(t.pause, '', () => change(one.state === 'paused' ? 'resume' : 'pause'))
   const end = async () => {
     const loses = one.state === 'running' || one.state === 'paused' || one.state === 'failed' && one.done > 0
-    if (loses && !await ask(t.cancelAsk(title(one)), t.cancelMeans, t.cancelYes)) return
+    if (loses && !await ask(t.cancelAsk(title(one)), t.cancelMeans, t.cancelYes, undefined, t.cancelNo)) return
     if (loses && down.find(now => now.id === one.id)?.state === 'done') return tell(t.isHere(title(one))) // it has arrived during the question
     if (one.state === 'failed') await removeFailure(subjectOf(one))
     await change('cancel', one.state !== 'done' && { remove: true })
