@@ -65,6 +65,7 @@ type update struct {
 	restoredFiles doubts              // they differ from a restored backup, and wait for the user's answer
 	unavailable   map[names.Path]bool // no device that is online has their content
 	tooLarge      map[names.Path]bool
+	unjudged      map[names.Path]bool       // changes that wait because an ignore file can't be read
 	stranded      map[content.ID]names.Path // a device that lacks these contents has put them at paths that are excluded here
 	succeeded     []string                  // local paths of the deleted files that wait for their successors
 
@@ -77,7 +78,8 @@ type update struct {
 
 func (up *updater) newUpdate(root *os.Root) *update {
 	u := &update{updater: up, state: up.store.state, rules: up.disk.newRules(root, func(report.Problem) {}), paths: map[*placing.Target]names.Path{},
-		usable: map[names.Path]bool{".": true}, listed: map[string]listedDir{}, unavailable: map[names.Path]bool{}, tooLarge: map[names.Path]bool{}, dropped: map[string]bool{}}
+		usable: map[names.Path]bool{".": true}, listed: map[string]listedDir{}, unavailable: map[names.Path]bool{}, tooLarge: map[names.Path]bool{}, dropped: map[string]bool{},
+		unjudged: map[names.Path]bool{}}
 	u.Batch = placing.Batch{Archive: *up.old.open(root), Now: time.Now(), ModeOfDir: up.store.chooseDirMode,
 		Intend: u.intendMoves, Saved: u.recordSaved, Flush: u.endIntents, Prepare: u.prepareReplacement}
 	return u
@@ -99,7 +101,7 @@ func (up *updater) applyIndex(ctx context.Context, root *os.Root) error {
 		up.board.showBusy()
 		gone, wanted, err = u.carryOut(ctx, gone, wanted)
 	}
-	up.missing = int64(len(gone)+len(wanted)) - u.done
+	up.missing = int64(len(gone)+len(wanted)+len(u.unjudged)) - u.done
 	up.guard.fromBackup = int(u.restoredFiles.countLost())
 	up.backlog.restUntil = time.Now().Add(time.Duration(up.missing) * restPerFile)
 	up.unapplied, up.successorless, up.firstUnavailable = &u.Problems, u.succeeded, ""
@@ -155,17 +157,6 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 	slices.Sort(gone)
 	slices.Reverse(gone)
 	return gone, wanted
-}
-
-func (u *update) isInMissingExcludedDir(p names.Path) bool {
-	dir := index.Parent(p)
-	return dir != "." && u.state.Here.Get(dir).ID.IsZero() && !u.isIncluded(dir, index.Dir)
-}
-
-// isIncluded reports whether this device syncs p if it has this content.
-func (u *update) isIncluded(p names.Path, id content.ID) bool {
-	excluded, err := u.rules.Excludes(u.state.FindLocalPath(p), id == index.Dir)
-	return !excluded && err == nil
 }
 
 // mustWait reports whether an entry can't be changed now, because the user's own change is not entered yet, or the user is asked.

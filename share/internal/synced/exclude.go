@@ -14,7 +14,7 @@ func checkRules(dir string, exclude []string) error {
 		return newRefusal("sync.bad_pattern", "exclude %v", err)
 	}
 	for _, at := range excludes.ListStignoreDirs(dir, ".") {
-		if _, _, err := excludes.ReadStignore(dir, at); err != nil {
+		if _, _, _, err := excludes.ReadStignore(dir, at, nil); err != nil {
 			return newRefusal("sync.bad_stignore", "%v; repair or remove that file, because it may keep private files on this device", err)
 		}
 	}

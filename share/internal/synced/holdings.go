@@ -27,6 +27,7 @@ type holdings struct {
 	excluded   []names.Path                      // the topmost entries that this device lacks because of a rule
 	mismatches map[names.Path]catalog.HashedFile // see noteMismatch
 	orphans    []names.Path                      // see adoptOrphans
+	wasAsked   bool                              // see checkPromisedOldVersions
 }
 
 // selectPresent returns those of the contents that this device has. The caller holds mu.

@@ -41,6 +41,21 @@ func (ld *localDisk) newRules(root *os.Root, problem func(report.Problem)) *disk
 
 func findOriginal(local string) string { return string(index.FindOriginal(names.Path(local))) }
 
+func (u *update) isInMissingExcludedDir(p names.Path) bool {
+	dir := index.Parent(p)
+	return dir != "." && u.state.Here.Get(dir).ID.IsZero() && !u.isIncluded(dir, index.Dir)
+}
+
+// isIncluded reports whether this device syncs p if it has this content. If that is unknown, a change of p counts as missing.
+func (u *update) isIncluded(p names.Path, id content.ID) bool {
+	excluded, err := u.rules.Excludes(u.state.FindLocalPath(p), id == index.Dir)
+	if err != nil && !excluded && u.state.Get(p).ID != u.state.Here.Get(p).ID && !u.unjudged[p] {
+		u.unjudged[p] = true
+		u.Problems.Add(problems.Describe(u.state.FindLocalPath(p), err))
+	}
+	return !excluded && err == nil
+}
+
 // isIgnoreFileChanging reports whether an ignore file of a directory has just lost lines, as while an editor saves it,
 // or whether another one is still to arrive.
 func (s *scan) isIgnoreFileChanging(in *os.Root, dir names.Path) bool {

@@ -164,6 +164,7 @@ func (l *loop) updateOnce(ctx context.Context) (err error) {
 	}
 	l.mergeReceivedNews()
 	l.updater.adoptOrphans()
+	l.updater.checkPromisedOldVersions()
 	if err := l.store.saveState(root); err != nil {
 		return err
 	}

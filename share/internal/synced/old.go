@@ -114,6 +114,17 @@ func (o *oldVersions) isUnserved(id content.ID, at string) bool {
 	return !ok || shared.Modified || shared.ID != id || err != nil || now.Like(shared.Identity) != shared.Identity
 }
 
+// checkPromisedOldVersions looks whether the old versions are still there that this device has claimed to have. No scan sees them go.
+func (up *updater) checkPromisedOldVersions() {
+	var wasAsked bool
+	up.store.withLock(func() { wasAsked, up.holdings.wasAsked = up.holdings.wasAsked, false })
+	for id, at := range up.holdings.inOld { // only the loop changes it
+		if wasAsked && up.old.isUnserved(id, at) {
+			up.schedule.applyNow()
+		}
+	}
+}
+
 // forgetAllBut forgets the searches for other contents than these.
 func (o *oldVersions) forgetAllBut(missing placing.Contents) {
 	isOther := func(id content.ID) bool {

@@ -53,7 +53,7 @@ func (u *update) keepRulesIfRewritten(p names.Path, staged string) bool {
 		return false
 	}
 	before, after := u.readRules(local), u.readRules(staged)
-	facts := rewrite{chosen: v.Cause != "", before: len(before), after: len(after), amongMany: u.isMostRewritten(v)}
+	facts := rewrite{chosen: v.Cause != "", before: len(before), after: len(after), amongMany: isMostRewritten(u.state, v)}
 	for rule := range after {
 		if before[rule] {
 			facts.common++
@@ -90,13 +90,13 @@ func (u *update) readRules(local string) map[string]bool {
 const rewriteWithin = 10 * time.Minute
 
 // isMostRewritten reports whether the device of v has replaced most files at about the same time.
-func (u *update) isMostRewritten(v index.Version) bool {
+func isMostRewritten(s *state.Folder, v index.Version) bool {
 	var rewritten int64
-	for p, other := range u.state.All() {
+	for p, other := range s.All() {
 		isReplacement := index.IsFile(other.ID) && index.IsFile(other.Was) && other.ID != other.Was && !index.IsInGitDir(p)
 		if isReplacement && other.By == v.By && time.Duration(other.Time-v.Time).Abs() < rewriteWithin {
 			rewritten++
 		}
 	}
-	return rewritten > state.RewrittenMin && 2*rewritten > u.state.Counted+u.state.AwayFiles
+	return rewritten > state.RewrittenMin && 2*rewritten > s.Counted+s.AwayFiles
 }

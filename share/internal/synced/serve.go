@@ -120,10 +120,14 @@ func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, par
 	case request.Op == messages.OpPull:
 		answer.Behind = x.board.measureProgress().behind
 		answer.Waits, answer.Asks, answer.Partial = x.board.announced.waits, x.board.announced.asks, x.store.state.HasChoices()
-		answer.Excludes = len(x.store.record.Exclude)+len(x.store.record.Stignores) > 0
+		answer.Excludes = len(x.store.record.Exclude)+x.store.record.CountStignoreRules() > 0
 		x.board.announced.behind = x.board.announced.behind || answer.Behind
 		return answer, x.store.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, partLen), nil
 	case request.Op == messages.OpHas && len(request.IDs) <= messages.AskedMax:
+		if len(x.holdings.inOld) > 0 {
+			x.holdings.wasAsked = true
+			x.wakeUp()
+		}
 		return messages.Summary{IDs: x.holdings.selectPresent(request.IDs)}, index.News{Known: maps.Clone(x.store.state.Known)}, nil
 	}
 	return answer, news, messages.ErrMalformed

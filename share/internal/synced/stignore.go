@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/synced/stignore"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -22,38 +23,43 @@ import (
 // loadStignores implements disk.Rules.Foreign.
 func (ld *localDisk) loadStignores(dir string) (filters []disk.Filter, err error) {
 	for _, at := range excludes.ListStignoreDirs(ld.dir, dir) {
-		lines, err := ld.updateStignore(at)
-		if err == nil && len(lines) == 0 {
+		lists, err := ld.updateStignore(at)
+		if err == nil && len(lists) == 0 {
 			continue
 		}
-		var rules *stignore.Rules
+		var all []*stignore.Rules
 		if err == nil {
-			rules, err = ld.parseStignore(at, lines)
+			all, err = ld.parseStignore(at, lists)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", report.ErrIgnoreFile, err)
 		}
-
-		filters = append(filters, ld.newStignoreFilter(at, rules).excludes)
+		for _, rules := range all {
+			filters = append(filters, ld.newStignoreFilter(at, rules).excludes)
+		}
 	}
 	return filters, nil
 }
 
 type parsedStignore struct {
-	lines []string
-	rules *stignore.Rules
+	lists [][]string
+	rules []*stignore.Rules
 }
 
-// parseStignore parses the lines only if they have changed, because each update needs the rules.
-func (ld *localDisk) parseStignore(at string, lines []string) (*stignore.Rules, error) {
-	if last := ld.stignores[at]; slices.Equal(last.lines, lines) {
+// parseStignore parses the lists only if they have changed, because each update needs the rules.
+func (ld *localDisk) parseStignore(at string, lists [][]string) (all []*stignore.Rules, _ error) {
+	if last := ld.stignores[at]; slices.EqualFunc(last.lists, lists, slices.Equal) {
 		return last.rules, nil
 	}
-	rules, err := stignore.Parse(lines, ld.system.FoldCase)
-	if err == nil {
-		ld.stignores[at] = parsedStignore{lines, rules}
+	for _, lines := range lists {
+		rules, err := stignore.Parse(lines, ld.system.FoldCase)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, rules)
 	}
-	return rules, err
+	ld.stignores[at] = parsedStignore{lists, all}
+	return all, nil
 }
 
 // stignoreFilter applies the rules of one directory to local paths, during one scan or update.
@@ -94,25 +100,39 @@ func (f *stignoreFilter) hasException(dir string) bool {
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !f.excludes(path.Join(dir, e.Name()), e.IsDir()) })
 }
 
-// updateStignore returns the lines that apply in the directory at. If its file has other ones than the record, it stores them, and
-// has the whole folder compared again.
-func (ld *localDisk) updateStignore(at string) ([]string, error) {
-	stored := ld.store.getRecord().Stignores[at]
-	lines, exists, err := excludes.ReadStignore(ld.dir, at)
-	if err != nil || !exists || slices.Equal(lines, stored) {
-		return stored, err
+// updateStignore returns the lists of patterns that apply in the directory at. If its files differ from the record, it stores them,
+// and has the whole folder compared again.
+func (ld *localDisk) updateStignore(at string) ([][]string, error) {
+	record := ld.store.getRecord()
+	stored, before := record.Stignores[at], record.Includes[at]
+	lines, times, exists, err := excludes.ReadStignore(ld.dir, at, before.Times)
+	if err != nil || !exists || slices.Equal(lines, stored) && maps.Equal(times, before.Times) {
+		return appendList(before.Kept, stored), err
+	}
+	now := state.Includes{Times: times}
+	if len(times) > 0 {
+		now.Kept = chooseKeptPatterns(before.Kept, stored, lines, ld.wereIncludesEdited(at, before.Times, times))
+	}
+	if len(now.Kept) > keptListsMax {
+		return nil, errManyKeptLists
 	}
 	ld.schedule.scanAll()
 	ld.schedule.applyNow()
 	ld.store.mu.Lock()
 	defer ld.store.mu.Unlock()
-	all := map[string][]string{} // copies of the record share the former map
-	maps.Copy(all, ld.store.record.Stignores)
-	all[at] = lines
-	if len(lines) == 0 {
-		delete(all, at)
-	}
-	ld.store.record.Stignores = all
+	ld.store.record.Stignores = withEntry(record.Stignores, at, lines, len(lines) > 0)
+	ld.store.record.Includes = withEntry(record.Includes, at, now, len(times) > 0)
 	ld.store.saveRecord()
-	return lines, nil
+	return appendList(now.Kept, lines), nil
+}
+
+// withEntry returns a new map, because copies of the record share the former one.
+func withEntry[V any](former map[string]V, key string, value V, exists bool) map[string]V {
+	all := map[string]V{}
+	maps.Copy(all, former)
+	delete(all, key)
+	if exists {
+		all[key] = value
+	}
+	return all
 }

@@ -26,14 +26,14 @@ func ListStignoreDirs(folder, dir string) []string {
 	return dirs
 }
 
-// ReadStignore returns the valid patterns of the file in the directory at of a folder.
-func ReadStignore(folder, at string) (lines []string, exists bool, err error) {
+// ReadStignore returns the valid patterns of the file in the directory at of a folder; see stignore.Read.
+func ReadStignore(folder, at string, before stignore.Included) (lines []string, included stignore.Included, exists bool, err error) {
 	file := filepath.Join(folder, filepath.FromSlash(at), StignoreFile)
 	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
-		return nil, false, nil
+		return nil, nil, false, nil
 	}
-	lines, err = stignore.Read(file)
-	return lines, true, err
+	lines, included, err = stignore.Read(file, before)
+	return lines, included, true, err
 }
 
 // FindOtherSyncProgram returns the name of another program that syncs dir, or "". Each of the two would see the other's

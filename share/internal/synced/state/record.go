@@ -47,10 +47,19 @@ func FormatAddrs(addrs []ma.Multiaddr) (texts []string) {
 	return texts
 }
 
+// Includes is what a device remembers about the files that one .stignore includes.
+type Includes struct {
+	Times map[string]int64 `json:"times"`          // a stignore.Included
+	Kept  [][]string       `json:"kept,omitempty"` // lists of patterns that have left these files, but that no person has ended
+}
+
 // CountStignoreRules returns the number of rules that were taken over from Syncthing.
 func (r Record) CountStignoreRules() (n int) {
 	for _, lines := range r.Stignores {
 		n += len(lines)
+	}
+	for _, includes := range r.Includes {
+		n += len(slices.Concat(includes.Kept...))
 	}
 	return n
 }
@@ -69,6 +78,8 @@ type Record struct {
 	Contacts     map[string]Contact `json:"contacts,omitempty"` // by peer ID
 	// Stignores has the patterns of Syncthing's ignore files, by the local paths of their directories.
 	Stignores map[string][]string `json:"stignores,omitempty"`
+	// Includes has an entry for each of those files that includes others.
+	Includes map[string]Includes `json:"includes,omitempty"`
 	// Reading is true until the first device has read all of its files. Other devices get no index before that, because it might lack
 	// an ignore file, and because they would call a part of the folder up to date.
 	Reading bool `json:"reading,omitempty"`

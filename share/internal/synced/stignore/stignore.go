@@ -8,6 +8,8 @@ package stignore
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -26,16 +28,36 @@ const (
 
 // Read returns the patterns of a file, and of those that it includes. Its errors name the file and the line.
 // In the result, a backslash escapes the next character.
-func Read(file string) ([]string, error) {
-	var r reader
+// An included file may be missing if the reading before has included it too.
+func Read(file string, before Included) ([]string, Included, error) {
+	r := reader{before: before, included: Included{}}
 	if err := r.readFile(file); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return r.lines, nil
+	return r.lines, r.included, nil
 }
 
+// Included has the modification times of included files in Unix nanoseconds, or 0 for a missing one. Their paths are relative to the
+// directory of .stignore, with '/'.
+type Included map[string]int64
+
 type reader struct {
-	files, lines []string
+	files, lines     []string
+	before, included Included
+}
+
+func (r *reader) includeFile(file string) error {
+	name, _ := filepath.Rel(filepath.Dir(r.files[0]), file) // file was derived from that directory
+	name = filepath.ToSlash(name)
+	info, err := os.Stat(file)
+	if _, isKnown := r.before[name]; isKnown && errors.Is(err, fs.ErrNotExist) {
+		r.included[name] = 0
+		return nil
+	}
+	if err == nil {
+		r.included[name] = info.ModTime().UnixNano()
+	}
+	return r.readFile(file)
 }
 
 func (r *reader) readFile(file string) error {
@@ -59,7 +81,7 @@ func (r *reader) readFile(file string) error {
 			escape, err = parseEscape(line)
 			mayChooseEscape = false
 		case includes:
-			err = r.readFile(filepath.Join(filepath.Dir(file), strings.TrimSpace(included)))
+			err = r.includeFile(filepath.Join(filepath.Dir(file), strings.TrimSpace(included)))
 		default:
 			line, mayChooseEscape = escapeByBackslash(line, escape), false
 			if err = disk.CheckRuleText(line); err == nil {
@@ -167,8 +189,8 @@ func (p pattern) mayMatchBelow(dir string) bool {
 	return strings.HasPrefix(start, below) || strings.HasPrefix(below, start)
 }
 
-func parsePattern(line string, foldCase bool) (p pattern, err error) {
-	glob, has := names.Normalize(line), map[string]bool{}
+func cutPrefixes(line string) (glob string, has map[string]bool) {
+	glob, has = line, map[string]bool{}
 	for before := ""; glob != before; {
 		before = glob
 		for _, prefix := range []string{"!", "(?i)", "(?d)"} {
@@ -177,6 +199,11 @@ func parsePattern(line string, foldCase bool) (p pattern, err error) {
 			}
 		}
 	}
+	return glob, has
+}
+
+func parsePattern(line string, foldCase bool) (p pattern, err error) {
+	glob, has := cutPrefixes(names.Normalize(line))
 	if strings.HasSuffix(glob, "/") {
 		glob += "**"
 	}
