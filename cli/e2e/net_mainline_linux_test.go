@@ -123,6 +123,23 @@ func TestMainlineWaitsForAContactThatLooksSeldom(t *testing.T) {
 	lab.CheckSameFile(t, filepath.Join(ann.Dir, "a"), filepath.Join(bob.Dir, "a"))
 }
 
+// The receiver's dial reaches the router of a sender that has not dialled yet.
+func TestMainlineRecoversFromAnEarlyDial(t *testing.T) {
+	if !testset.Soak() {
+		t.Skip("depends on real times; TESTS=soak runs it")
+	}
+	m := startMainline(t)
+	ann, _ := m.Settle(lab.Router{Refuses: true}, "--internet")
+	bob, _ := m.Settle(lab.Router{Refuses: true}, "--internet")
+	carol, _ := m.Settle(lab.Router{}, "--internet")
+	send, code := sendPhotoFar(t, ann, "--receivers=2")
+	carol.Must(t, "get", code) // so the sender's card is on the board
+	send.Cmd.Process.Signal(syscall.SIGSTOP)
+	defer time.AfterFunc(15*time.Second, func() { send.Cmd.Process.Signal(syscall.SIGCONT) }).Reset(0)
+	bob.Must(t, "get", code)
+	lab.CheckSameFile(t, filepath.Join(ann.Dir, "photo.jpg"), filepath.Join(bob.Dir, "photo.jpg"))
+}
+
 func TestMainlineJoinsThreeHomesInAGroup(t *testing.T) {
 	m := startMainline(t)
 	ann, _ := m.Settle(lab.Router{}, "--internet")

@@ -39,6 +39,7 @@ type wire interface {
 	deliverTo(func(dict, netip.AddrPort))
 	send(b []byte, to netip.AddrPort)
 	knock(to netip.AddrPort)
+	beginTurn(to netip.AddrPort)
 }
 
 type Config struct {

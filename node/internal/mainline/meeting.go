@@ -174,7 +174,7 @@ func (a *attendee) welcomeGuests(ctx context.Context) {
 		if guest.echo != a.own.nonce || !a.isExpected(guest) || slices.ContainsFunc(a.dialled, guest.isSame) {
 			continue
 		}
-		if a.startDial(func() { a.Reach(ctx, guest) }) {
+		if a.startDial(func() { a.takeTurn(ctx, guest) }) {
 			a.dialled = append(a.dialled[max(0, len(a.dialled)-dialsMax):], guest)
 		}
 	}
@@ -197,7 +197,7 @@ func (a *attendee) visitHost(ctx context.Context) {
 	if isNew := host.nonce != a.own.echo; isNew || time.Now().After(a.retryAt) {
 		turn := a.chooseHostTurn(host)
 		if a.retryPause *= 4; isNew {
-			a.retryPause = turn + 2*hostTurn
+			a.retryPause = turn + routerForgetsAfter
 		}
 		a.retryAt = time.Now().Add(a.retryPause)
 		a.own.nonce, a.own.echo = randomBytes(nonceLen), host.nonce
@@ -231,16 +231,28 @@ func (a *attendee) approach(ctx context.Context, host Card, turn time.Duration) 
 			return
 		}
 	}
-	a.Reach(ctx, host)
+	a.takeTurn(ctx, host)
 }
 
-// knock uses the first address of a card, which is the one that the nodes have seen.
-func (a *attendee) knock(host Card) {
-	if len(host.Addrs) == 0 {
-		return
+func (a *attendee) takeTurn(ctx context.Context, other Card) {
+	if addr, ok := other.outsideAddr(); ok && !a.IsConnected(other.ID) {
+		a.client.cfg.Sockets.beginTurn(addr)
 	}
-	kind, hostPort, _ := manet.DialArgs(host.Addrs[0]) // both are empty after an error
-	if addr, err := netip.ParseAddrPort(hostPort); err == nil && kind == "udp4" {
+	a.Reach(ctx, other)
+}
+
+func (a *attendee) knock(host Card) {
+	if addr, ok := host.outsideAddr(); ok {
 		a.client.cfg.Sockets.knock(addr)
 	}
+}
+
+// outsideAddr returns the first address of a card, which is the one that the nodes have seen.
+func (c Card) outsideAddr() (_ netip.AddrPort, ok bool) {
+	if len(c.Addrs) == 0 {
+		return netip.AddrPort{}, false
+	}
+	kind, hostPort, _ := manet.DialArgs(c.Addrs[0]) // both are empty after an error
+	addr, err := netip.ParseAddrPort(hostPort)
+	return addr, err == nil && kind == "udp4"
 }

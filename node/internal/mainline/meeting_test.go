@@ -65,6 +65,7 @@ const headersLen = 28
 func (h *home) isOpen() bool                           { return true }
 func (h *home) deliverTo(f func(dict, netip.AddrPort)) { h.deliver = f }
 func (h *home) knock(netip.AddrPort)                   { h.bytes.Add(headersLen + 1) }
+func (h *home) beginTurn(netip.AddrPort)               {}
 
 func (h *home) send(b []byte, to netip.AddrPort) {
 	h.world.mu.Lock()

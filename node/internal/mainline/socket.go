@@ -14,6 +14,7 @@ import (
 // share a socket does not work, because the first byte of a message looks like that of QUIC. The zero value is ready.
 type Sockets struct {
 	receiver atomic.Pointer[func(dict, netip.AddrPort)] // nil: QUIC gets everything
+	silences silences
 
 	mu   sync.Mutex
 	open []*socket // guarded by mu; those of the listeners come first
@@ -71,6 +72,24 @@ func (ss *Sockets) knock(to netip.AddrPort) {
 	}
 }
 
+func (ss *Sockets) beginTurn(to netip.AddrPort) { ss.silences.beginTurn(to) }
+
+// WriteMsgUDP drops the packets that a silence holds back.
+func (s *socket) WriteMsgUDP(b, control []byte, to *net.UDPAddr) (int, int, error) {
+	if s.owner.silences.holdsBack(b, to) {
+		return len(b), len(control), nil
+	}
+	return s.UDPConn.WriteMsgUDP(b, control, to)
+}
+
+// WriteTo is what quic-go uses on Windows.
+func (s *socket) WriteTo(b []byte, to net.Addr) (int, error) {
+	if s.owner.silences.holdsBack(b, to) {
+		return len(b), nil
+	}
+	return s.UDPConn.WriteTo(b, to)
+}
+
 func (s *socket) Close() error {
 	s.owner.mu.Lock()
 	s.owner.open = slices.DeleteFunc(s.owner.open, func(other *socket) bool { return other == s })
@@ -103,9 +122,10 @@ func (s *socket) takeMessage(b []byte, from net.Addr) (taken bool) {
 	if receive == nil {
 		return false
 	}
+	s.owner.silences.noteArrival(b, from)
 	message := decodeDict(b)
-	if udp, ok := from.(*net.UDPAddr); ok && message != nil {
-		(*receive)(message, netip.AddrPortFrom(udp.AddrPort().Addr().Unmap(), uint16(udp.Port)))
+	if message != nil {
+		(*receive)(message, toAddrPort(from))
 	}
 	return message != nil
 }
