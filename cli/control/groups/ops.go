@@ -121,6 +121,10 @@ func (s *Server) joinGroup(ctx context.Context, c *coord.Coord, req GroupRequest
 		return nil, fault.Errorf(fault.Refused, "this device is a member of the group already, but its data of the group is not on this disk").WithKey("error.member_already", nil).
 			WithHint("ask an admin of the group to run p2pshare group remove %s, and then run this command again", s.cfg.Node.ID())
 	}
+	if errors.Is(err, node.ErrElsewhere) && !errors.As(err, new(*node.NoRouteError)) {
+		return nil, fault.Of(err).WithHint("between networks, this device and a member need the same bootstrap peer, or both need: p2pshare config set internet true").
+			AddHint("if they have that, the invitation may be used or expired: ask for another")
+	}
 	if err != nil {
 		return nil, err
 	}
