@@ -47,13 +47,26 @@ type NoRouteError struct {
 }
 
 func (e *NoRouteError) Error() string {
+	return "the other device was found, but " + e.describeObstacle()
+}
+
+// DescribeAbsence returns a text and its key for a known device. That may also be off, because its card stays in the DHT for hours.
+func (e *NoRouteError) DescribeAbsence() (text, key string) {
+	text = "it is off, or " + e.describeObstacle()
+	if e.IsStrictHere {
+		return text, "network.off_or_strict_here"
+	}
+	return text, "network.off_or_strict_there"
+}
+
+func (e *NoRouteError) describeObstacle() string {
 	whose := "both networks are"
 	if !e.IsStrictHere {
 		whose = "its network is"
 	} else if !e.IsStrictThere {
 		whose = "your network is"
 	}
-	return "the other device was found, but " + whose + " too strict for a direct connection: a relay is needed"
+	return whose + " too strict for a direct connection: a relay is needed"
 }
 
 func (e *NoRouteError) Unwrap() error { return e.Err }

@@ -105,6 +105,24 @@ func TestMainlineKeepsAFolderInSyncAtNewAddresses(t *testing.T) {
 	t.Log("the file has arrived after", time.Since(began))
 }
 
+func TestMainlineNamesTheStrictNetworkOfAKnownDevice(t *testing.T) {
+	m := startMainline(t)
+	ann, _ := m.Settle(lab.Router{}, "--internet")
+	bob, _ := m.Settle(lab.Router{}, "--internet")
+	ann.Serve(t, "daemon")
+	atHome := bob.Serve(t, "daemon")
+	lab.WriteRandom(t, filepath.Join(ann.Dir, "notes", "a"), 100, "a")
+	bob.Must(t, "sync", ann.Must(t, "sync", "notes").Text("code"), "notes")
+	atHome.End(t, syscall.SIGTERM)
+	hotel, _ := m.Settle(lab.Router{Mapping: lab.Symmetric})
+	bob.Netns = hotel.Netns
+	bob.Serve(t, "daemon")
+	namesCause := func(e lab.Event) bool { return strings.Contains(fmt.Sprint(e), "your network is too strict") }
+	send := bob.Start(t, "send", "--text", "hello", "--to", ann.RunPlain(t, "id").Events[0].Text("peer_id"))
+	bob.AwaitLines(t, namesCause, "sync")
+	send.Await(t, "the cause", namesCause)
+}
+
 func TestMainlineWaitsForAContactThatLooksSeldom(t *testing.T) {
 	if !testset.Soak() {
 		t.Skip("depends on real times; TESTS=soak runs it")

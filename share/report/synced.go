@@ -85,6 +85,9 @@ type SyncedDevice struct {
 	Current bool      `json:"current"`           // it is online, and has all changes that this device has
 	Problem string    `json:"problem,omitempty"` // why it refuses to sync; safe for a terminal
 
+	Obstacle    string `json:"obstacle,omitempty"`     // why it may be unreachable even if it runs; safe for a terminal
+	ObstacleKey string `json:"obstacle_key,omitempty"` // names that text, for translations
+
 	Waits bool `json:"waits,omitempty"` // it is online, and has changes that it can't send yet
 	Asks  bool `json:"asks,omitempty"`  // it is online, and its user has to answer a question
 

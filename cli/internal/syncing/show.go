@@ -112,6 +112,9 @@ func syncStateText(d *control.SyncedDir, detailed bool) string {
 		default:
 			others = append(others, device.Name+" was last here "+agoText(time.Since(device.Seen)))
 		}
+		if device.Obstacle != "" && detailed && !d.Paused {
+			others = append(others, device.Name+": "+device.Obstacle)
+		}
 	}
 	parts := []string{syncStateWords(d), folderSizeText(d)}
 	if d.OnlyHere > 0 {

@@ -217,7 +217,7 @@ function makeDevice(device, path, folder) {
 
 const longAgo = 2 * 86400e3 // ms
 
-function describeDevice({ online, current, seen, problem, waits, asks, reading, paused, partial, pausedHere }) {
+function describeDevice({ online, current, seen, problem, waits, asks, reading, paused, partial, pausedHere, obstacle_key: key }) {
   const lastSeen = seen ? t.lastSeen(Date.now() - new Date(seen).getTime() > longAgo ? ago(seen) : clock(seen)) : ''
   if (pausedHere) return lastSeen // a paused folder does not know which devices are online
   if (paused) return t.devicePaused
@@ -226,7 +226,7 @@ function describeDevice({ online, current, seen, problem, waits, asks, reading, 
   if (asks) return t.online + ' · ' + t.deviceAsks
   if (waits) return t.online + ' · ' + t.deviceWaits
   if (online) return t.online + ' · ' + (!current ? t.catchingUp : partial ? t.hasChosenPart : t.hasEverything)
-  return t.offline + (seen ? ' · ' + lastSeen : '')
+  return [t.offline, lastSeen, key && said({ key })].filter(Boolean).join(' · ')
 }
 
 /** @typedef {import('./syncparts.js').Part} Part */

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -42,6 +43,7 @@ const keyUnwanted = "offer.unwanted"
 
 // recordAnswer locks desk.mu, and stores the answer of the receiver to the offer.
 func (s directOffer) recordAnswer(answer message, err error) {
+	route, hasNoRoute := errors.AsType[*node.NoRouteError](err)
 	switch {
 	case strings.HasPrefix(answer.Error, errorNoOffers):
 		s.setProblem(names.Escape(err.Error()), keyUnwanted)
@@ -50,6 +52,9 @@ func (s directOffer) recordAnswer(answer message, err error) {
 		s.setProblem(names.Escape(err.Error()), "offer.refused")
 	case errors.Is(err, report.ErrBlocked):
 		s.setProblem("the receiver is blocked", "offer.blocked")
+	case hasNoRoute:
+		text, key := route.DescribeAbsence()
+		s.setProblem("the receiver can't be reached yet: "+text, key)
 	case err != nil:
 		s.setProblem("the receiver can't be reached yet", "offer.unreachable")
 	default:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
@@ -36,11 +37,13 @@ type device struct {
 	state.Contact
 	appeared chans.Bell // rings when the device was heard from, so that a dial may succeed now
 
-	online   bool
-	tried    bool           // a dial has ended since this peer was started, and not only because one side was busy
-	greeted  bool           // state.Contact.Can was received since this peer was started
-	refusal  error          // one of messages.Refusals, messages.ErrMalformed or errTooManyRuns; nil: none
-	ending   members.Ending // with messages.ErrRemoved
+	online  bool
+	tried   bool  // a dial has ended since this peer was started, and not only because one side was busy
+	greeted bool  // state.Contact.Can was received since this peer was started
+	refusal error // one of messages.Refusals, messages.ErrMalformed or errTooManyRuns; nil: none
+
+	noRoute  *node.NoRouteError // of the last dial; nil: no strict NAT is known
+	ending   members.Ending     // with messages.ErrRemoved
 	known    index.Known
 	expected bool // it is about to answer, for example because it has just invited this device
 	answers  bool // it has answered the greeting of the open stream; its news may take long to arrive

@@ -147,6 +147,9 @@ func (f *folder) describeFolder() report.Synced {
 		if d.reading || d.answers && f.store.record.Joining && !f.exchange.heard { // its index is arriving, and this device has nothing to offer yet
 			shown.Online, shown.Current = true, true
 		}
+		if d.noRoute != nil && !shown.Online {
+			shown.Obstacle, shown.ObstacleKey = d.noRoute.DescribeAbsence()
+		}
 		if d.refusal != nil {
 			shown.Problem, removed = d.refusal.Error(), removed || d.refusal == messages.ErrRemoved
 		}
