@@ -19,8 +19,20 @@ export function follow(view, draw) { readers.push({ view, draw }) }
 
 const open = () => readers.filter(reader => isShown(reader.view))
 
-// load loads the list, and cancels an earlier request.
-async function load() {
+/** @type {Promise<void>} */
+let newestRequest
+
+/** @type {() => Promise<void>} load resolves when the list is at least as new as this call, or after an error. */
+export async function load() {
+  newestRequest = requestList()
+  for (let awaited; awaited !== newestRequest;) {
+    awaited = newestRequest
+    await awaited
+  }
+}
+
+// requestList loads the list, and cancels an earlier request.
+async function requestList() {
   loading?.abort()
   const mine = loading = new AbortController()
   const rows = []

@@ -29,6 +29,7 @@ export function makeOnward(one) {
     }
     $('pass-on').checked = on
     $('pass-on').dispatchEvent(new Event('change'))
+    await library.load() // a list from before the change must not arrive later, and turn the switch back
   }) })
   const element = h('label', { class: 'check meta', hidden: true }, box, t.othersCanDownload)
   let shared
