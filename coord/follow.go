@@ -157,13 +157,21 @@ func (c *Coord) refreshFollower(ctx context.Context, f *follower.Follower) error
 // PinSources returns the other members of this peer's groups that have pinned a content. It asks no other peer.
 func (c *Coord) PinSources(id content.ID) (members []peer.AddrInfo) {
 	for _, k := range c.Known() {
-		cl, isPinned := c.Client(k.ID), false
-		cl.viewOwnState(func(s *pinset.State) { _, isPinned = s.Pin(id) })
-		if isPinned {
+		if cl := c.Client(k.ID); cl.knowsPin(id) {
 			members = append(members, cl.likelySources("")...)
 		}
 	}
 	return members
+}
+
+// knowsPin looks for a pin in this member's state, or in the cache of a followed group.
+func (cl *Client) knowsPin(id content.ID) (isPinned bool) {
+	if f := cl.groupFollower(); f != nil {
+		pins, _, _, _ := f.Pins()
+		return slices.ContainsFunc(pins, func(p Pin) bool { return p.ID == id })
+	}
+	cl.viewOwnState(func(s *pinset.State) { _, isPinned = s.Pin(id) })
+	return isPinned
 }
 
 // likelySources returns the peers that may have some pinned content. The parameter by is the peer that pinned it.

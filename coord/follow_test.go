@@ -81,6 +81,9 @@ func TestFollowerServesCachedAnswersWithAge(t *testing.T) {
 		}
 		asked := found[0].LogIndex
 		w.eventually("the follower has looked", func() bool { return w.isRefreshed(follower.Coord, groups[0]) })
+		if pinned, other := follower.PinSources(pinOf("listed").ID), follower.PinSources(pinOf("x").ID); len(pinned) != 3 || len(other) != 0 {
+			t.Errorf("a follower knows %d sources of a pin and %d of another content, want 3 and 0", len(pinned), len(other))
+		}
 
 		w.eventually("the follower has heard of both pins", func() bool {
 			st, _, err := follower.Client(id).Status(ctx)

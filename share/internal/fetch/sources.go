@@ -57,6 +57,7 @@ type SourceSet struct {
 	mirrors       []*mirror       // all mirrors that were offered, including dropped ones
 	dropped       []*Remote       // dropped peers, which Close must still close
 	spares        []peer.AddrInfo // peers that were not dialled because there were enough sources
+	fallbacks     []peer.AddrInfo // see AddFallbackPeers
 	stats         map[peer.ID]*report.SourceStat
 	seen          map[peer.ID]bool
 	addrsOf       map[peer.ID][]ma.Multiaddr // for each peer, the addresses at which it was dialled

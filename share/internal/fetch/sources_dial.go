@@ -45,6 +45,29 @@ func (ss *SourceSet) TryPeer(ctx context.Context, p peer.AddrInfo) {
 	ss.startDialingPeer(ctx, p, false)
 }
 
+// AddFallbackPeers names peers that are only tried if the other sources fail.
+func (ss *SourceSet) AddFallbackPeers(peers []peer.AddrInfo) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	ss.fallbacks = append(ss.fallbacks, peers...)
+}
+
+func (ss *SourceSet) tryFallbackPeers(ctx context.Context) (anyTried bool) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	peers := ss.fallbacks
+	if ss.closed || len(peers) == 0 {
+		return false
+	}
+	ss.fallbacks = nil
+	ss.startAddingSources(func(func()) {
+		for _, p := range peers {
+			ss.TryPeer(ctx, p)
+		}
+	})
+	return true
+}
+
 func (ss *SourceSet) identifyAndDialPeer(ctx context.Context, named peer.AddrInfo) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()

@@ -30,6 +30,13 @@ func (r *Resolver) FindSealed(ctx context.Context, id content.ID) (e report.Inde
 	return r.SealedByID(ctx, id)
 }
 
+func (r *Resolver) listPinSources(id content.ID) []peer.AddrInfo {
+	if r.PinSources == nil {
+		return nil
+	}
+	return r.PinSources(id)
+}
+
 // FindIndexed returns the entries for a name in the index of a group.
 func (r *Resolver) FindIndexed(ctx context.Context, group string, name names.Name) ([]report.Indexed, error) {
 	if r.index == nil {

@@ -87,6 +87,8 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 		} else if ok && !h.Damaged { // the replica is complete
 			c.Kind = cmp.Or(c.Kind, h.Kind)
 			c.Scope = &report.Scope{Unlisted: true}
+			// It may have damage that nobody has noticed yet.
+			q.sources.AddFallbackPeers(slices.Concat(q.options.Peers, q.what.Peers, q.resolver.listPinSources(c.ID)))
 			return c, nil
 		}
 		if e, ok := q.resolver.FindSealed(ctx, c.ID); ok {
@@ -102,13 +104,13 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 	for _, p := range peers {
 		q.sources.TryPeer(ctx, p)
 	}
+	members := q.resolver.listPinSources(c.ID)
 	if len(records) > 0 {
+		q.sources.AddFallbackPeers(members) // the shared file may be gone
 		return c, nil
 	}
-	if q.resolver.PinSources != nil {
-		for _, member := range q.resolver.PinSources(c.ID) {
-			q.sources.TryPeer(ctx, member)
-		}
+	for _, member := range members {
+		q.sources.TryPeer(ctx, member)
 	}
 	if len(peers) == 0 {
 		q.meter.Begin(report.PhaseDHT, 0)
