@@ -147,6 +147,17 @@ func (d *virtualDesktop) sendAllInThunar(dir string) {
 	})
 }
 
+// holdPresenceAnswers is a script for a page that is closed before the answer to its first report arrives.
+const holdPresenceAnswers = `{
+	const request = window.fetch
+	window.fetch = async (url, options) => {
+		const answer = await request(url, options)
+		if (!String(url).endsWith('/presence')) return answer
+		window.hasReported = true
+		return new Promise(() => {})
+	}
+}`
+
 func TestDoorsOfTheDesktop(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(2)
@@ -208,8 +219,11 @@ func TestDoorsOfTheDesktop(t *testing.T) {
 		d.awaitOnBus("A device that calls itself “&lt;i&gt;eve” wants to send you &lt;b&gt;bold &amp; more.txt")
 		d.awaitOutput("1", "dunstctl", "count", "displayed")
 		d.awaitOutput("", "dunstctl", "action", "0")
-		d.showNextPage("the offer", `document.getElementById('inbox-list')?.textContent.includes('bold & more')`)
+		var script lab.Event
+		d.browser.Must("Page.addScriptToEvaluateOnNewDocument", lab.Event{"source": holdPresenceAnswers}, &script)
+		d.showNextPage("the offer", `window.hasReported && document.getElementById('inbox-list')?.textContent.includes('bold & more')`)
 		d.closePage()
+		d.browser.Must("Page.removeScriptToEvaluateOnNewDocument", script, nil)
 	})
 	d.awaitOnBus("has sent you &lt;b&gt;bold")
 

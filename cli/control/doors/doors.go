@@ -70,9 +70,9 @@ type Server struct {
 	Muted     atomic.Bool // the setting no_notifications
 	OnDesktop atomic.Bool // this peer reaches a desktop
 
-	mu      sync.Mutex           // guards the fields below, and the doors
-	doors   []*door              // oldest first
-	visible map[string]time.Time // when each visible page has last reported
+	mu    sync.Mutex            // guards the fields below, and the doors
+	doors []*door               // oldest first
+	pages map[string]pageReport // by the ID of the tab
 }
 
 type door struct {

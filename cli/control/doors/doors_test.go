@@ -58,8 +58,28 @@ func TestBadDoorsAreRefused(t *testing.T) {
 
 func TestSilentPageDoesNotCountAsVisible(t *testing.T) {
 	for age, want := range map[time.Duration]bool{0: false, 2 * presenceLife: true} {
-		if s := (&Server{visible: map[string]time.Time{"tab": time.Now().Add(-age)}}); s.WantsNotifications() != want {
+		s := &Server{pages: map[string]pageReport{"tab": {PresenceRequest{Visible: true}, time.Now().Add(-age)}}}
+		if s.WantsNotifications() != want {
 			t.Errorf("%v after a report, WantsNotifications is not %v", age, want)
+		}
+	}
+}
+
+func TestOvertakenReportIsIgnored(t *testing.T) {
+	var s Server
+	for _, step := range []struct {
+		report   PresenceRequest
+		notifies bool
+	}{
+		{PresenceRequest{Page: "tab", Number: 2}, true},
+		{PresenceRequest{Page: "tab", Number: 1, Visible: true}, true},
+		{PresenceRequest{Page: "tab", Number: 3, Visible: true}, false},
+		{PresenceRequest{Page: "tab", Number: 4}, true},
+		{PresenceRequest{Page: "without numbers", Visible: true}, false},
+		{PresenceRequest{Page: "without numbers"}, true},
+	} {
+		if s.rememberReport(step.report); s.WantsNotifications() != step.notifies {
+			t.Errorf("after %+v, WantsNotifications is not %v", step.report, step.notifies)
 		}
 	}
 }

@@ -17,8 +17,15 @@ const (
 
 // PresenceRequest is the body of POST /presence.
 type PresenceRequest struct {
-	Page    string `json:"page"`    // random ID of the tab, at most 64 bytes
-	Visible bool   `json:"visible"` // true: the user can see the tab; this counts for 25 seconds
+	Page    string `json:"page"`             // random ID of the tab, at most 64 bytes
+	Visible bool   `json:"visible"`          // true: the user can see the tab; this counts for 25 seconds
+	Number  int    `json:"number,omitempty"` // counts the tab's reports; one that a later report has overtaken is ignored
+}
+
+// pageReport is the newest report of a page.
+type pageReport struct {
+	PresenceRequest
+	at time.Time
 }
 
 // Presence is the answer of POST /presence.
@@ -32,27 +39,38 @@ func (s *Server) recordPresence(r *http.Request, req PresenceRequest) (api.Event
 	if !access.IsLocalClient(r) { // the page is on another screen
 		return &Presence{}, nil
 	}
+	s.rememberReport(req)
+	return &Presence{Notifies: s.OnDesktop.Load()}, nil
+}
+
+func (s *Server) rememberReport(req PresenceRequest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.visible == nil {
-		s.visible = map[string]time.Time{}
+	if s.pages == nil {
+		s.pages = map[string]pageReport{}
 	}
-	delete(s.visible, req.Page)
-	if req.Visible && s.countVisiblePages() < pagesMax && len(req.Page) <= pageIDMax {
-		s.visible[req.Page] = time.Now()
+	s.forgetSilentPages()
+	last, isKnown := s.pages[req.Page]
+	fits := isKnown || len(s.pages) < pagesMax && len(req.Page) <= pageIDMax
+	if fits && req.Number >= last.Number {
+		s.pages[req.Page] = pageReport{req, time.Now()}
 	}
-	return &Presence{Notifies: s.OnDesktop.Load()}, nil
 }
 
 // WantsNotifications reports whether notifications are switched on, and no page is visible on this machine.
 func (s *Server) WantsNotifications() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.Muted.Load() && s.countVisiblePages() == 0
+	s.forgetSilentPages()
+	for _, page := range s.pages {
+		if page.Visible {
+			return false
+		}
+	}
+	return !s.Muted.Load()
 }
 
-// countVisiblePages also forgets silent pages. The caller holds s.mu.
-func (s *Server) countVisiblePages() int {
-	maps.DeleteFunc(s.visible, func(_ string, last time.Time) bool { return time.Since(last) > presenceLife })
-	return len(s.visible)
+// forgetSilentPages removes the reports that no longer count. The caller holds s.mu.
+func (s *Server) forgetSilentPages() {
+	maps.DeleteFunc(s.pages, func(_ string, last pageReport) bool { return time.Since(last.at) > presenceLife })
 }

@@ -11,13 +11,15 @@ import { authorization, takeLoginCode } from './session.js'
 const page = String(Math.random())
 const reportEvery = 10000 // ms
 let daemonNotifies = false
+let isReportedVisible = false // the daemon may know that long before its answer arrives
+let reportCount = 0
 
 /**
  * start fills in what belongs to this tab's login code. It sends and receives nothing.
  * @returns {Promise<void>}
  */
 export async function start() {
-  document.addEventListener('visibilitychange', () => daemonNotifies && reportPresence())
+  document.addEventListener('visibilitychange', () => (daemonNotifies || isReportedVisible) && reportPresence())
   setInterval(() => daemonNotifies && !document.hidden && reportPresence(), reportEvery)
   const code = takeLoginCode()
   if (!code) return
@@ -33,7 +35,8 @@ export async function start() {
  */
 export async function reportPresence() {
   const headers = { 'Content-Type': 'application/json', Authorization: authorization() }
-  const body = JSON.stringify({ page, visible: !document.hidden })
+  isReportedVisible = !document.hidden
+  const body = JSON.stringify({ page, visible: isReportedVisible, number: ++reportCount })
   daemonNotifies = await fetch('/api/v1/presence', { method: 'POST', headers, body, keepalive: true })
     .then(async answer => !!(await answer.json()).notifies)
     .catch(() => false) // the page reports again when it has reconnected
