@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"sort"
 	"strings"
@@ -40,6 +41,7 @@ type operation struct {
 	name          string
 	read          bool
 	expect, value value
+	turn          int // see withEmptyReadsInOrder; 0: any
 }
 
 // outcome is the result of an operation.
@@ -49,21 +51,29 @@ type outcome struct {
 	unknown bool  // the write may happen at any time after it began, or never
 }
 
+// registerState is the state of one name.
+type registerState struct {
+	value value
+	turn  int // of the last read that had one
+}
+
 // register is the model of one name.
 var register = porcupine.Model{
-	Init: func() any { return unbound },
+	Init: func() any { return registerState{value: unbound} },
 	Step: func(state, input, output any) (bool, any) {
-		is, op, out := state.(value), input.(operation), output.(outcome)
-		met := op.expect == anyway || op.expect == is
+		is, op, out := state.(registerState), input.(operation), output.(outcome)
+		met := op.expect == anyway || op.expect == is.value
 		switch {
+		case op.turn != 0:
+			return out.value == is.value && op.turn == is.turn+1, registerState{is.value, op.turn}
 		case op.read:
-			return out.value == is, is
+			return out.value == is.value, is
 		case out.refused:
-			return !met && out.value == is, is
+			return !met && out.value == is.value, is
 		case !met:
 			return out.unknown, is
 		}
-		return true, op.value
+		return true, registerState{op.value, is.turn}
 	},
 	Partition: func(history []porcupine.Operation) (parts [][]porcupine.Operation) {
 		at := map[string]int{}
@@ -192,6 +202,29 @@ func withoutRedundantReads(ops []porcupine.Operation) (kept []porcupine.Operatio
 	return kept
 }
 
+// withEmptyReadsInOrder leaves only one order for the reads that found a name unbound, which it can be many times. That does
+// not change the result. A read that spans another one can take effect together with it, and is left out. The others begin
+// and end in the same order, so any two that take effect in the opposite order can swap their moments.
+func withEmptyReadsInOrder(ops []porcupine.Operation) (kept []porcupine.Operation) {
+	for _, part := range register.Partition(ops) {
+		slices.SortFunc(part, func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
+		turn, lastCall := 0, int64(math.MinInt64)
+		for _, op := range part {
+			if request := op.Input.(operation); request.read && op.Output.(outcome).value == unbound {
+				if op.Call <= lastCall {
+					continue
+				}
+				turn++
+				lastCall = op.Call
+				request.turn = turn
+				op.Input = request
+			}
+			kept = append(kept, op)
+		}
+	}
+	return kept
+}
+
 // checkMax is the timeout of the checker, which normally takes a second or two.
 const checkMax = 2 * time.Minute
 
@@ -199,7 +232,7 @@ const checkMax = 2 * time.Minute
 func (h *history) check(t testing.TB, within time.Duration) porcupine.CheckResult {
 	t.Helper()
 	all, unknown := h.relevant()
-	ops := withoutRedundantReads(all)
+	ops := withEmptyReadsInOrder(withoutRedundantReads(all))
 	began := time.Now()
 	result := porcupine.CheckOperationsTimeout(register, ops, within)
 	t.Logf("%s: %d operations, of which %d tell something, %d of unknown outcome; checked in %v",
@@ -258,6 +291,10 @@ func TestRegisterDetectsStaleReads(t *testing.T) {
 		return porcupine.Operation{Input: operation{name: "a", read: true}, Call: call, Output: outcome{value: v}, Return: end}
 	}
 	lost := outcome{unknown: true}
+	var crowd []porcupine.Operation // all wait for the same election
+	for i := range int64(40) {
+		crowd = append(crowd, read(10+i, 100+i, unbound), read(10+i, 200-i, unbound))
+	}
 	for _, test := range []struct {
 		name  string
 		ops   []porcupine.Operation
@@ -274,12 +311,45 @@ func TestRegisterDetectsStaleReads(t *testing.T) {
 		{"unknown, undone", []porcupine.Operation{write(1, math.MaxInt64, unbound, 1, lost), read(2, 3, 1), read(4, 5, unbound)}, false},
 		{"stale read among many", []porcupine.Operation{write(1, 2, unbound, 1, outcome{}), read(3, 9, 1), write(4, 5, 1, 2, outcome{}),
 			read(4, 8, 1), read(6, 7, 1), read(3, 8, 1), read(6, 9, 2)}, false},
+		{"crowd before a write", append([]porcupine.Operation{write(60, 61, unbound, 1, outcome{})}, crowd...), true},
+		{"crowd with one stale read", append([]porcupine.Operation{write(47, 48, unbound, 1, outcome{})}, crowd...), false},
+		{"crowd around a pin", append([]porcupine.Operation{write(30, 31, unbound, 1, outcome{}), write(110, 111, 1, unbound, outcome{})}, crowd...), true},
 		{"lost write", []porcupine.Operation{write(1, 2, anyway, 1, outcome{}), write(3, 4, anyway, 2, outcome{}), read(5, 6, 1)}, false},
 	} {
 		h := newHistory()
 		h.ops = test.ops
-		if got := h.check(t, checkMax) == porcupine.Ok; got != test.legal {
-			t.Errorf("%s: legal = %v, want %v", test.name, got, test.legal)
+		want := porcupine.Illegal
+		if test.legal {
+			want = porcupine.Ok
 		}
+		if got := h.check(t, checkMax); got != want {
+			t.Errorf("%s is %s, want %s", test.name, got, want)
+		}
+	}
+}
+
+func TestOrderOfEmptyReadsKeepsTheResult(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	results := map[bool]int{}
+	for range 3000 {
+		var ops []porcupine.Operation
+		for range 9 {
+			op := porcupine.Operation{Call: random.Int64N(30)}
+			op.Return = op.Call + random.Int64N(15)
+			if v := value(random.IntN(3) / 2); random.IntN(3) == 0 {
+				op.Input, op.Output = operation{expect: anyway, value: 1 - v}, outcome{}
+			} else {
+				op.Input, op.Output = operation{read: true}, outcome{value: v}
+			}
+			ops = append(ops, op)
+		}
+		want := porcupine.CheckOperations(register, ops)
+		if got := porcupine.CheckOperations(register, withEmptyReadsInOrder(ops)); got != want {
+			t.Fatalf("legal = %v, want %v: %+v", got, want, ops)
+		}
+		results[want]++
+	}
+	if min(results[true], results[false]) < 300 {
+		t.Errorf("%d histories are legal and %d are not, want many of both", results[true], results[false])
 	}
 }
