@@ -34,7 +34,7 @@ func parseMoment(text string, now time.Time) (_ time.Time, ok bool) {
 	if span, err := human.ParseSpan(strings.TrimSuffix(text, " ago")); err == nil {
 		return now.Add(-span), span > 0
 	}
-	for _, layout := range []string{"2006-01-02T15:04", "2006-01-02T15:04:05", time.RFC3339} {
+	for _, layout := range []string{"2006-01-02T15:04", "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", time.RFC3339} {
 		if t, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
 			return t, t.Year() > 1 // the zero time would mean the last step
 		}
@@ -62,6 +62,7 @@ func parseMoment(text string, now time.Time) (_ time.Time, ok bool) {
 
 // setClock returns the time of day that a text in lower case names, on the given day.
 func setClock(day time.Time, text string) (_ time.Time, ok bool) {
+	text = strings.TrimPrefix(text, "at ")
 	text = strings.Replace(text, "noon", "12pm", 1)
 	for _, layout := range []string{"", "15:04", time.TimeOnly, "3pm", "3 pm", "3:04pm", "3:04 pm"} {
 		if t, err := time.Parse(layout, strings.TrimSpace(text)); err == nil {

@@ -13,7 +13,8 @@ func TestParseMoment(t *testing.T) {
 		"sunday 4pm": "2026-12-20 16:00:00", "9am": "today 09:00:00", "yesterday 9:30 PM": "yesterday 21:30:00", "12am": "today 00:00:00",
 		"yesterday noon": "yesterday 12:00:00",
 		"2 hours ago":    "today 13:30:00", "10min": "today 15:20:00", "6m": "today 15:24:00", "6mo": "2026-06-30 15:30:00", "1y": "2025-12-27 15:30:00",
-		"13pm": "", "9": "", "6M": "",
+		"yesterday at 6 pm": "yesterday 18:00:00", "at noon": "today 12:00:00", "2026-12-27T09:00+02:00": "today 08:00:00",
+		"yesterday at": "", "13pm": "", "9": "", "6M": "",
 		"2026-12-01T09:15:02.250": "2026-12-01 09:15:02", "2026-12-27T10:00:00Z": "today 11:00:00",
 		"": "", "0": "", "-2h": "", "25:00": "", "yesterday afternoon": "", "0001-01-01": "",
 	} {

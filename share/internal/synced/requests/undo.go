@@ -93,7 +93,7 @@ func (r *request) findPast(scope names.Path, o UndoOptions) (history.Past, error
 		return nil, newFailure(report.ErrNotFound, "sync.no_history", "the history has no change of %s", place)
 	case o.Time.IsZero():
 	case o.Time.Before(list.Since.Truncate(time.Second)):
-		return nil, newFailure(report.ErrRefused, "sync.before_history", "the history of this device begins at %s: choose that time or a later one", list.Since.Local().Format(time.DateTime))
+		return nil, newFailure(report.ErrRefused, "sync.before_history", "the history of this device begins at %s: choose that time or a later one", list.Since.Local().Format(time.DateTime+" MST"))
 	default:
 		return r.History.AtTime(o.Time, scope)
 	}
