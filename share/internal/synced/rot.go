@@ -72,4 +72,4 @@ func (h Handle) CheckFile(ctx context.Context, root *os.Root, p names.Path, loca
 	return verdict == readingIsDamage, nil
 }
 
-var errUnclearChange = errors.New("it has changed, but has kept its size and time; if that is no edit, p2pshare sync --undo brings the earlier version back")
+var errUnclearChange = errors.New("it has changed, but has kept its size and time; if that is no edit, p2pshare sync --undo brings the earlier version back if a device still has it")
