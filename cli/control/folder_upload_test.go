@@ -67,9 +67,8 @@ func TestUploadLeavesFreeSpace(t *testing.T) {
 	if err := folder.CheckRoom(1<<40, -1, "/home/ann"); err != nil {
 		t.Errorf("an upload to a disk whose free space is unknown: %v", err)
 	}
-	// The required space in the message must be larger than the free space. Otherwise users would not
-	// understand the error.
-	if err := folder.CheckRoom(1<<20, 60<<20, "/home/ann"); err == nil || err.Error() != "65 MiB are to come, and 60 MiB are free in /home/ann" {
+	// Without the reserve in the message, users would not understand the error.
+	if err := folder.CheckRoom(12<<20, 60<<20, "/home/ann"); err == nil || err.Error() != "12 MiB are to come, and 60 MiB are free in /home/ann, where 64 MiB must stay free" {
 		t.Errorf("an upload that leaves too little: %v", err)
 	}
 }

@@ -177,7 +177,8 @@ func CheckRoom(size, free int64, dir string) error {
 	if free < 0 || size <= free-UploadSpare {
 		return nil
 	}
-	return fault.Errorf(fault.NoSpace, "%s are to come, and %s are free in %s", gateway.SizeText(size+UploadSpare), gateway.SizeText(free), share.Escape(dir)).
+	return fault.Errorf(fault.NoSpace, "%s are to come, and %s are free in %s, where %s must stay free",
+		gateway.SizeText(size), gateway.SizeText(free), share.Escape(dir), gateway.SizeText(UploadSpare)).
 		WithKey("error.space", share.Values{"needed_bytes": size + UploadSpare, "free_bytes": free})
 }
 
