@@ -197,7 +197,14 @@ func TestGroupAndLinksByKeyboard(t *testing.T) {
 	b.Await("findings", `document.querySelector('#findings .tag')`)
 	b.Await("the result", `(document.querySelector('#findings li').textContent === 'The checks found no fault in p2pshare.') === !document.querySelector('#findings .tag.bad')`)
 	checkAllLooks(b, "health")
+	b.CheckNoProblems()
+
+	// The peer must refuse a refresh that crosses the logout, and the browser logs that as an error.
 	b.Enter("#logout")
 	b.Await("the page without a session", `document.querySelector('#what')`)
-	b.CheckNoProblems()
+	for problem := range strings.Lines(b.ProblemsSoFar()) {
+		if !strings.Contains(problem, "status of 401") {
+			t.Errorf("after the logout: %s", problem)
+		}
+	}
 }
