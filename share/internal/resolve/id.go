@@ -87,7 +87,7 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 		} else if ok && !h.Damaged { // the replica is complete
 			c.Kind = cmp.Or(c.Kind, h.Kind)
 			c.Scope = &report.Scope{Unlisted: true}
-			// It may have damage that nobody has noticed yet.
+			// The replica may have been damaged since its last verification.
 			q.sources.AddFallbackPeers(slices.Concat(q.options.Peers, q.what.Peers, q.resolver.listPinSources(c.ID)))
 			return c, nil
 		}
