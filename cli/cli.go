@@ -52,6 +52,7 @@ import (
 //	In       io.Reader
 //	Out, Err io.Writer
 //	Env      func(string) string // returns the value of an environment variable, or "" if it is not set
+//	Machine  node.Machine        // for the tests of p2pshare itself; nil: the real computer
 type IO = console.IO
 
 // Main runs p2pshare with the process's arguments and streams, and returns its exit code. The first signal of

@@ -56,6 +56,8 @@ type bootstrapperConfig struct {
 	Checker *liveness.Checker
 	Dir     string // the data directory, or ""
 	Proxy   *Proxy
+	// DialPlain is Config.dialPlain.
+	DialPlain dialFunc
 	// IDChanged is Config.BootstrapChanged.
 	IDChanged func(BootstrapChange)
 	// CompareKeys returns a KeyMismatch if a connected peer is in another network.

@@ -103,7 +103,7 @@ func (b *bootstrapper) checkID(p peer.AddrInfo) {
 // use, and the others. ctx needs a deadline.
 func TryBootstrapPeers(ctx context.Context, cfg Config) (usable []peer.AddrInfo, absent Absent, err error) {
 	n, err := New(ctx, Config{Role: RoleVisitor, Listen: []ma.Multiaddr{}, NoMulticast: true,
-		Bootstrap: cfg.Bootstrap, NetworkKey: cfg.NetworkKey, Proxy: cfg.Proxy})
+		Bootstrap: cfg.Bootstrap, NetworkKey: cfg.NetworkKey, Proxy: cfg.Proxy, Machine: cfg.Machine})
 	if err != nil {
 		return nil, absent, err
 	}

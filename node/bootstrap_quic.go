@@ -39,7 +39,7 @@ func (b *bootstrapper) identifyOverTCPOrQUIC(ctx context.Context, a ma.Multiaddr
 			}
 		})
 	}
-	id, err := dialAndIdentifyPeer(ctx, b.Key, b.Proxy, network, address)
+	id, err := dialAndIdentifyPeer(ctx, b.Key, b.DialPlain, network, address)
 	if err == nil {
 		stop()
 	} else {

@@ -28,7 +28,7 @@ const certhashPrefix = "/p2pshare/webrtc"
 
 // acceptsBrowsers reports whether web pages can connect to this peer.
 func (c *Config) acceptsBrowsers() bool {
-	return !c.NoBrowsers && !c.Offline && c.Host == nil && c.Role != RoleVisitor
+	return !c.NoBrowsers && !c.Offline && c.hasRealSockets() && c.Role != RoleVisitor
 }
 
 // webRTCConstructor returns the argument of libp2p.Transport that creates the transport for web pages. It is not a

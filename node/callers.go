@@ -37,14 +37,14 @@ func (n *Node) IsLocal(p peer.ID) bool {
 		if netaddr.ViaConn(c) != ViaLAN {
 			return false
 		}
-		return c.Stat().Direction == network.DirOutbound || !isRouter(c.RemoteMultiaddr()) && !n.callers.hasDialedPublicAddr(c)
+		return c.Stat().Direction == network.DirOutbound || !n.isRouter(c.RemoteMultiaddr()) && !n.callers.hasDialedPublicAddr(c)
 	})
 }
 
 // isRouter reports whether a has the address of a router that leads to the internet.
-func isRouter(a ma.Multiaddr) bool {
+func (n *Node) isRouter(a ma.Multiaddr) bool {
 	ip, ok := netaddr.IPOf(a)
-	return ok && !ip.IsLoopback() && slices.Contains(netaddr.Gateways(), ip.WithZone(""))
+	return ok && !ip.IsLoopback() && slices.Contains(netaddr.GatewaysOf(n.cfg.Machine), ip.WithZone(""))
 }
 
 // privateCallers knows what the peers that call from private addresses have dialed. Its methods are safe for concurrent use.

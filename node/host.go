@@ -58,11 +58,7 @@ func (n *Node) newHost() (host.Host, error) {
 	opts := []libp2p.Option{
 		libp2p.Identity(n.key),
 		libp2p.NoListenAddrs,
-		libp2p.DisableRelay(),     // see addCircuitTransport
-		libp2p.ShareTCPListener(), // bulk connections use the same port
-		libp2p.Transport(n.transports.NewTCP),
-		libp2p.QUICReuse(transports.QUICSocketsConstructor(n.meetings.sockets.ListenUDP, n.cfg.Metrics)),
-		libp2p.Transport(transports.QUICConstructor(n.transports)),
+		libp2p.DisableRelay(), // see addCircuitTransport
 		libp2p.Security(libp2ptls.ID, transports.NewTLS),
 		libp2p.Security(noise.ID, noise.New),
 		libp2p.Muxer(yamux.ID, transports.NewMuxer()),
@@ -71,8 +67,7 @@ func (n *Node) newHost() (host.Host, error) {
 		libp2p.ConnectionGater(&n.gater),
 		libp2p.UserAgent(cmp.Or(n.cfg.UserAgent, "p2pshare")),
 		libp2p.AddrsFactory(func(known []ma.Multiaddr) []ma.Multiaddr {
-			known = n.moves.replaceStaleAddrs(known, func() ([]ma.Multiaddr, error) { return netaddr.ResolveListen(n.host.Network().ListenAddresses()) })
-			return n.updateNearRelayAddrs(n.outside.addExternalAddrs(known))
+			return n.updateNearRelayAddrs(n.outside.addExternalAddrs(n.correctInterfaceAddrs(known)))
 		}),
 		metricsOption(n.cfg.Metrics),
 		// By default, libp2p stops dialling over IPv6 or UDP if nearly all such dials fail. A dial also
@@ -82,6 +77,7 @@ func (n *Node) newHost() (host.Host, error) {
 		libp2p.UDPBlackHoleSuccessCounter(nil),
 		libp2p.SwarmOpts(swarm.WithDialTimeout(dialTimeout), swarm.WithDialRanker(netaddr.Rank)),
 	}
+	opts = append(opts, n.transportOptions()...)
 	if n.cfg.acceptsBrowsers() {
 		opts = append(opts, libp2p.Transport(webRTCConstructor(n)))
 	}
@@ -107,6 +103,12 @@ func metricsOption(r prometheus.Registerer) libp2p.Option {
 // the options with which it tests the reachability of other peers.
 func (n *Node) reachabilityOptions() []libp2p.Option {
 	if n.cfg.Offline || n.cfg.Role == RoleVisitor {
+		return nil
+	}
+	if n.cfg.Machine != nil && n.cfg.Role == RoleHelper {
+		return []libp2p.Option{libp2p.ForceReachabilityPublic()}
+	}
+	if n.cfg.Machine != nil {
 		return nil
 	}
 	if n.cfg.Role == RoleHelper {

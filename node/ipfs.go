@@ -17,6 +17,9 @@ func (c *Config) usesIPFS() bool { return c.IPFS && !c.NoDHT && !c.Offline }
 
 // createIPFSClient creates the client of the public IPFS DHT, which enters the DHT when Run starts.
 func (n *Node) createIPFSClient(ctx context.Context) error {
+	if n.cfg.Machine != nil && len(n.cfg.IPFSPeers) == 0 {
+		return errors.New("a simulated machine can't enter the public IPFS network")
+	}
 	client, err := ipfs.New(ipfs.Config{Host: n.host, Store: n.dht.Store(), Dir: n.home.Dir(), Entries: n.cfg.IPFSPeers,
 		Visitor: n.cfg.Role == RoleVisitor, Public: n.cfg.Role == RoleHelper, Relay: n.CarriesContent() && !n.cfg.Relay.Unlisted,
 		Dial: n.bootstrapper.dialPeer, Moved: n.Moved, Reachable: func() bool { return n.Reachability() == network.ReachabilityPublic }, Log: n.log})

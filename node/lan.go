@@ -89,7 +89,7 @@ func (n *Node) openLAN() *neighbors.Network {
 	}
 	l, err := neighbors.Open(neighbors.Config{
 		Port: n.cfg.LANPort, Key: n.key, NetworkKey: n.cfg.NetworkKey, Alias: n.Alias(), Visitor: n.cfg.Role == RoleVisitor,
-		Listens: n.host.Network().ListenAddresses, Match: n.match, Log: n.log,
+		Listens: n.host.Network().ListenAddresses, Match: n.match, Machine: n.cfg.Machine, Log: n.log,
 	})
 	if err != nil {
 		n.log.Warn("no local network", "err", err)

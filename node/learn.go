@@ -74,7 +74,7 @@ func (n *Node) Learn(ctx context.Context, p peer.AddrInfo) (_ peer.AddrInfo, err
 	ctx, cancel := patience.WithTimeout(ctx, learnMax)
 	defer cancel()
 	id, err := n.learnt.resolvePeerIDCached(ctx, addr.String(), func() (peer.ID, error) {
-		id, err := dialAndIdentifyPeer(ctx, n.key, n.cfg.Proxy, network, address)
+		id, err := dialAndIdentifyPeer(ctx, n.key, n.cfg.dialPlain, network, address)
 		if err == nil {
 			n.log.Info("identified the peer at an address", "addr", address, "peer", id)
 		}
@@ -129,12 +129,12 @@ func learnFailureCause(ctx context.Context, err error) error {
 // identity.
 //
 // Source: libp2p specs, connections/README.md and tls/tls.md.
-func dialAndIdentifyPeer(ctx context.Context, key crypto.PrivKey, through *Proxy, network, address string) (peer.ID, error) {
+func dialAndIdentifyPeer(ctx context.Context, key crypto.PrivKey, dial dialFunc, network, address string) (peer.ID, error) {
 	security, err := transports.NewTLS(libp2ptls.ID, key, nil)
 	if err != nil {
 		return "", err
 	}
-	plain, err := through.Dial(ctx, new(net.Dialer), network, address)
+	plain, err := dial(ctx, network, address)
 	if errors.As(err, new(*ProxyError)) {
 		return "", err
 	}

@@ -100,7 +100,9 @@ func (n *Node) SettingAgainstMainline() string {
 	return ""
 }
 
-func (n *Node) mayUseMainline() bool { return n.cfg.Host == nil && n.SettingAgainstMainline() == "" }
+func (n *Node) mayUseMainline() bool {
+	return n.cfg.hasRealSockets() && n.SettingAgainstMainline() == ""
+}
 
 // WantsMainline reports whether this peer was told to use the Mainline DHT. Its other settings may prevent that.
 func (n *Node) WantsMainline() bool { return n.meetings.isWanted.Load() }

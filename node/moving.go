@@ -98,13 +98,13 @@ func (n *Node) recoverFromNetworkChanges(ctx context.Context) error {
 	}
 	var tests sync.WaitGroup
 	defer tests.Wait()
-	var changes lan.Changes
+	changes := lan.WatchChanges(n.cfg.Machine)
 	defer changes.Close()
 	changes.Any()
-	for before := netaddr.TakeSnapshot(); lifecycle.Sleep(ctx, netaddr.LookEvery) == nil; {
+	for before := netaddr.TakeSnapshot(n.cfg.Machine); lifecycle.Sleep(ctx, netaddr.LookEvery) == nil; {
 		now := netaddr.Snapshot{At: time.Now(), Addrs: before.Addrs}
 		if changes.Any() || before.Addrs == nil {
-			now = netaddr.TakeSnapshot()
+			now = netaddr.TakeSnapshot(n.cfg.Machine)
 		}
 		if m := now.Since(before); m.Any() {
 			n.log.Info("this machine has moved", "gone", m.Gone, "come", m.Come, "slept", m.Slept)

@@ -172,6 +172,9 @@ type Config struct {
 	// private key. Listen is then ignored, and Role does not change the host. Close closes it.
 	Host host.Host
 
+	// Machine is a simulated computer, for the tests of p2pshare itself. Nil: the real one.
+	Machine Machine
+
 	// Log receives messages for operators. Nil: none.
 	Log *slog.Logger
 }
@@ -252,6 +255,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	n.streams = serving.New(n.log)
 	n.ports.init(func() netip.Addr { return n.punch.IP4() })
 	n.outside.announced = cfg.Announce
+	n.ownAddrs.Machine = cfg.Machine
 	n.moves.init()
 
 	if n.InClosedNetwork() && cfg.IPFS {
@@ -273,9 +277,9 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if n.bulk, err = transports.NewBulk(n.host, n.key, n.transports, n.streams, n.log); err != nil {
 		return nil, err
 	}
-	n.checker = liveness.New(n.host, cfg.Host != nil, cfg.Proxy, n.bulk.MovesContent, n.log)
+	n.checker = liveness.New(n.host, !cfg.hasRealSockets(), cfg.Machine, cfg.Proxy, n.bulk.MovesContent, n.log)
 	n.bootstrapper = newBootstrapper(bootstrapperConfig{Host: n.host, Key: n.key, Peers: cfg.Bootstrap, Checker: n.checker, UntilMove: n.moves.contextUntilNextMove,
-		Dir: n.home.Dir(), Proxy: cfg.Proxy, IDChanged: cfg.BootstrapChanged, CompareKeys: n.awaitKeyComparison,
+		Dir: n.home.Dir(), Proxy: cfg.Proxy, DialPlain: n.cfg.dialPlain, IDChanged: cfg.BootstrapChanged, CompareKeys: n.awaitKeyComparison,
 		Entered: n.signalJoined, Changed: n.NextChange, Log: n.log})
 	n.punch = punch.New(n.host, n.transports, n.webrtc, n.streams, n.bulk.MovesContent, n.log)
 	if cfg.Host == nil {
@@ -287,7 +291,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	case cfg.Offline || cfg.Host != nil:
 	case cfg.Role == RoleHelper:
 		n.startRelay()
-	default:
+	case cfg.Machine == nil:
 		if err := n.punch.Serve(); err != nil {
 			return nil, err
 		}
@@ -338,8 +342,7 @@ func (n *Node) Listen() error {
 	}
 	n.opening.Do(func() {
 		if !n.cfg.Offline && n.cfg.Host == nil {
-			n.moves.detectUnlistedInterfaces()
-			n.openErr = errors.Join(openListeners(n.host.Network(), n.cfg.Listen, n.home, n.log), n.setInitialReachability())
+			n.openErr = errors.Join(n.listenOnMachine(), n.setInitialReachability())
 			n.listenForBrowsers()
 		}
 	})

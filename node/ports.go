@@ -47,7 +47,7 @@ const (
 
 // canMapPorts reports whether the peer asks the router to forward ports, now or after UseIPFS.
 func (c *Config) canMapPorts() bool {
-	return c.Router != RouterNever && c.Role == RolePeer && !c.Offline && c.Host == nil && !c.NoMulticast && !netaddr.OnlyLoopback(c.Listen)
+	return c.Router != RouterNever && c.Role == RolePeer && !c.Offline && c.hasRealSockets() && !c.NoMulticast && !netaddr.OnlyLoopback(c.Listen)
 }
 
 // AsksRouter reports whether this peer asks its router to forward ports.

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -23,6 +22,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -33,21 +33,22 @@ type Client struct{ *api.Client }
 // Connect connects to the running peer whose data directory is home. It returns ErrNoPeer if no peer answers
 // within api.AnswerTimeout.
 func Connect(ctx context.Context, home string) (*Client, error) {
-	return connectWithin(ctx, home, api.AnswerTimeout)
+	return ConnectOn(ctx, nil, home, false)
 }
 
 // ConnectOwn connects to the peer that this process runs itself. It has no time limit except ctx, because on
 // a busy machine the first answer of that peer can take seconds.
 func ConnectOwn(ctx context.Context, home string) (*Client, error) {
-	c, err := connectWithin(ctx, home, 0)
-	if err == nil {
-		c.Own = true
-	}
-	return c, err
+	return ConnectOn(ctx, nil, home, true)
 }
 
-func connectWithin(ctx context.Context, home string, timeout time.Duration) (*Client, error) {
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return access.DialControl(ctx, home) }
+// ConnectOn is Connect, or ConnectOwn if own is true, on a simulated machine. It is for p2pshare itself, and may change.
+func ConnectOn(ctx context.Context, m node.Machine, home string, own bool) (*Client, error) {
+	timeout := api.AnswerTimeout
+	if own {
+		timeout = 0
+	}
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return dialControl(ctx, m, home) }
 	c, err := api.Connect(ctx, dial, eventKinds, timeout)
 	if errors.Is(err, fs.ErrPermission) {
 		return nil, access.ExplainForbiddenSocket(home, ipfsTold)
@@ -55,6 +56,7 @@ func connectWithin(ctx context.Context, home string, timeout time.Duration) (*Cl
 	if err != nil {
 		return nil, err
 	}
+	c.Own = own
 	return &Client{c}, nil
 }
 

@@ -34,7 +34,7 @@ func applyCommand(con *console.Console) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			client, err := control.Connect(cmd.Context(), s.Home)
+			client, err := con.Connect(cmd.Context(), s.Home)
 			if errors.Is(err, api.ErrNoPeer) {
 				con.PrintNote("no daemon is running; the next one reads the settings when it starts")
 				return nil
@@ -58,7 +58,7 @@ func changeSettings(con *console.Console, cmd *cobra.Command, values map[string]
 	}
 	path := filepath.Join(home, FileName)
 	before, _ := readFile(path) // Save reports an error that the change does not repair
-	client, err := control.Connect(cmd.Context(), home)
+	client, err := con.Connect(cmd.Context(), home)
 	if err != nil && !errors.Is(err, api.ErrNoPeer) {
 		return err
 	}
@@ -239,7 +239,7 @@ func restartPeer(ctx context.Context, con *console.Console, s *Settings, old *co
 	waiting, cancel := context.WithTimeout(ctx, restartMax)
 	defer cancel()
 	for range retry.Attempts(waiting, retry.Plan{Min: 10 * time.Millisecond, Max: 250 * time.Millisecond}) {
-		running, restarted := askRestartedPeer(waiting, s.Home, old.Hello())
+		running, restarted := askRestartedPeer(waiting, con, s.Home, old.Hello())
 		if !restarted {
 			continue
 		}
@@ -262,8 +262,8 @@ func restartPeer(ctx context.Context, con *console.Console, s *Settings, old *co
 }
 
 // askRestartedPeer returns the settings of the running peer, unless that is still the old one.
-func askRestartedPeer(ctx context.Context, home string, old api.Hello) (running PeerSettings, restarted bool) {
-	client, err := control.Connect(ctx, home)
+func askRestartedPeer(ctx context.Context, con *console.Console, home string, old api.Hello) (running PeerSettings, restarted bool) {
+	client, err := con.Connect(ctx, home)
 	if err != nil {
 		return nil, false
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -32,7 +31,7 @@ func CloseNetwork(con *console.Console, cmd *cobra.Command) (made bool, _ error)
 	if s.IPFS && s.Values["ipfs"].IsFromFlag() {
 		return false, console.UsageError(cmd, "--closed and %s exclude each other", s.nameInternetFlag())
 	}
-	if client, err := control.Connect(cmd.Context(), s.Home); err == nil {
+	if client, err := con.Connect(cmd.Context(), s.Home); err == nil {
 		defer client.Close()
 		if !client.Hello().Temporary {
 			return false, fault.Of(&node.HomeLockedError{Dir: s.Home, PID: client.Hello().PID}).WithHint("p2pshare config set network_key new closes the network of that device")
@@ -94,7 +93,7 @@ func NoteIfAddrsPrivate(con *console.Console, addrs []string) {
 
 // PrintLineOfBootstrapPeer prints the JoinLine of the bootstrap peer that runs with the data directory home.
 func PrintLineOfBootstrapPeer(ctx context.Context, con *console.Console, home string) error {
-	client, err := control.Connect(ctx, home)
+	client, err := con.Connect(ctx, home)
 	if err != nil && !errors.Is(err, api.ErrNoPeer) {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -176,7 +175,7 @@ func noteConfigFile(con *console.Console, s *Settings) {
 
 // warnAboutRunningPeer warns about the settings that a running peer lacks. It starts no peer.
 func warnAboutRunningPeer(ctx context.Context, con *console.Console, s *Settings) {
-	if client, err := control.Connect(ctx, s.Home); err == nil {
+	if client, err := con.Connect(ctx, s.Home); err == nil {
 		defer client.Close()
 		if running, err := client.Config(ctx); err == nil && client.Hello().Service > api.ServiceHome {
 			if keys := s.ListIgnoredSettings(running, false); len(keys) > 0 {

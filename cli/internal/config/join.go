@@ -143,7 +143,8 @@ func (j *Join) Try(ctx context.Context, con *console.Console, s *Settings) (sile
 	trying, cancel := context.WithTimeout(ctx, tryMax)
 	defer cancel()
 	var absent node.Absent
-	j.Answered, absent, err = node.TryBootstrapPeers(trying, node.Config{Bootstrap: j.peers, NetworkKey: cmp.Or(j.Key, s.NetworkKey), Proxy: s.FindProxy(con)})
+	j.Answered, absent, err = node.TryBootstrapPeers(trying, node.Config{Bootstrap: j.peers, NetworkKey: cmp.Or(j.Key, s.NetworkKey), Proxy: s.FindProxy(con),
+		Machine: con.IO.Machine})
 	if err = cmp.Or(ctx.Err(), err); err != nil || len(absent.Bootstrap) == 0 {
 		return nil, err
 	}
@@ -156,7 +157,7 @@ func (j *Join) Try(ctx context.Context, con *console.Console, s *Settings) (sile
 
 // tryThroughDaemon is like Try, but leaves the attempt to a running daemon, which may have another proxy than this command.
 func (j *Join) tryThroughDaemon(ctx context.Context, con *console.Console, s *Settings) (silent *fault.Error, err error) {
-	client, err := control.Connect(ctx, s.Home)
+	client, err := con.Connect(ctx, s.Home)
 	if err != nil {
 		return j.Try(ctx, con, s)
 	}

@@ -29,7 +29,7 @@ func replaceNetworkKey(con *console.Console, cmd *cobra.Command) error {
 		return err
 	}
 	hadKey := readSavedNetwork(home) != ""
-	old, err := askAboutOldNetwork(cmd.Context(), home)
+	old, err := askAboutOldNetwork(cmd.Context(), con, home)
 	if err != nil {
 		return err
 	}
@@ -46,8 +46,8 @@ func replaceNetworkKey(con *console.Console, cmd *cobra.Command) error {
 }
 
 // askAboutOldNetwork returns an error if the running peer would keep its key.
-func askAboutOldNetwork(ctx context.Context, home string) (old oldNetwork, _ error) {
-	client, err := control.Connect(ctx, home)
+func askAboutOldNetwork(ctx context.Context, con *console.Console, home string) (old oldNetwork, _ error) {
+	client, err := con.Connect(ctx, home)
 	if err != nil {
 		return old, nil // changeSettings reports it, unless no peer is running
 	}

@@ -79,7 +79,7 @@ func Run(ctx context.Context, con *console.Console, s *config.Settings, need Nee
 		case !IsDaemonStopped(err) || ctx.Err() != nil || retries == retriesMax:
 			return err
 		case replaced:
-			AwaitReplacementPeer(ctx, s.Home)
+			AwaitReplacementPeer(ctx, con, s.Home)
 		case use.Hello().Service > api.ServiceHome: // print no note about an offline peer, which runs only for one short command
 			con.PrintNote("the running p2pshare (process %d) stopped; continuing without it", use.Hello().PID)
 		}
@@ -94,7 +94,7 @@ const retriesMax = 10
 // returned and no other command needs the peer.
 func RunOwnPeer(ctx context.Context, con *console.Console, s *config.Settings, p *OwnPeer, fn func(context.Context, *Session) error) error {
 	return p.run(ctx, func(ctx context.Context) error {
-		client, err := control.ConnectOwn(ctx, s.Home)
+		client, err := control.ConnectOn(ctx, con.IO.Machine, s.Home, true)
 		if err != nil {
 			return err
 		}
@@ -116,7 +116,7 @@ func RunWithDaemon(con *console.Console, cmd *cobra.Command, fn func(context.Con
 	}
 	ctx, cancel := WithTimeout(cmd.Context(), s.Timeout)
 	defer cancel()
-	client, err := control.Connect(ctx, s.Home)
+	client, err := con.Connect(ctx, s.Home)
 	if errors.Is(err, api.ErrNoPeer) {
 		return fault.Errorf(fault.Failed, "no daemon is running").
 			WithHint("start one with p2pshare daemon")
@@ -131,7 +131,7 @@ func RunWithDaemon(con *console.Console, cmd *cobra.Command, fn func(context.Con
 // RunInBackground calls fn with the running daemon, for a command with --background. It does not start a peer,
 // because that peer would stop with this command.
 func RunInBackground(ctx context.Context, con *console.Console, s *config.Settings, fn func(*control.Client) error) error {
-	client, err := control.Connect(ctx, s.Home)
+	client, err := con.Connect(ctx, s.Home)
 	if err != nil && !errors.Is(err, api.ErrNoPeer) {
 		return err
 	}

@@ -75,7 +75,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		Mainline: s.Internet, MainlineNodes: s.MainlineNodes,
 		NetworkKey: s.NetworkKey, Proxy: s.FindProxy(con), BootstrapChanged: func(c node.BootstrapChange) { noteBootstrapChange(con, c) },
 		LANPort: s.LANPort, Alias: s.Alias, Values: share.ValueRecords(),
-		UserAgent: "p2pshare/" + con.Version, Metrics: registerer, Log: log})
+		UserAgent: "p2pshare/" + con.Version, Metrics: registerer, Machine: con.IO.Machine, Log: log})
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +132,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		MainlineNodes: s.MainlineNodes, SaveInternet: s.SaveInternet,
 		Folder: s.Folder, DefaultFolder: config.DefaultFolder(con), UserHome: con.UserHome(), ShowFile: con.FindFileManager(),
 		Web: web.Files(), Language: s.Language, WebPage: s.WebPage,
-		Alias: s.Alias, Version: con.Version, Log: log,
+		Alias: s.Alias, Version: con.Version, Machine: con.IO.Machine, Log: log,
 	})
 	if err == nil {
 		p.Control.Doors.Muted.Store(s.Muted)

@@ -38,7 +38,7 @@ func connectOrStartPeer(ctx context.Context, con *console.Console, s *config.Set
 	began, noted := time.Now(), false
 	deadline := began.Add(homeWait)
 	for range retry.Attempts(ctx, homeRetry) {
-		client, err := control.Connect(ctx, s.Home)
+		client, err := con.Connect(ctx, s.Home)
 		switch {
 		case err == nil && need.isMetBy(client.Hello()):
 			return &Session{Client: client, Settings: s}, nil
@@ -147,11 +147,11 @@ func awaitOtherCommands(ctx context.Context, con *console.Console, peer *control
 const replacementMax = 5 * time.Second
 
 // AwaitReplacementPeer waits a few seconds for the peer that replaces the last one of this command.
-func AwaitReplacementPeer(ctx context.Context, home string) {
+func AwaitReplacementPeer(ctx context.Context, con *console.Console, home string) {
 	ctx, cancel := context.WithTimeout(ctx, replacementMax)
 	defer cancel()
 	for range retry.Attempts(ctx, homeRetry) {
-		if client, err := control.Connect(ctx, home); err == nil {
+		if client, err := con.Connect(ctx, home); err == nil {
 			client.Close()
 			return
 		}

@@ -1,5 +1,5 @@
 // Package console stands between a command and its user. It checks arguments and paths, prints results, progress and
-// errors, asks questions, and opens the browser. It knows no settings, and connects to no peer.
+// errors, asks questions, and opens the browser. It knows no settings, and starts no peer.
 //
 // Each command gets a [Console]. Begin reading at output.go, and then errors.go.
 //
@@ -15,13 +15,16 @@ package console
 
 import (
 	"bufio"
+	"context"
 	"io"
 	"log/slog"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node"
 )
 
 // IO holds the streams and the environment of a command.
@@ -30,6 +33,8 @@ type IO struct {
 	Out, Err io.Writer
 	// Env returns the value of an environment variable, or "" if it is not set.
 	Env func(string) string
+	// Machine is the simulated computer of a test. Nil: the real one.
+	Machine node.Machine
 }
 
 // Console is the connection of one command to its user. It is not safe for concurrent use.
@@ -62,6 +67,11 @@ type Console struct {
 func New(streams IO) *Console {
 	return &Console{IO: streams, Out: bufio.NewWriter(streams.Out), seen: map[string]bool{}, isOutTerminal: IsTerminal(streams.Out),
 		outStyle: chooseStyle(streams.Out, streams.Env), errStyle: chooseStyle(streams.Err, streams.Env)}
+}
+
+// Connect is control.Connect on the command's machine.
+func (c *Console) Connect(ctx context.Context, home string) (*control.Client, error) {
+	return control.ConnectOn(ctx, c.IO.Machine, home, false)
 }
 
 // IsFirstTime reports whether this is the first call with this subject. A command uses it to print a note only once.

@@ -16,7 +16,7 @@ import (
 
 // ReportError prints an error with its hints. The first error also sets the exit code of the command.
 func (c *Console) ReportError(err error) {
-	e := addOfflineHint(fault.Of(err))
+	e := c.addOfflineHint(fault.Of(err))
 	if c.ExitCode == fault.Done || c.ExitCode == fault.Partial {
 		c.ExitCode = e.Code
 	}
@@ -80,15 +80,23 @@ func GeneralUsageError(format string, args ...any) *fault.Error {
 	return fault.Errorf(fault.Usage, format, args...).WithHint("p2pshare help")
 }
 
-func addOfflineHint(e *fault.Error) *fault.Error {
-	if slices.Contains([]string{"not_found", "no_sender", "unreachable"}, e.Kind) && len(e.Similar) == 0 && !strings.HasPrefix(e.Key, "sync.") && IsOffline() {
+func (c *Console) addOfflineHint(e *fault.Error) *fault.Error {
+	if slices.Contains([]string{"not_found", "no_sender", "unreachable"}, e.Kind) && len(e.Similar) == 0 && !strings.HasPrefix(e.Key, "sync.") && c.IsOffline() {
 		return e.WithHint("this device has no network: connect it, and run the same command again")
 	}
 	return e
 }
 
-// IsOffline reports whether this machine has only loopback addresses. The result is cached, because a command
-// may need it for thousands of files.
+// IsOffline reports whether the command's machine has only loopback addresses.
+func (c *Console) IsOffline() bool {
+	if c.IO.Machine == nil {
+		return IsOffline()
+	}
+	_, addr := c.IO.Machine.Interface()
+	return !addr.IsValid()
+}
+
+// IsOffline is Console.IsOffline for the real machine. It caches its result, because a command may need it for thousands of files.
 var IsOffline = sync.OnceValue(func() bool {
 	addrs, err := net.InterfaceAddrs()
 	return err == nil && !slices.ContainsFunc(addrs, func(a net.Addr) bool {

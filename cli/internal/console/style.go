@@ -21,7 +21,10 @@ type Style struct{ on bool }
 func (c *Console) OutStyle() Style { return c.outStyle }
 
 func chooseStyle(stream io.Writer, env func(string) string) Style {
-	return Style{on: IsTerminal(stream) && env("NO_COLOR") == "" && env("TERM") != "dumb" && followsEscapes(stream.(*os.File))}
+	f, isFile := stream.(*os.File)
+	isTerminal := isFile && IsTerminal(f)
+	isWanted := env("NO_COLOR") == "" && env("TERM") != "dumb"
+	return Style{on: isTerminal && isWanted && followsEscapes(f)}
 }
 
 // Bold marks what the user types, or tells somebody.

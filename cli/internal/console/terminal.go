@@ -14,8 +14,25 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 )
 
+// simulatedTerminal is a stream of IO that a test uses in place of a terminal.
+type simulatedTerminal interface {
+	TerminalSize() (width, height int)
+}
+
+// measureTerminal returns the size of a stream for which IsTerminal is true, or 0 if it is unknown.
+func measureTerminal(stream any) (width, height int) {
+	if t, ok := stream.(simulatedTerminal); ok {
+		return t.TerminalSize()
+	}
+	width, height, _ = term.GetSize(int(stream.(*os.File).Fd()))
+	return width, height
+}
+
 // IsTerminal reports whether a stream of IO is a terminal.
 func IsTerminal(stream any) bool {
+	if _, ok := stream.(simulatedTerminal); ok {
+		return true
+	}
 	f, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
@@ -28,13 +45,12 @@ func (c *Console) IsInteractive() bool {
 // TerminalWidth returns a function that returns the current width of w, or nil if w is not a terminal that
 // can redraw a line.
 func TerminalWidth(w io.Writer, termType string) func() int {
-	f, ok := w.(*os.File)
-	if !ok || termType == "dumb" || !term.IsTerminal(int(f.Fd())) {
+	if termType == "dumb" || !IsTerminal(w) {
 		return nil
 	}
 	return func() int {
-		width, _, err := term.GetSize(int(f.Fd()))
-		if err != nil || width <= 0 {
+		width, _ := measureTerminal(w)
+		if width <= 0 {
 			return 80
 		}
 		return width
@@ -46,7 +62,7 @@ func TerminalHeight(w any) int {
 	if !IsTerminal(w) {
 		return 0
 	}
-	_, height, _ := term.GetSize(int(w.(*os.File).Fd())) // 0 if it is unknown
+	_, height := measureTerminal(w)
 	return max(height, human.ScreenRows)
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/manual"
@@ -173,7 +172,7 @@ func newCompletionFunc(con *console.Console, alsoPaths bool, first cobra.Complet
 		}
 		ctx, cancel := patience.WithTimeout(cmd.Context(), completeMax)
 		defer cancel()
-		client, err := control.Connect(ctx, s.Home)
+		client, err := con.Connect(ctx, s.Home)
 		if err != nil {
 			return nil, directive
 		}

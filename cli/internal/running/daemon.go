@@ -78,11 +78,14 @@ func runDaemonUntilRestart(ctx context.Context, con *console.Console, s *config.
 	if err != nil {
 		return false, err
 	}
-	if !restarted {
+	ownsProcess := con.IO.Machine == nil // simulated machines share one process
+	if ownsProcess && !restarted {
 		service.LimitHeapGrowth()
 		sending.RemoveAbandonedSpools(os.TempDir())
 	}
-	defer service.ScheduleStartupMemoryRelease()()
+	if ownsProcess {
+		defer service.ScheduleStartupMemoryRelease()()
+	}
 	err = connect.RunOwnPeer(ctx, con, s, own, func(ctx context.Context, use *connect.Session) error {
 		states := use.Own.Library.StateChanges(ctx)
 		onReady(use.Own.ReadyEvent())

@@ -65,7 +65,7 @@ var stopRetry = retry.Plan{Min: 5 * time.Millisecond, Max: 100 * time.Millisecon
 
 func stopDaemon(ctx context.Context, con *console.Console, home string) error {
 	for range retry.Attempts(ctx, stopRetry) { // a peer that is starting has the lock, but does not answer yet
-		client, err := control.Connect(ctx, home)
+		client, err := con.Connect(ctx, home)
 		if err == nil {
 			defer client.Close()
 			return quitAndWait(ctx, con, client, home)

@@ -142,7 +142,7 @@ func (p *requestPrinter) printRequest(e *offers.Offered) {
 	for _, line := range fileRequestLines(e, end, console.TerminalHeight(con.IO.Out), time.Now()) {
 		con.PrintRows(line)
 	}
-	if console.IsOffline() {
+	if con.IsOffline() {
 		con.PrintNote("this device is on no network: nobody can send anything until it is connected")
 	}
 }

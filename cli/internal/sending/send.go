@@ -141,7 +141,7 @@ func runSend(con *console.Console, cmd *cobra.Command, paths []string, f sendFla
 		con.PrintNote("a daemon starts, and continues this offer")
 		req.Resume, req.ResumeLink = sent.ID, show.printed.Link
 		show.offered, show.reach = false, ""
-		connect.AwaitReplacementPeer(ctx, s.Home)
+		connect.AwaitReplacementPeer(ctx, con, s.Home)
 	}
 }
 

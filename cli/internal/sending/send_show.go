@@ -151,7 +151,7 @@ func (s *sendPrinter) printInitialReach(e *offers.Offered) {
 		}
 		s.printReachLine(text, e.Obstacles...)
 	}
-	if console.IsOffline() {
+	if s.con.IsOffline() {
 		s.reach = ""
 		s.con.PrintNote("this device is on no network: nobody else can download it until it is connected")
 	}

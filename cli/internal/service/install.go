@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
@@ -184,7 +183,7 @@ func restOfLineAfter(text, start string) string {
 
 // otherDaemonPID returns the process ID of a daemon that uses the data directory but is not the service, or 0.
 func otherDaemonPID(ctx context.Context, con *console.Console, inst installation) (pid int) {
-	client, err := control.Connect(ctx, inst.home)
+	client, err := con.Connect(ctx, inst.home)
 	if err != nil {
 		return 0
 	}

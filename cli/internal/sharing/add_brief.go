@@ -52,7 +52,7 @@ func (p *pathAdder) printHowToGet(hello api.Hello) {
 	if !e.Until.IsZero() {
 		until = offers.Clock(e.Until, time.Now()) + " or " + until
 	}
-	switch reach := reachText(e); {
+	switch reach := reachText(p.con, e); {
 	case reach == "":
 		con.PrintInfo("until   %s", until)
 	case len(e.Obstacles) == 0:

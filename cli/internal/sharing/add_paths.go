@@ -227,7 +227,7 @@ func (p *pathAdder) printInFull(e *control.Added, audience string, wantsWebLink 
 	if wantsWebLink && e.WebLink != "" {
 		text += "\nbrowser  " + e.WebLink
 	}
-	if reach := reachText(e); reach != "" {
+	if reach := reachText(p.con, e); reach != "" {
 		text += "\nreach  " + reach
 	}
 	if !e.Until.IsZero() {
@@ -238,11 +238,11 @@ func (p *pathAdder) printInFull(e *control.Added, audience string, wantsWebLink 
 }
 
 // reachText returns from where others can download a new share, or "" if the peer has not reported that.
-func reachText(e *control.Added) string {
+func reachText(con *console.Console, e *control.Added) string {
 	switch {
 	case e.Reach == share.LinkAnywhere:
 		return human.QualifiedReach("anywhere", e.Reach, e.Obstacles)
-	case e.Reach == share.LinkNetwork && console.IsOffline():
+	case e.Reach == share.LinkNetwork && con.IsOffline():
 		return "on this device, which is on no network"
 	case e.ViaBootstrap:
 		return human.QualifiedReach("on this network and through your bootstrap peer", e.Reach, e.Obstacles)

@@ -91,8 +91,8 @@ func (l Link) hasSameAddrsAndGroups(m Link) bool {
 
 // usableLinks returns the interfaces that are up, support multicast, and have an address for which the
 // function usable returns true. The most important ones come first; see sortLinks.
-func usableLinks(usable func(netip.Addr) bool) ([]Link, error) {
-	interfaces, err := netaddr.Interfaces()
+func usableLinks(m netaddr.Machine, usable func(netip.Addr) bool) ([]Link, error) {
+	interfaces, err := netaddr.InterfacesOf(m)
 	if err != nil {
 		return nil, err
 	}

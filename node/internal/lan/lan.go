@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
 
 const (
@@ -74,13 +75,14 @@ type Datagram struct {
 // Beacon sends and receives datagrams on all local networks of a machine. Its methods are safe for concurrent
 // use.
 type Beacon struct {
+	machine  netaddr.Machine
 	port     int
 	usable   func(netip.Addr) bool
 	families []*family
 	missing4 error         // why IPv4 is not available
 	missing6 error         // why IPv6 is not available
 	changed  chan struct{} // returned by Changed; capacity 1, so that signals are merged
-	system   Changes
+	system   *Changes
 	found    []Link    // the interfaces at the last check; nil if that check failed; only used by rescanAndJoinGroups
 	joinedAt time.Time // when all multicast groups were last joined; only used by rescanAndJoinGroups
 
@@ -98,11 +100,11 @@ type sendKey struct {
 // an error if neither IPv4 nor IPv6 is available. port is the UDP port of the multicast groups; 0:
 // DefaultPort. The function usable reports whether other machines may send to an address of this machine.
 // Only interfaces with such an address are used.
-func Open(port int, usable func(netip.Addr) bool) (*Beacon, error) {
-	b := &Beacon{port: cmp.Or(port, DefaultPort), usable: usable,
+func Open(m netaddr.Machine, port int, usable func(netip.Addr) bool) (*Beacon, error) {
+	b := &Beacon{machine: m, system: WatchChanges(m), port: cmp.Or(port, DefaultPort), usable: usable,
 		changed: make(chan struct{}, 1), failed: map[sendKey]error{}}
-	v4, err4 := openIPFamilySockets("udp4", group4, b.port, newPacketConn4)
-	v6, err6 := openIPFamilySockets("udp6", group6, b.port, newPacketConn6)
+	v4, err4 := b.openIPv4()
+	v6, err6 := b.openIPv6()
 	if err4 != nil && err6 != nil {
 		return nil, errors.Join(err4, err6)
 	}
@@ -114,6 +116,20 @@ func Open(port int, usable func(netip.Addr) bool) (*Beacon, error) {
 	default:
 	}
 	return b, nil
+}
+
+func (b *Beacon) openIPv4() (*family, error) {
+	if b.machine != nil {
+		return openSimulatedSockets(b.machine, b.port)
+	}
+	return openIPFamilySockets("udp4", group4, b.port, newPacketConn4)
+}
+
+func (b *Beacon) openIPv6() (*family, error) {
+	if b.machine != nil {
+		return nil, ErrNoAddress
+	}
+	return openIPFamilySockets("udp6", group6, b.port, newPacketConn6)
 }
 
 func (b *Beacon) Port() int { return b.port }
@@ -264,7 +280,7 @@ func (b *Beacon) rescanAndJoinGroups() {
 	}
 	if b.system.Any() || b.found == nil {
 		var err error
-		if b.found, err = usableLinks(b.usable); err != nil {
+		if b.found, err = usableLinks(b.machine, b.usable); err != nil {
 			return // try again at the next check
 		}
 	}

@@ -36,7 +36,7 @@ type received struct {
 // open runs a beacon on loopback until the test ends.
 func open(t *testing.T, port int) (*Beacon, <-chan received) {
 	t.Helper()
-	b, err := Open(port, onLoopback)
+	b, err := Open(nil, port, onLoopback)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,7 +134,7 @@ func TestBeaconDropsWhatIsTooLong(t *testing.T) {
 }
 
 func TestBeaconEndsWhileItReadsAndSaysALastWord(t *testing.T) {
-	b, err := Open(freePort(t), onLoopback)
+	b, err := Open(nil, freePort(t), onLoopback)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,11 +205,11 @@ func TestOwnDatagramsAreOfTheLinkWithTheirSource(t *testing.T) {
 }
 
 func TestUsableLinksAreThoseWithAUsableAddress(t *testing.T) {
-	links, err := usableLinks(onLoopback)
+	links, err := usableLinks(nil, onLoopback)
 	if err != nil || len(links) != 1 || !links[0].Loopback || len(links[0].Prefixes) != 1 {
 		t.Errorf("usableLinks(loopback) = %+v, %v, want one with one address", links, err)
 	}
-	if links, err := usableLinks(func(netip.Addr) bool { return false }); err != nil || len(links) != 0 {
+	if links, err := usableLinks(nil, func(netip.Addr) bool { return false }); err != nil || len(links) != 0 {
 		t.Errorf("usableLinks(nothing) = %+v, %v, want none", links, err)
 	}
 }

@@ -94,7 +94,7 @@ const controls = runtime.GOOS != "windows"
 
 // socket is a UDP socket that reports and selects the interface of each datagram.
 type socket struct {
-	conn    *net.UDPConn
+	conn    net.PacketConn
 	packets packetConn
 	group   *net.UDPAddr // the multicast group for the socket's IP family
 	mu      sync.Mutex   // held while sending on Windows, where the interface can only be selected for the whole socket

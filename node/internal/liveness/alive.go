@@ -51,9 +51,10 @@ const (
 
 // Checker finds and closes dead connections of a host.
 type Checker struct {
-	host host.Host
-	log  *slog.Logger
-	mock bool // the host is on a mock network, so addresses can't be dialled directly
+	host    host.Host
+	log     *slog.Logger
+	mock    bool // the host is on a mock network, so addresses can't be dialled directly
+	machine netaddr.Machine
 	// proxy covers addresses that must not be dialled directly. Its own answers would say nothing about a peer's machine.
 	proxy *proxy.Proxy
 	// movesContent reports whether a connection moves content, and so has more time to answer.
@@ -65,8 +66,8 @@ type Checker struct {
 	used map[network.Conn]bool // guarded by mu: connections that had a request since the last check for idle ones; nil unless CloseIdle runs
 }
 
-func New(h host.Host, mock bool, through *proxy.Proxy, movesContent func(network.Conn) bool, log *slog.Logger) *Checker {
-	return &Checker{host: h, log: log, mock: mock, proxy: through, movesContent: movesContent}
+func New(h host.Host, mock bool, machine netaddr.Machine, through *proxy.Proxy, movesContent func(network.Conn) bool, log *slog.Logger) *Checker {
+	return &Checker{host: h, log: log, mock: mock, machine: machine, proxy: through, movesContent: movesContent}
 }
 
 // CheckAllConns closes all dead connections.

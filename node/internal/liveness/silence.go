@@ -27,10 +27,10 @@ var (
 )
 
 // areAllOnOtherLANs reports whether all of addrs are private addresses on networks that this machine is not on.
-func areAllOnOtherLANs(addrs []ma.Multiaddr) bool {
+func areAllOnOtherLANs(m netaddr.Machine, addrs []ma.Multiaddr) bool {
 	return len(addrs) > 0 && !slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool {
 		s, at, plain := netaddr.ScopeOf(a)
-		return !plain || s != netaddr.ScopePrivate || netaddr.OnOwnNetwork(at)
+		return !plain || s != netaddr.ScopePrivate || netaddr.OnNetworkOf(m, at)
 	})
 }
 
@@ -128,6 +128,9 @@ func (n *Checker) SlowRecently(p peer.ID) bool { return n.slow.wasSilentRecently
 // DialAndExplain calls dial(), which connects to p at some of addrs. If dial() fails, DialAndExplain adds the reason to the
 // error: ErrNoAnswer, ErrElsewhere or ErrSlow.
 func (n *Checker) DialAndExplain(ctx context.Context, p peer.ID, addrs []ma.Multiaddr, dial func() error) error {
+	if n.mock { // the addresses of a simulated network must not be dialled on the real one
+		addrs = nil
+	}
 	s, begun := startReachabilityProbe(ctx, slices.DeleteFunc(slices.Clone(addrs), n.proxy.CoversAddr)), time.Now()
 	err := dial()
 	silent := s.stopProbes()
@@ -148,7 +151,7 @@ func (n *Checker) DialAndExplain(ctx context.Context, p peer.ID, addrs []ma.Mult
 	if silent || errors.Is(err, swarm.ErrDialBackoff) && n.silences.wasSilentRecently(p) {
 		err = fmt.Errorf("%w: %w", ErrNoAnswer, err)
 	}
-	if areAllOnOtherLANs(n.host.Peerstore().Addrs(p)) {
+	if areAllOnOtherLANs(n.machine, n.host.Peerstore().Addrs(p)) {
 		err = fmt.Errorf("%w: %w", ErrElsewhere, err)
 	}
 	if errors.Is(err, context.DeadlineExceeded) && s.accepted.Load() {

@@ -24,7 +24,7 @@ func TestElsewhereIsAnotherLocalNetwork(t *testing.T) {
 		for _, a := range c.addrs {
 			addrs = append(addrs, ma.StringCast(a))
 		}
-		if got := areAllOnOtherLANs(addrs); got != c.want {
+		if got := areAllOnOtherLANs(nil, addrs); got != c.want {
 			t.Errorf("elsewhere(%q) = %v", c.addrs, got)
 		}
 	}

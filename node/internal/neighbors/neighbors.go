@@ -24,6 +24,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/lan"
 	"github.com/p2pshare/p2pshare/node/internal/membership"
+	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
 
 const (
@@ -50,7 +51,9 @@ type Config struct {
 	// Match reports whether this peer provides a key to the asking peer. prefix has the first 8 bytes of the
 	// key's digest. Match may be nil. It must be fast and safe for concurrent use.
 	Match func(asker peer.ID, prefix []byte) bool
-	Log   *slog.Logger
+	// Machine is nil on the real computer.
+	Machine netaddr.Machine
+	Log     *slog.Logger
 }
 
 // Network is this peer's membership in its local networks. The methods that only read or ask also work on a
@@ -104,7 +107,7 @@ func Open(c Config) (*Network, error) {
 	l.alias.Store(&c.Alias)
 	l.limits.init()
 	rand.Read(l.secret[:]) // it never fails
-	l.beacon, err = lan.Open(c.Port, l.listensOn)
+	l.beacon, err = lan.Open(c.Machine, c.Port, l.listensOn)
 	return l, err
 }
 

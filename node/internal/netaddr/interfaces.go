@@ -17,8 +17,8 @@ type Interface struct {
 }
 
 // ownPrefixes returns the addresses of all interfaces.
-func ownPrefixes() ([]netip.Prefix, error) {
-	interfaces, err := Interfaces()
+func ownPrefixes(m Machine) ([]netip.Prefix, error) {
+	interfaces, err := InterfacesOf(m)
 	var all []netip.Prefix
 	for _, i := range interfaces {
 		all = append(all, i.Prefixes...)
@@ -29,7 +29,7 @@ func ownPrefixes() ([]netip.Prefix, error) {
 // ResolveListen replaces the addresses in listen that mean all interfaces, such as /ip4/0.0.0.0/tcp/4001, by
 // those of each interface.
 func ResolveListen(listen []ma.Multiaddr) ([]ma.Multiaddr, error) {
-	own, err := ownPrefixes()
+	own, err := ownPrefixes(nil)
 	if err != nil {
 		return nil, err
 	}

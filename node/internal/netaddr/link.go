@@ -35,6 +35,8 @@ const (
 // LinkChooser chooses addresses for links. It caches for a second which networks this machine's addresses
 // belong to. The zero value is ready.
 type LinkChooser struct {
+	Machine Machine
+
 	mu   sync.Mutex
 	of   addrRoles // guarded by mu
 	till time.Time // guarded by mu
@@ -46,6 +48,10 @@ func (k *LinkChooser) Choose(all []ma.Multiaddr) []ma.Multiaddr {
 }
 
 func (k *LinkChooser) cachedAddrRoles() addrRoles {
+	if k.Machine != nil {
+		_, own := k.Machine.Interface()
+		return addrRoles{source: own.Addr()}
+	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if time.Now().After(k.till) {

@@ -26,7 +26,7 @@ func OnOwnNetwork(a netip.Addr) bool {
 	known.mu.Lock()
 	defer known.mu.Unlock()
 	if time.Now().After(known.until) {
-		all, err := ownPrefixes()
+		all, err := ownPrefixes(nil)
 		if err != nil {
 			return true
 		}
@@ -39,7 +39,7 @@ func OnOwnNetwork(a netip.Addr) bool {
 // IsOwn reports whether an address belongs to one of this machine's interfaces. It returns true if the system
 // does not list the interfaces.
 func IsOwn(a netip.Addr) bool {
-	all, err := ownPrefixes()
+	all, err := ownPrefixes(nil)
 	a = a.Unmap().WithZone("")
 	return err != nil || slices.ContainsFunc(all, func(p netip.Prefix) bool { return p.Addr() == a })
 }
@@ -154,9 +154,9 @@ type Snapshot struct {
 	Addrs []netip.Addr // ascending, without loopback and link-local addresses
 }
 
-func TakeSnapshot() Snapshot {
+func TakeSnapshot(m Machine) Snapshot {
 	w := Snapshot{At: time.Now()}
-	all, _ := ownPrefixes()
+	all, _ := ownPrefixes(m)
 	for _, p := range all {
 		if p.Addr().IsGlobalUnicast() {
 			w.Addrs = append(w.Addrs, p.Addr())

@@ -43,6 +43,8 @@ type Set struct {
 	key   crypto.PrivKey
 	proxy *proxy.Proxy
 	tcp   *sharedTCP
+	// simulated replaces all other transports on a simulated machine.
+	simulated *simulatedTCP
 	// newQUIC returns another transport on the host's UDP sockets. A field or method with a *quicreuse.ConnManager
 	// would make each package that uses a node.Node compile the generic types of quic-go again.
 	newQUIC func(crypto.PrivKey) (transport.Transport, error)

@@ -1,0 +1,63 @@
+package node
+
+import (
+	"context"
+	"net"
+
+	"github.com/libp2p/go-libp2p"
+	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/transports"
+)
+
+// Machine is a simulated computer: its network interface, its router and its sockets. It is for the tests of p2pshare itself,
+// and may change. The peer on it is real, with encryption, DHTs, relays and multicast. It has no QUIC, bulk connections, hole
+// punching, port forwarding or tests of its reachability, and can't enter the public networks.
+type Machine = netaddr.Machine
+
+// hasRealSockets reports whether the peer runs on the real computer, and not on a mock network or a simulated machine.
+func (c *Config) hasRealSockets() bool { return c.Host == nil && c.Machine == nil }
+
+// transportOptions returns the options of libp2p that create the host's transports.
+func (n *Node) transportOptions() []libp2p.Option {
+	if n.cfg.Machine != nil {
+		return []libp2p.Option{libp2p.Transport(n.transports.SimulatedConstructor(n.cfg.Machine))}
+	}
+	return []libp2p.Option{
+		libp2p.ShareTCPListener(), // bulk connections use the same port
+		libp2p.Transport(n.transports.NewTCP),
+		libp2p.QUICReuse(transports.QUICSocketsConstructor(n.meetings.sockets.ListenUDP, n.cfg.Metrics)),
+		libp2p.Transport(transports.QUICConstructor(n.transports)),
+	}
+}
+
+// correctInterfaceAddrs replaces the addresses that libp2p knows by those that the machine has now.
+func (n *Node) correctInterfaceAddrs(known []ma.Multiaddr) []ma.Multiaddr {
+	if n.cfg.Machine != nil {
+		return netaddr.ReplaceInterfaceAddrs(n.cfg.Machine, known, n.transports.SimulatedListenAddrs())
+	}
+	return n.moves.replaceStaleAddrs(known, func() ([]ma.Multiaddr, error) { return netaddr.ResolveListen(n.host.Network().ListenAddresses()) })
+}
+
+// listenOnMachine opens the listeners of the real or the simulated computer.
+func (n *Node) listenOnMachine() error {
+	switch {
+	case n.cfg.Machine == nil:
+		n.moves.detectUnlistedInterfaces()
+		return openListeners(n.host.Network(), n.cfg.Listen, n.home, n.log)
+	case n.cfg.Listen == nil:
+		return n.host.Network().Listen(ma.StringCast("/ip4/0.0.0.0/tcp/4001"))
+	}
+	return n.host.Network().Listen(n.cfg.Listen...)
+}
+
+// dialFunc opens a plain TCP connection.
+type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
+// dialPlain is the dialFunc of a peer with this Config.
+func (c *Config) dialPlain(ctx context.Context, network, address string) (net.Conn, error) {
+	if c.Machine != nil {
+		return c.Machine.Dial(ctx, network, address)
+	}
+	return c.Proxy.Dial(ctx, new(net.Dialer), network, address)
+}
