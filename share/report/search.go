@@ -40,7 +40,7 @@ type Hit struct {
 	Tier      int        `json:"tier"`
 	Where     []string   `json:"where"`             // where the result was found: "local", "group NAME", "lan", "dht", or "peer" for a peer that the user named
 	Reachable bool       `json:"reachable"`         // true: a peer that has the content has answered, and no download from it has failed since
-	Verified  bool       `json:"verified"`          // true: a part of the content was downloaded and verified, or the content is on this machine
+	Verified  bool       `json:"verified"`          // true: the content is on this machine
 	Mixed     string     `json:"mixed,omitempty"`   // alphabets that are mixed in a word of the name, which may make it look like another name; left out: none
 	Like      names.Name `json:"like,omitempty"`    // other name, in the results or in the trust book, that looks like this one; left out: none
 	Watched   *bool      `json:"watched,omitempty"` // for a directory: true if one of its publishers shares changes automatically; left out: unknown

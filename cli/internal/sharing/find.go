@@ -214,11 +214,7 @@ func hitLine(h share.Hit, style console.Style) string {
 			line += " in " + human.Plural(h.Networks, "network")
 		}
 	}
-	switch {
-	case h.Verified:
-	case h.Reachable:
-		line += ", unverified"
-	default:
+	if !h.Verified && !h.Reachable {
 		line += ", not reachable"
 	}
 	if h.Mixed != "" {

@@ -87,6 +87,8 @@ type Fetch struct {
 	next         picker.Source                         // number of the source that was added last
 	lastNews     time.Duration                         // time when a chunk group last arrived or became available
 	sinkErr      error                                 // error from the sink; nothing more can be written
+
+	needsNoProof bool // Open accepts the size that a source reports; see Engine.CheckHeld
 }
 
 // Run downloads the content and returns its size. If this peer is already downloading the same content, Run

@@ -296,6 +296,17 @@ func (ss *SourceSet) bulkConnsPerSource() int {
 // Probe checks whether content is available by downloading and verifying one chunk group. It asks the peers
 // in holders. If there are none, it searches the DHTs for providers. t may be nil.
 func (e *Engine) Probe(ctx context.Context, id content.ID, holders []peer.AddrInfo, t *report.Trail) error {
+	return e.askSources(ctx, &Fetch{ID: id, Size: -1}, holders, t)
+}
+
+// CheckHeld is like Probe, but only asks for the size of the content. It proves nothing, but the holders send no data, and so
+// report no upload.
+func (e *Engine) CheckHeld(ctx context.Context, id content.ID, holders []peer.AddrInfo, t *report.Trail) error {
+	return e.askSources(ctx, &Fetch{ID: id, Size: -1, needsNoProof: true}, holders, t)
+}
+
+// askSources opens f with the given holders as its sources.
+func (e *Engine) askSources(ctx context.Context, f *Fetch, holders []peer.AddrInfo, t *report.Trail) error {
 	ctx, cancel := context.WithCancel(ctx)
 	sources := e.NewSourceSet(report.NewMeter(nil, report.PhaseDialling))
 	sources.Trail = t
@@ -303,9 +314,9 @@ func (e *Engine) Probe(ctx context.Context, id content.ID, holders []peer.AddrIn
 		sources.TryPeer(ctx, p)
 	}
 	if len(holders) == 0 {
-		sources.SearchDHT(ctx, id)
+		sources.SearchDHT(ctx, f.ID)
 	}
-	f := &Fetch{Sources: sources, Meter: sources.Meter, ID: id, Size: -1}
+	f.Sources, f.Meter = sources, sources.Meter
 	err := f.Open(ctx)
 	cancel()
 	sources.Close()

@@ -24,8 +24,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// awaitHits repeats a search until it has the wanted number of results and has verified up to three of them.
-// Words are announced some time after the share, and on a busy machine a search may end before it has verified anything.
+// awaitHits repeats a search until it has the wanted number of results.
+// Words are announced some time after the share.
 func awaitHits(t *testing.T, p *librarytest.Peer, want int, query string) share.SearchResult {
 	t.Helper()
 	q, err := names.ParseQuery(query)
@@ -38,8 +38,7 @@ func awaitHits(t *testing.T, p *librarytest.Peer, want int, query string) share.
 		if err != nil && !errors.Is(err, report.ErrNotFound) {
 			t.Fatalf("Search(%s): %v", query, err)
 		}
-		verified := slices.DeleteFunc(slices.Clone(r.Hits), func(h share.Hit) bool { return !h.Verified })
-		if len(r.Hits) >= want && len(verified) >= min(want, 3) {
+		if len(r.Hits) >= want {
 			break
 		}
 	}
@@ -76,7 +75,7 @@ func TestSearchFindsSharesByWord(t *testing.T) {
 		t.Fatalf("found %q", found(r))
 	}
 	best := r.Hits[i]
-	if best.ID != final.ID || best.Size != 3000 || !best.Verified || !best.Reachable || !slices.Equal(best.Publishers, []peer.ID{ann.ID()}) ||
+	if best.ID != final.ID || best.Size != 3000 || best.Verified || !best.Reachable || !slices.Equal(best.Publishers, []peer.ID{ann.ID()}) ||
 		!slices.Equal(best.Where, []string{"dht"}) || !slices.Equal(best.Words, []string{"report"}) {
 		t.Errorf("the hit is %+v", best)
 	}
@@ -142,10 +141,10 @@ func TestSearchSurvivesEveryLie(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			liar := peertest.Start(t, nil, peertest.Handlers{wire.MetaProtocol: peertest.AnswerMeta(tt.answer)})
 			r, err := asker.Lib.Search(t.Context(), peertest.ParseQuery(t, "report"), share.SearchOptions{Peers: []peer.AddrInfo{liar.AddrInfo(), honest.AddrInfo()}})
-			if err != nil || len(r.Hits) != tt.want || r.Hits[0].ID != good.ID || !r.Hits[0].Verified {
+			if err != nil || len(r.Hits) != tt.want || r.Hits[0].ID != good.ID || !r.Hits[0].Reachable {
 				t.Fatalf("found %q, %v, want the honest one first of %d", found(r), err, tt.want)
 			}
-			if tt.want == 2 && (r.Hits[1].Reachable || r.Hits[1].Verified) {
+			if tt.want == 2 && r.Hits[1].Reachable {
 				t.Errorf("what can't be had counts as %+v", r.Hits[1])
 			}
 		})
@@ -229,7 +228,7 @@ func TestSearchFindsNeighborsWithoutADHT(t *testing.T) {
 	asker, _ := librarytest.Start(t, node.Config{NoDHT: true, LANPort: port})
 	_, s := librarytest.StartNeighbor(t, port, "report for the LAN.pdf", []byte("x"), share.AddOptions{Scope: report.Scope{LANOnly: true}})
 	r := awaitHits(t, asker, 1, "report")
-	if len(r.Hits) != 1 || r.Hits[0].ID != s.ID || !slices.Equal(r.Hits[0].Where, []string{"lan"}) || !r.Hits[0].Verified {
+	if len(r.Hits) != 1 || r.Hits[0].ID != s.ID || !slices.Equal(r.Hits[0].Where, []string{"lan"}) || !r.Hits[0].Reachable {
 		t.Errorf("found %+v", r.Hits)
 	}
 }
@@ -250,5 +249,21 @@ func TestSlowHolderStaysReachable(t *testing.T) {
 	r, err := asker.Lib.Search(t.Context(), peertest.ParseQuery(t, "report"), share.SearchOptions{Peers: []peer.AddrInfo{slow.AddrInfo()}})
 	if err != nil || !r.Hits[0].Reachable || r.Hits[0].Verified {
 		t.Errorf("Search = %+v, %v, want a reachable result that is not verified", r.Hits, err)
+	}
+}
+
+func TestSearchIsNoUpload(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	ann.Add(t, ann.Write(t, "contract.pdf", []byte("small enough for one piece")), share.AddOptions{})
+	r, err := bob.Lib.Search(t.Context(), peertest.ParseQuery(t, "contract"), share.SearchOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}})
+	if err != nil || !r.Hits[0].Reachable {
+		t.Fatalf("Search = %+v, %v, want a reachable result", r.Hits, err)
+	}
+	running, _ := ann.Lib.Uploads()
+	ended, _ := ann.Lib.EndedUploads()
+	if len(running)+len(ended) > 0 || r.Hits[0].Verified {
+		t.Errorf("the search has caused the uploads %+v and %+v, and found %+v", running, ended, r.Hits[0])
 	}
 }

@@ -9,8 +9,8 @@ import (
 // the lookups of two words), requests to peers that may have matches, and probes of the results.
 const (
 	MessagesMax = 40
-	// probesMax is how many of the best results are checked by downloading one chunk group (a probe).
-	// probeHoldersMax is how many of the peers that have a result are asked for the group.
+	// probesMax is how many of the best results are checked by asking a holder for their size (a probe).
+	// probeHoldersMax is how many of the peers that have a result are asked.
 	probesMax         = 3
 	probeHoldersMax   = 2
 	lookupMessagesMax = 20 // for all lookups together
@@ -99,7 +99,7 @@ func (b *budget) recordDialResult(reached bool) {
 	b.dialled.Broadcast()
 }
 
-// countProbe counts the requests that verify one search result (see Engine.Probe). The budget always has room
+// countProbe counts the requests that check one search result (see Engine.CheckHeld). The budget always has room
 // for them.
 func (b *budget) countProbe(holders int) {
 	b.mu.Lock()

@@ -14,7 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// hit is a result, with the details that are needed to rank and verify it.
+// hit is a result, with the details that are needed to rank and probe it.
 type hit struct {
 	report.Hit
 
@@ -22,7 +22,7 @@ type hit struct {
 	networks []netip.Prefix
 	names    []spelling
 	noteTier int                // how much the publisher of Note is trusted; see Tier
-	failed   bool               // an attempt to download the content failed
+	failed   bool               // no holder that was asked serves the content
 	current  bool               // the publisher itself reports the content, or the content is on this machine
 	versions []publishedVersion // the publishers' names for the content, with the sequence numbers of their manifests
 }
@@ -97,7 +97,7 @@ func (h *hit) voteForName(n names.Name, network netip.Prefix) {
 	h.Mixed = strings.Join(names.MixedScripts(string(h.Name)), ", ")
 }
 
-// rankHits sorts the best results first: by trust, then reachable ones first, then verified ones first, then
+// rankHits sorts the best results first: by trust, then reachable ones first, then local ones first, then
 // by the number of networks that report them. Among equal results, each network gets one place before any
 // network gets a second one, so that 500 results from one publisher do not fill the first 500 places. Within
 // this order, names with fewer words come first, and then names are sorted alphabetically.

@@ -32,7 +32,7 @@ const (
 	lanSeekAfterFirst = 500 * time.Millisecond
 	// lanSeekMax is how many neighbors one search asks.
 	lanSeekMax = 16
-	// probeWait is the maximum time for all test downloads of results; see verifyBestHits.
+	// probeWait is the maximum time for all probes of results; see probeBestHits.
 	probeWait = 2 * time.Second
 )
 
@@ -87,7 +87,7 @@ func (r *Searcher) searchOnce(ctx context.Context, q names.Query, o Options, tru
 		return report.SearchResult{}, whole.Err()
 	}
 	hits := s.rankedHits()
-	s.verifyBestHits(whole, hits)
+	s.probeBestHits(whole, hits)
 	result := report.SearchResult{Hits: []report.Hit{}, Asked: s.report.Asked, Messages: s.budget.sentCount()}
 	for _, h := range s.rankedHits() {
 		result.Hits = append(result.Hits, h.Hit)
@@ -436,10 +436,10 @@ func (s *search) rankedHits() []hit {
 	return hits
 }
 
-// verifyBestHits downloads one chunk group of each of the best results that are not on this machine. If the download
-// fails, the result gets a lower rank. If only the time runs out while a holder can send, the result stays
-// unverified, because a download waits longer than probeWait before it uses a relay.
-func (s *search) verifyBestHits(ctx context.Context, hits []hit) {
+// probeBestHits asks the holders of the best results whether they serve them. It downloads nothing, because the holder's
+// user would take that for a delivery. If no holder serves a result, it gets a lower rank. If only the time runs out while a
+// holder can send, the result stays reachable, because a download waits longer than probeWait before it uses a relay.
+func (s *search) probeBestHits(ctx context.Context, hits []hit) {
 	ctx, cancel := patience.WithTimeout(ctx, probeWait)
 	defer cancel()
 	var g sync.WaitGroup
@@ -451,21 +451,18 @@ func (s *search) verifyBestHits(ctx context.Context, hits []hit) {
 		if probed == probesMax {
 			break
 		}
-		if probed++; probed == 1 {
-			s.meter.Begin(report.PhaseVerifying, 0)
-		}
+		probed++
 		holders := h.holders[:min(len(h.holders), probeHoldersMax)]
 		s.budget.countProbe(len(holders))
 		g.Go(func() {
-			err := s.searcher.Engine.Probe(ctx, h.ID, holders, s.trail)
+			err := s.searcher.Engine.CheckHeld(ctx, h.ID, holders, s.trail)
 			if err != nil && ctx.Err() != nil && slices.ContainsFunc(holders, s.mayTransferFrom) {
 				return
 			}
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			kept := s.hits[h.ID]
-			kept.Verified, kept.failed = err == nil, err != nil
-			kept.Reachable = err == nil
+			kept.Reachable, kept.failed = err == nil, err != nil
 		})
 	}
 	g.Wait()
