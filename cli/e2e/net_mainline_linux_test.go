@@ -67,13 +67,13 @@ func TestMainlineNeedsConsentAndNamesAStrictNetwork(t *testing.T) {
 	send := ann.OnTerminal(t, 400, func(*exec.Cmd) {}, "send", "--text", "hello")
 	code := typedCommand.FindStringSubmatch(send.Await(t, 0, reachNearby))[1]
 	get := bob.OnTerminal(t, 400, func(*exec.Cmd) {}, "get", code)
-	get.Await(t, 0, regexp.MustCompile(`BitTorrent.* \[Y/n/always\] $`))
+	get.Await(t, 0, regexp.MustCompile(`BitTorrent.* \[y/N/always\] $`))
 	for _, home := range []*lab.Home{annHome, bobHome, carolHome} {
 		if _, to := home.SentPackets(); strings.Contains(to, lab.MainlineEntry) {
 			t.Errorf("before consent, packets went to\n%s", to)
 		}
 	}
-	send.Write(t, "i")
+	send.Write(t, "i\n")
 	send.Await(t, 0, reachAnywhere)
 	if r := carol.RunPlain(t, "get", "--internet", code); r.Code != 7 || !strings.Contains(r.Stderr, "your network is too strict") {
 		t.Errorf("behind a strict NAT: exit %d: %s", r.Code, r.Stderr)

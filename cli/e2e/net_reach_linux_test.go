@@ -17,14 +17,14 @@ import (
 )
 
 var (
-	reachNearby   = regexp.MustCompile(`reach     on this (network|device only: .*)\. Press i to go further, by IPFS and BitTorrent\r\n`)
+	reachNearby   = regexp.MustCompile(`reach     on this (network|device only: .*)\. Type i and Enter to go further \(IPFS and BitTorrent\)\r\n`)
 	reachAnywhere = regexp.MustCompile(`reach     from anywhere`)
-	askedInternet = regexp.MustCompile(`Search the internet\?.* \[Y/n/always\] $`)
+	askedInternet = regexp.MustCompile(`Search the internet\?.* \[y/N/always\] $`)
 	typedCommand  = regexp.MustCompile(`get it    p2pshare get (\S+)`)
 )
 
 // Ann and Bob are on different networks, and type only what their screens show.
-func TestOneKeyOnEachSideReachesOtherNetworks(t *testing.T) {
+func TestOneLineOnEachSideReachesOtherNetworks(t *testing.T) {
 	t.Parallel()
 	flags := append(slices.Clone(lab.Loopback), "--ipfs-peer", nodetest.IPFS(t))
 	ann, bob, carol, dave := lab.NewPeer(t, flags...), lab.NewPeer(t, flags...), lab.NewPeer(t, flags...), lab.NewPeer(t, flags...)
@@ -32,12 +32,13 @@ func TestOneKeyOnEachSideReachesOtherNetworks(t *testing.T) {
 	lab.WriteRandom(t, filepath.Join(ann.Dir, "photo.jpg"), 10*lab.KiB, "photo")
 	send := ann.OnTerminal(t, 200, unchanged, "send", "photo.jpg")
 	code := typedCommand.FindStringSubmatch(send.Await(t, 0, reachNearby))[1]
+	send.Write(t, "a sentence with an i\n")
 	get := bob.OnTerminal(t, 200, unchanged, "get", code)
 	refuses := carol.OnTerminal(t, 200, unchanged, "get", code)
 	script := dave.OnTerminal(t, 200, func(c *exec.Cmd) { c.Args = append(c.Args, "--json") }, "get", code)
 
 	refuses.Await(t, 0, askedInternet)
-	refuses.Write(t, "n\n")
+	refuses.Write(t, "\n")
 	if exit := refuses.End(); exit != 3 {
 		t.Errorf("without the internet, get exits with %d, want 3:\n%s", exit, refuses.Shown.String())
 	}
@@ -46,7 +47,10 @@ func TestOneKeyOnEachSideReachesOtherNetworks(t *testing.T) {
 	}
 
 	get.Await(t, 0, askedInternet)
-	send.Write(t, "i")
+	if strings.Contains(send.Shown.String(), "entering the networks") {
+		t.Errorf("a stray line has switched the internet on:\n%s", send.Shown.String())
+	}
+	send.Write(t, "i\n")
 	send.Await(t, 0, reachAnywhere)
 	get.Write(t, "always\n")
 	if exit := get.End(); exit != 0 {
@@ -75,11 +79,11 @@ func TestPhotoGoesFromHomeToHome(t *testing.T) {
 		lab.WriteRandom(t, filepath.Join(ann.Dir, "photo.jpg"), 3*lab.MiB, "photo")
 		send := ann.OnTerminal(t, 200, unchanged, "send", "photo.jpg")
 		code := typedCommand.FindStringSubmatch(send.Await(t, 0, reachNearby))[1]
-		send.Write(t, "i")
+		send.Write(t, "i\n")
 		get := bob.OnTerminal(t, 200, unchanged, "get", code)
 		get.Await(t, 0, askedInternet)
 		last := time.Now()
-		get.Write(t, "\n")
+		get.Write(t, "y\n")
 		if exit := get.End(); exit != 0 {
 			t.Fatalf("get exits with %d:\n%s\nsend shows:\n%s", exit, get.Shown.String(), send.Shown.String())
 		}
@@ -106,12 +110,12 @@ func TestSyncedFolderGoesFromHomeToHome(t *testing.T) {
 	lab.WriteRandom(t, filepath.Join(hers, "a.txt"), lab.KiB, "a")
 	daemon := ann.Serve(t, "daemon")
 	invite := ann.OnTerminal(t, 200, unchanged, "sync", "notes")
-	shown := invite.Await(t, 0, regexp.MustCompile(`Press i for a device elsewhere`))
-	invite.Write(t, "i")
+	shown := invite.Await(t, 0, regexp.MustCompile(`Type i and Enter for a device elsewhere`))
+	invite.Write(t, "i\n")
 	invite.Await(t, 0, reachAnywhere)
 	join := bob.OnTerminal(t, 200, unchanged, "sync", regexp.MustCompile(`join      p2pshare sync (\S+)`).FindStringSubmatch(shown)[1], "notes")
-	join.Await(t, 0, regexp.MustCompile(`(?s)Search the internet, now and from now on\?.* \[Y/n\] $`))
-	join.Write(t, "\n")
+	join.Await(t, 0, regexp.MustCompile(`(?s)Search the internet, now and from now on\?.* \[y/N\] $`))
+	join.Write(t, "y\n")
 	join.Await(t, 0, regexp.MustCompile(`(?s)joined .*up to date; 1 file.*until Ctrl-C`))
 	if exit := invite.End(); exit != 0 || !strings.Contains(invite.Shown.String(), "joined    ") {
 		t.Errorf("the invitation exits with %d:\n%s", exit, invite.Shown.String())

@@ -111,25 +111,26 @@ func SearchLANThenInternet(ctx context.Context, con *console.Console, use *Sessi
 // IPFSConsequences is what a user must know before the setting internet is saved.
 const IPFSConsequences = "Strangers in the networks of IPFS and BitTorrent then see your IP address, and what you share with add can be found from anywhere."
 
+// AsksForInternet reports whether a line that the user has typed into a waiting command asks to join the public networks.
+func AsksForInternet(line string) bool { return strings.EqualFold(line, "i") }
+
 // askToJoinIPFS asks whether to search the internet. If the user agrees, the running peer joins the IPFS network. The
 // setting internet is saved if saveSetting is true, or if the answer is "always". ctx ends when the question is no longer
 // needed.
 func askToJoinIPFS(ctx context.Context, con *console.Console, use *Session, saveSetting bool) (agreed bool) {
 	req := control.IPFSRequest{Now: true, Mainline: true}
-	question := "Not on this network. Search the internet? Strangers in the networks of IPFS and BitTorrent then see your IP address. [Y/n/always] "
+	question := "Not on this network. Search the internet? Strangers in the networks of IPFS and BitTorrent then see your IP address. [y/N/always] "
 	if saveSetting {
 		req.On = &req.Now
-		question = "Not on this network. Search the internet, now and from now on? That saves the setting internet = true.\n" + IPFSConsequences + " [Y/n] "
+		question = "Not on this network. Search the internet, now and from now on? That saves the setting internet = true.\n" + IPFSConsequences + " [y/N] "
 	}
 	answer, err := con.Ask(ctx, bufio.NewReaderSize(con.IO.In, console.AnswerMax), question)
 	if err != nil {
 		return false
 	}
-	switch strings.ToLower(answer) {
-	case "", "y", "yes":
-	case "always":
+	if strings.EqualFold(answer, "always") {
 		req.On = &req.Now
-	default:
+	} else if !console.IsYes(answer) {
 		return false
 	}
 	if err = JoinIPFS(ctx, con, use, req); err != nil {

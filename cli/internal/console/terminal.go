@@ -2,11 +2,11 @@ package console
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 
 	"golang.org/x/term"
@@ -77,12 +77,12 @@ const TypedMax = 8 << 10
 func (c *Console) Ask(ctx context.Context, in *bufio.Reader, question string) (string, error) {
 	fmt.Fprint(c.IO.Err, question)
 	type result struct {
-		line []byte
+		line string
 		err  error
 	}
 	read := make(chan result, 1)
 	go func() {
-		line, err := in.ReadSlice('\n')
+		line, err := readLine(in)
 		read <- result{line, err}
 	}()
 	var r result
@@ -94,25 +94,46 @@ func (c *Console) Ask(ctx context.Context, in *bufio.Reader, question string) (s
 	if r.err != nil {
 		fmt.Fprintln(c.IO.Err) // add the missing line break after the question
 	}
-	return strings.TrimSpace(string(r.line)), r.err
+	return r.line, r.err
+}
+
+// readLine returns a line without the spaces around it. If the line does not fit into the buffer of in, readLine skips all
+// of it and returns bufio.ErrBufferFull, so that its end is never taken for an answer.
+func readLine(in *bufio.Reader) (string, error) {
+	line, err := in.ReadSlice('\n')
+	if err != bufio.ErrBufferFull {
+		return strings.TrimSpace(string(line)), err
+	}
+	for err == bufio.ErrBufferFull {
+		_, err = in.ReadSlice('\n')
+	}
+	return "", cmp.Or(err, bufio.ErrBufferFull)
+}
+
+// IsYes reports whether a typed line is a clear yes. An empty line is not.
+func IsYes(answer string) bool {
+	return strings.EqualFold(answer, "y") || strings.EqualFold(answer, "yes")
 }
 
 // Confirm asks a question to which Enter means yes.
 func (c *Console) Confirm(ctx context.Context, question string) bool {
 	answer, err := c.Ask(ctx, bufio.NewReaderSize(c.IO.In, AnswerMax), question+" "+c.errStyle.Bold("[Y/n]")+" ")
-	return err == nil && slices.Contains([]string{"", "y", "yes"}, strings.ToLower(answer))
+	return err == nil && (answer == "" || IsYes(answer))
 }
 
-// ReadKeys returns the bytes that the user types. Its goroutine ends with the process, because a read from a terminal
-// can't be interrupted.
-func ReadKeys(in io.Reader) <-chan byte {
-	keys := make(chan byte)
+// ReadLines returns the lines that the user types, without the spaces around them. A line of more than AnswerMax bytes
+// arrives as an empty one. The goroutine ends with the process, because a read from a terminal can't be interrupted.
+func ReadLines(in io.Reader) <-chan string {
+	lines := make(chan string)
 	go func() {
-		for key := make([]byte, 1); ; keys <- key[0] {
-			if _, err := in.Read(key); err != nil {
+		buffered := bufio.NewReaderSize(in, AnswerMax)
+		for {
+			line, err := readLine(buffered)
+			if err != nil && err != bufio.ErrBufferFull {
 				return
 			}
+			lines <- line
 		}
 	}()
-	return keys
+	return lines
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -143,8 +144,8 @@ func (w *offerReceiver) answerOffer(ctx context.Context, use *connect.Session, o
 		if err != nil {
 			return err
 		}
-		always = answer == "a" || answer == "A"
-		if !always && answer != "y" && answer != "Y" {
+		always = strings.EqualFold(answer, "a") || strings.EqualFold(answer, "always")
+		if !always && !console.IsYes(answer) {
 			_, err := use.ChangeInbox(ctx, "decline", offers.InboxRequest{ID: o.ID})
 			return err
 		}

@@ -152,7 +152,7 @@ func sendOffer(ctx context.Context, con *console.Console, use *connect.Session, 
 	}
 	on, end := show.printEvent, func() {}
 	if con.IsInteractive() && console.IsTerminal(con.IO.Out) && req.To == "" && !req.Leave && use.Settings.LacksWANChoice() {
-		on, end = joinIPFSOnKeyPress(ctx, con, use, show)
+		on, end = joinIPFSOnRequest(ctx, con, use, show)
 	}
 	req.Movable = use.Hello().Temporary
 	sent, err := use.Send(ctx, req, on)
@@ -252,42 +252,44 @@ func makeSendRequest(ctx context.Context, con *console.Console, paths []string, 
 	return req, clean, nil
 }
 
-// joinIPFSOnKeyPress lets the user press i while an offer is open. The peer then joins the IPFS network, so that people on
-// other networks can find the offer. No key is read if a setting already decides this. The result on prints the events of
-// the offer, and end restores the terminal.
-func joinIPFSOnKeyPress(ctx context.Context, con *console.Console, use *connect.Session, show *sendPrinter) (on func(api.Event), end func()) {
-	show.hasKeys = false
+// joinIPFSOnRequest lets the user type i and Enter while an offer is open. The peer then joins the IPFS network, so that people on
+// other networks can find the offer. No line is read if a setting already decides this. The result on prints the events of
+// the offer, and end stops waiting for lines.
+func joinIPFSOnRequest(ctx context.Context, con *console.Console, use *connect.Session, show *sendPrinter) (on func(api.Event), end func()) {
+	show.readsLines = false
 	if now, err := use.SwitchIPFS(ctx, control.IPFSRequest{}); err != nil || !now.Ask {
 		return show.printEvent, func() {}
 	}
-	restore, err := console.EnableSingleKeyInput(con.IO.In)
-	if err != nil {
+	if !console.PrepareReading(con.IO.In) {
 		return show.printEvent, func() {}
 	}
-	restore = sync.OnceFunc(restore)
-	context.AfterFunc(ctx, restore) // at once, because a second Ctrl-C kills the process
 	ctx, cancel := context.WithCancel(ctx)
 	var mu sync.Mutex // guards show until ctx ends
-	show.hasKeys = true
-	if show.keys == nil {
-		show.keys = console.ReadKeys(con.IO.In)
+	show.readsLines = true
+	if show.lines == nil {
+		show.lines = console.ReadLines(con.IO.In)
 	}
 	go func() {
 		for {
-			var key byte
+			var line string
 			select {
-			case key = <-show.keys:
+			case line = <-show.lines:
 			case <-ctx.Done():
 				return
 			}
 			mu.Lock()
-			pressed := ctx.Err() == nil && show.invites && (key == 'i' || key == 'I')
-			if pressed {
+			if ctx.Err() != nil {
+				mu.Unlock()
+				return
+			}
+			show.reach = "" // the typed line follows it
+			agreed := show.invites && connect.AsksForInternet(line)
+			if agreed {
 				show.invites, show.joinedIPFS = false, true
 				show.printReachLine("on this network; entering the networks of IPFS and BitTorrent")
 			}
 			mu.Unlock()
-			if !pressed {
+			if !agreed {
 				continue
 			}
 			mu.Lock()
@@ -311,6 +313,5 @@ func joinIPFSOnKeyPress(ctx context.Context, con *console.Console, use *connect.
 		mu.Lock()
 		defer mu.Unlock()
 		cancel()
-		restore()
 	}
 }

@@ -26,15 +26,15 @@ type sendPrinter struct {
 	offered      bool // the offer was created, and its code works
 	isIncomplete bool // a warning has named a file that is left out
 
-	code    string
-	command string // what the receiver has to type, as it was printed
-	reach   string // the line that says where the code works, if it is the last one on the terminal
-	hasKeys bool   // the user can press a key; see joinIPFSOnKeyPress
-	invites bool   // the line tells the user to press i
+	code       string
+	command    string // what the receiver has to type, as it was printed
+	reach      string // the line that says where the code works, if it is the last one on the terminal
+	readsLines bool   // the user can type a line; see joinIPFSOnRequest
+	invites    bool   // the line tells the user to type i
 
 	printed    offers.Offered // the offer as it was printed
-	keys       <-chan byte    // the keys that the user presses; nil until joinIPFSOnKeyPress reads them
-	joinedIPFS bool           // the user has pressed i
+	lines      <-chan string  // the lines that the user types; nil until joinIPFSOnRequest reads them
+	joinedIPFS bool           // the user has typed i
 }
 
 func (s *sendPrinter) printEvent(e api.Event) {
@@ -146,8 +146,9 @@ func (s *sendPrinter) printInitialReach(e *offers.Offered) {
 		s.code = human.ShortCode(e.Code)
 		s.command = receiverCommandText(e.Flags, s.code)
 		text := human.Reach(e.Reach, e.Obstacles)
-		if s.invites = s.hasKeys && !s.joinedIPFS && e.Reach == share.LinkNetwork; s.invites {
-			text += ". Press i to go further, by IPFS and BitTorrent"
+		s.invites = s.readsLines && !s.joinedIPFS && e.Reach == share.LinkNetwork
+		if s.invites {
+			text += ". Type i and Enter to go further (IPFS and BitTorrent)"
 		}
 		s.printReachLine(text, e.Obstacles...)
 	}

@@ -173,7 +173,7 @@ func askToContinue(ctx context.Context, con *console.Console, question string) e
 	if ctx.Err() != nil {
 		return err
 	}
-	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
+	if !console.IsYes(answer) {
 		return fault.Errorf(fault.Refused, "nothing was changed")
 	}
 	return nil

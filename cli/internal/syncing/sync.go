@@ -146,8 +146,7 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 	defer cancel()
 	dir := req.Dir // empty until the peer has chosen one
 	s.OwnFolder = dir
-	w := &folderWatcher{con: con, shown: map[string]*control.SyncedDir{}, printed: map[string]string{}, releaseKeys: func() {}}
-	defer func() { w.releaseKeys() }()
+	w := &folderWatcher{con: con, shown: map[string]*control.SyncedDir{}, printed: map[string]string{}}
 	return connect.RunAndStay(ctx, con, s, &connect.StayingCommand{
 		Need:    connect.NeedServing,
 		Request: control.StayRequest{Activity: "syncing a folder"},
@@ -179,7 +178,7 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 			con.PrintNote("syncing until Ctrl-C; p2pshare daemon continues it, and p2pshare service install starts the daemon automatically")
 			return nil
 		},
-		Watch:      w.watchFoldersAndKeys,
+		Watch:      w.watchFoldersAndInput,
 		WithDaemon: w.awaitDevice,
 		Leave:      func(use *connect.Session, _ control.Staying) { connect.NoteFolderContinues(con, use, "sync", dir) },
 	})

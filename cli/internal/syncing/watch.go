@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control"
@@ -32,10 +31,9 @@ type folderWatcher struct {
 	invited *control.SyncedDir // the folder for which the command has made a code; nil: there is no code, or no longer
 	endedAt time.Time          // when that code was first missing
 
-	shown       map[string]*control.SyncedDir // the folders at the last check, by their paths
-	printed     map[string]string             // the last text about each of them
-	keys        <-chan byte                   // the keys that the user presses; nil unless i is offered
-	releaseKeys func()
+	shown   map[string]*control.SyncedDir // the folders at the last check, by their paths
+	printed map[string]string             // the last text about each of them
+	lines   <-chan string                 // the lines that the user types; nil unless i is offered
 }
 
 // awaitDevice prints the news of a daemon's folders while the code is open. It does so only on a terminal.
@@ -44,7 +42,7 @@ func (w *folderWatcher) awaitDevice(ctx context.Context, use *connect.Session) e
 		return nil
 	}
 	w.con.PrintNote("waiting for the other device; after Ctrl-C the code still works")
-	err := w.watchFoldersAndKeys(ctx, use, nil)
+	err := w.watchFoldersAndInput(ctx, use, nil)
 	if connect.IsDaemonStopped(err) {
 		return fault.Errorf(fault.Failed, "the running p2pshare stopped").WithHint("the folder is synced again when p2pshare daemon runs")
 	}
@@ -56,12 +54,13 @@ func (w *folderWatcher) isOnTerminal() bool {
 }
 
 // presentReach prints where the code works. If the user has not chosen how to find peers on other networks, it also
-// says how to reach them. On a terminal that is the key i, so it starts reading keys.
+// says how to reach them. On a terminal that is the line i, so it starts reading lines.
 func (w *folderWatcher) presentReach(ctx context.Context) {
 	con, text := w.con, human.Reach(w.invited.Reach, w.invited.Obstacles)
 	if now, err := w.use.SwitchIPFS(ctx, control.IPFSRequest{}); err == nil && now.Ask && w.use.Settings.LacksWANChoice() {
-		if w.isOnTerminal() && w.startReadingKeys(ctx) {
-			text += ". Press i for a device elsewhere: that saves the setting internet = true.\n          " + connect.IPFSConsequences
+		if w.isOnTerminal() && console.PrepareReading(con.IO.In) {
+			w.lines = console.ReadLines(con.IO.In)
+			text += ". Type i and Enter for a device elsewhere: that saves the setting internet = true.\n          " + connect.IPFSConsequences
 		} else {
 			text += "; a device elsewhere needs the setting internet: p2pshare help syncing"
 		}
@@ -70,23 +69,8 @@ func (w *folderWatcher) presentReach(ctx context.Context) {
 	con.PrintRemedies(w.invited.Obstacles)
 }
 
-func (w *folderWatcher) startReadingKeys(ctx context.Context) (started bool) {
-	restore, err := console.EnableSingleKeyInput(w.con.IO.In)
-	if err != nil {
-		return false
-	}
-	w.keys, w.releaseKeys = console.ReadKeys(w.con.IO.In), sync.OnceFunc(restore)
-	context.AfterFunc(ctx, w.releaseKeys) // at once, because a second Ctrl-C kills the process
-	return true
-}
-
-func (w *folderWatcher) stopReadingKeys() {
-	w.keys = nil
-	w.releaseKeys()
-}
-
-// watchFoldersAndKeys prints changes of the synced folders until ctx ends. If events is nil, it ends with the code.
-func (w *folderWatcher) watchFoldersAndKeys(ctx context.Context, use *connect.Session, events <-chan api.Event) error {
+// watchFoldersAndInput prints changes of the synced folders until ctx ends. If events is nil, it ends with the code.
+func (w *folderWatcher) watchFoldersAndInput(ctx context.Context, use *connect.Session, events <-chan api.Event) error {
 	for w.use = use; ctx.Err() == nil; {
 		dirs, err := readSynced(ctx, w.use)
 		if err != nil {
@@ -104,8 +88,8 @@ func (w *folderWatcher) watchFoldersAndKeys(ctx context.Context, use *connect.Se
 		select {
 		case <-events:
 		case <-again:
-		case key := <-w.keys:
-			if key == 'i' || key == 'I' {
+		case line := <-w.lines:
+			if connect.AsksForInternet(line) {
 				w.joinIPFSPermanently(ctx)
 			}
 		case <-ctx.Done():
@@ -169,14 +153,14 @@ func (w *folderWatcher) printInvitationNews(dirs []*control.SyncedDir) (stillOpe
 		return true
 	}
 	w.invited = nil
-	w.stopReadingKeys()
+	w.lines = nil
 	return false
 }
 
 // joinIPFSPermanently joins the IPFS network, and saves the setting, because the devices must also meet
 // after a restart.
 func (w *folderWatcher) joinIPFSPermanently(ctx context.Context) {
-	w.stopReadingKeys()
+	w.lines = nil
 	w.con.PrintInfo("reach     on this network; entering the networks of IPFS and BitTorrent")
 	if err := connect.JoinIPFS(ctx, w.con, w.use, control.IPFSRequest{Now: true, Mainline: true, On: new(true)}); err != nil && ctx.Err() == nil {
 		w.con.PrintNote("warning: %s", fault.Of(err).Message)

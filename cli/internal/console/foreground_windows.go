@@ -1,0 +1,4 @@
+package console
+
+// PrepareReading reports whether the command may read the terminal in while it works.
+func PrepareReading(in any) (mayRead bool) { return IsTerminal(in) }
