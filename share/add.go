@@ -37,6 +37,9 @@ type AddOptions struct {
 	// Narrow makes Add return ErrRefused if it would make a file available to more people than before, as far
 	// as this peer knows.
 	Narrow bool
+	// MovedFrom is the earlier absolute path of a directory that was moved. Add then lifts the restriction of that path, as
+	// it does for its own. Otherwise it would leave out all files, because they are restricted.
+	MovedFrom string
 	// Lstat, if set, is called by AddMany instead of os.Lstat, so that a caller can reuse its own results. It may
 	// be called from several goroutines. If a file changes after the caller has looked at it, AddMany may share
 	// the old version. Add ignores Lstat.
@@ -63,6 +66,9 @@ type AddOutcome struct {
 // Add shares the file or directory at path in place: it hashes the files, but does not copy them. The new
 // share replaces an earlier share of path. Files that have not changed since then are not read again. If
 // nothing has changed, Add only signs a new manifest, or keeps the old one if that is still valid.
+//
+// A directory leaves out the files and directories in it that are restricted to fewer people, and reports them as problems.
+// For the same reason, a path that is added with a restriction is taken out of the user's wider shares that contain it.
 //
 // Peers on the local network can find the share at once, and other peers after Announce.
 //
@@ -137,4 +143,24 @@ func (l *Library) refreshShare(ctx context.Context, path string, unlist bool) (s
 // shared.
 func (l *Library) Unchanged(ctx context.Context, path string) (bool, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) (bool, error) { return l.adder.Unchanged(ctx, path) })
+}
+
+// FindRestriction returns who may download the absolute path so far, also if its share was removed or has expired. With
+// inherited, a shared directory that contains the path counts as well. found is false if nothing restricts the path.
+func (l *Library) FindRestriction(path string, inherited bool) (scope Scope, found bool) {
+	find := l.adder.RestrictionOf
+	if inherited {
+		find = l.adder.RestrictionAround
+	}
+	known, err := find(path)
+	if err != nil || known == nil { // Add fails as well if the catalog can't be read
+		return Scope{}, false
+	}
+	return *known, !known.Public()
+}
+
+// FindNameHolder returns the user's share of another path that would lose its name if Add shared the absolute path with these
+// options. Shares for different people can have the same name.
+func (l *Library) FindNameHolder(path string, o AddOptions) (holder Share, found bool) {
+	return l.adder.FindNameHolder(path, add.Options(o))
 }

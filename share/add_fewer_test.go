@@ -59,14 +59,16 @@ func TestAScanLeavesOutWhatIsForFewer(t *testing.T) {
 
 	var warned []string
 	s = friend.add(t, public, AddOptions{Watch: true, Warn: func(s string) { warned = append(warned, s) }})
-	if s.ProblemCount != 0 || s.Files != 6 {
-		t.Errorf("add shares %d files, with problems %+v, want 6", s.Files, s.Problems)
+	if s.ProblemCount != 4 || s.Files != 2 {
+		t.Errorf("add shares %d files, with problems %+v, want 2", s.Files, s.Problems)
 	}
 	for _, name := range []string{"saved", "album", "other", "copy"} {
-		if !strings.Contains(strings.Join(warned, "\n"), filepath.Join(public, name)+" ") {
-			t.Errorf("add does not warn of %s: %q", name, warned)
+		if !strings.Contains(strings.Join(warned, "\n"), "left out "+name+": ") {
+			t.Errorf("add does not name %s: %q", name, warned)
 		}
+		friend.add(t, filepath.Join(public, name), AddOptions{})
 	}
+	lookAgain(t, friend.lib, public, nil)
 	friend.write(t, "public/saved", []byte("edited"))
 	settle()
 	if _, s = lookAgain(t, friend.lib, public, nil); s.ProblemCount != 0 || s.Files != 6 {
@@ -108,7 +110,7 @@ func TestAScanLeavesOutWhatTookAPlace(t *testing.T) {
 		}
 	}
 	before := sharedAt(t, l, single).ID
-	if _, err := rescanned(t, l, single); err == nil || !strings.Contains(err.Error(), "it is shared with you only") {
+	if _, err := rescanned(t, l, single); err == nil || !strings.Contains(err.Error(), "it is for you only") {
 		t.Errorf("a scan of a single file = %v", err)
 	}
 	if sharedAt(t, l, single).ID != before {

@@ -15,8 +15,10 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/offer"
+	"github.com/p2pshare/p2pshare/share/internal/sealing"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/seal"
@@ -151,15 +153,26 @@ func (l leftFiles) sealAndShareItem(ctx context.Context, path, target string, o 
 	if err := os.MkdirAll(filepath.Dir(target), 0o700); err != nil {
 		return head, item, err
 	}
+	check, err := l.adder.NewEntryCheck(ctx, path)
+	if err != nil {
+		return head, item, err
+	}
 	f, err := osfile.OpenFile(target, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return head, item, err
 	}
-	head, problems, count, err := SealPathHidden(ctx, l.Library, path, true, f, o.Progress)
+	head, problems, count, err := l.sealSelection(ctx, path, sealing.Selection{Hidden: true, Check: check}, f, o.Progress)
 	if err := disk.NoSpace(errors.Join(err, f.Close())); err != nil {
 		return head, item, fmt.Errorf("%s: %w", names.Escape(path), err)
 	}
-	if count > 0 {
+	for _, p := range problems {
+		if p.Key == add.KeyRestricted {
+			add.SendWarning(p.Warning(), o.WarnMessage, o.Warn)
+			count--
+		}
+	}
+	problems = slices.DeleteFunc(problems, func(p report.Problem) bool { return p.Key == add.KeyRestricted })
+	if len(problems) > 0 {
 		o.warn("send.unreadable", fmt.Sprintf("%s of %s can't be read, and are left out, such as %s", report.Count(int(count), "file"), names.Escape(path), names.Escape(string(problems[0].Path))))
 	}
 	head.Original = Original{} // only pins use it, and the note has little room

@@ -104,7 +104,8 @@ func (o *SendOptions) applyDefaultsAndCheck(self peer.ID) error {
 
 // Send offers files, directories and a text to one peer, or to any peer that has the code of the offer. It
 // returns when all files are hashed; Run notifies the receiver. Files that were not shared before are neither
-// announced nor listed, and no other peer can download them.
+// announced nor listed, and no other peer can download them. The receiver gets the files as they are when it asks for them, but
+// no path that is new in a directory since Send. A directory leaves out restricted files, as in Add.
 //
 // If Send fails after it has called SendOptions.Opened, it ends the offer. If the offer ends for another reason
 // before all files are hashed, Send returns the ended offer.
@@ -200,8 +201,13 @@ func (l offeredFiles) countUnsharedFiles(ctx context.Context, r catalog.Record) 
 		return 0, nil
 	}
 	how.Hidden = true
-	now, err := l.adder.Measure(ctx, r.Path, how)
-	return max(0, now.Files-r.Files), err
+	missing := -r.Files - (r.ProblemCount - int64(len(r.Problems)))
+	_, err := l.adder.Measure(ctx, r.Path, how, func(e disk.WalkEntry) {
+		if !e.Dir && !add.WasLeftOut(r.Share, e.Local) {
+			missing++
+		}
+	})
+	return max(0, missing), err
 }
 
 func (o SendOptions) warn(key, text string) {
@@ -242,10 +248,12 @@ func shareToOfferItem(s report.Share) report.OfferItem {
 }
 
 // shareAndDescribeItems returns the items of an offer in their current versions, and shares changed files again, because they may
-// have been edited after Send. An item that can't be sent any more has no ID.
-func (l offeredFiles) shareAndDescribeItems(ctx context.Context, paths []string) (items []report.OfferItem, err error) {
+// have been edited after Send. Directories lack the paths that are new since then. An item that can't be sent any more has no ID.
+func (l offeredFiles) shareAndDescribeItems(ctx context.Context, offerID string, paths []string) (items []report.OfferItem, err error) {
+	laterFiles := int64(0)
 	for _, path := range paths {
-		item, _, err := l.shareItem(ctx, path, SendOptions{})
+		item, later, err := l.shareListedPaths(ctx, offerID, path)
+		laterFiles += later
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
@@ -258,6 +266,7 @@ func (l offeredFiles) shareAndDescribeItems(ctx context.Context, paths []string)
 		}
 		items = append(items, item)
 	}
+	l.offers.RecordLaterFiles(offerID, laterFiles)
 	return items, nil
 }
 

@@ -10,7 +10,10 @@ import (
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/add"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/internal/offer"
+	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -25,10 +28,13 @@ type newOffer struct {
 	offer   report.Offer // without items
 	fresh   []string     // paths that were shared only for this offer
 	opened  report.Offer // the offer if it was opened early; otherwise its ID is empty
+	// measured has the paths that each directory had when the offer was opened early; nil if they are unknown.
+	measured map[string]listing.PathSet
 }
 
 func (n *newOffer) makeOffer(ctx context.Context) (report.Offer, error) {
-	n.offer.ID = offer.NewID()
+	id := offer.NewID()
+	n.offer.ID = id
 	hashing, stop := context.WithCancel(ctx)
 	defer stop()
 	var opening sync.WaitGroup
@@ -38,6 +44,9 @@ func (n *newOffer) makeOffer(ctx context.Context) (report.Offer, error) {
 	items, err := n.hashAndShareItems(hashing)
 	stop()
 	opening.Wait()
+	if err == nil {
+		err = n.fixPaths(ctx, items)
+	}
 	if n.opened.ID != "" {
 		return n.completeOffer(ctx, items, err)
 	}
@@ -47,6 +56,7 @@ func (n *newOffer) makeOffer(ctx context.Context) (report.Offer, error) {
 	}
 	if err != nil {
 		n.offers.StopSharing(n.fresh)
+		n.offers.RemovePaths(id)
 		return report.Offer{}, err
 	}
 	return n.offer, nil
@@ -73,6 +83,33 @@ func (n *newOffer) hashAndShareItems(ctx context.Context) (items []report.OfferI
 		n.warnIfRestricted(path, item, o)
 	}
 	return items, nil
+}
+
+// fixPaths stores the paths of the directories among the hashed items. It removes the paths from the items that are new since
+// the offer was opened.
+func (n *newOffer) fixPaths(ctx context.Context, items []report.OfferItem) (err error) {
+	laterFiles := int64(0)
+	for i, path := range n.options.Paths {
+		if items[i].Kind != names.KindDir {
+			continue
+		}
+		listed, wasMeasured := n.measured[path]
+		later := int64(0)
+		if wasMeasured {
+			items[i], later, err = n.limitItem(ctx, path, items[i], listed)
+		} else {
+			listed, err = n.collectPaths(items[i].ID)
+		}
+		if err != nil {
+			return err
+		}
+		laterFiles += later
+		if err := n.offers.SavePaths(n.offer.ID, path, listed); err != nil {
+			return err
+		}
+	}
+	n.offers.RecordLaterFiles(n.offer.ID, laterFiles)
+	return nil
 }
 
 // openIfHashingIsSlow opens the offer if its files are not hashed within openAfter. ctx ends when the files are hashed. If the
@@ -119,28 +156,46 @@ func (n *newOffer) openEarlyAndAwaitEnd(ctx, soon context.Context, stop func()) 
 	stop()
 }
 
-// measureItems describes the offered files without reading them, so the items have no IDs. If ctx ends before all files of
-// the directories are found, all sizes are 0.
+// measureItems describes the offered files without reading them, so the items have no IDs. It also sets n.measured. If ctx ends
+// before all files of the directories are found, all sizes are 0.
 func (n *newOffer) measureItems(ctx context.Context) (items []report.OfferItem, err error) {
+	measured := map[string]listing.PathSet{}
 	for _, path := range n.options.Paths {
-		old, _, err := n.catalog.ByPath(path)
-		if err != nil {
-			return nil, err
-		}
-		how, _ := add.OptionsOf(old)
-		how.Hidden = how.Hidden || old.Key == 0 || n.isSharedOnlyForOffers(old)
-		s, err := n.adder.Measure(ctx, path, how)
+		s, paths, err := n.measureItem(ctx, path)
 		if err != nil && !errors.Is(err, ctx.Err()) {
 			return nil, err
 		}
+		if err == nil {
+			measured[path] = paths
+		}
 		items = append(items, shareToOfferItem(s))
 	}
+	n.measured = measured
 	if ctx.Err() != nil {
 		for i := range items {
 			items[i].Size = 0
 		}
 	}
 	return items, nil
+}
+
+// measureItem returns the share that path will have, and the paths that it can have. These include hidden ones, because a shared
+// directory that turns out to have changed is sent with them.
+func (n *newOffer) measureItem(ctx context.Context, path string) (report.Share, listing.PathSet, error) {
+	old, _, err := n.catalog.ByPath(path)
+	if err != nil {
+		return report.Share{}, nil, err
+	}
+	var paths listing.PathCollector
+	collect := func(e disk.WalkEntry) { paths.Add(e.Path, e.Dir) }
+	how, _ := add.OptionsOf(old)
+	how.Hidden = how.Hidden || old.Key == 0 || n.isSharedOnlyForOffers(old)
+	s, err := n.adder.Measure(ctx, path, how, collect)
+	if err == nil && !how.Hidden {
+		how.Hidden = true
+		_, err = n.adder.Measure(ctx, path, how, collect)
+	}
+	return s, paths.Set(), err
 }
 
 // completeOffer adds the hashed items to an offer that was opened early. If the hashing has failed with err, it ends
@@ -153,6 +208,7 @@ func (n *newOffer) completeOffer(ctx context.Context, items []report.OfferItem, 
 		return made, nil
 	}
 	defer n.offers.StopSharing(n.fresh)
+	defer n.offers.RemovePaths(n.opened.ID)
 	for _, o := range n.offers.Sent() {
 		if o.ID == n.opened.ID && !o.State.Open() && ctx.Err() == nil {
 			return o, nil

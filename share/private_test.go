@@ -238,9 +238,13 @@ func TestPrivateStaysPrivate(t *testing.T) {
 	var warned []string
 	friend.add(t, public, AddOptions{Watch: true, Warn: func(s string) { warned = append(warned, s) }})
 	for name, file := range map[names.Name]string{"piped.txt": "piped", "read.txt": "copied from the drive", "whole.txt": "whole.txt"} {
-		if want := names.Escape(filepath.Join(public, file)) + " is shared with you only, but now also with everybody"; !slices.Contains(warned, want) {
+		if want := "left out " + file + ": it is for you only; to pass it on, add or send it separately"; !slices.Contains(warned, want) {
 			t.Errorf("Add warned %q, want %q", warned, want)
 		}
+		if out := friend.lib.waysOut(t, name, ids[name], asks); len(out) > 0 {
+			t.Errorf("after Add of its folder, a stranger has %s by %q", name, out)
+		}
+		friend.add(t, filepath.Join(public, file), AddOptions{})
 		if out := friend.lib.waysOut(t, name, ids[name], asks); len(out) == 0 {
 			t.Errorf("%s is not for everybody after Add", name)
 		}

@@ -34,12 +34,18 @@ func SealPath(ctx context.Context, l *Library, path string, w io.Writer, progres
 
 // SealPathHidden is SealPath. With includeHidden, it also seals hidden files that l does not share.
 func SealPathHidden(ctx context.Context, l *Library, path string, includeHidden bool, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
+	return l.sealSelection(ctx, path, sealing.Selection{Hidden: includeHidden}, w, progress)
+}
+
+// sealSelection completes chosen with the options with which path is shared, and seals path.
+func (l *Library) sealSelection(ctx context.Context, path string, chosen sealing.Selection, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
 	old, _, err := l.catalog.ByPath(path)
 	if err != nil {
 		return h, nil, 0, err
 	}
 	how, _ := add.OptionsOf(old)
-	h, left, err := sealing.Seal(ctx, path, how.Hidden || includeHidden, how.Exclude, w, progress)
+	chosen.Hidden, chosen.Exclude = chosen.Hidden || how.Hidden, how.Exclude
+	h, left, err := sealing.Seal(ctx, path, chosen, w, progress)
 	if err != nil {
 		return h, nil, 0, err
 	}

@@ -104,8 +104,9 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 		out.SendLater(&AddOutcome{Path: path, Added: added})
 	}
 	hasOwnOptions := func(path string) bool {
-		_, dropped := s.findDroppedRestrictions(terms, path, share.AddOptions{Scope: req.Scope, Term: req.term()})
-		return len(dropped) > 0 || req.Continues != ""
+		o, kept, err := s.applyTerms(terms, path, share.AddOptions{Scope: req.Scope})
+		continuesOther := o.MovedFrom != "" || req.Continues != ""
+		return kept != "" || err != nil || continuesOther
 	}
 	for paths := req.Paths; len(paths) > 0 && r.Context().Err() == nil; {
 		files := statLeadingSmallFiles(paths, hasOwnOptions)
@@ -130,7 +131,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 func statLeadingSmallFiles(paths []string, hasOwnOptions func(path string) bool) map[string]fs.FileInfo {
 	files, names := map[string]fs.FileInfo{}, map[string]bool{}
 	for _, path := range paths {
-		name := filepath.Base(path)
+		name := share.Name(filepath.Base(path)).Lookup()
 		info, err := os.Lstat(path)
 		target := info
 		if err == nil && !osfile.IsRegular(info) {

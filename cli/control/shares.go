@@ -195,7 +195,7 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, terms checkedTer
 	if err != nil {
 		return nil, err
 	}
-	options, err := s.applyTerms(terms, req.Path, share.AddOptions{
+	options, kept, err := s.applyTerms(terms, req.Path, share.AddOptions{
 		Name: req.Name, Hidden: req.Hidden, Exclude: req.Exclude, Scope: scope, Mirrors: req.Mirrors, Note: req.Note, Watch: req.Watch,
 		Progress: skipProgressIfQuick(out.Progress), WarnMessage: out.WarnMessage,
 	})
@@ -205,6 +205,9 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, terms checkedTer
 	added, err := s.cfg.Library.Add(ctx, req.Path, options)
 	if err != nil {
 		return nil, err
+	}
+	if kept != "" && terms.OnlyUnnamed {
+		out.Note(fmt.Sprintf("%s stays shared %s; --drop-restrictions changes that", share.Escape(string(added.Name)), kept))
 	}
 	if added.Files >= manyFiles {
 		defer debug.FreeOSMemory()

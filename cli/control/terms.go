@@ -1,13 +1,17 @@
 package control
 
 import (
+	"cmp"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
@@ -18,9 +22,15 @@ type AddTerms struct {
 	Until time.Time `json:"until,omitzero"` // time at which the share is removed; left out: never
 	// the share stops when the request POST /stay with this command ends; left out: it lasts
 	Command string `json:"command,omitempty" older:"omit"`
-	// for a path that is shared already, with restrictions that this request lacks: "keep" keeps them, and "refuse" answers
+	// for a path that is or was shared, with restrictions that this request lacks: "keep" keeps them, and "refuse" answers
 	// with an error of the kind drops_restrictions; left out: they are dropped with a warning
 	IfRestricted string `json:"if_restricted,omitempty" older:"omit"`
+	// with keep: the people that this request names replace the earlier ones; a private download, a moved file and
+	// a path in a restricted directory are shared as requested
+	OnlyUnnamed bool `json:"only_unnamed,omitempty" older:"omit"`
+	// true: if the name belongs to a share of another path, answer with an error of the kind name_taken; left out: the new
+	// share gets the name, with a warning
+	RefuseTakenName bool `json:"refuse_taken_name,omitempty" older:"omit"`
 	// absolute path of an earlier share; the new one ends when that would, and stays in the same closed network
 	Continues string `json:"continues,omitempty"`
 }
@@ -31,6 +41,9 @@ const (
 	RefuseIfRestricted    = "refuse"
 	KindDropsRestrictions = "drops_restrictions"
 )
+
+// KindNameTaken is the kind of the refusal that AddTerms.RefuseTakenName asks for.
+const KindNameTaken = "name_taken"
 
 func checkCommand(id string) error {
 	isOther := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
@@ -61,28 +74,42 @@ func (t AddTerms) term() share.Term {
 // checkedTerms are the terms of one request, with what is looked up once for all of its paths.
 type checkedTerms struct {
 	AddTerms
-	findMoved func(path string) (share.Share, bool) // nil without IfRestricted
+	findMoved func(path string) (share.Share, bool)
 }
 
 func (s *Server) checkTerms(t AddTerms) (checkedTerms, error) {
-	checked := checkedTerms{AddTerms: t}
-	if t.IfRestricted != "" {
-		checked.findMoved = s.cfg.Library.FindMovedShares()
-	}
-	return checked, t.check()
+	finder := sync.OnceValue(s.cfg.Library.FindMovedShares) // it reads all shares
+	return checkedTerms{t, func(path string) (share.Share, bool) { return finder()(path) }}, t.check()
 }
 
-// applyTerms completes the options with which a path is added.
-func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (share.AddOptions, error) {
+// applyTerms completes the options with which a path is added. It also describes the restrictions that it has kept.
+func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ share.AddOptions, kept string, _ error) {
 	o.Term = t.term()
 	if earlier, ok := s.findShareAt(t.Continues); ok {
 		o.Term, o.HeldBack = earlier.Term, earlier.HeldBack
 	}
-	kept, dropped := s.findDroppedRestrictions(t, path, o)
-	if len(dropped) > 0 && t.IfRestricted == RefuseIfRestricted {
-		return o, fault.Errorf(fault.Refused, "so far it is shared %s", strings.Join(dropped, ", ")).OfKind(KindDropsRestrictions)
+	old, isRestricted := s.findEarlierShare(t, path)
+	if from := cmp.Or(t.Continues, old.Path); from != path {
+		o.MovedFrom = from
 	}
-	return kept, nil
+	if isRestricted && t.IfRestricted != "" {
+		o, kept = s.keepRestrictions(old, o, t.OnlyUnnamed)
+	}
+	if kept != "" && t.IfRestricted == RefuseIfRestricted {
+		verb := "is"
+		if old.Path == "" {
+			verb = "was"
+		}
+		return o, "", fault.Errorf(fault.Refused, "so far it %s shared %s", verb, kept).OfKind(KindDropsRestrictions)
+	}
+	if !t.RefuseTakenName {
+		return o, kept, nil
+	}
+	if holder, isTaken := s.cfg.Library.FindNameHolder(path, o); isTaken {
+		return o, "", fault.Errorf(fault.Refused, "%s is already the name of %s", share.Escape(string(holder.Name)), share.Escape(holder.Path)).
+			OfKind(KindNameTaken).WithKey(KindNameTaken, share.Values{"path": share.Escape(holder.Path)})
+	}
+	return o, kept, nil
 }
 
 func (s *Server) findShareAt(path string) (share.Share, bool) {
@@ -96,25 +123,44 @@ func (s *Server) findShareAt(path string) (share.Share, bool) {
 	return found[0], true
 }
 
-// findDroppedRestrictions describes the restrictions of the share at path that o lacks, and returns o with them. It finds
-// none if the request does not care.
-func (s *Server) findDroppedRestrictions(t checkedTerms, path string, o share.AddOptions) (kept share.AddOptions, dropped []string) {
-	if t.IfRestricted == "" {
-		return o, nil
-	}
+// findEarlierShare returns the share whose restrictions belong to path. If only its scope is known, it has no path.
+func (s *Server) findEarlierShare(t checkedTerms, path string) (share.Share, bool) {
 	library := s.cfg.Library
+	isInForce := func(old share.Share) bool {
+		isForUsersPurpose := !library.Kept(old.Scope) && !old.Scope.ByID // send and pin make shares for their own use
+		return isForUsersPurpose && !old.Term.HasExpired(time.Now())
+	}
+	looksAround := t.IfRestricted != "" && !t.OnlyUnnamed
 	old, ok := s.findShareAt(path)
-	if !ok {
+	if !ok && (looksAround || isDir(path)) {
 		old, ok = t.findMoved(path)
 	}
-	isForUsersPurpose := !library.Kept(old.Scope) && !old.Scope.ByID // send and pin make shares for their own use
-	if !ok || !isForUsersPurpose || old.Term.HasExpired(time.Now()) {
-		return o, nil
+	if ok && isInForce(old) {
+		return old, true
+	}
+	scope, ok := library.FindRestriction(path, looksAround)
+	isPrivateDownload := library.Kept(scope)
+	return share.Share{Scope: scope}, ok && (looksAround || !isPrivateDownload)
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// keepRestrictions returns o with the restrictions of old that it lacks, and describes them. For onlyUnnamed see AddTerms.
+func (s *Server) keepRestrictions(old share.Share, o share.AddOptions, onlyUnnamed bool) (_ share.AddOptions, kept string) {
+	library := s.cfg.Library
+	var dropped []string
+	if onlyUnnamed && o.Scope.To != "" {
+		old.Scope.To, old.Scope.Also = o.Scope.To, o.Scope.Also
 	}
 	if o.Scope.Wider(old.Scope) {
-		trust, _ := library.Trust() // without it, people are named by their IDs
-		dropped = append(dropped, "with "+old.Scope.WhoNamed(trust.Who))
+		dropped = append(dropped, "with "+s.describePeople(old.Scope))
 		o.Scope = narrowScope(o.Scope, old.Scope)
+	}
+	if old.Path == "" {
+		return o, strings.Join(dropped, ", ")
 	}
 	if old.HeldBack != o.HeldBack {
 		dropped = append(dropped, "only in another closed network")
@@ -127,16 +173,26 @@ func (s *Server) findDroppedRestrictions(t checkedTerms, path string, o share.Ad
 	how, _ := library.AddOptionsOf(old.Path) // a download has none
 	if slices.ContainsFunc(how.Exclude, func(pattern string) bool { return !slices.Contains(o.Exclude, pattern) }) {
 		dropped = append(dropped, "without "+share.Escape(strings.Join(how.Exclude, " and ")))
-		o.Exclude = slices.Concat(o.Exclude, how.Exclude)
+		added := slices.DeleteFunc(slices.Clone(o.Exclude), func(pattern string) bool { return slices.Contains(how.Exclude, pattern) })
+		o.Exclude = slices.Concat(how.Exclude, added)
 	}
-	return o, dropped
+	return o, strings.Join(dropped, ", ")
+}
+
+func (s *Server) describePeople(scope share.Scope) string {
+	if s.cfg.Library.Kept(scope) {
+		return api.ScopeText(s.cfg.Library, scope)
+	}
+	trust, _ := s.cfg.Library.Trust() // without it, people are named by their IDs
+	return scope.WhoNamed(trust.Who)
 }
 
 // narrowScope returns asked with the restrictions of old. If the two have no person in common, those of old stay.
 func narrowScope(asked, old share.Scope) share.Scope {
-	old.LANOnly, old.Unlisted = old.LANOnly || asked.LANOnly, old.Unlisted || asked.Unlisted
+	asked.LANOnly, asked.Unlisted = old.LANOnly || asked.LANOnly, old.Unlisted || asked.Unlisted
 	common := slices.DeleteFunc(asked.People(), func(p peer.ID) bool { return !old.Includes(p) })
-	return old.LimitTo(common...)
+	asked.To, asked.Also = old.To, old.Also
+	return asked.LimitTo(common...)
 }
 
 // recordReach must be called before the user of a command is told how far its shares reach.

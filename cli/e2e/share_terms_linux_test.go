@@ -77,6 +77,28 @@ func TestAddAsksBeforeItDropsRestrictions(t *testing.T) {
 	ann.typeLine(0, "! p2pshare ls | grep 'lan only' && p2pshare ls c | grep key")
 }
 
+func TestAddAsksBeforeItWidensOrTakesAName(t *testing.T) {
+	t.Parallel()
+	ann := newShellUser(t, lab.NewNetwork(t).Host("ann"))
+	answer := func(question, line string, want int, paths ...string) {
+		t.Helper()
+		term := ann.OnTerminal(t, 200, func(*exec.Cmd) {}, append([]string{"add", "--exit"}, paths...)...)
+		term.Await(t, 0, regexp.MustCompile(question))
+		term.Write(t, line)
+		if code := term.End(); code != want {
+			t.Fatalf("add exits with %d, want %d:\n%s", code, want, term.Shown.String())
+		}
+	}
+	ann.typeLine(0, "mkdir 2025 2026 dir; for f in 2025/tax 2026/tax gone dir/inner; do echo $f >$f; done")
+	answer(`tax is already the name of .*2025/tax`, "\n", 9, "2025/tax", "2026/tax")
+	ann.typeLine(0, "p2pshare ls | grep 2025/tax && ! p2pshare ls | grep 2026/tax")
+	answer(`Give the name to .*2026/tax\? \[y/N\]`, "y\n", 0, "2026/tax")
+
+	ann.typeLine(0, "p2pshare add --exit gone dir --unlisted && p2pshare rm gone")
+	answer(`gone and 1 more: so far it was shared with`, "\n", 0, "gone", "dir/inner")
+	ann.typeLine(0, "test $(p2pshare ls | grep -c unlisted) = 3")
+}
+
 func TestSecondStepsBetweenNeighbors(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(2)

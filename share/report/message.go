@@ -41,6 +41,10 @@ func KeyOf(err error) (string, Values) {
 
 // ProblemKeyOf returns the Problem.Key for a file that can't be shared or saved because of err, or "".
 func ProblemKeyOf(err error) string {
+	var keyed interface{ ProblemKey() string }
+	if errors.As(err, &keyed) {
+		return keyed.ProblemKey()
+	}
 	switch {
 	case errors.Is(err, names.ErrBadName):
 		return "bad_name"

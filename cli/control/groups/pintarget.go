@@ -161,7 +161,7 @@ func (s *Server) checkPinnable(sh share.Share) error {
 
 func restrictedShareError(why, path string) error {
 	return fault.Errorf(fault.Refused, "%s, but group members serve pinned files to everybody who has the ID", why).
-		WithHint("--sealed keeps it private; to pin it anyway, share it with everybody first: p2pshare add %s", fault.QuoteForShell(path)).OfKind("pin_for_few")
+		WithHint("--sealed keeps it private; to pin it anyway, share it with everybody first: p2pshare add %s --drop-restrictions", fault.QuoteForShell(path)).OfKind("pin_for_few")
 }
 
 // pinnedHere is the share of this peer that a pin request refers to. The zero value means that there is none.

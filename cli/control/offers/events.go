@@ -106,6 +106,9 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 	if now.Problem != before.Problem && now.Problem != "" && now.State.Open() {
 		news = append(news, &api.Note{Message: now.Problem})
 	}
+	if now.LaterFiles > before.LaterFiles {
+		news = append(news, laterFilesNote(now.LaterFiles))
+	}
 	news = append(news, AskNews(before, now)...)
 	for _, t := range now.Takers {
 		was := earlierReceiverState(before, t)
@@ -137,6 +140,10 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 		}
 	}
 	return news
+}
+
+func laterFilesNote(count int64) *api.Note {
+	return &api.Note{Message: fmt.Sprintf("files that came into a folder after you sent it, and are not sent: %d", count)}
 }
 
 func describePick(t share.OfferTaker) string {

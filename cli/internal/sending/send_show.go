@@ -196,6 +196,9 @@ func openOfferLines(style console.Style, e *offers.Offered, to, howToEnd string,
 		verb = "leaves    "
 	}
 	lines := []string{verb + human.Clip(what, human.ScreenColumns-len(verb)-len(amount)) + amount}
+	if !e.Sealed && slices.ContainsFunc(e.Items, func(item share.OfferItem) bool { return item.Kind == share.KindDir }) {
+		lines = append(lines, "later     new files in a folder are not sent")
+	}
 	until := "until     " + offers.Clock(e.Expires, now) + ", or " + howToEnd
 	if e.Left == 1 && e.Link+e.WebLink != "" {
 		until += "; it works once"

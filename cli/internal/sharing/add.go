@@ -29,6 +29,7 @@ type addFlags struct {
 	control.AddRequest // without the path
 	exit               bool
 	link               bool
+	dropsRestrictions  bool
 	expire             time.Duration
 }
 
@@ -46,9 +47,9 @@ With -v it always prints the link and the content ID.
 After Ctrl-C, only daemon, bootstrap and ui share the files again, and no farther
 than before. p2pshare rm removes a share permanently.
 
-Files that can't be shared are listed, and the exit code is 12. Files left out by
---exclude or by a .p2pignore file do not count as errors. Both follow the rules of
-.gitignore, including ** and !.
+Files that can't be shared, or are for fewer people, are left out and listed, and
+the exit code is 12. Files left out by --exclude or by a .p2pignore file do not count
+as errors. Both follow the rules of .gitignore, including ** and !.
 
 With --watch the share follows the disk: when files are edited, moved, added or
 deleted, others get the new version under the same name. This takes seconds where
@@ -69,6 +70,7 @@ you add the path without --watch, or remove it.`,
 	console.AddListFlag(cmd, &f.To, "to", "share only with `WHO`: a contact, a device on this network, or a device ID (repeatable)")
 	flags.BoolVar(&f.Scope.Unlisted, "unlisted", false, "list it nowhere: others need its exact name or ID")
 	console.AddSpanFlag(cmd, &f.expire, "expire", "remove the share after this `SPAN`, for example 1h or 3d")
+	flags.BoolVar(&f.dropsRestrictions, "drop-restrictions", false, "do not keep the earlier --to, --lan-only, --unlisted, --expire and --exclude")
 	flags.BoolVar(&f.Watch, "watch", false, "keep the share as it is on the disk")
 	flags.BoolVar(&f.link, "link", false, "also print a link that opens in any browser; needs the setting web_page")
 	config.AddPartialOKFlag(cmd)
@@ -155,8 +157,13 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 }
 
 func (f *addFlags) setTerms(con *console.Console, cmd *cobra.Command) error {
-	if con.IsInteractive() {
+	f.RefuseTakenName = con.IsInteractive()
+	switch {
+	case f.dropsRestrictions:
+	case con.IsInteractive():
 		f.IfRestricted = control.RefuseIfRestricted
+	default:
+		f.IfRestricted, f.OnlyUnnamed = control.KeepRestrictions, true
 	}
 	if !cmd.Flags().Changed("expire") {
 		return nil

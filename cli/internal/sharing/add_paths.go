@@ -38,6 +38,7 @@ type pathAdder struct {
 	command    string           // see control.AddTerms; empty with --exit
 	shared     map[string]bool  // the paths that were added
 	restricted []restrictedPath // the paths about which the user must be asked
+	takingName []takenName      // the same for names
 }
 
 // restrictedPath is a request that would drop restrictions of an earlier share.
@@ -46,19 +47,51 @@ type restrictedPath struct {
 	soFar   string // describes these restrictions
 }
 
+// takenName is a request that would give its path the name of another share.
+type takenName struct {
+	request control.AddRequest
+	refusal *fault.Error
+}
+
 // addPending adds all pending paths. An error that affects only one path is printed. An error that also affects the
 // remaining paths is returned.
 func (p *pathAdder) addPending(ctx context.Context, use *connect.Session) error {
 	defer p.notePendingAnnouncements()
 	defer p.printHowToGet(use.Hello())
 	for {
-		if err := p.sendPending(ctx, use); err != nil || len(p.restricted) == 0 {
-			return err
+		err := p.sendPending(ctx, use)
+		switch {
+		case err != nil:
+		case len(p.restricted) > 0:
+			err = p.askAboutRestrictions(ctx)
+		case len(p.takingName) > 0:
+			err = p.askAboutName(ctx)
+		default:
+			return nil
 		}
-		if err := p.askAboutRestrictions(ctx); err != nil {
+		if err != nil {
 			return err
 		}
 	}
+}
+
+// askAboutName asks whether the first path whose name is in use gets that name. If so, the path becomes pending again.
+func (p *pathAdder) askAboutName(ctx context.Context) error {
+	first := p.takingName[0]
+	p.takingName = p.takingName[1:]
+	question := fmt.Sprintf("%s.\nGive the name to %s? [y/N] ", first.refusal.Message, share.Escape(first.request.Path))
+	answer, err := p.con.Ask(ctx, bufio.NewReaderSize(p.con.IO.In, console.AnswerMax), question)
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err == nil && console.IsYes(answer):
+		first.request.RefuseTakenName = false
+		p.pending = append(p.pending, first.request)
+	default:
+		p.con.ReportError(fault.Errorf(fault.Refused, "%s was not added", share.Escape(first.request.Path)).
+			WithHint("share it under another name with --name NAME"))
+	}
+	return nil
 }
 
 // askAboutRestrictions asks once for all paths that have the restrictions of the first one, and makes them pending again.
@@ -185,6 +218,8 @@ func (p *pathAdder) reportAdded(ctx context.Context, req control.AddRequest, add
 		return err
 	case fault.Of(err).Kind == control.KindDropsRestrictions:
 		p.restricted = append(p.restricted, restrictedPath{req, fault.Of(err).Message})
+	case fault.Of(err).Kind == control.KindNameTaken:
+		p.takingName = append(p.takingName, takenName{req, fault.Of(err)})
 	case req.Name == "" && len(req.Mirrors) == 0:
 		con.ReportError(console.AddMissingPathHint(req.Path, console.WithHint(err, "share it under another name with --name NAME", fault.Usage)))
 	default:

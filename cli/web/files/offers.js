@@ -109,7 +109,8 @@ function makeRow(o) {
       o = now
       const open = isOpen(o)
       const lasts = open || o.state === 'left'
-      setText(meta, [o.to && o.state !== 'delivered' && t.to(who(o.to)), o.items?.length && (o.size || !o.hashing) ? size(o.size) : '', lasts && describeUses(o)].filter(Boolean).join(' · '))
+      setText(meta, [o.to && o.state !== 'delivered' && t.to(who(o.to)), o.items?.length && (o.size || !o.hashing) ? size(o.size) : '', lasts && describeUses(o),
+        open && !o.sealed && o.items?.some(item => item.kind === 'dir') && t.noLaterFiles].filter(Boolean).join(' · '))
       const taking = (o.takers ?? []).filter(taker => taker.state === 'accepted')
       setText(state, describe(o, open, taking))
       state.className = o.state === 'locked' || o.problem ? 'warn' : o.state === 'delivered' ? 'good' : ''
@@ -138,6 +139,7 @@ function describe(o, open, taking) {
     taking.length && t.downloading(all(taking), taking.length),
     o.problem ? visible(saidIn(o, 'problem')) : o.sealed && o.items?.length ? t.leaving : o.to ? !taking.length && (o.takers?.[0]?.stopped ? t.stoppedThere : t.mustAccept)
       : o.left > 0 && !hasNoLimit(o) && (o.left > 1 || !o.takers?.some(taker => taker.browsing)) && t.waitingFor(o.left),
+    o.later_files && t.laterFiles(o.later_files),
     o.tries && t.wrongCodes(o.tries),
   ].filter(Boolean).join(' · ')
 }

@@ -33,7 +33,7 @@ export const drawAudience = () => audience.draw()
 
 // take copies dropped or chosen files into the folder and shares the copies.
 export async function take(dropped) {
-  const terms = { scope: audience.readScope() } // read it now, because the user may change it for the next files
+  const terms = { scope: audience.readScope(), refuse_taken_name: true } // read it now, because the user may change it for the next files
   let some = await things($('sharing'), dropped)
   const again = some.filter(thing => known.some(share => share.name === thing.name && share.size === thing.size))
   if (again.length && !await ask(t.shareTwice(title(again), again.length), t.shareTwiceMeans, t.shareTwiceYes)) {
@@ -73,13 +73,19 @@ async function run(things, terms, row, signal) {
     }
     try {
       if (things.length === 1 && now.size) {
-        showNew(await add({ path: things[0].root, ...terms }, row, signal))
+        const added = await add({ path: things[0].root, ...terms }, row, signal)
+        if (!added) return
+        showNew(added)
         settle(things[0])
       } else if (now.size) {
         await post('shares/many', { paths: [...now.keys()], ...terms }, line => {
           if (line.event === 'warning') tell(said(line))
-          if (line.event === 'outcome') settle(now.get(line.path), line.error)
+          if (line.event === 'outcome' && line.error?.kind !== 'name_taken') settle(now.get(line.path), line.error)
         }, signal)
+        for (const thing of [...now.values()]) { // their names are in use
+          if (await add({ path: thing.root, ...terms }, row, signal)) settle(thing)
+          else now.delete(thing.root)
+        }
       }
     } catch (error) {
       if (signal.aborted) ended.push(...now.values())
@@ -112,7 +118,9 @@ async function shareInPlace() {
   const scope = audience.readScope()
   const watch = h('input', { type: 'checkbox', name: 'watch', checked: true })
   const chosen = await browse(t.chooseToShare, { files: true, options: h('label', { class: 'check' }, watch, t.keepUpToDate) })
-  if (chosen) showNew(await addPath({ path: chosen.path, scope, watch: watch.checked }, visible(chosen.name)))
+  if (!chosen) return
+  const added = await addPath({ path: chosen.path, scope, watch: watch.checked, if_restricted: 'refuse', refuse_taken_name: true }, visible(chosen.name))
+  if (added) showNew(added)
 }
 
 // addPath shares a path, and shows the progress meanwhile.
@@ -126,10 +134,20 @@ export async function addPath(request, name) {
   }
 }
 
-const add = (request, row, signal) => post('shares', request, line => {
-  if (line.event === 'progress') row.at(t.reading, line.done, line.total)
-  if (line.event === 'warning') tell(said(line))
-}, signal)
+// add shares a path. If the request refuses to drop restrictions or to take a name, add asks the user, and returns nothing
+// after a no.
+async function add(request, row, signal) {
+  try {
+    return await post('shares', request, line => {
+      if (line.event === 'progress') row.at(t.reading, line.done, line.total)
+      if (line.event === 'warning') tell(said(line))
+    }, signal)
+  } catch (error) {
+    const agreed = { drops_restrictions: { if_restricted: undefined }, name_taken: { refuse_taken_name: undefined } }[error.kind]
+    if (!agreed) throw error
+    if (await ask(t.shareAnywayAsk(visible(request.path)), said(error), t.shareAnyway)) return add({ ...request, ...agreed }, row, signal)
+  }
+}
 
 // showNew shows the link of the newest share, so that the user can pass it on.
 export function showNew(share) {

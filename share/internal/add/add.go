@@ -38,6 +38,7 @@ type Options struct {
 	Note        string
 	Watch       bool
 	Narrow      bool
+	MovedFrom   string
 	Lstat       func(path string) (fs.FileInfo, error)
 	Progress    func(report.Progress)
 	Warn        func(string)
@@ -72,11 +73,16 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 		return report.Share{}, 0, err
 	}
 	a.path = a.adder.Catalog.SpellPath(a.path)
+	holder, isNameTaken := a.adder.FindNameHolder(a.path, a.options)
 	a, s, err := a.runWithRetries(ctx)
 	if err != nil {
 		return s, 0, err
 	}
-	a.warnAndLiftRestriction(s)
+	if isNameTaken {
+		a.warnf("add.name_taken", "the name %s now means %s, and no longer %s; --name gives it another name",
+			names.Escape(string(s.Name)), names.Escape(s.Path), names.Escape(holder.Path))
+	}
+	a.warnAndLiftRestriction(ctx, s)
 	if a.options.Watch || a.previous.Watch != nil {
 		a.adder.Watcher.Reload()
 	}
@@ -161,6 +167,9 @@ type addJob struct {
 	options  Options
 	progress *report.Meter
 	isForPin bool
+	isDir    bool
+	// lifted is the restriction of the directory itself, which the user replaces by naming it; nil: there is none.
+	lifted *report.Scope
 
 	own      []disk.Identity // files and directories in this peer's data directories
 	key      catalog.Key
@@ -201,8 +210,7 @@ type addJob struct {
 	movedFiles  atomic.Int64 // number of files recognised as moved
 	grows       atomic.Bool  // true if the share keeps the previous version of a file that is still growing; another scan is then needed after growthRest
 
-	widened         []restrictedFile // files that this job shares with more people than before; guarded by progress.Exclusive
-	refused         error            // error if Options.Narrow forbids the job; guarded by progress.Exclusive
+	refused         error // error if Options.Narrow forbids the job; guarded by progress.Exclusive
 	problems        report.Problems
 	ignores         *disk.IgnoreFiles // ignore files that the walk has applied; nil for a single file
 	previousListing *previousListing  // previous version of the directory, opened when needed; used only by the goroutine of the walk
@@ -236,6 +244,13 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 		return report.Share{}, err
 	}
 	if err := a.loadAndCheckPreviousShare(info); err != nil {
+		return report.Share{}, err
+	}
+	a.isDir = info.IsDir()
+	if err := a.loadLiftedRestriction(); err != nil {
+		return report.Share{}, err
+	}
+	if err := a.keepReplacedRestriction(); err != nil {
 		return report.Share{}, err
 	}
 	s.Term = a.adder.Access.Terms.Now().KeepRunningCommands(a.previous.Term, s.Term)
@@ -318,6 +333,14 @@ func (a *addJob) loadAndCheckPreviousShare(info fs.FileInfo) (err error) {
 		return catalog.ErrReplaced
 	}
 	return a.adder.Catalog.CheckAway(a.previous, info)
+}
+
+// keepReplacedRestriction records the restriction of the previous share if a share for an offer replaces it.
+func (a *addJob) keepReplacedRestriction() error {
+	if a.previous.Key == 0 || a.updatedKey != 0 || !a.adder.Access.IsPrivate(a.options.Scope) {
+		return nil
+	}
+	return a.adder.Access.KeepRestriction(a.previous)
 }
 
 // hashAndPublish hashes the files that the catalog does not know, and publishes the share.

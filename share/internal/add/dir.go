@@ -136,7 +136,9 @@ func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.WalkEn
 	if !known && err == nil {
 		h, known = a.keepVersionBeforeGrowth(ctx, path, now)
 	}
-	if !known && err == nil {
+	if known && err == nil {
+		err = a.checkUnchangedFile(path, now, &h)
+	} else if err == nil {
 		err = a.checkRestriction(path, now, nil)
 	}
 	if known || err != nil {
@@ -233,9 +235,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 	if a.enter != nil {
 		w.Enter = func(local string) { a.enter(filepath.Join(a.path, filepath.FromSlash(local))) }
 	}
-	if a.omitsRestricted() {
-		w.Meant = a.checkDirRestriction
-	}
+	w.Meant = a.checkEntryPath
 	if a.updatedKey != 0 && a.previous.Watch != nil {
 		w.Mounted = a.previous.Watch.Mounts
 	}

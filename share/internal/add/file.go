@@ -52,7 +52,7 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 		}
 	}
 	h, err := a.hashWithRetries(ctx, a.path, true, func(flag int) (*os.File, error) { return osfile.OpenFile(a.path, flag, 0) })
-	if err == nil && a.omitsRestricted() {
+	if err == nil && !a.isTypedByUser() {
 		err = a.checkRestriction(a.path, h.Record.Identity, &h)
 	}
 	if err != nil {

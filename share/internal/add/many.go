@@ -160,7 +160,7 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 		all[i].Share, all[i].Key = f.Record.Share, f.Record.Key
 		if !f.Alone {
 			works[i].options.WarnMessage = all[i].addWarning
-			works[i].warnAndLiftRestriction(f.Record.Share)
+			works[i].warnAndLiftRestriction(ctx, f.Record.Share)
 		}
 	}
 	meter.Flush()

@@ -12,8 +12,9 @@ import (
 )
 
 // Measure returns the share that Add would make of path, but without content IDs, because it reads no files.
-// It uses only the fields Name, Hidden and Exclude of the options. The size is approximate if files change.
-func (ad *Adder) Measure(ctx context.Context, path string, o Options) (report.Share, error) {
+// It uses only the fields Name, Hidden and Exclude of the options. The size is approximate if files change, and includes
+// restricted files. Measure calls visit for each entry of a directory.
+func (ad *Adder) Measure(ctx context.Context, path string, o Options, visit func(disk.WalkEntry)) (report.Share, error) {
 	a := &addJob{adder: ad, path: path, options: o}
 	s, info, err := a.checkAndDescribeShare()
 	if err != nil || s.Kind == names.KindFile {
@@ -33,6 +34,7 @@ func (ad *Adder) Measure(ctx context.Context, path string, o Options) (report.Sh
 	}
 	w.Problem = func(report.Problem) {}
 	w.Visit = func(e disk.WalkEntry) error {
+		visit(e)
 		if !e.Dir {
 			s.Size += e.Info.Size()
 			s.Files++

@@ -13,6 +13,7 @@ import (
 // path is shared already. The caller removes old.
 func (ad *Adder) AddMoved(ctx context.Context, old catalog.Record, path string) (report.Share, error) {
 	o, _ := OptionsOf(old) // if the options are unknown and matter, the content differs
+	o.MovedFrom = old.Path
 	s, _, err := (&addJob{adder: ad, path: path, options: o, movedID: old.ID}).addPathForUser(ctx)
 	return s, err
 }

@@ -6,9 +6,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -62,8 +64,7 @@ func (ad *Adder) FindNewFile(ctx context.Context, r catalog.Record, o Options) (
 	}
 	w.Problem = func(report.Problem) {}
 	w.Visit = func(e disk.WalkEntry) error {
-		wasLeftOut := slices.ContainsFunc(r.Problems, func(p report.Problem) bool { return p.Path == e.Local })
-		if e.Dir || found != "" || wasLeftOut {
+		if e.Dir || found != "" || WasLeftOut(r.Share, e.Local) {
 			return nil
 		}
 		_, has, err := ad.Catalog.File(r.Key, filepath.Join(r.Path, filepath.FromSlash(e.Local)))
@@ -74,4 +75,9 @@ func (ad *Adder) FindNewFile(ctx context.Context, r catalog.Record, o Options) (
 	}
 	err = w.Walk(ctx)
 	return found, err
+}
+
+// WasLeftOut reports whether the first problems of the directory s name the entry at the path local, or a directory above it.
+func WasLeftOut(s report.Share, local string) bool {
+	return slices.ContainsFunc(s.Problems, func(p report.Problem) bool { return strings.HasPrefix(names.Escape(local)+"/", p.Path+"/") })
 }

@@ -4,7 +4,7 @@
 // An addition by the user, a scan of a watched share, and the refresh of an offered file all run as an addJob
 // (add.go). The job first compares path with its previous share, without reading unchanged files (again.go).
 // If something has changed, it hashes the new files (hashAndPublish in add.go, dir.go, file.go). restricted.go handles files
-// that are restricted to fewer people than their directory.
+// that are restricted to fewer people than their directory, and part.go makes versions of a directory without some entries.
 package add
 
 import (
@@ -14,9 +14,11 @@ import (
 	"io/fs"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -109,14 +111,19 @@ type Config struct {
 	Watcher   *watch.Watcher
 	// Remove removes an unfinished share from the catalog.
 	Remove func(catalog.Key) error
-	Log    *slog.Logger
+	// IsOffered reports whether an open offer has the file or directory at path.
+	IsOffered func(path string) bool
+	// NamePeer returns the name by which the user knows a peer.
+	NamePeer func(peer.ID) string
+	Log      *slog.Logger
 }
 
 // Adder adds files and directories. Its methods are safe for concurrent use.
 type Adder struct {
 	Config
-	own     atomic.Pointer[ownFiles]
-	omitted omittedIDs
+	own       atomic.Pointer[ownFiles]
+	omitted   omittedIDs
+	takingOut sync.Mutex // held while a path is taken out of a directory
 }
 
 func New(c Config) *Adder { return &Adder{Config: c} }
@@ -130,14 +137,17 @@ func (ad *Adder) AddOnce(ctx context.Context, path string, o Options, meter *rep
 // warnAndLiftRestriction warns if people can now download files of s that they could not download before, and calls
 // liftEarlierRestriction. It also warns about dropped options, and if s is restricted but other people can still download the
 // same files through another share.
-func (a *addJob) warnAndLiftRestriction(s report.Share) {
+func (a *addJob) warnAndLiftRestriction(ctx context.Context, s report.Share) {
 	ad := a.adder
 	who := ad.Access.DescribeScope
 	if old := a.previous; old.Key != 0 && old.Scope != s.Scope && s.Scope.Wider(old.Scope) {
 		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", who(old.Scope), who(s.Scope))
 	}
+	if a.options.MovedFrom != "" && a.lifted != nil && s.Scope.Wider(*a.lifted) {
+		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", who(*a.lifted), who(s.Scope))
+	}
 	kept := a.hadNoRelatedShares() && a.previous.Scope == s.Scope // then no other share or restriction can need a warning
-	if !kept {
+	if !kept && !ad.Access.IsPrivate(s.Scope) {
 		a.liftEarlierRestriction(s)
 	}
 	a.warnOptionsDropped()
@@ -147,6 +157,7 @@ func (a *addJob) warnAndLiftRestriction(s report.Share) {
 	if kept {
 		return
 	}
+	a.takeOutOfWiderDirs(ctx, s)
 	others, err := ad.Catalog.Overlapping(s)
 	if err != nil { // only log it, because the path is already shared
 		ad.Log.Warn("checking for other shares with the same content failed", "path", s.Path, "err", err)
@@ -159,7 +170,6 @@ func (a *addJob) warnAndLiftRestriction(s report.Share) {
 			a.warnf("add.also_shared", "the same content is also shared with %s through %s", who(r.Scope), names.Escape(r.Path))
 		}
 	}
-	a.warnNoLongerRestricted(s, others)
 }
 
 func (a *addJob) warnOptionsDropped() {

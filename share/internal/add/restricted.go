@@ -1,11 +1,16 @@
 package add
 
 import (
+	"cmp"
+	"context"
 	"fmt"
+	"iter"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -13,17 +18,21 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// A directory may contain files that are restricted to fewer people than the directory itself, for example a
-// download that another peer shares only with this peer. If the user adds the directory, Add includes such a
-// file, and warns about it. A scan of a watched directory leaves the file out until the user adds the file or
-// the directory again. A watched single file keeps its previous version.
+// A directory may contain files and directories that are restricted to fewer people than the directory itself, for example a
+// download that another peer shares only with this peer. The directory always leaves them out, and reports them as problems.
+// Only adding their own path lifts their restriction. A watched single file keeps its previous version.
 
-// restrictedError is the reason why a scan leaves a restricted file out.
+// KeyRestricted is the key of the problem of a restricted entry.
+const KeyRestricted = "entry.restricted"
+
+// restrictedError is the reason why a restricted file is left out.
 type restrictedError struct{ who string }
 
 func (e *restrictedError) Error() string {
-	return fmt.Sprintf("it is shared with %s until you add it separately", e.who)
+	return fmt.Sprintf("it is for %s; to pass it on, add or send it separately", e.who)
 }
+
+func (e *restrictedError) ProblemKey() string { return KeyRestricted }
 
 // refuseRestrictedEntry returns why as the error for the entry at path, which the caller then leaves out. With Options.Narrow,
 // it also sets a.refused, so that the whole job fails.
@@ -49,36 +58,149 @@ func (e widerError) Error() string { return string(e) }
 
 func (e widerError) Is(target error) bool { return target == report.ErrRefused }
 
-// restrictedFile describes a file that was restricted to fewer people before this job.
-type restrictedFile struct {
-	path string
-	by   catalog.Record
-}
+// isTypedByUser reports whether the user has named the path of the job, and so may lift its restriction.
+func (a *addJob) isTypedByUser() bool { return a.updatedKey == 0 && !a.options.Narrow }
 
-// restrictedMax is the maximum number of warnings about files that were restricted to fewer people than the new
-// share.
-const restrictedMax = 10
-
-// omitsRestricted reports whether the job leaves out restricted files.
-func (a *addJob) omitsRestricted() bool { return a.updatedKey != 0 || a.options.Narrow }
-
-func (a *addJob) effectiveScope() report.Scope {
+// audience returns the people who can get the files of the job.
+func (a *addJob) audience() report.Scope {
 	scope := a.options.Scope
 	scope.Unlisted = scope.Unlisted || a.editedUnlisted
+	if a.isDir {
+		return a.adder.audienceOfDir(scope)
+	}
 	return scope
 }
 
-// checkRestriction checks whether the new or modified file at path is restricted to fewer people than the share. h is
-// the hashed file, or nil if the file was not hashed yet. If the file must be left out, the error is a
-// restrictedError.
-func (a *addJob) checkRestriction(path string, now disk.Identity, h *catalog.HashedFile) error {
-	ad := a.adder
-	if h == nil && !a.omitsRestricted() || now.Size == 0 {
+// audienceOfDir returns the people who can get a directory that this peer has published with the given scope. A directory for
+// this peer alone is shared for an offer or a link, and so goes to whoever has the code or the link.
+func (ad *Adder) audienceOfDir(scope report.Scope) report.Scope {
+	if ad.Access.IsPrivate(scope) {
+		return report.Scope{Unlisted: true}
+	}
+	return scope
+}
+
+// isMadeForTransfer reports whether r is of the kind that an offer, a link or a pin makes.
+func (ad *Adder) isMadeForTransfer(r catalog.Record) bool {
+	return r.IsForPin() || r.Own && ad.Access.IsPrivate(r.Scope)
+}
+
+// restrictsOtherShares reports whether the scope of r also applies to its files in other shares. A single file for this peer
+// alone may be the user's choice, unless an offer has it.
+func (ad *Adder) restrictsOtherShares(r catalog.Record) bool {
+	isPrivateFile := r.Kind == names.KindFile && ad.Access.IsPrivate(r.Scope)
+	return !ad.isMadeForTransfer(r) || isPrivateFile && !ad.IsOffered(r.Path)
+}
+
+// isWidened reports whether the job would give content with this restriction to more people, although the restriction is not
+// the one that the user has lifted.
+func (a *addJob) isWidened(restriction report.Scope) bool {
+	isLifted := a.lifted != nil && !a.lifted.Wider(restriction)
+	return a.audience().Wider(restriction) && !isLifted
+}
+
+// loadLiftedRestriction sets a.lifted.
+func (a *addJob) loadLiftedRestriction() (err error) {
+	if a.isDir && a.isTypedByUser() {
+		a.lifted, err = a.adder.RestrictionAround(cmp.Or(a.options.MovedFrom, a.path))
+	}
+	return err
+}
+
+// RestrictionOf returns the scope with which path is shared, or the restriction that has outlived its share. It returns nil if
+// there is neither.
+func (ad *Adder) RestrictionOf(path string) (*report.Scope, error) {
+	r, ok, err := ad.Catalog.ByPath(path)
+	if err != nil {
+		return nil, err
+	}
+	if ok && !ad.isMadeForTransfer(r) {
+		return new(ad.Access.PresentScope(r.Share)), nil
+	}
+	return ad.Catalog.RestrictedAt(path)
+}
+
+// RestrictionAround is like RestrictionOf, but also considers the nearest shared directory that contains path, and a private
+// download that does.
+func (ad *Adder) RestrictionAround(path string) (*report.Scope, error) {
+	own, err := ad.RestrictionOf(path)
+	if own != nil || err != nil {
+		return own, err
+	}
+	for dir := range parentDirs(path) {
+		scope, err := ad.RestrictionOf(dir)
+		if err != nil {
+			return nil, err
+		}
+		if scope == nil {
+			continue
+		}
+		r, _, err := ad.Catalog.ByPath(dir)
+		if err != nil || ad.Access.IsPrivate(*scope) || ad.hasPath(r.Key, path) {
+			return scope, err
+		}
+	}
+	return nil, nil
+}
+
+// parentDirs yields the directories that contain an absolute path, the nearest first.
+func parentDirs(path string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for dir := filepath.Dir(path); dir != path && yield(dir); dir = filepath.Dir(dir) {
+			path = dir
+		}
+	}
+}
+
+// hasPath reports whether a share has a file at path, or below it.
+func (ad *Adder) hasPath(key catalog.Key, path string) bool {
+	for range ad.filesAt(key, path) {
+		return true
+	}
+	return false
+}
+
+// filesAt yields the paths of the files that a share has at path, or below it. It ends early if the catalog can't be read.
+func (ad *Adder) filesAt(key catalog.Key, path string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		if _, ok, _ := ad.Catalog.File(key, path); ok {
+			yield(path)
+			return
+		}
+		below := path + string(filepath.Separator)
+		for f, err := range ad.Catalog.FilesFrom(key, below) {
+			if err != nil || !strings.HasPrefix(f.Path, below) || !yield(f.Path) {
+				return
+			}
+		}
+	}
+}
+
+// checkUnchangedFile is like checkRestriction for a file that the previous share has. A scan keeps such a file.
+func (a *addJob) checkUnchangedFile(path string, now disk.Identity, h *catalog.HashedFile) error {
+	if a.updatedKey != 0 {
 		return nil
 	}
-	was, known, err := ad.Catalog.File(a.previous.Key, path)
-	if err != nil || known && h != nil && h.Record.ID == was.ID {
+	if err := a.checkRestriction(path, now, nil); err != nil {
 		return err
+	}
+	if a.audience().Wider(a.adder.Access.PresentScope(a.previous.Share)) {
+		return a.checkRestriction(path, now, h)
+	}
+	return nil
+}
+
+// checkRestriction checks whether the file at path is restricted to fewer people than the share. h is the hashed file, or nil if
+// the file was not hashed yet. If the file must be left out, the error is a restrictedError.
+func (a *addJob) checkRestriction(path string, now disk.Identity, h *catalog.HashedFile) error {
+	ad := a.adder
+	known := false // true if a scan finds a file that the share has already
+	if a.updatedKey != 0 {
+		was, ok, err := ad.Catalog.File(a.previous.Key, path)
+		if err != nil || ok && h != nil && h.Record.ID == was.ID {
+			return err
+		}
+		known = ok
 	}
 	if h == nil { // the file was not hashed yet, so first check whether its path is restricted
 		meantAt := a.findPathRestriction
@@ -100,26 +222,21 @@ func (a *addJob) checkRestriction(path string, now disk.Identity, h *catalog.Has
 	if known {
 		at = ""
 	}
-	by, err := a.findNarrowerShare(at, now, h.Record.ID)
-	switch {
-	case by == nil || err != nil:
+	restriction, err := a.findContentRestriction(at, now, h.Record.ID)
+	if restriction == nil || err != nil {
 		return err
-	case !a.omitsRestricted():
-		a.progress.Exclusive(func() {
-			if len(a.widened) < restrictedMax {
-				a.widened = append(a.widened, restrictedFile{path, *by})
-			}
-		})
-		return nil
 	}
 	ad.omitted.put(path, now, h.Record.ID)
-	return a.refuseRestrictedEntry(path, &restrictedError{ad.Access.DescribeScope(by.Scope)})
+	return a.refuseRestrictedEntry(path, &restrictedError{ad.describeAudience(*restriction)})
 }
 
-// findNarrowerShare returns another share that offers the same file to fewer people than the new share would. If there is only
-// a recorded restriction of the file or of its path, the result has that scope and no path. The result is nil if the new share
-// offers the file to no more people than before.
-func (a *addJob) findNarrowerShare(path string, now disk.Identity, id content.ID) (by *catalog.Record, err error) {
+// findContentRestriction returns the scope of another share that offers the same file to fewer people than the new share would,
+// or a recorded restriction of the file or of its path. It returns nil if the new share offers the file to no more people than
+// before.
+func (a *addJob) findContentRestriction(path string, now disk.Identity, id content.ID) (narrower *report.Scope, err error) {
+	if now.Size == 0 { // all empty files have the same content
+		return nil, nil
+	}
 	ad := a.adder
 	if a.options.Scope.ByID {
 		if _, isPinned, err := ad.Catalog.Replicas.GetStored(id); isPinned || err != nil {
@@ -131,30 +248,34 @@ func (a *addJob) findNarrowerShare(path string, now disk.Identity, id content.ID
 		return nil, err
 	}
 	for i, r := range shares {
+		restricts := ad.restrictsOtherShares(r)
 		if r.HeldBack != a.options.HeldBack {
 			r.Scope = ad.Access.PresentScope(r.Share)
 		}
-		if !a.effectiveScope().Wider(r.Scope) {
+		if !a.audience().Wider(r.Scope) {
 			return nil, nil // through the share r, the same people can already download the file
+		}
+		if !restricts || !a.isWidened(r.Scope) {
+			continue
 		}
 		// Many directories may have a copy of the same file, such as a licence. So the restriction of a
 		// directory only counts if the directory contains this very file, or if the directory's scope
 		// includes only this peer.
 		if r.Kind == names.KindFile || ad.Access.IsPrivate(r.Scope) || files[i].Identity.SameFile(now) {
-			by = &r
+			narrower = &r.Scope
 		}
 	}
-	if by != nil {
-		return by, nil
+	if narrower != nil {
+		return narrower, nil
 	}
 	known, err := ad.Catalog.RestrictedFile(path, id)
-	if a.omitsRestricted() && a.options.HeldBack == "" && ad.Catalog.IsHeldBack(id) {
+	if a.options.HeldBack == "" && ad.Catalog.IsHeldBack(id) {
 		known = &report.Scope{To: ad.Access.Node.ID()}
 	}
-	if err != nil || known == nil || !a.effectiveScope().Wider(*known) {
+	if err != nil || known == nil || !a.isWidened(*known) {
 		return nil, err
 	}
-	return &catalog.Record{Share: report.Share{Scope: *known}}, nil
+	return known, nil
 }
 
 // findPathRestriction returns a *restrictedError if the file or directory at path is restricted to fewer people than the
@@ -168,57 +289,61 @@ func (a *addJob) findPathRestriction(path string) (*restrictedError, error) {
 	if err != nil {
 		return nil, err
 	}
-	if ok {
+	if ok && a.adder.restrictsOtherShares(r) {
 		known = &r.Scope
 	}
-	if known != nil && a.effectiveScope().Wider(*known) {
-		return &restrictedError{a.adder.Access.DescribeScope(*known)}, nil
+	if known != nil && a.audience().Wider(*known) {
+		return &restrictedError{a.adder.describeAudience(*known)}, nil
 	}
 	return a.findDownloadRestriction(path)
 }
 
 // findDownloadRestriction is like findPathRestriction, but considers only downloads that are being saved at path.
 func (a *addJob) findDownloadRestriction(path string) (*restrictedError, error) {
-	if scope, comes := a.adder.Access.FindArrival(path, a.effectiveScope()); comes {
-		return &restrictedError{a.adder.Access.DescribeScope(scope)}, nil
+	if scope, comes := a.adder.Access.FindArrival(path, a.audience()); comes {
+		return &restrictedError{a.adder.describeAudience(scope)}, nil
 	}
 	return nil, nil
 }
 
-// checkDirRestriction checks whether a directory that the walk has found is restricted to fewer people than the share.
-// If the directory must be left out, the error is a restrictedError.
-func (a *addJob) checkDirRestriction(local string) error {
+// checkEntryPath checks whether the path of an entry that the walk has found is restricted to fewer people than the
+// share. If the entry must be left out, the error is a restrictedError.
+func (a *addJob) checkEntryPath(local string) error {
 	path := filepath.Join(a.path, filepath.FromSlash(local))
 	why, err := a.findPathRestriction(path)
 	if why == nil || err != nil {
 		return err
 	}
-	for f, err := range a.adder.Catalog.FilesFrom(a.previous.Key, path+string(filepath.Separator)) {
-		if err == nil && strings.HasPrefix(f.Path, path+string(filepath.Separator)) {
-			return nil // the previous share already contained this directory, so don't leave it out now
-		}
-		break
+	if a.updatedKey != 0 && a.adder.hasPath(a.previous.Key, path) {
+		return nil // a scan keeps what the share has already
 	}
 	return a.refuseRestrictedEntry(path, why)
 }
 
-// warnNoLongerRestricted warns about the files in a.widened: they were restricted to fewer people before, and more people can
-// download them now. It skips files inside the shares in alreadyWarned.
-func (a *addJob) warnNoLongerRestricted(s report.Share, alreadyWarned []catalog.Record) {
-	for _, f := range a.widened {
-		covered := false
-		for _, r := range alreadyWarned {
-			covered = covered || f.path == r.Path || strings.HasPrefix(f.path, r.Path+string(filepath.Separator))
-		}
-		switch {
-		case covered:
-		case f.by.Path == "":
-			a.warnf("add.now_wider", "%s is shared with %s, but now also with %s", names.Escape(f.path), a.adder.Access.DescribeScope(f.by.Scope), a.adder.Access.DescribeScope(s.Scope))
-		default:
-			a.warnf("add.now_wider", "%s has the same content as a file shared with %s (%s), but is now also shared with %s",
-				names.Escape(f.path), a.adder.Access.DescribeScope(f.by.Scope), names.Escape(f.by.Path), a.adder.Access.DescribeScope(s.Scope))
-		}
+// describeAudience returns the people of a scope, with the names of contacts.
+func (ad *Adder) describeAudience(scope report.Scope) string {
+	if ad.Access.IsPrivate(scope) {
+		return ad.Access.DescribeScope(scope)
 	}
+	return scope.WhoNamed(ad.NamePeer)
+}
+
+// NewEntryCheck returns a function that returns an error for each entry of the directory dir that an offer must leave out
+// because it is restricted. It is for a directory that is not entered into the catalog.
+func (ad *Adder) NewEntryCheck(ctx context.Context, dir string) (func(local string, isDir bool) error, error) {
+	a := &addJob{adder: ad, path: dir, isDir: true, options: Options{Scope: report.Scope{To: ad.Access.Node.ID()}}, progress: report.NewMeter(nil, report.PhaseHashing)}
+	needsHashes, err := ad.Catalog.HasRestrictions()
+	return func(local string, isDir bool) error {
+		if err := a.checkEntryPath(local); err != nil || isDir || !needsHashes {
+			return err
+		}
+		path := filepath.Join(dir, filepath.FromSlash(local))
+		h, err := a.hashWithRetries(ctx, path, true, func(flag int) (*os.File, error) { return osfile.OpenFile(path, flag, 0) })
+		if err != nil {
+			return err
+		}
+		return a.checkRestriction(path, h.Record.Identity, &h)
+	}, cmp.Or(err, a.loadLiftedRestriction())
 }
 
 // omittedMax limits how many of the files that scans have left out are remembered. If there are more, some

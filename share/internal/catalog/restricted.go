@@ -72,6 +72,11 @@ func (c *Catalog) Restrict(path string, scope report.Scope, ids ...content.ID) e
 	})
 }
 
+// HasRestrictions reports whether Restrict has ever recorded a scope.
+func (c *Catalog) HasRestrictions() (bool, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) { return tx.Bucket(bucketRestricted) != nil, nil })
+}
+
 // RestrictedAt returns the recorded scope of path, or nil if there is none.
 func (c *Catalog) RestrictedAt(path string) (*report.Scope, error) {
 	return c.recordedRestriction(func() [][]byte { return [][]byte{restrictionKeyOfPath(path)} })

@@ -24,6 +24,12 @@ func (c *Catalog) Revise(r Record, changed []HashedFile, gone []string) (dropped
 	})
 }
 
+// Attach records further files for a live share. They are served like its other files, and go with it. Attach returns
+// ErrReplaced if the share was removed.
+func (c *Catalog) Attach(key Key, files []HashedFile) error {
+	return c.updateShareUnlessRemoved(key, ErrReplaced, func(tx *bbolt.Tx, _ Record) error { return putFiles(tx, key, files) })
+}
+
 // changeFileRecords records the changed files of a share and deletes those in gone. It returns the deleted and
 // replaced records.
 func changeFileRecords(tx *bbolt.Tx, key Key, changed []HashedFile, gone []string) (dropped []FileRecord, err error) {

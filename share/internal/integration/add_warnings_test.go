@@ -28,9 +28,9 @@ func TestAddTellsWhoMayHaveItNow(t *testing.T) {
 	}{
 		{"docs/letter.txt", to, ""},
 		{"docs/letter.txt", to, ""},
-		{"docs", report.Scope{}, "letter.txt is shared with " + bob.ID().String() + " only, but the same content is now also shared with everybody"},
+		{"docs", report.Scope{}, "left out letter.txt: it is for "},
 		{"docs", to, ""},
-		{"copy.txt", report.Scope{LANOnly: true}, "letter.txt is shared with"},
+		{"copy.txt", report.Scope{LANOnly: true}, "letter.txt is shared with " + bob.ID().String() + " only, but the same content is now also shared with"},
 		{"docs/letter.txt", to, "the same content is"},
 		{"docs/letter.txt", report.Scope{To: p.ID()}, "it was shared with " + bob.ID().String() + " only and is now shared with you only"},
 		{"docs/letter.txt", report.Scope{}, "it was shared with you only and is now shared with everybody"},

@@ -24,8 +24,8 @@ type Config struct {
 	Policy report.InboxPolicy
 	// Friend reports whether a peer has a petname, and Blocked whether it is blocked.
 	Friend, Blocked func(peer.ID) bool
-	// Items returns the files and directories that exist at the given paths now.
-	Items func(ctx context.Context, paths []string) ([]report.OfferItem, error)
+	// Items returns the files and directories that exist at the paths of an offer now, without entries that are new.
+	Items func(ctx context.Context, offerID string, paths []string) ([]report.OfferItem, error)
 	// Unchanged returns the files at the given paths with their IDs. It returns nil if there are directories, or
 	// files that have changed since they were hashed.
 	Unchanged func(ctx context.Context, paths []string) []report.OfferItem
@@ -74,6 +74,7 @@ func Open(cfg Config) (*Desk, error) {
 	for _, s := range b.Sent {
 		s.desk = d
 	}
+	d.removeUnusedPaths()
 	return d, nil
 }
 

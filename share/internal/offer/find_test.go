@@ -66,7 +66,7 @@ func TestARequestSurvivesALostConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.New(t, 2)
 		ann, bob := openDesk(t, nodes[0]), openDesk(t, nodes[1])
-		ann.cfg.Items = func(context.Context, []string) ([]report.OfferItem, error) {
+		ann.cfg.Items = func(context.Context, string, []string) ([]report.OfferItem, error) {
 			return []report.OfferItem{{Name: "letter", Kind: names.KindFile, ID: content.Root([]byte("hello")), Size: 5}}, nil
 		}
 		var asked atomic.Int32

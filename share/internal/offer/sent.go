@@ -348,6 +348,9 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	unneeded := d.passPathsToOtherOffers(s.Shares)
 	s.Paths, s.Shares, s.items, s.Former = nil, nil, nil, nil
 	err := d.saveOffers()
+	if err == nil {
+		d.RemovePaths(s.ID)
+	}
 	d.unsharePaths(unneeded)
 	d.changed.Ring()
 	if !s.Keep { // ignore the error, because the offer ends with this process anyway

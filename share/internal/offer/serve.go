@@ -126,7 +126,7 @@ func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p pee
 			s.recordDownloadStopped(p)
 			return err
 		}
-	} else if items, err = d.cfg.Items(ctx, paths); err != nil {
+	} else if items, err = d.cfg.Items(ctx, s.ID, paths); err != nil {
 		d.cfg.Log.Warn("the offered files can't be sent", "err", err)
 		return wire.WriteLine(stream, message{Error: errorFilesGone})
 	}

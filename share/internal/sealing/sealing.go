@@ -23,14 +23,21 @@ import (
 	"github.com/p2pshare/p2pshare/share/seal"
 )
 
+// Selection says which entries of a directory are sealed.
+type Selection struct {
+	Hidden  bool
+	Exclude []string
+	// Check, if set, returns an error for an entry that must be left out as a problem.
+	Check func(local string, isDir bool) error
+}
+
 // Seal encrypts the file or directory at path, and writes the sealed data to w. The name in the returned head
 // is that of path, and Made and Readers are not set. Files of a directory that can't be read are left out and
-// reported as problems. The arguments hidden and exclude are the options with which a directory was shared. The
-// argument progress may be nil.
+// reported as problems. The argument progress may be nil.
 //
 // If w is a file, Seal first checks the free space on its disk. It returns ErrNoSpace if there is too little,
 // ErrModified if a file changes or disappears in the meantime, and ErrNotShareable for special files.
-func Seal(ctx context.Context, path string, hidden bool, exclude []string, w io.Writer, progress func(report.Progress)) (seal.Head, *report.Problems, error) {
+func Seal(ctx context.Context, path string, chosen Selection, w io.Writer, progress func(report.Progress)) (seal.Head, *report.Problems, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return seal.Head{}, nil, err
@@ -43,7 +50,7 @@ func Seal(ctx context.Context, path string, hidden bool, exclude []string, w io.
 	var head seal.Head
 	switch {
 	case info.IsDir():
-		head, err = j.sealDir(path, info, hidden, exclude)
+		head, err = j.sealDir(path, info, chosen)
 	case info.Mode().IsRegular():
 		head, err = j.sealFile(path, info)
 	default:
@@ -88,8 +95,8 @@ func (j *job) sealFile(path string, info fs.FileInfo) (seal.Head, error) {
 	return seal.WriteFile(j.w, info.Size(), in)
 }
 
-func (j *job) sealDir(path string, info fs.FileInfo, hidden bool, exclude []string) (seal.Head, error) {
-	excluded, err := disk.ReadPatterns(exclude)
+func (j *job) sealDir(path string, info fs.FileInfo, chosen Selection) (seal.Head, error) {
+	excluded, err := disk.ReadPatterns(chosen.Exclude)
 	if err != nil {
 		return seal.Head{}, err
 	}
@@ -101,11 +108,16 @@ func (j *job) sealDir(path string, info fs.FileInfo, hidden bool, exclude []stri
 	var total int64
 	var entries []names.Entry
 	attrs := []disk.Attrs{disk.DirAttrs(disk.AttrsRoot, info.Mode())}
+	check := chosen.Check
+	if check == nil {
+		check = func(string, bool) error { return nil }
+	}
 	walked := map[names.Path]disk.WalkEntry{}
-	w := &disk.Walker{Root: root, Hidden: hidden, Exclude: excluded, Problem: j.problems.Add,
+	w := &disk.Walker{Root: root, Hidden: chosen.Hidden, Exclude: excluded, Problem: j.problems.Add,
 		Skip: func(local string, _ disk.Identity, dir bool) bool {
 			return dir && node.IsHome(filepath.Join(path, filepath.FromSlash(local)))
 		},
+		Meant: func(local string) error { return check(local, true) },
 		Visit: func(e disk.WalkEntry) error {
 			if e.Dir {
 				attrs = append(attrs, disk.DirAttrs(e.Path, e.Info.Mode()))
@@ -115,11 +127,14 @@ func (j *job) sealDir(path string, info fs.FileInfo, hidden bool, exclude []stri
 				return nil
 			}
 			f, err := root.Open(e.Local)
+			if err == nil {
+				f.Close()
+				err = check(e.Local, false)
+			}
 			if err != nil {
 				j.problems.Add(report.ProblemOf(e.Local, err))
 				return nil
 			}
-			f.Close()
 			attrs = append(attrs, disk.AttrsOf(e.Path, e.Info, disk.IdentityOf(e.Info)))
 			entries = append(entries, names.Entry{Path: e.Path, Kind: names.KindFile, Size: e.Info.Size(), Executable: e.Info.Mode()&0o100 != 0})
 			walked[e.Path] = e
@@ -133,7 +148,7 @@ func (j *job) sealDir(path string, info fs.FileInfo, hidden bool, exclude []stri
 		return seal.Head{}, err
 	}
 	encoded := encodeAttrs(attrs)
-	j.original = names.Original{Attrs: content.Root(encoded), Hidden: hidden}
+	j.original = names.Original{Attrs: content.Root(encoded), Hidden: chosen.Hidden}
 	return seal.WriteDir(j.w, entries, encoded, func(p names.Path) (io.ReadCloser, error) {
 		f, err := root.Open(walked[p].Local)
 		if errors.Is(err, fs.ErrNotExist) {

@@ -1,0 +1,221 @@
+package add
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"iter"
+	"maps"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/listing"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// A part of a shared directory is made from its listing alone. So it never has a file, or a version of a file, that the
+// directory did not have.
+
+// selection says which entries a part keeps.
+type selection struct {
+	drops        func(p names.Path, isDir bool) bool
+	keepsEmptied bool // a directory that loses all of its entries stays as an empty one
+}
+
+// replacedTries is how often a part is made if its directory gets a new version meanwhile.
+const replacedTries = 3
+
+// SharePart returns the part of the shared directory at path whose paths are in kept, and the number of files that it
+// lacks. The part is served by its ID to the same peers as the directory, until the directory is added again or removed.
+func (ad *Adder) SharePart(ctx context.Context, path string, kept listing.PathSet) (part report.Share, lacking int64, err error) {
+	chosen := selection{drops: func(p names.Path, isDir bool) bool { return !kept.Has(p, isDir) }, keepsEmptied: true}
+	err = ad.retryWithShare(path, func(r catalog.Record) error {
+		part, lacking = r.Share, 0
+		return ad.makePart(ctx, r.Share, chosen, func(made report.Share, lists []catalog.HashedFile) error {
+			part, lacking = made, r.Files-made.Files
+			return ad.Catalog.Attach(r.Key, lists)
+		})
+	})
+	return part, lacking, err
+}
+
+// retryWithShare calls work with the share of path, and again if work finds that the share was replaced.
+func (ad *Adder) retryWithShare(path string, work func(catalog.Record) error) error {
+	for try := 1; ; try++ {
+		r, ok, err := ad.Catalog.ByPath(path)
+		if err != nil {
+			return err
+		}
+		if !ok {
+			return report.ErrNotShared
+		}
+		err = work(r)
+		mayBeReplaced := errors.Is(err, catalog.ErrReplaced) || errors.Is(err, fs.ErrNotExist)
+		if !mayBeReplaced || try == replacedTries {
+			return err
+		}
+	}
+}
+
+// takeOutOfWiderDirs takes the restricted share s out of the user's directories that give it to more people.
+func (a *addJob) takeOutOfWiderDirs(ctx context.Context, s report.Share) {
+	ad := a.adder
+	if s.Scope.Public() || s.Scope.ByID || ad.Access.IsPrivate(s.Scope) {
+		return
+	}
+	ad.takingOut.Lock()
+	defer ad.takingOut.Unlock()
+	for dir := range parentDirs(s.Path) {
+		err := ad.retryWithShare(dir, func(r catalog.Record) error {
+			isUsersDir := r.Own && !r.IsForPin() && r.HeldBack == s.HeldBack
+			if !isUsersDir || !ad.audienceOfDir(r.Scope).Wider(s.Scope) || !ad.hasPath(r.Key, s.Path) {
+				return nil
+			}
+			return a.publishWithout(ctx, r, s)
+		})
+		if err != nil && !errors.Is(err, report.ErrNotShared) { // the caller warns that the directory still has it
+			ad.Log.Warn("taking a restricted path out of its shared folder failed", "path", s.Path, "err", err)
+		}
+	}
+}
+
+// publishWithout publishes a new version of the directory old, which lacks the share inner.
+func (a *addJob) publishWithout(ctx context.Context, old catalog.Record, inner report.Share) error {
+	ad := a.adder
+	local, err := filepath.Rel(old.Path, inner.Path)
+	if err != nil {
+		return err
+	}
+	local = filepath.ToSlash(local)
+	taken, err := names.ParsePath(local)
+	if err != nil {
+		return err
+	}
+	chosen := selection{keepsEmptied: inner.Kind == names.KindDir} // as in a walk, so that the next one finds no change
+	chosen.drops = func(p names.Path, _ bool) bool { return p == taken || strings.HasPrefix(string(p), string(taken)+"/") }
+	return ad.makePart(ctx, old.Share, chosen, func(part report.Share, lists []catalog.HashedFile) error {
+		problems := report.Problems{First: slices.Clone(old.Problems), Count: old.ProblemCount}
+		problems.Add(report.ProblemOf(local, &restrictedError{ad.describeAudience(inner.Scope)}))
+		r := old
+		r.Share = part
+		r.Problems, r.ProblemCount = problems.First, problems.Count
+		gone := slices.AppendSeq([]string{ad.Listings.Path(old.ID), ad.Listings.Path(old.Attrs)}, ad.filesAt(old.Key, inner.Path))
+		if err := ad.Publisher.Revise(old, r, lists, gone); err != nil {
+			return err
+		}
+		a.warnf("add.taken_out", "%s is now shared without it, and has a new link", names.Escape(old.Path))
+		return nil
+	})
+}
+
+// makePart stores the listing and the attributes of a part of the directory s, and calls record, which must enter them into
+// the catalog. It does nothing if the part is the whole directory.
+func (ad *Adder) makePart(ctx context.Context, s report.Share, chosen selection, record func(report.Share, []catalog.HashedFile) error) error {
+	whole, err := ad.Listings.Open(s.ID)
+	if err != nil {
+		return err
+	}
+	defer whole.Close()
+	cut, err := planCut(whole.Entries(), chosen)
+	if err != nil || len(cut.dropped) == 0 {
+		return err
+	}
+	var files [4]*listing.File
+	for i := range files {
+		if files[i], err = ad.Listings.Create(); err != nil {
+			return err
+		}
+		defer files[i].Discard()
+	}
+	list, attrs, emptied, noAttrs := files[0], files[1], files[2], files[3]
+	for _, dir := range cut.emptied {
+		if err := emptied.Write(names.Entry{Path: dir, Kind: names.KindDir}); err != nil {
+			return err
+		}
+	}
+	if _, err := list.Patch(whole, emptied, slices.Sorted(slices.Values(slices.Concat(cut.dropped, cut.emptied)))); err != nil {
+		return err
+	}
+	if err := ad.writeAttrsWithout(attrs, s.Attrs, noAttrs, cut.dropped); err != nil {
+		return err
+	}
+	kept, err := list.Keep(ctx)
+	if err != nil {
+		return err
+	}
+	lists := []catalog.HashedFile{kept}
+	s.ID, s.Attrs = kept.Record.ID, content.ID{}
+	s.Size, s.Files = s.Size-cut.size, s.Files-cut.files
+	if attrs.Size() > 0 {
+		if kept, err = attrs.Keep(ctx); err != nil {
+			return err
+		}
+		lists, s.Attrs = append(lists, kept), kept.Record.ID
+	}
+	return record(s, lists)
+}
+
+// writeAttrsWithout copies the stored attributes with this ID, which may be zero, except those of the dropped paths.
+func (ad *Adder) writeAttrsWithout(to *listing.File, id content.ID, empty *listing.File, dropped []names.Path) error {
+	if id.IsZero() {
+		return nil
+	}
+	all, err := ad.Listings.Open(id)
+	if err != nil {
+		return err
+	}
+	defer all.Close()
+	return to.PatchAttrs(all, empty, dropped)
+}
+
+// listingCut is the difference between a directory and a part of it.
+type listingCut struct {
+	dropped     []names.Path // sorted; includes the directories above dropped entries that go with them
+	emptied     []names.Path // sorted; directories that the part lists as empty ones
+	files, size int64        // of the dropped files
+}
+
+func planCut(entries iter.Seq2[names.Entry, error], chosen selection) (cut listingCut, _ error) {
+	dropped, emptied, filled := map[names.Path]bool{}, map[names.Path]bool{}, map[names.Path]bool{}
+	markFilled := func(p names.Path) {
+		for dir := parentOf(p); dir != "" && !filled[dir]; dir = parentOf(dir) {
+			filled[dir] = true
+		}
+	}
+	for e, err := range entries {
+		if err != nil {
+			return cut, err
+		}
+		if !chosen.drops(e.Path, e.Kind == names.KindDir) {
+			markFilled(e.Path)
+			continue
+		}
+		dropped[e.Path] = true
+		if e.Kind == names.KindFile {
+			cut.files++
+			cut.size += e.Size
+		}
+		dir := parentOf(e.Path)
+		for ; dir != "" && chosen.drops(dir, true); dir = parentOf(dir) {
+			dropped[dir] = true
+		}
+		if dir != "" && chosen.keepsEmptied {
+			emptied[dir] = true
+			markFilled(dir)
+		}
+	}
+	maps.DeleteFunc(emptied, func(dir names.Path, _ bool) bool { return filled[dir] })
+	cut.dropped, cut.emptied = slices.Sorted(maps.Keys(dropped)), slices.Sorted(maps.Keys(emptied))
+	return cut, nil
+}
+
+// parentOf returns the directory of an entry, or "" at the top.
+func parentOf(p names.Path) names.Path {
+	dir, _ := path.Split(string(p))
+	return names.Path(strings.TrimSuffix(dir, "/"))
+}

@@ -1,0 +1,66 @@
+package offer
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"os"
+	"path/filepath"
+
+	"github.com/p2pshare/p2pshare/node/osfile"
+)
+
+// The paths in the directories of an offer are too many for the book, which is written at each change. So each directory has a
+// file, offered/OFFER/DIRECTORY, which lasts as long as its offer is open. The desk does not look into it.
+const pathsDirName = "offered"
+
+// digestForFileName returns a file name for any text. The ID of an offer may come from another peer.
+func digestForFileName(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(sum[:12])
+}
+
+func (d *Desk) pathsDir(id string) string {
+	return filepath.Join(d.cfg.Dir, pathsDirName, digestForFileName(id))
+}
+
+// SavePaths stores the paths that an offer has in the directory dir. The offer need not exist yet.
+func (d *Desk) SavePaths(id, dir string, paths []byte) error {
+	if err := os.MkdirAll(d.pathsDir(id), 0o700); err != nil {
+		return err
+	}
+	return osfile.WriteFile(filepath.Join(d.pathsDir(id), digestForFileName(dir)), paths)
+}
+
+// LoadPaths returns what SavePaths has stored, or fs.ErrNotExist.
+func (d *Desk) LoadPaths(id, dir string) ([]byte, error) {
+	return os.ReadFile(filepath.Join(d.pathsDir(id), digestForFileName(dir)))
+}
+
+// RemovePaths removes what SavePaths has stored for an offer. After an error, the next Open tries again.
+func (d *Desk) RemovePaths(id string) { os.RemoveAll(d.pathsDir(id)) }
+
+// removeUnusedPaths removes the paths that a killed process has left behind.
+func (d *Desk) removeUnusedPaths() {
+	used := map[string]bool{}
+	for _, s := range d.store.Sent {
+		used[digestForFileName(s.ID)] = s.isOpen()
+	}
+	all := filepath.Join(d.cfg.Dir, pathsDirName)
+	entries, _ := os.ReadDir(all) // it exists only after a directory was sent
+	for _, e := range entries {
+		if !used[e.Name()] {
+			os.RemoveAll(filepath.Join(all, e.Name()))
+		}
+	}
+}
+
+// RecordLaterFiles sets the field LaterFiles of an offer, if that is open.
+func (d *Desk) RecordLaterFiles(id string, count int64) {
+	d.withOpenOffer(id, func(s *sentOffer) error {
+		if s.LaterFiles == count {
+			return nil
+		}
+		s.LaterFiles = count
+		return d.saveOffers()
+	})
+}
