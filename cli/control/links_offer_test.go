@@ -226,3 +226,32 @@ func TestOfferLinkOfATextIsTakenWhenItIsSeen(t *testing.T) {
 		t.Errorf("the page of a text:\n%s", page)
 	}
 }
+
+func TestOfferLinkHasNoLaterFiles(t *testing.T) {
+	p := startRunning(t)
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "plan.txt"), []byte("monday"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	o, err := p.lib.Send(t.Context(), share.SendOptions{Paths: []string{dir}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "passport.jpg"), []byte("face"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	items, err := p.lib.OfferedItems(t.Context(), o.ID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := items[0]
+	b, _, taken := offeredLink(t, p, links.OfferLink{Items: []share.Meant{share.NewMeant(d.Name, d.ID, d.Kind, d.Size)}})
+	if status, _, _ := b.do("GET", "/file/0?path=passport.jpg", "", nil); status != 404 {
+		t.Errorf("the later file has the status %d, want 404", status)
+	}
+	status, archive, _ := b.do("GET", "/all.zip", "", nil)
+	if status != 200 || !strings.Contains(archive, "plan.txt") || strings.Contains(archive, "passport.jpg") {
+		t.Fatalf("the archive has the status %d, and is %q", status, archive)
+	}
+	<-taken
+}

@@ -51,7 +51,7 @@ func TestFilesStayInTheirClosedNetwork(t *testing.T) {
 	lab.NoError(t, os.Remove(filepath.Join(ann.Home, "config.toml")))
 	ann.Serve(t, "daemon")
 	checkHeldBack(eve)
-	ann.expect(0, "p2pshare add memo.pdf", "stays shared only in another closed network")
+	ann.expect(0, "p2pshare add memo.pdf", "only in another closed network; --drop-restrictions")
 	ann.typeLine(0, "p2pshare add memo.pdf --drop-restrictions")
 	eve.typeLine(0, "p2pshare get memo.pdf")
 }

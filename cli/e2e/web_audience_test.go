@@ -64,3 +64,24 @@ func TestPageSaysWhoCanDownload(t *testing.T) {
 	}
 	b.CheckNoProblems()
 }
+
+func TestPageAsksBeforeItTakesAName(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "takes a browser and some seconds")
+	b := lab.StartChromium(t)
+	here := lab.NewPeer(t, lab.Loopback...)
+	here.Serve(t, "daemon", "--folder", filepath.Join(here.Dir, "p2pshare"))
+	old, dropped := filepath.Join(here.Dir, "tax.pdf"), filepath.Join(t.TempDir(), "tax.pdf")
+	lab.WriteRandom(t, old, 1000, "old")
+	lab.WriteRandom(t, dropped, 2000, "new")
+	here.Must(t, "add", old)
+	openWeb(t, b, here)
+	b.Await("the share", `document.querySelector('#shares-list h3')?.checkVisibility()`)
+	b.DropFiles(dropped)
+	b.Await("the question", `/This name already belongs to your share .*tax.pdf/.test(document.querySelector('dialog[open]')?.textContent)`)
+	if r := here.RunPlain(t, "ls"); len(r.Events) != 1 {
+		t.Fatalf("before the answer, the shares are %v", r.Events)
+	}
+	b.Run(`document.querySelector('dialog[open] button.main').click()`)
+	b.Await("its link", `/^p2pshare:/.test(document.querySelector('#just-shared input')?.value)`)
+}
