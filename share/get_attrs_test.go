@@ -92,7 +92,7 @@ func TestGetDirectorySetsTimesAndModes(t *testing.T) {
 	// A part of the directory gets its attributes too. It is downloaded into an existing directory, from the
 	// first receiver only.
 	sharer.lib.Remove(t.Context(), root)
-	second.write(t, "tree/other", nil)
+	second.write(t, "tree/.DS_Store", nil)
 	part, err := second.get(t, s.ID.String(), GetOptions{Include: []string{"bin/*", "big.bin"}})
 	if err != nil {
 		t.Fatal(err)

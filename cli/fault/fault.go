@@ -97,6 +97,10 @@ type Error struct {
 	// for a name that was not found: similar names on the local network; untrusted text: escape it before
 	// showing
 	Similar []string `json:"similar,omitempty"`
+	// for a download whose target is taken: absolute path of the existing file or directory
+	Existing string `json:"existing,omitempty"`
+	// for a download whose target is taken: absolute path at which it can be saved instead
+	Beside string `json:"beside,omitempty"`
 
 	Kind string `json:"kind,omitempty"` // more specific than Reason, for programs that show their own messages
 	// key of Message, if it is more specific than Kind. The files in cli/language have a text for each key and kind.
@@ -224,7 +228,7 @@ var causes = []struct {
 	{share.ErrNotFound, NotFound, "not_found", "name a bootstrap peer with --bootstrap, or a device that has it with --peer"},
 	{share.ErrPartial, Partial, "partial", "the other files are saved; run the same command again to retry these"},
 	{share.ErrInTheWay, Refused, "in_the_way", "move it away, or save elsewhere with -o PATH"},
-	{share.ErrExists, Refused, "exists", "save elsewhere with -o PATH, or replace it with --force"},
+	{share.ErrExists, Refused, "exists", "save elsewhere with -o PATH"},
 	{syscall.EFBIG, NoSpace, "too_large_for_disk", "a FAT disk has no files of 4 GiB or more: save it on another disk with -o PATH"},
 	{errno.NameTooLong, Failed, "name_too_long", "save it under a shorter name: -o SHORTER"},
 	{share.ErrNotMounted, Refused, "not_mounted", "mount the disk and run the same command again, or name a folder on another one; if the disk is not coming back, remove its line from the file that lists it"},
@@ -342,6 +346,9 @@ func Of(err error) *Error {
 			e.Candidates, e.Partial = ambiguous.Candidates, ambiguous.Partial
 			e.Hint = strings.Replace(e.Hint, "forget NAME", "forget "+QuoteForShell(string(ambiguous.Name)), 1)
 		}
+	}
+	if taken, ok := errors.AsType[*share.ExistsError](err); ok && e.Code == Refused {
+		e.Existing, e.Beside = taken.Path, taken.Beside
 	}
 	if errors.Is(err, share.ErrSenderStopped) {
 		e.Key = "offer.cancelled"

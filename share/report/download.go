@@ -22,7 +22,8 @@ type GetOptions struct {
 	Target string
 	// Output, if set, receives the bytes of a file in order. Nothing is saved.
 	Output io.Writer
-	// Force replaces an existing file that has other content.
+	// Force replaces existing files that have other content, unless they belong to a share of the user. Inside a directory,
+	// they are kept in .p2pshare-old, except for the untouched files of an earlier download.
 	Force bool
 	// SeedFrom lists absolute paths of directories with similar files, for example an older version of the
 	// content. Data that these files have in common with the content is copied and not downloaded. The names
@@ -109,7 +110,48 @@ type Got struct {
 
 	Problems     []Problem `json:"problems,omitempty"`      // the first 20 files of the directory with a problem, sorted by path
 	ProblemCount int64     `json:"problem_count,omitempty"` // number of all files with a problem
+
+	// files of an earlier copy that the user has changed; they stay as they are, so the directory is not verified and not re-shared
+	Edited FileList `json:"edited,omitzero"`
+	// files in the directory that are not part of the download, such as those that only an earlier version had; they stay
+	Extra      FileList `json:"extra,omitzero"`
+	SetAside   FileList `json:"set_aside,omitzero"`     // files that were replaced, and whose earlier content is kept
+	SetAsideIn string   `json:"set_aside_in,omitempty"` // absolute path of the directory in which they are kept
 }
+
+// FileList names files of a directory.
+type FileList struct {
+	Count int64 `json:"count"` // number of all files
+	// paths of the first files, relative to the directory; untrusted text: escape it before showing
+	Names []string `json:"names"`
+}
+
+// A FileList has at most fileListNamesMax names. From fileListAlways on, it only gets short ones, so that a result stays small.
+const (
+	fileListNamesMax  = 1000
+	fileListAlways    = 20
+	fileListShortName = 200
+)
+
+// Add counts a file, and names it if there is room.
+func (l *FileList) Add(path string) {
+	l.Count++
+	hasRoom := len(l.Names) < fileListAlways || len(l.Names) < fileListNamesMax && len(path) <= fileListShortName
+	if hasRoom {
+		l.Names = append(l.Names, path)
+	}
+}
+
+// ExistsError is an ErrExists with a path at which the download can be saved instead.
+type ExistsError struct {
+	Err    error
+	Path   string // absolute path of the existing file or directory
+	Beside string // absolute path that is unused, or has an earlier copy of the same directory
+}
+
+func (e *ExistsError) Error() string { return e.Err.Error() }
+
+func (e *ExistsError) Unwrap() error { return e.Err }
 
 // TakeOptions describe where an offer is saved.
 type TakeOptions struct {

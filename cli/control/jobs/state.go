@@ -49,6 +49,8 @@ type transfer struct {
 	hasData   bool                    // some data has arrived
 	remove    bool                    // the user also wants the partial file deleted
 	beside    string                  // see Transfer.Beside
+	edited    int64                   // see Transfer.Edited
+	asideIn   string                  // see Transfer.SetAsideIn
 	saving    string                  // path at which the last attempt saved the download; empty: nothing was saved yet
 }
 
@@ -109,13 +111,14 @@ func (ts *transfers) recordEnd(t *transfer, got share.Got, err error) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	t.state, t.path, t.savedDir = TransferDone, cmp.Or(got.Path, t.saving), got.Kind == share.KindDir
+	t.edited, t.asideIn = got.Edited.Count, got.SetAsideIn
 	if t.content.IsZero() { // the content of an offer is known only after the download
 		t.content = got.ID
 	}
 	if err != nil {
 		t.state, t.failure = TransferFailed, fault.Of(err)
 		if t.req.Detached && slices.Contains([]string{"exists", "in_the_way"}, t.failure.Kind) && got.Path != "" {
-			t.beside = share.FreeBeside(got.Path)
+			t.beside = cmp.Or(t.failure.Beside, share.FreeBeside(got.Path))
 		}
 	}
 	ended := 0
@@ -292,6 +295,7 @@ func (t *transfer) describeTransfer() *Transfer {
 	}
 	if t.state == TransferDone {
 		line.Done, line.IsDir = line.Total, t.savedDir
+		line.Edited, line.SetAsideIn = t.edited, t.asideIn
 	}
 	return line
 }

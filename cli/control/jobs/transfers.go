@@ -147,6 +147,10 @@ type Transfer struct {
 	// Alternative absolute path to save as. It is set if the download failed because another file already
 	// exists at its path.
 	Beside string `json:"beside,omitempty"`
+	// for a directory that is done: number of files that the user has changed, and that stay as they are
+	Edited int64 `json:"edited,omitempty"`
+	// for a directory that is done: absolute path of the directory in which the replaced files are kept
+	SetAsideIn string `json:"set_aside_in,omitempty"`
 }
 
 // serveDownloadRequest answers POST /transfers. A detached transfer continues after the request, in a goroutine of g,

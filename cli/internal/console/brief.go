@@ -94,5 +94,11 @@ func (c *Console) briefDownloadLine(d *api.Done, where string) string {
 	if hasSavedTraffic(d) {
 		line += ", " + human.Size(d.BytesReceived) + " over the network"
 	}
+	switch {
+	case d.Edited.Count > 0:
+		return line + exceptForEdits
+	case d.Extra.Count > 0:
+		return line + ", every byte of them verified"
+	}
 	return line + ", every byte verified"
 }

@@ -29,7 +29,7 @@ func TestReportJSON(t *testing.T) {
 	c, out, err := newTestConsole()
 	c.JSON = true
 	c.ReportError(fmt.Errorf("%q: %w", "x", share.ErrExists))
-	want := `{"event":"error","code":9,"reason":"refused","message":"\"x\": target exists with other content","hint":"save elsewhere with -o PATH, or replace it with --force"}` + "\n"
+	want := `{"event":"error","code":9,"reason":"refused","message":"\"x\": target exists with other content","hint":"save elsewhere with -o PATH"}` + "\n"
 	if out.String() != want || !strings.HasPrefix(err.String(), "p2pshare: ") {
 		t.Errorf("stdout = %s stderr = %s, want %s and the same for people", out, err, want)
 	}

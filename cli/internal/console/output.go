@@ -120,6 +120,7 @@ func (c *Console) PrintSaved(d *api.Done, stream bool) {
 	case !c.Quiet && !c.JSON:
 		fmt.Fprintln(c.IO.Err, c.errStyle.Rows(downloadLine(d, share.Escape(string(d.Name)))))
 	}
+	c.printDifferences(d)
 }
 
 // The line of a download shows its traffic if compression or existing data has saved 1/savingWorthShowing of its size.
@@ -128,6 +129,8 @@ const savingWorthShowing = 20
 func hasSavedTraffic(d *api.Done) bool {
 	return d.BytesReceived > 0 && d.BytesReceived < d.Size-d.Size/savingWorthShowing && d.BytesFetched > 0
 }
+
+const exceptForEdits = ", except for your edits"
 
 func downloadLine(d *api.Done, where string) string {
 	if d.Already {
@@ -141,6 +144,9 @@ func downloadLine(d *api.Done, where string) string {
 	from := ""
 	if len(d.Sources) > 0 {
 		from = " from " + human.Sources(d.Sources)
+	}
+	if d.Edited.Count > 0 {
+		return line + from + exceptForEdits
 	}
 	if hasSavedTraffic(d) {
 		return line + from + ", " + human.Size(d.BytesReceived) + " over the network" + speedInBrackets(d.BytesReceived, d.Seconds)

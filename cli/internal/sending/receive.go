@@ -127,9 +127,13 @@ func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f Downlo
 			return receiveInBackground(ctx, con, s, client, req)
 		})
 	}
-	return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+	err = connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
 		return receiveOffer(ctx, con, s, use, req)
 	})
+	if req.Target == "" { // without a target, a name that is taken gets a number
+		return err
+	}
+	return console.WithOtherNameHint(err, cmd, code, req.Target)
 }
 
 func (f *DownloadFlags) makeRequest(cmd *cobra.Command) (req jobs.ReceiveRequest, err error) {

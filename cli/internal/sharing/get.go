@@ -28,11 +28,12 @@ import (
 
 type getFlags struct {
 	jobs.GetRequest
-	output     string
-	dir        string // where to save without output; empty: the current directory
-	seedFrom   []string
-	background bool
-	serve      string
+	output      string
+	dir         string // where to save without output; empty: the current directory
+	isOneOfMany bool   // the command has other downloads, to which --force would apply too
+	seedFrom    []string
+	background  bool
+	serve       string
 }
 
 // GetCommand returns the command p2pshare get.
@@ -63,8 +64,9 @@ then contacts, then strangers. If they still disagree, you choose.
 
 The file is saved under its name in the current folder. After an interruption
 the partial file stays, and the same command resumes the download. With -o DIR a
-folder is saved as DIR, or inside DIR if that exists. If DIR is an earlier copy of
-it, the copy is completed, and with --force updated. -o DIR/ makes the folder.
+folder is saved as DIR, or inside DIR if that exists. -o DIR/ makes the folder.
+Your earlier copy of a folder is updated, and your edits in it stay. If something
+else has the name, get offers another one.
 
 If some files of a folder can't be saved, they are listed, the others are saved,
 and the exit code is 12.`,
@@ -90,7 +92,7 @@ and the exit code is 12.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVarP(&f.output, "output", "o", "", "save as this `PATH`, or inside it if it is a folder; - is stdout")
-	flags.BoolVar(&f.Force, "force", false, "replace a different file")
+	flags.BoolVar(&f.Force, "force", false, "replace files that differ; those in a folder are kept in .p2pshare-old")
 	console.AddListFlag(cmd, &f.seedFrom, "seed-from", "copy parts that this `DIR` has instead of downloading them (repeatable)")
 	flags.StringVar(&f.From, "from", "", "accept only files of this `DEVICE`: a device ID or a contact")
 	flags.StringVar(&f.Path, "path", "", "download only this `PATH` in the folder")
@@ -203,17 +205,46 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) (
 		})
 	}
 	err = attempt()
+	typed := what
 	if name := askForSimilarName(cmd.Context(), con, what, err); name != "" {
-		req.What, req.Literal = name, true
+		req.What, req.Literal, typed = name, true, name
 		err = attempt()
 	}
 	if req.Pick, err = askWhichCandidate(cmd.Context(), con, err); err == nil && !req.Pick.IsZero() {
 		err = attempt() // the second attempt has a new timeout, because choosing takes time
 	}
+	if other := askForOtherName(cmd.Context(), con, err); other != "" {
+		req.Dir, req.Target, req.Force = "", other, false
+		err = attempt()
+	}
+	err = console.WithOtherNameHint(err, cmd, typed, f.typedName(req))
 	if isIncompleteCode(what) && !f.Literal {
 		err = console.WithHint(err, "if this is a code, it is incomplete: type all words after its number", fault.NotFound)
 	}
 	return console.WithResumeHint(err, req.Stream)
+}
+
+// typedName returns the text whose end the user has typed as the name of the target, or "".
+func (f *getFlags) typedName(req jobs.GetRequest) string {
+	switch {
+	case f.isOneOfMany:
+		return ""
+	case req.Target != "" && !console.IsDir(req.Target):
+		return req.Target
+	}
+	return cmp.Or(req.Path, req.What)
+}
+
+// askForOtherName offers the path that err suggests in place of a target that is taken. It returns the path if the user accepts it, or "".
+func askForOtherName(ctx context.Context, con *console.Console, err error) string {
+	e := fault.Of(err)
+	if e == nil || e.Beside == "" || !con.IsInteractive() {
+		return ""
+	}
+	if !con.Confirm(ctx, fmt.Sprintf("%s\nSave the download as %q?", e.Message, console.RelativePath(e.Beside))) {
+		return ""
+	}
+	return e.Beside
 }
 
 // isIncompleteCode reports whether the text is the beginning of a code, with at least one word.
@@ -320,7 +351,8 @@ func getInBackground(ctx context.Context, con *console.Console, s *config.Settin
 // printDownload prints the result of a download, and whether others can now download it from this peer.
 func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest, d *api.Done, peerServes bool) {
 	con.PrintSaved(d, req.Stream)
-	if req.Stream || con.JSON || d.ProblemCount > 0 { // a partial directory has another ID and is not re-shared
+	isExact := d.ProblemCount == 0 && d.Edited.Count == 0 // otherwise the directory has another ID, and is not re-shared
+	if req.Stream || con.JSON || !isExact {
 		return
 	}
 	if !con.IsBrief() {

@@ -67,7 +67,7 @@ func getEach(con *console.Console, cmd *cobra.Command, all []string, f getFlags,
 	if f.dir, err = makeOutputDir(con, cmd, f.output); err != nil {
 		return 0, err
 	}
-	f.output = ""
+	f.output, f.isOneOfMany = "", true
 	for _, what := range all {
 		err := runGet(con, cmd, what, f)
 		if cmd.Context().Err() != nil {

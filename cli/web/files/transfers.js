@@ -203,7 +203,7 @@ const ways = [{
   how: one => ({ target: one.beside }),
 }, {
   text: () => t.replace,
-  fits: (one, kind) => kind === 'exists',
+  fits: (one, kind) => kind === 'exists' && one.error?.key !== 'get.other_folder',
   how: async one => await ask(t.replaceAsk(title(one)), t.replaceMeans, t.replaceYes) && { force: true },
 }, {
   text: () => t.askStrangers,
@@ -228,9 +228,17 @@ const ways = [{
  */
 const listOtherSources = one => (one.sources ?? []).filter(source => source.peer !== here.id)
 
+/** @type {(one: any) => string} */
+const describeSaved = one => [
+  size(one.total),
+  (one.content ? t.savedAs : t.savedInto)(among(one.path)), // several files have no common content ID
+  one.edited ? t.editsStay(one.edited) : '',
+  one.set_aside_in ? t.replacedAreIn(among(one.set_aside_in)) : '',
+].filter(Boolean).join(' · ')
+
 function describe(one) {
   switch (one.state) {
-    case 'done': return size(one.total) + ' · ' + (one.content ? t.savedAs : t.savedInto)(among(one.path)) // several files have no common content ID
+    case 'done': return describeSaved(one)
     case 'failed': return ''
     case 'paused': return t.pausedAt(size(one.done), one.total && size(one.total))
   }

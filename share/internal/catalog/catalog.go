@@ -39,7 +39,7 @@ import (
 //	listed     LAN only(1) length(2) peer ID key(8) → expiry(8) commands   listed shares, by Audience; Unix seconds
 //
 // In addition there are the buckets of Replicas (replicarecords.go, replicas.go) and of followed directories
-// (followed.go), and buckets that are created when they are first written (seen.go, shares.go, records.go,
+// (followed.go), and buckets that are created when they are first written (seen.go, saved.go, records.go,
 // restricted.go, network.go).
 //
 // A share is added in stages: first its record with the stage "adding", then its files in batches. The last

@@ -3,7 +3,6 @@ package catalog
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -479,58 +478,4 @@ func (c *Catalog) Overlapping(s report.Share) (found []Record, err error) {
 		return nil
 	})
 	return found, err
-}
-
-// If a user downloads a directory and saves it as DIR, DIR is created. But if DIR exists, the download is
-// saved inside DIR. So the same download, repeated every night, would put a second copy into the first one.
-// To avoid that, the catalog records the directories that downloads have created, in a bucket that is created
-// when it is first written:
-//
-//	targets   SHA-256(path)(32)  → name digest(32) content ID(32)   the last directory that was saved at path
-var bucketTargets = []byte("targets")
-
-const targetsMax = 10_000
-
-// PutTarget records that a download of a directory was saved at path. name and id belong to the downloaded
-// directory.
-func (c *Catalog) PutTarget(path string, name names.Name, id content.ID) error {
-	key, digest := sha256.Sum256([]byte(path)), name.Digest()
-	value := append(digest[:], id[:]...)
-	if c.CompareWithSaved(path, name, id) == SameCopy {
-		return nil
-	}
-	return c.db.Update(func(tx *bbolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists(bucketTargets)
-		if err != nil {
-			return err
-		}
-		return putEvictingRandom(b, key[:], value, targetsMax)
-	})
-}
-
-// Copy is the result of comparing a saved directory with a new download.
-type Copy int
-
-const (
-	NoCopy    Copy = iota // no directory was saved at the path, or an unrelated one
-	OlderCopy             // another version of the same directory: only its name or only its content ID is the same
-	SameCopy              // the name and the content ID are the same
-)
-
-// CompareWithSaved compares a new download with the directory that was last saved at this path. It returns SameCopy if
-// the name and the content ID are the same, and OlderCopy if only one of them is.
-func (c *Catalog) CompareWithSaved(path string, name names.Name, id content.ID) (at Copy) {
-	key, digest := sha256.Sum256([]byte(path)), name.Digest()
-	c.db.View(func(tx *bbolt.Tx) error {
-		value := getOptional(tx, bucketTargets, key[:])
-		named, same := bytes.HasPrefix(value, digest[:]), bytes.HasSuffix(value, id[:])
-		switch {
-		case named && same:
-			at = SameCopy
-		case named || same:
-			at = OlderCopy
-		}
-		return nil
-	})
-	return at
 }

@@ -182,8 +182,11 @@ const (
 	PartialSuffix = ".p2p-part"
 )
 
-// OldDir is the directory for old versions in a followed directory; see package follow. It is never shared.
+// OldDir is the directory for old versions in a followed, synced or downloaded directory. It is never shared.
 const OldDir = ".p2pshare-old"
+
+// OwnDir is the directory in OldDir for files that may exist nowhere else. They are never deleted.
+const OwnDir = "yours"
 
 // HasPartialName reports whether a component of a path looks like the name of a partial file, or is OldDir.
 // In a downloaded directory, such a name could collide with that of a real partial file.

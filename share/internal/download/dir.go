@@ -22,14 +22,15 @@ import (
 )
 
 // saveAndReshareTree saves the files that t selects. A new directory is built as .NAME.p2p-part and renamed when it is
-// complete. An existing directory is completed in place, after all its files were checked.
+// complete. An existing directory is completed or updated in place, after all its files were checked.
 func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, list *listing.File, t *saving.Tree, at target, got *Got) (err error) {
 	d.warnIfSavedInsideCopy(at, list)
 	got.Path, got.Size, got.Files = at.path, t.Size, t.Files
 	if _, err := at.parent.Lstat(at.base); errors.Is(err, fs.ErrNotExist) { // an existing copy may be nearly complete
 		d.sources.ExpectBytes(ctx, t.Size) // more connections open while the attributes are downloaded
 	}
-	if err := d.RememberScope(at.path, c.ID, t.Contents); err != nil {
+	f, err := d.newFolder(c, t, at)
+	if err != nil {
 		return err
 	}
 	// The attributes are downloaded before the files, because the catalog records the modification time of each
@@ -41,16 +42,19 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	if t.Attrs != nil {
 		defer t.Attrs.Discard()
 	}
-	if err := CheckArrived(at.parent, at.base, at.path, t.Save(ctx, at.parent, at.base, at.path)); err != nil {
+	if err := f.saveTree(ctx); err != nil {
 		return err
 	}
-	if at.recorded {
-		if err := d.Catalog.PutTarget(at.path, at.name, c.ID); err != nil {
-			d.Meter.Note("later downloads will not recognize this copy: %s", names.Escape(err.Error()))
+	f.recordEnd(t.Problems.Count == 0 && len(d.options.Include) == 0)
+	f.addDifferencesToResult(got)
+	t.NoteDifferences()
+	got.Already = t.WasComplete() && got.Edited.Count == 0
+	willReshare := d.WillReshare() && !t.Unrecorded && t.Problems.Count+got.Edited.Count == 0
+	if !willReshare {
+		if err := errors.Join(f.keepInClosedNetwork(), f.stopPassingOnEarlier()); err != nil {
+			return err
 		}
 	}
-	t.NoteDifferences()
-	got.Already = t.WasComplete()
 	if got.Problems, got.ProblemCount = t.Problems.First, t.Problems.Count; got.ProblemCount > 0 {
 		got.Files, got.Size = got.Files-got.ProblemCount, got.Size-t.Missing.Load()
 		return t.CheckComplete()
@@ -58,7 +62,7 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	if t.Unrecorded {
 		d.Meter.Note(unrecordedNote)
 	}
-	if t.Unrecorded || !d.WillReshare() {
+	if !willReshare {
 		return nil
 	}
 	attrs, rest, err := t.Keep(ctx)

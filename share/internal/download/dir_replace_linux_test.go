@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -56,8 +57,11 @@ func TestPowerCutWhileADirectoryIsUpdated(t *testing.T) {
 			power := newCutDisk(t, "noauto_da_alloc")
 			getter, _ := librarytest.Start(t, node.Config{})
 			getter.Folder = power.dir
-			getter.Write(t, "tree/mine", []byte("mine"))
+			if err := os.Mkdir(filepath.Join(power.dir, "tree"), 0o755); err != nil {
+				t.Fatal(err)
+			}
 			if force {
+				getter.Write(t, "tree/mine", []byte("mine"))
 				for name := range updated {
 					old[name] = string(sharetest.Bytes(7000, "old "+name))
 					getter.Write(t, filepath.Join("tree", name), []byte(old[name]))
@@ -100,6 +104,15 @@ func TestPowerCutWhileADirectoryIsUpdated(t *testing.T) {
 			o = share.GetOptions{Dir: power.dir, Force: force, Peers: []peer.AddrInfo{sharer.AddrInfo()}}
 			if _, err := getter.Lib.Get(t.Context(), names.What{ID: s.ID}, o); err != nil {
 				t.Fatalf("the next get: %v", err)
+			}
+			for name, want := range old {
+				kept, _ := filepath.Glob(filepath.Join(power.dir, "tree/.p2pshare-old/*", name))
+				if force && !slices.ContainsFunc(kept, func(path string) bool { data, _ := os.ReadFile(path); return string(data) == want }) {
+					t.Errorf("the replaced %s is not kept", name)
+				}
+			}
+			if err := os.RemoveAll(filepath.Join(power.dir, "tree/.p2pshare-old")); err != nil {
+				t.Fatal(err)
 			}
 			updated["mine"] = "mine"
 			defer delete(updated, "mine")

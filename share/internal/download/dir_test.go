@@ -65,6 +65,11 @@ func TestGetDirectoryKeepsWhatDiffers(t *testing.T) {
 	if _, err := getter.Get(t, "album", share.GetOptions{Force: true}); err != nil {
 		t.Fatal(err)
 	}
+	old := filepath.Join(getter.Folder, "album/.p2pshare-old")
+	sharetest.MustHold(t, filepath.Join(old, "yours/a.txt"), []byte("mine"))
+	if err := os.RemoveAll(old); err != nil {
+		t.Fatal(err)
+	}
 	if diff := cmp.Diff(sharetest.ReadTree(t, filepath.Join(sharer.Folder, "album")), sharetest.ReadTree(t, filepath.Join(getter.Folder, "album"))); diff != "" {
 		t.Errorf("the tree differs after Force:\n%s", diff)
 	}

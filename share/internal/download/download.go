@@ -8,8 +8,8 @@
 //	offerKind   offered.go  a file or directory of an offer; offer.go downloads all of them
 //	sealedKind  sealed.go   encrypted content; it wraps one of the other kinds
 //
-// Package follow adds a kind that updates a followed directory. target.go decides where a download is saved, and
-// reshare.go who may download it from this peer.
+// Package follow adds a kind that updates a followed directory. target.go decides where a download is saved,
+// folder.go and ownshares.go what it may change there, and reshare.go who may download it from this peer.
 package download
 
 import (
@@ -24,6 +24,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/access"
@@ -112,6 +113,8 @@ type Download struct {
 	attrsMax   int64                               // size of the largest attributes to download; 0: listing.SizeMax
 	sizeExact  bool                                // the content must have the size of its Candidate
 	copyNumber int                                 // number in the file name, as in "talk (2).mp4"; 0 or 1: none
+	isOffered  bool                                // the download is an item of an offer
+	sender     peer.ID                             // who has made that offer; empty: unknown
 	inHome     bool                                // the target may be in the data directory
 	sealedFile *saving.SealedSource                // see saving.File.Sealed
 	openPlain  func(content.ID, int64) io.ReaderAt // see saving.Job.Plain
@@ -287,7 +290,7 @@ func (d *Download) streamOrSaveFile(ctx context.Context, c resolve.Candidate) (g
 func (d *Download) NewJob() *saving.Job {
 	j := &saving.Job{
 		Sources: d.sources, Meter: d.Meter, Note: d.Meter.Note, Seeds: d.Seeds, Here: d.Files.Copies(d.isDownloadableByOthers()), System: d.System,
-		Replace: d.options.Force, Kept: d.serving.Keep, Plain: d.openPlain, Foreign: true,
+		Kept: d.serving.Keep, Plain: d.openPlain, Foreign: true,
 	}
 	if !d.options.NoServe { // even a node with node.RoleVisitor shares data while it arrives, so that many such nodes can supply each other
 		j.Shared = new(d.Scope)

@@ -37,6 +37,10 @@ func (dl *Downloader) GetItem(ctx context.Context, item Item, o Options) (Got, e
 	d := dl.NewDownload(names.What{ID: item.ID, Kind: item.Kind}, o) // without the name, because the user has not chosen it
 	d.sizeExact = true                                               // a sender must not send more than it has offered
 	d.copyNumber, d.inHome = item.Number, dl.isHolder(item.Offer)
+	d.isOffered = true
+	if item.Sealed == nil { // a sealed offer comes from its holder
+		d.sender = item.Offer.From
+	}
 	var kind Kind = offerKind{PlainKind{d}, item}
 	if s := item.Sealed; s != nil {
 		kind = &sealedKind{Kind: kind, d: d, head: s.Head, data: reader.ResolvedFromOffer(s.Data, o.Peers, d.sources.Patience, d.selfOnlyScope())}
@@ -99,12 +103,11 @@ func (o offerKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listi
 	}
 	defer at.close()
 	if !o.options.Force && at.isTaken() && o.Catalog.CompareWithSaved(at.path, at.name, c.ID) != catalog.SameCopy {
-		return fmt.Errorf("%s: %w", names.Escape(at.path), report.ErrExists)
+		return o.offerOtherName(fmt.Errorf("%s: %w", names.Escape(at.path), report.ErrExists), at.path, nil)
 	}
 	if err := o.Offers.AdmitEntries(o.item.Offer, t.Created); err != nil {
 		return err
 	}
-	at.recorded = true
 	return o.saveAndReshareTree(ctx, c, list, t, at, got)
 }
 

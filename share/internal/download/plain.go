@@ -107,14 +107,11 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 	}
 	defer at.close()
 	got.Path, got.Size = at.path, max(0, c.Size) // the expected size, in case the download fails
-	if err := p.RememberScope(at.path, c.ID, nil); err != nil {
-		return err
-	}
-	f := &saving.File{Job: p.NewJob(), Root: at.parent, Name: at.base, ID: c.ID, Size: p.expectedSize(c), Meter: p.Meter, Replace: p.options.Force,
+	f := &saving.File{Job: p.NewJob(), Root: at.parent, Name: at.base, ID: c.ID, Size: p.expectedSize(c), Meter: p.Meter,
 		Path: names.Path(at.base), Hint: max(c.Size, c.Hint), Given: at.path != p.options.Target, Sealed: p.sealedFile,
 		Private: p.private || mayBePrivate(c), Attrs: attrs}
-	if err := CheckArrived(at.parent, at.base, at.path, f.Run(ctx)); err != nil {
-		return err
+	if err := p.saveFileAt(ctx, f, at); err != nil {
+		return p.offerOtherName(err, at.path, nil)
 	}
 	if p.Scope.Public() { // the file that was replaced may have been restricted
 		if err := p.Catalog.Unrestrict(at.path); err != nil {
@@ -132,6 +129,30 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 		return nil
 	}
 	return p.reshareCopy(p.NewRecord(c, *got), !got.Already, []catalog.HashedFile{f.Hashed(at.path)})
+}
+
+// saveFileAt runs f. It replaces an existing file only with Force, and never a share of the user.
+func (d *Download) saveFileAt(ctx context.Context, f *saving.File, at target) error {
+	shared := d.checkFileTarget(at, f.ID)
+	f.Replace = d.options.Force && shared == nil
+	if f.Replace || !at.isTaken() {
+		if shared != nil {
+			return shared
+		}
+		if err := d.RememberScope(at.path, f.ID, nil); err != nil {
+			return err
+		}
+		return CheckArrived(at.parent, at.base, at.path, f.Run(ctx))
+	}
+	// The existing file stays. It gets the scope of the download only if it has the same content.
+	err := CheckArrived(at.parent, at.base, at.path, f.Run(ctx))
+	if errors.Is(err, report.ErrExists) {
+		return cmp.Or(shared, err)
+	}
+	if err != nil {
+		return err
+	}
+	return d.RememberScope(at.path, f.ID, nil)
 }
 
 // FetchListing downloads only a part of a large listing if options.Path selects a file.

@@ -115,7 +115,7 @@ func (d *Download) reshareCopy(r catalog.Record, wrote bool, rest []catalog.Hash
 	return d.Publisher.AnnounceLater(r.Path)
 }
 
-// addToCatalog records the download as a share. If the same content is already shared at this path, that share stays.
+// addToCatalog records the download as a share. A share at this path stays if it has the same content, or is the user's own.
 func (d *Download) addToCatalog(r catalog.Record, wrote bool, rest []catalog.HashedFile) (newShare bool, err error) {
 	if r.Name == "" {
 		r.Name, _ = names.ParseName(filepath.Base(r.Path))
@@ -127,7 +127,7 @@ func (d *Download) addToCatalog(r catalog.Record, wrote bool, rest []catalog.Has
 		return false, err
 	case shared && wrote:
 		return false, d.Catalog.UpdateSavedFiles(old.Key, r.Key, rest)
-	case !shared && r.Name != "": // without a valid name, nothing can be published
+	case !shared && !old.Own && r.Name != "": // without a valid name, nothing can be published
 		return true, d.Publisher.Replace(old, func() error { return d.Catalog.Finish(&r, rest...) })
 	case r.Key != 0:
 		return false, d.Catalog.Remove(r.Key)

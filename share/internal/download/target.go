@@ -29,10 +29,7 @@ type target struct {
 	base   string     // name in parent
 	path   string     // absolute
 	name   names.Name // name of the content that is saved there
-	// recorded is true if the catalog records which directory was saved here, so that a later download can
-	// complete or update it.
-	recorded bool
-	close    func()
+	close  func()
 }
 
 // chooseAndOpenTarget decides where the content is saved, and opens the directory above it. The target may be
@@ -91,9 +88,9 @@ func (d *Download) openDirTarget(c resolve.Candidate) (at target, err error) {
 	}
 	if own := d.System.OtherSpelling(at.parent, at.base); own != "" && at.path != d.options.Target {
 		at.close()
-		return at, saving.InTheWay(fmt.Sprintf("%s exists, and this disk treats it as the same name as %s", names.Escape(own), names.Escape(at.base)))
+		err := saving.InTheWay(fmt.Sprintf("%s exists, and this disk treats it as the same name as %s", names.Escape(own), names.Escape(at.base)))
+		return at, d.offerOtherName(err, at.path, nil)
 	}
-	at.recorded = at.path == filepath.Clean(d.options.Target)
 	return at, nil
 }
 
@@ -106,13 +103,17 @@ func (d *Download) CheckOutsideHome(dir string) error {
 }
 
 // isEarlierDownload reports whether dir is an earlier download with the same name or content. It returns false if
-// dir contains an entry with this name, because then the new download belongs inside dir.
+// dir contains an entry with this name that is not part of that download, because then the new download belongs inside dir.
 func (d *Download) isEarlierDownload(dir string, name names.Name, id content.ID) bool {
 	if d.Catalog.CompareWithSaved(dir, name, id) == catalog.NoCopy {
 		return false
 	}
-	_, err := os.Lstat(filepath.Join(dir, string(name)))
-	return err != nil
+	inside := filepath.Join(dir, string(name))
+	if _, err := os.Lstat(inside); err != nil {
+		return true
+	}
+	_, hasFileList := d.Catalog.Saved(dir)
+	return hasFileList && d.Catalog.CompareWithSaved(inside, name, id) == catalog.NoCopy
 }
 
 // localName returns the file name for a published name. This is a different name if the system or the disk of

@@ -157,7 +157,7 @@ func (b *Batch) CheckUnedited(ctx context.Context, s *Source) error {
 }
 
 // OwnDir is the directory in disk.OldDir for files that this program has not written. They are never deleted.
-const OwnDir = "yours"
+const OwnDir = disk.OwnDir
 
 // SetAside moves a file to the directory for old versions, unless an earlier call has done so.
 func (b *Batch) SetAside(s *Source) error {

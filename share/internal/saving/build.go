@@ -13,7 +13,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
-	"golang.org/x/sync/errgroup"
 )
 
 // filesParallel is how many files of a directory are downloaded at a time. Their requests are sent on the
@@ -47,10 +46,8 @@ func (t *Tree) run(ctx context.Context) error {
 		return err
 	}
 	defer t.disk.Close()
-	if !t.job.Replace {
-		if err := t.checkNoConflicts(ctx, root); err != nil {
-			return err
-		}
+	if t.plan, err = t.Review(ctx); err != nil {
+		return err
 	}
 	if err := t.saveFilesIntoDir(ctx, root); err != nil {
 		return err
@@ -155,21 +152,6 @@ func hasData(root *os.Root) (some bool) {
 		return err
 	})
 	return some || err != nil
-}
-
-// checkNoConflicts calls checkNoConflict for all wanted entries, several at a time.
-func (t *Tree) checkNoConflicts(ctx context.Context, root *os.Root) error {
-	t.job.Meter.Begin(report.PhaseVerifying, t.Size)
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(filesParallel)
-	failed := t.forEachWantedEntry(func(e names.Entry, local string) error {
-		g.Go(func() error { return t.checkNoConflict(ctx, root, e, local) })
-		return ctx.Err()
-	})
-	if err := g.Wait(); err != nil {
-		return err // prefer err to the error in failed, which may only say that ctx was cancelled
-	}
-	return failed
 }
 
 // NoteDifferences tells the user which properties of the original could not be preserved.

@@ -6,5 +6,6 @@
 // It does not resolve names, choose sources or share the result: the caller does, and passes its functions in
 // a [Job]. Begin with job.go, file.go and partial.go. build.go and fill.go do the same for directories,
 // and sealed.go decrypts files that other peers store without being able to read them. seeding.go and
-// oldversion.go take data from other files on this machine.
+// oldversion.go take data from other files on this machine. In a directory that exists already,
+// existing.go compares the files, verdict.go decides what may change, and replace.go keeps the replaced files.
 package saving

@@ -72,18 +72,12 @@ func (s *File) saveFile(ctx context.Context) error {
 // the result, and returns true. It returns false if the target is missing or may be replaced, and ErrExists if
 // the target must not be replaced.
 func (s *File) adoptOrCheckTarget(ctx context.Context) (same bool, err error) {
-	info, err := s.Root.Lstat(s.Name)
+	info, err := statTarget(s.Root, s.Name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	if errors.Is(err, syscall.ENOTDIR) {
-		return false, InTheWay("a file exists where a folder is needed, for " + names.Escape(s.Name))
-	}
 	if err != nil {
-		return false, cmp.Or(CheckParentLinks(s.Root, s.Name), err)
-	}
-	if !info.Mode().IsRegular() && info.Mode()&fs.ModeSymlink == 0 {
-		return false, InTheWay(fmt.Sprintf("%s is %s, but a file must be saved there", names.Escape(s.Name), disk.DescribeMode(info.Mode())))
+		return false, err
 	}
 	if info.Mode().IsRegular() && (s.Size < 0 || s.Size == info.Size()) {
 		if same, err = s.adoptTargetIfEqual(ctx, info); same || err != nil {
@@ -99,6 +93,22 @@ func (s *File) adoptOrCheckTarget(ctx context.Context) (same bool, err error) {
 		return false, fmt.Errorf("%s: %w", names.Escape(s.Name), report.ErrExists)
 	}
 	return false, nil
+}
+
+// statTarget returns the file or link that is where a file must be saved. For anything else it returns ErrInTheWay.
+func statTarget(root *os.Root, name string) (fs.FileInfo, error) {
+	info, err := root.Lstat(name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, err
+	case errors.Is(err, syscall.ENOTDIR):
+		return nil, InTheWay("a file exists where a folder is needed, for " + names.Escape(name))
+	case err != nil:
+		return nil, cmp.Or(CheckParentLinks(root, name), err)
+	case !info.Mode().IsRegular() && info.Mode()&fs.ModeSymlink == 0:
+		return nil, InTheWay(fmt.Sprintf("%s is %s, but a file must be saved there", names.Escape(name), disk.DescribeMode(info.Mode())))
+	}
+	return info, nil
 }
 
 func (s *File) adoptTargetIfEqual(ctx context.Context, info fs.FileInfo) (bool, error) {
@@ -142,7 +152,9 @@ func (s *File) completePartialAndRename(ctx context.Context, p *partialFile) err
 	}
 	if s.tree != nil {
 		p.mode = s.Attrs.FileMode(s.exec)
-		if !s.tree.inPlace {
+		if s.tree.inPlace {
+			p.guardReplace = func(rename func() error) error { return s.tree.replaceKeepingOld(ctx, s.Name, s.ID, rename) }
+		} else {
 			p.tree, p.reading = s.tree.disk, &s.tree.reading
 		}
 	}

@@ -22,7 +22,7 @@ import (
 )
 
 func (t *Tree) saveFilesIntoDir(ctx context.Context, root *os.Root) error {
-	if t.job.Catalog != nil {
+	if t.job.Catalog != nil && len(t.plan.Edited) == 0 { // a directory with edits is not re-shared
 		key, err := t.job.Catalog.Begin(t.Target)
 		if err = disk.NoSpace(err); err != nil && !errors.Is(err, report.ErrNoSpace) {
 			return err
@@ -205,6 +205,12 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 			}
 			return nil
 		}
+		if f.tree.plan.isEdited(local) {
+			if !f.secondPass {
+				f.tree.job.Meter.Held(e.Size)
+			}
+			return ctx.Err()
+		}
 		twin := f.tree.duplicates.findOrRecordOriginal(e, local)
 		if f.secondPass != (twin != "") {
 			return ctx.Err()
@@ -300,7 +306,7 @@ func (f *filler) recordIfComplete(ctx context.Context, file *fetch.SmallFile) (c
 		return false, nil
 	}
 	s := f.tree.newFile(f.root, file.Entry, file.Local)
-	s.justRead = f.tree.inPlace && !f.tree.job.Replace // in this case, Tree.checkNoConflict has just read the file
+	s.justRead = f.tree.inPlace // in this case, Tree.Compare has just read the file
 	same, err := s.adoptOrCheckTarget(ctx)
 	if err != nil || !same {
 		return false, err
@@ -380,7 +386,7 @@ func (f *filler) saveSmallFileInDir(ctx context.Context, dir *disk.OpenDir, file
 		return f.tree.skipFileOrFail(file.Entry, err)
 	}
 	if f.tree.inPlace {
-		return f.stageInExistingDir(ctx, file, data, f.tree.job.Replace)
+		return f.stageInExistingDir(ctx, file, data, f.tree.plan.mayReplace(file.Local))
 	}
 	identity, err := createSmallFile(in, base, file, data, f.tree.job.Foreign, f.tree.disk)
 	if err == nil {

@@ -24,7 +24,6 @@ type Job struct {
 	Seeds   *Seeds                           // nil: none
 	Here    Copies
 	System  disk.System // rules for file names
-	Replace bool        // existing files with other content may be replaced
 	Foreign bool        // the files come from other people; see disk.MarkForeign
 
 	Shared *report.Scope              // which peers may download finished parts while the download is running; nil: none

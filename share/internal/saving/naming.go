@@ -154,6 +154,9 @@ func (f *filler) stageInExistingDir(ctx context.Context, file *fetch.SmallFile, 
 	if err != nil {
 		return f.recordSmallFileResult(ctx, file, disk.Identity{}, err)
 	}
+	p.guardReplace = func(rename func() error) error {
+		return f.tree.replaceKeepingOld(ctx, file.Local, file.Entry.ID, rename)
+	}
 	f.tree.job.Meter.Add(int64(len(data)))
 	return f.names.add(ctx, stagedFile{p, file, replace})
 }

@@ -67,6 +67,9 @@ type partialFile struct {
 	writeback   sync.Mutex     // held while the system is told to write to the disk
 	writingBack sync.WaitGroup // running calls of disk.StartWriteback
 	local       *localGroups   // finds the content in other files on this machine; nil: do not search
+
+	// guardReplace, if set, must call the function that replaces the target; see Tree.replaceKeepingOld.
+	guardReplace func(rename func() error) error
 }
 
 // SpaceLimit is a limit on disk space in addition to the free space, such as a quota.
@@ -422,6 +425,17 @@ func (p *partialFile) moveToTarget(replace bool) error {
 	if !replace {
 		return disk.RenameNew(p.root, p.temp, p.name)
 	}
+	if p.guardReplace != nil {
+		return p.guardReplace(p.replaceTarget)
+	}
+	return p.replaceTarget()
+}
+
+func errDirInTheWay(name string) error {
+	return InTheWay(names.Escape(name) + " is a folder, but a file must be saved there")
+}
+
+func (p *partialFile) replaceTarget() error {
 	err := osfile.RenameIn(p.root, p.temp, p.name)
 	if errors.Is(err, fs.ErrExist) {
 		return p.swapWithTarget()
@@ -438,7 +452,7 @@ func (p *partialFile) swapWithTarget() error {
 		return err
 	}
 	if info.IsDir() {
-		return InTheWay(names.Escape(p.name) + " is a folder, but a file must be saved there")
+		return errDirInTheWay(p.name)
 	}
 	aside := tempName(p.root, p.name+".old")
 	if err := osfile.RenameIn(p.root, p.name, aside); err != nil {

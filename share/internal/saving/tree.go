@@ -28,6 +28,8 @@ type Tree struct {
 	Attrs       *listing.File // attributes of the files and directories; set before Save; nil: none
 	Created     int           // number of files and directories that a new copy has
 	SkipBad     bool          // FillStore reports files that can't be saved in Problems, and saves the others
+	// Review is called by Save before it writes into an existing directory. An error ends Save. Set it before Save.
+	Review func(context.Context) (Plan, error)
 
 	Target   string          // after Save: path of the directory
 	Problems report.Problems // files that can't be saved
@@ -48,6 +50,8 @@ type Tree struct {
 	disk       *disk.TreeSync
 	reading    openFiles
 	inPlace    bool // files are written directly to the target; see openOrCreateTargetDir
+	plan       Plan // the result of Review
+	aside      setAsideFiles
 	fresh      bool // the directory is still empty
 	duplicates duplicateFinder
 	store      Store        // if set, the files are saved there, and not as a directory
@@ -149,6 +153,12 @@ func (t *Tree) Contents() (ids []content.ID, err error) {
 // wantedPath reports whether the user wants the entry e, and returns its path relative to the wanted part of
 // the directory.
 func (t *Tree) wantedPath(e names.Entry) (relative names.Path, wanted bool) {
+	relative, inside := t.pathInPart(e)
+	return relative, inside && t.include.matchPath(relative, e.Kind == names.KindDir)
+}
+
+// pathInPart is like wantedPath, but ignores the patterns.
+func (t *Tree) pathInPart(e names.Entry) (relative names.Path, inside bool) {
 	rest, ok := e.Path, true
 	if e.Path == t.sub {
 		rest = "." // the wanted part is an empty directory
@@ -157,7 +167,7 @@ func (t *Tree) wantedPath(e names.Entry) (relative names.Path, wanted bool) {
 		below, ok = strings.CutPrefix(string(e.Path), string(t.sub)+"/")
 		rest = names.Path(below)
 	}
-	return rest, ok && t.include.matchPath(rest, e.Kind == names.KindDir)
+	return rest, ok
 }
 
 // setRootAndOpenSync sets the directory to be filled. The caller closes t.disk.
@@ -260,19 +270,6 @@ func (t *Tree) removeUnlistedFiles(ctx context.Context, root *os.Root) error {
 	})
 }
 
-// checkNoConflict returns an error if the file that will be written already exists with other content.
-func (t *Tree) checkNoConflict(ctx context.Context, root *os.Root, e names.Entry, local string) error {
-	if e.Kind != names.KindFile {
-		return nil
-	}
-	s := t.newFile(root, e, local)
-	_, err := s.adoptOrCheckTarget(ctx)
-	if err = Explain(string(e.Path), err); !errors.Is(err, report.ErrExists) && ConcernsOneFile(err) {
-		return nil // not fatal for the download: it will skip this file
-	}
-	return t.addDirToExistsError(err)
-}
-
 func (t *Tree) addDirToExistsError(err error) error {
 	if errors.Is(err, report.ErrExists) {
 		return fmt.Errorf("in %s: %w", names.Escape(t.Target), err)
@@ -283,7 +280,7 @@ func (t *Tree) addDirToExistsError(err error) error {
 func (t *Tree) newFile(root *os.Root, e names.Entry, local string) *File {
 	return &File{
 		Job: t.job, Root: root, Name: local, ID: e.ID, Size: e.Size,
-		tree: t, exec: e.Executable, Meter: t.job.Meter.Part(), Replace: t.job.Replace || !t.inPlace,
+		tree: t, exec: e.Executable, Meter: t.job.Meter.Part(), Replace: t.plan.mayReplace(local) || !t.inPlace,
 		Path: e.Path, Hint: -1,
 	}
 }

@@ -1,0 +1,93 @@
+package catalog
+
+import (
+	"path/filepath"
+
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"go.etcd.io/bbolt"
+)
+
+// Overlap is a share at, above or below a target path. Exactly one of its relative paths is set.
+type Overlap struct {
+	Record
+	InsideTarget string // the share's path relative to the target; "." if they are the same
+	TargetInside string // the target relative to the share's path
+}
+
+// aliasSearchMax is the number of shares whose paths SharesAround resolves. Each takes several system calls.
+const aliasSearchMax = 1000
+
+// SharesAround returns the shares at, above and below target. If target exists, that includes those of the user's first shares
+// whose paths lead there through symbolic links. A share may be returned twice.
+func (c *Catalog) SharesAround(target string) (found []Overlap, err error) {
+	real := target
+	if dir, err := filepath.EvalSymlinks(filepath.Dir(target)); err == nil {
+		real = filepath.Join(dir, filepath.Base(target))
+	}
+	add := func(r Record, sharePath, targetPath string) {
+		if relative, err := filepath.Rel(targetPath, sharePath); err == nil && filepath.IsLocal(relative) {
+			found = append(found, Overlap{Record: r, InsideTarget: relative})
+		} else if relative, err := filepath.Rel(sharePath, targetPath); err == nil && filepath.IsLocal(relative) {
+			found = append(found, Overlap{Record: r, TargetInside: relative})
+		}
+	}
+	for spelled := range map[string]bool{c.SpellPath(target): true, real: true} {
+		records, err := c.findByPathsAround(spelled)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range records {
+			add(r, r.Path, spelled)
+		}
+	}
+	if disk.IsGone(target) {
+		return found, nil
+	}
+	searched := 0
+	for r, err := range c.Shares() {
+		if err != nil || searched == aliasSearchMax {
+			return found, err
+		}
+		searched++
+		if !r.Own {
+			continue
+		}
+		if resolved, err := filepath.EvalSymlinks(r.Path); err == nil && resolved != r.Path {
+			add(r, resolved, real)
+		}
+	}
+	return found, nil
+}
+
+func (c *Catalog) findByPathsAround(target string) ([]Record, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (records []Record, _ error) {
+		paths := tx.Bucket(bucketPaths)
+		var keys [][]byte
+		for path, below := target, ""; path != below; path, below = filepath.Dir(path), path {
+			if key := paths.Get([]byte(path)); key != nil {
+				keys = append(keys, key)
+			}
+		}
+		for _, key := range entriesWithPrefix(paths, []byte(target+string(filepath.Separator))) {
+			keys = append(keys, key)
+		}
+		for _, key := range keys {
+			r, ok, err := shares.getInTx(tx, key)
+			if err != nil {
+				return nil, err
+			}
+			if ok {
+				records = append(records, r)
+			}
+		}
+		return records, nil
+	})
+}
+
+// HasFilesAt reports whether a share has the file at path, or a file below it.
+func (c *Catalog) HasFilesAt(key Key, path string) (bool, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
+		files, fileKey := tx.Bucket(bucketFiles), append(key.Bytes(), path...)
+		return files.Get(fileKey) != nil || hasKeyWithPrefix(files, append(fileKey, filepath.Separator)), nil
+	})
+}

@@ -1,0 +1,220 @@
+package catalog
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"path/filepath"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/names"
+	"go.etcd.io/bbolt"
+)
+
+// The catalog records the directories that downloads have saved, so that a later download can tell its own files
+// from the user's. The first bucket is created when it is first written. Only earlier versions write the second.
+//
+//	saved     SHA-256(path)(32)  → savedHead as JSON, '\n', a FileVersion(24) for each of Files and then of Others
+//	targets   SHA-256(path)(32)  → name digest(32) content ID(32)
+var (
+	bucketSaved   = []byte("saved")
+	bucketTargets = []byte("targets")
+)
+
+const (
+	savedMax = 10_000
+	// savedChecks is how many other records PutSaved examines, to delete those whose directory was deleted.
+	savedChecks = 2
+)
+
+// CopyOf is the origin of a saved directory.
+type CopyOf struct {
+	Name      names.Name `json:"name"`
+	Part      names.Path `json:"part,omitempty"` // the subdirectory that was saved; empty: all
+	ID        content.ID `json:"id"`
+	Publisher peer.ID    `json:"publisher,omitempty"` // empty: unknown
+	Group     string     `json:"group,omitempty"`     // local name of the group that has pinned the name
+}
+
+// SavedDir is a directory that a download has saved.
+type SavedDir struct {
+	CopyOf
+	Path string `json:"path"`
+	// Born is when the directory was created, in Unix nanoseconds, or 0 if its disk does not record that. It differs if the
+	// user has made another directory at the same path.
+	Born int64 `json:"born,omitempty"`
+
+	Files  FileVersions `json:"-"` // the files of the version with the content ID
+	Others FileVersions `json:"-"` // files of other versions, which may still be in the directory
+}
+
+type savedHead struct {
+	SavedDir
+	FileCount int `json:"file_count"`
+}
+
+// FileVersion is a hash of a file's path in its directory, followed by the beginning of its content ID.
+type FileVersion [24]byte
+
+const pathHashLen = 8
+
+func NewFileVersion(path names.Path, id content.ID) (v FileVersion) {
+	hash := sha256.Sum256([]byte(path))
+	copy(v[:pathHashLen], hash[:])
+	copy(v[pathHashLen:], id[:])
+	return v
+}
+
+func compareVersions(a, b FileVersion) int { return bytes.Compare(a[:], b[:]) }
+
+func comparePaths(a, b FileVersion) int { return bytes.Compare(a[:pathHashLen], b[:pathHashLen]) }
+
+// FileVersions is a sorted set. MergeVersions makes one.
+type FileVersions []FileVersion
+
+func MergeVersions(lists ...[]FileVersion) FileVersions {
+	all := slices.Concat(lists...)
+	slices.SortFunc(all, compareVersions)
+	return slices.Compact(all)
+}
+
+func (vs FileVersions) Has(path names.Path, id content.ID) bool {
+	_, found := slices.BinarySearchFunc(vs, NewFileVersion(path, id), compareVersions)
+	return found
+}
+
+func (vs FileVersions) HasPath(path names.Path) bool {
+	_, found := slices.BinarySearchFunc(vs, NewFileVersion(path, content.ID{}), comparePaths)
+	return found
+}
+
+func (vs FileVersions) HasSamePaths(other FileVersions) bool {
+	return slices.EqualFunc(vs, other, func(a, b FileVersion) bool { return comparePaths(a, b) == 0 })
+}
+
+func (vs FileVersions) WithoutPathsOf(other FileVersions) FileVersions {
+	return slices.DeleteFunc(slices.Clone(vs), func(v FileVersion) bool {
+		_, found := slices.BinarySearchFunc(other, v, comparePaths)
+		return found
+	})
+}
+
+// CountContentsIn returns how many of the files have a content that other has too, under any path.
+func (vs FileVersions) CountContentsIn(other FileVersions) (count int) {
+	type contentPrefix [len(FileVersion{}) - pathHashLen]byte
+	contents := make(map[contentPrefix]bool, len(other))
+	for _, v := range other {
+		contents[contentPrefix(v[pathHashLen:])] = true
+	}
+	for _, v := range vs {
+		if contents[contentPrefix(v[pathHashLen:])] {
+			count++
+		}
+	}
+	return count
+}
+
+// PutSaved records a directory in place of an earlier one at its path.
+func (c *Catalog) PutSaved(dir SavedDir) error {
+	value, err := json.Marshal(savedHead{dir, len(dir.Files)})
+	if err != nil {
+		return err
+	}
+	value = append(value, '\n')
+	for _, v := range slices.Concat(dir.Files, dir.Others) {
+		value = append(value, v[:]...)
+	}
+	key := sha256.Sum256([]byte(dir.Path))
+	deleted := c.findDeletedDirs(key[:])
+	return c.db.Update(func(tx *bbolt.Tx) error {
+		b, err := tx.CreateBucketIfNotExists(bucketSaved)
+		if err != nil {
+			return err
+		}
+		for _, path := range deleted {
+			other := sha256.Sum256([]byte(path))
+			if err := deleteFromBoundedBucket(b, other[:]); err != nil {
+				return err
+			}
+		}
+		return putEvictingRandom(b, key[:], value, savedMax)
+	})
+}
+
+// findDeletedDirs examines the records after a key. It leaves out a directory whose parent is missing too, because its disk
+// may come back.
+func (c *Catalog) findDeletedDirs(after []byte) []string {
+	paths, _ := queryInReadTx(c.db, func(tx *bbolt.Tx) (paths []string, _ error) { // after an error, the records stay
+		b := tx.Bucket(bucketSaved)
+		if b == nil {
+			return nil, nil
+		}
+		cursor := b.Cursor()
+		for k, v := cursor.Seek(after); k != nil && len(paths) < savedChecks; k, v = cursor.Next() {
+			if head, _, ok := decodeSavedHead(v); ok {
+				paths = append(paths, head.Path)
+			}
+		}
+		return paths, nil
+	})
+	return slices.DeleteFunc(paths, func(path string) bool { return !disk.IsGone(path) || disk.IsGone(filepath.Dir(path)) })
+}
+
+func decodeSavedHead(value []byte) (head savedHead, versions []byte, ok bool) {
+	text, versions, _ := bytes.Cut(value, []byte{'\n'})
+	err := json.Unmarshal(text, &head)
+	return head, versions, err == nil && head.FileCount >= 0 && head.FileCount <= len(versions)/len(FileVersion{})
+}
+
+// Saved returns the record of the directory at path. A record that can't be read counts as none, so that all files in the
+// directory count as the user's.
+func (c *Catalog) Saved(path string) (dir SavedDir, ok bool) {
+	key := sha256.Sum256([]byte(path))
+	c.db.View(func(tx *bbolt.Tx) error {
+		head, encoded, valid := decodeSavedHead(getOptional(tx, bucketSaved, key[:]))
+		if !valid {
+			return nil
+		}
+		all := make(FileVersions, len(encoded)/len(FileVersion{}))
+		for i := range all {
+			all[i] = FileVersion(encoded[i*len(FileVersion{}):])
+		}
+		dir, ok = head.SavedDir, true
+		dir.Files, dir.Others = all[:head.FileCount], all[head.FileCount:]
+		return nil
+	})
+	return dir, ok
+}
+
+// Copy is the result of comparing a saved directory with a new download.
+type Copy int
+
+const (
+	NoCopy    Copy = iota // no directory was saved at the path, or an unrelated one
+	OlderCopy             // only the name or only the content ID is the same
+	SameCopy              // the name and the content ID are the same
+)
+
+// CompareWithSaved compares a new download with the directory that was last saved at this path, also by an earlier version
+// of this program.
+func (c *Catalog) CompareWithSaved(path string, name names.Name, id content.ID) (at Copy) {
+	key, digest := sha256.Sum256([]byte(path)), name.Digest()
+	c.db.View(func(tx *bbolt.Tx) error {
+		value := getOptional(tx, bucketTargets, key[:])
+		named, same := bytes.HasPrefix(value, digest[:]), bytes.HasSuffix(value, id[:])
+		if head, _, ok := decodeSavedHead(getOptional(tx, bucketSaved, key[:])); ok {
+			named, same = head.Name.Digest() == digest, head.ID == id
+		}
+		switch {
+		case named && same:
+			at = SameCopy
+		case named || same:
+			at = OlderCopy
+		}
+		return nil
+	})
+	return at
+}

@@ -1,0 +1,266 @@
+package download
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/resolve"
+	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// folder is the download of a directory to its target. It decides what may change in an existing directory, and records what was
+// saved. The rules are in saving/verdict.go and ownshares.go.
+type folder struct {
+	*Download
+	tree   *saving.Tree
+	at     target
+	origin catalog.CopyOf
+	files  catalog.FileVersions // of the download
+
+	// Set by reviewExisting.
+	earlier catalog.FileVersions // versions that earlier downloads have saved, and that a later one may replace
+	edited  []string
+	extra   report.FileList
+}
+
+func (d *Download) newFolder(c resolve.Candidate, t *saving.Tree, at target) (*folder, error) {
+	origin := catalog.CopyOf{Name: c.Name, Part: d.options.Path, ID: c.ID, Publisher: d.sender, Group: c.Group}
+	if OpenManifest(c).ID == c.ID {
+		origin.Publisher = c.Envelope.Sender
+	}
+	files, err := t.Versions()
+	return &folder{Download: d, tree: t, at: at, origin: origin, files: files}, err
+}
+
+// saveTree saves the files. It stores the scope of the copy only if the download may use the target, because the scope would
+// otherwise restrict a directory of the user.
+func (f *folder) saveTree(ctx context.Context) error {
+	rememberScope := sync.OnceValue(func() error { return f.RememberScope(f.at.path, f.origin.ID, f.tree.Contents) })
+	f.tree.Review = func(ctx context.Context) (saving.Plan, error) {
+		plan, err := f.reviewExisting(ctx)
+		if err != nil {
+			return plan, err
+		}
+		return plan, rememberScope()
+	}
+	if !f.at.isTaken() {
+		if err := f.checkOwnShares(f.at.path, f.origin.ID, change{written: []string{"."}}); err != nil {
+			return f.offerOtherName(err, f.at.path, f.isUpdatableCopy)
+		}
+		if err := rememberScope(); err != nil {
+			return err
+		}
+	}
+	err := CheckArrived(f.at.parent, f.at.base, f.at.path, f.tree.Save(ctx, f.at.parent, f.at.base, f.at.path))
+	return f.offerOtherName(err, f.at.path, f.isUpdatableCopy)
+}
+
+// findRecord returns the record of the directory at path, if it has the origin of this download.
+func (f *folder) findRecord(path string) (catalog.SavedDir, bool) {
+	saved, ok := f.Catalog.Saved(path)
+	if !ok || !saving.IsSameOrigin(saved.CopyOf, f.origin) {
+		return catalog.SavedDir{}, false
+	}
+	return saved, true
+}
+
+// reviewExisting implements saving.Tree.Review. After an error, nothing has changed.
+func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err error) {
+	saved, recorded := f.findRecord(f.at.path)
+	for local, err := range f.tree.ExtraFiles(ctx, f.files) {
+		if err != nil {
+			return plan, err
+		}
+		f.extra.Add(local)
+		if !recorded && !f.options.Force {
+			break // one file is reason enough to refuse
+		}
+	}
+	known := catalog.MergeVersions(saved.Files, saved.Others)
+	found, err := f.tree.Compare(ctx, known)
+	if err != nil {
+		return plan, err
+	}
+	hasSavedFiles := found.Equal+len(found.Outdated) > 0
+	isSameDir := saved.Born != 0 && saved.Born == readBirthTime(f.at.path)
+	if !isSameDir && !hasSavedFiles { // the user has deleted the copy, and has made another directory
+		saved, recorded, known = catalog.SavedDir{}, false, nil
+	}
+	kin := saving.JudgeKinship(saved.Files, f.files)
+	differs := len(found.Different)+len(found.Outdated) > 0 || found.Obstacle != nil
+	facts := saving.FolderFacts{Partial: !differs && f.extra.Count == 0, Differs: differs, Recorded: recorded, Unrelated: kin == saving.KinUnrelated,
+		Offered: f.isOffered, Force: f.options.Force}
+	plan = saving.Plan{Outdated: found.Outdated, KeepOutdated: kin.KeepsOutdated(f.options.Force)}
+	switch saving.JudgeFolder(facts) {
+	case saving.FolderRefusedForeign:
+		return plan, f.refuseForeign(found)
+	case saving.FolderRefusedUnrelated:
+		return plan, f.refuse(otherFolderError("is a copy of an earlier folder of this name, and the new one has almost nothing in common with it"))
+	case saving.FolderUpdated:
+		plan.Edited = found.Different
+	case saving.FolderForced:
+		plan.ReplaceAll = true
+	}
+	if err := f.checkOwnShares(f.at.path, f.origin.ID, describeChange(found, facts)); err != nil {
+		return plan, err
+	}
+	f.edited = plan.Edited
+	if !plan.KeepOutdated {
+		f.earlier = known
+	}
+	f.announceSettingAside(found, plan)
+	f.recordBeginning(saved, recorded)
+	return plan, nil
+}
+
+func describeChange(found saving.Comparison, facts saving.FolderFacts) change {
+	c := change{written: slices.Concat(found.Missing, slices.Collect(maps.Keys(found.Outdated))), replacesOld: len(found.Outdated) > 0,
+		touchesOwn: !facts.Recorded && !facts.Partial}
+	if facts.Force && len(found.Different) > 0 {
+		c.written, c.touchesOwn = append(c.written, found.Different...), true
+	}
+	return c
+}
+
+// announceSettingAside says in advance where replaced files go, because an interrupted download has no result that could.
+func (f *folder) announceSettingAside(found saving.Comparison, plan saving.Plan) {
+	keepsDifferent := plan.ReplaceAll && len(found.Different) > 0
+	keepsOutdated := plan.KeepOutdated && len(found.Outdated) > 0
+	if keepsDifferent || keepsOutdated {
+		f.Meter.Note("the files that are replaced go to %s", names.Escape(filepath.Join(f.at.base, disk.OldDir)))
+	}
+}
+
+// otherFolderError is the reason why a download does not use an existing directory without Force. It matches ErrExists.
+type otherFolderError string
+
+func (e otherFolderError) Error() string { return string(e) }
+
+func (e otherFolderError) Is(target error) bool { return target == report.ErrExists }
+
+func (f *folder) refuseForeign(found saving.Comparison) error {
+	examples := slices.Concat(found.Different, f.extra.Names, slices.Collect(maps.Keys(found.Outdated)))
+	switch {
+	case found.Obstacle != nil:
+		return f.refuse(fmt.Errorf("exists, and is not a copy of this folder: %w", found.Obstacle))
+	case len(found.Different) > 0:
+		return f.refuse(otherFolderError("exists, and is not a copy of this folder: it has another " + names.Escape(examples[0])))
+	}
+	return f.refuse(otherFolderError("exists, and is not a copy of this folder: it has " + names.Escape(examples[0])))
+}
+
+func (f *folder) refuse(why error) error {
+	return report.WithKey(fmt.Errorf("%s %w", names.Escape(f.at.base), why), "get.other_folder", nil)
+}
+
+// isUpdatableCopy reports whether path is an earlier copy that this download would update without a question.
+func (f *folder) isUpdatableCopy(path string) bool {
+	saved, ok := f.findRecord(path)
+	if !ok || f.isOffered || saved.Born != readBirthTime(path) {
+		return false
+	}
+	shares, err := f.findOwnShares(path, f.origin.ID)
+	isShared := slices.ContainsFunc(shares, func(s ownShare) bool { return s.isChangedBy(change{written: []string{"."}, replacesOld: true}) })
+	return err == nil && !isShared && saving.JudgeKinship(saved.Files, f.files) == saving.KinClose
+}
+
+// readBirthTime returns the value for catalog.SavedDir.Born.
+func readBirthTime(path string) int64 {
+	info, err := os.Lstat(path)
+	if err != nil {
+		return 0
+	}
+	born, known := disk.BirthTime(path, info)
+	if !known {
+		return 0
+	}
+	return born.UnixNano()
+}
+
+// recordBeginning records the new files before the first one is written, so that after an interruption none counts as an edit.
+func (f *folder) recordBeginning(saved catalog.SavedDir, recorded bool) {
+	if !recorded {
+		f.putRecord(catalog.SavedDir{CopyOf: f.origin, Files: f.files})
+		return
+	}
+	if saved.ID != f.origin.ID {
+		saved.Others = catalog.MergeVersions(saved.Others, f.files)
+		f.putRecord(saved)
+	}
+}
+
+// recordEnd records the directory as a copy of this download. Unless it is whole, files of earlier versions may remain.
+func (f *folder) recordEnd(isWhole bool) {
+	record := catalog.SavedDir{CopyOf: f.origin, Files: f.files}
+	if !isWhole {
+		record.Others = f.earlier
+	} else if f.extra.Count > 0 {
+		record.Others = f.earlier.WithoutPathsOf(f.files)
+	}
+	saved, recorded := f.findRecord(f.at.path)
+	if recorded && saved.ID == f.origin.ID { // anybody can publish the same content, and must not gain the right to update it
+		record.Publisher, record.Group = cmp.Or(saved.Publisher, record.Publisher), cmp.Or(saved.Group, record.Group)
+	}
+	f.putRecord(record)
+}
+
+func (f *folder) putRecord(record catalog.SavedDir) {
+	record.Path, record.Born = f.at.path, readBirthTime(f.at.path)
+	if err := f.Catalog.PutSaved(record); err != nil {
+		f.Meter.Note("later downloads will not recognize this copy: %s", names.Escape(err.Error()))
+	}
+}
+
+// addDifferencesToResult names the files in which the directory differs from the download, and those that were set aside.
+func (f *folder) addDifferencesToResult(got *Got) {
+	for _, local := range f.edited {
+		got.Edited.Add(local)
+	}
+	got.Extra = f.extra
+	dir, locals := f.tree.SetAside()
+	for _, local := range locals {
+		got.SetAside.Add(local)
+	}
+	if len(locals) > 0 {
+		got.SetAsideIn = filepath.Join(f.at.path, filepath.FromSlash(dir))
+	}
+}
+
+// keepInClosedNetwork does for a copy that is unexpectedly not re-shared what RememberScope has left to its share.
+func (f *folder) keepInClosedNetwork() error {
+	if !f.WillReshare() || !f.Node.InClosedNetwork() {
+		return nil
+	}
+	ids, err := f.tree.Contents()
+	if err != nil {
+		return err
+	}
+	return f.excuseFullDisk(f.Catalog.KeepInNetwork(ids))
+}
+
+// stopPassingOnEarlier removes an earlier download at the target from the catalog, unless the directory still is that download.
+func (f *folder) stopPassingOnEarlier() error {
+	old, ok, err := f.Catalog.ByPath(f.at.path)
+	isIntact := len(f.edited) == 0 && (old.ID == f.origin.ID || f.tree.WasComplete())
+	isDownload := ok && !old.Own
+	if err != nil || !isDownload || isIntact {
+		return err
+	}
+	_, err = f.Publisher.Retire(old, func() error {
+		if err := f.Access.KeepRestriction(old); err != nil {
+			return err
+		}
+		return f.Catalog.Remove(old.Key)
+	})
+	return f.excuseFullDisk(err)
+}
