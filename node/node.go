@@ -50,6 +50,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/kademlia"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/liveness"
+	"github.com/p2pshare/p2pshare/node/internal/localnet"
 	"github.com/p2pshare/p2pshare/node/internal/membership"
 	"github.com/p2pshare/p2pshare/node/internal/neighbors"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
@@ -215,6 +216,8 @@ type Node struct {
 	ownAddrs     netaddr.LinkChooser
 	moves        moveTracker
 
+	localNetworks localnet.Finder
+
 	checker    *liveness.Checker
 	streams    *serving.Handlers
 	punch      *punch.Puncher
@@ -257,6 +260,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	n.outside.announced = cfg.Announce
 	n.ownAddrs.Machine = cfg.Machine
 	n.moves.init()
+	n.localNetworks.Machine = cfg.Machine
 
 	if n.InClosedNetwork() && cfg.IPFS {
 		return nil, ErrClosedNetwork

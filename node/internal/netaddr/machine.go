@@ -81,13 +81,14 @@ func routeTo(ip net.IP) (gateway, source netip.Addr) {
 
 var containerNames = []string{"docker", "br-", "veth", "virbr", "podman", "cni", "flannel", "cali", "lxcbr", "lxdbr", "incusbr", "vmnet", "vboxnet", "vEthernet (WSL", "vEthernet (Default Switch"}
 
-func isContainerInterface(name string) bool {
+// IsContainerInterface reports whether the name of an interface is typical of a link to containers or virtual machines.
+func IsContainerInterface(name string) bool {
 	return slices.ContainsFunc(containerNames, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
 func containerInterfaceAddrs() (addrs []netip.Addr) {
 	for _, a := range interfaceAddrs() {
-		if isContainerInterface(a.name) {
+		if IsContainerInterface(a.name) {
 			addrs = append(addrs, a.addr)
 		}
 	}
@@ -126,7 +127,7 @@ func chooseHomeNetworkAddr(all []interfaceAddr, source netip.Addr) netip.Addr {
 		return a.flags&net.FlagUp == 0 || !a.addr.Is4() || !a.addr.IsPrivate()
 	})
 	near := slices.DeleteFunc(slices.Clone(all), func(a interfaceAddr) bool {
-		return a.flags&net.FlagPointToPoint != 0 || isContainerInterface(a.name)
+		return a.flags&net.FlagPointToPoint != 0 || IsContainerInterface(a.name)
 	})
 	for _, a := range near {
 		if a.addr == source {
