@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/grouping"
 	"github.com/p2pshare/p2pshare/cli/internal/help"
@@ -71,7 +72,7 @@ func commandTable() []commandRow {
 		{"doctor", running.DoctorCommand},
 		{"repair", running.RepairCommand},
 
-		{"config", config.Command},
+		{"config", func(con *console.Console) *cobra.Command { return config.Command(con, connect.AskAboutReachAfterJoin) }},
 		{"service", service.Command},
 		{"man", help.ManCommand},
 		{"completion", help.CompletionCommand},

@@ -24,6 +24,9 @@ type AddOptions struct {
 	Scope Scope
 	// Term says what ends the share. With the zero value it lasts until Remove.
 	Term Term
+	// Area limits the share to some local networks; see Library.AreaHere. With the zero value, a share with Scope.LANOnly
+	// belongs to the network in which it is first served, and any other share to all networks.
+	Area Area
 	// HeldBack keeps the share in a closed network that this peer has left. Copy it from an earlier Share.
 	HeldBack Network
 	// Mirrors are URLs from which the same file can be downloaded, at most MirrorsMax; see ParseMirror. A

@@ -79,6 +79,7 @@ func (l *Library) ListPage(ctx context.Context, o ListOptions) iter.Seq2[report.
 			if err == nil {
 				err = l.files.Examine(ctx, &r.Share, r)
 			}
+			r.Download = r.IsDownload()
 			if !yield(r.Share, err) || err != nil || o.Limit > 0 && selected == o.Offset+o.Limit {
 				return
 			}

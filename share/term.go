@@ -20,6 +20,7 @@ type Standing = report.Standing
 const (
 	StandingServed   = report.StandingServed
 	StandingNearby   = report.StandingNearby
+	StandingResting  = report.StandingResting
 	StandingPaused   = report.StandingPaused
 	StandingStopped  = report.StandingStopped
 	StandingExpired  = report.StandingExpired
@@ -31,7 +32,8 @@ func (l *Library) StandingOf(s Share) Standing { return l.terms.Now().Judge(s) }
 
 // GoesFar reports whether this peer tries to be reachable from other networks.
 func (l *Library) GoesFar() bool {
-	return l.node.BootstrapPeers() > 0 || l.node.HasIPFS() || l.node.HasMainline() || l.node.AsksRouter()
+	usesPublicNetwork := l.node.HasIPFS() || l.node.HasMainline()
+	return usesPublicNetwork || l.hasWayInFromAfar() || l.node.AsksRouter()
 }
 
 // BeginCommand serves the shares that have id in their Term.Commands, until EndCommand or Close. The caller chooses a random

@@ -8,6 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/synced"
 	"github.com/p2pshare/p2pshare/share/internal/synced/requests"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -64,6 +65,9 @@ func (l *Library) Verify(ctx context.Context, what string, o VerifyOptions, foun
 		if err != nil {
 			return err
 		}
+		if what == "" && l.isChangedDownload(ctx, r) {
+			continue
+		}
 		v := Verified{ID: r.ID, Kind: r.Kind, Name: r.Name, Path: r.Path}
 		v.Read, v.Damaged, err = l.files.Verify(ctx, r, o.Progress)
 		if err := each(v, err); err != nil {
@@ -100,6 +104,15 @@ func (l *Library) Verify(ctx context.Context, what string, o VerifyOptions, foun
 		return fmt.Errorf("%s: %w", names.Escape(what), report.ErrNotShared)
 	}
 	return nil
+}
+
+// isChangedDownload reports whether r is a download that the user has edited or deleted, which is no damage.
+func (l *Library) isChangedDownload(ctx context.Context, r catalog.Record) bool {
+	if !r.IsDownload() {
+		return false
+	}
+	now := r.Share
+	return l.files.Examine(ctx, &now, r) == nil && (now.State != StateShared || now.ProblemCount > 0)
 }
 
 type Collected struct {

@@ -130,12 +130,16 @@ func (s *Server) searchByWordPrefixes(ctx context.Context, q share.Query, trust 
 		found(h)
 	}
 	for sh, err := range s.cfg.Library.ListPage(ctx, share.ListOptions{Newest: true, Match: begins, Limit: beginningsMax}) {
-		if err == nil && sh.State == share.StateShared && !sh.Scope.Unlisted && !s.cfg.Library.Kept(sh.Scope) {
+		if err == nil && sh.State == share.StateShared && s.isListed(sh) {
 			take(share.Listed{Name: sh.Name, ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Note: sh.Note, Publisher: s.cfg.Node.ID()}, "local", 0)
 		}
 	}
 	s.fetchNeighborShares(ctx, func(one share.Listed) { take(one, "lan", trust.Tier(one.Publisher)) })
 	return hits
+}
+
+func (s *Server) isListed(sh share.Share) bool {
+	return !sh.Download && !sh.Scope.Unlisted && !s.cfg.Library.Kept(sh.Scope)
 }
 
 const beginningsMax = 100

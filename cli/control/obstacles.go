@@ -94,7 +94,7 @@ func (s *Server) listObstacles(reach share.LinkReach) (all []api.Obstacle) {
 			all = append(all, api.Obstacle{Local: true, Message: f.Message, Remedy: f.Remedy, Key: f.Key, Values: f.Values})
 		}
 	}
-	if addrs := s.cfg.Node.Addrs(); len(all) == 0 && len(addrs) > 0 && !slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool { return !manet.IsIPLoopback(a) }) {
+	if len(all) == 0 && s.listensOnlyOnLoopback() {
 		all = append(all, api.Obstacle{Local: true, Message: "this device listens only on loopback", Key: api.KeyOnlyLoopback})
 	}
 	if absent, dialling := s.cfg.Node.Disconnected(); reach == share.LinkNetwork && !dialling {
@@ -108,6 +108,11 @@ func (s *Server) listObstacles(reach share.LinkReach) (all []api.Obstacle) {
 		all = append(all, closed)
 	}
 	return all
+}
+
+func (s *Server) listensOnlyOnLoopback() bool {
+	addrs := s.cfg.Node.Addrs()
+	return len(addrs) > 0 && !slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool { return !manet.IsIPLoopback(a) })
 }
 
 // listCodeObstacles is listObstacles for a code, which is also found through Mainline.
@@ -136,7 +141,7 @@ func (s *Server) findShareObstacles(ctx context.Context, sh share.Share, reach s
 	} else if i >= 0 {
 		all[i].Remedy = "" // that is for codes
 	}
-	if sh.Scope.LANOnly {
+	if sh.Scope.LANOnly || !sh.Area.IsZero() {
 		return slices.DeleteFunc(all, func(o api.Obstacle) bool { return !o.Local && o.Key != api.KeyClosed })
 	}
 	if absent, dialling := s.cfg.Node.Disconnected(); reach == share.LinkNetwork && dialling {

@@ -221,6 +221,12 @@ func (l *live) moving(t *testing.T) {
 	must(l.client.Get(ctx, req, nil, func(api.Event) {}))(t) // the file exists already
 	must(l.client.Get(ctx, jobs.GetRequest{What: "film.mp4", Stream: true, Explain: true}, &out, func(api.Event) {}))(t)
 	l.ask(l.client.HTTP, "POST", pathIPFS, 200, "{}")
+	must(l.client.ReachQuestions(ctx, "", false))(t)
+	for _, q := range must(l.client.ReachQuestions(ctx, share.ExtendAnywhere, true))(t) {
+		if err := l.client.AnswerReachQuestion(ctx, q, false); err != nil {
+			t.Errorf("declining %+v: %v", q, err)
+		}
+	}
 	l.ask(l.client.HTTP, "POST", pathReplace, 200, `{"service":"serving"}`)
 	rate := int64(share.LimitMin)
 	must(l.client.Limits(ctx, LimitsRequest{MaxDown: &rate}))(t)

@@ -12,6 +12,7 @@ import (
 const (
 	pathShares    = "/api/v1/shares"
 	pathAddMany   = pathShares + "/many"
+	pathReach     = pathShares + "/reach"
 	pathEntries   = "/api/v1/entries"
 	pathPeers     = "/api/v1/peers"
 	pathStatus    = "/api/v1/status"
@@ -50,6 +51,7 @@ const (
 // that package api knows are left out.
 var eventKinds = []api.Event{
 	new(AddOutcome), new(Verified), new(Found), new(Staying), new(Emptied), new(FoldersChanged), new(Uploads), new(Changed), new(StateChanged),
+	new(ReachQuestions),
 	new(groups.Drained), new(groups.Copied), new(groups.Sealed),
 	new(links.ServingLink), new(offers.Offered), new(offers.Opened), new(offers.Reach), new(offers.WrongCode), new(offers.Taking), new(offers.Delivered), new(offers.Declined),
 }

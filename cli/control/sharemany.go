@@ -112,7 +112,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 		files := statLeadingSmallFiles(paths, hasOwnOptions)
 		n := len(files)
 		if n > 1 {
-			s.addFilesTogether(r.Context(), req, paths[:n], files, out, took)
+			s.addFilesTogether(r.Context(), req, terms.area, paths[:n], files, out, took)
 		} else {
 			added, err := s.sharePath(r.Context(), req.singlePathRequest(paths[0]), terms, out)
 			out.AbortIfCutOff()
@@ -148,9 +148,9 @@ func statLeadingSmallFiles(paths []string, hasOwnOptions func(path string) bool)
 
 // addFilesTogether adds several files, and calls took(path, added, err) for each of them, in order. It ignores req.To, so the
 // caller must have added those peers to req.Scope.
-func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, paths []string, files map[string]fs.FileInfo, out *api.Stream, took func(string, *Added, error)) {
+func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, area share.Area, paths []string, files map[string]fs.FileInfo, out *api.Stream, took func(string, *Added, error)) {
 	all := s.cfg.Library.AddMany(ctx, paths, share.AddOptions{
-		Hidden: req.Hidden, Exclude: req.Exclude, Scope: req.Scope, Term: req.term(), Note: req.Note, Watch: req.Watch, Progress: skipProgressIfQuick(out.Progress),
+		Hidden: req.Hidden, Exclude: req.Exclude, Scope: req.Scope, Term: req.term(), Area: area, Note: req.Note, Watch: req.Watch, Progress: skipProgressIfQuick(out.Progress),
 		Lstat: func(path string) (fs.FileInfo, error) {
 			if info := files[path]; info != nil {
 				return info, nil

@@ -71,6 +71,10 @@ type Added struct {
 	HeldBack bool      `json:"held_back,omitempty"` // true: it belongs to a closed network that this peer is not in
 	// true: although the reach is network, all devices of this peer's bootstrap peer can get it, also later ones from elsewhere
 	ViaBootstrap bool `json:"via_bootstrap,omitempty"`
+	// true: although the reach is network, the share is not limited to it, and is served to other networks as soon as possible
+	GoesFar bool `json:"goes_far,omitempty"`
+	// the share is for this network, but this machine can't tell that from other networks with these subnets; left out: it can
+	AmbiguousSubnets []string `json:"ambiguous_subnets,omitempty"`
 
 	Obstacles []api.Obstacle `json:"obstacles,omitempty"` // why fewer people can reach this peer than its settings allow
 	api.Problems
@@ -148,8 +152,10 @@ type Listed struct {
 	Kept  bool        `json:"kept,omitempty"` // true: no other peer can download the share, for example because its source allowed the download only for this peer
 	// true: no other peer can download the share, because it belongs to a closed network that this peer is not in
 	HeldBack bool `json:"held_back,omitempty"`
-	// for a share: served; nearby (only on the local network, as its command had said); paused; stopped (its command has
-	// ended); expired; or held_back
+	// true: this is a download, which other peers get only by its ID or its exact name
+	Download bool `json:"download,omitempty"`
+	// for a share: served; nearby (only on the local network, as its user was told); resting (it is for another local
+	// network); paused; stopped (its command has ended); expired; or held_back
 	Standing share.Standing `json:"standing,omitempty"`
 	Until    time.Time      `json:"until,omitzero"` // time at which the share is removed; left out: never
 
@@ -251,11 +257,12 @@ func (s *Server) adviseIfUnreachable(added share.Share, out *api.Stream) {
 }
 
 func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced share.Announced, link share.Link, reach share.LinkReach, webPage string) *Added {
+	mayGoFar := reach == share.LinkNetwork && !sh.Scope.LANOnly && sh.Area.IsZero()
 	return &Added{Name: sh.Name, ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Files: sh.Files,
 		Announced: announced, Link: link.String(), Reach: reach, Path: sh.Path, Scope: sh.Scope, Watched: sh.Watched,
 		Until: sh.Term.Until, HeldBack: sh.HeldBack != "",
-		ViaBootstrap: reach == share.LinkNetwork && !sh.Scope.LANOnly && s.cfg.Node.HasNearBootstrapPeer(),
-		WebLink:      s.links.ShareOnPage(sh, webPage), Problems: api.ProblemsOf(sh), Obstacles: s.findShareObstacles(ctx, sh, reach)}
+		GoesFar: mayGoFar, ViaBootstrap: mayGoFar && s.cfg.Node.HasNearBootstrapPeer(), AmbiguousSubnets: s.listAmbiguousSubnets(sh.Area),
+		WebLink: s.links.ShareOnPage(sh, webPage), Problems: api.ProblemsOf(sh), Obstacles: s.findShareObstacles(ctx, sh, reach)}
 }
 
 // quickAdd is how long sharing a file may take before its progress is reported.
@@ -299,7 +306,7 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 		err = out.SendLine(&Listed{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: sh.Size,
 			Path: sh.Path, State: string(sh.State), Files: sh.Files, Added: sh.Added, Mirrors: sh.Mirrors, Note: sh.Note,
 			Watch: s.describeWatchState(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), HeldBack: sh.HeldBack != "",
-			Standing: s.cfg.Library.StandingOf(sh), Until: sh.Term.Until, Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
+			Download: sh.Download, Standing: s.cfg.Library.StandingOf(sh), Until: sh.Term.Until, Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
 		if out.AbortIfCutOff(); err != nil {
 			return err
 		}

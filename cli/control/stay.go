@@ -216,6 +216,7 @@ func (s *Server) streamStayEvents(ctx context.Context, req StayRequest, out *api
 				out.Send(NewStateChanged(sh))
 			}
 		})
+		wg.Go(func() { s.streamReachQuestions(ctx, out) })
 	}
 	if req.Shares && req.Command != "" {
 		wg.Go(func() { s.keepExaminingShares(ctx, req.Command) })

@@ -74,19 +74,21 @@ func (t AddTerms) term() share.Term {
 // checkedTerms are the terms of one request, with what is looked up once for all of its paths.
 type checkedTerms struct {
 	AddTerms
+	area      share.Area // of the new shares
 	findMoved func(path string) (share.Share, bool)
 }
 
 func (s *Server) checkTerms(t AddTerms) (checkedTerms, error) {
 	finder := sync.OnceValue(s.cfg.Library.FindMovedShares) // it reads all shares
-	return checkedTerms{t, func(path string) (share.Share, bool) { return finder()(path) }}, t.check()
+	findMoved := func(path string) (share.Share, bool) { return finder()(path) }
+	return checkedTerms{t, s.areaOfNewShare(t.term()), findMoved}, t.check()
 }
 
 // applyTerms completes the options with which a path is added. It also describes the restrictions that it has kept.
 func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ share.AddOptions, kept string, _ error) {
-	o.Term = t.term()
+	o.Term, o.Area = t.term(), t.area
 	if earlier, ok := s.findShareAt(t.Continues); ok {
-		o.Term, o.HeldBack = earlier.Term, earlier.HeldBack
+		o.Term, o.Area, o.HeldBack = earlier.Term, earlier.Area, earlier.HeldBack
 	}
 	old, isRestricted := s.findEarlierShare(t, path)
 	if from := cmp.Or(t.Continues, old.Path); from != path {

@@ -105,6 +105,10 @@ type Got struct {
 	CorruptMirrors []string `json:"corrupt_mirrors,omitempty"` // URLs of mirrors that sent wrong data and are not used any more
 
 	Shared *Scope `json:"shared,omitempty"` // the peers that may download the content from this peer now; left out: none
+	// true: only on the local network, because the original reaches no farther
+	SharedNearby bool `json:"shared_nearby,omitempty"`
+	// time at which the original expires, and this peer stops passing the content on; left out: never
+	SharedUntil time.Time `json:"shared_until,omitzero"`
 	// true: this peer does not share the download with others, because its source shares it with certain peers only
 	Kept bool `json:"kept,omitempty"`
 

@@ -85,6 +85,8 @@ type Manifest struct {
 	Watched *bool `json:"watched,omitempty"`
 	// Private is true for a file that not all users of the publisher's machine may read. A directory has Attrs instead.
 	Private bool `json:"private,omitempty"`
+	// Until is when the publisher removes the share, by its own clock. Left out: never, or the manifest is from an earlier version.
+	Until time.Time `json:"until,omitzero"`
 }
 
 // Allowed returns who may download the content of m, or nil if that is unknown. It combines the restrictions

@@ -15,7 +15,13 @@ import (
 )
 
 // Public reports whether any peer may download the share and see it in lists.
-func (c Scope) Public() bool { return c == Scope{} }
+func (c Scope) Public() bool { return c.WithoutBounds() == Scope{} }
+
+// WithoutBounds returns c as a share stores it.
+func (c Scope) WithoutBounds() Scope {
+	c.Bounds = Bounds{}
+	return c
+}
 
 // Who returns a text for the peers that may download the share, for example "everybody".
 func (c Scope) Who() string { return c.WhoNamed(peer.ID.String) }
@@ -56,6 +62,7 @@ func Both(a, b *Scope) *Scope {
 	}
 	both.LANOnly, both.Unlisted = a.LANOnly || b.LANOnly, a.Unlisted || b.Unlisted
 	both.ByID = a.ByID || b.ByID
+	both.Bounds = a.Bounds.Within(b.Bounds)
 	return &both
 }
 
@@ -143,6 +150,9 @@ type Scope struct {
 	// true: the share is unlisted, and its name finds nothing either. This is the scope of pinned content, whose name only
 	// its group knows. A request to share something can't set it.
 	ByID bool `json:"by_id,omitempty"`
+
+	// Bounds are set only in the scope that a source reports for a download. A share has Share.Area and Share.Term instead.
+	Bounds Bounds `json:"-"`
 }
 
 // ScopeOfPins returns the scope of pinned content.
@@ -172,6 +182,11 @@ type Share struct {
 	State State      `json:"state"`
 	Scope Scope      `json:"scope"`
 	Added time.Time  `json:"added"`
+	// Area limits the share to some local networks. Left out: it is served in all.
+	Area Area `json:"area,omitzero"`
+	// Download is true for a download that this peer only passes on, by its ID and its exact name. Only Library.List and
+	// Library.ListPage set it.
+	Download bool `json:"download,omitempty"`
 	// Mirrors are the URLs of the mirrors in this peer's manifest of the share.
 	Mirrors []string `json:"mirrors,omitempty"`
 	// Note is the description in this peer's manifest, as returned by ParseNote.

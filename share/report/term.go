@@ -22,7 +22,8 @@ type Standing string
 
 const (
 	StandingServed   Standing = "served"
-	StandingNearby   Standing = "nearby"    // served only on the local network, because its command has reached no farther
+	StandingNearby   Standing = "nearby"    // served only on the local network, because its user was told that it reaches no farther
+	StandingResting  Standing = "resting"   // this machine is on a local network outside its area
 	StandingPaused   Standing = "paused"    // this peer serves no shares now
 	StandingStopped  Standing = "stopped"   // its command has ended
 	StandingExpired  Standing = "expired"   // its time is over

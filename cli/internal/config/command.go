@@ -16,8 +16,11 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
+// AfterJoin is called when config set has saved a setting that can make shares available to other networks.
+type AfterJoin func(*console.Console, *cobra.Command) error
+
 // Command returns the command p2pshare config.
-func Command(con *console.Console) *cobra.Command {
+func Command(con *console.Console, afterJoin AfterJoin) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "config [KEY…]",
 		Short: "Show, explain or change the settings",
@@ -71,7 +74,7 @@ KEYs the command explains these settings; with -q it prints only their values.`,
 	}
 	AddDaemonAndRelayFlags(cmd)
 	HideFlags(cmd)
-	cmd.AddCommand(setCommand(con), unsetCommand(con), applyCommand(con))
+	cmd.AddCommand(setCommand(con, afterJoin), unsetCommand(con), applyCommand(con))
 	return cmd
 }
 

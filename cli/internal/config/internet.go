@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,6 +13,17 @@ import (
 
 // isInternetSwitch reports whether a setting is one of the two that start the public networks.
 func isInternetSwitch(key string) bool { return key == "ipfs" || key == "internet" }
+
+// widensReach reports whether a setting can make shares available to other networks.
+func widensReach(key string) bool {
+	return isInternetSwitch(key) || slices.Contains([]string{"bootstrap", "open_router", "announce"}, key)
+}
+
+// SharesGoFar reports whether the settings make new shares available to other networks.
+func (s *Settings) SharesGoFar() bool {
+	hasOpenPort := s.Router == node.RouterAlways || node.Anywhere(s.Announce)
+	return len(s.Bootstrap) > 0 || s.IPFS || hasOpenPort
+}
 
 // parseInternet must run before the setting ipfs is parsed, because internet is its default.
 func (s *Settings) parseInternet() error {

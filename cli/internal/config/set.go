@@ -20,7 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-func setCommand(con *console.Console) *cobra.Command {
+func setCommand(con *console.Console, afterJoin AfterJoin) *cobra.Command {
 	return &cobra.Command{
 		Use:   "set KEY VALUE…",
 		Short: "Save a setting in config.toml",
@@ -49,7 +49,10 @@ and the exit code is 9. The VALUE new for network_key makes a new key.`,
 			if err != nil {
 				return err
 			}
-			return runSet(con, cmd, row, texts)
+			if err := runSet(con, cmd, row, texts); err != nil || !widensReach(row.key) {
+				return err
+			}
+			return afterJoin(con, cmd)
 		},
 	}
 }

@@ -35,7 +35,8 @@ func namePublicShares(ctx context.Context, client *control.Client, skip func(con
 			return "", err
 		}
 		isServed := l.Standing.IsServed() || l.Standing == "" // earlier versions do not report it
-		if isServed && l.Scope.To == "" && !skip(l) {
+		isOwnPublic := l.Scope.To == "" && !l.Download
+		if isServed && isOwnPublic && !skip(l) {
 			if count++; count <= sharesNamed {
 				named = append(named, share.Escape(l.Name))
 			}

@@ -115,6 +115,12 @@ func IsYes(answer string) bool {
 	return strings.EqualFold(answer, "y") || strings.EqualFold(answer, "yes")
 }
 
+// AskForConsent asks a question to which only the line y or yes agrees. hasAnswered is false if no line was typed.
+func (c *Console) AskForConsent(ctx context.Context, question string) (agrees, hasAnswered bool) {
+	answer, err := c.Ask(ctx, bufio.NewReaderSize(c.IO.In, AnswerMax), question+" "+c.errStyle.Bold("[y/N]")+" ")
+	return err == nil && IsYes(answer), err == nil
+}
+
 // Confirm asks a question to which Enter means yes.
 func (c *Console) Confirm(ctx context.Context, question string) bool {
 	answer, err := c.Ask(ctx, bufio.NewReaderSize(c.IO.In, AnswerMax), question+" "+c.errStyle.Bold("[Y/n]")+" ")

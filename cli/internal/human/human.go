@@ -53,6 +53,8 @@ func ProblemLine(f api.Finding) string {
 		about = f.Check + " " + f.Subject + ": "
 	case "clock":
 		about = "clock: "
+	case "reach":
+		return "waits    " + f.Message + "; " + f.Remedy
 	}
 	return "problem  " + about + strings.TrimPrefix(f.Message, about) + ": p2pshare doctor"
 }

@@ -25,7 +25,10 @@ func StatusCommand(con *console.Console) *cobra.Command {
 		Args:  console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return connect.RunCommand(con, cmd, connect.NeedStatus, func(ctx context.Context, use *connect.Session) error {
-				return printStatus(ctx, con, use)
+				if err := printStatus(ctx, con, use); err != nil || !con.IsInteractive() { // a finding names the shares that wait
+					return err
+				}
+				return connect.AskOpenReachQuestions(ctx, con, use)
 			})
 		},
 	}
@@ -73,11 +76,15 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 	for _, f := range listProblems(st) {
 		con.Printf("%s\n", human.ProblemLine(f))
 	}
-	con.Printf("shares   %d, %s%s\n", st.Shares-st.Private, human.Size(st.Bytes-st.PrivateBytes), problemCountText(st.ProblemCount))
+	ownShares := st.Shares - st.Private - st.Downloads
+	con.Printf("shares   %d, %s%s\n", ownShares, human.Size(st.Bytes-st.PrivateBytes-st.DownloadsBytes), problemCountText(st.ProblemCount))
 	if hello := use.Hello(); hello.PassesOn && !hello.ServesShares() {
 		con.Printf("         only the download of get --serve is served now\n")
-	} else if st.Running && st.Shares > st.Private && !use.Hello().ServesShares() {
+	} else if st.Running && ownShares > 0 && !use.Hello().ServesShares() {
 		con.Printf("         not served now; p2pshare daemon serves them\n")
+	}
+	if st.Downloads > 0 {
+		con.Printf("got      %s, %s, which others can't list\n", human.Plural(int(st.Downloads), "download"), human.Size(st.DownloadsBytes))
 	}
 	if st.Private > 0 {
 		con.Printf("private  %d, %s, for you only\n", st.Private, human.Size(st.PrivateBytes))

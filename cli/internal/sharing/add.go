@@ -31,6 +31,7 @@ type addFlags struct {
 	link               bool
 	dropsRestrictions  bool
 	expire             time.Duration
+	extend             string
 }
 
 // AddCommand returns the command p2pshare add.
@@ -47,6 +48,9 @@ With -v it always prints the link and the content ID.
 After Ctrl-C, only daemon, bootstrap and ui share the files again, and no farther
 than before. p2pshare rm removes a share permanently.
 
+A share that is "on this network" rests in any other, and stays local if the device
+joins a wider network. It goes farther only if you agree, or use --extend.
+
 Files that can't be shared, or are for fewer people, are left out and listed, and
 the exit code is 12. Files left out by --exclude or by a .p2pignore file do not count
 as errors. Both follow the rules of .gitignore, including ** and !.
@@ -56,8 +60,13 @@ deleted, others get the new version under the same name. This takes seconds wher
 the system reports changes. The daemon keeps watching, also after a restart, until
 you add the path without --watch, or remove it.`,
 		Example: "  p2pshare add talk.mp4\n  p2pshare add --name holiday --exclude '*.tmp' ~/pictures/2024\n  p2pshare add --watch ~/papers",
-		Args:    console.ExpectArgs("at least one PATH", 1, -1),
-		RunE:    func(cmd *cobra.Command, args []string) error { return runAdd(con, cmd, args, f) },
+		Args:    checkAddArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("extend") {
+				return runExtend(con, cmd, f.extend)
+			}
+			return runAdd(con, cmd, args, f)
+		},
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.Name, "name", "", "share under this `NAME` instead of the path's own")
@@ -71,10 +80,12 @@ you add the path without --watch, or remove it.`,
 	flags.BoolVar(&f.Scope.Unlisted, "unlisted", false, "list it nowhere: others need its exact name or ID")
 	console.AddSpanFlag(cmd, &f.expire, "expire", "remove the share after this `SPAN`, for example 1h or 3d")
 	flags.BoolVar(&f.dropsRestrictions, "drop-restrictions", false, "do not keep the earlier --to, --lan-only, --unlisted, --expire and --exclude")
+	flags.StringVar(&f.extend, "extend", "", "without PATH: say `WHERE` waiting shares may go too: here, anywhere or no")
 	flags.BoolVar(&f.Watch, "watch", false, "keep the share as it is on the disk")
 	flags.BoolVar(&f.link, "link", false, "also print a link that opens in any browser; needs the setting web_page")
 	config.AddPartialOKFlag(cmd)
 	config.AddNetworkFlags(cmd)
+	console.HideRareFlags(cmd, "extend") // the question and the finding name it
 	return cmd
 }
 
@@ -124,10 +135,13 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 		Request: control.StayRequest{Activity: "sharing", Reports: true, Command: adder.command},
 		Begin: func(ctx context.Context, use *connect.Session) error {
 			err := adder.addPending(ctx, use)
-			if err == nil && con.ExitCode != fault.Done && con.ExitCode != fault.Partial {
+			if err != nil {
+				return err
+			}
+			if con.ExitCode != fault.Done && con.ExitCode != fault.Partial {
 				return connect.ErrNothingToStayFor
 			}
-			return err
+			return connect.AskOpenReachQuestions(ctx, con, use)
 		},
 		Notice: func(ctx context.Context, use *connect.Session) error {
 			if err := connect.NoteEarlierShares(ctx, con, use, added); err != nil {

@@ -57,6 +57,7 @@ type takenName struct {
 // remaining paths is returned.
 func (p *pathAdder) addPending(ctx context.Context, use *connect.Session) error {
 	defer p.notePendingAnnouncements()
+	defer p.noteAmbiguousNetwork()
 	defer p.printHowToGet(use.Hello())
 	for {
 		err := p.sendPending(ctx, use)
@@ -281,10 +282,19 @@ func reachText(con *console.Console, e *control.Added) string {
 		return "on this device, which is on no network"
 	case e.ViaBootstrap:
 		return human.QualifiedReach("on this network and through your bootstrap peer", e.Reach, e.Obstacles)
+	case e.GoesFar:
+		return human.QualifiedReach("for now on this network", e.Reach, e.Obstacles)
 	case e.Reach == share.LinkNetwork:
 		return human.Reach(e.Reach, e.Obstacles)
 	}
 	return ""
+}
+
+// noteAmbiguousNetwork prints a note if "this network" includes others, because this device can't identify it.
+func (p *pathAdder) noteAmbiguousNetwork() {
+	if subnets := p.last.AmbiguousSubnets; len(subnets) > 0 && len(p.pending) == 0 && !p.con.JSON {
+		p.con.PrintNote("no router identifies this network, so any network with the addresses %s counts as this one", strings.Join(subnets, " or "))
+	}
 }
 
 // notePendingAnnouncements prints a note if new shares can't be found by their names everywhere yet. With --json, each

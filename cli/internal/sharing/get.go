@@ -9,12 +9,14 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
+	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
@@ -362,15 +364,38 @@ func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest
 	case d.Kept:
 		con.PrintInfo("kept      for you only; p2pshare add %s shares it with everybody", fault.QuoteForShell(console.RelativePath(d.Path)))
 	case d.Shared != nil && !peerServes && !req.PassOn:
-		con.PrintInfo("unshared  for now; add, daemon, bootstrap and ui would share it with %s", s.DescribeAudience(*d.Shared, d.Shared.Who()))
+		con.PrintInfo("unshared  for now; add, daemon, bootstrap and ui would share it with %s", describePassingOn(s, req, d))
 	case d.Shared != nil && con.IsBrief():
-		con.PrintInfo("shared    with %s; --no-serve prevents that", s.DescribeAudience(*d.Shared, d.Shared.Who()))
+		con.PrintInfo("shared    with %s; --no-serve prevents that", describePassingOn(s, req, d))
 	case d.Shared != nil:
-		con.PrintInfo("shared    with %s", s.DescribeAudience(*d.Shared, d.Shared.Who()))
+		con.PrintInfo("shared    with %s", describePassingOn(s, req, d))
 	case con.IsBrief(): // people expect that a download is not shared
 	case !peerServes || req.NoServe || req.Path != "" || len(req.Include) > 0: // print this only if it is certain, because earlier versions of the daemon do not report what they share
 		con.PrintInfo("unshared  others can't download it from you")
 	}
+}
+
+// describePassingOn returns who can get a download from this peer, where, and until when.
+func describePassingOn(s *config.Settings, req jobs.GetRequest, d *api.Done) string {
+	who := "devices"
+	if req.PassOn && d.Shared.Public() {
+		who = "everybody"
+	}
+	if d.SharedNearby || d.Shared.LANOnly {
+		who += " on this network"
+	}
+	if d.Shared.ByID {
+		who += " that know its ID"
+	} else if d.Shared.Unlisted || !req.PassOn {
+		who += " that know its name or ID"
+	}
+	if d.Shared.To != "" { // the user has shared that path before
+		who = d.Shared.Who()
+	}
+	if !d.SharedUntil.IsZero() {
+		who += ", until " + offers.Clock(d.SharedUntil, time.Now())
+	}
+	return s.DescribeAudience(*d.Shared, who)
 }
 
 // askForSimilarName offers the similar names that err suggests for a name that was not found. It returns the one that the user

@@ -3,6 +3,7 @@ package sharing
 import (
 	"context"
 	"fmt"
+	"iter"
 	"strings"
 	"time"
 
@@ -24,7 +25,7 @@ func LsCommand(con *console.Console) *cobra.Command {
 		Short: "List what you share, or the files in a shared folder",
 		Long: `Without WHAT it lists what this device shares, and whether the files have changed on
 the disk. With WHAT it lists the files in that folder, which this device or
-another one shares.`,
+another one shares. In a terminal, downloads are summed up; -v lists each.`,
 		Args: console.ExpectArgs("at most one WHAT", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := config.Read(con, cmd)
@@ -36,7 +37,10 @@ another one shares.`,
 			if len(args) == 0 {
 				connect.NoteBrokenTrustBook(con, s.Home)
 				return connect.Run(ctx, con, s, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
-					return listShares(ctx, con, use, con.Devices())
+					if err := listShares(ctx, con, use, con.Devices()); err != nil || con.JSON {
+						return err
+					}
+					return connect.AskOpenReachQuestions(ctx, con, use)
 				})
 			}
 			isName := literal || share.LooksLikeCode(args[0]) // the peer refuses a code if it shares nothing of this name
@@ -69,10 +73,39 @@ func listShares(ctx context.Context, con *console.Console, use *connect.Session,
 			con.PrintNote("the running p2pshare serves no shares, so nobody can download this now; p2pshare daemon shares it")
 		}
 	}()
-	return console.PrintLines(con, use.Shares(ctx), "nothing is shared; p2pshare add PATH shares a file", func(l control.Listed) string {
+	var downloads downloadSum
+	shares := use.Shares(ctx)
+	if con.IsBrief() {
+		shares = downloads.takeFrom(shares)
+	}
+	err := console.PrintLines(con, shares, "nothing is shared; p2pshare add PATH shares a file", func(l control.Listed) string {
 		forOthers = forOthers || !l.Kept
 		return shareLine(l, devices, con.OutStyle()) + marks.Add(l.Name) + human.NoteSuffix(l.Note)
 	})
+	if downloads.count > 0 {
+		con.Printf("%9s  in %s, which others can't list; p2pshare ls -v shows each\n", human.Size(downloads.size), human.Plural(downloads.count, "download"))
+	}
+	return err
+}
+
+// downloadSum adds up the downloads that are still as they were saved.
+type downloadSum struct {
+	count int
+	size  int64
+}
+
+// takeFrom yields the shares without the downloads, and adds these to the sum.
+func (d *downloadSum) takeFrom(shares iter.Seq2[control.Listed, error]) iter.Seq2[control.Listed, error] {
+	return func(yield func(control.Listed, error) bool) {
+		for l, err := range shares {
+			if l.Download && l.State == string(share.StateShared) {
+				d.count, d.size = d.count+1, d.size+l.Size
+			}
+			if !l.Download && !yield(l, err) {
+				return
+			}
+		}
+	}
 }
 
 func shareLine(l control.Listed, devices human.Devices, style console.Style) string {
@@ -81,7 +114,7 @@ func shareLine(l control.Listed, devices human.Devices, style console.Style) str
 		state = style.Red(state)
 	} else if l.Kept {
 		state = "private "
-	} else if l.Standing == share.StandingStopped || l.Standing == share.StandingExpired {
+	} else if isHalted(l.Standing) {
 		state = fmt.Sprintf("%-8s", l.Standing)
 	}
 	line := fmt.Sprintf("%9s  %s  %s  %s  %s", human.Size(l.Size), state, style.Dim(l.ID.Short()), human.Name(l.Name, l.Kind), share.Escape(l.Path))
@@ -101,6 +134,11 @@ func shareLine(l control.Listed, devices human.Devices, style console.Style) str
 	return line
 }
 
+// isHalted reports whether a share is not served for a reason of its own.
+func isHalted(s share.Standing) bool {
+	return s == share.StandingStopped || s == share.StandingExpired || s == share.StandingResting
+}
+
 func scopeText(l control.Listed, devices human.Devices) string {
 	var limits []string
 	switch {
@@ -111,9 +149,15 @@ func scopeText(l control.Listed, devices human.Devices) string {
 	case l.Scope.To != "":
 		limits = append(limits, "to "+share.Scope{To: l.Scope.To, Also: l.Scope.Also}.WhoNamed(devices.PetnameOrName))
 	}
-	if l.Scope.LANOnly {
+	if l.Download {
+		limits = append(limits, "a download")
+	}
+	switch {
+	case l.Standing == share.StandingResting:
+		limits = append(limits, "for another local network")
+	case l.Scope.LANOnly, l.Standing == share.StandingNearby && l.Download:
 		limits = append(limits, "lan only")
-	} else if l.Standing == share.StandingNearby {
+	case l.Standing == share.StandingNearby:
 		limits = append(limits, "lan only until you add it again")
 	}
 	if !l.Until.IsZero() {

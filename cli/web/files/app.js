@@ -21,6 +21,7 @@ import * as offers from './offers.js'
 import * as people from './people.js'
 import * as places from './places.js'
 import * as questions from './questions.js'
+import * as reach from './reach.js'
 import * as receive from './receive.js'
 import * as send from './send.js'
 import * as settings from './settings.js'
@@ -100,7 +101,10 @@ function listen() {
       offers.moving(now)
       inbox.moving(now)
     },
-    shares: library.changed,
+    shares() {
+      library.changed()
+      reach.changed()
+    },
     neighbor(now) {
       updateNeighbor(now)
       drawPeople()

@@ -17,10 +17,18 @@ let all // newest first, without shares that are restricted to this device
 let total // number and size of all shares, if the list is incomplete
 let found // shares that match the filter; undefined without a filter
 
+/** @param {{ kept?: boolean, download?: boolean, state: string }} share */
+const isPassedOn = share => !share.kept && !!share.download && share.state === 'shared'
+
+/** @param {{ kept?: boolean, download?: boolean, state: string }} share */
+const isListed = share => share.download ? isPassedOn(share) && $('shares-downloads').checked : !share.kept
+
 export function start() {
   $('shares-filter').addEventListener('input', soon(filter, 200))
+  $('shares-downloads').addEventListener('change', library.load)
   library.follow('shares', (shares, now) => {
-    all = shares.filter(share => !share.kept)
+    $('shares-downloads').closest('label').hidden = !shares.some(isPassedOn)
+    all = shares.filter(isListed)
     total = now
     filter()
   })
@@ -33,7 +41,7 @@ async function find() {
   const name = $('shares-filter').value.trim()
   const some = name ? await collect('shares', { newest: true, name, limit: foundMax }) : undefined
   if (name !== $('shares-filter').value.trim()) return // the filter has changed meanwhile
-  found = some?.filter(share => !share.kept)
+  found = some?.filter(isListed)
   draw()
 }
 
@@ -55,13 +63,14 @@ const states = { shared: '', modified: t.changedSince, missing: t.goneSince }
 
 /**
  * describeStanding says who can download a share now.
- * @param {{ standing?: string, scope?: object }} share
+ * @param {{ standing?: string, scope?: object, download?: boolean }} share
  * @returns {string}
  */
-function describeStanding({ standing, scope }) {
+function describeStanding({ standing, scope, download }) {
   if (standing === 'held_back') return t.heldBack
+  if (standing === 'resting') return t.sharingRests
   if (standing === 'stopped') return t.sharingStopped
-  return describeAudience(presentScope({ standing, scope }))
+  return describeAudience(presentScope({ standing, scope: download ? { ...scope, unlisted: true } : scope }))
 }
 
 /** @param {{ standing?: string, scope?: any }} share */

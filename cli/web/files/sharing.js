@@ -24,7 +24,7 @@ export function start() {
   library.follow('shares', shares => {
     const hasNewest = () => known.some(share => share.path === newest)
     const had = hasNewest()
-    known = shares.filter(share => !share.kept)
+    known = shares.filter(share => !share.kept && !share.download)
     if (had && !hasNewest()) $('just-shared').replaceChildren()
   })
 }
@@ -157,6 +157,7 @@ export function showNew(share) {
   const dismiss = remover(name, async () => notice.remove())
   const notice = h('div', { class: 'notice' }, h('div', { class: 'item short' }, h('p', { class: 'text title' }, t.isShared(name)), h('div', { class: 'acts' }, dismiss)),
     h('p', { class: 'quiet' }, forSome ? t.theyFindIt : t.giveLink), field(share.link, t.link),
+    !!share.ambiguous_subnets && h('p', { class: 'quiet' }, t.ambiguousNetwork(share.ambiguous_subnets.join(', '))),
     !forSome && h('p', {}, button(t.forPhones, t.forPhonesThing(name), () => showLink(share))))
   $('just-shared').replaceChildren(notice)
   notice.scrollIntoView({ block: 'nearest' })

@@ -9,6 +9,8 @@
 //     Rules.FindTransfer.
 //   - A downloaded copy has the restrictions of its source: Rules.ScopeOfCopy and ScopeForDownload in copy.go. A file that
 //     another peer shares only with this peer is not re-shared until the user adds it.
+//   - A copy also inherits the area and the end of its original, and is in no list: Asker.ScopeToTell.
+//   - A share with an area rests in other local networks (area.go), until its user agrees to more (extension.go).
 //   - Pinned content is served by its ID alone, as replicas are. Only the index of its group has its name.
 //   - The shares of a closed network are held back in any other: EnterNetwork.
 //   - A restriction outlives its share. The catalog remembers it by path and by content, until the
@@ -24,6 +26,7 @@ package access
 
 import (
 	"bytes"
+	"cmp"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -108,10 +111,7 @@ func (ru *Rules) ScopeFor(id content.ID, from Asker) (*report.Scope, error) {
 	if err != nil {
 		return nil, err
 	}
-	for i, r := range shares {
-		shares[i].Scope = *from.ScopeToTell(r)
-	}
-	if scope := combineShareScopes(shares, from.Allows); scope != nil {
+	if scope := combineScopes(slices.DeleteFunc(shares, not(from.Allows)), from.ScopeToTell); scope != nil {
 		return scope, nil
 	}
 	if _, stored, err := ru.Catalog.Replicas.GetStored(id); stored && ru.MayReadReplica(id, from) || err != nil {
@@ -119,23 +119,32 @@ func (ru *Rules) ScopeFor(id content.ID, from Asker) (*report.Scope, error) {
 	}
 	if t := ru.FindTransfer(id, from.Allows); t != nil {
 		defer t.Release()
-		return t.Scope(), nil
+		if scope := t.Scope(); scope != nil {
+			return from.ScopeToTell(recordOfTransfer(*scope)), nil
+		}
 	}
 	return nil, nil
 }
 
-// combineShareScopes returns the scope of content that is in the given shares. It considers only the shares for which
-// allow returns true, and returns nil if there are none. If one of them is public, the content is public.
-func combineShareScopes(shares []catalog.Record, allow func(catalog.Record) bool) (scope *report.Scope) {
+// combineScopes returns the scope of content that is in the given shares, or nil if there are none. If one of them is
+// public, the content is public.
+func combineScopes(shares []catalog.Record, scopeOf func(catalog.Record) *report.Scope) *report.Scope {
+	var public, restricted *report.Scope
 	for _, r := range shares {
-		if allow(r) && r.Scope.Public() {
-			return &r.Scope
-		}
-		if allow(r) {
-			scope = report.Both(scope, &r.Scope)
+		switch scope := scopeOf(r); {
+		case *scope == report.Scope{}:
+			return scope
+		case scope.Public():
+			public = scope
+		default:
+			restricted = report.Both(restricted, scope)
 		}
 	}
-	return scope
+	return cmp.Or(public, restricted)
+}
+
+func not(matches func(catalog.Record) bool) func(catalog.Record) bool {
+	return func(r catalog.Record) bool { return !matches(r) }
 }
 
 // IsPrivate reports whether a scope allows no peer except this one. Downloads get such a scope if their source
@@ -203,7 +212,11 @@ const stageDownloading catalog.Stage = "downloading"
 // whether that peer may download a share.
 func AllowsTransfer(t *fetch.Transfer, allow func(catalog.Record) bool) bool {
 	scope := t.Scope()
-	return scope != nil && allow(catalog.Record{Share: report.Share{Scope: *scope}, Stage: stageDownloading})
+	return scope != nil && allow(recordOfTransfer(*scope))
+}
+
+func recordOfTransfer(scope report.Scope) catalog.Record {
+	return catalog.Record{Share: report.Share{}.InheritScope(scope), Stage: stageDownloading}
 }
 
 // arrivingPaths has the paths to which restricted downloads are being saved. Scans of watched directories use it,

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"net/netip"
 	"slices"
 	"sync"
 
@@ -22,6 +23,9 @@ type Asker struct {
 	isProxied func() bool // the connection seems local, but comes through a port proxy
 	isMember  func() bool // the peer is in a group with this one
 
+	// addrs returns the IP addresses of the peer's connections. It is nil for a question by multicast.
+	addrs func() []netip.Addr
+
 	terms   *Terms // may be nil
 	knowsID bool   // see ByID
 }
@@ -32,7 +36,17 @@ func (ru *Rules) Asker(p peer.ID, via node.Via) Asker {
 	a.Via, a.IsOutsider = via, ru.Node.IsOutsider(p)
 	a.isProxied = sync.OnceValue(func() bool { return !ru.Node.IsLocal(p) })
 	a.isMember = sync.OnceValue(func() bool { return ru.IsMember != nil && ru.IsMember(p) })
+	a.addrs = sync.OnceValue(func() []netip.Addr { return ru.listAddrs(p) })
 	return a
+}
+
+func (ru *Rules) listAddrs(p peer.ID) (all []netip.Addr) {
+	for _, c := range ru.Node.Conns() {
+		if addr, ok := node.IPOf(c.Addr); ok && c.Peer == p && c.Via != node.ViaRelay {
+			all = append(all, addr)
+		}
+	}
+	return all
 }
 
 // NeighborAsker returns the asker for a request that has arrived by multicast.
@@ -49,18 +63,28 @@ func (a Asker) ByID() Asker {
 
 // Allows reports whether the asker may learn that a share exists.
 func (a Asker) Allows(r catalog.Record) bool {
-	return a.isInScope(r.Scope) && (r.Stage == stageDownloading || a.isServed(r.Share))
+	return a.isInScope(r.Scope) && a.isServed(r)
 }
 
-// AllowsTerm is Allows for a share that is listed for one of the asker's audiences.
-func (a Asker) AllowsTerm(t report.Term) bool { return a.isServed(report.Share{Term: t}) }
+// AllowsListed is Allows for a share that is listed for one of the asker's audiences. It needs only the term and the area.
+func (a Asker) AllowsListed(s report.Share) bool {
+	return a.isServed(catalog.Record{Share: s, Own: true})
+}
 
 // ScopeToTell returns the restrictions that the asker's copy of a share must have.
 func (a Asker) ScopeToTell(r catalog.Record) *report.Scope {
-	if a.terms.Now().Judge(r.Share) == report.StandingNearby && a.isLocal() {
+	if r.Area.IsZero() && a.terms.Now().Judge(r.Share) == report.StandingNearby && a.isLocal() {
 		r.Scope.LANOnly = true
 	}
-	return &r.Scope
+	scope := r.ScopeOfCopies()
+	switch {
+	case r.Area.IsZero():
+	case a.isLocal():
+		scope.Bounds.Area = report.AreaOfSource
+	default:
+		scope.Bounds.Area = report.AreaElsewhere
+	}
+	return scope
 }
 
 func (a Asker) isInScope(s report.Scope) bool {
@@ -73,13 +97,14 @@ func (a Asker) isInScope(s report.Scope) bool {
 	return s.Includes(a.ID) && (!s.LANOnly || a.isLocal())
 }
 
-func (a Asker) isServed(s report.Share) bool {
-	switch a.terms.Now().Judge(s) {
+func (a Asker) isServed(r catalog.Record) bool {
+	now := a.terms.Now()
+	switch now.JudgeRecord(r) {
 	case report.StandingServed:
 		return true
 	case report.StandingNearby:
-		return a.isLocal() || a.mayCopyPins()
-	case report.StandingPaused, report.StandingStopped:
+		return a.isLocal() && now.isInArea(r.Area, a.addrs) || a.mayCopyPins()
+	case report.StandingPaused, report.StandingStopped, report.StandingResting:
 		return a.mayCopyPins()
 	}
 	return false

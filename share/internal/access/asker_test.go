@@ -12,7 +12,7 @@ import (
 
 func TestAskerSeesOnlySharesForIt(t *testing.T) {
 	yes := func() bool { return true }
-	paused := NewTerms(Situation{IsPaused: true}, nil, yes)
+	paused := NewTerms(Situation{IsPaused: true}, nil, yes, func() []node.LocalNetwork { return nil })
 	scopes := map[string]report.Scope{
 		"public":  {},
 		"lan":     {LANOnly: true},

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"iter"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -21,7 +22,21 @@ func (ru *Rules) ScopeOfCopy(told *report.Scope) report.Scope {
 	if told == nil || told.To != "" {
 		return report.Scope{To: ru.Node.ID()}
 	}
-	return *told
+	return *ru.AsReceivedHere(told)
+}
+
+// AsReceivedHere returns a scope that a source has just reported, with the area that it means on this machine. The result
+// for nil is nil.
+func (ru *Rules) AsReceivedHere(told *report.Scope) *report.Scope {
+	if told == nil {
+		return nil
+	}
+	scope := *told
+	isLocal := scope.LANOnly && scope.Bounds.Area.IsZero() // earlier versions report no area
+	if isLocal || scope.Bounds.Area == report.AreaOfSource {
+		scope.Bounds.Area = ru.Terms.Now().AreaHere()
+	}
+	return &scope
 }
 
 // ScopeForDownload returns the scope of a downloaded copy of id. The argument told is the scope that the source has
@@ -35,19 +50,66 @@ func (ru *Rules) ScopeForDownload(ctx context.Context, id content.ID, told *repo
 	if err != nil {
 		return report.Scope{}, err
 	}
-	if told == nil && signed.Sender != "" {
-		if m, err := manifest.Open(signed, time.Now()); err == nil {
-			told = ru.InferScope(ctx, m)
-		}
-	}
+	told = ru.completeFromManifest(ctx, told, signed)
+	open := slices.DeleteFunc(slices.Clone(shares), not(mayBeCopiedOpenly))
 	switch { // if the user downloads one of this peer's restricted or ending shares, the copy must not be open to all peers
-	case slices.ContainsFunc(shares, IsPublicForGood):
+	case told == nil:
+	case len(open) > 0:
+		told = report.Both(told, combineScopes(open, catalog.Record.ScopeOfCopies))
 	case len(shares) > 0:
 		told = &report.Scope{To: ru.Node.ID()}
-	case told != nil:
+	default:
 		told = report.Both(told, known)
 	}
 	return ru.ScopeOfCopy(told), ctx.Err()
+}
+
+// mayBeCopiedOpenly reports whether a second copy of r on this machine may be passed on, within the bounds of r.
+func mayBeCopiedOpenly(r catalog.Record) bool { return IsPublicForGood(r) || IsPublic(r) && !r.Own }
+
+// completeFromManifest adds to a reported scope what only the manifest reveals, because it came from a DHT, or from a peer of
+// an earlier version. The result is nil if the scope stays unknown.
+func (ru *Rules) completeFromManifest(ctx context.Context, told *report.Scope, signed node.Envelope) *report.Scope {
+	if signed.Sender == "" {
+		return told
+	}
+	m, err := manifest.Open(signed, time.Now())
+	if err != nil {
+		return told
+	}
+	if told == nil {
+		told = ru.InferScope(ctx, m)
+	}
+	if told == nil || !told.Bounds.Until.IsZero() {
+		return told
+	}
+	return report.Both(told, &report.Scope{Bounds: report.Bounds{Until: m.Until}})
+}
+
+// ScopeAt returns the scope of a download that is saved at path. A watched directory publishes new files unasked. If it would
+// take the download beyond its bounds, the result is so narrow that the directory leaves the download out.
+func (ru *Rules) ScopeAt(path string, scope report.Scope) (report.Scope, error) {
+	if scope.Bounds == (report.Bounds{}) {
+		return scope, nil
+	}
+	for dir := filepath.Dir(path); dir != path; path, dir = dir, filepath.Dir(dir) {
+		r, _, err := ru.Catalog.ByPath(dir)
+		switch {
+		case err != nil:
+			return scope, err
+		case r.Watch == nil || isWithinBounds(r.Share, scope.Bounds):
+		case r.Scope.LANOnly || !scope.Bounds.Until.IsZero():
+			return report.Scope{To: ru.Node.ID()}, nil
+		default:
+			scope.LANOnly = true
+		}
+	}
+	return scope, nil
+}
+
+func isWithinBounds(s report.Share, b report.Bounds) bool {
+	endsInTime := b.Until.IsZero() || s.Term.HasExpired(b.Until)
+	return endsInTime && (b.Area.IsZero() || s.Area.Networks == b.Area.Networks)
 }
 
 const inferMax = 3 * time.Second
@@ -87,15 +149,13 @@ func (ru *Rules) KnownScope(id content.ID, told *report.Scope) (*report.Scope, e
 	if err != nil {
 		return nil, err
 	}
-	for i, r := range shares {
-		shares[i].Scope = ru.PresentScope(r.Share)
-	}
-	if scope := combineShareScopes(shares, Any); scope != nil {
+	present := func(r catalog.Record) *report.Scope { return new(ru.PresentScope(r.Share)) }
+	if scope := combineScopes(shares, present); scope != nil {
 		return scope, nil
 	}
 	scope, err := ru.Catalog.Restricted(id)
 	if scope == nil && told != nil {
-		scope = new(ru.ScopeOfCopy(told))
+		scope = new(ru.ScopeOfCopy(told).WithoutBounds())
 	}
 	return scope, err
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -14,6 +15,9 @@ type Situation struct {
 	IsPaused bool
 	Resumes  bool // it also serves the shares of commands that have ended, as a daemon does
 	GoesFar  bool // it uses a bootstrap peer, the IPFS network, or a port of the router
+
+	Networks []node.LocalNetwork // the local networks that its machine is on
+	Changes  int                 // number of calls of Terms.Reconsider
 
 	Commands map[string]Command
 	PassedOn map[string][]string // the commands that pass on a download, by its path
@@ -28,21 +32,36 @@ type Command struct {
 
 // Judge decides whether a share is served. Every answer to another peer, and every announcement, depends on it.
 func (s Situation) Judge(share report.Share) report.Standing {
+	inArea := s.judgeArea(share.Area)
 	switch {
 	case share.HeldBack != "":
 		return report.StandingHeldBack
 	case share.Term.HasExpired(s.Now):
 		return report.StandingExpired
 	case len(s.PassedOn[share.Path]) > 0:
-		return report.StandingServed
+		return inArea
 	case s.hasStopped(share.Term):
 		return report.StandingStopped
 	case s.IsPaused:
 		return report.StandingPaused
+	case inArea != report.StandingServed:
+		return inArea
 	case s.HasReachedFar(share.Term) || s.anyCommand(share.Term, s.keepsItsNetworks):
 		return report.StandingServed
 	}
 	return report.StandingNearby
+}
+
+// JudgeRecord is Judge for a share, a saved download, or a running one.
+func (s Situation) JudgeRecord(r catalog.Record) report.Standing {
+	standing := s.Judge(r.Share)
+	if r.Stage == stageDownloading && standing == report.StandingPaused {
+		standing = s.judgeArea(r.Area)
+	}
+	if standing == report.StandingServed && !r.Own && !r.Area.IsZero() { // only the publisher may give its address to others
+		return report.StandingNearby
+	}
+	return standing
 }
 
 func (s Situation) hasStopped(t report.Term) bool {
@@ -71,7 +90,7 @@ func (s Situation) ServesNothing() bool { return s.IsPaused && len(s.PassedOn) =
 
 // AsAnnounced returns r with the restrictions that apply to its announcements now. The result must not be stored.
 func (s Situation) AsAnnounced(r catalog.Record) catalog.Record {
-	switch s.Judge(r.Share) {
+	switch s.JudgeRecord(r) {
 	case report.StandingServed:
 	case report.StandingNearby:
 		r.Scope.LANOnly = true

@@ -6,13 +6,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // Terms keeps the Situation of a peer. It is in memory, so that neither a crash nor a full disk can keep a share alive after
 // its command. Its methods are safe for concurrent use.
 type Terms struct {
-	goesFar func() bool
+	goesFar  func() bool
+	networks func() []node.LocalNetwork
 
 	mu  sync.Mutex
 	now Situation // guarded by mu
@@ -21,12 +23,12 @@ type Terms struct {
 }
 
 // NewTerms returns the terms of a peer that is about to start. reachedFar lists the earlier commands with Command.ReachedFar.
-func NewTerms(first Situation, reachedFar []string, goesFar func() bool) *Terms {
+func NewTerms(first Situation, reachedFar []string, goesFar func() bool, networks func() []node.LocalNetwork) *Terms {
 	first.Commands, first.PassedOn = map[string]Command{}, map[string][]string{}
 	for _, id := range reachedFar {
 		first.Commands[id] = Command{ReachedFar: true}
 	}
-	return &Terms{goesFar: goesFar, now: first}
+	return &Terms{goesFar: goesFar, networks: networks, now: first}
 }
 
 // Now returns the present situation. With a nil receiver, no command runs and nothing is paused.
@@ -37,8 +39,17 @@ func (t *Terms) Now() Situation {
 	t.mu.Lock()
 	s := t.now
 	t.mu.Unlock()
-	s.Now, s.GoesFar = time.Now(), t.goesFar()
+	s.Now, s.GoesFar, s.Networks = time.Now(), t.goesFar(), t.networks()
 	return s
+}
+
+// Reconsider signals that any share may have another standing, because areas or the networks of the peer have changed.
+func (t *Terms) Reconsider() {
+	t.mu.Lock()
+	t.now.Changes++
+	t.mu.Unlock()
+	t.Narrowed.Ring()
+	t.Widened.Ring()
 }
 
 // SetPaused sets Situation.IsPaused, and reports whether that has changed it.

@@ -33,6 +33,7 @@ type Options struct {
 	Exclude     []string
 	Scope       report.Scope
 	Term        report.Term
+	Area        report.Area
 	HeldBack    report.Network
 	Mirrors     []string
 	Note        string
@@ -287,8 +288,9 @@ func (a *addJob) checkAndDescribeShare() (s report.Share, info fs.FileInfo, err 
 	s = report.Share{
 		Path: a.path, Kind: names.KindFile, Files: 1,
 		State: report.StateShared, Scope: a.options.Scope, Added: time.Now().UTC().Truncate(time.Second),
-		Mirrors: a.options.Mirrors, Watched: a.options.Watch, HeldBack: a.options.HeldBack, Term: a.options.Term,
+		Mirrors: a.options.Mirrors, Watched: a.options.Watch, HeldBack: a.options.HeldBack, Term: a.options.Term, Area: a.options.Area,
 	}
+	s.Area = a.adder.Access.Terms.Now().SettleArea(s)
 	if s.Name, err = names.ParseName(cmp.Or(a.options.Name, filepath.Base(a.path))); err != nil {
 		return s, nil, err
 	}

@@ -87,7 +87,7 @@ func (ad *Adder) Unchanged(ctx context.Context, path string) (_ bool, err error)
 
 // OptionsOf returns the options of r. known is false if they were not recorded.
 func OptionsOf(r catalog.Record) (o Options, known bool) {
-	o = Options{Name: string(r.Name), Scope: r.Scope, Term: r.Term, HeldBack: r.HeldBack, Mirrors: r.Mirrors, Note: r.Note, Watch: r.Watch != nil}
+	o = Options{Name: string(r.Name), Scope: r.Scope, Term: r.Term, Area: r.Area, HeldBack: r.HeldBack, Mirrors: r.Mirrors, Note: r.Note, Watch: r.Watch != nil}
 	how := r.How
 	if r.Watch != nil {
 		how = &r.Watch.HowAdded

@@ -108,7 +108,8 @@ func Open(path string) (_ *Catalog, err error) {
 				return err
 			}
 		}
-		return errors.Join(buildIndexIfMissing(tx, bucketWords, indexWords), buildIndexIfMissing(tx, bucketListed, indexAudiencesAndWords))
+		return errors.Join(buildIndexIfMissing(tx, bucketWords, indexWords), buildIndexIfMissing(tx, bucketListed, indexAudiencesAndWords),
+			buildIndexIfMissing(tx, bucketUnlisted, unlistDownload))
 	})
 	var misplaced []listingAt
 	if err == nil {

@@ -56,13 +56,37 @@ func indexAudiencesAndWords(tx *bbolt.Tx, r Record) error {
 		return nil
 	}
 	value := binary.BigEndian.AppendUint64(nil, uint64(r.Expires.Unix()))
-	value = append(value, strings.Join(r.Term.Commands, " ")...)
+	value = append(value, encodeLimits(r.Share)...)
 	for _, key := range audienceIndexKeys(r) {
 		if err := tx.Bucket(bucketListed).Put(key, value); err != nil {
 			return err
 		}
 	}
 	return indexWords(tx, r)
+}
+
+// encodeLimits returns the commands of a share, and the networks of its area on a second line.
+func encodeLimits(s report.Share) string {
+	commands := strings.Join(s.Term.Commands, " ")
+	if s.Area.IsZero() {
+		return commands
+	}
+	return commands + "\n" + s.Area.Networks
+}
+
+func decodeLimits(text string) report.Share {
+	commands, networks, _ := strings.Cut(text, "\n")
+	return report.Share{Term: report.Term{Commands: strings.Fields(commands)}, Area: report.Area{Networks: networks}}
+}
+
+// bucketUnlisted is empty. It exists once the downloads that earlier versions have listed are out of the lists.
+var bucketUnlisted = []byte("downloads_unlisted")
+
+func unlistDownload(tx *bbolt.Tx, r Record) error {
+	if !r.IsDownload() {
+		return nil
+	}
+	return unindexAudiencesAndWords(tx, r)
 }
 
 func unindexAudiencesAndWords(tx *bbolt.Tx, r Record) error {
@@ -119,16 +143,19 @@ func (c *Catalog) ListedBefore(to []Audience, before Key) (r Record, ok bool, er
 
 // CountListed returns the number of shares that are listed for the given audiences at time now, up to max. It
 // reads only keys and expiry dates, so that counting 10,000 shares takes a quarter of a millisecond. The function
-// allow decides about shares that end with a command.
-func (c *Catalog) CountListed(to []Audience, allow func(report.Term) bool, now time.Time, max int) (int, error) {
+// allow decides about shares that end with a command or have an area, and gets only these fields.
+func (c *Catalog) CountListed(to []Audience, allow func(report.Share) bool, now time.Time, max int) (int, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (n int, _ error) {
+		isServed := map[string]bool{"": true} // by the result of encodeLimits, which most shares have in common
 		cursor := tx.Bucket(bucketListed).Cursor()
 		for _, a := range to {
 			prefix := a.keyPrefix()
 			for k, v := cursor.Seek(prefix); n < max && bytes.HasPrefix(k, prefix); k, v = cursor.Next() {
-				expires, commands := int64(binary.BigEndian.Uint64(v)), string(v[8:])
-				isServed := commands == "" || allow(report.Term{Commands: strings.Fields(commands)})
-				if isServed && expires >= now.Unix() {
+				expires, limits := int64(binary.BigEndian.Uint64(v)), v[8:]
+				if _, isKnown := isServed[string(limits)]; !isKnown {
+					isServed[string(limits)] = allow(decodeLimits(string(limits)))
+				}
+				if isServed[string(limits)] && expires >= now.Unix() {
 					n++
 				}
 			}

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -20,7 +21,7 @@ func TestListCountsUpToTheMost(t *testing.T) {
 	err := c.db.Update(func(tx *bbolt.Tx) error {
 		for i := range 6000 {
 			for _, s := range []report.Scope{{}, {LANOnly: true}} {
-				r := Record{Share: report.Share{Scope: s}, Envelope: &node.Envelope{}, Expires: later, Key: Key(i)}
+				r := Record{Share: report.Share{Scope: s}, Envelope: &node.Envelope{}, Own: true, Expires: later, Key: Key(i)}
 				if err := indexAudiencesAndWords(tx, r); err != nil {
 					return err
 				}
@@ -54,7 +55,7 @@ func TestOpenIndexesACatalogThatHasNoList(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			r := Record{Share: report.Share{Name: "a", ID: sharetest.NumberID(i), Path: fmt.Sprintf("/nowhere/%d", key), Scope: s}, Envelope: &e, Expires: time.Now(), Key: key}
+			r := Record{Share: report.Share{Name: "a", ID: sharetest.NumberID(i), Path: fmt.Sprintf("/nowhere/%d", key), Scope: s}, Envelope: &e, Own: true, Expires: time.Now(), Key: key}
 			if _, err := c.MakeLive(&r); err != nil {
 				t.Fatal(err)
 			}
@@ -83,5 +84,28 @@ func TestOpenIndexesACatalogThatHasNoList(t *testing.T) {
 	c = reopen(t, path)
 	if got := entries(); len(got) != 9 || !slices.Equal(got, want) {
 		t.Errorf("the index made anew is %q, want %q", got, want)
+	}
+}
+
+func TestOpenUnlistsTheDownloadsOfEarlierVersions(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "catalog.db")
+	c := reopen(t, path)
+	e := envelopeOf(t, sharetest.Key(t, 7))
+	own := Record{Share: report.Share{Name: "own", ID: sharetest.NumberID(1), Path: "/own"}, Envelope: &e, Own: true, Expires: time.Now().Add(time.Hour)}
+	download := own
+	download.Name, download.Path = "download", "/download"
+	if err := errors.Join(c.Finish(&own), c.Finish(&download)); err != nil {
+		t.Fatal(err)
+	}
+	download.Own = false // as an earlier version has left it: in the lists
+	if err := c.db.Update(func(tx *bbolt.Tx) error { return errors.Join(putShare(tx, download), tx.DeleteBucket(bucketUnlisted)) }); err != nil {
+		t.Fatal(err)
+	}
+	c.Close()
+	c = reopen(t, path)
+	count, err := c.CountListed([]Audience{{}}, nil, time.Now(), 10)
+	words, wordsErr := c.CountWords([]string{"own", "download"})
+	if count != 1 || words["own"] != 1 || words["download"] != 0 {
+		t.Errorf("the lists have %d shares and the words %v, want only the own share: %v, %v", count, words, err, wordsErr)
 	}
 }

@@ -1,8 +1,6 @@
 package catalog
 
 import (
-	"errors"
-
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/report"
 	"go.etcd.io/bbolt"
@@ -28,17 +26,12 @@ func (c *Catalog) Network() (last report.Network, known bool, err error) {
 // its fields HeldBack and WasOpen. Contents without a share are passed as public shares.
 func (c *Catalog) ChangeNetwork(now report.Network, decide func(Record) Record) error {
 	return c.db.Update(func(tx *bbolt.Tx) error {
-		// The loop reads one bucket and changes others, because a change invalidates a cursor.
-		err := tx.Bucket(bucketPaths).ForEach(func(_, key []byte) error {
-			was, _, err := shares.getInTx(tx, key)
-			if err != nil || was.Stage != StageLive {
-				return err
-			}
+		err := forEachLiveShare(tx, func(was Record) error {
 			r := decide(was)
 			if r.HeldBack == was.HeldBack && r.WasOpen == was.WasOpen {
 				return nil
 			}
-			return errors.Join(unindexAudiencesAndWords(tx, was), putShare(tx, r), indexAudiencesAndWords(tx, r))
+			return rewriteShare(tx, was, r)
 		})
 		if err != nil {
 			return err

@@ -21,7 +21,13 @@ func decodeSimpleRecord(v []byte) (r Record, ok bool) {
 	r.Size = p.readNumber(`","kind":"file","size":`, ',')
 	path := p.readString(`,"files":1,"path":"`)
 	added := p.readString(`","state":"shared","scope":{},"added":"`)
-	envelope := p.readUpTo(`","stage":"live","envelope":`, '}')
+	p.skip(`"`)
+	if bytes.HasPrefix(p.rest, []byte(`,"area"`)) {
+		r.Area.Networks = string(p.readString(`,"area":{"networks":"`))
+		p.skip(`"}`)
+		p.failed = p.failed || r.Area.IsZero()
+	}
+	envelope := p.readUpTo(`,"stage":"live","envelope":`, '}')
 	r.Seq = p.readNumber(`},"own":true,"seq":`, ',')
 	expires := p.readString(`,"expires":"`)
 	r.Since = p.readNumber(`","since":`, '}')
@@ -42,6 +48,12 @@ func decodeSimpleRecord(v []byte) (r Record, ok bool) {
 type plainJSON struct {
 	rest   []byte
 	failed bool
+}
+
+// skip skips text, which must come next.
+func (p *plainJSON) skip(text string) {
+	rest, found := bytes.CutPrefix(p.rest, []byte(text))
+	p.rest, p.failed = rest, p.failed || !found
 }
 
 // readUpTo skips prefix, which must come next. It returns the text between prefix and the next occurrence of the byte end.

@@ -44,11 +44,15 @@ func TestPlainRecordsAreDecodedAsJSON(t *testing.T) {
 		}
 	}
 	check("", plain)
+	bound := plain
+	bound.Area.Networks = "subnet=10.0.0.0/8"
+	check("", bound)
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[Record]()) {
 		if f.Anonymous || f.Tag.Get("json") == "-" {
 			continue
 		}
 		for _, other := range []any{"other", `"\<`, "", int64(3), int64(-1), int64(0), true, false, time.Time{}, at.Add(time.Millisecond).In(time.FixedZone("", 3600)), []string{"x"},
+			report.Area{Declined: "x"}, report.Area{Networks: "x", Declined: "y"},
 			report.Scope{LANOnly: true}, report.Scope{To: e.Sender}, []report.Problem{{Path: "x"}}, sharetest.NumberID(2), &WatchRecord{Scanned: 1}, &HowAdded{Hidden: true}} {
 			r := plain
 			field, v := reflect.ValueOf(&r).Elem().FieldByIndex(f.Index), reflect.ValueOf(other)

@@ -47,6 +47,8 @@ type Record struct {
 	How      *HowAdded      `json:"how,omitempty"`      // options for a directory that is not watched; nil if they were not recorded
 	// PassedOn is true for a download that is shared only while the command that made it runs. Open removes it.
 	PassedOn bool `json:"passed_on,omitempty"`
+	// Served is true for a download that the user has asked to pass on, so that it is listed like a share.
+	Served bool `json:"served,omitempty"`
 	// WasOpen is true if this version was shared before this peer entered a closed network, so that it belongs to none.
 	WasOpen bool `json:"was_open,omitempty"`
 
@@ -57,8 +59,16 @@ type Record struct {
 	InsteadSeq int64 `json:"-"`
 }
 
+// IsDownload reports whether the record is a download that the user has not asked to share.
+func (r Record) IsDownload() bool { return !r.Own && !r.Served }
+
+// HasOpenManifest reports whether the share has a manifest that its publisher does not hide.
+func (r Record) HasOpenManifest() bool {
+	return r.Envelope != nil && !r.Scope.Unlisted && r.HeldBack == ""
+}
+
 // Listable reports whether other peers may see the share in lists.
-func (r Record) Listable() bool { return r.Envelope != nil && !r.Scope.Unlisted && r.HeldBack == "" }
+func (r Record) Listable() bool { return r.HasOpenManifest() && !r.IsDownload() }
 
 // IsAnnounced reports whether any DHT learns of the share.
 func (r Record) IsAnnounced() bool { return !r.Kept && r.HeldBack == "" }

@@ -143,7 +143,7 @@ func (c *Catalog) Renew(r Record) error { return c.replaceShare(r, ErrChanged) }
 
 func (c *Catalog) replaceShare(r Record, errIfRemoved error) error {
 	return c.updateShareUnlessRemoved(r.Key, errIfRemoved, func(tx *bbolt.Tx, now Record) error {
-		return errors.Join(unindexAudiencesAndWords(tx, now), putShare(tx, r), indexAudiencesAndWords(tx, r), c.updateWithdrawal(tx, now))
+		return errors.Join(rewriteShare(tx, now, r), c.updateWithdrawal(tx, now))
 	})
 }
 

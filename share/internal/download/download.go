@@ -64,6 +64,8 @@ type Downloader struct {
 	Mounts    *disk.Mounts
 	Home      disk.Identity // the data directory
 	System    disk.System   // the rules for names of saved files
+	// ScheduleExpiry is called after a download was entered into the catalog with this term.
+	ScheduleExpiry func(report.Term)
 
 	Done, Failed atomic.Int64 // numbers of downloads that have ended
 	queue        Queue

@@ -84,7 +84,7 @@ func (d *Download) rememberNetwork(id content.ID, listFiles func() ([]content.ID
 // NewRecord returns the catalog's record for the saved copy of c, with the publisher's manifest if there is one.
 func (d *Download) NewRecord(c resolve.Candidate, got Got) catalog.Record {
 	r := catalog.Record{Kept: !d.isDownloadableByOthers(), Share: report.Share{Name: got.Name, ID: got.ID, Kind: got.Kind, Size: got.Size,
-		Files: got.Files, Path: got.Path, Added: time.Now().UTC().Truncate(time.Second), Scope: d.Scope}}
+		Files: got.Files, Path: got.Path, Added: time.Now().UTC().Truncate(time.Second)}.InheritScope(d.Scope)}
 	if m := OpenManifest(c); !m.ID.IsZero() {
 		r.Envelope, r.Name, r.Seq, r.Expires = &c.Envelope, m.Name, m.Seq, m.Expires
 	}
@@ -99,6 +99,7 @@ const unrecordedNote = "the disk of the data directory is full, so the download 
 func (d *Download) reshareCopy(r catalog.Record, wrote bool, rest []catalog.HashedFile) error {
 	if d.options.PassOn {
 		d.Access.Terms.PassOn(r.Path, d.options.Command)
+		r.Served = true
 		r.PassedOn = d.Access.IsTemporary || d.Publisher.IsPaused() // otherwise this peer shares every download
 	}
 	entered, err := d.addToCatalog(r, wrote, rest)
@@ -109,7 +110,27 @@ func (d *Download) reshareCopy(r catalog.Record, wrote bool, rest []catalog.Hash
 		d.Meter.Note(unrecordedNote)
 		return nil
 	}
-	if err != nil || !entered {
+	if err != nil {
+		return err
+	}
+	if !entered {
+		return d.listEarlierCopy(r)
+	}
+	d.ScheduleExpiry(r.Term)
+	return d.Publisher.AnnounceLater(r.Path)
+}
+
+// listEarlierCopy lists a download that the catalog had already, if the user now asks a daemon to serve it.
+func (d *Download) listEarlierCopy(r catalog.Record) error {
+	if !r.Served || r.PassedOn {
+		return nil
+	}
+	old, ok, err := d.Catalog.ByPath(r.Path)
+	if err != nil || !ok || !old.IsDownload() {
+		return err
+	}
+	old.Served = true
+	if err := d.Publisher.Replace(catalog.Record{}, func() error { return d.Catalog.Update(old) }); err != nil {
 		return err
 	}
 	return d.Publisher.AnnounceLater(r.Path)
@@ -148,11 +169,13 @@ func (d *Download) addSharingToResult(got *Got) {
 	switch d.Access.Terms.Now().Judge(r.Share) {
 	case report.StandingHeldBack, report.StandingStopped, report.StandingExpired:
 		r.Scope = d.selfOnlyScope()
+	case report.StandingResting:
+		return
 	case report.StandingNearby:
-		r.Scope.LANOnly = true
+		r.Scope.LANOnly = r.Scope.LANOnly || r.Area.IsZero()
 	}
 	got.Kept = d.Access.IsPrivate(r.Scope)
 	if !got.Kept {
-		got.Shared = &r.Scope
+		got.Shared, got.SharedNearby, got.SharedUntil = &r.Scope, !r.Area.IsZero(), r.Term.Until
 	}
 }

@@ -139,6 +139,9 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	if err := cmp.Or(k.checkCircle(c.ID, list), checkRollback(f, m), k.CheckOutsideHome(f.Dir)); err != nil {
 		return err
 	}
+	if k.Scope, err = k.Access.ScopeAt(f.Dir, k.Scope); err != nil {
+		return err
+	}
 	defer k.Access.RecordArrival(f.Dir, k.Scope)()
 	if k.share, _, err = k.Catalog.ByPath(f.Dir); err != nil {
 		return err
@@ -163,6 +166,7 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	if errors.Is(err, errWhole) {
 		u, err = k.updateAll(ctx)
 	}
+	k.ScheduleExpiry(report.Term{Until: k.Scope.Bounds.Until})
 	if err != nil {
 		return err
 	}
@@ -201,7 +205,7 @@ func (k *followKind) updateAll(ctx context.Context) (u *Update, err error) {
 // updateChanged visits only the files that have changed since the last update, and changes only their records in
 // the share. It returns errWhole if that is not possible. m is the manifest of the new version.
 func (k *followKind) updateChanged(ctx context.Context, m report.Manifest) (u *Update, err error) {
-	sameShare := k.WillReshare() && !k.share.Own && k.share.Scope == k.Scope && k.share.Name == m.Name
+	sameShare := k.WillReshare() && !k.share.Own && k.share.Scope == k.Scope.WithoutBounds() && k.share.Name == m.Name
 	if k.saved.Attrs == nil || k.now.Attrs == nil || !sameShare || !allowsIncrementalUpdate(k.record, k.root, k.system) {
 		return nil, errWhole
 	}

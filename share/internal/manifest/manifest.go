@@ -63,6 +63,7 @@ func New(s report.Share, publisher peer.ID, previous int64, now time.Time) repor
 		Note:      s.Note,
 		Mirrors:   s.Mirrors,
 		Scope:     s.Scope,
+		Until:     s.Term.Until,
 	}
 }
 

@@ -22,7 +22,7 @@ import (
 
 // publicManifestPublisher returns the publisher of r's manifest, or an empty ID if the manifest is not for everybody.
 func publicManifestPublisher(r catalog.Record) peer.ID {
-	if !r.Swept() || !r.Listable() || r.Scope.To != "" {
+	if !r.Swept() || !r.HasOpenManifest() || r.Scope.To != "" {
 		return ""
 	}
 	return r.Envelope.Sender

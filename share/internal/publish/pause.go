@@ -88,7 +88,9 @@ func (pb *Publisher) announceResumed(ctx context.Context, before, now access.Sit
 		if err != nil || ctx.Err() != nil {
 			return err
 		}
-		if standing := now.Judge(r.Share); standing.IsServed() && standing != before.Judge(r.Share) {
+		standing := now.Judge(r.Share)
+		isNew := standing != before.Judge(r.Share) || now.Changes != before.Changes // the area of r may have changed
+		if standing.IsServed() && isNew {
 			all = append(all, r.Key)
 		}
 	}

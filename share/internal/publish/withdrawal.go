@@ -31,7 +31,7 @@ func (pb *Publisher) decideWithdrawal(changed catalog.Record, live iter.Seq2[cat
 	if err != nil {
 		return nil, err
 	}
-	if !pb.Terms.Now().HasReachedFar(changed.Term) {
+	if !changed.Area.IsZero() || !pb.Terms.Now().HasReachedFar(changed.Term) {
 		changed.Scope.LANOnly = true
 	}
 	ended := pb.nameRecordForShare(changed) != nil

@@ -56,6 +56,8 @@ type aboutCached struct {
 	Name names.Name `json:"name"` // as the source or the request names it; may be empty
 	// Scope says who may download the content; nil: unknown, so the content is not served.
 	Scope *report.Scope `json:"scope,omitempty"`
+	// Bounds are those of Scope, whose JSON lacks them. They are set only in the file.
+	Bounds report.Bounds `json:"bounds,omitzero"`
 }
 
 const (
@@ -129,6 +131,7 @@ func (e *cacheEntry) allowedScope() *report.Scope {
 // restrictTo restricts the content to the peers in scope, in addition to earlier restrictions, and stores the
 // result on the disk.
 func (e *cacheEntry) restrictTo(scope *report.Scope) {
+	scope = e.cache.opener.Access.AsReceivedHere(scope)
 	e.mu.Lock()
 	old, live := e.about.Scope, e.live
 	e.about.Scope = report.Both(old, scope)
@@ -172,6 +175,9 @@ func (e *cacheEntry) readDescription() (a aboutCached, o *content.Outboard, err 
 	if err := json.Unmarshal(line, &a); err != nil {
 		return a, nil, err
 	}
+	if a.Scope != nil {
+		a.Scope.Bounds = a.Bounds
+	}
 	if a.V != 1 || content.CheckSize(a.Size) != nil || a.Kind != "" && a.Kind != names.KindFile && a.Kind != names.KindDir {
 		return a, nil, errors.New("cache: the about line makes no sense")
 	}
@@ -190,6 +196,9 @@ func (e *cacheEntry) writeDescription(o *content.Outboard) error {
 	e.mu.Lock()
 	a := e.about
 	e.mu.Unlock()
+	if a.Scope != nil {
+		a.Bounds = a.Scope.Bounds
+	}
 	line, err := json.Marshal(a)
 	if err != nil {
 		return err

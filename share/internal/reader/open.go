@@ -184,7 +184,7 @@ func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookO
 	}
 	for _, r := range records {
 		m.Kind, m.Name = cmp.Or(m.Kind, r.Kind), cmp.Or(m.Name, r.Share.Name)
-		m.origin.Scope = &r.Scope
+		m.origin.Scope = r.ScopeOfCopies()
 	}
 	if m.Kind != "" {
 		return m, nil

@@ -79,7 +79,7 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 	}
 	for _, r := range records {
 		q.fillMissingMetadata(&c, r.Share.Name, r.Kind, r.Envelope)
-		c.Scope = &r.Scope
+		c.Scope = r.ScopeOfCopies()
 	}
 	if len(records) == 0 {
 		if h, ok, err := q.resolver.Replica(c.ID); err != nil {

@@ -161,7 +161,7 @@ func (s *search) searchOwnShares() error {
 		m, err := manifest.Open(*r.Envelope, time.Now())
 		if err == nil && (s.from == "" || m.Publisher == s.from) {
 			s.trail.Note("this machine", func(e *report.Tried) { e.Count, e.Issued, e.Via = e.Count+1, m.Issued, report.ViaLocal })
-			s.recordClaim(claim{manifest: m, envelope: *r.Envelope, holders: []peer.AddrInfo{self}, via: report.ViaLocal, scope: m.Allowed(&r.Scope), itself: m.Publisher == self.ID})
+			s.recordClaim(claim{manifest: m, envelope: *r.Envelope, holders: []peer.AddrInfo{self}, via: report.ViaLocal, scope: m.Allowed(r.ScopeOfCopies()), itself: m.Publisher == self.ID})
 		}
 	}
 	return nil

@@ -54,7 +54,7 @@ func (s *Server) answerList(ctx context.Context, w io.Writer, after string, from
 // writePage writes one page of the list: the shares that were added before the share with the given key, the
 // newest first.
 func (s *Server) writePage(w io.Writer, before catalog.Key, from access.Asker, to []catalog.Audience) error {
-	total, err := s.Catalog.CountListed(to, from.AllowsTerm, time.Now(), wire.ListTotalMax)
+	total, err := s.Catalog.CountListed(to, from.AllowsListed, time.Now(), wire.ListTotalMax)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,163 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// A share keeps the reach that its user was told. This file has the requests that ask the user whether it may go farther.
+
+// ReachQuestions is the answer of GET /shares/reach, and an event of POST /stay.
+type ReachQuestions struct {
+	Questions []share.ReachQuestion `json:"questions"` // each is about at least one share
+}
+
+// ExtendRequest is the body of POST /shares/reach.
+type ExtendRequest struct {
+	To    share.Extension `json:"to"`    // as in the question
+	Token string          `json:"token"` // as in the question
+	Agree bool            `json:"agree"` // true: the shares go farther; false: they do not, and the question is not asked again
+}
+
+// ReachAnswered reports that an ExtendRequest was recorded.
+type ReachAnswered struct{}
+
+func (*ReachQuestions) Event() string { return "reach_questions" }
+func (*ReachAnswered) Event() string  { return "reach_answered" }
+
+// KindOutdatedQuestion is the kind of the error for an answer whose question would be another one now.
+const KindOutdatedQuestion = "outdated_question"
+
+// areaOfNewShare returns the area of a share whose user is about to be told its reach.
+func (s *Server) areaOfNewShare(term share.Term) share.Area {
+	library := s.cfg.Library
+	if !s.servesShares() || library.ReachesFar(term) {
+		return share.Area{}
+	}
+	return library.AreaHere()
+}
+
+// listAmbiguousSubnets returns Added.AmbiguousSubnets.
+func (s *Server) listAmbiguousSubnets(a share.Area) (all []string) {
+	for _, subnet := range share.AmbiguousSubnets(a) {
+		all = append(all, subnet.String())
+	}
+	if all != nil && s.listensOnlyOnLoopback() {
+		return nil
+	}
+	return all
+}
+
+func checkExtension(to share.Extension) error {
+	if to != share.ExtendHere && to != share.ExtendAnywhere {
+		return fault.Errorf(fault.Usage, "to must be here or anywhere")
+	}
+	return nil
+}
+
+// getReachQuestions answers GET /shares/reach.
+func (s *Server) getReachQuestions(r *http.Request) (*ReachQuestions, error) {
+	answer := &ReachQuestions{Questions: []share.ReachQuestion{}}
+	to := share.Extension(r.URL.Query().Get("to"))
+	if to == "" {
+		open, err := s.cfg.Library.OpenReachQuestions()
+		answer.Questions = append(answer.Questions, open...)
+		return answer, err
+	}
+	if err := checkExtension(to); err != nil {
+		return nil, err
+	}
+	q, err := s.cfg.Library.ReachQuestionAbout(to, api.QueryFlag(r, "declined"))
+	if q.Count > 0 {
+		answer.Questions = append(answer.Questions, q)
+	}
+	return answer, err
+}
+
+// answerReachQuestion answers POST /shares/reach.
+func (s *Server) answerReachQuestion(_ *http.Request, req ExtendRequest) (api.Event, error) {
+	if err := checkExtension(req.To); err != nil {
+		return nil, err
+	}
+	err := s.cfg.Library.AnswerReachQuestion(share.ReachQuestion{To: req.To, Token: req.Token}, req.Agree)
+	if errors.Is(err, share.ErrOutdatedQuestion) {
+		return nil, fault.Errorf(fault.Refused, "nothing was changed, because %v", err).OfKind(KindOutdatedQuestion).
+			WithHint("p2pshare status shows which shares wait now")
+	}
+	return &ReachAnswered{}, err
+}
+
+// streamReachQuestions sends the open questions whenever the machine has moved, until ctx ends.
+func (s *Server) streamReachQuestions(ctx context.Context, out *api.Stream) {
+	hasMoved := false
+	for range s.cfg.Node.WatchLocalNetworks(ctx) {
+		if hasMoved {
+			open, _ := s.cfg.Library.OpenReachQuestions() // if the catalog can't be read, the peer stops and reports that
+			out.Send(&ReachQuestions{Questions: open})
+		}
+		hasMoved = true
+	}
+}
+
+// examineReach returns a finding for each open question.
+func (s *Server) examineReach() (findings []Finding) {
+	open, _ := s.cfg.Library.OpenReachQuestions() // examineShares reports a catalog that can't be read
+	for _, q := range open {
+		findings = append(findings, DescribeReachQuestion(q))
+	}
+	return findings
+}
+
+// DescribeReachQuestion returns the finding that names the shares of a question, and the command that agrees to it.
+func DescribeReachQuestion(q share.ReachQuestion) Finding {
+	f := Finding{Check: "reach", Subject: "shares", State: Warn, Values: share.Values{"n": q.Count, "names": NameSharesOf(q)}}
+	shares, rest, are, them := fmt.Sprintf("%d shares", q.Count), "rest, because they are", "are", "them"
+	if q.Count == 1 {
+		shares, rest, are, them = "1 share", "rests, because it is", "is", "it"
+	}
+	if q.To == share.ExtendHere {
+		f.Key, f.Message = "reach.resting", fmt.Sprintf("%s %s for another local network: %s", shares, rest, NameSharesOf(q))
+		f.Remedy = "p2pshare add --extend here shares " + them + " on this network too"
+	} else {
+		f.Key, f.Message = "reach.nearby", fmt.Sprintf("%s %s for this network only: %s", shares, are, NameSharesOf(q))
+		f.Remedy = "p2pshare add --extend anywhere shares " + them + " beyond this network too"
+	}
+	return f
+}
+
+// NameSharesOf returns the names of a question's shares for a terminal.
+func NameSharesOf(q share.ReachQuestion) string {
+	var names []string
+	for _, name := range q.Names {
+		names = append(names, share.Escape(string(name)))
+	}
+	text := strings.Join(names, ", ")
+	if more := q.Count - len(names); more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}
+
+// ReachQuestions returns the open questions. If to is not empty, it returns the question about that extension, also if it is
+// not open; withDeclined then includes the shares for which the user has declined it.
+func (c *Client) ReachQuestions(ctx context.Context, to share.Extension, withDeclined bool) ([]share.ReachQuestion, error) {
+	query := url.Values{"to": {string(to)}, "declined": {strconv.FormatBool(withDeclined)}}
+	var answer ReachQuestions
+	err := c.Fetch(ctx, pathReach+"?"+query.Encode(), &answer)
+	return answer.Questions, err
+}
+
+// AnswerReachQuestion records the user's answer.
+func (c *Client) AnswerReachQuestion(ctx context.Context, q share.ReachQuestion, agree bool) error {
+	_, err := api.Call[*ReachAnswered](ctx, c.Client, http.MethodPost, pathReach, ExtendRequest{To: q.To, Token: q.Token, Agree: agree})
+	return err
+}

@@ -1,0 +1,174 @@
+package e2e
+
+import (
+	"os/exec"
+	"regexp"
+	"syscall"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+)
+
+// town has a home and a café, whose networks differ only in the hardware addresses of their routers.
+type town struct {
+	*lab.Network
+	home, cafe string // the namespaces of the routers
+}
+
+func newTown(t *testing.T) town {
+	nw := lab.NewNetwork(t)
+	w := town{nw, nw.Hub("home"), nw.Hub("cafe")}
+	for router, hardware := range map[string]string{w.home: "02:00:00:00:01:01", w.cafe: "02:00:00:00:02:01"} {
+		nw.Run("ip", "-n", router, "link", "set", "br0", "address", hardware)
+		nw.Run("ip", "-n", router, "addr", "add", "192.168.1.1/24", "dev", "br0")
+	}
+	return w
+}
+
+// plugIn gives a host an interface with the address 192.168.1.number.
+func (w town) plugIn(host, device, router, number string) {
+	w.AddInterface(host, device, "192.168.1."+number+"/24", router)
+	w.Run("ip", "-n", host, "route", "append", "default", "via", "192.168.1.1", "dev", device)
+}
+
+func (w town) newUser(t *testing.T, router, number string) shellUser {
+	host := w.Host("host" + number)
+	w.plugIn(host, "eth0", router, number)
+	return newShellUser(t, host)
+}
+
+// move takes a host to a router's network, where it keeps its address.
+func (w town) move(host, router, number string) {
+	w.Run("ip", "-n", host, "link", "del", "eth0")
+	w.plugIn(host, "eth0", router, number)
+}
+
+// answerOnTerminal runs a command on a terminal, and types a line when the question appears. It returns the screen.
+func (u shellUser) answerOnTerminal(question, line string, args ...string) string {
+	u.t.Helper()
+	term := u.OnTerminal(u.t, 200, func(*exec.Cmd) {}, args...)
+	term.Await(u.t, 0, regexp.MustCompile(regexp.QuoteMeta(question)))
+	term.Write(u.t, line+"\n")
+	if code := term.End(); code != 0 {
+		u.t.Fatalf("%s: exit %d\n%s", args, code, term.Shown.String())
+	}
+	return term.Shown.String()
+}
+
+func TestSharesRestInACafeUntilTheirUserAgrees(t *testing.T) {
+	t.Parallel()
+	w := newTown(t)
+	ann, bob, eve := w.newUser(t, w.home, "10"), w.newUser(t, w.home, "11"), w.newUser(t, w.cafe, "12")
+	ann.typeLine(0, "for f in exit travels plain lan; do echo $f >$f.txt; done; p2pshare add --exit --lan-only exit.txt && p2pshare add --exit travels.txt")
+	daemon := ann.Serve(t, "daemon")
+	ann.typeLine(0, "p2pshare add plain.txt 2>screen && p2pshare add --lan-only lan.txt && ! grep 'any network' screen")
+	bob.Serve(t, "daemon")
+	bob.AddFile(t, "bobs.txt")
+	ann.expect(0, "p2pshare get bobs.txt", "with devices on this network that know its name or ID")
+
+	w.move(ann.Netns, w.cafe, "10")
+	ann.awaitScreen("p2pshare status", "3 shares rest, because they are for another local network: exit.txt, plain.txt, lan.txt")
+	ann.expect(0, "p2pshare doctor; true", "p2pshare add --extend here")
+	eve.awaitScreen("p2pshare lan", "travels.txt")
+	eve.expect(0, "p2pshare lan", "1 share\n")
+	for _, name := range []string{"exit.txt", "plain.txt", "lan.txt", "bobs.txt"} {
+		eve.typeLine(3, "p2pshare get "+name)
+	}
+
+	ann.answerOnTerminal("Share them on this network too? [y/N]", "", "ls")
+	daemon.End(t, syscall.SIGTERM)
+	ann.Serve(t, "daemon")
+	ann.typeLine(0, "! p2pshare status | grep rest && p2pshare ls | grep -c resting | grep 4")
+	eve.typeLine(3, "p2pshare get plain.txt")
+
+	ann.expect(0, "p2pshare add --extend here", "exit.txt, plain.txt, lan.txt, also on this network")
+	eve.typeLine(0, "p2pshare get exit.txt plain.txt lan.txt")
+	eve.typeLine(3, "p2pshare get bobs.txt") // only Bob may take that farther
+
+	w.move(ann.Netns, w.home, "10")
+	bob.awaitScreen("p2pshare get plain.txt", "saved")
+}
+
+func TestSharesDoNotRestInTheirOwnHome(t *testing.T) {
+	t.Parallel()
+	w := newTown(t)
+	ann, bob := w.newUser(t, w.home, "10"), w.newUser(t, w.home, "11")
+	daemon := ann.Serve(t, "daemon")
+	ann.typeLine(0, "for f in a b c; do echo $f >$f; done; p2pshare add --lan-only a b c")
+
+	w.move(ann.Netns, w.home, "20")
+	bob.awaitScreen("p2pshare get a", "saved")
+	w.plugIn(ann.Netns, "cable0", w.home, "21")
+	w.Run("ip", "-n", ann.Netns, "link", "del", "eth0")
+	bob.awaitScreen("p2pshare get b", "saved")
+	daemon.End(t, syscall.SIGTERM)
+	w.Run("ip", "-n", ann.Netns, "neigh", "flush", "all")
+	ann.Serve(t, "daemon")
+	ann.typeLine(0, "! p2pshare status | grep rest")
+	bob.awaitScreen("p2pshare get c", "saved")
+}
+
+func TestSecondNetworkDoesNotGetTheSharesOfTheFirst(t *testing.T) {
+	t.Parallel()
+	w := newTown(t)
+	ann, bob := w.newUser(t, w.home, "10"), w.newUser(t, w.home, "11")
+	ann.Serve(t, "daemon")
+	ann.AddFile(t, "family.jpg")
+
+	hotspot, eve := w.Hub("hotspot"), newShellUser(t, w.Host("eve"))
+	w.AddInterface(eve.Netns, "eth0", "10.5.0.3/24", hotspot)
+	w.AddInterface(ann.Netns, "usb0", "10.5.0.2/24", hotspot)
+	ann.awaitScreen("p2pshare status", "p2pshare add --extend here")
+	ann.expect(0, "echo 1 >both.txt; p2pshare add both.txt", "any network with the addresses 10.5.0.0/24")
+	eve.awaitScreen("p2pshare get both.txt", "saved")
+	eve.typeLine(3, "p2pshare get family.jpg")
+	bob.typeLine(0, "p2pshare get family.jpg")
+}
+
+func TestJoinTakesNoShareOrDownloadFarUnasked(t *testing.T) {
+	t.Parallel()
+	internet := lab.NewNetwork(t).Internet()
+	server := internet.StartBootstrap()
+	home := internet.Home("a", lab.Router{})
+	ann, cat := newShellUser(t, home.Host("ann")), newShellUser(t, home.Host("cat"))
+	eve := newShellUser(t, internet.PublicHost("eve", "44.7.0.1"), "P2PSHARE_BOOTSTRAP="+server)
+	ann.Serve(t, "daemon")
+	cat.Serve(t, "daemon", "--bootstrap", server)
+	id := ann.AddFile(t, "payslip.pdf").Text("id")
+	ann.AddFile(t, "letter.pdf")
+	cat.typeLine(0, "p2pshare get letter.pdf")
+	ann.typeLine(0, "p2pshare rm letter.pdf; echo 1 >lan.txt; p2pshare add --lan-only lan.txt")
+	cat.typeLine(0, "mkdir public && p2pshare add --watch public && p2pshare get payslip.pdf -o public/ && echo 1 >public/later.txt")
+
+	ann.expect(0, "p2pshare config set bootstrap "+server, "1 share is for this network only: payslip.pdf; p2pshare add --extend anywhere")
+	ann.AddFile(t, "ann.pdf")
+	cat.AddFile(t, "cat.pdf")
+	eve.awaitScreen("p2pshare get ann.pdf", "saved")
+	eve.awaitScreen("p2pshare get cat.pdf", "saved")
+	eve.awaitScreen("p2pshare ls public", "later.txt")
+	eve.typeLine(0, "! (p2pshare find payslip; p2pshare ls public) | grep payslip.pdf")
+	eve.typeLine(3, "p2pshare get payslip.pdf")
+	eve.typeLine(3, "p2pshare get "+id)
+	eve.typeLine(3, "p2pshare get letter.pdf")
+
+	ann.answerOnTerminal("Share it beyond this network too? [y/N]", "y", "config", "set", "bootstrap", server)
+	eve.awaitScreen("p2pshare get payslip.pdf", "saved")
+	eve.typeLine(3, "p2pshare get lan.txt")
+}
+
+func TestPageAsksAboutRestingShares(t *testing.T) {
+	t.Parallel()
+	w := newTown(t)
+	laptop, eve := w.newUser(t, w.home, "10"), w.newUser(t, w.cafe, "12")
+	laptop.Dir = makeShortDir(t, "ann")
+	ann := newOwner(t, lab.StartChromiumIn(t, laptop.Netns), habits[1], laptop.Peer, "ann-laptop")
+	laptop.AddFile(t, "family.jpg")
+
+	w.move(laptop.Netns, w.cafe, "10")
+	ann.turn().Await("the question", `document.getElementById('reach-questions').textContent.includes('family.jpg')`)
+	ann.check("resting")
+	eve.typeLine(3, "p2pshare get family.jpg")
+	ann.press("Share here too")
+	ann.turn().Await("the end of the question", `!document.querySelector('#reach-questions li')`)
+	eve.typeLine(0, "p2pshare get family.jpg")
+}

@@ -1,0 +1,193 @@
+package share
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/share/internal/access"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// These types are aliases; see package share/report.
+type (
+	Area          = report.Area          // the local networks in which a share is served
+	Bounds        = report.Bounds        // where and until when a download is passed on
+	Extension     = report.Extension     // a way in which the area of shares can grow
+	ReachQuestion = report.ReachQuestion // asks whether some shares may be served farther
+)
+
+// The values of Extension.
+const (
+	ExtendHere     = report.ExtendHere
+	ExtendAnywhere = report.ExtendAnywhere
+)
+
+// ErrOutdatedQuestion is returned for the answer to a ReachQuestion whose shares or networks have changed.
+var ErrOutdatedQuestion = errors.New("the shares or the network have changed since the question")
+
+// AreaHere returns the local networks that this machine is on, for AddOptions.Area.
+func (l *Library) AreaHere() Area { return l.terms.Now().AreaHere() }
+
+// AmbiguousSubnets returns the subnets that stand for a network of the area, because its router was unknown. The area
+// includes every network that has one of them.
+func AmbiguousSubnets(a Area) []netip.Prefix { return access.AmbiguousSubnets(a) }
+
+// ReachesFar reports whether a new share with this term could be downloaded from other networks, now or as soon as the
+// servers that the user has chosen answer.
+func (l *Library) ReachesFar(t Term) bool {
+	if l.StandingOf(Share{Term: t}) == StandingNearby {
+		return false
+	}
+	return l.sharesGoFar() || node.Anywhere(l.node.LinkAddrs())
+}
+
+// sharesGoFar reports whether the user has chosen to make shares available to other networks. Unlike GoesFar, it is false
+// for a peer that has entered a public network only to send or to download.
+func (l *Library) sharesGoFar() bool {
+	if l.node.HasIPFS() && l.SharesInIPFS() {
+		return true
+	}
+	return l.hasWayInFromAfar() || l.node.AsksRouter() && !l.node.HasIPFS()
+}
+
+func (l *Library) hasWayInFromAfar() bool {
+	return l.node.BootstrapPeers() > 0 || l.node.Role() == node.RoleHelper || l.node.AnnouncesPublicAddr()
+}
+
+// OpenReachQuestions returns what the user must be asked, because this peer is on another local network than some of its
+// shares, or reaches farther than they do.
+func (l *Library) OpenReachQuestions() (open []ReachQuestion, _ error) {
+	if l.SharesPaused() {
+		return nil, nil
+	}
+	now := l.terms.Now()
+	state := reachState{now.AreaHere(), l.sharesGoFar(), now.Resumes, now.Changes, len(now.Commands)}
+	if last := l.withoutQuestions.Load(); last != nil && *last == state {
+		return nil, nil
+	}
+	for _, to := range []Extension{ExtendHere, ExtendAnywhere} {
+		if to == ExtendAnywhere && !state.goesFar {
+			continue
+		}
+		q, err := l.ReachQuestionAbout(to, false)
+		if err != nil {
+			return nil, err
+		}
+		if q.Count > 0 {
+			open = append(open, q)
+		}
+	}
+	if open == nil {
+		l.withoutQuestions.Store(&state)
+	}
+	return open, nil
+}
+
+// reachState has all that can open a ReachQuestion. A new share opens none, so the catalog need not be read after each Add.
+type reachState struct {
+	here              Area
+	goesFar, resumes  bool
+	changes, commands int
+}
+
+// ReachQuestionAbout returns the question about the shares that an extension would take farther. It includes those for
+// which the user has declined that only if withDeclined is true.
+func (l *Library) ReachQuestionAbout(to Extension, withDeclined bool) (ReachQuestion, error) {
+	return returnResultIfOpen(l, func() (ReachQuestion, error) {
+		now := l.terms.Now()
+		if withDeclined {
+			return now.Ask(to, l.catalog.Shares(), now.CanExtend)
+		}
+		return now.Ask(to, l.catalog.Shares(), now.AwaitsAnswer)
+	})
+}
+
+// AnswerReachQuestion extends the areas of a question's shares, or records that the user has declined that. It returns
+// ErrOutdatedQuestion, and changes nothing, if the question would be another one now.
+func (l *Library) AnswerReachQuestion(q ReachQuestion, agrees bool) error {
+	return callIfOpen(l, func() error {
+		now := l.terms.Now()
+		for _, concerns := range []func(catalog.Record, Extension) bool{now.AwaitsAnswer, now.CanExtend} {
+			present, err := now.Ask(q.To, l.catalog.Shares(), concerns)
+			if err != nil {
+				return err
+			}
+			if present.Token == q.Token {
+				return l.applyAnswer(now, q.To, concerns, agrees)
+			}
+		}
+		return ErrOutdatedQuestion
+	})
+}
+
+func (l *Library) applyAnswer(now access.Situation, to Extension, concerns func(catalog.Record, Extension) bool, agrees bool) error {
+	var commands []string // of the shares that may go anywhere now
+	err := l.catalog.ChangeAreas(func(r catalog.Record) Area {
+		switch {
+		case !concerns(r, to):
+			return r.Area
+		case !agrees:
+			return now.Decline(r.Area, to)
+		case to == ExtendAnywhere:
+			commands = append(commands, r.Term.Commands...)
+		}
+		return now.Extend(r.Area, to)
+	})
+	if err != nil {
+		return fmt.Errorf("record the answer: %w", err)
+	}
+	for _, command := range commands {
+		err = errors.Join(err, l.RecordFarReach(command))
+	}
+	l.reconsiderShares()
+	return err
+}
+
+// reconsiderShares must be called when the standing of any share may have changed.
+func (l *Library) reconsiderShares() {
+	l.terms.Reconsider()
+	l.publisher.NotifyChange()
+}
+
+// followLocalNetworks stops and resumes uploads and announcements when the machine moves, until ctx ends.
+func (l *Library) followLocalNetworks(ctx context.Context) error {
+	isFirst := true
+	for range l.node.WatchLocalNetworks(ctx) {
+		if !isFirst {
+			l.reconsiderShares()
+		}
+		isFirst = false
+	}
+	return nil
+}
+
+// keepSettlingAreas binds each share with Scope.LANOnly that has no area to the network in which it is first served. Earlier
+// versions recorded such shares, and so does a peer that serves nothing.
+func (l *Library) keepSettlingAreas(ctx context.Context) error {
+	for range retry.OnChange(ctx, l.terms.Widened.Next) {
+		if err := l.settleAreas(l.terms.Now()); err != nil && ctx.Err() == nil {
+			l.log.Warn("recording the network of shares failed", "err", err)
+		}
+	}
+	return nil
+}
+
+func (l *Library) settleAreas(now access.Situation) error {
+	if now.ServesNothing() {
+		return nil
+	}
+	for r, err := range l.catalog.Shares() { // usually nothing needs to be written
+		if err != nil {
+			return err
+		}
+		if now.SettleArea(r.Share) != r.Area {
+			return l.catalog.ChangeAreas(func(r catalog.Record) Area { return now.SettleArea(r.Share) })
+		}
+	}
+	return nil
+}

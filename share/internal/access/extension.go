@@ -1,0 +1,87 @@
+package access
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// Only a person extends the area of a share. This file decides which shares the person is asked about, and what an answer
+// changes.
+
+// questionNames is how many shares a question names.
+const questionNames = 5
+
+// CanExtend reports whether an extension would give more people access to a share of the user. Downloads never qualify,
+// because their areas are not the user's to extend.
+func (s Situation) CanExtend(r catalog.Record, to report.Extension) bool {
+	hasEnded := slices.Contains([]report.Standing{report.StandingHeldBack, report.StandingExpired, report.StandingStopped}, s.Judge(r.Share))
+	switch {
+	case !r.Own || r.Kept || r.Area.IsZero() || hasEnded:
+		return false
+	case to == report.ExtendAnywhere:
+		return !r.Scope.LANOnly
+	}
+	return len(s.networksOutside(r.Area)) > 0
+}
+
+// AwaitsAnswer is like CanExtend, but false if the user has declined the extension.
+func (s Situation) AwaitsAnswer(r catalog.Record, to report.Extension) bool {
+	if !s.CanExtend(r, to) {
+		return false
+	}
+	if to == report.ExtendAnywhere {
+		return !slices.Contains(strings.Fields(r.Area.Declined), anywhereLabel)
+	}
+	return slices.ContainsFunc(s.networksOutside(r.Area), func(n node.LocalNetwork) bool { return !hasNetwork(r.Area.Declined, n) })
+}
+
+// Ask returns the question about the shares that the function concerns selects.
+func (s Situation) Ask(to report.Extension, shares iter.Seq2[catalog.Record, error], concerns func(catalog.Record, report.Extension) bool) (report.ReachQuestion, error) {
+	q := report.ReachQuestion{To: to}
+	var paths []string
+	for r, err := range shares {
+		if err != nil {
+			return q, err
+		}
+		if !concerns(r, to) {
+			continue
+		}
+		if len(q.Names) < questionNames {
+			q.Names = append(q.Names, r.Name)
+		}
+		paths = append(paths, r.Path)
+	}
+	slices.Sort(paths) // a new version of a watched share changes their order
+	digest := sha256.Sum256(fmt.Appendf(nil, "%s %q %q", to, s.AreaHere().Networks, paths))
+	q.Count, q.Token = len(paths), hex.EncodeToString(digest[:16])
+	return q, nil
+}
+
+// Extend returns the area of a share after its user has agreed to an extension.
+func (s Situation) Extend(a report.Area, to report.Extension) report.Area {
+	if to == report.ExtendAnywhere {
+		return report.Area{}
+	}
+	a.Networks = addNetworks(a.Networks, s.Networks)
+	return a
+}
+
+// Decline returns the area of a share after its user has declined an extension.
+func (s Situation) Decline(a report.Area, to report.Extension) report.Area {
+	declined := strings.Fields(a.Declined)
+	if to == report.ExtendHere {
+		declined = strings.Fields(addNetworks(a.Declined, s.networksOutside(a)))
+	} else if !slices.Contains(declined, anywhereLabel) {
+		declined = append(declined, anywhereLabel)
+	}
+	a.Declined = strings.Join(declined[max(0, len(declined)-declinedMax):], " ")
+	return a
+}

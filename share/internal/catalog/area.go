@@ -1,0 +1,39 @@
+package catalog
+
+import (
+	"errors"
+
+	"github.com/p2pshare/p2pshare/share/report"
+	"go.etcd.io/bbolt"
+)
+
+// ChangeAreas gives each share the area that decide returns for it, in one transaction.
+func (c *Catalog) ChangeAreas(decide func(Record) report.Area) error {
+	return c.db.Update(func(tx *bbolt.Tx) error {
+		return forEachLiveShare(tx, func(was Record) error {
+			r := was
+			r.Area = decide(was)
+			if r.Area == was.Area {
+				return nil
+			}
+			return rewriteShare(tx, was, r)
+		})
+	})
+}
+
+// forEachLiveShare calls visit, which may change the records and the lists of shares, but not their paths.
+func forEachLiveShare(tx *bbolt.Tx, visit func(Record) error) error {
+	// The loop reads one bucket and visit changes others, because a change invalidates a cursor.
+	return tx.Bucket(bucketPaths).ForEach(func(_, key []byte) error {
+		r, _, err := shares.getInTx(tx, key)
+		if err != nil || r.Stage != StageLive {
+			return err
+		}
+		return visit(r)
+	})
+}
+
+// rewriteShare replaces a record by one with the same key, name, content and path.
+func rewriteShare(tx *bbolt.Tx, was, now Record) error {
+	return errors.Join(unindexAudiencesAndWords(tx, was), putShare(tx, now), indexAudiencesAndWords(tx, now))
+}

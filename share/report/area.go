@@ -1,0 +1,74 @@
+package report
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// Area names the local networks in which a share is served. In any other, the share rests. With the zero value, the share
+// goes wherever its peer goes. Get a value from Library.AreaHere; its texts are not meant for people.
+type Area struct {
+	Networks string `json:"networks,omitempty"` // the networks in which the share is served
+	Declined string `json:"declined,omitempty"` // where the user does not want it, and is not asked again
+}
+
+// IsZero reports whether the area is unlimited.
+func (a Area) IsZero() bool { return a.Networks == "" }
+
+// These areas contain no network. A source reports them, because it does not know what its asker calls a network.
+var (
+	// AreaOfSource stands for the local network over which the source was reached.
+	AreaOfSource = Area{Networks: "source"}
+	// AreaElsewhere stands for a local network of the source that the asker is not on.
+	AreaElsewhere = Area{Networks: "elsewhere"}
+)
+
+// Bounds say where and until when a download is passed on. It inherits them from its original.
+type Bounds struct {
+	Area  Area      `json:"area,omitzero"`
+	Until time.Time `json:"until,omitzero"`
+}
+
+// Within returns bounds that exceed neither b nor other.
+func (b Bounds) Within(other Bounds) Bounds {
+	if b.Area.IsZero() || b.Area == AreaOfSource {
+		b.Area = cmp.Or(other.Area, b.Area)
+	}
+	endsLater := b.Until.IsZero() || other.Until.Before(b.Until)
+	if endsLater && !other.Until.IsZero() {
+		b.Until = other.Until
+	}
+	return b
+}
+
+// ScopeOfCopies returns the scope of the share, with the bounds that its copies inherit.
+func (s Share) ScopeOfCopies() *Scope {
+	scope := s.Scope
+	scope.Bounds = Bounds{Area: Area{Networks: s.Area.Networks}, Until: s.Term.Until}
+	return &scope
+}
+
+// InheritScope returns s with a scope that may have bounds. These become the area and the end of the result.
+func (s Share) InheritScope(scope Scope) Share {
+	s.Scope, s.Area, s.Term.Until = scope.WithoutBounds(), scope.Bounds.Area, scope.Bounds.Until
+	return s
+}
+
+// Extension is a way in which the area of shares can grow, if the user agrees.
+type Extension string
+
+const (
+	ExtendHere     Extension = "here"     // to the local networks that this machine is on now
+	ExtendAnywhere Extension = "anywhere" // to all networks; shares with Scope.LANOnly never get that far
+)
+
+// ReachQuestion asks whether some shares may be served farther than their user was told.
+type ReachQuestion struct {
+	To    Extension    `json:"to"`
+	Count int          `json:"count"`           // number of the shares
+	Names []names.Name `json:"names,omitempty"` // names of the first five shares
+	// identifies the shares and the networks, so that a late answer can't apply to others
+	Token string `json:"token,omitempty"`
+}
