@@ -22,9 +22,11 @@ func (c *Console) OutStyle() Style { return c.outStyle }
 
 func chooseStyle(stream io.Writer, env func(string) string) Style {
 	f, isFile := stream.(*os.File)
-	isTerminal := isFile && IsTerminal(f)
+	if !isFile || !IsTerminal(f) {
+		return Style{}
+	}
 	isWanted := env("NO_COLOR") == "" && env("TERM") != "dumb"
-	return Style{on: isTerminal && isWanted && followsEscapes(f)}
+	return Style{on: isWanted && followsEscapes(f)}
 }
 
 // Bold marks what the user types, or tells somebody.
