@@ -26,7 +26,7 @@ func (c *Console) printDifferences(d *api.Done) {
 		c.PrintOnStderr("warning: %s differs from the download in %s that you have changed: %s", share.Escape(RelativePath(d.Path)),
 			countFiles(d.Edited), share.Escape(strings.Join(d.Edited.Names[:min(len(d.Edited.Names), namesShown)], ", ")))
 	}
-	c.printFileList(d.Edited, "edited    "+countFiles(d.Edited)+", left as you have them; --force replaces them, and keeps yours in .p2pshare-old:")
+	c.printFileList(d.Edited, "edited    "+countFiles(d.Edited)+" with your edits, left in place:")
 	c.printFileList(d.Extra, "extra     "+countFiles(d.Extra)+", not part of this download and left in place:")
 	c.printFileList(d.SetAside, "replaced  "+countFiles(d.SetAside)+"; what was there is kept in "+share.Escape(RelativePath(d.SetAsideIn))+":")
 }
