@@ -44,7 +44,7 @@ func (n *Node) createDHTs(ctx context.Context) (err error) {
 		return n.bootstrapper.knownPeers()
 	}
 	n.dht, err = kademlia.New(ctx, kademlia.Config{Host: n.host, Role: role, Dir: n.home.Dir(), ClosedNetwork: n.Network(), Values: n.cfg.Values,
-		Entries: entries, IsEntry: n.bootstrapper.isBootstrapPeer, Entered: n.signalJoined, Log: n.log})
+		Entries: entries, IsEntry: n.bootstrapper.isBootstrapPeer, Entered: n.signalJoined, IsSimulated: n.cfg.Machine != nil, Log: n.log})
 	n.bootstrapper.dht = n.dht
 	return err
 }

@@ -90,7 +90,9 @@ type Config struct {
 	// Entered is called when provider records should be announced again, because this peer has joined a DHT,
 	// or its routing table has grown.
 	Entered func()
-	Log     *slog.Logger
+	// IsSimulated is true on a simulated machine, which may run in virtual time.
+	IsSimulated bool
+	Log         *slog.Logger
 }
 
 // DHT is this peer's membership in the two DHTs. The methods for keys and values also work on a nil DHT,
