@@ -82,7 +82,7 @@ func (l *Network) WantFromOutsiders(ctx context.Context, key mh.Multihash) iter.
 			return
 		}
 		anonymous, _, _ := crypto.GenerateEd25519Key(rand.Reader) // the reader never fails
-		visitor, err := Open(Config{Port: l.config.Port, Key: anonymous, Visitor: true, Listens: l.config.Listens, Log: l.config.Log})
+		visitor, err := Open(Config{Port: l.config.Port, Key: anonymous, Visitor: true, Listens: l.config.Listens, Machine: l.config.Machine, Log: l.config.Log})
 		if err != nil {
 			l.config.Log.Warn("devices without the network key can't be asked", "err", err)
 			return
