@@ -218,7 +218,7 @@ func (n *Node) AwaitBetter(ctx context.Context, s Stream) (err error) {
 		defer stop()
 		punch.Go(func() { n.punch.KeepTrying(insisting, p) })
 	}
-	for {
+	for ctx.Err() == nil {
 		near := n.lan.Load().NextChange()
 		if via, ok := n.ContentVia(p); ok && routeRank(via) < routeRank(than) || than != ViaLAN && n.findLANDialAddr(p) != nil {
 			return nil
@@ -227,9 +227,9 @@ func (n *Node) AwaitBetter(ctx context.Context, s Stream) (err error) {
 		case <-opened:
 		case <-near:
 		case <-ctx.Done():
-			return ctx.Err()
 		}
 	}
+	return ctx.Err()
 }
 
 const (
