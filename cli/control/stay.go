@@ -306,10 +306,10 @@ func (s *Server) uploadsEndedAfter(skip int) (ended []share.Upload, count int) {
 
 func (s *Server) describeUploads(list []share.Upload) (all []PeerUpload) {
 	for _, u := range list {
-		one := PeerUpload{Peer: u.Peer, Alias: s.findNeighborAlias(u.Peer), ID: u.ID, Name: u.Name, Contents: u.Contents, Bytes: u.Bytes, Rate: u.Rate}
+		one := PeerUpload{Peer: u.Peer, Alias: s.findNeighborAlias(u.Peer), ID: u.ID, Name: u.Name, Contents: u.Contents, Bytes: u.Bytes, Rate: u.Rate,
+			Looked: u.OnlyLooked}
 		if whole, err := s.cfg.Library.Lookup(u.ID.String()); err == nil && len(whole) > 0 {
 			one.Size = whole[0].Size
-			one.Looked = whole[0].Kind == share.KindDir && whole[0].ID == u.ID && u.Contents == 1
 		}
 		all = append(all, one)
 	}

@@ -19,6 +19,8 @@ type Upload struct {
 	Rate  int64      // current bytes per second
 	// Contents is the number of different contents that were sent to the peer, up to a limit.
 	Contents int
+	// OnlyLooked reports that the peer has got listings and attributes of directories, but no file.
+	OnlyLooked bool
 	// Yielding reports that the upload has slowed down for other traffic on the line.
 	Yielding bool
 }

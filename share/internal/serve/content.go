@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/local"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -90,7 +91,7 @@ func (d *dataServer) openIfAllowed(ctx context.Context, id content.ID) (size int
 		d.revision, d.found = now, nil
 	}
 	if t := d.server.Access.FindTransfer(id, d.mayDownload); t != nil {
-		d.content, d.id = local.Download{Transfer: t}, id
+		d.content, d.id, d.isFile = local.Download{Transfer: t}, id, true
 		return t.Size(), nil
 	}
 	if d.server.Visitor {
@@ -116,6 +117,7 @@ func (d *dataServer) openIfAllowed(ctx context.Context, id content.ID) (size int
 		return 0, &refusal{wire.CodeInternal, "can't be read"}
 	}
 	d.content, d.id, d.tally = h, id, d.chooseTally(id, found)
+	d.isFile = !slices.ContainsFunc(found.Shares, func(r catalog.Record) bool { return r.Kind == names.KindDir && (r.ID == id || r.Attrs == id) })
 	return h.Size(), nil
 }
 

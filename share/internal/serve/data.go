@@ -39,6 +39,7 @@ type dataServer struct {
 
 	content local.Content // the content of the last request, kept open for the next one; may be nil
 	id      content.ID
+	isFile  bool // and not the listing or the attributes of a directory
 
 	revision int64 // value of Publisher.Revision when the content was opened
 	passedOn bool  // true if the peer will share the content with other peers
@@ -302,7 +303,7 @@ func (d *dataServer) queueFrame(kind wire.FrameType, tag uint32, head, body []by
 		d.server.Limit.Admit(d.stream.Peer(), len(head)+len(body)) // small answers count towards the upload limit, but are never refused
 	}
 	if kind != wire.FrameError {
-		d.server.uploads.countSent(d.stream.Peer(), d.id, len(body))
+		d.server.uploads.countSent(d.stream.Peer(), d.id, len(body), d.isFile)
 	}
 	b := wire.AppendHeader(d.out[:d.used], kind, tag, len(head)+len(body))
 	b = append(b, head...)
@@ -343,7 +344,7 @@ func (d *dataServer) queueGroup(q taggedRequest, index int64, n int) {
 	d.used += groupOffset + length
 	d.saved += n - length
 	d.tally.countQueued(n)
-	d.server.uploads.countSent(d.stream.Peer(), d.id, n)
+	d.server.uploads.countSent(d.stream.Peer(), d.id, n, d.isFile)
 	d.server.uploads.servingReports.countSent(d.stream.Peer(), d.stream.Via(), d.id, n)
 }
 

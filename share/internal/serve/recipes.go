@@ -120,7 +120,7 @@ func (d *dataServer) answerRecipeRequest(ctx context.Context, tag uint32, q wire
 	} else if err != nil {
 		return err
 	} else {
-		d.server.uploads.countSent(d.stream.Peer(), q.ID, len(body))
+		d.server.uploads.countSent(d.stream.Peer(), q.ID, len(body), d.isFile)
 		d.server.uploads.servingReports.countSent(d.stream.Peer(), d.stream.Via(), q.ID, len(body))
 	}
 	frame := append(append(wire.AppendHeader(nil, kind, tag, len(head)+len(body)), head...), body...)

@@ -42,7 +42,7 @@ func (u *uploads) beginStream(p peer.ID, via node.Via) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.byPeer[p] == nil {
-		u.byPeer[p] = &upload{Upload: report.Upload{Peer: p}, sent: map[content.ID]bool{}}
+		u.byPeer[p] = &upload{Upload: report.Upload{Peer: p, OnlyLooked: true}, sent: map[content.ID]bool{}}
 	}
 	u.byPeer[p].streams++
 	u.byPeer[p].Via = via
@@ -73,12 +73,15 @@ func (u *uploads) takeEnded() []report.Upload {
 
 // countSent counts bytes that were sent to p, which has a stream open, with their size before compression. The
 // parameter id is the ID of the content to which they belong.
-func (u *uploads) countSent(p peer.ID, id content.ID, bytes int) {
+func (u *uploads) countSent(p peer.ID, id content.ID, bytes int, isFile bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	to := u.byPeer[p]
 	to.ID = id
 	to.Bytes += int64(bytes)
+	if isFile && bytes > 0 {
+		to.OnlyLooked = false
+	}
 	if len(to.sent) < contentsMax {
 		to.sent[id] = true
 		to.Contents = len(to.sent)
