@@ -10,6 +10,7 @@ import (
 // layers lists the packages from the top down. A package may import those of its own layer and of lower ones. A package
 // that is not listed has the layer of the nearest listed folder above it.
 var layers = []struct{ in, packages string }{
+	{"cli/internal", "household"},
 	{".", "cli"},
 	{"cli/internal", "running sharing syncing sending grouping"},
 	{"cli/internal", "connect help service"},

@@ -1,0 +1,24 @@
+// Package household tests whole commands with random people, in one process and in virtual time. Three or four devices run
+// the real p2pshare on real files. Only the networks are simulated, by package wires. People share, download and send files,
+// edit them, move between networks, answer questions and follow hints. Strangers try to list and download everything.
+//
+// The checker knows only what people did, what the screens said and what is on the disks. It shares no code and no rule with
+// the program, because it could not see a mistake in that rule.
+//
+//	world.go      the places, and the course of one history; begin here
+//	device.go     a person's computer and files
+//	terminal.go   a running command, with its screen and keyboard
+//	steps.go      what people do; a new step is a function and a row in the table
+//	person.go     how a person types a command, and answers its questions
+//	hints.go      which commands a person finds on a screen
+//	stranger.go   the visits of strangers
+//	screens.go    what the lines of a screen mean
+//	promises.go   who may get which file, according to the screens
+//	reading.go    how the checker turns screens into promises
+//	checker.go    the checks of what devices list and get
+//	disks.go      the checks of what is on the disks
+//	story.go      the report of a failure
+//
+// All devices share the working directory of the process, which is changed before each command. So only one history can run
+// in a process at a time.
+package household

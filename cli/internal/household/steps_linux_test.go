@@ -1,0 +1,25 @@
+package household
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// Bob's get reads the listing and the attributes of Ann's folder, and then refuses to save it in his own.
+func TestRefusedFolderIsNoDelivery(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		defer w.switchOffAll()
+		ann, bob := w.addDevice("ann", w.home), w.addDevice("bob", w.home)
+		w.writeFile(ann, "Pictures/beach.jpg")
+		w.writeFile(bob, "Pictures/beach.jpg")
+		add := w.typeCommand(ann, "add", "Pictures")
+		get := w.begin(bob, strings.NewReader(""), "get", "Pictures")
+		w.await(get)
+		w.pause(5 * time.Second)
+		if get.exit != exitRefused || findLabeled(add.screen.String(), "sent") != "" {
+			t.Errorf("get has exit code %d, and add has printed:\n%s", get.exit, add.screen)
+		}
+	})
+}

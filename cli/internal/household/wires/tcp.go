@@ -1,0 +1,156 @@
+package wires
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"syscall"
+	"time"
+)
+
+// backlog is how many connections may wait for Accept. Further ones are refused.
+const backlog = 128
+
+type listener struct {
+	machine *Machine
+	key     string // in machine.listeners
+	addr    net.Addr
+	waiting chan net.Conn // closed by Close
+}
+
+// Listen implements node.Machine.
+func (m *Machine) Listen(network, address string) (net.Listener, error) {
+	m.internet.mu.Lock()
+	defer m.internet.mu.Unlock()
+	l := &listener{machine: m, key: address, addr: &net.UnixAddr{Net: network, Name: address}, waiting: make(chan net.Conn, backlog)}
+	if network != "unix" {
+		at, err := netip.ParseAddrPort(address)
+		if err != nil {
+			return nil, err
+		}
+		port := m.choosePort(at.Port())
+		l.key, l.addr = fmt.Sprint(port), net.TCPAddrFromAddrPort(netip.AddrPortFrom(at.Addr(), port))
+	}
+	if m.listeners[l.key] != nil {
+		return nil, &net.OpError{Op: "listen", Net: network, Err: syscall.EADDRINUSE}
+	}
+	m.listeners[l.key] = l
+	return l, nil
+}
+
+func (l *listener) Addr() net.Addr { return l.addr }
+
+func (l *listener) Accept() (net.Conn, error) {
+	c, open := <-l.waiting
+	if !open {
+		return nil, net.ErrClosed
+	}
+	return c, nil
+}
+
+func (l *listener) Close() error {
+	l.machine.internet.mu.Lock()
+	defer l.machine.internet.mu.Unlock()
+	if l.machine.listeners[l.key] != l {
+		return nil
+	}
+	delete(l.machine.listeners, l.key)
+	close(l.waiting)
+	for c := range l.waiting {
+		c.Close()
+	}
+	return nil
+}
+
+// Dial implements node.Machine. If no machine has the address, it waits until ctx ends.
+func (m *Machine) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	c, err := m.connect(network, address)
+	if c == nil && err == nil {
+		<-ctx.Done()
+		err = ctx.Err()
+	}
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
+	}
+	return c, nil
+}
+
+// connect returns neither a connection nor an error if nothing answers.
+func (m *Machine) connect(network, address string) (*conn, error) {
+	m.internet.mu.Lock()
+	defer m.internet.mu.Unlock()
+	if network == "unix" {
+		addr := &net.UnixAddr{Net: network, Name: address}
+		near, far := newPair(addr, addr, addr)
+		return near, m.listeners[address].enqueue(far)
+	}
+	to, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return nil, err
+	}
+	if m.network == nil {
+		return nil, syscall.ENETUNREACH
+	}
+	other, from := m.route(to.Addr())
+	if other == nil {
+		return nil, nil
+	}
+	port := m.choosePort(0)
+	local, seen := netip.AddrPortFrom(m.addr, port), netip.AddrPortFrom(from, port)
+	near, far := newPair(net.TCPAddrFromAddrPort(local), net.TCPAddrFromAddrPort(seen), net.TCPAddrFromAddrPort(to))
+	m.conns[near], other.conns[far] = true, true
+	return near, other.listeners[fmt.Sprint(to.Port())].enqueue(far)
+}
+
+// enqueue passes c to Accept. A nil listener refuses it. The caller holds internet.mu.
+func (l *listener) enqueue(c *conn) error {
+	if l == nil || len(l.waiting) == backlog {
+		return syscall.ECONNREFUSED
+	}
+	l.waiting <- c
+	return nil
+}
+
+// conn is one end of a connection. A write never waits.
+type conn struct {
+	in, out       *queue
+	local, remote net.Addr
+}
+
+// newPair returns both ends of a connection. The callee sees the caller at the address seen.
+func newPair(caller, seen, callee net.Addr) (near, far *conn) {
+	there, back := newQueue(), newQueue()
+	return &conn{back, there, caller, callee}, &conn{there, back, callee, seen}
+}
+
+func (c *conn) Read(p []byte) (int, error) {
+	n, _, err := c.in.take(p)
+	return n, err
+}
+
+func (c *conn) Write(p []byte) (int, error) {
+	if !c.out.put(p, nil) {
+		return 0, &net.OpError{Op: "write", Net: c.local.Network(), Err: os.NewSyscallError("write", syscall.EPIPE)}
+	}
+	return len(p), nil
+}
+
+func (c *conn) Close() error {
+	c.in.abort(net.ErrClosed)
+	c.out.end(io.EOF)
+	return nil
+}
+
+func (c *conn) reset() {
+	c.in.abort(syscall.ECONNRESET)
+	c.out.abort(syscall.ECONNRESET)
+}
+
+func (c *conn) LocalAddr() net.Addr               { return c.local }
+func (c *conn) RemoteAddr() net.Addr              { return c.remote }
+func (c *conn) SetDeadline(t time.Time) error     { return c.in.setDeadline(t) }
+func (c *conn) SetReadDeadline(t time.Time) error { return c.in.setDeadline(t) }
+func (c *conn) SetWriteDeadline(time.Time) error  { return nil }

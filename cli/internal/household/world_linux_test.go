@@ -1,0 +1,120 @@
+package household
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"os/signal"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node/testset"
+	"golang.org/x/sys/unix"
+)
+
+var (
+	firstSeed  = flag.Uint64("seed", 0, "of the first history")
+	histories  = flag.Int("histories", 0, "number of histories; 0: one with -seed, and otherwise as many as TESTS asks for")
+	allScreens = flag.Bool("screens", false, "print the screens of all commands in the story of a failure")
+)
+
+func TestMain(m *testing.M) {
+	var memory unix.Statfs_t
+	hasRoom := unix.Statfs("/dev/shm", &memory) == nil && memory.Bavail*uint64(memory.Bsize) > 1<<30
+	if os.Getenv("TMPDIR") == "" && hasRoom {
+		os.Setenv("TMPDIR", "/dev/shm")
+	}
+	runtime.GOMAXPROCS(1) // goroutines then take their turns in nearly the same order each time
+	debug.SetGCPercent(400)
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // starts the goroutines of package signal outside the virtual time
+	m.Run()
+}
+
+func TestHistories(t *testing.T) {
+	count := cmp.Or(*histories, testset.Count(3, 100, 3000))
+	switch {
+	case *firstSeed != 0:
+		tellHistories(t, *firstSeed, max(*histories, 1))
+	case testset.Quick() && *histories == 0:
+		tellHistories(t, 1, count)
+	default:
+		tellOnAllCores(t, count)
+	}
+}
+
+// batchSize is the number of histories of one process. A crash ends only these.
+const batchSize = 10
+
+// tellOnAllCores divides the first histories among processes, because a process has one working directory.
+func tellOnAllCores(t *testing.T, count int) {
+	var telling sync.WaitGroup
+	defer telling.Wait()
+	cores := make(chan struct{}, runtime.NumCPU())
+	for told := 0; told < count; told += batchSize {
+		cmd := exec.Command(os.Args[0], "-test.run=^TestHistories$", fmt.Sprint("-test.v=", testing.Verbose()), fmt.Sprint("-screens=", *allScreens),
+			fmt.Sprint("-seed=", 1+told), fmt.Sprint("-histories=", min(batchSize, count-told)))
+		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		cores <- struct{}{}
+		telling.Go(func() {
+			defer func() { <-cores }()
+			out, err := cmd.CombinedOutput()
+			if err != nil {
+				t.Errorf("%v: %v", cmd.Args[4:], err)
+			}
+			t.Logf("%s", out)
+		})
+	}
+}
+
+func tellHistories(t *testing.T, first uint64, count int) {
+	counts := map[string]int{}
+	for seed := first; seed < first+uint64(count); seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			var story *Story
+			simulate(t, func(t *testing.T) { story = Run(t, seed) })
+			for i, f := range story.Faults {
+				if i == 0 || *allScreens {
+					t.Errorf("seed %d: %s\n%s", seed, f, story.StepsUntil(f, *allScreens))
+				} else {
+					t.Errorf("seed %d: %s", seed, f)
+				}
+			}
+			if t.Failed() {
+				t.Logf("repeat this history with -seed %d -screens", seed)
+			}
+			for what, n := range story.Counts {
+				counts[what] += n
+			}
+		})
+	}
+	for _, what := range slices.Sorted(maps.Keys(counts)) {
+		t.Logf("%5d %s", counts[what], what)
+	}
+}
+
+// stallMax is the real time after which a history counts as stalled. Virtual time stops while a goroutine waits for a mutex.
+const stallMax = 2 * time.Minute
+
+// simulate runs fn in virtual time.
+func simulate(t *testing.T, fn func(*testing.T)) {
+	watchdog := time.AfterFunc(stallMax, func() {
+		debug.SetTraceback("all")
+		panic(t.Name() + ": the virtual time has stopped")
+	})
+	defer watchdog.Stop()
+	year, month, day := time.Now().Date()
+	noon := time.Date(year, month, day+2, 12, 0, 0, 0, time.Local) // after the times of all real files
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(noon))
+		fn(t)
+	})
+}
