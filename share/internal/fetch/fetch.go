@@ -88,7 +88,7 @@ type Fetch struct {
 	lastNews     time.Duration                         // time when a chunk group last arrived or became available
 	sinkErr      error                                 // error from the sink; nothing more can be written
 
-	needsNoProof bool // Open accepts the size that a source reports; see Engine.CheckHeld
+	unprovenMax int64 // Open accepts a reported size up to this one without a proof; 0: none. See Engine.Probe
 }
 
 // Run downloads the content and returns its size. If this peer is already downloading the same content, Run

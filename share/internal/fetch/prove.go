@@ -126,9 +126,10 @@ func (e sizeError) Unwrap() error { return e.error }
 // getSizeProof gets a proof from s for the size in the listing or, if that is unknown, for the size that s reports.
 // If s can only prove a different size, the listing is wrong.
 func (f *Fetch) getSizeProof(ctx context.Context, s Source) (*proof, error) {
-	if f.needsNoProof {
-		size, err := s.Size(ctx, f.ID)
-		return &proof{size: size}, err
+	if f.unprovenMax > 0 {
+		if size, err := s.Size(ctx, f.ID); err != nil || size <= f.unprovenMax {
+			return &proof{size: size}, err
+		}
 	}
 	if f.Size < 0 {
 		return f.getProofOfReportedSize(ctx, s)

@@ -293,16 +293,17 @@ func (ss *SourceSet) bulkConnsPerSource() int {
 	return BulkLanes
 }
 
-// Probe checks whether content is available by downloading and verifying one chunk group. It asks the peers
-// in holders. If there are none, it searches the DHTs for providers. t may be nil.
+// Probe checks whether content is available by downloading and verifying one chunk group. For content that has no
+// other, it only asks for the size, because the source would report a delivery. It asks the peers in holders. If there are
+// none, it searches the DHTs for providers. t may be nil.
 func (e *Engine) Probe(ctx context.Context, id content.ID, holders []peer.AddrInfo, t *report.Trail) error {
-	return e.askSources(ctx, &Fetch{ID: id, Size: -1}, holders, t)
+	return e.askSources(ctx, &Fetch{ID: id, Size: -1, unprovenMax: content.GroupSize}, holders, t)
 }
 
 // CheckHeld is like Probe, but only asks for the size of the content. It proves nothing, but the holders send no data, and so
 // report no upload.
 func (e *Engine) CheckHeld(ctx context.Context, id content.ID, holders []peer.AddrInfo, t *report.Trail) error {
-	return e.askSources(ctx, &Fetch{ID: id, Size: -1, needsNoProof: true}, holders, t)
+	return e.askSources(ctx, &Fetch{ID: id, Size: -1, unprovenMax: math.MaxInt64}, holders, t)
 }
 
 // askSources opens f with the given holders as its sources.
