@@ -17,7 +17,7 @@ import (
 // The catalog records the directories that downloads have saved, so that a later download can tell its own files
 // from the user's. The first bucket is created when it is first written. Only earlier versions write the second.
 //
-//	saved     SHA-256(path)(32)  → savedHead as JSON, '\n', a FileVersion(24) for each of Files and then of Others
+//	saved     SHA-256(path)(32)  → savedHead as JSON, '\n', a FileVersion(24) for each of Files, Others and Found
 //	targets   SHA-256(path)(32)  → name digest(32) content ID(32)
 var (
 	bucketSaved   = []byte("saved")
@@ -49,11 +49,13 @@ type SavedDir struct {
 
 	Files  FileVersions `json:"-"` // the files of the version with the content ID
 	Others FileVersions `json:"-"` // files of other versions, which may still be in the directory
+	Found  FileVersions `json:"-"` // those of both that were there before a download wanted them, and so may be the user's
 }
 
 type savedHead struct {
 	SavedDir
-	FileCount int `json:"file_count"`
+	FileCount  int `json:"file_count"`
+	FoundCount int `json:"found_count,omitempty"`
 }
 
 // FileVersion is a hash of a file's path in its directory, followed by the beginning of its content ID.
@@ -102,6 +104,14 @@ func (vs FileVersions) WithoutPathsOf(other FileVersions) FileVersions {
 	})
 }
 
+// AlsoIn returns the versions that other has too.
+func (vs FileVersions) AlsoIn(other FileVersions) FileVersions {
+	return slices.DeleteFunc(slices.Clone(vs), func(v FileVersion) bool {
+		_, found := slices.BinarySearchFunc(other, v, compareVersions)
+		return !found
+	})
+}
+
 // CountContentsIn returns how many of the files have a content that other has too, under any path.
 func (vs FileVersions) CountContentsIn(other FileVersions) (count int) {
 	type contentPrefix [len(FileVersion{}) - pathHashLen]byte
@@ -119,12 +129,12 @@ func (vs FileVersions) CountContentsIn(other FileVersions) (count int) {
 
 // PutSaved records a directory in place of an earlier one at its path.
 func (c *Catalog) PutSaved(dir SavedDir) error {
-	value, err := json.Marshal(savedHead{dir, len(dir.Files)})
+	value, err := json.Marshal(savedHead{dir, len(dir.Files), len(dir.Found)})
 	if err != nil {
 		return err
 	}
 	value = append(value, '\n')
-	for _, v := range slices.Concat(dir.Files, dir.Others) {
+	for _, v := range slices.Concat(dir.Files, dir.Others, dir.Found) {
 		value = append(value, v[:]...)
 	}
 	key := sha256.Sum256([]byte(dir.Path))
@@ -166,7 +176,9 @@ func (c *Catalog) findDeletedDirs(after []byte) []string {
 func decodeSavedHead(value []byte) (head savedHead, versions []byte, ok bool) {
 	text, versions, _ := bytes.Cut(value, []byte{'\n'})
 	err := json.Unmarshal(text, &head)
-	return head, versions, err == nil && head.FileCount >= 0 && head.FileCount <= len(versions)/len(FileVersion{})
+	total := len(versions) / len(FileVersion{})
+	fits := min(head.FileCount, head.FoundCount) >= 0 && head.FileCount <= total-head.FoundCount
+	return head, versions, err == nil && fits
 }
 
 // Saved returns the record of the directory at path. A record that can't be read counts as none, so that all files in the
@@ -183,7 +195,8 @@ func (c *Catalog) Saved(path string) (dir SavedDir, ok bool) {
 			all[i] = FileVersion(encoded[i*len(FileVersion{}):])
 		}
 		dir, ok = head.SavedDir, true
-		dir.Files, dir.Others = all[:head.FileCount], all[head.FileCount:]
+		firstFound := len(all) - head.FoundCount
+		dir.Files, dir.Others, dir.Found = all[:head.FileCount], all[head.FileCount:firstFound], all[firstFound:]
 		return nil
 	})
 	return dir, ok

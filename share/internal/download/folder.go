@@ -29,6 +29,7 @@ type folder struct {
 
 	// Set by reviewExisting.
 	earlier catalog.FileVersions // versions that earlier downloads have saved, and that a later one may replace
+	found   catalog.FileVersions // see catalog.SavedDir.Found
 	edited  []string
 	extra   report.FileList
 }
@@ -87,7 +88,7 @@ func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err erro
 		}
 	}
 	known := catalog.MergeVersions(saved.Files, saved.Others)
-	found, err := f.tree.Compare(ctx, known)
+	found, err := f.tree.Compare(ctx, known, saved.Found)
 	if err != nil {
 		return plan, err
 	}
@@ -114,7 +115,7 @@ func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err erro
 	if err := f.checkOwnShares(f.at.path, f.origin.ID, describeChange(found, facts)); err != nil {
 		return plan, err
 	}
-	f.edited = plan.Edited
+	f.edited, f.found = plan.Edited, catalog.MergeVersions(saved.Found, found.Found)
 	if !plan.KeepOutdated {
 		f.earlier = known
 	}
@@ -216,6 +217,9 @@ func (f *folder) recordEnd(isWhole bool) {
 
 func (f *folder) putRecord(record catalog.SavedDir) {
 	record.Path, record.Born = f.at.path, readBirthTime(f.at.path)
+	if len(f.found) > 0 {
+		record.Found = f.found.AlsoIn(catalog.MergeVersions(record.Files, record.Others))
+	}
 	if err := f.Catalog.PutSaved(record); err != nil {
 		f.Meter.Note("later downloads will not recognize this copy: %s", names.Escape(err.Error()))
 	}

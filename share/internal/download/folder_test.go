@@ -205,7 +205,7 @@ func TestPartialCopyIsCompletedAndThenUpdated(t *testing.T) {
 	bob.mustGet(ann, "album", share.GetOptions{})
 	ann.publish("album", "a=3 b=2")
 	bob.mustGet(ann, "album", share.GetOptions{})
-	bob.mustHave("album", ".DS_Store=x a=3 b=2")
+	bob.mustHave("album", ".DS_Store=x .p2pshare-old/yours/a=1 a=3 b=2")
 }
 
 func TestNameGivenToAnotherFolderLosesNothing(t *testing.T) {
@@ -281,5 +281,41 @@ func TestDownloadKeepsTheRecordOfAShareWhoseFileIsGone(t *testing.T) {
 	bob.mustGet(ann, "a", share.GetOptions{})
 	if now, err := bob.Lib.Lookup(own.Path); err != nil || now[0].ID != own.ID {
 		t.Errorf("the share is %+v, %v, want %s", now, err, own.ID)
+	}
+}
+
+func TestUpdateKeepsAFileThatNoDownloadHasWritten(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPerson(t), startPerson(t)
+	bob.write("course", "thesis=mine")
+	ann.publish("course", "a=1 b=2 c=3 thesis=mine")
+	bob.mustGet(ann, "course", share.GetOptions{})
+	ann.publish("course", "a=new b=2 c=3 thesis=mine")
+	bob.mustGet(ann, "course", share.GetOptions{})
+	ann.publish("course", "a=newer b=2 c=3 thesis=")
+	got := bob.mustGet(ann, "course", share.GetOptions{})
+	kept, _ := os.ReadFile(filepath.Join(got.SetAsideIn, "thesis"))
+	if string(kept) != "mine" || !slices.Equal(got.SetAside.Names, []string{"thesis"}) {
+		t.Errorf("the update has set aside %q with %q, want only the thesis", got.SetAside.Names, kept)
+	}
+}
+
+func TestForceSparesAFileThatIsSharedDuringTheDownload(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPerson(t), startPerson(t)
+	ann.Add(t, ann.Write(t, "notes", []byte("of ann")), share.AddOptions{})
+	own := bob.Write(t, "notes", []byte("of bob"))
+	release := ann.HoldUploads(0)
+	shareOwn := sync.OnceFunc(func() {
+		bob.Add(t, own, share.AddOptions{})
+		release()
+	})
+	_, err := bob.get(ann, "notes", share.GetOptions{Force: true, Progress: func(p share.Progress) {
+		if p.Phase == share.PhaseFetching {
+			shareOwn()
+		}
+	}})
+	if data, _ := os.ReadFile(own); !errors.Is(err, share.ErrInTheWay) || string(data) != "of bob" {
+		t.Errorf("Get = %v, and the share has %q", err, data)
 	}
 }

@@ -135,6 +135,7 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 func (d *Download) saveFileAt(ctx context.Context, f *saving.File, at target) error {
 	shared := d.checkFileTarget(at, f.ID)
 	f.Replace = d.options.Force && shared == nil
+	f.CheckReplace = func() error { return d.checkFileTarget(at, f.ID) } // the user may share the file meanwhile
 	if f.Replace || !at.isTaken() {
 		if shared != nil {
 			return shared

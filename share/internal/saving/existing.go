@@ -25,8 +25,11 @@ type Comparison struct {
 	Equal     int      // number of files that have the wanted content
 	Missing   []string // sorted
 	Different []string // sorted; files whose content is neither the wanted one nor a known version
-	// Outdated has the files with a known version, and their identities at the time of the comparison.
+	// Outdated has the files with a known version, and their identities at the time of the comparison. The identity is zero
+	// for a file that no download has written, so that it is set aside.
 	Outdated map[string]disk.Identity
+	// Found has the files with the wanted content that no earlier download has saved.
+	Found []catalog.FileVersion
 	// Obstacle is an ErrInTheWay for one of the files that can't be saved even on request; nil: there is none.
 	Obstacle error
 }
@@ -46,8 +49,8 @@ func (t *Tree) Versions() (catalog.FileVersions, error) {
 }
 
 // Compare reads the files in the existing directory that are wanted, several at a time. known has the versions that earlier
-// downloads have saved there. Only Tree.Review may call it.
-func (t *Tree) Compare(ctx context.Context, known catalog.FileVersions) (Comparison, error) {
+// downloads have saved there, and found those that they have only found. Only Tree.Review may call it.
+func (t *Tree) Compare(ctx context.Context, known, found catalog.FileVersions) (Comparison, error) {
 	t.job.Meter.Begin(report.PhaseVerifying, t.Size)
 	c := Comparison{Outdated: map[string]disk.Identity{}}
 	var mu sync.Mutex // guards c
@@ -71,6 +74,11 @@ func (t *Tree) Compare(ctx context.Context, known catalog.FileVersions) (Compari
 				return err
 			case id == e.ID:
 				c.Equal++
+				if !known.Has(relative, id) {
+					c.Found = append(c.Found, catalog.NewFileVersion(relative, id))
+				}
+			case found.Has(relative, id):
+				c.Outdated[local] = disk.Identity{}
 			case known.Has(relative, id):
 				c.Outdated[local] = identity
 			default:

@@ -37,6 +37,9 @@ type File struct {
 	Room    SpaceLimit    // additional limit on the disk space; nil: none
 	Sealed  *SealedSource // the encrypted file to download and decrypt; nil: the file is downloaded as it is, or read from Job.Plain
 
+	// CheckReplace, if set, is called just before a single file is replaced, and prevents that with an error.
+	CheckReplace func() error
+
 	Already bool // after Run: the file already existed
 
 	tree      *Tree  // the directory to which the file belongs; nil: none
@@ -158,6 +161,9 @@ func (s *File) completePartialAndRename(ctx context.Context, p *partialFile) err
 			p.tree, p.reading = s.tree.disk, &s.tree.reading
 		}
 	}
+	if s.CheckReplace != nil {
+		p.guardReplace = s.replaceIfAllowed
+	}
 	p.local = &localGroups{target: s, ctx: ctx}
 	seeded, err := s.copyFromSeed(ctx, p)
 	switch {
@@ -190,6 +196,13 @@ func (s *File) completePartialAndRename(ctx context.Context, p *partialFile) err
 	}
 	p.close()
 	return err
+}
+
+func (s *File) replaceIfAllowed(rename func() error) error {
+	if err := s.CheckReplace(); err != nil {
+		return err
+	}
+	return rename()
 }
 
 // copyFromSeed copies a small file (one chunk group) from a seed directory (see Seeds) to p.
