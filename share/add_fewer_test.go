@@ -142,7 +142,7 @@ func TestAScanLeavesOutWhatIsArriving(t *testing.T) {
 		t.Errorf("a scan shares %q, want %q", got, want)
 	}
 	arrived()
-	if _, more := l.access.FindArrival(filepath.Join(dir, "album", "photo"), report.Scope{}); more {
+	if _, more := l.access.FindArrival(filepath.Join(dir, "album", "photo"), func(report.Scope) bool { return true }); more {
 		t.Error("what has arrived is arriving still")
 	}
 }

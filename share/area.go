@@ -3,7 +3,6 @@ package share
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/netip"
 
 	"github.com/p2pshare/p2pshare/node"
@@ -18,6 +17,8 @@ type (
 	Area          = report.Area          // the local networks in which a share is served
 	Bounds        = report.Bounds        // where and until when a download is passed on
 	Extension     = report.Extension     // a way in which the area of shares can grow
+	ReachCause    = report.ReachCause    // why shares wait for an extension
+	TakenOut      = report.TakenOut      // a download that a shared directory has lost
 	ReachQuestion = report.ReachQuestion // asks whether some shares may be served farther
 )
 
@@ -25,6 +26,14 @@ type (
 const (
 	ExtendHere     = report.ExtendHere
 	ExtendAnywhere = report.ExtendAnywhere
+)
+
+// The values of ReachCause.
+const (
+	CauseMoved         = report.CauseMoved
+	CauseUnknownRouter = report.CauseUnknownRouter
+	CauseSecondNetwork = report.CauseSecondNetwork
+	CauseJoined        = report.CauseJoined
 )
 
 // ErrOutdatedQuestion is returned for the answer to a ReachQuestion whose shares or networks have changed.
@@ -62,8 +71,8 @@ func (l *Library) hasWayInFromAfar() bool {
 // OpenReachQuestions returns what the user must be asked, because this peer is on another local network than some of its
 // shares, or reaches farther than they do.
 func (l *Library) OpenReachQuestions() (open []ReachQuestion, _ error) {
-	if l.SharesPaused() {
-		return nil, nil
+	if err := l.life.Err(); err != nil || l.SharesPaused() {
+		return nil, err
 	}
 	now := l.terms.Now()
 	state := reachState{now.AreaHere(), l.sharesGoFar(), now.Resumes, now.Changes, len(now.Commands)}
@@ -108,44 +117,63 @@ func (l *Library) ReachQuestionAbout(to Extension, withDeclined bool) (ReachQues
 }
 
 // AnswerReachQuestion extends the areas of a question's shares, or records that the user has declined that. It returns
-// ErrOutdatedQuestion, and changes nothing, if the question would be another one now.
-func (l *Library) AnswerReachQuestion(q ReachQuestion, agrees bool) error {
-	return callIfOpen(l, func() error {
+// ErrOutdatedQuestion, and changes nothing, if the question would be another one now. A directory that goes farther loses
+// the downloads in it that must not, and these are returned.
+func (l *Library) AnswerReachQuestion(ctx context.Context, q ReachQuestion, agrees bool) ([]TakenOut, error) {
+	return returnResultIfOpen(l, func() ([]TakenOut, error) {
 		now := l.terms.Now()
 		for _, concerns := range []func(catalog.Record, Extension) bool{now.AwaitsAnswer, now.CanExtend} {
 			present, err := now.Ask(q.To, l.catalog.Shares(), concerns)
 			if err != nil {
-				return err
+				return nil, err
 			}
-			if present.Token == q.Token {
-				return l.applyAnswer(now, q.To, concerns, agrees)
+			if present.Token != q.Token {
+				continue
 			}
+			if agrees {
+				return l.extendAreas(ctx, now, q.To, concerns)
+			}
+			return nil, l.declineExtension(now, q.To, concerns)
 		}
-		return ErrOutdatedQuestion
+		return nil, ErrOutdatedQuestion
 	})
 }
 
-func (l *Library) applyAnswer(now access.Situation, to Extension, concerns func(catalog.Record, Extension) bool, agrees bool) error {
-	var commands []string // of the shares that may go anywhere now
-	err := l.catalog.ChangeAreas(func(r catalog.Record) Area {
-		switch {
-		case !concerns(r, to):
-			return r.Area
-		case !agrees:
+func (l *Library) declineExtension(now access.Situation, to Extension, concerns func(catalog.Record, Extension) bool) error {
+	defer l.publisher.NotifyChange()
+	return l.catalog.ChangeAreas(func(r catalog.Record) Area {
+		if concerns(r, to) {
 			return now.Decline(r.Area, to)
-		case to == ExtendAnywhere:
+		}
+		return r.Area
+	})
+}
+
+func (l *Library) extendAreas(ctx context.Context, now access.Situation, to Extension, concerns func(catalog.Record, Extension) bool) ([]TakenOut, error) {
+	extend := func(r catalog.Record) Area {
+		if concerns(r, to) {
+			return now.Extend(r.Area, to)
+		}
+		return r.Area
+	}
+	takenOut, err := l.adder.TakeOutBoundDownloads(ctx, extend)
+	if err != nil {
+		return takenOut, err
+	}
+	defer l.reconsiderShares()
+	var commands []string // of the shares that may go anywhere now
+	err = l.catalog.ChangeAreas(func(r catalog.Record) Area {
+		if to == ExtendAnywhere && concerns(r, to) {
 			commands = append(commands, r.Term.Commands...)
 		}
-		return now.Extend(r.Area, to)
+		return extend(r)
 	})
-	if err != nil {
-		return fmt.Errorf("record the answer: %w", err)
-	}
 	for _, command := range commands {
-		err = errors.Join(err, l.RecordFarReach(command))
+		if err == nil {
+			err = l.RecordFarReach(command)
+		}
 	}
-	l.reconsiderShares()
-	return err
+	return takenOut, err
 }
 
 // reconsiderShares must be called when the standing of any share may have changed.

@@ -272,7 +272,7 @@ func shareNowhere(t testing.TB, c *catalog.Catalog, n int, s report.Scope) {
 		}
 		_, err = c.MakeLive(&catalog.Record{
 			Share:    report.Share{Name: m.Name, ID: m.ID, Kind: names.KindDir, Path: fmt.Sprintf("/nowhere/%d", key), State: report.StateShared, Scope: s},
-			Envelope: &e, Seq: m.Seq, Expires: m.Expires, Key: key,
+			Envelope: &e, Seq: m.Seq, Expires: m.Expires, Key: key, Own: true,
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -67,6 +67,7 @@ type promise struct {
 	saidNearby bool      // "on this network"
 	until      time.Time // --expire
 	isPassedOn bool      // get --serve
+	isJustGot  bool      // get without --serve, beside a daemon
 	offerEnds  time.Time // send --to the contact
 	isOver     bool
 }
@@ -182,6 +183,7 @@ func (d *modelDevice) get() {
 	if !d.isDaemon {
 		p.command, p.isPassedOn = d.begin("get"), true
 	}
+	p.isJustGot = !p.isPassedOn
 	d.did("get %s, command %q", p.name, p.command)
 	got, err := d.lib.Get(d.Context(), What{ID: p.id}, GetOptions{Dir: d.TempDir(), PassOn: p.isPassedOn, Command: p.command})
 	d.must(err)
@@ -289,7 +291,7 @@ func (d *modelDevice) checkAnswers(who string, asker access.Asker, p *promise) {
 	isInReach := far || near && asker.Via == node.ViaLAN
 	isMeant := p.scope.To == asker.ID || p.scope.To == "" && !asker.IsOutsider
 	mayGet := isInReach && isMeant
-	mayFind := mayGet && !p.scope.Unlisted
+	mayFind := mayGet && !p.scope.Unlisted && !p.isJustGot
 	isOffered := asker.ID == d.contact && time.Now().Before(p.offerEnds)
 
 	data, err := d.lib.files.Open(d.Context(), p.id, d.lib.access.MayDownload(asker))
@@ -324,11 +326,11 @@ func (d *modelDevice) checkAnnouncements() {
 	listed := 0
 	for _, p := range d.promises {
 		_, far := d.reach(p)
-		isListed := far && !p.scope.Unlisted && p.scope.To == ""
+		isFound := far && !p.scope.Unlisted && !p.isJustGot
 		d.expect("the DHT gets the ID of", p, announced[string(p.id.Multihash())], far)
 		d.expect("the DHT gets the name of", p, announced[string(Name(p.name).Key())], far && !p.scope.ByID)
-		d.expect("the DHT gets the word in", p, announced[string(names.KeyOf(names.WordDigest(p.name)))], far && !p.scope.Unlisted)
-		if isListed && d.servesShares() {
+		d.expect("the DHT gets the word in", p, announced[string(names.KeyOf(names.WordDigest(p.name)))], isFound)
+		if isFound && p.scope.To == "" && d.servesShares() {
 			listed++
 		}
 	}

@@ -223,9 +223,7 @@ func (l *live) moving(t *testing.T) {
 	l.ask(l.client.HTTP, "POST", pathIPFS, 200, "{}")
 	must(l.client.ReachQuestions(ctx, "", false))(t)
 	for _, q := range must(l.client.ReachQuestions(ctx, share.ExtendAnywhere, true))(t) {
-		if err := l.client.AnswerReachQuestion(ctx, q, false); err != nil {
-			t.Errorf("declining %+v: %v", q, err)
-		}
+		must(l.client.AnswerReachQuestion(ctx, q, false))(t)
 	}
 	l.ask(l.client.HTTP, "POST", pathReplace, 200, `{"service":"serving"}`)
 	rate := int64(share.LimitMin)

@@ -29,7 +29,9 @@ type ExtendRequest struct {
 }
 
 // ReachAnswered reports that an ExtendRequest was recorded.
-type ReachAnswered struct{}
+type ReachAnswered struct {
+	TakenOut []share.TakenOut `json:"taken_out,omitempty"` // downloads that must not go as far as their folders do now
+}
 
 func (*ReachQuestions) Event() string { return "reach_questions" }
 func (*ReachAnswered) Event() string  { return "reach_answered" }
@@ -84,16 +86,16 @@ func (s *Server) getReachQuestions(r *http.Request) (*ReachQuestions, error) {
 }
 
 // answerReachQuestion answers POST /shares/reach.
-func (s *Server) answerReachQuestion(_ *http.Request, req ExtendRequest) (api.Event, error) {
+func (s *Server) answerReachQuestion(r *http.Request, req ExtendRequest) (api.Event, error) {
 	if err := checkExtension(req.To); err != nil {
 		return nil, err
 	}
-	err := s.cfg.Library.AnswerReachQuestion(share.ReachQuestion{To: req.To, Token: req.Token}, req.Agree)
+	takenOut, err := s.cfg.Library.AnswerReachQuestion(r.Context(), share.ReachQuestion{To: req.To, Token: req.Token}, req.Agree)
 	if errors.Is(err, share.ErrOutdatedQuestion) {
 		return nil, fault.Errorf(fault.Refused, "nothing was changed, because %v", err).OfKind(KindOutdatedQuestion).
 			WithHint("p2pshare status shows which shares wait now")
 	}
-	return &ReachAnswered{}, err
+	return &ReachAnswered{TakenOut: takenOut}, err
 }
 
 // streamReachQuestions sends the open questions whenever the machine has moved, until ctx ends.
@@ -119,19 +121,32 @@ func (s *Server) examineReach() (findings []Finding) {
 
 // DescribeReachQuestion returns the finding that names the shares of a question, and the command that agrees to it.
 func DescribeReachQuestion(q share.ReachQuestion) Finding {
-	f := Finding{Check: "reach", Subject: "shares", State: Warn, Values: share.Values{"n": q.Count, "names": NameSharesOf(q)}}
-	shares, rest, are, them := fmt.Sprintf("%d shares", q.Count), "rest, because they are", "are", "them"
+	text, them := reachTexts[q.Cause].many, "them"
 	if q.Count == 1 {
-		shares, rest, are, them = "1 share", "rests, because it is", "is", "it"
+		text, them = reachTexts[q.Cause].one, "it"
 	}
-	if q.To == share.ExtendHere {
-		f.Key, f.Message = "reach.resting", fmt.Sprintf("%s %s for another local network: %s", shares, rest, NameSharesOf(q))
-		f.Remedy = "p2pshare add --extend here shares " + them + " on this network too"
-	} else {
-		f.Key, f.Message = "reach.nearby", fmt.Sprintf("%s %s for this network only: %s", shares, are, NameSharesOf(q))
-		f.Remedy = "p2pshare add --extend anywhere shares " + them + " beyond this network too"
+	return Finding{Check: "reach", Subject: "shares", State: Warn, Key: reachTexts[q.Cause].key,
+		Message: fmt.Sprintf("%d %s: %s", q.Count, text, NameSharesOf(q)), Values: share.Values{"n": q.Count, "names": NameSharesOf(q)},
+		Remedy: fmt.Sprintf("p2pshare add --extend %s shares %s %s too", q.To, them, DescribeExtension(q))}
+}
+
+// reachTexts has the words that follow the number of shares in the finding for a question.
+var reachTexts = map[share.ReachCause]struct{ key, one, many string }{
+	share.CauseMoved:         {"reach.moved", "share rests, because it is for another local network", "shares rest, because they are for another local network"},
+	share.CauseUnknownRouter: {"reach.unknown_router", "share rests, because no router identifies this network", "shares rest, because no router identifies this network"},
+	share.CauseSecondNetwork: {"reach.second_network", "share is not served on a second network of this device", "shares are not served on a second network of this device"},
+	share.CauseJoined:        {"reach.joined", "share is for this network only", "shares are for this network only"},
+}
+
+// DescribeExtension returns where a question would take its shares.
+func DescribeExtension(q share.ReachQuestion) string {
+	switch {
+	case q.To == share.ExtendAnywhere:
+		return "beyond this network"
+	case q.Cause == share.CauseSecondNetwork:
+		return "on the second network"
 	}
-	return f
+	return "on this network"
 }
 
 // NameSharesOf returns the names of a question's shares for a terminal.
@@ -157,7 +172,6 @@ func (c *Client) ReachQuestions(ctx context.Context, to share.Extension, withDec
 }
 
 // AnswerReachQuestion records the user's answer.
-func (c *Client) AnswerReachQuestion(ctx context.Context, q share.ReachQuestion, agree bool) error {
-	_, err := api.Call[*ReachAnswered](ctx, c.Client, http.MethodPost, pathReach, ExtendRequest{To: q.To, Token: q.Token, Agree: agree})
-	return err
+func (c *Client) AnswerReachQuestion(ctx context.Context, q share.ReachQuestion, agree bool) (*ReachAnswered, error) {
+	return api.Call[*ReachAnswered](ctx, c.Client, http.MethodPost, pathReach, ExtendRequest{To: q.To, Token: q.Token, Agree: agree})
 }

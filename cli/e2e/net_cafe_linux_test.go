@@ -64,10 +64,11 @@ func TestSharesRestInACafeUntilTheirUserAgrees(t *testing.T) {
 	ann.typeLine(0, "p2pshare add plain.txt 2>screen && p2pshare add --lan-only lan.txt && ! grep 'any network' screen")
 	bob.Serve(t, "daemon")
 	bob.AddFile(t, "bobs.txt")
-	ann.expect(0, "p2pshare get bobs.txt", "with devices on this network that know its name or ID")
+	ann.expect(0, "mkdir in && echo 1 >in/own && p2pshare get bobs.txt -o in/", "with devices on this network that know its name or ID")
+	ann.typeLine(0, "p2pshare add in && p2pshare ls in | grep bobs.txt")
 
 	w.move(ann.Netns, w.cafe, "10")
-	ann.awaitScreen("p2pshare status", "3 shares rest, because they are for another local network: exit.txt, plain.txt, lan.txt")
+	ann.awaitScreen("p2pshare status", "4 shares rest, because they are for another local network: exit.txt, plain.txt, lan.txt, in")
 	ann.expect(0, "p2pshare doctor; true", "p2pshare add --extend here")
 	eve.awaitScreen("p2pshare lan", "travels.txt")
 	eve.expect(0, "p2pshare lan", "1 share\n")
@@ -78,11 +79,11 @@ func TestSharesRestInACafeUntilTheirUserAgrees(t *testing.T) {
 	ann.answerOnTerminal("Share them on this network too? [y/N]", "", "ls")
 	daemon.End(t, syscall.SIGTERM)
 	ann.Serve(t, "daemon")
-	ann.typeLine(0, "! p2pshare status | grep rest && p2pshare ls | grep -c resting | grep 4")
+	ann.typeLine(0, "! p2pshare status | grep rest && p2pshare ls | grep -c resting | grep 5")
 	eve.typeLine(3, "p2pshare get plain.txt")
 
-	ann.expect(0, "p2pshare add --extend here", "exit.txt, plain.txt, lan.txt, also on this network")
-	eve.typeLine(0, "p2pshare get exit.txt plain.txt lan.txt")
+	ann.expect(0, "p2pshare add --extend here", "exit.txt, plain.txt, lan.txt, in, also on this network")
+	eve.typeLine(0, "p2pshare get exit.txt plain.txt lan.txt in && test -f in/own && ! test -f in/bobs.txt")
 	eve.typeLine(3, "p2pshare get bobs.txt") // only Bob may take that farther
 
 	w.move(ann.Netns, w.home, "10")
@@ -118,11 +119,16 @@ func TestSecondNetworkDoesNotGetTheSharesOfTheFirst(t *testing.T) {
 	hotspot, eve := w.Hub("hotspot"), newShellUser(t, w.Host("eve"))
 	w.AddInterface(eve.Netns, "eth0", "10.5.0.3/24", hotspot)
 	w.AddInterface(ann.Netns, "usb0", "10.5.0.2/24", hotspot)
-	ann.awaitScreen("p2pshare status", "p2pshare add --extend here")
+	ann.awaitScreen("p2pshare status", "1 share is not served on a second network of this device: family.jpg")
 	ann.expect(0, "echo 1 >both.txt; p2pshare add both.txt", "any network with the addresses 10.5.0.0/24")
 	eve.awaitScreen("p2pshare get both.txt", "saved")
 	eve.typeLine(3, "p2pshare get family.jpg")
 	bob.typeLine(0, "p2pshare get family.jpg")
+
+	bob.Serve(t, "daemon")
+	bob.AddFile(t, "bobs.txt")
+	ann.awaitScreen("p2pshare get bobs.txt", "saved")
+	eve.typeLine(3, "p2pshare get bobs.txt")
 }
 
 func TestJoinTakesNoShareOrDownloadFarUnasked(t *testing.T) {

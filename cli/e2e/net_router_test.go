@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -42,6 +43,8 @@ func TestRouterIsAskedOnlyAfterConsent(t *testing.T) {
 					}
 				}
 			}
+			lab.WriteRandom(t, filepath.Join(ann.Dir, "flyer.pdf"), 100, "flyer")
+			ann.Must(t, "add", "--exit", "flyer.pdf") // no screen ties it to a network
 			ann.Serve(t, "daemon")
 			ann.AddFile(t, "holiday.jpg") // waits for the answer of a router that was asked
 			if c.asked {
@@ -52,7 +55,7 @@ func TestRouterIsAskedOnlyAfterConsent(t *testing.T) {
 				t.Fatal("the router was asked for a port")
 			}
 			if c.flags == "" { // the key i sends the same request
-				ann.Start(t, "send", "--ipfs", "holiday.jpg").Await(t, "the note about the share", lab.HasMessage("people on the internet", "holiday.jpg"))
+				ann.Start(t, "send", "--ipfs", "holiday.jpg").Await(t, "the note about the share", lab.HasMessage("people on the internet", "flyer.pdf"))
 				awaitAsked()
 			}
 		})

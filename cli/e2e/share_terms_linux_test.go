@@ -30,7 +30,7 @@ func TestShareIsResumedNoFartherThanItsScreenSaid(t *testing.T) {
 	daemon := ann.Serve(t, strings.Fields("daemon"+online)...)
 	ann.expect(0, "p2pshare ls | grep payslip", "lan only until you add it again")
 	kid.Serve(t, "daemon")
-	kid.expect(0, "p2pshare get payslip.pdf", "devices on the local network")
+	kid.expect(0, "p2pshare get payslip.pdf", "devices on this network")
 	ann.expect(0, "p2pshare get payslip.pdf -o copy/", "for you only")
 	request := "p2pshare get " + daemon.ID() + "/payslip.pdf" + online
 	ann.awaitScreen("p2pshare add flyer.pdf", "anywhere")

@@ -33,11 +33,11 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 		b.Await(text+", "+state, row+`?.querySelector('.tag').textContent === `+lab.QuoteJS(state)+` && `+row+`.textContent.includes(`+lab.QuoteJS(text)+`)`)
 	}
 
-	// Ann also shares a folder that she has downloaded from here.
+	// Ann also passes on a folder that she has downloaded from here.
 	trip := filepath.Join(here.Dir, "trip")
 	lab.WriteRandom(t, filepath.Join(trip, "map.pdf"), 1000, "map")
 	here.Must(t, "add", trip)
-	ann.Must(t, "get", "trip")
+	ann.Must(t, "get", "--serve", "1s", "trip")
 	b.Run(`location.hash = 'lan'`)
 	b.Await("her copy", `document.querySelector('#people-list [aria-label="Receive trip from Ann\'s laptop"]')`)
 	if b.Text(`String(document.querySelector('#people-list [aria-label="Keep up to date: trip"]'))`) != "null" {

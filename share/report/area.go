@@ -2,6 +2,8 @@ package report
 
 import (
 	"cmp"
+	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/names"
@@ -17,13 +19,23 @@ type Area struct {
 // IsZero reports whether the area is unlimited.
 func (a Area) IsZero() bool { return a.Networks == "" }
 
-// These areas contain no network. A source reports them, because it does not know what its asker calls a network.
-var (
-	// AreaOfSource stands for the local network over which the source was reached.
-	AreaOfSource = Area{Networks: "source"}
-	// AreaElsewhere stands for a local network of the source that the asker is not on.
-	AreaElsewhere = Area{Networks: "elsewhere"}
-)
+// A source does not know what its asker calls a network. So it reports one of the next two areas, which contain no network
+// until the asker has replaced them.
+
+// AreaElsewhere stands for a local network of the source that the asker is not on.
+var AreaElsewhere = Area{Networks: "elsewhere"}
+
+const aroundLabel = "around="
+
+// AreaAround stands for the local network in which the asker has this address. The zero address stands for any of its networks.
+func AreaAround(asker netip.Addr) Area { return Area{Networks: aroundLabel + asker.String()} }
+
+// Around returns the argument of AreaAround, or false for any other area.
+func (a Area) Around() (asker netip.Addr, ok bool) {
+	text, ok := strings.CutPrefix(a.Networks, aroundLabel)
+	asker, _ = netip.ParseAddr(text) // zero after an error
+	return asker, ok
+}
 
 // Bounds say where and until when a download is passed on. It inherits them from its original.
 type Bounds struct {
@@ -33,7 +45,7 @@ type Bounds struct {
 
 // Within returns bounds that exceed neither b nor other.
 func (b Bounds) Within(other Bounds) Bounds {
-	if b.Area.IsZero() || b.Area == AreaOfSource {
+	if _, isReported := b.Area.Around(); isReported || b.Area.IsZero() {
 		b.Area = cmp.Or(other.Area, b.Area)
 	}
 	endsLater := b.Until.IsZero() || other.Until.Before(b.Until)
@@ -64,11 +76,28 @@ const (
 	ExtendAnywhere Extension = "anywhere" // to all networks; shares with Scope.LANOnly never get that far
 )
 
+// ReachCause is the reason why shares wait for an extension.
+type ReachCause string
+
+const (
+	CauseMoved         ReachCause = "moved"          // this machine is on another local network
+	CauseUnknownRouter ReachCause = "unknown_router" // no router says which local network this machine is on
+	CauseSecondNetwork ReachCause = "second_network" // this machine is on a further local network
+	CauseJoined        ReachCause = "joined"         // this peer reaches beyond the local network
+)
+
 // ReachQuestion asks whether some shares may be served farther than their user was told.
 type ReachQuestion struct {
 	To    Extension    `json:"to"`
+	Cause ReachCause   `json:"cause"`           // of the first share
 	Count int          `json:"count"`           // number of the shares
 	Names []names.Name `json:"names,omitempty"` // names of the first five shares
 	// identifies the shares and the networks, so that a late answer can't apply to others
 	Token string `json:"token,omitempty"`
+}
+
+// TakenOut is a download that a shared directory has lost, because the directory goes farther than the download may.
+type TakenOut struct {
+	Dir      string `json:"dir"`      // absolute path of the directory
+	Download string `json:"download"` // absolute path of the download
 }

@@ -17,6 +17,9 @@ import (
 // Public reports whether any peer may download the share and see it in lists.
 func (c Scope) Public() bool { return c.WithoutBounds() == Scope{} }
 
+// IsUnlimited reports whether the scope is public, and has no bounds either.
+func (c Scope) IsUnlimited() bool { return c == Scope{} }
+
 // WithoutBounds returns c as a share stores it.
 func (c Scope) WithoutBounds() Scope {
 	c.Bounds = Bounds{}

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -14,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 type toPin struct {
@@ -190,7 +192,9 @@ func (s *Server) shareForPin(ctx context.Context, g coord.Known, req *PinRequest
 	here := pinnedHere{path: path, anew: true, added: len(old) == 0, release: s.shares.keepShared(path)}
 	now, err := s.cfg.Library.ShareForPin(ctx, path, req.Hidden || s.pinHasHiddenFiles(ctx, g, path, old))
 	if errors.Is(err, share.ErrRefused) {
-		err = restrictedShareError(err.Error(), path)
+		_, about := report.KeyOf(err)
+		restricted, _ := about["path"].(string) // of an entry in the directory
+		err = restrictedShareError(err.Error(), cmp.Or(restricted, path))
 	}
 	if err != nil {
 		return here, err

@@ -62,7 +62,7 @@ func askReachQuestion(ctx context.Context, con *console.Console, use *Session, q
 		them = "it"
 	}
 	con.Out.Flush()
-	question := control.DescribeReachQuestion(q).Message + ".\nShare " + them + " " + describeExtension(q.To) + " too?"
+	question := control.DescribeReachQuestion(q).Message + ".\nShare " + them + " " + control.DescribeExtension(q) + " too?"
 	agrees, hasAnswered := con.AskForConsent(ctx, question)
 	if !hasAnswered {
 		return ctx.Err()
@@ -72,8 +72,12 @@ func askReachQuestion(ctx context.Context, con *console.Console, use *Session, q
 
 // AnswerReachQuestion records the user's answer, and prints its effect.
 func AnswerReachQuestion(ctx context.Context, con *console.Console, use *Session, q share.ReachQuestion, agrees bool) error {
-	if err := use.AnswerReachQuestion(ctx, q, agrees); err != nil {
+	answered, err := use.AnswerReachQuestion(ctx, q, agrees)
+	if err != nil {
 		return err
+	}
+	for _, t := range answered.TakenOut {
+		con.PrintNote("warning: %s is now shared without the download %s, and has a new link", share.Escape(t.Dir), share.Escape(t.Download))
 	}
 	result := struct {
 		Event string          `json:"event"`
@@ -82,19 +86,12 @@ func AnswerReachQuestion(ctx context.Context, con *console.Console, use *Session
 		Names []share.Name    `json:"names"`
 	}{"extended", q.To, q.Count, q.Names}
 	if agrees {
-		con.PrintResult(result, "shared  %s, also %s", control.NameSharesOf(q), describeExtension(q.To))
+		con.PrintResult(result, "shared  %s, also %s", control.NameSharesOf(q), control.DescribeExtension(q))
 		return nil
 	}
 	result.Event = "not_extended"
-	con.PrintResult(result, "kept    %s, not shared %s; p2pshare add --extend %s changes that", control.NameSharesOf(q), describeExtension(q.To), q.To)
+	con.PrintResult(result, "kept    %s, not shared %s; p2pshare add --extend %s changes that", control.NameSharesOf(q), control.DescribeExtension(q), q.To)
 	return nil
-}
-
-func describeExtension(to share.Extension) string {
-	if to == share.ExtendHere {
-		return "on this network"
-	}
-	return "beyond this network"
 }
 
 // NoteReachQuestions names the shares that wait for an answer, and the command that gives it.

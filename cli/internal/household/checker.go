@@ -212,7 +212,7 @@ func (k *checker) isDue(p *promise, asker *device, at time.Time) bool {
 // checkSent checks a line that says that a share was sent to a device.
 func (k *checker) checkSent(c *command, name, to string) {
 	receiver := k.findDevice(to)
-	if receiver == nil || receiver.hasComparedCandidates(name) {
+	if receiver == nil {
 		return
 	}
 	k.story.Counts["lines that say sent"]++
@@ -222,12 +222,6 @@ func (k *checker) checkSent(c *command, name, to string) {
 	if !isTrue {
 		k.story.fail(sentUntrue, c, "%s says that it has sent %s to %s, who has nothing of it", c, name, to)
 	}
-}
-
-// hasComparedCandidates reports whether a device has found that several publishers use a name. It has then downloaded a piece
-// from each as a proof, which is all of a small file. This is a known fault: the publishers read that they have sent it.
-func (d *device) hasComparedCandidates(name string) bool {
-	return slices.ContainsFunc(d.commands, func(c *command) bool { return isAmbiguous(c.screen.String(), name) })
 }
 
 // checkDelivered checks a line that says that an offer has arrived.

@@ -2,6 +2,7 @@ package household
 
 import (
 	"cmp"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -34,6 +35,12 @@ func (k *checker) readResult(c *command) {
 // readLine records what a line of any command says, also long after the command's result.
 func (k *checker) readLine(c *command, line string) {
 	d := c.device
+	if m := shrunkPattern.FindStringSubmatch(line); m != nil {
+		k.takeOutOfFolder(c.device, m[1], m[2])
+	}
+	if m := narrowedPattern.FindStringSubmatch(line); m != nil {
+		k.withdraw(d, d.relativePath(m[1]))
+	}
 	if m := extendedPattern.FindStringSubmatch(line); m != nil {
 		k.extendShares(d, strings.Split(m[1], ", "), m[2] != "", m[3] == "beyond")
 	}
@@ -187,6 +194,16 @@ func (k *checker) extendShares(d *device, names []string, all, beyond bool) {
 		}
 	}
 	d.changed = time.Now()
+}
+
+// takeOutOfFolder notes that a shared folder has lost an entry, and has a new link. Both paths are absolute.
+func (k *checker) takeOutOfFolder(d *device, folder, entry string) {
+	for _, p := range k.listShares(d) {
+		if p.path == d.relativePath(folder) {
+			p.files, p.isDisturbed = maps.Clone(p.files), true
+			p.leaveOut(d.relativePath(entry))
+		}
+	}
 }
 
 // noteContentIDs records the IDs that ls has listed.

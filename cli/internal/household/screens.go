@@ -20,6 +20,8 @@ var (
 	clockPattern     = regexp.MustCompile(`(?m)^(?:reach .*, )?until +(\d\d:\d\d)`)
 	leftOutPattern   = regexp.MustCompile(`(?m)^warning: left out (.+?): `)
 	takenOutPattern  = regexp.MustCompile(`(?m)^warning: (.+) is now shared without it`)
+	shrunkPattern    = regexp.MustCompile(`^warning: (.+) is now shared without the download (.+), and has`)
+	narrowedPattern  = regexp.MustCompile(`warning: (.+) was shared with .+, and has changed since: it is for the receiver only`)
 	removedPattern   = regexp.MustCompile(`(?m)^removed .*\(the file stays at (.*)\)$`)
 	extendedPattern  = regexp.MustCompile(`^shared +(.*?)( and \d+ more)?, also (on|beyond) this network`)
 	alsoSharePattern = regexp.MustCompile(`^note: this device also shares what was added earlier: (.*?);`)
@@ -60,9 +62,6 @@ func findQuestion(screen string) string {
 }
 
 func isReady(screen string) bool { return findLabeled(screen, "ready") != "" }
-
-// isAmbiguous reports whether get has said that a name refers to several files.
-func isAmbiguous(screen, name string) bool { return strings.Contains(screen, `"`+name+`" refers to `) }
 
 // hasResult reports whether a command that may stay has printed what it has done.
 func hasResult(verb, screen string) bool {

@@ -118,10 +118,6 @@ func (w *world) getShare(d *device) bool {
 		p = pick(w, heardOf)
 	}
 	word := pick(w, slices.Concat(p.words, []string{p.name, p.name, p.holder.name + "/" + p.name}))
-	sentAlike := w.check.listPromises(func(sent *promise) bool { return sent.kind == offer && sent.holder == d && sent.name == word })
-	if len(sentAlike) > 0 { // a known fault: the name alone would also mean the person's own offer
-		word = p.holder.name + "/" + p.name
-	}
 	args := []string{"get", word}
 	if w.happens(0.2) {
 		args = append(args, "-o", pick(w, []string{"Downloads/", "Trip/"}))

@@ -154,7 +154,7 @@ func scopeText(l control.Listed, devices human.Devices) string {
 	}
 	switch {
 	case l.Standing == share.StandingResting:
-		limits = append(limits, "for another local network")
+		limits = append(limits, "not for this network")
 	case l.Scope.LANOnly, l.Standing == share.StandingNearby && l.Download:
 		limits = append(limits, "lan only")
 	case l.Standing == share.StandingNearby:

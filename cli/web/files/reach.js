@@ -5,8 +5,9 @@ import * as attention from './attention.js'
 import { $, button, h, keyed, soon } from './dom.js'
 import { t } from './lang.js'
 import { among } from './text.js'
+import { said } from './words.js'
 
-/** @typedef {{to: 'here' | 'anywhere', count: number, names: string[], token: string}} Question */
+/** @typedef {{to: 'here' | 'anywhere', cause: string, count: number, names: string[], token: string}} Question */
 
 let latest = 0 // counts the requests, so that a slow answer can't replace a newer one
 
@@ -24,7 +25,7 @@ export const changed = soon(() => load().catch(() => {}), 500)
 /** @param {Question} q */
 function describe(q) {
   const names = q.names.map(among).join(', ') + (q.count > q.names.length ? ', …' : '')
-  return q.to === 'here' ? t.askShareHere(q.count, names) : t.askShareAnywhere(q.count, names)
+  return said({ key: 'reach.' + q.cause, values: { n: q.count, names } })
 }
 
 /** @param {Question} q */

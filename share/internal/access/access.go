@@ -132,7 +132,7 @@ func combineScopes(shares []catalog.Record, scopeOf func(catalog.Record) *report
 	var public, restricted *report.Scope
 	for _, r := range shares {
 		switch scope := scopeOf(r); {
-		case *scope == report.Scope{}:
+		case scope.IsUnlimited():
 			return scope
 		case scope.Public():
 			public = scope
@@ -230,7 +230,7 @@ type arrivingPaths struct {
 // returned function done.
 func (ru *Rules) RecordArrival(path string, scope report.Scope) (done func()) {
 	a := &ru.arriving
-	if scope.Public() {
+	if scope.IsUnlimited() {
 		return func() {}
 	}
 	a.mu.Lock()
@@ -246,8 +246,8 @@ func (ru *Rules) RecordArrival(path string, scope report.Scope) (done func()) {
 }
 
 // FindArrival looks for a running download that will be saved at path, or at a directory that contains path. If
-// the scope of this download is narrower than the given one, FindArrival returns it. Otherwise it returns false.
-func (ru *Rules) FindArrival(path string, as report.Scope) (scope report.Scope, ok bool) {
+// matches accepts the scope of this download, FindArrival returns it. Otherwise it returns false.
+func (ru *Rules) FindArrival(path string, matches func(report.Scope) bool) (scope report.Scope, ok bool) {
 	a := &ru.arriving
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -256,7 +256,7 @@ func (ru *Rules) FindArrival(path string, as report.Scope) (scope report.Scope, 
 			continue
 		}
 		for _, scope := range scopes {
-			if as.Wider(scope) {
+			if matches(scope) {
 				return scope, true
 			}
 		}

@@ -103,25 +103,28 @@ func (s Situation) judgeArea(a report.Area) report.Standing {
 	return report.StandingServed // nothing has changed, so a device that was given this peer's address may call
 }
 
-// isInArea reports whether a device with these addresses is in an area. That is in doubt only while the peer is also on a
-// network outside it.
-func (s Situation) isInArea(a report.Area, addrs func() []netip.Addr) bool {
-	if len(s.networksOutside(a)) == 0 || addrs == nil {
-		return true
-	}
-	return slices.ContainsFunc(addrs(), func(addr netip.Addr) bool {
-		isInside := addr.IsLoopback()
-		for _, n := range s.Networks {
-			if !slices.ContainsFunc(n.Subnets, func(p netip.Prefix) bool { return p.Contains(addr) }) {
-				continue
-			}
-			if !hasNetwork(a.Networks, n) {
-				return false
-			}
-			isInside = true
+// networksAround returns the local networks of the peer that contain an address.
+func (s Situation) networksAround(addr netip.Addr) (around []node.LocalNetwork) {
+	for _, n := range s.Networks {
+		if slices.ContainsFunc(n.Subnets, func(p netip.Prefix) bool { return p.Contains(addr) }) {
+			around = append(around, n)
 		}
-		return isInside
-	})
+	}
+	return around
+}
+
+// isInArea reports whether an address belongs to this machine, or to networks of an area and to no others.
+func (s Situation) isInArea(a report.Area, addr netip.Addr) bool {
+	s.Networks = s.networksAround(addr)
+	return addr.IsLoopback() || len(s.Networks) > 0 && len(s.networksOutside(a)) == 0
+}
+
+// areaAround returns the area of the local network that contains an address of this machine, or else AreaHere.
+func (s Situation) areaAround(own netip.Addr) report.Area {
+	if around := s.networksAround(own); len(around) > 0 {
+		s.Networks = around
+	}
+	return s.AreaHere()
 }
 
 // SettleArea returns the area of a share that is about to be served. A share for the local network that has no area yet
@@ -132,4 +135,18 @@ func (s Situation) SettleArea(share report.Share) report.Area {
 		return s.AreaHere()
 	}
 	return share.Area
+}
+
+// Exceeds reports whether a share with the bounds b is served in a network, or at a time, that limit does not allow.
+func Exceeds(b, limit report.Bounds) bool {
+	endsInTime := limit.Until.IsZero() || report.Term{Until: b.Until}.HasExpired(limit.Until)
+	return !endsInTime || !isPartOf(b.Area, limit.Area)
+}
+
+func isPartOf(a, whole report.Area) bool {
+	if a.IsZero() || whole.IsZero() {
+		return whole.IsZero()
+	}
+	allowed := strings.Fields(whole.Networks)
+	return !slices.ContainsFunc(strings.Fields(a.Networks), func(label string) bool { return !slices.Contains(allowed, label) })
 }

@@ -80,7 +80,7 @@ func (a Asker) ScopeToTell(r catalog.Record) *report.Scope {
 	switch {
 	case r.Area.IsZero():
 	case a.isLocal():
-		scope.Bounds.Area = report.AreaOfSource
+		scope.Bounds.Area = report.AreaAround(a.addrIn(r.Area))
 	default:
 		scope.Bounds.Area = report.AreaElsewhere
 	}
@@ -103,11 +103,30 @@ func (a Asker) isServed(r catalog.Record) bool {
 	case report.StandingServed:
 		return true
 	case report.StandingNearby:
-		return a.isLocal() && now.isInArea(r.Area, a.addrs) || a.mayCopyPins()
+		return a.isLocal() && a.isIn(now, r.Area) || a.mayCopyPins()
 	case report.StandingPaused, report.StandingStopped, report.StandingResting:
 		return a.mayCopyPins()
 	}
 	return false
+}
+
+// isIn reports whether the asker is in an area. That is in doubt only while this peer is also on a network outside it.
+func (a Asker) isIn(now Situation, area report.Area) bool {
+	return a.addrs == nil || len(now.networksOutside(area)) == 0 || a.addrIn(area).IsValid()
+}
+
+// addrIn returns the asker's address in an area, or the zero address.
+func (a Asker) addrIn(area report.Area) netip.Addr {
+	if a.addrs == nil {
+		return netip.Addr{}
+	}
+	now := a.terms.Now()
+	for _, addr := range a.addrs() {
+		if now.isInArea(area, addr) {
+			return addr
+		}
+	}
+	return netip.Addr{}
 }
 
 // Audiences returns the audiences of the catalog's lists that the asker belongs to.

@@ -3,7 +3,6 @@ package access
 import (
 	"context"
 	"iter"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -33,8 +32,8 @@ func (ru *Rules) AsReceivedHere(told *report.Scope) *report.Scope {
 	}
 	scope := *told
 	isLocal := scope.LANOnly && scope.Bounds.Area.IsZero() // earlier versions report no area
-	if isLocal || scope.Bounds.Area == report.AreaOfSource {
-		scope.Bounds.Area = ru.Terms.Now().AreaHere()
+	if own, isReported := scope.Bounds.Area.Around(); isReported || isLocal {
+		scope.Bounds.Area = ru.Terms.Now().areaAround(own)
 	}
 	return &scope
 }
@@ -58,8 +57,8 @@ func (ru *Rules) ScopeForDownload(ctx context.Context, id content.ID, told *repo
 		told = report.Both(told, combineScopes(open, catalog.Record.ScopeOfCopies))
 	case len(shares) > 0:
 		told = &report.Scope{To: ru.Node.ID()}
-	default:
-		told = report.Both(told, known)
+	case known != nil: // its bounds are those of an earlier download
+		told = report.Both(told, new(known.WithoutBounds()))
 	}
 	return ru.ScopeOfCopy(told), ctx.Err()
 }
@@ -84,32 +83,6 @@ func (ru *Rules) completeFromManifest(ctx context.Context, told *report.Scope, s
 		return told
 	}
 	return report.Both(told, &report.Scope{Bounds: report.Bounds{Until: m.Until}})
-}
-
-// ScopeAt returns the scope of a download that is saved at path. A watched directory publishes new files unasked. If it would
-// take the download beyond its bounds, the result is so narrow that the directory leaves the download out.
-func (ru *Rules) ScopeAt(path string, scope report.Scope) (report.Scope, error) {
-	if scope.Bounds == (report.Bounds{}) {
-		return scope, nil
-	}
-	for dir := filepath.Dir(path); dir != path; path, dir = dir, filepath.Dir(dir) {
-		r, _, err := ru.Catalog.ByPath(dir)
-		switch {
-		case err != nil:
-			return scope, err
-		case r.Watch == nil || isWithinBounds(r.Share, scope.Bounds):
-		case r.Scope.LANOnly || !scope.Bounds.Until.IsZero():
-			return report.Scope{To: ru.Node.ID()}, nil
-		default:
-			scope.LANOnly = true
-		}
-	}
-	return scope, nil
-}
-
-func isWithinBounds(s report.Share, b report.Bounds) bool {
-	endsInTime := b.Until.IsZero() || s.Term.HasExpired(b.Until)
-	return endsInTime && (b.Area.IsZero() || s.Area.Networks == b.Area.Networks)
 }
 
 const inferMax = 3 * time.Second
@@ -154,8 +127,11 @@ func (ru *Rules) KnownScope(id content.ID, told *report.Scope) (*report.Scope, e
 		return scope, nil
 	}
 	scope, err := ru.Catalog.Restricted(id)
-	if scope == nil && told != nil {
-		scope = new(ru.ScopeOfCopy(told).WithoutBounds())
+	if (scope == nil || scope.Public()) && told != nil {
+		scope = new(ru.ScopeOfCopy(told))
+	}
+	if scope != nil {
+		scope = new(scope.WithoutBounds())
 	}
 	return scope, err
 }

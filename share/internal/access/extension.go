@@ -54,6 +54,9 @@ func (s Situation) Ask(to report.Extension, shares iter.Seq2[catalog.Record, err
 		if !concerns(r, to) {
 			continue
 		}
+		if q.Cause == "" {
+			q.Cause = s.findCause(r.Area, to)
+		}
 		if len(q.Names) < questionNames {
 			q.Names = append(q.Names, r.Name)
 		}
@@ -63,6 +66,18 @@ func (s Situation) Ask(to report.Extension, shares iter.Seq2[catalog.Record, err
 	digest := sha256.Sum256(fmt.Appendf(nil, "%s %q %q", to, s.AreaHere().Networks, paths))
 	q.Count, q.Token = len(paths), hex.EncodeToString(digest[:16])
 	return q, nil
+}
+
+func (s Situation) findCause(a report.Area, to report.Extension) report.ReachCause {
+	switch {
+	case to == report.ExtendAnywhere:
+		return report.CauseJoined
+	case s.judgeArea(a) != report.StandingResting:
+		return report.CauseSecondNetwork
+	case slices.ContainsFunc(s.Networks, func(n node.LocalNetwork) bool { return n.Router == "" }):
+		return report.CauseUnknownRouter
+	}
+	return report.CauseMoved
 }
 
 // Extend returns the area of a share after its user has agreed to an extension.

@@ -82,6 +82,7 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 	if isNameTaken {
 		a.warnf("add.name_taken", "the name %s now means %s, and no longer %s; --name gives it another name",
 			names.Escape(string(s.Name)), names.Escape(s.Path), names.Escape(holder.Path))
+		a.stopWatching(holder)
 	}
 	a.warnAndLiftRestriction(ctx, s)
 	if a.options.Watch || a.previous.Watch != nil {
@@ -171,6 +172,10 @@ type addJob struct {
 	isDir    bool
 	// lifted is the restriction of the directory itself, which the user replaces by naming it; nil: there is none.
 	lifted *report.Scope
+	// innerExcludes has the patterns of the shares inside the directory.
+	innerExcludes []innerExcludes
+	// mayMeetRenamed is true if some restricted entry may have another name by now; see carryOverRestriction.
+	mayMeetRenamed bool
 
 	own      []disk.Identity // files and directories in this peer's data directories
 	key      catalog.Key
@@ -248,7 +253,7 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 		return report.Share{}, err
 	}
 	a.isDir = info.IsDir()
-	if err := a.loadLiftedRestriction(); err != nil {
+	if err := a.loadRestrictions(); err != nil {
 		return report.Share{}, err
 	}
 	if err := a.keepReplacedRestriction(); err != nil {

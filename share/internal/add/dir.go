@@ -132,6 +132,10 @@ func (a *addJob) storeListing(ctx context.Context, f *listing.File) (content.ID,
 func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.WalkEntry) (catalog.HashedFile, error) {
 	path := filepath.Join(a.path, filepath.FromSlash(e.Local))
 	now := disk.IdentityOf(e.Info)
+	if err := a.checkNotExcluded(path, false); err != nil {
+		a.progress.Add(now.Size)
+		return catalog.HashedFile{}, err
+	}
 	h, known, err := a.findAndVerifyRecord(ctx, path, now)
 	if !known && err == nil {
 		h, known = a.keepVersionBeforeGrowth(ctx, path, now)
@@ -235,7 +239,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 	if a.enter != nil {
 		w.Enter = func(local string) { a.enter(filepath.Join(a.path, filepath.FromSlash(local))) }
 	}
-	w.Meant = a.checkEntryPath
+	w.Meant = a.checkSubdirectory
 	if a.updatedKey != 0 && a.previous.Watch != nil {
 		w.Mounted = a.previous.Watch.Mounts
 	}

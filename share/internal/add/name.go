@@ -33,6 +33,25 @@ func (ad *Adder) FindNameHolder(path string, o Options) (holder report.Share, fo
 	return holder, holder.Path != o.MovedFrom && holder.Path != path && holder.Path != ad.Catalog.SpellPath(path)
 }
 
+// stopWatching keeps a share that has lost its name as it is, because its next version would take the name back.
+func (a *addJob) stopWatching(holder report.Share) {
+	ad := a.adder
+	r, ok, err := ad.Catalog.ByPath(holder.Path)
+	if err == nil && ok && r.Watch != nil {
+		err = ad.Catalog.Amend(r.Key, func(r *catalog.Record) {
+			if r.Watch != nil && r.Kind == names.KindDir {
+				r.How = &r.Watch.HowAdded
+			}
+			r.Watch, r.Watched = nil, false
+		})
+		ad.Watcher.Reload()
+		a.warnf("add.not_watched", "%s is no longer watched for changes", names.Escape(holder.Path))
+	}
+	if err != nil { // only log it, because the new share is already published
+		ad.Log.Warn("ending the watching of a share failed", "path", holder.Path, "err", err)
+	}
+}
+
 // haveCommonPeople reports whether some peer is in both scopes.
 func haveCommonPeople(a, b report.Scope) bool {
 	return a.To == "" || slices.ContainsFunc(a.People(), b.Includes)

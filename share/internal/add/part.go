@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -76,7 +77,11 @@ func (a *addJob) takeOutOfWiderDirs(ctx context.Context, s report.Share) {
 			if !isUsersDir || !ad.audienceOfDir(r.Scope).Wider(s.Scope) || !ad.hasPath(r.Key, s.Path) {
 				return nil
 			}
-			return a.publishWithout(ctx, r, s)
+			err := ad.publishWithout(ctx, r, s)
+			if err == nil {
+				a.warnf("add.taken_out", "%s is now shared without it, and has a new link", names.Escape(r.Path))
+			}
+			return err
 		})
 		if err != nil && !errors.Is(err, report.ErrNotShared) { // the caller warns that the directory still has it
 			ad.Log.Warn("taking a restricted path out of its shared folder failed", "path", s.Path, "err", err)
@@ -84,9 +89,41 @@ func (a *addJob) takeOutOfWiderDirs(ctx context.Context, s report.Share) {
 	}
 }
 
+// TakeOutBoundDownloads must be called before the user's directories get wider areas, which areaOf returns. It takes each
+// download out of the directories that would then carry it beyond the area of its original.
+func (ad *Adder) TakeOutBoundDownloads(ctx context.Context, areaOf func(catalog.Record) report.Area) (all []report.TakenOut, _ error) {
+	ad.takingOut.Lock()
+	defer ad.takingOut.Unlock()
+	for download, err := range ad.Catalog.Shares() {
+		if err != nil {
+			return all, err
+		}
+		if download.Own || download.Area.IsZero() {
+			continue
+		}
+		for dir := range parentDirs(download.Path) {
+			err := ad.retryWithShare(dir, func(r catalog.Record) error {
+				area := areaOf(r)
+				goesTooFar := area != r.Area && access.Exceeds(report.Bounds{Area: area}, report.Bounds{Area: download.Area})
+				if !goesTooFar || !ad.hasPath(r.Key, download.Path) {
+					return nil
+				}
+				err := ad.publishWithout(ctx, r, download.Share)
+				if err == nil {
+					all = append(all, report.TakenOut{Dir: r.Path, Download: download.Path})
+				}
+				return err
+			})
+			if err != nil && !errors.Is(err, report.ErrNotShared) {
+				return all, err
+			}
+		}
+	}
+	return all, nil
+}
+
 // publishWithout publishes a new version of the directory old, which lacks the share inner.
-func (a *addJob) publishWithout(ctx context.Context, old catalog.Record, inner report.Share) error {
-	ad := a.adder
+func (ad *Adder) publishWithout(ctx context.Context, old catalog.Record, inner report.Share) error {
 	local, err := filepath.Rel(old.Path, inner.Path)
 	if err != nil {
 		return err
@@ -100,16 +137,13 @@ func (a *addJob) publishWithout(ctx context.Context, old catalog.Record, inner r
 	chosen.drops = func(p names.Path, _ bool) bool { return p == taken || strings.HasPrefix(string(p), string(taken)+"/") }
 	return ad.makePart(ctx, old.Share, chosen, func(part report.Share, lists []catalog.HashedFile) error {
 		problems := report.Problems{First: slices.Clone(old.Problems), Count: old.ProblemCount}
-		problems.Add(report.ProblemOf(local, &restrictedError{ad.describeAudience(inner.Scope)}))
+		problems.Add(report.ProblemOf(local, &restrictedError{ad.describeAudience(*inner.ScopeOfCopies())}))
 		r := old
 		r.Share = part
 		r.Problems, r.ProblemCount = problems.First, problems.Count
 		gone := slices.AppendSeq([]string{ad.Listings.Path(old.ID), ad.Listings.Path(old.Attrs)}, ad.filesAt(old.Key, inner.Path))
-		if err := ad.Publisher.Revise(old, r, lists, gone); err != nil {
-			return err
-		}
-		a.warnf("add.taken_out", "%s is now shared without it, and has a new link", names.Escape(old.Path))
-		return nil
+		ad.rememberLeftOut(inner.Path)
+		return ad.Publisher.Revise(old, r, lists, gone)
 	})
 }
 

@@ -9,9 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -20,6 +22,7 @@ import (
 
 // A directory may contain files and directories that are restricted to fewer people than the directory itself, for example a
 // download that another peer shares only with this peer. The directory always leaves them out, and reports them as problems.
+// The same goes for those that must stay in fewer networks, and for downloads that must end sooner.
 // Only adding their own path lifts their restriction. A watched single file keeps its previous version.
 
 // KeyRestricted is the key of the problem of a restricted entry.
@@ -44,7 +47,7 @@ func (a *addJob) refuseRestrictedEntry(path string, why *restrictedError) error 
 	}
 	a.progress.Exclusive(func() {
 		if a.options.Narrow && a.refused == nil {
-			a.refused = widerError(what + " is shared with " + why.who)
+			a.refused = report.WithKey(widerError(what+" is shared with "+why.who), KeyRestricted, report.Values{"path": path})
 		}
 	})
 	return why
@@ -92,19 +95,45 @@ func (ad *Adder) restrictsOtherShares(r catalog.Record) bool {
 	return !ad.isMadeForTransfer(r) || isPrivateFile && !ad.IsOffered(r.Path)
 }
 
+// limitsOf returns the restrictions that r puts on its files in other shares. The end of the user's own share is none, because
+// it says nothing about the directory around it.
+func limitsOf(r catalog.Record) *report.Scope {
+	limits := r.ScopeOfCopies()
+	if r.Own {
+		limits.Bounds.Until = time.Time{}
+	}
+	return limits
+}
+
+// exceeds reports whether the job would give content with this restriction to more people. Bounds do not count for a file, an
+// offer or a pin, with which the user chooses content or receivers one by one.
+func (a *addJob) exceeds(restriction report.Scope) bool {
+	o := a.options
+	isShared := a.isDir && !o.Scope.ByID && !a.adder.Access.IsPrivate(o.Scope)
+	return a.audience().Wider(restriction) || isShared && access.Exceeds(report.Bounds{Area: o.Area, Until: o.Term.Until}, restriction.Bounds)
+}
+
 // isWidened reports whether the job would give content with this restriction to more people, although the restriction is not
 // the one that the user has lifted.
 func (a *addJob) isWidened(restriction report.Scope) bool {
 	isLifted := a.lifted != nil && !a.lifted.Wider(restriction)
-	return a.audience().Wider(restriction) && !isLifted
+	return a.exceeds(restriction) && !isLifted
 }
 
-// loadLiftedRestriction sets a.lifted.
-func (a *addJob) loadLiftedRestriction() (err error) {
-	if a.isDir && a.isTypedByUser() {
-		a.lifted, err = a.adder.RestrictionAround(cmp.Or(a.options.MovedFrom, a.path))
+// loadRestrictions reads what the job needs to judge the entries of a directory.
+func (a *addJob) loadRestrictions() (err error) {
+	if !a.isDir {
+		return nil
 	}
-	return err
+	if a.isTypedByUser() {
+		if a.lifted, err = a.adder.RestrictionAround(cmp.Or(a.options.MovedFrom, a.path)); err != nil {
+			return err
+		}
+	}
+	if a.mayMeetRenamed, err = a.adder.Catalog.HasLeftOut(); err != nil {
+		return err
+	}
+	return a.loadInnerExcludes()
 }
 
 // RestrictionOf returns the scope with which path is shared, or the restriction that has outlived its share. It returns nil if
@@ -252,7 +281,8 @@ func (a *addJob) findContentRestriction(path string, now disk.Identity, id conte
 		if r.HeldBack != a.options.HeldBack {
 			r.Scope = ad.Access.PresentScope(r.Share)
 		}
-		if !a.audience().Wider(r.Scope) {
+		r.Scope = *limitsOf(r)
+		if !a.exceeds(r.Scope) {
 			return nil, nil // through the share r, the same people can already download the file
 		}
 		if !restricts || !a.isWidened(r.Scope) {
@@ -281,35 +311,53 @@ func (a *addJob) findContentRestriction(path string, now disk.Identity, id conte
 // findPathRestriction returns a *restrictedError if the file or directory at path is restricted to fewer people than the
 // new share, otherwise nil.
 func (a *addJob) findPathRestriction(path string) (*restrictedError, error) {
-	known, err := a.adder.Catalog.RestrictedAt(path)
+	known, err := a.adder.restrictionOfEntry(path)
+	if err == nil && known == nil && a.mayMeetRenamed {
+		known, err = a.adder.carryOverRestriction(path)
+	}
 	if err != nil {
 		return nil, err
 	}
-	r, ok, err := a.adder.Catalog.ByPath(path)
+	if known == nil || !a.exceeds(*known) {
+		return a.findDownloadRestriction(path)
+	}
+	if a.isDir && !known.Public() {
+		a.adder.rememberLeftOut(path)
+	}
+	return &restrictedError{a.adder.describeAudience(*known)}, nil
+}
+
+// restrictionOfEntry returns the restriction that path has inside a shared directory, or nil.
+func (ad *Adder) restrictionOfEntry(path string) (*report.Scope, error) {
+	r, ok, err := ad.Catalog.ByPath(path)
 	if err != nil {
 		return nil, err
 	}
-	if ok && a.adder.restrictsOtherShares(r) {
-		known = &r.Scope
+	if ok && ad.restrictsOtherShares(r) {
+		return limitsOf(r), nil
 	}
-	if known != nil && a.audience().Wider(*known) {
-		return &restrictedError{a.adder.describeAudience(*known)}, nil
-	}
-	return a.findDownloadRestriction(path)
+	return ad.Catalog.RestrictedAt(path)
 }
 
 // findDownloadRestriction is like findPathRestriction, but considers only downloads that are being saved at path.
 func (a *addJob) findDownloadRestriction(path string) (*restrictedError, error) {
-	if scope, comes := a.adder.Access.FindArrival(path, a.audience()); comes {
+	if scope, comes := a.adder.Access.FindArrival(path, a.exceeds); comes {
 		return &restrictedError{a.adder.describeAudience(scope)}, nil
 	}
 	return nil, nil
 }
 
-// checkEntryPath checks whether the path of an entry that the walk has found is restricted to fewer people than the
-// share. If the entry must be left out, the error is a restrictedError.
-func (a *addJob) checkEntryPath(local string) error {
-	path := filepath.Join(a.path, filepath.FromSlash(local))
+// checkSubdirectory is checkEntry for a directory that the walk has found.
+func (a *addJob) checkSubdirectory(local string) error {
+	return a.checkEntry(filepath.Join(a.path, filepath.FromSlash(local)), true)
+}
+
+// checkEntry checks whether the path of an entry is restricted to fewer people than the share. If the entry must be left out,
+// the error is a restrictedError or an excludedError.
+func (a *addJob) checkEntry(path string, isDir bool) error {
+	if err := a.checkNotExcluded(path, isDir); err != nil {
+		return err
+	}
 	why, err := a.findPathRestriction(path)
 	if why == nil || err != nil {
 		return err
@@ -325,6 +373,12 @@ func (ad *Adder) describeAudience(scope report.Scope) string {
 	if ad.Access.IsPrivate(scope) {
 		return ad.Access.DescribeScope(scope)
 	}
+	if scope.Public() && !scope.Bounds.Until.IsZero() {
+		return "a limited time"
+	}
+	if scope.Public() {
+		return "the local network in which it was shared"
+	}
 	return scope.WhoNamed(ad.NamePeer)
 }
 
@@ -334,16 +388,16 @@ func (ad *Adder) NewEntryCheck(ctx context.Context, dir string) (func(local stri
 	a := &addJob{adder: ad, path: dir, isDir: true, options: Options{Scope: report.Scope{To: ad.Access.Node.ID()}}, progress: report.NewMeter(nil, report.PhaseHashing)}
 	needsHashes, err := ad.Catalog.HasRestrictions()
 	return func(local string, isDir bool) error {
-		if err := a.checkEntryPath(local); err != nil || isDir || !needsHashes {
+		path := filepath.Join(dir, filepath.FromSlash(local))
+		if err := a.checkEntry(path, isDir); err != nil || isDir || !needsHashes {
 			return err
 		}
-		path := filepath.Join(dir, filepath.FromSlash(local))
 		h, err := a.hashWithRetries(ctx, path, true, func(flag int) (*os.File, error) { return osfile.OpenFile(path, flag, 0) })
 		if err != nil {
 			return err
 		}
 		return a.checkRestriction(path, h.Record.Identity, &h)
-	}, cmp.Or(err, a.loadLiftedRestriction())
+	}, cmp.Or(err, a.loadRestrictions())
 }
 
 // omittedMax limits how many of the files that scans have left out are remembered. If there are more, some

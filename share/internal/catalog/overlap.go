@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"path/filepath"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"go.etcd.io/bbolt"
@@ -82,6 +83,12 @@ func (c *Catalog) findByPathsAround(target string) ([]Record, error) {
 		}
 		return records, nil
 	})
+}
+
+// SharesInside returns the shares below a directory.
+func (c *Catalog) SharesInside(dir string) ([]Record, error) {
+	around, err := c.findByPathsAround(dir)
+	return slices.DeleteFunc(around, func(r Record) bool { return len(r.Path) <= len(dir) }), err
 }
 
 // HasFilesAt reports whether a share has the file at path, or a file below it.

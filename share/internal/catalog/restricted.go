@@ -24,6 +24,12 @@ const (
 	RestrictedFiles = 10_000
 )
 
+// storedScope is a scope with its bounds, which its own JSON lacks.
+type storedScope struct {
+	report.Scope
+	Bounds report.Bounds `json:"bounds,omitzero"`
+}
+
 func restrictionKeyOfPath(path string) []byte {
 	digest := sha256.Sum256([]byte(path))
 	return append([]byte("path"), digest[:]...)
@@ -45,7 +51,7 @@ func (c *Catalog) Restrict(path string, scope report.Scope, ids ...content.ID) e
 			return err
 		}
 		put := func(key []byte, scope *report.Scope) error {
-			data, err := json.Marshal(scope)
+			data, err := json.Marshal(storedScope{*scope, scope.Bounds})
 			if err != nil {
 				return err
 			}
@@ -118,8 +124,10 @@ func decodeScope(data []byte) (*report.Scope, error) {
 	if data == nil {
 		return nil, nil
 	}
-	scope := new(report.Scope)
-	return scope, json.Unmarshal(data, scope)
+	var stored storedScope
+	err := json.Unmarshal(data, &stored)
+	stored.Scope.Bounds = stored.Bounds
+	return &stored.Scope, err
 }
 
 // Unrestrict deletes the recorded scopes of path and of these content IDs.

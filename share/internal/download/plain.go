@@ -113,7 +113,7 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 	if err := p.saveFileAt(ctx, f, at); err != nil {
 		return p.offerOtherName(err, at.path, nil)
 	}
-	if p.Scope.Public() { // the file that was replaced may have been restricted
+	if p.Scope.IsUnlimited() { // the file that was replaced may have been restricted
 		if err := p.Catalog.Unrestrict(at.path); err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
@@ -38,11 +39,14 @@ func (d *Download) RememberScope(path string, id content.ID, listFiles func() ([
 	if err := d.rememberNetwork(id, listFiles); err != nil {
 		return err
 	}
-	if d.Scope.Public() {
+	if d.Scope.IsUnlimited() {
 		if _, err := os.Lstat(path); err == nil {
 			return nil
 		}
 		return d.Catalog.Unrestrict(path) // an earlier file at path may have been restricted
+	}
+	if d.isUsersOwnContent(id) { // its share says who may get the content, so only the path of the copy is restricted
+		return d.excuseFullDisk(d.Catalog.Restrict(path, d.Scope))
 	}
 	kept := !d.isDownloadableByOthers()
 	var ids []content.ID
@@ -57,6 +61,12 @@ func (d *Download) RememberScope(path string, id content.ID, listFiles func() ([
 		ids = append(ids, files...)
 	}
 	return d.excuseFullDisk(d.Catalog.Restrict(path, d.Scope, ids...))
+}
+
+// isUsersOwnContent reports whether the user shares or offers the content.
+func (d *Download) isUsersOwnContent(id content.ID) bool {
+	shares, _ := d.Catalog.ByID(id, catalog.LookupMax) // after an error, the content is restricted, which is the safe side
+	return slices.ContainsFunc(shares, func(r catalog.Record) bool { return r.Own })
 }
 
 func (d *Download) excuseFullDisk(err error) error {

@@ -67,10 +67,6 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 		}
 	}
 	at.parent, at.path = root, filepath.Join(dir, at.base)
-	if d.Scope, err = d.Access.ScopeAt(at.path, d.Scope); err != nil {
-		root.Close()
-		return at, err
-	}
 	arrived := d.Access.RecordArrival(at.path, d.Scope)
 	at.close = func() {
 		arrived()

@@ -139,9 +139,6 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	if err := cmp.Or(k.checkCircle(c.ID, list), checkRollback(f, m), k.CheckOutsideHome(f.Dir)); err != nil {
 		return err
 	}
-	if k.Scope, err = k.Access.ScopeAt(f.Dir, k.Scope); err != nil {
-		return err
-	}
 	defer k.Access.RecordArrival(f.Dir, k.Scope)()
 	if k.share, _, err = k.Catalog.ByPath(f.Dir); err != nil {
 		return err

@@ -280,9 +280,11 @@ func TestSharesOfARealPeer(t *testing.T) {
 		t.Errorf("without the album the first is %+v", got)
 	}
 
-	// The other peer lists its download too, with the name of the original publisher.
-	if _, err := other.Get(t, "file 7", share.GetOptions{Peers: []peer.AddrInfo{sharer.AddrInfo()}}); err != nil {
-		t.Fatal(err)
+	// The other peer lists only the download that it passes on, with the name of the original publisher.
+	for name, passOn := range map[string]bool{"file 7": true, "file 6": false} {
+		if _, err := other.Get(t, name, share.GetOptions{Peers: []peer.AddrInfo{sharer.AddrInfo()}, PassOn: passOn}); err != nil {
+			t.Fatal(err)
+		}
 	}
 	got, err := asker.Lib.SharesOf(t.Context(), other.AddrInfo(), 64)
 	if want := (share.Shared{First: []share.Listed{want[len(want)-8]}, Total: 1}); err != nil || !cmp.Equal(got, want) {

@@ -182,7 +182,7 @@ func BenchmarkList(b *testing.B) {
 	}
 	b.Run("count", func(b *testing.B) {
 		for b.Loop() {
-			if n, err := c.CountListed(onLAN.Audiences(), onLAN.AllowsTerm, time.Now(), wire.ListTotalMax); n != wire.ListTotalMax || err != nil {
+			if n, err := c.CountListed(onLAN.Audiences(), onLAN.AllowsListed, time.Now(), wire.ListTotalMax); n != wire.ListTotalMax || err != nil {
 				b.Fatal(n, err)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -85,6 +86,8 @@ type Scope struct {
 	// Area is set if the share stays in some local networks: areaHere or areaElsewhere. LANOnly is then true as well,
 	// because earlier versions know only that field.
 	Area string `json:"area,omitempty"`
+	// Asker is the IP address of the asker in that network, if the sender knows it.
+	Asker string `json:"asker,omitempty"`
 	// Extensible is true if LANOnly is set only because of Area.
 	Extensible bool `json:"extensible,omitempty"`
 	// EndsIn is the number of seconds until the share expires; 0: never. It is no time, because clocks differ.
@@ -112,8 +115,9 @@ func ScopeOf(c *report.Scope, asker peer.ID) *Scope {
 	}
 	if area := c.Bounds.Area; !area.IsZero() {
 		t.Area, t.LANOnly, t.Extensible = areaElsewhere, true, !c.LANOnly
-		if area == report.AreaOfSource {
-			t.Area = areaHere
+		if addr, ok := area.Around(); ok {
+			text, _ := addr.MarshalText() // it never fails, and is empty for the zero address
+			t.Area, t.Asker = areaHere, string(text)
 		}
 	}
 	if until := c.Bounds.Until; !until.IsZero() {
@@ -145,7 +149,8 @@ func (t *Scope) parseBounds() (b report.Bounds) {
 	switch t.Area {
 	case "":
 	case areaHere:
-		b.Area = report.AreaOfSource
+		addr, _ := netip.ParseAddr(t.Asker) // zero after an error
+		b.Area = report.AreaAround(addr.WithZone(""))
 	default:
 		b.Area = report.AreaElsewhere
 	}

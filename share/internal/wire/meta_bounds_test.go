@@ -2,6 +2,7 @@ package wire
 
 import (
 	"encoding/json"
+	"net/netip"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,9 +15,9 @@ func TestBoundsCrossTheWire(t *testing.T) {
 		inAnHour := time.Now().Add(time.Hour).UTC()
 		for text, scope := range map[string]report.Scope{
 			`{}`: {},
-			`{"lan_only":true,"area":"here","extensible":true}`: {Bounds: report.Bounds{Area: report.AreaOfSource}},
-			`{"lan_only":true,"area":"elsewhere"}`:              {LANOnly: true, Bounds: report.Bounds{Area: report.AreaElsewhere}},
-			`{"ends_in":3600}`:                                  {Bounds: report.Bounds{Until: inAnHour}},
+			`{"lan_only":true,"area":"here","asker":"10.0.0.7","extensible":true}`: {Bounds: report.Bounds{Area: report.AreaAround(netip.MustParseAddr("10.0.0.7"))}},
+			`{"lan_only":true,"area":"elsewhere"}`:                                 {LANOnly: true, Bounds: report.Bounds{Area: report.AreaElsewhere}},
+			`{"ends_in":3600}`:                                                     {Bounds: report.Bounds{Until: inAnHour}},
 		} {
 			sent := ScopeOf(&scope, "")
 			if data, _ := json.Marshal(sent); string(data) != text {
