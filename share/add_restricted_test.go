@@ -96,3 +96,20 @@ func TestSentFolderLeavesOutWhatIsRestricted(t *testing.T) {
 		t.Errorf("sealing left out %v, %v, want the letter", problems, err)
 	}
 }
+
+func TestSealedFolderLeavesOutACopyOfARestrictedFile(t *testing.T) {
+	t.Parallel()
+	ann, _ := startPeer(t, node.Config{NoDHT: true})
+	ann.add(t, ann.write(t, "letter.txt", []byte("dear bob")), AddOptions{Scope: Scope{To: sharetest.ID(t, sharetest.Key(t, 7))}})
+	docs := filepath.Dir(ann.write(t, "docs/copy.txt", []byte("dear bob")))
+	ann.write(t, "docs/menu.txt", []byte("soup"))
+
+	check, err := ann.lib.adder.NewEntryCheck(t.Context(), docs)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, problems, _, err := ann.lib.sealSelection(t.Context(), docs, sealing.Selection{Check: check}, io.Discard, nil)
+	if err != nil || len(problems) != 1 || problems[0].Path != "copy.txt" {
+		t.Errorf("sealing left out %v, %v, want the copy", problems, err)
+	}
+}

@@ -386,7 +386,7 @@ func (ad *Adder) describeAudience(scope report.Scope) string {
 // because it is restricted. It is for a directory that is not entered into the catalog.
 func (ad *Adder) NewEntryCheck(ctx context.Context, dir string) (func(local string, isDir bool) error, error) {
 	a := &addJob{adder: ad, path: dir, isDir: true, options: Options{Scope: report.Scope{To: ad.Access.Node.ID()}}, progress: report.NewMeter(nil, report.PhaseHashing)}
-	needsHashes, err := ad.Catalog.HasRestrictions()
+	needsHashes, err := ad.hasRestrictedContent()
 	return func(local string, isDir bool) error {
 		path := filepath.Join(dir, filepath.FromSlash(local))
 		if err := a.checkEntry(path, isDir); err != nil || isDir || !needsHashes {
@@ -398,6 +398,19 @@ func (ad *Adder) NewEntryCheck(ctx context.Context, dir string) (func(local stri
 		}
 		return a.checkRestriction(path, h.Record.Identity, &h)
 	}, cmp.Or(err, a.loadRestrictions())
+}
+
+// hasRestrictedContent reports whether any content is restricted, by a share or by a record that has outlived one.
+func (ad *Adder) hasRestrictedContent() (bool, error) {
+	if has, err := ad.Catalog.HasRestrictions(); has || err != nil {
+		return has, err
+	}
+	for r, err := range ad.Catalog.Shares() {
+		if err != nil || !r.Scope.Public() && ad.restrictsOtherShares(r) {
+			return true, err
+		}
+	}
+	return false, nil
 }
 
 // omittedMax limits how many of the files that scans have left out are remembered. If there are more, some
