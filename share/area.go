@@ -42,6 +42,9 @@ var ErrOutdatedQuestion = errors.New("the shares or the network have changed sin
 // AreaHere returns the local networks that this machine is on, for AddOptions.Area.
 func (l *Library) AreaHere() Area { return l.terms.Now().AreaHere() }
 
+// HasLeft reports whether this machine is only on local networks outside an area.
+func (l *Library) HasLeft(a Area) bool { return l.terms.Now().HasLeft(a) }
+
 // AmbiguousSubnets returns the subnets that stand for a network of the area, because its router was unknown. The area
 // includes every network that has one of them.
 func AmbiguousSubnets(a Area) []netip.Prefix { return access.AmbiguousSubnets(a) }

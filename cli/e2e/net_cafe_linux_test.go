@@ -1,8 +1,10 @@
 package e2e
 
 import (
+	"fmt"
 	"os/exec"
 	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -88,6 +90,33 @@ func TestSharesRestInACafeUntilTheirUserAgrees(t *testing.T) {
 
 	w.move(ann.Netns, w.home, "10")
 	bob.awaitScreen("p2pshare get plain.txt", "saved")
+}
+
+func TestLinkRestsWithItsShare(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip("needs curl")
+	}
+	w := newTown(t)
+	ann, bob, eve := w.newUser(t, w.home, "10"), w.newUser(t, w.home, "11"), w.newUser(t, w.cafe, "12")
+	ann.Serve(t, "daemon")
+	ann.AddFile(t, "family.jpg")
+	download := func() string {
+		link := ann.Start(t, "serve-link", "family.jpg").Await(t, "the link", lab.OfKind("serving")).Text("url")
+		page, token, _ := strings.Cut(link, "/#")
+		return fmt.Sprintf("curl -s -c jar -H 'Origin: %[1]s' -d code=%[2]s %[1]s/open && curl -s -b jar %[1]s/file -o got && wc -c <got", page, token)
+	}
+	const whole = "307200"
+	madeAtHome := download()
+	bob.expect(0, madeAtHome, whole)
+
+	w.move(ann.Netns, w.cafe, "10")
+	ann.awaitScreen("p2pshare status", "1 share rests")
+	eve.expect(0, madeAtHome+" && cat got", "this link is for another local network")
+	eve.expect(0, download(), whole)
+
+	w.move(ann.Netns, w.home, "10")
+	bob.awaitScreen(madeAtHome, whole)
 }
 
 func TestSharesDoNotRestInTheirOwnHome(t *testing.T) {

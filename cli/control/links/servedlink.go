@@ -51,6 +51,7 @@ type servedLink struct {
 
 	ofShare  bool        // the link serves a share of this peer, and ends with it
 	unshared atomic.Bool // that share was removed
+	area     share.Area  // the local networks in which the link was made
 
 	// Set only for the link of an offer; see offerlink.go.
 	offer string // ID of the offer; empty: this is a link of POST /serve-link
@@ -161,6 +162,17 @@ func (l *servedLink) isUnshared() bool {
 	return l.unshared.Load()
 }
 
+// restsWithShare reports whether the device has left the networks of both the link and its share. It may have the same
+// address in the new one.
+func (l *servedLink) restsWithShare() bool {
+	library := l.contents.Library
+	if !l.ofShare || !library.HasLeft(l.area) {
+		return false
+	}
+	shares, err := library.Lookup(cmp.Or(l.path, l.items[0].ID.String()))
+	return err != nil || slices.ContainsFunc(shares, func(s share.Share) bool { return library.HasLeft(s.Area) })
+}
+
 // listCurrentItems returns l.items, with the present version of a watched share. Its earlier versions can't be served.
 func (l *servedLink) listCurrentItems() []share.Meant {
 	if l.ofShare && l.path != "" && l.items[0].Path == "" {
@@ -191,6 +203,10 @@ func (l *servedLink) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if l.isUnshared() {
 		l.respondEnded(w, r)
+		return
+	}
+	if l.restsWithShare() {
+		http.Error(w, "p2pshare: this link is for another local network", http.StatusForbidden)
 		return
 	}
 	l.mux.ServeHTTP(w, r)

@@ -273,7 +273,7 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 		return nil, err
 	}
 	l := s.newLink(time.Now().Add(req.expireDuration()))
-	l.req = req
+	l.req, l.area = req, s.Cfg.Contents.Library.AreaHere()
 	if req.What == "" && req.Receive != "" {
 		l.from = s.Cfg.Alias()
 		return l, l.listenAndAddRoutes(req.Address, req.Port)

@@ -103,6 +103,9 @@ func (s Situation) judgeArea(a report.Area) report.Standing {
 	return report.StandingServed // nothing has changed, so a device that was given this peer's address may call
 }
 
+// HasLeft reports whether the peer is only on local networks outside an area.
+func (s Situation) HasLeft(a report.Area) bool { return s.judgeArea(a) == report.StandingResting }
+
 // networksAround returns the local networks of the peer that contain an address.
 func (s Situation) networksAround(addr netip.Addr) (around []node.LocalNetwork) {
 	for _, n := range s.Networks {
