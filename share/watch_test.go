@@ -371,7 +371,7 @@ func TestRescanLeavesWhatHasNotChanged(t *testing.T) {
 	sharetest.WriteFile(t, dir, "a", "one")
 	settle()
 	addTo(t, l, dir, AddOptions{Watch: true})
-	addTo(t, l, sharetest.WriteFile(t, t.TempDir(), "x", "newer"), AddOptions{Name: filepath.Base(dir)})
+	addTo(t, l, sharetest.WriteFile(t, t.TempDir(), "x", "newer"), AddOptions{})
 	before, _, _ := l.catalog.ByPath(dir)
 	if got, err := l.rescan(t.Context(), dir, nil); err != nil || got.News {
 		t.Errorf("rescan found news %v, %v", got.News, err)
