@@ -21,7 +21,7 @@ type Part struct {
 func Parts() []Part {
 	return []Part{
 		{"Begin", strings.Fields("first-steps install")},
-		{"Use", strings.Fields("sending sharing downloads syncing syncing-undo web")},
+		{"Use", strings.Fields("sending sharing downloads following syncing syncing-undo web")},
 		{"Connect", strings.Fields("networks own-network daemon tls-proxy desktop privacy troubleshooting")},
 		{"Groups", strings.Fields("groups replicas recovery")},
 		{"Look up", strings.Fields("reference speed names activity first-steps-fr")},
