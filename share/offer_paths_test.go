@@ -121,3 +121,20 @@ func TestOfferThatOpensEarlyHasNoLaterFiles(t *testing.T) {
 	}
 	checkOfferedPaths(t, ann.lib, o.ID, "plan.txt")
 }
+
+func TestOfferKeepsFilesThatItsSenderHasDownloaded(t *testing.T) {
+	t.Parallel()
+	for _, only := range []string{"", "plan.txt"} {
+		ann, _ := startPeer(t, node.Config{NoDHT: true})
+		trip := filepath.Dir(ann.write(t, "Trip/plan.txt", []byte("monday")))
+		o, err := ann.lib.Send(t.Context(), SendOptions{Paths: []string{trip}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := ann.lib.Get(t.Context(), What{ID: o.Items[0].ID}, GetOptions{Dir: t.TempDir(), Path: names.Path(only)}); err != nil {
+			t.Fatal(err)
+		}
+		ann.write(t, "Trip/later.txt", []byte("makes the offer read its folder again"))
+		checkOfferedPaths(t, ann.lib, o.ID, "plan.txt")
+	}
+}

@@ -91,6 +91,9 @@ func (ad *Adder) isMadeForTransfer(r catalog.Record) bool {
 // restrictsOtherShares reports whether the scope of r also applies to its files in other shares. A single file for this peer
 // alone may be the user's choice, unless an offer has it.
 func (ad *Adder) restrictsOtherShares(r catalog.Record) bool {
+	if r.CopiesOwn {
+		return false
+	}
 	isPrivateFile := r.Kind == names.KindFile && ad.Access.IsPrivate(r.Scope)
 	return !ad.isMadeForTransfer(r) || isPrivateFile && !ad.IsOffered(r.Path)
 }

@@ -49,6 +49,8 @@ type Record struct {
 	PassedOn bool `json:"passed_on,omitempty"`
 	// Served is true for a download that the user has asked to pass on, so that it is listed like a share.
 	Served bool `json:"served,omitempty"`
+	// CopiesOwn is true for a download of content that the user was sharing or sending. It restricts no other copy.
+	CopiesOwn bool `json:"copies_own,omitempty"`
 	// WasOpen is true if this version was shared before this peer entered a closed network, so that it belongs to none.
 	WasOpen bool `json:"was_open,omitempty"`
 

@@ -65,7 +65,7 @@ func (d *Download) RememberScope(path string, id content.ID, listFiles func() ([
 
 // isUsersOwnContent reports whether the user shares or offers the content.
 func (d *Download) isUsersOwnContent(id content.ID) bool {
-	shares, _ := d.Catalog.ByID(id, catalog.LookupMax) // after an error, the content is restricted, which is the safe side
+	_, shares, _ := d.Catalog.Files(id) // after an error, the content is restricted, which is the safe side
 	return slices.ContainsFunc(shares, func(r catalog.Record) bool { return r.Own })
 }
 
@@ -95,6 +95,7 @@ func (d *Download) rememberNetwork(id content.ID, listFiles func() ([]content.ID
 func (d *Download) NewRecord(c resolve.Candidate, got Got) catalog.Record {
 	r := catalog.Record{Kept: !d.isDownloadableByOthers(), Share: report.Share{Name: got.Name, ID: got.ID, Kind: got.Kind, Size: got.Size,
 		Files: got.Files, Path: got.Path, Added: time.Now().UTC().Truncate(time.Second)}.InheritScope(d.Scope)}
+	r.CopiesOwn = !d.Scope.IsUnlimited() && d.isUsersOwnContent(got.ID)
 	if m := OpenManifest(c); !m.ID.IsZero() {
 		r.Envelope, r.Name, r.Seq, r.Expires = &c.Envelope, m.Name, m.Seq, m.Expires
 	}
