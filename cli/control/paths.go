@@ -51,7 +51,7 @@ const (
 // that package api knows are left out.
 var eventKinds = []api.Event{
 	new(AddOutcome), new(Verified), new(Found), new(Staying), new(Emptied), new(FoldersChanged), new(Uploads), new(Changed), new(StateChanged),
-	new(ReachQuestions),
+	new(ReachQuestionsNow),
 	new(groups.Drained), new(groups.Copied), new(groups.Sealed),
 	new(links.ServingLink), new(offers.Offered), new(offers.Opened), new(offers.Reach), new(offers.WrongCode), new(offers.Taking), new(offers.Delivered), new(offers.Declined),
 }

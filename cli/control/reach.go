@@ -16,10 +16,13 @@ import (
 
 // A share keeps the reach that its user was told. This file has the requests that ask the user whether it may go farther.
 
-// ReachQuestions is the answer of GET /shares/reach, and an event of POST /stay.
+// ReachQuestions is the answer of GET /shares/reach.
 type ReachQuestions struct {
 	Questions []share.ReachQuestion `json:"questions"` // each is about at least one share
 }
+
+// ReachQuestionsNow is an event of POST /stay. It has the questions that are open.
+type ReachQuestionsNow ReachQuestions
 
 // ExtendRequest is the body of POST /shares/reach.
 type ExtendRequest struct {
@@ -33,8 +36,8 @@ type ReachAnswered struct {
 	TakenOut []share.TakenOut `json:"taken_out,omitempty"` // downloads that must not go as far as their folders do now
 }
 
-func (*ReachQuestions) Event() string { return "reach_questions" }
-func (*ReachAnswered) Event() string  { return "reach_answered" }
+func (*ReachQuestionsNow) Event() string { return "reach_questions" }
+func (*ReachAnswered) Event() string     { return "reach_answered" }
 
 // KindOutdatedQuestion is the kind of the error for an answer whose question would be another one now.
 const KindOutdatedQuestion = "outdated_question"
@@ -104,7 +107,7 @@ func (s *Server) streamReachQuestions(ctx context.Context, out *api.Stream) {
 	for range s.cfg.Node.WatchLocalNetworks(ctx) {
 		if hasMoved {
 			open, _ := s.cfg.Library.OpenReachQuestions() // if the catalog can't be read, the peer stops and reports that
-			out.Send(&ReachQuestions{Questions: open})
+			out.Send(&ReachQuestionsNow{Questions: open})
 		}
 		hasMoved = true
 	}

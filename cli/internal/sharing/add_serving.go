@@ -69,7 +69,7 @@ func (p *servingPrinter) printEvent(e api.Event) (hasLastExpired bool) {
 		p.progress.EraseBar()
 		clear(p.shared)
 		p.con.PrintNote("nothing is shared any more: Ctrl-C ends this command")
-	case *control.ReachQuestions:
+	case *control.ReachQuestionsNow:
 		p.progress.EraseBar()
 		connect.NoteReachQuestions(p.con, e.Questions)
 	case *offers.Reach:
