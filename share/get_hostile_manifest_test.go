@@ -67,6 +67,9 @@ func TestGetSurvivesEveryLieAboutNames(t *testing.T) {
 	}
 }
 
+// rivalPlan has two chunk groups, because a probe checks only the size of a smaller file.
+var rivalPlan = strings.Repeat("x", content.GroupSize+1)
+
 // twoClaims runs two peers that report different contents under one name. The second one, a rival, may send
 // wrong data.
 func twoClaims(t *testing.T, lie func(l *peertest.Liar, tag uint32, q wire.DataRequest) []byte) (getter *testPeer, honest report.Share, rival *node.Node, rivalID content.ID) {
@@ -74,9 +77,9 @@ func twoClaims(t *testing.T, lie func(l *peertest.Liar, tag uint32, q wire.DataR
 	net := startNetwork(t, 2)
 	sharer, getter := net[1], net[2]
 	honest = sharer.add(t, sharer.write(t, "plan.txt", []byte("the plan")), AddOptions{})
-	liar := peertest.NewLiar(t, []byte("another plan"), lie)
+	liar := peertest.NewLiar(t, []byte(rivalPlan), lie)
 	p := peertest.NewPublisher(t)
-	line := peertest.ManifestLine(p.Sign(t, p.Manifest("plan.txt", liar.ID, 12)))
+	line := peertest.ManifestLine(p.Sign(t, p.Manifest("plan.txt", liar.ID, int64(len(rivalPlan)))))
 	rival = peertest.Start(t, []peer.AddrInfo{net[0].AddrInfo()}, peertest.Handlers{
 		wire.DataProtocol: liar.Serve, wire.MetaProtocol: peertest.AnswerMeta(append(line, peertest.EndLine...)),
 	})
@@ -111,7 +114,7 @@ func TestGetNeverPicksOneOfTwoContents(t *testing.T) {
 	}
 
 	for what, want := range map[string]string{
-		"plan.txt#" + rival.Hex()[:8]:     "another plan",
+		"plan.txt#" + rival.Hex()[:8]:     rivalPlan,
 		"plan.txt#" + honest.ID.Hex()[:8]: "the plan",
 	} {
 		getter.dir = t.TempDir()
@@ -160,7 +163,7 @@ func TestGetTakesTheOtherWhenAClaimLeadsNowhere(t *testing.T) {
 		"not held": func(_ *peertest.Liar, tag uint32, _ wire.DataRequest) []byte {
 			return peertest.Frame(wire.FrameError, tag, []byte{byte(wire.CodeNotHeld)})
 		},
-		"wrong bytes": peertest.FlipIn(0, 0),
+		"wrong bytes": peertest.FlipIn(1, 0), // a probe asks for the last group
 		"garbage":     func(*peertest.Liar, uint32, wire.DataRequest) []byte { return []byte("garbage garbage") },
 	} {
 		t.Run(name, func(t *testing.T) {
