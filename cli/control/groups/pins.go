@@ -9,6 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
@@ -89,10 +90,14 @@ type Pinned struct {
 	// Content to which the name referred before. Members keep its replicas for a day if they have space. Left out: none.
 	Replaced content.ID `json:"replaced,omitzero"`
 
+	// Whether the local file can be deleted, and why. Left out: the request is brief, or this is the event "sealed".
+	Verdict pinning.Verdict `json:"verdict,omitzero"`
+
 	Sealed *SealedPin `json:"sealed,omitempty"` // the file or directory, if the pin is sealed; the other fields then describe what the members see
 	api.Told
 
 	here      pinnedHere
+	checks    originalChecks
 	asked     int // number of replicas in the request, for a hint if the existing pin has a higher number; 0: no hint
 	requested int // number of replicas in the request; 0: it names none
 }
@@ -119,7 +124,7 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 		req.Expires = req.Expires.Add(clockOffsetFromClient(r, time.Now()))
 	}
 	if req.Sealed != nil {
-		return s.sealAndPin(r, c, req, out)
+		return s.sealAndPin(r.Context(), c, req, out)
 	}
 	done, pinned, err := s.shareAndPin(r.Context(), c, req, coord.ExpectAny)
 	if err != nil {
@@ -133,30 +138,15 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 		}
 	}
 	if req.Wait && done.Path != "" {
-		s.checkStillAsPinned(r.Context(), done)
+		s.compareWithShare(r.Context(), done)
 	}
 	if done.Kind == share.KindDir && done.Path != "" {
 		done.recordOmitted(s.cfg.Library.OmittedFromShare(r.Context(), done.Path))
 	}
-	return done, nil
-}
-
-// checkStillAsPinned records in d if its path has changed during the wait. A watched share may have a new version by then.
-func (s *Server) checkStillAsPinned(ctx context.Context, d *Pinned) {
-	same, err := s.cfg.Library.Unchanged(ctx, d.Path)
-	now, _ := s.cfg.Library.Lookup(d.Path) // empty after an error
-	same = same && len(now) == 1 && now[0].ID == d.ID
-	d.MayGo = d.MayGo && same
-	if err == nil && !same {
-		d.Edited = d.Path
+	if req.Wait || !req.Brief {
+		done.recordVerdict()
 	}
-}
-
-// recordOmitted takes the result of a search for the entries that the replicas of a directory lack.
-func (d *Pinned) recordOmitted(omitted []string, err error) {
-	hasProblems := d.LeftOut > 0 || d.Sealed != nil && d.Sealed.Count > 0
-	d.Omitted = omitted
-	d.MayGo = d.MayGo && err == nil && len(omitted) == 0 && !hasProblems
+	return done, nil
 }
 
 // clockOffsetFromClient returns how far this peer's clock is ahead of the client's clock. Clients may send their time
@@ -241,7 +231,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 	if pins, _, err := cl.PinsOf(ctx, []content.ID{o.ID}, coord.ReadOptions{}, false); err == nil && len(pins) == 1 {
 		done.setHealth(pins[0], pollExpectedHealth(ctx, cl, pins[0]), pins[0].Lack != "" && anyMemberStoresNothing(ctx, cl))
 		if !req.Wait && done.Verified >= done.Wanted && !askIfAttrsAwaited(ctx, cl, pins[0]) {
-			done.requestAndRecordProofs(ctx, cl, pins[0])
+			done.checks.proved = requestProofs(ctx, cl, pins[0])
 		}
 	}
 	return done, cl, nil

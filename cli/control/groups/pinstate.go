@@ -114,9 +114,10 @@ func (s *Server) awaitProvenReplicas(ctx context.Context, cl *coord.Client, copi
 			hasEnough := h.Verified >= max(1, copies) && (copies > 0 || h.Health == coord.HealthOK)
 			if hasEnough && !areAttrsAwaited(p, holdings) {
 				done.setHealth(p, h, false)
-				proved := done.requestAndRecordProofs(ctx, cl, p)
-				awaitsOtherDevice := done.OnlyHere && len(p.Holders) > 1
-				if proved >= cmp.Or(copies, h.Wanted) && !awaitsOtherDevice {
+				proved := requestProofs(ctx, cl, p)
+				done.checks.proved = proved
+				awaitsOtherDevice := proved.Elsewhere == 0 && len(p.Holders) > 1
+				if proved.Copies >= cmp.Or(copies, h.Wanted) && !awaitsOtherDevice {
 					return nil
 				}
 			}
@@ -131,10 +132,13 @@ func (s *Server) awaitProvenReplicas(ctx context.Context, cl *coord.Client, copi
 			}
 			if !full.IsZero() && (len(p.Unproven) == 0 || time.Since(full) > mendWait) {
 				idle := anyMemberStoresNothing(ctx, cl)
-				if fewest := done.sufficientReplicaCount(p); copies == 0 && fewest > 0 && hasAllPlannedReplicas(p) && done.requestAndRecordProofs(ctx, cl, p) >= fewest {
-					done.setHealth(p, h, idle)
-					done.MayGo = false // the user decides whether so few replicas are enough
-					return nil
+				if fewest := done.sufficientReplicaCount(p); copies == 0 && fewest > 0 && hasAllPlannedReplicas(p) {
+					done.checks.proved = requestProofs(ctx, cl, p)
+					if done.checks.proved.Copies >= fewest {
+						done.setHealth(p, h, idle)
+						done.checks.hasSettled = true
+						return nil
+					}
 				}
 				return done.tooFewReplicasError(p, h, idle)
 			}
@@ -176,17 +180,6 @@ func (d *Pinned) tooFewReplicasError(p coord.Pin, h coord.PinHealth, anyStoresNo
 		hint += fmt.Sprintf("; or ask for fewer replicas with --replace --replicas %d", h.Verified)
 	}
 	return fault.Errorf(code, "pinned, but only %d of %d replicas exist: %s", h.Verified, h.Wanted, why).WithHint("%s", hint)
-}
-
-// requestAndRecordProofs asks the members to prove their replicas, and records in d whether the user can safely delete
-// the local file. It returns the number of members that have proved their replica.
-func (d *Pinned) requestAndRecordProofs(ctx context.Context, cl *coord.Client, p coord.Pin) (provenCount int) {
-	proved, err := cl.Prove(ctx, p)
-	d.InPlace = proved.InPlace > 0
-	d.OnlyHere = proved.Copies > 0 && proved.Elsewhere == 0
-	isEnough := proved.Elsewhere > 0 && proved.Copies >= min(len(p.Copies), d.Wanted)
-	d.MayGo = err == nil && !d.InPlace && isEnough && p.Expires == 0
-	return proved.Copies
 }
 
 func readPinStatus(ctx context.Context, cl *coord.Client, id content.ID) (p coord.Pin, h map[coord.Peer]coord.Holding, err error) {

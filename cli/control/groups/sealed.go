@@ -3,9 +3,6 @@ package groups
 import (
 	"context"
 	"errors"
-	"io"
-	"io/fs"
-	"net/http"
 	"path/filepath"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -15,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/seal"
 )
 
 // SealRequest has the options of a sealed pin, which the members store without being able to read it.
@@ -60,8 +58,7 @@ const KindNoOwner = "no_sealed_owner"
 const KindOtherOwner = "other_sealed_owner"
 
 // sealAndPin encrypts the path of the request, pins the result, and waits until members have replicas of it.
-func (s *Server) sealAndPin(r *http.Request, c *coord.Coord, req PinRequest, out *api.Stream) (_ api.Event, err error) {
-	ctx := r.Context()
+func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest, out *api.Stream) (api.Event, error) {
 	if !filepath.IsAbs(req.Path) || req.Adopt || req.Literal {
 		return nil, fault.Errorf(fault.Usage, "a sealed pin needs the absolute path of a file or folder on this device, and no other device's name")
 	}
@@ -69,19 +66,7 @@ func (s *Server) sealAndPin(r *http.Request, c *coord.Coord, req PinRequest, out
 	if err != nil {
 		return nil, err
 	}
-	if req.Sealed.Owner != nil {
-		err := s.cfg.Sealed.SetOwner(*req.Sealed.Owner)
-		if errors.Is(err, sealed.ErrOtherOwner) {
-			return nil, fault.Errorf(fault.Refused, "%s", err.Error()).WithHint("leave out --recovery-file, or give it the file that was saved first").OfKind(KindOtherOwner)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	owner, err := s.cfg.Sealed.Owner()
-	if errors.Is(err, sealed.ErrNoOwner) {
-		return nil, fault.Errorf(fault.Refused, "%s", err.Error()).WithHint("p2pshare pin --sealed creates one").OfKind(KindNoOwner)
-	}
+	owner, err := s.settleOwner(req.Sealed.Owner)
 	if err != nil {
 		return nil, err
 	}
@@ -93,51 +78,82 @@ func (s *Server) sealAndPin(r *http.Request, c *coord.Coord, req PinRequest, out
 	}
 	defer staged.Release()
 	done, cl, err := s.pinSealedDir(ctx, c, g, req, staged)
-	if err != nil && fault.Of(err).Kind == kindPinConflict {
-		return nil, fault.Errorf(fault.Refused, "another version of %s was pinned while this one was sealed", share.Escape(filepath.Base(req.Path))).
-			WithHint("if this one is newer, repeat the command with --replace").OfKind(kindPinConflict)
+	if err != nil {
+		return nil, explainSealedConflict(err, req.Path)
 	}
+	defer s.finishPinShare(ctx, done.here, false, nil)
+	done.Path = req.Path
+	done.Shared = "" // the path of the encrypted files, which does not help the user
+	begun, err := s.completeSealedPin(ctx, cl, staged, owner, done)
 	if err != nil {
 		return nil, err
 	}
-	defer s.finishPinShare(ctx, done.here, false, nil)
-	first := s.cfg.Sealed.IsFirst(staged)
+	out.Send(begun)
+	if err := s.awaitProvenReplicas(ctx, cl, req.Copies, done, out); err != nil {
+		return nil, err
+	}
+	s.compareWithSeal(ctx, done, staged.Head, out)
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	s.findOmittedFromSeal(ctx, done, staged.Head) // files may have been created during the wait
+	done.recordVerdict()
+	return done, s.cfg.Sealed.Unstage(ctx, staged.Dir)
+}
+
+// settleOwner stores the owner that a request has, if any. It returns the peer that the stored recovery phrase stands for.
+func (s *Server) settleOwner(given *sealed.Owner) (peer.ID, error) {
+	if given != nil {
+		err := s.cfg.Sealed.SetOwner(*given)
+		if errors.Is(err, sealed.ErrOtherOwner) {
+			return "", fault.Errorf(fault.Refused, "%s", err.Error()).WithHint("leave out --recovery-file, or give it the file that was saved first").OfKind(KindOtherOwner)
+		}
+		if err != nil {
+			return "", err
+		}
+	}
+	owner, err := s.cfg.Sealed.Owner()
+	if errors.Is(err, sealed.ErrNoOwner) {
+		return "", fault.Errorf(fault.Refused, "%s", err.Error()).WithHint("p2pshare pin --sealed creates one").OfKind(KindNoOwner)
+	}
+	return owner.Peer, err
+}
+
+// completeSealedPin records that the staged files are pinned, and lets their owner read the group. It describes them in done, and
+// returns the event for the client.
+func (s *Server) completeSealedPin(ctx context.Context, cl *coord.Client, staged sealed.Staged, owner peer.ID, done *Pinned) (*Sealed, error) {
+	isFirst := s.cfg.Sealed.IsFirst(staged)
 	if err := s.cfg.Sealed.Bound(staged, done.ID); err != nil {
 		return nil, err
 	}
 	h := staged.Head
 	done.Sealed = &SealedPin{Name: h.Name, ID: h.ID, Kind: h.Kind, Size: h.Size, Readers: h.Readers, Own: true, Removed: staged.Removed}
 	done.Sealed.Problems = api.Problems{First: staged.Problem, Count: staged.LeftOut}
-	done.Path = req.Path
-	done.Shared = "" // the path of the encrypted files, which does not help the user
-	if !ensureReaderRole(ctx, cl, owner.Peer) {
-		done.Sealed.Ungranted = owner.Peer
+	mayRead := ensureReaderRole(ctx, cl, owner)
+	if !mayRead {
+		done.Sealed.Ungranted = owner
 	}
 	done.Sealed.Readable = findUnsealedPinID(ctx, cl, h.Name)
 	link, err := cl.Link(ctx)
 	if err != nil {
 		return nil, err
 	}
-	findOmitted := func() {
-		if h.Kind == share.KindDir {
-			done.recordOmitted(s.cfg.Library.OmittedFromSeal(ctx, req.Path, h.Original.Hidden))
-		}
+	s.findOmittedFromSeal(ctx, done, h)
+	return &Sealed{*done, link.String(), isFirst}, nil
+}
+
+func (s *Server) findOmittedFromSeal(ctx context.Context, d *Pinned, h seal.Head) {
+	if h.Kind == share.KindDir {
+		d.recordOmitted(s.cfg.Library.OmittedFromSeal(ctx, d.Path, h.Original.Hidden))
 	}
-	findOmitted()
-	out.Send(&Sealed{*done, link.String(), first})
-	if err := s.awaitProvenReplicas(ctx, cl, req.Copies, done, out); err != nil {
-		return nil, err
+}
+
+func explainSealedConflict(err error, path string) error {
+	if fault.Of(err).Kind != kindPinConflict {
+		return err
 	}
-	now, _, _, err := share.SealPathHidden(ctx, s.cfg.Library, req.Path, h.Original.Hidden, io.Discard, out.Progress)
-	if ctx.Err() != nil {
-		return nil, ctx.Err()
-	}
-	if !errors.Is(err, fs.ErrNotExist) && now.ID != h.ID {
-		done.Edited, done.MayGo = req.Path, false
-	}
-	done.MayGo = done.MayGo && done.Sealed.Ungranted == ""
-	findOmitted() // files may have been created during the wait
-	return done, s.cfg.Sealed.Unstage(ctx, staged.Dir)
+	return fault.Errorf(fault.Refused, "another version of %s was pinned while this one was sealed", share.Escape(filepath.Base(path))).
+		WithHint("if this one is newer, repeat the command with --replace").OfKind(kindPinConflict)
 }
 
 func explainSealingError(err error, path string) error {

@@ -34,8 +34,11 @@ func (n memberNames) nameMember(member coord.Peer) string { return n.nameIDs(str
 
 // nameIDs escapes a text of the group. In brief output it replaces the peer IDs by names, except in addresses and in a
 // command at the end.
-func (n memberNames) nameIDs(text string) string {
-	words := strings.Split(share.Escape(text), " ")
+func (n memberNames) nameIDs(text string) string { return n.nameIDsInEscaped(share.Escape(text)) }
+
+// nameIDsInEscaped is like nameIDs, for a text that is escaped already.
+func (n memberNames) nameIDsInEscaped(text string) string {
+	words := strings.Split(text, " ")
 	for i, word := range words {
 		if !n.Brief || word == "p2pshare" {
 			break

@@ -157,10 +157,7 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		con.EmitJSON(d)
 		return
 	}
-	again, names := "--replace", readMemberNames(con)
-	if d.Sealed != nil { // printSealed has printed the rest
-		again, d.Kind = "--sealed --replace", d.Sealed.Kind
-	} else {
+	if d.Sealed == nil { // otherwise printSealed has printed these lines
 		con.PrintInfo("pinned  %s  %s  in %s%s", share.Escape(cmp.Or(d.Name, "(no name)")), con.FormatID(d.ID), share.Escape(d.Group), con.Detail(" at log index %d", d.Index))
 		if con.IsBrief() && d.Name != "" {
 			con.PrintInfo("get it  %s", "p2pshare get "+fault.QuoteForShell("@"+d.Group+"/"+d.Name))
@@ -187,36 +184,21 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		con.PrintNote("it was unlisted: everybody who can see the pins of %s now sees its name", share.Escape(d.Group))
 	}
 	noteOmitted(con, d)
-	switch {
-	case d.Edited != "":
-		con.PrintInfo("copies  %d of %d are verified, of the earlier version", d.Verified, d.Wanted)
-		con.PrintNote("%s was changed meanwhile: keep it, and pin it again with %s", share.Escape(d.Edited), again)
-	case d.InPlace:
-		con.PrintInfo("copies  %d of %d are verified; one of them is your own file: keep it", d.Verified, d.Wanted)
-	case d.OnlyHere:
-		con.PrintInfo("copies  %d of %d are verified, but none on another device: keep your file", d.Verified, d.Wanted)
-		if d.Remedy != "" && d.Verified < d.Wanted {
-			con.PrintNote("fewer copies than wanted: %s", names.nameIDs(d.Remedy))
-		}
-	case whyToKeep(d) != "" && (waited || d.Verified >= max(1, d.Wanted)):
-		con.PrintInfo("copies  %d of %d are verified, but %s", d.Verified, d.Wanted, whyToKeep(d))
-	case !d.MayGo && d.Verified >= d.Wanted && d.Wanted > 0:
-		con.PrintInfo("copies  %d of %d, but not all members could prove theirs: keep your file; p2pshare pin --wait waits for them", d.Verified, d.Wanted)
-	case (d.Sealed != nil || waited) && !d.MayGo && d.Remedy != "":
-		con.PrintInfo("copies  %d of %d are verified", d.Verified, d.Wanted)
-		con.PrintNote("fewer copies than wanted: %s", names.nameIDs(d.Remedy))
-	case waited || d.MayGo:
-		con.PrintInfo("copies  %d of %d are verified%s", d.Verified, d.Wanted, deletionAdvice(d))
-	case len(d.Holders) == 0:
-		con.PrintNote("no member can keep a copy: %s", share.Escape(cmp.Or(d.Remedy, "p2pshare pins shows why")))
-	default:
+	printVerdict(con, d, waited)
+}
+
+// printVerdict prints whether the user can delete the original. Until replicas are proved, it lists their planned holders.
+func printVerdict(con *console.Console, d *groups.Pinned, waited bool) {
+	verdict, names := d.ReadVerdict(waited), readMemberNames(con)
+	if verdict.Message != "" {
+		con.PrintInfo("copies  %s", verdict.Message)
+	} else {
 		for _, h := range d.Holders {
 			con.PrintInfo("holder  %s%s", names.nameMember(h), names.petnameSuffix(h))
 		}
-		if d.Remedy != "" && d.Verified < d.Wanted {
-			con.PrintNote("fewer copies than wanted: %s", names.nameIDs(d.Remedy))
-		}
-		con.PrintNote("keep your file until they have it: p2pshare pins shows the progress, and p2pshare pin --wait waits for it")
+	}
+	for _, advice := range verdict.Advice {
+		con.PrintNote("%s", names.nameIDsInEscaped(advice))
 	}
 }
 
@@ -228,27 +210,6 @@ func namePreviousVersion(d *groups.Pinned) string {
 		return d.Replaced.String()
 	}
 	return text
-}
-
-// deletionAdvice returns the end of the line about verified copies. It names only the path that was hashed.
-func deletionAdvice(d *groups.Pinned) string {
-	if !d.MayGo || d.Path == "" {
-		return ""
-	}
-	return ": you can delete " + share.Escape(d.Path)
-}
-
-// whyToKeep says why the user still needs the original, however many copies there are. It returns "" if nothing speaks for that.
-func whyToKeep(d *groups.Pinned) string {
-	switch {
-	case len(d.Omitted) > 0 || listUnreadable(d).Count > 0:
-		return "they lack some files: keep your folder"
-	case d.Sealed != nil && d.Sealed.Ungranted != "":
-		return "your recovery phrase can't restore them yet: keep the original"
-	case !d.Expires.IsZero():
-		return "they expire on " + d.Expires.Local().Format("2006-01-02 15:04")
-	}
-	return ""
 }
 
 func noteOmitted(con *console.Console, d *groups.Pinned) {

@@ -1,0 +1,172 @@
+// Package pinning has the decisions about a pin, as functions of plain values. Package groups collects the facts, and acts on
+// the results. Package coord plans which members store a replica.
+//
+//	original.go   may the user delete the file that was pinned? Begin here
+package pinning
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// Facts describe a pin and its original, which is the user's file or folder. A new reason to keep the original is a field
+// here, a Reason, and a case in findReason and in explain.
+type Facts struct {
+	Path     string // of the original; empty: the request has named none
+	IsSealed bool
+
+	Verified, Wanted int           // numbers of replicas, according to the group
+	Proved           *coord.Proved // nil: the members were not asked for proofs, because they are still copying
+	HasNoHolder      bool          // the group has planned no member for a replica
+	HasSettled       bool          // the wait has ended with fewer replicas than wanted, because no member can store more
+	Remedy           string        // what the user can do about missing replicas; may be empty
+	Expires          time.Time     // zero: never
+
+	WasEdited      bool // the original has changed since it was pinned
+	IsUncompared   bool // the original could not be read again, so it may have changed or have further files
+	LacksFiles     bool // the original has files that are in no replica
+	CannotRestore  bool // the recovery phrase may not read the group
+	HasOtherReason bool // a daemon of an earlier version has said no, for a reason that it does not report
+}
+
+// Reason is why the user can or can't delete the original.
+type Reason string
+
+const (
+	Safe         Reason = "safe"
+	Edited       Reason = "edited"
+	InPlace      Reason = "in_place"
+	OnlyHere     Reason = "only_here"
+	LacksFiles   Reason = "lacks_files"
+	Unrestorable Reason = "unrestorable"
+	Expires      Reason = "expires"
+	NoHolder     Reason = "no_holder"
+	Copying      Reason = "copying"
+	Unproved     Reason = "unproved"
+	Uncompared   Reason = "uncompared"
+	TooFew       Reason = "too_few"
+	Unexplained  Reason = "unexplained"
+)
+
+// Verdict says whether the user can delete the file or directory that was pinned.
+type Verdict struct {
+	Reason Reason `json:"reason"` // why the user still needs it, unless the word is "safe"
+	// state of the replicas, and what that means for the user; control characters are escaped; left out: members have not been
+	// asked to prove replicas yet
+	Message string   `json:"message,omitempty"`
+	Advice  []string `json:"advice,omitempty"` // what the user should do; control characters are escaped
+}
+
+// JudgeOriginal decides whether the user can delete the original of a pin.
+func JudgeOriginal(f Facts) Verdict {
+	v := Verdict{Reason: f.findReason()}
+	if f.Verified < f.Wanted && f.Remedy != "" && v.Reason != NoHolder {
+		v.Advice = append(v.Advice, "fewer copies than wanted: "+f.Remedy)
+	}
+	if f.Proved == nil {
+		v.Advice = append(v.Advice, f.explainBeforeProofs(v.Reason))
+		return v
+	}
+	meaning, advice := f.explain(v.Reason)
+	v.Message = fmt.Sprintf("%d of %d%s", f.Verified, f.Wanted, meaning)
+	if advice != "" {
+		v.Advice = append(v.Advice, advice)
+	}
+	return v
+}
+
+// IsInPlace reports whether one of the proved replicas is a file of the user.
+func (f Facts) IsInPlace() bool { return f.Proved != nil && f.Proved.InPlace > 0 }
+
+// IsOnlyHere reports whether this device has the only proved replica.
+func (f Facts) IsOnlyHere() bool { return f.Proved != nil && isOnlyHere(*f.Proved) }
+
+func isOnlyHere(p coord.Proved) bool { return p.Copies > 0 && p.Elsewhere == 0 }
+
+// findReason returns the first reason that applies. Reasons that last come before those that end with time, so that no advice
+// to wait promises too much.
+func (f Facts) findReason() Reason {
+	switch {
+	case f.WasEdited:
+		return Edited
+	case f.IsInPlace():
+		return InPlace
+	case f.IsOnlyHere():
+		return OnlyHere
+	case f.HasNoHolder && f.Proved == nil:
+		return NoHolder
+	case f.LacksFiles:
+		return LacksFiles
+	case f.CannotRestore:
+		return Unrestorable
+	case !f.Expires.IsZero():
+		return Expires
+	case f.Proved == nil:
+		return Copying
+	case f.Proved.Elsewhere == 0 || f.Proved.Copies < min(f.Verified, f.Wanted):
+		return Unproved
+	case f.IsUncompared:
+		return Uncompared
+	case f.HasSettled:
+		return TooFew
+	case f.HasOtherReason:
+		return Unexplained
+	}
+	return Safe
+}
+
+// explain returns the text that follows "2 of 3", and what the user should do.
+func (f Facts) explain(r Reason) (meaning, advice string) {
+	path := share.Escape(f.Path)
+	switch r {
+	case Safe:
+		if path == "" {
+			return " are verified", ""
+		}
+		return " are verified: you can delete " + path, ""
+	case Edited:
+		flags := "--replace"
+		if f.IsSealed { // without the flag, members could read the new version
+			flags = "--sealed --replace"
+		}
+		return " are verified, of the earlier version", path + " was changed meanwhile: keep it, and pin it again with " + flags
+	case InPlace:
+		return " are verified; one of them is your own file: keep it", ""
+	case OnlyHere:
+		return " are verified, but none on another device: keep your file", ""
+	case LacksFiles:
+		return " are verified, but they lack some files: keep your folder", ""
+	case Unrestorable:
+		return " are verified, but your recovery phrase can't restore them yet: keep the original", ""
+	case Expires:
+		return " are verified, but they expire on " + f.formatExpiry(), ""
+	case Unproved:
+		return ", but not all members could prove theirs: keep your file; p2pshare pin --wait waits for them", ""
+	case Uncompared:
+		return " are verified, but " + path + " could not be compared with them: keep it, if you still have it", ""
+	case TooFew:
+		return " are verified: keep your file, unless so few are enough for you", ""
+	}
+	return ", but the daemon has not confirmed that they can replace your file: keep it", ""
+}
+
+// explainBeforeProofs returns the advice for a user who has not waited for the replicas.
+func (f Facts) explainBeforeProofs(r Reason) string {
+	switch r {
+	case NoHolder:
+		return "no member can keep a copy: " + cmp.Or(f.Remedy, "p2pshare pins shows why")
+	case LacksFiles:
+		return "the copies will lack some files: keep your folder"
+	case Expires:
+		return "the copies expire on " + f.formatExpiry() + "; p2pshare pins shows their progress"
+	case Copying:
+		return "keep your file until they have it: p2pshare pins shows the progress, and p2pshare pin --wait waits for it"
+	}
+	return "keep your file"
+}
+
+func (f Facts) formatExpiry() string { return f.Expires.Local().Format("2006-01-02 15:04") }
