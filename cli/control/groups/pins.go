@@ -96,10 +96,8 @@ type Pinned struct {
 	Sealed *SealedPin `json:"sealed,omitempty"` // the file or directory, if the pin is sealed; the other fields then describe what the members see
 	api.Told
 
-	here      pinnedHere
-	checks    originalChecks
-	asked     int // number of replicas in the request, for a hint if the existing pin has a higher number; 0: no hint
-	requested int // number of replicas in the request; 0: it names none
+	here   pinnedHere
+	checks originalChecks
 }
 
 // Copied reports the state of a pin's replicas to a client that waits for them.
@@ -133,7 +131,7 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 	defer s.finishPinShare(r.Context(), done.here, req.Wait, nil)
 	if req.Wait {
 		out.Begin(api.ContentTypeLines)
-		if err := s.awaitProvenReplicas(r.Context(), pinned, req.Copies, done, out); err != nil {
+		if err := s.awaitProvenReplicas(r.Context(), pinned, req, done, out); err != nil {
 			return nil, err
 		}
 	}
@@ -205,10 +203,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 		}
 	}
 	done := &Pinned{Group: g.Name, Name: string(o.Name), ID: o.ID, Index: index, Holders: []coord.Peer{}, Unverified: o.unverified, Kind: share.KindFile, Expiry: expiry, LeftOut: here.leftOut.Count, Problems: here.leftOut.First,
-		Path: here.path, here: here, requested: req.Replicas}
-	if !req.Replace && req.Replicas > 0 {
-		done.asked = req.Replicas
-	}
+		Path: here.path, here: here}
 	if here.anew {
 		done.Shared, done.Again = here.path, here.release == nil
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
@@ -181,5 +182,5 @@ func needsSource(ctx context.Context, cl *coord.Client, p coord.Pin, path string
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return false
 	}
-	return !areHoldersComplete(p) || askIfAttrsAwaited(ctx, cl, p)
+	return !pinning.HasPlannedReplicas(p) || askIfAttrsAwaited(ctx, cl, p)
 }

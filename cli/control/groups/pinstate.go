@@ -1,13 +1,12 @@
 package groups
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
@@ -86,61 +85,28 @@ func anyMemberStoresNothing(ctx context.Context, cl *coord.Client) bool {
 const (
 	copiesPoll = 250 * time.Millisecond // interval between checks while a client waits for replicas
 	copiesWait = 10 * time.Second       // time limit for one check
-	mendWait   = 20 * time.Second       // time for a member to replace a damaged replica
 )
 
-// awaitProvenReplicas waits until members have proved the given number of replicas of a pin. If copies is 0, it waits
-// for as many replicas as the pin requests. In that case fewer may be enough if no other member can store one;
-// see sufficientReplicaCount.
-func (s *Server) awaitProvenReplicas(ctx context.Context, cl *coord.Client, copies int, done *Pinned, out *api.Stream) error {
+// awaitProvenReplicas waits for the replicas of a pin, until a pinning.Wait ends. It records their state in done.
+func (s *Server) awaitProvenReplicas(ctx context.Context, cl *coord.Client, req PinRequest, done *Pinned, out *api.Stream) error {
+	wait := pinning.Wait{Copies: req.Copies, Replicas: req.Replicas, Replaces: req.Replace, IsSealed: done.Sealed != nil, HasSource: done.here.path != ""}
 	tick := time.Tick(copiesPoll)
 	var last Copied
-	var full time.Time // when it became impossible to create more replicas, see isReplicationStuck; zero: it is still possible
 	for {
 		p, holdings, err := readPinStatus(ctx, cl, done.ID)
-		switch {
-		case err != nil && (!coord.Unavailable(err) || ctx.Err() != nil):
+		if err != nil && (!coord.Unavailable(err) || ctx.Err() != nil) {
 			return err
-		case err == nil:
-			if max(done.requested, copies) > p.Storing {
-				p.Storing = 0 // a number that the user has typed is not lowered to fit the group
-			}
-			h := coord.HealthOf(p, holdings)
-			now := Copied{ID: done.ID, PinState: pinState(h), Silent: findSilentHolder(p, holdings)}
+		}
+		if err == nil {
+			round := wait.NewRound(p, holdings, time.Now())
+			now := Copied{ID: done.ID, PinState: pinState(round.Health), Silent: findSilentHolder(p, holdings)}
 			if now != last {
 				out.Send(&now)
 				last = now
 			}
-			hasEnough := h.Verified >= max(1, copies) && (copies > 0 || h.Health == coord.HealthOK)
-			if hasEnough && !areAttrsAwaited(p, holdings) {
-				done.setHealth(p, h, false)
-				proved := requestProofs(ctx, cl, p)
-				done.checks.proved = proved
-				awaitsOtherDevice := proved.Elsewhere == 0 && len(p.Holders) > 1
-				if proved.Copies >= cmp.Or(copies, h.Wanted) && !awaitsOtherDevice {
-					return nil
-				}
-			}
-			if h.Health == coord.HealthLost && done.Sealed != nil && done.here.path == "" { // this peer has no sealed files for the members either
-				return fault.Errorf(fault.NotFound, "the members have lost the copies of %s", share.Escape(string(done.Sealed.Name))).
-					WithHint("run the same command again: it makes new ones")
-			}
-			if !isReplicationStuck(p, h, copies) {
-				full = time.Time{}
-			} else if full.IsZero() {
-				full = time.Now()
-			}
-			if !full.IsZero() && (len(p.Unproven) == 0 || time.Since(full) > mendWait) {
-				idle := anyMemberStoresNothing(ctx, cl)
-				if fewest := done.sufficientReplicaCount(p); copies == 0 && fewest > 0 && hasAllPlannedReplicas(p) {
-					done.checks.proved = requestProofs(ctx, cl, p)
-					if done.checks.proved.Copies >= fewest {
-						done.setHealth(p, h, idle)
-						done.checks.hasSettled = true
-						return nil
-					}
-				}
-				return done.tooFewReplicasError(p, h, idle)
+			hasEnded, err := done.takeStep(ctx, cl, &wait, round)
+			if hasEnded {
+				return err
 			}
 		}
 		if err := chans.Await(ctx, tick); err != nil {
@@ -149,37 +115,26 @@ func (s *Server) awaitProvenReplicas(ctx context.Context, cl *coord.Client, copi
 	}
 }
 
-// sufficientReplicaCount returns how many replicas are enough if no other member can store one. A sealed pin needs one, because
-// the sealed files on this machine are then not needed any more. Two are enough if the request gave no number and the group has
-// too few members. The result 0 means all that the pin requests.
-func (d *Pinned) sufficientReplicaCount(p coord.Pin) int {
-	switch {
-	case d.Sealed != nil:
-		return 1
-	case d.requested == 0 && p.Lack == "members":
-		return 2
+// takeStep does what wait decides for one round.
+func (d *Pinned) takeStep(ctx context.Context, cl *coord.Client, wait *pinning.Wait, r pinning.Round) (hasEnded bool, _ error) {
+	step := wait.Decide(r)
+	if step == pinning.Prove {
+		r.Proved = requestProofs(ctx, cl, r.Pin)
+		step = wait.Decide(r)
 	}
-	return 0
-}
-
-func (d *Pinned) tooFewReplicasError(p coord.Pin, h coord.PinHealth, anyStoresNothing bool) error {
-	code, why := fault.NoSpace, "no other member has room"
-	switch {
-	case h.DiskFull != "":
-		why = "the disk of " + share.Escape(string(h.DiskFull)) + " has not enough free space"
-	case h.DiskBroken != "":
-		code, why = fault.Failed, "the disk of "+share.Escape(string(h.DiskBroken))+" fails, is read-only or is not mounted"
-	case p.Lack == "members":
-		why = "the group has too few members that store replicas"
+	if step == pinning.Continue {
+		return false, nil
 	}
-	hint, _ := suggestRemedy(p, h, anyStoresNothing)
-	switch {
-	case d.asked > 0 && d.asked < h.Wanted:
-		hint = fmt.Sprintf("the existing pin asks for %d replicas: use --replace to change that to %d; or %s", h.Wanted, d.asked, hint)
-	case h.Verified > 0 && h.DiskFull == "":
-		hint += fmt.Sprintf("; or ask for fewer replicas with --replace --replicas %d", h.Verified)
+	d.setHealth(r.Pin, r.Health, step != pinning.Finish && anyMemberStoresNothing(ctx, cl))
+	d.checks.proved, d.checks.hasSettled = r.Proved, step == pinning.Settle
+	switch step {
+	case pinning.FailLost:
+		return true, fault.Errorf(fault.NotFound, "the members have lost the copies of %s", share.Escape(string(d.Sealed.Name))).
+			WithHint("run the same command again: it makes new ones")
+	case pinning.FailFew:
+		return true, wait.ExplainTooFew(r, d.Remedy)
 	}
-	return fault.Errorf(code, "pinned, but only %d of %d replicas exist: %s", h.Verified, h.Wanted, why).WithHint("%s", hint)
+	return true, nil
 }
 
 func readPinStatus(ctx context.Context, cl *coord.Client, id content.ID) (p coord.Pin, h map[coord.Peer]coord.Holding, err error) {
@@ -205,39 +160,6 @@ func findSilentHolder(p coord.Pin, answers map[coord.Peer]coord.Holding) coord.P
 	return ""
 }
 
-// isReplicationStuck reports whether waiting for more replicas is useless. This is so if a planned member's disk is
-// full or broken, or if all planned members have their replicas and no other member can store one.
-func isReplicationStuck(p coord.Pin, h coord.PinHealth, awaited int) bool {
-	switch {
-	case h.Health == coord.HealthCopying || h.Health == coord.HealthUnknown:
-		return false
-	case h.DiskBroken != "":
-		return true
-	case h.Health == coord.HealthNoRoom && h.DiskFull != "":
-		return true
-	case h.Health == coord.HealthOK || p.Lack == "":
-		return false
-	case awaited > 0 && awaited <= len(p.Holders): // the planned members are enough
-		return false
-	}
-	return areHoldersComplete(p)
-}
-
-// areHoldersComplete reports whether each planned member has a verified replica of p.
-func areHoldersComplete(p coord.Pin) bool {
-	return !slices.ContainsFunc(p.Holders, func(x coord.Peer) bool { return !slices.Contains(p.Copies, x) })
-}
-
-// hasAllPlannedReplicas reports whether all planned members have their replicas, and at least one does.
-func hasAllPlannedReplicas(p coord.Pin) bool {
-	return len(p.Copies) > 0 && areHoldersComplete(p)
-}
-
-// areAttrsAwaited reports whether a planned member has a directory, but not yet the times and modes of its files.
-func areAttrsAwaited(p coord.Pin, answers map[coord.Peer]coord.Holding) bool {
-	return slices.ContainsFunc(p.Holders, func(x coord.Peer) bool { return answers[x].AwaitsAttrs })
-}
-
 func askIfAttrsAwaited(ctx context.Context, cl *coord.Client, p coord.Pin) bool {
-	return p.Kind == coord.KindDir && areAttrsAwaited(p, cl.Holdings(ctx, []coord.Pin{p})[p.ID])
+	return p.Kind == coord.KindDir && pinning.AwaitsAttrs(p, cl.Holdings(ctx, []coord.Pin{p})[p.ID])
 }

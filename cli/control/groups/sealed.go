@@ -7,6 +7,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
@@ -89,7 +90,7 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 		return nil, err
 	}
 	out.Send(begun)
-	if err := s.awaitProvenReplicas(ctx, cl, req.Copies, done, out); err != nil {
+	if err := s.awaitProvenReplicas(ctx, cl, req, done, out); err != nil {
 		return nil, err
 	}
 	s.compareWithSeal(ctx, done, staged.Head, out)
@@ -179,7 +180,7 @@ func (s *Server) pinSealedDir(ctx context.Context, c *coord.Coord, g coord.Known
 	if old := staged.Pinned; staged.Ready {
 		o := coord.PinOptions{Name: old.Name, ID: old.ID, Kind: coord.KindDir, Size: old.Size, Replicas: req.Replicas, Expires: req.Expires}
 		index, _, err := pinName(ctx, cl, o, seen, false, req.Replace)
-		return &Pinned{Group: g.Name, Name: string(old.Name), ID: old.ID, Index: index, Holders: []coord.Peer{}, Kind: share.KindDir, requested: req.Replicas}, cl, err
+		return &Pinned{Group: g.Name, Name: string(old.Name), ID: old.ID, Index: index, Holders: []coord.Peer{}, Kind: share.KindDir}, cl, err
 	}
 	req.What, req.Path, req.Sealed, req.Hidden = staged.Dir, staged.Dir, nil, false
 	return s.shareAndPin(ctx, c, req, seen)
@@ -245,5 +246,5 @@ func (s *Server) mayDeleteSealedDir(ctx context.Context, dir string) bool {
 	if err != nil {
 		return errors.Is(err, coord.ErrRemoved)
 	}
-	return len(pins) == 0 || hasAllPlannedReplicas(pins[0])
+	return len(pins) == 0 || pinning.HasPlannedReplicas(pins[0])
 }

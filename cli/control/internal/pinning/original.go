@@ -2,6 +2,7 @@
 // the results. Package coord plans which members store a replica.
 //
 //	original.go   may the user delete the file that was pinned? Begin here
+//	wait.go       when does the wait for the replicas end?
 package pinning
 
 import (

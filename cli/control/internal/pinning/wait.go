@@ -1,0 +1,161 @@
+package pinning
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// mendWait is how long a member may take to replace a damaged replica.
+const mendWait = 20 * time.Second
+
+// Wait decides when a request that waits for the replicas of a pin ends. Each request has its own.
+type Wait struct {
+	Copies    int // number of proved replicas to wait for; 0: as many as the pin asks for
+	Replicas  int // number of replicas in the request; 0: it names none
+	Replaces  bool
+	IsSealed  bool
+	HasSource bool // this peer has files from which the members can copy
+
+	stuckSince time.Time // zero: members can still create replicas
+}
+
+// Round is the state of a pin at one moment of a wait.
+type Round struct {
+	Pin      coord.Pin
+	Health   coord.PinHealth
+	Holdings map[coord.Peer]coord.Holding // the answers of the members
+	Proved   *coord.Proved                // nil: the members were not asked for proofs in this round
+	At       time.Time
+}
+
+// Step is what the waiting request does next.
+type Step string
+
+const (
+	Continue Step = "continue" // wait for the next round
+	Prove    Step = "prove"    // ask the members for proofs, and decide again with them
+	Finish   Step = "finish"   // succeed
+	Settle   Step = "settle"   // succeed with fewer replicas than wanted, because no other member can store one
+	FailLost Step = "lost"     // fail, because neither a member nor this peer has the content
+	FailFew  Step = "few"      // fail with the error of ExplainTooFew
+)
+
+// NewRound returns the round for the answers of the group.
+func (w *Wait) NewRound(p coord.Pin, holdings map[coord.Peer]coord.Holding, now time.Time) Round {
+	if max(w.Replicas, w.Copies) > p.Storing {
+		p.Storing = 0 // a number that the user has typed is not lowered to fit the group
+	}
+	return Round{Pin: p, Health: coord.HealthOf(p, holdings), Holdings: holdings, At: now}
+}
+
+// Decide returns the next step. It returns Prove only for a round without proofs.
+func (w *Wait) Decide(r Round) Step {
+	isReady := w.hasEnoughVerified(r.Health) && !AwaitsAttrs(r.Pin, r.Holdings)
+	switch {
+	case isReady && r.Proved == nil:
+		return Prove
+	case isReady && w.hasEnoughProved(r):
+		return Finish
+	case r.Health.Health == coord.HealthLost && w.IsSealed && !w.HasSource:
+		return FailLost
+	case !w.isStuck(r.Pin, r.Health):
+		w.stuckSince = time.Time{}
+		return Continue
+	}
+	w.stuckSince = cmp.Or(w.stuckSince, r.At)
+	fewest := w.countSufficient(r.Pin)
+	switch {
+	case len(r.Pin.Unproven) > 0 && r.At.Sub(w.stuckSince) <= mendWait:
+		return Continue
+	case fewest == 0:
+		return FailFew
+	case r.Proved == nil:
+		return Prove
+	case r.Proved.Copies < fewest:
+		return FailFew
+	}
+	return Settle
+}
+
+func (w *Wait) hasEnoughVerified(h coord.PinHealth) bool {
+	if w.Copies > 0 {
+		return h.Verified >= w.Copies
+	}
+	return h.Verified > 0 && h.Health == coord.HealthOK
+}
+
+func (w *Wait) hasEnoughProved(r Round) bool {
+	awaitsOtherDevice := isOnlyHere(*r.Proved) && len(r.Pin.Holders) > 1
+	return r.Proved.Copies >= cmp.Or(w.Copies, r.Health.Wanted) && !awaitsOtherDevice
+}
+
+// isStuck reports whether waiting for more replicas is useless. This is so if a planned member's disk is full or broken, or if
+// all planned members have their replicas and no other member can store one.
+func (w *Wait) isStuck(p coord.Pin, h coord.PinHealth) bool {
+	switch {
+	case h.Health == coord.HealthCopying || h.Health == coord.HealthUnknown:
+		return false
+	case h.DiskBroken != "":
+		return true
+	case h.Health == coord.HealthNoRoom && h.DiskFull != "":
+		return true
+	case h.Health == coord.HealthOK || p.Lack == "":
+		return false
+	case w.Copies > 0 && w.Copies <= len(p.Holders): // the planned members are enough
+		return false
+	}
+	return areHoldersComplete(p)
+}
+
+// countSufficient returns how many replicas are enough for a pin that is stuck. The result 0 means that none are.
+func (w *Wait) countSufficient(p coord.Pin) int {
+	switch {
+	case w.Copies > 0 || !HasPlannedReplicas(p):
+		return 0
+	case w.IsSealed: // the sealed files on this machine are then not needed any more
+		return 1
+	case w.Replicas == 0 && p.Lack == "members":
+		return 2
+	}
+	return 0
+}
+
+// ExplainTooFew returns the error for the step FailFew. remedy is what the user can do to get more replicas.
+func (w *Wait) ExplainTooFew(r Round, remedy string) error {
+	h := r.Health
+	code, why := fault.NoSpace, "no other member has room"
+	switch {
+	case h.DiskFull != "":
+		why = "the disk of " + share.Escape(string(h.DiskFull)) + " has not enough free space"
+	case h.DiskBroken != "":
+		code, why = fault.Failed, "the disk of "+share.Escape(string(h.DiskBroken))+" fails, is read-only or is not mounted"
+	case r.Pin.Lack == "members":
+		why = "the group has too few members that store replicas"
+	}
+	switch {
+	case !w.Replaces && w.Replicas > 0 && w.Replicas < h.Wanted:
+		remedy = fmt.Sprintf("the existing pin asks for %d replicas: use --replace to change that to %d; or %s", h.Wanted, w.Replicas, remedy)
+	case h.Verified > 0 && h.DiskFull == "":
+		remedy += fmt.Sprintf("; or ask for fewer replicas with --replace --replicas %d", h.Verified)
+	}
+	return fault.Errorf(code, "pinned, but only %d of %d replicas exist: %s", h.Verified, h.Wanted, why).WithHint("%s", remedy)
+}
+
+// HasPlannedReplicas reports whether all planned members have their replicas, and at least one does.
+func HasPlannedReplicas(p coord.Pin) bool { return len(p.Copies) > 0 && areHoldersComplete(p) }
+
+// areHoldersComplete reports whether each planned member has a verified replica of p.
+func areHoldersComplete(p coord.Pin) bool {
+	return !slices.ContainsFunc(p.Holders, func(x coord.Peer) bool { return !slices.Contains(p.Copies, x) })
+}
+
+// AwaitsAttrs reports whether a planned member has a directory, but not yet the times and modes of its files.
+func AwaitsAttrs(p coord.Pin, answers map[coord.Peer]coord.Holding) bool {
+	return slices.ContainsFunc(p.Holders, func(x coord.Peer) bool { return answers[x].AwaitsAttrs })
+}

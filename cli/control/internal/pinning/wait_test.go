@@ -1,0 +1,108 @@
+package pinning
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/coord"
+)
+
+type holdings = map[coord.Peer]coord.Holding
+
+// newPin returns a pin that wants three replicas. Each letter of holders and copies is a member.
+func newPin(holders, copies, lack string) coord.Pin {
+	p := coord.Pin{Size: 100, Replicas: 3, Wanted: 3, Lack: lack}
+	for _, m := range holders {
+		p.Holders = append(p.Holders, coord.Peer(m))
+	}
+	for _, m := range copies {
+		p.Copies = append(p.Copies, coord.Peer(m))
+	}
+	return p
+}
+
+func TestDecide(t *testing.T) {
+	proved := func(copies, elsewhere int) *coord.Proved { return &coord.Proved{Copies: copies, Elsewhere: elsewhere} }
+	complete, short := newPin("abc", "abc", ""), newPin("ab", "ab", "members")
+	groupOfTwo := short
+	groupOfTwo.Storing = 2
+	for _, x := range []struct {
+		name     string
+		wait     Wait
+		pin      coord.Pin
+		holdings holdings
+		proved   *coord.Proved // nil: no proofs may be requested
+		want     Step
+	}{
+		{"complete", Wait{}, complete, nil, proved(3, 2), Finish},
+		{"a proof fails", Wait{}, complete, nil, proved(2, 1), Continue},
+		{"modes are missing", Wait{}, complete, holdings{"c": {AwaitsAttrs: true}}, nil, Continue},
+		{"copying", Wait{}, newPin("abc", "ab", ""), holdings{"c": {Fetching: true}}, nil, Continue},
+		{"a holder is silent", Wait{}, newPin("abc", "ab", ""), nil, nil, Continue},
+		{"the awaited two", Wait{Copies: 2}, newPin("abc", "ab", ""), nil, proved(2, 1), Finish},
+		{"the awaited one is here", Wait{Copies: 1}, newPin("abc", "a", ""), nil, proved(1, 0), Continue},
+		{"the only holder is here", Wait{Copies: 1}, newPin("a", "a", "members"), nil, proved(1, 0), Finish},
+		{"a group of two", Wait{}, groupOfTwo, nil, proved(2, 1), Finish},
+		{"three are typed in a group of two", Wait{Replicas: 3}, groupOfTwo, nil, nil, FailFew},
+		{"three are awaited in a group of two", Wait{Copies: 3, IsSealed: true}, groupOfTwo, nil, nil, FailFew},
+		{"too few members", Wait{}, short, nil, proved(2, 1), Settle},
+		{"too few members, and a proof fails", Wait{}, short, nil, proved(1, 1), FailFew},
+		{"no room", Wait{}, newPin("ab", "ab", "room"), nil, nil, FailFew},
+		{"no room, sealed", Wait{IsSealed: true}, newPin("a", "a", "room"), nil, proved(1, 1), Settle},
+		{"a full disk", Wait{}, newPin("abc", "ab", ""), holdings{"c": {Problem: "no_room", DiskFull: true}}, nil, FailFew},
+		{"a broken disk", Wait{IsSealed: true}, newPin("abc", "ab", ""), holdings{"c": {Problem: "disk"}}, nil, FailFew},
+		{"lost and sealed", Wait{IsSealed: true}, newPin("a", "", ""), holdings{"a": {Problem: "no_source"}}, nil, FailLost},
+		{"lost, with a source", Wait{IsSealed: true, HasSource: true}, newPin("a", "", ""), holdings{"a": {Problem: "no_source"}}, nil, Continue},
+	} {
+		r := x.wait.NewRound(x.pin, x.holdings, time.Unix(1, 0))
+		got := x.wait.Decide(r)
+		if x.proved != nil {
+			if got != Prove {
+				t.Errorf("%s: Decide without proofs = %s, want %s", x.name, got, Prove)
+			}
+			r.Proved = x.proved
+			got = x.wait.Decide(r)
+		}
+		if got != x.want {
+			t.Errorf("%s: Decide = %s, want %s", x.name, got, x.want)
+		}
+	}
+}
+
+func TestDamagedReplicaMayBeRepairedBeforeTheWaitFails(t *testing.T) {
+	stuck, copying := newPin("ab", "ab", "room"), newPin("abc", "ab", "")
+	stuck.Unproven = []coord.Peer{"c"}
+	var w Wait
+	for _, x := range []struct {
+		second int64
+		pin    coord.Pin
+		want   Step
+	}{{1, stuck, Continue}, {20, copying, Continue}, {30, stuck, Continue}, {50, stuck, Continue}, {51, stuck, FailFew}} {
+		if got := w.Decide(w.NewRound(x.pin, nil, time.Unix(x.second, 0))); got != x.want {
+			t.Errorf("at second %d: Decide = %s, want %s", x.second, got, x.want)
+		}
+	}
+}
+
+func TestExplainTooFew(t *testing.T) {
+	for _, x := range []struct {
+		wait      Wait
+		lack      string
+		holding   coord.Holding // of member c
+		code      fault.Code
+		why, hint string
+	}{
+		{Wait{}, "room", coord.Holding{}, fault.NoSpace, "no other member has room", "repair; or ask for fewer replicas with --replace --replicas 2"},
+		{Wait{Replicas: 2}, "members", coord.Holding{}, fault.NoSpace, "that store replicas", "the existing pin asks for 3 replicas: use --replace to change that to 2; or repair"},
+		{Wait{}, "", coord.Holding{Problem: "no_room", DiskFull: true}, fault.NoSpace, "the disk of c has not enough free space", "repair"},
+		{Wait{}, "", coord.Holding{Problem: "disk"}, fault.Failed, "is not mounted", "repair; or ask for fewer replicas with --replace --replicas 2"},
+	} {
+		r := x.wait.NewRound(newPin("abc", "ab", x.lack), holdings{"c": x.holding}, time.Time{})
+		e := fault.Of(x.wait.ExplainTooFew(r, "repair"))
+		if e.Code != x.code || !strings.HasSuffix(e.Message, x.why) || e.Hint != x.hint {
+			t.Errorf("ExplainTooFew = %+v; want code %d, the end %q and the hint %q", e, x.code, x.why, x.hint)
+		}
+	}
+}
