@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
@@ -164,7 +165,7 @@ func pinLines(p coord.Pin, holdings map[coord.Peer]coord.Holding, page coord.Pin
 	if how.Stale {
 		line.Age = page.Age.Seconds()
 	}
-	line.Expires = pinExpiry(p).UTC()
+	line.Expires = pinning.ExpiryOf(p).UTC()
 	if len(p.Names) == 0 {
 		p.Names = []string{""}
 	}

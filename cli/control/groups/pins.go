@@ -188,7 +188,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 	var expiry string
 	if !req.Brief || !req.Expires.IsZero() {
 		if pins, _, err := cl.PinsOf(ctx, []content.ID{o.ID}, coord.ReadOptions{}, false); err == nil && len(pins) == 1 {
-			expiry = expiryNote(o.PinOptions, pins[0])
+			expiry = pinning.ExplainExpiry(o.PinOptions, pins[0])
 		}
 	}
 	isSharedHere, _ := s.cfg.Library.Shares(o.ID) // false after an error
@@ -250,7 +250,7 @@ func pollExpectedHealth(ctx context.Context, cl *coord.Client, p coord.Pin) coor
 func (d *Pinned) setHealth(p coord.Pin, h coord.PinHealth, anyStoresNothing bool) {
 	d.Holders = append([]coord.Peer{}, p.Holders...)
 	d.State, d.Verified, d.Wanted = h.String(), h.Verified, h.Wanted
-	d.Expires = pinExpiry(p).UTC()
+	d.Expires = pinning.ExpiryOf(p).UTC()
 	d.Remedy, _ = suggestRemedy(p, h, anyStoresNothing)
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
@@ -127,7 +128,7 @@ func completeUnpin(ctx context.Context, cl *coord.Client, id content.ID, deleteR
 func (s *Server) otherPinnersText(cl *coord.Client, names []string, id content.ID) string {
 	var list []string
 	for _, name := range names {
-		for _, p := range listPinningPeers(cl, name, id) {
+		for _, p := range pinning.ListPinners(cl.History(name), id) {
 			if text := s.peerDisplayName(p); !s.isSelf(p) && !slices.Contains(list, text) {
 				list = append(list, text)
 			}

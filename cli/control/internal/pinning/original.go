@@ -3,6 +3,7 @@
 //
 //	original.go   may the user delete the file that was pinned? Begin here
 //	wait.go       when does the wait for the replicas end?
+//	again.go      what changes if a content is pinned again?
 package pinning
 
 import (
