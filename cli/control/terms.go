@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/terms"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
@@ -152,33 +152,31 @@ func isDir(path string) bool {
 
 // keepRestrictions returns o with the restrictions of old that it lacks, and describes them. For onlyUnnamed see AddTerms.
 func (s *Server) keepRestrictions(old share.Share, o share.AddOptions, onlyUnnamed bool) (_ share.AddOptions, kept string) {
-	library := s.cfg.Library
-	var dropped []string
-	if onlyUnnamed && o.Scope.To != "" {
-		old.Scope.To, old.Scope.Also = o.Scope.To, o.Scope.Also
+	earlier := terms.Earlier{Scope: old.Scope, IsRecorded: old.Path != "", HeldBack: old.HeldBack, Until: old.Term.Until}
+	if earlier.IsRecorded {
+		how, _ := s.cfg.Library.AddOptionsOf(old.Path) // a download has none
+		earlier.Exclude = how.Exclude
 	}
-	if o.Scope.Wider(old.Scope) {
-		dropped = append(dropped, "with "+s.describePeople(old.Scope))
-		o.Scope = narrowScope(o.Scope, old.Scope)
+	o, lacking := terms.KeepRestrictions(earlier, o, onlyUnnamed)
+	return o, s.describeKept(lacking)
+}
+
+// describeKept returns a text that follows "is shared", or "" if nothing was kept.
+func (s *Server) describeKept(kept terms.Kept) string {
+	var parts []string
+	if kept.Scope != nil {
+		parts = append(parts, "with "+s.describePeople(*kept.Scope))
 	}
-	if old.Path == "" {
-		return o, strings.Join(dropped, ", ")
+	if kept.OtherNetwork {
+		parts = append(parts, "only in another closed network")
 	}
-	if old.HeldBack != o.HeldBack {
-		dropped = append(dropped, "only in another closed network")
-		o.HeldBack = old.HeldBack
+	if !kept.Until.IsZero() {
+		parts = append(parts, "until "+offers.Clock(kept.Until, time.Now()))
 	}
-	if until := old.Term.Until; !until.IsZero() && o.Term.Until.IsZero() {
-		dropped = append(dropped, "until "+offers.Clock(until, time.Now()))
-		o.Term.Until = until
+	if len(kept.Exclude) > 0 {
+		parts = append(parts, "without "+share.Escape(strings.Join(kept.Exclude, " and ")))
 	}
-	how, _ := library.AddOptionsOf(old.Path) // a download has none
-	if slices.ContainsFunc(how.Exclude, func(pattern string) bool { return !slices.Contains(o.Exclude, pattern) }) {
-		dropped = append(dropped, "without "+share.Escape(strings.Join(how.Exclude, " and ")))
-		added := slices.DeleteFunc(slices.Clone(o.Exclude), func(pattern string) bool { return slices.Contains(how.Exclude, pattern) })
-		o.Exclude = slices.Concat(how.Exclude, added)
-	}
-	return o, strings.Join(dropped, ", ")
+	return strings.Join(parts, ", ")
 }
 
 func (s *Server) describePeople(scope share.Scope) string {
@@ -187,14 +185,6 @@ func (s *Server) describePeople(scope share.Scope) string {
 	}
 	trust, _ := s.cfg.Library.Trust() // without it, people are named by their IDs
 	return scope.WhoNamed(trust.Who)
-}
-
-// narrowScope returns asked with the restrictions of old. If the two have no person in common, those of old stay.
-func narrowScope(asked, old share.Scope) share.Scope {
-	asked.LANOnly, asked.Unlisted = old.LANOnly || asked.LANOnly, old.Unlisted || asked.Unlisted
-	common := slices.DeleteFunc(asked.People(), func(p peer.ID) bool { return !old.Includes(p) })
-	asked.To, asked.Also = old.To, old.Also
-	return asked.LimitTo(common...)
 }
 
 // recordReach must be called before the user of a command is told how far its shares reach.

@@ -1,0 +1,71 @@
+// Package terms decides on which terms a request shares or offers files, as functions of plain values. The handlers look up
+// the facts, and pass the results to the library, which enforces them.
+//
+//	restrictions.go   what a path that is added again keeps of its earlier share; begin here
+package terms
+
+import (
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// Earlier is how a path was shared so far.
+type Earlier struct {
+	Scope share.Scope
+	// IsRecorded is false if only Scope is known, because the share has ended or is that of a directory above the path.
+	IsRecorded bool
+	HeldBack   share.Network
+	Until      time.Time
+	Exclude    []string
+}
+
+// Kept lists the restrictions of an earlier share that a request lacks. The zero value means that it lacks none.
+type Kept struct {
+	Scope        *share.Scope // nil: the request is for no more people
+	OtherNetwork bool         // the earlier share belongs to another closed network
+	Until        time.Time
+	Exclude      []string
+}
+
+// KeepRestrictions returns o with the restrictions of old that it lacks, and lists them. With mayReplacePeople, the people that o
+// names replace the earlier ones.
+func KeepRestrictions(old Earlier, o share.AddOptions, mayReplacePeople bool) (_ share.AddOptions, kept Kept) {
+	if mayReplacePeople && o.Scope.To != "" {
+		old.Scope.To, old.Scope.Also = o.Scope.To, o.Scope.Also
+	}
+	if o.Scope.Wider(old.Scope) {
+		kept.Scope = &old.Scope
+		o.Scope = narrowScope(o.Scope, old.Scope)
+	}
+	if !old.IsRecorded {
+		return o, kept
+	}
+	if old.HeldBack != o.HeldBack {
+		kept.OtherNetwork = true
+		o.HeldBack = old.HeldBack
+	}
+	if o.Term.Until.IsZero() {
+		kept.Until = old.Until
+		o.Term.Until = old.Until
+	}
+	if len(subtract(old.Exclude, o.Exclude)) > 0 {
+		kept.Exclude = old.Exclude
+		o.Exclude = slices.Concat(old.Exclude, subtract(o.Exclude, old.Exclude))
+	}
+	return o, kept
+}
+
+// narrowScope returns asked with the restrictions of old. If the two have no person in common, those of old stay.
+func narrowScope(asked, old share.Scope) share.Scope {
+	asked.LANOnly, asked.Unlisted = old.LANOnly || asked.LANOnly, old.Unlisted || asked.Unlisted
+	common := slices.DeleteFunc(asked.People(), func(p peer.ID) bool { return !old.Includes(p) })
+	asked.To, asked.Also = old.To, old.Also
+	return asked.LimitTo(common...)
+}
+
+func subtract(patterns, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(patterns), func(p string) bool { return slices.Contains(others, p) })
+}
