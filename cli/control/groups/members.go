@@ -11,9 +11,9 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/groupsafety"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
-	"github.com/p2pshare/p2pshare/share"
 )
 
 // MemberLine is one line of GET /groups/members.
@@ -204,11 +204,11 @@ func (s *Server) drainAndLeave(ctx context.Context, c *coord.Coord, req GroupReq
 	if err != nil {
 		return nil, err
 	}
-	if left.Contents > 0 && !req.Force {
-		return nil, fault.Errorf(fault.NoSpace, "this device has not left the group: no other member has room for %s", pinnedCountText(left.Contents)).
-			WithHint("invite another member, or raise a member's capacity: p2pshare group set --capacity SIZE; to leave %q anyway: p2pshare group leave --drain --force; to stay: p2pshare group set --no-store=false", share.Escape(g.Name()))
-	}
-	if !req.Force { // the other members report that they have all replicas; now they must prove it
+	if !req.Force {
+		if err := groupsafety.CheckDrained(g.Name(), left); err != nil {
+			return nil, err
+		}
+		// The other members report that they have all replicas. Now they must prove it.
 		if err := s.refuseIfLastReplica(ctx, cl, coord.Peer(s.cfg.Node.ID().String())); err != nil {
 			return nil, err
 		}

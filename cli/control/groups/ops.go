@@ -6,12 +6,11 @@ import (
 	"crypto/ed25519"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/cli/control/internal/groupsafety"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/node"
@@ -66,7 +65,7 @@ func (s *Server) runGroupOp(ctx context.Context, c *coord.Coord, op string, req 
 		o := coord.MemberOptions{Capacity: req.Capacity, Zone: req.Zone, NoStore: req.NoStore, Adopt: req.Adopt, Grace: grace}
 		done, err := enter(ctx, c, req, o)
 		if err == nil {
-			done.Warning = capacityWarning(req.Capacity, s.cfg.Library.Usage())
+			done.Warning = groupsafety.WarnAboutCapacity(req.Capacity, s.cfg.Library.Usage())
 		}
 		return done, err
 	case "follow":
@@ -86,21 +85,6 @@ func (s *Server) runGroupOp(ctx context.Context, c *coord.Coord, op string, req 
 		err = fault.Errorf(fault.Refused, "only an admin may do that, and no admin of %q is online", share.Escape(g.Name)).WithKey("group.no_admin", nil).WithHint("%s", NoAdminRemedy)
 	}
 	return done, err
-}
-
-// capacityWarning returns a warning if the disk of this peer is smaller than the capacity that it offers to a group.
-func capacityWarning(capacity int64, u share.Usage) string {
-	if u.Free < 0 || capacity <= u.Free+u.Used {
-		return ""
-	}
-	return fmt.Sprintf("the disk has room for %s of replicas, but the capacity is %s: replicas that do not fit wait for free space", capacityText(u.Free+u.Used), capacityText(capacity))
-}
-
-func capacityText(bytes int64) string {
-	if bytes < 1<<30 {
-		return fmt.Sprintf("%d MiB", bytes>>20)
-	}
-	return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))
 }
 
 func createGroup(ctx context.Context, c *coord.Coord, req GroupRequest, o coord.MemberOptions) (*GroupDone, error) {
@@ -185,7 +169,7 @@ func (c groupChange) changeSettings(ctx context.Context, done *GroupDone) error 
 		return nil
 	}
 	if m.Capacity != nil {
-		done.Warning = capacityWarning(*m.Capacity, c.server.cfg.Library.Usage())
+		done.Warning = groupsafety.WarnAboutCapacity(*m.Capacity, c.server.cfg.Library.Usage())
 		if m.NoStore == nil && *m.Capacity > 0 { // a user who sets a capacity wants to store replicas, so NoStore becomes false
 			m.NoStore = new(bool)
 		}
@@ -285,14 +269,7 @@ func (c groupChange) changeVote(ctx context.Context, done *GroupDone, change fun
 		return err
 	}
 	members, _, _ := c.client.Members(ctx, coord.ReadOptions{Stale: true}) // after an error there is no warning
-	candidates := slices.DeleteFunc(members, func(m coord.Member) bool { return !m.MayVote })
-	switch {
-	case len(candidates) != 2:
-	case candidates[0].Vote == candidates[1].Vote:
-		done.Warning = "two voters are left, and pinning needs both: revoke one more vote, so that only the device that is always on has one"
-	default:
-		done.Warning = "one member votes; the second gets its vote when there is a third, or when you revoke the first"
-	}
+	done.Warning = groupsafety.WarnAboutVotes(members)
 	return nil
 }
 

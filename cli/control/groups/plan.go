@@ -5,13 +5,11 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/groupsafety"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
@@ -85,7 +83,7 @@ func (s *Server) planGroupChange(r *http.Request, req PlanRequest) (api.Event, e
 		last, err := cl.LastCopies(bounded, id)
 		if err == nil && last.Contents > 0 {
 			done.Last = last.Contents
-			done.Unsafe = cmp.Or(done.Unsafe, lastCopiesText(last))
+			done.Unsafe = cmp.Or(done.Unsafe, groupsafety.DescribeLastCopies(last))
 		}
 	}
 	return done, ctx.Err()
@@ -151,30 +149,12 @@ func (s *Server) refuseUnsafeChange(ctx context.Context, cl *coord.Client, req P
 	if err != nil {
 		return err
 	}
-	self := coord.Peer(s.cfg.Node.ID().String())
-	i := slices.IndexFunc(members, func(m coord.Member) bool { return m.Peer == self })
-	if i >= 0 && !members[i].Roles.Has(coord.RoleAdmin) && proposal.Peer != self {
+	change := groupsafety.Change{Op: req.Op, Peer: proposal.Peer, Role: req.Role, By: coord.Peer(s.cfg.Node.ID().String()), Members: members, Plan: plan}
+	if change.LacksPermission() {
 		return nil
 	}
-	if plan.Unsafe != "" {
-		hint := "p2pshare group plan " + req.Op
-		if req.Op != "leave" {
-			hint += " " + req.Peer.String()
-		}
-		if req.Op == "revoke" {
-			hint += " " + req.Role
-		}
-		hint += " shows the effects; --force makes the change anyway"
-		if i < 0 { // the roles of a peer that is no member are unknown
-			hint += ", if this device is an admin"
-		}
-		if plan.MoreAdmins {
-			hint += "; to add another admin first: p2pshare group grant DEVICE admin"
-		}
-		return fault.Errorf(fault.Refused, "%s", fault.OneLine(plan.Unsafe)).WithHint("%s", hint)
-	}
-	if !checkLastReplica {
-		return nil
+	if err := change.CheckPlan(); err != nil || !checkLastReplica {
+		return err
 	}
 	return s.refuseIfLastReplica(ctx, cl, proposal.Peer)
 }
@@ -190,34 +170,6 @@ func (s *Server) refuseIfLastReplica(ctx context.Context, cl *coord.Client, who 
 		return nil // the group will refuse the change anyway
 	case err != nil:
 		return err
-	case last.Contents == 0:
-		return nil
-	case s.isSelf(who):
-		return fault.Errorf(fault.Refused, "%s: this device has not left", lastCopiesText(last)).
-			WithHint("to move the replicas to other members first: p2pshare group leave --drain; to leave anyway: --force (the replicas stay on this disk, and p2pshare gc lists them)")
 	}
-	return fault.Errorf(fault.Refused, "%s: the member was not removed", lastCopiesText(last)).
-		WithHint("if the member is running, move its replicas to other members first with p2pshare group leave --drain there; to remove it anyway: --force (its replicas stay on its disk, and count again if it rejoins)")
-}
-
-func lastCopiesText(last coord.LastCopies) string {
-	text := "no other member has a proven replica of " + pinnedCountText(last.Contents)
-	if len(last.Names) == 0 {
-		return text
-	}
-	names := make([]string, len(last.Names))
-	for i, n := range last.Names {
-		names[i] = share.Escape(n)
-	}
-	if last.Contents > len(names) {
-		names = append(names, "…")
-	}
-	return text + " (" + strings.Join(names, ", ") + ")"
-}
-
-func pinnedCountText(n int) string {
-	if n == 1 {
-		return "1 pinned file or folder"
-	}
-	return strconv.Itoa(n) + " pinned files or folders"
+	return groupsafety.CheckLastCopies(last, s.isSelf(who))
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/p2pshare/p2pshare/cli/control/internal/groupsafety"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -197,8 +198,7 @@ func restoreBackup(ctx context.Context, c *coord.Coord, req GroupRequest, key ed
 	return &GroupDone{Did: "restored", Group: g.Name(), ID: g.ID().String(), Epoch: g.Epoch()}, nil
 }
 
-// checkGroupEnded returns an error if members of a backup's group are still active or have newer changes, because a restore would
-// exclude these members. It reads the backup, and then seeks back to its start.
+// checkGroupEnded asks the members of a backup's group whether it has ended. It reads the backup, and then seeks back to its start.
 func checkGroupEnded(ctx context.Context, c *coord.Coord, in io.ReadSeeker, key ed25519.PrivateKey) error {
 	b, err := c.MayRestore(in, key)
 	if err == nil {
@@ -211,17 +211,8 @@ func checkGroupEnded(ctx context.Context, c *coord.Coord, in io.ReadSeeker, key 
 	if err == nil {
 		_, err = in.Seek(0, io.SeekStart)
 	}
-	made, until := b.At.Local().Format("2006-01-02"), b.At.Local().Format("2006-01-02 15:04 MST")
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case len(members.Living) > 0:
-		return fault.Errorf(fault.Refused, "nothing was restored: group %s is still active; %d of its members of %s respond, for example %s",
-			share.Escape(b.Name), len(members.Living), made, share.Escape(string(members.Living[0]))).
-			WithHint("to test a backup without restoring it: p2pshare group verify FILE; --force ends the active group: its members are removed, and all changes since %s are lost", until)
-	case len(members.Newer) > 0:
-		return fault.Errorf(fault.Refused, "nothing was restored: %s has changes to group %s that are newer than the backup", share.Escape(string(members.Newer[0])), share.Escape(b.Name)).
-			WithHint("run p2pshare group recover --key FILE on that member, which keeps them; --force restores the backup, and all changes since %s are lost", until)
 	}
-	return nil
+	return groupsafety.CheckRestore(b, members)
 }
