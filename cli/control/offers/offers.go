@@ -18,6 +18,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/folder"
+	"github.com/p2pshare/p2pshare/cli/control/internal/terms"
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/gateway"
@@ -120,7 +121,7 @@ func (s *Server) listOffers(*http.Request) ([]*OfferLine, error) {
 // until ctx ends.
 func (s *Server) serveOfferToBrowsers(ctx context.Context, g *errgroup.Group, req OfferRequest) (_ api.Event, err error) {
 	o, ok := s.FindSent(req.ID)
-	if !ok || !o.State.Open() || o.To != "" || o.Receive || o.Sealed {
+	if !ok || !terms.MayGetLink(o) {
 		return nil, fault.Errorf(fault.NotFound, "there is no open offer with a code that has the ID %q", share.Escape(req.ID))
 	}
 	link := s.cfg.Links.OfOffer(o.ID)

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/terms"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
@@ -118,10 +118,6 @@ type Sent struct {
 	Holder    peer.ID `json:"holder,omitempty"` // peer that has the offer now, and sends it to the receivers; left out: the receivers have it
 	Moved     bool    `json:"moved,omitempty"`  // true: the offer is still open, and a daemon replaces this peer; see the field resume of the request
 }
-
-// deviceExpire is the default lifetime of an offer to a device, and of one that is left at another peer. The
-// receiver may be offline for some days.
-const deviceExpire = 7 * 24 * time.Hour
 
 // NoLink is the beginning of the warning that the requested link of an offer could not be opened.
 const NoLink = "no link for browsers"
@@ -229,7 +225,7 @@ func (s *Server) openOfferLinks(ctx context.Context, g *errgroup.Group, o share.
 // offer that the client was last told. When ctx ends, the offer is ended, too, unless its holder has everything or a
 // daemon takes the offer over.
 func (s *Server) reportThenEndOffer(ctx context.Context, req SendRequest, reported share.Offer, offered *Offered, out *api.Stream) {
-	isMoved := api.AllowMove(ctx, func() bool { return req.Movable && s.isOfferUnused(reported.ID) })
+	isMoved := api.AllowMove(ctx, func() bool { return req.Movable && s.mayMoveOffer(reported.ID) })
 	if offered.State.Open() || offered.State == share.OfferLeft { // otherwise it has ended during the hashing, and streamOfferEvents returns the reason
 		out.Send(offered)
 	}
@@ -242,11 +238,9 @@ func (s *Server) reportThenEndOffer(ctx context.Context, req SendRequest, report
 	out.End(sent, err) // send the result first, because ending the offer and its link may take a while
 }
 
-// isOfferUnused reports whether an offer is open, and no receiver has downloaded it or does so now.
-func (s *Server) isOfferUnused(id string) bool {
-	o, _ := s.FindSent(id)
-	return o.State.Open() && !o.Sealed && !s.cfg.Links.IsInUse(id) &&
-		!slices.ContainsFunc(o.Takers, func(t share.OfferTaker) bool { return t.State != share.OfferWaiting })
+func (s *Server) mayMoveOffer(id string) bool {
+	o, _ := s.FindSent(id) // an unknown offer is not open
+	return terms.MayMove(o, s.cfg.Links.IsInUse(id))
 }
 
 // resumeOffer continues an offer that has moved from an earlier process of this peer.
@@ -308,18 +302,11 @@ func (s *Server) endUnlessStoredAtHolder(ctx context.Context, id string) {
 }
 
 func (s *Server) parseSendAndFindPeers(ctx context.Context, req SendRequest, note func(string)) (o share.SendOptions, err error) {
-	expire := time.Duration(req.Expire * float64(time.Second))
-	switch {
-	case len(req.Paths) == 0 && req.Text == "":
-		return o, fault.Errorf(fault.Usage, "neither paths nor a text to send")
-	case req.Receivers < 0 || req.To != "" && req.Receivers > 1:
-		return o, fault.Errorf(fault.Usage, "give either a device or a number of receivers, not both")
-	case req.Leave && (req.To != "" || req.Link):
-		return o, fault.Errorf(fault.Usage, "what is left at another device is for whoever has the code, and has no link for the local network")
-	case req.At != "" && !req.Leave:
-		return o, fault.Errorf(fault.Usage, "at goes with leave")
-	case expire < 0 || req.Expire != 0 && expire < time.Second || req.Expire > api.TimeoutMax.Seconds():
-		return o, fault.Errorf(fault.Usage, "an offer lasts for a second to a year")
+	asked := terms.Offer{HasContent: len(req.Paths) > 0 || req.Text != "", HasReceiver: req.To != "", Receivers: req.Receivers,
+		Seconds: req.Expire, HasLink: req.Link, IsLeft: req.Leave, NamesHolder: req.At != ""}
+	expire, err := asked.Check()
+	if err != nil {
+		return o, err
 	}
 	if err := api.CheckPage(req.WebPage); err != nil {
 		return o, err
@@ -328,9 +315,6 @@ func (s *Server) parseSendAndFindPeers(ctx context.Context, req SendRequest, not
 		if !filepath.IsAbs(path) {
 			return o, fault.Errorf(fault.Usage, "path %s is not absolute", osfile.Quote(path)).OfKind("relative_path")
 		}
-	}
-	if (req.To != "" || req.Leave) && expire == 0 {
-		expire = deviceExpire
 	}
 	named, err := share.ParsePeers(req.Peers)
 	if err != nil {

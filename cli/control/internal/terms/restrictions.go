@@ -2,6 +2,7 @@
 // the facts, and pass the results to the library, which enforces them.
 //
 //	restrictions.go   what a path that is added again keeps of its earlier share; begin here
+//	offer.go          how long an offer lasts, and which options go together
 package terms
 
 import (
