@@ -18,7 +18,7 @@ type AddOptions struct {
 	// Hidden includes files and directories whose names begin with a dot.
 	Hidden bool
 	// Exclude has patterns of entries to leave out, in the format of .p2pignore files. A .p2pignore file
-	// can't include these entries again.
+	// can't include these entries again. An absolute path in the directory means that entry.
 	Exclude []string
 	// Scope limits who may download the share. The zero value allows everybody.
 	Scope Scope

@@ -10,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced"
 	"github.com/p2pshare/p2pshare/share/internal/synced/requests"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -20,7 +21,7 @@ import (
 type SyncOptions struct {
 	// Exclude has patterns of files that this device neither sends nor gets, as in a file .p2pignore. If the folder
 	// is synced already, they replace its patterns. That is refused if a file here would lose its protection, unless one of the
-	// patterns is "", which excludes nothing.
+	// patterns is "", which excludes nothing. An absolute path in the folder means that entry.
 	Exclude []string
 	// Detached makes the call return before the first update, which then runs in the background.
 	Detached bool
@@ -68,7 +69,7 @@ func (l *Library) Sync(ctx context.Context, dir string, o SyncOptions) (Synced, 
 			return Synced{}, errOfferLife
 		}
 		dir := resolveLinks(filepath.Clean(dir))
-		if err := l.syncer.Begin(dir, o.Exclude); err != nil {
+		if err := l.syncer.Begin(dir, disk.ReadProgramExclusions(o.Exclude, dir)); err != nil {
 			return Synced{}, err
 		}
 		if s, err := l.awaitUpdateEnd(ctx, dir, report.PhaseHashing, o); err != nil {
@@ -96,6 +97,7 @@ func (l *Library) JoinSync(ctx context.Context, code names.Code, dir string, o S
 		if o.ChooseLater && len(only) == 0 {
 			only = synced.ChooseNothing()
 		}
+		o.Exclude = disk.ReadProgramExclusions(o.Exclude, dir)
 		if dir != "" {
 			dir = resolveLinks(filepath.Clean(dir))
 			if _, notSynced := l.syncer.Describe(dir); notSynced != nil { // the user need not wait for the search to learn this

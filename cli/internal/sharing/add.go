@@ -72,7 +72,7 @@ you add the path without --watch, or remove it.`,
 	flags.StringVar(&f.Name, "name", "", "share under this `NAME` instead of the path's own")
 	flags.BoolVar(&f.exit, "exit", false, "record the files and return; a daemon shares them later")
 	flags.BoolVar(&f.Hidden, "hidden", false, "include hidden files and folders")
-	console.AddListFlag(cmd, &f.Exclude, "exclude", "leave out entries that match this `GLOB` (repeatable)")
+	console.AddListFlag(cmd, &f.Exclude, "exclude", "leave out this path, or what matches this `GLOB` (repeatable)")
 	console.AddListFlag(cmd, &f.Mirrors, "mirror", "tell others that this `URL` also has the file (repeatable)")
 	flags.StringVar(&f.Note, "note", "", "one line of `TEXT` that others see beside the name")
 	flags.BoolVar(&f.Scope.LANOnly, "lan-only", false, "announce and serve on the local network only")
@@ -107,6 +107,9 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 	}
 	requests, err := f.makeRequests(cmd, paths)
 	if err != nil {
+		return err
+	}
+	if requests, err = applyExcludeFlags(cmd.Context(), con, f.Exclude, requests); err != nil {
 		return err
 	}
 	if f.link {
@@ -249,6 +252,31 @@ func (f *addFlags) makeRequests(cmd *cobra.Command, paths []string) ([]control.A
 		requests = append(requests, req)
 	}
 	return requests, nil
+}
+
+// applyExcludeFlags gives each request its own patterns, and drops the requests whose paths are left out whole.
+func applyExcludeFlags(ctx context.Context, con *console.Console, typed []string, requests []control.AddRequest) (kept []control.AddRequest, _ error) {
+	if len(typed) == 0 {
+		return requests, nil
+	}
+	var paths []string
+	for _, req := range requests {
+		paths = append(paths, req.Path)
+	}
+	patterns, err := con.ReadExcludeFlags(ctx, typed, paths)
+	if err != nil {
+		return nil, err
+	}
+	for _, req := range requests {
+		if own, isKept := patterns[req.Path]; isKept {
+			req.Exclude = own
+			kept = append(kept, req)
+		}
+	}
+	if len(kept) == 0 {
+		return nil, fault.Errorf(fault.Usage, "--exclude leaves out every PATH")
+	}
+	return kept, nil
 }
 
 // meansStdin reports whether path is -, and no file has that name.

@@ -28,7 +28,7 @@ type pathAdder struct {
 	con      *console.Console
 	settings *config.Settings
 	// pending has the paths without a result, so that the command can continue with another peer if this one stops. Its
-	// elements differ only in their paths.
+	// elements differ only in their paths and their patterns.
 	pending     []control.AddRequest
 	last        control.Added // the share that was printed last
 	count       int           // number of shares that were printed
@@ -134,7 +134,8 @@ func (p *pathAdder) sendPending(ctx context.Context, use *connect.Session) error
 	for i := range p.pending {
 		p.pending[i].Command = command
 	}
-	if len(p.pending) > 1 {
+	hasOwnPatterns := func(req control.AddRequest) bool { return !slices.Equal(req.Exclude, p.pending[0].Exclude) }
+	if len(p.pending) > 1 && !slices.ContainsFunc(p.pending, hasOwnPatterns) {
 		if err := p.addTogether(ctx, use); !errors.Is(err, api.ErrNotOffered) {
 			return err
 		} // a daemon of an earlier version can't add several paths at once, so add them one by one

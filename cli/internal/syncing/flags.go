@@ -33,7 +33,7 @@ type syncFlags struct {
 
 func (f *syncFlags) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	console.AddListFlag(cmd, &f.exclude, "exclude", "on this device, leave out the files that match this `PATTERN` (repeatable; replaces earlier ones)")
+	console.AddListFlag(cmd, &f.exclude, "exclude", "on this device, leave out this path, or what matches this `PATTERN` (repeatable; replaces earlier ones)")
 	console.AddSpanFlag(cmd, &f.expire, "expire", "end the code after this `SPAN`, for example 10m or 3d (default 1h)")
 	flags.BoolVar(&f.stop, "stop", false, "stop syncing DIR on this device, and keep its files")
 	flags.StringVar(&f.remove, "remove", "", "remove this `DEVICE` from DIR: its name or device ID")

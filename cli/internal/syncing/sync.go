@@ -97,6 +97,13 @@ func runSync(con *console.Console, cmd *cobra.Command, args []string, f syncFlag
 	case req.Code != "" && cmd.Flags().Changed("expire"):
 		return console.UsageError(cmd, "--expire is for the device that makes the code")
 	}
+	if len(f.exclude) > 0 {
+		patterns, err := con.ReadExcludeFlags(cmd.Context(), f.exclude, []string{req.Dir})
+		if err != nil {
+			return err
+		}
+		req.Exclude = patterns[req.Dir]
+	}
 	req.Expire, req.Only = f.expire.Seconds(), relativeTo(req.Dir, f.only)
 	return startSyncing(con, cmd, req)
 }

@@ -49,8 +49,16 @@ type Options struct {
 // Add shares the file or directory at path; see Library.Add of package share.
 func (ad *Adder) Add(ctx context.Context, path string, o Options) (report.Share, error) {
 	o.Lstat = nil
-	s, _, err := (&addJob{adder: ad, path: path, options: o}).addPathForUser(ctx)
+	s, _, err := (&addJob{adder: ad, path: path, options: o.readExclusionsFor(path)}).addPathForUser(ctx)
 	return s, err
+}
+
+// readExclusionsFor returns o with patterns in place of the paths in Exclude.
+func (o Options) readExclusionsFor(path string) Options {
+	if dir, err := filepath.Abs(path); err == nil { // the job reports the error
+		o.Exclude = disk.ReadProgramExclusions(o.Exclude, dir)
+	}
+	return o
 }
 
 // AddForPin shares path with the scope of pins; see Library.ShareForPin of package share.

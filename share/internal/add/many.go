@@ -63,7 +63,7 @@ func (ad *Adder) addConcurrently(ctx context.Context, paths []string, o Options,
 	o.Lstat = nil    // the file may have changed since the caller called os.Lstat
 	reading := semaphore.NewWeighted(manyBytes)
 	add := func(i int) {
-		o := o
+		o := o.readExclusionsFor(paths[i])
 		o.WarnMessage = all[i].addWarning
 		a := &addJob{adder: ad, path: paths[i], options: o, reading: reading}
 		all[i].Share, all[i].Key, all[i].Err = a.addPathForUser(ctx)

@@ -1,0 +1,65 @@
+package console
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// ReadExcludeFlags returns the patterns that the values of --exclude mean for each of the absolute paths; see share.Exclusions. It
+// prints what each value leaves out. If one leaves out nothing, a user at a terminal must agree before anything is shared.
+func (c *Console) ReadExcludeFlags(ctx context.Context, typed, paths []string) (map[string][]string, error) {
+	workDir, _ := filepath.Abs(".") // if it was deleted, no relative path exists
+	texts := slices.Clone(typed)
+	for i, text := range texts {
+		if expanded, err := c.ExpandHome(text); err == nil && strings.Contains(filepath.ToSlash(text), "/") {
+			texts[i] = expanded
+		}
+	}
+	read, err := share.ReadExclusions(ctx, texts, paths, workDir)
+	if err != nil || !read.HasEntries {
+		return read.Patterns, err
+	}
+	mayLeak := false
+	for i, effect := range read.Effects {
+		if typed[i] == "" {
+			continue
+		}
+		isException := strings.HasPrefix(typed[i], "!")
+		c.noteExclusion(typed[i], isException, effect)
+		mayLeak = mayLeak || !effect.Matches && !isException
+	}
+	if mayLeak && c.IsInteractive() {
+		agrees, _ := c.AskForConsent(ctx, "Continue all the same?")
+		if !agrees {
+			return nil, fault.Errorf(fault.Refused, "nothing was changed").WithHint("name a file or subfolder by its path, as Tab completes it")
+		}
+	}
+	return read.Patterns, nil
+}
+
+func (c *Console) noteExclusion(typed string, isException bool, effect share.ExclusionEffect) {
+	flag := "--exclude " + share.Escape(typed)
+	verb := "leaves out"
+	if isException {
+		verb = "keeps"
+	}
+	var parts []string
+	for _, path := range effect.Whole {
+		parts = append(parts, share.Escape(RelativePath(path)))
+	}
+	if effect.Files > 0 || len(parts) == 0 {
+		parts = append(parts, human.Plural(int(effect.Files), "file"))
+	}
+	switch {
+	case !effect.Matches:
+		c.PrintNote("warning: %s %s nothing", flag, verb)
+	case !c.JSON: // a script may expect the result as the only line
+		c.PrintNote("%s %s %s", flag, verb, strings.Join(parts, " and "))
+	}
+}

@@ -1,0 +1,75 @@
+package share
+
+import (
+	"context"
+	"slices"
+
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+)
+
+// Exclusions is the meaning of the texts that a person has typed to leave files out of some paths.
+//
+// It is for p2pshare itself, and may change.
+type Exclusions struct {
+	// Patterns has the value of AddOptions.Exclude or SyncOptions.Exclude for each path. It lacks the paths that are left out whole.
+	Patterns map[string][]string
+	// Effects has an element for each text. It is empty if a text is invalid, because Add and Sync then return an error.
+	Effects []ExclusionEffect
+	// HasEntries is true if any of the paths is a directory with entries, or is left out whole.
+	HasEntries bool
+}
+
+// ExclusionEffect is what one text leaves out of all paths together.
+//
+// It is for p2pshare itself, and may change.
+type ExclusionEffect struct {
+	Files   int64    // files that it leaves out, or that it keeps if it is an exception with '!'
+	Whole   []string // paths that it leaves out whole; Files does not count them
+	Matches bool     // it has an effect on something, if only on an empty directory
+}
+
+// ReadExclusions interprets texts that were typed in workDir, for the absolute paths that are about to be shared or synced. A text
+// that names a path means that path, and otherwise it is a pattern. If it names some of the paths themselves, but not all,
+// these are left out whole. ReadExclusions lists all directories below the paths, and fails only if ctx ends.
+//
+// It is for p2pshare itself, and may change.
+func ReadExclusions(ctx context.Context, texts, paths []string, workDir string) (Exclusions, error) {
+	e := Exclusions{Patterns: map[string][]string{}, Effects: make([]ExclusionEffect, len(texts))}
+	for i, text := range texts {
+		whole := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !disk.IsExcludedWhole(text, path, workDir) })
+		if len(whole) > 0 && len(whole) < len(paths) {
+			e.Effects[i] = ExclusionEffect{Whole: whole, Matches: true}
+			e.HasEntries = true
+		}
+	}
+	areValid := true
+	for _, path := range paths {
+		if slices.ContainsFunc(e.Effects, func(effect ExclusionEffect) bool { return slices.Contains(effect.Whole, path) }) {
+			continue
+		}
+		var read, counted [][]string
+		for _, text := range texts {
+			patterns := disk.ReadExclusion(text, path, workDir)
+			read = append(read, patterns)
+			if text == "" { // it ends the earlier patterns of a synced folder
+				patterns = nil
+			}
+			counted = append(counted, patterns)
+		}
+		e.Patterns[path] = slices.Concat(read...)
+		counts, isEmpty, err := disk.CountExcluded(ctx, path, counted)
+		if ctx.Err() != nil {
+			return Exclusions{}, ctx.Err()
+		}
+		areValid = areValid && err == nil
+		e.HasEntries = e.HasEntries || !isEmpty
+		for i, count := range counts {
+			e.Effects[i].Files += count.Files
+			e.Effects[i].Matches = e.Effects[i].Matches || count.Matches
+		}
+	}
+	if !areValid {
+		e.Effects = nil
+	}
+	return e, nil
+}

@@ -1,0 +1,102 @@
+package disk
+
+import (
+	"context"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// ExclusionCount is the effect of one --exclude.
+type ExclusionCount struct {
+	Files   int64 // files that it leaves out, or that it keeps if it is an exception with '!'
+	Matches bool  // it has an effect on some entry, which may be an empty or unreadable directory
+}
+
+// CountExcluded walks dir, and returns the effect of each element of exclusions, which is a result of ReadExclusion. A file counts for
+// each element that matches it. isEmpty is true if dir has no entries or can't be read, so that nothing could match.
+func CountExcluded(ctx context.Context, dir string, exclusions [][]string) (counts []ExclusionCount, isEmpty bool, err error) {
+	c := exclusionCounter{counts: make([]ExclusionCount, len(exclusions))}
+	var all []Pattern
+	for _, texts := range exclusions {
+		list, err := ReadPatterns(texts)
+		if err != nil {
+			return nil, false, err
+		}
+		c.each = append(c.each, list)
+		all = append(all, list...)
+	}
+	c.all = newPatterns("", all, nil)
+	c.root, err = os.OpenRoot(dir)
+	if err != nil {
+		return c.counts, true, nil // a file, or a folder that a sync will make
+	}
+	defer c.root.Close()
+	entries, _ := ReadNames(c.root, ".")
+	if isCaseInsensitiveDir(c.root, entries) {
+		c.all, c.foldCase = c.all.ignoringCase(), true
+	}
+	c.countDir(ctx, ".", false, nil)
+	return c.counts, len(entries) == 0, ctx.Err()
+}
+
+// exclusionCounter is the state of one CountExcluded.
+type exclusionCounter struct {
+	root     *os.Root
+	foldCase bool
+	all      *patterns
+	each     [][]Pattern // by exclusion, like counts
+	counts   []ExclusionCount
+}
+
+// countDir counts the files below dir. inherited lists the exclusions that have an effect on dir itself.
+func (c *exclusionCounter) countDir(ctx context.Context, dir string, isDirExcluded bool, inherited []int) {
+	entries, _ := fs.ReadDir(c.root.FS(), dir) // what can't be read is not shared
+	for _, entry := range entries {
+		if ctx.Err() != nil {
+			return
+		}
+		local := path.Join(dir, entry.Name())
+		seen, isDir := names.Normalize(local), c.leadsToDir(local, entry)
+		isExcluded := isDirExcluded || c.all.excludesPath(seen, isDir)
+		effective := slices.Clip(inherited)
+		if isExcluded && !isDirExcluded {
+			effective = nil // the exceptions for its parents do not keep it
+		}
+		for i, list := range c.each {
+			if !slices.Contains(effective, i) && c.hasEffect(list, seen, isDir, isExcluded) {
+				effective = append(effective, i)
+				c.counts[i].Matches = true
+			}
+		}
+		if entry.IsDir() {
+			c.countDir(ctx, local, isExcluded, effective)
+			continue
+		}
+		for _, i := range effective {
+			c.counts[i].Files++
+		}
+	}
+}
+
+func (c *exclusionCounter) leadsToDir(local string, entry fs.DirEntry) bool {
+	if entry.Type()&fs.ModeSymlink == 0 {
+		return entry.IsDir()
+	}
+	info, err := c.root.Stat(local)
+	return err == nil && info.IsDir()
+}
+
+// hasEffect reports whether one of the patterns matches an entry, and asks for what happens to it.
+func (c *exclusionCounter) hasEffect(list []Pattern, local string, isDir, isExcluded bool) bool {
+	return slices.ContainsFunc(list, func(p Pattern) bool {
+		text := local
+		if p.deep {
+			text = path.Base(local)
+		}
+		return p.keep != isExcluded && p.matchesText(text, isDir, c.foldCase)
+	})
+}
