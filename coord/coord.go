@@ -151,7 +151,7 @@ type Config struct {
 	// verification reads the whole replica.
 	Scrub time.Duration
 	// FetchMax limits the downloads of replicas, for all groups together, in bytes per second. 0:
-	// FetchMaxDefault.
+	// FetchMaxDefault. Negative: no limit.
 	FetchMax int64
 	// Capacity is the default for MemberOptions.Capacity, in bytes. 0: half of the disk space that is free
 	// when this peer joins.

@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/follow"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -86,19 +87,7 @@ func (l *Library) Follow(ctx context.Context, w names.What, dir string, o Follow
 
 // resolveLinks resolves the symbolic links in the path of a directory, which may not exist yet. So the same
 // directory can't be followed twice under different paths.
-func resolveLinks(dir string) string {
-	const bytesMax = 8 << 10 // the time grows with the square of the length
-	if len(dir) > bytesMax {
-		return dir
-	}
-	if real, err := filepath.EvalSymlinks(dir); err == nil {
-		return real
-	}
-	if parent := filepath.Dir(dir); parent != dir {
-		return filepath.Join(resolveLinks(parent), filepath.Base(dir))
-	}
-	return dir
-}
+func resolveLinks(dir string) string { return disk.ResolveExistingLinks(dir) }
 
 // Following returns the followed directories in the order in which they were added.
 func (l *Library) Following() []Followed {
@@ -129,3 +118,7 @@ func (l *Library) AcceptFollowed(dir string) error {
 
 // DamagedFollowJournals returns the paths of the damaged journals in followed directories. The user may delete them.
 func (l *Library) DamagedFollowJournals() []string { return l.follower.DamagedJournals() }
+
+// KeepForever is the value of Config.KeepOld with which old versions never expire. Many versions of one day are still thinned
+// out, and a disk that is nearly full still loses some.
+const KeepForever time.Duration = 1<<63 - 1

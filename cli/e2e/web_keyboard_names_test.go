@@ -176,7 +176,7 @@ func TestGroupAndLinksByKeyboard(t *testing.T) {
 
 	openPlace(b, "settings")
 	b.TabTo("#set-max_up")
-	b.TypeText("2")
+	b.TypeText("16 Mbit/s")
 	b.Press("Enter")
 	b.Await("that it is set", `document.getElementById('told').textContent === 'The setting is saved'`)
 	if limits := here.RunPlain(t, "limits").Events; len(limits) != 1 || limits[0].Number("max_up") != 2e6 {

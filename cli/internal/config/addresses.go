@@ -103,7 +103,7 @@ func (s *Settings) parseIPFSPeers() (err error) {
 		return console.GeneralUsageError("%s and --no-dht exclude each other", s.nameInternetFlag())
 	}
 	v := s.Values["ipfs_peer"]
-	if len(v.Texts) == 0 && v.from != "default" {
+	if len(v.Texts) == 0 && v.from != fromDefault {
 		// An unset shell variable causes an empty value. Using the built-in peers instead would be wrong,
 		// because the user wanted other ones.
 		return s.invalidValueError("ipfs_peer", "", errors.New("it is empty"))

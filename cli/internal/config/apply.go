@@ -3,7 +3,6 @@ package config
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -126,8 +125,11 @@ func printSaved(con *console.Console, row setting, value any, before []string) {
 		literal, _ := encodeTOMLValue(value) // Save has encoded it before
 		text += " = " + literal
 	}
-	if span, err := human.ParseSpan(fmt.Sprint(value)); err == nil && span > 0 && row.key == "keep_old" {
-		text += ": old versions are deleted after " + human.SpanInWords(span)
+	if typed, isText := value.(string); isText {
+		s, _ := parseAlone(row, []string{typed}) // checkValue has parsed it before
+		if understood := s.describeAsUnderstood(row.key); understood != "" {
+			text += ": " + understood
+		}
 	}
 	if list, ok := value.([]string); ok && slices.ContainsFunc(before, func(old string) bool { return !slices.Contains(list, old) }) {
 		text += ", instead of " + strings.Join(before, ", ")
@@ -197,8 +199,8 @@ func applyByRestart(con *console.Console, cmd *cobra.Command, client *control.Cl
 	keys = slices.DeleteFunc(keys, func(key string) bool {
 		row := findSetting(key)
 		theirs, known := running[key]
-		if v := (Value{from: theirs.From}); v.IsExplicit() {
-			con.PrintNote("warning: the running p2pshare (process %d) does not use it, because it was started with %s", hello.PID, sourceName(v.from))
+		if v := (Value{from: parseOrigin(theirs.From)}); v.IsExplicit() {
+			con.PrintNote("warning: the running p2pshare (process %d) does not use it, because it was started with %s", hello.PID, v.from.name)
 			return true
 		}
 		return slices.Contains(commandSettings, key) || known && s.isForPeer(row) && key != "bootstrap" && !s.differsFromPeer(row, theirs)
@@ -244,7 +246,7 @@ func restartPeer(ctx context.Context, con *console.Console, s *Settings, old *co
 			continue
 		}
 		ignored := slices.DeleteFunc(s.ListIgnoredSettings(running, false), func(key string) bool {
-			return s.Values[key].IsExplicit() || (Value{from: running[key].From}).IsExplicit()
+			return s.Values[key].IsExplicit() || (Value{from: parseOrigin(running[key].From)}).IsExplicit()
 		})
 		if len(ignored) == 0 {
 			printApplied(con, true, "the daemon has restarted")

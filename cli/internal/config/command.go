@@ -30,8 +30,10 @@ KEYs the command explains these settings; with -q it prints only their values.`,
 		Example: "  p2pshare config\n  p2pshare config max_up scrub\n  p2pshare config set max_up 10M",
 		Args:    console.ExpectArgs("KEYs of settings", 0, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 1 && slices.Contains([]string{"get", "show"}, args[0]) { // accept these words, because git config has them
-				if args = args[1:]; len(args) == 2 {
+			isGet := len(args) > 1 && args[0] == "get"       // scripts read its lines, so they end with the origin of the value
+			if isGet || len(args) > 1 && args[0] == "show" { // accept these words, because git config has them
+				args = args[1:]
+				if len(args) == 2 {
 					args = []string{args[0] + "=" + args[1]}
 				}
 			}
@@ -51,16 +53,20 @@ KEYs the command explains these settings; with -q it prints only their values.`,
 				return err
 			}
 			for _, row := range append([]setting{{key: "home"}}, settingTable...) {
+				understood := ""
+				if !isGet {
+					understood = s.describeAsUnderstood(row.key)
+				}
 				switch {
 				case len(keys) == 0:
-					printSetting(con, row, s)
+					printSetting(con, row, s, understood)
 				case !slices.Contains(keys, row.key):
 				case con.Quiet && !con.JSON:
 					fmt.Fprintln(con.Out, share.Escape(s.valueOrDefaultText(row)))
 				case row.key == "home":
-					printSetting(con, row, s)
+					printSetting(con, row, s, understood)
 				default:
-					explainSetting(con, row, s)
+					explainSetting(con, row, s, understood)
 				}
 			}
 			if len(keys) == 0 {
@@ -109,11 +115,13 @@ func howToSetHint(key, value string) string {
 	return "to change it: p2pshare config set " + key + " " + fault.QuoteForShell(value)
 }
 
-func printSetting(con *console.Console, row setting, s *Settings) {
+// printSetting prints a value as it was typed, with its origin. understood may be empty.
+func printSetting(con *console.Console, row setting, s *Settings, understood string) {
 	v := s.Values[row.key]
 	if !con.JSON {
 		widest := slices.MaxFunc(Keys(), func(a, b string) int { return len(a) - len(b) })
-		fmt.Fprintf(con.Out, "%-*s %s  (%s)\n", len(widest), row.key, share.Escape(cmp.Or(s.valueOrDefaultText(row), "-")), v.from)
+		line := fmt.Sprintf("%-*s %s  (%s)  %s", len(widest), row.key, share.Escape(cmp.Or(s.valueOrDefaultText(row), "-")), v.from, understood)
+		fmt.Fprintln(con.Out, strings.TrimSpace(line))
 		return
 	}
 	line := struct {
@@ -121,7 +129,7 @@ func printSetting(con *console.Console, row setting, s *Settings) {
 		Value   any    `json:"value"`
 		From    string `json:"from"`
 		Default string `json:"default,omitempty"` // set only for a text setting without a value
-	}{row.key, v.Text(), v.from, ""}
+	}{row.key, v.Text(), v.from.String(), ""}
 	if row.kind == textSetting && len(v.Texts) == 0 {
 		line.Default = s.valueOrDefaultText(row)
 	}
@@ -134,7 +142,7 @@ func printSetting(con *console.Console, row setting, s *Settings) {
 	con.BufferJSON(line)
 }
 
-func explainSetting(con *console.Console, row setting, s *Settings) {
+func explainSetting(con *console.Console, row setting, s *Settings, understood string) {
 	if con.JSON {
 		con.BufferJSON(struct {
 			Key   string `json:"key"`
@@ -145,7 +153,7 @@ func explainSetting(con *console.Console, row setting, s *Settings) {
 		}{row.key, row.kind.String(), row.about, row.flagText(), row.envName()})
 		return
 	}
-	printSetting(con, row, s)
+	printSetting(con, row, s, understood)
 	for _, line := range human.Wrap(row.about, 76) {
 		fmt.Fprintf(con.Out, "    %s\n", line)
 	}

@@ -4,7 +4,8 @@
 // A setting comes from its flag, otherwise from its environment variable, otherwise from config.toml in the data directory.
 // A command adds the flags with [AddNetworkFlags], and calls [Read] when it runs.
 //
-// table.go lists the settings. A new one needs a row there, a field in [Settings], and a line in parse.go. running.go
+// table.go lists the settings. A new one needs a row there, a field in [Settings], and a line in parse.go. A size, a
+// rate or a span also needs a row in quantity.go, which prints it as it was understood. running.go
 // compares the settings of a command with those of a peer that is running already. set.go and apply.go change
 // settings, and join.go has the line with which a device joins the network of a bootstrap peer.
 package config
@@ -19,6 +20,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
+	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/seal"
@@ -48,7 +50,7 @@ type Settings struct {
 	IPFSPeers     []peer.AddrInfo // nil: the built-in ones
 	MaxUp         int64           // bytes a second; 0: no limit
 	MaxDown       int64
-	MaxRepair     int64         // 0: the default
+	MaxRepair     int64         // 0: the default; negative: no limit
 	Scrub         time.Duration // 0: the default
 	CacheMax      int64         // bytes; 0: the default
 	KeepOld       time.Duration // 0: the default
@@ -98,18 +100,18 @@ type CommandOptions struct {
 // Value is a setting as the user has written it, and its origin.
 type Value struct {
 	Texts  []string // at most one value, except for a list
-	from   string   // "flag --x", "environment P2PSHARE_X", "config.toml" or "default"
-	secret string   // the value of a secretSetting, for which Texts has a placeholder
+	from   origin
+	secret string // the value of a secretSetting, for which Texts has a placeholder
 }
 
 // Text returns the value as one text. The entries of a list are separated by commas.
 func (v Value) Text() string { return strings.Join(v.Texts, ",") }
 
 // IsFromFlag reports whether the value was given as a flag.
-func (v Value) IsFromFlag() bool { return strings.HasPrefix(v.from, "flag") }
+func (v Value) IsFromFlag() bool { return v.from.override == control.LockedByFlag }
 
 // IsExplicit reports whether the value was given to one process, as a flag or a variable.
-func (v Value) IsExplicit() bool { return v.IsFromFlag() || strings.HasPrefix(v.from, "environment") }
+func (v Value) IsExplicit() bool { return v.from.override != "" }
 
 // IsSet reports whether the user has given a setting a value.
 func (s *Settings) IsSet(key string) bool { return len(s.Values[key].Texts) > 0 }
@@ -134,5 +136,5 @@ func (s *Settings) TakeWebPageForRequest() string {
 // LacksWANChoice reports whether the user has not yet chosen how to find peers on other networks. A command may then ask
 // whether to use IPFS.
 func (s *Settings) LacksWANChoice() bool {
-	return s.Values["ipfs"].from == "default" && len(s.Bootstrap) == 0 && len(s.Peers) == 0 && !s.NoDHT && !s.IsClosed()
+	return s.Values["ipfs"].from == fromDefault && len(s.Bootstrap) == 0 && len(s.Peers) == 0 && !s.NoDHT && !s.IsClosed()
 }

@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/p2pshare/p2pshare/node"
 )
@@ -30,10 +29,10 @@ func (s *Settings) parseInternet() error {
 	if err := parseSetting(s, "internet", &s.Internet, parseBool); err != nil {
 		return err
 	}
-	if s.Values["ipfs"].from == "default" {
+	if s.Values["ipfs"].from == fromDefault {
 		s.Values["ipfs"] = s.Values["internet"]
 	}
-	if v := s.Values["mainline_nodes"]; len(v.Texts) == 0 && v.from != "default" { // the user does not want the built-in ones
+	if v := s.Values["mainline_nodes"]; len(v.Texts) == 0 && v.from != fromDefault { // the user does not want the built-in ones
 		return s.invalidValueError("mainline_nodes", "", errors.New("it is empty"))
 	}
 	return parseList(s, "mainline_nodes", &s.MainlineNodes, parseMainlineNode)
@@ -41,7 +40,11 @@ func (s *Settings) parseInternet() error {
 
 // nameInternetFlag returns the flag that has switched IPFS on.
 func (s *Settings) nameInternetFlag() string {
-	return strings.TrimPrefix(s.Values["ipfs"].from, "flag ")
+	v := s.Values["ipfs"]
+	if v.IsFromFlag() {
+		return v.from.name
+	}
+	return v.from.String()
 }
 
 func parseMainlineNode(text string) (string, error) {

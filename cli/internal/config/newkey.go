@@ -53,8 +53,8 @@ func askAboutOldNetwork(ctx context.Context, con *console.Console, home string) 
 	}
 	defer client.Close()
 	running, _ := client.Config(ctx) // nil for an earlier version
-	if v := (Value{from: running["network_key"].From}); v.IsExplicit() {
-		return old, fault.Errorf(fault.Refused, "nothing was saved: the running p2pshare has its key from %s, and would keep it", sourceName(v.from)).
+	if v := (Value{from: parseOrigin(running["network_key"].From)}); v.IsExplicit() {
+		return old, fault.Errorf(fault.Refused, "nothing was saved: the running p2pshare has its key from %s, and would keep it", v.from.name).
 			WithHint("stop it, run this command again, and start it without that variable")
 	}
 	if hello := client.Hello(); hello.Bootstrap {

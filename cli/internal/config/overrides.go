@@ -34,7 +34,7 @@ func (s *Settings) OverridesAsVariables() (variables []string, err error) {
 func (s *Settings) OverridesWithoutSecrets() (variables []string, err error) {
 	for _, row := range settingTable {
 		v := s.Values[row.key]
-		if len(v.Texts) == 0 || v.from == FileName || row.usage == "" { // secrets and the settings of other commands have no usage
+		if len(v.Texts) == 0 || v.from == fromFile || row.usage == "" { // secrets and the settings of other commands have no usage
 			continue
 		}
 		text := v.Text()
@@ -66,11 +66,10 @@ func VariablesToFlags(variables []string) (flags []string) {
 
 // FindOverride returns the flag or the variable that overrides a key of config.toml, or the zero value.
 func (s *Settings) FindOverride(key string) control.SettingLock {
-	by, name, overridden := strings.Cut(s.Values[key].from, " ")
-	if !overridden {
-		return control.SettingLock{}
+	if v := s.Values[key]; v.IsExplicit() {
+		return control.SettingLock{By: v.from.override, Name: v.from.name}
 	}
-	return control.SettingLock{By: control.LockedBy(by), Name: name}
+	return control.SettingLock{}
 }
 
 // CheckNotOverridden returns an error if a flag or a variable overrides one of these keys, because saving it would
@@ -90,11 +89,24 @@ func (s *Settings) CheckNotOverridden(values map[string]any) error {
 func (s *Settings) UnsavedNetworkLines() (lines []string) {
 	saved, _ := readFile(s.FilePath()) // ignore the error, because the settings were read from this file
 	for _, row := range settingTable {
-		findsPeers := row.key == "bootstrap" || s.IPFS && (row.key == "ipfs" && !s.Internet || row.key == "ipfs_peer") ||
-			s.Internet && (row.key == "internet" || row.key == "mainline_nodes")
-		if v := s.Values[row.key]; findsPeers && v.IsFromFlag() && len(saved[row.key]) == 0 {
+		if v := s.Values[row.key]; s.findsOtherNetworksBy(row.key) && v.IsFromFlag() && len(saved[row.key]) == 0 {
 			lines = append(lines, fileLine(row, v.Texts))
 		}
 	}
 	return lines
+}
+
+// findsOtherNetworksBy reports whether this command needs a setting to find peers on other networks.
+func (s *Settings) findsOtherNetworksBy(key string) bool {
+	switch key {
+	case "bootstrap":
+		return true
+	case "ipfs":
+		return s.IPFS && !s.Internet // internet includes it
+	case "ipfs_peer":
+		return s.IPFS
+	case "internet", "mainline_nodes":
+		return s.Internet
+	}
+	return false
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -26,7 +27,8 @@ import (
 
 // parseValues parses the values and sets the other fields.
 func (s *Settings) parseValues() error {
-	if s.Alias = s.Values["alias"].Text(); s.Alias == "" {
+	s.Alias = s.Values["alias"].Text()
+	if s.Alias == "" {
 		s.Alias, _ = os.Hostname() // the alias stays empty if the host name is unknown
 	}
 	s.Inbox = share.InboxAsk
@@ -59,13 +61,13 @@ func (s *Settings) parseValues() error {
 		parseSetting(s, "no_yielding", &s.NoYielding, parseBool),
 		parseSetting(s, "no_activity", &s.NoActivity, parseBool),
 		parseSetting(s, "no_notifications", &s.Muted, parseBool),
-		parseSetting(s, "max_repair", &s.MaxRepair, human.ParseRate),
+		parseSetting(s, "max_repair", &s.MaxRepair, parseMaxRepair),
 		parseSetting(s, "relay", &s.Relay.Rate, human.ParseRate),
 		parseSetting(s, "relay_daily", &s.Relay.Daily, sizeParserWithMin(node.CarriedMin)),
 		s.parseRelayBlock(),
 		parseSetting(s, "scrub", &s.Scrub, parseScrub),
 		parseSetting(s, "cache_max", &s.CacheMax, sizeParserWithMin(share.CacheMaxMin)),
-		parseSetting(s, "keep_old", &s.KeepOld, human.ParseSpan),
+		parseSetting(s, "keep_old", &s.KeepOld, parseKeepOld),
 		parseSetting(s, "capacity", &s.Capacity, sizeParserWithMin(1)),
 		parseSetting(s, "api", &s.API, control.ParseAddr),
 		parseSetting(s, "metrics", &s.Metrics, control.ParseAddr),
@@ -156,6 +158,24 @@ func parseScrub(text string) (time.Duration, error) {
 		err = fmt.Errorf("less than %s", coord.ScrubMin)
 	}
 	return d, err
+}
+
+// parseKeepOld reads 0 as no limit, like the rates.
+func parseKeepOld(text string) (time.Duration, error) {
+	if strings.EqualFold(strings.ReplaceAll(text, " ", ""), "forever") {
+		return share.KeepForever, nil
+	}
+	d, err := human.ParseSpan(text)
+	if err != nil {
+		return 0, fmt.Errorf("%w, and not forever", err)
+	}
+	return cmp.Or(d, share.KeepForever), nil
+}
+
+// parseMaxRepair returns a value for coord.Config.FetchMax, where no limit is negative.
+func parseMaxRepair(text string) (int64, error) {
+	rate, err := human.ParseRate(text)
+	return cmp.Or(rate, -1), err
 }
 
 // parseLanguage checks only the form of a language's tag, so that config.toml also works with a version that

@@ -25,10 +25,15 @@ func readExcept(con *console.Console, cmd *cobra.Command, ignored []string) (*Se
 	if err != nil {
 		return nil, err
 	}
-	if con.Home == "" { // later calls may come from other goroutines
+	isFirst := con.Home == "" // later calls may come from other goroutines
+	if isFirst {
 		con.Home = home.Text()
 	}
-	return readInHome(con, cmd, home, ignored)
+	s, err := readInHome(con, cmd, home, ignored)
+	if err == nil && isFirst && !con.JSON {
+		s.noteZeroAsDefault(con, cmd)
+	}
+	return s, err
 }
 
 func readInHome(con *console.Console, cmd *cobra.Command, home Value, ignored []string) (*Settings, error) {
@@ -100,19 +105,19 @@ func readSettingValue(con *console.Console, cmd *cobra.Command, row setting, fil
 
 func readRawSetting(con *console.Console, cmd *cobra.Command, row setting, file map[string][]string) Value {
 	if f := cmd.Flags().Lookup(row.flagName()); f != nil && f.Changed {
-		return Value{Texts: trimAndDropEmpty(console.FlagValues(f)), from: "flag --" + row.flagName()}
+		return Value{Texts: trimAndDropEmpty(console.FlagValues(f)), from: fromFlag(row.flagName())}
 	}
 	if text := con.IO.Env(row.envName()); text != "" {
 		texts := []string{text}
 		if row.kind == listSetting {
 			texts = strings.Split(text, ",")
 		}
-		return Value{Texts: trimAndDropEmpty(texts), from: "environment " + row.envName()}
+		return Value{Texts: trimAndDropEmpty(texts), from: fromVariable(row.envName())}
 	}
 	if texts, ok := file[row.key]; ok {
-		return Value{Texts: trimAndDropEmpty(texts), from: FileName}
+		return Value{Texts: trimAndDropEmpty(texts), from: fromFile}
 	}
-	return Value{from: "default"}
+	return Value{from: fromDefault}
 }
 
 func trimAndDropEmpty(texts []string) []string {

@@ -113,7 +113,7 @@ func TestSettingsPrecedence(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := s.Values[tt.key]; !slices.Equal(got.Texts, tt.want) || got.from != tt.from {
+			if got := s.Values[tt.key]; !slices.Equal(got.Texts, tt.want) || got.from.String() != tt.from {
 				t.Errorf("%s = %q (%s), want %q (%s)", tt.key, got.Texts, got.from, tt.want, tt.from)
 			}
 		})

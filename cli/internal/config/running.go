@@ -52,7 +52,7 @@ func (s *Settings) DescribeForPeer(daemon bool) (all []control.ConfigValue) {
 		v := s.Values[row.key]
 		// Each command asks a temporary peer to join the IPFS network, so the next peer needs no flag for that.
 		needed := !daemon && v.IsExplicit() && s.isForPeer(row) && !isInternetSwitch(row.key)
-		all = append(all, control.ConfigValue{Key: row.key, Values: v.Texts, From: v.from, Needed: needed})
+		all = append(all, control.ConfigValue{Key: row.key, Values: v.Texts, From: v.from.String(), Needed: needed})
 	}
 	return all
 }
@@ -88,7 +88,7 @@ func (s *Settings) includesValue(row setting, have, want []string) bool {
 func (s *Settings) differsFromPeer(row setting, running control.ConfigValue) bool {
 	mine := s.Values[row.key]
 	switch {
-	case !s.isForPeer(row) || mine.from == "default" && running.From != FileName:
+	case !s.isForPeer(row) || mine.from == fromDefault && running.From != FileName:
 		return false
 	case !mine.IsExplicit() && running.From == FileName:
 		return !slices.Equal(s.comparableTexts(row, running.Values), s.comparableTexts(row, mine.Texts))
@@ -101,8 +101,8 @@ func (s *Settings) differsFromPeer(row setting, running control.ConfigValue) boo
 func (s *Settings) ListIgnoredSettings(running PeerSettings, onlyFlags bool) (ignored []string) {
 	for _, row := range settingTable {
 		theirs, known := running[row.key]
-		fromFlag := s.Values[row.key].IsFromFlag()
-		if known && (fromFlag || !onlyFlags) && s.differsFromPeer(row, theirs) || !known && fromFlag && s.isForPeer(row) {
+		isFlag := s.Values[row.key].IsFromFlag()
+		if known && (isFlag || !onlyFlags) && s.differsFromPeer(row, theirs) || !known && isFlag && s.isForPeer(row) {
 			ignored = append(ignored, row.key)
 		}
 	}
@@ -125,20 +125,14 @@ func (s *Settings) NameSources(keys []string) (names []string) {
 	for _, key := range keys {
 		switch v := s.Values[key]; {
 		case v.IsExplicit():
-			names = append(names, sourceName(v.from))
-		case v.from == FileName:
+			names = append(names, v.from.name)
+		case v.from == fromFile:
 			names = append(names, key+" in "+FileName)
 		default:
 			names = append(names, "the removal of "+key+" from "+FileName)
 		}
 	}
 	return names
-}
-
-// sourceName returns the name of the flag or variable in value.from.
-func sourceName(from string) string {
-	_, name, _ := strings.Cut(from, " ")
-	return name
 }
 
 // HowToApply returns what the user must do so that a running peer has these settings.
@@ -156,8 +150,8 @@ func (s *Settings) HowToApply(keys []string, running PeerSettings, temporary boo
 		} else if v.IsExplicit() {
 			lines = append(lines, fileLine(findSetting(key), v.Texts))
 		}
-		if theirs := (Value{from: running[key].From}); theirs.IsExplicit() {
-			overrides = append(overrides, sourceName(theirs.from))
+		if theirs := (Value{from: parseOrigin(running[key].From)}); theirs.IsExplicit() {
+			overrides = append(overrides, theirs.from.name)
 		}
 	}
 	how := "restart it"
@@ -184,7 +178,7 @@ func (s *Settings) FindTakeoverObstacle(running PeerSettings, daemon bool) strin
 		case theirs.Needed && (daemon || mine.IsExplicit() && row.kind != listSetting):
 			with = append(with, flagWithValues(row, theirs))
 		case !daemon && !theirs.Needed && mine.IsExplicit() && slices.Contains(limitingSettings, row.key):
-			without = append(without, sourceName(mine.from))
+			without = append(without, mine.from.name)
 		}
 	}
 	switch {
@@ -228,7 +222,7 @@ func (s *Settings) InheritSettings(earlier PeerSettings) (next *Settings, flags 
 		if row.kind == listSetting {
 			texts = slices.Concat(mine.Texts, slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return slices.Contains(mine.Texts, text) }))
 		}
-		values[row.key], flags = Value{Texts: texts, from: theirs.From}, append(flags, flagWithValues(row, theirs))
+		values[row.key], flags = Value{Texts: texts, from: parseOrigin(theirs.From)}, append(flags, flagWithValues(row, theirs))
 	}
 	if len(flags) == 0 {
 		return s, nil, nil

@@ -46,7 +46,7 @@ func (s *Settings) parseSecrets() (err error) {
 		}
 	}
 	v := s.Values["network_key"]
-	if v.secret == "" && v.from != "" && v.from != "default" { // an open network would be the opposite of what was meant
+	if v.secret == "" && v.from != (origin{}) && v.from != fromDefault { // an open network would be the opposite of what was meant
 		err = errors.New("it is empty")
 	} else if v.secret != "" {
 		s.NetworkKey, err = node.ParseNetworkKey(v.secret)

@@ -128,7 +128,11 @@ func readValueArgs(con *console.Console, cmd *cobra.Command, row setting, args [
 	if row.kind == listSetting {
 		args = strings.FieldsFunc(strings.Join(args, ","), func(r rune) bool { return r == ',' || r <= ' ' })
 	}
-	switch texts = trimAndDropEmpty(args); {
+	if _, isQuantity := findQuantity(row.key); isQuantity { // 20 Mbit/s needs no quotes
+		args = []string{strings.Join(args, " ")}
+	}
+	texts = trimAndDropEmpty(args)
+	switch {
 	case len(texts) == 0:
 		return nil, console.UsageError(cmd, "the value for %s is missing", row.key).WithHint("p2pshare config unset %s removes the setting", row.key)
 	case len(texts) > 1 && row.kind != listSetting:
@@ -179,12 +183,8 @@ func checkValue(con *console.Console, row setting, texts []string) (_ any, err e
 			return nil, err
 		}
 	}
-	s := &Settings{Values: map[string]Value{}}
-	for _, other := range settingTable {
-		s.Values[other.key] = Value{from: "default"}
-	}
-	s.Values[row.key] = hideSecret(row, Value{Texts: texts, from: "the new value"})
-	if err := s.parseValues(); err != nil {
+	s, err := parseAlone(row, texts)
+	if err != nil {
 		return nil, fault.Of(err).AddHint("p2pshare config " + row.key + " explains the setting")
 	}
 	if _, err := s.ReadAPIToken(); err != nil {
@@ -197,6 +197,16 @@ func checkValue(con *console.Console, row setting, texts []string) (_ any, err e
 		return texts, nil
 	}
 	return texts[0], nil
+}
+
+// parseAlone returns the default settings with one new value.
+func parseAlone(row setting, texts []string) (*Settings, error) {
+	s := &Settings{Values: map[string]Value{}}
+	for _, other := range settingTable {
+		s.Values[other.key] = Value{from: fromDefault}
+	}
+	s.Values[row.key] = hideSecret(row, Value{Texts: texts, from: fromNewValue})
+	return s, s.parseValues()
 }
 
 // joinNetwork saves what a JoinLine contains, and reports whether the bootstrap peer has answered.

@@ -70,7 +70,14 @@ func addCapacityFlag(cmd *cobra.Command, to *int64, usage string) {
 }
 
 func addGraceFlag(cmd *cobra.Command, grace *time.Duration) {
-	console.AddSpanFlag(cmd, grace, "grace", "replace the copies of a member that was offline for this `SPAN`, for example 15m or 1d (default 15m)")
+	const usage = "replace the copies of a member that was offline for this `SPAN`, for example 15m or 1d (default 15m)"
+	cmd.Flags().Func("grace", usage, func(text string) (err error) {
+		*grace, err = human.ParseSpan(text)
+		if err == nil && *grace == 0 { // in a request, 0 would mean the default
+			return fmt.Errorf("the grace time must be at least %s", coord.GraceMin)
+		}
+		return err
+	})
 }
 
 func createCommand(con *console.Console) *cobra.Command {

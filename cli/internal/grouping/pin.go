@@ -58,6 +58,8 @@ this device, devices named with --reader and the owner of the recovery phrase ca
 			}
 			if expire > 0 {
 				req.Expires = time.Now().Add(expire).UTC()
+			} else if cmd.Flags().Changed("expire") && !con.JSON {
+				con.PrintNote("--expire 0 means that the pin does not expire")
 			}
 			var err error
 			if req.Replicas, err = parseReplicas(cmd, replicas); err != nil {

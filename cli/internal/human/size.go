@@ -3,10 +3,13 @@ package human
 import (
 	"errors"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/language"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -52,6 +55,11 @@ func Rate(rate int64) string {
 	return Size(rate) + "/s"
 }
 
+// BitRate returns a number of bytes per second as internet providers state it, such as "10 Mbit/s".
+func BitRate(rate int64) string {
+	return language.FormatSize(min(rate, math.MaxInt64/8)*8, 1000, "bit kbit Mbit Gbit Tbit Pbit Ebit") + "/s"
+}
+
 // Speed returns the rate of n bytes in this time, or "" if there are no bytes or the time is too short to measure.
 func Speed(n int64, seconds float64) string {
 	if seconds < 0.001 || n == 0 {
@@ -73,26 +81,50 @@ func ExactRate(rate int64) string {
 // ParseSize parses a size of more than 0 bytes, such as 500M or 1.5TB.
 func ParseSize(text string) (int64, error) {
 	n, ok := ParseBytes(strings.TrimSpace(text))
-	if !ok || n == 0 {
+	if !ok || n < 1 {
 		return 0, errors.New("not a size like 500M, 20G or 1.5TB")
 	}
 	return int64(n), nil
 }
 
-// ParseRate parses a number of bytes per second. An empty text and 0 mean no limit.
+// ParseRate parses a rate such as 10M, 1.5MB/s or 20 Mbit/s, and returns bytes per second. An empty text and 0 mean no limit.
 func ParseRate(text string) (int64, error) {
-	text = strings.TrimSuffix(strings.TrimSpace(text), "/s")
+	text = strings.TrimSpace(text)
 	if text == "" {
 		return 0, nil
 	}
-	n, ok := ParseBytes(text)
+	size, isBits := cutRateUnit(text)
+	n, ok := ParseBytes(size)
 	if !ok {
-		return 0, errors.New("not a rate in bytes a second, like 10M, 512K or 1.5MB; 0 means no limit")
+		return 0, errors.New("not a rate in bytes a second, like 10M, 512K or 1.5MB, or in bits, like 20Mbit/s; 0 means no limit")
 	}
-	if n > 0 && int64(n) < share.LimitMin {
-		return 0, errors.New("less than 16K, which is the lowest rate")
+	wasValidAsBytes := strings.HasSuffix(text, "b/s") && n >= float64(share.LimitMin)
+	if isBits {
+		n /= 8
 	}
-	return int64(n), nil
+	switch {
+	case n == 0 || int64(n) >= share.LimitMin:
+		return int64(n), nil
+	case wasValidAsBytes: // earlier versions have saved such a rate, and an error in config.toml would stop every command
+		return share.LimitMin, nil
+	}
+	return 0, errors.New("less than 16K (132 kbit/s), which is the lowest rate")
+}
+
+// bitRateUnit matches the end of a rate in bits. In Mb/s only the case tells bits from bytes, so mb/s stays a rate in bytes.
+var bitRateUnit = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(.*[\d. ])(?:([kKMGT])b/s|(?i:([kmgt]?)(?:bits?(?:/s)?|bps)))$`)
+})
+
+// cutRateUnit returns the amount per second in a rate, as a text for ParseBytes.
+func cutRateUnit(text string) (size string, isBits bool) {
+	if number, isBytes := strings.CutSuffix(text, "Bps"); isBytes {
+		return number + "B", false
+	}
+	if m := bitRateUnit().FindStringSubmatch(text); m != nil {
+		return m[1] + m[2] + m[3] + "B", true
+	}
+	return strings.TrimSuffix(text, "/s"), false
 }
 
 // byteUnits maps the accepted units, in capitals, to bytes. A bare K is 1,024 bytes, as in the program's

@@ -24,7 +24,7 @@ var spanUnits = []struct {
 }
 
 // ParseSpan parses a duration like time.ParseDuration, but also with longer units and with words, as in 1w2d12h, 6mo or "2 hours".
-// A day has 24 hours, a month 30 days, and a year 365.
+// A day has 24 hours, a month 30 days, and a year 365. Units may have any case, except for M, which could be minutes or months.
 func ParseSpan(text string) (total time.Duration, err error) {
 	const digits = "0123456789."
 	rest := strings.TrimPrefix(strings.TrimSpace(text), "+")
@@ -43,6 +43,10 @@ func ParseSpan(text string) (total time.Duration, err error) {
 }
 
 func parseSpanPart(number, unit string) (time.Duration, error) {
+	if unit == "M" {
+		return 0, ErrBadSpan
+	}
+	unit = strings.ToLower(unit)
 	for _, known := range spanUnits {
 		if !slices.Contains(strings.Fields(known.names), strings.TrimSuffix(unit, "s")) {
 			continue
@@ -58,6 +62,9 @@ func parseSpanPart(number, unit string) (time.Duration, error) {
 
 // SpanInWords returns the two largest parts of a duration, such as "6 minutes" or "1 day 12 hours".
 func SpanInWords(d time.Duration) string {
+	if 0 < d && d < time.Second {
+		return d.String()
+	}
 	counts := []time.Duration{d / oneDay, d % oneDay / time.Hour, d % time.Hour / time.Minute, d % time.Minute / time.Second}
 	words := []string{"day", "hour", "minute", "second"}
 	for len(counts) > 1 && counts[0] == 0 {

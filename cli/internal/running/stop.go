@@ -50,11 +50,13 @@ A command such as add or send ends with Ctrl-C in its own terminal.`,
 			}
 			timeout := stopMax
 			if s, err := config.Read(con, cmd); err == nil {
-				timeout = cmp.Or(s.Timeout, stopMax)
+				if s.IsSet("timeout") {
+					timeout = s.Timeout
+				}
 			} else if cmd.Flags().Changed("timeout") { // otherwise, a mistake in config.toml must not keep the daemon running
 				return err
 			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
+			ctx, cancel := connect.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
 			return stopDaemon(ctx, con, home)
 		},

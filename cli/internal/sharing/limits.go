@@ -48,7 +48,7 @@ the groups plan with it: p2pshare group set --capacity changes it permanently.`,
 			})
 		},
 	}
-	cmd.Flags().String("max-up", "", "send at most `RATE` bytes of files a second, for example 10M, 512K or 1.5MB; 0 for no limit")
+	cmd.Flags().String("max-up", "", "send at most `RATE` bytes of files a second, for example 10M, 1.5MB or 20Mbit/s; 0 for no limit")
 	cmd.Flags().String("max-down", "", "receive at most `RATE` bytes of files a second; 0 for no limit")
 	cmd.Flags().String("cache-max", "", "cache at most `SIZE` of what the gateway and the drive download, for example 500M or 20G; 0 for the default")
 	return cmd

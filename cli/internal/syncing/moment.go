@@ -31,7 +31,7 @@ func pastText(t, now time.Time) string {
 // A day alone means its beginning, and a weekday the last such day on which that time has passed.
 func parseMoment(text string, now time.Time) (_ time.Time, ok bool) {
 	text = strings.TrimSpace(text)
-	if span, err := human.ParseSpan(strings.TrimSuffix(text, " ago")); err == nil {
+	if span, err := human.ParseSpan(trimAgo(text)); err == nil {
 		return now.Add(-span), span > 0
 	}
 	for _, layout := range []string{"2006-01-02T15:04", "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", time.RFC3339} {
@@ -58,6 +58,14 @@ func parseMoment(text string, now time.Time) (_ time.Time, ok bool) {
 		}
 	}
 	return setClock(now, strings.ToLower(text))
+}
+
+// trimAgo removes the word "ago" in any case. The rest keeps its case, because 6M is no span.
+func trimAgo(text string) string {
+	if i := strings.LastIndexByte(text, ' '); i >= 0 && strings.EqualFold(text[i:], " ago") {
+		return text[:i]
+	}
+	return text
 }
 
 // setClock returns the time of day that a text in lower case names, on the given day.

@@ -10,6 +10,8 @@ import { said } from './words.js'
 
 const megabyte = 1e6
 const rates = ['max_up', 'max_down']
+// A rate is a number of MB/s, unless it has a unit. The groups are the number, the unit's prefix, and the rest of a unit of bits.
+const rateForm = String.raw`\s*(\d+[.,]?\d*|[.,]\d+)\s*(?:([kKmMgG])(?:[Bo](?:\/s|ps)?|([bB]its?(?:\/s)?|bps|(?<![mg])b\/s))\s*)?`
 const switches = ['autostart', 'menus', 'notifications', 'activity', 'ipfs']
 const field = name => $('set-' + name)
 
@@ -23,7 +25,8 @@ export function start() {
   field('folder').addEventListener('click', act(chooseFolder))
   for (const name of switches) field(name).addEventListener('change', act(() => save({ [name === 'ipfs' ? 'internet' : name]: field(name).checked })))
   $('limits').addEventListener('submit', act(() => save(Object.fromEntries(rates.filter(name => !field(name).disabled)
-    .map(name => [name, Math.round((Number(field(name).value) || 0) * megabyte)])))))
+    .map(name => [name, parseRate(field(name).value)])))))
+  for (const name of rates) field(name).pattern = rateForm
   $('network').addEventListener('submit', act(joinNetwork))
   for (const name of [...rates, 'bootstrap']) field(name).addEventListener('input', () => edited.add(name))
   $('restart').addEventListener('click', act(() => ask(t.restartAsk, t.restartMeans, t.restart, () => post('restart'))))
@@ -32,6 +35,13 @@ export function start() {
     await post('logout')
     forgetLogin()
   }))
+}
+
+// parseRate returns the bytes per second in a text that the browser has checked against rateForm. An empty text is 0.
+function parseRate(text) {
+  const [, number = '0', prefix = 'M', bits] = text.match(rateForm) ?? []
+  const unit = { k: 1e3, m: megabyte, g: 1e9 }[prefix.toLowerCase()]
+  return Math.round(Number(number.replace(',', '.')) * unit / (bits ? 8 : 1))
 }
 
 const edited = new Set() // fields in which the user has typed, and that are not saved yet

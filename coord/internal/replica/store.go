@@ -71,7 +71,7 @@ func NewInventory(store Store, self peer.ID, bytesPerSecond int64, log *slog.Log
 	if store == nil {
 		return nil
 	}
-	store.SetHoldRate(cmp.Or(bytesPerSecond, FetchMaxDefault))
+	store.SetHoldRate(max(0, cmp.Or(bytesPerSecond, FetchMaxDefault))) // for the store, 0 is no limit
 	return &Inventory{Store: store, self: self, log: log, slots: make(chan struct{}, FetchesMax),
 		have: map[content.ID]share.Held{}, partial: map[content.ID]bool{}, pendingAdoptions: map[content.ID]bool{}, fetches: map[content.ID]*share.Progress{}, purposes: map[content.ID][]Purpose{}, superseded: map[content.ID]bool{}, quota: -1}
 }

@@ -51,6 +51,22 @@ func TestExpireDoesNotTrustTheClock(t *testing.T) {
 	}
 }
 
+func TestOldVersionsCanBeKeptForever(t *testing.T) {
+	root, err := os.OpenRoot(t.TempDir())
+	must(t, err)
+	defer root.Close()
+	dir := filepath.Join(disk.OldDir, "2026-12-20")
+	must(t, root.MkdirAll(dir, 0o700))
+	const year, forever = 365 * 24 * time.Hour, time.Duration(1<<63 - 1)
+	archive := &Archive{Root: root, Old: &catalog.OldVersions{}}
+	for passed := time.Duration(0); passed < 100*year; passed += year {
+		must(t, archive.Expire(time.Now().Add(passed), year, forever))
+	}
+	if _, err := root.Stat(dir); err != nil {
+		t.Errorf("after a hundred years: %v", err)
+	}
+}
+
 // A copy of a file that has just been published is about as old as the original. It must have the same time all the
 // same, because make and rsync compare times exactly.
 func TestDressSetsTheExactTime(t *testing.T) {
