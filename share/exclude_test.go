@@ -68,6 +68,7 @@ func TestExclusionMeansThePathThatItNames(t *testing.T) {
 		{"later/x", pics, []string{"later/x"}, 0},
 		{"privat", pics, []string{"privat"}, 0},
 		{"docs/letter.txt", home, []string{"docs/letter.txt"}, 0},
+		{"./docs", home, nil, 0},
 		{"pics", home, []string{"pics"}, 0},
 	} {
 		checkExclusion(t, c.text, pics, c.workDir, c.want, c.files)
@@ -93,7 +94,7 @@ func TestExclusionsOfSeveralPaths(t *testing.T) {
 	home, pics := makePictures(t)
 	docs, trip := filepath.Join(home, "docs"), filepath.Join(pics, "trip")
 	got, err := ReadExclusions(t.Context(), []string{"./docs", "*.jpg", "!y.jpg"}, []string{docs, trip}, home)
-	want := Exclusions{HasEntries: true, Patterns: map[string][]string{trip: {"/docs", "*.jpg", "!y.jpg"}},
+	want := Exclusions{HasEntries: true, Patterns: map[string][]string{trip: {"*.jpg", "!y.jpg"}},
 		Effects: []ExclusionEffect{{Whole: []string{docs}, Matches: true}, {Files: 1, Matches: true}, {Files: 1, Matches: true}}}
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
 		t.Errorf("ReadExclusions: %v (-want +got):\n%s", err, diff)

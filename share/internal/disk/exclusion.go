@@ -79,7 +79,12 @@ func findExistingPath(text, dir, workDir string) (local string, found bool) {
 // pics/*.raw, or a subfolder that a sync has yet to download.
 func readMissingPath(text, dir, workDir string) []string {
 	slashed := filepath.ToSlash(text)
-	local, isInside := findBelow(dir, makeAbsolute(text, workDir))
+	named := makeAbsolute(text, workDir)
+	isOnlyPath := hasDotStep(text) || !isValidPattern(text)
+	if text != "" && isOnlyPath && pathExists(named) {
+		return nil // it names something outside dir
+	}
+	local, isInside := findBelow(dir, named)
 	if rest, isRelative := strings.CutPrefix(slashed, "./"); isRelative && !isInside {
 		local, isInside = path.Clean(rest), true
 	}
@@ -93,8 +98,6 @@ func readMissingPath(text, dir, workDir string) []string {
 		return []string{rule}
 	case leadsIntoDir && !mayMatchAsPattern(text, dir):
 		return []string{text, rule}
-	case !isValidPattern(text) && text != "" && pathExists(makeAbsolute(text, workDir)):
-		return nil // it is a path outside dir, and no mistake
 	}
 	return []string{text}
 }
