@@ -24,6 +24,8 @@
 // for the settings. connect.Run then connects it to the running daemon, or starts a peer in this process. In both cases
 // the command sends its requests through package control, and prints progress and results on the console. Run turns the
 // command's error into a line, a hint and an exit code.
+//
+// It is for p2pshare itself, and may change.
 package cli
 
 import (
@@ -52,7 +54,7 @@ import (
 //	In       io.Reader
 //	Out, Err io.Writer
 //	Env      func(string) string // returns the value of an environment variable, or "" if it is not set
-//	Machine  node.Machine        // for the tests of p2pshare itself; nil: the real computer
+//	Machine  node.Machine        // a simulated computer for tests; nil: the real one
 type IO = console.IO
 
 // Main runs p2pshare with the process's arguments and streams, and returns its exit code. The first signal of

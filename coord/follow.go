@@ -155,6 +155,8 @@ func (c *Coord) refreshFollower(ctx context.Context, f *follower.Follower) error
 }
 
 // PinSources returns the other members of this peer's groups that have pinned a content. It asks no other peer.
+//
+// It is for p2pshare itself, and may change.
 func (c *Coord) PinSources(id content.ID) (members []peer.AddrInfo) {
 	for _, k := range c.Known() {
 		if cl := c.Client(k.ID); cl.knowsPin(id) {

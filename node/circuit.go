@@ -110,6 +110,8 @@ const nearRelayAddrsMax = 16
 
 // HasNearBootstrapPeer reports whether this peer uses a bootstrap peer at a private address. It can't know from where others
 // reach that peer.
+//
+// It is for p2pshare itself, and may change.
 func (n *Node) HasNearBootstrapPeer() bool {
 	return slices.ContainsFunc(n.bootstrapper.knownPeers(), func(p peer.AddrInfo) bool {
 		scope, ok := narrowestScopeTo(n.host.Network(), p.ID)

@@ -43,4 +43,6 @@ func (n *Node) WatchLocalNetworks(ctx context.Context) iter.Seq[[]LocalNetwork] 
 }
 
 // AnnouncesPublicAddr reports whether Config.Announce has an address at which the internet can reach this peer.
+//
+// It is for p2pshare itself, and may change.
 func (n *Node) AnnouncesPublicAddr() bool { return Anywhere(n.cfg.Announce) }

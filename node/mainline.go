@@ -85,6 +85,8 @@ func (n *Node) UseMainline() {
 }
 
 // SettingAgainstMainline returns the setting that keeps this peer out of the Mainline DHT, or "".
+//
+// It is for p2pshare itself, and may change.
 func (n *Node) SettingAgainstMainline() string {
 	isPrivate := func(p peer.AddrInfo) bool { return !slices.ContainsFunc(p.Addrs, manet.IsPublicAddr) }
 	switch {
@@ -105,6 +107,8 @@ func (n *Node) mayUseMainline() bool {
 }
 
 // WantsMainline reports whether this peer was told to use the Mainline DHT. Its other settings may prevent that.
+//
+// It is for p2pshare itself, and may change.
 func (n *Node) WantsMainline() bool { return n.meetings.isWanted.Load() }
 
 // HasMainline reports whether this peer uses the Mainline DHT.
@@ -119,6 +123,8 @@ func (n *Node) AwaitMainline(ctx context.Context) MainlineStatus {
 }
 
 // TestMainline finds out whether the nodes of the last lookup still answer, and corrects the result of Mainline.
+//
+// It is for p2pshare itself, and may change.
 func (n *Node) TestMainline(ctx context.Context) { n.meetings.client.Load().Test(ctx) }
 
 // awaitMainlineClient waits until this peer listens and uses the Mainline DHT. It returns nil if ctx ends first.
@@ -137,6 +143,8 @@ const codeEagerFor = time.Hour
 
 // HostInMainline dials each peer that calls FindInMainline with one of the secrets, until ctx ends. It calls secrets once
 // this peer uses the Mainline DHT, which may be never.
+//
+// It is for p2pshare itself, and may change.
 func (n *Node) HostInMainline(ctx context.Context, secrets func() [][]byte) {
 	ctx, cancel := n.life.Within(ctx)
 	defer cancel()
@@ -155,6 +163,8 @@ func (n *Node) HostInMainline(ctx context.Context, secrets func() [][]byte) {
 
 // FindInMainline yields the peer that calls HostInMainline, when that has connected or should be dialled. It searches
 // until ctx ends, and may yield a peer several times. It calls secret once this peer uses the Mainline DHT.
+//
+// It is for p2pshare itself, and may change.
 func (n *Node) FindInMainline(ctx context.Context, secret func() []byte) iter.Seq[peer.AddrInfo] {
 	return runSearches(n, ctx, func(ctx context.Context, found func(peer.AddrInfo)) {
 		if client := n.awaitMainlineClient(ctx); client != nil {

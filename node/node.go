@@ -173,7 +173,7 @@ type Config struct {
 	// private key. Listen is then ignored, and Role does not change the host. Close closes it.
 	Host host.Host
 
-	// Machine is a simulated computer, for the tests of p2pshare itself. Nil: the real one.
+	// Machine is a simulated computer for tests. Nil: the real one. It is for p2pshare itself, and may change.
 	Machine Machine
 
 	// Log receives messages for operators. Nil: none.

@@ -150,6 +150,8 @@ func (l *Library) Unchanged(ctx context.Context, path string) (bool, error) {
 
 // FindRestriction returns who may download the absolute path so far, also if its share was removed or has expired. With
 // inherited, a shared directory that contains the path counts as well. found is false if nothing restricts the path.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) FindRestriction(path string, inherited bool) (scope Scope, found bool) {
 	find := l.adder.RestrictionOf
 	if inherited {
@@ -164,6 +166,8 @@ func (l *Library) FindRestriction(path string, inherited bool) (scope Scope, fou
 
 // FindNameHolder returns the user's share of another path that would lose its name if Add shared the absolute path with these
 // options. Shares for different people can have the same name.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) FindNameHolder(path string, o AddOptions) (holder Share, found bool) {
 	return l.adder.FindNameHolder(path, add.Options(o))
 }

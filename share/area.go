@@ -43,14 +43,20 @@ var ErrOutdatedQuestion = errors.New("the shares or the network have changed sin
 func (l *Library) AreaHere() Area { return l.terms.Now().AreaHere() }
 
 // HasLeft reports whether this machine is only on local networks outside an area.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) HasLeft(a Area) bool { return l.terms.Now().HasLeft(a) }
 
 // AmbiguousSubnets returns the subnets that stand for a network of the area, because its router was unknown. The area
 // includes every network that has one of them.
+//
+// It is for p2pshare itself, and may change.
 func AmbiguousSubnets(a Area) []netip.Prefix { return access.AmbiguousSubnets(a) }
 
 // ReachesFar reports whether a new share with this term could be downloaded from other networks, now or as soon as the
 // servers that the user has chosen answer.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) ReachesFar(t Term) bool {
 	if l.StandingOf(Share{Term: t}) == StandingNearby {
 		return false
@@ -73,6 +79,8 @@ func (l *Library) hasWayInFromAfar() bool {
 
 // OpenReachQuestions returns what the user must be asked, because this peer is on another local network than some of its
 // shares, or reaches farther than they do.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) OpenReachQuestions() (open []ReachQuestion, _ error) {
 	if err := l.life.Err(); err != nil || l.SharesPaused() {
 		return nil, err
@@ -109,6 +117,8 @@ type reachState struct {
 
 // ReachQuestionAbout returns the question about the shares that an extension would take farther. It includes those for
 // which the user has declined that only if withDeclined is true.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) ReachQuestionAbout(to Extension, withDeclined bool) (ReachQuestion, error) {
 	return returnResultIfOpen(l, func() (ReachQuestion, error) {
 		now := l.terms.Now()
@@ -122,6 +132,8 @@ func (l *Library) ReachQuestionAbout(to Extension, withDeclined bool) (ReachQues
 // AnswerReachQuestion extends the areas of a question's shares, or records that the user has declined that. It returns
 // ErrOutdatedQuestion, and changes nothing, if the question would be another one now. A directory that goes farther loses
 // the downloads in it that must not, and these are returned.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) AnswerReachQuestion(ctx context.Context, q ReachQuestion, agrees bool) ([]TakenOut, error) {
 	return returnResultIfOpen(l, func() ([]TakenOut, error) {
 		now := l.terms.Now()

@@ -102,6 +102,8 @@ func (l *Library) Lookup(what string) ([]report.Share, error) {
 }
 
 // IsPublisherOf reports whether the user has added a share. It is false for a download that is shared again.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) IsPublisherOf(s Share) bool {
 	r, ok, err := l.catalog.ByPath(s.Path)
 	return err == nil && ok && r.Own
@@ -161,6 +163,8 @@ func (l *Library) removeShare(r catalog.Record, why report.State) (done bool, er
 func (l *Library) StateChanges(ctx context.Context) <-chan Share { return l.files.StateChanges(ctx) }
 
 // ExamineSharesOf looks at the files that a command shares, so that StateChanges sends what has changed.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) ExamineSharesOf(ctx context.Context, command string) error {
 	return callIfOpen(l, func() error {
 		for r, err := range l.catalog.Shares() {

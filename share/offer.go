@@ -325,12 +325,16 @@ func (l *Library) EndOffer(ctx context.Context, id string) error {
 
 // SuspendOffer lets an open offer that was made without SendOptions.Keep continue in the next process of this peer.
 // The offer ends unless that process calls ResumeOffer within a minute. ErrNotFound: there is no such offer.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) SuspendOffer(id string) error {
 	return callIfOpen(l, func() error { return l.offers.Suspend(id) })
 }
 
 // ResumeOffer continues an offer after SuspendOffer, and returns it. It may have ended meanwhile. ErrNotFound: there is
 // no such suspended offer.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) ResumeOffer(id string) (report.Offer, error) {
 	return returnResultIfOpen(l, func() (report.Offer, error) { return l.offers.Resume(id) })
 }
@@ -379,12 +383,16 @@ func (l *Library) AllowOfferUses(id string, uses int) error {
 }
 
 // OfferPicked is like OfferLoaded for a browser that has only some of the files. It does not count as a receiver yet.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) OfferPicked(id, address string, picked OfferPick) error {
 	return callIfOpen(l, func() error { return l.offers.RecordBrowserPick(id, address, picked) })
 }
 
 // OfferLoaded records that a browser at an IP address has completely downloaded an offer of this peer. The
 // browser counts as one of the receivers, but has no peer ID. ErrNotFound: the offer has ended.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) OfferLoaded(id, address string) error {
 	return callIfOpen(l, func() error { return l.offers.RecordBrowserDownload(id, address) })
 }

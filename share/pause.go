@@ -11,6 +11,8 @@ func (l *Library) PauseShares() { l.publisher.SetPaused(true) }
 func (l *Library) ResumeShares() { l.publisher.SetPaused(false) }
 
 // EndPassingOn ends the effect of GetOptions.PassOn for all downloads so far, and removes the shares that were made for it.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) EndPassingOn() { l.endPassingOn(func(string) bool { return true }) }
 
 func (l *Library) endPassingOn(matches func(command string) bool) {

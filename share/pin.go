@@ -12,6 +12,8 @@ import (
 // ShareForPin shares the file or directory at path, which is absolute, so that the members of a group can copy it. Like a
 // replica, it is served only by its ID. The argument hidden includes hidden files. Call EndPinShare when the members have their
 // replicas. It returns ErrRefused if a file is restricted to some peers, and otherwise the errors of Add.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) ShareForPin(ctx context.Context, path string, hidden bool) (Share, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) (Share, error) {
 		old, _, err := l.catalog.ByPath(path)
@@ -23,6 +25,8 @@ func (l *Library) ShareForPin(ctx context.Context, path string, hidden bool) (Sh
 }
 
 // PinShares returns the shares that ShareForPin has made. It does not look at their files.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) PinShares(ctx context.Context) ([]Share, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) (list []Share, _ error) {
 		for r, err := range l.catalog.Shares() {
@@ -39,6 +43,8 @@ func (l *Library) PinShares(ctx context.Context) ([]Share, error) {
 
 // EndPinShare ends the share that ShareForPin has made of path, if the user has not replaced it. It returns false if the share
 // has to stay for now, because an offer includes it or it serves as a replica.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) EndPinShare(ctx context.Context, path string) (gone bool, _ error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) (bool, error) {
 		r, _, err := l.catalog.ByPath(path)
@@ -58,6 +64,8 @@ func (l *Library) EndPinShare(ctx context.Context, path string) (gone bool, _ er
 type Original = names.Original
 
 // OriginalOf returns the modes and times of a share for its pin, or the zero value if they are unknown.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) OriginalOf(s Share) Original {
 	if s.Kind == KindDir {
 		how, _ := l.AddOptionsOf(s.Path) // a download has none
@@ -72,6 +80,8 @@ func (l *Library) OriginalOf(s Share) Original {
 
 // OmittedFromShare returns the first entries of the shared directory at path that its share lacks, besides Share.Problems:
 // hidden and ignored ones, and files that were created after a download. The results are relative paths with '/'.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) OmittedFromShare(ctx context.Context, path string) ([]string, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) ([]string, error) {
 		r, _, err := l.catalog.ByPath(path)
@@ -86,6 +96,8 @@ func (l *Library) OmittedFromShare(ctx context.Context, path string) ([]string, 
 }
 
 // OmittedFromSeal is like OmittedFromShare, for the entries that SealPathHidden leaves out.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) OmittedFromSeal(ctx context.Context, path string, includeHidden bool) ([]string, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) ([]string, error) {
 		r, _, err := l.catalog.ByPath(path)
@@ -99,6 +111,8 @@ func (l *Library) OmittedFromSeal(ctx context.Context, path string, includeHidde
 
 // FindUnaddedFile returns a file in the shared directory at path that the user has never added, and that ShareAgain would
 // publish. The result is a relative path with '/', or "". A watched directory has none.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) FindUnaddedFile(ctx context.Context, path string) (string, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) (string, error) {
 		r, _, err := l.catalog.ByPath(path)

@@ -45,6 +45,8 @@ func (l *Library) Receive(dir, name string, in io.Reader, max int64) (saved stri
 }
 
 // ReceiveFromBrowser is like Receive, and adds the result to the activity list, with the IP address of the browser.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) ReceiveFromBrowser(address, dir, name string, in io.Reader, max int64) (saved string, size int64, err error) {
 	saved, size, err = l.Receive(dir, name, in, max)
 	if !errors.Is(err, names.ErrBadName) { // such a name may have any length
@@ -76,6 +78,8 @@ const receiveSpare = 32 << 20
 
 // MayReceive returns nil if Receive would accept a file of this name and size now, and otherwise the error
 // that Receive would return.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) MayReceive(dir, name string, size int64) error {
 	if _, err := l.checkTargetNameAndDir(dir, name); err != nil {
 		return err

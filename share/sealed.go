@@ -33,6 +33,8 @@ func SealPath(ctx context.Context, l *Library, path string, w io.Writer, progres
 }
 
 // SealPathHidden is SealPath. With includeHidden, it also seals hidden files that l does not share.
+//
+// It is for p2pshare itself, and may change.
 func SealPathHidden(ctx context.Context, l *Library, path string, includeHidden bool, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
 	return l.sealSelection(ctx, path, sealing.Selection{Hidden: includeHidden}, w, progress)
 }

@@ -162,6 +162,8 @@ func (l *Library) Syncing() []Synced { return l.syncer.List() }
 
 // UnloadedSyncs returns the files in the data directory that record a synced folder but can't be loaded, each with the
 // reason. These folders are not synced, and Syncing lists them as waiting.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) UnloadedSyncs() map[string]error { return l.syncer.Unloaded() }
 
 // DescribeSync returns the synced folder dir, or ErrNotSynced.

@@ -31,6 +31,8 @@ const (
 func (l *Library) StandingOf(s Share) Standing { return l.terms.Now().Judge(s) }
 
 // GoesFar reports whether this peer tries to be reachable from other networks.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) GoesFar() bool {
 	usesPublicNetwork := l.node.HasIPFS() || l.node.HasMainline()
 	return usesPublicNetwork || l.hasWayInFromAfar() || l.node.AsksRouter()
@@ -38,12 +40,16 @@ func (l *Library) GoesFar() bool {
 
 // BeginCommand serves the shares that have id in their Term.Commands, until EndCommand or Close. The caller chooses a random
 // id without spaces. Without mayGoFar, the shares stay on the local network if GoesFar becomes true.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) BeginCommand(id string, mayGoFar bool) {
 	l.terms.BeginCommand(id, mayGoFar)
 	l.publisher.NotifyChange()
 }
 
 // EndCommand stops the shares of a command, including their running uploads. They stay in the catalog.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) EndCommand(id string) {
 	l.terms.EndCommand(id)
 	l.endPassingOn(func(command string) bool { return command == id })
@@ -52,6 +58,8 @@ func (l *Library) EndCommand(id string) {
 
 // RecordFarReach records that the user of a command is told that its shares can be downloaded from anywhere. Without this
 // call, they are resumed only on the local network.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) RecordFarReach(command string) error {
 	return callIfOpen(l, func() error {
 		if command == "" || l.terms.Now().Commands[command].ReachedFar {
@@ -64,6 +72,8 @@ func (l *Library) RecordFarReach(command string) error {
 
 // ResumeStopped sets whether the shares of commands that have ended are served. At first they are, unless
 // Config.Temporary is set.
+//
+// It is for p2pshare itself, and may change.
 func (l *Library) ResumeStopped(resume bool) {
 	if l.terms.SetResumes(resume) {
 		l.publisher.NotifyChange()

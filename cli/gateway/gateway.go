@@ -17,6 +17,8 @@
 // be downloaded: see headers.go.
 //
 // Begin reading at Gateway.serveRequestedContent.
+//
+// It is for p2pshare itself, and may change.
 package gateway
 
 import (

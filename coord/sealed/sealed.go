@@ -15,6 +15,8 @@
 // nothing else under the owner's names.
 //
 // Begin with Index.Resolve. stage.go encrypts, and owner.go stores what a recovery phrase needs.
+//
+// It is for p2pshare itself, and may change.
 package sealed
 
 import (

@@ -14,6 +14,8 @@
 // With slots (slots.go), only some flows share the rate at a time. A [Counter] limits numbers instead of rates.
 //
 // Source: Goyal, Vin, Cheng, "Start-time Fair Queuing", SIGCOMM 1996.
+//
+// It is for p2pshare itself, and may change.
 package limit
 
 import (

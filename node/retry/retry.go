@@ -5,6 +5,8 @@
 //			break
 //		}
 //	}
+//
+// It is for p2pshare itself, and may change.
 package retry
 
 import (

@@ -25,15 +25,14 @@ type Upload struct {
 	Yielding bool
 }
 
-// Serving describes the download of one file or listing from this peer by another peer.
-// The download of a directory has several Servings: for its listing, which has the directory's ID, for its
-// attributes, and for each file.
-type Serving struct {
+// Serving is the same type as share.Serving, which documents it. Both are aliases for a struct literal, because go doc
+// shows no fields for an alias of a name.
+type Serving = struct {
 	Peer  peer.ID
 	Via   node.Via
 	ID    content.ID
-	Name  names.Name // name of the content on this peer; may be empty
-	Bytes int64      // sent so far; more than the size of the content if a part was sent twice
+	Name  names.Name
+	Bytes int64
 	Began time.Time
-	Ended time.Time // when the last byte was sent; zero during the download
+	Ended time.Time
 }

@@ -11,4 +11,6 @@
 //	requests*_linux.go               RunRequests and its checks
 //	tight_linux.go, kill_linux.go    RunTightDisks; RunKillInUpdate
 //	last_copy_linux.go               the check before each step that destroys a file
+//
+// It is for p2pshare itself, and may change.
 package synclab

@@ -2,6 +2,8 @@
 // A [Book] learns them from the local network, and asks the members of groups (members.go).
 //
 // Any device can choose any alias. So an alias is untrusted text, and proves nothing.
+//
+// It is for p2pshare itself, and may change.
 package aliases
 
 import (

@@ -4,6 +4,8 @@
 //
 // Begin reading at Server.Routes. ops.go changes groups, plan.go checks whether a change is dangerous,
 // recover.go handles backups and lost majorities, and pins.go handles pin requests.
+//
+// It is for p2pshare itself, and may change.
 package groups
 
 import (

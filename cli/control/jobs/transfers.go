@@ -5,6 +5,8 @@
 //
 // Begin reading with state.go, which shows the states of a download, and with Server.serveDownloadRequest. restart.go
 // retries downloads, automatically or when a user asks for it. activity.go serves the list of past transfers.
+//
+// It is for p2pshare itself, and may change.
 package jobs
 
 import (

@@ -4,6 +4,8 @@
 //
 // Begin reading at Server.Routes. servedlink.go has the page of a link and its access checks, and
 // linkloads.go finds out who has downloaded all of an offer.
+//
+// It is for p2pshare itself, and may change.
 package links
 
 import (

@@ -2,6 +2,8 @@
 // keeps. Package control has the routes for the folder itself, and package share does the work.
 //
 // Begin with Routes in this file. conflicts.go compares the versions of a text.
+//
+// It is for p2pshare itself, and may change.
 package syncfiles
 
 import (

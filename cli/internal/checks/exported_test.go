@@ -18,9 +18,10 @@ import (
 	"github.com/p2pshare/p2pshare/node/testset"
 )
 
-var promise = flag.String("promise", "", "add the exported names of the checkout in this `directory` to "+promisedFile)
+var promise = flag.String("promise", "", "add the unmarked exported names of the checkout in this `directory` to "+promisedFile)
 
-// promisedFile has a line for each exported name of a released version, in all packages that other programs can import.
+// promisedFile has a line for each exported name of a released version, in all packages that other programs can import. A name with
+// ownMark is not added to it, but stays in it if it was released without the mark.
 const promisedFile = "testdata/exported.txt"
 
 // TestExportedNamesStay checks that programs for earlier versions still compile, and that their JSON stays the same.
@@ -36,18 +37,21 @@ func TestExportedNamesStay(t *testing.T) {
 	}
 	promised := slices.Collect(strings.Lines(string(text)))
 	t.Chdir(cmp.Or(*promise, root))
+	marked, _ := readMarks(t, ".")
 	packages, err := loadTypes("linux", "amd64", module+"/...")
 	if err != nil {
 		t.Fatal(err)
 	}
-	present := describeAPI(packages, promised)
+	present := describeAPI(packages, promised, marked)
 	for _, line := range promised {
-		if !present[line] {
+		if !present.lines[line] {
 			t.Errorf("removed or changed: %s", line)
 		}
 	}
 	if *promise != "" && !t.Failed() {
-		if err := os.WriteFile(file, []byte(strings.Join(slices.Sorted(maps.Keys(present)), "")), 0o644); err != nil {
+		promised = append(promised, present.listUnmarked()...)
+		slices.Sort(promised)
+		if err := os.WriteFile(file, []byte(strings.Join(slices.Compact(promised), "")), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -65,7 +69,7 @@ func TestOnlyBreakingChangesRemoveLines(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return describeAPI(map[string]*types.Package{p.Path(): p}, promised)
+		return describeAPI(map[string]*types.Package{p.Path(): p}, promised, nil).lines
 	}
 	promised := slices.Sorted(maps.Keys(describe(before, nil)))
 	for _, c := range []struct {
@@ -97,17 +101,38 @@ func TestOnlyBreakingChangesRemoveLines(t *testing.T) {
 type apiDescription struct {
 	names map[*types.TypeName]string // the one name by which each of our types is described
 	lines map[string]bool
+
+	// literals has the aliases for struct literals, which let go doc show the same fields in two packages. Each counts as a type.
+	literals []*types.TypeName
+	marks    marks
+	declared map[string]string // the name under which a type or a method is declared, by the name that describes it
 }
 
 // describeAPI returns a line for each fact. A type with several names keeps the one that the sorted lines in promised use.
-func describeAPI(packages map[string]*types.Package, promised []string) map[string]bool {
+func describeAPI(packages map[string]*types.Package, promised []string, marked marks) apiDescription {
 	exported := listExported(packages)
-	d := apiDescription{names: map[*types.TypeName]string{}, lines: map[string]bool{}}
-	for _, name := range slices.Sorted(maps.Keys(exported)) {
-		if t := ownTypeOf(exported[name]); t != nil {
-			if _, isPromised := slices.BinarySearch(promised, name+" type\n"); isPromised || d.names[t] == "" {
-				d.names[t] = name
-			}
+	d := apiDescription{names: map[*types.TypeName]string{}, lines: map[string]bool{}, marks: marked, declared: map[string]string{}}
+	sorted := slices.Sorted(maps.Keys(exported))
+	for _, name := range sorted {
+		if alias, isType := exported[name].(*types.TypeName); isType && isStructLiteral(alias.Type()) {
+			d.literals = append(d.literals, alias)
+		}
+	}
+	rank := func(name string) int {
+		_, isPromised := slices.BinarySearch(promised, name+" type\n")
+		switch {
+		case isPromised:
+			return 0
+		case !marked.cover(name):
+			return 1
+		}
+		return 2
+	}
+	slices.SortStableFunc(sorted, func(a, b string) int { return rank(a) - rank(b) })
+	for _, name := range sorted {
+		if t := d.findOwnType(exported[name]); t != nil {
+			d.names[t] = cmp.Or(d.names[t], name)
+			d.declared[name] = declaredName(t)
 		}
 	}
 	for name, object := range exported {
@@ -119,14 +144,55 @@ func describeAPI(packages map[string]*types.Package, promised []string) map[stri
 		case *types.Func:
 			d.add("%s %s", name, d.format(object.Type()))
 		case *types.TypeName:
-			if d.names[ownTypeOf(object)] == name {
+			if d.names[d.findOwnType(object)] == name {
 				d.addType(name, object.Type())
 			} else {
 				d.add("%s = %s", name, d.format(object.Type()))
 			}
 		}
 	}
-	return d.lines
+	return d
+}
+
+// listUnmarked returns the lines about the names that are meant for other programs.
+func (d apiDescription) listUnmarked() (lines []string) {
+	for line := range d.lines {
+		name, _, _ := strings.Cut(line, " ")
+		dot := strings.LastIndex(name, ".")
+		spellings := []string{name, d.declared[name], d.declared[name[:dot]] + name[dot:]}
+		if !slices.ContainsFunc(spellings, d.marks.cover) {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+// declaredName returns a name such as share/names.Path.
+func declaredName(t *types.TypeName) string {
+	return strings.TrimPrefix(t.Pkg().Path(), module+"/") + "." + t.Name()
+}
+
+func isStructLiteral(t types.Type) bool {
+	_, is := types.Unalias(t).(*types.Struct)
+	return is
+}
+
+// findOwnType is like ownTypeOf, but also knows the aliases for struct literals.
+func (d apiDescription) findOwnType(object types.Object) *types.TypeName {
+	if _, isType := object.(*types.TypeName); isType && isStructLiteral(object.Type()) {
+		return d.findLiteral(object.Type())
+	}
+	return ownTypeOf(object)
+}
+
+// findLiteral returns the first alias for a struct literal, or nil.
+func (d apiDescription) findLiteral(t types.Type) *types.TypeName {
+	for _, alias := range d.literals {
+		if types.Identical(alias.Type(), t) {
+			return alias
+		}
+	}
+	return nil
 }
 
 // listExported returns the exported objects of our importable packages, by names such as share/names.Path.
@@ -173,7 +239,11 @@ func (d apiDescription) addType(name string, t types.Type) {
 	d.addFields(name, t)
 	ofValue := types.NewMethodSet(t)
 	for m := range types.NewMethodSet(types.NewPointer(t)).Methods() {
-		switch method := m.Obj(); {
+		method := m.Obj().(*types.Func)
+		if of := receiverOf(method); of != nil {
+			d.declared[name+"."+method.Name()] = declaredName(of) + "." + method.Name()
+		}
+		switch {
 		case !method.Exported():
 		case ofValue.Lookup(nil, method.Name()) == nil:
 			d.add("%s.%s of a pointer %s", name, method.Name(), d.format(m.Type()))
@@ -181,6 +251,18 @@ func (d apiDescription) addType(name string, t types.Type) {
 			d.add("%s.%s %s", name, method.Name(), d.format(m.Type()))
 		}
 	}
+}
+
+// receiverOf returns the type of this module that declares a method, or nil.
+func receiverOf(method *types.Func) *types.TypeName {
+	t := method.Signature().Recv().Type()
+	if pointer, ok := t.(*types.Pointer); ok {
+		t = pointer.Elem()
+	}
+	if named, ok := types.Unalias(t).(*types.Named); ok {
+		return ownTypeOf(named.Obj())
+	}
+	return nil
 }
 
 func (d apiDescription) addFields(name string, t types.Type) {
@@ -242,6 +324,9 @@ func (d apiDescription) format(t types.Type) string {
 		}
 		return strings.TrimSuffix("func("+params+") ("+d.format(t.Results())+")", " ()")
 	case *types.Struct:
+		if alias := d.findLiteral(t); alias != nil {
+			return d.names[alias]
+		}
 		for i := range t.NumFields() {
 			parts = append(parts, d.formatField(t, i))
 		}
@@ -265,6 +350,7 @@ func (d apiDescription) nameOf(t *types.TypeName) string {
 		return t.Pkg().Name() + "." + t.Name()
 	case d.names[t] == "":
 		d.names[t] = "internal." + t.Name()
+		d.declared[d.names[t]] = declaredName(t)
 		d.addType(d.names[t], t.Type())
 	}
 	return d.names[t]
