@@ -93,7 +93,7 @@ func (s *Server) compareWithShare(ctx context.Context, d *Pinned) {
 	now, _ := s.cfg.Library.Lookup(d.Path) // empty after an error
 	isSameVersion := len(now) == 1 && now[0].ID == d.ID
 	switch {
-	case err != nil:
+	case err != nil || isMissing(d.Path):
 		d.checks.isUncompared = true
 	case !isUnchanged || !isSameVersion:
 		d.Edited = d.Path
@@ -103,8 +103,7 @@ func (s *Server) compareWithShare(ctx context.Context, d *Pinned) {
 // compareWithSeal records in d if its path differs from what was sealed.
 func (s *Server) compareWithSeal(ctx context.Context, d *Pinned, h seal.Head, out *api.Stream) {
 	now, _, _, err := share.SealPathHidden(ctx, s.cfg.Library, d.Path, h.Original.Hidden, io.Discard, out.Progress)
-	_, statErr := os.Lstat(d.Path)
-	hasLostEntry := errors.Is(err, fs.ErrNotExist) && statErr == nil
+	hasLostEntry := errors.Is(err, fs.ErrNotExist) && !isMissing(d.Path)
 	switch {
 	case hasLostEntry || errors.Is(err, share.ErrModified):
 		d.Edited = d.Path
@@ -113,6 +112,11 @@ func (s *Server) compareWithSeal(ctx context.Context, d *Pinned, h seal.Head, ou
 	case now.ID != h.ID:
 		d.Edited = d.Path
 	}
+}
+
+func isMissing(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 // recordOmitted takes the result of a search for the entries that the replicas of a directory lack.

@@ -115,7 +115,8 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 	if err != nil {
 		return nil, err
 	}
-	if req.Copies < 0 || req.Replicas < 0 || req.Replicas > coord.ReplicasMax && req.Replicas != coord.ReplicasAll {
+	asksTooMany := req.Replicas > coord.ReplicasMax && req.Replicas != coord.ReplicasAll
+	if req.Copies < 0 || req.Replicas < 0 || asksTooMany {
 		return nil, fault.Errorf(fault.Usage, "the number of replicas must be 1 to %d, or all", coord.ReplicasMax)
 	}
 	if !req.Expires.IsZero() {
