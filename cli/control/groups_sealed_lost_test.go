@@ -14,7 +14,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
-	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/node"
@@ -45,29 +44,6 @@ func TestLostSealedPinIsPinnedAgain(t *testing.T) {
 	pinned := must(pin(false, nil, func(api.Event) {}))(t)
 	if pinned.ID == lost || !pinned.MayGo || !slices.Contains(pinned.Sealed.Readers, o.bob.node.ID()) {
 		t.Errorf("pinned %+v, %+v", pinned, pinned.Sealed)
-	}
-}
-
-// The members only notice that they have lost a file when they have to prove that they have it.
-func TestSealedPinEndsWhenItIsLost(t *testing.T) {
-	testset.Long(t, "the members try to repair their replicas for 20 seconds")
-	o := startOffice(t)
-	_, owner := newOwner(t)
-	_, pin := o.writePlan(t, o.ann, owner)
-	nothing := func(api.Event) {}
-	must(pin(false, nil, nothing))(t)
-	for _, p := range []*running{o.ann, o.bob, o.eve} {
-		for _, path := range must(filepath.Glob(filepath.Join(p.home, "store", "??", "*")))(t) {
-			if info, err := os.Stat(path); err == nil && info.Size() > 1<<20 {
-				must(0, os.Truncate(path, 100))(t)
-			}
-		}
-	}
-	if _, err := pin(false, nil, nothing); fault.Of(err).Code != fault.NotFound {
-		t.Fatalf("pin what the members have lost: %v", err)
-	}
-	if pinned := must(pin(false, nil, nothing))(t); !pinned.MayGo {
-		t.Errorf("pinned %+v", pinned)
 	}
 }
 

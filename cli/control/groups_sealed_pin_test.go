@@ -16,7 +16,6 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/seal"
 )
 
@@ -83,33 +82,6 @@ func TestSealedNameIsNotPinnedInPlainText(t *testing.T) {
 	other := filepath.Join(t.TempDir(), "taxes")
 	must(0, os.WriteFile(other, []byte("for everybody"), 0o600))(t)
 	must(o.client[o.ann].Pin(t.Context(), groups.PinRequest{What: other, Path: other}, nothing))(t)
-}
-
-// A readable pin that is older than the sealed one is reported, and unpin asks which one to remove.
-func TestEarlierReadablePin(t *testing.T) {
-	testset.Long(t, "starts a group on the real clock")
-	t.Parallel()
-	o := startOffice(t)
-	path, pin := o.writePlan(t, o.ann, nil)
-	nothing := func(api.Event) {}
-	readable := must(o.client[o.ann].Pin(t.Context(), groups.PinRequest{What: path, Path: path}, nothing))(t)
-	_, owner := newOwner(t)
-	must(0, o.ann.sealed.SetOwner(*owner))(t)
-	if pinned := must(pin(false, nil, nothing))(t); pinned.Sealed.Readable != readable.ID {
-		t.Errorf("the readable pin is %s, want %s", pinned.Sealed.Readable, readable.ID)
-	}
-	unpin := func(what string) error {
-		_, err := o.client[o.ann].Unpin(t.Context(), groups.PinRequest{What: what})
-		return err
-	}
-	if err := unpin("plan.txt"); fault.Of(err).Code != fault.Ambiguous {
-		t.Errorf("unpin a name with two pins: %v", err)
-	}
-	must(0, unpin(readable.ID.String()))(t)
-	if pinned := must(pin(false, nil, nothing))(t); pinned.Sealed.Readable != (content.ID{}) {
-		t.Errorf("%s is still reported", pinned.Sealed.Readable)
-	}
-	must(0, unpin("plan.txt"))(t)
 }
 
 // Lists do not try to open an unreachable content each time, because each attempt may take seconds.

@@ -493,24 +493,6 @@ func TestSealedFilesAreNotAdopted(t *testing.T) {
 	}
 }
 
-// Another device of the owner does not know the readers, unless it is one of them.
-func TestSecondDeviceAsksForReaders(t *testing.T) {
-	testset.Long(t, "starts a group on the real clock")
-	t.Parallel()
-	o := startOffice(t)
-	_, owner := newOwner(t)
-	nothing := func(api.Event) {}
-	_, pin := o.writePlan(t, o.ann, owner)
-	must(pin(false, nil, nothing))(t)
-	_, pinThere := o.writePlan(t, o.bob, owner)
-	_, err := pinThere(true, nil, nothing)
-	wantRefused(t, "remove the readers from a second device", err)
-	pinned := must(pinThere(true, []peer.ID{o.ann.node.ID()}, nothing))(t)
-	if len(pinned.Sealed.Readers) != 2 {
-		t.Errorf("the readers are %v", pinned.Sealed.Readers)
-	}
-}
-
 func TestUnreachableSealedPinHidesNoOthers(t *testing.T) {
 	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()

@@ -32,13 +32,20 @@ var runningCommands = []runningCommand{
 	{"sync", false, startSync},
 }
 
+// needsRealMachine reports whether a command needs real sockets, or the events of a real disk.
+func (c runningCommand) needsRealMachine() bool {
+	return c.name == "ui" || c.name == "serve-link" || c.name == "sync"
+}
+
 // TestCommandsBesideEachOther tests promise 8 for each pair of commands: each does beside the other what it does alone,
-// whichever ends first. It also tests promise 3: only add and ui serve what was added earlier.
+// whichever ends first. It also tests promise 3: only add and ui serve what was added earlier. Pairs that can run on simulated
+// machines are in cli/internal/household.
 func TestCommandsBesideEachOther(t *testing.T) {
 	t.Parallel()
 	for i, first := range runningCommands {
 		for j, second := range runningCommands {
-			if !testset.Soak() && !isUsualOrder(i, j) {
+			isSimulated := !first.needsRealMachine() && !second.needsRealMachine()
+			if isSimulated || !testset.Soak() && !isUsualOrder(i, j) {
 				continue
 			}
 			for _, ends := range []string{"first", "second"} {
