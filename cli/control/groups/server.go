@@ -1,8 +1,8 @@
 // Package groups implements the control API's operations on groups and on the files that they pin. It
 // converts the results of package coord into JSON for programs and messages for users. Package coord checks
-// the permissions of a request and plans which members store a file.
+// the permissions of a request and plans which members store a file. Packages pinning and groupsafety make the other decisions.
 //
-// Begin reading at Server.Routes. ops.go changes groups, plan.go checks whether a change is dangerous,
+// Begin reading at Server.Routes. ops.go changes groups, plan.go asks for the effects of a change,
 // recover.go handles backups and lost majorities, and pins.go handles pin requests.
 //
 // It is for p2pshare itself, and may change.
