@@ -17,6 +17,7 @@
 //	reading.go    how the checker turns screens into promises
 //	checker.go    the checks of what devices list and get
 //	disks.go      the checks of what is on the disks
+//	agreement.go  the check that status, doctor and the web interface agree, with its steps
 //	story.go      the report of a failure
 //
 // All devices share the working directory of the process, which is changed before each command. So only one history can run

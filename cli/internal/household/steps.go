@@ -25,6 +25,9 @@ var steps = []struct {
 	{4, (*world).join},
 	{3, (*world).lookAtShares},
 	{2, (*world).wait},
+	{3, (*world).askIfAllIsWell},
+	{2, (*world).deleteSharedFile},
+	{2, (*world).damageDataFile},
 }
 
 func (w *world) takeStep() {
