@@ -199,3 +199,10 @@ func CheckMounted(home, dir string) error {
 // FreeSpace returns the number of bytes that this user can still write to the disk of dir, which must exist.
 // It returns -1 if the system does not report it.
 func FreeSpace(dir string) int64 { return disk.FreeSpace(dir) }
+
+// IsSameDisk reports whether two existing paths are on one file system. It is for p2pshare itself, and may change.
+func IsSameDisk(a, b string) bool {
+	first, errFirst := disk.Identify(a)
+	second, errSecond := disk.Identify(b)
+	return errFirst == nil && errSecond == nil && first.Dev == second.Dev
+}

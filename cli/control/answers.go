@@ -1,20 +1,11 @@
 package control
 
 import (
-	"cmp"
-	"errors"
 	"net/http"
-	"slices"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/network"
-	ma "github.com/multiformats/go-multiaddr"
-	manet "github.com/multiformats/go-multiaddr/net"
-	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/control/internal/health"
-	"github.com/p2pshare/p2pshare/cli/control/localfiles"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share"
 )
 
 // Answers is the answer of GET /answers: who can reach this peer now, and whether files fit on its disk.
@@ -76,75 +67,52 @@ const (
 // connectTime is how long a peer may need to find the servers of a DHT, and a relay.
 const connectTime = time.Minute
 
-// checkReachabilityAndDisk answers GET /answers.
-func (s *Server) checkReachabilityAndDisk(r *http.Request) (*Answers, error) {
-	n := s.cfg.Node
-	blocked := slices.ContainsFunc(s.findObstacles(r.Context(), ""), func(o api.Obstacle) bool { return o.Local })
-	far := farState{hasDHT: n.HasDHT(), wanted: n.HasIPFS() || n.HasMainline() || n.BootstrapPeers() > 0,
-		connected: n.IPFSPeers() > 0 || n.BootstrapPeers() > 0 && n.DHTPeers() > 0,
-		early:     time.Since(*s.joined.Load()) < connectTime, tested: n.Reachability(), addrs: n.Addrs(), meets: canMeetInMainline(n)}
-	dir, free := cmp.Or(s.folder.Path(), s.cfg.Home), int64(-1)
-	if existing, err := localfiles.NearestExistingPath(dir); err == nil && s.cfg.Library.CheckMounted(dir) == nil {
-		free = share.FreeSpace(existing)
-	}
-	return &Answers{judgeLANReachability(n.LANStatus(), n.Addrs(), len(n.Neighbors()), blocked), judgeInternetReachability(far), judgeFreeSpace(dir, free)}, nil
+// getAnswers answers GET /answers. It only puts findings, and the reach that the node has judged, into other words.
+func (s *Server) getAnswers(r *http.Request) (*Answers, error) {
+	since := s.testLAN(r.Context())
+	isConnecting := time.Since(*s.joined.Load()) < connectTime
+	disk := s.health.ExamineDownloadsDisk()
+	return &Answers{
+		Nearby:    newNearbyAnswer(s.health.ExamineNearby(since), len(s.cfg.Node.Neighbors())),
+		Elsewhere: newElsewhereAnswer(s.cfg.Node.FarReach().Way, isConnecting),
+		Disk:      DiskAnswer{newDiskState(disk.Finding), disk.Free, disk.Path},
+	}, nil
 }
 
-func judgeLANReachability(lan node.LANStatus, addrs []ma.Multiaddr, neighbors int, blocked bool) ReachAnswer {
+func newNearbyAnswer(f Finding, neighbors int) ReachAnswer {
 	switch {
-	case errors.Is(lan.Err, node.ErrNoLAN):
+	case finding.LANOff.Is(f):
 		return ReachAnswer{ReachNo, ReachSwitchedOff, 0}
-	case !slices.ContainsFunc(health.WithoutRelayAddrs(addrs), func(a ma.Multiaddr) bool { return !manet.IsIPLoopback(a) }):
+	case finding.ListeningOnLoopback.Is(f):
 		return ReachAnswer{ReachNo, ReachNoNetwork, neighbors}
-	case neighbors > 0:
-		return ReachAnswer{ReachYes, ReachSeen, neighbors}
-	case !blocked:
+	case f.State != OK:
+		return ReachAnswer{ReachNo, ReachBlocked, 0}
+	case neighbors == 0:
 		return ReachAnswer{ReachYes, ReachListening, 0}
 	}
-	return ReachAnswer{ReachNo, ReachBlocked, 0}
+	return ReachAnswer{ReachYes, ReachSeen, neighbors}
 }
 
-// farState is what a peer knows about its connection to other networks.
-type farState struct {
-	hasDHT    bool
-	wanted    bool // the peer uses the public IPFS network or bootstrap peers
-	connected bool // one of their servers answers
-	meets     bool // codes and known devices work through Mainline
-	early     bool // the peer has joined them less than connectTime ago
-	tested    network.Reachability
-	addrs     []ma.Multiaddr
+var elsewhereAnswers = map[node.FarWay]ReachAnswer{
+	node.FarNoDHT:    {State: ReachNo, Why: ReachNoDHT},
+	node.FarUnwanted: {State: ReachNo, Why: ReachSwitchedOff},
+	node.FarNoAnswer: {State: ReachNo, Why: ReachNoAnswer},
+	node.FarNoRoute:  {State: ReachNo, Why: ReachNoRoute},
+	node.FarMainline: {State: ReachYes, Why: ReachByCode},
+	node.FarRelay:    {State: ReachYes, Why: ReachRelay},
+	node.FarDirect:   {State: ReachYes, Why: ReachDirect},
 }
 
-func judgeInternetReachability(f farState) ReachAnswer {
-	relayed := slices.DeleteFunc(slices.Clone(f.addrs), func(a ma.Multiaddr) bool { return !health.IsRelayAddr(a) })
-	switch {
-	case !f.hasDHT:
-		return ReachAnswer{State: ReachNo, Why: ReachNoDHT}
-	case !f.wanted:
-		return ReachAnswer{State: ReachNo, Why: ReachSwitchedOff}
-	case f.connected && f.tested != network.ReachabilityPrivate && node.Anywhere(health.WithoutRelayAddrs(f.addrs)):
-		return ReachAnswer{State: ReachYes, Why: ReachDirect}
-	case f.connected && node.Anywhere(relayed):
-		return ReachAnswer{State: ReachYes, Why: ReachRelay}
-	case f.meets:
-		return ReachAnswer{State: ReachYes, Why: ReachByCode}
-	case f.early:
+func newElsewhereAnswer(way node.FarWay, isConnecting bool) ReachAnswer {
+	if isConnecting && (way == node.FarNoAnswer || way == node.FarNoRoute) {
 		return ReachAnswer{State: ReachUnknown, Why: ReachConnecting}
-	case f.connected:
-		return ReachAnswer{State: ReachNo, Why: ReachNoRoute}
 	}
-	return ReachAnswer{State: ReachNo, Why: ReachNoAnswer}
+	return elsewhereAnswers[way]
 }
 
-func judgeFreeSpace(dir string, free int64) DiskAnswer {
-	state := DiskOK
-	switch {
-	case free < 0:
-		state = DiskUnknown
-	case free < health.DiskOut:
-		state = DiskFull
-	case free < health.DiskLow:
-		state = DiskLow
+func newDiskState(f Finding) DiskState {
+	if f.Untested {
+		return DiskUnknown
 	}
-	return DiskAnswer{state, free, dir}
+	return map[FindingState]DiskState{OK: DiskOK, Warn: DiskLow, Fail: DiskFull}[f.State]
 }

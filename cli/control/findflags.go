@@ -24,7 +24,7 @@ func (s *Server) flagsToFindThisPeer() (flags []string) {
 	if n.HasDHT() {
 		flags = append(flags, repeatFlag("--bootstrap", slices.Concat(s.cfg.Bootstrap, s.publicAddrsOfNearServers()))...)
 	}
-	if n.LANStatus().Port != node.LANPortDefault && s.judgeCodeReach() == share.LinkNetwork {
+	if n.LANStatus().Port != node.LANPortDefault && s.codeReach() == share.LinkNetwork {
 		// Unlike --lan-port, --peer also works beside a daemon.
 		flags = append(flags, repeatFlag("--peer", s.addrForNeighbors())...)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -168,18 +169,19 @@ func (s *Server) followedDirs() []*FollowedDir {
 // learned the publisher's current version since it started.
 func examineFollowed(list []share.Followed) (findings []Finding) {
 	for _, f := range list {
-		found := Finding{Check: "follow", Subject: share.Escape(f.Dir), State: Warn, Message: f.Problem, Key: newFollowedDir(f).ProblemKey}
+		var kind finding.Kind
 		switch {
 		case f.State == share.FollowAsking:
-			found.Remedy = "run p2pshare follow --accept DIR to allow it, or --stop DIR to keep the files as they are"
+			kind = finding.FollowAsks
 		case f.State == share.FollowWaiting && f.Checked.IsZero():
-			found.Remedy = "the folder is updated when the publisher is online and the disk is writable"
+			kind = finding.FollowNeverUpdated
 		case f.State == share.FollowWaiting && f.Err != nil && !isPublisherAway(f.Err):
-			found.Remedy = "remove the cause, and the folder is updated by itself; p2pshare follow shows the files that wait"
+			kind = finding.FollowFails
 		default:
 			continue
 		}
-		findings = append(findings, found)
+		cause := finding.Cause{Key: newFollowedDir(f).ProblemKey, Text: f.Problem}
+		findings = append(findings, kind.About(share.Escape(f.Dir)).Because(cause).Report(nil))
 	}
 	return findings
 }

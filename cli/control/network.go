@@ -7,6 +7,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 )
 
 // This file is about a network of one's own: joining it, and what doctor says about it.
@@ -58,7 +59,8 @@ func (s *Server) joinNetwork(r *http.Request, req JoinRequest) (api.Event, error
 		saved.Answered = append(saved.Answered, FullAddrs(p)...)
 	}
 	if e := attempt.Silent; e != nil {
-		saved.Problem = &api.Obstacle{Message: e.Message, Remedy: e.Hint, Key: e.Key}
+		silent := finding.BootstrapAbsent.Because(finding.Cause{Key: e.Key, Text: e.Message, Remedy: e.Hint})
+		saved.Problem = new(finding.AsObstacle(silent.Report(nil)))
 	}
 	return saved, nil
 }

@@ -3,18 +3,14 @@ package control
 import (
 	"context"
 	"errors"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	ma "github.com/multiformats/go-multiaddr"
-	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/internal/health"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -54,23 +50,16 @@ func (s *Server) testBootstrapPeers(ctx context.Context) {
 	s.echoTest.bootstrapEnded.Store(new(time.Now()))
 }
 
-// hasLostRelays reports whether this peer needs a relay, and has lost all bootstrap peers. Its addresses then still name
-// them as relays for a moment.
-func (s *Server) hasLostRelays() bool {
-	n := s.cfg.Node
-	absent, _ := n.Disconnected()
-	return len(absent.Bootstrap) > 0 && n.DHTPeers()+n.IPFSPeers() == 0 && !node.Anywhere(health.WithoutRelayAddrs(n.LinkAddrs()))
-}
-
-// testLAN sends a multicast, and waits for its echo. On a healthy network that takes about a millisecond.
-func (s *Server) testLAN(ctx context.Context) {
+// testLAN sends a multicast, and waits for its echo. On a healthy network that takes about a millisecond. It returns
+// the time since which an echo must have arrived.
+func (s *Server) testLAN(ctx context.Context) (began time.Time) {
 	t, n := &s.echoTest, s.cfg.Node
 	t.running.Lock()
 	defer t.running.Unlock()
 	if time.Since(t.ended) < echoTestAge {
-		return
+		return *t.began.Load()
 	}
-	began := time.Now().Add(-echoTestAge) // a peer that has just started has an echo already
+	began = time.Now().Add(-echoTestAge) // a peer that has just started has an echo already
 	if n.HasLAN() && n.LANBlocked(began) {
 		n.Greet()
 		health.AwaitLANCondition(ctx, func() bool { return !n.LANBlocked(began) })
@@ -79,90 +68,73 @@ func (s *Server) testLAN(ctx context.Context) {
 		t.began.Store(&began)
 		t.ended = time.Now()
 	}
+	return began
 }
 
-// findObstacles is like listObstacles, but tests the local network first.
-func (s *Server) findObstacles(ctx context.Context, reach share.LinkReach) []api.Obstacle {
-	s.testLAN(ctx)
-	return s.listObstacles(reach)
-}
-
-// listObstacles returns what is known to be in the way of a code or a link that has the given reach. It does not wait.
-func (s *Server) listObstacles(reach share.LinkReach) (all []api.Obstacle) {
+// examineWay returns what is known to be in the way of a code or a link that has the given reach. It does not wait.
+func (s *Server) examineWay(reach share.LinkReach) (local, far []Finding) {
 	if began := s.echoTest.began.Load(); began != nil {
 		if f, blocked := s.health.ExamineBlockedLAN(*began); blocked {
-			all = append(all, api.Obstacle{Local: true, Message: f.Message, Remedy: f.Remedy, Key: f.Key, Values: f.Values})
+			local = append(local, f)
 		}
 	}
-	if len(all) == 0 && s.listensOnlyOnLoopback() {
-		all = append(all, api.Obstacle{Local: true, Message: "this device listens only on loopback", Key: api.KeyOnlyLoopback})
+	if len(local) == 0 && s.listensOnlyOnLoopback() {
+		local = append(local, finding.ReachOnlyLoopback.Report(nil))
 	}
 	if absent, dialling := s.cfg.Node.Disconnected(); reach == share.LinkNetwork && !dialling {
-		all = append(all, describeDisconnected(absent)...)
+		far = health.DescribeDisconnected(absent)
 	}
-	if s.cfg.Node.InClosedNetwork() {
-		closed := api.Obstacle{Message: "for devices with the network key", Key: api.KeyClosed}
-		if addr := s.addrForNeighbors(); len(addr) > 0 {
-			closed.Remedy = "a device without the network key can use a code if it can dial this one: add --peer " + fault.QuoteForShell(addr[0]) + " there"
-		}
-		all = append(all, closed)
-	}
-	return all
+	return local, far
 }
 
 func (s *Server) listensOnlyOnLoopback() bool {
 	addrs := s.cfg.Node.Addrs()
-	return len(addrs) > 0 && !slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool { return !manet.IsIPLoopback(a) })
+	return len(addrs) > 0 && !health.HasNetworkAddr(addrs)
 }
 
-// listCodeObstacles is listObstacles for a code, which is also found through Mainline.
+// listCodeObstacles returns what is in the way of a code, which is also found through Mainline. It does not wait.
 func (s *Server) listCodeObstacles(reach share.LinkReach) []api.Obstacle {
-	n, all := s.cfg.Node, s.listObstacles(reach)
+	n := s.cfg.Node
+	local, far := s.examineWay(reach)
+	if n.InClosedNetwork() {
+		values := share.Values{}
+		if addr := s.addrForNeighbors(); len(addr) > 0 {
+			values["peer"] = fault.QuoteForShell(addr[0])
+		}
+		far = append(far, finding.ReachOnlyWithKey.Report(values))
+	}
 	if reach != share.LinkNetwork || !n.HasMainline() {
-		return all
+		return finding.AsObstacles(local, far)
 	}
 	status := n.Mainline()
-	f := health.JudgeMainline(status)
-	if !status.Tried || f.State == api.OK { // it may still be the way out
-		return slices.DeleteFunc(all, func(o api.Obstacle) bool { return !o.Local })
+	mainline := health.JudgeMainline(status)
+	if !status.Tried || mainline.State == OK { // it may still be the way out
+		return finding.AsObstacles(local)
 	}
-	return append(all, api.Obstacle{Message: f.Message, Remedy: f.Remedy, Key: f.Key})
+	return finding.AsObstacles(local, append(far, mainline))
 }
 
-// findShareObstacles is findObstacles for a share. It also reports a first dial that is still running, because the answer
-// to add is not corrected later.
+// findShareObstacles tests the local network, and returns what is in the way of a share. It also reports a first dial that is
+// still running, because the answer to add is not corrected later.
 func (s *Server) findShareObstacles(ctx context.Context, sh share.Share, reach share.LinkReach) []api.Obstacle {
 	if reach == "" {
 		return nil
 	}
-	all := s.findObstacles(ctx, reach)
-	if i := slices.IndexFunc(all, func(o api.Obstacle) bool { return o.Key == api.KeyClosed }); i >= 0 && sh.Scope.To != "" {
-		all = slices.Delete(all, i, i+1) // its receivers need no key
-	} else if i >= 0 {
-		all[i].Remedy = "" // that is for codes
+	s.testLAN(ctx)
+	local, far := s.examineWay(reach)
+	var closed, connecting []Finding
+	if s.cfg.Node.InClosedNetwork() && sh.Scope.To == "" { // named receivers need no key
+		closed = append(closed, finding.ReachOnlyWithKey.Report(nil))
 	}
 	if sh.Scope.LANOnly || !sh.Area.IsZero() {
-		return slices.DeleteFunc(all, func(o api.Obstacle) bool { return !o.Local && o.Key != api.KeyClosed })
+		return finding.AsObstacles(local, closed)
 	}
 	if absent, dialling := s.cfg.Node.Disconnected(); reach == share.LinkNetwork && dialling {
-		for _, o := range describeDisconnected(absent) {
-			all = append(all, api.Obstacle{Message: o.Message + " so far", Key: "reach.connecting"})
+		for _, f := range health.DescribeDisconnected(absent) {
+			connecting = append(connecting, finding.ReachConnecting.Because(finding.Cause{Text: f.Message}).Report(nil))
 		}
 	}
-	return all
-}
-
-func describeDisconnected(a node.Absent) (all []api.Obstacle) {
-	if len(a.Bootstrap) > 0 {
-		key, remedy := fault.ExplainAbsentBootstrap(a, "doctor.no_bootstrap")
-		all = append(all, api.Obstacle{Message: share.DescribeAbsent(a)[0], Remedy: remedy, Key: key})
-	}
-	if a.NoDHT {
-		all = append(all, api.Obstacle{Message: share.DescribeAbsent(node.Absent{NoDHT: true})[0], Remedy: fault.NoDHTRemedy, Key: "doctor.dht_off"})
-	} else if a.IPFS {
-		all = append(all, api.Obstacle{Message: share.DescribeAbsent(node.Absent{IPFS: true})[0], Remedy: fault.IPFSRemedy, Key: "doctor.ipfs_silent"})
-	}
-	return all
+	return finding.AsObstacles(local, far, closed, connecting)
 }
 
 const isolationHint = "no other device was seen on this network. If one runs there, its firewall may be in the way (run p2pshare doctor on it), " +
@@ -173,11 +145,12 @@ func (s *Server) addLANHint(err error, e *fault.Error) *fault.Error {
 	n := s.cfg.Node
 	if u, ok := errors.AsType[*share.UnaskedError](err); ok && u.Absent.LAN {
 		if f, blocked := s.health.ExamineBlockedLAN(time.Now().Add(-echoTestAge)); blocked {
-			return e.WithHint("%s", strings.Replace(e.Hint, fault.LANRemedy, f.Message+"\n"+f.Remedy, 1))
+			return e.WithLANRemedy(u, f.Message+"\n"+f.Remedy)
 		}
 		return e
 	}
-	if e.Kind == "not_found" && len(n.LANStatus().MainLinks()) > 0 && len(n.Neighbors()) == 0 && n.DHTPeers()+n.IPFSPeers() == 0 {
+	isAlone := len(n.Neighbors())+n.DHTPeers()+n.IPFSPeers() == 0
+	if e.Kind == fault.KindNotFound && isAlone && len(n.LANStatus().MainLinks()) > 0 {
 		if n.InClosedNetwork() {
 			return e.AddHint("no other device with the same network key was seen on this network; p2pshare config network_key shows the fingerprint of a key")
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -124,21 +125,14 @@ func (s *Server) examineReach() (findings []Finding) {
 
 // DescribeReachQuestion returns the finding that names the shares of a question, and the command that agrees to it.
 func DescribeReachQuestion(q share.ReachQuestion) Finding {
-	text, them := reachTexts[q.Cause].many, "them"
-	if q.Count == 1 {
-		text, them = reachTexts[q.Cause].one, "it"
-	}
-	return Finding{Check: "reach", Subject: "shares", State: Warn, Key: reachTexts[q.Cause].key,
-		Message: fmt.Sprintf("%d %s: %s", q.Count, text, NameSharesOf(q)), Values: share.Values{"n": q.Count, "names": NameSharesOf(q)},
-		Remedy: fmt.Sprintf("p2pshare add --extend %s shares %s %s too", q.To, them, DescribeExtension(q))}
+	return reachFindings[q.Cause].Report(share.Values{"n": q.Count, "names": NameSharesOf(q), "to": q.To, "where": DescribeExtension(q)})
 }
 
-// reachTexts has the words that follow the number of shares in the finding for a question.
-var reachTexts = map[share.ReachCause]struct{ key, one, many string }{
-	share.CauseMoved:         {"reach.moved", "share rests, because it is for another local network", "shares rest, because they are for another local network"},
-	share.CauseUnknownRouter: {"reach.unknown_router", "share rests, because no router identifies this network", "shares rest, because no router identifies this network"},
-	share.CauseSecondNetwork: {"reach.second_network", "share is not served on a second network of this device", "shares are not served on a second network of this device"},
-	share.CauseJoined:        {"reach.joined", "share is for this network only", "shares are for this network only"},
+var reachFindings = map[share.ReachCause]finding.Kind{
+	share.CauseMoved:         finding.SharesRestAfterMove,
+	share.CauseUnknownRouter: finding.SharesRestWithoutRouter,
+	share.CauseSecondNetwork: finding.SharesNotOnSecondNetwork,
+	share.CauseJoined:        finding.SharesStayAfterJoin,
 }
 
 // DescribeExtension returns where a question would take its shares.

@@ -13,16 +13,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/libp2p/go-libp2p/core/network"
-	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/folder"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
-	"github.com/p2pshare/p2pshare/cli/control/internal/health"
 	"github.com/p2pshare/p2pshare/cli/control/localfiles"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/seal"
@@ -232,38 +230,29 @@ func (l *live) phrase(t *testing.T) {
 	}
 }
 
-func TestAnswersFollowTheNetwork(t *testing.T) {
-	addrs := func(texts ...string) (all []ma.Multiaddr) {
-		for _, text := range texts {
-			all = append(all, ma.StringCast(text))
-		}
-		return all
-	}
-	const private, public = "/ip4/192.168.1.5/tcp/1", "/ip4/11.1.1.1/tcp/1" // only parsed
-	const relay = public + "/p2p/12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN/p2p-circuit"
-	far := func(connected, early bool, tested network.Reachability, texts ...string) ReachAnswer {
-		return judgeInternetReachability(farState{true, true, connected, false, early, tested, addrs(texts...)})
-	}
+func TestAnswersRepeatTheFindings(t *testing.T) {
 	for want, got := range map[string]ReachAnswer{
-		"no switched_off":     judgeLANReachability(node.LANStatus{Err: node.ErrNoLAN}, addrs(private), 0, false),
-		"no no_network":       judgeLANReachability(node.LANStatus{}, addrs("/ip4/127.0.0.1/tcp/1"), 0, false),
-		"no blocked":          judgeLANReachability(node.LANStatus{}, addrs(private), 0, true),
-		"yes listening":       judgeLANReachability(node.LANStatus{}, addrs(private), 0, false),
-		"yes seen":            judgeLANReachability(node.LANStatus{}, addrs(private), 2, true),
-		"no switched_off far": judgeInternetReachability(farState{hasDHT: true, addrs: addrs(public)}),
-		"unknown connecting":  far(false, true, network.ReachabilityUnknown, private),
-		"no no_answer":        far(false, false, network.ReachabilityUnknown, public),
-		"no no_route":         far(true, false, network.ReachabilityPrivate, private, public),
-		"yes relay":           far(true, true, network.ReachabilityPrivate, public, relay),
-		"yes direct":          far(true, true, network.ReachabilityPublic, public),
+		"no switched_off":     newNearbyAnswer(finding.LANOff.Report(nil), 0),
+		"no no_network":       newNearbyAnswer(finding.ListeningOnLoopback.Report(nil), 0),
+		"no blocked":          newNearbyAnswer(finding.MulticastNotReceived.Report(nil), 0),
+		"yes listening":       newNearbyAnswer(finding.Neighbors.Report(nil), 0),
+		"yes seen":            newNearbyAnswer(finding.Neighbors.Report(nil), 2),
+		"no switched_off far": newElsewhereAnswer(node.FarUnwanted, true),
+		"unknown connecting":  newElsewhereAnswer(node.FarNoAnswer, true),
+		"no no_answer":        newElsewhereAnswer(node.FarNoAnswer, false),
+		"no no_route":         newElsewhereAnswer(node.FarNoRoute, false),
+		"yes relay":           newElsewhereAnswer(node.FarRelay, true),
+		"yes direct":          newElsewhereAnswer(node.FarDirect, true),
 	} {
 		if strings.TrimSuffix(want, " far") != string(got.State)+" "+string(got.Why) {
 			t.Errorf("got %+v, want %s", got, want)
 		}
 	}
-	for free, want := range map[int64]DiskState{-1: DiskUnknown, 0: DiskFull, health.DiskOut: DiskLow, health.DiskLow: DiskOK} {
-		if got := judgeFreeSpace("", free).State; got != want {
-			t.Errorf("%d free bytes are %s, want %s", free, got, want)
+	for want, kind := range map[DiskState]finding.Kind{
+		DiskUnknown: finding.DiskUnknown, DiskFull: finding.DownloadsDiskFull, DiskLow: finding.DownloadsDiskLow, DiskOK: finding.DiskFree,
+	} {
+		if got := newDiskState(kind.Report(nil)); got != want {
+			t.Errorf("the disk is %s, want %s", got, want)
 		}
 	}
 }

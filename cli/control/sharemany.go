@@ -205,11 +205,7 @@ func (s *Server) awaitShareLink(ctx context.Context, sh share.Share) (link share
 	if !sh.Scope.LANOnly {
 		s.testBootstrapPeers(ctx)
 	}
-	link, reach = s.cfg.Library.LinkWhenReachable(ctx, sh)
-	if s.hasLostRelays() {
-		reach = share.LinkNetwork
-	}
-	return link, reach
+	return s.cfg.Library.LinkWhenReachable(ctx, sh)
 }
 
 // getLink answers GET /link with the link to the share that the parameter "what" names.

@@ -11,7 +11,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
@@ -252,11 +251,7 @@ func (s *Server) newReachReporter(command string, out *api.Stream) func() {
 		if time.Since(s.started) < reachSettles {
 			return
 		}
-		now := share.LinkNetwork
-		standing := s.cfg.Library.StandingOf(share.Share{Term: AddTerms{Command: command}.term()})
-		if standing != share.StandingNearby && node.Anywhere(s.cfg.Node.LinkAddrs()) {
-			now = share.LinkAnywhere
-		}
+		now := s.cfg.Library.ReachOf(share.Share{Term: AddTerms{Command: command}.term()})
 		if now != last {
 			last = now
 			s.recordReach(command, now)

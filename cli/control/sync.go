@@ -74,7 +74,7 @@ func NewSyncedDir(f share.Synced) *SyncedDir {
 func (s *Server) describeSynced(f share.Synced) *SyncedDir {
 	d := NewSyncedDir(f)
 	if f.Code != "" {
-		d.Reach, d.Flags = s.judgeCodeReach(), s.flagsToFindThisPeer()
+		d.Reach, d.Flags = s.codeReach(), s.flagsToFindThisPeer()
 		d.Obstacles = s.listCodeObstacles(d.Reach)
 	}
 	return d

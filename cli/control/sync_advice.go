@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -141,74 +142,62 @@ const absentAfter = 30 * 24 * time.Hour
 
 // examineSynced checks a synced folder.
 func examineSynced(d *SyncedDir, now time.Time) (findings []Finding) {
+	add := func(kind finding.Kind, values share.Values) {
+		findings = append(findings, kind.About(share.Escape(d.Dir)).Report(values))
+	}
 	if d.IsBlocked() {
-		findings = append(findings, d.describeBlock())
+		add(finding.SyncBlocked.Because(finding.Cause{Key: d.ProblemKey, Text: d.Problem, Remedy: d.Remedy("DIR")}), d.ProblemValues)
 	}
 	for _, device := range d.Devices {
-		findings = append(findings, d.examineDevice(device, now)...)
+		d.examineDevice(device, now, add)
 	}
-	findings = append(findings, d.examineFiles()...)
+	d.examineFiles(add)
 	if d.AlsoSyncedBy != "" {
-		findings = append(findings, d.newFinding(Warn, "doctor.sync_other_program", share.Values{"program": d.AlsoSyncedBy}, d.AlsoSyncedBy+" also syncs this folder",
-			"let only one program sync it, because each takes the other's work for changes by you"))
+		add(finding.SyncedByOtherProgram, share.Values{"program": d.AlsoSyncedBy})
 	}
 	if d.OnlyHere > 0 {
-		findings = append(findings, d.newFinding(OK, "doctor.sync_only_here", share.Values{"n": d.OnlyHere}, fmt.Sprintf("files that no other device keeps: %d", d.OnlyHere), ""))
+		add(finding.SyncFilesOnlyHere, share.Values{"n": d.OnlyHere})
 	}
 	if d.OldSize > 0 {
-		findings = append(findings, d.newFinding(OK, "doctor.sync_old", share.Values{"size_bytes": d.OldSize}, d.OldVersionsText(), ""))
+		add(finding.SyncOldVersions.Because(finding.Cause{Text: d.OldVersionsText()}), share.Values{"size_bytes": d.OldSize})
 	}
 	if d.ScanEvery > 0 {
-		findings = append(findings, d.newFinding(OK, "doctor.sync_scanned", share.Values{"n": d.ScanEvery}, d.ScanText(), ""))
+		add(finding.SyncScanned.Because(finding.Cause{Text: d.ScanText()}), share.Values{"n": d.ScanEvery})
 	}
 	return findings
 }
 
-func (d *SyncedDir) newFinding(state FindingState, key string, values share.Values, message, remedy string) Finding {
-	return Finding{Check: "sync", Subject: share.Escape(d.Dir), State: state, Message: message, Remedy: remedy, Key: key, Values: values}
-}
-
-// describeBlock returns the finding for a folder that waits or asks.
-func (d *SyncedDir) describeBlock() Finding {
-	return d.newFinding(Warn, d.ProblemKey, d.ProblemValues, d.Problem, d.Remedy("DIR"))
-}
-
-func (d *SyncedDir) examineDevice(device share.SyncedDevice, now time.Time) []Finding {
-	const askThere = "p2pshare sync on that device says what to do"
-	switch absent := now.Sub(device.Seen); {
+func (d *SyncedDir) examineDevice(device share.SyncedDevice, now time.Time, add func(finding.Kind, share.Values)) {
+	trouble := finding.Cause{Text: DeviceTrouble(device)}
+	isExpected := !d.IsIdle() && !d.Paused && !device.Paused
+	isOffline := !device.Online && !device.Seen.IsZero()
+	absent := now.Sub(device.Seen)
+	switch {
 	case device.Asks:
-		return []Finding{d.newFinding(Warn, "doctor.sync_device_asks", share.Values{"device": device.Name}, DeviceTrouble(device), askThere)}
+		add(finding.SyncDeviceAsks.Because(trouble), share.Values{"device": device.Name})
 	case device.Waits:
-		return []Finding{d.newFinding(Warn, "doctor.sync_device_waits", share.Values{"device": device.Name}, DeviceTrouble(device), askThere)}
-	case !d.IsIdle() && !d.Paused && !device.Paused && !device.Online && !device.Seen.IsZero() && absent > absentAfter:
-		days := int(absent / (24 * time.Hour))
-		return []Finding{d.newFinding(Warn, "doctor.sync_absent", share.Values{"device": device.Name, "n": days},
-			fmt.Sprintf("%s has not been here for %d days", device.Name, days), "remove it if it is gone: p2pshare sync --remove DEVICE DIR")}
+		add(finding.SyncDeviceWaits.Because(trouble), share.Values{"device": device.Name})
+	case isExpected && isOffline && absent > absentAfter:
+		add(finding.SyncDeviceAbsent, share.Values{"device": device.Name, "n": int(absent / (24 * time.Hour))})
 	}
-	return nil
 }
 
 // examineFiles reports the files that the user has to look at.
-func (d *SyncedDir) examineFiles() (findings []Finding) {
-	warn := func(key string, values share.Values, message, remedy string) {
-		findings = append(findings, d.newFinding(Warn, key, values, message, remedy))
-	}
+func (d *SyncedDir) examineFiles(add func(finding.Kind, share.Values)) {
 	if len(d.Problems) > 0 {
 		n, first := max(d.ProblemCount, int64(len(d.Problems))), d.Problems[0]
-		warn("doctor.sync_not_synced", share.Values{"n": n, "file": first.Path, "why": first.Why, "why_key": first.Key},
-			fmt.Sprintf("files that are not synced: %d; %s: %s", n, first.Path, first.Why), "p2pshare sync lists them with their causes")
+		add(finding.SyncFilesLeftOut, share.Values{"n": n, "file": first.Path, "why": first.Why, "why_key": first.Key})
 	}
 	if d.Copies > 0 {
-		warn("doctor.sync_copies", share.Values{"n": d.Copies}, fmt.Sprintf("conflict copies: %d", d.Copies), ConflictRemedy("DIR"))
+		add(finding.SyncConflicts.Because(finding.Cause{Remedy: ConflictRemedy("DIR")}), share.Values{"n": d.Copies})
 	}
 	if d.Kept > 0 {
-		warn("doctor.sync_kept", share.Values{"n": d.Kept}, fmt.Sprintf("files kept in %s: %d", oldVersionsDir, d.Kept), "p2pshare sync lists them; "+KeptRemedy)
+		add(finding.SyncFilesKept.Because(finding.Cause{Text: KeptRemedy}), share.Values{"n": d.Kept})
 	}
 	if !d.OldRemoved.IsZero() {
-		warn("doctor.sync_old_removed", nil, OldRemovedText, OldRemovedRemedy("DIR"))
+		add(finding.SyncOldRemoved.Because(finding.Cause{Text: OldRemovedText, Remedy: OldRemovedRemedy("DIR")}), nil)
 	}
 	if d.Lost > 0 {
-		warn("doctor.sync_lost", share.Values{"n": d.Lost}, fmt.Sprintf("files whose newest version no device has: %d", d.Lost), "p2pshare sync lists them; "+d.LostRemedy("DIR"))
+		add(finding.SyncFilesLost.Because(finding.Cause{Text: d.LostRemedy("DIR")}), share.Values{"n": d.Lost})
 	}
-	return findings
 }

@@ -341,7 +341,7 @@ func Of(err error) *Error {
 		}
 	case Unreachable:
 		if unasked, ok := errors.AsType[*share.UnaskedError](err); ok {
-			e.explainUnasked(unasked)
+			e.explainUnasked(unasked, LANRemedy)
 		}
 	case Ambiguous:
 		if ambiguous, ok := errors.AsType[*share.AmbiguousError](err); ok {

@@ -46,7 +46,7 @@ func ExplainAbsentBootstrap(a node.Absent, silentKey string) (key, remedy string
 }
 
 // explainUnasked gives e a remedy for each part of the network that a search could not ask, and the key of the first.
-func (e *Error) explainUnasked(u *share.UnaskedError) {
+func (e *Error) explainUnasked(u *share.UnaskedError, lanRemedy string) {
 	var hints []string
 	bootstrapKey, bootstrapRemedy := ExplainAbsentBootstrap(u.Absent, "unasked.bootstrap")
 	for _, part := range []struct {
@@ -58,7 +58,7 @@ func (e *Error) explainUnasked(u *share.UnaskedError) {
 		{u.Absent.NoDHT, "doctor.dht_off", NoDHTRemedy},
 		{u.Absent.IPFS && !u.Absent.NoDHT, "unasked.ipfs", IPFSRemedy},
 		{u.Absent.Mainline, "doctor.mainline_silent", MainlineRemedy},
-		{u.Absent.LAN, "unasked.lan", LANRemedy},
+		{u.Absent.LAN, "unasked.lan", lanRemedy},
 		{len(u.Absent.Neighbors)+len(u.Peers) > 0, "unasked", peerRemedy},
 	} {
 		if part.absent {
@@ -66,6 +66,15 @@ func (e *Error) explainUnasked(u *share.UnaskedError) {
 		}
 	}
 	e.Hint = strings.Join(hints, "\n")
+}
+
+// WithLANRemedy returns a copy of e, the error for u, with a better remedy than LANRemedy. It is for p2pshare itself, and may change.
+func (e *Error) WithLANRemedy(u *share.UnaskedError, remedy string) *Error {
+	c := *e
+	if c.Code == Unreachable { // otherwise the hint is about something else, such as a timeout
+		c.explainUnasked(u, remedy)
+	}
+	return &c
 }
 
 // AddHint returns a copy of e with one more line in its hint.

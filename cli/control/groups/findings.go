@@ -1,13 +1,12 @@
 package groups
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -21,26 +20,26 @@ func (s *Server) Examine(ctx context.Context) (findings []api.Finding) {
 }
 
 // judgeGroup returns the problems of a group, or else one finding that all is well.
-func judgeGroup(g *GroupStatus, pins weakPins) []api.Finding {
-	findings := []api.Finding{judgeQuorum(g)}
-	add := func(state api.FindingState, key, message, remedy string) {
-		findings = append(findings, api.Finding{Check: "group", Subject: share.Escape(g.Group), State: state, Key: key, Message: message, Remedy: remedy})
+func judgeGroup(g *GroupStatus, pins weakPins) (findings []api.Finding) {
+	add := func(kind finding.Kind, values share.Values) {
+		findings = append(findings, kind.About(share.Escape(g.Group)).Report(values))
 	}
+	add(judgeQuorum(g), share.Values{"up": g.VotersUp, "voters": g.Voters, "spare": g.CanLose})
 	if len(pins.lost) > 0 {
-		add(api.Fail, "group.pins_lost", "lost, with no copy on a member that is online: "+namePins(pins.lost), pins.lost[0].remedy)
+		add(finding.PinsLost.Because(namePins(pins.lost)), nil)
 	}
 	if len(pins.short) > 0 {
-		add(api.Warn, "group.pins_short", "too few copies of "+namePins(pins.short), cmp.Or(pins.short[0].remedy, "start the members that are offline"))
+		add(finding.PinsShort.Because(namePins(pins.short)), nil)
 	}
 	if pins.isUnknown {
-		add(api.Warn, "group.pins_unknown", "the leader does not answer, so the state of the pins is unknown", "run this command again in a moment")
+		add(finding.PinsUnknown, nil)
 	}
 	if g.NoAdmin {
-		add(api.Warn, "group.no_admin", "no admin is online, so members can't be invited or removed", NoAdminRemedy)
+		add(finding.GroupWithoutAdmin, nil)
 	}
 	for _, m := range g.Members {
-		if problem, remedy, key := m.DiskProblem(); problem != "" {
-			add(api.Warn, key, share.Escape(problem), remedy)
+		if kind, hasProblem := m.judgeDisk(); hasProblem {
+			add(kind, m.diskValues())
 		}
 	}
 	if len(findings) > 1 && findings[0].State == api.OK {
@@ -50,36 +49,47 @@ func judgeGroup(g *GroupStatus, pins weakPins) []api.Finding {
 }
 
 // judgeQuorum says whether a group can make changes.
-func judgeQuorum(g *GroupStatus) api.Finding {
-	f := api.Finding{Check: "group", Subject: share.Escape(g.Group), State: api.OK,
-		Message: fmt.Sprintf("%d of %d voters are up, and %d more may fail", g.VotersUp, g.Voters, g.CanLose),
-		Key:     "doctor.group", Values: share.Values{"up": g.VotersUp, "voters": g.Voters}}
+func judgeQuorum(g *GroupStatus) finding.Kind {
 	switch {
 	case g.Problem != "":
-		f.State, f.Message, f.Key = api.Fail, g.Problem, g.ProblemKey
-		f.Remedy = cmp.Or(g.Hint, "check that the members are running and reachable: p2pshare group status")
+		return finding.GroupFails.Because(finding.Cause{Key: g.ProblemKey, Text: g.Problem, Remedy: g.Hint})
 	case g.Unreachable:
-		f.State, f.Message = api.Fail, "no member responds"
-		f.Key = "doctor.group_unreachable"
-		f.Remedy = "check that the members are running and reachable: p2pshare group status"
+		return finding.GroupUnreachable
 	case g.LedElsewhere:
-		f.State, f.Message = api.Fail, LedElsewhereText
-		f.Key = "group.led_elsewhere"
-		f.Remedy = "run this command again in a moment; if the problem lasts, check the connection to the leader, and run p2pshare doctor there"
+		return finding.GroupLedElsewhere
 	case g.Leader == "" && g.VotersUp > g.Voters/2:
-		f.State, f.Message = api.Fail, fmt.Sprintf("the group has no leader, although %d of %d voters are up: it may be electing one", g.VotersUp, g.Voters)
-		f.Key = "doctor.group_electing"
-		f.Remedy = "run this command again in a moment; if the problem lasts, p2pshare group status shows the state of each member"
+		return finding.GroupElecting
 	case g.Leader == "":
-		f.State, f.Message = api.Fail, fmt.Sprintf("the group has no leader: %d of %d voters are up", g.VotersUp, g.Voters)
-		f.Key = "group.no_leader"
-		f.Remedy = "start the offline members; " + NewAddresses + "; only if a majority of the voters is permanently lost: p2pshare group recover, which removes all unreachable members from the group"
+		return finding.GroupWithoutLeader
 	case g.Voters > 1 && g.CanLose == 0:
-		f.State, f.Message = api.Warn, fmt.Sprintf("%d of %d voters are up: if one more fails, the group can't make changes", g.VotersUp, g.Voters)
-		f.Key = "doctor.group_at_risk"
-		f.Remedy = "start the offline members, or invite new ones and then remove those that are permanently lost"
+		return finding.GroupAtRisk
 	}
-	return f
+	return finding.GroupWorks
+}
+
+func (m GroupMember) judgeDisk() (_ finding.Kind, hasProblem bool) {
+	switch {
+	case m.DiskFull:
+		return finding.MemberDiskFull, true
+	case m.DiskAway:
+		return finding.MemberDiskAway, true
+	}
+	return finding.MemberDiskBroken, m.DiskBroken
+}
+
+func (m GroupMember) diskValues() share.Values {
+	return share.Values{"member": share.Escape(string(m.Peer))}
+}
+
+// DiskProblem returns what is wrong with the member's disk, and what the user can do. If nothing is wrong,
+// the results are empty.
+func (m GroupMember) DiskProblem() (problem, remedy, key string) {
+	kind, hasProblem := m.judgeDisk()
+	if !hasProblem {
+		return "", "", ""
+	}
+	f := kind.Report(m.diskValues())
+	return f.Message, f.Remedy, f.Key
 }
 
 // weakPins are some of the pins that lack replicas, and are not getting them.
@@ -91,11 +101,13 @@ type weakPins struct {
 
 type weakPin struct{ name, remedy string }
 
-func namePins(pins []weakPin) string {
-	if len(pins) == 1 {
-		return pins[0].name
+// namePins returns the name and the remedy of the first pin.
+func namePins(pins []weakPin) finding.Cause {
+	cause := finding.Cause{Text: pins[0].name, Remedy: pins[0].remedy}
+	if len(pins) > 1 {
+		cause.Text += " and other pins"
 	}
-	return pins[0].name + " and other pins"
+	return cause
 }
 
 // The leader looks at each pin to find the weak ones. So in a group with more than weakPinsCheap pins, the result is used for

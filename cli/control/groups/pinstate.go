@@ -8,6 +8,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/node/chans"
@@ -74,7 +75,7 @@ func suggestRemedy(p coord.Pin, h coord.PinHealth, anyStoresNothing bool) (text,
 }
 
 // repairDisk is the remedy on a member whose disk fails, is read-only or is not mounted.
-const repairDisk = "repair the disk with its replicas, mount it, or make it writable; replication then continues automatically"
+const repairDisk = finding.RepairDiskRemedy
 
 // anyMemberStoresNothing reports whether any member stores no replicas, as far as this peer knows.
 func anyMemberStoresNothing(ctx context.Context, cl *coord.Client) bool {

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/coord"
 )
 
@@ -67,20 +68,6 @@ type GroupMember struct {
 	Alias string `json:"alias,omitempty"` // last known name that the member gave itself; untrusted text: escape it before showing
 
 	WaitingKey string `json:"waiting_key,omitempty"` // key of Waiting, for programs that show their own messages
-}
-
-// DiskProblem returns what is wrong with the member's disk, and what the user can do. If nothing is wrong,
-// the results are empty.
-func (m GroupMember) DiskProblem() (problem, remedy, key string) {
-	switch {
-	case m.DiskFull:
-		return "the disk of " + string(m.Peer) + " is full", "free space there; replication then continues automatically", "group.disk_full"
-	case m.DiskAway:
-		return "the replica disk of " + string(m.Peer) + " is not mounted, so its replicas do not count", "mount it there", "group.disk_away"
-	case m.DiskBroken:
-		return "the replica disk of " + string(m.Peer) + " fails or is read-only, so it lacks replicas", "there, " + repairDisk, "group.disk_broken"
-	}
-	return "", "", ""
 }
 
 // groupWait is how long the members of a group may take to report their state.
@@ -191,10 +178,10 @@ func (line *GroupStatus) addWarning(key, text string) {
 }
 
 // LedElsewhereText describes a group with GroupStatus.LedElsewhere. An election can cause this for a moment.
-const LedElsewhereText = "the other members have a leader, but this device has no contact with it"
+const LedElsewhereText = finding.LedElsewhereText
 
 // TwinRemedy tells the user what to do if two machines run with the same identity.
-const TwinRemedy = "one data directory is a copy of the other: on one of the two devices, stop p2pshare, remove identity.key and the folder groups from the data directory, and start it again"
+const TwinRemedy = finding.TwinRemedy
 
 // anyVoterHasLeader reports whether a voter has answered that it has a leader. The caller knows that this peer has no leader. A
 // leader with this peer's ID counts, too, because another machine may run with the same identity.
@@ -237,7 +224,7 @@ func (line *GroupStatus) addMembers(members []coord.Member, answered map[coord.P
 }
 
 // NoAdminRemedy tells the user what to do if no admin is online.
-const NoAdminRemedy = "start an admin's device; if all admins are permanently lost, run on the leader: p2pshare group recover --key FILE, with the recovery key that group create printed"
+const NoAdminRemedy = finding.NoAdminRemedy
 
 // areAllAdminsOffline reports whether all admins are offline. The parameter admins is the number of admins in the
 // group. If some of them are not members, areAllAdminsOffline returns false, because only members were asked.
@@ -255,4 +242,4 @@ func (line *GroupStatus) areAllAdminsOffline(admins int) bool {
 
 // NewAddresses tells the user what to do if members are running but can't be reached. After a power cut, all
 // of them may have new addresses.
-const NewAddresses = "if they are running, their addresses may have changed: run p2pshare daemon --peer ADDRESS (p2pshare id prints the address there)"
+const NewAddresses = finding.NewAddressesRemedy

@@ -15,7 +15,7 @@ var layers = []struct{ in, packages string }{
 	{"cli/internal", "running sharing syncing sending grouping"},
 	{"cli/internal", "connect help service"},
 	{"cli/internal", "config console desktop human"},
-	{"cli", "control"},
+	{"cli", "control internal/finding"},
 	{"cli", "gateway"},
 	{"cli", "fault language manual page web"},
 

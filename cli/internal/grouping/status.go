@@ -8,14 +8,14 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
 )
 
 func statusCommand(con *console.Console) *cobra.Command {
@@ -43,7 +43,7 @@ func printDeviceProblems(ctx context.Context, con *console.Console, use *connect
 	}
 	st, _ := use.Status(ctx) // the list of groups has reported why the peer does not answer
 	for _, f := range st.Findings {
-		if f.Check != "group" {
+		if finding.IsAboutDevice(f) {
 			con.Printf("%s\n", human.ProblemLine(f))
 		}
 	}

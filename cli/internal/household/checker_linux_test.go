@@ -19,6 +19,11 @@ func TestCheckerFindsBrokenPromises(t *testing.T) {
 			ann.place = &place{"a café that no device can tell from home", w.home.wires}
 			w.visit(viewpoint{place: ann.place})
 		},
+		screensDisagree: func(w *world, ann *device) {
+			doctor := readDoctor(w.runUnattended(ann, "doctor"))
+			w.deleteFile(ann, "tax.pdf")
+			w.check.compareStatus(readStatus(w.runUnattended(ann, "status")), doctor)
+		},
 		notFoundUntrue: func(w *world, ann *device) {
 			ann.machine.Unplug()
 			w.typeCommand(w.addDevice("bob", w.home), "get", "tax.pdf")

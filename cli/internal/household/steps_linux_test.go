@@ -23,3 +23,19 @@ func TestRefusedFolderIsNoDelivery(t *testing.T) {
 		}
 	})
 }
+
+func TestDeletedShareIsAProblemOnEachScreen(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		defer w.switchOffAll()
+		ann := w.addDevice("ann", w.home)
+		w.writeFile(ann, "tax.pdf")
+		w.typeCommand(ann, "daemon")
+		w.typeCommand(ann, "add", "tax.pdf")
+		w.deleteSharedFile(ann)
+		counts := w.story.Counts
+		if len(w.story.Faults) > 0 || counts["comparisons with a problem"] != 1 || counts["comparisons with the web interface"] != 1 {
+			t.Errorf("faults: %v; counts: %v; want no fault, and one comparison of each kind", w.story.Faults, counts)
+		}
+	})
+}

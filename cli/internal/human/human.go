@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 )
 
 // Plural returns a number with its noun, such as "1 file" or "2 files".
@@ -49,12 +50,12 @@ func Problems(p api.Problems, shownMax int) string {
 func ProblemLine(f api.Finding) string {
 	about := ""
 	switch f.Check {
-	case "group", "disk", "sync", "follow", "watch", "catalog":
+	case finding.AreaGroup, finding.AreaDisk, finding.AreaSync, finding.AreaFollow, finding.AreaWatch, finding.AreaCatalog, finding.AreaDesktop:
 		about = f.Check + " " + f.Subject + ": "
-	case "clock":
+	case finding.AreaClock:
 		about = "clock: "
-	case "reach":
+	case finding.AreaReach:
 		return "waits    " + f.Message + "; " + f.Remedy
 	}
-	return "problem  " + about + strings.TrimPrefix(f.Message, about) + ": p2pshare doctor"
+	return "problem  " + about + f.Message + ": p2pshare doctor"
 }

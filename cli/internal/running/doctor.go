@@ -21,7 +21,7 @@ func DoctorCommand(con *console.Console) *cobra.Command {
 		Use:   "doctor",
 		Short: "Find out what keeps this device from reaching others",
 		Long: `It checks the local network with its interfaces, multicast and neighbors, the ports,
-the DHT, the NAT, the disk, the clock, watched shares, and the groups. Each problem
+the DHT, the NAT, the disk, the clock, the shares, and the groups. Each problem
 is listed with a remedy. A ? marks what was not tested. The exit code is 1 if a check
 fails.`,
 		Args: console.ExpectArgs("", 0, 0),

@@ -11,7 +11,9 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/cli/internal/service"
 	"github.com/p2pshare/p2pshare/cli/internal/syncing"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
@@ -43,6 +45,7 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 	if !st.Running {
 		st.PID = 0 // the peer ran only for this command
 	}
+	st.Findings = append(listFindings(st), service.ExamineEntries(con.IO.Env, use.Settings.Home)...)
 	if con.JSON {
 		con.EmitJSON(st)
 		return nil
@@ -78,10 +81,13 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 	}
 	ownShares := st.Shares - st.Private - st.Downloads
 	con.Printf("shares   %d, %s%s\n", ownShares, human.Size(st.Bytes-st.PrivateBytes-st.DownloadsBytes), problemCountText(st.ProblemCount))
+	if st.Halted > 0 {
+		con.Printf("         %d of them stopped, expired or held back: p2pshare ls\n", st.Halted)
+	}
 	if hello := use.Hello(); hello.PassesOn && !hello.ServesShares() {
 		con.Printf("         only the download of get --serve is served now\n")
-	} else if st.Running && ownShares > 0 && !use.Hello().ServesShares() {
-		con.Printf("         not served now; p2pshare daemon serves them\n")
+	} else if st.Running && ownShares > st.Halted && !hello.ServesShares() {
+		con.Printf("         %s\n", pausedSharesText(st.Halted))
 	}
 	if st.Downloads > 0 {
 		con.Printf("got      %s, %s, which others can't list\n", human.Plural(int(st.Downloads), "download"), human.Size(st.DownloadsBytes))
@@ -104,18 +110,31 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 	return nil
 }
 
+// listFindings returns the findings of a status, also for a daemon of version 0.1.0, which has only some fields for them.
+func listFindings(st control.Status) []control.Finding {
+	if st.Findings != nil {
+		return st.Findings
+	}
+	findings := slices.Concat(st.BootstrapChanges, st.Damaged)
+	if st.Twin != "" {
+		findings = append(findings, finding.TwinOfOldDaemon.Because(finding.Cause{Text: st.Twin}).Report(nil))
+	}
+	return findings
+}
+
 // listProblems returns the findings that have no line of their own below a folder.
 func listProblems(st control.Status) []control.Finding {
-	if st.Findings == nil { // a daemon of version 0.1.0 has only these
-		st.Findings = slices.Concat(st.BootstrapChanges, st.Damaged)
-		if st.Twin != "" {
-			st.Findings = append(st.Findings, control.Finding{Message: st.Twin})
-		}
-	}
 	waiting := slices.Concat(st.FollowedWaiting, st.SyncedProblems)
 	return slices.DeleteFunc(st.Findings, func(f control.Finding) bool {
 		return slices.ContainsFunc(waiting, func(w control.Finding) bool { return w.Subject == f.Subject && w.Key == f.Key })
 	})
+}
+
+func pausedSharesText(halted int64) string {
+	if halted > 0 {
+		return "the others are not served now; p2pshare daemon serves them"
+	}
+	return "not served now; p2pshare daemon serves them"
 }
 
 func problemCountText(n int64) string {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -28,14 +29,12 @@ func RepairEntries(env func(string) string, home string) error {
 
 // ExamineEntries returns a warning for the menus and for the autostart if their program is gone.
 func ExamineEntries(env func(string) string, home string) (findings []control.Finding) {
-	warn := func(subject, lost, remedy string) {
-		if lost != "" {
-			findings = append(findings, control.Finding{Check: "desktop", Subject: subject, State: control.Warn,
-				Message: "the program " + share.Escape(lost) + " was moved or deleted", Remedy: remedy})
-		}
+	if lost := FindMenus(env, home).findLostProgram(); lost != "" {
+		findings = append(findings, finding.MenusLost.Report(share.Values{"path": lost}))
 	}
-	warn("menus", FindMenus(env, home).findLostProgram(), "run p2pshare ui --menus=on")
-	warn("start at login", FindAutostart(env, home).findLostProgram(), "start p2pshare daemon once from the new place")
+	if lost := FindAutostart(env, home).findLostProgram(); lost != "" {
+		findings = append(findings, finding.AutostartLost.Report(share.Values{"path": lost}))
+	}
 	return findings
 }
 

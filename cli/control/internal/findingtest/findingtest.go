@@ -4,6 +4,7 @@ package findingtest
 import (
 	"encoding/json"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 
@@ -23,6 +24,9 @@ func CheckKey(t *testing.T, f api.Finding) {
 	text := englishMessages()[f.Key]
 	if text == "" || englishMessages()["check."+f.Check] == "" {
 		t.Errorf("en.json has no text or no title for %+v", f)
+	}
+	if strings.Contains(f.Message+f.Remedy, "<nil>") {
+		t.Errorf("%+v lacks a value for its English text", f)
 	}
 	for _, m := range regexp.MustCompile(`\{(\w+)`).FindAllStringSubmatch(text, -1) {
 		if f.Values[m[1]] == nil {

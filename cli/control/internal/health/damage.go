@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"io/fs"
@@ -11,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/aliases"
@@ -18,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/node"
@@ -32,13 +33,16 @@ import (
 // listenPortName is the file in which package node stores the port for other peers.
 const listenPortName = "port"
 
+// ipfsPeersName is the file in which package node stores servers of the IPFS network.
+const ipfsPeersName = "ipfs-peers.json"
+
 // Files of package health in the data directory.
 const (
 	LabelsFile = "blocked-names.json"
 	HomesFile  = "user-homes.json"
 )
 
-// lostWith says what the user misses after a file was set aside, by the name of the file.
+// lostWith says what the user misses after a file was set aside, by the name of the file. Other files get lostWithOthers.
 var lostWith = map[string]string{
 	"catalog.db":          "shares and followed folders may be missing",
 	"trust.txt":           "contacts and blocks may be missing",
@@ -51,16 +55,18 @@ var lostWith = map[string]string{
 	access.SessionsName:   "browsers have to log in again",
 	aliases.FileName:      "devices have no names until they are online again",
 	LabelsFile:            "blocked devices are listed without their names",
-	listenPortName:        "this device gets a new port, which firewall rules and saved addresses do not have",
 	node.BootstrapIDsFile: "an earlier change of a bootstrap peer's ID is no longer reported",
 	HomesFile:             "shares are not found again if your home folder has moved",
+	"networks.json":       "shares from before a change of the network key may be held back",
 }
+
+const lostWithOthers = "what p2pshare had stored in it is lost"
 
 // SetAsideDamagedLists checks the files that a peer reads only when it needs them. So the peer of a short command, such as
 // status, finds the same damage as a daemon.
 func SetAsideDamagedLists(home string) {
 	const sizeMax = 64 << 20 // at least the limit of each reader
-	for _, name := range []string{jobs.TransfersName, access.SessionsName, LabelsFile, HomesFile, node.BootstrapIDsFile} {
+	for _, name := range []string{jobs.TransfersName, access.SessionsName, LabelsFile, HomesFile, node.BootstrapIDsFile, ipfsPeersName} {
 		osfile.LoadJSON[json.RawMessage](filepath.Join(home, name), sizeMax) // findDamage reports the result
 	}
 }
@@ -73,9 +79,7 @@ func (p *Peer) findDamage() []api.Finding {
 		return findings
 	}
 	if _, err := p.Sealed.Owner(); err != nil && !errors.Is(err, sealed.ErrNoOwner) {
-		findings = append(findings, api.Finding{Check: "damage", Subject: "owner.json", State: api.Fail, Key: "doctor.sealed_owner",
-			Message: "this device can't seal files, or find sealed ones by name: " + fault.OneLine(err.Error()),
-			Remedy:  "restore that file from a backup, or delete it and run p2pshare pin --sealed with your --recovery-file"})
+		findings = append(findings, finding.SealedOwnerUnreadable.Because(quoteError(err)).Report(nil))
 	}
 	return findings
 }
@@ -88,17 +92,15 @@ func (p *Peer) examineTrustBook() (findings []api.Finding) {
 	if len(trust.Problems) == 0 {
 		return nil
 	}
-	return []api.Finding{{Check: "trust", Subject: "lines", State: api.Warn, Key: "doctor.trust_lines",
-		Message: "a part of trust.txt is ignored: " + fault.OneLine(trust.Problems[0]),
-		Remedy:  "correct or remove that line of trust.txt; p2pshare trust lists what can't be read"}}
+	return []api.Finding{finding.TrustLinesIgnored.Because(finding.Cause{Text: fault.OneLine(trust.Problems[0])}).Report(nil)}
 }
 
 // UnreadableTrustFinding returns the finding for a trust book that can't be read. This peer then does not know which
 // peers are blocked.
 func UnreadableTrustFinding(err error) api.Finding {
-	return api.Finding{Check: "trust", Subject: "blocks", State: api.Fail, Key: "doctor.trust",
-		Message: "this device refuses all uploads and downloads: " + fault.OneLine(err.Error()),
-		Remedy:  cmp.Or(fault.Of(err).Hint, "make trust.txt in the data directory readable for this device")}
+	cause := quoteError(err)
+	cause.Remedy = fault.Of(err).Hint
+	return finding.TrustUnreadable.Because(cause).Report(nil)
 }
 
 // examineActivity sets a damaged activity list aside for findSetAsideFiles, and reports one that can't be read at all.
@@ -108,29 +110,52 @@ func (p *Peer) examineActivity() []api.Finding {
 		return nil
 	}
 	at := filepath.Join(p.Home, share.ActivityFile)
-	return []api.Finding{{Check: "damage", Subject: share.ActivityFile, State: api.Warn, Key: "doctor.activity", Values: share.Values{"path": at},
-		Message: "the activity list can't be read: " + fault.OneLine(err.Error()), Remedy: "make " + share.Escape(at) + " readable, or delete it"}}
+	return []api.Finding{finding.ActivityUnreadable.About(share.ActivityFile).Because(quoteError(err)).Report(share.Values{"path": at})}
 }
 
+// folderDepthMax is the depth of the deepest folders with files of ours, such as groups/ID/snapshots.
+const folderDepthMax = 3
+
+// contentFolders have up to millions of files, which are checked by their hashes, and never set aside.
+var contentFolders = []string{"store", "cache", "listings"}
+
+// findSetAsideFiles reports each file in the data directory and its folders that osfile.SetAside has renamed.
 func findSetAsideFiles(home string) (findings []api.Finding) {
-	for _, dir := range []string{".", "followed/*"} {
-		kept, _ := fs.Glob(os.DirFS(home), path.Join(dir, "*"+osfile.DamagedMark+"*")) // the pattern is valid
-		for _, file := range kept {
-			name, _, _ := strings.Cut(path.Base(file), osfile.DamagedMark)
-			if lostWith[name] == "" {
-				continue // a file of the user
-			}
-			at := filepath.Join(home, filepath.FromSlash(file))
-			key := "doctor.set_aside"
-			if name == listenPortName {
-				key = "doctor.new_port"
-			}
-			findings = append(findings, api.Finding{Check: "damage", Subject: name, State: api.Warn, Key: key, Values: share.Values{"path": at},
-				Message: name + " was damaged, so " + lostWith[name],
-				Remedy:  "when you miss nothing any more, delete the damaged file: " + share.Escape(at)})
+	fs.WalkDir(os.DirFS(home), ".", func(file string, entry fs.DirEntry, err error) error {
+		if err != nil { // other checks report a folder that is needed, and can't be read
+			return nil
 		}
-	}
+		if original, isSetAside := cutDamagedMark(file); isSetAside {
+			findings = append(findings, describeSetAside(original, filepath.Join(home, filepath.FromSlash(file))))
+		}
+		if entry.IsDir() && (slices.Contains(contentFolders, file) || strings.Count(file, "/") >= folderDepthMax) {
+			return fs.SkipDir
+		}
+		return nil
+	})
 	return findings
+}
+
+// cutDamagedMark returns the name that a file had before it was set aside. A file of the user may have the mark, but not a time
+// behind it. For a name that is known to be ours, the mark is enough.
+func cutDamagedMark(file string) (original string, isSetAside bool) {
+	dir, name := path.Split(file)
+	name, rest, hasMark := strings.Cut(name, osfile.DamagedMark)
+	const layout = "-20060102-150405"
+	_, err := time.Parse(layout, rest[:min(len(rest), len(layout))])
+	return dir + name, hasMark && (err == nil || lostWith[name] != "")
+}
+
+func describeSetAside(original, keptAt string) api.Finding {
+	kind, subject := finding.SetAside.Because(finding.Cause{Text: lostWithOthers}), original
+	name := path.Base(original)
+	switch {
+	case original == listenPortName:
+		kind = finding.NewPort
+	case lostWith[name] != "":
+		kind, subject = finding.SetAside.Because(finding.Cause{Text: lostWith[name]}), name
+	}
+	return kind.About(share.Escape(subject)).Report(share.Values{"path": keptAt})
 }
 
 // findUnloadedSyncs reports the records of synced folders that can't be loaded. They stay in place, because they may be
@@ -139,9 +164,7 @@ func (p *Peer) findUnloadedSyncs() (findings []api.Finding) {
 	reasons := p.Library.UnloadedSyncs()
 	for _, at := range slices.Sorted(maps.Keys(reasons)) {
 		name := "synced/" + share.Escape(filepath.Base(at))
-		findings = append(findings, api.Finding{Check: "damage", Subject: name, State: api.Fail, Key: "doctor.sync_record", Values: share.Values{"path": at},
-			Message: "a folder is no longer synced, because " + name + " is damaged or unreadable (" + fault.OneLine(reasons[at].Error()) + ")",
-			Remedy:  "join the folder again with a new code from another device; or restore " + share.Escape(at) + " from a backup and restart the daemon; or delete that file"})
+		findings = append(findings, finding.SyncRecordUnreadable.About(name).Because(quoteError(reasons[at])).Report(share.Values{"path": at}))
 	}
 	return findings
 }
@@ -150,9 +173,8 @@ func (p *Peer) findUnloadedSyncs() (findings []api.Finding) {
 func (p *Peer) findSetAsideSyncFiles() (findings []api.Finding) {
 	for _, f := range p.Library.Syncing() {
 		for _, file := range f.SetAside {
-			findings = append(findings, api.Finding{Check: "damage", Subject: share.Escape(f.Dir), State: api.Warn, Key: "doctor.sync_set_aside", Values: share.Values{"path": file.Path},
-				Message: "a file about the synced folder " + share.Escape(f.Dir) + " was replaced, because " + share.Escape(file.Why),
-				Remedy:  "if no file is missing in the folder, delete " + share.Escape(file.Path)})
+			kind := finding.SyncFileSetAside.About(share.Escape(f.Dir)).Because(finding.Cause{Text: share.Escape(file.Why)})
+			findings = append(findings, kind.Report(share.Values{"path": file.Path}))
 		}
 	}
 	return findings
@@ -161,22 +183,9 @@ func (p *Peer) findSetAsideSyncFiles() (findings []api.Finding) {
 func (p *Peer) findDamagedFollowJournals() (findings []api.Finding) {
 	for _, at := range p.Library.DamagedFollowJournals() {
 		dir := share.Escape(filepath.Dir(filepath.Dir(at)))
-		findings = append(findings, api.Finding{Check: "damage", Subject: dir, State: api.Warn, Key: "doctor.follow_journal", Values: share.Values{"path": at},
-			Message: "a journal of the followed folder " + dir + " is damaged, so files from a backup may be taken for your edits",
-			Remedy:  "delete " + share.Escape(at) + "; the next update writes a new one if that is needed"})
+		findings = append(findings, finding.FollowJournalDamaged.About(dir).Report(share.Values{"path": at}))
 	}
 	return findings
-}
-
-// FindDamagedListing reports a shared directory whose listing is damaged.
-func FindDamagedListing(sh share.Share) []api.Finding {
-	if len(sh.Problems) == 0 || !sh.Problems[0].IsDamagedListing() {
-		return nil
-	}
-	dir := share.Escape(sh.Path)
-	return []api.Finding{{Check: "damage", Subject: share.Escape(string(sh.Name)), State: api.Fail, Key: "doctor.listing", Values: share.Values{"path": sh.Path},
-		Message: "nobody can download " + dir + ": " + sh.Problems[0].Why,
-		Remedy:  "add " + dir + " again with p2pshare add, and with the same flags as before"}}
 }
 
 // findDamagedGroups returns the groups whose files on this peer are damaged.
@@ -187,15 +196,9 @@ func (p *Peer) findDamagedGroups() (findings []api.Finding) {
 	for _, g := range p.Coord.Groups() {
 		if err := g.Err(); errors.Is(err, coord.ErrDamaged) || errors.Is(err, coord.ErrUnreadable) {
 			e := fault.Of(err)
-			findings = append(findings, api.Finding{Check: "group", Subject: share.Escape(g.Name()), State: api.Fail, Key: e.PlainKey(),
-				Message: "group " + share.Escape(g.Name()) + ": " + e.Message, Remedy: e.Hint})
+			kind := finding.GroupDamaged.About(share.Escape(g.Name())).Because(finding.Cause{Text: e.Message, Remedy: e.Hint})
+			findings = append(findings, kind.Report(nil))
 		}
 	}
 	return findings
-}
-
-// IsAboutDamage reports whether f is one of the findings of this file.
-func IsAboutDamage(f api.Finding) bool {
-	isDamagedGroup := f.Check == "group" && strings.HasPrefix(f.Message, "group "+f.Subject+": ")
-	return f.Check == "damage" || f.Check == "trust" || isDamagedGroup
 }

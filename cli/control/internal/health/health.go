@@ -1,7 +1,7 @@
 // Package health answers the question "is all well?" with one list of findings, which status, doctor and the web interface show.
 //
 // It checks the networks, the machine and the data directory. Groups and folders judge themselves, and the caller adds their
-// checks. Begin with Peer.Examine in this file.
+// checks. A check only chooses among the kinds that package finding declares. Begin with Peer.Examine in this file.
 package health
 
 import (
@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/node"
@@ -23,6 +25,8 @@ type Peer struct {
 	Coord    *coord.Coord  // may be nil
 	Sealed   *sealed.Index // may be nil
 	IsDaemon bool
+	// Downloads returns the absolute path of the folder for downloads, or "" if there is none.
+	Downloads func() string
 }
 
 // Effort is what a check costs.
@@ -73,3 +77,6 @@ func withoutKnown(found, known []api.Finding) []api.Finding {
 		return slices.ContainsFunc(known, func(k api.Finding) bool { return k.Check == f.Check && k.Subject == f.Subject && k.Key == f.Key })
 	})
 }
+
+// quoteError returns the unchanged text of an error as a cause.
+func quoteError(err error) finding.Cause { return finding.Cause{Text: fault.OneLine(err.Error())} }

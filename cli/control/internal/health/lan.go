@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"runtime"
 	"slices"
 	"strings"
@@ -12,7 +11,7 @@ import (
 
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/node/patience"
@@ -37,7 +36,7 @@ func (p *Peer) probeLAN(ctx context.Context) []api.Finding {
 	if n.Role() != node.RoleHelper {
 		return findings
 	}
-	isNormalForServer := func(f api.Finding) bool { return f.Key == "doctor.no_neighbors" || f.Key == "doctor.lan_off" }
+	isNormalForServer := func(f api.Finding) bool { return finding.NoNeighbors.Is(f) || finding.LANOff.Is(f) }
 	return slices.DeleteFunc(findings, isNormalForServer)
 }
 
@@ -49,11 +48,33 @@ func (p *Peer) ExamineBlockedLAN(since time.Time) (_ api.Finding, blocked bool) 
 	status := p.Node.LANStatus()
 	status.Links = status.MainLinks()
 	for _, f := range examineLAN(status, nil, since, p.listenPorts()) {
-		if f.State != api.OK && f.Subject != "neighbors" {
+		if f.State != api.OK && !finding.NoNeighbors.Is(f) && !finding.NoNeighborsOnLoopback.Is(f) {
 			return f, true
 		}
 	}
 	return api.Finding{}, false
+}
+
+// ExamineNearby returns the one finding that says whether people on the local network can reach this peer. since is the time of
+// its last discovery message.
+func (p *Peer) ExamineNearby(since time.Time) api.Finding {
+	var blocked []api.Finding
+	if f, isBlocked := p.ExamineBlockedLAN(since); isBlocked {
+		blocked = append(blocked, f)
+	}
+	return examineNearby(p.Node.LANStatus(), p.Node.Addrs(), len(p.Node.Neighbors()), blocked)
+}
+
+func examineNearby(lan node.LANStatus, addrs []ma.Multiaddr, neighbors int, blocked []api.Finding) api.Finding {
+	switch {
+	case errors.Is(lan.Err, node.ErrNoLAN):
+		return finding.LANOff.Report(nil)
+	case !HasNetworkAddr(WithoutRelayAddrs(addrs)):
+		return finding.ListeningOnLoopback.Report(nil)
+	case neighbors == 0 && len(blocked) > 0:
+		return blocked[0]
+	}
+	return finding.Neighbors.Report(share.Values{"n": neighbors})
 }
 
 // AwaitLANCondition waits until the function done returns true, but at most for LANListen.
@@ -90,32 +111,23 @@ func multicastRequiredInterfaces(s node.LANStatus) []node.LANLink {
 	return slices.DeleteFunc(slices.Clone(s.Links), func(l node.LANLink) bool { return l.V6 })
 }
 
-const portTaken = "stop the program that uses the port, or set another port on every device with --lan-port"
-
 // examineLAN checks the local network. The parameter since is the time of this peer's last discovery message.
 // If an interface works with either IPv4 or IPv6, a problem with the other one is only a warning.
 func examineLAN(s node.LANStatus, neighbors []node.Neighbor, since time.Time, listenPorts string) []api.Finding {
 	switch {
 	case errors.Is(s.Err, node.ErrNoLAN):
-		return []api.Finding{{Check: "lan", Subject: "multicast", State: api.Warn, Key: "doctor.lan_off", Message: "multicast is disabled, so devices on the local network are not found",
-			Remedy: "run p2pshare without --no-lan (no_lan in config.toml, P2PSHARE_NO_LAN)"}}
+		return []api.Finding{finding.LANOff.Report(nil)}
 	case s.Err != nil:
-		return []api.Finding{{Check: "lan", Subject: "sockets", State: api.Fail, Key: "doctor.lan_port_taken", Message: "no local network: " + fault.OneLine(s.Err.Error()),
-			Remedy: portTaken}}
+		return []api.Finding{finding.NoLANSocket.Because(quoteError(s.Err)).Report(nil)}
 	}
 	links := multicastRequiredInterfaces(s)
-	if len(links) == 0 {
-		return []api.Finding{{Check: "lan", Subject: "interfaces", State: api.Fail, Key: "doctor.no_network", Message: "no active network interface has an address that this device listens on",
-			Remedy: "connect a network, or listen on its address with --listen"}}
-	}
-	if links[0].NoCarrier {
-		return []api.Finding{{Check: "lan", Subject: "interfaces", State: api.Fail, Key: "doctor.no_network", Message: links[0].Name + " has no connection",
-			Remedy: "plug in the network cable, or connect to a Wi-Fi network"}}
-	}
-	if !slices.ContainsFunc(links, func(l node.LANLink) bool { return !l.LinkLocal() }) {
-		return []api.Finding{{Check: "lan", Subject: "addresses", State: api.Fail, Key: "doctor.link_local",
-			Message: links[0].Name + " has only an fe80:: address, which devices can't connect to",
-			Remedy:  "connect a network with a router, or give both devices an IPv4 address, such as 169.254.1.1/16 and 169.254.1.2/16"}}
+	switch {
+	case len(links) == 0:
+		return []api.Finding{finding.NoInterface.Report(nil)}
+	case links[0].NoCarrier:
+		return []api.Finding{finding.NoCarrier.Report(share.Values{"device": links[0].Name})}
+	case !slices.ContainsFunc(links, func(l node.LANLink) bool { return !l.LinkLocal() }):
+		return []api.Finding{finding.OnlyLinkLocal.Report(share.Values{"device": links[0].Name})}
 	}
 	var findings []api.Finding
 	works := map[string]bool{}
@@ -135,50 +147,34 @@ func examineLAN(s node.LANStatus, neighbors []node.Neighbor, since time.Time, li
 
 // examineInterfaceMulticast checks multicast on one interface, with either IPv4 or IPv6.
 func examineInterfaceMulticast(l node.LANLink, port int, since time.Time, listenPorts string) api.Finding {
-	family := "IPv4"
+	name := l.Name + " IPv4"
 	if l.V6 {
-		family = "IPv6"
+		name = l.Name + " IPv6"
 	}
-	f := api.Finding{Check: "lan", Subject: l.Name + " " + family, State: api.OK, Message: fmt.Sprintf("%s: multicast works", l.Addr),
-		Key: "doctor.multicast", Values: share.Values{"interface": l.Name + " " + family, "ports": fmt.Sprintf("%d-%d", port, port+16)}}
+	kind := finding.MulticastWorks
 	switch {
 	case errors.Is(l.Joined, errno.AddrInUse):
-		f.State, f.Message = api.Fail, "another program uses the port: "+fault.OneLine(l.Joined.Error())
-		f.Key = "doctor.lan_port_taken"
-		f.Remedy = portTaken
+		kind = finding.MulticastPortTaken.Because(quoteError(l.Joined))
 	case l.Joined != nil:
-		f.State, f.Message = api.Fail, "joining the multicast group on "+l.Name+" failed: "+fault.OneLine(l.Joined.Error())
-		f.Key = "doctor.no_multicast"
-		f.Remedy = "enable multicast on the interface (ip link set " + l.Name + " multicast on), and check sysctl net.ipv4.igmp_max_memberships on Linux"
+		kind = finding.MulticastNotJoined.Because(quoteError(l.Joined))
+	case isLocalNetworkDenied(l.Sent, runtime.GOOS):
+		kind = finding.MulticastDeniedByMacOS.Because(quoteError(l.Sent))
 	case l.Sent != nil:
-		f.State, f.Message = api.Fail, "sending multicast failed: "+fault.OneLine(l.Sent.Error())
-		f.Key = "doctor.multicast_blocked"
-		f.Remedy = fmt.Sprintf("a firewall on this device may block it: allow UDP to 239.192.42.42 and ff02::4242, port %d, and %s", port, firewallAdvice(l.Addr, port, listenPorts))
-		if isLocalNetworkDenied(l.Sent, runtime.GOOS) {
-			f.Remedy = "macOS must allow p2pshare in System Settings > Privacy & Security > Local Network; if it is not listed there, start the daemon as p2pshare help manual daemon describes for macOS"
-			f.Key = "doctor.macos_network"
-		}
+		kind = finding.MulticastNotSent.Because(quoteError(l.Sent))
 	case l.Echo.Before(since):
-		f.State, f.Message = api.Fail, "p2pshare does not receive its own multicast: a firewall on this device probably blocks it"
-		f.Key = "doctor.multicast_blocked"
-		f.Remedy = firewallAdvice(l.Addr, port, listenPorts)
+		kind = finding.MulticastNotReceived
 	}
-	return f
+	lastPort := port + 16
+	return kind.About(name).Report(share.Values{
+		"interface": name, "device": l.Name, "addr": l.Addr.String(), "subnet": l.Addr.Masked().String(),
+		"ports": fmt.Sprintf("%d-%d", port, lastPort), "port": port, "last_port": lastPort, "listen_ports": listenPorts,
+	})
 }
 
 // isLocalNetworkDenied reports whether err is the one that macOS 15 and later return to a program that may not use the
 // local network.
 func isLocalNetworkDenied(err error, system string) bool {
 	return system == "darwin" && errors.Is(err, errno.HostUnreach)
-}
-
-func firewallAdvice(addr netip.Prefix, port int, listenPorts string) string {
-	text := fmt.Sprintf("allow UDP ports %d-%d from the local network, for example: ufw allow proto udp from %s to any port %d:%d",
-		port, port+16, addr.Masked(), port, port+16)
-	if listenPorts != "" {
-		text += "; also allow TCP and UDP port " + listenPorts + ", where this device listens"
-	}
-	return text
 }
 
 // listenPorts returns the ports on which this peer listens, separated by commas.
@@ -196,32 +192,18 @@ func (p *Peer) listenPorts() string {
 
 func examineNeighbors(links []node.LANLink, neighbors []node.Neighbor, port int) api.Finding {
 	if len(neighbors) > 0 {
-		count := "1 neighbor"
-		if len(neighbors) > 1 {
-			count = fmt.Sprintf("%d neighbors", len(neighbors))
-		}
-		return api.Finding{Check: "lan", Subject: "neighbors", State: api.OK, Key: "doctor.neighbors", Values: share.Values{"n": len(neighbors)},
-			Message: count + "; to list them: p2pshare lan"}
+		return finding.Neighbors.Report(share.Values{"n": len(neighbors)})
 	}
-	probe := ""
-	for _, l := range links {
-		if !l.V6 && !l.Loopback {
-			probe = l.Addr.Masked().String()
-			break
-		}
-	}
-	f := api.Finding{Check: "lan", Subject: "neighbors", State: api.Warn, Key: "doctor.no_neighbors",
-		Message: "no neighbors found: there is no other device, or the network blocks multicast (guest Wi-Fi, client isolation, some switches)",
-		Remedy:  "run p2pshare daemon on another device; if it is running there, try p2pshare lan --probe " + probe + ", or connect to it with --peer IP:PORT"}
-	if probe == "" {
-		f.Message = "no neighbors found: this device has only a loopback interface, or p2pshare listens only there"
-		f.Key = "doctor.only_loopback"
-		f.Remedy = "connect a network, or run a second p2pshare on this device"
-	}
+	values := share.Values{}
 	if port != node.LANPortDefault {
-		f.Message += fmt.Sprintf("; only devices with --lan-port %d are found", port)
+		values["other_port"] = port
 	}
-	return f
+	i := slices.IndexFunc(links, func(l node.LANLink) bool { return !l.V6 && !l.Loopback })
+	if i < 0 {
+		return finding.NoNeighborsOnLoopback.Report(values)
+	}
+	values["subnet"] = links[i].Addr.Masked().String()
+	return finding.NoNeighbors.Report(values)
 }
 
 func examineNeighborClocks(neighbors []node.Neighbor) []api.Finding {
@@ -237,7 +219,5 @@ func examineNeighborClocks(neighbors []node.Neighbor) []api.Finding {
 	if median.Abs() < clockOff {
 		return nil
 	}
-	return []api.Finding{{Check: "lan", Subject: "clock", State: api.Warn, Key: "doctor.clocks_differ", Values: share.Values{"minutes": int(median.Abs().Minutes())},
-		Message: fmt.Sprintf("this device's clock and its neighbors' differ by %s", median.Abs()),
-		Remedy:  "set the clock: manifests that seem to be from the future or expired are rejected"}}
+	return []api.Finding{finding.ClocksDiffer.Report(share.Values{"minutes": int(median.Abs().Minutes()), "span": median.Abs().String()})}
 }

@@ -10,8 +10,10 @@ import (
 	"testing"
 	"time"
 
+	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/internal/findingtest"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/errno"
 )
@@ -74,6 +76,25 @@ func TestExamineLAN(t *testing.T) {
 			if (f.Remedy == "") != (f.State == api.OK) {
 				t.Errorf("%s: %q is %s, with the remedy %q", test.name, f.Subject, f.State, f.Remedy)
 			}
+		}
+	}
+}
+
+func TestExamineNearby(t *testing.T) {
+	private, loopback := []ma.Multiaddr{ma.StringCast("/ip4/192.168.1.5/tcp/1")}, []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/1")}
+	blocked := []api.Finding{finding.MulticastNotReceived.Report(nil)}
+	for name, c := range map[string]struct {
+		got  api.Finding
+		want finding.Kind
+	}{
+		"switched off":          {examineNearby(node.LANStatus{Err: node.ErrNoLAN}, private, 0, nil), finding.LANOff},
+		"no network":            {examineNearby(node.LANStatus{}, loopback, 0, nil), finding.ListeningOnLoopback},
+		"blocked":               {examineNearby(node.LANStatus{}, private, 0, blocked), finding.MulticastNotReceived},
+		"alone":                 {examineNearby(node.LANStatus{}, private, 0, nil), finding.Neighbors},
+		"seen without its echo": {examineNearby(node.LANStatus{}, private, 2, blocked), finding.Neighbors},
+	} {
+		if !c.want.Is(c.got) {
+			t.Errorf("%s: %+v, want %+v", name, c.got, c.want)
 		}
 	}
 }

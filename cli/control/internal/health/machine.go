@@ -1,71 +1,14 @@
 package health
 
 import (
-	"fmt"
 	"os"
 	"runtime/debug"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/control/groups"
-	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/cli/gateway"
-	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/share"
 )
-
-// If the disk of the data directory has fewer than DiskLow free bytes, doctor prints a warning. The catalog
-// and the logs of the groups need DiskOut bytes; less is an error.
-const (
-	DiskLow = 1 << 30
-	DiskOut = 64 << 20
-)
-
-func examineDisk(u share.Usage, home string) api.Finding {
-	f := api.Finding{Check: "disk", Subject: "home", State: api.OK, Message: gateway.SizeText(u.Free) + " free",
-		Key: "doctor.disk", Values: share.Values{"free_bytes": u.Free}}
-	switch {
-	case u.Free < 0:
-		f.Untested, f.Message = true, "the system does not report the free space"
-		f.Key = "doctor.disk_unknown"
-	case u.Free < DiskOut:
-		f.State = api.Fail
-	case u.Free < DiskLow:
-		f.State = api.Warn
-	}
-	if f.State != api.OK {
-		f.Key = "doctor.disk_low"
-		f.Remedy = "free space on the disk of " + share.Escape(home) + ", run p2pshare gc, or move the data directory and set it with --home"
-	}
-	if u.Quota > 0 && f.State == api.OK && u.Used+u.Reserved > u.Quota {
-		f.State, f.Message = api.Warn, fmt.Sprintf("the replica store uses %s, more than its quota of %s", gateway.SizeText(u.Used), gateway.SizeText(u.Quota))
-		f.Key, f.Values = "doctor.over_quota", share.Values{"used_bytes": u.Used, "quota_bytes": u.Quota}
-		f.Remedy = "raise the capacity of this member: p2pshare group set --capacity SIZE"
-	}
-	return f
-}
-
-func duplicateIdentityText(t node.Twin) string {
-	name := t.From.String()
-	if t.Alias != "" {
-		name = share.Escape(t.Alias) + " at " + name
-	}
-	return "another device runs with the same identity: " + name + ". Other devices find only one of the two"
-}
-
-func examineStoreMount(u share.Usage) []api.Finding {
-	if u.NotMounted == nil {
-		return nil
-	}
-	told := fault.Of(u.NotMounted)
-	return []api.Finding{{Check: "disk", Subject: "store", State: api.Fail, Key: "doctor.store_away", Message: "this device's replicas do not count: " + told.Message, Remedy: told.Hint}}
-}
-
-func (p *Peer) examineDisks() []api.Finding {
-	usage := p.Library.Usage()
-	usage.Free = share.FreeSpace(p.Home) // the replica store may be on another disk
-	return append(examineStoreMount(usage), examineDisk(usage, p.Home))
-}
 
 // findTwin is the only check that advises deleting an identity, because it has seen the other machine.
 func (p *Peer) findTwin() []api.Finding {
@@ -73,7 +16,7 @@ func (p *Peer) findTwin() []api.Finding {
 	if !seen {
 		return nil
 	}
-	return []api.Finding{{Check: "identity", Subject: "lan", State: api.Fail, Key: "doctor.twin", Message: duplicateIdentityText(twin), Remedy: groups.TwinRemedy}}
+	return []api.Finding{finding.Twin.Report(share.Values{"alias": share.Escape(twin.Alias), "addr": twin.From.String()})}
 }
 
 func (p *Peer) examineClock() []api.Finding {
@@ -87,10 +30,8 @@ func examineOwnClock(now, knownPast time.Time) []api.Finding {
 	if behind < clockOff {
 		return nil
 	}
-	return []api.Finding{{Check: "clock", Subject: "this device's", State: api.Warn, Key: "doctor.clock_behind",
-		Message: fmt.Sprintf("it shows %s, and it was %s before: it is behind by %s at least",
-			now.Local().Format(time.DateTime), knownPast.Local().Format(time.DateTime), behind),
-		Remedy: "set the clock: manifests that seem to be from the future or expired are rejected"}}
+	values := share.Values{"now": now.Local().Format(time.DateTime), "past": knownPast.Local().Format(time.DateTime), "span": behind.String()}
+	return []api.Finding{finding.ClockBehind.Report(values)}
 }
 
 // latestKnownPastTime returns a time that has certainly passed, whatever this machine's clock shows: the time of the

@@ -49,6 +49,8 @@ func TestCheckup(t *testing.T) {
 		"disk, unknown":     {examineDisk(share.Usage{Free: -1}, "/home"), api.OK},
 		"disk, low":         {examineDisk(share.Usage{Free: 500 << 20}, "/home"), api.Warn},
 		"disk, full":        {examineDisk(share.Usage{Free: 1 << 20}, "/home"), api.Fail},
+		"disk, just enough": {examineDisk(share.Usage{Free: diskLow}, "/home"), api.OK},
+		"disk, nearly full": {examineDisk(share.Usage{Free: diskOut}, "/home"), api.Warn},
 		"disk, over quota":  {examineDisk(share.Usage{Free: 5 << 30, Used: 2 << 20, Quota: 1 << 20}, "/home"), api.Warn},
 	} {
 		if row.got.State != row.want || row.got.Message == "" {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -21,15 +22,14 @@ const missingMark = ".missing"
 type MissingFile struct {
 	Message string // what the user loses with it
 
-	name, key string
-	later     []string // files that a peer creates only after this one
+	name  string
+	kind  finding.Kind
+	later []string // files that a peer creates only after this one
 }
 
 var neededFiles = []MissingFile{
-	{"identity.key was missing, so this device has a new identity, which other devices, groups and synced folders do not know",
-		"identity.key", "doctor.new_identity", []string{"catalog.db"}},
-	{"catalog.db was missing, so all shares and followed folders have to be added again",
-		"catalog.db", "doctor.new_catalog", []string{listenPortName, "listings"}},
+	{name: "identity.key", kind: finding.NewIdentity, later: []string{"catalog.db"}},
+	{name: "catalog.db", kind: finding.NewCatalog, later: []string{listenPortName, "listings"}},
 }
 
 // FindMissingFiles returns the files that a data directory has lost. Call it before the peer is opened. It returns nothing
@@ -41,6 +41,7 @@ func FindMissingFiles(home string) (missing []MissingFile) {
 	}
 	for _, f := range neededFiles {
 		if slices.ContainsFunc(f.later, exists) && !exists(f.name) {
+			f.Message = f.kind.Report(nil).Message
 			missing = append(missing, f)
 		}
 	}
@@ -56,9 +57,7 @@ func findMissingNotes(home string) (findings []api.Finding) {
 	for _, f := range neededFiles {
 		notes, _ := fs.Glob(os.DirFS(home), f.name+missingMark+"*") // the pattern is valid
 		for _, note := range notes {
-			at := filepath.Join(home, note)
-			findings = append(findings, api.Finding{Check: "damage", Subject: f.name, State: api.Warn, Key: f.key, Values: share.Values{"path": at}, Message: f.Message,
-				Remedy: "unless you wanted this, stop the daemon and restore " + f.name + " from a backup; in either case, delete the note " + share.Escape(at)})
+			findings = append(findings, f.kind.Report(share.Values{"path": filepath.Join(home, note)}))
 		}
 	}
 	return findings

@@ -1,0 +1,63 @@
+package finding
+
+import (
+	"github.com/p2pshare/p2pshare/cli/control/api"
+)
+
+// Texts that package groups also uses outside findings.
+const (
+	LedElsewhereText   = "the other members have a leader, but this device has no contact with it"
+	NoAdminRemedy      = "start an admin's device; if all admins are permanently lost, run on the leader: p2pshare group recover --key FILE, with the recovery key that group create printed"
+	NewAddressesRemedy = "if they are running, their addresses may have changed: run p2pshare daemon --peer ADDRESS (p2pshare id prints the address there)"
+	RepairDiskRemedy   = "repair the disk with its replicas, mount it, or make it writable; replication then continues automatically"
+)
+
+const checkMembersRemedy = "check that the members are running and reachable: p2pshare group status"
+
+// Whether a group can make changes.
+var (
+	GroupWorks = declare(Kind{area: AreaGroup, key: "doctor.group", weight: api.OK,
+		text: "{up} of {voters} voters are up, and {spare} more may fail"})
+	GroupFails = declare(Kind{area: AreaGroup, weight: api.Fail,
+		text:   "{cause}",
+		remedy: checkMembersRemedy})
+	GroupUnreachable = declare(Kind{area: AreaGroup, key: "doctor.group_unreachable", weight: api.Fail,
+		text:   "no member responds",
+		remedy: checkMembersRemedy})
+	GroupLedElsewhere = declare(Kind{area: AreaGroup, key: "group.led_elsewhere", weight: api.Fail,
+		text:   LedElsewhereText,
+		remedy: "run this command again in a moment; if the problem lasts, check the connection to the leader, and run p2pshare doctor there"})
+	GroupElecting = declare(Kind{area: AreaGroup, key: "doctor.group_electing", weight: api.Fail,
+		text:   "the group has no leader, although {up} of {voters} voters are up: it may be electing one",
+		remedy: "run this command again in a moment; if the problem lasts, p2pshare group status shows the state of each member"})
+	GroupWithoutLeader = declare(Kind{area: AreaGroup, key: "group.no_leader", weight: api.Fail,
+		text:   "the group has no leader: {up} of {voters} voters are up",
+		remedy: "start the offline members; " + NewAddressesRemedy + "; only if a majority of the voters is permanently lost: p2pshare group recover, which removes all unreachable members from the group"})
+	GroupAtRisk = declare(Kind{area: AreaGroup, key: "doctor.group_at_risk", weight: api.Warn,
+		text:   "{up} of {voters} voters are up: if one more fails, the group can't make changes",
+		remedy: "start the offline members, or invite new ones and then remove those that are permanently lost"})
+	GroupWithoutAdmin = declare(Kind{area: AreaGroup, key: "group.no_admin", weight: api.Warn,
+		text:   "no admin is online, so members can't be invited or removed",
+		remedy: NoAdminRemedy})
+)
+
+// The pins of a group, and the disks of its members.
+var (
+	PinsLost = declare(Kind{area: AreaGroup, key: "group.pins_lost", weight: api.Fail,
+		text: "lost, with no copy on a member that is online: {cause}"})
+	PinsShort = declare(Kind{area: AreaGroup, key: "group.pins_short", weight: api.Warn,
+		text:   "too few copies of {cause}",
+		remedy: "start the members that are offline"})
+	PinsUnknown = declare(Kind{area: AreaGroup, key: "group.pins_unknown", weight: api.Warn,
+		text:   "the leader does not answer, so the state of the pins is unknown",
+		remedy: "run this command again in a moment"})
+	MemberDiskFull = declare(Kind{area: AreaGroup, key: "group.disk_full", weight: api.Warn,
+		text:   "the disk of {member} is full",
+		remedy: "free space there; replication then continues automatically"})
+	MemberDiskAway = declare(Kind{area: AreaGroup, key: "group.disk_away", weight: api.Warn,
+		text:   "the replica disk of {member} is not mounted, so its replicas do not count",
+		remedy: "mount it there"})
+	MemberDiskBroken = declare(Kind{area: AreaGroup, key: "group.disk_broken", weight: api.Warn,
+		text:   "the replica disk of {member} fails or is read-only, so it lacks replicas",
+		remedy: "there, " + RepairDiskRemedy})
+)

@@ -1,0 +1,93 @@
+package node
+
+import (
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/network"
+	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+)
+
+// FarReach says whether peers on other networks can reach this one. It is for p2pshare itself, and may change.
+type FarReach struct {
+	Way    FarWay // how they find and dial this peer without knowing its address, or why they can't
+	ByCode bool   // they find it by the code of an offer
+	ByLink bool   // they can dial an address in its links
+}
+
+// FarWay is the way from other networks to this peer, or the reason why there is none. It is for p2pshare itself, and may change.
+type FarWay int
+
+const (
+	FarNoDHT    FarWay = iota // Config.NoDHT is set
+	FarUnwanted               // this peer uses neither a public network nor bootstrap peers
+	FarNoAnswer               // no server of a DHT answers
+	FarNoRoute                // others can find this peer, but it has no address that they can dial
+	FarMainline               // only with a code, or as a known device
+	FarRelay                  // this peer has a place at a relay
+	FarDirect                 // this peer has a public address
+)
+
+// FarReach returns what this peer knows now. It sends nothing. It is for p2pshare itself, and may change.
+func (n *Node) FarReach() FarReach {
+	mainline := n.Mainline()
+	absent, _ := n.Disconnected() // a first attempt that still runs has brought no relay either
+	return judgeFarReach(farFacts{
+		hasDHT:           n.HasDHT(),
+		isWanted:         n.HasIPFS() || n.HasMainline() || n.BootstrapPeers() > 0,
+		isInIPFS:         n.IPFSPeers() > 0,
+		isInOwnDHT:       n.BootstrapPeers() > 0 && n.DHTPeers() > 0,
+		meetsInMainline:  mainline.Nodes > 0 && !mainline.IsStrict,
+		hasLostBootstrap: len(absent.Bootstrap) > 0 && n.DHTPeers()+n.IPFSPeers() == 0,
+		tested:           n.Reachability(),
+		addrs:            n.Addrs(),
+		linkAddrs:        n.LinkAddrs(),
+	})
+}
+
+// farFacts is what a peer knows about its connection to other networks.
+type farFacts struct {
+	hasDHT           bool
+	isWanted         bool // it uses a public network or bootstrap peers
+	isInIPFS         bool // a server of the IPFS network answers
+	isInOwnDHT       bool // it has bootstrap peers, and a member of their DHT answers
+	meetsInMainline  bool // codes and known devices work through Mainline
+	hasLostBootstrap bool // its addresses may still name the bootstrap peers as relays for a moment
+	tested           network.Reachability
+	addrs, linkAddrs []ma.Multiaddr
+}
+
+func judgeFarReach(f farFacts) FarReach {
+	return FarReach{
+		Way:    f.findWay(),
+		ByCode: f.meetsInMainline || f.isInIPFS || f.isInOwnDHT && Anywhere(f.addrs),
+		ByLink: canBeDialedDirectly(f.linkAddrs) || canBeDialedAtRelay(f.linkAddrs) && !f.hasLostBootstrap,
+	}
+}
+
+func (f farFacts) findWay() FarWay {
+	isFound := f.isInIPFS || f.isInOwnDHT
+	switch {
+	case !f.hasDHT:
+		return FarNoDHT
+	case !f.isWanted:
+		return FarUnwanted
+	case isFound && canBeDialedDirectly(f.addrs) && f.tested != network.ReachabilityPrivate:
+		return FarDirect
+	case isFound && canBeDialedAtRelay(f.addrs):
+		return FarRelay
+	case f.meetsInMainline:
+		return FarMainline
+	case isFound:
+		return FarNoRoute
+	}
+	return FarNoAnswer
+}
+
+func canBeDialedDirectly(addrs []ma.Multiaddr) bool {
+	return Anywhere(slices.DeleteFunc(slices.Clone(addrs), netaddr.Relayed))
+}
+
+func canBeDialedAtRelay(addrs []ma.Multiaddr) bool {
+	return Anywhere(slices.DeleteFunc(slices.Clone(addrs), func(a ma.Multiaddr) bool { return !netaddr.Relayed(a) }))
+}
