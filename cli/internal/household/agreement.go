@@ -79,7 +79,8 @@ func (w *world) askIfAllIsWell(d *device) bool {
 	doctor := readDoctor(w.runUnattended(d, "doctor"))
 	web, hasWeb := w.openWebInterface(d)
 	status := readStatus(w.runUnattended(d, "status"))
-	if before.countsProblems != status.countsProblems || !slices.Equal(before.problems, status.problems) {
+	hasChanged := before.countsProblems != status.countsProblems || !slices.Equal(before.problems, status.problems)
+	if hasChanged || doctor.command.exit == exitRefused { // doctor refuses a peer that runs with earlier settings
 		return true
 	}
 	w.story.Counts["comparisons of status and doctor"]++

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -79,16 +81,7 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 	for _, f := range listProblems(st) {
 		con.Printf("%s\n", human.ProblemLine(f))
 	}
-	ownShares := st.Shares - st.Private - st.Downloads
-	con.Printf("shares   %d, %s%s\n", ownShares, human.Size(st.Bytes-st.PrivateBytes-st.DownloadsBytes), problemCountText(st.ProblemCount))
-	if st.Halted > 0 {
-		con.Printf("         %d of them stopped, expired or held back: p2pshare ls\n", st.Halted)
-	}
-	if hello := use.Hello(); hello.PassesOn && !hello.ServesShares() {
-		con.Printf("         only the download of get --serve is served now\n")
-	} else if st.Running && ownShares > st.Halted && !hello.ServesShares() {
-		con.Printf("         %s\n", pausedSharesText(st.Halted))
-	}
+	printOwnShares(con, st, use.Hello())
 	if st.Downloads > 0 {
 		con.Printf("got      %s, %s, which others can't list\n", human.Plural(int(st.Downloads), "download"), human.Size(st.DownloadsBytes))
 	}
@@ -108,6 +101,25 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 	con.Printf("home     %s\n", share.Escape(st.Home))
 	con.Printf("version  %s\n", st.Version)
 	return nil
+}
+
+func printOwnShares(con *console.Console, st control.Status, hello api.Hello) {
+	own := st.Shares - st.Private - st.Downloads
+	con.Printf("shares   %d, %s%s\n", own, human.Size(st.Bytes-st.PrivateBytes-st.DownloadsBytes), problemCountText(st.ProblemCount))
+	if halted := haltedSharesText(st); halted != "" {
+		con.Printf("         of these, %s: p2pshare ls\n", halted)
+	}
+	servable := own - st.Expired - st.HeldBack // by a daemon
+	switch {
+	case hello.ServesShares():
+	case hello.PassesOn:
+		con.Printf("         only the download of get --serve is served now\n")
+	case !st.Running || servable == 0:
+	case servable == own:
+		con.Printf("         not served now; p2pshare daemon serves them\n")
+	default:
+		con.Printf("         not served now; p2pshare daemon serves %d of them\n", servable)
+	}
 }
 
 // listFindings returns the findings of a status, also for a daemon of version 0.1.0, which has only some fields for them.
@@ -130,11 +142,18 @@ func listProblems(st control.Status) []control.Finding {
 	})
 }
 
-func pausedSharesText(halted int64) string {
-	if halted > 0 {
-		return "the others are not served now; p2pshare daemon serves them"
+// haltedSharesText counts the shares that are not served for a reason of their own.
+func haltedSharesText(st control.Status) string {
+	var parts []string
+	add := func(n int64, state string) {
+		if n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", n, state))
+		}
 	}
-	return "not served now; p2pshare daemon serves them"
+	add(st.Stopped, "stopped")
+	add(st.Expired, "expired")
+	add(st.HeldBack, "held back")
+	return strings.Join(parts, ", ")
 }
 
 func problemCountText(n int64) string {

@@ -34,7 +34,7 @@ func (s *Shares) Add(sh share.Share, standing share.Standing, watch finding.Caus
 		s.single = append(s.single, finding.DamagedListing.About(name).Because(finding.Cause{Text: sh.Problems[0].Why}).Report(atPath))
 		return
 	}
-	if sh.Scope.ByID || IsHalted(standing) { // a pin has a state of its own
+	if sh.Scope.ByID || isHalted(standing) { // a pin has a state of its own
 		return
 	}
 	s.incomplete.add(name, sh.ProblemCount)
@@ -48,8 +48,8 @@ func (s *Shares) Add(sh share.Share, standing share.Standing, watch finding.Caus
 	}
 }
 
-// IsHalted reports whether a share is not served, even by a daemon, until the user adds it again. Its files then don't matter.
-func IsHalted(s share.Standing) bool {
+// isHalted reports whether a share would not be served even if its files were intact.
+func isHalted(s share.Standing) bool {
 	return s == share.StandingStopped || s == share.StandingExpired || s == share.StandingHeldBack
 }
 
