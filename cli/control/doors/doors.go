@@ -75,6 +75,8 @@ type Server struct {
 	mu    sync.Mutex            // guards the fields below, and the doors
 	doors []*door               // oldest first
 	pages map[string]pageReport // by the ID of the tab
+
+	seenUntil time.Time // see SeenUntil
 }
 
 type door struct {

@@ -83,3 +83,14 @@ func TestOvertakenReportIsIgnored(t *testing.T) {
 		}
 	}
 }
+
+func TestLateReportOfAClosedPageConfirmsOnlyItsOwnTime(t *testing.T) {
+	var s Server
+	closed := time.Now().Add(-time.Second).Truncate(time.Millisecond)
+	s.rememberReport(PresenceRequest{Page: "tab", Number: 1, Visible: true, At: closed.Add(-time.Second).UnixMilli()})
+	s.rememberReport(PresenceRequest{Page: "tab", Number: 2, At: closed.UnixMilli()})
+	s.rememberReport(PresenceRequest{Page: "hidden tab", Number: 1})
+	if got := s.SeenUntil(); !got.Equal(closed) {
+		t.Errorf("SeenUntil = %v, want %v", got, closed)
+	}
+}

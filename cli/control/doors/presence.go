@@ -20,6 +20,9 @@ type PresenceRequest struct {
 	Page    string `json:"page"`             // random ID of the tab, at most 64 bytes
 	Visible bool   `json:"visible"`          // true: the user can see the tab; this counts for 25 seconds
 	Number  int    `json:"number,omitempty"` // counts the tab's reports; one that a later report has overtaken is ignored
+
+	// Unix milliseconds at which the tab has made the report; 0: when it arrives. The tab runs on the same machine.
+	At int64 `json:"at_ms,omitempty"`
 }
 
 // pageReport is the newest report of a page.
@@ -52,9 +55,25 @@ func (s *Server) rememberReport(req PresenceRequest) {
 	s.forgetSilentPages()
 	last, isKnown := s.pages[req.Page]
 	fits := isKnown || len(s.pages) < pagesMax && len(req.Page) <= pageIDMax
-	if fits && req.Number >= last.Number {
-		s.pages[req.Page] = pageReport{req, time.Now()}
+	if !fits || req.Number < last.Number {
+		return
 	}
+	s.pages[req.Page] = pageReport{req, time.Now()}
+	made := time.Now()
+	if req.At != 0 && req.At < made.UnixMilli() {
+		made = time.UnixMilli(req.At)
+	}
+	if (req.Visible || last.Visible) && made.After(s.seenUntil) {
+		s.seenUntil = made
+	}
+}
+
+// SeenUntil returns the last time at which a page was certainly visible. A page that counts as visible may have been closed
+// since, or may have crashed.
+func (s *Server) SeenUntil() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.seenUntil
 }
 
 // WantsNotifications reports whether notifications are switched on, and no page is visible on this machine.

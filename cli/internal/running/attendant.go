@@ -105,12 +105,19 @@ func (a *attendant) updateTray(all []notice) {
 	}
 }
 
+// pageReportWait is the pause between two looks while a page counts as visible, and has not confirmed that since a notice.
+const pageReportWait = time.Second
+
 // notifyOfNews shows one notification for all new notices, or returns how long they have to wait.
 func (a *attendant) notifyOfNews(all []notice) (wait time.Duration) {
 	pages := &a.use.Own.Control.Doors
-	if !pages.WantsNotifications() {
+	if pages.Muted.Load() {
 		a.filter.markKnown(all)
 		return 0
+	}
+	hasUnseen := a.filter.markSeen(all, pages.SeenUntil(), time.Now())
+	if hasUnseen && !pages.WantsNotifications() {
+		return pageReportWait
 	}
 	news, wait := a.filter.pickNews(all, time.Now())
 	if len(news) == 0 {

@@ -99,6 +99,26 @@ const (
 type noticeFilter struct {
 	known  map[string]bool
 	rested time.Time // from when on a whole burst is allowed again
+
+	unseenSince map[string]time.Time // when the other notices have appeared
+}
+
+// markSeen makes the notices known that appeared while a page was visible, which was until seenUntil. It reports whether
+// there are others.
+func (f *noticeFilter) markSeen(all []notice, seenUntil, now time.Time) (hasUnseen bool) {
+	var seen []notice
+	unseenSince := map[string]time.Time{}
+	for _, n := range all {
+		since := cmp.Or(f.unseenSince[n.id], now)
+		if f.known[n.id] || since.Before(seenUntil) {
+			seen = append(seen, n)
+		} else {
+			unseenSince[n.id] = since
+		}
+	}
+	f.markKnown(seen)
+	f.unseenSince = unseenSince
+	return len(unseenSince) > 0
 }
 
 // markKnown makes these notices the ones that do not pass.

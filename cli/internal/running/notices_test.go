@@ -30,3 +30,15 @@ func TestNameInANoticeIsOneShortLine(t *testing.T) {
 		t.Errorf("the name is %q", got)
 	}
 }
+
+func TestNoticeAfterTheLastLookAtAPageIsNotLost(t *testing.T) {
+	var f noticeFilter
+	start, seen, unseen := time.Now(), notice{id: "seen"}, notice{id: "unseen"}
+	f.markSeen([]notice{seen}, start, start.Add(1*time.Second))
+	f.markSeen([]notice{seen, unseen}, start, start.Add(3*time.Second))
+	closed, now := start.Add(2*time.Second), start.Add(4*time.Second) // the page's report arrives late
+	f.markSeen([]notice{seen, unseen}, closed, now)
+	if news, _ := f.pickNews([]notice{seen, unseen}, now); len(news) != 1 || news[0] != unseen {
+		t.Errorf("the news are %+v, want only the later notice", news)
+	}
+}

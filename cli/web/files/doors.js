@@ -36,7 +36,7 @@ export async function start() {
 export async function reportPresence() {
   const headers = { 'Content-Type': 'application/json', Authorization: authorization() }
   isReportedVisible = !document.hidden
-  const body = JSON.stringify({ page, visible: isReportedVisible, number: ++reportCount })
+  const body = JSON.stringify({ page, visible: isReportedVisible, number: ++reportCount, at_ms: Date.now() })
   daemonNotifies = await fetch('/api/v1/presence', { method: 'POST', headers, body, keepalive: true })
     .then(async answer => !!(await answer.json()).notifies)
     .catch(() => false) // the page reports again when it has reconnected
