@@ -13,6 +13,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
@@ -114,9 +115,13 @@ func (ss *SourceSet) startDialingPeer(ctx context.Context, p peer.AddrInfo, neig
 	if neighbor {
 		d, where = &ss.lanDials, report.FoundLAN
 	}
-	if ss.closed || ss.seen[p.ID] && !ss.hasNewAddr(p) || d.tried == TriedMax {
+	// A device has no listener for a moment if one command ends, and another one takes over its peer.
+	isBack := neighbor && slices.Contains(ss.refusing, p.ID)
+	isNews := !ss.seen[p.ID] || ss.hasNewAddr(p) || isBack
+	if ss.closed || !isNews || d.tried == TriedMax {
 		return
 	}
+	ss.refusing = slices.DeleteFunc(ss.refusing, func(id peer.ID) bool { return id == p.ID })
 	ss.seen[p.ID] = true
 	ss.addrsOf[p.ID] = append(ss.addrsOf[p.ID], p.Addrs...)
 	ss.Trail.Found(p, where)
@@ -260,6 +265,9 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 		return nil, nil
 	}
 	if err != nil {
+		if errors.Is(err, errno.ConnRefused) && !wasUseful {
+			ss.refusing = append(ss.refusing, p.ID)
+		}
 		ss.failedDials++
 		ss.dialErr = report.Worse(ss.dialErr, fmt.Errorf("%s: %w", p.ID, err))
 		switch {
