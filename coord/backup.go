@@ -390,3 +390,12 @@ func chooseEpochSigningKey(f record.File, recovery ed25519.PrivateKey, own crypt
 	}
 	return record.SigningKey(recovery)
 }
+
+// IsRecoveryKey reports whether seed is that of the recovery key of a group in which this peer is a member; see
+// share.Config.IsKey.
+func (c *Coord) IsRecoveryKey(seed [32]byte) bool {
+	return slices.ContainsFunc(c.Groups(), func(g *Group) bool {
+		founded, err := record.OpenFounding(g.groupFile().Record)
+		return err == nil && founded.Recovery == pinset.Key(ed25519.NewKeyFromSeed(seed[:]).Public().(ed25519.PublicKey))
+	})
+}

@@ -410,6 +410,9 @@ func Start(ctx context.Context, n node.Config, l share.Config, c Config) (*share
 	if l.IsPinnedWith == nil {
 		l.IsPinnedWith = func(p peer.ID, id content.ID) bool { return groups.IsPinnedWith(p, id) }
 	}
+	if l.IsKey == nil {
+		l.IsKey = func(seed [32]byte) bool { return groups.IsRecoveryKey(seed) }
+	}
 	p, err := share.Start(ctx, n, l, func(n *node.Node, library *share.Library) (share.Part, error) {
 		if c.Store == nil {
 			c.Store = library

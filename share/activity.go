@@ -79,9 +79,12 @@ func (c *changeCounter) count(next <-chan struct{}) int64 {
 }
 
 // ClearActivity empties the activity list, and erases the messages of ended offers, except received ones that may be unread.
-// It changes neither files nor the histories of synced folders.
+// It also forgets the results of searches. It changes neither files nor the histories of synced folders.
 func (l *Library) ClearActivity() error {
-	return callIfOpen(l, func() error { return errors.Join(l.activity.Clear(), l.offers.EraseEndedTexts()) })
+	return callIfOpen(l, func() error {
+		l.words.ForgetShown()
+		return errors.Join(l.activity.Clear(), l.offers.EraseEndedTexts())
+	})
 }
 
 // RemoveActivity removes the row with this ID from the activity list, and erases its message from the ended offers.

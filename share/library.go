@@ -89,11 +89,14 @@ func (l *Library) ListPage(ctx context.Context, o ListOptions) iter.Seq2[report.
 
 // Lookup returns the shares with the given path, ID, link, name or short ID. A path must be absolute. It returns
 // ErrNotShared if there is none.
-func (l *Library) Lookup(what string) ([]report.Share, error) {
+func (l *Library) Lookup(what string) ([]report.Share, error) { return l.LookupTyped(what, "") }
+
+// LookupTyped is like Lookup, but the text may also be a relative path; see InterpretOptions.AsLocalPath.
+func (l *Library) LookupTyped(text, asLocalPath string) ([]report.Share, error) {
 	if err := l.life.Err(); err != nil {
 		return nil, err
 	}
-	records, err := l.catalog.Lookup(what)
+	records, err := l.words.FindOwn(text, asLocalPath)
 	shares := make([]report.Share, 0, len(records))
 	for _, r := range records {
 		shares = append(shares, r.Share)
@@ -121,7 +124,7 @@ func (l *Library) Remove(ctx context.Context, what string) (_ []report.Share, er
 		return nil, err
 	}
 	defer end(&err)
-	records, err := l.catalog.Lookup(what)
+	records, err := l.words.FindOwn(what, "")
 	if err != nil {
 		return nil, err
 	}

@@ -144,12 +144,3 @@ func (p *Peer) Share(ctx context.Context, path string, o AddOptions) (names.Link
 	p.Announce(ctx, s)
 	return p.Link(s), nil
 }
-
-// Download is like Get, but takes a text: a link, a content ID or a name.
-func (p *Peer) Download(ctx context.Context, what string, o GetOptions) (Got, error) {
-	w, err := names.ParseWhat(what)
-	if err != nil {
-		return Got{}, err
-	}
-	return p.Get(ctx, w, o)
-}

@@ -81,7 +81,7 @@ func (l *Library) ReadDir(ctx context.Context, w names.What, o OpenOptions) iter
 
 // Entries is like ReadDir, but if w is a file, it yields that file. It leaves the trust book unchanged.
 func (l *Library) Entries(ctx context.Context, w names.What, o FindOptions) iter.Seq2[names.Entry, error] {
-	return l.opener.Entries(ctx, w, resolve.FindOptions(o))
+	return l.opener.Entries(ctx, w, resolve.FindOptions(o), l.words.RememberListed)
 }
 
 // ReadMeant is like ReadDir, but for a directory that Look has returned.

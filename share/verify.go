@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"path/filepath"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -59,7 +60,7 @@ func (l *Library) Verify(ctx context.Context, what string, o VerifyOptions, foun
 	}
 	shares := l.catalog.Shares()
 	if what != "" {
-		shares = l.catalog.FindShares(what)
+		shares = l.findSharesOrNone(what)
 	}
 	for r, err := range shares {
 		if err != nil {
@@ -153,4 +154,20 @@ func (l *Library) locateSynced(what string) (found []synced.Handle) {
 		}
 	}
 	return found
+}
+
+// findSharesOrNone yields nothing if there is no such share, because the text may mean a replica or a synced folder.
+func (l *Library) findSharesOrNone(what string) iter.Seq2[catalog.Record, error] {
+	return func(yield func(catalog.Record, error) bool) {
+		records, err := l.words.FindOwn(what, "")
+		if err != nil && !errors.Is(err, report.ErrNotShared) {
+			yield(catalog.Record{}, err)
+			return
+		}
+		for _, r := range records {
+			if !yield(r, nil) {
+				return
+			}
+		}
+	}
 }

@@ -97,8 +97,8 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 			found.Hits = append(found.Hits, h)
 		}
 	}
-	s.hits.add(found.Hits)
-	if errors.Is(err, share.ErrNotFound) && len(found.Hits) > 0 {
+	foundNone := errors.Is(err, share.ErrNotFound) || errors.Is(err, share.ErrMayBeCode)
+	if foundNone && len(found.Hits) > 0 {
 		err = nil
 	}
 	if err != nil {

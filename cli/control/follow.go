@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -59,10 +60,6 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 	if req.Accept {
 		return s.acceptFollowedUpdate(req.Dir)
 	}
-	what, err := s.parseWhat(r.Context(), req.What, false)
-	if err != nil {
-		return nil, err
-	}
 	if req.Dir != "" && !filepath.IsAbs(req.Dir) {
 		return nil, fault.Errorf(fault.Usage, "dir must be an absolute path").OfKind("relative_path")
 	}
@@ -70,15 +67,16 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 	if err != nil {
 		return nil, err
 	}
-	expanded, err := s.expandWhat(r.Context(), what, peers)
+	m, err := s.cfg.Library.Interpret(r.Context(), req.What, share.InterpretOptions{Peers: slices.Concat(peers, s.cfg.Peers), KeepsLink: true})
 	if err != nil {
 		return nil, err
 	}
-	if expanded.Publisher != "" {
-		if expanded.What.Prefix != "" {
-			expanded.Doubt += ", which does not prove its origin"
-		}
-		what = share.What{Name: expanded.What.Name, Publisher: expanded.Publisher}
+	if m.Inside != "" {
+		return nil, api.WholeShareError(m)
+	}
+	what := m.What
+	if m.Doubt != "" { // a short ID stands for one version
+		what = share.What{Name: m.What.Name, Publisher: m.Publisher}
 	}
 	made := ""
 	if req.Dir == "" && what.Name != "" { // Follow refuses requests without a name
@@ -87,8 +85,8 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 		}
 	}
 	out.Begin(api.ContentTypeLines)
-	if expanded.Doubt != "" {
-		out.Note(expanded.Doubt)
+	if m.Doubt != "" {
+		out.Note(m.Doubt)
 	}
 	f, err := s.followOrExplain(r.Context(), what, cmp.Or(req.Dir, made), share.FollowOptions{Peers: peers, Detached: req.Detached, Progress: out.Progress})
 	if err == nil && f.Changed.IsZero() && errors.Is(f.Err, share.ErrNotPublished) { // probably a typo

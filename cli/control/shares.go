@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"path"
@@ -40,6 +41,8 @@ type AddRequest struct {
 // RemoveRequest is the body of DELETE /shares.
 type RemoveRequest struct {
 	What string `json:"what"` // name, ID, link or absolute path of the share
+	// the text in "what" as an absolute path in the client's working directory. A share at that path wins over other meanings.
+	Path string `json:"path,omitempty" older:"omit"`
 }
 
 // EntriesRequest is the query of GET /entries: what, literal, peer (repeated).
@@ -161,6 +164,9 @@ type Listed struct {
 
 	Hidden  bool     `json:"hidden,omitempty"`  // for a shared directory: true if it includes hidden files
 	Exclude []string `json:"exclude,omitempty"` // for a shared directory: patterns of files and directories that are left out
+
+	// for the first entry: what was assumed about the request, such as for a short ID; control characters are escaped
+	Assumed string `json:"assumed,omitempty"`
 
 	api.Problems // only for a share
 }
@@ -330,9 +336,15 @@ func (s *Server) describeWatchState(sh share.Share) *Watch {
 
 func (s *Server) removeShare(r *http.Request, req RemoveRequest, out *api.Stream) (api.Event, error) {
 	out.Begin(api.ContentTypeLines)
-	removed, err := s.cfg.Library.Remove(r.Context(), req.What)
-	for _, sh := range removed {
-		out.Send(&Removed{Name: sh.Name, ID: sh.ID, Path: sh.Path})
+	shares, err := s.cfg.Library.LookupTyped(req.What, req.Path)
+	for _, sh := range shares {
+		removed, err := s.cfg.Library.Remove(r.Context(), sh.Path)
+		if len(removed) > 0 {
+			out.Send(&Removed{Name: sh.Name, ID: sh.ID, Path: sh.Path})
+		}
+		if err != nil && !errors.Is(err, share.ErrNotShared) { // another request may have removed it meanwhile
+			return nil, err
+		}
 	}
 	return nil, err
 }
@@ -342,36 +354,23 @@ const stateRemote = "remote"
 
 func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 	query := r.URL.Query()
-	text := query.Get("what")
-	literal := api.QueryFlag(r, "literal")
-	state := stateRemote
-	if here, err := s.cfg.Library.Lookup(text); err == nil && len(here) > 0 {
-		state = string(here[0].State)
-		literal = literal || share.LooksLikeCode(text) // it is the name of a share, and not the secret code of an offer
-	}
-	inside := ""
-	if !literal {
-		text, inside = api.SplitOffPath(text)
-	}
-	what, err := api.ParseWhat(text, literal)
-	if err != nil {
-		return err
-	}
 	peers, err := share.ParsePeers(query["peer"])
 	if err != nil {
 		return err
 	}
-	if !literal {
-		what, inside = s.regroupPath(r.Context(), what, inside, append(peers, s.cfg.Peers...))
-		expanded, err := s.expandWhat(r.Context(), what, peers)
-		if err != nil {
-			return err
-		}
-		what = expanded.What
+	peers = append(peers, s.cfg.Peers...)
+	m, err := s.cfg.Library.Interpret(r.Context(), query.Get("what"), share.InterpretOptions{Literal: api.QueryFlag(r, "literal"), Peers: peers})
+	if err != nil {
+		return err
+	}
+	what, inside, assumed := m.What, string(m.Inside), m.Doubt
+	state := stateRemote
+	if here, _ := s.cfg.Library.Lookup(query.Get("what")); len(here) > 0 {
+		state = string(here[0].State)
 	}
 	out.Begin(api.ContentTypeLines)
 	isFound := inside == ""
-	for e, err := range s.cfg.Library.Entries(r.Context(), what, share.FindOptions{Peers: append(peers, s.cfg.Peers...)}) {
+	for e, err := range s.cfg.Library.Entries(r.Context(), what, share.FindOptions{Peers: peers}) {
 		if err != nil {
 			return s.explainDownloadError(r.Context(), what, err)
 		}
@@ -380,8 +379,10 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 		}
 		isFound = true
 		err = out.SendLine(&Listed{Name: path.Base(string(e.Path)), ID: e.ID, Kind: e.Kind, Size: e.Size,
-			Path: string(e.Path), State: state, Executable: e.Executable})
-		if out.AbortIfCutOff(); err != nil {
+			Path: string(e.Path), State: state, Executable: e.Executable, Assumed: assumed})
+		assumed = ""
+		out.AbortIfCutOff()
+		if err != nil {
 			return err
 		}
 	}

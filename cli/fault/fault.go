@@ -196,6 +196,11 @@ var causes = []struct {
 	{share.ErrBadNote, Usage, "bad_note", ""},
 	{share.ErrBadName, Usage, "bad_name", "a name is one path component of printable Unicode, at most 255 bytes"},
 	{share.ErrBadCode, Usage, "bad_code", "p2pshare send prints the code for the sender; for a file with such a name, use --literal"},
+	{share.ErrIsCode, Usage, "", "p2pshare get CODE takes it, and POST /api/v1/receive; a name that looks like one is got with --literal"},
+	{share.ErrMayBeCode, Usage, "", "a code is a number and three words, with nothing around it; p2pshare get --literal searches for such a name anyway"},
+	{share.ErrIsSecret, Usage, "", "only the command that has asked for it takes it; p2pshare get --literal searches for such a name anyway"},
+	{share.ErrIsInvitation, Usage, "", "give it to p2pshare group join"},
+	{share.ErrIsGroupLink, Usage, "", "give it to p2pshare group follow"},
 	{share.ErrBadWho, Usage, "no_such_peer", "p2pshare lan shows devices and files with their IDs, and p2pshare trust your contacts"},
 	{share.ErrBadWhat, Usage, "bad_what", "use a name, NAME#PREFIX, DEVICE/NAME, b3:HASH or a link: p2pshare help get"},
 	{share.ErrBadQuery, Usage, "bad_query", "p2pshare help find"},
@@ -305,6 +310,7 @@ func Of(err error) *Error {
 		}
 	}
 	e.Code = cmp.Or(e.Code, Failed)
+	e.explainTypedText(err)
 	if errors.Is(err, node.ErrElsewhere) && errors.Is(err, node.ErrNoAnswer) {
 		e.Code = NoAnswer
 	}

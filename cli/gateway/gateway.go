@@ -28,6 +28,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -93,11 +94,15 @@ type Gateway struct {
 	cfg   Config
 	slots chan struct{} // holds one token per response; its capacity is answersMax
 	names cache[share.Meant]
+
+	meanings cache[share.Meaning]
 }
 
 func New(c Config) *Gateway {
 	c.PagePolicy = cmp.Or(c.PagePolicy, policyPage)
-	return &Gateway{cfg: c, slots: make(chan struct{}, answersMax), names: cache[share.Meant]{max: nameCacheMax, time: nameCacheTime}}
+	return &Gateway{cfg: c, slots: make(chan struct{}, answersMax),
+		names:    cache[share.Meant]{max: nameCacheMax, time: nameCacheTime},
+		meanings: cache[share.Meaning]{max: nameCacheMax, time: nameCacheTime}}
 }
 
 // ServeOn registers the handlers for shared content and the WebDAV drive on mux.
@@ -125,21 +130,25 @@ func (g *Gateway) serveByID(w http.ResponseWriter, r *http.Request) {
 	g.serveWithinLimit(w, r, func() error { return g.serveRequestedContent(w, r, what, r.PathValue("path")) })
 }
 
-// serveByName serves the file or directory that the request names. The name may contain slashes, as in
-// PUBLISHER/NAME or GROUP/NAME, so a path inside a directory must be given as ?path=.
+// serveByName serves the file or directory that the request names, in any form that get takes, except for an ID or a link.
 func (g *Gateway) serveByName(w http.ResponseWriter, r *http.Request) {
-	what, err := share.ParseWhat(r.PathValue("what"))
-	if err == nil && !what.ID.IsZero() {
-		err = fault.Errorf(fault.Usage, "a content ID is asked for as /b3/HASH")
+	text := r.PathValue("what")
+	g.serveWithinLimit(w, r, func() error {
+		m, err := g.meanings.getOrLoad(text, func() (share.Meaning, error) { return g.interpret(r.Context(), text) })
+		if err != nil {
+			return err
+		}
+		return g.serveRequestedContent(w, r, m.What, strings.TrimPrefix(string(m.Inside)+"/"+r.URL.Query().Get("path"), "/"))
+	})
+}
+
+func (g *Gateway) interpret(ctx context.Context, text string) (share.Meaning, error) {
+	if typed, _ := share.ParseTyped(text, share.InterpretOptions{}); !typed.What.ID.IsZero() {
+		return share.Meaning{}, fault.Errorf(fault.Usage, "a content ID is asked for as /b3/HASH")
 	}
-	if share.LooksLikeCode(r.PathValue("what")) { // searching for the code would publish its hash, from which others could guess the code
-		err = fault.Errorf(fault.Usage, "that looks like a code of p2pshare send, which is not searched for as a name")
-	}
-	if err != nil {
-		g.serveError(w, r, err)
-		return
-	}
-	g.serveWithinLimit(w, r, func() error { return g.serveRequestedContent(w, r, what, "") })
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	return g.cfg.Library.Interpret(ctx, text, share.InterpretOptions{Peers: g.cfg.Peers})
 }
 
 func (g *Gateway) serveRequestedContent(w http.ResponseWriter, r *http.Request, what share.What, inside string) (err error) {
@@ -151,13 +160,13 @@ func (g *Gateway) serveRequestedContent(w http.ResponseWriter, r *http.Request, 
 		}
 	}
 	if p, err := peer.Decode(r.URL.Query().Get("peer")); err == nil { // the client knows who has the content
-		what.Peers = append(what.Peers, peer.AddrInfo{ID: p})
+		what.Peers = append(slices.Clip(what.Peers), peer.AddrInfo{ID: p})
 	}
 	m, err := g.Look(r.Context(), what, o)
 	if err != nil {
 		return err
 	}
-	if what.ID.IsZero() || m.Kind == share.KindDir {
+	if isByName := r.PathValue("hash") == ""; isByName || m.Kind == share.KindDir {
 		// Clients must check for changes before they use a cached response: a name may soon refer to other
 		// content, and listings and archives contain file times of this disk.
 		w.Header().Set("Cache-Control", "no-cache")

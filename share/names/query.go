@@ -21,6 +21,9 @@ type Query struct {
 	NotExt   []string `json:"not_ext,omitempty"`   // the name has none of these extensions
 	Min      int64    `json:"min,omitempty"`       // minimum size in bytes
 	Max      int64    `json:"max,omitempty"`       // maximum size in bytes; 0: no limit
+
+	// Secret is set by ParseQuery if the words may be secret. Library.Search of package share then sends them to no peer.
+	Secret Secret `json:"-"`
 }
 
 const (
@@ -68,6 +71,7 @@ func ParseQuery(parts ...string) (Query, error) {
 		slices.Sort(*list)
 		*list = slices.Compact(*list)
 	}
+	q.Secret = FindSecret(strings.Join(parts, " "))
 	return q, q.Check()
 }
 

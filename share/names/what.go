@@ -41,10 +41,17 @@ type What struct {
 	Group string
 	// Peers are the peers in a link, with their addresses. They are asked first.
 	Peers []peer.AddrInfo
+	// Newest is for a link. If the first of Peers watches that share, a download then gets its newest version instead of ID.
+	Newest bool
 }
 
 // PrefixMin is the minimum length of What.Prefix.
 const PrefixMin = 8
+
+// IsShortID reports whether a text may be the beginning of a content ID, as lists print it.
+func IsShortID(text string) bool {
+	return len(text) >= PrefixMin && len(text) < 2*len(content.ID{}) && isHex(text)
+}
 
 // ErrBadWhat matches the errors of ParseWhat for invalid requests.
 var ErrBadWhat = errors.New("invalid request")

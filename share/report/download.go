@@ -81,6 +81,9 @@ type Got struct {
 	Extra      FileList `json:"extra,omitzero"`
 	SetAside   FileList `json:"set_aside,omitzero"`     // files that were replaced, and whose earlier content is kept
 	SetAsideIn string   `json:"set_aside_in,omitempty"` // absolute path of the directory in which they are kept
+
+	// Text is the message of an offer that Peer.Download of package share has received by its code. It is untrusted.
+	Text string `json:"-"`
 }
 
 // FileList names files of a directory.

@@ -80,7 +80,7 @@ type Manifest struct {
 	// Scope restricts who may download the content, also from peers that have downloaded it. Manifests from
 	// earlier versions lack it even if the share is restricted.
 	Scope Scope `json:"scope,omitzero"`
-	// Watched says whether the publisher shares changes of a directory automatically. It is nil for a file, and in
+	// Watched says whether the publisher shares changes automatically. It is nil for a file that is not watched, and in
 	// manifests from earlier versions.
 	Watched *bool `json:"watched,omitempty"`
 	// Private is true for a file that not all users of the publisher's machine may read. A directory has Attrs instead.

@@ -2,83 +2,92 @@ package api
 
 import (
 	"context"
+	"errors"
+	"path/filepath"
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// ParseWhat parses the name, ID or link of a request. If literal is true, the text is a name even if it looks
-// like an ID or link. ParseWhat refuses the texts that CheckSearchable refuses.
+// ParseWhat is share.ParseTyped for a text without a path inside.
 func ParseWhat(what string, literal bool) (share.What, error) {
-	if literal {
-		return share.ParseLiteral(what)
+	m, err := share.ParseTyped(what, share.InterpretOptions{Literal: literal})
+	switch {
+	case errors.Is(err, share.ErrIsCode):
+		return share.What{}, ErrCode
+	case m.Inside != "":
+		return share.What{}, WholeShareError(m)
 	}
-	if err := CheckSearchable(what); err != nil {
-		return share.What{}, err
-	}
-	return share.ParseWhat(what)
+	m.What.Newest = false
+	return m.What, err
 }
 
-// SplitOffPath splits PATH from the end of DEVICE/NAME/PATH or @GROUP/NAME/PATH. It returns any other text unchanged.
+// AsLocalPath returns share.InterpretOptions.AsLocalPath for the fields "what" and "path" of a request.
+func AsLocalPath(what, path string) string {
+	if filepath.IsAbs(what) {
+		return what
+	}
+	return path
+}
+
+// WholeShareError is the error of an operation that takes no path inside a folder.
+func WholeShareError(m share.Meaning) error {
+	folder := m.What.String()
+	return fault.Errorf(fault.Usage, "%q is only a part of the shared folder %q", share.Escape(string(m.Inside)), share.Escape(folder)).
+		WithHint("name the whole folder, or download that part with p2pshare get").OfKind("bad_what")
+}
+
+// SplitOffPath splits PATH from the end of DEVICE/NAME/PATH, @GROUP/NAME/PATH, ID/PATH or LINK/PATH. It returns any other text
+// unchanged.
 func SplitOffPath(text string) (what, inside string) {
-	parts := strings.SplitN(text, "/", 3)
-	if _, err := share.ParseWhat(text); err == nil || len(parts) < 3 { // links have slashes, too
+	m, _ := share.ParseTyped(text, share.InterpretOptions{}) // zero after an error
+	if m.Inside == "" {
 		return text, ""
 	}
-	what = parts[0] + "/" + parts[1]
-	w, err := share.ParseWhat(what)
-	hasOwner := w.Group != "" || w.Publisher != "" || w.Petname != ""
-	if err != nil || !hasOwner || !w.ID.IsZero() || CheckSearchable(text) != nil {
-		return text, ""
-	}
-	return what, strings.TrimSuffix(parts[2], "/")
+	parts := strings.Split(strings.TrimSuffix(text, "/"), "/")
+	front := len(parts) - strings.Count(string(m.Inside), "/") - 1
+	return strings.Join(parts[:front], "/"), strings.Join(parts[front:], "/")
 }
 
-// CheckSearchable refuses a code, an invitation and the link of a group. A search publishes the hash of the text, which
-// would reveal a code.
+// CheckSearchable refuses a text that is certainly secret; see share.CheckSearchable.
 func CheckSearchable(text string) error {
-	if _, _, refusal := FindGroupWord(text); refusal != nil {
-		return refusal
-	}
-	if share.LooksLikeCode(text) {
+	switch err := share.CheckSearchable(text); {
+	case err == nil || errors.Is(err, share.ErrMayBeCode):
+		return nil
+	case errors.Is(err, share.ErrIsCode):
 		return ErrCode
+	default:
+		return fault.Of(err)
 	}
-	return nil
 }
 
-var ErrCode = fault.Errorf(fault.Usage, "that looks like a code of p2pshare send, which is not searched for as a name").WithKey("error.is_code", nil).
-	WithHint("p2pshare get CODE takes it, and POST /api/v1/receive; a name that looks like one is got with --literal")
+// ErrCode is share.ErrIsCode as the API reports it.
+var ErrCode = fault.Of(share.ErrIsCode)
 
 // FindGroupWord returns the invitation or group link in text, the subcommand of p2pshare group that takes it, and the
 // error for other commands. The error is nil if there is none.
 func FindGroupWord(text string) (word, command string, refusal *fault.Error) {
-	const json = "eyJ" // the base64 of {" follows both prefixes, and tells them from names
-	if word := share.PastedWord(text, "p2pshare-invite-"+json); strings.HasPrefix(word, "p2pshare-invite-"+json) {
-		return word, "join", fault.Errorf(fault.Usage, "that is an invitation to a group, and not a file").WithKey("error.is_invitation", nil).
-			WithHint("give it to p2pshare group join")
-	}
-	if word := share.PastedWord(text, "p2pshare-group-"+json); strings.HasPrefix(word, "p2pshare-group-"+json) {
-		return word, "follow", fault.Errorf(fault.Usage, "that is the link of a group, and not a file").WithKey("error.is_group_link", nil).
-			WithHint("give it to p2pshare group follow")
+	switch names.FindSecret(text) {
+	case names.SecretInvitation:
+		return share.PastedWord(text, names.InvitationPrefix), "join", fault.Of(share.ErrIsInvitation)
+	case names.SecretGroupLink:
+		return share.PastedWord(text, names.GroupLinkPrefix), "follow", fault.Of(share.ErrIsGroupLink)
 	}
 	return "", "", nil
 }
 
-// HintForPath returns the hint for a request dir/inside, if dir is not a known publisher.
-func HintForPath(dir, inside string) string {
-	return "no device or shared folder " + fault.QuoteForShell(dir) + " was found that could have " + fault.QuoteForShell(inside) +
-		"\np2pshare lan shows the devices here, and p2pshare trust DEVICE --as CONTACT saves one as a contact, for CONTACT/NAME"
-}
+// HintForPath is fault.HintForPath.
+func HintForPath(dir, inside string) string { return fault.HintForPath(dir, inside) }
 
-// Expanded is a request in which a short ID or the name of a device was replaced. Neither proves anything.
+// Expanded is not used any more; see share.Meaning.
 type Expanded struct {
 	What      share.What
-	Publisher peer.ID // the publisher of the listed share; empty: unknown
-	// Doubt tells the user what was assumed, and is safe for a terminal. It is empty if nothing was replaced.
-	Doubt string
+	Publisher peer.ID
+	Doubt     string
 }
 
-// ExpandFunc replaces the abbreviations that lists print. The peers are asked besides those on the local network.
+// ExpandFunc is not used any more; see share.Library.Interpret.
 type ExpandFunc func(ctx context.Context, what share.What, peers []peer.AddrInfo) (Expanded, error)

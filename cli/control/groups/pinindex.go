@@ -61,7 +61,7 @@ func optionsOfPin(p coord.Pin) coord.PinOptions {
 // if the group has no such name.
 func expandShortPinID(ctx context.Context, cl *coord.Client, req PinRequest) (id content.ID, _ error) {
 	prefix := strings.ToLower(req.What)
-	if req.Literal || len(prefix) < share.PrefixMin || strings.Trim(prefix, "0123456789abcdef") != "" {
+	if req.Literal || !share.IsShortID(prefix) {
 		return id, nil
 	}
 	for p, err := range cl.Pins(ctx, coord.ReadOptions{}) {

@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/control/internal/typed"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
@@ -27,10 +26,9 @@ type toPin struct {
 // choosePinTarget decides what a request means: an existing path, else a share that the user has added, else an entry in the
 // group's index. Downloads and other peers come last, so that a stranger's file can't take the place of a pinned one.
 func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.Client, req PinRequest) (toPin, pinnedHere, error) {
-	_, isLocal := typed.LocalPath(req.What, req.Path, req.Literal)
 	added := s.findAddedShares(req.What)
 	switch {
-	case isLocal || filepath.IsAbs(req.What):
+	case req.findLocalPath() != "" || filepath.IsAbs(req.What):
 	case len(added) == 1 && isNameOf(added[0], req.What): // downloads may have the same name
 		req.What, req.Path = added[0].Path, ""
 	case len(added) == 0:
@@ -45,6 +43,12 @@ func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.C
 	}
 	o, err := s.resolvePinTarget(ctx, req)
 	return o, here, err
+}
+
+// findLocalPath returns the existing file or directory that the request means, or "".
+func (r PinRequest) findLocalPath() string {
+	m, _ := share.ParseTyped(r.What, share.InterpretOptions{Literal: r.Literal, AsLocalPath: api.AsLocalPath(r.What, r.Path)}) // zero after an error
+	return m.LocalPath
 }
 
 // findAddedShares returns the matching shares that the user has added.
@@ -67,73 +71,65 @@ func isNameOf(sh share.Share, text string) bool {
 	return err == nil && form == sh.Name.Lookup()
 }
 
-func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (o toPin, err error) {
-	kinds := map[share.Kind]coord.Kind{share.KindFile: coord.KindFile, share.KindDir: coord.KindDir}
-	assumed, unknown := s.expandPinRequest(ctx, &req)
-	if errors.Is(unknown, share.ErrBadWho) { // several devices have the name
-		return o, unknown
-	}
-	if here, err := s.localSharesForPin(req.What); err == nil && len(here) == 1 {
-		if err := s.checkPinnable(here[0]); err != nil {
-			return o, err
-		}
-		o.PinOptions = coord.PinOptions{Name: here[0].Name, ID: here[0].ID, Kind: kinds[here[0].Kind], Size: here[0].Size}
-		if !sealed.IsSealed(string(o.Name)) { // its head has the times and modes
-			o.Original = s.cfg.Library.OriginalOf(here[0])
-		}
-		o.unlisted = here[0].Scope.Unlisted && !here[0].Scope.ByID
-		return o, nil
-	} else if len(here) > 1 {
-		return o, fault.Errorf(fault.Ambiguous, "%q matches %d shares of this device", share.Escape(req.What), len(here)).WithHint("give the ID or path of one of them")
-	}
+// pinKinds converts the kinds of shares to those of pins.
+var pinKinds = map[share.Kind]coord.Kind{share.KindFile: coord.KindFile, share.KindDir: coord.KindDir}
+
+// resolvePinTarget finds a share of this peer, or else one of another peer.
+func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, error) {
 	notHere := fault.Errorf(fault.NotFound, "%s is not shared by this device", share.Escape(req.What)).WithHint("add or download it first, or pin it by name").OfKind("not_shared")
-	if filepath.IsAbs(req.What) {
-		return o, notHere
-	}
-	what, err := api.ParseWhat(req.What, req.Literal)
-	if err != nil {
+	if o, found, err := s.findOwnPinTarget(req.What); found || err != nil {
 		return o, err
 	}
-	if what.Name == "" {
-		return o, notHere
+	if filepath.IsAbs(req.What) {
+		return toPin{}, notHere
 	}
-	if unknown != nil {
-		return o, unknown
+	m, err := s.cfg.Library.Interpret(ctx, req.What, share.InterpretOptions{Literal: req.Literal, Peers: s.cfg.Peers})
+	switch {
+	case err != nil:
+		return toPin{}, err
+	case m.Inside != "":
+		return toPin{}, api.WholeShareError(m)
+	case m.What.Name == "":
+		return toPin{}, notHere
+	}
+	what := m.What
+	if !what.ID.IsZero() {
+		what.Prefix = what.ID.Hex() // the name may stand for other contents too
 	}
 	found, err := s.cfg.Library.Find(ctx, what, share.FindOptions{NoGroups: true, Peers: s.cfg.Peers})
-	if err != nil {
-		return o, err
-	}
-	if len(found) > 1 {
-		return o, fault.Of(&share.AmbiguousError{Name: what.Name, Candidates: found})
-	}
-	if found[0].Size < 0 || found[0].Kind == "" { // only an earlier choice of the user was found, but no peer that publishes the chosen content now
-		return o, notHere
-	}
-	if found[0].Restricted() {
-		return o, fault.Errorf(fault.Refused, "%q is not shared with everybody, but group members serve pinned files to everybody who has the ID", share.Escape(string(what.Name))).
+	switch {
+	case err != nil:
+		return toPin{}, err
+	case len(found) > 1:
+		return toPin{}, fault.Of(&share.AmbiguousError{Name: what.Name, Candidates: found})
+	case found[0].Size < 0 || found[0].Kind == "": // only an earlier choice of the user was found, but no peer that publishes the chosen content now
+		return toPin{}, notHere
+	case found[0].Restricted():
+		return toPin{}, fault.Errorf(fault.Refused, "%q is not shared with everybody, but group members serve pinned files to everybody who has the ID", share.Escape(string(what.Name))).
 			WithHint("ask its publisher to pin it")
 	}
-	if what.Publisher == "" && what.Petname == "" || assumed {
+	o := toPin{PinOptions: coord.PinOptions{Name: found[0].Name, ID: found[0].ID, Kind: pinKinds[found[0].Kind], Size: found[0].Size}, unlisted: found[0].Unlisted()}
+	namesPublisher := what.Publisher != "" || what.Petname != ""
+	if !namesPublisher || m.Doubt != "" {
 		o.unverified = found[0].Unverified()
 	}
-	o.PinOptions = coord.PinOptions{Name: found[0].Name, ID: found[0].ID, Kind: kinds[found[0].Kind], Size: found[0].Size}
-	o.unlisted = found[0].Unlisted()
 	return o, nil
 }
 
-// expandPinRequest replaces a short ID or the name of a device, and reports whether there was one. After an error, the
-// text may still be the relative path of a share.
-func (s *Server) expandPinRequest(ctx context.Context, req *PinRequest) (bool, error) {
-	what, err := api.ParseWhat(req.What, req.Literal)
-	if err != nil || req.Literal || filepath.IsAbs(req.What) {
-		return false, nil
+func (s *Server) findOwnPinTarget(what string) (o toPin, found bool, _ error) {
+	here, err := s.localSharesForPin(what)
+	switch {
+	case len(here) > 1:
+		return o, false, fault.Errorf(fault.Ambiguous, "%q matches %d shares of this device", share.Escape(what), len(here)).WithHint("give the ID or path of one of them")
+	case err != nil || len(here) == 0:
+		return o, false, nil // another peer may have it
 	}
-	e, err := s.cfg.Expand(ctx, what, nil)
-	if e.Doubt != "" {
-		req.What = e.What.String()
+	o.PinOptions = coord.PinOptions{Name: here[0].Name, ID: here[0].ID, Kind: pinKinds[here[0].Kind], Size: here[0].Size}
+	if !sealed.IsSealed(string(o.Name)) { // its head has the times and modes
+		o.Original = s.cfg.Library.OriginalOf(here[0])
 	}
-	return e.Doubt != "", err
+	o.unlisted = here[0].Scope.Unlisted && !here[0].Scope.ByID
+	return o, true, s.checkPinnable(here[0])
 }
 
 // localSharesForPin finds the matching shares of this peer. If they all have the same content, it returns only one,
@@ -178,7 +174,8 @@ type pinnedHere struct {
 // shareForPin shares the path of a pin request as it is now. A share that the user has added keeps its audience. The caller
 // must pass the result to finishPinShare, also after an error.
 func (s *Server) shareForPin(ctx context.Context, g coord.Known, req *PinRequest) (pinnedHere, error) {
-	path, isLocal := typed.LocalPath(req.What, req.Path, req.Literal)
+	path := req.findLocalPath()
+	isLocal := path != ""
 	if isLocal {
 		req.What = path
 	}

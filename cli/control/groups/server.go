@@ -124,7 +124,7 @@ type Config struct {
 	Serves bool
 	// Peers are asked first for files that are to be pinned.
 	Peers []peer.AddrInfo
-	// Expand replaces a short ID or the name of a device in a request.
+	// Expand has no effect any more, because Library interprets the requests.
 	Expand api.ExpandFunc
 	// Aliases has the names of the members. It may be nil.
 	Aliases *aliases.Book

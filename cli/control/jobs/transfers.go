@@ -10,6 +10,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -68,7 +69,7 @@ type GetRequest struct {
 	Timeout      float64    `json:"timeout_s,omitempty"`     // seconds after which the download is stopped; 0: no limit
 }
 
-// WithPathSplitOff moves the end of DEVICE/NAME/PATH or @GROUP/NAME/PATH from What to Path.
+// WithPathSplitOff moves the end of What to Path if it is a path in a directory; see api.SplitOffPath.
 func (r GetRequest) WithPathSplitOff() GetRequest {
 	if what, inside := api.SplitOffPath(r.What); inside != "" && !r.Literal {
 		r.What, r.Path = what, strings.TrimSuffix(inside+"/"+r.Path, "/")
@@ -161,41 +162,36 @@ func (s *Server) serveDownloadRequest(
 	ctx context.Context, g *errgroup.Group, r *http.Request, req GetRequest, out *api.Stream,
 ) (api.Event, error) {
 	req = req.WithPathSplitOff()
-	what, options, err := s.parseGet(req)
-	if err == nil && what.Petname != "" && s.cfg.RegroupPath != nil {
-		what, req.Path = s.cfg.RegroupPath(r.Context(), what, string(options.Path), options.Peers)
-		options.Path = share.Path(req.Path)
-		if what.Petname == "" { // it is NAME/PATH
-			req.What, req.Literal = string(what.Name), true
-		}
-	}
-	doubt := ""
-	if err == nil && !req.Literal {
-		doubt, err = s.expandRequest(r.Context(), &req, &what, options.Peers)
-	}
-	if err == nil {
-		err = s.cfg.Folder.Make(req.Dir)
-	}
+	options, err := s.parseGetOptions(req)
 	if err != nil {
 		return nil, err
 	}
+	m, err := s.cfg.Library.Interpret(r.Context(), req.What,
+		share.InterpretOptions{Literal: req.Literal, Inside: req.Path, Peers: options.Peers, Strict: req.Strict, KeepsLink: true})
+	if err != nil {
+		return nil, err
+	}
+	if err := s.cfg.Folder.Make(req.Dir); err != nil {
+		return nil, err
+	}
 	api.DescribeTask(r.Context(), "downloading "+share.Escape(req.What), !req.Stream)
-	t := &transfer{req: req, what: what}
+	options.Path = m.Inside
+	t := &transfer{req: req.withMeaning(m), what: m.What}
 	if req.Detached {
 		if err := s.transfers.add(t); err != nil {
 			return nil, err
 		}
 		s.saveTransferList()
 		g.Go(func() error { return s.runDetachedTransfer(ctx, t, options) })
-		return &Accepted{ID: t.id, What: req.What, Note: doubt}, nil
+		return &Accepted{ID: t.id, What: req.What, Note: m.Doubt}, nil
 	}
 	contentType := api.ContentTypeLines
 	if req.Stream {
 		contentType, options.Output = api.ContentTypeFrames, out
 	}
 	out.Begin(contentType)
-	if doubt != "" {
-		out.Note(doubt)
+	if m.Doubt != "" {
+		out.Note(m.Doubt)
 	}
 	options.Progress, options.Note = out.Progress, out.Note
 	if req.Explain {
@@ -208,47 +204,57 @@ func (s *Server) serveDownloadRequest(
 	whole, cancel := api.WithTimeout(r.Context(), req.Timeout)
 	defer cancel()
 	got, err := s.transfers.runPausable(whole, t, func(ctx context.Context) (share.Got, error) {
-		return s.cfg.Library.Get(ctx, what, s.transfers.withProgressTracking(t, options))
+		return s.cfg.Library.Get(ctx, t.what, s.transfers.withProgressTracking(t, options))
 	})
 	if s.removePartialIfRequested(t) && errors.Is(err, errCancelled) {
 		err = errGivenUp
 	}
 	if err != nil && !errors.Is(err, share.ErrPartial) {
-		return nil, s.cfg.Explain(r.Context(), what, err)
+		return nil, s.cfg.Explain(r.Context(), t.what, err)
 	}
 	return api.NewDone(got), nil
 }
 
-// expandRequest replaces a short ID or the name of a device, so that a resumed download means the same file. It returns
-// a note for the user, or "".
-func (s *Server) expandRequest(ctx context.Context, req *GetRequest, what *share.What, peers []peer.AddrInfo) (string, error) {
-	e, err := s.cfg.Expand(ctx, *what, peers)
-	if err != nil || e.Doubt == "" {
-		return "", err
+// withMeaning returns a request that has this meaning without asking a peer, so that a resumed download means the same file.
+func (r GetRequest) withMeaning(m share.Meaning) GetRequest {
+	typed, err := r.parse()
+	if err == nil && typed.What.String() == m.What.String() && typed.What.ID == m.What.ID {
+		return r
 	}
-	if req.Strict && what.Petname != "" {
-		return "", fault.Errorf(fault.Refused, "%s", e.Doubt).WithHint("if you know it, run p2pshare trust %s --as %s", e.Publisher, fault.QuoteForShell(string(what.Petname)))
+	r.What, r.Path = m.What.String(), string(m.Inside)
+	r.Literal = r.What == string(m.What.Name) && m.What.ID.IsZero()
+	if !m.What.ID.IsZero() {
+		r.What = share.Link{ID: m.What.ID, Name: m.What.Name, Kind: m.What.Kind}.String()
 	}
-	req.What, *what = e.What.String(), e.What
-	return e.Doubt, nil
+	return r
 }
 
-func (s *Server) parseGet(req GetRequest) (what share.What, o share.GetOptions, err error) {
-	if what, err = api.ParseWhat(req.What, req.Literal); err != nil {
-		return what, o, err
-	}
+func (r GetRequest) parse() (share.Meaning, error) {
+	return share.ParseTyped(r.What, share.InterpretOptions{Literal: r.Literal, Inside: r.Path})
+}
+
+// parseGet parses the request of a recorded transfer; see GetRequest.withMeaning.
+func (s *Server) parseGet(req GetRequest) (share.What, share.GetOptions, error) {
+	m, badWhat := req.parse()
+	options, err := s.parseGetOptions(req)
+	options.Path = m.Inside
+	return m.What, options, cmp.Or(badWhat, err)
+}
+
+// parseGetOptions leaves out the path, which is a part of the request's meaning.
+func (s *Server) parseGetOptions(req GetRequest) (o share.GetOptions, err error) {
 	if req.Stream && (req.Detached || req.Target != "" || req.Dir != "") {
-		return what, o, fault.Errorf(fault.Usage, "stream can't be combined with dir, target or detached")
+		return o, fault.Errorf(fault.Usage, "stream can't be combined with dir, target or detached")
 	}
 	if !req.Stream && !filepath.IsAbs(req.Target) && !filepath.IsAbs(req.Dir) {
-		return what, o, fault.Errorf(fault.Usage, "dir or target must be an absolute path").OfKind("relative_path")
+		return o, fault.Errorf(fault.Usage, "dir or target must be an absolute path").OfKind("relative_path")
 	}
 	if err := share.CheckIncludes(req.Include); err != nil {
-		return what, o, fault.Errorf(fault.Usage, "%s", fault.OneLine(err.Error()))
+		return o, fault.Errorf(fault.Usage, "%s", fault.OneLine(err.Error()))
 	}
 	for _, dir := range req.SeedFrom {
 		if !filepath.IsAbs(dir) {
-			return what, o, fault.Errorf(fault.Usage, "seed_from %s is not an absolute path", osfile.Quote(dir))
+			return o, fault.Errorf(fault.Usage, "seed_from %s is not an absolute path", osfile.Quote(dir))
 		}
 	}
 	o = share.GetOptions{Dir: req.Dir, Target: req.Target, Force: req.Force, SeedFrom: req.SeedFrom,
@@ -257,17 +263,12 @@ func (s *Server) parseGet(req GetRequest) (what share.What, o share.GetOptions, 
 		Mirrors: req.Mirrors, AnyMirrors: req.AnyMirrors}
 	if req.From != "" {
 		if o.From, err = s.cfg.Library.ParsePublisher(req.From); err != nil {
-			return what, o, err
+			return o, err
 		}
 	}
-	if o.Peers, err = share.ParsePeers(req.Peers); err != nil {
-		return what, o, err
-	}
+	o.Peers, err = share.ParsePeers(req.Peers)
 	o.Peers = append(o.Peers, s.cfg.Peers...)
-	if req.Path != "" {
-		o.Path, err = share.ParsePath(req.Path)
-	}
-	return what, o, err
+	return o, err
 }
 
 // runDetachedTransfer runs a detached transfer. If ctx ends first, the transfer stays recorded, and the next run of
@@ -379,9 +380,8 @@ type Config struct {
 	Serves bool
 	// Peers are asked in every search, after the peers that the request names and before all others.
 	Peers []peer.AddrInfo
-	// Expand replaces a short ID or the name of a device in a request.
-	Expand api.ExpandFunc
-	// RegroupPath, which may be nil, decides which parts of a request with slashes are a device, a name and a path.
+	// Expand and RegroupPath have no effect any more, because Library interprets the requests.
+	Expand      api.ExpandFunc
 	RegroupPath func(ctx context.Context, what share.What, inside string, peers []peer.AddrInfo) (share.What, string)
 	// Explain converts the error of a failed download to the error for the user.
 	Explain func(ctx context.Context, what share.What, err error) *fault.Error

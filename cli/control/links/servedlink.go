@@ -35,6 +35,7 @@ type servedLink struct {
 	req      ServeLinkRequest
 	contents gateway.Config
 	items    []share.Meant // the file or directory to serve, or all files and directories of an offer; empty: the link only receives files
+	assumed  string        // see share.Meaning.Doubt
 	listener net.Listener
 	host     string // the only host name that is accepted in requests
 	Url      string // with the token

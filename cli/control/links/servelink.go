@@ -196,6 +196,9 @@ func (s *Server) serveLink(
 		return nil, err
 	}
 	out.Begin(api.ContentTypeLines)
+	if l.assumed != "" {
+		out.Note(l.assumed)
+	}
 	s.offerFileOnWebPage(r.Context(), l, out)
 	for _, m := range l.items {
 		if scope, err := s.Cfg.Contents.Library.WhoMayHave(m); err == nil && scope != nil && !s.forLinks.isOnlyForLink(req) && (scope.To != "" || scope.LANOnly) {
@@ -280,29 +283,21 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 		l.from = s.Cfg.Alias()
 		return l, l.listenAndAddRoutes(req.Address, req.Port)
 	}
-	if meant, end, found, err := s.shareForLink(ctx, req); err != nil {
-		return nil, err
-	} else if found {
-		l.items, l.end, l.ofShare = []share.Meant{meant}, end, true
-		if l.path = req.Path; filepath.IsAbs(req.What) {
-			l.path = req.What
-		}
-		err := l.listenAndAddRoutes(req.Address, req.Port)
-		if err != nil {
-			end()
-		}
-		return l, err
-	}
-	what, err := api.ParseWhat(req.What, req.Literal)
-	if err != nil {
-		return nil, err
-	}
 	peers, err := share.ParsePeers(req.Peers)
 	if err != nil {
 		return nil, err
 	}
-	open := share.OpenOptions{Peers: append(peers, s.Cfg.Contents.Peers...), StallMax: gateway.StallMax}
-	meant, err := l.newGateway("/file").Look(ctx, what, open)
+	peers = append(peers, s.Cfg.Contents.Peers...)
+	m, err := s.Cfg.Contents.Library.Interpret(ctx, req.What, share.InterpretOptions{Literal: req.Literal, AsLocalPath: api.AsLocalPath(req.What, req.Path), Peers: peers})
+	if err != nil {
+		return nil, err
+	}
+	if m.LocalPath != "" {
+		return l, s.openLocalLink(ctx, l, m.LocalPath)
+	}
+	l.assumed = m.Doubt
+	open := share.OpenOptions{Path: m.Inside, Peers: peers, StallMax: gateway.StallMax}
+	meant, err := l.newGateway("/file").Look(ctx, m.What, open)
 	if err != nil {
 		return nil, err
 	}
@@ -320,6 +315,19 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 	meant.Name = cmp.Or(meant.Name, share.Name(meant.ID.Hex()))
 	l.items = []share.Meant{meant}
 	return l, l.listenAndAddRoutes(req.Address, req.Port)
+}
+
+func (s *Server) openLocalLink(ctx context.Context, l *servedLink, path string) error {
+	meant, end, err := s.shareForLink(ctx, path)
+	if err != nil {
+		return err
+	}
+	l.items, l.end, l.ofShare, l.path = []share.Meant{meant}, end, true, path
+	if err := l.listenAndAddRoutes(l.req.Address, l.req.Port); err != nil {
+		end()
+		return err
+	}
+	return nil
 }
 
 func (s *Server) newLink(expires time.Time) *servedLink {

@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/control/internal/typed"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -50,18 +49,13 @@ func (s *Server) endOldLinkShares() {
 	}
 }
 
-// shareForLink finds the local file or directory that a request refers to. If it is not shared yet,
-// shareForLink shares it with this peer only. Others can then download it through the link, until the
-// function end is called. found is false if the request does not refer to a local path.
-func (s *Server) shareForLink(ctx context.Context, req ServeLinkRequest) (m share.Meant, end func(), found bool, err error) {
+// shareForLink returns the local file or directory at a path. If it is not shared yet, shareForLink shares it with this peer
+// only. Others can then download it through the link, until the function end is called.
+func (s *Server) shareForLink(ctx context.Context, path string) (m share.Meant, end func(), err error) {
 	end = func() {}
-	path, ok := typed.LocalPath(req.What, req.Path, req.Literal)
-	if !ok {
-		return m, end, false, nil
-	}
 	known, err := s.Cfg.Contents.Library.Lookup(path)
 	if err != nil && !errors.Is(err, share.ErrNotShared) {
-		return m, end, false, err
+		return m, end, err
 	}
 	var now share.Share
 	if s.forLinks.addLinkReference(path, len(known) > 0) {
@@ -72,9 +66,9 @@ func (s *Server) shareForLink(ctx context.Context, req ServeLinkRequest) (m shar
 	}
 	if err != nil {
 		end()
-		return m, nil, false, err
+		return m, nil, err
 	}
-	return share.NewMeant(now.Name, now.ID, now.Kind, now.Size), end, true, nil
+	return share.NewMeant(now.Name, now.ID, now.Kind, now.Size), end, nil
 }
 
 // addLinkReference records that one more link serves a path. isShared is true if the path is shared already. If it is

@@ -27,7 +27,7 @@ var layers = []struct{ in, packages string }{
 	{"coord", "internal/pinset internal/enum report"},
 
 	{".", "share"},
-	{"share/internal", "synced follow download add serve"},
+	{"share/internal", "synced follow download add serve words"},
 	{"share/internal", "local placing replicas saving reader recipe"},
 	{"share/internal", "publish search resolve listing watch access"},
 	{"share/internal", "catalog fetch offer sealing activity thumbnail"},

@@ -96,7 +96,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 	if p.Library, err = share.Open(p.Node, share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, NoCompression: s.NoCompression, NoYielding: s.NoYielding,
 		CacheMax: s.CacheMax, KeepOld: s.KeepOld,
 		Inbox: inbox, Sync: s.Sync, Networks: config.ReadNetworkHistory(s.Home), AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith,
-		PinSources: p.listPinSources, Temporary: !need.stays,
+		PinSources: p.listPinSources, IsKey: p.isRecoveryKey, Temporary: !need.stays,
 		NoWatch: !serving, NoActivity: s.NoActivity, Paused: !need.shares, IsMember: p.isInGroupWith, IsPinnedWith: p.isPinnedWith, Log: log}); err != nil {
 		return nil, err
 	}
@@ -142,6 +142,10 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 
 func (p *OwnPeer) isPinnedWith(q peer.ID, id content.ID) bool {
 	return p.Coord != nil && p.Coord.IsPinnedWith(q, id)
+}
+
+func (p *OwnPeer) isRecoveryKey(seed [32]byte) bool {
+	return p.Coord != nil && p.Coord.IsRecoveryKey(seed)
 }
 
 func (p *OwnPeer) listPinSources(id content.ID) []peer.AddrInfo {

@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -42,6 +43,32 @@ func IsTypedCode(args []string) bool {
 	front, err := share.ParseCode(strings.Join(args[:len(args)-1], " "))
 	whole, _ := share.ParseCode(all)
 	return err != nil || front != whole
+}
+
+// secretArgsMax is the length of the longest secret in words: a recovery phrase with a number before each word.
+const secretArgsMax = 24
+
+// CheckNoSecretAmong refuses several arguments if some of them together may be a code or a recovery phrase. Each would
+// otherwise be searched for as a name.
+func CheckNoSecretAmong(cmd *cobra.Command, args []string) error {
+	for first := range args {
+		for end := first + 2; end <= min(len(args), first+secretArgsMax); end++ {
+			run := args[first:end]
+			if slices.ContainsFunc(run, isWholeName) {
+				break
+			}
+			if share.CheckSearchable(strings.Join(run, " ")) != nil {
+				return UsageError(cmd, "some of these words may be a code or a recovery phrase, so none is searched for").
+					WithHint("type a code alone, with -o DIR for its folder; for files with such names, use --literal")
+			}
+		}
+	}
+	return nil
+}
+
+// isWholeName reports whether an argument is a path, a link, or a name with an extension.
+func isWholeName(arg string) bool {
+	return strings.Contains(arg, "/") || share.Name(arg).Media() != ""
 }
 
 // CheckUnquotedPath returns an error if several arguments, joined by spaces, are the path of an existing file,

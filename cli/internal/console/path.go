@@ -25,11 +25,13 @@ func AbsolutePath(path string) (string, error) {
 	return abs, err
 }
 
-// AbsoluteIfPath makes what absolute if it is written like a path, and not like the name of a share. On Windows,
-// all arguments with a backslash are paths.
+// AbsoluteIfPath makes what absolute if it is written like a path, or has a slash inside and exists. On Windows, all
+// arguments with a backslash are paths.
 func AbsoluteIfPath(what string) (string, error) {
 	slashed := filepath.ToSlash(what)
-	if filepath.IsAbs(what) || slashed != what || strings.HasPrefix(what, "./") || strings.HasPrefix(what, "../") {
+	isRelative := strings.HasPrefix(what, "./") || strings.HasPrefix(what, "../")
+	isWrittenAsPath := filepath.IsAbs(what) || slashed != what || isRelative
+	if isWrittenAsPath || strings.Contains(strings.TrimSuffix(what, "/"), "/") && PathExists(what) {
 		return AbsolutePath(what)
 	}
 	return what, nil

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -39,7 +38,9 @@ func NameArgument(name string) string {
 	if strings.HasPrefix(name, "-") {
 		text = "-- " + text
 	}
-	if w, err := api.ParseWhat(name, false); err != nil || w.String() != name || string(w.Name) != name {
+	m, _ := share.ParseTyped(name, share.InterpretOptions{}) // zero after an error
+	isBareName := m.What.String() == name && string(m.What.Name) == name
+	if !isBareName || share.CheckSearchable(name) != nil {
 		text = "--literal " + text
 	}
 	return text

@@ -50,7 +50,7 @@ func GetCommand(con *console.Console) *cobra.Command {
   talk.mp4#9f3c21ab      a name, and the beginning of its content ID
   9f3c21ab               a short ID, which lan, ls and find print
   ann/talk.mp4           a name published by ann: a contact, device ID or device
-  photos/a.jpg           one file of a folder
+  photos/a.jpg           one file of a folder; also after its ID or link
   ann/photos/a.jpg       one file of a folder that ann publishes
   @office/talk.mp4       a name in a group of this device
   @office/photos/a.jpg   one file of a pinned folder
@@ -125,6 +125,11 @@ func checkGetArgs(con *console.Console, cmd *cobra.Command, args []string) error
 	}
 	if !literal && share.LooksLikeCode(strings.Join(args, " ")) {
 		return console.ExpectArgs("one WHAT", 1, 1)(cmd, args)
+	}
+	if !literal {
+		if err := console.CheckNoSecretAmong(cmd, args); err != nil {
+			return err
+		}
 	}
 	return console.ExpectArgs("one WHAT", 1, -1)(cmd, args)
 }
@@ -220,9 +225,6 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) (
 		err = attempt()
 	}
 	err = console.WithOtherNameHint(err, cmd, typed, f.typedName(req))
-	if isIncompleteCode(what) && !f.Literal {
-		err = console.WithHint(err, "if this is a code, it is incomplete: type all words after its number", fault.NotFound)
-	}
 	return console.WithResumeHint(err, req.Stream)
 }
 
@@ -247,11 +249,6 @@ func askForOtherName(ctx context.Context, con *console.Console, err error) strin
 		return ""
 	}
 	return e.Beside
-}
-
-// isIncompleteCode reports whether the text is the beginning of a code, with at least one word.
-func isIncompleteCode(text string) bool {
-	return strings.Contains(text, "-") && len(share.CompleteCode(text+"-a")) > 0
 }
 
 func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what string) (jobs.GetRequest, error) {
@@ -332,8 +329,8 @@ func newDownloadAttempt(con *console.Console, s *config.Settings, req jobs.GetRe
 }
 
 func isRequestByID(req jobs.GetRequest) bool {
-	what, err := api.ParseWhat(req.What, req.Literal)
-	return err == nil && !what.ID.IsZero()
+	m, err := share.ParseTyped(req.What, share.InterpretOptions{Literal: req.Literal})
+	return err == nil && !m.What.ID.IsZero() && !m.What.Newest
 }
 
 func getInBackground(ctx context.Context, con *console.Console, s *config.Settings, req jobs.GetRequest) error {

@@ -41,9 +41,8 @@ func getSeveral(con *console.Console, cmd *cobra.Command, all []string, f getFla
 
 // hasNoName reports whether text is a content ID, or may be a short one.
 func hasNoName(text string) bool {
-	what, err := share.ParseWhat(text)
-	isShortID := len(text) >= share.PrefixMin && strings.Trim(text, "0123456789abcdefABCDEF") == ""
-	return isShortID || err == nil && what.Name == ""
+	m, err := share.ParseTyped(text, share.InterpretOptions{})
+	return share.IsShortID(text) || err == nil && m.What.Name == "" && m.Inside == ""
 }
 
 // findSameName returns two different arguments that have the same name at their end.

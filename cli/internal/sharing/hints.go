@@ -19,11 +19,7 @@ import (
 // checkNameLinkOrID checks the name, link or ID that the user has given. If it is invalid, the error has a hint. A
 // publisher that is not in the trust book is left to the peer because it may be a device or a folder.
 func checkNameLinkOrID(cmd *cobra.Command, what string, literal bool) error {
-	front := what
-	if !literal {
-		front, _ = api.SplitOffPath(what)
-	}
-	_, err := api.ParseWhat(front, literal)
+	_, err := share.ParseTyped(what, share.InterpretOptions{Literal: literal})
 	if err == nil {
 		return nil
 	}

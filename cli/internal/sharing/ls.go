@@ -50,6 +50,9 @@ another one shares. In a terminal, downloads are summed up; -v lists each.`,
 			req := control.EntriesRequest{What: args[0], Literal: literal, Peers: s.TakePeersForRequest()}
 			return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
 				return console.PrintLines(con, use.Entries(ctx, req), "the folder is empty", func(l control.Listed) string {
+					if l.Assumed != "" {
+						con.PrintNote("%s", l.Assumed)
+					}
 					return entryLine(l, con.OutStyle())
 				})
 			})

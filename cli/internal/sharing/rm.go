@@ -18,7 +18,7 @@ func RmCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rm WHAT…",
 		Short: "Stop sharing; the files stay where they are",
-		Long: `WHAT is a name, a content ID, a link, or a path with a slash in it.
+		Long: `WHAT is the path of a share, or else its name, content ID or link.
 
 The name is also withdrawn: devices that ask for it as published by this device learn
 that it is no longer shared. This takes effect the next time that a device with this
@@ -74,7 +74,8 @@ func newRemoveAttempt(con *console.Console, whats []string) func(context.Context
 			if err != nil {
 				return nil, err
 			}
-			err = use.Remove(ctx, control.RemoveRequest{What: what}, func(e api.Event) { removed = append(removed, e) })
+			path, _ := console.AbsolutePath(arg) // empty if no share can have this path
+			err = use.Remove(ctx, control.RemoveRequest{What: what, Path: path}, func(e api.Event) { removed = append(removed, e) })
 			if err != nil && few {
 				err = addNotSharedHint(ctx, use, arg, err)
 			}

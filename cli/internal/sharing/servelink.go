@@ -131,6 +131,8 @@ func printLinkEvent(con *console.Console, e api.Event) {
 	switch e := e.(type) {
 	case *api.Warning:
 		con.PrintNote("%s", e.Message)
+	case *api.Note:
+		con.PrintNote("%s", e.Message)
 	case *links.ServingLink:
 		for _, line := range human.QRCode(e.URL) {
 			con.PrintInfo("%s", line)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/names"
-	"github.com/p2pshare/p2pshare/share/report"
 	"go.etcd.io/bbolt"
 )
 
@@ -348,46 +346,25 @@ func (s *liveShares) locateContent(id content.ID) (l Holders, err error) {
 	return l, nil
 }
 
-// Lookup returns the shares that match an absolute path, an ID, a link or a name. It ignores shares that are
-// still being added or removed. If there is no match, it returns report.ErrNotShared.
-func (c *Catalog) Lookup(what string) ([]Record, error) {
-	if filepath.IsAbs(what) {
-		r, ok, err := c.ByPath(c.SpellPath(filepath.Clean(what)))
-		if err == nil && !ok {
-			err = fmt.Errorf("%s: %w", names.Escape(what), report.ErrNotShared)
-		}
-		if err != nil {
-			return nil, err
-		}
-		return []Record{r}, nil
-	}
-	w, err := names.ParseWhat(what)
-	if err != nil {
-		return nil, err
-	}
-	var found []Record
+// Lookup returns the shares with an ID, or else with a name. It ignores shares that are still being added or removed, and
+// w.Petname. The catalog has no names of groups.
+func (c *Catalog) Lookup(w names.What) ([]Record, error) {
 	switch {
 	case !w.ID.IsZero():
-		found, err = c.ByID(w.ID, LookupMax)
-	case w.Group == "": // look up only names without a group, because the catalog has no names of groups
-		found, err = c.ByName(w.Name.Digest(), LookupMax)
-		found = slices.DeleteFunc(found, func(r Record) bool {
-			return !strings.HasPrefix(r.ID.Hex(), w.Prefix) ||
-				w.Publisher != "" && (r.Envelope == nil || r.Envelope.Sender != w.Publisher)
-		})
+		return c.ByID(w.ID, LookupMax)
+	case w.Group != "":
+		return nil, nil
 	}
-	if err == nil && len(found) == 0 && len(what) >= names.PrefixMin && strings.Trim(what, "0123456789abcdef") == "" {
-		found, err = c.findByShortID(what)
-	}
-	if err == nil && len(found) == 0 {
-		err = fmt.Errorf("%s: %w", names.Escape(what), report.ErrNotShared)
-	}
-	return found, err
+	found, err := c.ByName(w.Name.Digest(), LookupMax)
+	return slices.DeleteFunc(found, func(r Record) bool {
+		hasOtherPublisher := w.Publisher != "" && (r.Envelope == nil || r.Envelope.Sender != w.Publisher)
+		return hasOtherPublisher || !strings.HasPrefix(r.ID.Hex(), w.Prefix)
+	}), err
 }
 
-// findByShortID returns the shares whose ID begins with these hex digits, as lists print them. It returns an error if they
+// ByShortID returns the shares whose ID begins with these hex digits, as lists print them. It returns an error if they
 // have different IDs.
-func (c *Catalog) findByShortID(prefix string) (found []Record, _ error) {
+func (c *Catalog) ByShortID(prefix string) (found []Record, _ error) {
 	for r, err := range c.Shares() {
 		switch {
 		case err != nil:
@@ -400,20 +377,4 @@ func (c *Catalog) findByShortID(prefix string) (found []Record, _ error) {
 		}
 	}
 	return found, nil
-}
-
-// FindShares is like Lookup, but yields nothing if there is no such share.
-func (c *Catalog) FindShares(what string) iter.Seq2[Record, error] {
-	return func(yield func(Record, error) bool) {
-		records, err := c.Lookup(what)
-		if err != nil && !errors.Is(err, report.ErrNotShared) {
-			yield(Record{}, err)
-			return
-		}
-		for _, r := range records {
-			if !yield(r, nil) {
-				return
-			}
-		}
-	}
 }

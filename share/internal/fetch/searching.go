@@ -35,6 +35,11 @@ func WithSearchDeadline(ctx context.Context, end time.Time) context.Context {
 	return context.WithValue(ctx, searchDeadlineKey{}, end)
 }
 
+// WithoutSearchDeadline returns a context in which a search that finds nobody is not repeated.
+func WithoutSearchDeadline(ctx context.Context) context.Context {
+	return context.WithValue(ctx, searchDeadlineKey{}, nil)
+}
+
 // SearchDeadline returns the time that WithSearchDeadline has set.
 func SearchDeadline(ctx context.Context) (end time.Time, ok bool) {
 	end, ok = ctx.Value(searchDeadlineKey{}).(time.Time)

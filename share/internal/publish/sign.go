@@ -91,7 +91,7 @@ func (pb *Publisher) signManifest(r *catalog.Record, previous int64) error {
 	m := manifest.New(r.Share, pb.Node.ID(), previous, time.Now())
 	r.Since = cmp.Or(r.Since, m.Seq)
 	m.Since, m.After = r.Since, r.After
-	if r.Kind == names.KindDir {
+	if r.Kind == names.KindDir || r.Watch != nil {
 		m.Watched = new(r.Watch != nil)
 	}
 	e, err := manifest.Sign(m, pb.Node.Key())

@@ -252,11 +252,14 @@ func (op *Opener) ReadDir(ctx context.Context, w names.What, o Options) iter.Seq
 }
 
 // Entries is like ReadDir, but for a file it yields the file itself. It does not record the meaning of the
-// name in the trust book.
-func (op *Opener) Entries(ctx context.Context, w names.What, o resolve.FindOptions) iter.Seq2[names.Entry, error] {
+// name in the trust book, but passes it to found.
+func (op *Opener) Entries(ctx context.Context, w names.What, o resolve.FindOptions, found func(Resolved)) iter.Seq2[names.Entry, error] {
 	return func(yield func(names.Entry, error) bool) {
 		open := Options{Peers: o.Peers, From: o.From}
 		m, err := op.resolveWithPath(ctx, w, lookOptions{open, o.Progress, true})
+		if err == nil {
+			found(m)
+		}
 		if err == nil && m.Kind == names.KindDir {
 			op.ReadResolved(ctx, m, open)(yield)
 			return

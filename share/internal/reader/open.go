@@ -116,6 +116,15 @@ func ResolvedFromIndex(e report.Indexed) Resolved {
 	return Resolved{Name: e.Name, ID: e.ID, Kind: e.Kind, Size: e.Size, origin: origin{peers: e.Holders, sealed: e.Sealed}}
 }
 
+// FindHolder returns a peer that has the content, or "" if none is known. ok is false for a sealed content, whose ID no other
+// peer may learn.
+func FindHolder(r Resolved) (holder peer.ID, ok bool) {
+	if len(r.peers) > 0 {
+		holder = r.peers[0].ID
+	}
+	return holder, r.sealed == nil
+}
+
 // String returns the name, safe for a terminal, or the ID if there is no name.
 func (r Resolved) String() string { return cmp.Or(names.Escape(string(r.Name)), r.ID.String()) }
 

@@ -116,7 +116,8 @@ func (s *search) buildCandidates(which func(peer.ID) bool, tier int) []Candidate
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	byID := map[content.ID]*Candidate{}
-	for publisher, claims := range s.newest {
+	current := s.currentClaims()
+	for publisher, claims := range current {
 		for _, c := range claims {
 			if !which(publisher) || !strings.HasPrefix(c.manifest.ID.Hex(), s.prefix) {
 				continue
@@ -129,7 +130,7 @@ func (s *search) buildCandidates(which func(peer.ID) bool, tier int) []Candidate
 			k.addClaim(publisher, c)
 		}
 	}
-	for _, claims := range s.newest {
+	for _, claims := range current {
 		for _, c := range claims {
 			if k := byID[c.manifest.ID]; k != nil {
 				k.addHolders(c)

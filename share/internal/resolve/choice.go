@@ -25,7 +25,8 @@ func (s *tierSearch) resolveByChosenPublisher(f *Outcome, choice report.Choice) 
 	}
 	f.choice = &choice
 	var successors []Candidate
-	if s.search.hasGivenUpName(choice.Publisher, q) {
+	hasWithdrawn := s.search.hasGivenUpName(choice.Publisher, q)
+	if hasWithdrawn || !q.answered && !s.isHeldByOthers(choice.Publisher) {
 		<-s.strangers
 		successors = s.search.buildCandidates(func(p peer.ID) bool { return !of(p) }, report.TierStrangers)
 	}
@@ -45,7 +46,7 @@ func (s *tierSearch) resolveByChosenPublisher(f *Outcome, choice report.Choice) 
 	}
 	if slices.ContainsFunc(successors, func(c Candidate) bool { return c.ID != now[0].ID }) {
 		f.notes = f.notes[:noted] // the last version is not used
-		return true, s.reportWithdrawalConflict(f, choice, now[0], successors)
+		return true, s.reportSuccessors(f, choice, now[0], successors, hasWithdrawn)
 	}
 	f.Candidates = now
 	if choice.Among > 1 && (len(now) > 1 || now[0].ID != choice.ID) && s.what.Prefix == "" {
@@ -55,18 +56,30 @@ func (s *tierSearch) resolveByChosenPublisher(f *Outcome, choice report.Choice) 
 	return true, s.reconcileWithTrustedSources(f, choice)
 }
 
-// reportWithdrawalConflict is called if the chosen publisher no longer publishes the name, and others use it for other
-// contents. The last version is then probably outdated, but the others may be impostors, so the user has to decide. With
-// AcceptChange, their contents replace the chosen one.
-func (s *tierSearch) reportWithdrawalConflict(f *Outcome, choice report.Choice, last Candidate, successors []Candidate) error {
+// isHeldByOthers reports whether another peer has what a publisher means by the name. It waits for all answers.
+func (s *tierSearch) isHeldByOthers(publisher peer.ID) bool {
+	<-s.strangers
+	isOther := func(p peer.AddrInfo) bool { return p.ID != s.resolver.Node.ID() }
+	found := s.search.buildCandidates(func(p peer.ID) bool { return p == publisher }, report.TierBook)
+	return slices.ContainsFunc(found, func(c Candidate) bool { return slices.ContainsFunc(c.Holders, isOther) })
+}
+
+// reportSuccessors is called if the chosen publisher has withdrawn the name or can't be reached, and others use it for other
+// contents. The user may mean one of those, but they may be impostors, so the user has to decide. With AcceptChange, their
+// contents replace the chosen one.
+func (s *tierSearch) reportSuccessors(f *Outcome, choice report.Choice, last Candidate, successors []Candidate, hasWithdrawn bool) error {
 	f.Candidates = successors
 	if s.options.AcceptChange {
 		f.choice = nil
 		return s.reconcileWithTrustedSources(f, choice)
 	}
 	f.addCandidate(last)
-	f.conflict = fmt.Sprintf("%s, chosen on %s, has withdrawn it, and another publisher offers it",
-		s.trust.Who(choice.Publisher), choice.Since.Local().Format(time.DateOnly))
+	why := "is unreachable"
+	if hasWithdrawn {
+		why = "has withdrawn it"
+	}
+	f.conflict = fmt.Sprintf("%s, chosen on %s, %s, and another publisher offers it",
+		s.trust.Who(choice.Publisher), choice.Since.Local().Format(time.DateOnly), why)
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package resolve
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -40,6 +41,9 @@ func (s *search) recordClaim(c claim) (accepted bool) {
 	if m.Seq < s.withdrawn[m.Publisher] && !c.itself {
 		return false // the publisher has withdrawn this manifest, so accept it only from the publisher itself
 	}
+	if s.prefix != "" && c.itself && strings.HasPrefix(m.ID.Hex(), s.prefix) {
+		s.selected[m.Publisher] = c
+	}
 	if ok && m.Seq < last.Seq && m.ID != last.ID {
 		s.outdated[m.Publisher]++
 		return false
@@ -72,6 +76,18 @@ func (s *search) recordClaim(c claim) (accepted bool) {
 		return false
 	}
 	return true
+}
+
+// currentClaims returns the newest manifests of each publisher. If the request has a prefix, an older one counts in their place
+// as long as the publisher itself offers it, because two of its shares may have one name. The caller holds s.mu.
+func (s *search) currentClaims() map[peer.ID][]claim {
+	current := maps.Clone(s.newest)
+	for publisher, c := range s.selected {
+		if !slices.ContainsFunc(current[publisher], func(k claim) bool { return strings.HasPrefix(k.manifest.ID.Hex(), s.prefix) }) {
+			current[publisher] = []claim{c}
+		}
+	}
+	return current
 }
 
 func (c *claim) mergeHolders(other claim) {

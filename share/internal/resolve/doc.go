@@ -2,6 +2,7 @@
 //
 //	[Request.Resolve]      one request of a download or a reader (resolve.go)
 //	  ├ content ID         ask its sources for the name and the kind (id.go)
+//	  ├ link               the same; for a watched share, ask its publisher for the newest version (link.go)
 //	  └ name               1. search every tier at once (tiers.go, search.go)
 //	                       2. take the answer of the highest tier that has one (tiers.go, choice.go)
 //	                       3. pick one of several contents, or return an [AmbiguousError]

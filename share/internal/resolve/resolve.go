@@ -24,6 +24,9 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 		if q.resolver.Book.Blocked("", q.what.ID) {
 			return Candidate{}, fmt.Errorf("%s is blocked: %w", q.what.ID, report.ErrRefused)
 		}
+		if q.what.Newest && len(q.what.Peers) > 0 {
+			return q.resolveLink(ctx)
+		}
 		return q.ResolveID(ctx)
 	}
 	c, err := q.resolveName(ctx)
@@ -144,9 +147,9 @@ func (q *Request) recordAndReportAmbiguity(f *Outcome, found []Candidate) error 
 // manifests could displace older records.
 const SeenMax = 64
 
-// strictDigits is how many hexadecimal digits of a content ID are enough to identify a file safely. Nobody
+// StrictDigits is how many hexadecimal digits of a content ID are enough to identify a file safely. Nobody
 // can create another file whose ID begins with the same 128 bits.
-const strictDigits = 32
+const StrictDigits = 32
 
 // reportAndCheckPublisher tells the user who publishes the content, unless the user has named the publisher. If
 // Options.Strict is set, it refuses unknown publishers.
@@ -177,7 +180,7 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 		return nil
 	}
 	if n := len(q.what.Prefix); n > 0 {
-		if n >= strictDigits {
+		if n >= StrictDigits {
 			return nil // a prefix of this length proves which content the user means
 		}
 		q.meter.Note("#%s is a short prefix (%d of 64 digits): it selects a version but does not prove its origin", q.what.Prefix, n)

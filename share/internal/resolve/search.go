@@ -18,6 +18,7 @@ import (
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
@@ -44,6 +45,7 @@ type search struct {
 
 	mu        sync.Mutex                  // guards all below
 	newest    map[peer.ID][]claim         // by publisher: its newest manifests, which all have the same sequence number
+	selected  map[peer.ID]claim           // by publisher: a manifest with the requested prefix that it has sent itself
 	replaced  map[peer.ID]report.Manifest // by publisher: its newest manifest that was replaced by a manifest for other content
 	outdated  map[peer.ID]int             // by publisher: number of manifests that were ignored, because they are older than the version that was downloaded before
 	answered  map[peer.ID]bool            // publishers that have answered; their DHT records are ignored
@@ -72,10 +74,20 @@ type question struct {
 	err     error         // set before done is closed
 }
 
+// wasRefused reports whether the request has failed because no program listened at the peer's address.
+func (q *question) wasRefused() bool {
+	select {
+	case <-q.done:
+		return errors.Is(q.err, errno.ConnRefused)
+	default:
+		return false
+	}
+}
+
 func (r *Resolver) newSearch(name names.Name, m *report.Meter, t *report.Trail) *search {
 	return &search{
 		resolver: r, trail: t, name: name, meter: m, first: func() {}, onClaim: func() {}, providers: map[peer.ID]bool{},
-		newest: map[peer.ID][]claim{}, replaced: map[peer.ID]report.Manifest{}, outdated: map[peer.ID]int{}, withdrawn: map[peer.ID]int64{}, answered: map[peer.ID]bool{}, itself: map[peer.ID][]claim{},
+		newest: map[peer.ID][]claim{}, selected: map[peer.ID]claim{}, replaced: map[peer.ID]report.Manifest{}, outdated: map[peer.ID]int{}, withdrawn: map[peer.ID]int64{}, answered: map[peer.ID]bool{}, itself: map[peer.ID][]claim{},
 		asked: map[peer.ID]*question{}, inquiries: map[peer.ID]inquiry{},
 		wide: askLimiter{slots: make(chan struct{}, manifest.AskParallel)}, near: askLimiter{slots: make(chan struct{}, report.AskedMax)},
 	}
@@ -129,7 +141,7 @@ func (s *search) wasAsked(p peer.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	q := s.asked[p]
-	return q != nil && q.located
+	return q != nil && q.located && !q.wasRefused()
 }
 
 func (s *search) askTwiceIfNeeded(ctx context.Context) {
@@ -277,14 +289,16 @@ func (s *search) countAndAdmitProvider(p peer.ID, a *askLimiter) (mayAsk bool) {
 // askPeer asks the peer p for manifests of the name. The argument a limits the number of concurrent requests;
 // nil: no limit. The argument found is true if the local network or a DHT reported p. If p is being asked
 // already, askPeer waits for that answer. It asks again only if the first request failed because no address of p
-// was known, and one is known now.
+// was known, and one is known now, or if p has refused the connection, and has answered on the local network since.
 func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *askLimiter) error {
 	q, other := s.registerPeerRequest(p, found, nil)
 	for other != nil {
 		if err := chans.Await(ctx, other.done); err != nil {
 			return err
 		}
-		if other.err == nil || other.located || len(p.Addrs) == 0 {
+		hasAddrNow := other.err != nil && !other.located && len(p.Addrs) > 0
+		isBack := a == &s.near && other.wasRefused()
+		if !hasAddrNow && !isBack {
 			return other.err
 		}
 		q, other = s.registerPeerRequest(p, found, other)

@@ -1,11 +1,11 @@
-package typed
+package control
 
 import (
 	"slices"
 	"testing"
 )
 
-func TestPickSimilar(t *testing.T) {
+func TestPickSimilarNames(t *testing.T) {
 	names := []string{"talk.mp4", "Holiday 2026.zip", "notes.txt", "secret\x1b.txt", "img1.jpg", "img2.jpg", "img3.jpg", "img4.jpg"}
 	for word, want := range map[string][]string{
 		"tlak":     {"talk.mp4"},
@@ -18,8 +18,8 @@ func TestPickSimilar(t *testing.T) {
 		"zip":      nil,
 		"secret":   nil,
 	} {
-		if got := PickSimilar(word, names); !slices.Equal(got, want) {
-			t.Errorf("PickSimilar(%q) = %q, want %q", word, got, want)
+		if got := pickSimilarNames(word, names); !slices.Equal(got, want) {
+			t.Errorf("pickSimilarNames(%q) = %q, want %q", word, got, want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package typed
+package control
 
 import (
 	"maps"
@@ -16,9 +16,9 @@ const (
 	similarMax     = 3 // maximum number of suggestions
 )
 
-// PickSimilar returns the names that the user may have meant by a word that was not found. It compares the whole names and
+// pickSimilarNames returns the names that the user may have meant by a word that was not found. It compares the whole names and
 // their single words. It omits names that terminals can't display.
-func PickSimilar(word string, names []string) (similar []string) {
+func pickSimilarNames(word string, names []string) (similar []string) {
 	word = strings.ToLower(word)
 	byForm := map[string]string{} // by the lower-case text that is compared
 	for _, name := range names {

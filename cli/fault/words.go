@@ -1,0 +1,28 @@
+package fault
+
+import (
+	"errors"
+
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// explainTypedText sets the hint for a typed text whose meaning is unknown or doubtful.
+func (e *Error) explainTypedText(err error) {
+	if unknown, ok := errors.AsType[*report.UnknownOwnerError](err); ok {
+		e.Hint = HintForPath(unknown.First, unknown.Rest)
+	}
+	doubt, ok := errors.AsType[*report.DoubtError](err)
+	switch {
+	case !ok:
+	case doubt.Device != "":
+		e.Hint = "if you know it, run p2pshare trust " + doubt.Meaning.Publisher.String() + " --as " + QuoteForShell(doubt.Device)
+	default:
+		e.Hint = "ask its publisher for the link or the whole ID"
+	}
+}
+
+// HintForPath returns the hint for a request dir/inside, if dir is neither a device nor a shared folder.
+func HintForPath(dir, inside string) string {
+	return "no device or shared folder " + QuoteForShell(dir) + " was found that could have " + QuoteForShell(inside) +
+		"\np2pshare lan shows the devices here, and p2pshare trust DEVICE --as CONTACT saves one as a contact, for CONTACT/NAME"
+}

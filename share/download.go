@@ -1,0 +1,86 @@
+package share
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// Download is like Get, but takes a text as a person has typed or pasted it: a link, a content ID, a name or the code of an
+// offer; see Library.Interpret. o.Note receives what was assumed.
+//
+// For a code, Download waits for the sender for at most 90 s, and saves all files of the offer. It keeps existing files, and
+// numbers the new ones, unless o.Force is set. If the offer has several items, the result has their directory and their sums.
+// If it has a message, that is in Got.Text. Use ReceiveCode and Take to see an offer before it is downloaded.
+func (p *Peer) Download(ctx context.Context, what string, o GetOptions) (Got, error) {
+	m, err := p.Interpret(ctx, what, InterpretOptions{Inside: string(o.Path), Peers: o.Peers, TakesCode: true, Strict: o.Strict, KeepsLink: true})
+	if err != nil {
+		return Got{}, err
+	}
+	if m.IsCode() {
+		return p.downloadByCode(ctx, m.Code, o)
+	}
+	if m.Doubt != "" && o.Note != nil {
+		o.Note(m.Doubt)
+	}
+	o.Path = m.Inside
+	return p.Get(ctx, m.What, o)
+}
+
+// senderWaitMax is how long Download looks for the sender of a code. An announcement takes a while to spread in a large DHT.
+const senderWaitMax = 90 * time.Second
+
+func (p *Peer) downloadByCode(ctx context.Context, code names.CodeLink, o GetOptions) (Got, error) {
+	if o.Path != "" || len(o.Include) > 0 || o.From != "" {
+		return Got{}, fmt.Errorf("%w: Path, Include and From make no sense with a code", ErrBadWhat)
+	}
+	take, err := chooseTakeOptions(o)
+	if err != nil {
+		return Got{}, err
+	}
+	search, cancel := context.WithTimeout(ctx, senderWaitMax)
+	defer cancel()
+	offer, err := p.ReceiveCode(search, code.Code, ReceiveOptions{Peers: slices.Concat(code.Peers, o.Peers), Progress: o.Progress})
+	if err != nil {
+		return Got{}, err
+	}
+	items, err := p.Take(ctx, offer, take)
+	got := sumItems(items, take.Dir)
+	got.Text = offer.Text
+	return got, err
+}
+
+// chooseTakeOptions checks the directory before a code is used up.
+func chooseTakeOptions(o GetOptions) (take TakeOptions, err error) {
+	take = TakeOptions{Dir: o.Dir, Target: o.Target, Force: o.Force, Output: o.Output, Progress: o.Progress, Note: o.Note}
+	if info, err := os.Stat(o.Target); err == nil && info.IsDir() {
+		take.Dir, take.Target = o.Target, ""
+	}
+	if take.Dir == "" {
+		take.Dir, err = os.Getwd()
+	}
+	_, missing := os.Stat(take.Dir)
+	return take, cmp.Or(err, missing)
+}
+
+func sumItems(items []Got, dir string) Got {
+	if len(items) == 1 {
+		return items[0]
+	}
+	var sum Got
+	for _, item := range items {
+		sum.Kind, sum.Path = names.KindDir, dir
+		sum.Size += item.Size
+		sum.Files += item.Files
+		sum.BytesFetched += item.BytesFetched
+		sum.Took += item.Took
+		sum.ProblemCount += item.ProblemCount
+		sum.Problems = append(sum.Problems, item.Problems...)
+	}
+	return sum
+}

@@ -1,0 +1,102 @@
+package resolve
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/manifest"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// publisherGrace is how long the link of a watched share waits for its publisher if the linked version can be had without it.
+const publisherGrace = 2 * time.Second
+
+// resolveLink is ResolveID for a request with What.Newest. If the link is that of a watched share, it returns the publisher's
+// newest version.
+func (q *Request) resolveLink(ctx context.Context) (Candidate, error) {
+	c, err := q.ResolveID(ctx)
+	if err != nil {
+		return c, err
+	}
+	newer, ok := q.findNewerVersion(ctx, c)
+	if !ok {
+		return c, nil
+	}
+	if q.resolver.Book.Blocked(newer.Publisher, newer.ID) {
+		return c, fmt.Errorf("%s is blocked: %w", newer.ID, report.ErrRefused)
+	}
+	q.meter.Note("%s", describeNewerVersion(newer))
+	q.sources.SearchLAN(ctx, newer.ID)
+	c = Candidate{ID: newer.ID, Name: c.Name, Kind: c.Kind, Size: -1}
+	return c, q.AskKind(ctx, &c)
+}
+
+// NewestOfLink returns the ID that a link with What.Newest leads to. If that is not the link's own, it also returns a note for
+// the user.
+func (r *Resolver) NewestOfLink(ctx context.Context, link names.What) (id content.ID, note string) {
+	ctx, cancel := context.WithCancel(ctx)
+	sources := r.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal))
+	defer sources.Close()
+	defer cancel()
+	q := r.NewRequest(link, Options{}, sources)
+	c, err := q.ResolveID(ctx)
+	if err != nil {
+		return link.ID, "" // the caller's own request reports the error
+	}
+	if newer, ok := q.findNewerVersion(ctx, c); ok {
+		return newer.ID, describeNewerVersion(newer)
+	}
+	return link.ID, ""
+}
+
+func describeNewerVersion(m report.Manifest) string {
+	return fmt.Sprintf(`"%s" has changed since its link was made: this is the newest version, of %s`,
+		names.Escape(string(m.Name)), m.Issued.Local().Format("2006-01-02 15:04"))
+}
+
+// findNewerVersion asks the peer that has made a link whether it watches that share, and has replaced the linked version.
+func (q *Request) findNewerVersion(ctx context.Context, linked Candidate) (newest report.Manifest, ok bool) {
+	publisher := q.what.Peers[0].ID
+	old, err := manifest.Open(linked.Envelope, time.Now())
+	isKnown := err == nil && old.Publisher == publisher
+	if isKnown && !isWatched(old) || q.options.From != "" && q.options.From != publisher {
+		return newest, false
+	}
+	q.awaitSource(ctx, publisher, linked.Envelope.Sender != "")
+	newest, err = q.resolver.Newest(ctx, publisher, q.what.Name)
+	switch {
+	case err != nil || !isWatched(newest):
+		return newest, false
+	case newest.ID == linked.ID || newest.Kind != linked.Kind:
+		return newest, false
+	case isKnown: // the name may have gone to another share
+		return newest, newest.Since == old.Since && newest.Seq > old.Seq
+	}
+	return newest, true
+}
+
+func isWatched(m report.Manifest) bool { return m.Watched != nil && *m.Watched }
+
+// awaitSource waits until p is a source, or can't be reached. With isOptional, it waits at most publisherGrace.
+func (q *Request) awaitSource(ctx context.Context, p peer.ID, isOptional bool) {
+	if isOptional {
+		var cancel context.CancelFunc
+		ctx, cancel = patience.WithTimeout(ctx, publisherGrace)
+		defer cancel()
+	}
+	for {
+		live, more, change := q.sources.Current()
+		isConnected := slices.ContainsFunc(live, func(s fetch.Source) bool { return s.Peer() == p })
+		if isConnected || !more || chans.Await(ctx, change) != nil {
+			return
+		}
+	}
+}

@@ -1,0 +1,75 @@
+package words
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// FindOwn returns the shares of this peer that a text means. It asks no other peer, so the text may look like a secret.
+// asLocalPath is that of Options. If there is no such share, the error matches report.ErrNotShared.
+func (in *Interpreter) FindOwn(text, asLocalPath string) ([]catalog.Record, error) {
+	found, err := in.findOwnOrNone(text, asLocalPath)
+	if err == nil && len(found) == 0 {
+		err = fmt.Errorf("%s: %w", names.Escape(text), report.ErrNotShared)
+	}
+	return found, err
+}
+
+func (in *Interpreter) findOwnOrNone(text, asLocalPath string) ([]catalog.Record, error) {
+	if filepath.IsAbs(text) {
+		return in.findAtPath(text)
+	}
+	if found, err := in.findAtPath(asLocalPath); len(found) > 0 || err != nil { // its file may be gone
+		return found, err
+	}
+	// A word without a slash may be a name that ls has printed, even if an unshared file here has that name too.
+	hasSlash := strings.Contains(strings.TrimSuffix(text, "/"), "/")
+	if hasSlash && findLocalPath(asLocalPath) != "" {
+		return nil, nil
+	}
+	w, inside, err := splitOffPath(text)
+	if err != nil {
+		return nil, err
+	}
+	if w.Petname != "" {
+		return in.findOfDevice(strings.Split(path.Join(string(w.Petname), string(w.Name), inside), "/"))
+	}
+	if inside != "" {
+		return nil, nil
+	}
+	found, err := in.Catalog.Lookup(w)
+	if err == nil && len(found) == 0 && names.IsShortID(text) {
+		return in.Catalog.ByShortID(strings.ToLower(text))
+	}
+	return found, err
+}
+
+func (in *Interpreter) findAtPath(path string) ([]catalog.Record, error) {
+	if !filepath.IsAbs(path) {
+		return nil, nil
+	}
+	r, ok, err := in.Catalog.ByPath(in.Catalog.SpellPath(filepath.Clean(path)))
+	if !ok {
+		return nil, err
+	}
+	return []catalog.Record{r}, err
+}
+
+// findOfDevice returns the shares that DEVICE/NAME means, which are downloads unless DEVICE is this peer.
+func (in *Interpreter) findOfDevice(parts []string) ([]catalog.Record, error) {
+	device, used, err := in.cutDevice(parts)
+	switch {
+	case errors.Is(err, report.ErrNotFound):
+		return nil, nil
+	case err != nil || used < len(parts)-1:
+		return nil, err
+	}
+	return in.Catalog.Lookup(names.What{Name: names.Name(parts[used]), Publisher: device})
+}

@@ -1,0 +1,95 @@
+package words
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/internal/resolve"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// interpretOwner decides about FIRST/NAME/PATH, where FIRST is no peer ID.
+func (q *inquiry) interpretOwner(ctx context.Context, m report.Meaning) (report.Meaning, error) {
+	trust, err := q.Book.View()
+	if err != nil {
+		return report.Meaning{}, err
+	}
+	if trust.Knows(m.What) == nil {
+		return q.interpretName(ctx, m)
+	}
+	parts := strings.Split(path.Join(string(m.What.Petname), string(m.What.Name), string(m.Inside)), "/")
+	device, used, err := q.cutDevice(parts)
+	if errors.Is(err, report.ErrNotFound) {
+		q.awaitNeighbors(ctx)
+		device, used, err = q.cutDevice(parts)
+	}
+	switch {
+	case errors.Is(err, report.ErrNotFound):
+		return q.interpretFolder(ctx, parts)
+	case err != nil:
+		return report.Meaning{}, err
+	}
+	onDevice := report.Meaning{What: names.What{Name: names.Name(parts[used]), Publisher: device}, Inside: names.Path(path.Join(parts[used+1:]...))}
+	return q.interpretOnDevice(ctx, onDevice, strings.Join(parts[:used], "/"), trust)
+}
+
+// cutDevice takes as many parts as possible for the name of a device, because such a name may have slashes. It leaves one for
+// the name of a share. The error matches report.ErrNotFound if no device has such a name.
+func (in *Interpreter) cutDevice(parts []string) (device peer.ID, used int, err error) {
+	for used = len(parts) - 1; used > 0; used-- {
+		name := strings.Join(parts[:used], "/")
+		device, err = in.FindDevice(names.Escape(name))
+		if errors.Is(err, report.ErrNotFound) && strings.EqualFold(name, in.Node.Alias()) {
+			return in.Node.ID(), used, nil
+		}
+		if !errors.Is(err, report.ErrNotFound) {
+			return device, used, err
+		}
+	}
+	return "", 0, report.ErrNotFound
+}
+
+// interpretOnDevice decides about the share of a device that the user has called by the name that it gives itself.
+func (q *inquiry) interpretOnDevice(ctx context.Context, m report.Meaning, alias string, trust report.Trust) (report.Meaning, error) {
+	device := m.What.Publisher
+	if err := q.checkSearchable(ctx, m.What); err != nil {
+		return report.Meaning{}, err
+	}
+	if device == q.Node.ID() {
+		return m, nil
+	}
+	m.Doubt = fmt.Sprintf(`unverified name: any device can call itself "%s"; this one is %s`, names.Escape(alias), device)
+	listed := slices.DeleteFunc(q.fetchLists(ctx, []peer.AddrInfo{{ID: device}}), func(s listedShare) bool { return s.Name.Lookup() != m.What.Name.Lookup() })
+	if len(listed) > 0 && !slices.ContainsFunc(listed, func(s listedShare) bool { return s.Publisher == device }) {
+		m.What.Publisher = listed[0].Publisher
+		m.Doubt += ", which has the file from " + trust.Who(m.What.Publisher)
+	}
+	m.Publisher = m.What.Publisher
+	if q.options.Strict {
+		return report.Meaning{}, &report.DoubtError{Meaning: m, Device: alias}
+	}
+	return m, nil
+}
+
+// interpretFolder decides about FOLDER/PATH, where FOLDER is a name or a short ID.
+func (q *inquiry) interpretFolder(ctx context.Context, parts []string) (report.Meaning, error) {
+	folder, err := names.ParseWhat(parts[0])
+	if err != nil {
+		return report.Meaning{}, err
+	}
+	m, err := q.interpretName(ctx, report.Meaning{What: folder, Inside: names.Path(path.Join(parts[1:]...))})
+	if err != nil || m.Doubt != "" {
+		return m, err
+	}
+	_, err = q.Resolver.Find(ctx, folder, resolve.FindOptions{Peers: q.options.Peers, Any: true})
+	if errors.Is(err, report.ErrNotFound) || errors.Is(err, report.ErrUnreachable) {
+		return report.Meaning{}, &report.UnknownOwnerError{First: parts[0], Rest: parts[1]}
+	}
+	return m, nil // the caller's own search reports other errors
+}

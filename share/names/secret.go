@@ -1,0 +1,168 @@
+package names
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// Secret is a kind of text that must not be searched for. A search for a name publishes its hash, from which others can find
+// a few words by trying all combinations. A search for words sends the words themselves. The zero value means an ordinary text.
+type Secret string
+
+// The kinds of secrets.
+const (
+	SecretCode Secret = "code" // see LooksLikeCode
+	// SecretCodePart may be a part of a code, or a code with slips or other words. It may as well be a name, such as
+	// "summer beach party".
+	SecretCodePart   Secret = "code_part"
+	SecretPhrase     Secret = "phrase" // all or most words of a recovery phrase
+	SecretKey        Secret = "key"    // the key of a closed network, or the recovery key of a group with its label
+	SecretInvitation Secret = "invitation"
+	SecretGroupLink  Secret = "group_link"
+)
+
+// The beginnings of the secrets that p2pshare prints as one word. "eyJ" is the base64 of {" and tells them from names.
+const (
+	InvitationPrefix = "p2pshare-invite-eyJ"
+	GroupLinkPrefix  = "p2pshare-group-eyJ"
+	networkKeyPrefix = "p2pshare-key-"
+)
+
+// FindSecret returns which secret a typed text may contain.
+func FindSecret(text string) Secret {
+	switch {
+	case hasPastedWord(text, InvitationPrefix):
+		return SecretInvitation
+	case hasPastedWord(text, GroupLinkPrefix):
+		return SecretGroupLink
+	case LooksLikeCode(text):
+		return SecretCode
+	}
+	text = lookupForm(text[:min(len(text), pastedMax)])
+	tokens := splitTokens(text)
+	switch {
+	case hasKey(text):
+		return SecretKey
+	case hasPhrase(tokens):
+		return SecretPhrase
+	case !hasExtension(text) && hasCodePart(tokens):
+		return SecretCodePart
+	}
+	return ""
+}
+
+func hasPastedWord(text, prefix string) bool {
+	return strings.HasPrefix(PastedWord(text, prefix), prefix)
+}
+
+// networkKeyLen is the number of characters after networkKeyPrefix.
+const networkKeyLen = 32
+
+func hasKey(text string) bool {
+	if _, key, ok := strings.Cut(text, networkKeyPrefix); ok && len(key) >= networkKeyLen/2 {
+		return true
+	}
+	_, rest, isLabeled := strings.Cut(text, "recovery")
+	rest = strings.TrimPrefix(withoutRunes(rest, isTokenSeparator), "key")
+	return isLabeled && len(rest) >= 64 && isHex(rest[:64])
+}
+
+func isTokenSeparator(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+
+// splitTokens returns the runs of letters and the runs of digits in a text. Digits may be those of any script.
+func splitTokens(text string) (tokens []string) {
+	for _, field := range strings.FieldsFunc(text, isTokenSeparator) {
+		for field != "" {
+			isDigits := isNumber(field)
+			end := strings.IndexFunc(field, func(r rune) bool { return unicode.IsDigit(r) != isDigits })
+			if end < 0 {
+				end = len(field)
+			}
+			tokens, field = append(tokens, field[:end]), field[end:]
+		}
+	}
+	return tokens
+}
+
+// isNumber reports whether a token begins with a digit.
+func isNumber(token string) bool { return strings.IndexFunc(token, unicode.IsDigit) == 0 }
+
+// hasExtension reports whether a text ends like the name of a file. The last word of a code after a dot does not count.
+func hasExtension(text string) bool {
+	dot := strings.LastIndexByte(text, '.')
+	ext := text[dot+1:]
+	if dot < 0 || ext == "" || strings.ContainsFunc(ext, isTokenSeparator) {
+		return false
+	}
+	return mediaTypes["."+ext] != "" || len(ext) <= 5 && fullCodeWord(ext) == ""
+}
+
+// A recovery phrase has 12 code words. A text counts as one if phraseWordsMin of phraseLen words in a row are code words. In
+// English prose, about every fourth word is.
+const (
+	phraseLen      = 12
+	phraseWordsMin = 10
+)
+
+func hasPhrase(tokens []string) bool {
+	words := slices.DeleteFunc(slices.Clone(tokens), isNumber) // people number the words
+	for i := range words {
+		if countCodeWords(words[i:], phraseLen) >= phraseWordsMin {
+			return true
+		}
+	}
+	return false
+}
+
+// countCodeWords returns how many code words the first n tokens have. One token may be several words without separators.
+func countCodeWords(tokens []string, n int) (count int) {
+	for _, token := range tokens[:min(n, len(tokens))] {
+		switch {
+		case fullCodeWord(token) != "":
+			count++
+		case len(token) <= codeWordCount*codeWordLenMax && len(splitCodeWords(token, codeWordCount)) > 0:
+			count += codeWordCount
+		}
+	}
+	return count
+}
+
+// hasCodePart reports whether the tokens are three or more code words, or a number with a code word. Among other words, a
+// number needs two code words soon after it.
+func hasCodePart(tokens []string) bool {
+	if len(tokens) >= codeWordCount && !slices.ContainsFunc(tokens, isNoCodeWord) {
+		return true
+	}
+	for start := 0; start < len(tokens); start++ {
+		number, rest := cutTypedNumber(tokens[start:])
+		if mayBeCodeNumber(number) {
+			others := slices.Concat(tokens[:start], rest)
+			hasOnlyCodeWords := len(others) > 0 && !slices.ContainsFunc(others, isNoCodeWord)
+			isIncomplete := hasOnlyCodeWords && (start == 0 || len(others) >= codeWordCount)
+			if isIncomplete || countCodeWords(rest, codeWordCount) >= 2 {
+				return true
+			}
+		}
+		start = max(start, len(tokens)-len(rest)-1)
+	}
+	return false
+}
+
+func isNoCodeWord(token string) bool { return fullCodeWord(token) == "" }
+
+// cutTypedNumber returns the number with which the tokens begin. It may have gaps, and letters that look like digits.
+func cutTypedNumber(tokens []string) (number string, rest []string) {
+	for len(tokens) > 0 && (isNumber(tokens[0]) || strings.Trim(tokens[0], "oli") == "" && isNoCodeWord(tokens[0])) {
+		number, tokens = number+tokens[0], tokens[1:]
+	}
+	return number, tokens
+}
+
+// mayBeCodeNumber allows one missing or doubled digit. Dates are no such numbers.
+func mayBeCodeNumber(number string) bool {
+	digits := len([]rune(number))
+	beginsWithYear := len(number) >= 4 && isYear(number[:4])
+	fits := digits >= codeDigitsMin-1 && digits <= codeDigitsMax+1
+	return fits && !beginsWithYear && strings.ContainsFunc(number, unicode.IsDigit)
+}

@@ -1,0 +1,34 @@
+package names
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestFindSecret(t *testing.T) {
+	const phrase = "legal winner thank year wave sausage worth useful legal winner thank yellow"
+	for want, texts := range map[Secret][]string{
+		SecretCode: {"4821-guitar-river-lamp", "4821 guitar river lamp", "the code is 4821-guitar-river-lamp, thanks"},
+		SecretCodePart: {
+			"4821 guitar river lamp Downloads", "48 21 guitar river lamp", "4O21-guitar-river-lamp", "4821-guitar-river", "4821-guitar",
+			"guitar river lamp", "guitar-river-lamp", "guitar river lamp 4821", "Hi Bob 4821 guitr river lamp thanks", "٤٨٢١-guitar-river-lamp",
+			"۴۸۲۱ guitar river lamp", "summer beach party",
+		},
+		SecretPhrase: {phrase, "my phrase: " + phrase, strings.Replace(phrase, "wave", "wvae", 1), "1. " + strings.ReplaceAll(phrase, " ", " 2. ")},
+		SecretKey: {"p2pshare-key-" + strings.Repeat("a2", 16), "P2PSHARE-KEY-" + strings.Repeat("A2", 15),
+			"recovery key: " + strings.Repeat("9f3c ", 16)},
+		SecretInvitation: {"*p2pshare-invite-eyJ2IjoxfQ*"},
+		SecretGroupLink:  {"p2pshare-group-eyJ2IjoxfQ"},
+		"": {
+			"", "4821", "guitar", "home video", "2024 summer beach party", "2024-06-12 beach walk", "20240612 beach walk", "01 love song",
+			"4821 guitar river lamp.jpg", "101 love song.opus", "IMG 4821", "photo 4821", "Holiday 2026", "p2pshare-key-notes", "recovery plan",
+			"a letter that we wrote to the city about the noise from the road near our house",
+		},
+	} {
+		for _, text := range texts {
+			if got := FindSecret(text); got != want {
+				t.Errorf("FindSecret(%q) = %q, want %q", text, got, want)
+			}
+		}
+	}
+}

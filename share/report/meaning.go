@@ -1,0 +1,56 @@
+package report
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// Meaning is what a typed text stands for. Exactly one of LocalPath, Code and What is set.
+type Meaning struct {
+	// LocalPath is the absolute path of a file or directory on this machine.
+	LocalPath string
+	// Code is the code of an offer, with the peers of its link.
+	Code names.CodeLink
+	// What is a name, a content ID or a link.
+	What names.What
+	// Inside is the path of a file or directory in What; empty: all of it.
+	Inside names.Path
+	// Publisher has published the share that a short ID or the name of a device has led to; empty: unknown.
+	Publisher peer.ID
+	// Doubt tells the user what was assumed, and is safe for a terminal. It is empty if the text proves its meaning.
+	Doubt string
+}
+
+// IsCode reports whether the text is the code of an offer.
+func (m Meaning) IsCode() bool { return m.Code.Code != names.Code{} }
+
+// The errors for a text that is not searched for, because it is or may be secret. See names.Secret.
+var (
+	ErrIsCode       = WithKey(errors.New("that looks like a code of p2pshare send, which is not searched for as a name"), "error.is_code", nil)
+	ErrMayBeCode    = WithKey(errors.New("that may be a part of a code of p2pshare send, so it is not searched for, and no device here lists such a name"), "error.may_be_code", nil)
+	ErrIsSecret     = WithKey(errors.New("that looks like a key or a recovery phrase, which is not searched for"), "error.is_secret", nil)
+	ErrIsInvitation = WithKey(errors.New("that is an invitation to a group, and not a file"), "error.is_invitation", nil)
+	ErrIsGroupLink  = WithKey(errors.New("that is the link of a group, and not a file"), "error.is_group_link", nil)
+)
+
+// UnknownOwnerError is returned for a text FIRST/REST if FIRST is no contact, device or shared directory. It matches
+// names.ErrBadWhat.
+type UnknownOwnerError struct{ First, Rest string }
+
+func (e *UnknownOwnerError) Error() string {
+	return fmt.Sprintf("%s: %q: %q is neither a device ID nor a contact", names.ErrBadWhat, names.Escape(e.First+"/"+e.Rest), names.Escape(e.First))
+}
+
+func (e *UnknownOwnerError) Unwrap() error { return names.ErrBadWhat }
+
+// DoubtError is returned by a strict request for a text whose meaning a stranger could have chosen. It matches ErrRefused.
+type DoubtError struct {
+	Meaning Meaning
+	Device  string // the name of a device in the text; empty: the text has a short ID
+}
+
+func (e *DoubtError) Error() string { return e.Meaning.Doubt }
+func (e *DoubtError) Unwrap() error { return ErrRefused }
