@@ -11,6 +11,7 @@
 //	steps.go      what people do; a new step is a function and a row in the table
 //	person.go     how a person types a command, and answers its questions
 //	hints.go      which commands a person finds on a screen
+//	words.go      how a person types the words of one screen into other commands
 //	stranger.go   the visits of strangers
 //	screens.go    what the lines of a screen mean
 //	promises.go   who may get which file, according to the screens

@@ -15,6 +15,7 @@ var steps = []struct {
 	{20, (*world).addPath},
 	{8, (*world).addAroundShare},
 	{22, (*world).getShare},
+	{6, (*world).typePrintedWord},
 	{6, (*world).sendPath},
 	{14, (*world).getOffer},
 	{9, (*world).changeFile},
