@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"testing/fstest"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
@@ -62,6 +63,69 @@ func Example() {
 	// Output:
 	// shared greeting.txt b3:ccb34588c58e0bd76370542b44b943b9c82973774cb72be537d8968ec7a931bc
 	// got 15 bytes: hello from ann
+}
+
+// send offers a file, and returns how the offer has ended.
+func send(ctx context.Context, p *share.Peer, path string, show func(code string)) (share.OfferState, error) {
+	sent, err := p.Send(ctx, share.SendOptions{Paths: []string{path}})
+	if err != nil {
+		return "", err
+	}
+	show(sent.Code)
+	for {
+		changed := p.OffersChanged()
+		for _, offer := range p.Offers() {
+			if offer.ID == sent.ID && !offer.State.Open() {
+				return offer.State, nil
+			}
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return "", ctx.Err()
+		}
+	}
+}
+
+// One peer sends a file, and another receives it with the code.
+func ExampleLibrary_Send() {
+	dir, err := os.MkdirTemp("", "example-")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	path := filepath.Join(dir, "greeting.txt")
+	if err := os.WriteFile(path, []byte("hello from ann\n"), 0o644); err != nil {
+		log.Fatal(err)
+	}
+
+	ctx := context.Background()
+	ann, err := share.Start(ctx, onlyHere(), share.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer ann.Close()
+	bob, err := share.Start(ctx, onlyHere(), share.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer bob.Close()
+
+	state, err := send(ctx, ann, path, func(code string) {
+		annsAddress := ann.Node.AddrInfo() // needed only because of onlyHere
+		got, err := bob.Download(ctx, code, share.GetOptions{Target: filepath.Join(dir, "copy.txt"), Peers: []peer.AddrInfo{annsAddress}})
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Println("got", got.Size, "bytes")
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(state)
+	// Output:
+	// got 15 bytes
+	// delivered
 }
 
 // A download in ten lines.

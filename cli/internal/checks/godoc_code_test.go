@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"bytes"
 	"errors"
 	"go/ast"
 	"go/doc/comment"
@@ -23,6 +24,25 @@ import (
 
 // goCode matches Go examples in the manual.
 var goCode = regexp.MustCompile("(?s)```go\n(.*?)```")
+
+// namedFunc matches the beginning of an example that is a whole function.
+var namedFunc = regexp.MustCompile(`^func \w+\(`)
+
+// The manual's example of sending must be the one that go test runs.
+func TestExampleOfSendingIsRun(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(root, "cli", "manual", "embedding.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	examples, err := os.ReadFile(filepath.Join(root, "share", "example_test.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	shown := regexp.MustCompile("(?s)func send\\(.*?\n}\n").Find(page)
+	if shown == nil || !bytes.Contains(examples, shown) {
+		t.Errorf("share/example_test.go lacks the function send of embedding.md:\n%s", shown)
+	}
+}
 
 // The Go examples in package comments and in the manual must compile. They may use undefined variables that
 // belong to the reader's program, but must use the API of this module correctly.
@@ -50,7 +70,7 @@ func TestCodeInDocumentsCompiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, found := range goCode.FindAllStringSubmatch(string(page), -1) {
-		sources["manual/embedding.md, "+strconv.Itoa(i)] = strings.Replace(found[1], "func download(", "_ = func(", 1)
+		sources["manual/embedding.md, "+strconv.Itoa(i)] = namedFunc.ReplaceAllString(found[1], "_ = func(")
 	}
 	look := exportData(t)
 	for from, code := range sources {

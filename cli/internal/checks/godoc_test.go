@@ -379,3 +379,24 @@ func TestGoDocShowsTheFieldsOfStructs(t *testing.T) {
 		}
 	}
 }
+
+func TestGoDocShowsTheFieldsOfTheManualsTypes(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(root, "cli", "manual", "embedding.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	packages := map[string]goPackage{"node": parsePackage(t, "node"), "share": parsePackage(t, "share")}
+	literals := regexp.MustCompile(`\b(node|share)\.([A-Z]\w*)(?:\{|\) \{ )`).FindAllStringSubmatch(string(page), -1)
+	if len(literals) == 0 {
+		t.Fatal("embedding.md uses no struct")
+	}
+	for _, found := range literals {
+		showsFields := func(typ *doc.Type) bool {
+			_, isStruct := typ.Decl.Specs[0].(*ast.TypeSpec).Type.(*ast.StructType)
+			return typ.Name == found[2] && isStruct
+		}
+		if !slices.ContainsFunc(packages[found[1]].doc.Types, showsFields) {
+			t.Errorf("go doc %s.%s shows no fields", found[1], found[2])
+		}
+	}
+}
