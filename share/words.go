@@ -9,7 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// Meaning is what a typed text stands for; see Library.Interpret. Exactly one of its first three fields is set:
+// Meaning is what a typed text stands for; see Library.Interpret and package share/report. Exactly one of its first three fields is set:
 //
 //	LocalPath  a file or directory on this machine
 //	Code       the code of an offer

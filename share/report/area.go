@@ -68,7 +68,7 @@ func (s Share) InheritScope(scope Scope) Share {
 	return s
 }
 
-// Extension is a way in which the area of shares can grow, if the user agrees.
+// Extension is a way in which the area of shares can grow, if the user agrees. It is for p2pshare itself, and may change.
 type Extension string
 
 const (
@@ -76,7 +76,7 @@ const (
 	ExtendAnywhere Extension = "anywhere" // to all networks; shares with Scope.LANOnly never get that far
 )
 
-// ReachCause is the reason why shares wait for an extension.
+// ReachCause is the reason why shares wait for an extension. It is for p2pshare itself, and may change.
 type ReachCause string
 
 const (
@@ -86,7 +86,7 @@ const (
 	CauseJoined        ReachCause = "joined"         // this peer reaches beyond the local network
 )
 
-// ReachQuestion asks whether some shares may be served farther than their user was told.
+// ReachQuestion asks whether some shares may be served farther than their user was told. It is for p2pshare itself, and may change.
 type ReachQuestion struct {
 	To    Extension    `json:"to"`
 	Cause ReachCause   `json:"cause"`           // of the first share

@@ -125,6 +125,9 @@ func TestMarkedNamesAreNotPromised(t *testing.T) {
 		func (Lab) Run() {}
 		type Bench = Lab
 		// MARK
+		type Way int
+		const Direct Way = 1
+		// MARK
 		const Limit = 1`, "MARK", ownMark)
 	files := token.NewFileSet()
 	f, err := parser.ParseFile(files, "p.go", code, parser.ParseComments)

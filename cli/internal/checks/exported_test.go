@@ -139,6 +139,9 @@ func describeAPI(packages map[string]*types.Package, promised []string, marked m
 		switch object.(type) {
 		case *types.Const:
 			d.add("%s const %s", name, d.format(object.Type()))
+			if t := ownNamedType(object.Type()); t != nil { // it shares the mark of its type
+				d.declared[name] = declaredName(t)
+			}
 		case *types.Var:
 			d.add("%s var %s", name, d.format(object.Type()))
 		case *types.Func:
@@ -259,6 +262,11 @@ func receiverOf(method *types.Func) *types.TypeName {
 	if pointer, ok := t.(*types.Pointer); ok {
 		t = pointer.Elem()
 	}
+	return ownNamedType(t)
+}
+
+// ownNamedType returns the name of t if it is a type of this module, or nil.
+func ownNamedType(t types.Type) *types.TypeName {
 	if named, ok := types.Unalias(t).(*types.Named); ok {
 		return ownTypeOf(named.Obj())
 	}
