@@ -35,13 +35,13 @@ func (s *Server) quitDaemon(r *http.Request, _ StopRequest) (api.Event, error) {
 // stopAfterAnswer stops the peer when r has been answered.
 func (s *Server) stopAfterAnswer(r *http.Request, restart bool) error {
 	if s.cfg.PrepareStop == nil || s.tcp == nil {
-		return fault.Errorf(fault.Refused, "this device belongs to a command, and ends with it").OfKind("no_restart")
+		return fault.Errorf(fault.Refused, "this device belongs to a command, and ends with it").OfKind(fault.KindNoRestart)
 	}
 	// A command's own request on the socket would count as work for others.
 	api.DescribeTask(r.Context(), "stopping", true)
 	if what, _ := s.NextForOthers(); what != "" {
-		return fault.Errorf(fault.Refused, "this device is still %s for a command", what).OfKind("no_restart").
-			WithHint("end that command first").WithKey("error.command_runs", nil)
+		return fault.Errorf(fault.Refused, "this device is still %s for a command", what).OfKind(fault.KindNoRestart).
+			WithHint("end that command first").WithKey(fault.KeyCommandRuns, nil)
 	}
 	stop, err := s.cfg.PrepareStop(restart, access.LocalDialAddr(s.tcp).Port())
 	if err == nil {

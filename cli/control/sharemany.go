@@ -212,7 +212,7 @@ func (s *Server) awaitShareLink(ctx context.Context, sh share.Share) (link share
 func (s *Server) getLink(r *http.Request) (*Linked, error) {
 	shares, err := s.cfg.Library.Lookup(r.URL.Query().Get("what"))
 	if err == nil && len(shares) == 0 {
-		err = fault.Errorf(fault.NotFound, "that is not shared here").OfKind("not_shared")
+		err = fault.Errorf(fault.NotFound, "that is not shared here").OfKind(fault.KindNotShared)
 	}
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // SyncRequest is the body of POST /sync and DELETE /sync. In POST, at most one of the fields code, answer, remove, pause and
@@ -117,7 +118,7 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 	case req.Answer != "":
 		out.Begin(api.ContentTypeLines)
 		f, err = s.cfg.Library.AnswerSync(r.Context(), req.Dir, share.SyncAnswer(req.Answer), o)
-		if e := fault.Of(err); e != nil && e.Key == "sync.no_question" && req.Answer == string(share.SyncRestore) {
+		if e := fault.Of(err); e != nil && e.Key == report.KeySyncNoQuestion && req.Answer == string(share.SyncRestore) {
 			err = e.WithHint("p2pshare sync --undo FILE brings a deleted or overwritten file back, and p2pshare sync --history DIR lists the changes")
 		}
 	default:
@@ -190,7 +191,7 @@ func (s *Server) setSyncPause(req SyncRequest) (_ api.Event, err error) {
 
 func (s *Server) removeSyncedDevice(ctx context.Context, req SyncRequest) (api.Event, error) {
 	device, err := s.cfg.Library.RemoveFromSync(ctx, req.Dir, req.Remove)
-	if e := fault.Of(err); e != nil && (e.Kind == "not_found" || e.Kind == "no_such_peer") {
+	if e := fault.Of(err); e != nil && (e.Kind == fault.KindNotFound || e.Kind == fault.KindNoSuchPeer) {
 		return nil, e.WithHint("p2pshare sync lists the devices of each folder").OfKind("no_such_device")
 	}
 	if err != nil {

@@ -5,8 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // This file says what the user can do about the state of a synced folder. The commands sync, status, doctor and daemon all
@@ -27,13 +29,13 @@ const (
 
 // syncQuestions has the questions by their keys.
 var syncQuestions = map[string]SyncQuestion{
-	"sync.folder_vanished": {Meanwhile: "nothing is synced until the files are back, or you answer",
+	report.KeySyncFolderVanished: {Meanwhile: "nothing is synced until the files are back, or you answer",
 		Restore: restoreVanished, Accept: acceptVanished, MayMove: true},
-	"sync.disk_missing": {Meanwhile: "nothing is synced until the disk with the files is back, or you answer",
+	report.KeySyncDiskMissing: {Meanwhile: "nothing is synced until the disk with the files is back, or you answer",
 		Restore: restoreVanished, Accept: "deletes them on all devices"},
-	"sync.most_vanished": {Meanwhile: "the other devices keep their versions until the files are back, or you answer",
+	report.KeySyncMostVanished: {Meanwhile: "the other devices keep their versions until the files are back, or you answer",
 		Restore: restoreVanished, Accept: acceptVanished},
-	"sync.restored": {Meanwhile: "the files that differ are not synced until you answer",
+	report.KeySyncRestored: {Meanwhile: "the files that differ are not synced until you answer",
 		Restore: "gets the newer files back from the other devices", Accept: "makes the other devices like the backup"},
 }
 
@@ -47,7 +49,7 @@ func (d *SyncedDir) Question() SyncQuestion {
 }
 
 // IsIdle reports whether the folder is not synced because no daemon is running.
-func (d *SyncedDir) IsIdle() bool { return d.ProblemKey == "sync.not_running" }
+func (d *SyncedDir) IsIdle() bool { return d.ProblemKey == report.KeySyncNotRunning }
 
 // IsBlocked reports whether the folder waits or asks.
 func (d *SyncedDir) IsBlocked() bool {
@@ -56,7 +58,7 @@ func (d *SyncedDir) IsBlocked() bool {
 
 // NamesRemedy reports whether Problem names a file with its cause and remedy.
 func (d *SyncedDir) NamesRemedy() bool {
-	return d.ProblemKey == "sync.held" || d.ProblemKey == "sync.not_saved"
+	return d.ProblemKey == report.KeySyncHeld || d.ProblemKey == report.KeySyncNotSaved
 }
 
 // Remedy returns what the user can do about a folder that waits or asks. dir stands for the folder in commands.
@@ -75,19 +77,19 @@ func (d *SyncedDir) Remedy(dir string) string {
 		return "p2pshare daemon syncs it, and p2pshare service install starts the daemon automatically"
 	case d.NamesRemedy():
 		return "syncing continues automatically after that; p2pshare sync lists the files"
-	case d.ProblemKey == "sync.waits_for" && slices.ContainsFunc(d.Devices, func(device share.SyncedDevice) bool { return device.Paused }):
+	case d.ProblemKey == report.KeySyncWaitsFor && slices.ContainsFunc(d.Devices, func(device share.SyncedDevice) bool { return device.Paused }):
 		return "resume the folder on the device that is paused, or switch on another one that has these files"
-	case d.ProblemKey == "sync.waits_for":
+	case d.ProblemKey == report.KeySyncWaitsFor:
 		return "switch on a device that has these files, and run p2pshare daemon there"
-	case d.ProblemKey == "sync.no_answer":
+	case d.ProblemKey == report.KeySyncNoAnswer:
 		return "switch on another device of this folder, and run p2pshare daemon there"
-	case d.ProblemKey == "sync.removed":
+	case d.ProblemKey == report.KeySyncRemoved:
 		return "p2pshare sync DIR on another device prints a code; or end it here with p2pshare sync --stop " + dir
-	case d.Kind == "no_space":
+	case d.Kind == fault.KindNoSpace:
 		return "free some space on that disk, and syncing continues automatically"
-	case d.Kind == "no_permission":
+	case d.Kind == fault.KindNoPermission:
 		return "let the user who runs p2pshare read and write there, and syncing continues automatically"
-	case d.ProblemKey == "sync.not_updated" && d.ProblemCount == 0:
+	case d.ProblemKey == report.KeySyncNotUpdated && d.ProblemCount == 0:
 		return "leave this device and the others on, because it is tried again automatically"
 	}
 	return "remove the cause, and syncing continues automatically"

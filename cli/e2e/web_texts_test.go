@@ -34,7 +34,7 @@ func textsWithCommands(t testing.TB) (texts []string) {
 // literals returns the texts in the packages below the commands.
 func literals(t testing.TB) (texts []string) {
 	t.Helper()
-	for _, dir := range []string{"node", "share", "coord", "cli/control", "cli/fault", "cli/gateway"} {
+	for _, dir := range []string{"node", "share", "coord", "cli/control", "cli/fault", "cli/gateway", "cli/internal/finding"} {
 		if err := filepath.WalkDir(filepath.Join("../..", dir), func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err

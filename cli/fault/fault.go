@@ -156,6 +156,12 @@ var ErrGone = errors.New("the running p2pshare stopped")
 
 const addAgainRemedy = "ask the publisher to add it again"
 
+const leaderFullRemedy = "free some space on the disk of the group's leader, which p2pshare group status shows"
+
+func changedRemedy(name string) string {
+	return "--accept-change accepts the new file; p2pshare forget " + name + " removes your choice; NAME#PREFIX selects a file once"
+}
+
 // causes maps the errors of the packages node, share and coord to exit codes, kinds and hints. The first
 // match counts, so specific errors must come before the errors that they wrap.
 //
@@ -179,10 +185,10 @@ var causes = []struct {
 	{coord.ErrAhead, Refused, "", "run this command on that device; --force continues without its changes"},
 	{coord.ErrMoved, Refused, "group_moved", "run the command again, and check what it shows"},
 	{coord.ErrBackup, Integrity, "", "use another copy of the backup"},
-	{coord.ErrDiskFull, NoSpace, "leader_full", "free some space on the disk of the group's leader, which p2pshare group status shows; nothing was written"},
-	{coord.ErrCopied, Integrity, "group_damaged", "run p2pshare group recover --key FILE on that member, with the recovery key that group create printed: nothing is lost then; after that, run p2pshare group leave here, and join again"},
-	{coord.ErrDamaged, Integrity, "group_damaged", "p2pshare group restore FILE brings the group back from a backup"},
-	{coord.ErrUnreadable, Integrity, "group_damaged", "ask an admin of the group to remove this device (p2pshare group remove DEVICE) and to invite it again; then run p2pshare group join TOKEN here"},
+	{coord.ErrDiskFull, NoSpace, kindLeaderFull, leaderFullRemedy + "; nothing was written"},
+	{coord.ErrCopied, Integrity, KindGroupDamaged, "run p2pshare group recover --key FILE on that member, with the recovery key that group create printed: nothing is lost then; after that, run p2pshare group leave here, and join again"},
+	{coord.ErrDamaged, Integrity, KindGroupDamaged, "p2pshare group restore FILE brings the group back from a backup"},
+	{coord.ErrUnreadable, Integrity, KindGroupDamaged, "ask an admin of the group to remove this device (p2pshare group remove DEVICE) and to invite it again; then run p2pshare group join TOKEN here"},
 	{coord.ErrUnreachable, NoQuorum, "no_quorum", "start a member, or check whether this device can reach one: p2pshare group members --stale lists their addresses"},
 	{coord.ErrStopped, NoQuorum, "no_quorum", "this member is catching up; run the command again in a moment"},
 	{coord.ErrConflict, Refused, "pin_conflict", "replace it with --replace"},
@@ -201,7 +207,7 @@ var causes = []struct {
 	{share.ErrIsSecret, Usage, "", "only the command that has asked for it takes it; p2pshare get --literal searches for such a name anyway"},
 	{share.ErrIsInvitation, Usage, "", "give it to p2pshare group join"},
 	{share.ErrIsGroupLink, Usage, "", "give it to p2pshare group follow"},
-	{share.ErrBadWho, Usage, "no_such_peer", "p2pshare lan shows devices and files with their IDs, and p2pshare trust your contacts"},
+	{share.ErrBadWho, Usage, KindNoSuchPeer, "p2pshare lan shows devices and files with their IDs, and p2pshare trust your contacts"},
 	{share.ErrBadWhat, Usage, "bad_what", "use a name, NAME#PREFIX, DEVICE/NAME, b3:HASH or a link: p2pshare help get"},
 	{share.ErrBadQuery, Usage, "bad_query", "p2pshare help find"},
 	{share.ErrBadPeer, Usage, "bad_peer", "an address is IP:PORT, HOST:PORT, or a full multiaddr: p2pshare id on that device prints its addresses"},
@@ -215,7 +221,7 @@ var causes = []struct {
 	{share.ErrWithdrawn, NotFound, "withdrawn", "other devices may still have the file: ask for it by its ID, b3:HASH"},
 	{share.ErrEdited, NotFound, "edited", addAgainRemedy},
 	{share.ErrNotInside, NotFound, "", "p2pshare ls NAME lists the files of a shared folder"},
-	{share.ErrChanged, Ambiguous, "changed", "--accept-change accepts the new file; p2pshare forget NAME removes your choice; NAME#PREFIX selects a file once"},
+	{share.ErrChanged, Ambiguous, "changed", changedRemedy("NAME")},
 	{share.ErrMustKnow, Unreachable, "must_know", "--any also asks strangers; --from DEVICE accepts only files of that publisher"},
 	{share.ErrAmbiguous, Ambiguous, "ambiguous", "choose one with NAME#PREFIX, the first digits of its ID, or with b3:HASH, or with --from DEVICE"},
 	{share.ErrCorrupt, Integrity, "corrupt", "no wrong data was kept; try again later, or name another device with --peer"},
@@ -226,22 +232,22 @@ var causes = []struct {
 	{node.ErrNotPeer, Unreachable, "not_peer", "check the address and the port: p2pshare id on that device prints them"},
 	{node.ErrElsewhere, Unreachable, "elsewhere", "ask for a new link: add prints one that works from anywhere if its device has --bootstrap or --ipfs"},
 	{node.ErrNoAnswer, NoAnswer, "no_answer", "a firewall on either side may drop the packets: p2pshare doctor checks this side; or name another device that has it with --peer"},
-	{share.ErrSenderStopped, Unreachable, "unreachable", "ask the sender to send it again: the download resumes then"},
-	{share.ErrUnreachable, Unreachable, "unreachable", "the devices that have it may be offline: try again later, the partial file is kept; or name another device that has it with --peer"},
+	{share.ErrSenderStopped, Unreachable, KindUnreachable, "ask the sender to send it again: the download resumes then"},
+	{share.ErrUnreachable, Unreachable, KindUnreachable, "the devices that have it may be offline: try again later, the partial file is kept; or name another device that has it with --peer"},
 	{share.ErrNotFollowed, NotFound, "not_followed", "p2pshare follow lists the folders that you follow"},
 	{share.ErrNotSynced, NotFound, "not_synced", "p2pshare sync lists the folders that this device syncs"},
-	{share.ErrNotShared, NotFound, "not_shared", "p2pshare ls shows what you share"},
+	{share.ErrNotShared, NotFound, KindNotShared, "p2pshare ls shows what you share"},
 	{share.ErrUnasked, Unreachable, "unasked", ""}, // explainUnasked sets the hint
-	{share.ErrNotFound, NotFound, "not_found", "name a bootstrap peer with --bootstrap, or a device that has it with --peer"},
+	{share.ErrNotFound, NotFound, KindNotFound, "name a bootstrap peer with --bootstrap, or a device that has it with --peer"},
 	{share.ErrPartial, Partial, "partial", "the other files are saved; run the same command again to retry these"},
 	{share.ErrInTheWay, Refused, "in_the_way", "move it away, or save elsewhere with -o PATH"},
-	{share.ErrExists, Refused, "exists", "save elsewhere with -o PATH"},
+	{share.ErrExists, Refused, KindExists, "save elsewhere with -o PATH"},
 	{syscall.EFBIG, NoSpace, "too_large_for_disk", "a FAT disk has no files of 4 GiB or more: save it on another disk with -o PATH"},
 	{errno.NameTooLong, Failed, "name_too_long", "save it under a shorter name: -o SHORTER"},
 	{share.ErrNotMounted, Refused, "not_mounted", "mount the disk and run the same command again, or name a folder on another one; if the disk is not coming back, remove its line from the file that lists it"},
-	{share.ErrNoSpace, NoSpace, "no_space", "free some space and run the same command again: it resumes"},
-	{errno.NoSpace, NoSpace, "no_space", "free some space and run the same command again: it resumes"},
-	{errno.QuotaExceeded, NoSpace, "no_space", "free some space and run the same command again: it resumes"},
+	{share.ErrNoSpace, NoSpace, KindNoSpace, "free some space and run the same command again: it resumes"},
+	{errno.NoSpace, NoSpace, KindNoSpace, "free some space and run the same command again: it resumes"},
+	{errno.QuotaExceeded, NoSpace, KindNoSpace, "free some space and run the same command again: it resumes"},
 	{node.ErrHomeUnusable, Failed, "", "choose another data directory with --home DIR"},
 	{errno.ReadOnly, Failed, "read_only", "save elsewhere with -o PATH"},
 	{errno.DiskError, Failed, "disk_fails", "the disk may be failing: run the same command again, or save elsewhere with -o PATH"},
@@ -259,8 +265,8 @@ var causes = []struct {
 	{ErrGone, Failed, "", "run the command again"},
 	{context.DeadlineExceeded, Timeout, "timeout", "give it more time with --timeout"},
 	{context.Canceled, Interrupted, "interrupted", ""},
-	{fs.ErrNotExist, Failed, "no_such_path", "check the path"},
-	{fs.ErrPermission, Failed, "no_permission", "check its owner and its permissions" + PrivacyHint(runtime.GOOS)},
+	{fs.ErrNotExist, Failed, KindNoSuchPath, "check the path"},
+	{fs.ErrPermission, Failed, KindNoPermission, "check its owner and its permissions" + PrivacyHint(runtime.GOOS)},
 }
 
 // PrivacyHint returns an addition to a hint about files that can't be read. macOS refuses folders such as Documents, and
@@ -352,7 +358,9 @@ func Of(err error) *Error {
 	case Ambiguous:
 		if ambiguous, ok := errors.AsType[*share.AmbiguousError](err); ok {
 			e.Candidates, e.Partial = ambiguous.Candidates, ambiguous.Partial
-			e.Hint = strings.Replace(e.Hint, "forget NAME", "forget "+QuoteForShell(string(ambiguous.Name)), 1)
+			if errors.Is(err, share.ErrChanged) {
+				e.Hint = changedRemedy(QuoteForShell(string(ambiguous.Name)))
+			}
 		}
 	}
 	if taken, ok := errors.AsType[*share.ExistsError](err); ok && e.Code == Refused {
@@ -379,8 +387,11 @@ func (e *Error) markOutcomeUnknown() {
 	}
 	e.Message += ": " + coord.ErrUnsure.Error()
 	hint := "run the same command again: it finds out, and changes nothing twice"
-	if e.Code == NoSpace {
-		hint = strings.TrimSuffix(e.Hint, "; nothing was written") + "\n" + hint
+	switch {
+	case e.Kind == kindLeaderFull: // its hint would say that nothing was written
+		hint = leaderFullRemedy + "\n" + hint
+	case e.Code == NoSpace:
+		hint = e.Hint + "\n" + hint
 	}
 	e.Hint = hint
 }

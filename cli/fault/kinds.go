@@ -1,5 +1,7 @@
 package fault
 
+import "strings"
+
 // The values of Error.Kind on which the program branches. These names are for p2pshare itself, and may change.
 const (
 	KindExists        = "exists"
@@ -14,4 +16,12 @@ const (
 	KindNotShared     = "not_shared"
 	KindSettingLocked = "setting_locked"
 	KindUnreachable   = "unreachable"
+
+	kindLeaderFull = "leader_full"
 )
+
+// KeyCommandRuns is the key of the error that a peer still works for its command. It is for p2pshare itself, and may change.
+const KeyCommandRuns = "error.command_runs"
+
+// IsAboutSyncedFolder reports whether the key of e is one of a synced folder. It is for p2pshare itself, and may change.
+func (e *Error) IsAboutSyncedFolder() bool { return strings.HasPrefix(e.Key, "sync.") }

@@ -132,7 +132,7 @@ func (p Problem) String() string {
 
 // Warning returns the warning with which a command names the file.
 func (p Problem) Warning() Message {
-	return Message{Text: p.String(), Key: "add.left_out", Values: Values{"path": p.Path}}
+	return Message{Text: p.String(), Key: KeyLeftOut, Values: Values{"path": p.Path}}
 }
 
 // ProblemOf returns the Problem for a file that can't be shared because of err. The argument local is the

@@ -27,7 +27,7 @@ var secretNames = []string{TokenName, SessionsName, portName}
 func ExplainForbiddenSocket(home string, unread ...string) error {
 	dir := share.Escape(home)
 	if info, err := os.Stat(home); err != nil || !ownedByUs(info) {
-		return fault.Errorf(fault.Failed, "you have no permission to use the data directory %s", dir).OfKind("no_permission").
+		return fault.Errorf(fault.Failed, "you have no permission to use the data directory %s", dir).OfKind(fault.KindNoPermission).
 			WithHint("run the command as its owner, for example with sudo, or choose another one with --home DIR")
 	}
 	open, err := node.OpenHome(home)
@@ -35,7 +35,7 @@ func ExplainForbiddenSocket(home string, unread ...string) error {
 		if !isProcessOfOtherUser(locked.PID) {
 			return api.ErrNoPeer // a peer of this user is about to replace the socket
 		}
-		return fault.Errorf(fault.Failed, "process %d uses the data directory %s as another user, probably through sudo", locked.PID, dir).OfKind("no_permission").
+		return fault.Errorf(fault.Failed, "process %d uses the data directory %s as another user, probably through sudo", locked.PID, dir).OfKind(fault.KindNoPermission).
 			WithHint("stop it with sudo kill %d, or run this command with sudo and --home %s", locked.PID, dir)
 	}
 	if err == nil {
@@ -43,7 +43,7 @@ func ExplainForbiddenSocket(home string, unread ...string) error {
 	}
 	if name := findForbiddenFile(home, unread); name != "" {
 		return fault.Errorf(fault.Failed, "a p2pshare that was started by another user, probably through sudo, has created files that you can't use, such as %s", share.Escape(filepath.Join(home, name))).
-			OfKind("no_permission").WithHint("when that process has ended, take them back: sudo chown -R %d %s", os.Getuid(), dir)
+			OfKind(fault.KindNoPermission).WithHint("when that process has ended, take them back: sudo chown -R %d %s", os.Getuid(), dir)
 	}
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Finding is one line of GET /doctor.
@@ -30,5 +31,5 @@ const (
 
 // IsSyncQuestion reports whether the finding is the question of a synced folder.
 func (f Finding) IsSyncQuestion() bool {
-	return slices.Contains([]string{"sync.folder_vanished", "sync.disk_missing", "sync.most_vanished", "sync.restored"}, f.Key)
+	return slices.Contains([]string{report.KeySyncFolderVanished, report.KeySyncDiskMissing, report.KeySyncMostVanished, report.KeySyncRestored}, f.Key)
 }

@@ -76,7 +76,7 @@ var pinKinds = map[share.Kind]coord.Kind{share.KindFile: coord.KindFile, share.K
 
 // resolvePinTarget finds a share of this peer, or else one of another peer.
 func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, error) {
-	notHere := fault.Errorf(fault.NotFound, "%s is not shared by this device", share.Escape(req.What)).WithHint("add or download it first, or pin it by name").OfKind("not_shared")
+	notHere := fault.Errorf(fault.NotFound, "%s is not shared by this device", share.Escape(req.What)).WithHint("add or download it first, or pin it by name").OfKind(fault.KindNotShared)
 	if o, found, err := s.findOwnPinTarget(req.What); found || err != nil {
 		return o, err
 	}

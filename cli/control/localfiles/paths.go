@@ -42,7 +42,7 @@ func explainLocalPathError(path string, err error) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return fault.Errorf(fault.NotFound, "%s does not exist", share.Escape(path))
 	case errors.Is(err, fs.ErrPermission):
-		return fault.Errorf(fault.Refused, "this device may not read %s", share.Escape(path)).OfKind("no_permission")
+		return fault.Errorf(fault.Refused, "this device may not read %s", share.Escape(path)).OfKind(fault.KindNoPermission)
 	}
 	return err
 }

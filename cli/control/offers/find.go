@@ -59,13 +59,13 @@ func (s *Server) Search(ctx context.Context, code share.Code, note func(string),
 	case errors.Is(err, share.ErrCodeSyncsNothing):
 		return fault.Of(err).WithHint("p2pshare get CODE receives files, and p2pshare send FILE --to CODE sends them; p2pshare sync DIR on the other device prints a code for syncing")
 	case errors.Is(err, share.ErrUnasked):
-		return s.cfg.AddLANHint(err, fault.Of(err)).OfKind("no_sender")
+		return s.cfg.AddLANHint(err, fault.Of(err)).OfKind(fault.KindNoSender)
 	case errors.Is(err, share.ErrNotFound):
 		e := fault.Of(err).WithHint("look whether the code is right, and the sender still waits: a code works once, and for a time")
 		if !s.cfg.SearchesDHT() {
 			e = e.AddHint("on another network both need --bootstrap or --internet")
 		}
-		return s.cfg.AddLANHint(err, e).OfKind("no_sender")
+		return s.cfg.AddLANHint(err, e).OfKind(fault.KindNoSender)
 	}
 	return err
 }

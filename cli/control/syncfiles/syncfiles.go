@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // The paths of the routes.
@@ -157,16 +158,16 @@ func runAtPath[O any](r *http.Request, out *api.Stream, path string, run func(co
 
 // hints has the remedies by the keys of the errors.
 var hints = map[string]string{
-	"sync.no_history":      "p2pshare sync --history DIR lists all changes",
-	"sync.no_such_step":    "p2pshare sync --history DIR lists the steps; each device has its own numbers",
-	"sync.version_gone":    "p2pshare sync --history FILE lists the versions of a file",
-	"sync.no_conflict":     "p2pshare sync --conflicts DIR lists the conflicts",
-	"sync.no_such_version": "p2pshare sync --conflicts DIR lists the versions",
-	"sync.no_such_entry":   "p2pshare sync --list DIR shows what the devices have",
-	"sync.nobody_verifies": "a device that has the files must run p2pshare daemon, and must not be paused",
-	"sync.no_answer":       "switch on another device of this folder, and run p2pshare daemon there",
-	"sync.answer_first":    "p2pshare sync --restore DIR gets the files back, and p2pshare sync explains the other answer",
-	"sync.resume_first":    "p2pshare sync --resume DIR",
+	report.KeySyncNoHistory:      "p2pshare sync --history DIR lists all changes",
+	report.KeySyncNoSuchStep:     "p2pshare sync --history DIR lists the steps; each device has its own numbers",
+	report.KeySyncVersionGone:    "p2pshare sync --history FILE lists the versions of a file",
+	report.KeySyncNoConflict:     "p2pshare sync --conflicts DIR lists the conflicts",
+	report.KeySyncNoSuchVersion:  "p2pshare sync --conflicts DIR lists the versions",
+	report.KeySyncNoSuchEntry:    "p2pshare sync --list DIR shows what the devices have",
+	report.KeySyncNobodyVerifies: "a device that has the files must run p2pshare daemon, and must not be paused",
+	report.KeySyncNoAnswer:       "switch on another device of this folder, and run p2pshare daemon there",
+	report.KeySyncAnswerFirst:    "p2pshare sync --restore DIR gets the files back, and p2pshare sync explains the other answer",
+	report.KeySyncResumeFirst:    "p2pshare sync --resume DIR",
 }
 
 // callAtPath checks a path from a request, and adds the remedy to an error of call.

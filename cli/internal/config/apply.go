@@ -182,7 +182,7 @@ func applyAtOnce(ctx context.Context, client *control.Client, values map[string]
 		return nil, nil
 	}
 	_, err = client.ChangeSettings(ctx, req)
-	if err != nil && (errors.Is(err, api.ErrNotOffered) || errors.Is(err, fault.ErrGone) || fault.Of(err).Kind == "setting_locked") {
+	if err != nil && (errors.Is(err, api.ErrNotOffered) || errors.Is(err, fault.ErrGone) || fault.Of(err).Kind == fault.KindSettingLocked) {
 		return nil, nil // applyByRestart explains what to do
 	}
 	return applied, err
@@ -211,7 +211,7 @@ func applyByRestart(con *console.Console, cmd *cobra.Command, client *control.Cl
 	how := "p2pshare config apply restarts it"
 	if slices.Contains(keys, "bootstrap") || slices.Contains(keys, "network_key") {
 		err := restartPeer(cmd.Context(), con, s, client)
-		if err == nil || fault.Of(err).Kind != "no_restart" {
+		if err == nil || fault.Of(err).Kind != fault.KindNoRestart {
 			return err
 		}
 		how = fault.Of(err).Message + "; " + fault.Of(err).Hint
@@ -231,9 +231,9 @@ const restartMax = 2 * time.Minute
 func restartPeer(ctx context.Context, con *console.Console, s *Settings, old *control.Client) error {
 	if err := old.Restart(ctx); err != nil && !errors.Is(err, fault.ErrGone) {
 		switch e := fault.Of(err); {
-		case e.Kind == "no_restart" && old.Hello().Temporary:
+		case e.Kind == fault.KindNoRestart && old.Hello().Temporary:
 			return e.WithHint(endCommandsHint)
-		case e.Kind == "no_restart":
+		case e.Kind == fault.KindNoRestart:
 			return e.WithHint("when that has ended, run p2pshare config apply")
 		}
 		return err

@@ -166,7 +166,7 @@ func (j *Join) tryThroughDaemon(ctx context.Context, con *console.Console, s *Se
 		return j.Try(ctx, con, s)
 	}
 	tried, err := client.JoinNetwork(ctx, control.JoinRequest{Line: strings.Join(j.Bootstrap, " ") + " " + j.Key.Reveal(), TryOnly: true})
-	if err != nil && fault.Of(err).Kind == "setting_locked" { // the line is for a later daemon
+	if err != nil && fault.Of(err).Kind == fault.KindSettingLocked { // the line is for a later daemon
 		return j.Try(ctx, con, s)
 	} else if err != nil {
 		return nil, err

@@ -4,11 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/spf13/cobra"
 )
 
 // ReadOverrides reads and checks only the flags and variables, for a daemon with the data directory home.
@@ -78,7 +77,7 @@ func (s *Settings) CheckNotOverridden(values map[string]any) error {
 	for key := range values {
 		if s.FindOverride(key).By != "" {
 			return fault.Errorf(fault.Refused, "p2pshare was started with %s from the %s, which overrides %s", key, s.Values[key].from, FileName).
-				WithHint("start it without, or change it there").OfKind("setting_locked")
+				WithHint("start it without, or change it there").OfKind(fault.KindSettingLocked)
 		}
 	}
 	return nil

@@ -96,7 +96,7 @@ func SearchLANThenInternet(ctx context.Context, con *console.Console, use *Sessi
 		}
 	}
 	err := search.Run(on)
-	if e := fault.Of(err); e == nil || e.Kind != "no_sender" {
+	if e := fault.Of(err); e == nil || e.Kind != fault.KindNoSender {
 		return err
 	}
 	if err := chans.Await(ctx, answered); err != nil {

@@ -160,7 +160,7 @@ func (st settingsStore) Save(req control.SettingsRequest) error {
 		return st.saveWithAutostart(req, values)
 	}
 	if st.helper {
-		return fault.Errorf(fault.Refused, "a bootstrap peer can't be shown in menus").OfKind("setting_locked")
+		return fault.Errorf(fault.Refused, "a bootstrap peer can't be shown in menus").OfKind(fault.KindSettingLocked)
 	}
 	menus := service.FindMenus(st.con.IO.Env, st.Home)
 	was := menus.IsEnabled()

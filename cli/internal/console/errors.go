@@ -7,11 +7,10 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/spf13/cobra"
 )
 
 // ReportError prints an error with its hints. The first error also sets the exit code of the command.
@@ -81,7 +80,8 @@ func GeneralUsageError(format string, args ...any) *fault.Error {
 }
 
 func (c *Console) addOfflineHint(e *fault.Error) *fault.Error {
-	if slices.Contains([]string{"not_found", "no_sender", "unreachable"}, e.Kind) && len(e.Similar) == 0 && !strings.HasPrefix(e.Key, "sync.") && c.IsOffline() {
+	hasFoundNobody := slices.Contains([]string{fault.KindNotFound, fault.KindNoSender, fault.KindUnreachable}, e.Kind) && len(e.Similar) == 0
+	if hasFoundNobody && !e.IsAboutSyncedFolder() && c.IsOffline() {
 		return e.WithHint("this device has no network: connect it, and run the same command again")
 	}
 	return e

@@ -4,13 +4,12 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
-
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // namesShown is how many names of a list a terminal gets without -v.
@@ -59,7 +58,7 @@ func WithOtherNameHint(err error, cmd *cobra.Command, what, named string) error 
 		return err
 	}
 	hint := "use another name: " + formatCommandWithOutput(cmd, what, RelativePath(e.Beside))
-	isReplaceable := e.Kind == "exists" && !IsDir(e.Existing)
+	isReplaceable := e.Kind == fault.KindExists && !IsDir(e.Existing)
 	if isReplaceable && filepath.Base(named) == filepath.Base(e.Existing) {
 		hint += "\nor replace " + share.Escape(RelativePath(e.Existing)) + " with --force"
 	}

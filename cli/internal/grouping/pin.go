@@ -103,7 +103,7 @@ this device, devices named with --reader and the owner of the recovery phrase ca
 
 // explainPinError replaces the hint for a name that was not found, because it names flags that pin does not have.
 func explainPinError(err error) error {
-	if e := fault.Of(err); e.Kind == "not_found" && strings.Contains(e.Hint, "--peer") {
+	if e := fault.Of(err); e.Kind == fault.KindNotFound && strings.Contains(e.Hint, "--peer") {
 		return e.WithHint("check the spelling, or download it with p2pshare get and pin that file")
 	}
 	return err

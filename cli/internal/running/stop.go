@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -19,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/service"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/spf13/cobra"
 )
 
 // stopMax is how long stop waits for the daemon, unless --timeout is set.
@@ -91,7 +90,7 @@ func quitAndWait(ctx context.Context, con *console.Console, client *control.Clie
 	uninstall := service.FindUninstallCommand(hello.PID)
 	switch err := client.Quit(ctx); {
 	case err == nil || connect.IsDaemonStopped(err):
-	case hello.Temporary && fault.Of(err).Key != "error.command_runs":
+	case hello.Temporary && fault.Of(err).Key != fault.KeyCommandRuns:
 		return fault.Errorf(fault.Refused, "no daemon is running, but a command is still %s (process %d)", cmp.Or(hello.Activity, "working"), hello.PID).
 			WithHint("press Ctrl-C in the terminal of that command")
 	case errors.Is(err, api.ErrNotOffered):

@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // sendPrinter prints the progress of an offer. It is not safe for concurrent use.
@@ -39,7 +40,7 @@ type sendPrinter struct {
 
 func (s *sendPrinter) printEvent(e api.Event) {
 	con := s.con
-	if w, ok := e.(*api.Warning); ok && w.Key == "add.left_out" {
+	if w, ok := e.(*api.Warning); ok && w.Key == report.KeyLeftOut {
 		s.isIncomplete = true
 	}
 	offered, isOffer := e.(*offers.Offered)

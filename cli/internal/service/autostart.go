@@ -190,7 +190,7 @@ func quoteForCmd(word string) string {
 
 func autostartLockedError(lock control.SettingLock) error {
 	if lock.By == control.LockedUnsupported {
-		return fault.Errorf(fault.Refused, "p2pshare can't start automatically here: that needs an ordinary daemon, and a desktop or systemd").OfKind("setting_locked")
+		return fault.Errorf(fault.Refused, "p2pshare can't start automatically here: that needs an ordinary daemon, and a desktop or systemd").OfKind(fault.KindSettingLocked)
 	}
-	return fault.Errorf(fault.Refused, "%s starts p2pshare, and can't be changed from here", share.Escape(lock.Name)).OfKind("setting_locked")
+	return fault.Errorf(fault.Refused, "%s starts p2pshare, and can't be changed from here", share.Escape(lock.Name)).OfKind(fault.KindSettingLocked)
 }

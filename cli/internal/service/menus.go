@@ -65,7 +65,7 @@ var proxyVariables = []string{"P2PSHARE_PROXY", "HTTPS_PROXY", "https_proxy", "A
 // Switch writes or removes the entries, and returns their paths.
 func (m Menus) Switch(running *config.Settings, on bool) (paths []string, err error) {
 	if !m.IsSupported() {
-		return nil, fault.Errorf(fault.Refused, "this system has no menus in which p2pshare could be shown").OfKind("setting_locked")
+		return nil, fault.Errorf(fault.Refused, "this system has no menus in which p2pshare could be shown").OfKind(fault.KindSettingLocked)
 	}
 	record, _ := m.readRecord() // a damaged record is replaced or removed
 	if !on {

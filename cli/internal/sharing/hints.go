@@ -40,7 +40,7 @@ func checkNameLinkOrID(cmd *cobra.Command, what string, literal bool) error {
 // addNotSharedHint adds a hint to the error for an argument that names no share: a share with a similar name, or
 // the shared directory that contains the file.
 func addNotSharedHint(ctx context.Context, use *connect.Session, what string, err error) error {
-	if e := fault.Of(err); e == nil || e.Kind != "not_shared" {
+	if e := fault.Of(err); e == nil || e.Kind != fault.KindNotShared {
 		return err
 	}
 	spelled := map[string]string{}

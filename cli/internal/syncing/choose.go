@@ -18,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 func (a *action) printEntries(ctx context.Context) error {
@@ -101,7 +102,7 @@ func relativeTo(dir string, paths []string) (relative []string) {
 func warnOfUnknownChoices(ctx context.Context, con *console.Console, use *connect.Session, dir string, only []string) {
 	for _, local := range only {
 		for _, err := range listAtPath[share.SyncEntry](ctx, &action{use: use, path: filepath.Join(dir, local)}, syncfiles.PathEntries) {
-			if e := fault.Of(err); e != nil && e.Key == "sync.no_such_entry" {
+			if e := fault.Of(err); e != nil && e.Key == report.KeySyncNoSuchEntry {
 				con.PrintNote("warning: %v; p2pshare sync --list %s shows what --fetch can get", err, con.FolderArgument(dir))
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/syncfiles"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 const (
@@ -148,7 +149,7 @@ func (a *action) undoChanges(ctx context.Context) error {
 	if o.Undone != nil && o.Files == 1 {
 		a.noteSkippedVersions(ctx)
 	}
-	if o.Undone != nil && slices.ContainsFunc(o.Problems, func(p share.Problem) bool { return p.Key == "entry.changed_later" }) {
+	if o.Undone != nil && slices.ContainsFunc(o.Problems, func(p share.Problem) bool { return p.Key == report.KeyChangedLater }) {
 		con.PrintNote("to undo the later changes too: p2pshare sync --undo %s %s", o.Undone.Began.Local().Format(exactTime), con.FolderArgument(a.path))
 	}
 	return nil

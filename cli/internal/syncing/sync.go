@@ -201,7 +201,7 @@ func requestSync(ctx context.Context, con *console.Console, use *connect.Session
 		if err == nil && req.Detached {
 			return awaitQuickScan(ctx, use, d)
 		}
-		if e := fault.Of(err); e != nil && e.Kind == "no_such_path" {
+		if e := fault.Of(err); e != nil && e.Kind == fault.KindNoSuchPath {
 			err = e.WithHint("to begin, name a folder that exists; to join, type the code first: p2pshare sync CODE DIR")
 		}
 		return d, err

@@ -27,12 +27,9 @@ const (
 	acceptVanished Answer = "accept vanished"
 )
 
-// keyRestored is the key of the question about a backup.
-const keyRestored = "sync.restored"
-
 // LimitTo returns the answer as far as it concerns the question that the user has seen.
 func (a Answer) LimitTo(asked error) Answer {
-	if key, _ := report.KeyOf(asked); a == Accept && key != keyRestored {
+	if key, _ := report.KeyOf(asked); a == Accept && key != report.KeySyncRestored {
 		return acceptVanished
 	}
 	return a
@@ -157,10 +154,10 @@ func (v *vanishings) findQuestion(differ int64) error {
 	if differ > 0 || len(v.asked) > 0 && v.ofBackup {
 		differ += v.asked.countLost()
 		text := fmt.Sprintf("the folder seems to come from a backup, and differs from the other devices in %s", report.Count(int(differ), "file"))
-		return report.WithKey(question(text), keyRestored, report.Values{"n": differ})
+		return report.WithKey(question(text), report.KeySyncRestored, report.Values{"n": differ})
 	}
 	if len(v.asked) > 0 {
-		return v.newQuestion("sync.most_vanished", "%d of %s have vanished here, were emptied, or were replaced by older ones")
+		return v.newQuestion(report.KeySyncMostVanished, "%d of %s have vanished here, were emptied, or were replaced by older ones")
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func (s *scan) holdBackDoubtfulChanges(whole bool) error {
 	}
 	s.store.setQuestionPending(len(v.asked) > 0 || v.isRestoring())
 	if len(v.asked) > 0 && s.store.inFolder.Mark == (state.JournalMark{}) {
-		return v.newQuestion("sync.disk_missing", "%d of %s have vanished here; its disk may be missing")
+		return v.newQuestion(report.KeySyncDiskMissing, "%d of %s have vanished here; its disk may be missing")
 	}
 	if whole || v.taken {
 		s.guard.forgetDownloaded()
@@ -271,7 +271,7 @@ func (lg *lossGuard) openDirOrAskUser() (*os.Root, error) {
 	}
 	if lg.answering == "" {
 		lg.store.setQuestionPending(true)
-		return nil, report.WithKey(question("the folder has vanished here; its disk may be missing; if you have moved it, run p2pshare sync with its new path"), "sync.folder_vanished", nil)
+		return nil, report.WithKey(question("the folder has vanished here; its disk may be missing; if you have moved it, run p2pshare sync with its new path"), report.KeySyncFolderVanished, nil)
 	}
 	if err := os.MkdirAll(lg.dir, 0o777); err != nil { // it gets its mode before its files
 		return nil, err

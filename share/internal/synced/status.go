@@ -17,9 +17,9 @@ import (
 
 // Reasons why a folder waits.
 var (
-	errNotRunning  = report.WithKey(errors.New("no daemon is running"), "sync.not_running", nil)
-	errNoAnswer    = report.WithKey(errors.New("no other device has answered yet"), "sync.no_answer", nil)
-	errRemovedHere = report.WithKey(refusal("this device was removed; it needs a new code to join again"), "sync.removed", nil)
+	errNotRunning  = report.WithKey(errors.New("no daemon is running"), report.KeySyncNotRunning, nil)
+	errNoAnswer    = report.WithKey(errors.New("no other device has answered yet"), report.KeySyncNoAnswer, nil)
+	errRemovedHere = report.WithKey(refusal("this device was removed; it needs a new code to join again"), report.KeySyncRemoved, nil)
 )
 
 // pathsShown is the maximum length of the lists of paths in report.Synced.
@@ -75,7 +75,7 @@ func (l *loop) reportUpdateResult(err error) {
 	case err != nil:
 		s.State, s.Err = report.FollowWaiting, err
 	case held.Count > 0:
-		s.State, s.Err = report.FollowWaiting, problems.ExplainWait("sync.held", "sent", held.Count, held.First[0])
+		s.State, s.Err = report.FollowWaiting, problems.ExplainWait(report.KeySyncHeld, "sent", held.Count, held.First[0])
 	case l.updater.missing > 0:
 		s.State, s.Err = report.FollowWaiting, l.updater.explainMissing()
 	case l.guard.delayed:
@@ -89,7 +89,7 @@ func (l *loop) reportUpdateResult(err error) {
 // explainMissing returns the reason why some changes are not on the disk yet. The caller holds mu.
 func (up *updater) explainMissing() error {
 	if up.unapplied.Count > 0 {
-		return problems.ExplainWait("sync.not_saved", "saved", up.unapplied.Count, up.unapplied.First[0])
+		return problems.ExplainWait(report.KeySyncNotSaved, "saved", up.unapplied.Count, up.unapplied.First[0])
 	}
 	var offline []string
 	for p, d := range up.exchange.devices {
@@ -108,9 +108,9 @@ func (up *updater) explainMissing() error {
 		if text = fmt.Sprintf("%s must come from %s, such as %s", count, devices, file); up.missing == 1 {
 			text = fmt.Sprintf("%s must come from %s: %s", count, devices, file)
 		}
-		return report.WithKey(problems.WaitReason{Text: text}, "sync.waits_for", report.Values{"n": up.missing, "devices": devices, "file": file})
+		return report.WithKey(problems.WaitReason{Text: text}, report.KeySyncWaitsFor, report.Values{"n": up.missing, "devices": devices, "file": file})
 	}
-	return report.WithKey(problems.WaitReason{Text: text}, "sync.not_updated", report.Values{"n": up.missing})
+	return report.WithKey(problems.WaitReason{Text: text}, report.KeySyncNotUpdated, report.Values{"n": up.missing})
 }
 
 // describeFolder returns the folder as the user sees it.

@@ -259,7 +259,7 @@ func (s *Syncer) Answer(dir string, a Answer) error {
 		return f.board.forgetLost()
 	}
 	if f.board.status.State != report.FollowAsking || f.store.record.Paused {
-		return newRefusal("sync.no_question", "%s: there is no question to answer", names.Escape(dir))
+		return newRefusal(report.KeySyncNoQuestion, "%s: there is no question to answer", names.Escape(dir))
 	}
 	f.board.answer, f.board.status.State, f.board.status.Err = a.LimitTo(f.board.status.Err), report.FollowUpdating, nil
 	f.wakeUp()

@@ -146,9 +146,9 @@ func (r *request) checkChoice(conflicts []report.SyncConflict, named names.Path,
 	case len(o.Seen) > 0 && !slices.Equal(ids, o.Seen):
 		return newFailure(report.ErrRefused, "sync.conflict_changed", "%s has changed since its versions were listed: look at them again", place)
 	case len(conflicts) == 0:
-		return newFailure(report.ErrNotFound, "sync.no_conflict", "%s has no conflict", place)
+		return newFailure(report.ErrNotFound, report.KeySyncNoConflict, "%s has no conflict", place)
 	case !fits:
-		return newFailure(report.ErrNotFound, "sync.no_such_version", "%s has no version \"%s\": choose %s, %s or %s", place, names.EscapeCut(o.Choice, names.WhatShownMax),
+		return newFailure(report.ErrNotFound, report.KeySyncNoSuchVersion, "%s has no version \"%s\": choose %s, %s or %s", place, names.EscapeCut(o.Choice, names.WhatShownMax),
 			strings.Join(slices.Sorted(maps.Keys(authors)), ", "), KeepNewer, KeepBoth)
 	}
 	return nil

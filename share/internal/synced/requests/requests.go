@@ -26,7 +26,7 @@ import (
 
 // Reasons why a request leaves a file as it is.
 var (
-	errChangedLater  = report.WithKey(errors.New("it was changed again later"), "entry.changed_later", nil)
+	errChangedLater  = report.WithKey(errors.New("it was changed again later"), report.KeyChangedLater, nil)
 	errUnread        = report.WithKey(errors.New("it is in use, or has a change that is not synced yet"), "entry.not_sent", nil)
 	errExcluded      = report.WithKey(errors.New("a rule excludes it on this device"), "entry.excluded_here", nil)
 	errHasRules      = report.WithKey(errors.New("its rules may keep files private; name this file itself to change it"), "entry.has_rules", nil)
@@ -81,7 +81,7 @@ func (r *request) skipFile(p names.Path, why error) {
 func findExisting(s *state.Folder, dir, local string) (names.Path, error) {
 	p := s.ParseLocalPath(local)
 	if p != "." && s.Get(p).ID.IsZero() {
-		return p, newFailure(report.ErrNotFound, "sync.no_such_entry", "%s has no synced file or folder \"%s\"", names.Escape(dir), names.EscapeCut(local, names.WhatShownMax))
+		return p, newFailure(report.ErrNotFound, report.KeySyncNoSuchEntry, "%s has no synced file or folder \"%s\"", names.Escape(dir), names.EscapeCut(local, names.WhatShownMax))
 	}
 	return p, nil
 }

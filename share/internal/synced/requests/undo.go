@@ -90,7 +90,7 @@ func (r *request) findPast(scope names.Path, o UndoOptions) (history.Past, error
 	case o.Step != 0 && !o.Time.IsZero():
 		return nil, failure{"a step and a time exclude each other", report.ErrRefused}
 	case len(list.Steps) == 0:
-		return nil, newFailure(report.ErrNotFound, "sync.no_history", "the history has no change of %s", place)
+		return nil, newFailure(report.ErrNotFound, report.KeySyncNoHistory, "the history has no change of %s", place)
 	case o.Time.IsZero():
 	case o.Time.Before(list.Since.Truncate(time.Second)):
 		return nil, newFailure(report.ErrRefused, "sync.before_history", "the history of this device begins at %s: choose that time or a later one", list.Since.Local().Format(time.DateTime+" MST"))
@@ -101,7 +101,7 @@ func (r *request) findPast(scope names.Path, o UndoOptions) (history.Past, error
 		return s.Number == o.Step || o.Step == 0 && s.Cause != history.CauseLost
 	})
 	if i < 0 {
-		return nil, newFailure(report.ErrNotFound, "sync.no_such_step", "the history of %s has no such step", place)
+		return nil, newFailure(report.ErrNotFound, report.KeySyncNoSuchStep, "the history of %s has no such step", place)
 	}
 	r.result.Undone = &list.Steps[i]
 	return r.History.BeforeStep(list.Steps[i].Number, scope)

@@ -1,0 +1,31 @@
+package report
+
+// The keys of the messages on which p2pshare itself branches. These names are for p2pshare itself, and may change.
+const (
+	KeySyncFolderVanished = "sync.folder_vanished"
+	KeySyncDiskMissing    = "sync.disk_missing"
+	KeySyncMostVanished   = "sync.most_vanished"
+	KeySyncRestored       = "sync.restored"
+
+	KeySyncNotRunning = "sync.not_running"
+	KeySyncHeld       = "sync.held"
+	KeySyncNotSaved   = "sync.not_saved"
+	KeySyncWaitsFor   = "sync.waits_for"
+	KeySyncNoAnswer   = "sync.no_answer"
+	KeySyncRemoved    = "sync.removed"
+	KeySyncNotUpdated = "sync.not_updated"
+
+	KeySyncNoQuestion     = "sync.no_question"
+	KeySyncNoSuchEntry    = "sync.no_such_entry"
+	KeySyncNoHistory      = "sync.no_history"
+	KeySyncNoSuchStep     = "sync.no_such_step"
+	KeySyncVersionGone    = "sync.version_gone"
+	KeySyncNoConflict     = "sync.no_conflict"
+	KeySyncNoSuchVersion  = "sync.no_such_version"
+	KeySyncNobodyVerifies = "sync.nobody_verifies"
+	KeySyncAnswerFirst    = "sync.answer_first"
+	KeySyncResumeFirst    = "sync.resume_first"
+
+	KeyChangedLater = "entry.changed_later"
+	KeyLeftOut      = "add.left_out"
+)
