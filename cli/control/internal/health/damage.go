@@ -33,8 +33,10 @@ import (
 // listenPortName is the file in which package node stores the port for other peers.
 const listenPortName = "port"
 
-// ipfsPeersName is the file in which package node stores servers of the IPFS network.
-const ipfsPeersName = "ipfs-peers.json"
+// lazyLists are the JSON files that a peer reads only when it needs them.
+var lazyLists = []string{
+	jobs.TransfersName, access.SessionsName, LabelsFile, HomesFile, node.BootstrapIDsFile, "ipfs-peers.json", "shown.json",
+}
 
 // Files of package health in the data directory.
 const (
@@ -62,11 +64,11 @@ var lostWith = map[string]string{
 
 const lostWithOthers = "what p2pshare had stored in it is lost"
 
-// SetAsideDamagedLists checks the files that a peer reads only when it needs them. So the peer of a short command, such as
-// status, finds the same damage as a daemon.
+// SetAsideDamagedLists checks lazyLists, so that the peer of a short command, such as status,
+// finds the same damage as a daemon.
 func SetAsideDamagedLists(home string) {
 	const sizeMax = 64 << 20 // at least the limit of each reader
-	for _, name := range []string{jobs.TransfersName, access.SessionsName, LabelsFile, HomesFile, node.BootstrapIDsFile, ipfsPeersName} {
+	for _, name := range lazyLists {
 		osfile.LoadJSON[json.RawMessage](filepath.Join(home, name), sizeMax) // findDamage reports the result
 	}
 }
