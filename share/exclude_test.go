@@ -108,3 +108,13 @@ func TestProgramsCanExcludeByAbsolutePath(t *testing.T) {
 		t.Errorf("patterns = %q, want %q", got, want)
 	}
 }
+
+func TestExclusionWithWildcardHasBothMeanings(t *testing.T) {
+	home, pics := makePictures(t)
+	sharetest.WriteFile(t, pics, "pics/private/z.jpg", "z")
+	sharetest.WriteFile(t, pics, "trip [1]/day/z.jpg", "z")
+	checkExclusion(t, "pics/private/*", pics, home, []string{"pics/private/*", "/private/*"}, 3)
+	checkExclusion(t, "day/*.jpg", pics, filepath.Join(pics, "trip"), []string{"day/*.jpg", "/trip/day/*.jpg"}, 2)
+	checkExclusion(t, "day/*.jpg", pics, filepath.Join(pics, "trip [1]"), []string{"day/*.jpg", `/trip \[1]/day/*.jpg`}, 2)
+	checkExclusion(t, "day/*.jpg", pics, pics, []string{"day/*.jpg"}, 1)
+}

@@ -88,18 +88,37 @@ func readMissingPath(text, dir, workDir string) []string {
 	if rest, isRelative := strings.CutPrefix(slashed, "./"); isRelative && !isInside {
 		local, isInside = path.Clean(rest), true
 	}
-	rule := "/" + local
+	if !isInside || local == "." {
+		return []string{text}
+	}
+	rule := "/" + escapeWorkDir(local, dir, workDir)
 	if strings.HasSuffix(slashed, "/") {
 		rule += "/"
 	}
-	leadsIntoDir := isInside && local != "." && len(rule) < len(slashed)
+	leadsIntoDir := len(rule) < len(slashed)
+	startsBelowDir := rule != "/"+slashed && startsWithSubfolder(slashed, workDir)
 	switch {
-	case hasDotStep(text) && isInside && local != ".":
+	case hasDotStep(text):
 		return []string{rule}
-	case leadsIntoDir && !mayMatchAsPattern(text, dir):
+	case leadsIntoDir || startsBelowDir:
 		return []string{text, rule}
 	}
 	return []string{text}
+}
+
+// escapeWorkDir escapes the start of local that is the path of workDir in dir, because the person has not typed it as a pattern.
+func escapeWorkDir(local, dir, workDir string) string {
+	start, _ := findBelow(dir, ResolveExistingLinks(workDir)) // empty if workDir is outside dir
+	if rest, found := strings.CutPrefix(local, start+"/"); found {
+		return globEscaper.Replace(start) + "/" + rest
+	}
+	return local
+}
+
+// startsWithSubfolder reports whether a text has several steps, of which the first names an entry of workDir.
+func startsWithSubfolder(slashed, workDir string) bool {
+	first, rest, _ := strings.Cut(slashed, "/")
+	return first != "" && rest != "" && pathExists(filepath.Join(workDir, first))
 }
 
 // mayMatchAsPattern is false if text can't match any of the present entries of dir.
