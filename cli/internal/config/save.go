@@ -65,10 +65,18 @@ func Save(path string, values map[string]any) error {
 		path = target
 	}
 	if err := editFile(path, values); err != nil {
-		return fault.Errorf(fault.Failed, "%s can't be changed from here: %s", share.Escape(path), fault.Of(err).Message).
-			WithHint("change that file with an editor").OfKind("config_not_editable")
+		return explainUnsaved(path, fault.Of(err))
 	}
 	return nil
+}
+
+func explainUnsaved(path string, cause *fault.Error) error {
+	if cause.Kind == fault.KindNoSpace {
+		return fault.Errorf(fault.NoSpace, "%s can't be changed, because the disk is full", share.Escape(path)).
+			WithHint("free some space and run the same command again").OfKind(fault.KindNoSpace)
+	}
+	return fault.Errorf(fault.Failed, "%s can't be changed from here: %s", share.Escape(path), cause.Message).
+		WithHint("change that file with an editor").OfKind("config_not_editable")
 }
 
 // lockSettings keeps other processes from changing the settings of a data directory at the same time. If there is no lock

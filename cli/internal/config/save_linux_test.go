@@ -5,8 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/fault"
 )
 
 func TestSavedConfigKeepsItsOwner(t *testing.T) {
@@ -27,17 +30,38 @@ func TestMountedConfigIsSaved(t *testing.T) {
 	if err := errors.Join(os.WriteFile(outside, []byte("ipfs = false\n"), 0o600), os.WriteFile(path, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	runtime.LockOSThread() // the thread and its mounts end with the test
-	if err := syscall.Unshare(syscall.CLONE_NEWNS); err != nil {
-		t.Skip("needs root:", err)
-	}
-	if err := errors.Join(syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""), syscall.Mount(outside, path, "", syscall.MS_BIND, "")); err != nil {
-		t.Skip("can't mount:", err)
-	}
-	defer syscall.Unmount(path, 0)
+	mountPrivately(t, outside, path, "", syscall.MS_BIND, "")
 	err := Save(path, map[string]any{"ipfs": true})
 	got, _ := os.ReadFile(outside)
 	if beside, _ := os.ReadDir(filepath.Dir(path)); err != nil || string(got) != "ipfs = true\n" || len(beside) != 2 { // the file and its lock
 		t.Errorf("the file is %q, %v, and its directory has %v", got, err, beside)
 	}
+}
+
+func TestSaveReportsFullDisk(t *testing.T) {
+	home := t.TempDir()
+	mountPrivately(t, "tmpfs", home, "tmpfs", 0, "size=1") // one page, which the settings fill
+	path := filepath.Join(home, FileName)
+	if err := os.WriteFile(path, []byte("ipfs = false\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	got := fault.Of(Save(path, map[string]any{"ipfs": true}))
+	if got == nil || got.Code != fault.NoSpace || !strings.Contains(got.Message, "the disk is full") {
+		t.Errorf("Save = %#v, want a full disk", got)
+	}
+}
+
+// mountPrivately makes a mount that only the goroutine of the test sees.
+func mountPrivately(t *testing.T, source, target, kind string, flags uintptr, options string) {
+	runtime.LockOSThread() // the thread and its mounts end with the test
+	if err := syscall.Unshare(syscall.CLONE_NEWNS); err != nil {
+		t.Skip("needs root:", err)
+	}
+	if err := syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""); err != nil {
+		t.Skip("can't mount:", err)
+	}
+	if err := syscall.Mount(source, target, kind, flags, options); err != nil {
+		t.Skip("can't mount:", err)
+	}
+	t.Cleanup(func() { syscall.Unmount(target, 0) })
 }
