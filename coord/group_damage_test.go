@@ -18,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/node/testset"
 )
 
@@ -218,6 +219,9 @@ func TestGroupFileIsRestoredFromItsCopy(t *testing.T) {
 				if f, mended, err = record.Read(g.dir, g.id); err != nil || mended != nil || !reflect.DeepEqual(f, want) {
 					t.Errorf("%s %s, read again: %+v, mended %v, %v, want nothing to mend", name, what, f, mended, err)
 				}
+			}
+			if kept, _ := filepath.Glob(path + osfile.DamagedMark + "*"); len(kept) != 1 {
+				t.Errorf("%s is kept as %q, want only the file that was cut", name, kept)
 			}
 		}
 	})

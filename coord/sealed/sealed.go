@@ -78,6 +78,7 @@ type openedContent struct {
 }
 
 func New(c Config) *Index {
+	setAsideDamagedLastVersions(c.Dir)
 	return &Index{cfg: c, heads: map[content.ID]openedContent{}, failed: map[content.ID]time.Time{}, lists: map[coord.GroupID]list{}, busy: map[string]bool{}}
 }
 

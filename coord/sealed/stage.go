@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -279,9 +280,11 @@ type lastPinned struct {
 	Readers []peer.ID  `json:"readers"`
 }
 
+const lastVersionPrefix = "last-"
+
 // lastVersionPath returns the path of the file with the last version. dir is that of the sealed files.
 func lastVersionPath(dir string) string {
-	return filepath.Join(filepath.Dir(dir), "last-"+filepath.Base(dir))
+	return filepath.Join(filepath.Dir(dir), lastVersionPrefix+filepath.Base(dir))
 }
 
 func readLastVersion(dir string) (l lastPinned) {
@@ -290,6 +293,20 @@ func readLastVersion(dir string) (l lastPinned) {
 		return lastPinned{} // without a valid file, any version of the owner is accepted
 	}
 	return l
+}
+
+// lastVersionBytesMax is enough for more than 100,000 readers.
+const lastVersionBytesMax = 8 << 20
+
+// setAsideDamagedLastVersions checks the last versions of all groups in dir. readLastVersion leaves a damaged file in place, because
+// Bound may replace it with an intact one at the same time.
+func setAsideDamagedLastVersions(dir string) {
+	files, _ := fs.Glob(os.DirFS(dir), "*/"+lastVersionPrefix+"*") // the pattern is valid
+	for _, file := range files {
+		if pin := strings.TrimPrefix(filepath.Base(file), lastVersionPrefix); IsSealed(pin) {
+			osfile.LoadJSON[lastPinned](filepath.Join(dir, file), lastVersionBytesMax) // status and doctor report the result
+		}
+	}
 }
 
 // IsFirst reports whether this peer has pinned no sealed content in the same group before.

@@ -71,9 +71,7 @@ func ListenTCP(home string, chosen netip.AddrPort) (l net.Listener, takenPort in
 		return l, 0, err
 	}
 	path := filepath.Join(home, apiPortName)
-	text, _ := os.ReadFile(path)
-	port, err := strconv.Atoi(strings.TrimSpace(string(text)))
-	if err == nil && port > 0 && port <= 65535 {
+	if port := loadAPIPort(path); port != 0 {
 		if l, err = listenOnLoopbackPort(port); err == nil {
 			return l, 0, nil
 		}
@@ -86,6 +84,20 @@ func ListenTCP(home string, chosen netip.AddrPort) (l net.Listener, takenPort in
 		osfile.WriteFile(path, []byte(strconv.Itoa(l.Addr().(*net.TCPAddr).Port)+"\n"))
 	}
 	return l, 0, err
+}
+
+// loadAPIPort returns the saved port, or 0. It sets aside a file that holds no port number.
+func loadAPIPort(path string) int {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return 0
+	}
+	port, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	if err != nil || port < 1 || port > 65535 {
+		osfile.SetAside(path) // if the disk refuses this, saving a new port fails as well
+		return 0
+	}
+	return port
 }
 
 func listenAtRandomPort() (net.Listener, error) {

@@ -39,9 +39,19 @@ func LoadOrCreateToken(home string) (string, error) {
 	}
 	text, err := io.ReadAll(io.LimitReader(f, 128))
 	if err != nil || !tokenForm().Match(text) {
-		return createAndSaveToken(home)
+		return replaceDamagedToken(home, text)
 	}
 	return string(text[:64]), nil
+}
+
+// replaceDamagedToken keeps the damaged text in a file that status and doctor report. It does not rename the token's file,
+// because a full disk has no other space for the new token.
+func replaceDamagedToken(home string, damaged []byte) (string, error) {
+	token, err := createAndSaveToken(home)
+	if err == nil {
+		osfile.WriteFile(osfile.DamagedName(filepath.Join(home, TokenName)), damaged) // the API also has to start on a full disk
+	}
+	return token, err
 }
 
 // TokenMin is the minimum length of a token that the user sets. It prevents others from guessing the token by

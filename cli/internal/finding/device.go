@@ -65,6 +65,9 @@ var (
 	SetAside = declare(Kind{area: AreaDamage, key: "doctor.set_aside", weight: api.Warn,
 		text:   "{subject} was damaged, so {cause}",
 		remedy: setAsideRemedy})
+	Replaced = declare(Kind{area: AreaDamage, key: "doctor.replaced", weight: api.Warn,
+		text:   "{subject} was damaged, so {cause}",
+		remedy: "delete the damaged file: {path}"})
 	NewPort = declare(Kind{area: AreaDamage, key: "doctor.new_port", weight: api.Warn,
 		text:   "{subject} was damaged, so this device gets a new port, which firewall rules and saved addresses do not have",
 		remedy: setAsideRemedy})

@@ -73,15 +73,27 @@ const (
 
 func openEntryAges(dir string) *entryAges {
 	a := &entryAges{path: filepath.Join(dir, agesName)}
-	if info, err := os.Stat(a.path); err != nil || info.Size() > agesMax {
-		return a
+	r, isDamaged := readAgesRecord(a.path)
+	if isDamaged {
+		osfile.SetAside(a.path) // after an error, the next write replaces the file
 	}
-	var r agesRecord
-	b, err := os.ReadFile(a.path)
-	if err == nil && strictjson.Decode(b, &r) == nil && (r.Seen == 0) == (len(r.Marks) == 0) {
-		a.agesRecord = r
-	}
+	a.agesRecord = r
 	return a
+}
+
+// readAgesRecord returns an empty record if the file is damaged, or can't be read.
+func readAgesRecord(path string) (r agesRecord, isDamaged bool) {
+	if info, err := os.Stat(path); err == nil && info.Size() > agesMax {
+		return agesRecord{}, true
+	}
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return agesRecord{}, false
+	}
+	if strictjson.Decode(b, &r) != nil || (r.Seen == 0) != (len(r.Marks) == 0) {
+		return agesRecord{}, true
+	}
+	return r, false
 }
 
 // addElapsedTime increases a.Lived by the time since the previous call of addElapsedTime. It also compares a.Lived with

@@ -1,8 +1,12 @@
 package lead
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
 // Time during which the member was off counts after the clock has run normally for a tenth of it. Years do
@@ -26,6 +30,20 @@ func TestAgesIncludeDowntime(t *testing.T) {
 		got := time.Duration(a.Lived)*time.Millisecond - c.steady
 		if got < c.way-3*time.Second || got > c.way+3*time.Second {
 			t.Errorf("%s: after %v more, %v of rest count, want %v", c.name, c.steady, got, c.way)
+		}
+	}
+}
+
+func TestOnlyDamagedAgesAreSetAside(t *testing.T) {
+	for text, want := range map[string]int{"\x00\x00": 1, `{"seen":3}`: 1, `{"seen":3,"marks":[{"index":1,"offset":5}]}`: 0} {
+		dir := t.TempDir()
+		path := filepath.Join(dir, agesName)
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		openEntryAges(dir)
+		if kept, _ := filepath.Glob(path + osfile.DamagedMark + "*"); len(kept) != want {
+			t.Errorf("%q is kept as %q, want %d files", text, kept, want)
 		}
 	}
 }

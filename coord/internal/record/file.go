@@ -128,8 +128,8 @@ type sealedGroup struct {
 	Group json.RawMessage `json:"group"`  // a File
 }
 
-// Read reads group.json. If either group.json or its copy is damaged, Read replaces it with the other file.
-// The second result is then an error that describes the damage.
+// Read reads group.json. If either group.json or its copy is damaged, Read sets it aside and replaces it with the
+// other file. The second result is then an error that describes the damage.
 //
 // The last result, err, matches fs.ErrNotExist if there is no group, for example after a crash during Create,
 // and ErrUnreadable if both files are damaged. Other errors can be temporary, or mean that a newer version
@@ -142,9 +142,9 @@ func Read(dir string, id GroupID) (f File, repaired, err error) {
 	case err == nil && copyErr == nil && string(one) == string(two):
 		return f, nil, nil
 	case err == nil: // the copy is damaged, or is older because of a crash
-		return f, errors.Join(fmt.Errorf("%s is not as %s", copyPath, path), copyErr, osfile.WriteFile(copyPath, one)), nil
+		return f, errors.Join(fmt.Errorf("%s is not as %s", copyPath, path), restoreGroupFile(copyPath, one, copyErr)), nil
 	case copyErr == nil:
-		return g, errors.Join(err, osfile.WriteFile(path, two)), nil
+		return g, restoreGroupFile(path, two, err), nil
 	case errors.Is(err, fs.ErrNotExist) && errors.Is(copyErr, fs.ErrNotExist) && hasOnlyTempFiles(dir):
 		return f, nil, err
 	case errors.Is(err, errVersion) && errors.Is(copyErr, errVersion):
@@ -153,6 +153,15 @@ func Read(dir string, id GroupID) (f File, repaired, err error) {
 		return f, nil, fmt.Errorf("%w (%w)", ErrUnreadable, err)
 	}
 	return f, nil, errors.Join(err, copyErr)
+}
+
+// restoreGroupFile writes the content of the intact file to path. It returns readErr, the result of reading path, with its own errors.
+func restoreGroupFile(path string, intact []byte, readErr error) error {
+	var asideErr error
+	if errors.Is(readErr, errDamagedFile) {
+		asideErr = osfile.SetAside(path)
+	}
+	return errors.Join(readErr, asideErr, osfile.WriteFile(path, intact))
 }
 
 var (

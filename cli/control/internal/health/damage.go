@@ -64,6 +64,16 @@ var lostWith = map[string]string{
 
 const lostWithOthers = "what p2pshare had stored in it is lost"
 
+// replacedFiles are set aside like the lists of lostWith, but the user misses no entries afterwards.
+var replacedFiles = []struct{ pattern, result string }{
+	{"api.port", "the web interface and the API get a new port, which bookmarks and mounted drives do not have"},
+	{access.TokenName, "the API has a new token, which programs and mounted drives need, and browsers have to log in again"},
+	{"groups/*/group.json", "the group continues with the copy of that file"},
+	{"groups/*/group.json.copy", "the group continues with the original of that file"},
+	{"groups/*/ages.json", "pins and invitations of the group may expire late"},
+	{"sealed/*/last-*", "an earlier version of a sealed file may be taken for the latest one"},
+}
+
 // SetAsideDamagedLists checks lazyLists, so that the peer of a short command, such as status,
 // finds the same damage as a daemon.
 func SetAsideDamagedLists(home string) {
@@ -149,6 +159,12 @@ func cutDamagedMark(file string) (original string, isSetAside bool) {
 }
 
 func describeSetAside(original, keptAt string) api.Finding {
+	for _, file := range replacedFiles {
+		if matches, _ := path.Match(file.pattern, original); matches { // the patterns are valid
+			kind := finding.Replaced.About(share.Escape(path.Base(original))).Because(finding.Cause{Text: file.result})
+			return kind.Report(share.Values{"path": keptAt})
+		}
+	}
 	kind, subject := finding.SetAside.Because(finding.Cause{Text: lostWithOthers}), original
 	name := path.Base(original)
 	switch {

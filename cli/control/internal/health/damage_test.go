@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/cli/control/internal/findingtest"
@@ -33,5 +34,22 @@ func TestEachFileThatWasSetAsideIsReported(t *testing.T) {
 	}
 	if want := []string{"follow.json", "groups/abc/later.json", "later.json", "networks.json", "port"}; !slices.Equal(subjects, want) {
 		t.Errorf("the findings are about %q, want %q", subjects, want)
+	}
+}
+
+func TestReplacedFileIsReportedWithItsResult(t *testing.T) {
+	for file, want := range map[string]string{
+		"api.port":                   "new port",
+		"api.token":                  "new token",
+		"groups/abc/group.json":      "with the copy",
+		"groups/abc/group.json.copy": "with the original",
+		"groups/abc/ages.json":       "expire late",
+		"sealed/abc/last-sealed-abc": "earlier version",
+	} {
+		f := describeSetAside(file, file+osfile.DamagedMark)
+		findingtest.CheckKey(t, f)
+		if f.Subject != filepath.Base(file) || !strings.Contains(f.Message, want) {
+			t.Errorf("the finding for %s is %+v, want its name and %q", file, f, want)
+		}
 	}
 }
