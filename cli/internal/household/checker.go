@@ -212,7 +212,7 @@ func (k *checker) isDue(p *promise, asker *device, at time.Time) bool {
 // checkSent checks a line that says that a share was sent to a device.
 func (k *checker) checkSent(c *command, name, to string) {
 	receiver := k.findDevice(to)
-	if receiver == nil {
+	if receiver == nil || mayPassOnListing(c.device, name) {
 		return
 	}
 	k.story.Counts["lines that say sent"]++

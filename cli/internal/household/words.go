@@ -76,3 +76,12 @@ func (w *world) runQuietly(d *device, args ...string) *command {
 	w.check.lookAround()
 	return c
 }
+
+// namelessPattern matches what a screen calls an upload that is no share.
+var namelessPattern = regexp.MustCompile(`^([0-9a-f]{8}|several files)$`)
+
+// mayPassOnListing reports whether an upload may be the list of a folder's files, which the device has read for ls.
+func mayPassOnListing(d *device, name string) bool {
+	hasListed := slices.ContainsFunc(d.commands, func(c *command) bool { return c.verb() == "ls" && len(c.operands()) > 1 })
+	return hasListed && namelessPattern.MatchString(name)
+}

@@ -256,7 +256,7 @@ func (op *Opener) ReadDir(ctx context.Context, w names.What, o Options) iter.Seq
 func (op *Opener) Entries(ctx context.Context, w names.What, o resolve.FindOptions, found func(Resolved)) iter.Seq2[names.Entry, error] {
 	return func(yield func(names.Entry, error) bool) {
 		open := Options{Peers: o.Peers, From: o.From}
-		m, err := op.resolveWithPath(ctx, w, lookOptions{open, o.Progress, true})
+		m, err := op.resolveWithoutReading(ctx, w, lookOptions{open, o.Progress, true})
 		if err == nil {
 			found(m)
 		}
@@ -273,6 +273,31 @@ func (op *Opener) Entries(ctx context.Context, w names.What, o resolve.FindOptio
 		}
 		yield(names.Entry{Path: names.Path(m.Name), Kind: names.KindFile, ID: m.ID, Size: m.Size}, nil)
 	}
+}
+
+// resolveWithoutReading takes the kind and the size for an ID from a manifest, if there is one. Reading the beginning of a
+// small file would download all of it, and its publisher would be told that it was sent.
+func (op *Opener) resolveWithoutReading(ctx context.Context, w names.What, o lookOptions) (_ Resolved, err error) {
+	ctx, end, err := op.Life.Use(ctx)
+	if err != nil {
+		return Resolved{}, err
+	}
+	defer end(&err)
+	if w.ID.IsZero() || w.Kind == names.KindDir {
+		return op.resolveIgnoringPath(ctx, w, o)
+	}
+	found, ok := op.Resolver.FindManifest(ctx, w, o.Peers)
+	if err := ctx.Err(); err != nil {
+		return Resolved{}, err
+	}
+	if ok {
+		w.Name, w.Kind = cmp.Or(w.Name, found.Name), cmp.Or(w.Kind, found.Kind)
+	}
+	m, err := op.resolveIgnoringPath(ctx, w, o)
+	if ok && m.Kind == names.KindFile {
+		m.Size = found.Size
+	}
+	return m, err
 }
 
 func (op *Opener) contentSize(ctx context.Context, m Resolved, o Options) (int64, error) {

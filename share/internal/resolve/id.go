@@ -119,6 +119,28 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 	return c, q.AskKind(ctx, &c)
 }
 
+// FindManifest returns a manifest for the ID in w, without downloading anything. ok is false if no source has one.
+func (r *Resolver) FindManifest(ctx context.Context, w names.What, peers []peer.AddrInfo) (m report.Manifest, ok bool) {
+	if r.Book.Usable() != nil || r.Book.Blocked("", w.ID) {
+		return m, false
+	}
+	ctx, q, end := r.newQuietRequest(ctx, w, peers)
+	defer end()
+	c, _ := q.ResolveID(ctx) // after an error, it has no envelope
+	m, err := manifest.Open(c.Envelope, time.Now())
+	return m, err == nil
+}
+
+// newQuietRequest returns a request that no download follows, and the context for it. The caller must call end.
+func (r *Resolver) newQuietRequest(ctx context.Context, w names.What, peers []peer.AddrInfo) (_ context.Context, q *Request, end func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	sources := r.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal))
+	return ctx, r.NewRequest(w, Options{FindOptions: FindOptions{Peers: peers}}, sources), func() {
+		cancel()
+		sources.Close()
+	}
+}
+
 func (q *Request) fillMissingMetadata(c *Candidate, name names.Name, kind names.Kind, e *node.Envelope) {
 	c.Kind = cmp.Or(c.Kind, kind)
 	if e != nil && (c.Name == "" || c.Name.Lookup() == name.Lookup()) {
