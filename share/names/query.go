@@ -71,7 +71,7 @@ func ParseQuery(parts ...string) (Query, error) {
 		slices.Sort(*list)
 		*list = slices.Compact(*list)
 	}
-	q.Secret = FindSecret(strings.Join(parts, " "))
+	q.Secret = findSecretInQuery(strings.Join(parts, " "))
 	return q, q.Check()
 }
 

@@ -29,7 +29,7 @@ const (
 	networkKeyPrefix = "p2pshare-key-"
 )
 
-// FindSecret returns which secret a typed text may contain.
+// FindSecret returns which secret a typed text may contain. It is for p2pshare itself, and may change.
 func FindSecret(text string) Secret {
 	switch {
 	case hasPastedWord(text, InvitationPrefix):
@@ -46,7 +46,11 @@ func FindSecret(text string) Secret {
 		return SecretKey
 	case hasPhrase(tokens):
 		return SecretPhrase
-	case !hasExtension(text) && hasCodePart(tokens):
+	case hasExtension(text):
+		if isValidCode(text[:strings.LastIndexByte(text, '.')]) {
+			return SecretCodePart
+		}
+	case hasCodePart(tokens):
 		return SecretCodePart
 	}
 	return ""
@@ -131,7 +135,7 @@ func countCodeWords(tokens []string, n int) (count int) {
 // hasCodePart reports whether the tokens are three or more code words, or a number with a code word. Among other words, a
 // number needs two code words soon after it.
 func hasCodePart(tokens []string) bool {
-	if len(tokens) >= codeWordCount && !slices.ContainsFunc(tokens, isNoCodeWord) {
+	if areCodeWords(tokens) {
 		return true
 	}
 	for start := 0; start < len(tokens); start++ {
@@ -147,6 +151,42 @@ func hasCodePart(tokens []string) bool {
 		start = max(start, len(tokens)-len(rest)-1)
 	}
 	return false
+}
+
+// areCodeWords reports whether the tokens are three or more code words, and nothing else. They may lack their separators, or
+// one of them may have a wrong letter.
+func areCodeWords(tokens []string) bool {
+	if len(tokens) == 1 {
+		return len(tokens[0]) >= joinedWordsMin && countCodeWords(tokens, 1) == codeWordCount
+	}
+	wrong := slices.DeleteFunc(slices.Clone(tokens), func(token string) bool { return !isNoCodeWord(token) })
+	return len(tokens) >= codeWordCount && (len(wrong) == 0 || len(wrong) == 1 && isMistypedCodeWord(wrong[0]))
+}
+
+// joinedWordsMin keeps ordinary words such as "manageress" from counting as three code words.
+const joinedWordsMin = 12
+
+// isMistypedCodeWord is false for short words and plurals, which are usual in names.
+func isMistypedCodeWord(token string) bool {
+	isNear := func(word string) bool { return editDistance([]rune(token), []rune(word)) == 1 }
+	return len(token) > codeWordLenShort && !strings.HasSuffix(token, "s") && slices.ContainsFunc(codeWords(), isNear)
+}
+
+// keyPartMin is how many hexadecimal digits in a row may be a part of a key.
+const keyPartMin = 24
+
+// findSecretInQuery is FindSecret for words that are sent as they are. A part of a key is then a secret too.
+func findSecretInQuery(text string) Secret {
+	if secret := FindSecret(text); secret != "" {
+		return secret
+	}
+	digits := withoutRunes(lookupForm(text), isTokenSeparator)
+	runs := strings.FieldsFunc(digits, func(r rune) bool { return !isHex(string(r)) })
+	isKeyPart := func(run string) bool { return len(run) >= keyPartMin && strings.ContainsFunc(run, unicode.IsLetter) }
+	if slices.ContainsFunc(runs, isKeyPart) {
+		return SecretCodePart
+	}
+	return ""
 }
 
 func isNoCodeWord(token string) bool { return fullCodeWord(token) == "" }

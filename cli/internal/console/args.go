@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // ExpectArgs returns a function that checks whether a command has between min and max arguments. A negative
@@ -51,6 +52,10 @@ const secretArgsMax = 24
 // CheckNoSecretAmong refuses several arguments if some of them together may be a code or a recovery phrase. Each would
 // otherwise be searched for as a name.
 func CheckNoSecretAmong(cmd *cobra.Command, args []string) error {
+	if len(args) >= 4 && names.LooksLikeID(strings.Join(args, "")) { // people write the 64 digits of a recovery key in groups
+		return UsageError(cmd, "these digits may be a recovery key, so they are not searched for").
+			WithHint("type a content ID without spaces, or get these short IDs with two commands")
+	}
 	for first := range args {
 		for end := first + 2; end <= min(len(args), first+secretArgsMax); end++ {
 			run := args[first:end]
