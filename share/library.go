@@ -92,6 +92,7 @@ func (l *Library) ListPage(ctx context.Context, o ListOptions) iter.Seq2[report.
 func (l *Library) Lookup(what string) ([]report.Share, error) { return l.LookupTyped(what, "") }
 
 // LookupTyped is like Lookup, but the text may also be a relative path; see InterpretOptions.AsLocalPath.
+// It is for p2pshare itself, and may change.
 func (l *Library) LookupTyped(text, asLocalPath string) ([]report.Share, error) {
 	if err := l.life.Err(); err != nil {
 		return nil, err

@@ -74,6 +74,10 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 	if m.Inside != "" {
 		return nil, api.WholeShareError(m)
 	}
+	if m.HasLostName {
+		return nil, fault.Errorf(fault.Refused, "its publisher now shares another folder as %q, so this one can't be followed", share.Escape(string(m.What.Name))).
+			WithHint("p2pshare get %s downloads it once", fault.QuoteForShell(req.What))
+	}
 	what := m.What
 	if m.Doubt != "" { // a short ID stands for one version
 		what = share.What{Name: m.What.Name, Publisher: m.Publisher}

@@ -20,6 +20,8 @@ type Meaning struct {
 	Inside names.Path
 	// Publisher has published the share that a short ID or the name of a device has led to; empty: unknown.
 	Publisher peer.ID
+	// HasLostName is true if a short ID has led to a share whose publisher has given its name to a newer one.
+	HasLostName bool
 	// Doubt tells the user what was assumed, and is safe for a terminal. It is empty if the text proves its meaning.
 	Doubt string
 }
@@ -30,7 +32,7 @@ func (m Meaning) IsCode() bool { return m.Code.Code != names.Code{} }
 // The errors for a text that is not searched for, because it is or may be secret. See names.Secret.
 var (
 	ErrIsCode       = WithKey(errors.New("that looks like a code of p2pshare send, which is not searched for as a name"), "error.is_code", nil)
-	ErrMayBeCode    = WithKey(errors.New("that may be a part of a code of p2pshare send, so it is not searched for, and no device here lists such a name"), "error.may_be_code", nil)
+	ErrMayBeCode    = WithKey(errors.New("that may be a part of a code or a key, so it is not searched for, and no device here lists such a name"), "error.may_be_code", nil)
 	ErrIsSecret     = WithKey(errors.New("that looks like a key or a recovery phrase, which is not searched for"), "error.is_secret", nil)
 	ErrIsInvitation = WithKey(errors.New("that is an invitation to a group, and not a file"), "error.is_invitation", nil)
 	ErrIsGroupLink  = WithKey(errors.New("that is the link of a group, and not a file"), "error.is_group_link", nil)

@@ -78,6 +78,8 @@ type Pinned struct {
 	// Description of the publishers, if all publishers that use this name for the content are unknown;
 	// otherwise empty. Control characters are escaped.
 	Unverified string `json:"unverified,omitempty"`
+	// what was assumed about the request, such as for a short ID; control characters are escaped
+	Assumed string `json:"assumed,omitempty"`
 
 	// Explains that the name stays pinned longer than requested, because all names of a content end at the
 	// same time. Control characters are escaped.
@@ -204,7 +206,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 		}
 	}
 	done := &Pinned{Group: g.Name, Name: string(o.Name), ID: o.ID, Index: index, Holders: []coord.Peer{}, Unverified: o.unverified, Kind: share.KindFile, Expiry: expiry, LeftOut: here.leftOut.Count, Problems: here.leftOut.First,
-		Path: here.path, here: here}
+		Path: here.path, Assumed: o.assumed, here: here}
 	if here.anew {
 		done.Shared, done.Again = here.path, here.release == nil
 	}

@@ -20,6 +20,7 @@ import (
 type toPin struct {
 	coord.PinOptions
 	unverified string // description of the publishers that use this name; empty if the user knows one of them
+	assumed    string // see share.Meaning.Doubt
 	unlisted   bool   // true if peers find the share only by its exact name or ID
 }
 
@@ -108,7 +109,8 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, e
 		return toPin{}, fault.Errorf(fault.Refused, "%q is not shared with everybody, but group members serve pinned files to everybody who has the ID", share.Escape(string(what.Name))).
 			WithHint("ask its publisher to pin it")
 	}
-	o := toPin{PinOptions: coord.PinOptions{Name: found[0].Name, ID: found[0].ID, Kind: pinKinds[found[0].Kind], Size: found[0].Size}, unlisted: found[0].Unlisted()}
+	o := toPin{PinOptions: coord.PinOptions{Name: found[0].Name, ID: found[0].ID, Kind: pinKinds[found[0].Kind], Size: found[0].Size},
+		unlisted: found[0].Unlisted(), assumed: m.Doubt}
 	namesPublisher := what.Publisher != "" || what.Petname != ""
 	if !namesPublisher || m.Doubt != "" {
 		o.unverified = found[0].Unverified()

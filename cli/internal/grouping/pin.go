@@ -171,6 +171,9 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 	case d.Shared != "" && !waited:
 		con.PrintNote("%s is now shared with devices that know its ID, until the members have their copies", share.Escape(d.Shared))
 	}
+	if d.Assumed != "" {
+		con.PrintNote("%s", d.Assumed)
+	}
 	if d.Unverified != "" {
 		con.PrintNote("warning: unverified name: %s; the group vouches for it from now on", d.Unverified)
 	}

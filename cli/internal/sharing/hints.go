@@ -43,7 +43,7 @@ func addNotSharedHint(ctx context.Context, use *connect.Session, what string, er
 	if e := fault.Of(err); e == nil || e.Kind != fault.KindNotShared {
 		return err
 	}
-	spelled := map[string]string{}
+	spelled, elsewhere := map[string]string{}, ""
 	for l, listErr := range use.Shares(ctx) {
 		if listErr != nil || len(spelled) == sharesSearchedMax {
 			return err
@@ -53,6 +53,12 @@ func addNotSharedHint(ctx context.Context, use *connect.Session, what string, er
 			return console.WithHint(err, "it is part of "+fault.QuoteForShell(l.Name)+": add that again with --exclude, or remove all of it", fault.NotFound)
 		}
 		spelled[strings.ToLower(l.Name)] = l.Name
+		if strings.EqualFold(l.Name, strings.TrimSuffix(what, "/")) {
+			elsewhere = l.Path
+		}
+	}
+	if elsewhere != "" { // a path here has won over the name
+		return console.WithHint(err, "did you mean the share at "+fault.QuoteForShell(elsewhere)+"?", fault.NotFound)
 	}
 	near := fault.Nearest(strings.ToLower(what), slices.Sorted(maps.Keys(spelled)))
 	if len(near) == 0 {

@@ -18,7 +18,7 @@ func RmCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rm WHAT…",
 		Short: "Stop sharing; the files stay where they are",
-		Long: `WHAT is the path of a share, or else its name, content ID or link.
+		Long: `WHAT is a path or, if there is no such file, a name, a content ID or a link.
 
 The name is also withdrawn: devices that ask for it as published by this device learn
 that it is no longer shared. This takes effect the next time that a device with this

@@ -162,7 +162,7 @@ func TestOnlyTheLinkOfAWatchedShareLeadsToItsNewestVersion(t *testing.T) {
 		ann.Write(t, c.file, []byte("old"))
 		path, options := filepath.Join(ann.Folder, c.shared), share.AddOptions{Watch: c.isWatched, Scope: share.Scope{To: bob.ID()}}
 		old := ann.Add(t, path, options)
-		link := share.Link{ID: old.ID, Name: old.Name, Kind: old.Kind, Peers: []peer.AddrInfo{ann.AddrInfo()}}.String()
+		link := linkOnLoopback(ann, old)
 		if got, notes, err := downloadTyped(t, bob, link, share.GetOptions{}); err != nil || got.ID != old.ID || notes != "" {
 			t.Errorf("%+v: the first download is %s, %v, with the notes %q", c, got.ID, err, notes)
 		}
@@ -176,9 +176,49 @@ func TestOnlyTheLinkOfAWatchedShareLeadsToItsNewestVersion(t *testing.T) {
 		if isNewest := m.What.ID == now.ID && m.Doubt != ""; err != nil || isNewest != c.isWatched {
 			t.Errorf("%+v: Interpret = %+v, %v", c, m, err)
 		}
+		if own, _ := ann.Lib.Lookup(link); (len(own) == 1) != c.isWatched {
+			t.Errorf("%+v: for its publisher, the link means %v", c, own)
+		}
 		if got, _, _ := downloadTyped(t, bob, old.ID.String(), share.GetOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}}); got.ID == now.ID {
 			t.Errorf("%+v: the old ID has led to the new version", c)
 		}
+	}
+}
+
+func linkOnLoopback(p *librarytest.Peer, s share.Share) string {
+	link := p.Lib.Link(s)
+	link.Peers = []peer.AddrInfo{p.AddrInfo()}
+	return link.String()
+}
+
+func TestLinkDoesNotLeadToAnotherFolderOfItsName(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	watch := share.AddOptions{Watch: true}
+	first := ann.Add(t, filepath.Dir(ann.Write(t, "x/docs/for-bob", []byte("b"))), watch)
+	link := linkOnLoopback(ann, first)
+	linkOnLoopback(ann, ann.Add(t, filepath.Dir(ann.Write(t, "y/docs/for-cat", []byte("c"))), watch))
+	if _, err := ann.Lib.Remove(t.Context(), first.Path); err != nil {
+		t.Fatal(err)
+	}
+	if got, _, err := downloadTyped(t, bob, link, share.GetOptions{}); !errors.Is(err, share.ErrNotFound) {
+		t.Errorf("Download = %+v, %v, want ErrNotFound", got, err)
+	}
+}
+
+func TestListingAFileByItsIDDownloadsNothing(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	s := ann.Add(t, ann.Write(t, "tax.pdf", []byte("tax")), share.AddOptions{})
+	for e, err := range bob.Lib.Entries(t.Context(), names.What{ID: s.ID}, share.FindOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}}) {
+		if err != nil || e.Path != "tax.pdf" || e.Size != 3 {
+			t.Errorf("Entries = %+v, %v, want tax.pdf with 3 bytes", e, err)
+		}
+	}
+	if stats, err := bob.Lib.Stats(); err != nil || stats.Received != 0 {
+		t.Errorf("Stats = %+v, %v, want nothing received", stats, err)
 	}
 }
 
@@ -219,7 +259,8 @@ func TestLookupTypedFindsOnlyTheShareThatIsMeant(t *testing.T) {
 		{"cat", "invoice.pdf", []string{cats.Path}},
 		{".", "dan/invoice.pdf", nil},
 		{".", "eve/invoice.pdf", nil},
-		{"dan", "invoice.pdf", []string{bobs.Path, cats.Path}},
+		{"dan", "invoice.pdf", nil},
+		{".", "invoice.pdf", []string{bobs.Path, cats.Path}},
 		{".", "ann/invoice.pdf", []string{bobs.Path, cats.Path}},
 		{".", strings.ToUpper(bobs.ID.Short()), []string{bobs.Path}},
 		{".", bobs.ID.String() + "/inside", nil},

@@ -1,17 +1,20 @@
 package resolve
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
+	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -42,11 +45,8 @@ func (q *Request) resolveLink(ctx context.Context) (Candidate, error) {
 // NewestOfLink returns the ID that a link with What.Newest leads to. If that is not the link's own, it also returns a note for
 // the user.
 func (r *Resolver) NewestOfLink(ctx context.Context, link names.What) (id content.ID, note string) {
-	ctx, cancel := context.WithCancel(ctx)
-	sources := r.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal))
-	defer sources.Close()
-	defer cancel()
-	q := r.NewRequest(link, Options{}, sources)
+	ctx, q, end := r.newQuietRequest(ctx, link, nil)
+	defer end()
 	c, err := q.ResolveID(ctx)
 	if err != nil {
 		return link.ID, "" // the caller's own request reports the error
@@ -62,25 +62,54 @@ func describeNewerVersion(m report.Manifest) string {
 		names.Escape(string(m.Name)), m.Issued.Local().Format("2006-01-02 15:04"))
 }
 
-// findNewerVersion asks the peer that has made a link whether it watches that share, and has replaced the linked version.
+// findNewerVersion asks the peer that has made a link whether it watches that share, and has replaced the linked version. Only
+// that peer knows it, because the name may have gone to another share.
 func (q *Request) findNewerVersion(ctx context.Context, linked Candidate) (newest report.Manifest, ok bool) {
 	publisher := q.what.Peers[0].ID
 	old, err := manifest.Open(linked.Envelope, time.Now())
-	isKnown := err == nil && old.Publisher == publisher
-	if isKnown && !isWatched(old) || q.options.From != "" && q.options.From != publisher {
+	isFixed := err == nil && old.Publisher == publisher && !isWatched(old)
+	wantsOtherPublisher := q.options.From != "" && q.options.From != publisher
+	if isFixed || wantsOtherPublisher {
 		return newest, false
 	}
-	q.awaitSource(ctx, publisher, linked.Envelope.Sender != "")
-	newest, err = q.resolver.Newest(ctx, publisher, q.what.Name)
-	switch {
-	case err != nil || !isWatched(newest):
-		return newest, false
-	case newest.ID == linked.ID || newest.Kind != linked.Kind:
-		return newest, false
-	case isKnown: // the name may have gone to another share
-		return newest, newest.Since == old.Since && newest.Seq > old.Seq
+	if publisher != q.resolver.Node.ID() {
+		q.awaitSource(ctx, publisher, linked.Envelope.Sender != "")
 	}
-	return newest, true
+	versions := slices.DeleteFunc(q.resolver.listPresentVersions(ctx, publisher, linked.ID), func(m report.Manifest) bool {
+		return m.Publisher != publisher || m.Kind != linked.Kind || m.Name.Lookup() != linked.Name.Lookup()
+	})
+	if len(versions) != 1 { // two shares may have begun with the same content
+		return newest, false
+	}
+	return versions[0], versions[0].ID != linked.ID
+}
+
+// listPresentVersions returns the manifests of the shares for which a peer has made a link with this ID. It returns none if
+// the peer can't be asked.
+func (r *Resolver) listPresentVersions(ctx context.Context, publisher peer.ID, linked content.ID) (versions []report.Manifest) {
+	if publisher == r.Node.ID() {
+		records, _ := r.Catalog.ByLinked(linked)
+		for _, own := range records {
+			if m, err := manifest.Open(*cmp.Or(own.Envelope, &node.Envelope{}), time.Now()); err == nil {
+				versions = append(versions, m)
+			}
+		}
+		return versions
+	}
+	if !r.Node.Connected(publisher) {
+		return nil
+	}
+	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
+	defer cancel()
+	request := wire.MetaRequest{Op: wire.OpNewest, ID: linked.String()}
+	_, err := manifest.AskConnected(ctx, r.Node, peer.AddrInfo{ID: publisher}, request, func(m report.Manifest, _ node.Envelope, _ manifest.Provenance) error {
+		versions = append(versions, m)
+		return nil
+	})
+	if err != nil {
+		return nil
+	}
+	return versions
 }
 
 func isWatched(m report.Manifest) bool { return m.Watched != nil && *m.Watched }

@@ -60,7 +60,7 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 		return s.answerList(ctx, w, q.After, from)
 	case q.Op == wire.OpSearch:
 		return s.answerSearch(ctx, w, q.Query, from)
-	case q.Op == wire.OpID:
+	case q.Op == wire.OpID || q.Op == wire.OpNewest:
 		from = from.ByID()
 	}
 	records, err := s.requestedShares(q)
@@ -76,7 +76,7 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 		if !from.Allows(r) || s.Book.Blocked("", r.ID) || r.Envelope == nil || time.Until(r.Expires) < 0 {
 			continue
 		}
-		r, state := s.lendOrExamine(ctx, r, from, q.Op == wire.OpName)
+		r, state := s.lendOrExamine(ctx, r, from, q.Op != wire.OpID)
 		if state != report.StateShared {
 			isEdited := r.Own && r.Kind == names.KindFile
 			end.Edited = end.Edited || isEdited
@@ -128,10 +128,13 @@ func (s *Server) requestedShares(q wire.MetaRequest) ([]catalog.Record, error) {
 			return nil, errors.New("key is no name's")
 		}
 		return s.Catalog.ByName([32]byte(d.Digest), wire.MetaManifestsMax)
-	case wire.OpID:
+	case wire.OpID, wire.OpNewest:
 		id, err := content.Parse(q.ID)
 		if err != nil {
 			return nil, errors.New("malformed content ID")
+		}
+		if q.Op == wire.OpNewest {
+			return s.Catalog.ByLinked(id)
 		}
 		return s.Catalog.ByID(id, wire.MetaManifestsMax)
 	}

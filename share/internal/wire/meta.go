@@ -42,7 +42,7 @@ const (
 type MetaRequest struct {
 	Op    string       `json:"op"`
 	Key   string       `json:"key,omitempty"`   // for OpName
-	ID    string       `json:"id,omitempty"`    // for OpID and OpHaves
+	ID    string       `json:"id,omitempty"`    // for OpID, OpNewest and OpHaves
 	After string       `json:"after,omitempty"` // for OpList: value of Next in the previous answer; untrusted
 	First int64        `json:"first,omitempty"` // for OpHaves: the first chunk group to report; untrusted
 	Query *names.Query `json:"query,omitempty"` // for OpSearch; untrusted
@@ -55,6 +55,7 @@ const (
 	OpList   = "list"
 	OpHaves  = "haves"
 	OpSearch = "search"
+	OpNewest = "newest" // the present version of the watched share whose link has the ID
 )
 
 // MetaAnswer is one line of an answer. It has either a manifest or, in the last line, End and a summary.

@@ -26,12 +26,13 @@ func (in *Interpreter) findOwnOrNone(text, asLocalPath string) ([]catalog.Record
 	if filepath.IsAbs(text) {
 		return in.findAtPath(text)
 	}
+	if text == "" { // such as an unset variable of a script; it must not mean the working directory
+		asLocalPath = ""
+	}
 	if found, err := in.findAtPath(asLocalPath); len(found) > 0 || err != nil { // its file may be gone
 		return found, err
 	}
-	// A word without a slash may be a name that ls has printed, even if an unshared file here has that name too.
-	hasSlash := strings.Contains(strings.TrimSuffix(text, "/"), "/")
-	if hasSlash && findLocalPath(asLocalPath) != "" {
+	if findLocalPath(asLocalPath) != "" {
 		return nil, nil
 	}
 	w, inside, err := splitOffPath(text)
@@ -41,14 +42,29 @@ func (in *Interpreter) findOwnOrNone(text, asLocalPath string) ([]catalog.Record
 	if w.Petname != "" {
 		return in.findOfDevice(strings.Split(path.Join(string(w.Petname), string(w.Name), inside), "/"))
 	}
-	if inside != "" {
-		return nil, nil
-	}
 	found, err := in.Catalog.Lookup(w)
-	if err == nil && len(found) == 0 && names.IsShortID(text) {
+	switch {
+	case err != nil:
+		return nil, err
+	case len(found) > 0 && inside != "":
+		return nil, fmt.Errorf("%q is a part of %q, and alone is %w", names.Escape(inside), names.Escape(string(found[0].Name)), report.ErrNotShared)
+	case len(found) > 0 || inside != "":
+		return found, nil
+	case names.IsShortID(text):
 		return in.Catalog.ByShortID(strings.ToLower(text))
+	case isLink(w):
+		return in.findByOldLink(w)
 	}
-	return found, err
+	return nil, nil
+}
+
+// findByOldLink returns the watched share that has changed since its link was made.
+func (in *Interpreter) findByOldLink(link names.What) ([]catalog.Record, error) {
+	found, err := in.Catalog.ByLinked(link.ID)
+	if len(found) != 1 || found[0].Name.Lookup() != link.Name.Lookup() {
+		return nil, err
+	}
+	return found, nil
 }
 
 func (in *Interpreter) findAtPath(path string) ([]catalog.Record, error) {

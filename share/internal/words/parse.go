@@ -29,8 +29,7 @@ func Parse(text string, o Options) (m report.Meaning, err error) {
 	if err != nil {
 		return report.Meaning{}, err
 	}
-	isLink := !m.What.ID.IsZero() && m.What.Name != ""
-	m.What.Newest = isLink && len(m.What.Peers) > 0
+	m.What.Newest = isLink(m.What) && len(m.What.Peers) > 0
 	m.Inside, err = joinPaths(inside, o.Inside)
 	return m, err
 }
@@ -83,6 +82,8 @@ func splitOffPath(text string) (names.What, string, error) {
 	}
 	return front, strings.Join(parts[2:], "/"), nil
 }
+
+func isLink(w names.What) bool { return !w.ID.IsZero() && w.Name != "" }
 
 func hasOwner(w names.What) bool { return w.Group != "" || w.Publisher != "" || w.Petname != "" }
 

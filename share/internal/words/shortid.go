@@ -62,7 +62,17 @@ func (q *inquiry) interpretShortID(ctx context.Context, m report.Meaning) (repor
 		return report.Meaning{}, fmt.Errorf(`%w: %s is the beginning of several IDs: %s ("%s") and %s ("%s")`,
 			resolve.ErrAmbiguous, prefix, matches[0].id, matches[0], matches[i].id, matches[i])
 	}
-	return q.describeMatches(matches, prefix, m.Inside)
+	m, err := q.describeMatches(matches, prefix, m.Inside)
+	m.HasLostName = hasLostName(matches[0].share, q.listOthers(ctx))
+	return m, err
+}
+
+// hasLostName reports whether lists, which begin with the newest shares, have another one of that name and publisher first.
+func hasLostName(s listedShare, lists []listedShare) bool {
+	i := slices.IndexFunc(lists, func(other listedShare) bool {
+		return other.Publisher == s.Publisher && other.Name.Lookup() == s.Name.Lookup()
+	})
+	return i >= 0 && lists[i].ID != s.ID && slices.Contains(lists, s)
 }
 
 // isName reports whether something has this very name. That comes first, so that a stranger's ID can't displace it.
