@@ -136,5 +136,6 @@ func (s *Settings) TakeWebPageForRequest() string {
 // LacksWANChoice reports whether the user has not yet chosen how to find peers on other networks. A command may then ask
 // whether to use IPFS.
 func (s *Settings) LacksWANChoice() bool {
-	return s.Values["ipfs"].from == fromDefault && len(s.Bootstrap) == 0 && len(s.Peers) == 0 && !s.NoDHT && !s.IsClosed()
+	hasOwnWay := len(s.Bootstrap) > 0 || len(s.Peers) > 0 || s.IsClosed()
+	return s.Values["ipfs"].from == fromDefault && !hasOwnWay && !s.NoDHT
 }

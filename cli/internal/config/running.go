@@ -102,7 +102,11 @@ func (s *Settings) ListIgnoredSettings(running PeerSettings, onlyFlags bool) (ig
 	for _, row := range settingTable {
 		theirs, known := running[row.key]
 		isFlag := s.Values[row.key].IsFromFlag()
-		if known && (isFlag || !onlyFlags) && s.differsFromPeer(row, theirs) || !known && isFlag && s.isForPeer(row) {
+		isIgnored := isFlag && s.isForPeer(row)
+		if known {
+			isIgnored = (isFlag || !onlyFlags) && s.differsFromPeer(row, theirs)
+		}
+		if isIgnored {
 			ignored = append(ignored, row.key)
 		}
 	}
