@@ -158,6 +158,10 @@ func (l offeredFiles) shareItem(ctx context.Context, path string, o SendOptions)
 	}
 	if known {
 		same, err := l.Unchanged(ctx, path)
+		if same && old.IsDownload() { // it is no share of the user, who expects that new files in it are sent too
+			added, _ := l.countNewFiles(ctx, old) // after an error, the download is sent as it is
+			same = added == 0
+		}
 		if missing := int64(0); err == nil && same {
 			if missing, err = l.countUnsharedFiles(ctx, old); err == nil && (missing == 0 || !l.isSharedOnlyForOffers(old)) {
 				l.warnOfUnsharedFiles(old.Share, missing, o)
@@ -201,6 +205,20 @@ func (l offeredFiles) countUnsharedFiles(ctx context.Context, r catalog.Record) 
 		return 0, nil
 	}
 	how.Hidden = true
+	return l.countFilesOutside(ctx, r, how)
+}
+
+// countNewFiles returns how many files a directory has that its share r would get if it was added again.
+func (l offeredFiles) countNewFiles(ctx context.Context, r catalog.Record) (int64, error) {
+	if r.Kind != names.KindDir {
+		return 0, nil
+	}
+	how, _ := add.OptionsOf(r)
+	return l.countFilesOutside(ctx, r, how)
+}
+
+// countFilesOutside returns how many more files than r has a share of its directory would have with these options.
+func (l offeredFiles) countFilesOutside(ctx context.Context, r catalog.Record, how add.Options) (int64, error) {
 	missing := -r.Files - (r.ProblemCount - int64(len(r.Problems)))
 	_, err := l.adder.Measure(ctx, r.Path, how, func(e disk.WalkEntry) {
 		if !e.Dir && !add.WasLeftOut(r.Share, e.Local) {

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -24,11 +25,30 @@ func (l offeredFiles) shareListedPaths(ctx context.Context, offerID, path string
 			return item, 0, err
 		}
 	}
+	if r, ok := l.findIntactShare(ctx, path); ok {
+		added, _ := l.countNewFiles(ctx, r) // only a note needs the number
+		item, later, err = l.limitItem(ctx, path, shareToOfferItem(r.Share), listed)
+		return item, later + added, err
+	}
 	item, _, err = l.shareItem(ctx, path, SendOptions{})
 	if err != nil {
 		return item, 0, err
 	}
 	return l.limitItem(ctx, path, item, listed)
+}
+
+// findIntactShare returns the unwatched directory at path if others may download it, and none of its files has changed. New
+// files are not sent anyway, so they are no reason to replace that share by one for the receivers alone.
+func (l offeredFiles) findIntactShare(ctx context.Context, path string) (r catalog.Record, ok bool) {
+	r, ok, _ = l.catalog.ByPath(path) // shareItem reports an error
+	if !ok || r.Kind != names.KindDir {
+		return r, false
+	}
+	if r.Watch != nil || l.isSharedOnlyForOffers(r) {
+		return r, false
+	}
+	isIntact, _ := l.files.IsUnchanged(ctx, r)
+	return r, isIntact
 }
 
 // limitItem returns a directory without the paths that are not listed, and the number of files that it lacks. It returns a file
