@@ -22,6 +22,7 @@ type Asker struct {
 	// Each function may be nil, which means false. They are called only when needed, because they may wait.
 	isProxied func() bool // the connection seems local, but comes through a port proxy
 	isMember  func() bool // the peer is in a group with this one
+	wasCalled func() bool // this peer has dialled it, or a relay connects the two
 
 	// addrs returns the IP addresses of the peer's connections. It is nil for a question by multicast.
 	addrs func() []netip.Addr
@@ -36,8 +37,21 @@ func (ru *Rules) Asker(p peer.ID, via node.Via) Asker {
 	a.Via, a.IsOutsider = via, ru.Node.IsOutsider(p)
 	a.isProxied = sync.OnceValue(func() bool { return !ru.Node.IsLocal(p) })
 	a.isMember = sync.OnceValue(func() bool { return ru.IsMember != nil && ru.IsMember(p) })
+	a.wasCalled = sync.OnceValue(func() bool { return ru.wasCalled(p) })
 	a.addrs = sync.OnceValue(func() []netip.Addr { return ru.listAddrs(p) })
 	return a
+}
+
+// wasCalled reports whether p has not simply dialled an address of this peer.
+func (ru *Rules) wasCalled(p peer.ID) bool {
+	hasCalled := false
+	for _, c := range ru.Node.Conns() {
+		if c.Peer == p && c.Via == node.ViaRelay {
+			return true
+		}
+		hasCalled = hasCalled || c.Peer == p && c.Inbound
+	}
+	return !hasCalled
 }
 
 func (ru *Rules) listAddrs(p peer.ID) (all []netip.Addr) {
@@ -101,7 +115,7 @@ func (a Asker) isServed(r catalog.Record) bool {
 	now := a.terms.Now()
 	switch now.JudgeRecord(r) {
 	case report.StandingServed:
-		return true
+		return r.Area.IsZero() || a.mayHaveAddress() || a.mayCopyPins()
 	case report.StandingNearby:
 		return a.isLocal() && a.isIn(now, r.Area) || a.mayCopyPins()
 	case report.StandingPaused, report.StandingStopped, report.StandingResting:
@@ -109,6 +123,10 @@ func (a Asker) isServed(r catalog.Record) bool {
 	}
 	return false
 }
+
+// mayHaveAddress reports whether the asker is near, or may have been given this peer's address by its user. A far peer that this
+// one has dialled, for example for a link, was not.
+func (a Asker) mayHaveAddress() bool { return a.Via == node.ViaLAN || !isTrue(a.wasCalled) }
 
 // isIn reports whether the asker is in an area. That is in doubt only while this peer is also on a network outside it.
 func (a Asker) isIn(now Situation, area report.Area) bool {
