@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
@@ -173,6 +174,21 @@ func (ss *SourceSet) dialWhenSlotFree(ctx context.Context, p peer.AddrInfo, neig
 	}
 }
 
+// nearDialMax is how long a direct dial of a neighbor may take if a relay connects it too.
+const nearDialMax = 500 * time.Millisecond
+
+// LeaveRelay dials p directly if it is a neighbor that is only connected through a relay, as may happen after a change of
+// addresses. The neighbor would otherwise hide its shares for this network. If the dial fails, the relay is used.
+func (e *Engine) LeaveRelay(ctx context.Context, p peer.ID) {
+	via, _ := e.node.ContentVia(p)
+	if via != node.ViaRelay || !slices.ContainsFunc(e.node.Neighbors(), func(n node.Neighbor) bool { return n.ID == p }) {
+		return
+	}
+	ctx, cancel := patience.WithTimeout(ctx, nearDialMax)
+	defer cancel()
+	e.node.Dial(network.WithForceDirectDial(ctx, "neighbor"), peer.AddrInfo{ID: p})
+}
+
 // hasNewAddr reports whether p is not a source yet and has an address that was not dialled. The address in a
 // link may be outdated, while the user or the DHT may know a newer address. The caller holds ss.mu.
 func (ss *SourceSet) hasNewAddr(p peer.AddrInfo) bool {
@@ -230,6 +246,7 @@ func (ss *SourceSet) dialSparePeers(ctx context.Context) (anyDialled bool) {
 func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful bool) (*Remote, error) {
 	bounded, cancel := patience.WithTimeout(ctx, DialMax)
 	defer cancel()
+	ss.engine.LeaveRelay(bounded, p.ID)
 	err := ss.engine.node.Connect(bounded, p)
 	var r *Remote
 	if err == nil {

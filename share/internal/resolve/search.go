@@ -14,7 +14,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
@@ -323,22 +322,9 @@ func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *as
 			return q.err
 		}
 	}
-	if a == &s.near {
-		s.leaveRelay(ctx, p)
-	}
+	s.resolver.Engine.LeaveRelay(ctx, p.ID)
 	q.err = s.requestManifests(ctx, p, found)
 	return q.err
-}
-
-// leaveRelay dials a neighbor directly if it is only connected through a relay, as may happen after both have moved. The
-// neighbor would otherwise hide its shares for this network. If the dial fails, the relay is used.
-func (s *search) leaveRelay(ctx context.Context, p peer.AddrInfo) {
-	if via, _ := s.resolver.Node.ContentVia(p.ID); via != node.ViaRelay {
-		return
-	}
-	ctx, cancel := patience.WithTimeout(ctx, lanAnswerMax/2)
-	defer cancel()
-	s.resolver.Node.Dial(network.WithForceDirectDial(ctx, "neighbor"), p)
 }
 
 // registerPeerRequest registers a new request to p, and returns it as the first result. The new request may replace an
@@ -377,10 +363,10 @@ func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bo
 	s.trail.Reached(s.resolver.Node, p.ID, reached, cmp.Or(err, unread))
 	if err == nil { // use the manifests only if the whole answer is valid
 		claims = s.limitClaims(claims)
-		from := node.NetworkOf(s.resolver.Node.AddrOf(p.ID))
+		network := node.NetworkOf(s.resolver.Node.AddrOf(p.ID))
 		counts := false
 		for _, c := range claims {
-			c.networks = []netip.Prefix{from}
+			c.networks = []netip.Prefix{network}
 			counts = s.recordClaim(c) && strings.HasPrefix(c.manifest.ID.Hex(), s.prefix) || counts
 		}
 		if counts {
