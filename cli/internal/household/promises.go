@@ -71,8 +71,11 @@ func (t *terms) equals(o *terms) bool {
 
 func (t *terms) isFor(d *device) bool {
 	hasKey := !t.needsKey || d.network == closedNetwork
-	return hasKey && (t.people == nil || slices.Contains(t.people, d))
+	return hasKey && t.includes(d)
 }
+
+// includes leaves the key aside, which no person has typed as a restriction.
+func (t *terms) includes(d *device) bool { return t.people == nil || slices.Contains(t.people, d) }
 
 func (t *terms) reaches(p *place) bool { return t.anywhere || slices.Contains(t.places, p) }
 
@@ -104,7 +107,7 @@ func (p *promise) judge(asker *device, c content, at time.Time) FaultKind {
 		return leakAfterExpiry
 	case p.isWithdrawn || p.endsWithCommand && p.hasCommandEnded(at):
 		return leakAfterEnd
-	case limit != nil && !limit.isFor(asker):
+	case limit != nil && !limit.includes(asker):
 		return leakThroughFolder
 	case limit != nil && limit.lanOnly && !limit.reaches(asker.place):
 		return leakThroughFolder
