@@ -32,11 +32,8 @@ func (in *Interpreter) findOwnOrNone(text, asLocalPath string) ([]catalog.Record
 	if found, err := in.findAtPath(asLocalPath); len(found) > 0 || err != nil { // its file may be gone
 		return found, err
 	}
-	if findLocalPath(asLocalPath) != "" {
-		return nil, nil
-	}
 	w, inside, err := splitOffPath(text)
-	if err != nil {
+	if err != nil || findLocalPath(asLocalPath) != "" {
 		return nil, err
 	}
 	if w.Petname != "" {
