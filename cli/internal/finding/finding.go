@@ -59,8 +59,12 @@ type Cause struct {
 	Key, Text, Remedy string
 }
 
-// declared has all kinds. It does not change after the variables of this package are initialized.
-var declared []Kind
+// declared has all kinds. It does not change after the variables of this package are initialized. It begins in a static array,
+// so that the start of each command allocates nothing for it.
+var (
+	declaredArray [160]Kind
+	declared      = declaredArray[:0]
+)
 
 func declare(k Kind) Kind {
 	declared = append(declared, k)
