@@ -38,7 +38,8 @@ func fieldWords(s *schemas) map[string][]string {
 		"PinHolder.State": {"verified", "fetching", "waiting", "no_room", "no_source", "disk", "failed", "silent", "unknown"},
 		"PinState.Health": healths, "PinLine.Health": healths,
 		"TrustEntry.Kind": {"petname", "choice", "block", "unread", "damaged"},
-		"Finding.Check":   {"ports", "lan", "dht", "ipfs", "nat", "disk", "catalog", "watch", "follow", "sync", "clock", "group", "trust", "identity"},
+		"Finding.Check": {"ports", "lan", "dht", "ipfs", "nat", "disk", "catalog", "watch", "follow", "sync", "clock", "group", "trust", "identity",
+			"mainline", "desktop", "damage", "share", "reach"},
 	}
 }
 
