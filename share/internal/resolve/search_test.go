@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
@@ -33,7 +34,8 @@ func TestForeignManifestsDoNotShortenTheSearchForOnePublishers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	resolver := New(Config{Node: peertest.Start(t, nil, nil), Catalog: known, Book: book, Log: log})
+	self := peertest.Start(t, nil, nil)
+	resolver := New(Config{Node: self, Catalog: known, Book: book, Engine: fetch.NewEngine(self, nil, nil), Log: log})
 
 	key := sharetest.Key(t, 1)
 	publisher := sharetest.ID(t, key)
