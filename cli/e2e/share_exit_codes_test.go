@@ -142,7 +142,7 @@ func awaitAnnounced(t *testing.T, p *lab.Peer, added lab.Event, args ...string) 
 			t.Fatalf("add %q is announced to %q, want dht", args, added.Text("announced"))
 		}
 		r := p.Run(t, append([]string{"add", "--exit"}, args...)...) // it would otherwise stay beside a first add
-		i := slices.IndexFunc(r.Events, lab.OfKind("added")) // a note follows it
+		i := slices.IndexFunc(r.Events, lab.OfKind("added"))         // a note follows it
 		if i < 0 {
 			t.Fatalf("add %q: exit %d: %v\n%s", args, r.Code, r.Events, r.Stderr)
 		}
