@@ -213,6 +213,7 @@ type Node struct {
 	learnt       learntPeers
 	outside      externalAddrs
 	callers      privateCallers
+	relayed      relayedPeers
 	ownAddrs     netaddr.LinkChooser
 	moves        moveTracker
 
@@ -278,6 +279,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if n.host, err = n.newHost(); err != nil {
 		return nil, err
 	}
+	n.relayed.watch(n.host.Network())
 	if n.bulk, err = transports.NewBulk(n.host, n.key, n.transports, n.streams, n.log); err != nil {
 		return nil, err
 	}

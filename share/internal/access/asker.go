@@ -22,7 +22,7 @@ type Asker struct {
 	// Each function may be nil, which means false. They are called only when needed, because they may wait.
 	isProxied func() bool // the connection seems local, but comes through a port proxy
 	isMember  func() bool // the peer is in a group with this one
-	wasCalled func() bool // this peer has dialled it, or a relay connects the two
+	wasCalled func() bool // this peer has dialled it, or a relay has brought the two together
 
 	// addrs returns the IP addresses of the peer's connections. It is nil for a question by multicast.
 	addrs func() []netip.Addr
@@ -44,14 +44,8 @@ func (ru *Rules) Asker(p peer.ID, via node.Via) Asker {
 
 // wasCalled reports whether p has not simply dialled an address of this peer.
 func (ru *Rules) wasCalled(p peer.ID) bool {
-	hasCalled := false
-	for _, c := range ru.Node.Conns() {
-		if c.Peer == p && c.Via == node.ViaRelay {
-			return true
-		}
-		hasCalled = hasCalled || c.Peer == p && c.Inbound
-	}
-	return !hasCalled
+	isCall := func(c node.Conn) bool { return c.Peer == p && c.Inbound }
+	return ru.Node.WasRelayed(p) || !slices.ContainsFunc(ru.Node.Conns(), isCall)
 }
 
 func (ru *Rules) listAddrs(p peer.ID) (all []netip.Addr) {
