@@ -3,6 +3,7 @@ package catalog
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"iter"
@@ -156,6 +157,24 @@ func (c *Catalog) Files(id content.ID) (files []File, shares []Record, err error
 		}
 	}
 	return files, shares, err
+}
+
+// FilesByShortID is Files for the first content ID that begins with these hex digits.
+func (c *Catalog) FilesByShortID(prefix string) ([]File, []Record, error) {
+	var id content.ID
+	lowest, err := hex.DecodeString(prefix + strings.Repeat("0", len(prefix)%2))
+	if err != nil {
+		return nil, nil, err
+	}
+	err = c.db.View(func(tx *bbolt.Tx) error {
+		key, _ := tx.Bucket(bucketContents).Cursor().Seek(lowest)
+		copy(id[:], key)
+		return nil
+	})
+	if err != nil || !strings.HasPrefix(id.Hex(), prefix) {
+		return nil, nil, err
+	}
+	return c.Files(id)
 }
 
 // ContentsOfShare calls fn with the content IDs and sizes of a share's files, including its listing, in the

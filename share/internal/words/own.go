@@ -44,15 +44,33 @@ func (in *Interpreter) findOwnOrNone(text, asLocalPath string) ([]catalog.Record
 	case err != nil:
 		return nil, err
 	case len(found) > 0 && inside != "":
-		return nil, fmt.Errorf("%q is a part of %q, and alone is %w", names.Escape(inside), names.Escape(string(found[0].Name)), report.ErrNotShared)
+		return nil, partError(inside, found[0])
 	case len(found) > 0 || inside != "":
 		return found, nil
 	case names.IsShortID(text):
-		return in.Catalog.ByShortID(strings.ToLower(text))
+		return in.findByShortID(strings.ToLower(text))
 	case isLink(w):
 		return in.findByOldLink(w)
 	}
 	return nil, nil
+}
+
+// partError returns the error for a path in a shared directory.
+func partError(inside string, dir catalog.Record) error {
+	return fmt.Errorf("%q is a part of %q, and alone is %w", names.Escape(inside), names.Escape(string(dir.Name)), report.ErrNotShared)
+}
+
+// findByShortID returns the shares with a short ID. For that of a file in a shared directory, the error names the directory.
+func (in *Interpreter) findByShortID(prefix string) ([]catalog.Record, error) {
+	found, err := in.Catalog.ByShortID(prefix)
+	if len(found) > 0 || err != nil {
+		return found, err
+	}
+	files, dirs, err := in.Catalog.FilesByShortID(prefix)
+	if len(files) == 0 || err != nil {
+		return nil, err
+	}
+	return nil, partError(files[0].Path, dirs[0])
 }
 
 // findByOldLink returns the watched share that has changed since its link was made.
