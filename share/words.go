@@ -36,6 +36,9 @@ type InterpretOptions struct {
 	Strict bool
 	// KeepsLink does not ask for the newest version of a link. Set it for Get and Follow, which do that while they connect.
 	KeepsLink bool
+	// MayBeCode says that the text and one that was typed beside it may be words of a code. It then counts as a name only if a
+	// list has it.
+	MayBeCode bool
 }
 
 // The errors for a text that is not searched for, because that would reveal it to other peers.

@@ -17,11 +17,12 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-// FindRequest is the query of GET /find: q (repeated), peer (repeated), explain.
+// FindRequest is the query of GET /find: q (repeated), peer (repeated), explain, literal.
 type FindRequest struct {
 	Query   []string // words and filters, as share.ParseQuery parses them
 	Peers   []string // addresses of peers to ask first: IP:PORT, HOST:PORT or a full multiaddr
 	Explain bool     // also report each source that was tried
+	Literal bool     // also search for words that may be a part of a code
 }
 
 // Found reports a new search result, or new details of an earlier one.
@@ -58,6 +59,9 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 	}
 	if err != nil {
 		return err
+	}
+	if api.QueryFlag(r, "literal") && q.Secret.MayBeName() {
+		q.Secret = ""
 	}
 	peers, err := share.ParsePeers(values["peer"])
 	if err != nil {
@@ -148,6 +152,9 @@ const beginningsMax = 100
 // *Source, and finally for *Searched. It then yields the results, best first.
 func (c *Client) Find(ctx context.Context, req FindRequest, on func(api.Event)) iter.Seq2[share.Hit, error] {
 	query := url.Values{"q": req.Query, "peer": req.Peers, "explain": {strconv.FormatBool(req.Explain)}}
+	if req.Literal {
+		query.Set("literal", "true")
+	}
 	return func(yield func(share.Hit, error) bool) {
 		body, err := c.Do(ctx, http.MethodGet, pathFind+"?"+query.Encode(), nil)
 		if err != nil {

@@ -203,7 +203,7 @@ var causes = []struct {
 	{share.ErrBadName, Usage, "bad_name", "a name is one path component of printable Unicode, at most 255 bytes"},
 	{share.ErrBadCode, Usage, "bad_code", "p2pshare send prints the code for the sender; for a file with such a name, use --literal"},
 	{share.ErrIsCode, Usage, "bad_what", "p2pshare get CODE takes it, and POST /api/v1/receive; a name that looks like one is got with --literal"},
-	{share.ErrMayBeCode, Usage, "bad_what", "a code is a number and three words, with nothing around it; p2pshare get --literal searches for such a name anyway"},
+	{share.ErrMayBeCode, Usage, "bad_what", "a code is a number and three words, with nothing around it; if this is no code, get --literal and find --literal search for it"},
 	{share.ErrIsSecret, Usage, "bad_what", "only the command that has asked for it takes it; p2pshare get --literal searches for such a name anyway"},
 	{share.ErrIsInvitation, Usage, "bad_what", "give it to p2pshare group join"},
 	{share.ErrIsGroupLink, Usage, "bad_what", "give it to p2pshare group follow"},

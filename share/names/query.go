@@ -72,6 +72,9 @@ func ParseQuery(parts ...string) (Query, error) {
 		*list = slices.Compact(*list)
 	}
 	q.Secret = findSecretInQuery(strings.Join(parts, " "))
+	if q.Secret == SecretCodePair && len(q.Not) > 0 { // nobody types a code as "report -draft"
+		q.Secret = ""
+	}
 	return q, q.Check()
 }
 

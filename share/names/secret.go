@@ -15,12 +15,17 @@ const (
 	SecretCode Secret = "code" // see LooksLikeCode
 	// SecretCodePart may be a part of a code, or a code with slips or other words. It may as well be a name, such as
 	// "summer beach party".
-	SecretCodePart   Secret = "code_part"
+	SecretCodePart Secret = "code_part"
+	// SecretCodePair is two code words and nothing else. More often than not, it is a name such as "annual report".
+	SecretCodePair   Secret = "code_pair"
 	SecretPhrase     Secret = "phrase" // all or most words of a recovery phrase
-	SecretKey        Secret = "key"    // the key of a closed network, or the recovery key of a group with its label
+	SecretKey        Secret = "key"    // the key of a closed network, or the recovery key of a group with its prefix or label
 	SecretInvitation Secret = "invitation"
 	SecretGroupLink  Secret = "group_link"
 )
+
+// MayBeName reports whether texts of this kind are also ordinary names and queries.
+func (s Secret) MayBeName() bool { return s == SecretCodePart || s == SecretCodePair }
 
 // The beginnings of the secrets that p2pshare prints as one word. "eyJ" is the base64 of {" and tells them from names.
 const (
@@ -28,6 +33,9 @@ const (
 	GroupLinkPrefix  = "p2pshare-group-eyJ"
 	networkKeyPrefix = "p2pshare-key-"
 )
+
+// RecoveryKeyPrefix is printed before the digits of a group's recovery key, which alone look like a content ID.
+const RecoveryKeyPrefix = "p2pshare-recovery-"
 
 // FindSecret returns which secret a typed text may contain. It is for p2pshare itself, and may change.
 func FindSecret(text string) Secret {
@@ -52,8 +60,16 @@ func FindSecret(text string) Secret {
 		}
 	case hasCodePart(tokens):
 		return SecretCodePart
+	case isCodePair(text, tokens):
+		return SecretCodePair
 	}
 	return ""
+}
+
+// isCodePair is false for words with a dot between them, such as "user.key", and for the beginnings of code words.
+func isCodePair(text string, tokens []string) bool {
+	hasTwoWords := len(tokens) == 2 && isCodeWord(tokens[0]) && isCodeWord(tokens[1])
+	return hasTwoWords && !strings.Contains(strings.Trim(text, "."), ".")
 }
 
 func hasPastedWord(text, prefix string) bool {
@@ -65,6 +81,9 @@ const networkKeyLen = 32
 
 func hasKey(text string) bool {
 	if _, key, ok := strings.Cut(text, networkKeyPrefix); ok && len(key) >= networkKeyLen/2 {
+		return true
+	}
+	if _, digits, ok := strings.Cut(text, RecoveryKeyPrefix); ok && len(digits) >= keyPartMin {
 		return true
 	}
 	_, rest, isLabeled := strings.Cut(text, "recovery")

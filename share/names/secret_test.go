@@ -14,13 +14,14 @@ func TestFindSecret(t *testing.T) {
 			"guitar river lamp", "guitar-river-lamp", "guitar river lamp 4821", "Hi Bob 4821 guitr river lamp thanks", "٤٨٢١-guitar-river-lamp",
 			"۴۸۲۱ guitar river lamp", "summer beach party", "organ-hungry-shaftx", "organhungryshaft", "4821-guitar-river-lamp.txt",
 		},
-		SecretPhrase: {phrase, "my phrase: " + phrase, strings.Replace(phrase, "wave", "wvae", 1), "1. " + strings.ReplaceAll(phrase, " ", " 2. ")},
+		SecretCodePair: {"guitar-river", "Guitar river.", "annual report", "home video"},
+		SecretPhrase:   {phrase, "my phrase: " + phrase, strings.Replace(phrase, "wave", "wvae", 1), "1. " + strings.ReplaceAll(phrase, " ", " 2. ")},
 		SecretKey: {"p2pshare-key-" + strings.Repeat("a2", 16), "P2PSHARE-KEY-" + strings.Repeat("A2", 15),
-			"recovery key: " + strings.Repeat("9f3c ", 16)},
+			"recovery key: " + strings.Repeat("9f3c ", 16), RecoveryKeyPrefix + strings.Repeat("9f3c", 16), RecoveryKeyPrefix + strings.Repeat("9f3c", 15)},
 		SecretInvitation: {"*p2pshare-invite-eyJ2IjoxfQ*"},
 		SecretGroupLink:  {"p2pshare-group-eyJ2IjoxfQ"},
 		"": {
-			"", "4821", "guitar", "home video", "2024 summer beach party", "2024-06-12 beach walk", "20240612 beach walk", "01 love song",
+			"", "4821", "guitar", "user.key", "guitar river.jpg", "read only", "2024 summer beach party", "2024-06-12 beach walk", "20240612 beach walk", "01 love song",
 			"4821 guitar river.jpg", "summer beach photos", "101 love song.opus", "IMG 4821", "photo 4821", "Holiday 2026", "p2pshare-key-notes", "recovery plan",
 			"a letter that we wrote to the city about the noise from the road near our house",
 		},
@@ -35,7 +36,7 @@ func TestFindSecret(t *testing.T) {
 
 func TestQueryWithAPartOfAKeyIsSecret(t *testing.T) {
 	key := strings.Repeat("9f3c21ab", 8)
-	for text, want := range map[string]Secret{key[:63] + "O": SecretCodePart, key[:32]: SecretCodePart, "report 9f3c21ab": ""} {
+	for text, want := range map[string]Secret{key[:63] + "O": SecretCodePart, key[:32]: SecretCodePart, "report 9f3c21ab": "", "report -draft": ""} {
 		if q, err := ParseQuery(text); err != nil || q.Secret != want {
 			t.Errorf("ParseQuery(%q) has the secret %q, %v, want %q", text, q.Secret, err, want)
 		}

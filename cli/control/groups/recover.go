@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // GroupSurvey is the answer of GET /groups/survey. It describes a group that may have lost the majority of
@@ -102,9 +103,11 @@ var recoveryLabel = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(?im)^\W*recovery(?: key)?\b|"recovery_key"`)
 })
 
-// recoveryDigits matches 64 hexadecimal digits. On paper they are often written in groups, or on several lines.
+// recoveryDigits matches a key, and in it the 64 hexadecimal digits. Earlier versions printed no prefix. On paper a key is
+// often written in groups, or on several lines.
 var recoveryDigits = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^[\s:"]*((?:[0-9A-Fa-f][\s:-]*){64})(?:\W|$)`)
+	prefix := strings.Join(strings.Split(names.RecoveryKeyPrefix, ""), `\s*`)
+	return regexp.MustCompile(`(?i)^[\s:"]*((?:` + prefix + `\s*)?((?:[0-9a-f][\s:-]*){64}))(?:\W|$)`)
 })
 
 // ParseRecoveryKey finds a recovery key in a text: either in the output of the command "p2pshare group create",
@@ -126,7 +129,7 @@ func ParseRecoveryKey(text string) (ed25519.PrivateKey, error) {
 			return -1
 		}
 		return r
-	}, found[1]))
+	}, found[2]))
 	if err != nil {
 		return nil, err
 	}

@@ -21,6 +21,8 @@ func TestParseRecoveryKeyReadsItAsPrinted(t *testing.T) {
 		"created    office  " + id + "\nrecovery   " + digits + "\nadded later\n",
 		`{"did":"created","group":"office","id":"` + id + `","recovery_key":"` + digits + `"}`,
 		"Recovery key: " + fours,
+		"p2pshare-recovery-" + digits, "P2PS HARE-RECOVERY- " + fours,
+		"created    office  " + id + "\nrecovery   p2pshare-recovery-" + digits + "\n",
 	} {
 		if key, err := ParseRecoveryKey(text); err != nil || !bytes.Equal(key.Seed(), seed) {
 			t.Errorf("ParseRecoveryKey(%q) = %x, %v", text, key, err)

@@ -52,6 +52,8 @@ type GetRequest struct {
 	Strict   bool     `json:"strict,omitempty"`   // true: do not download content if only unknown publishers use the name for it
 	NoServe  bool     `json:"no_serve,omitempty"` // true: do not share the download with other peers, neither while it runs nor afterwards
 	Detached bool     `json:"detached,omitempty"` // true: answer immediately, and download in the background, even if the peer restarts
+	// true: the requested text and one that was typed beside it may be words of a code, so it is searched for only if a list has it
+	MayBeCode bool `json:"may_be_code,omitempty" older:"omit"`
 	// true: nobody waits for the download, so it leaves most of a busy line to others
 	Unhurried bool `json:"unhurried,omitempty" older:"omit"`
 	Sync      bool `json:"sync,omitempty"` // has no effect any more: the answer always comes after the data was written to the disk
@@ -166,8 +168,9 @@ func (s *Server) serveDownloadRequest(
 	if err != nil {
 		return nil, err
 	}
-	m, err := s.cfg.Library.Interpret(r.Context(), req.What,
-		share.InterpretOptions{Literal: req.Literal, Inside: req.Path, Peers: options.Peers, Strict: req.Strict, KeepsLink: true})
+	m, err := s.cfg.Library.Interpret(r.Context(), req.What, share.InterpretOptions{
+		Literal: req.Literal, Inside: req.Path, Peers: options.Peers, Strict: req.Strict, KeepsLink: true, MayBeCode: req.MayBeCode,
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // GroupCommand returns the command p2pshare group.
@@ -244,11 +245,12 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 		con.PrintInfo("invitation to %s as %s, which works once, until %s:", name, d.Role, d.Expires.Local().Format("2006-01-02 15:04"))
 		fmt.Fprintln(con.Out, d.Token)
 	case d.RecoveryKey != "":
+		key := names.RecoveryKeyPrefix + d.RecoveryKey
 		con.PrintInfo("created    %s%s", name, id)
 		if con.Quiet { // this is the only time that it is printed
-			fmt.Fprintln(con.Out, d.RecoveryKey)
+			fmt.Fprintln(con.Out, key)
 		}
-		con.PrintInfo("recovery   %s", d.RecoveryKey)
+		con.PrintInfo("recovery   %s", key)
 		con.PrintNote("the recovery key is stored nowhere: write it down, and keep it away from the members' disks")
 		con.PrintNote("the recovery key is needed if the disk of the only admin fails; when another device has joined, make it an admin too: p2pshare group grant DEVICE admin")
 	case d.Link != "":

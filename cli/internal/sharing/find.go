@@ -21,7 +21,7 @@ import (
 // FindCommand returns the command p2pshare find.
 func FindCommand(con *console.Console) *cobra.Command {
 	var without []string
-	var explain bool
+	var explain, literal bool
 	cmd := &cobra.Command{
 		Use:   "find WORD…",
 		Short: "Search for shared files by words of their names",
@@ -41,7 +41,7 @@ there may be more results.`,
 		Example: "  p2pshare find report 2024\n  p2pshare find report -draft ext:pdf 'size:>1M'\n  p2pshare find '\"final report\"'",
 		Args:    console.ExpectArgs("a WORD", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			req := control.FindRequest{Query: argsToQueryParts(args, without), Explain: explain}
+			req := control.FindRequest{Query: argsToQueryParts(args, without), Explain: explain, Literal: literal}
 			if _, err := share.ParseQuery(req.Query...); err != nil {
 				return err
 			}
@@ -51,6 +51,7 @@ there may be more results.`,
 	flags := cmd.Flags()
 	console.AddListFlag(cmd, &without, "without", "leave out names with this `WORD`, like -WORD (repeatable)")
 	flags.BoolVar(&explain, "explain", false, "print one line for each source that was tried")
+	flags.BoolVar(&literal, "literal", false, "search even for words that may be a part of a code")
 	config.AddNetworkFlags(cmd)
 	return cmd
 }

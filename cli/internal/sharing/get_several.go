@@ -33,7 +33,8 @@ func getSeveral(con *console.Console, cmd *cobra.Command, all []string, f getFla
 		return console.UsageError(cmd, "with --force, get one ID at a time, because two may have the same name")
 	}
 	failed, err := getEach(con, cmd, all, f, "download")
-	if failed == len(all) && con.ExitCode == fault.NotFound {
+	mayBeOneName := con.ExitCode == fault.NotFound || console.IsInCodePair(all, 0)
+	if failed == len(all) && mayBeOneName {
 		con.PrintNote("a name with spaces needs quotes: p2pshare get %s", fault.QuoteForShell(strings.Join(all, " ")))
 	}
 	return err
@@ -67,7 +68,8 @@ func getEach(con *console.Console, cmd *cobra.Command, all []string, f getFlags,
 		return 0, err
 	}
 	f.output, f.isOneOfMany = "", true
-	for _, what := range all {
+	for i, what := range all {
+		f.MayBeCode = console.IsInCodePair(all, i)
 		err := runGet(con, cmd, what, f)
 		if cmd.Context().Err() != nil {
 			return failed, cmd.Context().Err()

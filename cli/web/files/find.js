@@ -27,7 +27,8 @@ export function closeResults() {
   $('find').hidden = true
 }
 
-export async function searchFor(words) {
+// With literal, words that may be a part of a code are searched for too.
+export async function searchFor(words, literal = false) {
   searching?.abort()
   const mine = searching = new AbortController()
   const hits = new Map()
@@ -40,7 +41,7 @@ export async function searchFor(words) {
   setText($('find-state'), t.searching)
   let ended
   try {
-    for await (const line of list('find', { q: words }, mine.signal)) {
+    for await (const line of list('find', { q: words, literal: String(literal) }, mine.signal)) {
       if (line.event === 'searched') {
         ended = line
         hits.clear() // the final list follows, best results first
@@ -56,6 +57,11 @@ export async function searchFor(words) {
       : t.nothingFound + (why ? t.maybeThere(why) : ' ' + t.searchAdvice))
   } catch (error) {
     if (mine.signal.aborted) return
+    if (error.key === 'error.may_be_code') {
+      setText($('find-state'), said(error))
+      $('find-state').append(' ', button(t.searchAnyway, '', () => searchFor(words, true)))
+      return
+    }
     if (error.reason !== 'not_found' && error.kind !== 'unasked') {
       closeResults()
       throw error

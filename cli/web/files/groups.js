@@ -49,9 +49,10 @@ function drawGroups() {
 function makeForms() {
   const form = h('form', { class: 'row', onsubmit: act(async event => {
     const made = await post('groups/create', { group: event.target.elements.group.value.trim() })
+    const key = 'p2pshare-recovery-' + made.recovery_key // the digits alone look like a content ID, which is searched for
     show(t.groupMade(visible(made.group)), h('p', {}, t.recoveryKey),
-      h('p', { class: 'mono token' }, made.recovery_key),
-      h('p', { class: 'row' }, copier(made.recovery_key, t.keyCopied, t.copyKey),
+      h('p', { class: 'mono token' }, key),
+      h('p', { class: 'row' }, copier(key, t.keyCopied, t.copyKey),
         Object.assign(button(t.nextInvite, '', () => invite({ group: made.group })), { className: 'main' })))
   }) }, h('label', { class: 'grow' }, t.newGroupName, h('input', { name: 'group', required: true, autocomplete: 'off', placeholder: t.groupExample })),
     h('button', { class: 'main' }, t.create))

@@ -39,6 +39,7 @@ export function start() {
       }
       const mayBeCode = error.key === 'error.is_code' || error.reason === 'usage' && /^(\S+#)?\d{4,6}(\D|$)/.test(what)
       const isWebAddress = error.kind === 'bad_what' && /^https?:\/\//i.test(what)
+      if (!mayBeCode && error.key === 'error.may_be_code') return searchFor(what) // which looks in the lists of devices first
       if (!mayBeCode) throw isWebAddress ? new Error(t.isWebAddress) : error
       closeResults()
       take().catch(alarm) // not awaited, because the next click may cancel it

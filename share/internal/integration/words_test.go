@@ -108,11 +108,16 @@ func TestSecretsAreNotSearchedFor(t *testing.T) {
 	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	bob, _ := librarytest.StartWith(t, node.Config{NoDHT: true}, share.Config{IsKey: func(b [32]byte) bool { return b == key }})
 	ann.Add(t, filepath.Dir(ann.Write(t, "summer beach party/a.jpg", []byte("a"))), share.AddOptions{})
+	ann.Add(t, ann.Write(t, "red car", []byte("car")), share.AddOptions{})
 	peers := []peer.AddrInfo{ann.AddrInfo()}
 	for text, want := range map[string]error{
-		"4821-guitar-river-lamp":                 share.ErrIsCode,
-		"4821 guitar river":                      share.ErrMayBeCode,
-		"guitar river lamp":                      share.ErrMayBeCode,
+		"4821-guitar-river-lamp": share.ErrIsCode,
+		"4821 guitar river":      share.ErrMayBeCode,
+		"guitar river lamp":      share.ErrMayBeCode,
+		"guitar-river":           share.ErrMayBeCode,
+		"guitar river":           share.ErrMayBeCode,
+		"red car":                nil,
+		names.RecoveryKeyPrefix + strings.Repeat("9f3c", 16): share.ErrIsSecret,
 		"summer beach party":                     nil, // a name, because Ann lists it
 		strings.Repeat("legal winner thank ", 4): share.ErrIsSecret,
 		node.NewNetworkKey().Reveal():            share.ErrIsSecret,
@@ -125,6 +130,11 @@ func TestSecretsAreNotSearchedFor(t *testing.T) {
 		q, _ := share.ParseQuery(text)
 		if _, err := bob.Lib.Search(t.Context(), q, share.SearchOptions{Peers: peers}); !errors.Is(err, want) {
 			t.Errorf("Search(%q) = %v, want %v", text, err, want)
+		}
+	}
+	for _, text := range []string{ann.ID().String() + "/guitar-river", "guitar-river#9f3c21ab"} {
+		if _, err := bob.Lib.Interpret(t.Context(), text, share.InterpretOptions{}); err != nil {
+			t.Errorf("Interpret(%q) = %v, want a name", text, err)
 		}
 	}
 	for _, text := range []string{"4821-guitar-river-lamp/a.jpg", ann.ID().String() + "/4821-guitar-river-lamp"} {

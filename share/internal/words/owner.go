@@ -58,7 +58,7 @@ func (in *Interpreter) cutDevice(parts []string) (device peer.ID, used int, err 
 // interpretOnDevice decides about the share of a device that the user has called by the name that it gives itself.
 func (q *inquiry) interpretOnDevice(ctx context.Context, m report.Meaning, alias string, trust report.Trust) (report.Meaning, error) {
 	device := m.What.Publisher
-	if err := q.checkSearchable(ctx, m.What); err != nil {
+	if err := q.checkSearchable(ctx, m); err != nil {
 		return report.Meaning{}, err
 	}
 	if device == q.Node.ID() {

@@ -49,7 +49,7 @@ func parseUnlessSecret(text string) (w names.What, inside string, err error) {
 	w, inside, err = splitOffPath(text)
 	switch secret := names.FindSecret(text); {
 	case secret == "":
-	case secret == names.SecretCodePart: // Interpret looks whether it is a name
+	case secret.MayBeName(): // Interpret looks whether it is a name
 	case secret == names.SecretPhrase && !w.ID.IsZero(): // the words are a message around a link, and are not searched for
 	default:
 		return w, "", refusals[secret]

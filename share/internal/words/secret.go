@@ -16,6 +16,7 @@ import (
 var refusals = map[names.Secret]error{
 	names.SecretCode:       report.ErrIsCode,
 	names.SecretCodePart:   report.ErrMayBeCode,
+	names.SecretCodePair:   report.ErrMayBeCode,
 	names.SecretPhrase:     report.ErrIsSecret,
 	names.SecretKey:        report.ErrIsSecret,
 	names.SecretInvitation: report.ErrIsInvitation,
@@ -41,8 +42,8 @@ func (in *Interpreter) hasOwnName(text string) bool {
 
 // checkSearchable refuses a name that may be secret, unless it is known as a name. Reading the lists of other peers tells
 // them nothing about the text.
-func (q *inquiry) checkSearchable(ctx context.Context, w names.What) error {
-	refusal := CheckSearchable(string(w.Name))
+func (q *inquiry) checkSearchable(ctx context.Context, m report.Meaning) error {
+	w, refusal := m.What, refusals[findSecret(m, q.options)]
 	if refusal == nil || w.Group != "" { // only the group is asked for its names
 		return nil
 	}
@@ -62,16 +63,28 @@ func (q *inquiry) checkSearchable(ctx context.Context, w names.What) error {
 	return refusal
 }
 
+// findSecret returns which secret the name in a meaning may be. Two code words are common in names, so they count only if
+// nothing else shows that a name is meant.
+func findSecret(m report.Meaning, o Options) names.Secret {
+	secret := names.FindSecret(string(m.What.Name))
+	isBare := !hasOwner(m.What) && m.What.Prefix == "" && m.Inside == ""
+	switch {
+	case secret == names.SecretCodePair && !isBare:
+		return ""
+	case secret == "" && o.MayBeCode:
+		return names.SecretCodePair
+	}
+	return secret
+}
+
 // CheckQuery refuses a search whose words may be secret, unless a known name has all of them.
 func (in *Interpreter) CheckQuery(ctx context.Context, query names.Query, peers []peer.AddrInfo) error {
 	if slices.ContainsFunc(slices.Concat(query.Words, query.Texts), in.isKeyInHex) {
 		return report.ErrIsSecret
 	}
 	q := &inquiry{Interpreter: in, options: Options{Peers: peers}}
-	hasAllWords := func(name names.Name) bool {
-		return names.Query{Words: query.Words, Texts: query.Texts}.Match(name, 0)
-	}
-	if query.Secret == names.SecretCodePart && q.isNameKnown(ctx, hasAllWords) {
+	hasAllWords := func(name names.Name) bool { return names.Query{Words: query.Words}.Match(name, 0) }
+	if query.Secret.MayBeName() && q.isNameKnown(ctx, hasAllWords) {
 		return nil
 	}
 	return refusals[query.Secret]

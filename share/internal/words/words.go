@@ -41,6 +41,7 @@ type Options struct {
 	TakesCode   bool
 	Strict      bool
 	KeepsLink   bool
+	MayBeCode   bool
 }
 
 // Config has the parts of a peer that know what words may mean. All fields are required.
@@ -107,7 +108,7 @@ type inquiry struct {
 
 // interpretName decides about a name whose owner, if it has one, is certain.
 func (q *inquiry) interpretName(ctx context.Context, m report.Meaning) (report.Meaning, error) {
-	if err := q.checkSearchable(ctx, m.What); err != nil {
+	if err := q.checkSearchable(ctx, m); err != nil {
 		return report.Meaning{}, err
 	}
 	if names.IsShortID(m.What.String()) {
