@@ -38,11 +38,11 @@ func TestFollowerSurvivesKills(t *testing.T) {
 	}
 	know(lab.ReadSums(t, f.from))
 	// saved returns the files of the follower without those that are being downloaded. The latter can have the content of
-	// an edited file by chance, for example none yet.
+	// an edited file by chance, for example none yet. A new journal is also complete only when it gets its name.
 	saved := func() lab.Sums {
 		files := lab.ReadSums(t, f.to)
 		maps.DeleteFunc(files, func(path string, _ [sha256.Size]byte) bool {
-			return strings.HasPrefix(path, filepath.Join(lab.OldVersions, ".new"))
+			return strings.HasPrefix(path, filepath.Join(lab.OldVersions, ".new")) || path == filepath.Join(lab.OldVersions, ".journal.new")
 		})
 		return files
 	}
