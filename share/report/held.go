@@ -57,6 +57,7 @@ type HeldFor struct {
 	Stamp [32]byte  // opaque value for the owner's use
 	Since time.Time // rounded to seconds
 	Name  string    // the owner's name for the content; untrusted text, cut to 512 bytes
+	Note  string    // further text for the owner's use
 }
 
 // Manifest is a publisher's description of a file or directory. It is signed in an envelope of kind

@@ -79,6 +79,11 @@ type Indexed struct {
 	Sealed   *Sealed // the content is sealed in the group, and this peer can open it; nil: it is not sealed
 
 	Original names.Original // modes and times of what was pinned under this name
+
+	At time.Time // when this version was pinned; zero: unknown
+	// IncompleteAt is when the name got its current version, if no device that is online has all of that version. The entry
+	// then describes an earlier one. Otherwise it is zero.
+	IncompleteAt time.Time
 }
 
 // Sealed is the sealed replica of a content; see package seal.

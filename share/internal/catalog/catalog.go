@@ -103,7 +103,7 @@ func Open(path string) (_ *Catalog, err error) {
 	c.AsAnnounced = func(r Record) Record { return r }
 	err = c.db.Update(func(tx *bbolt.Tx) error {
 		for _, name := range [][]byte{bucketShares, bucketPaths, bucketNames, bucketIDs, bucketFiles, bucketContents, bucketOutboards, bucketInodes,
-			bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketOwners, bucketFollowed, bucketFollowedFiles} {
+			bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketOwners, bucketOwnerNotes, bucketFollowed, bucketFollowedFiles} {
 			if _, err := tx.CreateBucketIfNotExists(name); err != nil {
 				return err
 			}

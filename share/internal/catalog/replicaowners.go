@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"iter"
 	"time"
@@ -17,8 +18,14 @@ const ownerNameMax = 512
 // bucketOwners has the owners for which this peer keeps each replica. An owner is the ID of a group. For the
 // other fields see report.HeldFor:
 //
-//	heldfor  content ID(32) owner(32) → version(1) since(8), Unix seconds, stamp(32) name
-var bucketOwners = []byte("heldfor")
+//	heldfor    content ID(32) owner(32) → version(1) since(8), Unix seconds, stamp(32) name
+//	heldnotes  content ID(32) owner(32) → note
+//
+// The notes are apart, because earlier versions read all of a record's rest as the name.
+var (
+	bucketOwners     = []byte("heldfor")
+	bucketOwnerNotes = []byte("heldnotes")
+)
 
 const ownerVersion = 1
 
@@ -40,14 +47,16 @@ func decodeOwner(k, v []byte) (report.HeldFor, error) {
 
 func (rs Replicas) SetOwners(put, drop []report.HeldFor) error {
 	return rs.db.Update(func(tx *bbolt.Tx) error {
-		b := tx.Bucket(bucketOwners)
+		owners, notes := tx.Bucket(bucketOwners), tx.Bucket(bucketOwnerNotes)
 		for _, one := range put {
-			if err := b.Put(ownerKey(one), encodeOwner(one)); err != nil {
+			key := ownerKey(one)
+			if err := errors.Join(owners.Put(key, encodeOwner(one)), notes.Put(key, []byte(one.Note))); err != nil {
 				return err
 			}
 		}
 		for _, one := range drop {
-			if err := b.Delete(ownerKey(one)); err != nil {
+			key := ownerKey(one)
+			if err := errors.Join(owners.Delete(key), notes.Delete(key)); err != nil {
 				return err
 			}
 		}
@@ -57,10 +66,29 @@ func (rs Replicas) SetOwners(put, drop []report.HeldFor) error {
 
 // Owners yields a record for each replica and each owner that needs it, in the order of content IDs.
 func (rs Replicas) Owners() iter.Seq2[report.HeldFor, error] {
-	return replicaOwners.iterateRecords(rs.db, nil, nil, false)
+	return func(yield func(report.HeldFor, error) bool) {
+		for h, err := range replicaOwners.iterateRecords(rs.db, nil, nil, false) {
+			if err == nil {
+				h.Note, err = rs.readOwnerNote(h)
+			}
+			if !yield(h, err) {
+				return
+			}
+		}
+	}
+}
+
+func (rs Replicas) readOwnerNote(h report.HeldFor) (note string, err error) {
+	err = rs.db.View(func(tx *bbolt.Tx) error {
+		note = string(tx.Bucket(bucketOwnerNotes).Get(ownerKey(h)))
+		return nil
+	})
+	return note, err
 }
 
 // ForgetOwners deletes the records of all owners of a replica.
 func (rs Replicas) ForgetOwners(id content.ID) error {
-	return rs.db.Update(func(tx *bbolt.Tx) error { return deletePrefix(tx.Bucket(bucketOwners), id[:]) })
+	return rs.db.Update(func(tx *bbolt.Tx) error {
+		return errors.Join(deletePrefix(tx.Bucket(bucketOwners), id[:]), deletePrefix(tx.Bucket(bucketOwnerNotes), id[:]))
+	})
 }

@@ -133,7 +133,7 @@ func (h *replicaDownload) downloadMissingFiles(ctx context.Context, t *saving.Tr
 	}
 	fresh := len(inside) == 0
 	if err := checkFreeSpaceInDir(h.dir, missing); fresh && err != nil {
-		return err
+		return &shortageError{err, missing - disk.FreeSpace(h.dir)}
 	}
 	h.job.Meter.Begin(report.PhaseFetching, missing)
 	return t.FillStore(ctx, h, h.root, h.written, fresh)

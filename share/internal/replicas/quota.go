@@ -44,6 +44,15 @@ func (s *Store) Usage() report.Usage {
 	}
 }
 
+// shortageError says how much has to be deleted for a download. Only the store knows that, because replicas share their files.
+type shortageError struct {
+	error
+	missingBytes int64
+}
+
+func (e *shortageError) Unwrap() error       { return e.error }
+func (e *shortageError) MissingBytes() int64 { return max(1, e.missingBytes) }
+
 func (s *Store) reserveSpace(c catalog.Charge) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -52,7 +61,8 @@ func (s *Store) reserveSpace(c catalog.Charge) error {
 		all = all.Plus(u)
 	}
 	if !all.Fits(s.quota) {
-		return fmt.Errorf("%d bytes are needed, but %d of %d are in use: %w", c.Bytes, all.Bytes-c.Bytes, s.quota, report.ErrOverQuota)
+		err := fmt.Errorf("%d bytes are needed, but %d of %d are in use: %w", c.Bytes, all.Bytes-c.Bytes, s.quota, report.ErrOverQuota)
+		return &shortageError{err, all.Bytes - s.quota}
 	}
 	s.reserved = s.reserved.Plus(c)
 	return nil

@@ -48,8 +48,8 @@ func (r *Resolver) FindIndexed(ctx context.Context, group string, name names.Nam
 }
 
 // GroupsMax is the maximum time for looking up a name in the groups. It allows for the election of a new
-// leader, which takes about two seconds.
-const GroupsMax = 5 * time.Second
+// leader, and for asking the members which versions they have.
+const GroupsMax = 9 * time.Second
 
 func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Meter) ([]Candidate, error) {
 	if r.index == nil || !r.indexed() {
