@@ -331,137 +331,6 @@ func (cl *Client) WeakestPins(ctx context.Context) ([]Pin, error) {
 	return a.Pins, err
 }
 
-// freshMax is the time limit for a linearizable read. After that, the last known state is used. An election
-// takes about two seconds, and a read from another continent nearly as long.
-const freshMax = 3 * time.Second
-
-// Resolve is a share.IndexFunc. It looks up a name in the group with the given local name, or in all groups
-// if group is "". If a group has no quorum, the names of its last known state are used. For any other name,
-// the error satisfies Unavailable.
-func (c *Coord) Resolve(ctx context.Context, group string, name share.Name) (_ []share.Indexed, err error) {
-	ctx, end, err := c.life.Use(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer end(&err)
-	groups := c.Known()
-	if group != "" {
-		k, err := c.FindKnown(group)
-		if err != nil {
-			return nil, fmt.Errorf("unknown group %q: %w", share.Escape(group), share.ErrNotFound)
-		}
-		groups = []Known{k}
-	}
-	var found []share.Indexed
-	var unasked error
-	for _, k := range groups {
-		if !k.Follows && c.isFormerMember(k.ID) && group == "" {
-			continue
-		}
-		e, err := c.resolveInGroup(ctx, k, name)
-		switch {
-		case errors.Is(err, ErrNotFound):
-			continue
-		case Unavailable(err):
-			unasked = fmt.Errorf("group %s: %w", share.Escape(k.Name), err)
-			continue
-		case err != nil:
-			return nil, fmt.Errorf("group %s: %w", share.Escape(k.Name), err)
-		}
-		found = append(found, e)
-	}
-	if len(found) == 0 && unasked != nil {
-		if group == "" {
-			unasked = fmt.Errorf("%w: %w", share.ErrMustKnow, unasked)
-		}
-		return nil, unasked
-	}
-	if len(found) == 0 && group != "" {
-		return nil, fmt.Errorf("the group has no such name: %w", share.ErrNotFound)
-	}
-	return found, nil
-}
-
-func (c *Coord) resolveInGroup(ctx context.Context, k Known, name share.Name) (share.Indexed, error) {
-	cl := c.Client(k.ID)
-	fresh, cancel := context.WithTimeout(ctx, freshMax)
-	defer cancel()
-	b, source, f, err := cl.resolveWithSource(fresh, string(name), ReadOptions{})
-	if Unavailable(err) && ctx.Err() == nil {
-		// A name that the last known state lacks may have been pinned since, so the group then stays unavailable.
-		if known, knownSource, age, missing := cl.resolveWithSource(ctx, string(name), ReadOptions{Stale: true}); missing == nil {
-			b, source, f, err = known, knownSource, age, nil
-		}
-	}
-	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		err = ErrNoQuorum
-	}
-	if err != nil {
-		return share.Indexed{}, err
-	}
-	n, err := share.ParseName(b.Name)
-	if err != nil {
-		return share.Indexed{}, err
-	}
-	return share.Indexed{Group: k.Name, Name: n, ID: b.ID, Kind: share.Kind(b.Kind.String()), Size: b.Size,
-		LogIndex: b.Index, Stale: f.Stale, Age: f.Age, Holders: cl.likelySources(b.By), By: decodeMemberID(b.By), Original: source.OriginalOf(n)}, nil
-}
-
-// decodeMemberID returns the ID of a member, or "" if it is invalid.
-func decodeMemberID(p Peer) peer.ID {
-	id, _ := peer.Decode(string(p))
-	return id
-}
-
-// Search is a share.SearchIndexFunc. It searches the pins of all groups that this peer is a member of or
-// follows. It uses the locally known state, without a quorum. If a group fails, the others are still
-// searched, and the error is returned at the end.
-func (c *Coord) Search(ctx context.Context, match func(share.Name, int64) bool, found func(share.Indexed)) (err error) {
-	ctx, end, err := c.life.Use(ctx)
-	if err != nil {
-		return err
-	}
-	defer end(&err)
-	var errs []error
-	for _, k := range c.Known() {
-		errs = append(errs, c.SearchGroup(ctx, k, match, found))
-	}
-	return errors.Join(errs...)
-}
-
-// SearchGroup is like Search for one group. It also returns an error if only a part of the group's list is
-// known.
-func (c *Coord) SearchGroup(ctx context.Context, k Known, match func(share.Name, int64) bool, found func(share.Indexed)) (err error) {
-	ctx, end, err := c.life.Use(ctx)
-	if err != nil {
-		return err
-	}
-	defer end(&err)
-	if !k.Follows && c.isFormerMember(k.ID) {
-		return nil
-	}
-	cl := c.Client(k.ID)
-	for page, err := range cl.PinPages(ctx, ReadOptions{Stale: true}) {
-		if err != nil {
-			return fmt.Errorf("group %s: %w", share.Escape(k.Name), err)
-		}
-		for _, p := range page.Pins {
-			for _, text := range p.Names {
-				name, err := share.ParseName(text)
-				if err != nil || !match(name, p.Size) {
-					continue
-				}
-				found(share.Indexed{Group: k.Name, Name: name, ID: p.ID, Kind: share.Kind(p.Kind.String()), Size: p.Size,
-					LogIndex: p.Index, Stale: true, Age: page.Age, Holders: cl.likelySources(p.By), By: decodeMemberID(p.By)})
-			}
-		}
-		if page.Cut {
-			return fmt.Errorf("group %s does not answer, and this device has only stored a part of its list: %w", share.Escape(k.Name), ErrUnreachable)
-		}
-	}
-	return nil
-}
-
 // Holdings asks the members that store some pins, or should store them, about their replicas. Members that do
 // not answer within 2 seconds are left out. If no member stores a pin or should store it, Holdings asks all
 // members about this pin, because one of them may share the content.
@@ -502,12 +371,12 @@ func (cl *Client) Holdings(ctx context.Context, pins []Pin) map[content.ID]map[P
 }
 
 // idsToAskPerMember returns the content to ask each member about. If no member stores a pin or is planned to store
-// it, all members are asked about it.
+// it, all members are asked about it. So they are if some may volunteer for it.
 func idsToAskPerMember(pins []Pin, allMembers []Peer) map[Peer][]content.ID {
 	ask := map[Peer][]content.ID{}
 	for _, p := range pins {
 		members := slices.Concat(p.Copies, p.Unknown, p.Holders)
-		if len(members) == 0 {
+		if len(members) == 0 || p.Lack == "room" && p.Kind == KindDir {
 			members = slices.Clone(allMembers)
 		}
 		slices.Sort(members)

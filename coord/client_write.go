@@ -97,7 +97,8 @@ func (cl *Client) UnpinContent(ctx context.Context, id content.ID, expect Expect
 
 // Discard makes the members delete their replicas of unpinned content. Otherwise these stay for a day if there is
 // space, in case the content is pinned again. The argument index is the result of Unpin or UnpinContent. Discard returns
-// the members that did not answer, which delete their replicas later.
+// the members that did not answer, which delete their replicas later. Members delete the earlier versions of a name only for
+// an admin.
 func (cl *Client) Discard(ctx context.Context, ids []content.ID, index uint64) (silent []Peer, err error) {
 	members, _, err := cl.Members(ctx, ReadOptions{Stale: true})
 	if err != nil {

@@ -35,6 +35,8 @@ type (
 	Roles     = report.Roles     // a peer's permissions
 	Source    = report.Source    // a peer that has the content when it is pinned
 	Status    = report.Status    // a member, and the group as that member sees it
+	Version   = report.Version   // a content that a name has or had
+	Versions  = report.Versions  // what the members have answered about a name
 	Vote      = report.Vote      // whether a member is a voter or a learner, which does not vote
 )
 
@@ -132,6 +134,10 @@ const (
 
 // HealthOf computes the state of a pin's replicas from the map that Client.Holdings returns for the pin.
 func HealthOf(p Pin, has map[Peer]Holding) PinHealth { return replica.HealthOf(p, has) }
+
+// ListVolunteers returns the members that try to store a pin although the plan has no room for it: see Holding.Volunteers.
+// It is for p2pshare itself, and may change.
+func ListVolunteers(p Pin, has map[Peer]Holding) []Peer { return replica.ListVolunteers(p, has) }
 
 // ParseLink reads what Link.String returns.
 func ParseLink(s string) (Link, error) { return invite.ParseLink(s) }

@@ -68,6 +68,8 @@ type fakeStore struct {
 	usages    int                       // guarded by mu: number of calls of Usage
 	attempts  int                       // guarded by mu: number of downloads that were started
 	previous  content.ID                // guarded by mu: HoldOptions.Previous of the last download
+
+	addsNothing content.ID // guarded by mu: a directory that needs no space
 }
 
 func (s *fakeStore) used() (n int64) {
@@ -106,6 +108,9 @@ func (s *fakeStore) Hold(ctx context.Context, id content.ID, o share.HoldOptions
 	if x, here := s.have[id]; here {
 		s.mu.Unlock()
 		return x, nil
+	}
+	if id == s.addsNothing {
+		o.Size = 0
 	}
 	if s.quota > 0 && s.used()+o.Size > s.quota {
 		s.mu.Unlock()

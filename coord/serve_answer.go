@@ -12,10 +12,8 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
-	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
-	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // server is a Group that admits other peers and answers their requests.
@@ -315,72 +313,4 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 		return wire.Answer{}, err
 	}
 	return wire.Answer{Status: st, Index: st.Applied, Stale: !n.Leads(), Age: n.Age().Milliseconds()}, nil
-}
-
-func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
-	if len(r.IDs) > wire.PageMax {
-		return a, wire.Errorf(wire.WordInvalid, "at most %d IDs in one request", wire.PageMax)
-	}
-	pins := map[content.ID]pinset.Pin{}
-	applied := n.FSM.View(func(s *pinset.State) {
-		err = g.checkMayRead(s, origin)
-		for _, id := range r.IDs {
-			if p, pinned := s.Pin(id); pinned {
-				pins[id] = p
-			}
-		}
-	})
-	if err != nil {
-		return a, err
-	}
-	a.Holding = make([]Holding, len(r.IDs))
-	if g.c.copies == nil {
-		return a, nil
-	}
-	usage := g.c.copies.Store.Usage()
-	c := g.replicator.Load()
-	if c != nil && usage.Free >= 0 {
-		usage.Free += c.Reclaimable()
-	}
-	shared, knows := g.c.copies.Store.(sharingStore)
-	for i, id := range r.IDs {
-		a.Holding[i] = g.c.copies.HoldingOf(id)
-		if knows && a.Holding[i] == (Holding{}) {
-			here, err := shared.Shares(id)
-			a.Holding[i].Nothing = err == nil && !here
-		}
-		if c != nil && a.Holding[i].Verified == 0 {
-			a.Holding[i].Problem = c.Problem(id)
-			if usage.NotMounted != nil {
-				a.Holding[i].Problem = report.ProblemDisk
-			}
-			replica.MarkIfDiskFull(&a.Holding[i], pins[id].Size, usage.Free)
-		} else if c != nil {
-			a.Holding[i].AwaitsAttrs = pins[id].Kind == KindDir && (applied < r.After || c.AwaitsAttrs(pins[id]))
-			if r.After == 0 { // the caller knows no pin
-				a.Holding[i].LastSource = c.LastSource(id)
-			}
-		}
-	}
-	return a, nil
-}
-
-// discardReplicas deletes this member's replicas of content that was unpinned.
-func (g server) discardReplicas(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
-	if len(r.IDs) > wire.PageMax {
-		return a, wire.Errorf(wire.WordInvalid, "at most %d IDs in one request", wire.PageMax)
-	}
-	n.FSM.View(func(s *pinset.State) { err = answer.CheckAllowed(s, origin.peer, r) })
-	if err == nil {
-		err = n.AwaitIndex(ctx, r.After)
-	}
-	if c := g.replicator.Load(); err == nil && c != nil {
-		c.Discard(r.IDs)
-	}
-	return a, err
-}
-
-// sharingStore is a Store that also knows the user's own files, which are shared in place.
-type sharingStore interface {
-	Shares(content.ID) (bool, error)
 }

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -65,8 +66,10 @@ func (s *Source) AttrsIDs() (ids []content.ID) {
 }
 
 // WithOriginal returns a source that also has o for a name, unless o is zero. It keeps the other entries of this kind from
-// the earlier source of the same content, which may be nil.
+// the earlier source of the same content, which may be nil. It also keeps that source's placement, so that no replica moves.
 func (s Source) WithOriginal(name names.Name, o names.Original, earlier *Source) *Source {
+	placementKey, isPlacedBeside := cmp.Or(earlier, &s).PlacementKey()
+	s.Addrs = slices.DeleteFunc(slices.Clone(s.Addrs), isPlacementEntry)
 	entries := slices.Concat(s.Addrs, earlier.listEntries())
 	if text := o.String(); text != "" {
 		entries = slices.Insert(entries, 0, originalKey(name)+text)
@@ -81,6 +84,9 @@ func (s Source) WithOriginal(name names.Name, o names.Original, earlier *Source)
 	if len(originals) > 0 {
 		addrs := slices.DeleteFunc(slices.Clone(s.Addrs), func(entry string) bool { return strings.HasPrefix(entry, originalPrefix) })
 		s.Addrs = append(addrs[:min(len(addrs), addrsBesidesMax)], originals...)
+	}
+	if isPlacedBeside {
+		return s.WithPlacementKey(placementKey)
 	}
 	return &s
 }

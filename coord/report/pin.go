@@ -18,6 +18,8 @@ type Pin struct {
 	Index    uint64     `json:"index"`
 	Source   *Source    `json:"source,omitempty"`
 	Names    []string   `json:"names,omitempty"` // in the form that is displayed
+	// Dates has the time at which each of Names was pinned, in Unix milliseconds. Members before 0.3.0 leave it out.
+	Dates []int64 `json:"dates,omitempty"`
 
 	Wanted   int    `json:"wanted,omitempty"`   // wanted number of replicas; for ReplicasAll, the number of members that store replicas
 	Copies   []Peer `json:"copies,omitempty"`   // members with a verified replica, except for those in Unknown and Absent
@@ -28,6 +30,14 @@ type Pin struct {
 	Reserve  []Peer `json:"reserve,omitempty"`  // members that would replace a holder, in order; only if an explanation was requested
 	Lack     string `json:"lack,omitempty"`     // why the plan has fewer holders than wanted: "members" or "room"
 	Storing  int    `json:"storing,omitempty"`  // with Lack: how many members store replicas, including offline ones; 0: unknown
+}
+
+// DateOf returns when the name Names[i] was pinned, or the zero time if that is unknown.
+func (p Pin) DateOf(i int) time.Time {
+	if i >= len(p.Dates) {
+		return time.Time{}
+	}
+	return time.UnixMilli(p.Dates[i])
 }
 
 // Expect is the log index that the name's binding must have when a pin or unpin is applied. For a command
@@ -70,8 +80,11 @@ type Holding struct {
 	DiskFull bool `json:"disk_full,omitempty"`
 	// AwaitsAttrs means that the member has a directory, and is about to download the times and modes of its files.
 	AwaitsAttrs bool `json:"awaits_attrs,omitempty"`
-	// LastSource is the source that unpinned content had. A member remembers it until it stops.
+	// LastSource has the modes and times with which unpinned content was pinned.
 	LastSource *Source `json:"last_source,omitempty"`
+	// Volunteers means that the member tries to store a directory although the plan has no room for it. The plan counts
+	// its whole size, but the member may have most of the files already.
+	Volunteers bool `json:"volunteers,omitempty"`
 }
 
 // VerifiedAt returns the time of the last complete verification, zero if the replica is not complete.

@@ -236,7 +236,7 @@ func isIntact(h seal.Head, data *os.File) bool {
 // openPinnedVersion sets s.Pinned to the entry in the group, and opens that version. If this is impossible, unopened is
 // the reason: for example, this peer is not one of its readers, or another member has replaced it.
 func (x *Index) openPinnedVersion(ctx context.Context, o StageOptions, s *Staged) (v version, unopened, err error) {
-	entries, err := x.cfg.Coord.Resolve(ctx, o.Group, s.Pin)
+	entries, err := x.cfg.Coord.ResolveCurrent(ctx, o.Group, s.Pin)
 	if errors.Is(err, share.ErrNotFound) {
 		return v, nil, nil
 	}
@@ -322,7 +322,7 @@ func (x *Index) AcceptEarlier(ctx context.Context, group coord.Known, pin share.
 	if readLastVersion(dir).Made.IsZero() { // this peer has sealed no version
 		return nil
 	}
-	entries, err := x.cfg.Coord.Resolve(ctx, group.Name, pin)
+	entries, err := x.cfg.Coord.ResolveCurrent(ctx, group.Name, pin)
 	if err != nil || entries[0].ID != id {
 		return err
 	}

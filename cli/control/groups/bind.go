@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -31,15 +32,16 @@ func pinName(ctx context.Context, cl *coord.Client, o coord.PinOptions, seen coo
 	return index, previous, err
 }
 
-// pinNewVersion gives a new version as many replicas as the previous one has, unless o has a number.
+// pinNewVersion gives a new version as many replicas as the previous one has, unless o has a number, and on the same members.
 func pinNewVersion(ctx context.Context, cl *coord.Client, o coord.PinOptions, previous content.ID) (index uint64, err error) {
-	if o.Replicas == 0 && !previous.IsZero() {
+	if !previous.IsZero() {
 		pins, _, err := cl.PinsOf(ctx, []content.ID{previous}, coord.ReadOptions{}, false)
 		if err != nil {
 			return 0, err
 		}
 		if len(pins) > 0 {
-			o.Replicas = pins[0].Replicas
+			o.Replicas = cmp.Or(o.Replicas, pins[0].Replicas)
+			cl.PlaceBeside(ctx, &o, pins[0])
 		}
 	}
 	return cl.Pin(ctx, o)

@@ -227,7 +227,9 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 		return done, cl, nil
 	}
 	if pins, _, err := cl.PinsOf(ctx, []content.ID{o.ID}, coord.ReadOptions{}, false); err == nil && len(pins) == 1 {
-		done.setHealth(pins[0], pollExpectedHealth(ctx, cl, pins[0]), pins[0].Lack != "" && anyMemberStoresNothing(ctx, cl))
+		health, volunteers := pollExpectedHealth(ctx, cl, pins[0])
+		done.setHealth(pins[0], health, pins[0].Lack != "" && anyMemberStoresNothing(ctx, cl))
+		done.Holders = append(done.Holders, volunteers...)
 		if !req.Wait && done.Verified >= done.Wanted && !askIfAttrsAwaited(ctx, cl, pins[0]) {
 			done.checks.proved = requestProofs(ctx, cl, pins[0])
 		}
@@ -240,14 +242,16 @@ const roomWait = 500 * time.Millisecond
 
 // pollExpectedHealth returns the expected state of a new pin. The group plans with the capacity that each member has
 // promised, but a member's disk may have less space or be broken. So pollExpectedHealth asks the members about
-// their disks.
-func pollExpectedHealth(ctx context.Context, cl *coord.Client, p coord.Pin) coord.PinHealth {
+// their disks. It also returns the members that try to store the pin although the plan has no room.
+func pollExpectedHealth(ctx context.Context, cl *coord.Client, p coord.Pin) (_ coord.PinHealth, volunteers []coord.Peer) {
 	ctx, cancel := context.WithTimeout(ctx, roomWait)
 	defer cancel()
-	if h := coord.HealthOf(p, cl.Holdings(ctx, []coord.Pin{p})[p.ID]); h.DiskFull != "" || h.DiskBroken != "" {
-		return h
+	holdings := cl.Holdings(ctx, []coord.Pin{p})[p.ID]
+	h, volunteers := coord.HealthOf(p, holdings), coord.ListVolunteers(p, holdings)
+	if h.DiskFull != "" || h.DiskBroken != "" || len(volunteers) > 0 {
+		return h, volunteers
 	}
-	return coord.HealthOf(p, nil)
+	return coord.HealthOf(p, nil), nil
 }
 
 func (d *Pinned) setHealth(p coord.Pin, h coord.PinHealth, anyStoresNothing bool) {

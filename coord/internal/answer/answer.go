@@ -47,7 +47,7 @@ func AddPins(a *wire.Answer, s *pinset.State, plan *pinset.Plan, heard lead.Memb
 		}
 		room -= 512 + peerBytes*(len(p.Copies)+len(w.Holders)+len(w.Unproven)+len(w.Reserve))
 		for _, n := range w.Names {
-			room -= maxEscapedSize(n)
+			room -= maxEscapedSize(n) + dateBytes
 		}
 		a.Pins = append(a.Pins, w)
 	}
@@ -119,8 +119,11 @@ func countStoringMembers(s *pinset.State) (n int) {
 	return n
 }
 
-// peerBytes is the approximate size of a peer ID in JSON.
-const peerBytes = 64
+// The approximate sizes of a peer ID and of a time in JSON.
+const (
+	peerBytes = 64
+	dateBytes = 16
+)
 
 // AddMembers adds one page of members to an answer, starting after a peer ID.
 func AddMembers(a *wire.Answer, s *pinset.State, plan *pinset.Plan, silent map[pinset.Peer]bool, after pinset.Peer, limit int) {
@@ -187,7 +190,7 @@ func AddChanges(a *wire.Answer, s *pinset.State, after uint64, limit int) {
 func NewPin(s *pinset.State, p pinset.Pin) report.Pin {
 	w := report.Pin{ID: p.ID, Kind: p.Kind, Size: p.Size, Replicas: p.Replicas, Expires: p.Expires, By: p.By, Index: p.Index, Source: p.Source}
 	for _, b := range s.NamesOf(p.ID) {
-		w.Names = append(w.Names, b.Name)
+		w.Names, w.Dates = append(w.Names, b.Name), append(w.Dates, b.At)
 	}
 	return w
 }

@@ -146,7 +146,7 @@ func (w *placer) placePin(x *pin, holders []member) []member {
 		w.plan.clocks = append(w.plan.clocks, startedClocks{len(w.plan.entries), newClocks(w.seeds, w.capacities, mix)})
 	}
 	w.setUnprovenExcluded(x, true)
-	w.order.reset(w.plan.clocks[len(w.plan.clocks)-1].clocks, x.ref)
+	w.order.reset(w.plan.clocks[len(w.plan.clocks)-1].clocks, x.placementKey())
 	from := len(holders)
 	holders = w.chooseHolders(x.size, copies, holders)
 	w.setUnprovenExcluded(x, false)

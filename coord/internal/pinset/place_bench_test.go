@@ -96,7 +96,7 @@ func planOnRing(s *State) *Plan {
 			}
 		}
 		w.addLoads(size, p.holders[from:])
-		p.entries = append(p.entries, entry{a.pin.ref, a.index, uint32(from), uint16(len(p.holders) - from)})
+		p.entries = append(p.entries, entry{a.pin.ref, a.index, uint32(from), uint16(len(p.holders) - from), false})
 	}
 	return p
 }

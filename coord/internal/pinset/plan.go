@@ -76,6 +76,8 @@ type entry struct {
 	index uint64 // log index of the pin
 	from  uint32 // index in Plan.holders of the first member with this content
 	count uint16
+
+	isShortDir bool // a directory with fewer holders than there could be
 }
 
 func (e entry) compare(f entry) int {
@@ -218,7 +220,9 @@ func (p *Plan) appendPins(pins []agedPin) {
 		w.recalibrateIfDue(at)
 		from := len(p.holders)
 		p.holders = w.placePin(a.pin, p.holders)
-		p.entries = append(p.entries, entry{a.pin.ref, a.index, uint32(from), uint16(len(p.holders) - from)})
+		count := len(p.holders) - from
+		isShortDir := a.pin.kind == KindDir && count < min(p.wantedReplicas(a.pin), len(p.planned))
+		p.entries = append(p.entries, entry{a.pin.ref, a.index, uint32(from), uint16(count), isShortDir})
 	}
 }
 
@@ -340,7 +344,7 @@ func (p *Plan) Place(id content.ID) (Placement, bool) {
 	var o order
 	for _, c := range p.clocks {
 		if c.first <= at {
-			o.reset(c.clocks, &id)
+			o.reset(c.clocks, x.placementKey())
 		}
 	}
 	for i := range p.planned {
@@ -372,6 +376,17 @@ func (p *Plan) AssignedTo(peer Peer) iter.Seq[content.ID] {
 		}
 		for i := range p.entries {
 			if slices.Contains(p.plannedHolders(&p.entries[i]), m) && !yield(*p.entries[i].id) {
+				return
+			}
+		}
+	}
+}
+
+// ShortDirs yields the directories that have fewer holders than the members allow, usually for lack of room.
+func (p *Plan) ShortDirs() iter.Seq[content.ID] {
+	return func(yield func(content.ID) bool) {
+		for i := range p.entries {
+			if p.entries[i].isShortDir && !yield(*p.entries[i].id) {
 				return
 			}
 		}

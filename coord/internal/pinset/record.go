@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unique"
 
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -71,6 +72,14 @@ type pinExtras struct {
 }
 
 func (p *pin) id() content.ID { return *p.ref }
+
+// placementKey returns the ID that chooses the members for the pin: see coord/report/placement.go.
+func (p *pin) placementKey() *content.ID {
+	if key, found := report.CutPlacementKey(p.origin.Value().source.Value()); found {
+		return new(key)
+	}
+	return p.ref
+}
 
 func (p *pin) expiresAt() int64 {
 	if p.extras == nil {

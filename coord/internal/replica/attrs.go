@@ -22,10 +22,8 @@ type attrsStore interface {
 
 // knownAttrs is what a member knows about the times and modes of its replicas since it started.
 type knownAttrs struct {
-	mu       sync.Mutex                    // guards the fields below
-	stored   map[content.ID][]content.ID   // the lists that the replica of each directory has
-	state    *pinset.State                 // at the last step; nil before the first
-	unpinned map[content.ID]*pinset.Source // the last sources of unpinned replicas
+	mu     sync.Mutex
+	stored map[content.ID][]content.ID // guarded by mu: the lists that the replica of each directory has
 }
 
 // findMissingAttrs updates r.attrs at the beginning of a step, and returns the planned replicas that lack a list.
@@ -38,13 +36,8 @@ func (r *Replicator) findMissingAttrs(state *pinset.State, have map[content.ID]s
 			missing = append(missing, id)
 		}
 	}
-	unpinned := map[content.ID]*pinset.Source{}
-	for _, id := range d.drop {
-		unpinned[id] = r.LastSource(id)
-	}
 	r.attrs.mu.Lock()
 	defer r.attrs.mu.Unlock()
-	r.attrs.state, r.attrs.unpinned = state, unpinned
 	maps.DeleteFunc(r.attrs.stored, func(id content.ID, _ []content.ID) bool { return !d.planned[id] || have[id].Damaged })
 	return missing
 }
@@ -58,19 +51,6 @@ func (r *Replicator) lacksAttrs(pin pinset.Pin) bool {
 // AwaitsAttrs reports whether a list of a pin is missing, and its download has not failed yet.
 func (r *Replicator) AwaitsAttrs(pin pinset.Pin) bool {
 	return r.lacksAttrs(pin) && r.Problem(pin.ID) == ""
-}
-
-// LastSource returns the source with which a replica was last pinned, or nil. So an undo can restore its times and modes.
-func (r *Replicator) LastSource(id content.ID) *pinset.Source {
-	r.attrs.mu.Lock()
-	defer r.attrs.mu.Unlock()
-	if r.attrs.state == nil {
-		return nil
-	}
-	if pin, pinned := r.attrs.state.Pin(id); pinned {
-		return pin.Source
-	}
-	return r.attrs.unpinned[id]
 }
 
 func (r *Replicator) fetchAttrs(ctx context.Context, pin pinset.Pin, o share.HoldOptions) (err error) {

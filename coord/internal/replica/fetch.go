@@ -34,7 +34,7 @@ func (r *Replicator) startFetches(ctx context.Context) {
 			continue // another group of this peer is already downloading this content
 		}
 		o := share.HoldOptions{Kind: share.Kind(pin.Kind.String()), Size: pin.Size, Sources: r.listDownloadSources(r.State, r.plan, pin), Adopt: r.Member.Adopts() || r.Copies.isAdoptionPending(id)}
-		o.Previous = r.findPreviousVersion(id)
+		o.Previous = r.findPreviousVersion(r.State, id)
 		o.InBackground = isRepair(pin)
 		fetchCtx, cancel := context.WithCancel(ctx)
 		r.active[id] = cancel
@@ -49,9 +49,9 @@ func isRepair(pin pinset.Pin) bool {
 
 // findPreviousVersion returns the latest content that had one of the names of id, and of which this member has a replica. It
 // returns the zero ID if there is none.
-func (r *Replicator) findPreviousVersion(id content.ID) content.ID {
-	for name := range r.State.NamesOf(id) {
-		for _, b := range r.State.History(name) {
+func (r *Replicator) findPreviousVersion(state *pinset.State, id content.ID) content.ID {
+	for name := range state.NamesOf(id) {
+		for _, b := range state.History(name) {
 			if b.ID != id && r.Copies.Has(b.ID) {
 				return b.ID
 			}
@@ -113,7 +113,38 @@ func (r *Replicator) recordFetchResult(f fetchResult) {
 	} else {
 		r.retries.recordFailure(f.id, time.Now())
 	}
-	r.setProblem(f.id, classifyFetchError(f.err))
+	problem := classifyFetchError(f.err)
+	if problem == report.ProblemRoom {
+		problem = r.answerLackOfRoom(f)
+	}
+	r.setProblem(f.id, problem)
+}
+
+// answerLackOfRoom returns the problem that remains of a download that did not fit.
+func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
+	pin, _ := r.State.Pin(f.id)
+	switch {
+	case r.volunteered[f.id]:
+		r.decline(pin)
+	case r.Copies.requestRoom(f.err, pin.Size, time.Now()):
+		return ""
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.diskFull[f.id] = !errors.Is(f.err, share.ErrOverQuota)
+	return report.ProblemRoom
+}
+
+// AddDiskState sets the fields of x that say whether the disk is too full for a pin. free is in bytes. A new version of a
+// directory needs only what it adds, and that is unknown until its download is tried.
+func (r *Replicator) AddDiskState(x *report.Holding, state *pinset.State, pin pinset.Pin, free int64) {
+	if pin.Kind == pinset.KindDir && !r.findPreviousVersion(state, pin.ID).IsZero() {
+		pin.Size = 0
+	}
+	MarkIfDiskFull(x, pin.Size, free)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	x.DiskFull = x.DiskFull || x.Problem == report.ProblemRoom && r.diskFull[pin.ID]
 }
 
 func classifyFetchError(err error) report.Problem {

@@ -18,7 +18,7 @@ func HealthOf(p report.Pin, has map[pinset.Peer]report.Holding) report.PinHealth
 	}
 	h := report.PinHealth{Verified: len(p.Copies), Wanted: p.Wanted, Done: p.Size * int64(min(len(p.Copies), p.Wanted)), Total: p.Size * int64(p.Wanted)}
 	var downloading, noSource, noRoom bool
-	for _, holder := range p.Holders {
+	for _, holder := range slices.Concat(p.Holders, ListVolunteers(p, has)) {
 		if slices.Contains(p.Copies, holder) || slices.Contains(p.Unknown, holder) {
 			continue
 		}
@@ -60,6 +60,20 @@ func HealthOf(p report.Pin, has map[pinset.Peer]report.Holding) report.PinHealth
 		h.Left = 0
 	}
 	return h
+}
+
+// ListVolunteers returns the members that try to store a pin for which the plan has no room, sorted by peer ID.
+func ListVolunteers(p report.Pin, has map[pinset.Peer]report.Holding) (list []pinset.Peer) {
+	if p.Lack != "room" || p.Kind != pinset.KindDir {
+		return nil
+	}
+	for member, x := range has {
+		if x.Volunteers && !slices.Contains(p.Holders, member) {
+			list = append(list, member)
+		}
+	}
+	slices.Sort(list)
+	return list
 }
 
 // isMissingEverywhere reports whether the plan has no members for a pin, and all members that answered lack the

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"iter"
 	"slices"
@@ -25,6 +26,14 @@ type Purpose struct {
 	Epoch pinset.Digest // see EpochOfState
 	Since time.Time
 	Name  string // GROUP/NAME, for people
+
+	note purposeNote
+}
+
+// purposeNote is stored as JSON in share.HeldFor.Note.
+type purposeNote struct {
+	PinIndex uint64  `json:"pin_index"`        // log index of the pin when the labels were written
+	Labels   []label `json:"labels,omitempty"` // newest first; not modified
 }
 
 // EpochOfState returns an identifier of the state's epoch, zero for the first one. It does not use
@@ -59,7 +68,11 @@ func (cs *Inventory) loadAndPrunePurposes(ctx context.Context, have map[content.
 			over = append(over, x)
 			continue
 		}
-		purposes[x.ID] = append(purposes[x.ID], Purpose{record.GroupID(x.Owner), pinset.Digest(x.Stamp), x.Since, x.Name})
+		p := Purpose{Group: record.GroupID(x.Owner), Epoch: pinset.Digest(x.Stamp), Since: x.Since, Name: x.Name}
+		if json.Unmarshal([]byte(x.Note), &p.note) != nil {
+			p.note = purposeNote{} // findLabels then reads the history of the name
+		}
+		purposes[x.ID] = append(purposes[x.ID], p)
 	}
 	if len(over) == 0 {
 		return purposes, nil
@@ -74,6 +87,15 @@ func (cs *Inventory) PurposesOf(id content.ID) []Purpose {
 	return cs.purposes[id]
 }
 
+func (cs *Inventory) findPurpose(id content.ID, group record.GroupID) (_ Purpose, found bool) {
+	for _, p := range cs.PurposesOf(id) {
+		if p.Group == group {
+			return p, true
+		}
+	}
+	return Purpose{}, false
+}
+
 func (cs *Inventory) isKeptForGroup(id content.ID, group record.GroupID, epoch pinset.Digest) bool {
 	return slices.ContainsFunc(cs.PurposesOf(id), func(p Purpose) bool { return p.Group == group && p.Epoch == epoch })
 }
@@ -83,29 +105,46 @@ func (cs *Inventory) IsForOthers(id content.ID, group record.GroupID) bool {
 	return slices.ContainsFunc(cs.PurposesOf(id), func(p Purpose) bool { return p.Group != group })
 }
 
-// markKeptForGroup records that replicas are kept for a group.
-func (cs *Inventory) markKeptForGroup(ids []content.ID, group record.GroupID, epoch pinset.Digest, nameOf func(content.ID) string) error {
-	var put []share.HeldFor
-	now := time.Now()
-	cs.mu.Lock()
-	for _, id := range ids {
-		list := cs.purposes[id]
-		i := slices.IndexFunc(list, func(p Purpose) bool { return p.Group == group })
-		if i >= 0 && list[i].Epoch == epoch {
+// recordPurposes records that replicas are kept or planned for this group, and labels them.
+func (r *Replicator) recordPurposes(useful []pinRef) {
+	changed := map[content.ID]Purpose{}
+	for _, ref := range useful {
+		p, found := r.Copies.findPurpose(ref.id, r.Group)
+		if found && p.Epoch == r.epoch && p.note.PinIndex == ref.index {
 			continue
 		}
-		p := Purpose{group, epoch, now, nameOf(id)}
-		list = slices.Clone(list)
-		if i >= 0 {
-			p.Since = list[i].Since
-			list[i] = p
-		} else {
-			list = append(list, p)
+		if !found {
+			p = Purpose{Group: r.Group, Since: time.Now()}
 		}
-		cs.purposes[id] = list
+		pin, _ := r.State.Pin(ref.id)
+		p.Epoch, p.Name = r.epoch, r.Member.Name()+"/"
+		p.note = purposeNote{pin.Index, addLabels(p.note.Labels, r.State, pin)}
+		for _, b := range r.State.NamesOf(ref.id) {
+			p.Name += b.Name
+			break
+		}
+		changed[ref.id] = p
+	}
+	r.savePurposes(changed)
+}
+
+func (r *Replicator) savePurposes(changed map[content.ID]Purpose) {
+	if err := r.Copies.putPurposes(changed); err != nil {
+		r.Log.Warn("recording the groups of a replica failed: unpinned replicas may stay on the disk", "err", err)
+	}
+}
+
+// putPurposes adds a purpose to each replica, or replaces the one of the same group.
+func (cs *Inventory) putPurposes(changed map[content.ID]Purpose) error {
+	var put []share.HeldFor
+	cs.mu.Lock()
+	for id, p := range changed {
+		others := slices.DeleteFunc(slices.Clone(cs.purposes[id]), func(old Purpose) bool { return old.Group == p.Group })
+		cs.purposes[id] = append(others, p)
 		put = append(put, p.toHeldForRecord(id))
 	}
 	cs.mu.Unlock()
+	slices.SortFunc(put, func(a, b share.HeldFor) int { return slices.Compare(a.ID[:], b.ID[:]) }) // the catalog writes sorted keys much faster
 	if s, remembers := cs.Store.(purposeStore); remembers && len(put) > 0 {
 		return s.SetHeldFor(put, nil)
 	}
@@ -130,7 +169,8 @@ func (cs *Inventory) unmarkKeptForGroup(id content.ID, group record.GroupID) err
 }
 
 func (p Purpose) toHeldForRecord(id content.ID) share.HeldFor {
-	return share.HeldFor{ID: id, Owner: p.Group, Stamp: p.Epoch, Since: p.Since, Name: p.Name}
+	note, _ := json.Marshal(p.note) // it has only strings and numbers
+	return share.HeldFor{ID: id, Owner: p.Group, Stamp: p.Epoch, Since: p.Since, Name: p.Name, Note: string(note)}
 }
 
 func (cs *Inventory) HeldFor(group record.GroupID) (copies int, bytes int64) {

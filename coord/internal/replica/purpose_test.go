@@ -9,12 +9,15 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
+type namedMember struct{ Member }
+
+func (namedMember) Name() string { return "office" }
+
 func TestNewEpochKeepsTheAgeOfAReplica(t *testing.T) {
 	id, group, epoch, since := content.ID{1}, record.GroupID{2}, pinset.Digest{3}, time.Unix(1e9, 0)
 	cs := &Inventory{purposes: map[content.ID][]Purpose{id: {{Group: group, Since: since}}}}
-	if err := cs.markKeptForGroup([]content.ID{id}, group, epoch, func(content.ID) string { return "" }); err != nil {
-		t.Fatal(err)
-	}
+	r := &Replicator{Config: Config{Group: group, Copies: cs, Member: namedMember{}}, State: pinset.New(), epoch: epoch}
+	r.recordPurposes([]pinRef{{id: id}})
 	if got := cs.PurposesOf(id); len(got) != 1 || got[0].Epoch != epoch || !got[0].Since.Equal(since) {
 		t.Errorf("PurposesOf = %v, want the new epoch and the time %v", got, since)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
+	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -43,17 +44,20 @@ func TestTimeOfUnpinIsKnownAfterStart(t *testing.T) {
 			t.Fatalf("command %d: %+v, %v", i, r, err)
 		}
 	}
-	r := &Replicator{Config: Config{Regret: RegretFor, Copies: &Inventory{purposes: map[content.ID][]Purpose{film: {{Name: "office/film"}}}}}, State: state}
+	copies := &Inventory{have: map[content.ID]share.Held{film: {ID: film}}, purposes: map[content.ID][]Purpose{film: {{Name: "office/film"}}}}
+	r := &Replicator{Config: Config{Regret: RegretFor, Copies: copies}, State: state}
+	r.updateShelf([]content.ID{film})
+	logged := r.judgeShelf(noon)[film].endedAt
 	for _, x := range []struct{ after, want time.Duration }{
 		{3 * time.Hour, 3 * time.Hour}, {240 * time.Hour, RegretFor - regretLeast}, {-time.Hour, 0},
 	} {
 		now := noon.Add(x.after)
-		if ago := now.Sub(r.estimateUnpinTime(film, now)); ago != x.want {
+		if ago := now.Sub(r.estimateUnpinTime(logged, now)); ago != x.want {
 			t.Errorf("%v after the unpin, it counts as %v ago, want %v", x.after, ago, x.want)
 		}
 	}
 	r.regretted = true
-	if now := noon.Add(time.Hour); !r.estimateUnpinTime(film, now).Equal(now) {
+	if now := noon.Add(time.Hour); !r.estimateUnpinTime(logged, now).Equal(now) {
 		t.Error("a content that was just unpinned counts as unpinned earlier")
 	}
 }

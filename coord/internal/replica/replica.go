@@ -7,8 +7,8 @@
 //
 // Start reading with Replicator and its method reconcileStore in this file. Each group has one Replicator. report.go
 // finds the differences between the plan and the disk, and informs the leader. fetch.go, scrub.go, prove.go
-// and release.go act on them. Inventory in store.go is shared by all groups: it has the store and its
-// content.
+// and release.go act on them. versions.go knows the earlier versions of names, and thinning.go decides which of them stay.
+// Inventory in store.go is shared by all groups: it has the store and its content.
 package replica
 
 import (
@@ -89,22 +89,22 @@ type Replicator struct {
 	results chan fetchResult // capacity FetchesMax, enough for all downloads whose result was not processed yet
 
 	// Only used by the goroutine that runs the method runReconcileLoop:
-	retries  retries
-	reported map[content.ID]time.Time // when a difference between the store and the group's state was last reported to the leader
-	leader   peer.ID                  // the group's leader at the last step of the loop
-	active   map[content.ID]context.CancelFunc
-	State    *pinset.State // the group's state at the last step of the loop
-	epoch    pinset.Digest // epoch of State, see EpochOfState
-	// unpinned is the time when this member noticed that a stored replica is not pinned.
-	unpinned  map[content.ID]time.Time
-	regretted bool       // this member has looked for unpinned replicas since it started
-	room      spaceState // see checkSpaceNeed
-	released  time.Time  // time of the last check for replicas to delete
+	retries   retries
+	reported  map[content.ID]time.Time // when a difference between the store and the group's state was last reported to the leader
+	leader    peer.ID                  // the group's leader at the last step of the loop
+	active    map[content.ID]context.CancelFunc
+	State     *pinset.State // the group's state at the last step of the loop
+	epoch     pinset.Digest // epoch of State, see EpochOfState
+	unpinned  map[content.ID]ending
+	regretted bool      // this member has looked for unpinned replicas since it started
+	released  time.Time // time of the last check for replicas to delete
 	plan      *pinset.Plan
 	queue     []content.ID // content to download now
 
-	reclaimable atomic.Int64 // see Reclaimable
-	attrs       knownAttrs
+	volunteered map[content.ID]bool // see volunteer.go
+
+	shelf atomic.Pointer[shelf] // never nil
+	attrs knownAttrs
 
 	mu         sync.Mutex
 	lastReport time.Time                     // guarded by mu: time of the last successful report
@@ -112,7 +112,9 @@ type Replicator struct {
 	accused    []wire.Accusation             // guarded by mu: failed proofs that were not reported yet
 	repairs    []content.ID                  // guarded by mu: replicas to verify after those in the field suspected, but before all others
 	suspected  []content.ID                  // guarded by mu: replicas to verify first
-	discarded  map[content.ID]bool           // guarded by mu: see Discard
+	discards   map[content.ID]discardRequest // guarded by mu
+	declined   map[content.ID]uint64         // guarded by mu: pins, with their log indices, for which this member has volunteered in vain
+	diskFull   map[content.ID]bool           // guarded by mu: downloads that the disk had no room for, as opposed to the quota
 	proofs     map[content.ID]proofState     // for each content, the last proof that the members chosen to store it have their replicas
 
 	toProve chan content.ID // capacity proofsPending; hold mu when sending to it
@@ -133,12 +135,16 @@ func Open(ctx context.Context, c Config) *Replicator {
 		}
 	}
 	c.Regret = cmp.Or(c.Regret, RegretFor)
-	return &Replicator{Config: c, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), results: make(chan fetchResult, FetchesMax), retries: retries{tries: map[content.ID]retryState{}}, reported: map[content.ID]time.Time{},
+	r := &Replicator{Config: c, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), results: make(chan fetchResult, FetchesMax), retries: retries{tries: map[content.ID]retryState{}}, reported: map[content.ID]time.Time{},
 		active: map[content.ID]context.CancelFunc{}, problems: map[content.ID]report.Problem{}, attrs: knownAttrs{stored: map[content.ID][]content.ID{}},
-		unpinned: map[content.ID]time.Time{}, discarded: map[content.ID]bool{}, proofs: map[content.ID]proofState{}, toProve: make(chan content.ID, proofsPending)}
+		unpinned: map[content.ID]ending{}, discards: map[content.ID]discardRequest{}, declined: map[content.ID]uint64{}, diskFull: map[content.ID]bool{},
+		proofs: map[content.ID]proofState{}, toProve: make(chan content.ID, proofsPending)}
+	r.shelf.Store(&shelf{})
+	return r
 }
 
 func (r *Replicator) Run(ctx context.Context) error {
+	defer r.Copies.setExpendable(r.Group, nil)
 	tasks, ctx := errgroup.WithContext(ctx)
 	tasks.Go(func() error { return r.runReconcileLoop(ctx) })
 	tasks.Go(func() error { return r.sendHeartbeats(ctx) })
@@ -213,10 +219,13 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	}
 	have := r.Copies.Snapshot()
 	d := compareWithStore(state, plan, r.Self, have)
+	r.addVolunteered(&d, plan)
 	incomplete := slices.Concat(d.missing, r.findMissingAttrs(state, have, d))
 	took = time.Since(now)
 	r.State, r.plan, r.epoch, r.queue = state, plan, EpochOfState(state), r.retries.listDueDownloads(incomplete, now)
-	r.recordReplicasForGroup(append(d.useful, d.missing...)) // do this before the download, because a replica without a recorded group is never deleted after it is unpinned
+	r.forgetPinnedEndings(now)
+	r.updateShelf(d.drop)
+	r.recordPurposes(d.listWanted(state)) // do this before the download, because a replica without a recorded group is never deleted after it is unpinned
 	r.cancelUnplannedDownloads(d)
 	for _, id := range r.Copies.Partials() {
 		if !d.planned[id] {
@@ -242,4 +251,5 @@ func (r *Replicator) cancelUnplannedDownloads(d storeDiff) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	maps.DeleteFunc(r.problems, func(id content.ID, _ report.Problem) bool { return !d.planned[id] })
+	maps.DeleteFunc(r.diskFull, func(id content.ID, _ bool) bool { return r.problems[id] != report.ProblemRoom })
 }

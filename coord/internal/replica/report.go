@@ -131,13 +131,29 @@ func heartbeatInterval(grace time.Duration) time.Duration {
 // storeDiff lists how a member's store differs from the state and the plan.
 type storeDiff struct {
 	planned map[content.ID]bool // assigned to this member
-	useful  []content.ID        // stored here, and either needed or listed in the group's state
+	useful  []pinRef            // stored here, and either needed or listed in the group's state
 	missing []content.ID        // planned here but not stored; content with the fewest replicas first
 	stored  []content.ID        // stored and needed here, but not listed in the group's state
 	gone    []content.ID        // listed in the group's state, but not stored here
 	spare   []content.ID        // listed in the group's state and stored here, but enough other members have it
 	drop    []content.ID        // stored here, but neither needed nor listed in the group's state
 	repair  []content.ID        // stored here, but damaged or failed a proof
+}
+
+// pinRef is a pin with the log index of its last change.
+type pinRef struct {
+	id    content.ID
+	index uint64
+}
+
+// listWanted returns the pins that are useful or missing.
+func (d *storeDiff) listWanted(state *pinset.State) []pinRef {
+	wanted := slices.Clip(d.useful)
+	for _, id := range d.missing {
+		pin, _ := state.Pin(id)
+		wanted = append(wanted, pinRef{id, pin.Index})
+	}
+	return wanted
 }
 
 // A replica that the plan assigns to other members is kept until MayDrop returns true. So new replicas are
@@ -178,7 +194,7 @@ func (d *storeDiff) classifyPin(state *pinset.State, plan *pinset.Plan, self pin
 	}
 	unneeded := !d.planned[p.ID] && MayDrop(state, plan, self, p.ID)
 	if here && (inState || !unneeded) {
-		d.useful = append(d.useful, p.ID)
+		d.useful = append(d.useful, pinRef{p.ID, p.Index})
 	}
 	switch {
 	case inState && !intact:

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
@@ -63,8 +64,10 @@ type Inventory struct {
 	// purposes are the reasons for keeping replicas. The lists are replaced, not modified.
 	purposes map[content.ID][]Purpose // guarded by mu
 	// superseded are replicas of old versions that stay until the new versions are replicated.
-	superseded   map[content.ID]bool // guarded by mu
-	roomNeededAt time.Time           // guarded by mu: see mergeSpaceNeeds
+	superseded map[content.ID]bool // guarded by mu
+	// expendable has the replicas that each group deletes when space is needed; see room.go.
+	expendable map[record.GroupID]map[content.ID]bool // guarded by mu
+	room       roomRequest                            // guarded by mu
 }
 
 func NewInventory(store Store, self peer.ID, bytesPerSecond int64, log *slog.Logger) *Inventory {
@@ -73,7 +76,8 @@ func NewInventory(store Store, self peer.ID, bytesPerSecond int64, log *slog.Log
 	}
 	store.SetHoldRate(max(0, cmp.Or(bytesPerSecond, FetchMaxDefault))) // for the store, 0 is no limit
 	return &Inventory{Store: store, self: self, log: log, slots: make(chan struct{}, FetchesMax),
-		have: map[content.ID]share.Held{}, partial: map[content.ID]bool{}, pendingAdoptions: map[content.ID]bool{}, fetches: map[content.ID]*share.Progress{}, purposes: map[content.ID][]Purpose{}, superseded: map[content.ID]bool{}, quota: -1}
+		have: map[content.ID]share.Held{}, partial: map[content.ID]bool{}, pendingAdoptions: map[content.ID]bool{}, fetches: map[content.ID]*share.Progress{}, purposes: map[content.ID][]Purpose{}, superseded: map[content.ID]bool{}, quota: -1,
+		expendable: map[record.GroupID]map[content.ID]bool{}}
 }
 
 // Load reads the list of replicas from the store. Once it has succeeded, it does nothing.
@@ -112,12 +116,13 @@ func (cs *Inventory) Snapshot() map[content.ID]share.Held {
 }
 
 // leastRecentlyVerified returns the replica whose last verification was longest ago, and the zero ID if there is none.
-// It skips replicas whose time in retryAt is in the future.
+// It skips replicas whose time in retryAt is in the future. It also skips expendable ones, because a dozen versions of a
+// directory would have their common files read a dozen times.
 func (cs *Inventory) leastRecentlyVerified(retryAt map[content.ID]time.Time, now time.Time) (id content.ID, at time.Time) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for i, x := range cs.have {
-		if (id.IsZero() || x.Verified.Before(at)) && now.After(retryAt[i]) {
+		if (id.IsZero() || x.Verified.Before(at)) && now.After(retryAt[i]) && !cs.isExpendable(i) {
 			id, at = i, x.Verified
 		}
 	}
@@ -127,8 +132,10 @@ func (cs *Inventory) leastRecentlyVerified(retryAt map[content.ID]time.Time, now
 func (cs *Inventory) storedBytes() (n int64) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	for _, x := range cs.have {
-		n += x.Bytes
+	for id, x := range cs.have {
+		if !cs.isExpendable(id) {
+			n += x.Bytes
+		}
 	}
 	return n
 }

@@ -90,7 +90,7 @@ const (
 	OpRejoin  Op = "rejoin"  // a member that lost its log asks the leader to remove its vote
 	OpReport  Op = "report"  // a member reports its replicas to the leader
 	OpSet     Op = "set"     // changes the group's settings
-	OpHolding Op = "holding" // returns the member's own replicas of some content
+	OpHolding Op = "holding" // returns the member's own replicas of some content, and its versions of a name
 	OpDiscard Op = "discard" // makes the member delete its replicas of unpinned content without delay
 	OpVote    Op = "vote"    // lets a member vote
 	OpUnvote  Op = "unvote"  // takes a member's vote, and its right to get one
@@ -232,6 +232,10 @@ type Answer struct {
 	Changes []pinset.Change  `json:"changes,omitempty"`
 	Status  *report.Status   `json:"status,omitempty"`
 	Holding []report.Holding `json:"holding,omitempty"` // in the order of the request's IDs
+
+	// For "holding" with a name: the versions of which the member has a complete replica. Members before 0.3.0 set neither.
+	Versions      []report.Version `json:"versions,omitempty"`
+	KeepsVersions bool             `json:"keeps_versions,omitempty"`
 
 	Record *node.Envelope      `json:"record,omitempty"` // for joins: the founding record
 	Epochs []record.KnownEpoch `json:"epochs,omitempty"` // for joins: the records of later epochs

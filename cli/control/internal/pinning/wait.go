@@ -155,7 +155,7 @@ func areHoldersComplete(p coord.Pin) bool {
 	return !slices.ContainsFunc(p.Holders, func(x coord.Peer) bool { return !slices.Contains(p.Copies, x) })
 }
 
-// AwaitsAttrs reports whether a planned member has a directory, but not yet the times and modes of its files.
+// AwaitsAttrs reports whether a member that keeps a directory has it, but not yet the times and modes of its files.
 func AwaitsAttrs(p coord.Pin, answers map[coord.Peer]coord.Holding) bool {
-	return slices.ContainsFunc(p.Holders, func(x coord.Peer) bool { return answers[x].AwaitsAttrs })
+	return slices.ContainsFunc(slices.Concat(p.Holders, coord.ListVolunteers(p, answers)), func(x coord.Peer) bool { return answers[x].AwaitsAttrs })
 }

@@ -1,0 +1,281 @@
+package coord
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/coord/internal/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/record"
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// The group's state says which version a name has now. Which earlier ones exist is not in the state, so the members are asked.
+
+// versionsWait is how long the members have to answer. It is longer than other polls, because a reader gets an earlier
+// version if those with the current one are too slow.
+const versionsWait = 4 * time.Second
+
+// currentVersion is the version that a name is bound to. Its Version is zero if the name is not pinned.
+type currentVersion struct {
+	Version
+	Freshness
+	source *Source
+}
+
+// readCurrent uses the last known state if the group has no quorum.
+func (cl *Client) readCurrent(ctx context.Context, name share.Name) (currentVersion, error) {
+	fresh, cancel := context.WithTimeout(ctx, freshMax)
+	defer cancel()
+	b, source, f, err := cl.resolveWithSource(fresh, string(name), ReadOptions{})
+	if Unavailable(err) && ctx.Err() == nil {
+		// A name that the last known state lacks may have been pinned since, so the group then stays unavailable.
+		if known, knownSource, age, missing := cl.resolveWithSource(ctx, string(name), ReadOptions{Stale: true}); missing == nil {
+			b, source, f, err = known, knownSource, age, nil
+		}
+	}
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		err = ErrNoQuorum
+	}
+	if err != nil {
+		return currentVersion{}, err
+	}
+	return currentVersion{Version{Binding: b, Original: source.OriginalOf(share.Name(b.Name)).String(), IsCurrent: true}, f, source}, nil
+}
+
+// Versions asks the members which versions of a name they have. It needs no quorum. It also finds the versions of a name that
+// was just unpinned. Error: ErrNotFound if there are none.
+func (cl *Client) Versions(ctx context.Context, name share.Name) (Versions, error) {
+	now, err := cl.readCurrent(ctx, name)
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		return Versions{}, err
+	}
+	poll := cl.newVersionPoll(name, now)
+	poll.askMembers(ctx, wire.PollWait)
+	versions := poll.listVersions()
+	if len(versions.List) == 0 {
+		return versions, err
+	}
+	return versions, nil
+}
+
+// findNewestComplete returns the version that a reader of the name gets.
+func (cl *Client) findNewestComplete(ctx context.Context, now currentVersion) Version {
+	if !cl.mayNeedEarlier(now) {
+		return now.Version
+	}
+	poll := cl.newVersionPoll(share.Name(now.Name), now)
+	poll.endsAtCurrent = true
+	poll.askMembers(ctx, versionsWait)
+	if poll.foundCurrent {
+		return now.Version
+	}
+	for _, v := range poll.listVersions().List {
+		if v.Index < now.Version.Index && !v.IsCurrent {
+			return v
+		}
+	}
+	return now.Version
+}
+
+// mayNeedEarlier is false if this peer has the current version, or can't get an earlier one.
+func (cl *Client) mayNeedEarlier(now currentVersion) bool {
+	isShared, _ := cl.c.sharesInPlace(now.ID)
+	isStored := cl.c.copies != nil && cl.c.copies.HoldingOf(now.ID).Verified > 0
+	if isShared || isStored {
+		return false
+	}
+	if cl.groupFollower() != nil {
+		isFromCache := now.Stale && now.source == nil
+		return !isFromCache
+	}
+	history := cl.History(now.Name)
+	isBehind := len(history) == 0 || history[0].Index < now.Version.Index
+	return isBehind || len(history) > 1
+}
+
+// versionPoll asks all members about one name.
+type versionPoll struct {
+	cl            *Client
+	now           currentVersion
+	lookup        string
+	history       []Binding // as far as this peer knows it; members before 0.3.0 answer only about these
+	endsAtCurrent bool      // stop asking when a device has the current version
+
+	mu           sync.Mutex // guards the fields below
+	found        map[versionKey]*Version
+	foundCurrent bool
+	result       Versions
+}
+
+// versionKey has the ID too, because log indices may repeat after a recovery.
+type versionKey struct {
+	id    content.ID
+	index uint64
+}
+
+func (cl *Client) newVersionPoll(name share.Name, now currentVersion) *versionPoll {
+	p := &versionPoll{cl: cl, now: now, lookup: name.Lookup(), found: map[versionKey]*Version{}}
+	if now.IsCurrent {
+		p.history = []Binding{now.Binding}
+		p.found[versionKey{now.ID, now.Version.Index}] = new(now.Version)
+	}
+	for _, b := range cl.History(string(name)) {
+		if !b.ID.IsZero() && b.Index != now.Version.Index {
+			p.history = append(p.history, b)
+		}
+	}
+	return p
+}
+
+func (p *versionPoll) askMembers(ctx context.Context, wait time.Duration) {
+	ctx, stop := context.WithTimeout(ctx, wait)
+	defer stop()
+	request := wire.Request{Op: wire.OpHolding, Lookup: p.lookup}
+	for _, b := range p.history {
+		request.IDs = append(request.IDs, b.ID)
+	}
+	members, opening := p.cl.listAllMembers()
+	var pinner sync.WaitGroup
+	if p.endsAtCurrent {
+		pinner.Go(func() { p.askPinner(ctx, stop) })
+	}
+	forEachConcurrently(members, wire.PollsMax, func(to peer.AddrInfo) {
+		a, err := p.cl.askMember(ctx, to, opening, request)
+		isValid := err == nil && a.Err() == nil && len(a.Holding) == len(request.IDs)
+		if foundCurrent := p.addAnswer(Peer(to.ID.String()), a, isValid); foundCurrent && p.endsAtCurrent {
+			stop()
+		}
+	})
+	pinner.Wait()
+}
+
+// pinnerAfter is how long the members may answer before the device that has pinned the current version is asked too.
+const pinnerAfter = 200 * time.Millisecond
+
+// askPinner counts the files from which the current version was pinned as a copy, if their device proves a part of them.
+func (p *versionPoll) askPinner(ctx context.Context, stop func()) {
+	if p.now.source == nil || chans.Await(ctx, time.After(pinnerAfter)) != nil {
+		return
+	}
+	pinner, err := record.KnownMember{Peer: p.now.source.Peer, Addrs: p.now.source.Addrs}.Info()
+	if err != nil || pinner.ID == p.cl.c.node.ID() {
+		return
+	}
+	if copies := p.cl.c.copies; copies != nil {
+		err = copies.Store.Challenge(ctx, p.now.ID, share.Kind(p.now.Kind.String()), pinner)
+	} else { // without a store, this peer can't check proofs
+		err = p.cl.c.node.Connect(ctx, pinner)
+	}
+	if err != nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.foundCurrent = true
+	stop()
+}
+
+// listAllMembers is listMembersToAsk, and adds the members that have joined since group.json was written.
+func (cl *Client) listAllMembers() ([]peer.AddrInfo, wire.Opening) {
+	list, opening := cl.listMembersToAsk()
+	var members []pinset.Member
+	cl.viewOwnState(func(s *pinset.State) { members = s.Members() })
+	for _, m := range members {
+		info, err := record.KnownMember{Peer: m.Peer, Addrs: m.Addrs}.Info()
+		if err == nil && !slices.ContainsFunc(list, func(known peer.AddrInfo) bool { return known.ID == info.ID }) {
+			list = append(list, info)
+		}
+	}
+	return list, opening
+}
+
+func (p *versionPoll) addAnswer(member Peer, a wire.Answer, isValid bool) (foundCurrent bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !isValid {
+		p.result.Silent = append(p.result.Silent, member)
+		return false
+	}
+	if !a.KeepsVersions {
+		p.result.Outdated = append(p.result.Outdated, member)
+	}
+	for _, v := range a.Versions[:min(len(a.Versions), wire.PageMax)] {
+		if name, err := share.ParseName(v.Name); err == nil && name.Lookup() == p.lookup {
+			p.addCopy(v, member)
+		}
+	}
+	for i, x := range a.Holding {
+		b := p.history[i]
+		isCurrent := b == p.now.Binding
+		if x.Verified > 0 && (isCurrent || !a.KeepsVersions) {
+			p.addCopy(Version{Binding: b, Original: x.LastSource.OriginalOf(share.Name(b.Name)).String()}, member)
+		}
+		p.foundCurrent = p.foundCurrent || isCurrent && x.Verified > 0
+	}
+	return p.foundCurrent
+}
+
+// addCopy records that a member has a version. The caller holds p.mu.
+func (p *versionPoll) addCopy(v Version, member Peer) {
+	key := versionKey{v.ID, v.Index}
+	if p.found[key] == nil {
+		p.found[key] = &Version{Binding: v.Binding, IsRemoved: v.IsRemoved || !p.now.IsCurrent}
+	}
+	known := p.found[key]
+	known.Original = cmp.Or(known.Original, v.Original)
+	if !slices.Contains(known.Copies, member) {
+		known.Copies = append(known.Copies, member)
+	}
+}
+
+// listVersions must be called after askMembers. A content that was pinned again unchanged counts once, with its first date.
+func (p *versionPoll) listVersions() Versions {
+	result := p.result
+	result.Freshness = p.now.Freshness
+	newestFirst := func(a, b *Version) int { return cmp.Or(cmp.Compare(b.Index, a.Index), cmp.Compare(b.At, a.At)) }
+	for _, v := range slices.SortedFunc(maps.Values(p.found), newestFirst) {
+		slices.Sort(v.Copies)
+		if n := len(result.List); n > 0 && isRepeatedBy(*v, result.List[n-1]) {
+			result.List[n-1].At = v.At
+			continue
+		}
+		result.List = append(result.List, *v)
+	}
+	slices.Sort(result.Silent)
+	slices.Sort(result.Outdated)
+	return result
+}
+
+func isRepeatedBy(v, newer Version) bool {
+	isSame := v.ID == newer.ID && v.Original == newer.Original && v.By == newer.By
+	return isSame && !v.IsCurrent
+}
+
+// PlaceBeside changes o.Source, so that the members that store the previous version of a name also get the new one. They
+// then download and store only what it adds. Members before 0.3.0 would compute another plan, so PlaceBeside does nothing unless
+// all members have shown that they are newer, now or for the previous version.
+func (cl *Client) PlaceBeside(ctx context.Context, o *PinOptions, previous Pin) {
+	members, _ := cl.listAllMembers()
+	if o.Source == nil || len(previous.Holders) >= len(members) {
+		return
+	}
+	poll := cl.newVersionPoll(o.Name, currentVersion{})
+	poll.askMembers(ctx, wire.PollWait)
+	key, wasPlacedBeside := previous.Source.PlacementKey()
+	if !wasPlacedBeside {
+		key = previous.ID
+	}
+	areAllNew := len(poll.result.Outdated) == 0 && (wasPlacedBeside || len(poll.result.Silent) == 0)
+	if areAllNew {
+		o.Source = o.Source.WithPlacementKey(key)
+	}
+}

@@ -1,0 +1,97 @@
+package replica
+
+import (
+	"time"
+
+	"github.com/p2pshare/p2pshare/coord/internal/pinset"
+)
+
+// Besides the newest version of a name, a member keeps the last one of each of daysKept days and of weeksKept weeks. Only days and
+// weeks with a complete version count. So no version goes because time passes, a clock jumps, or a nightly job has stopped.
+const (
+	daysKept  = 7
+	weeksKept = 5
+)
+
+// fate is what happens to an earlier version of a name. A greater value keeps it longer.
+type fate int
+
+const (
+	ended        fate = iota // it goes like any unpinned content
+	kept                     // it stays while there is room
+	lastComplete             // it stays even without room, until the current version is safe
+)
+
+// storedVersion is a version of which this member has a replica.
+type storedVersion struct {
+	pinset.Binding
+	isSolid bool // the replica is intact, and does not consist of the user's own files
+}
+
+// nameStatus is what the group's state says about a name.
+type nameStatus struct {
+	current pinset.Binding // zero if the name is not pinned
+	isSafe  bool           // the current version has enough replicas to stand in for the earlier ones
+	removal uint64         // log index at which the name was last unpinned; 0: never
+}
+
+// judgeVersions returns the fate of each earlier version of a name. They must be sorted newest first. Days are those of zone.
+// Each device's versions are thinned by its own, so that one person's nightly job does not push out another person's folder.
+func judgeVersions(name nameStatus, earlier []storedVersion, zone *time.Location) []fate {
+	fates := make([]fate, len(earlier))
+	if name.current.ID.IsZero() {
+		return fates
+	}
+	calendars := map[pinset.Peer]*calendar{}
+	calendarOf := func(device pinset.Peer) *calendar {
+		if calendars[device] == nil {
+			calendars[device] = &calendar{zone: zone, days: map[period]bool{}, weeks: map[period]bool{}}
+		}
+		return calendars[device]
+	}
+	hasNewer := name.isSafe
+	if hasNewer {
+		calendarOf(name.current.By).enter(name.current.At)
+	}
+	for i, v := range earlier {
+		c := calendarOf(v.By)
+		switch {
+		case v.isSolid && !hasNewer:
+			fates[i], hasNewer = lastComplete, true
+		case v.Index > name.removal && c.hasPlaceFor(v.At):
+			fates[i] = kept
+		}
+		if v.isSolid {
+			c.enter(v.At)
+		}
+	}
+	return fates
+}
+
+// calendar has the days and weeks in which a newer version was pinned.
+type calendar struct {
+	zone        *time.Location
+	days, weeks map[period]bool
+}
+
+// period is a day or a week of a year.
+type period struct{ year, number int }
+
+func (c *calendar) findPeriods(unixMilli int64) (day, week period) {
+	at := time.UnixMilli(unixMilli).In(c.zone)
+	day = period{at.Year(), at.YearDay()}
+	week.year, week.number = at.ISOWeek()
+	return day, week
+}
+
+func (c *calendar) hasPlaceFor(unixMilli int64) bool {
+	day, week := c.findPeriods(unixMilli)
+	isLastOfDay := !c.days[day] && len(c.days) <= daysKept
+	isLastOfWeek := !c.weeks[week] && len(c.weeks) <= weeksKept
+	return isLastOfDay || isLastOfWeek
+}
+
+func (c *calendar) enter(unixMilli int64) {
+	day, week := c.findPeriods(unixMilli)
+	c.days[day], c.weeks[week] = true, true
+}

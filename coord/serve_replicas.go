@@ -1,0 +1,113 @@
+package coord
+
+import (
+	"context"
+
+	"github.com/p2pshare/p2pshare/coord/internal/answer"
+	"github.com/p2pshare/p2pshare/coord/internal/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
+	"github.com/p2pshare/p2pshare/coord/internal/replica"
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// This file answers the requests about this member's own replicas.
+
+func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
+	if len(r.IDs) > wire.PageMax {
+		return a, wire.Errorf(wire.WordInvalid, "at most %d IDs in one request", wire.PageMax)
+	}
+	applied := n.FSM.View(func(s *pinset.State) { err = g.checkMayRead(s, origin) })
+	if err != nil {
+		return a, err
+	}
+	a.Holding = make([]Holding, len(r.IDs))
+	a.KeepsVersions = r.Lookup != ""
+	if g.c.copies == nil {
+		return a, nil
+	}
+	q := replicaQuery{Request: r, c: g.c, replicator: g.replicator.Load(), usage: g.c.copies.Store.Usage(), isBehind: applied < r.After}
+	q.state, q.plan = n.Plan()
+	if q.usage.Free >= 0 {
+		q.usage.Free += g.c.copies.Reclaimable()
+	}
+	for i, id := range r.IDs {
+		a.Holding[i] = q.describeHolding(id)
+	}
+	if q.replicator != nil && r.Lookup != "" {
+		a.Versions = q.replicator.ListVersions(q.state, r.Lookup)
+	}
+	return a, nil
+}
+
+type replicaQuery struct {
+	wire.Request
+	c          *Coord
+	replicator *replica.Replicator // nil until the store is read
+	state      *pinset.State
+	plan       *pinset.Plan
+	usage      share.Usage
+	isBehind   bool // this member has not applied the newest pin that the caller knows
+}
+
+func (q replicaQuery) describeHolding(id content.ID) Holding {
+	x := q.c.copies.HoldingOf(id)
+	if x == (Holding{}) {
+		isShared, isKnown := q.c.sharesInPlace(id)
+		x.Nothing = isKnown && !isShared
+	}
+	if q.replicator == nil {
+		return x
+	}
+	pin, pinned := q.state.Pin(id)
+	x.Volunteers = !pinned && q.isBehind || q.replicator.Volunteers(q.plan, id)
+	if x.Verified == 0 {
+		x.Problem = q.replicator.Problem(id)
+		if q.usage.NotMounted != nil {
+			x.Problem = report.ProblemDisk
+		}
+		q.replicator.AddDiskState(&x, q.state, pin, q.usage.Free)
+		return x
+	}
+	x.AwaitsAttrs = pin.Kind == KindDir && (q.isBehind || q.replicator.AwaitsAttrs(pin))
+	if q.After == 0 { // the caller knows no pin
+		x.LastSource = q.replicator.LastSource(id)
+	}
+	return x
+}
+
+// sharingStore is a Store that also knows the user's own files, which are shared in place.
+type sharingStore interface {
+	Shares(content.ID) (bool, error)
+}
+
+// sharesInPlace reports whether this peer shares a content from the user's own files.
+func (c *Coord) sharesInPlace(id content.ID) (isShared, isKnown bool) {
+	store, knows := c.config.Store.(sharingStore)
+	if !knows {
+		return false, false
+	}
+	isShared, err := store.Shares(id)
+	return isShared, err == nil
+}
+
+// discardReplicas deletes this member's replicas of content that was unpinned.
+func (g server) discardReplicas(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
+	if len(r.IDs) > wire.PageMax {
+		return a, wire.Errorf(wire.WordInvalid, "at most %d IDs in one request", wire.PageMax)
+	}
+	var isAdmin bool
+	n.FSM.View(func(s *pinset.State) {
+		err = answer.CheckAllowed(s, origin.peer, r)
+		isAdmin = s.Roles(origin.peer).Has(RoleAdmin)
+	})
+	if err == nil {
+		err = n.AwaitIndex(ctx, r.After)
+	}
+	if c := g.replicator.Load(); err == nil && c != nil {
+		c.Discard(r.IDs, isAdmin)
+	}
+	return a, err
+}
