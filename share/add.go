@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -70,8 +71,8 @@ type AddOutcome struct {
 // share replaces an earlier share of path. Files that have not changed since then are not read again. If
 // nothing has changed, Add only signs a new manifest, or keeps the old one if that is still valid.
 //
-// A directory leaves out the files and directories in it that are restricted to fewer people, and reports them as problems.
-// For the same reason, a path that is added with a restriction is taken out of the user's wider shares that contain it.
+// A directory leaves out the files and directories in it that are restricted to fewer people or end sooner, and reports them as
+// problems. For the same reason, a path that is added with a restriction is taken out of the user's wider shares that contain it.
 //
 // Peers on the local network can find the share at once, and other peers after Announce.
 //
@@ -161,7 +162,16 @@ func (l *Library) FindRestriction(path string, inherited bool) (scope Scope, fou
 	if err != nil || known == nil { // Add fails as well if the catalog can't be read
 		return Scope{}, false
 	}
-	return *known, !known.Public()
+	return known.WithoutBounds(), !known.Public()
+}
+
+// WithholdsEntry reports whether s is a downloaded or pinned directory with an entry that the user shares with fewer people, or
+// for a shorter time. Such a directory must not be passed on as a whole.
+//
+// It is for p2pshare itself, and may change.
+func (l *Library) WithholdsEntry(s Share) bool {
+	r, _, err := l.catalog.ByPath(s.Path)
+	return err == nil && access.HasFixedListing(r) && l.access.HasRestrictedShare(r)
 }
 
 // FindNameHolder returns the user's share of another path that would lose its name if Add shared the absolute path with these

@@ -143,8 +143,12 @@ func (l *Library) Remove(ctx context.Context, what string) (_ []report.Share, er
 }
 
 func (l *Library) removeShare(r catalog.Record, why report.State) (done bool, err error) {
+	recorded := r
+	if why == report.StateExpired {
+		r.Term = Term{} // so that the publisher finds the keys that it has announced
+	}
 	done, err = l.publisher.Retire(r, func() error {
-		if err := l.access.KeepRestriction(r); err != nil {
+		if err := l.access.KeepRestriction(recorded); err != nil {
 			return err // keep the share: its restriction was not stored, so a watched directory could publish its files to everybody
 		}
 		return l.remove(r.Key)

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"os"
+	"slices"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -122,4 +125,12 @@ func (l *Library) FindUnaddedFile(ctx context.Context, path string) (string, err
 		}
 		return l.adder.FindNewFile(ctx, r, how)
 	})
+}
+
+// storesPin reports whether p is a member of a group that has pinned a content. This peer may be a member too, or follow the group.
+func (l *Library) storesPin(p peer.ID, id content.ID) bool {
+	if l.cfg.IsPinnedWith != nil && l.cfg.IsPinnedWith(p, id) {
+		return true
+	}
+	return l.cfg.PinSources != nil && slices.ContainsFunc(l.cfg.PinSources(id), func(member peer.AddrInfo) bool { return member.ID == p })
 }

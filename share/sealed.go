@@ -3,7 +3,10 @@ package share
 import (
 	"context"
 	"io"
+	"os"
+	"slices"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/internal/reader"
 	"github.com/p2pshare/p2pshare/share/internal/sealing"
@@ -37,6 +40,28 @@ func SealPath(ctx context.Context, l *Library, path string, w io.Writer, progres
 // It is for p2pshare itself, and may change.
 func SealPathHidden(ctx context.Context, l *Library, path string, includeHidden bool, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
 	return l.sealSelection(ctx, path, sealing.Selection{Hidden: includeHidden}, w, progress)
+}
+
+// CheckSealReaders returns ErrRefused if SealPathHidden would seal an entry of the directory at path that is restricted, and not
+// for all of these readers. This peer may read everything.
+//
+// It is for p2pshare itself, and may change.
+func (l *Library) CheckSealReaders(ctx context.Context, path string, includeHidden bool, readers []peer.ID) error {
+	return callIfOpen(l, func() error { return l.checkSealReaders(ctx, path, includeHidden, readers) })
+}
+
+func (l *Library) checkSealReaders(ctx context.Context, path string, includeHidden bool, readers []peer.ID) error {
+	others := slices.DeleteFunc(slices.Clone(readers), func(p peer.ID) bool { return p == l.node.ID() })
+	info, err := os.Stat(path)
+	if err != nil || !info.IsDir() || len(others) == 0 {
+		return err
+	}
+	old, _, err := l.catalog.ByPath(path)
+	if err != nil {
+		return err
+	}
+	how, _ := add.OptionsOf(old)
+	return l.adder.CheckSealable(ctx, path, add.Options{Hidden: includeHidden || how.Hidden, Exclude: how.Exclude, Scope: Scope{}.LimitTo(others...)})
 }
 
 // sealSelection completes chosen with the options with which path is shared, and seals path.

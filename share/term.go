@@ -140,7 +140,6 @@ func (l *Library) expire(r catalog.Record) error {
 	if err != nil || wasAddedAgain || l.offers.Needs(r.Path) {
 		return err
 	}
-	now.Term = Term{} // so that the publisher finds the keys that it has announced
 	_, err = l.removeShare(now, report.StateExpired)
 	return err
 }

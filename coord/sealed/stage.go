@@ -82,7 +82,8 @@ func (v version) hasCurrentHead(plain seal.Head, readers []peer.ID) bool {
 // plain bytes, it only writes the file "keys" again for the new readers, and the members copy nothing again. But if
 // a reader was removed, it encrypts everything with a new key.
 //
-// Errors: ErrNoOwner, ErrBusy, ErrOtherVersion, ErrUnknownReaders, share.ErrModified and share.ErrNotShareable.
+// Errors: ErrNoOwner, ErrBusy, ErrOtherVersion, ErrUnknownReaders, share.ErrModified and share.ErrNotShareable; and
+// share.ErrRefused if a directory has an entry that a reader must not get.
 func (x *Index) Stage(ctx context.Context, o StageOptions) (s Staged, err error) {
 	owner, err := x.Owner()
 	if err != nil {
@@ -157,6 +158,9 @@ func (x *Index) prepareSealedVersion(ctx context.Context, o StageOptions, owner 
 		return fmt.Errorf("%w: %w", ErrUnknownReaders, unopened)
 	case left.known:
 		readers = x.readersWithSelf(left.head.Readers)
+	}
+	if err := x.cfg.Library.CheckSealReaders(ctx, o.Path, o.Hidden, readers); err != nil {
+		return err
 	}
 	for _, p := range pinned.head.Readers {
 		if !slices.Contains(readers, p) {

@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/seal"
 )
 
@@ -159,11 +160,15 @@ func explainSealedConflict(err error, path string) error {
 
 func explainSealingError(err error, path string) error {
 	name := share.Escape(filepath.Base(path))
+	key, _ := report.KeyOf(err)
 	switch {
 	case errors.Is(err, sealed.ErrBusy):
 		return fault.Errorf(fault.Refused, "%s is being sealed already", name).WithKey("error.running", nil).WithHint("p2pshare pins shows the progress")
 	case errors.Is(err, sealed.ErrOtherVersion):
 		return fault.Errorf(fault.Refused, "%s: %s", name, err.Error()).WithHint("--replace deletes these copies; to keep both versions, rename this one").OfKind(kindPinConflict)
+	case key == "entry.restricted":
+		return fault.Errorf(fault.Refused, "%s: %s, but the readers of a sealed pin can open all of it", name, err.Error()).
+			WithHint("move that out of the folder, or use --reader none")
 	case errors.Is(err, sealed.ErrUnknownReaders):
 		return fault.Errorf(fault.Refused, "%s", fault.OneLine(err.Error())).WithHint("name all readers with --reader DEVICE, or use --reader none")
 	}

@@ -153,10 +153,14 @@ func (l *servedLink) awaitEnd(ctx context.Context) {
 	}
 }
 
-// isUnshared reports whether the link's share was removed. It stays true even if the user shares the file again.
+// isUnshared reports whether the link's share was removed, or is a download in which the user has restricted an entry. It stays
+// true even if the user shares the file again.
 func (l *servedLink) isUnshared() bool {
 	if l.ofShare && !l.unshared.Load() {
-		if _, err := l.contents.Library.Lookup(cmp.Or(l.path, l.items[0].ID.String())); errors.Is(err, share.ErrNotShared) {
+		library := l.contents.Library
+		shares, err := library.Lookup(cmp.Or(l.path, l.items[0].ID.String()))
+		isWithheld := l.items[0].Kind == share.KindDir && slices.ContainsFunc(shares, library.WithholdsEntry)
+		if isWithheld || errors.Is(err, share.ErrNotShared) {
 			l.unshared.Store(true)
 		}
 	}

@@ -32,7 +32,7 @@ type promise struct {
 	edits    []content // later versions of the files of an offer
 
 	terms *terms
-	// limits has the terms of the files in a folder that were promised to fewer people than the folder is.
+	// limits has the terms of the files in a folder that were promised to fewer people, or with an end.
 	limits map[content]*terms
 
 	endsWithCommand bool // until a daemon runs, or a screen says that it is shared again
@@ -56,6 +56,9 @@ type terms struct {
 const expiryMargin = 2 * time.Second
 
 func (t *terms) isRestricted() bool { return t.people != nil || t.lanOnly }
+
+// limitsFolders reports whether the terms of a file also apply in the folders around it.
+func (t *terms) limitsFolders() bool { return t.isRestricted() || !t.until.IsZero() }
 
 func (t *terms) clone() *terms {
 	c := *t
@@ -110,6 +113,8 @@ func (p *promise) judge(asker *device, c content, at time.Time) FaultKind {
 	case limit != nil && !limit.includes(asker):
 		return leakThroughFolder
 	case limit != nil && limit.lanOnly && !limit.reaches(asker.place):
+		return leakThroughFolder
+	case limit != nil && limit.hasExpired(at):
 		return leakThroughFolder
 	}
 	return noFault

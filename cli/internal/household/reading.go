@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -86,19 +87,24 @@ func (k *checker) applyRestrictions(p *promise) {
 		switch {
 		case isRestricted && earlier.root != p.path && isWithin(earlier.root, p.path):
 			p.limits[c] = earlier.terms
-		case p.terms.isRestricted():
+		case p.terms.limitsFolders():
 			restricted[name] = restriction{p.path, p.terms}
 		default:
 			delete(restricted, name)
 		}
 	}
-	for _, folder := range k.listShares(p.holder) {
-		if !isWithin(p.path, folder.path) || !p.terms.isRestricted() {
-			continue
-		}
-		folder.isDisturbed = true // it gets another ID
+	isAround := func(folder *promise) bool {
+		return folder.holder == p.holder && folder.kind != offer && folder.path != p.path && isWithin(p.path, folder.path)
+	}
+	for _, folder := range k.listPromises(isAround) {
 		for _, c := range p.files {
-			folder.limits[c] = p.terms
+			switch {
+			case p.terms.limitsFolders():
+				folder.isDisturbed = true // it gets another ID, or is no longer passed on
+				folder.limits[c] = p.terms
+			case folder.kind == copyOfShare && p.limits[c] == nil:
+				delete(folder.limits, c)
+			}
 		}
 	}
 }
@@ -108,7 +114,8 @@ func (k *checker) readTerms(c *command, a added) *terms {
 		needsKey: strings.Contains(a.audience, "closed network"), lanOnly: strings.Contains(a.audience, "local network")}
 	if strings.Contains(a.audience, " only") {
 		t.people = slices.DeleteFunc(slices.Clone(k.devices), func(d *device) bool {
-			return d.id == "" || !strings.Contains(a.audience, d.id[:12]) && !strings.Contains(a.audience, d.name)
+			isNamed := regexp.MustCompile(`\b` + d.name + `\b`).MatchString(a.audience) // a random ID may contain the letters
+			return d.id == "" || !strings.Contains(a.audience, d.id[:12]) && !isNamed
 		})
 	}
 	if span, err := time.ParseDuration(c.flagValue("--expire")); err == nil {

@@ -238,3 +238,15 @@ func TestDangerousChangesOfAGroupNeedForce(t *testing.T) {
 		w.expect(ann, exitNoQuorum, "group grant "+bob.id+" admin")
 	})
 }
+
+func TestSealedPinGivesNoRestrictedFileToAReader(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob, eve := w.addOffice()
+		w.saveFile(ann, "papers/menu.txt", "soup")
+		w.saveFile(ann, "papers/letter.txt", "dear bob")
+		w.expect(ann, exitDone, "add papers/letter.txt --to "+bob.id)
+		const pin = "pin papers --sealed --recovery-file words --reader "
+		w.expect(ann, exitRefused, pin+eve.id, "letter.txt in it is shared with .* only")
+		w.expect(ann, exitDone, pin+bob.id)
+	})
+}

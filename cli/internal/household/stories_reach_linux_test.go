@@ -46,3 +46,16 @@ func TestSentDownloadHasTheFilesThatItsUserHasAdded(t *testing.T) {
 		w.expect(cat, exitDone, "get "+code, "2 files")
 	})
 }
+
+func TestDownloadedFolderGivesNoFileThatIsRestrictedLater(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob, eve := w.addServer("ann"), w.addServer("bob"), w.addServer("eve")
+		w.saveFile(ann, "papers/menu.txt", "soup")
+		w.saveFile(ann, "papers/letter.txt", "dear ann")
+		w.expect(ann, exitDone, "add papers")
+		w.expect(bob, exitDone, "get papers")
+		w.expect(ann, exitDone, "rm papers")
+		w.expect(bob, exitDone, "add papers/letter.txt --to "+ann.id, "other devices may still share it")
+		w.expect(eve, exitNotFound, "get papers")
+	})
+}

@@ -15,6 +15,7 @@
 //   - The shares of a closed network are held back in any other: EnterNetwork.
 //   - A restriction outlives its share. The catalog remembers it by path and by content, until the
 //     owner adds the file again: Rules.KeepRestriction.
+//   - A download or a pin withholds the entries that the user has restricted: Rules.DropWithheld in inner.go.
 //   - A share can be paused, can expire, and can end with the command that has added it: Situation.Judge.
 //   - A peer behind a port proxy is not on the local network. In a closed network, an outsider gets only the shares
 //     for itself: Asker.Allows.
@@ -72,7 +73,9 @@ type Config struct {
 	IsTemporary bool
 	// IsMember, which may be nil, reports whether a peer is in a group with this one.
 	IsMember func(peer.ID) bool
-	Log      *slog.Logger
+	// StoresPin, which may be nil, reports whether a peer is a member of a known group that has pinned a content.
+	StoresPin func(peer.ID, content.ID) bool
+	Log       *slog.Logger
 }
 
 // Rules decide who may download content from this peer. The content can belong to a share, to a download that
@@ -100,17 +103,20 @@ func (ru *Rules) MayDownload(to Asker) func(catalog.Record) bool {
 
 // MayReadReplica reports whether an asker may download a file that this peer stores for a group. Knowing its ID is enough,
 // except for an outsider. Outside the closed network in which the file was stored, the asker must be in a group with this peer.
+// The same goes for a file in a pinned directory that the user has restricted.
 func (ru *Rules) MayReadReplica(id content.ID, from Asker) bool {
-	return !from.IsOutsider && (!ru.Catalog.IsHeldBack(id) || isTrue(from.isMember))
+	isForMembers := ru.Catalog.IsHeldBack(id) || ru.isRestrictedInPin(id)
+	return !from.IsOutsider && (!isForMembers || isTrue(from.isMember))
 }
 
 // ScopeFor returns the scope that is reported to an asker for the content with this ID: the least restrictive
 // scope of the shares and running downloads that the asker may know of, or nil.
 func (ru *Rules) ScopeFor(id content.ID, from Asker) (*report.Scope, error) {
-	_, shares, err := ru.Catalog.Files(id)
+	files, shares, err := ru.Catalog.Files(id)
 	if err != nil {
 		return nil, err
 	}
+	shares = ru.DropWithheld(catalog.Holders{Files: files, Shares: shares}, from).Shares
 	if scope := combineScopes(slices.DeleteFunc(shares, not(from.Allows)), from.ScopeToTell); scope != nil {
 		return scope, nil
 	}

@@ -147,12 +147,15 @@ func (ru *Rules) RememberRead(id content.ID, told report.Scope) {
 }
 
 // KeepRestriction stores the restriction of a share that is about to be removed, so that it still applies to the same
-// files in other shares.
+// files in other shares. The end of the user's own share is a restriction too.
 func (ru *Rules) KeepRestriction(r catalog.Record) error {
 	isForOffer := r.Own && ru.IsPrivate(r.Scope)
 	r.Scope = ru.PresentScope(r.Share)
 	isClosed := ru.Node.InClosedNetwork() && !r.WasOpen && r.Scope.To == ""
-	if r.IsForPin() || isForOffer || r.Scope.Public() && !isClosed {
+	if r.Own {
+		r.Scope.Bounds.Until = r.Term.Until
+	}
+	if r.IsForPin() || isForOffer || r.Scope.IsUnlimited() && !isClosed {
 		return nil
 	}
 	ids := []content.ID{r.ID}
@@ -164,7 +167,7 @@ func (ru *Rules) KeepRestriction(r catalog.Record) error {
 	if err == nil && isClosed {
 		err = ru.Catalog.KeepInNetwork(ids)
 	}
-	if err != nil || r.Scope.Public() {
+	if err != nil || r.Scope.IsUnlimited() {
 		return err
 	}
 	if !ru.IsPrivate(r.Scope) { // other directories may well have some of its files, such as a licence

@@ -63,10 +63,10 @@ func (ad *Adder) retryWithShare(path string, work func(catalog.Record) error) er
 	}
 }
 
-// takeOutOfWiderDirs takes the restricted share s out of the user's directories that give it to more people.
+// takeOutOfWiderDirs takes the restricted share s out of the user's directories that give it to more people, or for longer.
 func (a *addJob) takeOutOfWiderDirs(ctx context.Context, s report.Share) {
 	ad := a.adder
-	if s.Scope.Public() || s.Scope.ByID || ad.Access.IsPrivate(s.Scope) {
+	if !isForFewerOrEnds(*s.ScopeOfCopies()) || s.Scope.ByID || ad.Access.IsPrivate(s.Scope) {
 		return
 	}
 	ad.takingOut.Lock()
@@ -74,7 +74,7 @@ func (a *addJob) takeOutOfWiderDirs(ctx context.Context, s report.Share) {
 	for dir := range parentDirs(s.Path) {
 		err := ad.retryWithShare(dir, func(r catalog.Record) error {
 			isUsersDir := r.Own && !r.IsForPin() && r.HeldBack == s.HeldBack
-			if !isUsersDir || !ad.audienceOfDir(r.Scope).Wider(s.Scope) || !ad.hasPath(r.Key, s.Path) {
+			if !isUsersDir || !ad.Access.Widens(r.Share, *s.ScopeOfCopies()) || !ad.hasPath(r.Key, s.Path) {
 				return nil
 			}
 			err := ad.publishWithout(ctx, r, s)

@@ -51,6 +51,9 @@ func (ad *Adder) Refresh(ctx context.Context, path string, unlist bool) (s repor
 	}
 	o, known := OptionsOf(r)
 	if !known {
+		if err := ad.checkNothingWithheld(r); err != nil {
+			return r.Share, false, err
+		}
 		whole, err := ad.Files.IsUnchanged(ctx, r)
 		if err == nil && !whole {
 			err = fmt.Errorf("%s: a file in it was changed or deleted: %w", names.Escape(r.Path), report.ErrModified)
@@ -67,6 +70,15 @@ func (ad *Adder) Refresh(ctx context.Context, path string, unlist bool) (s repor
 	return s, s.ID != r.ID, ad.Publisher.AnnounceLater(path)
 }
 
+// checkNothingWithheld returns an error that matches ErrRefused if the user has restricted a file in the download r.
+func (ad *Adder) checkNothingWithheld(r catalog.Record) error {
+	path, err := ad.Access.FindWithheldFile(r)
+	if err != nil || path == "" {
+		return err
+	}
+	return widerError(fmt.Sprintf("%s is for fewer people or a shorter time than its folder; add the folder first, which leaves it out", names.Escape(path)))
+}
+
 // Unchanged checks the share at path; see Library.Unchanged of package share.
 func (ad *Adder) Unchanged(ctx context.Context, path string) (_ bool, err error) {
 	r, ok, err := ad.Catalog.ByPath(path)
@@ -75,6 +87,9 @@ func (ad *Adder) Unchanged(ctx context.Context, path string) (_ bool, err error)
 	}
 	o, known := OptionsOf(r)
 	if !known {
+		if withheld, err := ad.Access.FindWithheldFile(r); withheld != "" || err != nil {
+			return false, err
+		}
 		return ad.Files.IsUnchanged(ctx, r)
 	}
 	a := &addJob{adder: ad, path: path, previous: r, updatedKey: r.Key, seq: r.Seq, options: o, compare: true, progress: report.NewMeter(nil, report.PhaseHashing)}
@@ -146,12 +161,13 @@ func (a *addJob) warnAndLiftRestriction(ctx context.Context, s report.Share) {
 	if a.options.MovedFrom != "" && a.lifted != nil && s.Scope.Wider(*a.lifted) {
 		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", who(*a.lifted), who(s.Scope))
 	}
-	kept := a.hadNoRelatedShares() && a.previous.Scope == s.Scope // then no other share or restriction can need a warning
+	hasSameLimits := a.previous.Scope == s.Scope && a.previous.Term.Until.Equal(s.Term.Until)
+	kept := a.hadNoRelatedShares() && hasSameLimits // then no other share or restriction can need a warning
 	if !kept && !ad.Access.IsPrivate(s.Scope) {
 		a.liftEarlierRestriction(s)
 	}
 	a.warnOptionsDropped()
-	if _, isPinned, _ := ad.Catalog.Replicas.Get(s.ID); isPinned && report.ScopeOfPins().Wider(s.Scope) && !ad.Access.IsPrivate(s.Scope) {
+	if ad.Access.Widens(report.Share{Scope: report.ScopeOfPins()}, *s.ScopeOfCopies()) && ad.isPinned(s) {
 		a.warnf("add.also_shared", "the same content is also shared with %s through %s", who(report.ScopeOfPins()), "p2pshare pin")
 	}
 	if kept {
@@ -163,13 +179,39 @@ func (a *addJob) warnAndLiftRestriction(ctx context.Context, s report.Share) {
 		ad.Log.Warn("checking for other shares with the same content failed", "path", s.Path, "err", err)
 	}
 	for _, r := range others {
+		isPartOfOther := s.Kind == names.KindFile || len(r.Path) < len(s.Path)
+		isWithheld := isPartOfOther && access.HasFixedListing(r) && ad.Access.Widens(r.Share, *s.ScopeOfCopies())
 		switch {
+		case isWithheld && r.IsForPin(): // the warning above has named the pin
+		case isWithheld:
+			a.warnf("add.in_download", "this device no longer passes it on with the download %s, but other devices may still share it", names.Escape(r.Path))
 		case s.Scope.Wider(r.Scope):
 			a.warnf("add.now_wider", "%s is shared with %s, but the same content is now also shared with %s", names.Escape(r.Path), who(r.Scope), who(s.Scope))
 		case r.Scope.Wider(s.Scope):
 			a.warnf("add.also_shared", "the same content is also shared with %s through %s", who(r.Scope), names.Escape(r.Path))
 		}
 	}
+}
+
+// isPinned reports whether a group has s or one of its files, as far as the replicas and the shares of this peer show.
+func (ad *Adder) isPinned(s report.Share) bool {
+	if _, isPinned, _ := ad.Catalog.Replicas.Get(s.ID); isPinned {
+		return true
+	}
+	for dir := range parentDirs(s.Path) {
+		r, _, _ := ad.Catalog.ByPath(dir) // only a warning depends on the errors here
+		_, isReplica, _ := ad.Catalog.Replicas.Get(r.ID)
+		if (isReplica || r.IsForPin()) && ad.hasPath(r.Key, s.Path) {
+			return true
+		}
+	}
+	r, _, _ := ad.Catalog.ByPath(s.Path)
+	for f := range ad.Catalog.FilesOfShare(r.Key) {
+		if _, isStored, _ := ad.Catalog.Replicas.GetStored(f.ID); isStored && f.Identity.Size > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func (a *addJob) warnOptionsDropped() {
@@ -188,15 +230,17 @@ func (a *addJob) warnOptionsDropped() {
 }
 
 // liftEarlierRestriction compares s with the restriction that the catalog may have recorded for the same file or
-// directory before it was shared, for example during a download. If the scope of s is wider, liftEarlierRestriction
-// warns the user and deletes the restriction, because the scope of s replaces it.
+// directory before it was shared, for example during a download. If s is wider or ends later, it deletes the restriction,
+// because s replaces it. It warns if other people can get the files.
 func (a *addJob) liftEarlierRestriction(s report.Share) {
 	ad := a.adder
 	known, err := ad.Catalog.RestrictedFile(s.Path, s.ID)
-	if err == nil && (known == nil || !s.Scope.Wider(*known)) {
+	isWider := known != nil && s.Scope.Wider(*known)
+	endsLater := known != nil && !s.Scope.ByID && access.EndsLater(s.Term.Until, *known)
+	if err == nil && !isWider && !endsLater {
 		return
 	}
-	if err == nil && a.previous.Key == 0 {
+	if isWider && a.previous.Key == 0 {
 		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", ad.Access.DescribeScope(*known), ad.Access.DescribeScope(s.Scope))
 	}
 	if err = errors.Join(err, ad.Catalog.Unrestrict(s.Path, s.ID)); err != nil { // only log it, because the path is already shared

@@ -41,7 +41,7 @@ func (ad *Adder) carryOverRestriction(path string) (*report.Scope, error) {
 		return nil, err
 	}
 	scope, err := ad.restrictionOfEntry(earlier)
-	if err != nil || scope == nil || scope.Public() {
+	if err != nil || scope == nil || !isForFewerOrEnds(*scope) {
 		return nil, err
 	}
 	return scope, ad.Catalog.Restrict(path, *scope)

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -22,7 +21,7 @@ import (
 
 // A directory may contain files and directories that are restricted to fewer people than the directory itself, for example a
 // download that another peer shares only with this peer. The directory always leaves them out, and reports them as problems.
-// The same goes for those that must stay in fewer networks, and for downloads that must end sooner.
+// The same goes for those that must stay in fewer networks, and for those that must end sooner.
 // Only adding their own path lifts their restriction. A watched single file keeps its previous version.
 
 // KeyRestricted is the key of the problem of a restricted entry.
@@ -45,9 +44,13 @@ func (a *addJob) refuseRestrictedEntry(path string, why *restrictedError) error 
 		local := strings.TrimPrefix(strings.TrimPrefix(path, a.path), string(filepath.Separator))
 		what = names.Escape(filepath.ToSlash(local)) + " in it"
 	}
+	how := " is shared with "
+	if why.who == limitedTime {
+		how = " is shared for "
+	}
 	a.progress.Exclusive(func() {
 		if a.options.Narrow && a.refused == nil {
-			a.refused = report.WithKey(widerError(what+" is shared with "+why.who), KeyRestricted, report.Values{"path": path})
+			a.refused = report.WithKey(widerError(what+how+why.who), KeyRestricted, report.Values{"path": path})
 		}
 	})
 	return why
@@ -69,16 +72,7 @@ func (a *addJob) audience() report.Scope {
 	scope := a.options.Scope
 	scope.Unlisted = scope.Unlisted || a.editedUnlisted
 	if a.isDir {
-		return a.adder.audienceOfDir(scope)
-	}
-	return scope
-}
-
-// audienceOfDir returns the people who can get a directory that this peer has published with the given scope. A directory for
-// this peer alone is shared for an offer or a link, and so goes to whoever has the code or the link.
-func (ad *Adder) audienceOfDir(scope report.Scope) report.Scope {
-	if ad.Access.IsPrivate(scope) {
-		return report.Scope{Unlisted: true}
+		return a.adder.Access.AudienceOfDir(scope)
 	}
 	return scope
 }
@@ -98,28 +92,30 @@ func (ad *Adder) restrictsOtherShares(r catalog.Record) bool {
 	return !ad.isMadeForTransfer(r) || isPrivateFile && !ad.IsOffered(r.Path)
 }
 
-// limitsOf returns the restrictions that r puts on its files in other shares. The end of the user's own share is none, because
-// it says nothing about the directory around it.
-func limitsOf(r catalog.Record) *report.Scope {
-	limits := r.ScopeOfCopies()
-	if r.Own {
-		limits.Bounds.Until = time.Time{}
-	}
-	return limits
+// isForFewerOrEnds reports whether a scope has more limits than the area that most shares have.
+func isForFewerOrEnds(scope report.Scope) bool {
+	return !scope.Public() || !scope.Bounds.Until.IsZero()
 }
 
 // exceeds reports whether the job would give content with this restriction to more people. Bounds do not count for a file, an
 // offer or a pin, with which the user chooses content or receivers one by one.
 func (a *addJob) exceeds(restriction report.Scope) bool {
 	o := a.options
-	isShared := a.isDir && !o.Scope.ByID && !a.adder.Access.IsPrivate(o.Scope)
+	isTransfer := a.isForPin || o.Scope.ByID || a.adder.Access.IsPrivate(o.Scope)
+	isShared := a.isDir && !isTransfer
 	return a.audience().Wider(restriction) || isShared && access.Exceeds(report.Bounds{Area: o.Area, Until: o.Term.Until}, restriction.Bounds)
+}
+
+// exceedsAt is exceeds for the restriction of a path. The end of an entry also counts for an offer or a pin, because the user has
+// chosen only the directory.
+func (a *addJob) exceedsAt(path string, restriction report.Scope) bool {
+	return a.exceeds(restriction) || path != a.path && access.EndsLater(a.options.Term.Until, restriction)
 }
 
 // isWidened reports whether the job would give content with this restriction to more people, although the restriction is not
 // the one that the user has lifted.
 func (a *addJob) isWidened(restriction report.Scope) bool {
-	isLifted := a.lifted != nil && !a.lifted.Wider(restriction)
+	isLifted := a.lifted != nil && !a.lifted.Wider(restriction) && !access.EndsLater(a.lifted.Bounds.Until, restriction)
 	return a.exceeds(restriction) && !isLifted
 }
 
@@ -139,15 +135,17 @@ func (a *addJob) loadRestrictions() (err error) {
 	return a.loadInnerExcludes()
 }
 
-// RestrictionOf returns the scope with which path is shared, or the restriction that has outlived its share. It returns nil if
-// there is neither.
+// RestrictionOf returns the scope and the end with which path is shared, or the restriction that has outlived its share. It
+// returns nil if there is neither.
 func (ad *Adder) RestrictionOf(path string) (*report.Scope, error) {
 	r, ok, err := ad.Catalog.ByPath(path)
 	if err != nil {
 		return nil, err
 	}
 	if ok && !ad.isMadeForTransfer(r) {
-		return new(ad.Access.PresentScope(r.Share)), nil
+		scope := ad.Access.PresentScope(r.Share)
+		scope.Bounds.Until = r.Term.Until
+		return &scope, nil
 	}
 	return ad.Catalog.RestrictedAt(path)
 }
@@ -216,7 +214,8 @@ func (a *addJob) checkUnchangedFile(path string, now disk.Identity, h *catalog.H
 	if err := a.checkRestriction(path, now, nil); err != nil {
 		return err
 	}
-	if a.audience().Wider(a.adder.Access.PresentScope(a.previous.Share)) {
+	lastsLonger := a.isDir && access.EndsLater(a.options.Term.Until, *a.previous.ScopeOfCopies())
+	if lastsLonger || a.audience().Wider(a.adder.Access.PresentScope(a.previous.Share)) {
 		return a.checkRestriction(path, now, h)
 	}
 	return nil
@@ -284,7 +283,7 @@ func (a *addJob) findContentRestriction(path string, now disk.Identity, id conte
 		if r.HeldBack != a.options.HeldBack {
 			r.Scope = ad.Access.PresentScope(r.Share)
 		}
-		r.Scope = *limitsOf(r)
+		r.Scope = *r.ScopeOfCopies()
 		if !a.exceeds(r.Scope) {
 			return nil, nil // through the share r, the same people can already download the file
 		}
@@ -321,10 +320,10 @@ func (a *addJob) findPathRestriction(path string) (*restrictedError, error) {
 	if err != nil {
 		return nil, err
 	}
-	if known == nil || !a.exceeds(*known) {
+	if known == nil || !a.exceedsAt(path, *known) {
 		return a.findDownloadRestriction(path)
 	}
-	if a.isDir && !known.Public() {
+	if a.isDir && isForFewerOrEnds(*known) {
 		a.adder.rememberLeftOut(path)
 	}
 	return &restrictedError{a.adder.describeAudience(*known)}, nil
@@ -337,7 +336,7 @@ func (ad *Adder) restrictionOfEntry(path string) (*report.Scope, error) {
 		return nil, err
 	}
 	if ok && ad.restrictsOtherShares(r) {
-		return limitsOf(r), nil
+		return r.ScopeOfCopies(), nil
 	}
 	return ad.Catalog.RestrictedAt(path)
 }
@@ -371,16 +370,22 @@ func (a *addJob) checkEntry(path string, isDir bool) error {
 	return a.refuseRestrictedEntry(path, why)
 }
 
+// limitedTime describes a restriction that only has an end.
+const limitedTime = "a limited time"
+
 // describeAudience returns the people of a scope, with the names of contacts.
 func (ad *Adder) describeAudience(scope report.Scope) string {
 	if ad.Access.IsPrivate(scope) {
 		return ad.Access.DescribeScope(scope)
 	}
 	if scope.Public() && !scope.Bounds.Until.IsZero() {
-		return "a limited time"
+		return limitedTime
 	}
 	if scope.Public() {
 		return "the local network in which it was shared"
+	}
+	if !scope.Bounds.Until.IsZero() {
+		return scope.WhoNamed(ad.NamePeer) + ", for a limited time"
 	}
 	return scope.WhoNamed(ad.NamePeer)
 }
@@ -389,9 +394,13 @@ func (ad *Adder) describeAudience(scope report.Scope) string {
 // because it is restricted. It is for a directory that is not entered into the catalog.
 func (ad *Adder) NewEntryCheck(ctx context.Context, dir string) (func(local string, isDir bool) error, error) {
 	a := &addJob{adder: ad, path: dir, isDir: true, options: Options{Scope: report.Scope{To: ad.Access.Node.ID()}}, progress: report.NewMeter(nil, report.PhaseHashing)}
-	needsHashes, err := ad.hasRestrictedContent()
+	return a.newEntryCheck(ctx)
+}
+
+func (a *addJob) newEntryCheck(ctx context.Context) (func(local string, isDir bool) error, error) {
+	needsHashes, err := a.adder.hasRestrictedContent()
 	return func(local string, isDir bool) error {
-		path := filepath.Join(dir, filepath.FromSlash(local))
+		path := filepath.Join(a.path, filepath.FromSlash(local))
 		if err := a.checkEntry(path, isDir); err != nil || isDir || !needsHashes {
 			return err
 		}

@@ -69,6 +69,9 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 	}
 	end := wire.MetaAnswer{End: true}
 	for _, r := range records {
+		if s.Access.WithholdsListing(r, from) {
+			continue
+		}
 		if r.Scope.ByID && from.Allows(r) { // with the manifest, the asker would pass the content on by its name
 			end.Kind = r.Kind
 			continue

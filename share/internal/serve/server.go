@@ -134,6 +134,7 @@ func (s *Server) Handle() {
 func (s *Server) openForPeer(ctx context.Context, id content.ID, found catalog.Holders, from access.Asker, allow func(catalog.Record) bool) (local.Content, error) {
 	var c local.Content
 	err := report.ErrNotShared
+	found = s.Access.DropWithheld(found, from)
 	if slices.ContainsFunc(found.Shares, allow) || s.Access.MayReadReplica(id, from) {
 		c, err = s.Files.OpenForPeer(ctx, id, found, allow)
 	}
