@@ -422,6 +422,7 @@ func Start(ctx context.Context, n node.Config, l share.Config, c Config) (*share
 			return nil, err
 		}
 		library.SetIndex(groups.Resolve, func() bool { return len(groups.Known()) > 0 })
+		library.SetVersionIndex(groups.ResolveVersions)
 		library.SetSearchIndex(groups.Search)
 		return groups, nil
 	})

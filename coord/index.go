@@ -46,6 +46,20 @@ func (c *Coord) ResolveCurrent(ctx context.Context, group string, name share.Nam
 	})
 }
 
+// ResolveKnown is like Resolve, but does not ask the group to confirm the current version. It is for p2pshare itself, and
+// may change.
+func (c *Coord) ResolveKnown(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
+	return c.resolveInGroups(ctx, group, func(ctx context.Context, k Known) ([]share.Indexed, error) {
+		cl := c.Client(k.ID)
+		b, source, age, err := cl.resolveWithSource(ctx, string(name), ReadOptions{Stale: true})
+		if err != nil {
+			return nil, err
+		}
+		now := currentVersion{Version{Binding: b, IsCurrent: true}, age, source}
+		return cl.describeVersions(k, now, cl.findNewestComplete(ctx, now))
+	})
+}
+
 // ResolveVersions is like Resolve, but returns all versions that Client.Versions lists, for each group the newest first. It is
 // for p2pshare itself, and may change.
 func (c *Coord) ResolveVersions(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
@@ -55,7 +69,11 @@ func (c *Coord) ResolveVersions(ctx context.Context, group string, name share.Na
 		if err != nil {
 			return nil, err
 		}
-		return cl.describeVersions(k, currentVersion{Freshness: versions.Freshness}, versions.List...)
+		list, err := cl.describeVersions(k, currentVersion{Freshness: versions.Freshness}, versions.List...)
+		for i := range list {
+			list[i].Copies, list[i].Silent = decodeMemberIDs(versions.List[i].Copies), decodeMemberIDs(versions.Silent)
+		}
+		return list, err
 	})
 }
 
@@ -67,7 +85,8 @@ func (cl *Client) describeVersions(k Known, now currentVersion, versions ...Vers
 			return nil, err
 		}
 		e := share.Indexed{Group: k.Name, Name: name, ID: v.ID, Kind: share.Kind(v.Kind.String()), Size: v.Size, LogIndex: v.Index,
-			Stale: now.Stale, Age: now.Age, Holders: cl.likelySources(v.By), By: decodeMemberID(v.By), Original: v.ParseOriginal(), At: time.UnixMilli(v.At)}
+			Stale: now.Stale, Age: now.Age, Holders: cl.likelySources(v.By), By: decodeMemberID(v.By), Original: v.ParseOriginal(), At: time.UnixMilli(v.At),
+			IsEarlier: !v.IsCurrent}
 		if now.IsCurrent && !v.IsCurrent {
 			e.IncompleteAt = time.UnixMilli(now.At)
 		}
@@ -125,6 +144,13 @@ func (c *Coord) resolveInGroups(ctx context.Context, group string, resolve func(
 func decodeMemberID(p Peer) peer.ID {
 	id, _ := peer.Decode(string(p))
 	return id
+}
+
+func decodeMemberIDs(members []Peer) (ids []peer.ID) {
+	for _, p := range members {
+		ids = append(ids, decodeMemberID(p))
+	}
+	return ids
 }
 
 // Search is a share.SearchIndexFunc. It searches the pins of all groups that this peer is a member of or

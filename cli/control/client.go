@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -156,6 +157,9 @@ func (c *Client) Shares(ctx context.Context) iter.Seq2[Listed, error] {
 // Entries lists what is inside a directory, which may be on another peer.
 func (c *Client) Entries(ctx context.Context, req EntriesRequest) iter.Seq2[Listed, error] {
 	query := url.Values{"what": {req.What}, "peer": req.Peers, "literal": {strconv.FormatBool(req.Literal)}}
+	if !req.At.IsZero() {
+		query.Set("at", req.At.Format(time.RFC3339Nano))
+	}
 	return api.List[Listed](ctx, c.Client, pathEntries+"?"+query.Encode())
 }
 
@@ -264,6 +268,13 @@ func (c *Client) Unpin(ctx context.Context, req groups.PinRequest) (*groups.Unpi
 // Pins lists the pins of a group. The query may have the keys group, stale and fresh.
 func (c *Client) Pins(ctx context.Context, query url.Values) iter.Seq2[groups.PinLine, error] {
 	return api.List[groups.PinLine](ctx, c.Client, groups.PathPins+"?"+query.Encode())
+}
+
+// PinVersions lists the versions of a pinned name. An empty group means the only one.
+func (c *Client) PinVersions(ctx context.Context, group string, name share.Name) (versions groups.PinVersions, err error) {
+	query := url.Values{"group": {group}, "name": {string(name)}}
+	err = c.Fetch(ctx, groups.PathPinVersions+"?"+query.Encode(), &versions)
+	return versions, err
 }
 
 // Names lists the entries of the trust book.

@@ -338,6 +338,7 @@ func (l *live) pins(t *testing.T) {
 	done := must(l.client.Pin(ctx, groups.PinRequest{What: "album", Replicas: 1, Wait: true}, func(api.Event) {}))(t)
 	must(l.client.Pin(ctx, groups.PinRequest{What: "talk <b>.txt", Replicas: coord.ReplicasAll, Expires: time.Now().Add(time.Hour)}, func(api.Event) {}))(t)
 	listed(t, "pins", l.client.Pins(ctx, url.Values{}))
+	must(l.client.PinVersions(ctx, "", "album"))(t)
 	listed(t, "pins", l.client.Pins(ctx, url.Values{"explain": {done.ID.String()}, "fresh": {"true"}}))
 	must(l.client.Verify(ctx, VerifyRequest{}, func(api.Event) {}))(t)
 	hits := listed(t, "find", l.client.Find(ctx, FindRequest{Query: []string{"album"}}, func(api.Event) {}))

@@ -89,6 +89,7 @@ func startPeer(t testing.TB, c node.Config, groups bool, others ...*running) *ru
 		p.sealed = sealed.New(sealed.Config{Node: p.node, Library: p.lib, Coord: p.coord, Dir: filepath.Join(p.home, "sealed")})
 		p.lib.SetIndex(p.sealed.Resolve, func() bool { return len(p.coord.Known()) > 0 })
 		p.lib.SetSealed(p.sealed.ByID)
+		p.lib.SetVersionIndex(p.sealed.Versions)
 		p.lib.SetSearchIndex(p.coord.Search)
 		runs = append(runs, p.coord.Run)
 	}

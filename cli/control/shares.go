@@ -45,11 +45,12 @@ type RemoveRequest struct {
 	Path string `json:"path,omitempty" older:"omit"`
 }
 
-// EntriesRequest is the query of GET /entries: what, literal, peer (repeated).
+// EntriesRequest is the query of GET /entries: what, literal, peer (repeated), at.
 type EntriesRequest struct {
 	What    string
 	Literal bool
 	Peers   []string
+	At      time.Time
 }
 
 // Added describes a new share.
@@ -167,6 +168,8 @@ type Listed struct {
 
 	// for the first entry: what was assumed about the request, such as for a short ID; control characters are escaped
 	Assumed string `json:"assumed,omitempty"`
+	// for the first entry of a pinned directory: which version is listed, as a line for the user
+	Version string `json:"version,omitempty"`
 
 	api.Problems // only for a share
 }
@@ -352,6 +355,17 @@ func (s *Server) removeShare(r *http.Request, req RemoveRequest, out *api.Stream
 // stateRemote is the state of entries in a directory of another peer.
 const stateRemote = "remote"
 
+func selectByTimeInQuery(what share.What, text string) (share.What, error) {
+	if text == "" {
+		return what, nil
+	}
+	at, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		return what, fault.Errorf(fault.Usage, "at must be a time such as 2026-12-20T09:15:00Z")
+	}
+	return api.SelectByTime(what, at)
+}
+
 func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 	query := r.URL.Query()
 	peers, err := share.ParsePeers(query["peer"])
@@ -363,14 +377,18 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 	if err != nil {
 		return err
 	}
-	what, inside, assumed := m.What, string(m.Inside), m.Doubt
+	what, err := selectByTimeInQuery(m.What, query.Get("at"))
+	if err != nil {
+		return err
+	}
+	inside, assumed, version := string(m.Inside), m.Doubt, ""
 	state := stateRemote
 	if here, _ := s.cfg.Library.Lookup(query.Get("what")); len(here) > 0 {
 		state = string(here[0].State)
 	}
 	out.Begin(api.ContentTypeLines)
 	isFound := inside == ""
-	for e, err := range s.cfg.Library.Entries(r.Context(), what, share.FindOptions{Peers: peers}) {
+	for e, err := range s.cfg.Library.Entries(r.Context(), what, share.FindOptions{Peers: peers, Note: func(text string) { version = text }}) {
 		if err != nil {
 			return s.explainDownloadError(r.Context(), what, err)
 		}
@@ -379,8 +397,8 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 		}
 		isFound = true
 		err = out.SendLine(&Listed{Name: path.Base(string(e.Path)), ID: e.ID, Kind: e.Kind, Size: e.Size,
-			Path: string(e.Path), State: state, Executable: e.Executable, Assumed: assumed})
-		assumed = ""
+			Path: string(e.Path), State: state, Executable: e.Executable, Assumed: assumed, Version: version})
+		assumed, version = "", ""
 		out.AbortIfCutOff()
 		if err != nil {
 			return err

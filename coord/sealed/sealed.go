@@ -5,6 +5,7 @@
 //	x := sealed.New(sealed.Config{…})
 //	library.SetIndex(x.Resolve, …)      // Library.Get, Open and Look now also find sealed contents by their names
 //	library.SetSealed(x.ByID)           // … and by the IDs of their plain bytes
+//	library.SetVersionIndex(x.Versions) // … and their earlier versions
 //	staged, err := x.Stage(ctx, …)      // encrypts into the data directory; the caller shares and pins staged.Dir
 //	defer staged.Release()
 //	err = x.Bound(staged)               // remembers the version
@@ -14,7 +15,7 @@
 // proves that the owner has sealed it; see seal.Head.SealedBy. Peers with this key, and restores, accept
 // nothing else under the owner's names.
 //
-// Begin with Index.Resolve. stage.go encrypts, and owner.go stores what a recovery phrase needs.
+// Begin with Index.Resolve. versions.go finds earlier versions, stage.go encrypts, and owner.go stores what a recovery phrase needs.
 //
 // It is for p2pshare itself, and may change.
 package sealed
@@ -63,6 +64,8 @@ type Index struct {
 	lists  map[coord.GroupID]list       // guarded by mu: the sealed directories in each group
 	busy   map[string]bool              // guarded by mu: paths of the sealed directories on this disk that are in use
 
+	standIns map[content.ID]share.Indexed // guarded by mu: an opened earlier version, by the ID of an incomplete one
+
 	forgetCount int // guarded by mu: number of calls of Forget
 }
 
@@ -79,7 +82,8 @@ type openedContent struct {
 
 func New(c Config) *Index {
 	setAsideDamagedLastVersions(c.Dir)
-	return &Index{cfg: c, heads: map[content.ID]openedContent{}, failed: map[content.ID]time.Time{}, lists: map[coord.GroupID]list{}, busy: map[string]bool{}}
+	return &Index{cfg: c, heads: map[content.ID]openedContent{}, failed: map[content.ID]time.Time{}, lists: map[coord.GroupID]list{}, busy: map[string]bool{},
+		standIns: map[content.ID]share.Indexed{}}
 }
 
 // IsSealed reports whether a name in a group is that of a sealed content.
@@ -110,7 +114,8 @@ const othersMax = 1500 * time.Millisecond
 
 // Resolve is a share.IndexFunc. It looks for sealed contents of this peer's owner first, then for ordinary
 // names, and then for sealed contents of others. So nobody else can replace what the owner has sealed. Other
-// members do not learn the name of a sealed content that is found.
+// members do not learn the name of a sealed content that is found. Like a plain name, a sealed one means its newest
+// version that has a complete copy.
 func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
 	pins, listErr := x.sealedPins(ctx, group)
 	own, err := x.filterOwnerPins(pins, name)
@@ -118,7 +123,7 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 		return nil, err
 	}
 	if len(own) > 0 {
-		all, err := x.openMatchingPins(ctx, own, matchAnyHead)
+		all, err := x.openMatchingPins(ctx, x.withCompleteVersions(ctx, own), matchAnyHead)
 		found := slices.DeleteFunc(slices.Clone(all), func(p share.Indexed) bool { return !p.Sealed.Own })
 		switch {
 		case len(found) > 0:
@@ -126,14 +131,14 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 		case len(all) > 0:
 			return nil, replacedError(name)
 		case err == nil:
-			err = fmt.Errorf("this device can't open what is sealed under this name: %w", share.ErrNotFound)
+			err = fmt.Errorf("%s was sealed last by another device, and this one can't open that version; its recovery phrase can: %w", share.Escape(string(name)), share.ErrRefused)
 		}
 		return nil, err
 	}
 	found, err := x.findOtherOwnersPins(ctx, group, pins, name)
 	switch {
 	case len(found) > 0:
-		return found, nil
+		return x.withCompleteOpened(ctx, found), nil
 	case err != nil && group == "":
 		return nil, nil
 	case err != nil:
@@ -157,6 +162,9 @@ func (x *Index) findOtherOwnersPins(ctx context.Context, group string, pins []sh
 	short, cancel := context.WithTimeout(ctx, othersMax)
 	defer cancel()
 	found, err := x.openMatchingPins(short, pins, func(h seal.Head) bool { return h.Name.Lookup() == name.Lookup() })
+	if len(found) == 0 && err != nil && group != "" { // an earlier version of an incomplete content may have the name
+		found = slices.DeleteFunc(x.Listed(ctx, group), func(p share.Indexed) bool { return p.Name.Lookup() != name.Lookup() })
+	}
 	if len(found) > 0 || err == nil || slices.ContainsFunc(x.selectGroups(group), func(k coord.Known) bool { return k.Follows }) {
 		return found, nil
 	}
@@ -229,10 +237,10 @@ func (x *Index) hasUnsealedPin(ctx context.Context, group string, name share.Nam
 }
 
 // All returns the sealed contents in a group that this peer can open, or those in all groups if group is "".
-// If some of them can't be reached, it returns the others with the error.
+// Each is the newest version that has a complete copy. If some of them can't be reached, it returns the others with the error.
 func (x *Index) All(ctx context.Context, group string) ([]share.Indexed, error) {
 	pins, err := x.sealedPins(ctx, group)
-	found, unopened := x.openMatchingPins(ctx, pins, matchAnyHead)
+	found, unopened := x.openMatchingPins(ctx, x.withCompleteVersions(ctx, pins), matchAnyHead)
 	return found, errors.Join(err, unopened)
 }
 
@@ -242,18 +250,17 @@ const (
 )
 
 // Listed is like All, for lists that users look at again and again. It returns soon, without the contents that
-// can't be reached.
+// can't be reached. It returns an earlier version only if the current one can't be opened.
 func (x *Index) Listed(ctx context.Context, group string) []share.Indexed {
-	pins, _ := x.sealedPins(ctx, group)
-	pins = slices.DeleteFunc(pins, func(p share.Indexed) bool {
-		x.mu.Lock()
-		defer x.mu.Unlock()
-		_, known := x.heads[p.ID]
-		return !known && time.Since(x.failed[p.ID]) < listedAgain
-	})
+	all, _ := x.sealedPins(ctx, group)
+	pins := slices.DeleteFunc(slices.Clone(all), x.hasFailedLately)
 	short, cancel := context.WithTimeout(ctx, listedWait)
 	defer cancel()
+	var earlier sync.WaitGroup
+	unopened := slices.DeleteFunc(slices.Clone(pins), x.hasHead)
+	earlier.Go(func() { x.findStandIns(short, unopened) })
 	found, _ := x.openMatchingPins(short, pins, matchAnyHead)
+	earlier.Wait()
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, p := range pins {
@@ -261,7 +268,27 @@ func (x *Index) Listed(ctx context.Context, group string) []share.Indexed {
 			x.failed[p.ID] = time.Now()
 		}
 	}
+	for _, p := range all {
+		_, known := x.heads[p.ID]
+		if standIn, ok := x.standIns[p.ID]; ok && !known {
+			found = append(found, standIn)
+		}
+	}
 	return found
+}
+
+func (x *Index) hasHead(p share.Indexed) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	_, known := x.heads[p.ID]
+	return known
+}
+
+func (x *Index) hasFailedLately(p share.Indexed) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	_, known := x.heads[p.ID]
+	return !known && time.Since(x.failed[p.ID]) < listedAgain
 }
 
 // openParallel is the number of sealed contents that are opened at the same time.
@@ -279,7 +306,7 @@ func (x *Index) openMatchingPins(ctx context.Context, pins []share.Indexed, matc
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
-			case errors.Is(err, seal.ErrNotReader), errors.Is(err, seal.ErrBadHead) && !errors.Is(err, seal.ErrNewVersion):
+			case isForOthers(err):
 			case err != nil:
 				errs = append(errs, err)
 			case match(plain.Sealed.Head):
@@ -291,6 +318,11 @@ func (x *Index) openMatchingPins(ctx context.Context, pins []share.Indexed, matc
 	g.Wait()
 	slices.SortFunc(found, func(a, b share.Indexed) int { return cmp.Compare(a.Name, b.Name) })
 	return found, errors.Join(errs...)
+}
+
+// isForOthers reports whether an error of Open means that the content is not meant for this peer.
+func isForOthers(err error) bool {
+	return errors.Is(err, seal.ErrNotReader) || errors.Is(err, seal.ErrBadHead) && !errors.Is(err, seal.ErrNewVersion)
 }
 
 // staleAfter is how long a member may not have heard from the group's leader before its state counts as
@@ -351,7 +383,7 @@ func replacedError(name share.Name) error {
 // content of this peer's owner must check Sealed.Own, because other members can use the same name in the group.
 // Errors match ErrNotReader or ErrBadHead of package seal, or those of Library.Open. They match share.ErrRefused
 // for a directory with a name of this peer's owner that the owner has not sealed, or that is older than the last
-// version that this peer has pinned.
+// version that this peer has pinned, unless p.IsEarlier says so openly.
 func (x *Index) Open(ctx context.Context, p share.Indexed) (share.Indexed, error) {
 	h, err := x.openHead(ctx, p)
 	if err != nil {
@@ -362,7 +394,7 @@ func (x *Index) Open(ctx context.Context, p share.Indexed) (share.Indexed, error
 		return share.Indexed{}, err
 	}
 	own := key != nil && h.SealedBy(*key, p.Name)
-	if k, err := x.cfg.Coord.FindKnown(p.Group); own && err == nil && h.Made.Before(readLastVersion(x.sealedDir(k, p.Name)).Made) {
+	if own && !p.IsEarlier && x.isOlderThanLastPinned(p, h) {
 		return share.Indexed{}, fmt.Errorf("another member has pinned an older version of %s: %w", share.Escape(string(h.Name)), share.ErrRefused)
 	}
 	if !own && key != nil && seal.PinName(*key, h.Kind, h.Name) == p.Name {
@@ -376,6 +408,11 @@ func (x *Index) Open(ctx context.Context, p share.Indexed) (share.Indexed, error
 	p.Name, p.ID, p.Kind, p.Size = h.Name, h.ID, h.Kind, h.Size
 	p.Original = h.Original
 	return p, nil
+}
+
+func (x *Index) isOlderThanLastPinned(p share.Indexed, h seal.Head) bool {
+	k, err := x.cfg.Coord.FindKnown(p.Group)
+	return err == nil && h.Made.Before(readLastVersion(x.sealedDir(k, p.Name)).Made)
 }
 
 // openHead returns the head of a sealed directory, whoever has sealed it. It keeps the result in memory. The

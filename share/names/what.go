@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -42,7 +43,10 @@ type What struct {
 	// Peers are the peers in a link, with their addresses. They are asked first.
 	Peers []peer.AddrInfo
 	// Newest is for a link. If the first of Peers watches that share, a download then gets its newest version instead of ID.
+	// For a name in a group, it means the current version, even if only an earlier one has a complete copy.
 	Newest bool
+	// At selects the newest complete version that a pinned name had at that time. Only groups are asked then. Zero: now.
+	At time.Time
 }
 
 // PrefixMin is the minimum length of What.Prefix.
@@ -78,6 +82,7 @@ const WhatShownMax = 120
 //	https://HOST/#NAME/CODE                the same link for a web page; see Link.OnPage
 //	PEERID/NAME, PETNAME/NAME              a name as published by that peer
 //	@GROUP/NAME                            a name in a group's index
+//	@GROUP/NAME#9f3c21ab                   one version of that name
 //	NAME#9f3c21ab                          a name and the beginning of its content ID
 //	NAME                                   a bare name
 //
@@ -150,12 +155,35 @@ func parseWholeWhat(s string) (What, error) {
 		w.Publisher, w.Petname = publisher, petname
 		return w, err
 	}
-	if i := strings.LastIndexByte(s, '#'); i >= 0 && isHex(s[i+1:]) && len(s)-i-1 >= PrefixMin && len(s)-i-1 <= 2*len(content.ID{}) {
-		w, err := ParseLiteral(s[:i])
-		w.Prefix = strings.ToLower(s[i+1:])
+	if name, prefix, ok := cutPrefix(s); ok {
+		w, err := ParseLiteral(name)
+		w.Prefix = prefix
 		return w, err
 	}
 	return ParseLiteral(s)
+}
+
+// cutPrefix splits NAME#9f3c21ab.
+func cutPrefix(s string) (name, prefix string, ok bool) {
+	i := strings.LastIndexByte(s, '#')
+	digits := s[i+1:]
+	hasLength := len(digits) >= PrefixMin && len(digits) <= 2*len(content.ID{})
+	if i < 0 || !hasLength || !isHex(digits) {
+		return s, "", false
+	}
+	return s[:i], strings.ToLower(digits), true
+}
+
+// AsVersion reads the end of @GROUP/NAME#9f3c21ab as a Prefix. ParseWhat leaves it in the name, because a pin may have that
+// very name. It is for p2pshare itself, and may change.
+func (w What) AsVersion() (_ What, ok bool) {
+	text, prefix, ok := cutPrefix(string(w.Name))
+	name, err := ParseName(text)
+	if !ok || err != nil || w.Group == "" {
+		return w, false
+	}
+	w.Name, w.Prefix = name, prefix
+	return w, true
 }
 
 // ParseLiteral parses s as a name, even if it looks like an ID or a link.
@@ -198,6 +226,8 @@ func (w What) String() string {
 		return w.Publisher.String() + "/" + string(w.Name)
 	case w.Petname != "":
 		return string(w.Petname) + "/" + string(w.Name)
+	case w.Group != "" && w.Prefix != "":
+		return "@" + w.Group + "/" + string(w.Name) + "#" + w.Prefix
 	case w.Group != "":
 		return "@" + w.Group + "/" + string(w.Name)
 	case w.Prefix != "":

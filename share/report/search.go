@@ -84,6 +84,11 @@ type Indexed struct {
 	// IncompleteAt is when the name got its current version, if no device that is online has all of that version. The entry
 	// then describes an earlier one. Otherwise it is zero.
 	IncompleteAt time.Time
+	IsEarlier    bool // the name has been given a newer version, or was unpinned
+
+	// Only in a list of versions:
+	Copies []peer.ID // members that are online, and have a complete replica
+	Silent []peer.ID // members that did not answer, and may have further versions
 }
 
 // Sealed is the sealed replica of a content; see package seal.

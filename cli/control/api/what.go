@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -91,3 +92,12 @@ type Expanded struct {
 
 // ExpandFunc is not used any more; see share.Library.Interpret.
 type ExpandFunc func(ctx context.Context, what share.What, peers []peer.AddrInfo) (Expanded, error)
+
+// SelectByTime returns the request for the version that a pinned name had at a time. The zero time changes nothing.
+func SelectByTime(what share.What, at time.Time) (share.What, error) {
+	if !at.IsZero() && !what.ID.IsZero() {
+		return what, fault.Errorf(fault.Usage, "an ID or a link has one version, so a time makes no sense").WithHint("name a pin, as in @GROUP/NAME")
+	}
+	what.At = at
+	return what, nil
+}

@@ -13,7 +13,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
 	"github.com/p2pshare/p2pshare/coord"
-	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -55,6 +54,10 @@ type PinLine struct {
 	Reserve []coord.Peer `json:"reserve,omitempty"` // only with explain=true: members that would replace a holder, in order
 	Why     string       `json:"why,omitempty"`     // only with explain=true: reason why these holders were chosen
 
+	Date time.Time `json:"date,omitzero"` // time at which the name was pinned with this content; left out: unknown
+	// only in GET /pins, for a pin without a verified replica: the newest earlier version of its name that has one
+	Earlier *PinVersion `json:"earlier,omitempty"`
+
 	Expires time.Time  `json:"expires,omitzero"` // time at which the pin ends; left out: never
 	By      coord.Peer `json:"by"`               // peer that pinned the content last
 	Index   uint64     `json:"index"`            // log index of the last pin of this content
@@ -68,7 +71,9 @@ type pinListing struct {
 	coord.ReadOptions
 	explain bool
 	idle    bool // true if at least one member stores no replicas
-	sealed  map[content.ID]*SealedPin
+	sealed  map[share.Name]*SealedPin
+	// addEarlier sets PinLine.Earlier. It is nil if the members are not asked.
+	addEarlier func([]PinLine)
 }
 
 func (s *Server) listPins(r *http.Request, out *api.Stream) error {
@@ -79,6 +84,9 @@ func (s *Server) listPins(r *http.Request, out *api.Stream) error {
 	how := parseFreshness(r)
 	o := pinListing{explain: api.QueryFlag(r, "explain"), sealed: s.listOpenableSealedPins(r.Context(), g)}
 	o.Stale = how.stale
+	if !how.stale {
+		o.addEarlier = func(lines []PinLine) { s.addEarlierVersions(r.Context(), g, c.Client(g.ID), lines) }
+	}
 	out.Begin(api.ContentTypeLines)
 	sent, err := sendPins(r.Context(), c.Client(g.ID), o, out)
 	if !sent && how.mayFallBackToStale(err) {
@@ -89,6 +97,19 @@ func (s *Server) listPins(r *http.Request, out *api.Stream) error {
 		return how.convertReadError(err)
 	}
 	return nil
+}
+
+// listOpenableSealedPins returns the sealed pins of a group that this peer can open, by the names of their sealed
+// directories.
+func (s *Server) listOpenableSealedPins(ctx context.Context, g coord.Known) map[share.Name]*SealedPin {
+	if s.cfg.Sealed == nil {
+		return nil
+	}
+	plain := map[share.Name]*SealedPin{}
+	for _, p := range s.cfg.Sealed.Listed(ctx, g.Name) { // the others have only the name that all members see
+		plain[p.Sealed.Pin] = describeSealedPin(p)
+	}
+	return plain
 }
 
 // pinsWait is the time limit for the first page of a fresh list. It is enough for an election, which takes
@@ -117,13 +138,18 @@ func sendPins(ctx context.Context, cl *coord.Client, o pinListing, out *api.Stre
 		if o.explain && len(pins) > 0 {
 			pins = withReplacementOrder(ctx, cl, pins, o.ReadOptions)
 		}
+		var lines []PinLine
 		for _, p := range pins {
-			for _, line := range pinLines(p, has[p.ID], page, o) {
-				if err := out.SendLine(line); err != nil {
-					return anySent, err
-				}
-				anySent = true
+			lines = append(lines, pinLines(p, has[p.ID], page, o)...)
+		}
+		if o.addEarlier != nil {
+			o.addEarlier(lines)
+		}
+		for _, line := range lines {
+			if err := out.SendLine(line); err != nil {
+				return anySent, err
 			}
+			anySent = true
 		}
 	}
 	return anySent, nil
@@ -169,11 +195,8 @@ func pinLines(p coord.Pin, holdings map[coord.Peer]coord.Holding, page coord.Pin
 	if len(p.Names) == 0 {
 		p.Names = []string{""}
 	}
-	for _, line.Name = range p.Names {
-		line.Sealed = nil
-		if sealed.IsSealed(line.Name) {
-			line.Sealed = how.sealed[p.ID]
-		}
+	for i, name := range p.Names {
+		line.Name, line.Date, line.Sealed = name, p.DateOf(i).UTC(), how.sealed[share.Name(name)]
 		lines = append(lines, line)
 	}
 	return lines

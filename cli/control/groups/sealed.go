@@ -211,19 +211,6 @@ func findUnsealedPinID(ctx context.Context, cl *coord.Client, name share.Name) c
 	return b.ID
 }
 
-// listOpenableSealedPins returns the sealed pins of a group that this peer can open, by the IDs of their sealed
-// directories.
-func (s *Server) listOpenableSealedPins(ctx context.Context, g coord.Known) map[content.ID]*SealedPin {
-	if s.cfg.Sealed == nil {
-		return nil
-	}
-	plain := map[content.ID]*SealedPin{}
-	for _, p := range s.cfg.Sealed.Listed(ctx, g.Name) { // the others have only the name that all members see
-		plain[p.Sealed.ID] = &SealedPin{Name: p.Name, ID: p.ID, Kind: p.Kind, Size: p.Size, Readers: p.Sealed.Head.Readers, Own: p.Sealed.Own}
-	}
-	return plain
-}
-
 // RemoveStaged removes sealed files that an interrupted pin has left, unless members still need them. It
 // returns the freed bytes.
 func (s *Server) RemoveStaged(ctx context.Context) (freed int64, err error) {

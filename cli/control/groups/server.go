@@ -160,6 +160,7 @@ func (s *Server) Routes() []api.Route {
 		api.On("POST", PathPhrase, api.Answers(s.createRecoveryPhrase)),
 		api.On("DELETE", PathPins, api.Answers(s.removePin)),
 		api.On("GET", PathPins, api.Streams(s.listPins)).Listing("pins", ""),
+		api.On("GET", PathPinVersions, api.Objects(s.listPinVersions)),
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -69,6 +70,8 @@ type GetRequest struct {
 	Pick         content.ID `json:"pick,omitzero"`           // ID of the content to download, if the name refers to several
 	Explain      bool       `json:"explain,omitempty"`       // true: report each source that was tried
 	Timeout      float64    `json:"timeout_s,omitempty"`     // seconds after which the download is stopped; 0: no limit
+
+	At time.Time `json:"at,omitzero"` // for a pinned name: download its newest complete version of this time or before; left out: now
 }
 
 // WithPathSplitOff moves the end of What to Path if it is a path in a directory; see api.SplitOffPath.
@@ -174,6 +177,9 @@ func (s *Server) serveDownloadRequest(
 	if err != nil {
 		return nil, err
 	}
+	if m.What, err = api.SelectByTime(m.What, req.At); err != nil {
+		return nil, err
+	}
 	if err := s.cfg.Folder.Make(req.Dir); err != nil {
 		return nil, err
 	}
@@ -240,7 +246,7 @@ func (r GetRequest) parse() (share.Meaning, error) {
 func (s *Server) parseGet(req GetRequest) (share.What, share.GetOptions, error) {
 	m, badWhat := req.parse()
 	options, err := s.parseGetOptions(req)
-	options.Path = m.Inside
+	options.Path, m.What.At = m.Inside, req.At
 	return m.What, options, cmp.Or(badWhat, err)
 }
 

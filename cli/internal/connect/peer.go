@@ -111,6 +111,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 	if !offline {
 		p.Library.SetIndex(p.Sealed.Resolve, func() bool { return len(p.Coord.Known()) > 0 })
 		p.Library.SetSealed(p.Sealed.ByID)
+		p.Library.SetVersionIndex(p.Sealed.Versions)
 		p.Library.SetSearchIndex(p.Coord.Search)
 	}
 	p.Aliases = aliases.Open(aliases.Config{Home: s.Home, Node: p.Node, Members: p.listOtherMembers, Log: log})

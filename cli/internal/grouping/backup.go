@@ -87,6 +87,9 @@ FILE is the group's link. The group does not change. One member with copies is e
 			if sealed.check || sealed.dir != "" {
 				return console.UsageError(cmd, "--check and -o need --sealed")
 			}
+			if cmd.Flags().Changed("at") {
+				return console.UsageError(cmd, "--at needs --sealed")
+			}
 			if req.Key, err = readRecoveryKey(con, keyFile); err != nil {
 				return err
 			}

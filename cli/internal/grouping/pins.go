@@ -24,7 +24,7 @@ func PinsCommand(con *console.Console) *cobra.Command {
 	var group string
 	var explain bool
 	cmd := &cobra.Command{
-		Use:   "pins",
+		Use:   "pins [NAME]",
 		Short: "List what the group has pinned, and the state of the copies",
 		Long: `  ok 3/3        all copies are there and verified
   copying 62 %  copies are being made
@@ -36,10 +36,15 @@ func PinsCommand(con *console.Console) *cobra.Command {
   at least 1/3  a new leader waits for reports from members that had copies;
                 in a pipe and with -v, this is called unknown
 
+With NAME it lists the versions of that pin, and the members that have each.
+
 Without a quorum it prints a note and the last known state. --fresh refuses that,
 and --stale does not ask the other members.`,
-		Args: console.ExpectArgs("", 0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Args: console.ExpectArgs("at most one NAME", 0, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				return listVersions(con, cmd, group, args[0])
+			}
 			query := url.Values{"group": {group}, "explain": {strconv.FormatBool(explain)}}
 			if err := addFreshnessToQuery(cmd, query); err != nil {
 				return err
@@ -88,11 +93,17 @@ func pinLine(p groups.PinLine, names memberNames) string {
 		state = names.style.Red(state)
 	}
 	fmt.Fprintf(&b, "%9s  %s  %s  %s", human.Size(p.Size), names.style.Dim(p.ID.Short()), state, name)
+	if !p.Date.IsZero() {
+		fmt.Fprintf(&b, "  (of %s)", formatVersionDate(p.Date))
+	}
 	if at := oldestVerificationTime(p); !at.IsZero() {
 		fmt.Fprintf(&b, "  (verified %s ago)", human.Span(max(0, time.Since(at).Seconds())))
 	}
 	if !p.Expires.IsZero() {
 		fmt.Fprintf(&b, "  (expires %s)", p.Expires.Local().Format("2006-01-02 15:04"))
+	}
+	if p.Earlier != nil {
+		fmt.Fprintf(&b, "\n    %s", earlierVersionText(*p.Earlier))
 	}
 	if p.Remedy != "" && p.Health != string(coord.HealthOK) {
 		fmt.Fprintf(&b, "\n    hint: %s", names.nameIDs(p.Remedy))

@@ -33,12 +33,14 @@ import (
 type sealedRestoreFlags struct {
 	on, check, force bool
 	dir              string
+	at               time.Time // zero: the newest complete versions
 }
 
 func (r *sealedRestoreFlags) addFlagsTo(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&r.on, "sealed", false, "download your sealed files with their recovery phrase")
 	cmd.Flags().BoolVar(&r.check, "check", false, "with --sealed: download and verify everything, but save nothing")
 	cmd.Flags().StringVarP(&r.dir, "output", "o", "", "with --sealed: save the files in `DIR` (default: the current folder)")
+	console.AddAtFlag(cmd, "with --sealed: restore each file or folder")
 }
 
 // portPattern finds the ports in a multiaddr.
@@ -49,6 +51,9 @@ var portPattern = regexp.MustCompile(`/(tcp|udp)/\d+`)
 func restoreSealed(con *console.Console, cmd *cobra.Command, o sealedRestoreFlags, keyFile string, args []string) (err error) {
 	if keyFile == "" {
 		return console.UsageError(cmd, "--sealed needs --key FILE, or --key - for standard input")
+	}
+	if o.at, err = con.ReadAtFlag(cmd); err != nil {
+		return err
 	}
 	r, texts, err := readRecoveryFile(cmd.Context(), con, keyFile)
 	if err != nil {
@@ -198,20 +203,43 @@ func restoreSealedPins(ctx context.Context, con *console.Console, use *connect.S
 }
 
 func restoreSealedPin(ctx context.Context, con *console.Console, use *connect.Session, p share.Indexed, o sealedRestoreFlags) error {
+	what := share.What{Group: p.Group, Name: p.Name, At: o.at}
 	if o.check {
-		if err := use.Own.Sealed.Verify(ctx, p, nil); err != nil {
-			return err
-		}
-		con.PrintResult(api.NewDone(share.Got{Name: p.Name, ID: p.ID, Kind: p.Kind, Size: p.Size}),
-			"verified  %s  %s, sealed on %s", human.Name(p.Name, p.Kind), human.Size(p.Size), p.Sealed.Head.Made.Local().Format(time.DateOnly))
-		return nil
+		return checkSealedPin(ctx, con, use, p, what)
 	}
 	show := con.NewProgress()
-	req := jobs.GetRequest{What: share.What{Group: p.Group, Name: p.Name}.String(), Dir: o.dir, Pick: p.ID, Force: o.force, NoServe: true}
+	req := jobs.GetRequest{What: what.String(), At: o.at, Dir: o.dir, Force: o.force, NoServe: true}
+	if o.at.IsZero() {
+		req.Pick = p.ID // a file and a directory may have the same name
+	}
 	got, err := use.Get(ctx, req, nil, show.PrintEvent)
 	show.EraseBar()
 	if err == nil {
 		con.PrintSaved(got, false)
 	}
 	return err
+}
+
+// checkSealedPin verifies p, or the version of it that what.At selects.
+func checkSealedPin(ctx context.Context, con *console.Console, use *connect.Session, p share.Indexed, what share.What) error {
+	if !what.At.IsZero() {
+		found, err := use.Own.Library.Find(ctx, what, share.FindOptions{})
+		if err != nil {
+			return err
+		}
+		if found[0].Sealed() == nil {
+			return fault.Errorf(fault.NotFound, "it is no longer sealed in the group")
+		}
+		p = share.Indexed{Sealed: found[0].Sealed(), Holders: found[0].Holders}
+	}
+	if err := use.Own.Sealed.Verify(ctx, p, nil); err != nil {
+		return err
+	}
+	h := p.Sealed.Head
+	con.PrintResult(api.NewDone(share.Got{Name: h.Name, ID: h.ID, Kind: h.Kind, Size: h.Size}),
+		"verified  %s  %s, sealed on %s", human.Name(h.Name, h.Kind), human.Size(h.Size), h.Made.Local().Format(time.DateOnly))
+	if !p.IncompleteAt.IsZero() {
+		con.PrintNote("the newer version of %s is incomplete on the devices that are online", formatVersionDate(p.IncompleteAt))
+	}
+	return nil
 }

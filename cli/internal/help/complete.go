@@ -74,6 +74,7 @@ func addArgumentCompletion(con *console.Console, root *cobra.Command) {
 		"pin":            {files: true, list: []completer{completeOwnShares, completeNeighborShares}},
 		"sync":           {files: true, list: []completer{completeSyncedDirs}},
 		"unpin":          {list: []completer{completePinnedNames}},
+		"pins":           {list: []completer{completePinnedNames}},
 		"trust":          {list: []completer{completeNeighborPeers}},
 		"untrust":        {list: []completer{trustEntryCompleter("petname")}},
 		"forget":         {list: []completer{trustEntryCompleter("choice")}},

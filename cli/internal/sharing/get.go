@@ -35,6 +35,7 @@ type getFlags struct {
 	isOneOfMany bool   // the command has other downloads, to which --force would apply too
 	seedFrom    []string
 	background  bool
+	isGroup     bool // the command downloads all pins of a group, of which those without a name have no versions
 	serve       string
 }
 
@@ -54,6 +55,7 @@ func GetCommand(con *console.Console) *cobra.Command {
   ann/photos/a.jpg       one file of a folder that ann publishes
   @office/talk.mp4       a name in a group of this device
   @office/photos/a.jpg   one file of a pinned folder
+  @office/a.txt#9f3c21ab one version of a pin, which pins NAME prints
   @office                all that the group has pinned
   b3:9f3c21ab…           a content ID, which is what b3sum prints
   p2pshare:NAME/CODE     a link, which add -v prints
@@ -83,6 +85,9 @@ and the exit code is 12.`,
 			if what := strings.Join(args, " "); !f.Literal && share.LooksLikeCode(what) {
 				return getByCode(con, cmd, what, f)
 			}
+			if f.At, err = con.ReadAtFlag(cmd); err != nil {
+				return err
+			}
 			if len(args) > 1 {
 				return getSeveral(con, cmd, args, f)
 			}
@@ -98,6 +103,7 @@ and the exit code is 12.`,
 	console.AddListFlag(cmd, &f.seedFrom, "seed-from", "copy parts that this `DIR` has instead of downloading them (repeatable)")
 	flags.StringVar(&f.From, "from", "", "accept only files of this `DEVICE`: a device ID or a contact")
 	flags.StringVar(&f.Path, "path", "", "download only this `PATH` in the folder")
+	console.AddAtFlag(cmd, "download a pin")
 	console.AddListFlag(cmd, &f.Include, "include", "download only files in the folder that match this `GLOB` (repeatable)")
 	flags.BoolVar(&f.Strict, "strict", false, "refuse a name that only strangers publish")
 	flags.BoolVar(&f.Any, "any", false, "ask strangers if the group or the trusted publisher of a name can't be reached")
@@ -147,7 +153,7 @@ func askCode(con *console.Console, cmd *cobra.Command) ([]string, error) {
 
 // flagsNotForCodes lists the flags of the command "p2pshare get" that can't be used with the code of an
 // offer. They select content or limit whom to trust, and the code determines both.
-var flagsNotForCodes = []string{"seed-from", "from", "path", "include", "strict", "any", "accept-change", "explain",
+var flagsNotForCodes = []string{"seed-from", "from", "path", "at", "include", "strict", "any", "accept-change", "explain",
 	"mirror", "mirrors", "no-serve", "serve"}
 
 func getByCode(con *console.Console, cmd *cobra.Command, code string, f getFlags) error {
@@ -255,6 +261,9 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what stri
 	req := f.GetRequest
 	req.What = what
 	req = req.WithPathSplitOff()
+	if f.isGroup && isRequestByID(req) {
+		req.At = time.Time{}
+	}
 	if err := checkNameLinkOrID(cmd, what, f.Literal); err != nil {
 		return req, err
 	}

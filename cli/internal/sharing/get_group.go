@@ -2,10 +2,12 @@ package sharing
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -14,6 +16,8 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
 )
+
+const unconfirmedPinsWarning = "warning: too few members are online to confirm the list, so newer pins may be missing"
 
 // cutWholeGroup returns the name in @GROUP. @GROUP/ lacks its NAME, as in a script with an empty variable.
 func cutWholeGroup(text string) (group string, ok bool) {
@@ -35,6 +39,7 @@ func getWholeGroup(con *console.Console, cmd *cobra.Command, group string, f get
 	if err != nil {
 		return err
 	}
+	f.isGroup = true
 	_, err = getEach(con, cmd, all, f, "pin")
 	return err
 }
@@ -51,21 +56,17 @@ func listPinRequests(con *console.Console, cmd *cobra.Command, group string) (al
 			switch {
 			case err != nil:
 				return err
-			case p.Sealed != nil:
-				all = append(all, "@"+group+"/"+string(p.Sealed.Name))
-			case sealed.IsSealed(p.Name):
+			case isUnopened(p):
 				unopened++
-			case p.Name == "":
-				all = append(all, p.ID.String())
 			default:
-				all = append(all, "@"+group+"/"+p.Name)
+				all = append(all, formatPinRequest(group, p))
 			}
 			isUnconfirmed = isUnconfirmed || p.Stale || p.Cut
 		}
 		return nil
 	})
 	if isUnconfirmed {
-		con.PrintNote("warning: too few members are online to confirm the list, so newer pins may be missing")
+		con.PrintNote(unconfirmedPinsWarning)
 	}
 	if unopened > 0 {
 		con.PrintNote("left out: %s that this device can't open now; with your recovery phrase, p2pshare group restore --sealed gets yours", human.Plural(unopened, "sealed pin"))
@@ -75,4 +76,49 @@ func listPinRequests(con *console.Console, cmd *cobra.Command, group string) (al
 	}
 	slices.Sort(all)
 	return slices.Compact(all), err
+}
+
+func isUnopened(p groups.PinLine) bool { return p.Sealed == nil && sealed.IsSealed(p.Name) }
+
+// formatPinRequest returns the argument with which get downloads a pin.
+func formatPinRequest(group string, p groups.PinLine) string {
+	switch {
+	case p.Sealed != nil:
+		return "@" + group + "/" + string(p.Sealed.Name)
+	case p.Name == "":
+		return p.ID.String()
+	}
+	return "@" + group + "/" + p.Name
+}
+
+// listWholeGroup runs p2pshare ls @GROUP.
+func listWholeGroup(con *console.Console, cmd *cobra.Command, group string) error {
+	if cmd.Flags().Changed("at") {
+		return console.UsageError(cmd, "--at needs one name of the group, as in @GROUP/NAME")
+	}
+	if err := connect.OfferDaemon(con, cmd, "A group needs a running daemon."); err != nil {
+		return err
+	}
+	isUnconfirmed := false
+	err := connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+		return console.PrintLines(con, use.Pins(ctx, url.Values{"group": {group}}), "nothing is pinned", func(p groups.PinLine) string {
+			isUnconfirmed = isUnconfirmed || p.Stale || p.Cut
+			return pinEntryLine(group, p, con.OutStyle())
+		})
+	})
+	if isUnconfirmed {
+		con.PrintNote(unconfirmedPinsWarning)
+	}
+	return err
+}
+
+func pinEntryLine(group string, p groups.PinLine, style console.Style) string {
+	if p.Sealed != nil {
+		p.ID, p.Kind, p.Size = p.Sealed.ID, p.Sealed.Kind, p.Sealed.Size
+	}
+	line := fmt.Sprintf("%9s  %s  %s", human.Size(p.Size), style.Dim(p.ID.Short()), human.Name(formatPinRequest(group, p), p.Kind))
+	if isUnopened(p) {
+		line += "  (this device can't open it now)"
+	}
+	return line
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -25,7 +26,8 @@ func LsCommand(con *console.Console) *cobra.Command {
 		Short: "List what you share, or the files in a shared folder",
 		Long: `Without WHAT it lists what this device shares, and whether the files have changed on
 the disk. With WHAT it lists the files in that folder, which this device or
-another one shares. In a terminal, downloads are summed up; -v lists each.`,
+another one shares. With @GROUP it lists the pins of that group. In a terminal,
+downloads are summed up; -v lists each.`,
 		Args: console.ExpectArgs("at most one WHAT", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := config.Read(con, cmd)
@@ -34,6 +36,9 @@ another one shares. In a terminal, downloads are summed up; -v lists each.`,
 			}
 			ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)
 			defer cancel()
+			if len(args) == 0 && cmd.Flags().Changed("at") {
+				return console.UsageError(cmd, "--at needs the name of a pin, as in @GROUP/NAME")
+			}
 			if len(args) == 0 {
 				connect.NoteBrokenTrustBook(con, s.Home)
 				return connect.Run(ctx, con, s, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
@@ -43,24 +48,57 @@ another one shares. In a terminal, downloads are summed up; -v lists each.`,
 					return connect.AskOpenReachQuestions(ctx, con, use)
 				})
 			}
+			if group, ok := cutWholeGroup(args[0]); ok && !literal {
+				return listWholeGroup(con, cmd, group)
+			}
 			isName := literal || share.LooksLikeCode(args[0]) // the peer refuses a code if it shares nothing of this name
 			if err := checkNameLinkOrID(cmd, args[0], isName); err != nil {
 				return err
 			}
 			req := control.EntriesRequest{What: args[0], Literal: literal, Peers: s.TakePeersForRequest()}
+			if req.At, err = con.ReadAtFlag(cmd); err != nil {
+				return err
+			}
 			return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-				return console.PrintLines(con, use.Entries(ctx, req), "the folder is empty", func(l control.Listed) string {
-					if l.Assumed != "" {
-						con.PrintNote("%s", l.Assumed)
-					}
-					return entryLine(l, con.OutStyle())
-				})
+				return listEntries(ctx, con, use, req)
 			})
 		},
 	}
 	cmd.Flags().BoolVar(&literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
+	console.AddAtFlag(cmd, "list a pinned folder")
 	config.AddNetworkFlags(cmd)
 	return cmd
+}
+
+func listEntries(ctx context.Context, con *console.Console, use *connect.Session, req control.EntriesRequest) error {
+	entries := use.Entries(ctx, req)
+	if !req.At.IsZero() {
+		entries = requireVersion(entries)
+	}
+	return console.PrintLines(con, entries, "the folder is empty", func(l control.Listed) string {
+		for _, note := range []string{l.Assumed, l.Version} {
+			if note != "" {
+				con.PrintNote("%s", note)
+			}
+		}
+		return entryLine(l, con.OutStyle())
+	})
+}
+
+// requireVersion fails unless the first entry names its version. An earlier daemon ignores the time, and lists the current one.
+func requireVersion(entries iter.Seq2[control.Listed, error]) iter.Seq2[control.Listed, error] {
+	return func(yield func(control.Listed, error) bool) {
+		hasVersion := false
+		for l, err := range entries {
+			hasVersion = hasVersion || l.Version != ""
+			if err == nil && !hasVersion {
+				err = fault.Errorf(fault.Refused, "the running p2pshare is too old for --at").WithHint("restart it: p2pshare stop, and then p2pshare daemon")
+			}
+			if !yield(l, err) || err != nil {
+				return
+			}
+		}
+	}
 }
 
 func listShares(ctx context.Context, con *console.Console, use *connect.Session, devices human.Devices) error {

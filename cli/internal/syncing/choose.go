@@ -66,7 +66,7 @@ func (a *action) fetchFiles(ctx context.Context) error {
 
 func (a *action) freeFiles(ctx context.Context) error {
 	if now := time.Now(); a.older > 0 {
-		a.con.PrintInfo("older     than %s", pastText(now.Add(-a.older), now))
+		a.con.PrintInfo("older     than %s", human.PastText(now.Add(-a.older), now))
 	}
 	o, err := a.sendRequest(ctx, syncfiles.PathFree, syncfiles.FreeRequest{Path: a.path, Only: relativeTo(a.path, a.only), Older: a.older.Seconds()})
 	if err != nil {

@@ -48,7 +48,7 @@ func (a *action) printConflict(c syncfiles.ComparedConflict, inFull bool) {
 		if authors[v.Path] = cmp.Or(v.By, "?"); slices.ContainsFunc(c.Versions[:i], func(other share.SyncVersion) bool { return other.By == v.By }) {
 			authors[v.Path] += fmt.Sprintf(" (%d)", i+1)
 		}
-		fmt.Fprintf(table, "    %s\t%s\t%s\t%s\n", authors[v.Path], momentText(v.Time, time.Now()), human.Size(v.Size), share.Escape(path.Base(string(v.Path))))
+		fmt.Fprintf(table, "    %s\t%s\t%s\t%s\n", authors[v.Path], human.MomentText(v.Time, time.Now()), human.Size(v.Size), share.Escape(path.Base(string(v.Path))))
 	}
 	table.Flush()
 	for _, d := range c.Differences {

@@ -101,7 +101,7 @@ func (f *syncFlags) checkArgs(cmd *cobra.Command, args []string) error {
 }
 
 func looksLikeStepOrTime(text string) bool {
-	_, isTime := parseMoment(text, time.Now())
+	_, isTime := human.ParseMoment(text, time.Now())
 	return isTime || isVersionName(text) || strings.Trim(text, "0123456789") == ""
 }
 
@@ -114,12 +114,12 @@ func (f *syncFlags) parseUndoTarget(cmd *cobra.Command, text string) error {
 		f.undoVersion = text
 		return nil
 	}
-	at, ok := parseMoment(text, time.Now())
+	at, ok := human.ParseMoment(text, time.Now())
 	switch f.undoTime = at; {
 	case !ok:
 		return console.UsageError(cmd, "%q is neither the number of a step nor a time", text).WithHint("write it as in 3, 2h, 9am, 14:02, yesterday 18:00 or 2026-12-20 09:15, and then one PATH")
 	case at.After(time.Now()):
-		return console.UsageError(cmd, "%s is in the future", momentText(at, time.Now())).WithHint("name an earlier day, as in yesterday 18:00")
+		return console.UsageError(cmd, "%s is in the future", human.MomentText(at, time.Now())).WithHint("name an earlier day, as in yesterday 18:00")
 	}
 	return nil
 }

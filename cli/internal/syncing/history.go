@@ -35,7 +35,7 @@ func (a *action) printHistory(ctx context.Context) error {
 		if con.JSON {
 			con.BufferJSON(step)
 		} else {
-			fmt.Fprintf(table, "%d\t%s\t%s\t%s\n", step.Number, momentText(step.Began, time.Now()), cmp.Or(step.By, "?"), stepText(step))
+			fmt.Fprintf(table, "%d\t%s\t%s\t%s\n", step.Number, human.MomentText(step.Began, time.Now()), cmp.Or(step.By, "?"), stepText(step))
 		}
 	}
 	table.Flush()
@@ -114,7 +114,7 @@ func splitChanges(all []share.SyncChange) (saved, deleted []share.SyncChange) {
 func (a *action) undoChanges(ctx context.Context) error {
 	con, req := a.con, syncfiles.UndoRequest{Path: a.path, Step: a.undoStep, Time: a.undoTime, Version: a.undoVersion, DryRun: true}
 	if !a.undoTime.IsZero() {
-		con.PrintInfo("time      %s", pastText(a.undoTime, time.Now()))
+		con.PrintInfo("time      %s", human.PastText(a.undoTime, time.Now()))
 	}
 	if a.undoVersion != "" { // a daemon that knows no versions must not undo the last step instead
 		for _, err := range listAtPath[share.FileVersion](ctx, a, syncfiles.PathVersions) {
@@ -129,7 +129,7 @@ func (a *action) undoChanges(ctx context.Context) error {
 	}
 	if step := o.Undone; step != nil {
 		req.Step = step.Number
-		con.PrintInfo("step      %d, %s, %s: %s", step.Number, momentText(step.Began, time.Now()), cmp.Or(step.By, "?"), stepText(*step))
+		con.PrintInfo("step      %d, %s, %s: %s", step.Number, human.MomentText(step.Began, time.Now()), cmp.Or(step.By, "?"), stepText(*step))
 	}
 	if a.dryRun {
 		a.printOutcome(ctx, o, planLines(o)...)
@@ -150,7 +150,7 @@ func (a *action) undoChanges(ctx context.Context) error {
 		a.noteSkippedVersions(ctx)
 	}
 	if o.Undone != nil && slices.ContainsFunc(o.Problems, func(p share.Problem) bool { return p.Key == report.KeyChangedLater }) {
-		con.PrintNote("to undo the later changes too: p2pshare sync --undo %s %s", o.Undone.Began.Local().Format(exactTime), con.FolderArgument(a.path))
+		con.PrintNote("to undo the later changes too: p2pshare sync --undo %s %s", o.Undone.Began.Local().Format(human.ExactTime), con.FolderArgument(a.path))
 	}
 	return nil
 }

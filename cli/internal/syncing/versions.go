@@ -51,7 +51,7 @@ func (a *action) printVersions(ctx context.Context) {
 		} else if v.Unconfirmed {
 			remark = "  (perhaps on a device that could not be asked)"
 		}
-		fmt.Fprintf(table, "    %s\t%s\t%s\t%s%s\n", v.Name, momentText(v.Time, time.Now()), cmp.Or(v.By, "?"), human.Size(v.Size), remark)
+		fmt.Fprintf(table, "    %s\t%s\t%s\t%s%s\n", v.Name, human.MomentText(v.Time, time.Now()), cmp.Or(v.By, "?"), human.Size(v.Size), remark)
 	}
 	table.Flush()
 	con.Out.Flush()
@@ -68,6 +68,6 @@ func (a *action) noteSkippedVersions(ctx context.Context) {
 func (a *action) printNearest(o *syncfiles.SyncOutcome) {
 	for _, v := range o.Nearest {
 		a.con.PrintOnStderr("nearest   the version of %s (%s): p2pshare sync --undo %s %s",
-			momentText(v.Time, time.Now()), human.Size(v.Size), v.Name, a.con.FolderArgument(filepath.Join(o.Dir, string(v.Path))))
+			human.MomentText(v.Time, time.Now()), human.Size(v.Size), v.Name, a.con.FolderArgument(filepath.Join(o.Dir, string(v.Path))))
 	}
 }

@@ -121,6 +121,10 @@ type Download struct {
 	sealedFile *saving.SealedSource                // see saving.File.Sealed
 	openPlain  func(content.ID, int64) io.ReaderAt // see saving.Job.Plain
 
+	// isEarlierVersion is true for a pinned name that has a newer version. The files that the download replaces may be the last
+	// copies of that one, so they are kept.
+	isEarlierVersion bool
+
 	readsThroughCache bool // sealed data comes from package reader, whose traffic is not counted for one download
 }
 

@@ -119,6 +119,7 @@ func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err erro
 	if !plan.KeepOutdated {
 		f.earlier = known
 	}
+	plan.KeepOutdated = plan.KeepOutdated || f.isEarlierVersion
 	f.announceSettingAside(found, plan)
 	f.recordBeginning(saved, recorded)
 	return plan, nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"path/filepath"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -26,6 +27,10 @@ type PlainKind struct{ *Download }
 // FindContent searches for the content. If a group stores it encrypted, the download continues as a sealed one.
 func (p PlainKind) FindContent(ctx context.Context) (resolve.Candidate, error) {
 	c, err := p.request.Resolve(ctx)
+	if c.IsEarlierVersion() {
+		p.isEarlierVersion = true
+		p.options.NoServe = true // this peer would offer it under the name
+	}
 	if replica := c.Sealed(); err == nil && replica != nil {
 		p.Kind = &sealedKind{Kind: p.Kind, d: p.Download, head: replica.Head}
 	}
@@ -109,9 +114,13 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 	got.Path, got.Size = at.path, max(0, c.Size) // the expected size, in case the download fails
 	f := &saving.File{Job: p.NewJob(), Root: at.parent, Name: at.base, ID: c.ID, Size: p.expectedSize(c), Meter: p.Meter,
 		Path: names.Path(at.base), Hint: max(c.Size, c.Hint), Given: at.path != p.options.Target, Sealed: p.sealedFile,
-		Private: p.private || mayBePrivate(c), Attrs: attrs}
+		Private: p.private || mayBePrivate(c), Attrs: attrs, KeepReplaced: p.isEarlierVersion}
 	if err := p.saveFileAt(ctx, f, at); err != nil {
 		return p.offerOtherName(err, at.path, nil)
+	}
+	if f.SetAsideIn != "" {
+		got.SetAside.Add(at.base)
+		got.SetAsideIn = filepath.Join(filepath.Dir(at.path), filepath.FromSlash(f.SetAsideIn))
 	}
 	if p.Scope.IsUnlimited() { // the file that was replaced may have been restricted
 		if err := p.Catalog.Unrestrict(at.path); err != nil {

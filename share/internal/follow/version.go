@@ -28,7 +28,7 @@ import (
 // only over an open connection.
 func (fo *Follower) CheckNews(ctx context.Context, f catalog.Followed) (news, heard bool) {
 	if f.Group != "" {
-		found, err := fo.Resolver.FindIndexed(ctx, f.Group, f.Name)
+		found, err := fo.Resolver.FindIndexed(ctx, requestFor(f))
 		return err == nil && len(found) == 1 && found[0].ID != f.Tried, err == nil
 	}
 	m, err := fo.Resolver.Newest(ctx, f.Publisher, f.Name)
@@ -36,6 +36,12 @@ func (fo *Follower) CheckNews(ctx context.Context, f catalog.Followed) (news, he
 		return !f.Withdrawn, false
 	}
 	return err == nil && m.Seq > f.Seq && (m.ID != f.Tried || m.Scope != f.Scope), err == nil
+}
+
+// requestFor returns the request for the current version. A followed directory waits for that one, so that it never goes
+// back to an earlier version of a pin.
+func requestFor(f catalog.Followed) names.What {
+	return names.What{Name: f.Name, Publisher: f.Publisher, Group: f.Group, Newest: f.Group != ""}
 }
 
 // confirmVersionWithPublisher records in f whether the publisher itself has confirmed its current version. The version
@@ -54,7 +60,7 @@ func (fo *Follower) confirmVersionWithPublisher(ctx context.Context, f *catalog.
 // already. It updates f, also f.Heard if the publisher has answered. The argument ran is the time since the last
 // call. The result lists the files that could not be updated.
 func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time.Duration, progress func(report.Progress)) (got download.Got, err error) {
-	what := names.What{Name: f.Name, Publisher: f.Publisher, Group: f.Group}
+	what := requestFor(*f)
 	found, err := fo.Resolver.Find(ctx, what, resolve.FindOptions{AcceptChange: true, Peers: f.Peers})
 	if err != nil {
 		f.Withdrawn = errors.Is(err, report.ErrNotFound)

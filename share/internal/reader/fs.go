@@ -260,6 +260,9 @@ func (op *Opener) Entries(ctx context.Context, w names.What, o resolve.FindOptio
 		if err == nil {
 			found(m)
 		}
+		if m.version != "" && o.Note != nil {
+			o.Note(m.version)
+		}
 		if err == nil && m.Kind == names.KindDir {
 			op.ReadResolved(ctx, m, open)(yield)
 			return

@@ -96,7 +96,8 @@ type Resolved struct {
 	Path names.Path // path of a selected subdirectory; ID is then that of the whole shared directory
 	Size int64      // according to the listing or the manifest; -1: unknown
 
-	origin `json:"-"`
+	origin  `json:"-"`
+	version string // for a pinned name: which version this is, for the user
 }
 
 // NewResolved returns a Resolved for a content whose ID and kind are known, so that it can be opened without Resolve.
@@ -250,9 +251,9 @@ func (op *Opener) resolveName(ctx context.Context, w names.What, o lookOptions) 
 		q.Remember(c)
 	}
 	if c.Sealed() != nil {
-		return Resolved{Name: c.Name, ID: c.ID, Kind: c.Kind, Size: c.Size, origin: origin{peers: c.Holders, sealed: c.Sealed()}}, nil
+		return Resolved{Name: c.Name, ID: c.ID, Kind: c.Kind, Size: c.Size, origin: origin{peers: c.Holders, sealed: c.Sealed()}, version: q.DescribeVersion(c)}, nil
 	}
-	return Resolved{Name: c.Name, ID: c.ID, Kind: cmp.Or(c.Kind, names.KindFile), Size: c.Size,
+	return Resolved{Name: c.Name, ID: c.ID, Kind: cmp.Or(c.Kind, names.KindFile), Size: c.Size, version: q.DescribeVersion(c),
 		origin: origin{mirrors: q.MirrorsOf(c.ID), Scope: c.Scope}.mergedWith(origin{peers: append(c.Holders, o.Peers...)})}, nil
 }
 

@@ -39,6 +39,7 @@ type FindOptions struct {
 	NoGroups     bool
 	AcceptChange bool
 	Progress     func(report.Progress)
+	Note         func(string)
 }
 
 // Candidate is content that a name may refer to.

@@ -2,6 +2,7 @@ package resolve
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -152,7 +153,7 @@ func (s *tierSearch) reconcileWithTrustedSources(f *Outcome, choice report.Choic
 	var above []Candidate
 	if made > report.TierGroups {
 		above = s.indexed
-		if s.groupErr != nil {
+		if s.groupErr != nil && !errors.Is(s.groupErr, ErrNoVersion) {
 			f.notes = append(f.notes, "a group is unreachable, so its meaning of this name was not checked")
 		}
 	}

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
@@ -37,21 +35,27 @@ func (r *Resolver) listPinSources(id content.ID) []peer.AddrInfo {
 	return r.PinSources(id)
 }
 
-// FindIndexed returns the entries for a name in the index of a group.
-func (r *Resolver) FindIndexed(ctx context.Context, group string, name names.Name) ([]report.Indexed, error) {
-	if r.index == nil {
-		return nil, report.ErrNotFound
+// findInGroups reads NAME#PREFIX in a group as a version of NAME, and otherwise as a name of its own.
+func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Meter) ([]Candidate, error) {
+	version, ok := w.AsVersion()
+	if !ok || w.Prefix != "" || w.Newest {
+		return r.findPinned(ctx, w, m)
 	}
-	ctx, cancel := patience.WithTimeout(ctx, GroupsMax)
-	defer cancel()
-	return r.index(ctx, group, name)
+	found, err := r.findPinned(ctx, version, m)
+	mayBeName := errors.Is(err, report.ErrNotFound)
+	if missing, ok := errors.AsType[*noVersionError](err); ok {
+		mayBeName = missing.oldest.Sealed == nil // the members must not learn a sealed name
+	}
+	if len(found) > 0 || err != nil && !mayBeName {
+		return found, err
+	}
+	if named, _ := r.findPinned(ctx, w, m); len(named) > 0 { // otherwise the first error says more
+		return named, nil
+	}
+	return nil, err
 }
 
-// GroupsMax is the maximum time for looking up a name in the groups. It allows for the election of a new
-// leader, and for asking the members which versions they have.
-const GroupsMax = 9 * time.Second
-
-func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Meter) ([]Candidate, error) {
+func (r *Resolver) findPinned(ctx context.Context, w names.What, m *report.Meter) ([]Candidate, error) {
 	if r.index == nil || !r.indexed() {
 		if w.Group != "" {
 			return nil, fmt.Errorf("unknown group %q: %w", names.Escape(w.Group), report.ErrNotFound)
@@ -59,8 +63,8 @@ func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Met
 		return nil, nil
 	}
 	m.Phase(report.PhaseGroup)
-	entries, err := r.FindIndexed(ctx, w.Group, w.Name)
-	if errors.Is(err, report.ErrNotFound) {
+	entries, err := r.FindIndexed(ctx, w)
+	if errors.Is(err, report.ErrNotFound) || errors.Is(err, ErrNoVersion) {
 		return nil, fmt.Errorf("%q: %w", names.Escape(w.String()), err)
 	}
 	if err != nil {
@@ -68,14 +72,25 @@ func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Met
 	}
 	var found []Candidate
 	for _, e := range entries {
-		if !strings.HasPrefix(e.ID.Hex(), w.Prefix) {
-			continue
-		}
 		if len(found) == 0 || found[len(found)-1].ID != e.ID {
 			found = append(found, groupPinToCandidate(e))
 		}
 	}
 	return found, nil
+}
+
+// searchGroups is Search for a request that only groups can answer.
+func (r *Resolver) searchGroups(ctx context.Context, w names.What, m *report.Meter, trail *report.Trail) (*Outcome, error) {
+	found, err := r.findInGroups(ctx, w, m)
+	source := "group " + names.Escape(w.Group)
+	if w.Group == "" {
+		source = "groups"
+	}
+	trail.Note(source, func(e *report.Tried) { e.Count, e.Error = len(found), report.ErrorText(err) })
+	if err == nil && len(found) == 0 {
+		err = fmt.Errorf("%q: no group of this device has it: %w", names.Escape(w.String()), report.ErrNotFound)
+	}
+	return &Outcome{Candidates: found}, err
 }
 
 func groupPinToCandidate(e report.Indexed) Candidate {

@@ -170,6 +170,9 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 	switch {
 	case c.indexed != nil:
 		q.meter.Note("%s", describeOrigin(c.indexed, trust))
+		if version := q.DescribeVersion(c); version != "" {
+			q.meter.Note("%s", version)
+		}
 		return nil
 	case q.options.From != "" || len(c.Publishers) == 1 && c.Publishers[0] == q.resolver.Node.ID():
 		return nil
@@ -219,7 +222,10 @@ func (q *Request) NoteDissent(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	told := 0
+	told, flag := 0, ""
+	if f.Candidates[0].Group != "" {
+		flag = " --any" // without it, NAME#PREFIX means a version of the pin
+	}
 	for _, c := range f.work.search.buildCandidates(anyPublisher, report.TierStrangers) {
 		if slices.ContainsFunc(f.Candidates, func(k Candidate) bool { return k.ID == c.ID }) {
 			continue
@@ -232,7 +238,7 @@ func (q *Request) NoteDissent(ctx context.Context) {
 		if len(c.Publishers) == 1 {
 			verb = "says"
 		}
-		q.meter.Note("%s %s otherwise: %s#%s (%s)", describePublishers(c), verb, names.Escape(string(c.Name)), c.ID.Short(), describeFirstPublisher(c))
+		q.meter.Note("%s %s otherwise: %s#%s%s (%s)", describePublishers(c), verb, names.Escape(string(c.Name)), c.ID.Short(), flag, describeFirstPublisher(c))
 	}
 }
 

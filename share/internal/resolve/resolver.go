@@ -37,6 +37,8 @@ type Resolver struct {
 	Config
 	index   IndexFunc // nil: no groups
 	indexed func() bool
+	// Versions implements Library.SetVersionIndex of package share. Nil: a pinned name has one version.
+	Versions IndexFunc
 	// SealedByID implements Library.SetSealed of package share. Nil: there are no sealed contents.
 	SealedByID func(context.Context, content.ID) (report.Indexed, bool)
 	// PinSources is Config.PinSources of package share. Nil: this peer has no groups.

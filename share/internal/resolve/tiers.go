@@ -87,10 +87,11 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 	if o.From != "" && r.Book.Blocked(o.From, zeroID) {
 		return &Outcome{}, fmt.Errorf("%s is blocked: %w", trust.Who(o.From), report.ErrRefused)
 	}
-	if w.Group != "" {
-		found, err := r.findInGroups(ctx, w, m)
-		trail.Note("group "+names.Escape(w.Group), func(e *report.Tried) { e.Count, e.Error = len(found), report.ErrorText(err) })
-		return &Outcome{Candidates: found}, err
+	if o.From != "" && !w.At.IsZero() {
+		return &Outcome{}, fmt.Errorf("%w: only a name in a group has versions by time, but %q is one of %s", names.ErrBadWhat, names.Escape(w.String()), trust.Who(o.From))
+	}
+	if w.Group != "" || !w.At.IsZero() {
+		return r.searchGroups(ctx, w, m, trail)
 	}
 	f := &Outcome{}
 	err = fetch.RepeatSearch(ctx, r.SearchMax, m, func(round fetch.Round) (err error) {
@@ -261,7 +262,8 @@ func (s *tierSearch) resolveBareName(ctx context.Context, f *Outcome, choice rep
 		f.Candidates = s.indexed
 		return nil
 	}
-	if s.groupErr != nil && !s.options.Any {
+	lacksVersion := errors.Is(s.groupErr, ErrNoVersion)
+	if s.groupErr != nil && !lacksVersion && !s.options.Any {
 		return s.groupErr
 	}
 	<-s.known
@@ -277,6 +279,9 @@ func (s *tierSearch) resolveBareName(ctx context.Context, f *Outcome, choice rep
 	}
 	if len(f.Candidates) > 0 || err != nil || ctx.Err() != nil {
 		return err
+	}
+	if lacksVersion && !s.options.Any { // a stranger could make a file whose ID begins with the same digits
+		return s.groupErr
 	}
 	if len(missing) > 0 && !s.options.Any {
 		return s.search.withAbsent(s.unreachableFriendsError(missing))

@@ -40,7 +40,11 @@ type File struct {
 	// CheckReplace, if set, is called just before a single file is replaced, and prevents that with an error.
 	CheckReplace func() error
 
-	Already bool // after Run: the file already existed
+	// KeepReplaced sets aside the file that is replaced. It needs CheckReplace.
+	KeepReplaced bool
+
+	Already    bool   // after Run: the file already existed
+	SetAsideIn string // after Run: path in Root of the directory with the replaced file; empty: none was kept
 
 	tree      *Tree  // the directory to which the file belongs; nil: none
 	justRead  bool   // the file was just read from the disk, so its cached data is valid
@@ -202,7 +206,20 @@ func (s *File) replaceIfAllowed(rename func() error) error {
 	if err := s.CheckReplace(); err != nil {
 		return err
 	}
-	return rename()
+	if !s.KeepReplaced || !s.Replace {
+		return rename()
+	}
+	info, err := s.Root.Lstat(s.Name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return rename()
+	}
+	if err != nil {
+		return err
+	}
+	var aside setAsideFiles
+	err = aside.replaceFile(s.Root, s.Name, info, rename)
+	s.SetAsideIn = aside.dir
+	return err
 }
 
 // copyFromSeed copies a small file (one chunk group) from a seed directory (see Seeds) to p.

@@ -65,25 +65,30 @@ func (t *Tree) replaceKeepingOld(ctx context.Context, local string, id content.I
 	if t.hasReceived(ctx, local, id) {
 		return rename()
 	}
-	at, err := t.aside.makePlace(t.root, local)
+	return t.aside.replaceFile(t.root, local, info, rename)
+}
+
+// replaceFile sets aside the file at local, and calls rename. If that fails, the file is back in its place.
+func (s *setAsideFiles) replaceFile(root *os.Root, local string, info fs.FileInfo, rename func() error) error {
+	at, err := s.makePlace(root, local)
 	if err != nil {
 		return disk.NoSpace(err)
 	}
-	isLinked := info.Mode().IsRegular() && t.root.Link(local, at) == nil // with a link, the name never lacks a file
+	isLinked := info.Mode().IsRegular() && root.Link(local, at) == nil // with a link, the name never lacks a file
 	if !isLinked {
-		if err := disk.RenameNew(t.root, local, at); err != nil {
+		if err := disk.RenameNew(root, local, at); err != nil {
 			return disk.NoSpace(err)
 		}
 	}
 	err = rename()
 	switch {
 	case err == nil:
-		t.aside.add(local)
+		s.add(local)
 		return nil
-	case isLinked && isSameFile(t.root, local, at):
-		return errors.Join(err, t.root.Remove(at))
+	case isLinked && isSameFile(root, local, at):
+		return errors.Join(err, root.Remove(at))
 	}
-	return errors.Join(err, disk.RenameNew(t.root, at, local))
+	return errors.Join(err, disk.RenameNew(root, at, local))
 }
 
 // hasReceived reports whether another download has saved the content at local since the comparison.

@@ -1,4 +1,4 @@
-package syncing
+package human
 
 import (
 	"testing"
@@ -18,12 +18,24 @@ func TestParseMoment(t *testing.T) {
 		"2026-12-01T09:15:02.250": "2026-12-01 09:15:02", "2026-12-27T10:00:00Z": "today 11:00:00",
 		"": "", "0": "", "-2h": "", "25:00": "", "yesterday afternoon": "", "0001-01-01": "",
 	} {
-		got, ok := parseMoment(text, now)
-		if ok != (want != "") || ok && momentText(got, now) != want {
-			t.Errorf("parseMoment(%q) = %v, %t; want %q", text, got, ok, want)
+		got, ok := ParseMoment(text, now)
+		if ok != (want != "") || ok && MomentText(got, now) != want {
+			t.Errorf("ParseMoment(%q) = %v, %t; want %q", text, got, ok, want)
 		}
-		if again, _ := parseMoment(want, now); ok && !again.Equal(got.Truncate(time.Second)) {
+		if again, _ := ParseMoment(want, now); ok && !again.Equal(got.Truncate(time.Second)) {
 			t.Errorf("the printed time %q is read as %v, want %v", want, again, got)
+		}
+	}
+}
+
+func TestPeriodEndsWithItsLastUnit(t *testing.T) {
+	now := time.Date(2026, 12, 27, 15, 30, 0, 0, time.FixedZone("", 3600)) // a Sunday
+	for text, want := range map[string]string{
+		"tuesday": "2026-12-22 23:59:59", "last Sunday": "2026-12-20 23:59:59", "2026-12-01": "2026-12-01 23:59:59",
+		"last tuesday 3:00": "2026-12-22 03:00:59", "2026-12-01T03:00": "2026-12-01 03:00:59", "9:05:00": "today 09:05:00", "2h": "today 13:30:00",
+	} {
+		if _, last, ok := ParsePeriod(text, now); !ok || MomentText(last, now) != want {
+			t.Errorf("%q ends at %v, %t; want %q", text, last, ok, want)
 		}
 	}
 }

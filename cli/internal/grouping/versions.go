@@ -1,0 +1,112 @@
+package grouping
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// listVersions runs p2pshare pins NAME.
+func listVersions(con *console.Console, cmd *cobra.Command, group, text string) error {
+	for _, flag := range []string{"explain", "stale", "fresh"} {
+		if cmd.Flags().Changed(flag) {
+			return console.UsageError(cmd, "--%s goes with the list of all pins, not with a NAME", flag)
+		}
+	}
+	what, err := share.ParseLiteral(strings.TrimSuffix(text, "/")) // lists print a folder with a slash
+	if inGroup, groupErr := share.ParseWhat(text); groupErr == nil && inGroup.Group != "" {
+		what, err = inGroup, nil
+	}
+	if err != nil {
+		return err
+	}
+	if group != "" && what.Group != "" && group != what.Group {
+		return console.UsageError(cmd, "%q is not a name in %s", share.Escape(text), share.Escape(group))
+	}
+	return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
+		all, err := use.PinVersions(ctx, cmp.Or(what.Group, group), what.Name)
+		if err == nil {
+			printVersions(con, all)
+		}
+		return err
+	})
+}
+
+func printVersions(con *console.Console, all groups.PinVersions) {
+	names := readMemberNames(con)
+	for _, v := range all.Versions {
+		con.PrintResult(v, "%s", versionLine(v, names))
+	}
+	con.Out.Flush() // the notes belong below the list
+	if all.Stale {
+		con.PrintNote("too few members are online to confirm which version is the current one")
+	}
+	if len(all.Silent) > 0 {
+		con.PrintNote("%s did not answer, and may have further versions", names.nameMembers(all.Silent))
+	}
+	if len(all.Outdated) > 0 {
+		con.PrintNote("no earlier versions are kept on %s, until p2pshare is upgraded there", names.nameMembers(all.Outdated))
+	}
+	isEarlier := func(v groups.PinVersion) bool { return !v.Current && v.What != "" }
+	if i := slices.IndexFunc(all.Versions, isEarlier); i >= 0 && con.IsBrief() {
+		con.PrintNote("to download one: p2pshare get %s", fault.QuoteForShell(all.Versions[i].What))
+	}
+}
+
+func versionLine(v groups.PinVersion, names memberNames) string {
+	size, what := v.Size, "(sealed, and this device can't open it)"
+	if v.Sealed != nil {
+		size = v.Sealed.Size
+	}
+	if v.What != "" {
+		what = share.Escape(v.What)
+	}
+	facts := []string{"by " + names.nameMember(v.By)}
+	if v.Current {
+		facts = append(facts, "current")
+	}
+	if v.Incomplete {
+		facts = append(facts, names.style.Red("incomplete")+": no member that is online has all of it")
+	} else {
+		facts = append(facts, "on "+names.nameMembers(v.Copies))
+	}
+	if v.Sealed != nil {
+		facts = append(facts, "sealed, "+human.Size(v.Size)+" on each member")
+	}
+	if v.Leaving {
+		facts = append(facts, "unpinned, so it goes within a day")
+	}
+	return fmt.Sprintf("%s  %9s  %s  %s", formatVersionDate(v.Date), human.Size(size), what, strings.Join(facts, "; "))
+}
+
+func formatVersionDate(t time.Time) string { return t.Local().Format("Mon 2006-01-02 15:04") }
+
+func (n memberNames) nameMembers(members []coord.Peer) string {
+	var list []string
+	for _, member := range members {
+		list = append(list, n.nameMember(member))
+	}
+	return strings.Join(list, ", ")
+}
+
+// earlierVersionText names the complete version of a pin whose current one has no copy.
+func earlierVersionText(v groups.PinVersion) string {
+	text := "the version of " + formatVersionDate(v.Date) + " is complete"
+	if v.What != "" {
+		text += ": p2pshare get " + fault.QuoteForShell(v.What)
+	}
+	return text
+}

@@ -1,0 +1,127 @@
+package sealed
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share"
+	"golang.org/x/sync/errgroup"
+)
+
+// Versions is like Resolve, but returns all versions of the name, for each group the newest first. Of a sealed name, it
+// returns those that this peer can open.
+func (x *Index) Versions(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
+	pins, isOwn, err := x.findSealedPins(ctx, group, name)
+	if err != nil {
+		return nil, err
+	}
+	if len(pins) == 0 {
+		return x.cfg.Coord.ResolveVersions(ctx, group, name)
+	}
+	var found []share.Indexed
+	var errs []error
+	for _, p := range pins {
+		versions, err := x.cfg.Coord.ResolveVersions(ctx, p.Group, p.Name)
+		opened, unopened := x.OpenVersions(ctx, versions)
+		errs = append(errs, err, unopened)
+		for _, v := range opened {
+			if v.Name.Lookup() == name.Lookup() && (v.Sealed.Own || !isOwn) {
+				found = append(found, v)
+			}
+		}
+	}
+	if len(found) > 0 {
+		return found, nil
+	}
+	return nil, errors.Join(errs...)
+}
+
+// findSealedPins returns the sealed directories, unopened, that Resolve would consider for a name.
+func (x *Index) findSealedPins(ctx context.Context, group string, name share.Name) (found []share.Indexed, isOwn bool, _ error) {
+	pins, _ := x.sealedPins(ctx, group) // if the list is incomplete, the group answers
+	own, err := x.filterOwnerPins(pins, name)
+	if err != nil || len(own) > 0 {
+		return own, true, err
+	}
+	others, err := x.findOtherOwnersPins(ctx, group, pins, name)
+	for _, p := range others {
+		found = append(found, share.Indexed{Group: p.Group, Name: p.Sealed.Pin})
+	}
+	return found, false, err
+}
+
+// OpenVersions opens the versions of one sealed directory, and keeps their order. It leaves out those that this peer can't
+// open, and those without a copy unless it has opened them before.
+func (x *Index) OpenVersions(ctx context.Context, versions []share.Indexed) ([]share.Indexed, error) {
+	opened, errs := make([]share.Indexed, len(versions)), make([]error, len(versions))
+	var g errgroup.Group
+	g.SetLimit(openParallel)
+	for i, v := range versions {
+		g.Go(func() error {
+			limit := headWait
+			if len(v.Copies) == 0 { // only the device that has pinned it can answer
+				limit = othersMax
+			}
+			ctx, cancel := context.WithTimeout(ctx, limit)
+			defer cancel()
+			opened[i], errs[i] = x.Open(ctx, v)
+			return nil
+		})
+	}
+	g.Wait()
+	return slices.DeleteFunc(opened, func(p share.Indexed) bool { return p.Sealed == nil }), errors.Join(slices.DeleteFunc(errs, isForOthers)...)
+}
+
+// withCompleteVersions replaces each sealed directory by its newest version that has a complete copy.
+func (x *Index) withCompleteVersions(ctx context.Context, pins []share.Indexed) []share.Indexed {
+	complete := slices.Clone(pins)
+	var g errgroup.Group
+	g.SetLimit(openParallel)
+	for i, p := range pins {
+		g.Go(func() error {
+			found, _ := x.cfg.Coord.ResolveKnown(ctx, p.Group, p.Name) // after an error, the current version is tried
+			if len(found) == 1 && found[0].IsEarlier {
+				complete[i] = found[0]
+			}
+			return nil
+		})
+	}
+	g.Wait()
+	return complete
+}
+
+// withCompleteOpened is withCompleteVersions for contents that are open already.
+func (x *Index) withCompleteOpened(ctx context.Context, found []share.Indexed) []share.Indexed {
+	for i, p := range found {
+		earlier, _ := x.cfg.Coord.ResolveKnown(ctx, p.Group, p.Sealed.Pin) // after an error, p is tried
+		if len(earlier) != 1 || !earlier[0].IsEarlier {
+			continue
+		}
+		if plain, err := x.Open(ctx, earlier[0]); err == nil && plain.Name.Lookup() == p.Name.Lookup() {
+			found[i] = plain
+		}
+	}
+	return found
+}
+
+// standInWait is the part of listedWait in which the members say which versions they have.
+const standInWait = time.Second
+
+// findStandIns opens an earlier version of each sealed directory whose current version is incomplete, so that lists still
+// have its name.
+func (x *Index) findStandIns(ctx context.Context, pins []share.Indexed) {
+	short, cancel := context.WithTimeout(ctx, standInWait)
+	defer cancel()
+	for i, earlier := range x.withCompleteVersions(short, pins) {
+		if !earlier.IsEarlier {
+			continue
+		}
+		if plain, err := x.Open(ctx, earlier); err == nil {
+			x.mu.Lock()
+			x.standIns[pins[i].ID] = plain
+			x.mu.Unlock()
+		}
+	}
+}
