@@ -260,13 +260,13 @@ func isRepeatedBy(v, newer Version) bool {
 	return isSame && !v.IsCurrent
 }
 
-// PlaceBeside changes o.Source, so that the members that store the previous version of a name also get the new one. They
-// then download and store only what it adds. Members before 0.3.0 would compute another plan, so PlaceBeside does nothing unless
+// PlaceBeside returns the Source with which the members that store the previous version of a name also get the new one. They
+// then download and store only what it adds. Members before 0.3.0 would compute another plan, so the result is o.Source unless
 // all members have shown that they are newer, now or for the previous version.
-func (cl *Client) PlaceBeside(ctx context.Context, o *PinOptions, previous Pin) {
+func (cl *Client) PlaceBeside(ctx context.Context, o PinOptions, previous Pin) *Source {
 	members, _ := cl.listAllMembers()
 	if o.Source == nil || len(previous.Holders) >= len(members) {
-		return
+		return o.Source
 	}
 	poll := cl.newVersionPoll(o.Name, currentVersion{})
 	poll.askMembers(ctx, wire.PollWait)
@@ -275,7 +275,8 @@ func (cl *Client) PlaceBeside(ctx context.Context, o *PinOptions, previous Pin) 
 		key = previous.ID
 	}
 	areAllNew := len(poll.result.Outdated) == 0 && (wasPlacedBeside || len(poll.result.Silent) == 0)
-	if areAllNew {
-		o.Source = o.Source.WithPlacementKey(key)
+	if !areAllNew {
+		return o.Source
 	}
+	return o.Source.WithPlacementKey(key)
 }

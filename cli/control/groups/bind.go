@@ -41,7 +41,7 @@ func pinNewVersion(ctx context.Context, cl *coord.Client, o coord.PinOptions, pr
 		}
 		if len(pins) > 0 {
 			o.Replicas = cmp.Or(o.Replicas, pins[0].Replicas)
-			cl.PlaceBeside(ctx, &o, pins[0])
+			o.Source = cl.PlaceBeside(ctx, o, pins[0])
 		}
 	}
 	return cl.Pin(ctx, o)
