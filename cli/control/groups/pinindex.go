@@ -14,20 +14,24 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// findInIndex returns the pin that a request means by its name, its ID or its short ID. A pin that has just ended also counts.
-func findInIndex(ctx context.Context, g coord.Known, cl *coord.Client, req PinRequest) (o coord.PinOptions, found bool, err error) {
+// findInIndex returns the pin that a request means by its name, its ID or its short ID. An earlier version, and a pin that has
+// just ended, also count.
+func (s *Server) findInIndex(ctx context.Context, g coord.Known, cl *coord.Client, req PinRequest) (o coord.PinOptions, found bool, err error) {
 	what, err := api.ParseWhat(req.What, req.Literal)
 	namesDevice := what.Publisher != "" || what.Petname != ""
 	namesOtherGroup := what.Group != "" && what.Group != g.Name
 	if err != nil || namesDevice || namesOtherGroup {
 		return o, false, nil
 	}
+	if version, _ := what.AsVersion(); version.Prefix != "" {
+		o, found, err = s.findVersionToPin(ctx, g, cl, version)
+		mayBeName := what.Prefix == "" // as in @GROUP/issue#12345678
+		if found || err != nil || !mayBeName {
+			return o, found, err
+		}
+	}
 	if what.ID.IsZero() {
 		b, _, err := cl.Resolve(ctx, string(what.Name), coord.ReadOptions{})
-		if err == nil && !strings.HasPrefix(b.ID.Hex(), what.Prefix) {
-			o, found = findRecentlyUnpinned(ctx, cl, what)
-			return o, found, nil
-		}
 		if !errors.Is(err, coord.ErrNotFound) {
 			name, _ := share.ParseName(b.Name) // the group accepts only valid names
 			return coord.PinOptions{Name: name, ID: b.ID, Kind: b.Kind, Size: b.Size}, err == nil, err
@@ -47,6 +51,32 @@ func findInIndex(ctx context.Context, g coord.Known, cl *coord.Client, req PinRe
 	}
 	o, found = findRecentlyUnpinned(ctx, cl, what)
 	return o, found, nil
+}
+
+// findVersionToPin finds NAME#PREFIX among the versions that the members list.
+func (s *Server) findVersionToPin(ctx context.Context, g coord.Known, cl *coord.Client, what share.What) (o coord.PinOptions, found bool, _ error) {
+	pin, _ := s.findPinName(ctx, g, what.Name) // after an error, it is the name itself
+	all, err := cl.Versions(ctx, pin)
+	if errors.Is(err, coord.ErrNotFound) {
+		return o, false, nil
+	}
+	if err != nil {
+		return o, false, err
+	}
+	opened := s.openSealedVersions(ctx, g, pin, all.List)
+	for _, v := range all.List {
+		isOpenedMatch := opened[v.ID] != nil && strings.HasPrefix(opened[v.ID].ID.Hex(), what.Prefix)
+		if !isOpenedMatch && !strings.HasPrefix(v.ID.Hex(), what.Prefix) {
+			continue
+		}
+		name, err := share.ParseName(v.Name)
+		o = coord.PinOptions{Name: name, ID: v.ID, Kind: v.Kind, Size: v.Size}
+		if !v.IsCurrent {
+			o.Original = v.ParseOriginal()
+		}
+		return o, err == nil, err
+	}
+	return o, false, nil
 }
 
 func optionsOfPin(p coord.Pin) coord.PinOptions {
@@ -85,7 +115,7 @@ func findRecentlyUnpinned(ctx context.Context, cl *coord.Client, what share.What
 	b, known := cl.Removed(what.ID)
 	if what.ID.IsZero() {
 		versions := cl.History(string(what.Name))
-		i := slices.IndexFunc(versions, func(v coord.Binding) bool { return !v.ID.IsZero() && strings.HasPrefix(v.ID.Hex(), what.Prefix) })
+		i := slices.IndexFunc(versions, func(v coord.Binding) bool { return !v.ID.IsZero() })
 		if known = i >= 0; known {
 			b = versions[i]
 		}

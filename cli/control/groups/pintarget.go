@@ -33,7 +33,7 @@ func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.C
 	case len(added) == 1 && isNameOf(added[0], req.What): // downloads may have the same name
 		req.What, req.Path = added[0].Path, ""
 	case len(added) == 0:
-		o, found, err := findInIndex(ctx, g, cl, req)
+		o, found, err := s.findInIndex(ctx, g, cl, req)
 		if found || err != nil {
 			return toPin{PinOptions: o}, pinnedHere{}, err
 		}
