@@ -22,7 +22,7 @@ import (
 // person, and compares the output with the page.
 //
 // An example is a line "ann$ COMMAND" in a code block, followed by its output. The examples of a page run
-// from top to bottom on one local network. In the output, "…" stands for any text, and numbers may differ.
+// from top to bottom on one local network. In the output, "…" stands for any text, and numbers and weekdays may differ.
 // IDs, codes and links change in each run: their first output defines the real value, which later commands
 // then use. SERVER stands for the address of the machine with the prompt "server$". An example without output
 // runs until it ends, or until it prints that Ctrl-C ends it.
@@ -270,9 +270,12 @@ func plainText(raw string) string {
 // placeholders maps the IDs, codes and links on a page to the real ones.
 type placeholders map[string]string
 
+const weekdays = `\b(?:Mon|Tues?|Wed(?:nes)?|Thu(?:rs)?|Fri|Sat(?:ur)?|Sun)(?:day)?\b`
+
 var (
 	// changing matches the parts of a line that differ in each run.
-	changing = regexp.MustCompile(`p2pshare(?:-[a-z]+-|:)[^\s…]+…?|/ip[46]/[^\s…]+…?|12D3KooW\w*…?|(?:b3:)?\b[0-9a-f]{8,64}\b…?|\b\d{4}(?:(?:-[a-z]+){3}){1,2}\b|…|\d+(?:[.,:]\d+)*(?: (?:[KMGT]?i?B|ms|s|min|h)\b)?`)
+	changing = regexp.MustCompile(`p2pshare(?:-[a-z]+-|:)[^\s…]+…?|/ip[46]/[^\s…]+…?|12D3KooW\w*…?|(?:b3:)?\b[0-9a-f]{8,64}\b…?|\b\d{4}(?:(?:-[a-z]+){3}){1,2}\b|…|\d+(?:[.,:]\d+)*(?: (?:[KMGT]?i?B|ms|s|min|h)\b)?|` + weekdays)
+	weekday  = regexp.MustCompile(weekdays)
 	secret   = regexp.MustCompile(`^(?:p2pshare|/ip|12D3|b3:|[0-9a-f]{8}|\d{4}-[a-z])`)
 )
 
@@ -301,6 +304,8 @@ func (p placeholders) match(lines []string, text string) int {
 			case secret.MatchString(token):
 				names = append(names, token)
 				expr.WriteString(`(\S+)`)
+			case weekday.MatchString(token):
+				expr.WriteString(weekdays)
 			case strings.Contains(token, ":"): // a time of day, which has a date if it is after midnight
 				expr.WriteString(`(?:\d{4}-\d\d-\d\d )?[\d.:]+`)
 			default:

@@ -27,6 +27,7 @@ func TestRecoveryPage(t *testing.T) {
 		"A disk was set back to an older state": setBackDisk,
 		"The only admin is lost":                loseAdmin,
 		"Backups":                               loseGroup,
+		"Get an earlier version":                goBack,
 		"All your devices are lost":             loseOwner,
 	} {
 		t.Run(section, func(t *testing.T) {
@@ -177,6 +178,18 @@ func loseGroup(r *recovery) {
 	r.follow("bob", "group leave", nil, "left …")
 	r.join("dave", "bob")
 	r.run("dave", "until p2pshare pins | grep ' [12]/2 '; do sleep 1; done")
+}
+
+func goBack(r *recovery) {
+	r.createGroup("bob")
+	r.run("ann", "mkdir Documents; cp report.pdf Documents; echo first >Documents/taxes.ods")
+	r.run("ann", "p2pshare pin Documents --wait", "copies …")
+	r.run("ann", "echo second >Documents/taxes.ods; p2pshare pin Documents --replace --wait", "copies …")
+	r.follow("bob", "pins Documents", nil)
+	r.follow("bob", "taxes.ods", nil, "saved …")
+	r.run("bob", "cat taxes.ods", "first")
+	r.follow("bob", "--at tuesday", []string{"--at tuesday", "--at today"}, "saved …")
+	r.follow("bob", "--replace", nil, "pinned Documents …")
 }
 
 func loseOwner(r *recovery) {
