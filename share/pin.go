@@ -14,16 +14,24 @@ import (
 
 // ShareForPin shares the file or directory at path, which is absolute, so that the members of a group can copy it. Like a
 // replica, it is served only by its ID. The argument hidden includes hidden files. Call EndPinShare when the members have their
-// replicas. It returns ErrRefused if a file is restricted to some peers, and otherwise the errors of Add.
+// replicas. It returns ErrRefused if path itself is restricted to some peers, and otherwise the errors of Add. The restricted
+// entries of a directory are left out as problems.
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) ShareForPin(ctx context.Context, path string, hidden bool) (Share, error) {
+	return l.ShareForPinExcept(ctx, path, hidden, nil)
+}
+
+// ShareForPinExcept is like ShareForPin, but leaves out the entries that match the patterns of AddOptions.Exclude.
+//
+// It is for p2pshare itself, and may change.
+func (l *Library) ShareForPinExcept(ctx context.Context, path string, hidden bool, exclude []string) (Share, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) (Share, error) {
 		old, _, err := l.catalog.ByPath(path)
 		if err != nil {
 			return Share{}, err
 		}
-		return l.adder.AddForPin(ctx, path, add.Options{Name: string(old.Name), Hidden: hidden})
+		return l.adder.AddForPin(ctx, path, add.Options{Name: string(old.Name), Hidden: hidden, Exclude: exclude})
 	})
 }
 

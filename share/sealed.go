@@ -42,36 +42,52 @@ func SealPathHidden(ctx context.Context, l *Library, path string, includeHidden 
 	return l.sealSelection(ctx, path, sealing.Selection{Hidden: includeHidden}, w, progress)
 }
 
-// CheckSealReaders returns ErrRefused if SealPathHidden would seal an entry of the directory at path that is restricted, and not
-// for all of these readers. This peer may read everything.
+// SealForPin is like SealPathHidden, but one bad file fails alone. It begins again if a file changes, so w must be io.Discard or an
+// empty file. It leaves out the entries of a directory that keep changing, and those that are restricted and not for all of the
+// readers. This peer may read everything.
 //
 // It is for p2pshare itself, and may change.
-func (l *Library) CheckSealReaders(ctx context.Context, path string, includeHidden bool, readers []peer.ID) error {
-	return callIfOpen(l, func() error { return l.checkSealReaders(ctx, path, includeHidden, readers) })
+func (l *Library) SealForPin(ctx context.Context, path string, includeHidden bool, readers []peer.ID, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
+	err = callIfOpen(l, func() error {
+		chosen, err := l.completeSelection(path, sealing.Selection{Hidden: includeHidden})
+		if err != nil {
+			return err
+		}
+		if chosen.Check, err = l.newReaderCheck(ctx, path, readers); err != nil {
+			return err
+		}
+		head, left, err := sealing.SealWithRetries(ctx, path, chosen, w, progress)
+		if err == nil {
+			h, problems, count = head, left.First, left.Count
+		}
+		return err
+	})
+	return h, problems, count, err
 }
 
-func (l *Library) checkSealReaders(ctx context.Context, path string, includeHidden bool, readers []peer.ID) error {
+// newReaderCheck returns nil if the readers may get all that is at path.
+func (l *Library) newReaderCheck(ctx context.Context, path string, readers []peer.ID) (func(local string, isDir bool) error, error) {
 	others := slices.DeleteFunc(slices.Clone(readers), func(p peer.ID) bool { return p == l.node.ID() })
 	info, err := os.Stat(path)
 	if err != nil || !info.IsDir() || len(others) == 0 {
-		return err
+		return nil, err
 	}
+	return l.adder.NewReaderCheck(ctx, path, Scope{}.LimitTo(others...))
+}
+
+// completeSelection adds the options with which path is shared.
+func (l *Library) completeSelection(path string, chosen sealing.Selection) (sealing.Selection, error) {
 	old, _, err := l.catalog.ByPath(path)
-	if err != nil {
-		return err
-	}
 	how, _ := add.OptionsOf(old)
-	return l.adder.CheckSealable(ctx, path, add.Options{Hidden: includeHidden || how.Hidden, Exclude: how.Exclude, Scope: Scope{}.LimitTo(others...)})
+	chosen.Hidden, chosen.Exclude = chosen.Hidden || how.Hidden, how.Exclude
+	return chosen, err
 }
 
 // sealSelection completes chosen with the options with which path is shared, and seals path.
 func (l *Library) sealSelection(ctx context.Context, path string, chosen sealing.Selection, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
-	old, _, err := l.catalog.ByPath(path)
-	if err != nil {
+	if chosen, err = l.completeSelection(path, chosen); err != nil {
 		return h, nil, 0, err
 	}
-	how, _ := add.OptionsOf(old)
-	chosen.Hidden, chosen.Exclude = chosen.Hidden || how.Hidden, how.Exclude
 	h, left, err := sealing.Seal(ctx, path, chosen, w, progress)
 	if err != nil {
 		return h, nil, 0, err

@@ -96,7 +96,6 @@ func TestFailedSealingLeavesNoData(t *testing.T) {
 	o := startOffice(t)
 	_, owner := newOwner(t)
 	must(0, o.ann.sealed.SetOwner(*owner))(t)
-	dir, _ := writeTaxes(t, o.ann.dir)
 	fails := func(path string, want error, seen func(share.Progress)) {
 		t.Helper()
 		ctx, cancel := context.WithCancel(t.Context())
@@ -116,9 +115,11 @@ func TestFailedSealingLeavesNoData(t *testing.T) {
 			t.Errorf("sealing %s has left %v", filepath.Base(path), left)
 		}
 	}
-	fails(dir, share.ErrModified, func(p share.Progress) {
-		if p.Total > 0 { // the directory was read
-			os.Remove(filepath.Join(dir, "empty"))
+	restless := filepath.Join(o.ann.dir, "restless")
+	must(0, os.WriteFile(restless, []byte("log"), 0o600))(t)
+	fails(restless, share.ErrModified, func(p share.Progress) {
+		if p.Total > 0 { // its size was read
+			os.Truncate(restless, p.Total+1)
 		}
 	})
 	large := filepath.Join(o.ann.dir, "large")

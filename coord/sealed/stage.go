@@ -52,7 +52,7 @@ type Staged struct {
 	Pinned  share.Indexed
 	Ready   bool            // the group has this version for these readers already, so Dir does not exist
 	Removed []peer.ID       // readers of the version in the group that can't open this one
-	Problem []share.Problem // files that could not be read, and are missing
+	Problem []share.Problem // files that are missing, for example because they could not be read
 	LeftOut int64           // number of these files
 	Release func()
 }
@@ -82,8 +82,7 @@ func (v version) hasCurrentHead(plain seal.Head, readers []peer.ID) bool {
 // plain bytes, it only writes the file "keys" again for the new readers, and the members copy nothing again. But if
 // a reader was removed, it encrypts everything with a new key.
 //
-// Errors: ErrNoOwner, ErrBusy, ErrOtherVersion, ErrUnknownReaders, share.ErrModified and share.ErrNotShareable; and
-// share.ErrRefused if a directory has an entry that a reader must not get.
+// Errors: ErrNoOwner, ErrBusy, ErrOtherVersion, ErrUnknownReaders, share.ErrModified and share.ErrNotShareable.
 func (x *Index) Stage(ctx context.Context, o StageOptions) (s Staged, err error) {
 	owner, err := x.Owner()
 	if err != nil {
@@ -134,9 +133,10 @@ func (x *Index) prepareSealedVersion(ctx context.Context, o StageOptions, owner 
 		return err
 	}
 	o.Hidden = o.Hidden || pinned.head.Original.Hidden
+	readers := x.chooseReaders(o.Readers, pinned, left)
 	var plain seal.Head
 	if pinned.known || left.known {
-		now, problems, count, err := share.SealPathHidden(ctx, x.cfg.Library, o.Path, o.Hidden, io.Discard, o.Progress)
+		now, problems, count, err := x.cfg.Library.SealForPin(ctx, o.Path, o.Hidden, readers, io.Discard, o.Progress)
 		if err != nil {
 			return err
 		}
@@ -149,18 +149,8 @@ func (x *Index) prepareSealedVersion(ctx context.Context, o StageOptions, owner 
 		}
 		return fmt.Errorf("%w, made on %s", ErrOtherVersion, pinned.head.Made.Local().Format(time.DateOnly))
 	}
-	readers := x.readersWithSelf(o.Readers)
-	switch {
-	case o.Readers != nil:
-	case pinned.known:
-		readers = x.readersWithSelf(pinned.head.Readers)
-	case bound:
+	if bound && !pinned.known && o.Readers == nil {
 		return fmt.Errorf("%w: %w", ErrUnknownReaders, unopened)
-	case left.known:
-		readers = x.readersWithSelf(left.head.Readers)
-	}
-	if err := x.cfg.Library.CheckSealReaders(ctx, o.Path, o.Hidden, readers); err != nil {
-		return err
 	}
 	for _, p := range pinned.head.Readers {
 		if !slices.Contains(readers, p) {
@@ -183,7 +173,7 @@ func (x *Index) prepareSealedVersion(ctx context.Context, o StageOptions, owner 
 		err = x.downloadSealedData(ctx, s.Pinned, s.Dir)
 	default:
 		err = writeSealedData(s.Dir, func(w io.Writer) (err error) {
-			s.Head, s.Problem, s.LeftOut, err = share.SealPathHidden(ctx, x.cfg.Library, o.Path, o.Hidden, w, o.Progress)
+			s.Head, s.Problem, s.LeftOut, err = x.cfg.Library.SealForPin(ctx, o.Path, o.Hidden, readers, w, o.Progress)
 			return err
 		})
 	}
@@ -200,6 +190,18 @@ func (x *Index) prepareSealedVersion(ctx context.Context, o StageOptions, owner 
 		}
 	}
 	return writeKeysFile(s.Dir, s.Head, owner)
+}
+
+// chooseReaders returns the readers that the user has named, or else those of an earlier version.
+func (x *Index) chooseReaders(named []peer.ID, pinned, left version) []peer.ID {
+	switch {
+	case named != nil:
+	case pinned.known:
+		named = pinned.head.Readers
+	case left.known:
+		named = left.head.Readers
+	}
+	return x.readersWithSelf(named)
 }
 
 // loadInterruptedVersion returns the version that an interrupted Stage has left in dir. It reads and verifies all of
@@ -339,6 +341,18 @@ func (x *Index) AcceptEarlier(ctx context.Context, group coord.Known, pin share.
 		return err
 	}
 	return x.Bound(Staged{Dir: dir, Head: head}, id)
+}
+
+// OpenUnchecked is like Open, but accepts any version that this peer can decrypt, whoever has sealed it. It is for comparing and
+// deleting versions, never for restoring one.
+func (x *Index) OpenUnchecked(ctx context.Context, p share.Indexed) (share.Indexed, error) {
+	h, err := x.openHead(ctx, p)
+	if err != nil {
+		return share.Indexed{}, err
+	}
+	p.Sealed = &share.Sealed{ID: p.ID, Pin: p.Name, Head: h}
+	p.Name, p.ID, p.Kind, p.Size = h.Name, h.ID, h.Kind, h.Size
+	return p, nil
 }
 
 // Bound must be called when the group has the staged version. id is that of the sealed directory. From then

@@ -13,8 +13,24 @@ import (
 // pinName pins the content o.ID under the name o.Name. If the name already refers to this content, pinName only updates the
 // existing pin. If the name refers to another content, pinName fails, except in two cases: seen is the log
 // index at which that content was bound, or seen is ExpectAny and replace is true. isSharedHere is true if this peer shares the
-// content. previous is the content to which the name referred before, or zero.
-func pinName(ctx context.Context, cl *coord.Client, o coord.PinOptions, seen coord.Expect, isSharedHere, replace bool) (index uint64, previous content.ID, err error) {
+// content. protect is called before the name moves, and may refuse that. previous is the content to which the name referred
+// before, or zero.
+func pinName(ctx context.Context, cl *coord.Client, o coord.PinOptions, seen coord.Expect, isSharedHere, replace bool, protect protectFunc) (index uint64, previous content.ID, err error) {
+	for try := 1; ; try++ {
+		index, previous, err = tryPinName(ctx, cl, o, seen, isSharedHere, replace, protect)
+		hasLostRace := seen == coord.ExpectAny && replace && errors.Is(err, coord.ErrConflict)
+		if !hasLostRace || try == replaceTries {
+			return index, previous, err
+		}
+	}
+}
+
+// replaceTries allows for the nightly jobs of several devices, which replace the same name at the same time.
+const replaceTries = 3
+
+type protectFunc func(context.Context, coord.Binding) error
+
+func tryPinName(ctx context.Context, cl *coord.Client, o coord.PinOptions, seen coord.Expect, isSharedHere, replace bool, protect protectFunc) (index uint64, previous content.ID, err error) {
 	index, err = cl.Pin(ctx, o)
 	var conflict *coord.AnswerError
 	taken := errors.Is(err, coord.ErrConflict) && errors.As(err, &conflict)
@@ -25,6 +41,9 @@ func pinName(ctx context.Context, cl *coord.Client, o coord.PinOptions, seen coo
 	case taken && (seen == coord.ExpectAny && replace || seen == coord.Expect(conflict.Current)):
 		if conflict.Binding != nil {
 			previous = conflict.Binding.ID
+			if err := protect(ctx, *conflict.Binding); err != nil {
+				return 0, previous, err
+			}
 		}
 		o.Expect = coord.Expect(conflict.Current) // Pin fails if another client has changed the name in the meantime
 		index, err = pinNewVersion(ctx, cl, o, previous)

@@ -48,7 +48,7 @@ func TestBindReplacesOnlyTheVersionThatWasSeen(t *testing.T) {
 	cl := startGroup(t)
 	bindText := func(text string, seen coord.Expect, replace bool) (coord.Expect, error) {
 		o := coord.PinOptions{Name: "taxes", ID: content.Root([]byte(text)), Kind: coord.KindFile, Size: int64(len(text))}
-		index, _, err := pinName(t.Context(), cl, o, seen, true, replace)
+		index, _, err := pinName(t.Context(), cl, o, seen, true, replace, func(context.Context, coord.Binding) error { return nil })
 		return coord.Expect(index), err
 	}
 	first, err := bindText("1", coord.ExpectNone, false)

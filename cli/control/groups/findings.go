@@ -16,7 +16,7 @@ func (s *Server) Examine(ctx context.Context) (findings []api.Finding) {
 	for _, g := range s.All(ctx) {
 		findings = append(findings, g.Findings...)
 	}
-	return findings
+	return append(findings, s.reportLeftOut()...)
 }
 
 // judgeGroup returns the problems of a group, or else one finding that all is well.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
@@ -102,7 +103,7 @@ func (s *Server) compareWithShare(ctx context.Context, d *Pinned) {
 
 // compareWithSeal records in d if its path differs from what was sealed.
 func (s *Server) compareWithSeal(ctx context.Context, d *Pinned, h seal.Head, out *api.Stream) {
-	now, _, _, err := share.SealPathHidden(ctx, s.cfg.Library, d.Path, h.Original.Hidden, io.Discard, out.Progress)
+	now, _, _, err := s.cfg.Library.SealForPin(ctx, d.Path, h.Original.Hidden, h.Readers, io.Discard, out.Progress)
 	hasLostEntry := errors.Is(err, fs.ErrNotExist) && !isMissing(d.Path)
 	switch {
 	case hasLostEntry || errors.Is(err, share.ErrModified):
@@ -121,7 +122,7 @@ func isMissing(path string) bool {
 
 // recordOmitted takes the result of a search for the entries that the replicas of a directory lack.
 func (d *Pinned) recordOmitted(omitted []string, err error) {
-	d.Omitted = omitted
+	d.Omitted = slices.DeleteFunc(omitted, func(path string) bool { return slices.Contains(d.here.restless, share.Path(path)) })
 	if err != nil {
 		d.checks.isUncompared = true
 	}

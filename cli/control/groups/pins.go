@@ -17,7 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// PinRequest is the body of POST /pins and DELETE /pins. DELETE uses only Group, What, Literal and Now.
+// PinRequest is the body of POST /pins and DELETE /pins. DELETE uses only Group, What, Literal, Now and Ask.
 type PinRequest struct {
 	Group    string    `json:"group,omitempty"`    // local name or ID of the group; may be left out if there is only one
 	What     string    `json:"what"`               // name, ID or link of the content; to pin it, also an absolute path on this machine
@@ -39,8 +39,21 @@ type PinRequest struct {
 	// answer then always waits for the replicas. Left out: it is not sealed.
 	Sealed *SealRequest `json:"sealed,omitempty"`
 
-	Now   bool `json:"now,omitempty" older:"omit"`   // for DELETE: delete the replicas now, instead of after a day
+	Now   bool `json:"now,omitempty" older:"omit"`   // for DELETE: delete the replicas now, instead of after a day; for an admin, also those of earlier versions
 	Brief bool `json:"brief,omitempty" older:"omit"` // without Wait: leave the replicas and their holders out of the answer, which is then faster
+
+	// true: the client can ask its user, so a request that would replace or unpin another device's version fails with the
+	// kind pin_other_device
+	Ask        bool `json:"ask,omitempty" older:"omit"`
+	AllowEmpty bool `json:"allow_empty,omitempty" older:"omit"` // true: a directory without files may replace one with files
+}
+
+// pinOrder is a request with what this peer adds to it.
+type pinOrder struct {
+	PinRequest
+	seen       coord.Expect // see pinName
+	sealedPath string       // the user's file or directory, if the request is for its sealed form
+	leftOut    []share.Path // files of the directory that keep changing
 }
 
 // Pinned is the answer of POST /pins, or the last event of its stream.
@@ -89,8 +102,11 @@ type Pinned struct {
 	// read the group
 	Listed bool `json:"listed,omitempty"`
 
-	// Content to which the name referred before. Members keep its replicas for a day if they have space. Left out: none.
+	// Content to which the name referred before. Left out: none.
 	Replaced content.ID `json:"replaced,omitzero"`
+	Replacement
+	// true: files changed before the members could copy them, so the answer describes their new state
+	Renewed bool `json:"renewed,omitempty"`
 
 	// Whether the local file can be deleted, and why. Left out: the request is brief, or this is the event "sealed".
 	Verdict pinning.Verdict `json:"verdict,omitzero"`
@@ -100,6 +116,7 @@ type Pinned struct {
 
 	here   pinnedHere
 	checks originalChecks
+	owned  ownedPin
 }
 
 // Copied reports the state of a pin's replicas to a client that waits for them.
@@ -127,11 +144,11 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 	if req.Sealed != nil {
 		return s.sealAndPin(r.Context(), c, req, out)
 	}
-	done, pinned, err := s.shareAndPin(r.Context(), c, req, coord.ExpectAny)
+	done, pinned, err := s.shareAndPin(r.Context(), c, pinOrder{PinRequest: req, seen: coord.ExpectAny})
 	if err != nil {
 		return nil, err
 	}
-	defer s.finishPinShare(r.Context(), done.here, req.Wait, nil)
+	defer s.finishPin(r.Context(), done)
 	if req.Wait {
 		out.Begin(api.ContentTypeLines)
 		if err := s.awaitProvenReplicas(r.Context(), pinned, req, done, out); err != nil {
@@ -150,6 +167,13 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 	return done, nil
 }
 
+// finishPin is called at the end of a request that has pinned something, also if the client has stopped waiting.
+func (s *Server) finishPin(ctx context.Context, d *Pinned) {
+	hasCopies := d.checks.proved != nil && d.checks.proved.Copies > 0
+	s.ownPin(ctx, d.owned, hasCopies)
+	s.finishPinShare(ctx, d.here, hasCopies, nil)
+}
+
 // clockOffsetFromClient returns how far this peer's clock is ahead of the client's clock. Clients may send their time
 // in the header Date. Times in a request, such as the expiry of a pin, are from the client's clock, and have to
 // be corrected by this difference. Differences of up to a minute are ignored.
@@ -164,9 +188,8 @@ func clockOffsetFromClient(r *http.Request, now time.Time) time.Duration {
 	return 0
 }
 
-// shareAndPin pins what choosePinTarget finds. For the parameter seen, see pinName. After a success, the caller must call
-// finishPinShare.
-func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest, seen coord.Expect) (*Pinned, *coord.Client, error) {
+// shareAndPin pins what choosePinTarget finds. After a success, the caller must call finishPin or finishPinShare.
+func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req pinOrder) (*Pinned, *coord.Client, error) {
 	g, err := pickKnownGroup(c, req.Group)
 	if err != nil {
 		return nil, nil, err
@@ -195,8 +218,17 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 		}
 	}
 	isSharedHere, _ := s.cfg.Library.Shares(o.ID) // false after an error
-	index, previous, err := pinName(ctx, cl, o.PinOptions, seen, isSharedHere, req.Replace)
+	replacer := &replacer{server: s, client: cl, order: req, here: here, new: version{PinOptions: o.PinOptions}}
+	if isSharedHere {
+		replacer.new.sources = []coord.Peer{s.self()}
+	}
+	defer replacer.polls.Wait()
+	index, previous, err := pinName(ctx, cl, o.PinOptions, req.seen, isSharedHere, req.Replace, replacer.protect)
+	owned := newOwnedPin(g.ID, o.Name, o.ID, here.path)
 	if err != nil {
+		if !isCertainFailure(ctx, err) && s.owned.get(owned.key()) == nil {
+			s.ownPin(ctx, owned, false)
+		}
 		s.finishPinShare(ctx, here, false, err)
 		return nil, nil, s.explainPinConflict(err, o.PinOptions)
 	}
@@ -206,7 +238,8 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 		}
 	}
 	done := &Pinned{Group: g.Name, Name: string(o.Name), ID: o.ID, Index: index, Holders: []coord.Peer{}, Unverified: o.unverified, Kind: share.KindFile, Expiry: expiry, LeftOut: here.leftOut.Count, Problems: here.leftOut.First,
-		Path: here.path, Assumed: o.assumed, here: here}
+		Path: here.path, Assumed: o.assumed, here: here, owned: owned}
+	done.owned.tookName = len(replacer.result.Kept) > 0
 	if here.anew {
 		done.Shared, done.Again = here.path, here.release == nil
 	}
@@ -223,18 +256,26 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest
 			return nil, nil, err
 		}
 	}
-	if req.Brief && !req.Wait {
-		return done, cl, nil
+	if !req.Brief || req.Wait {
+		done.readHealth(ctx, cl, req.Wait)
 	}
-	if pins, _, err := cl.PinsOf(ctx, []content.ID{o.ID}, coord.ReadOptions{}, false); err == nil && len(pins) == 1 {
-		health, volunteers := pollExpectedHealth(ctx, cl, pins[0])
-		done.setHealth(pins[0], health, pins[0].Lack != "" && anyMemberStoresNothing(ctx, cl))
-		done.Holders = append(done.Holders, volunteers...)
-		if !req.Wait && done.Verified >= done.Wanted && !askIfAttrsAwaited(ctx, cl, pins[0]) {
-			done.checks.proved = requestProofs(ctx, cl, pins[0])
-		}
-	}
+	done.Replacement = replacer.describe(ctx)
 	return done, cl, nil
+}
+
+// readHealth records the state of a pin that was just made. It records nothing if the group does not answer.
+func (d *Pinned) readHealth(ctx context.Context, cl *coord.Client, willWait bool) {
+	pins, _, err := cl.PinsOf(ctx, []content.ID{d.ID}, coord.ReadOptions{}, false)
+	if err != nil || len(pins) != 1 {
+		return
+	}
+	p := pins[0]
+	health, volunteers := pollExpectedHealth(ctx, cl, p)
+	d.setHealth(p, health, p.Lack != "" && anyMemberStoresNothing(ctx, cl))
+	d.Holders = append(d.Holders, volunteers...)
+	if !willWait && d.Verified >= d.Wanted && !askIfAttrsAwaited(ctx, cl, p) {
+		d.checks.proved = requestProofs(ctx, cl, p)
+	}
 }
 
 // roomWait is how long the holders of a new pin may take to report whether their disks have room for it.
@@ -269,15 +310,19 @@ func (s *Server) explainPinConflict(err error, o coord.PinOptions) error {
 	if !errors.Is(err, coord.ErrConflict) || !errors.As(err, &conflict) || conflict.Binding == nil {
 		return err
 	}
-	b, hint := conflict.Binding, "replace it with --replace, which deletes its copies after a day; to keep both versions, rename this one"
+	b, hint := conflict.Binding, "pin the new version with --replace; to keep both pinned, rename this one"
+	var owner share.Values
 	if !s.isSelf(b.By) {
-		hint = "to keep both, rename yours and pin it again; --replace deletes the group's copies of the other one after a day, and they may be the last ones"
+		hint = "to keep both, rename yours and pin it again; --replace takes the name, and the other one stays pinned under a second name"
+		owner = s.ownerValues(b.By)
 	}
 	return fault.Errorf(fault.Refused, "%q already refers to %s in the group (since log index %d): %s pinned it on %s", share.Escape(string(o.Name)),
-		b.ID.Short(), b.Index, s.peerDisplayName(b.By), time.UnixMilli(b.At).Local().Format("2006-01-02 15:04")).WithHint("%s", hint).OfKind(kindPinConflict)
+		b.ID.Short(), b.Index, s.peerDisplayName(b.By), time.UnixMilli(b.At).Local().Format("2006-01-02 15:04")).WithHint("%s", hint).OfKind(kindPinConflict).WithKey("", owner)
 }
 
-func (s *Server) isSelf(p coord.Peer) bool { return p == coord.Peer(s.cfg.Node.ID().String()) }
+func (s *Server) self() coord.Peer { return coord.Peer(s.cfg.Node.ID().String()) }
+
+func (s *Server) isSelf(p coord.Peer) bool { return p == s.self() }
 
 // peerDisplayName returns the name of a peer for messages: its ID, after the petname if the user has given it one.
 func (s *Server) peerDisplayName(p coord.Peer) string {

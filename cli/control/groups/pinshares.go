@@ -64,6 +64,12 @@ func (ps *pinShares) keepShared(path string) (release func()) {
 	}
 }
 
+func (ps *pinShares) isInUse(path string) bool {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	return ps.users[path] > 0
+}
+
 func (ps *pinShares) add(sh pinShare) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -94,7 +100,8 @@ func (ps *pinShares) end(ctx context.Context, l *share.Library, sh *pinShare) {
 	}
 }
 
-// Run ends the shares that pins no longer need, including those of earlier runs, until ctx ends.
+// Run looks after the pins that have no copies yet, and ends the shares that pins no longer need, until ctx ends. This includes
+// those of earlier runs.
 func (s *Server) Run(ctx context.Context) {
 	if s.cfg.Coord == nil {
 		return
@@ -103,10 +110,14 @@ func (s *Server) Run(ctx context.Context) {
 	for _, sh := range earlier {
 		if s.shares.get(sh.Path) == nil {
 			s.shares.add(pinShare{path: sh.Path, id: sh.ID})
+			s.resumeOwnedPin(sh)
 		}
 	}
 	for pause := time.Duration(0); chans.Await(ctx, time.After(pinSharesSoon)) == nil; {
-		for batch := range slices.Chunk(s.shares.list(), pinSharesBatch) {
+		s.tendOwnedPins(ctx)
+		ownedPaths := s.owned.listPaths()
+		shares := slices.DeleteFunc(s.shares.list(), func(sh *pinShare) bool { return ownedPaths[sh.path] })
+		for batch := range slices.Chunk(shares, pinSharesBatch) {
 			s.endUnneededShares(ctx, batch...)
 		}
 		select {
@@ -119,8 +130,8 @@ func (s *Server) Run(ctx context.Context) {
 	}
 }
 
-// finishPinShare is called at the end of a pin request, which has failed if err is not nil.
-func (s *Server) finishPinShare(ctx context.Context, here pinnedHere, waited bool, err error) {
+// finishPinShare is called at the end of a pin request, which has failed if err is not nil. hasCopies is true if it has waited for them.
+func (s *Server) finishPinShare(ctx context.Context, here pinnedHere, hasCopies bool, err error) {
 	if here.release == nil {
 		return
 	}
@@ -129,7 +140,7 @@ func (s *Server) finishPinShare(ctx context.Context, here pinnedHere, waited boo
 	case sh == nil:
 	case here.added && isCertainFailure(ctx, err):
 		s.shares.end(ctx, s.cfg.Library, sh)
-	case waited:
+	case hasCopies:
 		s.endUnneededShares(ctx, sh)
 	}
 }

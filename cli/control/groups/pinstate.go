@@ -86,6 +86,8 @@ func anyMemberStoresNothing(ctx context.Context, cl *coord.Client) bool {
 const (
 	copiesPoll = 250 * time.Millisecond // interval between checks while a client waits for replicas
 	copiesWait = 10 * time.Second       // time limit for one check
+
+	filesCheckAgain = 2 * time.Second // shortest pause between two searches for changed files
 )
 
 // awaitProvenReplicas waits for the replicas of a pin, until a pinning.Wait ends. It records their state in done.
@@ -93,6 +95,7 @@ func (s *Server) awaitProvenReplicas(ctx context.Context, cl *coord.Client, req 
 	wait := pinning.Wait{Copies: req.Copies, Replicas: req.Replicas, Replaces: req.Replace, IsSealed: done.Sealed != nil, HasSource: done.here.path != ""}
 	tick := time.Tick(copiesPoll)
 	var last Copied
+	var nextCheck time.Time
 	for {
 		p, holdings, err := readPinStatus(ctx, cl, done.ID)
 		if err != nil && (!coord.Unavailable(err) || ctx.Err() != nil) {
@@ -109,11 +112,29 @@ func (s *Server) awaitProvenReplicas(ctx context.Context, cl *coord.Client, req 
 			if hasEnded {
 				return err
 			}
+			if !round.At.Before(nextCheck) && s.judgeDuty(p, holdings) == pinning.CheckFiles {
+				if err := s.renewAwaitedPin(ctx, done, p); err != nil {
+					return err
+				}
+				nextCheck = time.Now().Add(max(filesCheckAgain, 2*time.Since(round.At)))
+			}
 		}
 		if err := chans.Await(ctx, tick); err != nil {
 			return err
 		}
 	}
+}
+
+// renewAwaitedPin lets the wait go on with the new state of the files, if they have changed.
+func (s *Server) renewAwaitedPin(ctx context.Context, d *Pinned, p coord.Pin) error {
+	renewed, err := s.renewIfChanged(ctx, &d.owned, p)
+	if renewed != nil {
+		d.continueWith(renewed)
+	}
+	if coord.Unavailable(err) && ctx.Err() == nil {
+		return nil // the next check tries again
+	}
+	return err
 }
 
 // takeStep does what wait decides for one round.

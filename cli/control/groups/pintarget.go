@@ -1,7 +1,6 @@
 package groups
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -10,11 +9,12 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/content"
 )
 
 type toPin struct {
@@ -26,14 +26,17 @@ type toPin struct {
 
 // choosePinTarget decides what a request means: an existing path, else a share that the user has added, else an entry in the
 // group's index. Downloads and other peers come last, so that a stranger's file can't take the place of a pinned one.
-func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.Client, req PinRequest) (toPin, pinnedHere, error) {
+func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.Client, req pinOrder) (toPin, pinnedHere, error) {
 	added := s.findAddedShares(req.What)
 	switch {
 	case req.findLocalPath() != "" || filepath.IsAbs(req.What):
 	case len(added) == 1 && isNameOf(added[0], req.What): // downloads may have the same name
 		req.What, req.Path = added[0].Path, ""
 	case len(added) == 0:
-		o, found, err := s.findInIndex(ctx, g, cl, req)
+		o, found, err := s.findInIndex(ctx, g, cl, req.PinRequest)
+		if found && req.Replace {
+			o = underMainName(ctx, cl, o)
+		}
 		if found || err != nil {
 			return toPin{PinOptions: o}, pinnedHere{}, err
 		}
@@ -42,7 +45,7 @@ func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.C
 	if err != nil {
 		return toPin{}, here, err
 	}
-	o, err := s.resolvePinTarget(ctx, req)
+	o, err := s.resolvePinTarget(ctx, req.PinRequest)
 	return o, here, err
 }
 
@@ -159,9 +162,13 @@ func (s *Server) checkPinnable(sh share.Share) error {
 	return restrictedShareError(share.Escape(string(sh.Name))+" is shared with "+api.ScopeText(s.cfg.Library, sh.Scope), sh.Path)
 }
 
+// restrictedShareError offers to publish only a single file, because the user may not know all that a directory contains.
 func restrictedShareError(why, path string) error {
-	return fault.Errorf(fault.Refused, "%s, but group members serve pinned files to everybody who has the ID", why).
-		WithHint("--sealed keeps it private; to pin it anyway, share it with everybody first: p2pshare add %s --drop-restrictions", fault.QuoteForShell(path)).OfKind("pin_for_few")
+	hint := "--sealed keeps it private"
+	if info, err := os.Stat(path); err == nil && !info.IsDir() {
+		hint += "; to pin it anyway, share it with everybody first: p2pshare add " + fault.QuoteForShell(path) + " --drop-restrictions"
+	}
+	return fault.Errorf(fault.Refused, "%s, but group members serve pinned files to everybody who has the ID", why).WithHint("%s", hint).OfKind("pin_for_few")
 }
 
 // pinnedHere is the share of this peer that a pin request refers to. The zero value means that there is none.
@@ -171,35 +178,53 @@ type pinnedHere struct {
 	added   bool         // the path was not shared before
 	leftOut api.Problems // files in a directory that could not be shared
 	release func()       // see pinShares.keepShared; nil if the share is not only for pins
+
+	restless   []share.Path // the files among leftOut that kept changing
+	downloaded content.ID   // content that was downloaded to the path; zero: none, or unknown
+}
+
+// leaveOutRestless records files that the share excludes.
+func (h *pinnedHere) leaveOutRestless(paths []share.Path) {
+	h.restless = paths
+	h.leftOut.Count += int64(len(paths))
+	for _, path := range paths {
+		h.leftOut.First = append(h.leftOut.First, share.Problem{Path: share.Escape(string(path)), Why: "it keeps changing"})
+	}
+	h.leftOut.First = h.leftOut.First[:min(len(h.leftOut.First), share.ProblemsMax)]
 }
 
 // shareForPin shares the path of a pin request as it is now. A share that the user has added keeps its audience. The caller
 // must pass the result to finishPinShare, also after an error.
-func (s *Server) shareForPin(ctx context.Context, g coord.Known, req *PinRequest) (pinnedHere, error) {
+func (s *Server) shareForPin(ctx context.Context, g coord.Known, req *pinOrder) (pinnedHere, error) {
 	path := req.findLocalPath()
 	isLocal := path != ""
 	if isLocal {
 		req.What = path
 	}
 	old, _ := s.lookUpShares(req.What) // empty after an error
+	var downloaded content.ID
+	if len(old) == 1 && !s.cfg.Library.IsPublisherOf(old[0]) {
+		downloaded = old[0].ID
+	}
 	if len(old) > 0 && !old[0].Scope.ByID {
-		return s.reshareEditedForPin(ctx, *req, old)
+		here, err := s.reshareEditedForPin(ctx, req.PinRequest, old)
+		here.downloaded = downloaded
+		return here, err
 	}
 	if !isLocal {
 		return pinnedHere{}, nil
 	}
-	here := pinnedHere{path: path, anew: true, added: len(old) == 0, release: s.shares.keepShared(path)}
-	now, err := s.cfg.Library.ShareForPin(ctx, path, req.Hidden || s.pinHasHiddenFiles(ctx, g, path, old))
+	here := pinnedHere{path: path, anew: true, added: len(old) == 0, release: s.shares.keepShared(path), downloaded: downloaded}
+	now, err := s.cfg.Library.ShareForPinExcept(ctx, path, req.Hidden || s.pinHasHiddenFiles(ctx, g, path, old), pinning.Exclude(req.leftOut))
 	if errors.Is(err, share.ErrRefused) {
-		_, about := report.KeyOf(err)
-		restricted, _ := about["path"].(string) // of an entry in the directory
-		err = restrictedShareError(err.Error(), cmp.Or(restricted, path))
+		err = restrictedShareError(err.Error(), path)
 	}
 	if err != nil {
 		return here, err
 	}
 	s.shares.add(pinShare{path, now.ID, g.ID})
 	here.leftOut = api.ProblemsOf(now)
+	here.leaveOutRestless(req.leftOut)
 	return here, nil
 }
 
@@ -249,7 +274,7 @@ func (s *Server) checkPinPublishesNoMore(ctx context.Context, sh share.Share, hi
 	unadded, err := s.cfg.Library.FindUnaddedFile(ctx, sh.Path)
 	if unadded != "" {
 		return fault.Errorf(fault.Refused, "%s, without new files such as %s", shared, share.Escape(unadded)).
-			WithHint("to keep them for the group, first run p2pshare rm %[1]s; to share them too, p2pshare add %[1]s", path)
+			WithHint("to keep them for the group, first run p2pshare rm %s; or pin it with --sealed", path)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -13,7 +13,6 @@ import (
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/seal"
 )
 
@@ -83,7 +82,7 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	if err != nil {
 		return nil, explainSealedConflict(err, req.Path)
 	}
-	defer s.finishPinShare(ctx, done.here, false, nil)
+	defer s.finishPin(ctx, done)
 	done.Path = req.Path
 	done.Shared = "" // the path of the encrypted files, which does not help the user
 	begun, err := s.completeSealedPin(ctx, cl, staged, owner, done)
@@ -160,15 +159,11 @@ func explainSealedConflict(err error, path string) error {
 
 func explainSealingError(err error, path string) error {
 	name := share.Escape(filepath.Base(path))
-	key, _ := report.KeyOf(err)
 	switch {
 	case errors.Is(err, sealed.ErrBusy):
 		return fault.Errorf(fault.Refused, "%s is being sealed already", name).WithKey("error.running", nil).WithHint("p2pshare pins shows the progress")
 	case errors.Is(err, sealed.ErrOtherVersion):
-		return fault.Errorf(fault.Refused, "%s: %s", name, err.Error()).WithHint("--replace deletes these copies; to keep both versions, rename this one").OfKind(kindPinConflict)
-	case key == "entry.restricted":
-		return fault.Errorf(fault.Refused, "%s: %s, but the readers of a sealed pin can open all of it", name, err.Error()).
-			WithHint("move that out of the folder, or use --reader none")
+		return fault.Errorf(fault.Refused, "%s: %s", name, err.Error()).WithHint("pin the new version with --replace; to keep both pinned, rename this one").OfKind(kindPinConflict)
 	case errors.Is(err, sealed.ErrUnknownReaders):
 		return fault.Errorf(fault.Refused, "%s", fault.OneLine(err.Error())).WithHint("name all readers with --reader DEVICE, or use --reader none")
 	}
@@ -184,11 +179,15 @@ func (s *Server) pinSealedDir(ctx context.Context, c *coord.Coord, g coord.Known
 	seen := coord.Expect(staged.Pinned.LogIndex)
 	if old := staged.Pinned; staged.Ready {
 		o := coord.PinOptions{Name: old.Name, ID: old.ID, Kind: coord.KindDir, Size: old.Size, Replicas: req.Replicas, Expires: req.Expires}
-		index, _, err := pinName(ctx, cl, o, seen, false, req.Replace)
-		return &Pinned{Group: g.Name, Name: string(old.Name), ID: old.ID, Index: index, Holders: []coord.Peer{}, Kind: share.KindDir}, cl, err
+		index, _, err := pinName(ctx, cl, o, seen, false, req.Replace, func(context.Context, coord.Binding) error { return coord.ErrConflict })
+		done := &Pinned{Group: g.Name, Name: string(old.Name), ID: old.ID, Index: index, Holders: []coord.Peer{}, Kind: share.KindDir}
+		done.owned = newOwnedPin(g.ID, old.Name, old.ID, "")
+		done.Kept, _ = listHeld(ctx, cl, old.Name) // after an error, the next version reports them
+		return done, cl, err
 	}
-	req.What, req.Path, req.Sealed, req.Hidden = staged.Dir, staged.Dir, nil, false
-	return s.shareAndPin(ctx, c, req, seen)
+	order := pinOrder{PinRequest: req, seen: seen, sealedPath: req.Path}
+	order.What, order.Path, order.Sealed, order.Hidden = staged.Dir, staged.Dir, nil, false
+	return s.shareAndPin(ctx, c, order)
 }
 
 // ensureReaderRole grants the role reader to p, the peer that restores sealed files, unless p may read the group already. It

@@ -3,7 +3,8 @@
 // the permissions of a request and plans which members store a file. Packages pinning and groupsafety make the other decisions.
 //
 // Begin reading at Server.Routes. ops.go changes groups, plan.go asks for the effects of a change,
-// recover.go handles backups and lost majorities, and pins.go handles pin requests.
+// recover.go handles backups and lost majorities, and pins.go handles pin requests. replace.go protects the
+// versions that they replace, and owned.go looks after a pin until it has copies.
 //
 // It is for p2pshare itself, and may change.
 package groups
@@ -136,10 +137,13 @@ type Config struct {
 type Server struct {
 	cfg    Config
 	shares *pinShares
+	owned  ownedPins
 	weak   sync.Map // the last weakPins, by coord.GroupID
 }
 
-func New(cfg Config) *Server { return &Server{cfg: cfg, shares: newPinShares()} }
+func New(cfg Config) *Server {
+	return &Server{cfg: cfg, shares: newPinShares(), owned: ownedPins{byName: map[ownedKey]*ownedPin{}}}
+}
 
 func (s *Server) requireCoord() (*coord.Coord, error) {
 	if s.cfg.Coord == nil || !s.cfg.Serves {

@@ -40,7 +40,7 @@ func OfferDaemon(con *console.Console, cmd *cobra.Command, why string) error {
 		return err
 	}
 	ctx := cmd.Context()
-	if isPeerRunning(ctx, s.Home) || !con.Confirm(ctx, why+" It also serves what you have added.\nStart it in the background?") {
+	if isPeerRunning(ctx, con, s.Home) || !con.Confirm(ctx, why+" It also serves what you have added.\nStart it in the background?") {
 		return ctx.Err()
 	}
 	log := "P2PSHARE_LOG_FILE=" + cmp.Or(s.LogFile, filepath.Join(s.Home, daemonLogName))
@@ -53,8 +53,8 @@ func OfferDaemon(con *console.Console, cmd *cobra.Command, why string) error {
 	})
 }
 
-func isPeerRunning(ctx context.Context, home string) bool {
-	client, err := control.Connect(ctx, home)
+func isPeerRunning(ctx context.Context, con *console.Console, home string) bool {
+	client, err := con.Connect(ctx, home)
 	if err == nil {
 		client.Close()
 	}

@@ -38,7 +38,12 @@ func (c *Console) printHint(hint string) {
 // ReportPartial reports that some files failed, also with -q. It sets the exit code Partial, unless an earlier error has set
 // another code or partialOK is true. It writes only to stderr, because a JSON result already contains the problems.
 func (c *Console) ReportPartial(what string, p api.Problems, hint string, partialOK bool) {
-	fmt.Fprintln(c.IO.Err, c.errStyle.Red("p2pshare: "+what+": "+human.Problems(p, human.ProblemsShown)))
+	c.ReportPartialUpTo(human.ProblemsShown, what, p, hint, partialOK)
+}
+
+// ReportPartialUpTo is like ReportPartial, and names at most shownMax files.
+func (c *Console) ReportPartialUpTo(shownMax int, what string, p api.Problems, hint string, partialOK bool) {
+	fmt.Fprintln(c.IO.Err, c.errStyle.Red("p2pshare: "+what+": "+human.Problems(p, shownMax)))
 	if partialOK {
 		return
 	}

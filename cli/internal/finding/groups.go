@@ -48,6 +48,9 @@ var (
 	PinsShort = declare(Kind{area: AreaGroup, key: "group.pins_short", weight: api.Warn,
 		text:   "too few copies of {cause}",
 		remedy: "start the members that are offline"})
+	PinLacksFile = declare(Kind{area: AreaGroup, key: "group.pin_lacks_file", weight: api.Warn,
+		text:   "{path} is in no copy of its folder, because it keeps changing",
+		remedy: "close the program that writes it; it is pinned when it has not changed for a minute"})
 	PinsUnknown = declare(Kind{area: AreaGroup, key: "group.pins_unknown", weight: api.Warn,
 		text:   "the leader does not answer, so the state of the pins is unknown",
 		remedy: "run this command again in a moment"})

@@ -17,7 +17,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
-	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
@@ -75,7 +74,7 @@ this device, devices named with --reader and the owner of the recovery phrase ca
 				return err
 			}
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
-				done, err := use.Pin(ctx, req, func(e api.Event) { printPinEvent(con, e) })
+				done, err := pinOrAsk(ctx, con, use, req, func(e api.Event) { printPinEvent(con, e) })
 				if err != nil {
 					return explainPinError(err)
 				}
@@ -92,12 +91,13 @@ this device, devices named with --reader and the owner of the recovery phrase ca
 	flags.BoolVar(&req.Hidden, "hidden", false, "include hidden files, also in later versions")
 	flags.BoolVar(&req.Adopt, "adopt", false, "count the file that this device shares as its copy")
 	flags.BoolVar(&req.Replace, "replace", false, "pin it even if the name means another file in the group")
+	flags.BoolVar(&req.AllowEmpty, "allow-empty", false, "with --replace: let a folder without files replace one with files")
 	console.AddSpanFlag(cmd, &expire, "expire", "unpin it after this `SPAN`, for example 12h or 30d; if a file has several names, the longest counts")
 	flags.BoolVar(&req.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
 	addGroupFlag(cmd, &req.Group)
 	sealed.addFlagsTo(cmd)
 	config.AddPartialOKFlag(cmd)
-	console.HideRareFlags(cmd, "partial-ok")
+	console.HideRareFlags(cmd, "partial-ok", "allow-empty")
 	return cmd
 }
 
@@ -177,11 +177,7 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 	if d.Unverified != "" {
 		con.PrintNote("warning: unverified name: %s; the group vouches for it from now on", d.Unverified)
 	}
-	removesReader := d.Sealed != nil && len(d.Sealed.Removed) > 0 // going back would admit the reader again
-	if !d.Replaced.IsZero() && !removesReader {
-		con.PrintNote("members keep the previous version for a day if they have space; to go back: p2pshare pin %s --replace --group %s",
-			fault.QuoteForShell(namePreviousVersion(d)), fault.QuoteForShell(d.Group))
-	}
+	noteReplacement(con, d)
 	if d.Expiry != "" {
 		con.PrintNote("%s", d.Expiry)
 	}
@@ -207,23 +203,13 @@ func printVerdict(con *console.Console, d *groups.Pinned, waited bool) {
 	}
 }
 
-// namePreviousVersion returns what to type for the version that a pin has replaced. Its ID alone may have other names.
-func namePreviousVersion(d *groups.Pinned) string {
-	const digits = 32 // too many for a stranger to make a file that matches
-	text := share.What{Name: share.Name(d.Name), Prefix: d.Replaced.Hex()[:digits]}.String()
-	if read, err := share.ParseWhat(text); err != nil || string(read.Name) != d.Name {
-		return d.Replaced.String()
-	}
-	return text
-}
-
 func noteOmitted(con *console.Console, d *groups.Pinned) {
 	if len(d.Omitted) == 0 {
 		return
 	}
-	list := strings.Join(d.Omitted[:min(len(d.Omitted), human.ProblemsShown)], ", ")
-	if len(d.Omitted) > human.ProblemsShown {
-		list += " and more"
+	list := strings.Join(d.Omitted, ", ")
+	if len(d.Omitted) >= share.ProblemsMax {
+		list += " and perhaps more"
 	}
 	con.PrintNote("in no copy of %s: %s; --hidden includes hidden files, but not ignored ones or p2pshare's own", share.Escape(d.Path), share.Escape(list))
 }
@@ -235,56 +221,10 @@ func listUnreadable(d *groups.Pinned) api.Problems {
 	return api.Problems{First: d.Problems, Count: d.LeftOut}
 }
 
-// reportUnreadable makes the command fail like add if files could not be read.
+// reportUnreadable makes the command fail like add if files were left out.
 func reportUnreadable(con *console.Console, use *connect.Session, d *groups.Pinned) {
 	if problems := listUnreadable(d); problems.Count > 0 {
-		con.ReportPartial(share.Escape(d.Path), problems, "the other files are pinned; when these can be read, pin it again with --replace", use.Settings.PartialOK)
-	}
-}
-
-// UnpinCommand returns the command p2pshare unpin.
-func UnpinCommand(con *console.Console) *cobra.Command {
-	var req groups.PinRequest
-	cmd := &cobra.Command{
-		Use:   "unpin WHAT",
-		Short: "Remove a name, or a file with all its names, from the group",
-		Long: `Members keep their copies for a day, unless they need the space. Until then, pinning
-the file again, by its ID or its name, brings them back. --now deletes them at once.
-
-The command prints which other members have pinned the same file, because they may rely
-on these copies.`,
-		Args: console.ExpectArgs("a WHAT", 1, 1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			req.What = args[0]
-			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
-				done, err := use.Unpin(ctx, req)
-				if err != nil {
-					return markUnknownIfDaemonStopped(err, "p2pshare pins")
-				}
-				con.PrintResult(done, "unpinned  %s  in %s%s", share.Escape(done.What), share.Escape(done.Group), con.Detail(" at log index %d", done.Index))
-				if !con.JSON {
-					noteUnpinned(con, done, req.Now)
-				}
-				return nil
-			})
-		},
-	}
-	cmd.Flags().BoolVar(&req.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
-	cmd.Flags().BoolVar(&req.Now, "now", false, "delete the copies now, instead of after a day")
-	addGroupFlag(cmd, &req.Group)
-	return cmd
-}
-
-func noteUnpinned(con *console.Console, d *groups.Unpinned, now bool) {
-	if d.Others != "" {
-		con.PrintNote("also pinned by %s, who may rely on the copies", readMemberNames(con).nameIDs(d.Others))
-	}
-	switch {
-	case d.ID.IsZero(): // still pinned, or unknown
-	case !now:
-		con.PrintNote("members keep their copies for a day if they have space; to pin it again: p2pshare pin %s", d.ID)
-	case len(d.Silent) > 0:
-		con.PrintNote("%s did not answer: their copies are deleted when they are online again, after a day at the latest", human.Plural(len(d.Silent), "member"))
+		con.ReportPartialUpTo(share.ProblemsMax, share.Escape(d.Path), problems, "the other files are pinned; when that is solved, pin it again with --replace", use.Settings.PartialOK)
 	}
 }
 
@@ -351,6 +291,7 @@ func (t *pinTally) reportResult(what string, done *groups.Pinned, err error) (fa
 			t.con.BufferJSON(done)
 		} else {
 			t.con.PrintInfo("pinned  %s  %s", share.Escape(done.Name), t.con.FormatID(done.ID))
+			noteKept(t.con, done)
 			noteOmitted(t.con, done)
 		}
 	} else {

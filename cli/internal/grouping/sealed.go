@@ -92,7 +92,7 @@ func pinSealed(con *console.Console, cmd *cobra.Command, req groups.PinRequest, 
 				saveOrPrintGroupLink(con, s, f.recoveryFile)
 			}
 		}
-		done, err := use.Pin(ctx, req, on)
+		done, err := pinOrAsk(ctx, con, use, req, on)
 		if err != nil && created && !begun && !errors.Is(err, coord.ErrUnsure) { // the peer has not stored this key
 			return errors.Join(err, os.Remove(f.recoveryFile))
 		}
@@ -123,7 +123,7 @@ func pinWithNewRecoveryPhrase(ctx context.Context, con *console.Console, use *co
 	req.Sealed.Owner = &owner
 	printRecoveryPhrase(con, r)
 	stored := false
-	done, err := use.Pin(ctx, req, func(e api.Event) {
+	done, err := pinOrAsk(ctx, con, use, req, func(e api.Event) {
 		stored = true
 		if s, ok := e.(*groups.Sealed); ok {
 			s.First = true // for a new key
@@ -135,7 +135,7 @@ func pinWithNewRecoveryPhrase(ctx context.Context, con *console.Console, use *co
 	}
 	if e := fault.Of(err); e != nil && e.Kind == groups.KindOtherOwner { // another command has just printed and stored a key
 		req.Sealed.Owner = nil
-		return use.Pin(ctx, req, on)
+		return pinOrAsk(ctx, con, use, req, on)
 	}
 	return done, err
 }

@@ -24,6 +24,7 @@ var questions = []struct {
 	{regexp.MustCompile(`^Save the download as`), []string{"", "n"}},
 	{regexp.MustCompile(`^Give the name to`), []string{"", "y"}},
 	{regexp.MustCompile(`^Share (it|them) (on|beyond) this network too\?`), []string{"", "y"}},
+	{regexp.MustCompile(`^(Take the name|Pin the empty folder|Unpin it)`), []string{"", "y"}},
 	{regexp.MustCompile(`^accept\?`), []string{"y"}},
 }
 

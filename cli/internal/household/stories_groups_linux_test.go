@@ -3,9 +3,11 @@ package household
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node/testset"
 )
 
@@ -246,7 +248,11 @@ func TestSealedPinGivesNoRestrictedFileToAReader(t *testing.T) {
 		w.saveFile(ann, "papers/letter.txt", "dear bob")
 		w.expect(ann, exitDone, "add papers/letter.txt --to "+bob.id)
 		const pin = "pin papers --sealed --recovery-file words --reader "
-		w.expect(ann, exitRefused, pin+eve.id, "letter.txt in it is shared with .* only")
-		w.expect(ann, exitDone, pin+bob.id)
+		w.expect(ann, int(fault.Partial), pin+eve.id, "letter.txt: it is for .* only", "keep your folder")
+		w.expect(eve, exitDone, "get @office/papers")
+		if got := eve.listPaths(); !slices.Contains(got, "papers/menu.txt") || slices.Contains(got, "papers/letter.txt") {
+			w.t.Errorf("eve has %q, want the menu without the letter", got)
+		}
+		w.expect(ann, exitDone, pin+bob.id+" --replace", "you can delete")
 	})
 }

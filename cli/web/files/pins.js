@@ -8,6 +8,7 @@ import { working } from './files.js'
 import { t } from './lang.js'
 import { field } from './links.js'
 import { visible } from './text.js'
+import { said } from './words.js'
 
 // choosePin lets the user choose a file or folder of this computer, and pins it.
 export async function choosePin(group, sealed) {
@@ -18,24 +19,38 @@ export async function choosePin(group, sealed) {
   else await pin(request, visible(chosen.name))
 }
 
-// pin pins a file, and returns the answer, or nothing if the user cancels. It asks for confirmation if the name already means
-// another file in the group.
+// pin pins a file, and returns the answer, or nothing if the user cancels. It asks before it replaces a version.
 export async function pin(request, name) {
-  let made
-  try {
-    made = await sendPin(request, name)
-  } catch (error) {
-    if (error.kind !== 'pin_conflict') throw error
-    if (!await ask(t.replaceInGroup(name, visible(request.group)), t.replaceInGroupMeans, t.replaceYes)) return
-    made = await sendPin({ ...request, replace: true }, name)
-  }
+  const made = await sendOrAsk({ ...request, ask: true }, name)
+  if (!made) return
+  const held = made.kept?.filter(version => !version.device) ?? []
   const leftOut = made.sealed?.problem_count ?? made.left_out
   const warnings = [leftOut && t.leftOutOfCopies(leftOut), made.omitted && t.omittedFromCopies(made.omitted.map(visible).join(', ')),
     made.sealed?.ungranted && t.phraseNeedsAdmin,
-    made.sealed?.readable && t.alsoReadable].filter(Boolean)
+    made.sealed?.readable && t.alsoReadable, ...held.map(version => t.mostIsGone(visible(version.name)))].filter(Boolean)
   if (warnings.length) working($('pinning'), name).fail(warnings.join(' '), [])
   tell(t.copiesKept(name) + (made.unverified ? t.unverifiedName(visible(made.unverified)) : ''))
   return made
+}
+
+// sendOrAsk turns the peer's objections into questions, and repeats the request with the answers.
+async function sendOrAsk(request, name) {
+  try {
+    return await sendPin(request, name)
+  } catch (error) {
+    const question = questionAbout(error, name, visible(request.group))
+    if (!question) throw error
+    if (await ask(question.title, question.means, t.replaceYes)) return sendOrAsk({ ...request, ...question.agreed }, name)
+  }
+}
+
+function questionAbout(error, name, group) {
+  if (error.kind === 'pin_empty') return { title: t.keepEmptyAsk(name), means: said(error), agreed: { allow_empty: true } }
+  if (error.kind !== 'pin_conflict' && error.kind !== 'pin_other_device') return
+  const title = t.replaceInGroup(name, group)
+  const owner = error.values?.device
+  if (owner) return { title, means: t.takeNameMeans(visible(owner)), agreed: { replace: true, ask: false } }
+  return { title, means: t.replaceInGroupMeans, agreed: { replace: true } }
 }
 
 // The peer deletes its encrypted files when members have their copies, if the request is still open

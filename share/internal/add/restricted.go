@@ -36,9 +36,21 @@ func (e *restrictedError) Error() string {
 
 func (e *restrictedError) ProblemKey() string { return KeyRestricted }
 
+// restrictedInPinError has another remedy, because the user wants copies of the file, and not to pass it on.
+type restrictedInPinError struct{ *restrictedError }
+
+func (e restrictedInPinError) Error() string {
+	return fmt.Sprintf("it is for %s; to keep copies of it, pin it separately with --sealed", e.who)
+}
+
+func (e restrictedInPinError) Unwrap() error { return e.restrictedError }
+
 // refuseRestrictedEntry returns why as the error for the entry at path, which the caller then leaves out. With Options.Narrow,
-// it also sets a.refused, so that the whole job fails.
+// it also sets a.refused, so that the whole job fails. In a pin, the entry fails alone.
 func (a *addJob) refuseRestrictedEntry(path string, why *restrictedError) error {
+	if isPin := a.isForPin || a.options.Scope.ByID; isPin && path != a.path {
+		return restrictedInPinError{why}
+	}
 	what := "it"
 	if path != a.path {
 		local := strings.TrimPrefix(strings.TrimPrefix(path, a.path), string(filepath.Separator))

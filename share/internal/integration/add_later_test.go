@@ -2,6 +2,7 @@ package integration
 
 import (
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -44,8 +45,8 @@ func TestFolderLeavesOutWhatEndsSooner(t *testing.T) {
 		checkLeftOut(t, ann, dir, endingIn(time.Minute))
 		checkLeftOut(t, ann, dir, endingIn(2*time.Hour), "draft")
 		checkLeftOut(t, ann, dir, share.AddOptions{}, "draft")
-		if _, err := ann.Lib.ShareForPin(t.Context(), dir, false); !errors.Is(err, share.ErrRefused) {
-			t.Errorf("a pin of the folder returns %v, want ErrRefused", err)
+		if pin, err := ann.Lib.ShareForPin(t.Context(), dir, false); err != nil || pin.Files != 1 || pin.ProblemCount != 1 {
+			t.Errorf("a pin of the folder is %+v, %v; want it without the draft", pin, err)
 		}
 
 		time.Sleep(61 * time.Minute)
@@ -167,27 +168,64 @@ func TestPinGivesWhatIsRestrictedLaterOnlyToMembers(t *testing.T) {
 	}
 }
 
-func TestSealedFolderIsRefusedForOtherReaders(t *testing.T) {
+func TestSealedFolderLeavesOutWhatAReaderMustNotGet(t *testing.T) {
 	t.Parallel()
 	ann, bob, eve := startAlone(t), startAlone(t), startAlone(t)
 	dir := filepath.Dir(ann.Write(t, "docs/menu", []byte("menu")))
 	letter := ann.Write(t, "docs/in/letter", []byte("letter"))
 	forBob := share.AddOptions{Scope: share.Scope{To: bob.ID()}, Area: ann.Lib.AreaHere()}
-	check := func(want error, readers ...peer.ID) {
+	check := func(want int64, readers ...peer.ID) {
 		t.Helper()
-		if err := ann.Lib.CheckSealReaders(t.Context(), dir, false, readers); !errors.Is(err, want) {
-			t.Errorf("for the readers %v, the error is %v, want %v", readers, err, want)
+		if _, problems, count, err := ann.Lib.SealForPin(t.Context(), dir, false, readers, io.Discard, nil); err != nil || count != want {
+			t.Errorf("for the readers %v, it leaves out %v, %v; want %d entries", readers, problems, err, want)
 		}
 	}
 	ann.Add(t, dir, forBob)
-	check(nil, eve.ID()) // the user names the folder itself
+	check(0, eve.ID()) // the user names the folder itself
 	ann.Add(t, filepath.Dir(letter), forBob)
-	check(nil, ann.ID())
-	check(nil, ann.ID(), bob.ID())
-	check(share.ErrRefused, bob.ID(), eve.ID())
+	check(0, ann.ID())
+	check(0, ann.ID(), bob.ID())
+	check(1, bob.ID(), eve.ID())
 	if err := os.RemoveAll(filepath.Dir(letter)); err != nil {
 		t.Fatal(err)
 	}
 	ann.Add(t, ann.Write(t, "docs/pay", []byte("pay")), forBob)
-	check(share.ErrRefused, eve.ID())
+	check(1, eve.ID())
+}
+
+// The progress is reported after the sizes of the files are fixed, so that is when this test changes one.
+func TestSealedFolderLeavesOutOnlyAFileThatKeepsChanging(t *testing.T) {
+	t.Parallel()
+	ann := startAlone(t)
+	dir := filepath.Dir(ann.Write(t, "docs/film", make([]byte, 1<<20))) // it is written before the log fails
+	for _, x := range []struct {
+		edits   int
+		leftOut int64
+	}{{1, 0}, {100, 1}} {
+		text, edits := []byte("log"), x.edits
+		ann.Write(t, "docs/log", text)
+		edit := func(p share.Progress) {
+			if p.Done == 0 && edits > 0 {
+				text, edits = append(text, '.'), edits-1
+				ann.Write(t, "docs/log", text)
+			}
+		}
+		data, err := os.Create(filepath.Join(t.TempDir(), "data"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer data.Close()
+		head, problems, count, err := ann.Lib.SealForPin(t.Context(), dir, false, nil, data, edit)
+		if err != nil || count != x.leftOut || edits == x.edits {
+			t.Fatalf("with %d edits, it leaves out %v, %v; want %d entries", x.edits-edits, problems, err, x.leftOut)
+		}
+		size, _ := data.Seek(0, io.SeekEnd)
+		plain, err := head.Open(data, size)
+		if err == nil {
+			_, err = io.Copy(io.Discard, io.NewSectionReader(plain, 0, plain.Size()))
+		}
+		if err != nil {
+			t.Errorf("the data of the last attempt can't be opened: %v", err)
+		}
+	}
 }

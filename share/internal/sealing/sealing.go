@@ -149,8 +149,10 @@ func (j *job) sealDir(path string, info fs.FileInfo, chosen Selection) (seal.Hea
 	}
 	encoded := encodeAttrs(attrs)
 	j.original = names.Original{Attrs: content.Root(encoded), Hidden: chosen.Hidden}
-	return seal.WriteDir(j.w, entries, encoded, func(p names.Path) (io.ReadCloser, error) {
-		f, err := root.Open(walked[p].Local)
+	var current string
+	head, err := seal.WriteDir(j.w, entries, encoded, func(p names.Path) (io.ReadCloser, error) {
+		current = walked[p].Local
+		f, err := root.Open(current)
 		if errors.Is(err, fs.ErrNotExist) {
 			err = seal.ErrChanged
 		}
@@ -159,6 +161,10 @@ func (j *job) sealDir(path string, info fs.FileInfo, chosen Selection) (seal.Hea
 		}
 		return &reader{j, f, walked[p].Info}, nil
 	})
+	if errors.Is(err, seal.ErrChanged) {
+		err = &changedError{err, current}
+	}
+	return head, err
 }
 
 // encodeAttrs sorts attrs by path, and encodes those that are valid, one line for each.

@@ -8,11 +8,15 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 )
 
 // mendWait is how long a member may take to replace a damaged replica.
 const mendWait = 20 * time.Second
+
+// roomWait is how long members may take to make room by deleting earlier versions.
+const roomWait = 20 * time.Second
 
 // Wait decides when a request that waits for the replicas of a pin ends. Each request has its own.
 type Wait struct {
@@ -23,6 +27,7 @@ type Wait struct {
 	HasSource bool // this peer has files from which the members can copy
 
 	stuckSince time.Time // zero: members can still create replicas
+	fullSince  time.Time // zero: some member that lacks its replica may have room for it
 }
 
 // Round is the state of a pin at one moment of a wait.
@@ -56,6 +61,7 @@ func (w *Wait) NewRound(p coord.Pin, holdings map[coord.Peer]coord.Holding, now 
 
 // Decide returns the next step. It returns Prove only for a round without proofs.
 func (w *Wait) Decide(r Round) Step {
+	hasNoRoom := w.trackLackOfRoom(r)
 	isReady := w.hasEnoughVerified(r.Health) && !AwaitsAttrs(r.Pin, r.Holdings)
 	switch {
 	case isReady && r.Proved == nil:
@@ -64,7 +70,7 @@ func (w *Wait) Decide(r Round) Step {
 		return Finish
 	case r.Health.Health == coord.HealthLost && w.IsSealed && !w.HasSource:
 		return FailLost
-	case !w.isStuck(r.Pin, r.Health):
+	case !hasNoRoom && !w.isStuck(r.Pin, r.Health):
 		w.stuckSince = time.Time{}
 		return Continue
 	}
@@ -81,6 +87,19 @@ func (w *Wait) Decide(r Round) Step {
 		return FailFew
 	}
 	return Settle
+}
+
+// trackLackOfRoom reports whether all planned members that lack their replicas have had no room for roomWait.
+func (w *Wait) trackLackOfRoom(r Round) bool {
+	mayGetReplica := func(x coord.Peer) bool {
+		return !slices.Contains(r.Pin.Copies, x) && r.Holdings[x].Problem != report.ProblemRoom
+	}
+	if areHoldersComplete(r.Pin) || slices.ContainsFunc(r.Pin.Holders, mayGetReplica) {
+		w.fullSince = time.Time{}
+		return false
+	}
+	w.fullSince = cmp.Or(w.fullSince, r.At)
+	return r.At.Sub(w.fullSince) >= roomWait && r.Health.Health != coord.HealthCopying
 }
 
 func (w *Wait) hasEnoughVerified(h coord.PinHealth) bool {

@@ -106,3 +106,18 @@ func TestExplainTooFew(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitEndsIfNoMissingHolderHasRoom(t *testing.T) {
+	full := coord.Holding{Problem: "no_room"}
+	both, one := holdings{"b": full, "c": full}, holdings{"b": full}
+	var w Wait
+	for _, x := range []struct {
+		second   int64
+		holdings holdings
+		want     Step
+	}{{1, both, Continue}, {15, one, Continue}, {30, both, Continue}, {49, both, Continue}, {50, both, FailFew}} {
+		if got := w.Decide(w.NewRound(newPin("abc", "a", ""), x.holdings, time.Unix(x.second, 0))); got != x.want {
+			t.Errorf("at second %d: Decide = %s, want %s", x.second, got, x.want)
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package groups
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/sealed"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// listingWait is how long a member may take to begin sending the list of a version's files.
+const listingWait = 2 * time.Second
+
+// version is a content that a name has, had or is to get.
+type version struct {
+	coord.PinOptions // with the main name, even if the version has only a second one
+
+	sources   []coord.Peer // devices that have it now
+	hasCopies bool         // also true if they are offline
+}
+
+// readBoundVersion describes the content of a binding.
+func readBoundVersion(ctx context.Context, cl *coord.Client, name share.Name, b coord.Binding) (version, error) {
+	pins, _, err := cl.PinsOf(ctx, []content.ID{b.ID}, coord.ReadOptions{}, false)
+	p := coord.Pin{ID: b.ID, Kind: b.Kind, Size: b.Size} // it may just have been unpinned
+	if len(pins) > 0 {
+		p = pins[0]
+	}
+	return describePinned(name, share.Name(b.Name), p), err
+}
+
+// describePinned describes a version of name that is pinned as boundName.
+func describePinned(name, boundName share.Name, p coord.Pin) version {
+	o := coord.PinOptions{Name: name, ID: p.ID, Kind: p.Kind, Size: p.Size, Replicas: p.Replicas, Expires: pinning.ExpiryOf(p),
+		Source: p.Source, Original: p.Source.OriginalOf(boundName)}
+	return version{o, p.Copies, pinning.HasAnyCopy(p)}
+}
+
+// describeEarlier describes a version that is not pinned. It gets the number of replicas and the expiry of current.
+func describeEarlier(v coord.Version, current version) version {
+	o := coord.PinOptions{Name: current.Name, ID: v.ID, Kind: v.Kind, Size: v.Size, Replicas: current.Replicas, Expires: current.Expires,
+		Original: v.ParseOriginal()}
+	return version{o, v.Copies, len(v.Copies) > 0}
+}
+
+// openVersion returns the files of a version as the user sees them, so it opens a sealed one.
+func (s *Server) openVersion(ctx context.Context, v version) (share.Indexed, error) {
+	e := share.Indexed{Name: v.Name, ID: v.ID, Kind: share.Kind(cmp.Or(v.Kind, coord.KindFile).String()), Size: v.Size}
+	if e.Kind == share.KindFile {
+		return e, nil
+	}
+	if len(v.sources) == 0 {
+		return e, share.ErrNotFound
+	}
+	for _, source := range slices.DeleteFunc(slices.Clone(v.sources), s.isSelf) {
+		if id, err := peer.Decode(string(source)); err == nil {
+			e.Holders = append(e.Holders, peer.AddrInfo{ID: id})
+		}
+	}
+	if !sealed.IsSealed(string(v.Name)) || s.cfg.Sealed == nil {
+		return e, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, listingWait)
+	defer cancel()
+	return s.cfg.Sealed.OpenUnchecked(ctx, e)
+}
+
+// readEntries yields the entries of a version. A single file has the empty path.
+func (s *Server) readEntries(ctx context.Context, v version) iter.Seq2[share.Entry, error] {
+	e, err := s.openVersion(ctx, v)
+	if err == nil && e.Kind == share.KindDir {
+		return s.cfg.Library.ReadMeant(ctx, share.MeantOf(e), share.OpenOptions{StallMax: listingWait})
+	}
+	return func(yield func(share.Entry, error) bool) {
+		yield(share.Entry{Kind: share.KindFile, ID: e.ID, Size: e.Size}, err)
+	}
+}
+
+// readInventory returns nil if the files of the version can't be listed now.
+func (s *Server) readInventory(ctx context.Context, v version) pinning.Inventory {
+	return pinning.ReadInventory(s.readEntries(ctx, v))
+}
+
+// compareVersions also returns the inventory of the later version, or nil.
+func (s *Server) compareVersions(ctx context.Context, earlier, later version) (pinning.Difference, pinning.Inventory) {
+	files := s.readInventory(ctx, later)
+	changes := pinning.Compare(s.readInventory(ctx, earlier), files)
+	return pinning.Difference{Changes: changes, EarlierSize: earlier.Size, Size: later.Size}, files
+}

@@ -1,0 +1,201 @@
+package groups
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// This file collects the facts from which package pinning judges a new version of a name, and takes the precautions.
+
+// The kinds of the errors that a client can turn into a question.
+const (
+	// KindOtherDevice has the values device, with the name for users, and peer. To agree, repeat the request without Ask.
+	KindOtherDevice = "pin_other_device"
+	// KindEmpty is for an empty directory that would replace a full one. To agree, repeat the request with AllowEmpty.
+	KindEmpty = "pin_empty"
+)
+
+// Replacement is the part of the answer that describes a new version of a name.
+type Replacement struct {
+	// difference from the last version of this peer that has copies, or else from the replaced one; left out: unknown
+	Changes *pinning.Changes `json:"changes,omitempty"`
+	// earlier versions that stay pinned under second names
+	Kept []KeptVersion `json:"kept,omitempty"`
+	// true: members keep earlier versions while they have space, one a day for a week and one a week for a month
+	KeepsVersions bool `json:"keeps_versions,omitempty"`
+	// members that run an older program, and may delete a replaced version at once
+	Outdated []coord.Peer `json:"outdated,omitempty"`
+}
+
+// versionsWait is how long a sleeping member may delay a new version.
+const versionsWait = 1500 * time.Millisecond
+
+// replacer protects the versions that one request replaces.
+type replacer struct {
+	server *Server
+	client *coord.Client
+	order  pinOrder
+	here   pinnedHere
+	new    version
+
+	polls    sync.WaitGroup
+	versions func() coord.Versions // waits for the members' answers; nil until protect is called
+	result   Replacement
+}
+
+// protect is called before the name moves away from the binding b.
+func (r *replacer) protect(ctx context.Context, b coord.Binding) error {
+	r.askForVersions(ctx)
+	current, err := readBoundVersion(ctx, r.client, r.new.Name, b)
+	if err != nil {
+		return err
+	}
+	facts, base, err := r.collectFacts(ctx, b, current)
+	if err != nil {
+		return err
+	}
+	precautions := pinning.JudgeReplacement(facts)
+	switch precautions.Objection {
+	case pinning.EmptyDir:
+		return r.explainEmpty()
+	case pinning.OtherDevice:
+		return r.server.explainOtherDevice(r.nameForUser(), facts.Others[0])
+	}
+	r.result = Replacement{Changes: facts.Changes}
+	if precautions.HoldsBase {
+		if err := holdBeforeLoss(ctx, r.client, base); err != nil {
+			return err
+		}
+	}
+	for _, device := range precautions.KeepFor {
+		kept, err := r.server.keepForDevice(ctx, r.client, current, device)
+		if err != nil {
+			return err
+		}
+		r.result.Kept = append(r.result.Kept, kept)
+	}
+	return nil
+}
+
+// askForVersions asks the members while the request goes on. A brief request asks only if it needs the answer.
+func (r *replacer) askForVersions(ctx context.Context) {
+	r.versions = sync.OnceValue(func() coord.Versions {
+		ctx, cancel := context.WithTimeout(ctx, versionsWait)
+		defer cancel()
+		versions, _ := r.client.Versions(ctx, r.new.Name) // without an answer, nothing is promised
+		return versions
+	})
+	if versions := r.versions; !r.order.Brief {
+		r.polls.Go(func() { versions() })
+	}
+}
+
+func (r *replacer) collectFacts(ctx context.Context, b coord.Binding, current version) (f pinning.Replacement, base version, err error) {
+	s := r.server
+	f = pinning.Replacement{CurrentSize: current.Size, MayAsk: r.order.Ask, AllowsEmpty: r.order.AllowEmpty}
+	f.Others, f.IsBaseOwn = pinning.ListOtherPinners(b, r.client.History(b.Name), s.self())
+	f.IsEditedDownload = len(f.Others) > 0 && r.isEditedDownload(ctx, b, current)
+	base = current
+	switch {
+	case f.IsEditedDownload:
+		f.IsBaseOwn = true
+	case !f.IsBaseOwn:
+		kept, found, err := findKept(ctx, r.client, current.Name, s.self())
+		if err != nil {
+			return f, base, err
+		}
+		if found {
+			base, f.IsBaseOwn = kept.version, true
+		}
+	}
+	if f.IsBaseOwn && !base.hasCopies {
+		if complete, found := pinning.FindLastComplete(r.versions(), s.self()); found {
+			base = describeEarlier(complete, current)
+		}
+	}
+	if len(r.new.sources) == 0 { // the name may go back to an earlier version
+		r.new.sources = pinning.ListCopies(r.versions(), r.new.ID)
+	}
+	var files pinning.Inventory
+	f.Difference, files = s.compareVersions(ctx, base, r.new)
+	f.IsEmptyDir = files != nil && len(files) == 0
+	f.IsBaseCurrent, f.BaseHasCopies = base.ID == current.ID, base.hasCopies
+	return f, base, ctx.Err()
+}
+
+// isEditedDownload reports whether the current version was downloaded to the path of the request. The share of a download
+// shows that until it is replaced. The activity list shows it for longer, but has no content IDs.
+func (r *replacer) isEditedDownload(ctx context.Context, b coord.Binding, current version) bool {
+	path := r.pathForUser()
+	if path == "" {
+		return false
+	}
+	if r.here.downloaded == current.ID {
+		return true
+	}
+	files, err := r.server.openVersion(ctx, current)
+	if err != nil {
+		return false
+	}
+	rows, _ := r.server.cfg.Library.Activity(ctx, 0) // without them, the version is kept
+	return slices.ContainsFunc(rows, func(row share.Activity) bool {
+		isDownload := row.Action == share.ActivityDownload && row.Outcome == share.OutcomeDone && len(row.Items) == 1
+		isOfVersion := row.Size == files.Size && row.Time.UnixMilli() >= b.At
+		return isDownload && isOfVersion && row.Items[0].Path == path && row.Items[0].Name == string(files.Name)
+	})
+}
+
+// pathForUser is empty if the request has no file on this device.
+func (r *replacer) pathForUser() string { return cmp.Or(r.order.sealedPath, r.here.path) }
+
+func (r *replacer) nameForUser() string {
+	if r.order.sealedPath != "" {
+		return filepath.Base(r.order.sealedPath)
+	}
+	return string(r.new.Name)
+}
+
+func (r *replacer) explainEmpty() error {
+	return fault.Errorf(fault.Refused, "%s has no files to pin, but the group's version has some", share.Escape(cmp.Or(r.pathForUser(), r.nameForUser()))).
+		WithHint("check that its disk is mounted; if it is meant to be empty, add --allow-empty").OfKind(KindEmpty)
+}
+
+// explainOtherDevice returns the error that makes a client ask. owner is empty if it is unknown.
+func (s *Server) explainOtherDevice(name string, owner coord.Peer) error {
+	return fault.Errorf(fault.Refused, "%q belongs to %s", share.Escape(name), s.describeOwner(owner)).
+		OfKind(KindOtherDevice).WithKey("", s.ownerValues(owner))
+}
+
+func (s *Server) describeOwner(owner coord.Peer) string {
+	if owner == "" {
+		return "a device that is no member"
+	}
+	return s.peerDisplayName(owner)
+}
+
+func (s *Server) ownerValues(owner coord.Peer) share.Values {
+	return share.Values{"peer": string(owner), "device": cmp.Or(share.Escape(s.aliasOf(owner)), s.describeOwner(owner))}
+}
+
+// describe is called when the name has the content of the request. It returns the second names even if the content is not new.
+func (r *replacer) describe(ctx context.Context) Replacement {
+	result := r.result
+	if r.new.Name == "" || r.order.Brief && r.versions == nil {
+		return result
+	}
+	result.Kept = append(result.Kept, releaseIfCurrent(ctx, r.client, r.new.Name, r.new.ID)...)
+	if r.versions != nil && !r.order.Brief {
+		versions := r.versions()
+		result.KeepsVersions, result.Outdated = pinning.MayPromiseVersions(versions), versions.Outdated
+	}
+	return result
+}

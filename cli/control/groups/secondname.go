@@ -1,0 +1,166 @@
+package groups
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// This file gives versions their second names, and removes those that are not needed any more. Package pinning explains them.
+
+// KeptVersion is an earlier version that stays pinned under a second name.
+type KeptVersion struct {
+	Name string     `json:"name"` // the second name
+	ID   content.ID `json:"id"`
+	// Device whose last version it is. Left out: it stays because most of its files are gone from a later version, until a
+	// person unpins it.
+	Device coord.Peer `json:"device,omitempty"`
+}
+
+// keptPin is the last version of a device under its second name.
+type keptPin struct {
+	name share.Name
+	version
+}
+
+// findKept returns false if no version of name is kept for a device. It looks at all pins, because the second name has the alias
+// of the device, which may have changed.
+func findKept(ctx context.Context, cl *coord.Client, name share.Name, device coord.Peer) (_ keptPin, found bool, _ error) {
+	for p, err := range cl.Pins(ctx, coord.ReadOptions{}) {
+		if err != nil {
+			return keptPin{}, false, err
+		}
+		for _, text := range p.Names {
+			second, ok := pinning.ParseSecondName(text)
+			if ok && second.IsKeptFor(device) && second.BelongsTo(name) {
+				return keptPin{share.Name(text), describePinned(name, share.Name(text), p)}, true, nil
+			}
+		}
+	}
+	return keptPin{}, false, nil
+}
+
+// keepForDevice pins v as the last version of a device, in place of an earlier such version.
+func (s *Server) keepForDevice(ctx context.Context, cl *coord.Client, v version, device coord.Peer) (KeptVersion, error) {
+	kept, found, err := findKept(ctx, cl, v.Name, device)
+	if err != nil {
+		return KeptVersion{}, err
+	}
+	if !found {
+		kept.name = pinning.NameKept(v.Name, device, s.aliasOf(device))
+	}
+	return KeptVersion{string(kept.name), v.ID, device}, pinUnderSecondName(ctx, cl, v, kept.name)
+}
+
+func (s *Server) aliasOf(device coord.Peer) string {
+	id, _ := peer.Decode(string(device)) // an invalid ID has no alias
+	return s.cfg.Aliases.All()[id]
+}
+
+func pinUnderSecondName(ctx context.Context, cl *coord.Client, v version, second share.Name) error {
+	o := v.PinOptions
+	o.Name, o.Expect = second, coord.ExpectAny
+	_, err := cl.Pin(ctx, o)
+	return err
+}
+
+// listHeld returns the versions of a name that stay pinned because of a loss of files.
+func listHeld(ctx context.Context, cl *coord.Client, name share.Name) (held []KeptVersion, _ error) {
+	for _, second := range pinning.ListLossNames(name) {
+		b, _, err := cl.Resolve(ctx, string(second), coord.ReadOptions{Stale: true})
+		switch {
+		case err == nil:
+			held = append(held, KeptVersion{Name: string(second), ID: b.ID})
+		case !errors.Is(err, coord.ErrNotFound):
+			return nil, err
+		}
+	}
+	return held, nil
+}
+
+// holdBeforeLoss pins v under a free name for versions before a loss. If none is free, v replaces the last one.
+func holdBeforeLoss(ctx context.Context, cl *coord.Client, v version) error {
+	held, err := listHeld(ctx, cl, v.Name)
+	if err != nil || hasVersion(held, v.ID) {
+		return err
+	}
+	var second share.Name
+	for _, second = range pinning.ListLossNames(v.Name) {
+		if !slices.ContainsFunc(held, func(k KeptVersion) bool { return k.Name == string(second) }) {
+			break
+		}
+	}
+	return pinUnderSecondName(ctx, cl, v, second)
+}
+
+func hasVersion(list []KeptVersion, id content.ID) bool {
+	return slices.ContainsFunc(list, func(k KeptVersion) bool { return k.ID == id })
+}
+
+// releaseIfCurrent removes the name for a loss that the version id has undone. It returns the versions that are still held.
+func releaseIfCurrent(ctx context.Context, cl *coord.Client, name share.Name, id content.ID) (rest []KeptVersion) {
+	held, _ := listHeld(ctx, cl, name) // after an error, the next version reports them
+	for _, k := range held {
+		if k.ID != id || unpinIfBoundTo(ctx, cl, k.Name, id) != nil {
+			rest = append(rest, k)
+		}
+	}
+	return rest
+}
+
+func unpinIfBoundTo(ctx context.Context, cl *coord.Client, name string, id content.ID) error {
+	b, _, err := cl.Resolve(ctx, name, coord.ReadOptions{})
+	if err == nil && b.ID == id {
+		_, err = cl.Unpin(ctx, name, coord.Expect(b.Index))
+	}
+	return err
+}
+
+// hasHadOtherPinner reports whether a version of this device may be kept under a second name, as far as this member knows.
+func (s *Server) hasHadOtherPinner(cl *coord.Client, name share.Name) bool {
+	return slices.ContainsFunc(cl.History(string(name)), func(b coord.Binding) bool { return !s.isSelf(b.By) })
+}
+
+// releaseOwnKept removes this device's second name, because its new version p has copies. The second name stays if it is all that
+// keeps most of its files.
+func (s *Server) releaseOwnKept(ctx context.Context, cl *coord.Client, name share.Name, p coord.Pin) error {
+	kept, found, err := findKept(ctx, cl, name, s.self())
+	if !found {
+		return err
+	}
+	current, _, err := cl.Resolve(ctx, string(name), coord.ReadOptions{}) // after findKept, because another device first keeps and then replaces
+	isBeingReplaced := kept.ID == p.ID && isBoundAfter(ctx, cl, kept.name, current.Index)
+	if err != nil || current.ID != p.ID || isBeingReplaced {
+		return err
+	}
+	held, err := listHeld(ctx, cl, name)
+	if err != nil {
+		return err
+	}
+	difference, _ := s.compareVersions(ctx, kept.version, describePinned(name, name, p))
+	if difference.IsMostGone() && !hasVersion(held, kept.ID) {
+		return nil
+	}
+	return unpinIfBoundTo(ctx, cl, string(kept.name), kept.ID)
+}
+
+// isBoundAfter reports whether a name was bound after a log index. After an error it was.
+func isBoundAfter(ctx context.Context, cl *coord.Client, name share.Name, index uint64) bool {
+	b, _, err := cl.Resolve(ctx, string(name), coord.ReadOptions{})
+	return err != nil || b.Index > index
+}
+
+// underMainName turns the options of a pin with a second name into those that give the main name back to that version.
+func underMainName(ctx context.Context, cl *coord.Client, o coord.PinOptions) coord.PinOptions {
+	second, _ := pinning.ParseSecondName(string(o.Name))
+	if main, ok := second.MainName(); ok {
+		o.Name, o.Original = main, cl.OriginalOf(ctx, o.Name)
+	}
+	return o
+}

@@ -1,0 +1,106 @@
+package pinning
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// Members copy the user's live files. So the device that has pinned them looks after the pin until it has copies.
+
+// Duty is what that device has to do next.
+type Duty string
+
+const (
+	Watch      Duty = "watch"       // nothing yet
+	CheckFiles Duty = "check_files" // a member can't copy the files; if they have changed, pin their new state
+	LetGo      Duty = "let_go"      // the user's files are not needed any more
+)
+
+// JudgeDuty decides for a pin of the device self. A change alone is no reason for a new version, because the members may have
+// that file already. isAdopted is true if the replica of self consists of the user's files.
+func JudgeDuty(p coord.Pin, holdings map[coord.Peer]coord.Holding, self coord.Peer, isAdopted bool) Duty {
+	isOther := func(member coord.Peer) bool { return member != self }
+	hasFailed := func(member coord.Peer) bool {
+		problem := holdings[member].Problem
+		return problem == report.ProblemSource || problem == report.ProblemFailed
+	}
+	owners := listReplicaOwners(p)
+	hasStableCopy := slices.ContainsFunc(owners, isOther) || len(owners) > 0 && !isAdopted
+	switch {
+	case hasStableCopy || HasPlannedReplicas(p):
+		return LetGo
+	case slices.ContainsFunc(slices.Concat(p.Holders, coord.ListVolunteers(p, holdings)), hasFailed):
+		return CheckFiles
+	}
+	return Watch
+}
+
+// HasCopyElsewhere reports whether a device other than self is online and has a replica.
+func HasCopyElsewhere(p coord.Pin, self coord.Peer) bool {
+	return slices.ContainsFunc(p.Copies, func(member coord.Peer) bool { return member != self })
+}
+
+const (
+	restlessAfter = 2  // a file that has changed before so many renewals is left out of the next one
+	renewalsMax   = 20 // each one adds a version to the group's log
+)
+
+// Renewals records how often the new state of a pin's files was pinned. The zero value has none.
+type Renewals struct {
+	count   int
+	changes map[share.Path]int // a single file has the empty path
+}
+
+// ResumeRenewals returns the renewals of a share that has the patterns of Exclude.
+func ResumeRenewals(exclude []string) Renewals {
+	r := Renewals{changes: map[share.Path]int{}}
+	for _, pattern := range exclude {
+		r.changes[share.Path(patternSyntax.ReplaceAllString(pattern, "$1"))] = restlessAfter
+	}
+	return r
+}
+
+// After returns the renewals after one more, in which these files have changed.
+func (r Renewals) After(changed []share.Path) Renewals {
+	changes := map[share.Path]int{}
+	maps.Copy(changes, r.changes)
+	for _, path := range changed {
+		changes[path]++
+	}
+	return Renewals{r.count + 1, changes}
+}
+
+// Forgive returns renewals that leave out no file.
+func (r Renewals) Forgive() Renewals { return Renewals{count: r.count} }
+
+// IsHopeless reports whether to give up. A single file can't be left out of its pin.
+func (r Renewals) IsHopeless() bool { return r.count >= renewalsMax || r.changes[""] > restlessAfter }
+
+// ListRestless returns the files of a directory that the next renewal leaves out, sorted.
+func (r Renewals) ListRestless() (paths []share.Path) {
+	for path, n := range r.changes {
+		if path != "" && n >= restlessAfter {
+			paths = append(paths, path)
+		}
+	}
+	slices.Sort(paths)
+	return paths
+}
+
+var (
+	specialInPattern = regexp.MustCompile(`[*?[\\ ]`)
+	patternSyntax    = regexp.MustCompile(`^/|\\(.)`)
+)
+
+// Exclude returns patterns for share.AddOptions.Exclude that match exactly these files.
+func Exclude(paths []share.Path) (patterns []string) {
+	for _, path := range paths {
+		patterns = append(patterns, "/"+specialInPattern.ReplaceAllString(string(path), `\$0`))
+	}
+	return patterns
+}

@@ -1,0 +1,128 @@
+package pinning
+
+import (
+	"slices"
+
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// Replacement has the facts about a request that gives a name to a new version.
+type Replacement struct {
+	Others           []coord.Peer // see ListOtherPinners
+	IsEditedDownload bool         // the new version is at the path to which this device has downloaded the current one
+	IsEmptyDir       bool
+	CurrentSize      int64
+
+	// The base is the version that the new one continues: the last one of this device, or the one that it has downloaded. If
+	// there is none, it is the current one.
+	Difference    // from the base
+	IsBaseOwn     bool
+	IsBaseCurrent bool
+	BaseHasCopies bool
+
+	MayAsk      bool // a person can answer a question
+	AllowsEmpty bool
+}
+
+// Objection is why a request must not go on unless a person agrees.
+type Objection string
+
+const (
+	NoObjection Objection = ""
+	OtherDevice Objection = "other_device" // the name belongs to another device
+	EmptyDir    Objection = "empty"        // an empty directory would replace a full one
+	NeedsAdmin  Objection = "needs_admin"  // no answer helps
+)
+
+// Precautions are taken before a name moves.
+type Precautions struct {
+	Objection Objection
+	KeepFor   []coord.Peer // devices for which the current version gets a second name
+	HoldsBase bool         // the base gets a second name, because most of its files are gone
+}
+
+// JudgeReplacement decides what must happen before a name moves, so that nobody's last copy goes by a routine.
+func JudgeReplacement(r Replacement) Precautions {
+	p := Precautions{HoldsBase: r.IsBaseOwn && r.BaseHasCopies && r.IsMostGone()}
+	if !r.IsEditedDownload {
+		p.KeepFor = r.Others
+	}
+	replacesFiles := r.removesAnything() || !r.IsBaseCurrent && r.Size < r.CurrentSize
+	switch {
+	case r.IsEmptyDir && replacesFiles && !r.AllowsEmpty:
+		return Precautions{Objection: EmptyDir}
+	case len(p.KeepFor) > 0 && r.MayAsk:
+		return Precautions{Objection: OtherDevice}
+	}
+	return p
+}
+
+// ListOtherPinners returns the other devices that rely on the binding b. history is that of its name, and may be empty.
+// isOwn is true if self has pinned it as well.
+func ListOtherPinners(b coord.Binding, history []coord.Binding, self coord.Peer) (others []coord.Peer, isOwn bool) {
+	pinners := ListPinners(history, b.ID)
+	if !slices.Contains(pinners, b.By) {
+		pinners = slices.Insert(pinners, 0, b.By)
+	}
+	isOwn = slices.Contains(pinners, self)
+	return slices.DeleteFunc(pinners, func(p coord.Peer) bool { return p == self }), isOwn
+}
+
+// Removal has the facts about a request that unpins a name.
+type Removal struct {
+	IsOwn   bool // this device has pinned the version, or the version is kept for it
+	IsKept  bool // the name is that of a device's last version
+	IsAdmin bool
+	MayAsk  bool
+}
+
+// JudgeRemoval decides whether a name may be unpinned.
+func JudgeRemoval(r Removal) Objection {
+	switch {
+	case r.IsOwn:
+		return NoObjection
+	case r.IsKept && !r.IsAdmin:
+		return NeedsAdmin
+	case r.MayAsk:
+		return OtherDevice
+	}
+	return NoObjection
+}
+
+// HasAnyCopy reports whether a member has a replica, even if that member is offline now.
+func HasAnyCopy(p coord.Pin) bool { return len(listReplicaOwners(p)) > 0 }
+
+func listReplicaOwners(p coord.Pin) []coord.Peer { return slices.Concat(p.Copies, p.Unknown, p.Absent) }
+
+// MayPromiseVersions reports whether the user may be told that members keep the earlier versions of a name.
+func MayPromiseVersions(v coord.Versions) bool {
+	hasCopy := func(one coord.Version) bool { return len(one.Copies) > 0 }
+	return len(v.Outdated) == 0 && slices.ContainsFunc(v.List, hasCopy)
+}
+
+// FindLastComplete returns the newest version of a device of which a member has a copy.
+func FindLastComplete(v coord.Versions, device coord.Peer) (_ coord.Version, found bool) {
+	for _, one := range v.List {
+		if one.By == device && len(one.Copies) > 0 && !one.IsRemoved {
+			return one, true
+		}
+	}
+	return coord.Version{}, false
+}
+
+// ListCopies returns the members that have a version with this content.
+func ListCopies(v coord.Versions, id content.ID) []coord.Peer {
+	for _, one := range v.List {
+		if one.ID == id {
+			return one.Copies
+		}
+	}
+	return nil
+}
+
+// HasNewestComplete reports whether one of these contents is the version that readers of a pinned name get.
+func HasNewestComplete(v coord.Versions, ids []content.ID) bool {
+	i := slices.IndexFunc(v.List, func(one coord.Version) bool { return len(one.Copies) > 0 })
+	return i >= 0 && !v.List[i].IsRemoved && slices.Contains(ids, v.List[i].ID)
+}

@@ -1,0 +1,146 @@
+package pinning
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// newInventory reads words of the form path=content.
+func newInventory(text string) Inventory {
+	return ReadInventory(func(yield func(share.Entry, error) bool) {
+		for _, word := range strings.Fields(text) {
+			path, data, _ := strings.Cut(word, "=")
+			yield(share.Entry{Path: share.Path(path), Kind: share.KindFile, ID: content.Root([]byte(data)), Size: int64(len(data))}, nil)
+		}
+	})
+}
+
+func newDifference(earlier, now string) Difference {
+	return Difference{Changes: Compare(newInventory(earlier), newInventory(now))}
+}
+
+func TestCompareCountsFilesAndBytes(t *testing.T) {
+	c := newDifference("a=1 b=22 c=333", "a=1 b=4444 d=55555 e=6").Changes
+	if c.Added != (Amount{2, 6}) || c.Changed != (Amount{1, 4}) || c.Removed != (Amount{1, 3}) {
+		t.Errorf("Compare = %+v", c)
+	}
+}
+
+func TestIsMostGone(t *testing.T) {
+	for name, x := range map[string]struct {
+		d    Difference
+		want bool
+	}{
+		"half":                    {newDifference("a=1 b=2", "a=1"), false},
+		"two of three":            {newDifference("a=1 b=2 c=3", "a=1"), true},
+		"replaced by other files": {newDifference("a=1 b=2", "c=3 d=4"), true},
+		"moved":                   {newDifference("a=1 b=2", "x/a=1 x/b=2"), false},
+		"edited":                  {newDifference("=12345", "=1"), false},
+		"emptied":                 {newDifference("=1", "="), true},
+		"empty as before":         {newDifference("a= b=", "a= b="), false},
+		"unknown, much smaller":   {Difference{EarlierSize: 9, Size: 4}, true},
+		"unknown, a bit smaller":  {Difference{EarlierSize: 9, Size: 5}, false},
+	} {
+		if got := x.d.IsMostGone(); got != x.want {
+			t.Errorf("%s: IsMostGone = %t, want %t", name, got, x.want)
+		}
+	}
+}
+
+func TestJudgeReplacement(t *testing.T) {
+	ann := []coord.Peer{"ann"}
+	ofAnn := func(r *Replacement) { r.Others, r.IsBaseOwn = ann, false }
+	asks := func(r *Replacement) { r.MayAsk = true }
+	downloaded := func(r *Replacement) { r.IsEditedDownload, r.IsBaseOwn = true, true }
+	shrunk := func(r *Replacement) { r.Difference = newDifference("a=1 b=2 c=3", "a=1") }
+	empty := func(r *Replacement) { r.Difference, r.IsEmptyDir = newDifference("a=1", ""), true }
+	emptyAgain := func(r *Replacement) { r.Difference, r.IsEmptyDir = newDifference("", ""), true }
+	allowed := func(r *Replacement) { r.AllowsEmpty = true }
+	alternates := func(r *Replacement) { r.Others, r.IsBaseCurrent, r.CurrentSize = ann, false, 10 }
+	uncopied := func(r *Replacement) { r.BaseHasCopies = false }
+	type facts = []func(*Replacement)
+	for name, x := range map[string]struct {
+		facts facts
+		want  Precautions
+	}{
+		"an update":                        {facts{asks}, Precautions{}},
+		"another's name in a script":       {facts{ofAnn, shrunk}, Precautions{KeepFor: ann}},
+		"another's name in a terminal":     {facts{ofAnn, asks}, Precautions{Objection: OtherDevice}},
+		"an edited download":               {facts{ofAnn, downloaded, asks}, Precautions{}},
+		"most is gone":                     {facts{shrunk}, Precautions{HoldsBase: true}},
+		"most is gone, and had no copy":    {facts{shrunk, uncopied}, Precautions{}},
+		"most of the kept version is gone": {facts{alternates, shrunk}, Precautions{KeepFor: ann, HoldsBase: true}},
+		"empty":                            {facts{empty}, Precautions{Objection: EmptyDir}},
+		"empty, and allowed":               {facts{empty, allowed}, Precautions{HoldsBase: true}},
+		"empty as before":                  {facts{emptyAgain}, Precautions{}},
+		"empty, after another's full one":  {facts{alternates, emptyAgain}, Precautions{Objection: EmptyDir}},
+	} {
+		r := Replacement{Difference: newDifference("a=1", "a=2"), IsBaseOwn: true, IsBaseCurrent: true, BaseHasCopies: true}
+		for _, apply := range x.facts {
+			apply(&r)
+		}
+		got := JudgeReplacement(r)
+		if got.Objection != x.want.Objection || got.HoldsBase != x.want.HoldsBase || !slices.Equal(got.KeepFor, x.want.KeepFor) {
+			t.Errorf("%s: JudgeReplacement = %+v, want %+v", name, got, x.want)
+		}
+	}
+}
+
+func TestJudgeRemoval(t *testing.T) {
+	for r, want := range map[Removal]Objection{
+		{IsOwn: true, IsKept: true, MayAsk: true}: NoObjection,
+		{}:                            NoObjection,
+		{MayAsk: true}:                OtherDevice,
+		{IsKept: true, MayAsk: true}:  NeedsAdmin,
+		{IsKept: true, IsAdmin: true}: NoObjection,
+		{IsKept: true, IsAdmin: true, MayAsk: true}: OtherDevice,
+	} {
+		if got := JudgeRemoval(r); got != want {
+			t.Errorf("JudgeRemoval(%+v) = %q, want %q", r, got, want)
+		}
+	}
+}
+
+func TestVersionsArePromisedOnlyIfMembersKeepThem(t *testing.T) {
+	stored := []coord.Version{{Copies: []coord.Peer{"nas"}}}
+	for name, x := range map[string]struct {
+		v    coord.Versions
+		want bool
+	}{
+		"all are new":  {coord.Versions{List: stored}, true},
+		"one is old":   {coord.Versions{List: stored, Outdated: []coord.Peer{"nas"}}, false},
+		"none answers": {coord.Versions{List: []coord.Version{{}}, Silent: []coord.Peer{"nas"}}, false},
+	} {
+		if got := MayPromiseVersions(x.v); got != x.want {
+			t.Errorf("%s: MayPromiseVersions = %t, want %t", name, got, x.want)
+		}
+	}
+}
+
+func TestSecondNames(t *testing.T) {
+	long := share.Name(strings.Repeat("ä", 125))
+	for _, name := range []share.Name{"Documents", "report.pdf", long} {
+		kept := NameKept(name, "ann", "Ann's Laptop")
+		if _, err := share.ParseName(string(kept)); err != nil || !strings.Contains(string(kept), ".kept-annslaptop-") {
+			t.Errorf("NameKept = %q, %v", kept, err)
+		}
+		for _, text := range append(ListLossNames(name), kept, NameKept(name, "ann", "")) {
+			second, _ := ParseSecondName(string(text))
+			main, isKnown := second.MainName()
+			if !second.BelongsTo(name) || second.BelongsTo(name+"x") || isKnown != (main == name) {
+				t.Errorf("%q has the main name %q, %t", text, main, isKnown)
+			}
+			if second.IsKeptFor("bob") || second.IsKeptFor("ann") != strings.Contains(string(text), "kept") {
+				t.Errorf("%q is kept for the wrong device", text)
+			}
+		}
+	}
+	if _, ok := ParseSecondName("notes.kept-old"); ok {
+		t.Error("an ordinary name counts as a second name")
+	}
+}

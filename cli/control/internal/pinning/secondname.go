@@ -1,0 +1,90 @@
+package pinning
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// A version that must outlast its name gets a second name. For the group, that is an ordinary pin, so members of all versions
+// of the program keep and repair it. The name itself says what it is for, because the group's state has no field for that:
+//
+//	Documents.kept-ann-3f9a1c   the last version of a device; the digits are from a hash of its peer ID
+//	Documents.before-loss       the version before most files were gone; a further loss adds -2 or -3
+
+const (
+	lossNamesMax = 3
+	baseBytesMax = 200 // leaves room for the suffix
+	labelMax     = 12
+)
+
+var (
+	secondNamePattern = regexp.MustCompile(`^(.+)\.(?:kept-(?:[a-z0-9]+-)?([0-9a-f]{6})|before-loss(?:-[23])?)$`)
+	notInLabel        = regexp.MustCompile(`[^a-z0-9]`)
+)
+
+// SecondName is a parsed second name.
+type SecondName struct {
+	base share.Name // the main name, shortened if it is long
+	tag  string     // of the device; empty for the version before a loss
+}
+
+// NameKept returns the second name for the last version of a device. alias is what the device calls itself, or "".
+func NameKept(name share.Name, device coord.Peer, alias string) share.Name {
+	label := notInLabel.ReplaceAllString(strings.ToLower(alias), "")
+	if label != "" {
+		label = label[:min(len(label), labelMax)] + "-"
+	}
+	return shortenBase(name) + share.Name(".kept-"+label+makeTag(string(device)))
+}
+
+// ListLossNames returns the second names for the versions before a loss, in the order in which they are used.
+func ListLossNames(name share.Name) []share.Name {
+	names := []share.Name{shortenBase(name) + ".before-loss"}
+	for n := 2; n <= lossNamesMax; n++ {
+		names = append(names, share.Name(fmt.Sprintf("%s-%d", names[0], n)))
+	}
+	return names
+}
+
+// shortenBase returns a result of more than baseBytesMax bytes only for a name that it has shortened.
+func shortenBase(name share.Name) share.Name {
+	if len(name) <= baseBytesMax {
+		return name
+	}
+	return share.Name(strings.ToValidUTF8(string(name[:baseBytesMax]), "") + "-" + makeTag(name.Lookup()))
+}
+
+func makeTag(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return fmt.Sprintf("%x", sum[:3])
+}
+
+// ParseSecondName returns false for an ordinary name.
+func ParseSecondName(name string) (_ SecondName, ok bool) {
+	match := secondNamePattern.FindStringSubmatch(name)
+	if match == nil {
+		return SecondName{}, false
+	}
+	return SecondName{share.Name(match[1]), match[2]}, true
+}
+
+// MainName returns false if the second name has only the beginning of it.
+func (n SecondName) MainName() (_ share.Name, ok bool) {
+	return n.base, n.base != "" && len(n.base) <= baseBytesMax
+}
+
+// IsKept reports whether it is the name of some device's last version.
+func (n SecondName) IsKept() bool { return n.tag != "" }
+
+// IsKeptFor reports whether it is the name of this device's last version.
+func (n SecondName) IsKeptFor(device coord.Peer) bool { return n.tag == makeTag(string(device)) }
+
+// BelongsTo reports whether it is a second name of name.
+func (n SecondName) BelongsTo(name share.Name) bool {
+	return n.base.Lookup() == shortenBase(name).Lookup()
+}

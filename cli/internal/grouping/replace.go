@@ -1,0 +1,123 @@
+package grouping
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// This file has the questions before a name gets a new version, and the notes afterwards.
+
+var errNothingChanged = fault.Errorf(fault.Refused, "nothing was changed in the group")
+
+// pinOrAsk sends a request. In a terminal, it turns the daemon's objections into questions.
+func pinOrAsk(ctx context.Context, con *console.Console, use *connect.Session, req groups.PinRequest, on func(api.Event)) (*groups.Pinned, error) {
+	req.Ask = con.IsInteractive()
+	for {
+		done, err := use.Pin(ctx, req, on)
+		e := fault.Of(err)
+		var question string
+		switch {
+		case e == nil || !con.IsInteractive():
+			return done, err
+		case e.Kind == groups.KindOtherDevice && req.Ask:
+			question, req.Ask = "Take the name? That device's version stays pinned under a second name.", false
+		case e.Kind == groups.KindEmpty && !req.AllowEmpty:
+			question, req.AllowEmpty = "Pin the empty folder as the new version?", true
+		default:
+			return done, err
+		}
+		if !askAfterRefusal(ctx, con, e, question) {
+			return nil, errNothingChanged
+		}
+	}
+}
+
+func askAfterRefusal(ctx context.Context, con *console.Console, refusal *fault.Error, question string) bool {
+	con.PrintNote("%s", readMemberNames(con).nameIDsInEscaped(refusal.Message))
+	agrees, _ := con.AskForConsent(ctx, question)
+	return agrees
+}
+
+// noteReplacement prints what a new version changes, and what becomes of the earlier ones.
+func noteReplacement(con *console.Console, d *groups.Pinned) {
+	if d.Renewed {
+		con.PrintNote("files changed before the members could copy them, so their new state is pinned")
+	}
+	if d.Changes != nil {
+		con.PrintNote("this version %s", describeChanges(d))
+	}
+	noteKept(con, d)
+	if d.Replaced.IsZero() {
+		return
+	}
+	if d.KeepsVersions {
+		con.PrintNote("while they have room, members keep one version a day for a week, and one a week for a month: p2pshare pins %s --group %s",
+			fault.QuoteForShell(nameForUser(d)), fault.QuoteForShell(d.Group))
+	}
+	if d.KeepsVersions && d.Sealed != nil {
+		con.PrintNote("sealed versions share no files, so each one takes its full size, now %s, on each member with a copy", human.Size(d.Sealed.Size))
+	}
+	for _, member := range d.Outdated {
+		con.PrintNote("%s runs an older p2pshare, which may delete the previous version at once; update it to keep versions", readMemberNames(con).nameMember(member))
+	}
+	removesReader := d.Sealed != nil && len(d.Sealed.Removed) > 0 // going back would admit the reader again
+	if !removesReader {
+		con.PrintNote("while a member has the previous version, to go back: p2pshare pin %s --replace --group %s",
+			fault.QuoteForShell(namePreviousVersion(d)), fault.QuoteForShell(d.Group))
+	}
+}
+
+func nameForUser(d *groups.Pinned) string {
+	if d.Sealed != nil {
+		return string(d.Sealed.Name)
+	}
+	return d.Name
+}
+
+func describeChanges(d *groups.Pinned) string {
+	var parts []string
+	describe := func(verb string, files, bytes int64) {
+		if files > 0 {
+			parts = append(parts, fmt.Sprintf("%s %s (%s)", verb, human.Plural(int(files), "file"), human.Size(bytes)))
+		}
+	}
+	c := d.Changes
+	describe("adds", c.Added.Files, c.Added.Bytes)
+	describe("changes", c.Changed.Files, c.Changed.Bytes)
+	describe("removes", c.Removed.Files, c.Removed.Bytes)
+	if len(parts) == 0 {
+		return "adds, changes and removes no file"
+	}
+	return strings.Join(parts, ", ")
+}
+
+func noteKept(con *console.Console, d *groups.Pinned) {
+	for _, k := range d.Kept {
+		if k.Device != "" {
+			con.PrintNote("%s belonged to %s, whose version stays pinned as %s until that device or an admin unpins it",
+				share.Escape(nameForUser(d)), readMemberNames(con).nameMember(k.Device), share.Escape(k.Name))
+			continue
+		}
+		con.PrintNote("warning: most of %s was deleted or emptied, so the version before stays pinned as %s; to agree: p2pshare unpin %s --group %s",
+			share.Escape(nameForUser(d)), share.Escape(k.Name), fault.QuoteForShell(k.Name), fault.QuoteForShell(d.Group))
+	}
+}
+
+// namePreviousVersion returns what to type for the version that a pin has replaced. Its ID alone may have other names.
+func namePreviousVersion(d *groups.Pinned) string {
+	const digits = 32 // too many for a stranger to make a file that matches
+	text := share.What{Name: share.Name(d.Name), Prefix: d.Replaced.Hex()[:digits]}.String()
+	if read, err := share.ParseWhat(text); err != nil || string(read.Name) != d.Name {
+		return d.Replaced.String()
+	}
+	return text
+}

@@ -1,0 +1,84 @@
+package grouping
+
+import (
+	"context"
+
+	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
+)
+
+// UnpinCommand returns the command p2pshare unpin.
+func UnpinCommand(con *console.Console) *cobra.Command {
+	var req groups.PinRequest
+	cmd := &cobra.Command{
+		Use:   "unpin WHAT",
+		Short: "Remove a name, or a file with all its names, from the group",
+		Long: `Members keep their copies for a day, unless they need the space. Until then, pinning
+the file again, by its ID or its name, brings them back. --now deletes them at once,
+and for an admin also all earlier versions. With NAME#ID from p2pshare pins NAME, an
+admin deletes one earlier version.
+
+In a terminal, the command asks before it removes another device's name. It prints which
+other members have pinned the same file, because they may rely on these copies.`,
+		Args: console.ExpectArgs("a WHAT", 1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			req.What = args[0]
+			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
+				done, err := unpinOrAsk(ctx, con, use, req)
+				if err != nil {
+					return markUnknownIfDaemonStopped(err, "p2pshare pins")
+				}
+				if done.IsEarlier {
+					con.PrintResult(done, "deleted  %s  in %s", share.Escape(done.What), share.Escape(done.Group))
+				} else {
+					con.PrintResult(done, "unpinned  %s  in %s%s", share.Escape(done.What), share.Escape(done.Group), con.Detail(" at log index %d", done.Index))
+				}
+				if !con.JSON {
+					noteUnpinned(con, done, req.Now)
+				}
+				return nil
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&req.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
+	cmd.Flags().BoolVar(&req.Now, "now", false, "delete the copies now, instead of after a day")
+	addGroupFlag(cmd, &req.Group)
+	return cmd
+}
+
+func unpinOrAsk(ctx context.Context, con *console.Console, use *connect.Session, req groups.PinRequest) (*groups.Unpinned, error) {
+	req.Ask = con.IsInteractive()
+	done, err := use.Unpin(ctx, req)
+	e := fault.Of(err)
+	if e == nil || e.Kind != groups.KindOtherDevice {
+		return done, err
+	}
+	if !askAfterRefusal(ctx, con, e, "Unpin it, although the group may have its last copies?") {
+		return nil, errNothingChanged
+	}
+	req.Ask = false
+	return use.Unpin(ctx, req)
+}
+
+func noteUnpinned(con *console.Console, d *groups.Unpinned, now bool) {
+	if d.Others != "" {
+		con.PrintNote("also pinned by %s, who may rely on the copies", readMemberNames(con).nameIDs(d.Others))
+	}
+	if d.EarlierStay {
+		con.PrintNote("its earlier versions go after a day; only an admin can delete them at once")
+	}
+	switch {
+	case d.IsEarlier && len(d.Silent) > 0:
+		con.PrintNote("%s did not answer, and may still have this version: repeat the command when they are online", human.Plural(len(d.Silent), "member"))
+	case d.ID.IsZero(): // still pinned, or unknown
+	case !now:
+		con.PrintNote("members keep their copies for a day if they have space; to pin it again: p2pshare pin %s", d.ID)
+	case len(d.Silent) > 0:
+		con.PrintNote("%s did not answer: their copies are deleted when they are online again, after a day at the latest", human.Plural(len(d.Silent), "member"))
+	}
+}

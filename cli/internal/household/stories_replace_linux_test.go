@@ -1,0 +1,194 @@
+package household
+
+import (
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node/testset"
+)
+
+const pinDocs = "pin docs --replace --wait "
+
+// answerOnce runs a command in a terminal, answers its question, and returns the screen.
+func (w *world) answerOnce(d *device, line, question, answer string, exit int) string {
+	w.t.Helper()
+	c := w.begin(d, nil, strings.Fields(line)...)
+	w.awaitText(c, question)
+	c.typeLine(answer)
+	screen := w.awaitEnd(c)
+	if c.exit != exit {
+		w.t.Fatalf("%s has exit code %d, want %d:\n%s", c, c.exit, exit, c.indentScreen())
+	}
+	return screen
+}
+
+func (w *world) expectSecondNames(d *device, want int) {
+	w.t.Helper()
+	screen := w.expect(d, exitDone, "pins")
+	if got := strings.Count(screen, ".kept-") + strings.Count(screen, ".before-loss"); got != want {
+		w.t.Fatalf("there are %d second names, want %d:\n%s", got, want, screen)
+	}
+}
+
+func TestTwoDevicesPinTheSameNameEveryNight(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	tellStory(t, func(w *world) {
+		nas, ann, bob := w.addServer("nas"), w.addServer("ann"), w.addServer("bob")
+		w.createGroup(nas, ann, bob)
+		w.saveFile(ann, "docs/ann", "0")
+		w.expect(ann, exitDone, pinDocs)
+		w.saveFile(bob, "docs/bob", "0")
+		w.answerOnce(bob, pinDocs, `belongs to .*ann[^$]*Take the name\?`, "", exitRefused)
+		w.expectSecondNames(nas, 0)
+		w.answerOnce(bob, pinDocs, `Take the name\?`, "y", exitDone)
+		var kept string
+		for night := range 2 {
+			w.saveFile(ann, "docs/ann", fmt.Sprint("night ", night))
+			w.expect(ann, exitDone, pinDocs, "belonged to "+bob.id, `this version changes 1 file \(7 B\)$`)
+			w.expectSecondNames(nas, 1)
+			kept = w.capture(bob, pinDocs, "belonged to "+ann.id+`.* pinned as (\S+)`)
+			w.expectSecondNames(nas, 1)
+		}
+		w.expect(bob, exitRefused, "unpin "+kept, "last version of "+ann.id)
+		w.answerOnce(ann, "unpin docs", `belongs to .*bob[^$]*Unpin it`, "", exitRefused)
+
+		w.expect(nas, exitDone, "get @office/"+kept+" -o anns")
+		if got := nas.readFiles()["anns/ann"]; got != "night 1" {
+			w.t.Errorf("the kept version has %q", got)
+		}
+		w.expect(nas, exitDone, "get @office/docs")
+		w.saveFile(nas, "docs/more", "more")
+		w.expect(nas, exitRefused, "pin docs")
+		w.refute(w.expect(nas, exitDone, pinDocs, `this version adds 1 file \(4 B\)$`), "belonged to")
+		w.expect(ann, exitDone, "unpin "+kept)
+		w.expectSecondNames(nas, 0)
+	})
+}
+
+func TestVersionBeforeALossStaysPinned(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	for _, flags := range []string{"", "--sealed --recovery-file words "} {
+		tellStory(t, func(w *world) {
+			ann, bob := w.addServer("ann"), w.addServer("bob")
+			w.createGroup(ann, bob)
+			pin := pinDocs + flags
+			for _, name := range []string{"a", "b", "c"} {
+				w.saveFile(ann, "docs/"+name, name)
+			}
+			w.expect(ann, exitDone, pin)
+			w.must(os.Rename(filepath.Join(ann.dir, "docs"), filepath.Join(ann.dir, "away")))
+			w.must(os.Mkdir(filepath.Join(ann.dir, "docs"), 0o755))
+			w.expect(ann, exitRefused, pin, "docs has no files", "--allow-empty")
+			w.answerOnce(ann, pin, `Pin the empty folder`, "n", exitRefused)
+
+			w.saveFile(ann, "docs/a", "a")
+			w.expect(ann, exitDone, pin, `removes 2 files \(2 B\)`, "one a week for a month: p2pshare pins docs", "most of docs was deleted")
+			w.saveFile(ann, "docs/d", "d")
+			held := w.capture(ann, pin, `to agree: p2pshare unpin (\S+)`)
+			w.expectSecondNames(bob, 1)
+
+			w.expect(ann, exitDone, "pin --replace --wait "+held)
+			w.expect(ann, exitDone, "get @office/docs -o back")
+			if got := ann.readFiles()["back/c"]; got != "c" {
+				w.t.Errorf("after going back, the file c has %q", got)
+			}
+			w.expectSecondNames(bob, 0)
+		})
+	}
+}
+
+func TestOnlyAnAdminDeletesEarlierVersions(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	tellStory(t, func(w *world) {
+		admin, bob := w.addServer("ann"), w.addServer("bob")
+		w.createGroup(admin, bob)
+		pinVersions := func(name string) (ids []string) {
+			for n := range 3 {
+				w.saveFile(bob, name, fmt.Sprint(name, n))
+				ids = append(ids, w.capture(bob, "pin --replace --wait "+name, `b3:(\w+)`))
+			}
+			return ids
+		}
+		awaitDeletion := func(id string) {
+			w.waitFor("the deletion of "+id, func() bool { return !strings.Contains(w.expect(admin, exitDone, "verify"), id) })
+		}
+		plan := pinVersions("plan")
+		w.expect(bob, exitRefused, "unpin plan#"+plan[0][:8], "only an admin")
+		w.expect(admin, exitDone, "unpin plan#"+plan[0][:8], "^deleted ")
+		awaitDeletion(plan[0])
+		w.expect(bob, exitDone, "unpin plan --now", "earlier versions go after a day")
+		awaitDeletion(plan[2])
+		w.expect(admin, exitDone, "verify", plan[1])
+
+		notes := pinVersions("notes")
+		w.expect(admin, exitDone, "unpin notes --now")
+		for _, id := range notes {
+			awaitDeletion(id)
+		}
+	})
+}
+
+// addSlowWriter returns a device that stores no replicas, and whose folder docs takes a while to copy.
+func (w *world) addSlowWriter() (nas, ann *device) {
+	nas, ann = w.addServer("nas"), w.addServer("ann")
+	w.createGroup(nas)
+	w.expect(ann, exitDone, "group join "+w.invite(nas, "--role writer"))
+	w.saveFile(ann, "docs/letter", "letter")
+	w.saveNoise(ann, "docs/db")
+	w.expect(ann, exitDone, "limits --max-up 100K")
+	return nas, ann
+}
+
+// saveNoise gives a file a new content that can't be compressed.
+func (w *world) saveNoise(d *device, name string) {
+	noise := make([]byte, 1<<20)
+	rand.Read(noise)
+	w.saveFile(d, name, string(noise))
+}
+
+func TestDaemonPinsTheNewStateAfterARestart(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	tellStory(t, func(w *world) {
+		nas, ann := w.addSlowWriter()
+		w.expect(ann, exitDone, "pin docs --replicas 1")
+		ann.switchOff()
+		w.saveFile(ann, "docs/db", "saved")
+		ann.machine.Plug(w.home.wires, ann.host)
+		w.launchDaemon(ann)
+		w.repeatUntil(nas, "pins", "ok 1/1")
+		w.expect(nas, exitDone, "get @office/docs")
+		if got := nas.readFiles()["docs/db"]; got != "saved" {
+			w.t.Errorf("the copy has %d bytes, want the saved file", len(got))
+		}
+	})
+}
+
+func TestFileThatNeverRestsFailsAlone(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	for _, waits := range []bool{true, false} {
+		tellStory(t, func(w *world) {
+			nas, ann := w.addSlowWriter()
+			c := w.launch(ann, fmt.Sprint("pin docs --replicas 1 --wait=", waits))
+			w.waitFor("a copy", func() bool {
+				w.saveNoise(ann, "docs/db")
+				time.Sleep(2 * time.Second)
+				return strings.Contains(w.expect(nas, exitDone, "pins"), "ok 1/1")
+			})
+			w.expect(nas, exitDone, "get @office/docs/letter")
+			if screen := w.awaitEnd(c); waits && (c.exit != int(fault.Partial) || !strings.Contains(screen, "db: it keeps changing")) {
+				w.t.Fatalf("%s has exit code %d:\n%s", c, c.exit, screen)
+			}
+			if !waits {
+				w.repeatUntil(ann, "status", "db is in no copy")
+				w.repeatUntil(nas, "pins", "MiB .* ok 1/1")
+				w.refute(w.expect(ann, exitDone, "status"), "in no copy")
+			}
+		})
+	}
+}
