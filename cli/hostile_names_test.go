@@ -62,6 +62,7 @@ var nameUses = []nameUse{
 	{"get x --from %", "2", "2"}, {"get x --path %", "2", "3"}, {"find %", "2 3", "3"}, {"find ext:%", "2 3", "3"},
 	{"ls %", "2", "3"}, {"rm %", "2", "3"}, {"verify %", "2", "3"}, {"serve-link % --address 192.0.2.1", "2", "3"},
 	{"pin %x", "2 3", "3"}, {"pin x --group %", "2 3", "3"}, {"pin a.txt --sealed --reader %", "2", "2"}, {"pin ./no/%- --sealed", "1 2", "1"}, {"unpin %", "2", "3"},
+	{"pins %", "2", "3"}, {"pins @office/%", "2", "3"}, {"ls @%", "2 3", "3"}, {"get @office/%#9f3c21ab", "2 3", "3"}, {"get x --at %", "2", "2"},
 	{"trust PEER --as %", "2", "0"}, {"trust PEER/%", "2", "0"}, {"trust %/x", "2", "0 2"}, {"untrust %", "2", "0 2"},
 	{"forget %", "2", "0 3"}, {"block %", "2", "2"}, {"unblock %", "2", "2"},
 	{"id --name %", "2", "0"}, {"add --exit a.txt --name %", "2", "0"}, {"add --exit a.txt --to %", "2 3", "3"}, {"add --exit ./no/%-", "1 2", "1"},

@@ -26,10 +26,7 @@ func listVersions(con *console.Console, cmd *cobra.Command, group, text string) 
 			return console.UsageError(cmd, "--%s goes with the list of all pins, not with a NAME", flag)
 		}
 	}
-	what, err := share.ParseLiteral(strings.TrimSuffix(text, "/")) // lists print a folder with a slash
-	if inGroup, groupErr := share.ParseWhat(text); groupErr == nil && inGroup.Group != "" {
-		what, err = inGroup, nil
-	}
+	what, err := parsePinName(text)
 	if err != nil {
 		return err
 	}
@@ -43,6 +40,14 @@ func listVersions(con *console.Console, cmd *cobra.Command, group, text string) 
 		}
 		return err
 	})
+}
+
+// parsePinName reads NAME or @GROUP/NAME. Lists print a folder with a slash at its end.
+func parsePinName(text string) (share.What, error) {
+	if strings.HasPrefix(text, "@") {
+		return share.ParseWhat(text)
+	}
+	return share.ParseLiteral(strings.TrimSuffix(text, "/"))
 }
 
 func printVersions(con *console.Console, all groups.PinVersions) {
