@@ -88,14 +88,18 @@ func (r *replacer) protect(ctx context.Context, b coord.Binding) error {
 
 // askForVersions asks the members while the request goes on. A brief request asks only if it needs the answer.
 func (r *replacer) askForVersions(ctx context.Context) {
-	r.versions = sync.OnceValue(func() coord.Versions {
+	ask := sync.OnceValue(func() coord.Versions {
 		ctx, cancel := context.WithTimeout(ctx, versionsWait)
 		defer cancel()
 		versions, _ := r.client.Versions(ctx, r.new.Name) // without an answer, nothing is promised
 		return versions
 	})
-	if versions := r.versions; !r.order.Brief {
-		r.polls.Go(func() { versions() })
+	if !r.order.Brief {
+		r.polls.Go(func() { ask() })
+	}
+	r.versions = func() coord.Versions {
+		r.polls.Wait() // waiting inside ask would stop the virtual time of tests
+		return ask()
 	}
 }
 
