@@ -34,7 +34,7 @@ func ParseMoment(text string, now time.Time) (_ time.Time, ok bool) {
 
 // ParsePeriod is like ParseMoment, but also returns the last instant of the day, minute or second that the text names.
 func ParsePeriod(text string, now time.Time) (first, last time.Time, ok bool) {
-	text = strings.TrimSpace(text)
+	text = trimWeekday(strings.TrimSpace(text))
 	if span, err := ParseSpan(trimAgo(text)); err == nil {
 		return now.Add(-span), now.Add(-span), span > 0
 	}
@@ -79,6 +79,17 @@ func findEnd(t time.Time, layout string) time.Time {
 		return t.Add(time.Second - time.Millisecond)
 	}
 	return t.Add(time.Minute - time.Millisecond)
+}
+
+// trimWeekday removes the weekday that screens print before a date, as in "Tue 2026-12-22 21:00". A wrong weekday stays.
+func trimWeekday(text string) string {
+	word, rest, _ := strings.Cut(text, " ")
+	date, _, _ := strings.Cut(rest, " ")
+	day, err := time.Parse(time.DateOnly, date)
+	if err == nil && (word == day.Format("Mon") || word == day.Format("Monday,")) {
+		return rest
+	}
+	return text
 }
 
 // trimAgo removes the word "ago" in any case. The rest keeps its case, because 6M is no span.
