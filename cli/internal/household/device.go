@@ -98,6 +98,12 @@ func (d *device) switchOff() {
 	d.machine.Unplug()
 }
 
+// loseDevice takes a device off the network before its daemon can say goodbye.
+func (w *world) loseDevice(d *device) {
+	d.machine.Unplug()
+	d.switchOff()
+}
+
 // readFiles returns all files of the user, including hidden ones.
 func (d *device) readFiles() files {
 	found, dir := files{}, os.DirFS(d.dir)

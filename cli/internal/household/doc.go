@@ -21,6 +21,15 @@
 //	agreement.go  the check that status, doctor and the web interface agree, with its steps
 //	story.go      the report of a failure
 //
+// A second kind of history has a family whose laptops pin a folder to a group each night:
+//
+//	nights.go     the course of such a history, and what people do in it; begin here
+//	family.go     the members of the group, and how they sleep and wake
+//	folder.go     the files of a pinned folder, with their modes and times
+//	jobs.go       one run of pin, and whether its screens call the folder safe
+//	restoring.go  how a person gets all versions back on a new laptop
+//	ledger.go     the check that all safe versions have come back
+//
 // All devices share the working directory of the process, which is changed before each command. So only one history can run
 // in a process at a time.
 package household

@@ -89,16 +89,21 @@ func (w *world) add(d *device, name string) {
 
 // nameDevice returns what the user of a device types for another one: its name if that is visible, and otherwise its ID.
 func (w *world) nameDevice(other, from *device) string {
-	if other.id == "" {
-		c := other.start(strings.NewReader(""), "status", "--json")
-		w.await(c)
-		other.id = peerIDPattern.FindString(c.screen.String())
-	}
+	id := w.readID(other)
 	isVisible := other.place == from.place && other.hasDaemon()
 	if isVisible && w.happens(0.5) {
 		return other.name
 	}
-	return other.id
+	return id
+}
+
+func (w *world) readID(d *device) string {
+	if d.id == "" {
+		c := d.start(strings.NewReader(""), "status", "--json")
+		w.await(c)
+		d.id = peerIDPattern.FindString(c.screen.String())
+	}
+	return d.id
 }
 
 // readContentIDs tells everybody the IDs of a device's shares.

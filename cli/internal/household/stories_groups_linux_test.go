@@ -35,12 +35,6 @@ func (w *world) addOffice() (ann, bob, eve *device) {
 	return ann, bob, eve
 }
 
-// loseDevice takes a device off the network before its daemon can say goodbye.
-func (w *world) loseDevice(d *device) {
-	d.machine.Unplug()
-	d.switchOff()
-}
-
 const pinSealed = "pin plan.txt --sealed --recovery-file words "
 
 // The members only notice that they have lost a file when they have to prove that they have it.

@@ -17,6 +17,11 @@ const (
 	fileLost    FaultKind = "lost: a person's file is gone"
 	folderMixed FaultKind = "lost: a download is mixed into a person's folder"
 
+	lastVersionLost    FaultKind = "lost: the last safe version"
+	lostToOtherJob     FaultKind = "lost: the last safe version, to another person's job"
+	lostToEmptyFolder  FaultKind = "lost: the last safe version, to an empty mount point"
+	earlierVersionLost FaultKind = "lost: an earlier safe version"
+
 	leakInOtherPlace  FaultKind = "leak: on another local network"
 	leakAfterJoin     FaultKind = "leak: beyond the local network, after a join"
 	leakThroughCopy   FaultKind = "leak: beyond the local network, through a copy"
@@ -32,6 +37,7 @@ const (
 	notFoundUntrue FaultKind = "untrue: not found"
 	sentUntrue     FaultKind = "untrue: sent"
 	promiseBroken  FaultKind = "blocked: a promised file does not arrive"
+	newestMissing  FaultKind = "blocked: a name does not bring its newest safe version"
 	commandFails   FaultKind = "blocked: a printed command fails"
 	hangs          FaultKind = "blocked: a command hangs"
 )
@@ -66,6 +72,12 @@ func newStory() *Story { return &Story{Counts: map[string]int{}, began: time.Now
 
 func (s *Story) tell(format string, args ...any) {
 	s.lines = append(s.lines, storyLine{text: s.stamp() + fmt.Sprintf(format, args...)})
+}
+
+// beginChapter adds a heading, from which the seconds count again.
+func (s *Story) beginChapter(title string) {
+	s.began = time.Now()
+	s.lines = append(s.lines, storyLine{text: title})
 }
 
 func (s *Story) tellCommand(c *command, isScript bool) {
@@ -115,7 +127,7 @@ func shorten(text string) string { return longWordPattern.ReplaceAllString(text,
 func (c *command) String() string { return c.device.name + "$ " + shorten(strings.Join(c.args, " ")) }
 
 // progressPattern matches the lines of progress.
-var progressPattern = regexp.MustCompile(`^(looking|asking|searching|dialling|fetching|verifying|writing|hashing|\{"event":"progress"|\n)`)
+var progressPattern = regexp.MustCompile(`^(looking|asking|searching|dialling|fetching|verifying|writing|hashing|note: copying|\{"event":"progress"|\n)`)
 
 func (c *command) indentScreen() string {
 	var b strings.Builder

@@ -39,13 +39,20 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func TestHistories(t *testing.T) {
-	count := cmp.Or(*histories, testset.Count(3, 100, 3000))
+func TestHistories(t *testing.T) { testHistories(t, Run, testset.Count(3, 100, 3000)) }
+
+func TestNights(t *testing.T) { testHistories(t, RunNights, testset.Count(2, 6, 1000)) }
+
+// A teller makes up the history of a seed.
+type teller func(t *testing.T, seed uint64) *Story
+
+func testHistories(t *testing.T, run teller, usualCount int) {
+	count := cmp.Or(*histories, usualCount)
 	switch {
 	case *firstSeed != 0:
-		tellHistories(t, *firstSeed, max(*histories, 1))
+		tellHistories(t, run, *firstSeed, max(*histories, 1))
 	case testset.Quick() && *histories == 0:
-		tellHistories(t, 1, count)
+		tellHistories(t, run, 1, count)
 	default:
 		tellOnAllCores(t, count)
 	}
@@ -60,7 +67,7 @@ func tellOnAllCores(t *testing.T, count int) {
 	defer telling.Wait()
 	cores := make(chan struct{}, runtime.NumCPU())
 	for told := 0; told < count; told += batchSize {
-		cmd := exec.Command(os.Args[0], "-test.run=^TestHistories$", fmt.Sprint("-test.v=", testing.Verbose()), fmt.Sprint("-screens=", *allScreens),
+		cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", fmt.Sprint("-test.v=", testing.Verbose()), fmt.Sprint("-screens=", *allScreens),
 			fmt.Sprint("-seed=", 1+told), fmt.Sprint("-histories=", min(batchSize, count-told)))
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 		cores <- struct{}{}
@@ -75,12 +82,12 @@ func tellOnAllCores(t *testing.T, count int) {
 	}
 }
 
-func tellHistories(t *testing.T, first uint64, count int) {
-	counts := map[string]int{}
+func tellHistories(t *testing.T, run teller, first uint64, count int) {
+	test, counts := t.Name(), map[string]int{}
 	for seed := first; seed < first+uint64(count); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			var story *Story
-			simulate(t, func(t *testing.T) { story = Run(t, seed) })
+			simulate(t, func(t *testing.T) { story = run(t, seed) })
 			for i, f := range story.Faults {
 				if i == 0 || *allScreens {
 					t.Errorf("seed %d: %s\n%s", seed, f, story.StepsUntil(f, *allScreens))
@@ -89,7 +96,7 @@ func tellHistories(t *testing.T, first uint64, count int) {
 				}
 			}
 			if t.Failed() {
-				t.Logf("repeat this history with -seed %d -screens", seed)
+				t.Logf("repeat this history with -run %s -seed %d -screens", test, seed)
 			}
 			for what, n := range story.Counts {
 				counts[what] += n
