@@ -25,7 +25,7 @@ import (
 // Nothing is stored for that: after a restart, the shares that exist for pins show which ones are left.
 
 const (
-	ownedBatch = 500 // number of pins in one question to a group
+	idsPerRequest = 500 // the most that members accept
 	// restedAfter is how long the files that were left out of a pin must be unchanged before they are tried again.
 	restedAfter = time.Minute
 )
@@ -134,7 +134,7 @@ func (s *Server) tendOwnedPins(ctx context.Context) {
 		}
 	}
 	for group, all := range byGroup {
-		for batch := range slices.Chunk(all, ownedBatch) {
+		for batch := range slices.Chunk(all, idsPerRequest) {
 			s.tendPins(ctx, group, batch)
 		}
 	}
@@ -156,7 +156,7 @@ func (s *Server) tendPins(ctx context.Context, group coord.GroupID, batch []*own
 	uncopied := slices.DeleteFunc(slices.Clone(pins), func(p coord.Pin) bool { return s.judgeDuty(p, nil) == pinning.LetGo })
 	holdings := cl.Holdings(ctx, uncopied)
 	for _, o := range batch {
-		i := slices.IndexFunc(pins, func(p coord.Pin) bool { return p.ID == o.id && hasName(p, o.name) })
+		i := slices.IndexFunc(pins, func(p coord.Pin) bool { return p.ID == o.id && s.findBoundName(p, o.name) != "" })
 		if i < 0 {
 			s.owned.swap(o, s.followShare(*o))
 			continue
@@ -170,8 +170,18 @@ func (s *Server) hasLeftGroup(group coord.GroupID, err error) bool {
 	return !isKnown || errors.Is(err, coord.ErrRemoved) || errors.Is(err, coord.ErrDenied)
 }
 
-func hasName(p coord.Pin, name share.Name) bool {
-	return slices.ContainsFunc(p.Names, func(text string) bool { return share.Name(text).Lookup() == name.Lookup() })
+// findBoundName returns name if p has it. If another device has taken it, the result is the second name under which p is kept
+// for this device. Otherwise it is "".
+func (s *Server) findBoundName(p coord.Pin, name share.Name) (bound share.Name) {
+	for _, text := range p.Names {
+		if share.Name(text).Lookup() == name.Lookup() {
+			return name
+		}
+		if s.isKeptForSelf(text, name) {
+			bound = share.Name(text)
+		}
+	}
+	return bound
 }
 
 // followShare is called if the name no longer has the content of o. A pin with an unknown result may have given it the present

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -54,6 +55,8 @@ type pinOrder struct {
 	seen       coord.Expect // see pinName
 	sealedPath string       // the user's file or directory, if the request is for its sealed form
 	leftOut    []share.Path // files of the directory that keep changing
+
+	renewedName share.Name // the name to pin under, if this peer pins the new state of changed files; otherwise empty
 }
 
 // Pinned is the answer of POST /pins, or the last event of its stream.
@@ -206,6 +209,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req pinOrder) 
 		s.finishPinShare(ctx, here, false, err)
 		return nil, nil, err
 	}
+	o.Name = cmp.Or(req.renewedName, o.Name)
 	o.Replicas, o.Expires = req.Replicas, req.Expires
 	o.Source = c.PinOf(share.Share{}).Source
 	if req.Adopt {

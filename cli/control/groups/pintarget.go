@@ -215,7 +215,8 @@ func (s *Server) shareForPin(ctx context.Context, g coord.Known, req *pinOrder) 
 		return pinnedHere{}, nil
 	}
 	here := pinnedHere{path: path, anew: true, added: len(old) == 0, release: s.shares.keepShared(path), downloaded: downloaded}
-	now, err := s.cfg.Library.ShareForPinExcept(ctx, path, req.Hidden || s.pinHasHiddenFiles(ctx, g, path, old), pinning.Exclude(req.leftOut))
+	hidden := req.Hidden || req.renewedName == "" && s.pinHasHiddenFiles(ctx, g, path, old)
+	now, err := s.cfg.Library.ShareForPinExcept(ctx, path, hidden, pinning.Exclude(req.leftOut))
 	if errors.Is(err, share.ErrRefused) {
 		err = restrictedShareError(err.Error(), path)
 	}
@@ -228,7 +229,8 @@ func (s *Server) shareForPin(ctx context.Context, g coord.Known, req *pinOrder) 
 	return here, nil
 }
 
-// pinHasHiddenFiles reports whether the version of a directory that the group has includes hidden files.
+// pinHasHiddenFiles reports whether the version of a directory that the group has includes hidden files. If one is kept
+// for this device, that one counts.
 func (s *Server) pinHasHiddenFiles(ctx context.Context, g coord.Known, path string, shared []share.Share) bool {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return false
@@ -237,7 +239,13 @@ func (s *Server) pinHasHiddenFiles(ctx context.Context, g coord.Known, path stri
 	if len(shared) > 0 {
 		name = shared[0].Name
 	}
-	return s.cfg.Coord.Client(g.ID).OriginalOf(ctx, name).Hidden
+	cl := s.cfg.Coord.Client(g.ID)
+	if history := cl.History(string(name)); len(history) > 0 && !s.isSelf(history[0].By) {
+		if kept, found, _ := findKept(ctx, cl, name, s.self()); found { // after an error, the pin fails anyway
+			return kept.Original.Hidden
+		}
+	}
+	return cl.OriginalOf(ctx, name).Hidden
 }
 
 // reshareEditedForPin shares a file or directory again if it was edited, because a path or local name refers to the

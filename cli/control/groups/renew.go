@@ -39,16 +39,18 @@ func (s *Server) renewPin(ctx context.Context, o *ownedPin, p coord.Pin) (*Pinne
 		return nil, fault.Errorf(fault.Failed, "%s keeps changing, so the members can't copy it", share.Escape(o.path)).WithHint("close the program that writes it, and pin it again with --replace")
 	}
 	cl := s.cfg.Coord.Client(o.group)
-	b, _, err := cl.Resolve(ctx, string(o.name), coord.ReadOptions{})
+	name := cmp.Or(s.findBoundName(p, o.name), o.name)
+	b, _, err := cl.Resolve(ctx, string(name), coord.ReadOptions{})
 	if err != nil {
 		return nil, err
 	}
-	if b.ID != o.id {
+	if _, isOwn := s.listOtherPinners(cl, b); b.ID != o.id || !isOwn {
 		return nil, fault.Errorf(fault.Refused, "%s was changed before the members could copy it, and %s has pinned another version since", share.Escape(o.path), s.peerDisplayName(b.By))
 	}
 	before := s.readInventory(ctx, s.describeShared(*o, p))
-	order := pinOrder{seen: coord.Expect(b.Index), leftOut: o.renewals.ListRestless()}
-	order.PinRequest = PinRequest{Group: o.group.String(), What: o.path, Path: o.path, Replicas: p.Replicas, Expires: pinning.ExpiryOf(p), Adopt: s.isAdopted(p.ID)}
+	order := pinOrder{seen: coord.Expect(b.Index), renewedName: name, leftOut: o.renewals.ListRestless()}
+	order.PinRequest = PinRequest{Group: o.group.String(), What: o.path, Path: o.path, Replicas: p.Replicas, Expires: pinning.ExpiryOf(p),
+		Hidden: p.Source.OriginalOf(name).Hidden, Adopt: s.isAdopted(p.ID)}
 	done, _, err := s.shareAndPin(ctx, s.cfg.Coord, order)
 	if err != nil {
 		return nil, err

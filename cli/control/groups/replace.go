@@ -105,8 +105,11 @@ func (r *replacer) askForVersions(ctx context.Context) {
 
 func (r *replacer) collectFacts(ctx context.Context, b coord.Binding, current version) (f pinning.Replacement, base version, err error) {
 	s := r.server
+	if second, _ := pinning.ParseSecondName(b.Name); second.IsKept() && !second.IsKeptFor(s.self()) {
+		return f, base, fault.Errorf(fault.Refused, "%q is the last version of another device", share.Escape(b.Name)).WithHint("rename yours and pin it again")
+	}
 	f = pinning.Replacement{CurrentSize: current.Size, MayAsk: r.order.Ask, AllowsEmpty: r.order.AllowEmpty}
-	f.Others, f.IsBaseOwn = pinning.ListOtherPinners(b, r.client.History(b.Name), s.self())
+	f.Others, f.IsBaseOwn = s.listOtherPinners(r.client, b)
 	f.IsEditedDownload = len(f.Others) > 0 && r.isEditedDownload(ctx, b, current)
 	base = current
 	switch {

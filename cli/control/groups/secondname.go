@@ -46,6 +46,20 @@ func findKept(ctx context.Context, cl *coord.Client, name share.Name, device coo
 	return keptPin{}, false, nil
 }
 
+// isKeptForSelf reports whether text is the second name of this device's last version of name.
+func (s *Server) isKeptForSelf(text string, name share.Name) bool {
+	second, _ := pinning.ParseSecondName(text)
+	return second.IsKeptFor(s.self()) && second.BelongsTo(name)
+}
+
+// listOtherPinners is pinning.ListOtherPinners, except that a kept version is never that of the device that has bound it.
+func (s *Server) listOtherPinners(cl *coord.Client, b coord.Binding) (others []coord.Peer, isOwn bool) {
+	if second, _ := pinning.ParseSecondName(b.Name); second.IsKept() {
+		return nil, second.IsKeptFor(s.self())
+	}
+	return pinning.ListOtherPinners(b, cl.History(b.Name), s.self())
+}
+
 // keepForDevice pins v as the last version of a device, in place of an earlier such version.
 func (s *Server) keepForDevice(ctx context.Context, cl *coord.Client, v version, device coord.Peer) (KeptVersion, error) {
 	kept, found, err := findKept(ctx, cl, v.Name, device)

@@ -55,14 +55,7 @@ func (s *Server) removePin(r *http.Request, req PinRequest) (api.Event, error) {
 	done := &Unpinned{Group: g.Name, What: req.What}
 	cl := c.Client(g.ID)
 	if what.Prefix != "" {
-		name, expect, err := s.resolveNameWithIDPrefix(ctx, g, cl, req.What, what)
-		if e := fault.Of(err); e != nil && e.Code == fault.NotFound {
-			return done, s.deleteEarlierVersion(ctx, g, cl, what, err, done)
-		}
-		if err != nil {
-			return nil, err
-		}
-		return done, s.unpinName(ctx, cl, name, expect, req, done)
+		return done, s.unpinVersion(ctx, g, cl, req.What, what, req, done)
 	}
 	if what.ID.IsZero() {
 		name := what.Name
@@ -83,6 +76,9 @@ func (s *Server) removePin(r *http.Request, req PinRequest) (api.Event, error) {
 		unknown := s.unpinName(ctx, cl, name, coord.ExpectAny, req, done)
 		if !errors.Is(unknown, coord.ErrNotFound) {
 			return done, unknown
+		}
+		if version, ok := what.AsVersion(); ok {
+			return done, s.unpinVersion(ctx, g, cl, string(what.Name), version, req, done)
 		}
 		if what.ID, err = expandShortPinID(ctx, cl, req); err != nil || what.ID.IsZero() {
 			return nil, cmp.Or(err, unknown)
@@ -106,6 +102,18 @@ func (s *Server) removePin(r *http.Request, req PinRequest) (api.Event, error) {
 		return nil, err
 	}
 	return done, s.completeUnpin(ctx, cl, what.ID, names, req.Now, done)
+}
+
+// unpinVersion answers a request for the text NAME#ID, which was parsed as what.
+func (s *Server) unpinVersion(ctx context.Context, g coord.Known, cl *coord.Client, text string, what share.What, req PinRequest, done *Unpinned) error {
+	name, expect, err := s.resolveNameWithIDPrefix(ctx, g, cl, text, what)
+	if e := fault.Of(err); e != nil && e.Code == fault.NotFound {
+		return s.deleteEarlierVersion(ctx, g, cl, what, err, done)
+	}
+	if err != nil {
+		return err
+	}
+	return s.unpinName(ctx, cl, name, expect, req, done)
 }
 
 // unpinName removes a name from the group, and describes the result in done.
@@ -138,9 +146,9 @@ func (s *Server) checkMayUnpin(ctx context.Context, cl *coord.Client, name strin
 	members, _, _ := cl.Members(ctx, coord.ReadOptions{Stale: true}) // after an error, this peer is no admin
 	r := pinning.Removal{IsKept: second.IsKept(), IsAdmin: s.isAdminAmong(members), MayAsk: req.Ask}
 	owner := b.By
-	_, r.IsOwn = pinning.ListOtherPinners(b, cl.History(name), s.self())
+	_, r.IsOwn = s.listOtherPinners(cl, b)
 	if second.IsKept() {
-		owner, r.IsOwn = findKeeper(members, second), second.IsKeptFor(s.self())
+		owner = findKeeper(members, second)
 	}
 	switch pinning.JudgeRemoval(r) {
 	case pinning.NeedsAdmin:
@@ -190,7 +198,7 @@ func (s *Server) completeUnpin(ctx context.Context, cl *coord.Client, id content
 	} else {
 		done.EarlierStay = len(earlier) > 0
 	}
-	for batch := range slices.Chunk(unneeded, ownedBatch) {
+	for batch := range slices.Chunk(unneeded, idsPerRequest) {
 		if done.Silent, err = cl.Discard(ctx, batch, done.Index); err != nil {
 			return err
 		}
@@ -234,12 +242,11 @@ func (s *Server) deleteEarlierVersion(ctx context.Context, g coord.Known, cl *co
 	if len(ids) == 0 {
 		return unknown
 	}
-	err := s.checkMayDelete(ctx, cl, versions, ids, done.What)
-	if err != nil {
+	if err := s.checkMayDelete(ctx, cl, versions, ids, done.What); err != nil {
 		return err
 	}
-	done.IsEarlier = true
-	done.Silent, err = cl.Discard(ctx, ids, 0)
+	silent, err := cl.Discard(ctx, ids, 0)
+	done.IsEarlier, done.Silent = true, silent
 	return err
 }
 

@@ -47,10 +47,12 @@ func TestTwoDevicesPinTheSameNameEveryNight(t *testing.T) {
 		w.answerOnce(bob, pinDocs, `belongs to .*ann[^$]*Take the name\?`, "", exitRefused)
 		w.expectSecondNames(nas, 0)
 		w.answerOnce(bob, pinDocs, `Take the name\?`, "y", exitDone)
+		w.saveFile(ann, "docs/.secret", "secret")
+		w.expect(bob, exitDone, pinDocs+"--hidden")
 		var kept string
 		for night := range 2 {
 			w.saveFile(ann, "docs/ann", fmt.Sprint("night ", night))
-			w.expect(ann, exitDone, pinDocs, "belonged to "+bob.id, `this version changes 1 file \(7 B\)$`)
+			w.expect(ann, exitDone, pinDocs, "belonged to "+bob.id, `this version changes 1 file \(7 B\)$`, "in no copy of .*: .secret")
 			w.expectSecondNames(nas, 1)
 			kept = w.capture(bob, pinDocs, "belonged to "+ann.id+`.* pinned as (\S+)`)
 			w.expectSecondNames(nas, 1)
@@ -92,6 +94,8 @@ func TestVersionBeforeALossStaysPinned(t *testing.T) {
 			w.saveFile(ann, "docs/d", "d")
 			held := w.capture(ann, pin, `to agree: p2pshare unpin (\S+)`)
 			w.expectSecondNames(bob, 1)
+			w.expect(ann, exitDone, "get @office -o all")
+			w.refute(strings.Join(ann.listPaths(), " "), "sealed-")
 
 			w.expect(ann, exitDone, "pin --replace --wait "+held)
 			w.expect(ann, exitDone, "get @office/docs -o back")
@@ -120,7 +124,7 @@ func TestOnlyAnAdminDeletesEarlierVersions(t *testing.T) {
 		}
 		plan := pinVersions("plan")
 		w.expect(bob, exitRefused, "unpin plan#"+plan[0][:8], "only an admin")
-		w.expect(admin, exitDone, "unpin plan#"+plan[0][:8], "^deleted ")
+		w.expect(admin, exitDone, "unpin @office/plan#"+plan[0][:8], "^deleted ")
 		awaitDeletion(plan[0])
 		w.expect(bob, exitDone, "unpin plan --now", "earlier versions go after a day")
 		awaitDeletion(plan[2])
@@ -191,4 +195,31 @@ func TestFileThatNeverRestsFailsAlone(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNewStateGoesToTheSecondNameAfterALaterPin(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	tellStory(t, func(w *world) {
+		nas, ann := w.addSlowWriter()
+		w.expect(ann, exitDone, "pin docs --replicas 1")
+		w.saveFile(nas, "docs/other", "other")
+		id := w.capture(nas, pinDocs, `b3:(\w{8})`)
+		w.saveFile(ann, "docs/db", "saved")
+		w.repeatUntil(nas, "pins", "ok 1/1 +docs.kept-ann-")
+		w.expect(nas, exitDone, "pins", id+" .* docs/")
+		w.expectSecondNames(nas, 1)
+	})
+}
+
+func TestWaitEndsIfTheFolderIsGone(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	tellStory(t, func(w *world) {
+		_, ann := w.addSlowWriter()
+		c := w.launch(ann, pinDocs)
+		w.awaitText(c, "copying")
+		w.must(os.Truncate(filepath.Join(ann.dir, "docs/db"), 0)) // an upload may have it open
+		w.must(os.RemoveAll(filepath.Join(ann.dir, "docs")))
+		w.awaitText(c, "docs was moved or deleted before the members could copy it")
+		w.awaitEnd(c)
+	})
 }

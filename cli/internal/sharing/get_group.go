@@ -78,7 +78,10 @@ func listPinRequests(con *console.Console, cmd *cobra.Command, group string) (al
 	return slices.Compact(all), err
 }
 
-func isUnopened(p groups.PinLine) bool { return p.Sealed == nil && sealed.IsSealed(p.Name) }
+func isUnopened(p groups.PinLine) bool {
+	mainName, _, _ := strings.Cut(p.Name, ".") // an earlier version may have a second name
+	return p.Sealed == nil && sealed.IsSealed(mainName)
+}
 
 // formatPinRequest returns the argument with which get downloads a pin.
 func formatPinRequest(group string, p groups.PinLine) string {

@@ -135,7 +135,7 @@ const healths = { ok: 'ok', copying: '', degraded: 'warn', lost: 'bad', 'no room
 // makePin creates the row of a pin. group returns the present state of its group.
 function makePin(group, p) {
   const g = group()
-  const secret = !!p.sealed || /^sealed-[a-z2-7]{26}$/.test(p.name)
+  const secret = !!p.sealed || /^sealed-[a-z2-7]{26}(\.|$)/.test(p.name)
   const title = secret && !p.sealed ? t.sealedBy(who(p.by)) : visible(p.sealed?.name ?? p.name) || p.id.slice(0, 15)
   const mine = g.members.some(m => m.self && m.peer === p.by)
   const health = h('span', { class: 'tag' })
