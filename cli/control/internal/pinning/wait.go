@@ -154,7 +154,7 @@ func (w *Wait) ExplainTooFew(r Round, remedy string) error {
 		why = "the disk of " + share.Escape(string(h.DiskFull)) + " has not enough free space"
 	case h.DiskBroken != "":
 		code, why = fault.Failed, "the disk of "+share.Escape(string(h.DiskBroken))+" fails, is read-only or is not mounted"
-	case r.Pin.Lack == "members":
+	case r.Pin.Lack == "members" && h.Health != coord.HealthNoRoom:
 		why = "the group has too few members that store replicas"
 	}
 	switch {

@@ -96,6 +96,7 @@ func TestExplainTooFew(t *testing.T) {
 	}{
 		{Wait{}, "room", coord.Holding{}, fault.NoSpace, "no other member has room", "repair; or ask for fewer replicas with --replace --replicas 2"},
 		{Wait{Replicas: 2}, "members", coord.Holding{}, fault.NoSpace, "that store replicas", "the existing pin asks for 3 replicas: use --replace to change that to 2; or repair"},
+		{Wait{}, "members", coord.Holding{Problem: "no_room"}, fault.NoSpace, "no other member has room", "repair; or ask for fewer replicas with --replace --replicas 2"},
 		{Wait{}, "", coord.Holding{Problem: "no_room", DiskFull: true}, fault.NoSpace, "the disk of c has not enough free space", "repair"},
 		{Wait{}, "", coord.Holding{Problem: "disk"}, fault.Failed, "is not mounted", "repair; or ask for fewer replicas with --replace --replicas 2"},
 	} {
