@@ -89,6 +89,10 @@ func (f *family) liveUntilLoss(unlucky *owner, nights int) {
 			f.spendEvening(o)
 		}
 		time.Sleep(settleTime)
+		if f.happens(0.2) {
+			f.story.tell("the NAS stays on for a while")
+			f.letNASClean()
+		}
 	}
 	f.sleepUntilEvening()
 	for _, o := range f.wakeSomeLaptops(unlucky) {
@@ -178,7 +182,12 @@ func (f *family) pinEmptyMountPoint(o *owner) {
 }
 
 func (f *family) unpinFolder(o *owner) {
-	if c := f.runUnattended(o.laptop, "unpin", o.folder); !c.isRunning() && c.exit == exitDone {
+	c := f.runUnattended(o.laptop, "unpin", o.folder)
+	switch {
+	case c.isRunning() || c.exit != exitDone:
+	case o.isSealing() && strings.Contains(c.screen.String(), "also pinned by"): // only a plain pin had the name
+		f.backups.noteUnpinned(&owner{folder: o.folder})
+	default:
 		f.backups.noteUnpinned(o)
 	}
 }
