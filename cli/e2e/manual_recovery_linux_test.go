@@ -189,7 +189,7 @@ func goBack(r *recovery) {
 	r.follow("bob", "taxes.ods", nil, "saved …")
 	r.run("bob", "cat taxes.ods", "first")
 	r.follow("bob", "--at tuesday", []string{"--at tuesday", "--at today"}, "saved …")
-	r.follow("bob", "--replace", nil, "pinned Documents …")
+	r.follow("ann", "--replace", nil, "pinned Documents …")
 }
 
 func loseOwner(r *recovery) {
