@@ -166,6 +166,13 @@ func (c *Coord) PinSources(id content.ID) (members []peer.AddrInfo) {
 	return members
 }
 
+// MayNeedReplica reports whether a group has pinned a content, or can't say that now. The parts of such a replica may be the
+// last ones. It is for p2pshare itself, and may change.
+func (c *Coord) MayNeedReplica(id content.ID) bool {
+	isPinned := slices.ContainsFunc(c.Groups(), func(g *Group) bool { return c.Client(g.ID()).knowsPin(id) })
+	return isPinned || c.isWantedByOtherGroup(nil, id)
+}
+
 // knowsPin looks for a pin in this member's state, or in the cache of a followed group.
 func (cl *Client) knowsPin(id content.ID) (isPinned bool) {
 	if f := cl.groupFollower(); f != nil {

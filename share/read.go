@@ -8,6 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/reader"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -141,6 +142,23 @@ func (l *Library) IsLocal(ctx context.Context, id content.ID) bool { return l.op
 // file, it returns the time of m for any path. Call the second function, end, after the last file.
 func (l *Library) Times(m Meant) (of func(names.Path) time.Time, end func()) {
 	return l.opener.Times(m)
+}
+
+// ReadTimes yields the modification times in a pin's list, which names.Original.Attrs names. It ends early if the list can't
+// be read. It is for p2pshare itself, and may change.
+func (l *Library) ReadTimes(ctx context.Context, list content.ID, o OpenOptions) iter.Seq2[names.Path, time.Time] {
+	return func(yield func(names.Path, time.Time) bool) {
+		r, err := l.OpenMeant(ctx, NewMeant("", list, names.KindFile, -1, o.Peers...), o)
+		if err != nil {
+			return
+		}
+		defer r.Close()
+		for a, err := range disk.ReadAttrs(r) {
+			if err != nil || !yield(a.Path, a.Time()) {
+				return
+			}
+		}
+	}
 }
 
 // Modes is like Times, but its first function returns the permissions that a copy of a file may have at most, so that it

@@ -124,14 +124,20 @@ type Collected struct {
 
 // Collect frees disk space. It removes replicas that were only partly downloaded, files of sealed offers that have
 // ended, and the cache of readers. A later Hold of the same content starts again.
-func (l *Library) Collect(ctx context.Context) (c Collected, err error) {
+func (l *Library) Collect(ctx context.Context) (Collected, error) {
+	return l.CollectExcept(ctx, func(content.ID) bool { return false })
+}
+
+// CollectExcept is like Collect, but keeps the partly downloaded replicas that are needed. It is for p2pshare itself, and
+// may change.
+func (l *Library) CollectExcept(ctx context.Context, isNeeded func(content.ID) bool) (c Collected, err error) {
 	ctx, end, err := l.life.Use(ctx)
 	if err != nil {
 		return c, err
 	}
 	defer end(&err)
 	leftFiles{l}.removeFilesOfEndedOffers()
-	c.Holds, c.Bytes, err = l.store.Collect(ctx)
+	c.Holds, c.Bytes, err = l.store.Collect(ctx, isNeeded)
 	cache, failed := l.opener.ClearCache()
 	c.Cache, c.Bytes = cache, c.Bytes+cache
 	return c, errors.Join(err, failed)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
@@ -92,6 +93,9 @@ func TestCollect(t *testing.T) {
 	stray := storedAt(holder.lib, id)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(stray), 0o700), os.WriteFile(stray, make([]byte, 1000), 0o600), holder.lib.store.Recover(t.Context())); err != nil {
 		t.Fatal(err)
+	}
+	if c, err := holder.lib.CollectExcept(t.Context(), func(content.ID) bool { return true }); err != nil || c.Holds != 0 {
+		t.Errorf("CollectExcept = %+v, %v, want the needed replica kept", c, err)
 	}
 	c, err := holder.lib.Collect(t.Context())
 	if err != nil || c.Holds != 1 || c.Bytes < 8192 {

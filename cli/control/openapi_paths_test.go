@@ -217,6 +217,8 @@ var describedOperations = map[string]describedOperation{
 		body: ShowRequest{}, answer: Shown{}, lines: []any{Shown{}}},
 	"POST " + groups.PathPhrase: {id: "createRecoveryPhrase", tag: "groups", about: "Create a recovery phrase for sealed pins, or read an existing one. Nothing is stored.",
 		body: groups.PhraseRequest{}, answer: groups.RecoveryPhrase{}, lines: []any{groups.RecoveryPhrase{}}},
+	"POST " + groups.PathPhraseRestore: {id: "restoreWithRecoveryPhrase", tag: "groups", about: "Save all sealed files of a recovery phrase. The phrase is not stored.",
+		body: groups.RestoreRequest{}, answer: groups.Restored{}, lines: []any{api.Progress{}, api.Note{}, api.Warning{}, api.Done{}, groups.Restored{}}},
 	"POST " + pathReplace: {id: "replace", tag: "peer", about: "Stop a peer that a command has started for itself, so that another peer can replace it.",
 		body: ReplaceRequest{}, answer: Replaced{}, lines: []any{Replaced{}}},
 	"POST " + pathStay: {id: "stay", tag: "peer", about: "Keep a peer that a command has started for itself working for another command, and report what it does.",

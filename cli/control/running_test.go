@@ -100,7 +100,7 @@ func startPeer(t testing.TB, c node.Config, groups bool, others ...*running) *ru
 	p.server, err = Listen(Config{Home: p.home, Node: p.node, Library: p.lib, Coord: p.coord, Sealed: p.sealed, Service: api.ServiceServing, TCP: true,
 		Values: []ConfigValue{{Key: "max_up", From: "default"}},
 		Peers:  peers, Folder: filepath.Join(p.dir, "folder"), Web: testWeb, Version: "test",
-		Settings: p.desk, PrepareStop: p.desk.prepareStop, ShowFile: p.desk.showFile, TryNetwork: p.desk.tryNetwork})
+		Settings: p.desk, PrepareStop: p.desk.prepareStop, ShowFile: p.desk.showFile, TryNetwork: p.desk.tryNetwork, RestoreSealed: failEachGroup})
 	if err != nil {
 		t.Fatal(err)
 	}

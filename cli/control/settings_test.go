@@ -228,6 +228,23 @@ func (l *live) phrase(t *testing.T) {
 	if stored := must(l.ann.sealed.Owner())(t); stored.Peer != again.Owner.Peer {
 		t.Errorf("the words belong to %s, but %s was stored", again.Owner.Peer, stored.Peer)
 	}
+
+	l.wantKind(t, "bad_phrase", groups.PathPhraseRestore, 400, groups.RestoreRequest{Text: "not these", Dir: l.ann.dir})
+	l.ask(&l.tcp, "POST", groups.PathPhraseRestore, 401, `{"text":"`+words+`","dir":"/"}`)
+	for _, text := range []string{made.File, words} { // without a link, the peer's own group is asked
+		done := askAnn[groups.Restored](l, groups.PathPhraseRestore, 200, groups.RestoreRequest{Text: text, Dir: l.ann.dir})
+		if len(done.Failed) != 1 || done.Failed[0].Error.Message != ann.ID {
+			t.Errorf("the restore reports %+v, want the group %s", done.Failed, ann.ID)
+		}
+	}
+}
+
+// failEachGroup stands for the second peer, which only a higher package can start. The tests in a browser use the real one.
+func failEachGroup(_ context.Context, req groups.SealedRestore, _ func(api.Event)) (failed []groups.NotRestored, _ error) {
+	for _, link := range req.Links {
+		failed = append(failed, groups.NotRestored{Error: fault.Errorf(fault.NotFound, "%s", link.Group)})
+	}
+	return failed, nil
 }
 
 func TestAnswersRepeatTheFindings(t *testing.T) {

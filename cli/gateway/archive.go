@@ -3,6 +3,7 @@ package gateway
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -31,6 +32,9 @@ type archiveItem struct {
 	under string
 	// only has the names of the wanted entries of a directory. If it is nil, all are wanted.
 	only map[string]bool
+	// pinnedTimes has the times of the files if the directory is a pin. It is read once, because both passes over an
+	// archive must see the same times.
+	pinnedTimes map[share.Path]time.Time
 }
 
 type archiveEntry struct {
@@ -199,7 +203,8 @@ func (g *Gateway) yieldItemEntries(r *http.Request, c archiveItem, o share.OpenO
 		if c.under != "" {
 			inside = c.under + "/" + inside
 		}
-		if !yield(archiveEntry{inside, m.Within(e), e, timeOf(e.Path), fs.ModePerm &^ modeOf(e.Path)}, err) || err != nil {
+		modified := cmp.Or(timeOf(e.Path), c.pinnedTimes[e.Path])
+		if !yield(archiveEntry{inside, m.Within(e), e, modified, fs.ModePerm &^ modeOf(e.Path)}, err) || err != nil {
 			return false
 		}
 	}

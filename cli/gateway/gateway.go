@@ -231,7 +231,8 @@ func (g *Gateway) serveContent(w http.ResponseWriter, r *http.Request, m share.M
 		if err != nil {
 			return err
 		}
-		return g.serveArchive(w, r, cmp.Or(m.Name, share.Name(m.ID.Hex()))+".zip", []archiveItem{{meant: m, only: only}}, o)
+		item := archiveItem{meant: m, only: only, pinnedTimes: g.readPinnedTimes(r.Context(), m)}
+		return g.serveArchive(w, r, cmp.Or(m.Name, share.Name(m.ID.Hex()))+".zip", []archiveItem{item}, o)
 	}
 	return g.serveDirPage(w, r, m)
 }

@@ -235,13 +235,15 @@ func (f *Folder) receiveUpload(w http.ResponseWriter, r *http.Request) (done *Up
 	return done, nil
 }
 
-// Make creates dir if it is the folder of this peer. Any other directory that a request names must exist
-// already.
+// Make creates dir if it is the folder of this peer, or directly in it. Any other directory that a request names must
+// exist already.
 func (f *Folder) Make(dir string) error {
 	if dir == "" {
 		return nil
 	}
-	if err := f.library.CheckMounted(dir); err != nil || filepath.Clean(dir) != filepath.Clean(f.Path()) {
+	dir, own := filepath.Clean(dir), filepath.Clean(f.Path())
+	isOwn := dir == own || filepath.Dir(dir) == own
+	if err := f.library.CheckMounted(dir); err != nil || !isOwn {
 		return err
 	}
 	return os.MkdirAll(dir, 0o755)

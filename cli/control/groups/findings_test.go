@@ -36,6 +36,9 @@ func TestGroupIsAsHealthyAsItsWorstPart(t *testing.T) {
 		if len(all) != 1 || f.State != c.want || (f.Remedy == "") != (c.want == api.OK) {
 			t.Errorf("%s: %+v, want one finding that is %s, with a remedy for a problem", name, all, c.want)
 		}
+		if strings.Contains(f.Message, "same identity") != c.group.LedElsewhere {
+			t.Errorf("%s: %q: only a member that its leader does not contact may be a clone", name, f.Message)
+		}
 		if strings.Contains(f.Remedy, "identity.key") {
 			t.Errorf("%s: %q, although no twin was seen", name, f.Remedy)
 		}

@@ -1,7 +1,6 @@
 package groups
 
 import (
-	"fmt"
 	"net/http"
 	"strings"
 
@@ -30,21 +29,6 @@ type RecoveryPhrase struct {
 
 func (*RecoveryPhrase) Event() string { return "recovery_phrase" }
 
-// FormatRecoveryFile returns the content of a recovery file. A line with the link of each group follows it.
-func FormatRecoveryFile(r seal.Recovery) string {
-	return fmt.Sprintf(`Recovery phrase for sealed files of p2pshare. It opens all of them, so keep this
-file secret, and away from the devices that it is for. On a new device:
-
-  p2pshare group restore --sealed --key FILE -o DIR
-
-If your devices use a bootstrap peer or a closed network, first type its line on
-the new device. "p2pshare bootstrap --line" prints that on the bootstrap peer.
-Without one, copy the setting network_key from config.toml of any member.
-
-words: %s
-`, r.Words())
-}
-
 // createRecoveryPhrase answers POST /recovery-phrase.
 func (s *Server) createRecoveryPhrase(r *http.Request, req PhraseRequest) (api.Event, error) {
 	c, g, err := s.findKnownGroup(req.Group)
@@ -53,8 +37,8 @@ func (s *Server) createRecoveryPhrase(r *http.Request, req PhraseRequest) (api.E
 	}
 	phrase := seal.NewRecovery()
 	if req.Words != "" {
-		if phrase, err = seal.ParseRecovery(req.Words); err != nil {
-			return nil, fault.Errorf(fault.Usage, "this is no recovery phrase for sealed files: %s", fault.OneLine(err.Error())).OfKind("bad_phrase")
+		if phrase, err = parsePhrase(req.Words); err != nil {
+			return nil, err
 		}
 	}
 	owner, err := sealed.OwnerOf(phrase)
@@ -66,4 +50,12 @@ func (s *Server) createRecoveryPhrase(r *http.Request, req PhraseRequest) (api.E
 		return nil, err
 	}
 	return &RecoveryPhrase{Words: strings.Fields(phrase.Words()), Owner: owner, File: FormatRecoveryFile(phrase) + "group: " + link.String() + "\n"}, nil
+}
+
+func parsePhrase(words string) (seal.Recovery, error) {
+	phrase, err := seal.ParseRecovery(words)
+	if err != nil {
+		return phrase, fault.Errorf(fault.Usage, "this is no recovery phrase for sealed files: %s", fault.OneLine(err.Error())).OfKind("bad_phrase")
+	}
+	return phrase, nil
 }

@@ -131,6 +131,8 @@ type Config struct {
 	Aliases *aliases.Book
 	// IsLinked reports whether a link for browsers serves a content. It may be nil.
 	IsLinked func(content.ID) bool
+	// RestoreSealed restores sealed files with their recovery phrase. It is nil if this program can't start a second peer.
+	RestoreSealed RestoreFunc
 }
 
 // Server answers the operations on groups and their pins.
@@ -139,6 +141,8 @@ type Server struct {
 	shares *pinShares
 	owned  ownedPins
 	weak   sync.Map // the last weakPins, by coord.GroupID
+
+	restoring sync.Mutex // held during a restore with a recovery phrase, because two peers must not have one identity
 }
 
 func New(cfg Config) *Server {
@@ -162,6 +166,7 @@ func (s *Server) Routes() []api.Route {
 		api.On("POST", PathGroups+"/{op}", api.Runs(s.changeGroup)),
 		api.On("POST", PathPins, api.Runs(s.addPin)),
 		api.On("POST", PathPhrase, api.Answers(s.createRecoveryPhrase)),
+		api.On("POST", PathPhraseRestore, api.Runs(s.restoreWithPhrase)).Listing("saved", "done"),
 		api.On("DELETE", PathPins, api.Answers(s.removePin)),
 		api.On("GET", PathPins, api.Streams(s.listPins)).Listing("pins", ""),
 		api.On("GET", PathPinVersions, api.Objects(s.listPinVersions)),
@@ -276,7 +281,7 @@ func (s *Server) Measure(gauge func(string, string, float64, ...string)) {
 		if err != nil {
 			continue
 		}
-		leads, stale := st.Leader == coord.Peer(s.cfg.Node.ID().String()), freshness.Stale || st.Leader == ""
+		leads, stale := st.Leader == coord.Peer(s.cfg.Node.ID().String()), lacksLeader(st, freshness)
 		gauge("group_leader", "Whether this device leads the group.", Bit[leads], "group", g.Name)
 		gauge("group_stale", "Whether the group is without a leader, as far as is known here.", Bit[stale], "group", g.Name)
 		gauge("group_epoch", "The group's epoch.", float64(st.Epoch), "group", g.Name)

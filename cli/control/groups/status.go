@@ -28,7 +28,7 @@ type GroupStatus struct {
 	Index       uint64        `json:"index"`             // log index of the last committed change
 	Names       int           `json:"names"`             // number of names in the group
 	Pins        int           `json:"pins"`              // number of pinned files and directories
-	Stale       bool          `json:"stale"`             // true: the group has not confirmed this state, so it may be outdated
+	Stale       bool          `json:"stale"`             // true: the answering member has no contact with a leader, so this state may be outdated
 	Age         float64       `json:"age_s"`             // seconds since the answering member heard from the leader; negative: never
 	Members     []GroupMember `json:"members"`
 	Open        bool          `json:"open,omitempty"`        // true: every peer may read the group's names and pins
@@ -142,7 +142,7 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 		return line
 	}
 	line.Epoch, line.Term, line.Leader, line.Index, line.Names, line.Pins = st.Epoch, st.Term, st.Leader, st.Commit, st.Names, st.Pins
-	line.Stale, line.Age, line.Open = f.Stale, f.Age.Seconds(), st.Open
+	line.Stale, line.Age, line.Open = lacksLeader(st, f), f.Age.Seconds(), st.Open
 	members, _, err := cl.Members(bounded, coord.ReadOptions{Stale: true})
 	if err != nil {
 		line.setProblem(err)
@@ -155,7 +155,7 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 	line.addAliases(s.cfg.Aliases.All())
 	line.LedElsewhere = !stopped && !g.Follows && line.Leader == "" && anyVoterHasLeader(members, answered)
 	if g.Follows && !slices.ContainsFunc(line.Members, func(m GroupMember) bool { return m.Up }) {
-		line.Leader, line.Unreachable = "", true
+		line.Leader, line.Unreachable, line.Stale = "", true, true
 	}
 	noAdmin := line.areAllAdminsOffline(st.Admins)
 	line.NoAdmin = noAdmin && line.Leader != ""
@@ -163,6 +163,15 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 		line.addWarning("group.one_admin", "the group has only one admin: if that disk fails, changes to members need the recovery key; to add a second admin: p2pshare group grant DEVICE admin")
 	}
 	return line
+}
+
+// leaderSilenceMax is how long a member may not have heard from its leader before its state counts as outdated.
+const leaderSilenceMax = 10 * time.Second
+
+// lacksLeader reports whether the member that has answered is out of contact with a leader. Freshness.Stale can't tell,
+// because it is true for every member but the leader.
+func lacksLeader(st coord.Status, f coord.Freshness) bool {
+	return st.Leader == "" || f.Age < 0 || f.Age > leaderSilenceMax
 }
 
 func (line *GroupStatus) addAliases(known map[peer.ID]string) {

@@ -127,7 +127,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		Service: need.service, Temporary: !need.stays, PrepareStop: s.PrepareStop,
 		TCP: serving, API: s.API, Hosts: s.APIHosts, Token: token,
 		Metrics: gatherer, MetricsAddr: metricsAddr, Pprof: s.Pprof,
-		Values: s.DescribeForPeer(need.stays), Settings: store, TryNetwork: store.tryNetwork,
+		Values: s.DescribeForPeer(need.stays), Settings: store, TryNetwork: store.tryNetwork, RestoreSealed: store.restoreSealed,
 		Peers: s.Peers, Bootstrap: s.Values["bootstrap"].Texts,
 		IPFSPeers: s.Values["ipfs_peer"].Texts, SwitchIPFS: s.SwitchIPFS, AskIPFS: s.LacksWANChoice(),
 		MainlineNodes: s.MainlineNodes, SaveInternet: s.SaveInternet,

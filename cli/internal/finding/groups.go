@@ -6,7 +6,7 @@ import (
 
 // Texts that package groups also uses outside findings.
 const (
-	LedElsewhereText   = "the other members have a leader, but this device has no contact with it"
+	LedElsewhereText   = "the other members have a leader, but this device has no contact with it: another device may run with the same identity"
 	NoAdminRemedy      = "start an admin's device; if all admins are permanently lost, run on the leader: p2pshare group recover --key FILE, with the recovery key that group create printed"
 	NewAddressesRemedy = "if they are running, their addresses may have changed: run p2pshare daemon --peer ADDRESS (p2pshare id prints the address there)"
 	RepairDiskRemedy   = "repair the disk with its replicas, mount it, or make it writable; replication then continues automatically"
@@ -26,7 +26,7 @@ var (
 		remedy: checkMembersRemedy})
 	GroupLedElsewhere = declare(Kind{area: AreaGroup, key: "group.led_elsewhere", weight: api.Fail,
 		text:   LedElsewhereText,
-		remedy: "run this command again in a moment; if the problem lasts, check the connection to the leader, and run p2pshare doctor there"})
+		remedy: "run this command again in a moment; if the problem lasts, check the connection to the leader, and run p2pshare doctor there; if two devices have copies of one data directory, stop p2pshare on one of them"})
 	GroupElecting = declare(Kind{area: AreaGroup, key: "doctor.group_electing", weight: api.Fail,
 		text:   "the group has no leader, although {up} of {voters} voters are up: it may be electing one",
 		remedy: "run this command again in a moment; if the problem lasts, p2pshare group status shows the state of each member"})

@@ -1,7 +1,7 @@
 // Package grouping has the commands for groups: group with its subcommands, pin, unpin and pins.
 //
 // A command sends a request to package control/groups, and prints the answer. Begin reading at pin.go. The exception is
-// group restore --sealed in sealed_restore.go, which runs a peer of its own with the identity of a recovery phrase.
+// group restore --sealed in sealed_restore.go, which runs a peer of its own; see connect.Recovery.
 package grouping
 
 import (
@@ -263,6 +263,9 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 		con.PrintInfo("%s  %s", did, readMemberNames(con).nameIDs(fmt.Sprint(d.Peer)))
 	default:
 		con.PrintInfo("%s  %s%s", did, name, id)
+	}
+	if d.Did == "removed" {
+		con.PrintNote("that device keeps the copies that it has, and can still read those that are not sealed")
 	}
 	if d.Warning != "" {
 		con.PrintNote("warning: %s", d.Warning)

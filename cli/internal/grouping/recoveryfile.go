@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control/groups"
@@ -24,9 +23,6 @@ import (
 // recoveryMax limits the length of a recovery file in bytes. A group's link has at most 8 KiB.
 const recoveryMax = 256 << 10
 
-// groupLinks finds the links of groups in a recovery file, with their labels.
-var groupLinks = regexp.MustCompile(`(?:group:\s*)?(p2pshare-group-\S+)`)
-
 // readRecoveryFile reads a recovery file, which may have the links of several groups, or the words alone. -
 // means standard input.
 func readRecoveryFile(ctx context.Context, con *console.Console, path string) (r seal.Recovery, links []string, err error) {
@@ -39,7 +35,7 @@ func readRecoveryFile(ctx context.Context, con *console.Console, path string) (r
 	if err != nil {
 		return r, nil, err
 	}
-	words, links := splitRecoveryFile(text)
+	words, links := groups.SplitRecoveryFile(text)
 	r, err = seal.ParseRecovery(words)
 	if err != nil {
 		err = fault.Errorf(fault.Usage, "there is no recovery phrase for sealed files in %s: %s", share.Escape(path), fault.OneLine(err.Error())).
@@ -51,22 +47,6 @@ func readRecoveryFile(ctx context.Context, con *console.Console, path string) (r
 func isRecoveryPhrase(words string) bool {
 	_, err := seal.ParseRecovery(words)
 	return err == nil
-}
-
-// splitRecoveryFile returns the words and the links of a recovery file. The words may stand before the links, or below.
-func splitRecoveryFile(text string) (words string, links []string) {
-	for _, found := range groupLinks.FindAllStringSubmatch(text, -1) {
-		links = append(links, found[1])
-	}
-	if _, after, ok := strings.Cut(text, "words:"); ok {
-		text = after
-	}
-	for _, part := range groupLinks.Split(text, -1) {
-		if words = strings.TrimSpace(part); words != "" {
-			break
-		}
-	}
-	return words, links
 }
 
 // askRecoveryWords reads the words of a recovery phrase from a terminal. They may be on several lines.
@@ -117,7 +97,7 @@ func saveLinkInRecoveryFile(con *console.Console, file, text string) error {
 	if err != nil {
 		return err
 	}
-	now, found := replaceGroupLink(old, link.Group, text)
+	now, found := groups.ReplaceGroupLink(old, link.Group, text)
 	if !found {
 		now = strings.TrimRight(old, "\r\n") + "\ngroup: " + text + "\n"
 	}
@@ -128,18 +108,4 @@ func saveLinkInRecoveryFile(con *console.Console, file, text string) error {
 		return err
 	}
 	return osfile.WriteFile(file, []byte(now))
-}
-
-// replaceGroupLink replaces the link of a group in the text of a recovery file, because the members that the old link names
-// may have left. found is false if the text has no link of this group.
-func replaceGroupLink(old string, group coord.GroupID, link string) (now string, found bool) {
-	now = groupLinks.ReplaceAllStringFunc(old, func(part string) string {
-		at := strings.Index(part, "p2pshare-group-")
-		if l, err := coord.ParseLink(part[at:]); err != nil || l.Group != group {
-			return part
-		}
-		found = true
-		return part[:at] + link
-	})
-	return now, found
 }

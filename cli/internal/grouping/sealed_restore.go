@@ -1,31 +1,19 @@
 package grouping
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"regexp"
-	"strings"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/crypto"
-	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/control/groups"
-	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/coord"
-	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/seal"
 	"github.com/spf13/cobra"
 )
 
@@ -43,11 +31,7 @@ func (r *sealedRestoreFlags) addFlagsTo(cmd *cobra.Command) {
 	console.AddAtFlag(cmd, "with --sealed: restore each file or folder")
 }
 
-// portPattern finds the ports in a multiaddr.
-var portPattern = regexp.MustCompile(`/(tcp|udp)/\d+`)
-
-// restoreSealed runs p2pshare group restore --sealed. It starts a temporary peer with the identity of the recovery phrase.
-// That peer follows each group and downloads its sealed files.
+// restoreSealed runs p2pshare group restore --sealed.
 func restoreSealed(con *console.Console, cmd *cobra.Command, o sealedRestoreFlags, keyFile string, args []string) (err error) {
 	if keyFile == "" {
 		return console.UsageError(cmd, "--sealed needs --key FILE, or --key - for standard input")
@@ -59,8 +43,12 @@ func restoreSealed(con *console.Console, cmd *cobra.Command, o sealedRestoreFlag
 	if err != nil {
 		return err
 	}
-	if len(args) > 0 || len(texts) == 0 {
-		texts = []string{strings.Join(args, "")}
+	if len(args) > 0 {
+		texts = args
+	}
+	if len(texts) == 0 {
+		return console.UsageError(cmd, "the 12 words alone do not say where your files are: the link of the group is missing").
+			WithHint("give the link as an argument; p2pshare group link prints it at a member")
 	}
 	var links []coord.Link
 	for _, text := range texts {
@@ -77,106 +65,26 @@ func restoreSealed(con *console.Console, cmd *cobra.Command, o sealedRestoreFlag
 	if err != nil {
 		return err
 	}
-	if s.Home, err = createRecoveryDataDir(o, r); err != nil {
-		return err
+	restore := connect.Recovery{Phrase: r, Links: links, Dir: o.dir, Scratch: o.dir, Report: con.ReportError}
+	restore.FromGroup = func(ctx context.Context, use *connect.Session, k coord.Known, dir string) error {
+		in := o
+		in.dir = dir
+		return restoreSealedPins(ctx, con, use, k, in)
 	}
-	defer os.RemoveAll(s.Home)
-	s.Recovery, s.CacheMax = &r, share.CacheMaxMin
-	for i, addr := range s.Listen { // a daemon may use these ports
-		s.Listen[i] = ma.StringCast(portPattern.ReplaceAllString(addr.String(), "/$1/0"))
+	if o.check {
+		restore.Dir, restore.Scratch = "", os.TempDir()
 	}
-	s.Announce = nil
 	ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)
 	defer cancel()
-	p, err := connect.OpenPeer(ctx, con, s, connect.NeedRestore)
-	if err != nil {
-		return err
-	}
-	return connect.RunOwnPeer(ctx, con, s, p, func(ctx context.Context, use *connect.Session) error {
-		for i, link := range links {
-			links[i] = groups.AddPeers(ctx, use.Own.Node, link, s.Peers)
-		}
-		if len(links) == 1 {
-			return restoreSealedFromGroup(ctx, con, use, links[0], o)
-		}
-		for _, link := range links {
-			in := o
-			in.dir = filepath.Join(o.dir, link.Name) // two groups may have files with the same name
-			con.PrintInfo("group  %s", share.Escape(link.Name))
-			if err := restoreSealedFromGroup(ctx, con, use, link, in); ctx.Err() != nil {
-				return err
-			} else if err != nil {
-				con.ReportError(err)
-			}
-		}
-		return nil
-	})
-}
-
-func restoreSealedFromGroup(ctx context.Context, con *console.Console, use *connect.Session, link coord.Link, o sealedRestoreFlags) error {
-	k, err := use.Own.Coord.Follow(ctx, link, "")
-	if refused, ok := errors.AsType[*coord.RefusedError](err); ok && refused.Why == coord.RefusedStranger {
-		return fault.Errorf(fault.Refused, "the recovery phrase has no permission to read the group %q", share.Escape(link.Name)).
-			WithHint("ask an admin of the group to run p2pshare group grant %s reader", use.Own.Node.ID())
-	}
-	if mismatch, ok := errors.AsType[node.KeyMismatch](err); ok {
-		return fault.Errorf(fault.Refused, "a member of %q %s", share.Escape(link.Name), mismatch).WithHint("%s", fault.Of(mismatch).Hint)
-	}
-	if errors.Is(err, coord.ErrUnreachable) {
-		return fault.Of(err).WithHint("start a member of %q; if they have been replaced or have new addresses, name one with --peer ADDRESS, or give a new link, which p2pshare group link prints there", share.Escape(link.Name)).
-			AddHint("if the members use a bootstrap peer or a closed network, first type its line here; p2pshare bootstrap --line prints it there")
-	}
-	if err == nil && !o.check {
-		err = os.MkdirAll(o.dir, 0o755)
-	}
-	if err != nil {
-		return err
-	}
-	return restoreSealedPins(ctx, con, use, k, o)
-}
-
-const recoveryPrefix = ".p2pshare-restore-"
-
-// createRecoveryDataDir creates a temporary data directory with the identity of a recovery phrase. The directory is inside
-// o.dir, or with --check in the system's temporary directory. Data directories that crashed restores have left there are
-// removed.
-func createRecoveryDataDir(o sealedRestoreFlags, r seal.Recovery) (string, error) {
-	in := o.dir
-	if o.check {
-		in = ""
-	} else if err := os.MkdirAll(o.dir, 0o755); err != nil {
-		return "", err
-	}
-	old, _ := filepath.Glob(filepath.Join(cmp.Or(in, os.TempDir()), recoveryPrefix+"*"))
-	for _, dir := range old {
-		if h, err := node.OpenHome(dir); err == nil { // no process uses it
-			h.Close()
-			os.RemoveAll(dir)
-		}
-	}
-	home, err := os.MkdirTemp(in, recoveryPrefix)
-	if err != nil {
-		return "", err
-	}
-	key, err := crypto.MarshalPrivateKey(r.PeerKey())
-	if err == nil {
-		err = osfile.WriteFile(filepath.Join(home, "identity.key"), key)
-	}
-	if err != nil {
-		return "", errors.Join(err, os.RemoveAll(home))
-	}
-	return home, nil
+	return restore.Run(ctx, con, s)
 }
 
 // restoreSealedPins saves all sealed files of the recovery phrase in a group, or only verifies them with --check. If a file
 // fails, it reports the error and continues with the next file.
 func restoreSealedPins(ctx context.Context, con *console.Console, use *connect.Session, k coord.Known, o sealedRestoreFlags) error {
-	all, unopened := use.Own.Sealed.All(ctx, k.Name)
-	if len(all) == 0 && unopened != nil {
-		return unopened
-	}
+	all, unopened := use.ListSealed(ctx, k)
 	if len(all) == 0 {
-		return fault.Errorf(fault.NotFound, "the group %q has no sealed files of this recovery phrase", share.Escape(k.Name))
+		return unopened
 	}
 	total := fmt.Sprintf("of %d files and folders", len(all))
 	if unopened != nil {
@@ -203,15 +111,12 @@ func restoreSealedPins(ctx context.Context, con *console.Console, use *connect.S
 }
 
 func restoreSealedPin(ctx context.Context, con *console.Console, use *connect.Session, p share.Indexed, o sealedRestoreFlags) error {
-	what := share.What{Group: p.Group, Name: p.Name, At: o.at}
 	if o.check {
-		return checkSealedPin(ctx, con, use, p, what)
+		return checkSealedPin(ctx, con, use, p, share.What{Group: p.Group, Name: p.Name, At: o.at})
 	}
 	show := con.NewProgress()
-	req := jobs.GetRequest{What: what.String(), At: o.at, Dir: o.dir, Force: o.force, NoServe: true}
-	if o.at.IsZero() {
-		req.Pick = p.ID // a file and a directory may have the same name
-	}
+	req := connect.RequestSealed(p, o.dir, o.at)
+	req.Force = o.force
 	got, err := use.Get(ctx, req, nil, show.PrintEvent)
 	show.EraseBar()
 	if err == nil {

@@ -221,7 +221,7 @@ func TestDangerousChangesOfAGroupNeedForce(t *testing.T) {
 		w.repeatUntil(ann, "group status", "2 of 3 voters up, 0 more may fail")
 		w.expect(ann, exitRefused, "group remove "+bob.id, "1 of 2 voters would be up, and it takes 2 to decide")
 		w.refute(w.expect(ann, exitDone, "group plan remove "+cat.id, `^warning    with fewer than 3 voters none may fail$`), "unsafe")
-		w.expect(ann, exitDone, "group remove "+cat.id, "^removed    "+cat.id+"$")
+		w.expect(ann, exitDone, "group remove "+cat.id, "^removed    "+cat.id+"$", "can still read those that are not sealed")
 
 		// Without a quorum, commands print the last known state, and say so.
 		w.loseDevice(bob)

@@ -1,6 +1,6 @@
 // Lists the groups: their members, pins, and the state of the copies.
 
-import { post, remove } from './api.js'
+import { post } from './api.js'
 import { avatar } from './avatar.js'
 import { $, act, ask, button, copier, h, keyed, pages, setText, show, tell } from './dom.js'
 import { follower } from './followed.js'
@@ -8,10 +8,11 @@ import { opener } from './here.js'
 import { invite } from './invitations.js'
 import { lang, t } from './lang.js'
 import { thumbnail } from './pictures.js'
-import { choosePin, pin } from './pins.js'
+import { choosePin, pin, unpin } from './pins.js'
+import { showVersions } from './pinversions.js'
 import { isShown } from './places.js'
-import { ago, setAlias, size, span, visible, who } from './text.js'
-import { get } from './transfers.js'
+import { askToRestore } from './recovery.js'
+import { ago, dayAndClock, setAlias, size, span, visible, who } from './text.js'
 import * as library from './library.js'
 import { saidIn } from './words.js'
 
@@ -62,8 +63,9 @@ function makeForms() {
   }) }, h('label', { class: 'grow' }, t.orInvitation, h('input', { name: 'token', required: true, autocomplete: 'off', spellcheck: 'false' })),
     h('label', {}, t.calledHere, h('input', { name: 'as', autocomplete: 'off', placeholder: t.groupExample })),
     h('button', {}, t.join))
-  if (groups.length) return { element: h('details', {}, h('summary', {}, t.anotherGroup), h('div', { class: 'card' }, form, join)) }
-  return { element: h('div', { class: 'card' }, h('p', {}, t.noGroupYet), form, join) }
+  const forms = groups.length ? h('details', {}, h('summary', {}, t.anotherGroup), h('div', { class: 'card' }, form, join))
+    : h('div', { class: 'card' }, h('p', {}, t.noGroupYet), form, join)
+  return { element: h('div', {}, forms, Object.assign(button(t.restoreWithPhraseDots, '', askToRestore), { className: 'plain' })) }
 }
 
 function makeGroup(g) {
@@ -92,14 +94,14 @@ function makeGroup(g) {
     update(now) {
       g = now
       setText(name, '@' + visible(g.group) + (g.follows ? t.followed : ''))
-      setText(meta, [t.membersOnline(g.members.filter(m => m.up).length, g.members.length), g.leader ? '' : t.noLeader, g.stale ? t.notCurrent : ''].filter(Boolean).join(' · '))
+      setText(meta, t.membersOnline(g.members.filter(m => m.up).length, g.members.length))
       const problems = [saidIn(g, 'problem'), saidIn(g, 'warnings')].filter(Boolean).join(' ')
       setText(wrong, problems)
       wrong.hidden = !problems
-      wrong.className = g.problem ? 'bad' : 'warn'
+      wrong.className = g.findings?.some(f => f.state === 'fail') ? 'bad' : 'warn'
       form.hidden = !g.can_pin
       inviting.hidden = !g.can_invite
-      keyed(members, g.members, m => m.peer, makeMember)
+      keyed(members, g.members, m => m.peer, m => makeMember(() => g, m))
       draw()
       const left = pinned.get(g.id)?.more
       more.hidden = !left
@@ -108,20 +110,30 @@ function makeGroup(g) {
   }
 }
 
+/** @type {(m: { roles: string }, role: string) => boolean} */
+const hasRole = (m, role) => m.roles.split(',').includes(role)
+
 // describeRoles returns a sentence about what a member does.
 function describeRoles(m) {
-  const has = role => m.roles.split(',').includes(role)
+  const has = role => hasRole(m, role)
   const duties = [has('storage') && t.duties.storage, has('writer') && t.duties.writer, has('admin') && t.duties.admin].filter(Boolean)
   return duties.length ? t.memberDoes(new Intl.ListFormat(lang).format(duties)) : t.roles.reader
 }
 
-function makeMember(m) {
+// makeMember creates the row of a member. group returns the present state of its group.
+function makeMember(group, m) {
   const name = h('bdi')
   const state = h('span', { class: 'tag' })
   const meta = h('p', { class: 'meta' })
+  const grant = () => post('groups/grant', { group: group().group, peer: m.peer, role: 'admin' })
+  const promote = button(t.makeAdmin, '', () => ask(t.makeAdminAsk(who(m.peer)), t.makeAdminMeans, t.makeAdmin, grant))
+  promote.className = 'plain'
   return {
-    element: h('li', { class: 'item' }, avatar(m.peer), h('div', { class: 'text' }, h('h3', {}, name, state), meta)),
+    element: h('li', { class: 'item' }, avatar(m.peer), h('div', { class: 'text' }, h('h3', {}, name, state), meta), h('div', { class: 'acts' }, promote)),
     update(m) {
+      const needsAdmin = group().can_invite && group().warnings_keys?.includes('group.one_admin')
+      promote.hidden = !needsAdmin || hasRole(m, 'admin')
+      promote.setAttribute('aria-label', t.onThing(t.makeAdmin, who(m.peer)))
       setText(name, m.self ? t.thisDevice(who(m.peer)) : who(m.peer))
       setText(state, m.up ? t.online : t.offline)
       state.className = m.up ? 'tag ok' : 'tag bad'
@@ -132,39 +144,39 @@ function makeMember(m) {
 
 const healths = { ok: 'ok', copying: '', degraded: 'warn', lost: 'bad', 'no room': 'warn' }
 
+const sealedName = /^sealed-[a-z2-7]{26}(?=\.|$)/
+
 // makePin creates the row of a pin. group returns the present state of its group.
 function makePin(group, p) {
   const g = group()
-  const secret = !!p.sealed || /^sealed-[a-z2-7]{26}(\.|$)/.test(p.name)
-  const title = secret && !p.sealed ? t.sealedBy(who(p.by)) : visible(p.sealed?.name ?? p.name) || p.id.slice(0, 15)
+  const secret = !!p.sealed || sealedName.test(p.name)
+  const suffix = secret ? visible(p.name.replace(sealedName, '')) : '' // of a version that is kept under a second name
+  const title = (secret && !p.sealed ? t.sealedBy(who(p.by)) : visible(p.sealed?.name ?? p.name) || p.id.slice(0, 15)) + suffix
   const mine = g.members.some(m => m.self && m.peer === p.by)
   const health = h('span', { class: 'tag' })
   const meta = h('p', { class: 'meta' })
   const bar = h('progress', { max: 1, 'aria-label': t.copiesOfThing(title) })
   const copies = h('ul', { class: 'copies', 'aria-label': t.copies })
   const inviting = button(t.invite, t.inviteForCopy(title), () => invite(g))
-  const unpin = button(t.stopCopies, t.stopCopiesOf(title), async () => {
-    if (!await ask(t.stopCopiesAsk(title), t.stopCopiesMeans, t.stopCopies)) return
-    await remove('pins', { what: p.name || p.id, literal: !!p.name, group: g.group })
-    tell(t.copiesStopped(title))
-  })
-  unpin.className = 'plain'
+  const stop = button(t.stopCopies, t.stopCopiesOf(title), () => unpin({ what: p.name || p.id, literal: !!p.name, group: g.group }, title))
+  stop.className = 'plain'
+  const isReadable = !secret || p.sealed
+  const restore = p.name && isReadable && button(t.restoreDots, t.onThing(t.restoreVersion, title), () => showVersions(g.group, p.name, title))
   return {
     element: h('li', {}, h('div', { class: 'item' }, thumbnail({ name: title, kind: p.sealed?.kind ?? p.kind }),
       h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, title), health), bar, meta, copies),
-      h('div', { class: 'acts' }, inviting,
-        p.sealed ? button(t.receive, t.receiveThing(title), () => get({ what: `@${g.group}/${p.sealed.name}`, name: p.sealed.name })) : !secret && opener(p, title),
-        p.kind === 'dir' && p.name && !secret && !mine && follower(p.name, () => '@' + g.group), unpin))),
+      h('div', { class: 'acts' }, inviting, !secret && opener(p, title), restore,
+        p.kind === 'dir' && p.name && !secret && !mine && follower(p.name, () => '@' + g.group), stop))),
     update(now) {
       p = now
-      const unconfirmed = p.health === 'ok' && (p.stale || group().stale)
+      const unconfirmed = p.health === 'ok' && group().stale
       setText(health, unconfirmed ? t.notCurrent : t.health[p.health] ?? p.state)
       health.className = 'tag ' + (unconfirmed ? 'warn' : healths[p.health] ?? 'warn')
       bar.hidden = p.health !== 'copying' || !p.total
       if (p.total) bar.value = p.done / p.total
-      setText(meta, [size(p.size), secret ? t.isSealed : t.isReadable, t.copiesReady(p.verified, p.wanted), p.eta_s ? t.left(span(p.eta_s)) : '', need(p)].filter(Boolean).join(' · '))
+      setText(meta, [p.date && dayAndClock(p.date), size(p.size), secret ? t.isSealed : t.isReadable, t.copiesReady(p.verified, p.wanted), p.eta_s ? t.left(span(p.eta_s)) : '', need(p)].filter(Boolean).join(' · '))
       inviting.hidden = !p.lack || p.health === 'ok' || !group().can_invite
-      unpin.hidden = !group().can_pin
+      stop.hidden = !group().can_pin
       const all = [...(p.copies ?? []).map(c => ({ ...c, there: true })), ...(p.absent ?? []).map(peer => ({ peer }))]
       keyed(copies, all, c => c.peer + ' ' + !!c.there, makeCopy)
     },

@@ -109,6 +109,26 @@ export function showFolder({ id, peer, path, name }, receive, at) {
   showView({ name, list, ...sourcesAt(locate), ...!isOnThisDisk && { download } })
 }
 
+/**
+ * showChoice lists a folder without opening its files, and lets the user choose which of them to restore.
+ * @param {string} name
+ * @param {string} what the text with which a download gets the folder
+ * @param {(part: { name?: string, path?: string, include?: string[] }) => Promise<void>} restore
+ */
+export function showChoice(name, what, restore) {
+  let lister
+  showView({
+    name,
+    list: async folder => (lister ??= await loadTree(what))(folder),
+    downloadText: ticked => ticked ? t.restoreTicked(ticked) : t.restoreAll,
+    download(entries, { all, folder }) {
+      const only = all ? folder : entries.length === 1 ? entries[0] : undefined
+      if (only) return restore({ name: only.name, path: only.path })
+      return restore({ path: folder?.path, include: all ? undefined : entries.map(patternOf) })
+    },
+  })
+}
+
 /** @type {(id: string, at?: string) => Promise<(folder?: Entry) => Entry[]>} */
 async function loadTree(id, at) {
   const tree = await all('entries', { what: id, peer: at }, entriesMax + 1)

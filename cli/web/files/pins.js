@@ -1,13 +1,13 @@
 // Asks a group to keep copies of a file or folder. Sealed copies are encrypted, so that members can't
 // read them.
 
-import { post } from './api.js'
+import { post, remove } from './api.js'
 import { browse } from './browse.js'
 import { $, ask, copier, h, show, tell } from './dom.js'
 import { working } from './files.js'
 import { t } from './lang.js'
 import { field } from './links.js'
-import { visible } from './text.js'
+import { visible, who, whoAll } from './text.js'
 import { said } from './words.js'
 
 // choosePin lets the user choose a file or folder of this computer, and pins it.
@@ -19,38 +19,74 @@ export async function choosePin(group, sealed) {
   else await pin(request, visible(chosen.name))
 }
 
-// pin pins a file, and returns the answer, or nothing if the user cancels. It asks before it replaces a version.
+/** @typedef {{ title: string, means: string, yes: string, change: object }} Question */
+
+/**
+ * makeQuestion turns a refusal into a question, with the fields by which the request agrees. Other errors give nothing.
+ * @param {{ kind?: string, values?: { peer?: string } }} error
+ * @param {{ group: string, replace?: boolean, ask?: boolean, allow_empty?: boolean }} request
+ * @param {string} name
+ * @returns {Question | undefined}
+ */
+function makeQuestion({ kind, values }, request, name) {
+  const title = t.replaceInGroup(name, visible(request.group))
+  const isConflict = kind === 'pin_conflict' && !request.replace
+  const isOfOtherDevice = isConflict ? !!values?.peer : kind === 'pin_other_device' && request.ask
+  if (isOfOtherDevice) return { title, means: t.belongsTo(nameOwner(values)) + ' ' + t.takeNameMeans, yes: t.replaceYes, change: { replace: true, ask: false } }
+  if (isConflict) return { title, means: t.replaceInGroupMeans, yes: t.replaceYes, change: { replace: true } }
+  if (kind === 'pin_empty' && !request.allow_empty) return { title: t.keepEmptyAsk(name), means: said({ kind }), yes: t.replaceYes, change: { allow_empty: true } }
+}
+
+/** @type {(values?: { peer?: string }) => string} */
+const nameOwner = values => values?.peer ? who(values.peer) : t.formerMember
+
+/**
+ * sendPinAndAsk repeats a request with the user's answers. It returns nothing if the user cancels.
+ * @param {{ group: string, ask: boolean }} request
+ * @param {string} name
+ * @returns {Promise<any>}
+ */
+async function sendPinAndAsk(request, name) {
+  try {
+    return await sendPin(request, name)
+  } catch (error) {
+    const question = makeQuestion(error, request, name)
+    if (!question) throw error
+    if (await ask(question.title, question.means, question.yes)) return sendPinAndAsk({ ...request, ...question.change }, name)
+  }
+}
+
+/**
+ * unpin asks first, and again with the owner's name if the copies are another device's.
+ * @param {{ group: string, what: string, literal: boolean }} request
+ * @param {string} name
+ * @returns {Promise<void>}
+ */
+export async function unpin(request, name) {
+  if (!await ask(t.stopCopiesAsk(name), t.stopCopiesMeans, t.stopCopies)) return
+  try {
+    await remove('pins', { ...request, ask: true })
+  } catch (error) {
+    if (error.kind !== 'pin_other_device') throw error
+    if (!await ask(t.stopCopiesAsk(name), t.belongsTo(nameOwner(error.values)) + ' ' + t.mayBeLastCopies, t.stopCopies)) return
+    await remove('pins', request)
+  }
+  tell(t.copiesStopped(name))
+}
+
+// pin pins a file, and returns the answer, or nothing if the user cancels.
 export async function pin(request, name) {
-  const made = await sendOrAsk({ ...request, ask: true }, name)
+  const made = await sendPinAndAsk({ ...request, ask: true }, name)
   if (!made) return
   const held = made.kept?.filter(version => !version.device) ?? []
   const leftOut = made.sealed?.problem_count ?? made.left_out
   const warnings = [leftOut && t.leftOutOfCopies(leftOut), made.omitted && t.omittedFromCopies(made.omitted.map(visible).join(', ')),
+    made.outdated && t.keepsNoVersions(whoAll(made.outdated)),
     made.sealed?.ungranted && t.phraseNeedsAdmin,
     made.sealed?.readable && t.alsoReadable, ...held.map(version => t.mostIsGone(visible(version.name)))].filter(Boolean)
   if (warnings.length) working($('pinning'), name).fail(warnings.join(' '), [])
   tell(t.copiesKept(name) + (made.unverified ? t.unverifiedName(visible(made.unverified)) : ''))
   return made
-}
-
-// sendOrAsk turns the peer's objections into questions, and repeats the request with the answers.
-async function sendOrAsk(request, name) {
-  try {
-    return await sendPin(request, name)
-  } catch (error) {
-    const question = questionAbout(error, name, visible(request.group))
-    if (!question) throw error
-    if (await ask(question.title, question.means, t.replaceYes)) return sendOrAsk({ ...request, ...question.agreed }, name)
-  }
-}
-
-function questionAbout(error, name, group) {
-  if (error.kind === 'pin_empty') return { title: t.keepEmptyAsk(name), means: said(error), agreed: { allow_empty: true } }
-  if (error.kind !== 'pin_conflict' && error.kind !== 'pin_other_device') return
-  const title = t.replaceInGroup(name, group)
-  const owner = error.values?.device
-  if (owner) return { title, means: t.takeNameMeans(visible(owner)), agreed: { replace: true, ask: false } }
-  return { title, means: t.replaceInGroupMeans, agreed: { replace: true } }
 }
 
 // The peer deletes its encrypted files when members have their copies, if the request is still open

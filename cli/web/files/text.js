@@ -34,6 +34,10 @@ export function clock(time) {
 /** @type {(time: string) => string} */
 export const exactClock = time => new Date(time).toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'medium' })
 
+/** @type {(time: string) => string} dayAndClock names the weekday, because people look for "last Tuesday's". */
+export const dayAndClock = time => new Date(time).toLocaleString(locale,
+  { weekday: 'short', year: 'numeric', month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit' })
+
 // shortPeer returns the same short ID as the commands print.
 export const shortPeer = id => id ? id.slice(0, 12) + '…' : ''
 
@@ -74,6 +78,9 @@ export function who(id) {
   const isImitated = alike.some(([other]) => shortPeer(other) === shortPeer(id))
   return among(name) + ' ' + (isImitated ? id : shortPeer(id))
 }
+
+/** @type {(ids: string[]) => string} */
+export const whoAll = ids => new Intl.ListFormat(lang).format(ids.map(who))
 
 const plainly = name => name.normalize('NFKC').replace(/\s+/g, '').toLowerCase()
 

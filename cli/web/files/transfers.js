@@ -22,11 +22,11 @@ let searchFor
 export function onSearch(f) { searchFor = f }
 
 // get starts a download in the background, and shows it. name is the name to show until the real one is
-// known.
-export async function get({ name = undefined, ...request }) {
+// known. dir is the folder in which it is saved.
+export async function get({ name = undefined, dir = here.folder, ...request }) {
   if (!here.folder) throw new Error(t.noFolderToSave)
   makeRoom()
-  const accepted = await post('transfers', { ...request, dir: here.folder, detached: true, ...(!$('pass-on').checked && { no_serve: true }) })
+  const accepted = await post('transfers', { ...request, dir, detached: true, ...(!$('pass-on').checked && { no_serve: true }) })
   called.set(accepted.id, name ?? linked(request.what))
   if (accepted.note) tell(t.unverifiedShortcut)
   go('send')

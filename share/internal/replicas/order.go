@@ -80,12 +80,15 @@ func (s *Store) deleteLeftoverDownloads() error {
 	return err
 }
 
-// Collect removes incomplete replicas that are not being downloaded. It returns how many it has removed, and how
-// many bytes it has freed.
-func (s *Store) Collect(ctx context.Context) (holds, bytes int64, err error) {
+// Collect removes incomplete replicas that are neither needed nor being downloaded. It returns how many it has removed,
+// and how many bytes it has freed.
+func (s *Store) Collect(ctx context.Context, isNeeded func(content.ID) bool) (holds, bytes int64, err error) {
 	for h, err := range s.Unfinished(ctx) {
 		if err != nil {
 			return holds, bytes, err
+		}
+		if isNeeded(h.ID) {
+			continue
 		}
 		before := s.Usage()
 		collected, err := s.removeIncompleteReplica(ctx, h.ID)

@@ -1,4 +1,4 @@
-package grouping
+package groups
 
 import (
 	"slices"
@@ -20,8 +20,8 @@ func TestSplitRecovery(t *testing.T) {
 		"group: p2pshare-group-a\nwords: guitar river":                              {"guitar river", "p2pshare-group-a"},
 		"guitar river\ngroup: p2pshare-group-a\nfrom the office":                    {"guitar river", "p2pshare-group-a"},
 	} {
-		if words, links := splitRecoveryFile(text); !slices.Equal(append([]string{words}, links...), want) {
-			t.Errorf("splitRecoveryFile(%q) = %q, %q, want %q", text, words, links, want)
+		if words, links := SplitRecoveryFile(text); !slices.Equal(append([]string{words}, links...), want) {
+			t.Errorf("SplitRecoveryFile(%q) = %q, %q, want %q", text, words, links, want)
 		}
 	}
 }
@@ -37,11 +37,11 @@ func TestRenewLinkReplacesOnlyTheLinkOfItsGroup(t *testing.T) {
 	}
 	const first, second = "12D3KooWFjzS6epMbrroYwsvcZKy4DqbKzmmDqBogU8h4D35tQuW", "12D3KooWPmZov2VC7oq4XnaKCiPJmWvjwhurEGtsjFkrQPAssVG9"
 	old := "words: guitar river\ngroup: " + link(1, first) + "\ngroup: " + link(2, first) + "\n"
-	now, found := replaceGroupLink(old, coord.GroupID{1}, link(1, second))
+	now, found := ReplaceGroupLink(old, coord.GroupID{1}, link(1, second))
 	if want := strings.Replace(old, link(1, first), link(1, second), 1); !found || now != want {
-		t.Errorf("replaceGroupLink = %q, %v, want %q", now, found, want)
+		t.Errorf("ReplaceGroupLink = %q, %v, want %q", now, found, want)
 	}
-	if now, found := replaceGroupLink(old, coord.GroupID{3}, link(3, second)); found || now != old {
-		t.Errorf("replaceGroupLink for another group = %q, %v", now, found)
+	if now, found := ReplaceGroupLink(old, coord.GroupID{3}, link(3, second)); found || now != old {
+		t.Errorf("ReplaceGroupLink for another group = %q, %v", now, found)
 	}
 }

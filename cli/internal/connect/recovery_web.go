@@ -1,0 +1,48 @@
+package connect
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/coord"
+)
+
+// restoreSealed implements control.Config.RestoreSealed. The temporary peer has a console of its own, which prints and logs
+// nothing. Its data directory is inside this peer's, which can't be shared.
+func (st settingsStore) restoreSealed(ctx context.Context, req groups.SealedRestore, send func(api.Event)) (failed []groups.NotRestored, err error) {
+	streams := st.con.IO
+	streams.Out, streams.Err = io.Discard, io.Discard
+	silent := console.New(streams)
+	silent.Version = st.con.Version
+
+	restore := Recovery{Phrase: req.Phrase, Links: req.Links, Dir: req.Dir, Scratch: st.Home}
+	restore.Report = func(err error) { failed = append(failed, groups.NotRestored{Error: fault.Of(err)}) }
+	restore.FromGroup = func(ctx context.Context, use *Session, k coord.Known, dir string) error {
+		all, unopened := use.ListSealed(ctx, k)
+		if len(all) == 0 {
+			return unopened
+		}
+		if unopened != nil {
+			restore.Report(unopened)
+		}
+		for _, p := range all {
+			done, err := use.Get(ctx, RequestSealed(p, dir, time.Time{}), nil, send)
+			switch {
+			case ctx.Err() != nil:
+				return ctx.Err()
+			case err != nil:
+				failed = append(failed, groups.NotRestored{Name: p.Name, Error: fault.Of(err)})
+			default:
+				send(done)
+			}
+		}
+		return nil
+	}
+	err = restore.Run(ctx, silent, st.Settings)
+	return failed, err
+}

@@ -1,0 +1,60 @@
+// Restores sealed files with their recovery phrase, for example on a new computer. The phrase is sent once, and is not kept.
+
+import { post } from './api.js'
+import { $, act, button, h, openDialog, show } from './dom.js'
+import { here, lastName, revealer } from './here.js'
+import { t } from './lang.js'
+import { among, size, visible } from './text.js'
+import { said } from './words.js'
+
+/** @typedef {{ event: string, name: string, path: string, size: number, done?: number, total?: number, problem_count?: number, error?: object }} Line */
+
+/**
+ * askToRestore shows the form. Closing the dialog stops the restore.
+ * @returns {Promise<void>}
+ */
+export async function askToRestore() {
+  if (!here.folder) throw new Error(t.noFolderToSave)
+  const stop = new AbortController()
+  const text = h('textarea', { name: 'words', rows: 3, required: true, autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false' })
+  const file = h('input', { type: 'file', accept: '.txt,text/plain', onchange: act(async () => { text.value = await file.files[0]?.text() ?? '' }) })
+  const bar = h('progress', { max: 1, hidden: true, 'aria-label': t.restoreWithPhrase })
+  const form = h('form', { onsubmit: act(async () => {
+    bar.hidden = false
+    bar.removeAttribute('value')
+    const outcomes = await restore(text.value, bar, stop.signal).finally(() => { bar.hidden = true })
+    show(t.restoreWithPhrase, h('ul', { class: 'inner' }, outcomes.map(makeOutcome)))
+  }) }, h('p', {}, t.restoreWithPhraseMeans(among(here.folder))), h('label', {}, t.yourRecoveryFile, file), h('label', {}, t.orWordsAndLink, text), bar,
+  h('p', { class: 'row end' }, h('button', { class: 'main' }, t.restoreVersion), button(t.cancel, '', () => $('dialog').close())))
+  openDialog(t.restoreWithPhrase, form).then(() => {
+    stop.abort()
+    text.value = ''
+  })
+}
+
+/**
+ * restore returns a line for each file or folder that was saved, and for each failure.
+ * @param {string} text
+ * @param {HTMLProgressElement} bar
+ * @param {AbortSignal} signal
+ * @returns {Promise<Line[]>}
+ */
+async function restore(text, bar, signal) {
+  const outcomes = []
+  const { failed = [] } = await post('recovery-phrase/restore', { text, dir: here.folder }, line => {
+    if (line.event === 'progress' && line.total) bar.value = (line.done ?? 0) / line.total
+    if (line.event === 'done') outcomes.push(line)
+  }, signal)
+  return [...failed, ...outcomes]
+}
+
+/** @type {(line: Line) => HTMLElement} */
+function makeOutcome(line) {
+  const name = visible(line.name || (line.path ? lastName(line.path) : ''))
+  const problem = line.error ? said(line.error) : line.problem_count ? t.missing(line.problem_count) : ''
+  return h('li', { class: 'item' },
+    h('div', { class: 'text' }, h('p', {}, h('bdi', {}, name)),
+      line.path && h('p', { class: 'meta' }, size(line.size) + ' · ' + t.savedAs(among(line.path))),
+      problem && h('p', { class: 'bad' }, problem)),
+    line.path && revealer(() => line.path, name))
+}
