@@ -436,6 +436,7 @@ func (w *household) keepCopies(t *testing.T) {
 	ann.check("phrase")
 	ann.press("I have kept it safe")
 	ann.at("Taxes").sees("✓ Bob")
+	ann.sees("Make admin") // the list of members comes later than the copies
 	ann.check("group")
 	bob.sees("Encrypted files of {}")
 	for _, text := range []string{"Taxes", "Invite…", "Keep copies of a file or folder…", "Stop keeping copies"} {
