@@ -158,7 +158,7 @@ func verifyLastSegment(b []byte, info types.SegmentInfo) (tail, error) {
 		}
 	}
 	rest := b[t.end:]
-	t.torn = len(bytes.TrimLeft(rest, "\x00")) > 0
+	t.torn = bytes.Count(rest, []byte{0}) < len(rest) // much faster than trimming the zeros
 	if t.torn {
 		if later := findEntryAfterTornBatch(rest, info.BaseIndex+t.entries); later > 0 {
 			return t, fmt.Errorf("entry %d is not readable, and entry %d, written after it was acknowledged, is there",
