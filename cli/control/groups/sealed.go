@@ -134,7 +134,9 @@ func (s *Server) completeSealedPin(ctx context.Context, cl *coord.Client, staged
 	if !mayRead {
 		done.Sealed.Ungranted = owner
 	}
-	done.Sealed.Readable = findUnsealedPinID(ctx, cl, h.Name)
+	if readable := findUnsealedPin(ctx, cl, h.Name); s.isSelf(readable.By) || readable.ID == h.ID { // otherwise it is another person's
+		done.Sealed.Readable = readable.ID
+	}
 	link, err := cl.Link(ctx)
 	if err != nil {
 		return nil, err
@@ -203,11 +205,11 @@ func ensureReaderRole(ctx context.Context, cl *coord.Client, p peer.ID) (mayRead
 	return err == nil || errors.Is(err, coord.ErrExists)
 }
 
-// findUnsealedPinID returns the content ID of the ordinary pin with this name, or the zero value if this peer knows of
+// findUnsealedPin returns the ordinary pin with this name, or the zero value if this peer knows of
 // none. It asks no other peer, which would learn the name.
-func findUnsealedPinID(ctx context.Context, cl *coord.Client, name share.Name) content.ID {
+func findUnsealedPin(ctx context.Context, cl *coord.Client, name share.Name) coord.Binding {
 	b, _, _ := cl.Resolve(ctx, string(name), coord.ReadOptions{Stale: true, Local: true})
-	return b.ID
+	return b
 }
 
 // RemoveStaged removes sealed files that an interrupted pin has left, unless members still need them. It

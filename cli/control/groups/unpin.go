@@ -67,7 +67,7 @@ func (s *Server) removePin(r *http.Request, req PinRequest) (api.Event, error) {
 			return nil, err
 		}
 		if ok {
-			if readable := findUnsealedPinID(ctx, cl, name); !readable.IsZero() {
+			if readable := findUnsealedPin(ctx, cl, name).ID; !readable.IsZero() {
 				return nil, fault.Errorf(fault.Ambiguous, "%q is pinned twice: sealed, and so that members can read it", share.Escape(string(name))).
 					WithHint("p2pshare unpin %s removes the copies that members can read\np2pshare unpin %s removes the sealed ones", readable, pin)
 			}

@@ -223,3 +223,14 @@ func TestWaitEndsIfTheFolderIsGone(t *testing.T) {
 		w.awaitEnd(c)
 	})
 }
+
+func TestSealedPinGivesNoAdviceToUnpinAnotherPersonsFolder(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.createGroup(ann, bob)
+		w.saveFile(bob, "docs/bob", "of Bob")
+		w.expect(bob, exitDone, pinDocs)
+		w.saveFile(ann, "docs/ann", "of Ann")
+		w.refute(w.expect(ann, exitDone, pinDocs+"--sealed --recovery-file words"), "unpin")
+	})
+}
