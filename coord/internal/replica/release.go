@@ -35,9 +35,8 @@ const (
 type verdict int
 
 const (
-	goesNow        verdict = iota
-	staysForRegret         // for RegretFor, unless space is needed
-	staysIfRoom            // until space is needed
+	goesNow     verdict = iota
+	staysIfRoom         // for now, unless space is needed
 	stays
 )
 
@@ -79,7 +78,7 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 		case v == goesNow:
 			r.releaseReplica(ctx, id)
 		default:
-			spare = append(spare, expendable{id, v, r.unpinned[id].at, fates[id].index})
+			spare = append(spare, expendable{id, fates[id], r.unpinned[id].at})
 		}
 	}
 	r.forgetDiscardRequests()
@@ -109,10 +108,8 @@ func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) v
 		return stays
 	case r.isDiscarded(id, f):
 		return goesNow
-	case f.fate == kept:
+	case f.fate != ended || now.Sub(end.at) < r.Regret:
 		return staysIfRoom
-	case now.Sub(end.at) < r.Regret:
-		return staysForRegret
 	}
 	return goesNow
 }
@@ -207,17 +204,16 @@ func (r *Replicator) forgetPinnedEndings(read time.Time) {
 
 // expendable is a replica that stays only while there is room.
 type expendable struct {
-	id      content.ID
-	verdict verdict
-	since   time.Time // when it was unpinned or replaced
-	index   uint64    // log index at which it was pinned; 0: unknown
+	id content.ID
+	replicaFate
+	since time.Time // when it was unpinned or replaced
 }
 
 // makeRoom deletes as many replicas as the store's space requires: first those that would go soon anyway, and of each kind
 // the oldest first.
 func (r *Replicator) makeRoom(ctx context.Context, spare []expendable, now time.Time) {
 	slices.SortFunc(spare, func(a, b expendable) int {
-		return cmp.Or(cmp.Compare(a.verdict, b.verdict), cmp.Compare(a.index, b.index))
+		return cmp.Or(cmp.Compare(a.fate, b.fate), cmp.Compare(a.index, b.index))
 	})
 	var left []content.ID
 	space := r.Copies.measureSpace(now)

@@ -36,7 +36,7 @@ type space struct {
 // displaces reports whether a replica has to go for lack of space.
 func (s space) displaces(x expendable, now time.Time) bool {
 	reserve := int64(regretFree)
-	if x.verdict == staysIfRoom {
+	if x.fate != ended {
 		reserve = min(reserve, max(DiskLeast, s.Quota/4))
 	}
 	isDiskTight := s.Free >= 0 && s.Free < reserve

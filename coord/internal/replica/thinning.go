@@ -19,6 +19,7 @@ type fate int
 const (
 	ended        fate = iota // it goes like any unpinned content
 	kept                     // it stays while there is room
+	lastOfDevice             // like kept, but goes after all others, because another device has taken the name
 	lastComplete             // it stays even without room, until the current version is safe
 )
 
@@ -58,7 +59,10 @@ func judgeVersions(name nameStatus, earlier []storedVersion, zone *time.Location
 		switch {
 		case v.isSolid && !hasNewer:
 			fates[i], hasNewer = lastComplete, true
-		case v.Index > name.removal && c.hasPlaceFor(v.At):
+		case v.Index < name.removal:
+		case v.isSolid && len(c.days) == 0:
+			fates[i] = lastOfDevice
+		case c.hasPlaceFor(v.At):
 			fates[i] = kept
 		}
 		if v.isSolid {

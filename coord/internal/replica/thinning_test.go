@@ -55,7 +55,7 @@ func TestJudgeVersions(t *testing.T) {
 		{"an incomplete version thins nothing", nameStatus{current: versionAt("ann", 26).Binding}, []storedVersion{versionAt("ann", 25), versionAt("ann", 1)}, []fate{lastComplete, kept}},
 		{"a damaged version thins nothing", safe(versionAt("ann", 24)), []storedVersion{damaged, versionAt("ann", 2)}, []fate{kept, kept}},
 		{"a damaged version is not the last complete one", nameStatus{current: versionAt("ann", 24).Binding}, []storedVersion{damaged, versionAt("ann", 2)}, []fate{kept, lastComplete}},
-		{"another device's versions thin nothing", safe(versionAt("bob", 3)), []storedVersion{versionAt("ann", 2), versionAt("bob", 1)}, []fate{kept, ended}},
+		{"another device's versions thin nothing", safe(versionAt("bob", 3)), []storedVersion{versionAt("ann", 2), versionAt("bob", 1)}, []fate{lastOfDevice, ended}},
 		{"all versions of an unpinned name end", nameStatus{removal: 100}, []storedVersion{versionAt("ann", 24), versionAt("ann", 0)}, []fate{ended, ended}},
 		{"a new use of the name revives none", nameStatus{current: versionAt("ann", 200).Binding, isSafe: true, removal: 100}, []storedVersion{versionAt("ann", 24)}, []fate{ended}},
 	} {
