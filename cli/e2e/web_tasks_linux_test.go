@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -452,6 +453,16 @@ func (w *household) keepCopies(t *testing.T) {
 	ann.press("Make admin")
 	bob.sees("Invite…")
 	w.keepOthersCopies(t)
+	if err := errors.Join(os.Remove(ann.path("Documents", "Taxes", "2026.txt")), os.Mkdir(ann.path("Documents", "Taxes", "Receipts"), 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	ann.pressAll("Keep copies of a file or folder…", "Documents", "Taxes")
+	ann.sees("Receipts")
+	ann.press("Choose “{}”")
+	ann.sees("The group has another version with that name*")
+	ann.press("Replace")
+	ann.sees("Keep the empty folder as the new version of {}?")
+	ann.press("Cancel")
 	ann.press("Stop keeping copies")
 	ann.sees("The group deletes its copies*")
 	ann.press("Stop keeping copies")
