@@ -124,12 +124,10 @@ type Collected struct {
 
 // Collect frees disk space. It removes replicas that were only partly downloaded, files of sealed offers that have
 // ended, and the cache of readers. A later Hold of the same content starts again.
-func (l *Library) Collect(ctx context.Context) (Collected, error) {
-	return l.CollectExcept(ctx, func(content.ID) bool { return false })
-}
+func (l *Library) Collect(ctx context.Context) (Collected, error) { return l.CollectExcept(ctx, nil) }
 
-// CollectExcept is like Collect, but keeps the partly downloaded replicas that are needed. It is for p2pshare itself, and
-// may change.
+// CollectExcept is like Collect, but keeps the partly downloaded replicas that are needed. If isNeeded is nil, none is.
+// It is for p2pshare itself, and may change.
 func (l *Library) CollectExcept(ctx context.Context, isNeeded func(content.ID) bool) (c Collected, err error) {
 	ctx, end, err := l.life.Use(ctx)
 	if err != nil {

@@ -76,7 +76,7 @@ func (ad *Adder) checkNothingWithheld(r catalog.Record) error {
 	if err != nil || path == "" {
 		return err
 	}
-	return widerError(fmt.Sprintf("%s is for fewer people or a shorter time than its folder; add the folder first, which leaves it out", names.Escape(path)))
+	return widerError(fmt.Sprintf("%s is for fewer people or a shorter time than its folder; move it out of the folder first", names.Escape(path)))
 }
 
 // Unchanged checks the share at path; see Library.Unchanged of package share.

@@ -87,7 +87,7 @@ func (s *Store) Collect(ctx context.Context, isNeeded func(content.ID) bool) (ho
 		if err != nil {
 			return holds, bytes, err
 		}
-		if isNeeded(h.ID) {
+		if isNeeded != nil && isNeeded(h.ID) {
 			continue
 		}
 		before := s.Usage()
