@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -166,4 +167,50 @@ func (s *fakeStore) shareFiles(id content.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.addsNothing = id
+}
+
+func TestVersionUnderASecondNameStaysListed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		g := w.createGroup(1)[0].ID()
+		first := w.storeVersion(g, "first", int64(len("first")), 1, 1)
+		w.pinAt(0, g, "first", 1)
+		for i := range pinset.HistoryMax {
+			w.storeVersion(g, fmt.Sprint("version ", i), 10, 1, 1)
+		}
+		versions, err := w.peers[0].Client(g).Versions(t.Context(), "nfilm")
+		if err != nil || versions.List[len(versions.List)-1].ID != first {
+			t.Errorf("Versions = %+v, %v, want the first version at the end", versions, err)
+		}
+	})
+}
+
+func TestPartialDownloadStaysForTheNextVersion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		g := w.createGroup(1)[0].ID()
+		store := w.stores.store(w.peers[0].n.ID())
+		pin := func(text string) content.ID {
+			o := pinOf(text)
+			o.Name, o.Kind, o.Size = "photos", KindDir, 400<<20 // the download takes four seconds
+			w.stores.offer(o.ID, true)
+			tried := store.attemptCount()
+			if _, err := w.peers[0].Client(g).Pin(t.Context(), o); err != nil {
+				t.Fatal(err)
+			}
+			w.eventually("the download begins", func() bool { return store.attemptCount() > tried })
+			return o.ID
+		}
+		first, second := pin("first"), pin("second")
+		hasPartial := func() bool {
+			store.mu.Lock()
+			defer store.mu.Unlock()
+			return store.partial[first]
+		}
+		time.Sleep(3 * time.Second)
+		if !hasPartial() {
+			t.Error("the files of the first version were deleted before the second one could use them")
+		}
+		w.eventually("only the second version is there", func() bool { return store.has(second) && !hasPartial() })
+	})
 }

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/p2pshare/p2pshare/coord/internal/pinset"
+	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -64,7 +67,7 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 		return // all of them stay for a while, so do not check the disk in each step
 	}
 	r.released = now
-	fates := r.judgeShelf(now)
+	fates := r.judgeUnpinned(ids, now)
 	var spare []expendable
 	for _, id := range ids {
 		if ctx.Err() != nil {
@@ -91,7 +94,7 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) verdict {
 	switch _, pinned := r.State.Pin(id); {
 	case !r.Copies.Has(id):
-		return goesNow // there is only a partial download
+		return r.judgePartialDownload(id)
 	case pinned:
 		return r.judgeMovedReplica(id, now)
 	case !r.Copies.isKeptForGroup(id, r.Group, r.epoch):
@@ -110,6 +113,22 @@ func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) v
 		return goesNow
 	case f.fate != ended || now.Sub(end.at) < r.Regret:
 		return staysIfRoom
+	}
+	return goesNow
+}
+
+// judgePartialDownload keeps the files of a directory that was replaced during its download, because the new version needs most of
+// them. Otherwise a folder that changes faster than it is copied would never be complete.
+func (r *Replicator) judgePartialDownload(id content.ID) verdict {
+	was, known := r.State.Removed(id)
+	if !known || was.Kind != pinset.KindDir {
+		return goesNow
+	}
+	current, _ := r.State.Resolve(share.Name(was.Name).Lookup())
+	place, _ := r.plan.Place(current.ID)
+	isAwaited := slices.Contains(place.Holders, r.Self) && !r.Copies.Has(current.ID)
+	if isAwaited && r.Problem(current.ID) != report.ProblemRoom {
+		return stays
 	}
 	return goesNow
 }

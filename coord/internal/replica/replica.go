@@ -18,7 +18,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -103,7 +102,6 @@ type Replicator struct {
 
 	volunteered map[content.ID]bool // see volunteer.go
 
-	shelf atomic.Pointer[shelf] // never nil
 	attrs knownAttrs
 
 	mu         sync.Mutex
@@ -135,12 +133,10 @@ func Open(ctx context.Context, c Config) *Replicator {
 		}
 	}
 	c.Regret = cmp.Or(c.Regret, RegretFor)
-	r := &Replicator{Config: c, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), results: make(chan fetchResult, FetchesMax), retries: retries{tries: map[content.ID]retryState{}}, reported: map[content.ID]time.Time{},
+	return &Replicator{Config: c, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), results: make(chan fetchResult, FetchesMax), retries: retries{tries: map[content.ID]retryState{}}, reported: map[content.ID]time.Time{},
 		active: map[content.ID]context.CancelFunc{}, problems: map[content.ID]report.Problem{}, attrs: knownAttrs{stored: map[content.ID][]content.ID{}},
 		unpinned: map[content.ID]ending{}, discards: map[content.ID]discardRequest{}, declined: map[content.ID]uint64{}, diskFull: map[content.ID]bool{},
 		proofs: map[content.ID]proofState{}, toProve: make(chan content.ID, proofsPending)}
-	r.shelf.Store(&shelf{})
-	return r
 }
 
 func (r *Replicator) Run(ctx context.Context) error {
@@ -224,7 +220,6 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	took = time.Since(now)
 	r.State, r.plan, r.epoch, r.queue = state, plan, EpochOfState(state), r.retries.listDueDownloads(incomplete, now)
 	r.forgetPinnedEndings(now)
-	r.updateShelf(d.drop)
 	r.recordPurposes(d.listWanted(state)) // do this before the download, because a replica without a recorded group is never deleted after it is unpinned
 	r.cancelUnplannedDownloads(d)
 	for _, id := range r.Copies.Partials() {

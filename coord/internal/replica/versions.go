@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -83,11 +84,10 @@ func (r *Replicator) findLabels(state *pinset.State, id content.ID) (labels []la
 	return labels
 }
 
-// shelf has this member's unpinned replicas by the lookup forms of their names, newest first. It is not modified.
+// shelf has this member's unpinned replicas by the lookup forms of their names, newest first.
 type shelf map[string][]storedVersion
 
-// updateShelf is called in each step, with the replicas that are not planned here.
-func (r *Replicator) updateShelf(unplanned []content.ID) {
+func (r *Replicator) fillShelf(unplanned []content.ID) shelf {
 	s := shelf{}
 	for _, id := range unplanned {
 		x, here := r.Copies.Replica(id)
@@ -101,7 +101,7 @@ func (r *Replicator) updateShelf(unplanned []content.ID) {
 	for _, versions := range s {
 		slices.SortFunc(versions, func(a, b storedVersion) int { return cmp.Or(cmp.Compare(b.Index, a.Index), cmp.Compare(b.At, a.At)) })
 	}
-	r.shelf.Store(&s)
+	return s
 }
 
 // replicaFate is the fate of a replica, which may be a version of several names. The zero value is that of a replica without one.
@@ -113,10 +113,10 @@ type replicaFate struct {
 	isEarlier bool      // another version has replaced it
 }
 
-// judgeShelf returns the fates of the unpinned replicas that had a name.
-func (r *Replicator) judgeShelf(now time.Time) map[content.ID]replicaFate {
+// judgeUnpinned returns the fates of those of the given replicas that are not pinned, and had a name.
+func (r *Replicator) judgeUnpinned(unplanned []content.ID, now time.Time) map[content.ID]replicaFate {
 	fates := map[content.ID]replicaFate{}
-	for lookup, versions := range *r.shelf.Load() {
+	for lookup, versions := range r.fillShelf(unplanned) {
 		history := r.State.History(lookup)
 		removal := findRemoval(history)
 		name := nameStatus{removal: removal.Index}
@@ -206,8 +206,8 @@ func (r *Replicator) ListVersions(state *pinset.State, lookup string) (list []re
 	for _, b := range history {
 		ids[b.ID] = true
 	}
-	for _, v := range (*r.shelf.Load())[lookup] {
-		ids[v.ID] = true
+	for _, id := range r.Copies.findLabeled(r.Group, lookup) {
+		ids[id] = true
 	}
 	removal := findRemoval(history)
 	for id := range ids {
@@ -226,6 +226,22 @@ func (r *Replicator) ListVersions(state *pinset.State, lookup string) (list []re
 		list = slices.Delete(list, versionsListedMax/2, len(list)-versionsListedMax/2)
 	}
 	return list
+}
+
+// findLabeled returns the replicas that a group has pinned under a name, even if they are now pinned under another one. It looks
+// at all replicas, which takes some milliseconds for 100,000.
+func (cs *Inventory) findLabeled(group record.GroupID, lookup string) (ids []content.ID) {
+	hasLabel := func(p Purpose) bool {
+		return p.Group == group && slices.ContainsFunc(p.note.Labels, func(l label) bool { return l.Lookup == lookup })
+	}
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for id, purposes := range cs.purposes {
+		if slices.ContainsFunc(purposes, hasLabel) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // LastSource returns a source with the modes and times with which a replica was last pinned, or nil. So an undo can restore them.
