@@ -431,9 +431,18 @@ func TestOthersCannotForgeSealedPins(t *testing.T) {
 		t.Errorf("with a second name, a restore finds %+v", all)
 	}
 
+	o.forge(t, name+".before-loss", "plan.txt", r)
+	if all := must(restore().All(t.Context(), "office"))(t); len(all) != 1 {
+		t.Errorf("with a forged version before a loss, a restore finds %+v", all)
+	}
+	_, err := o.client[o.ann].Get(t.Context(), jobs.GetRequest{What: "@office/plan.txt.before-loss", Dir: t.TempDir()}, nil, nothing)
+	wantRefused(t, "get a forged version before a loss", err)
+
 	o.forge(t, name, "plan.txt", r)
-	if all, err := restore().All(t.Context(), "office"); len(all) > 0 || !errors.Is(err, share.ErrRefused) {
-		t.Errorf("a restore finds a forged file: %+v, %v", all, err)
+	all, err := restore().All(t.Context(), "office")
+	isOnlyKept := len(all) == 1 && all[0].ID == pinned.Sealed.ID && strings.HasPrefix(string(all[0].Name), "plan.txt.kept-")
+	if !isOnlyKept || !errors.Is(err, share.ErrRefused) {
+		t.Errorf("a restore finds %+v, %v; want only the owner's kept version, and a refusal", all, err)
 	}
 	wantRefused(t, "get a forged file", get())
 	o.forge(t, name, "other.txt", r)

@@ -15,7 +15,8 @@
 // proves that the owner has sealed it; see seal.Head.SealedBy. Peers with this key, and restores, accept
 // nothing else under the owner's names.
 //
-// Begin with Index.Resolve. versions.go finds earlier versions, stage.go encrypts, and owner.go stores what a recovery phrase needs.
+// Begin with Index.Resolve. versions.go and secondname.go find earlier versions, stage.go encrypts for the readers that
+// choice.go finds, and owner.go stores what a recovery phrase needs.
 //
 // It is for p2pshare itself, and may change.
 package sealed
@@ -86,9 +87,10 @@ func New(c Config) *Index {
 		standIns: map[content.ID]share.Indexed{}}
 }
 
-// IsSealed reports whether a name in a group is that of a sealed content.
+// IsSealed reports whether a name in a group is that of a sealed content, or a second name of one.
 func IsSealed(name string) bool {
-	return len(name) == len(seal.PinPrefix)+26 && strings.HasPrefix(name, seal.PinPrefix)
+	main, _ := cutSuffix(share.Name(name))
+	return len(main) == len(seal.PinPrefix)+26 && strings.HasPrefix(name, seal.PinPrefix)
 }
 
 // nameKey returns the name key of the owner for whom this peer seals or restores contents, or nil if there is
@@ -118,12 +120,15 @@ const othersMax = 1500 * time.Millisecond
 // version that has a complete copy.
 func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
 	pins, listErr := x.sealedPins(ctx, group)
+	if found := x.openSecondName(ctx, pins, name); len(found) > 0 {
+		return found, nil
+	}
 	own, err := x.filterOwnerPins(pins, name)
 	if err != nil {
 		return nil, err
 	}
 	if len(own) > 0 {
-		all, err := x.openMatchingPins(ctx, x.withCompleteVersions(ctx, own), matchAnyHead)
+		all, err := x.openMatchingPins(ctx, x.withCompleteVersions(ctx, preferMainNames(own)), matchAny)
 		found := slices.DeleteFunc(slices.Clone(all), func(p share.Indexed) bool { return !p.Sealed.Own })
 		switch {
 		case len(found) > 0:
@@ -161,7 +166,7 @@ func (x *Index) findOtherOwnersPins(ctx context.Context, group string, pins []sh
 	}
 	short, cancel := context.WithTimeout(ctx, othersMax)
 	defer cancel()
-	found, err := x.openMatchingPins(short, pins, func(h seal.Head) bool { return h.Name.Lookup() == name.Lookup() })
+	found, err := x.openMatchingPins(short, pins, matchName(name))
 	if len(found) == 0 && err != nil && group != "" { // an earlier version of an incomplete content may have the name
 		found = slices.DeleteFunc(x.Listed(ctx, group), func(p share.Indexed) bool { return p.Name.Lookup() != name.Lookup() })
 	}
@@ -181,16 +186,20 @@ func (x *Index) ByID(ctx context.Context, id content.ID) (share.Indexed, bool) {
 	return share.Indexed{}, false
 }
 
-// filterOwnerPins returns the pins that have the name of a sealed file or directory of this peer's owner. It does not
-// open them.
+// filterOwnerPins returns the pins that have the name or second name of a sealed file or directory of this peer's owner.
+// It does not open them.
 func (x *Index) filterOwnerPins(pins []share.Indexed, name share.Name) (own []share.Indexed, err error) {
 	key, err := x.nameKey()
 	if key == nil {
 		return nil, err
 	}
-	file, dir := seal.PinName(*key, share.KindFile, name), seal.PinName(*key, share.KindDir, name)
+	main, suffix := cutSuffix(name)
+	var names []share.Name
+	for _, kind := range []share.Kind{share.KindFile, share.KindDir} {
+		names = append(names, seal.PinName(*key, kind, name), seal.PinName(*key, kind, main)+suffix)
+	}
 	for _, p := range pins {
-		if p.Name == file || p.Name == dir {
+		if slices.Contains(names, p.Name) {
 			own = append(own, p)
 		}
 	}
@@ -210,11 +219,15 @@ func (x *Index) HasOwn(ctx context.Context, group string, name share.Name) bool 
 	})
 	ctx, cancel := context.WithTimeout(ctx, othersMax)
 	defer cancel()
-	found, _ := x.openMatchingPins(ctx, earlier, func(h seal.Head) bool { return h.Name.Lookup() == name.Lookup() })
+	found, _ := x.openMatchingPins(ctx, earlier, matchName(name))
 	return len(found) > 0
 }
 
-func matchAnyHead(seal.Head) bool { return true }
+func matchAny(share.Indexed) bool { return true }
+
+func matchName(name share.Name) func(share.Indexed) bool {
+	return func(p share.Indexed) bool { return p.Name.Lookup() == name.Lookup() }
+}
 
 // selectGroups returns the groups that this name or ID selects, or all groups if it is "".
 func (x *Index) selectGroups(group string) []coord.Known {
@@ -240,7 +253,7 @@ func (x *Index) hasUnsealedPin(ctx context.Context, group string, name share.Nam
 // Each is the newest version that has a complete copy. If some of them can't be reached, it returns the others with the error.
 func (x *Index) All(ctx context.Context, group string) ([]share.Indexed, error) {
 	pins, err := x.sealedPins(ctx, group)
-	found, unopened := x.openMatchingPins(ctx, x.withCompleteVersions(ctx, pins), matchAnyHead)
+	found, unopened := x.openMatchingPins(ctx, x.withCompleteVersions(ctx, pins), matchAny)
 	return found, errors.Join(err, unopened)
 }
 
@@ -259,7 +272,7 @@ func (x *Index) Listed(ctx context.Context, group string) []share.Indexed {
 	var earlier sync.WaitGroup
 	unopened := slices.DeleteFunc(slices.Clone(pins), x.hasHead)
 	earlier.Go(func() { x.findStandIns(short, unopened) })
-	found, _ := x.openMatchingPins(short, pins, matchAnyHead)
+	found, _ := x.openMatchingPins(short, pins, matchAny)
 	earlier.Wait()
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -294,8 +307,8 @@ func (x *Index) hasFailedLately(p share.Indexed) bool {
 // openParallel is the number of sealed contents that are opened at the same time.
 const openParallel = 16
 
-// openMatchingPins opens some of the pins that sealedPins has returned, and returns those whose heads match.
-func (x *Index) openMatchingPins(ctx context.Context, pins []share.Indexed, match func(seal.Head) bool) (found []share.Indexed, err error) {
+// openMatchingPins opens some of the pins that sealedPins has returned, and returns the plain contents that match.
+func (x *Index) openMatchingPins(ctx context.Context, pins []share.Indexed, match func(share.Indexed) bool) (found []share.Indexed, err error) {
 	var mu sync.Mutex
 	var errs []error
 	var g errgroup.Group
@@ -309,7 +322,7 @@ func (x *Index) openMatchingPins(ctx context.Context, pins []share.Indexed, matc
 			case isForOthers(err):
 			case err != nil:
 				errs = append(errs, err)
-			case match(plain.Sealed.Head):
+			case match(plain):
 				found = append(found, plain)
 			}
 			return nil
@@ -383,7 +396,7 @@ func replacedError(name share.Name) error {
 // content of this peer's owner must check Sealed.Own, because other members can use the same name in the group.
 // Errors match ErrNotReader or ErrBadHead of package seal, or those of Library.Open. They match share.ErrRefused
 // for a directory with a name of this peer's owner that the owner has not sealed, or that is older than the last
-// version that this peer has pinned, unless p.IsEarlier says so openly.
+// version that this peer has pinned, unless p.IsEarlier or a second name says so openly.
 func (x *Index) Open(ctx context.Context, p share.Indexed) (share.Indexed, error) {
 	h, err := x.openHead(ctx, p)
 	if err != nil {
@@ -393,11 +406,17 @@ func (x *Index) Open(ctx context.Context, p share.Indexed) (share.Indexed, error
 	if err != nil {
 		return share.Indexed{}, err
 	}
-	own := key != nil && h.SealedBy(*key, p.Name)
-	if own && !p.IsEarlier && x.isOlderThanLastPinned(p, h) {
+	main, _ := cutSuffix(p.Name)
+	own := key != nil && h.SealedBy(*key, main)
+	claimsCurrent := !p.IsEarlier && !isSecondName(p)
+	if own && claimsCurrent && x.isOlderThanLastPinned(p, h) {
 		return share.Indexed{}, fmt.Errorf("another member has pinned an older version of %s: %w", share.Escape(string(h.Name)), share.ErrRefused)
 	}
-	if !own && key != nil && seal.PinName(*key, h.Kind, h.Name) == p.Name {
+	isForged := !own && key != nil && seal.PinName(*key, h.Kind, h.Name) == main
+	if isForged && isSecondName(p) { // a forged version is kept like any other when the owner takes the name back
+		return share.Indexed{}, fmt.Errorf("%w: the owner has not sealed them", seal.ErrBadHead)
+	}
+	if isForged {
 		return share.Indexed{}, replacedError(h.Name)
 	}
 	if !own && x.cfg.Recovery != nil {
@@ -405,7 +424,7 @@ func (x *Index) Open(ctx context.Context, p share.Indexed) (share.Indexed, error
 	}
 	p.Stale = p.Age < 0 || p.Age > staleAfter
 	p.Sealed = &share.Sealed{ID: p.ID, Pin: p.Name, Own: own, Head: h}
-	p.Name, p.ID, p.Kind, p.Size = h.Name, h.ID, h.Kind, h.Size
+	p.Name, p.ID, p.Kind, p.Size = PlainName(p.Name, h.Name), h.ID, h.Kind, h.Size
 	p.Original = h.Original
 	return p, nil
 }

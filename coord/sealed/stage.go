@@ -36,10 +36,10 @@ type StageOptions struct {
 	Group string // local name of the group
 	Path  string // absolute path of the file or directory to seal
 	// Readers are the peers that can open the content, besides this one and the owner of the recovery phrase.
-	// Nil: the same as before.
+	// Nil: those of the version that was sealed last.
 	Readers  []peer.ID
 	Replace  bool                 // an earlier version in the group may be replaced
-	Hidden   bool                 // include hidden files; they are also included if the version in the group has them
+	Hidden   bool                 // include hidden files; they are also included if an earlier version has them
 	Progress func(share.Progress) // may be nil
 }
 
@@ -111,7 +111,7 @@ func (x *Index) Stage(ctx context.Context, o StageOptions) (s Staged, err error)
 		return s, ErrBusy
 	}
 	s.Release = release
-	if err := x.prepareSealedVersion(ctx, o, owner, &s); err != nil {
+	if err := x.prepareSealedVersion(ctx, group, o, owner, &s); err != nil {
 		release()
 		return Staged{}, err
 	}
@@ -126,14 +126,24 @@ func (x *Index) sealedDir(k coord.Known, pin share.Name) string {
 // GroupOf returns the ID of the group for which a directory was sealed.
 func GroupOf(dir string) string { return filepath.Base(filepath.Dir(dir)) }
 
-func (x *Index) prepareSealedVersion(ctx context.Context, o StageOptions, owner Owner, s *Staged) error {
+func (x *Index) prepareSealedVersion(ctx context.Context, group coord.Known, o StageOptions, owner Owner, s *Staged) error {
 	left := x.loadInterruptedVersion(ctx, s.Dir, s.Pin, owner)
 	pinned, unopened, err := x.openPinnedVersion(ctx, o, s)
 	if err != nil {
 		return err
 	}
-	o.Hidden = o.Hidden || pinned.head.Original.Hidden
-	readers := x.chooseReaders(o.Readers, pinned, left)
+	bound := !s.Pinned.ID.IsZero()
+	var chosen choice
+	switch {
+	case pinned.known:
+		chosen, unopened = x.findChoice(ctx, group, s.Pinned, pinned.head)
+	case bound:
+		chosen.Hidden = readLastVersion(s.Dir).lastChoice().Hidden
+	case left.known:
+		chosen.Readers = left.head.Readers
+	}
+	o.Hidden = o.Hidden || chosen.Hidden || pinned.head.Original.Hidden
+	readers := x.chooseReaders(o.Readers, chosen)
 	var plain seal.Head
 	if pinned.known || left.known {
 		now, problems, count, err := x.cfg.Library.SealForPin(ctx, o.Path, o.Hidden, readers, io.Discard, o.Progress)
@@ -142,31 +152,28 @@ func (x *Index) prepareSealedVersion(ctx context.Context, o StageOptions, owner 
 		}
 		plain, s.Problem, s.LeftOut = now, problems, count
 	}
-	bound := !s.Pinned.ID.IsZero()
 	if bound && !o.Replace && !(pinned.known && pinned.head.ID == plain.ID) {
 		if !pinned.known {
 			return ErrOtherVersion
 		}
 		return fmt.Errorf("%w, made on %s", ErrOtherVersion, pinned.head.Made.Local().Format(time.DateOnly))
 	}
-	if bound && !pinned.known && o.Readers == nil {
+	if unopened != nil && o.Readers == nil {
 		return fmt.Errorf("%w: %w", ErrUnknownReaders, unopened)
 	}
-	for _, p := range pinned.head.Readers {
-		if !slices.Contains(readers, p) {
-			s.Removed = append(s.Removed, p)
-		}
-	}
+	s.Removed = listRemoved(pinned.head.Readers, readers)
+	keepsChoice := unopened == nil && slices.Equal(readers, x.readersWithSelf(chosen.Readers)) // a new one needs a new head
 	useLeft, usePinned := left.isReusableForReaders(plain, readers), pinned.isReusableForReaders(plain, readers)
 	switch {
 	case useLeft && (!usePinned || left.head.Key == pinned.head.Key):
 		s.Head = left.head
-		if pinned.known && pinned.head.Made.Equal(left.head.Made) && left.hasCurrentHead(plain, readers) {
+		isPinned := pinned.known && pinned.head.Made.Equal(left.head.Made)
+		if isPinned && keepsChoice && left.hasCurrentHead(plain, readers) {
 			return nil // members are copying this version from here
 		}
 	case usePinned:
 		s.Head = pinned.head
-		if pinned.hasCurrentHead(plain, readers) {
+		if keepsChoice && pinned.hasCurrentHead(plain, readers) {
 			s.Ready = true
 			return nil
 		}
@@ -183,8 +190,11 @@ func (x *Index) prepareSealedVersion(ctx context.Context, o StageOptions, owner 
 	if plain.Kind == share.KindFile {
 		s.Head.Original = plain.Original
 	}
+	if plain.Kind == share.KindDir && o.Hidden { // reused data may be from before this choice
+		s.Head.Original.Hidden = true
+	}
 	s.Head.Made, s.Head.Readers = time.Now().UTC().Truncate(time.Second), readers
-	for _, earlier := range []time.Time{pinned.head.Made, readLastVersion(s.Dir).Made} { // the clock may have been set back
+	for _, earlier := range []time.Time{chosen.Made, readLastVersion(s.Dir).lastChoice().Made} { // the clock may have been set back
 		if !s.Head.Made.After(earlier) {
 			s.Head.Made = earlier.Add(time.Second)
 		}
@@ -192,14 +202,10 @@ func (x *Index) prepareSealedVersion(ctx context.Context, o StageOptions, owner 
 	return writeKeysFile(s.Dir, s.Head, owner)
 }
 
-// chooseReaders returns the readers that the user has named, or else those of an earlier version.
-func (x *Index) chooseReaders(named []peer.ID, pinned, left version) []peer.ID {
-	switch {
-	case named != nil:
-	case pinned.known:
-		named = pinned.head.Readers
-	case left.known:
-		named = left.head.Readers
+// chooseReaders returns the readers that the user has named, or else those of an earlier choice.
+func (x *Index) chooseReaders(named []peer.ID, earlier choice) []peer.ID {
+	if named == nil {
+		named = earlier.Readers
 	}
 	return x.readersWithSelf(named)
 }
@@ -255,7 +261,7 @@ func (x *Index) openPinnedVersion(ctx context.Context, o StageOptions, s *Staged
 		return v, nil, err
 	}
 	if l := readLastVersion(s.Dir); l.Pinned == s.Pinned.ID && !copied {
-		return version{known: true, head: seal.Head{ID: l.ID, Made: l.Made, Readers: l.Readers}}, nil, nil
+		return version{known: true, head: seal.Head{ID: l.ID, Made: l.Made, Readers: l.Readers, Original: share.Original{Hidden: l.Hidden}}}, nil, nil
 	}
 	plain, unopened := x.Open(ctx, s.Pinned)
 	if unopened == nil && !plain.Sealed.Own {
@@ -280,11 +286,13 @@ func (x *Index) hasReplicas(ctx context.Context, p share.Indexed) (bool, error) 
 // lastPinned describes the last version of a content that this peer has pinned. So the content can be pinned again
 // when the members have lost it, and an older version is not mistaken for the current one.
 type lastPinned struct {
-	Pinned  content.ID `json:"pinned"` // ID of the sealed directory
-	ID      content.ID `json:"id"`     // ID of the plain content
-	Made    time.Time  `json:"made"`
-	Readers []peer.ID  `json:"readers"`
+	Pinned content.ID `json:"pinned"` // ID of the sealed directory
+	ID     content.ID `json:"id"`     // ID of the plain content
+	choice
+	Later choice `json:"later,omitzero"` // after going back: that of the version that this peer has sealed last
 }
+
+func (l lastPinned) lastChoice() choice { return l.Later.orLater(l.choice) }
 
 const lastVersionPrefix = "last-"
 
@@ -322,7 +330,7 @@ func (x *Index) IsFirst(s Staged) bool {
 }
 
 // AcceptEarlier must be called when the user has pinned an earlier version of a sealed directory again. Open refuses such a
-// version if another member has pinned it.
+// version if another member has pinned it. Later versions keep the readers that were chosen last.
 func (x *Index) AcceptEarlier(ctx context.Context, group coord.Known, pin share.Name, id content.ID) error {
 	dir := x.sealedDir(group, pin)
 	if readLastVersion(dir).Made.IsZero() { // this peer has sealed no version
@@ -359,7 +367,11 @@ func (x *Index) OpenUnchecked(ctx context.Context, p share.Indexed) (share.Index
 // on, earlier versions are refused.
 func (x *Index) Bound(s Staged, id content.ID) error {
 	x.Forget()
-	text, err := json.Marshal(lastPinned{id, s.Head.ID, s.Head.Made, s.Head.Readers})
+	last := lastPinned{Pinned: id, ID: s.Head.ID, choice: choiceOf(s.Head)}
+	if before := readLastVersion(s.Dir).lastChoice(); before.Made.After(last.Made) {
+		last.Later = before
+	}
+	text, err := json.Marshal(last)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/seal"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -17,9 +18,37 @@ func (x *Index) Versions(ctx context.Context, group string, name share.Name) ([]
 	if err != nil {
 		return nil, err
 	}
-	if len(pins) == 0 {
-		return x.cfg.Coord.ResolveVersions(ctx, group, name)
+	if len(pins) > 0 {
+		return x.openVersionsOf(ctx, pins, name, isOwn)
 	}
+	all, missing := x.cfg.Coord.ResolveVersions(ctx, group, name)
+	if len(all) > 0 {
+		return all, missing
+	}
+	if found, _ := x.openVersionsOf(ctx, x.ListOnceSealed(group, name), name, true); len(found) > 0 { // otherwise the first error says more
+		return found, nil
+	}
+	return nil, missing
+}
+
+// ListOnceSealed returns the groups and names of the sealed directories that this peer has ever pinned for a name. Members keep
+// their versions for a day after they were unpinned.
+func (x *Index) ListOnceSealed(group string, name share.Name) (pins []share.Indexed) {
+	key, _ := x.nameKey() // nil after an error
+	if key == nil {
+		return nil
+	}
+	for _, k := range x.selectGroups(group) {
+		for _, kind := range []share.Kind{share.KindDir, share.KindFile} {
+			if pin := seal.PinName(*key, kind, name); !readLastVersion(x.sealedDir(k, pin)).Made.IsZero() {
+				pins = append(pins, share.Indexed{Group: k.Name, Name: pin})
+			}
+		}
+	}
+	return pins
+}
+
+func (x *Index) openVersionsOf(ctx context.Context, pins []share.Indexed, name share.Name, isOwn bool) ([]share.Indexed, error) {
 	var found []share.Indexed
 	var errs []error
 	for _, p := range pins {
@@ -43,7 +72,7 @@ func (x *Index) findSealedPins(ctx context.Context, group string, name share.Nam
 	pins, _ := x.sealedPins(ctx, group) // if the list is incomplete, the group answers
 	own, err := x.filterOwnerPins(pins, name)
 	if err != nil || len(own) > 0 {
-		return own, true, err
+		return preferMainNames(own), true, err
 	}
 	others, err := x.findOtherOwnersPins(ctx, group, pins, name)
 	for _, p := range others {

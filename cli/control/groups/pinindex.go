@@ -18,9 +18,7 @@ import (
 // just ended, also count.
 func (s *Server) findInIndex(ctx context.Context, g coord.Known, cl *coord.Client, req PinRequest) (o coord.PinOptions, found bool, err error) {
 	what, err := api.ParseWhat(req.What, req.Literal)
-	namesDevice := what.Publisher != "" || what.Petname != ""
-	namesOtherGroup := what.Group != "" && what.Group != g.Name
-	if err != nil || namesDevice || namesOtherGroup {
+	if err != nil || !isInGroup(what, g) {
 		return o, false, nil
 	}
 	if version, _ := what.AsVersion(); version.Prefix != "" {
@@ -51,6 +49,12 @@ func (s *Server) findInIndex(ctx context.Context, g coord.Known, cl *coord.Clien
 	}
 	o, found = findRecentlyUnpinned(ctx, cl, what)
 	return o, found, nil
+}
+
+// isInGroup reports whether what names neither a device nor another group.
+func isInGroup(what share.What, g coord.Known) bool {
+	namesDevice := what.Publisher != "" || what.Petname != ""
+	return !namesDevice && (what.Group == "" || what.Group == g.Name)
 }
 
 // findVersionToPin finds NAME#PREFIX among the versions that the members list.

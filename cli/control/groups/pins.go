@@ -115,6 +115,8 @@ type Pinned struct {
 	Verdict pinning.Verdict `json:"verdict,omitzero"`
 
 	Sealed *SealedPin `json:"sealed,omitempty"` // the file or directory, if the pin is sealed; the other fields then describe what the members see
+	// the file or directory, if a sealed name went back to an earlier version that this peer can open
+	Earlier *EarlierSealed `json:"earlier,omitempty"`
 	api.Told
 
 	here   pinnedHere
@@ -193,12 +195,15 @@ func clockOffsetFromClient(r *http.Request, now time.Time) time.Duration {
 
 // shareAndPin pins what choosePinTarget finds. After a success, the caller must call finishPin or finishPinShare.
 func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req pinOrder) (*Pinned, *coord.Client, error) {
-	g, err := pickKnownGroup(c, req.Group)
+	g, err := pickKnownGroup(c, cmp.Or(req.Group, req.parseName().Group))
 	if err != nil {
 		return nil, nil, err
 	}
 	if req.Adopt && g.Follows {
 		return nil, nil, fault.Errorf(fault.Usage, "this device is not a member of %q, so its copy can't count as a replica", share.Escape(g.Name))
+	}
+	if pin, ok := s.findSealedSecondName(ctx, g, req.parseName()); ok {
+		req.What = string(pin)
 	}
 	if err := s.refuseIfNameSealed(ctx, g, req.What); err != nil {
 		return nil, nil, err
@@ -236,13 +241,14 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req pinOrder) 
 		s.finishPinShare(ctx, here, false, err)
 		return nil, nil, s.explainPinConflict(err, o.PinOptions)
 	}
+	var earlier *EarlierSealed
 	if goesBack := req.Replace && here.path == ""; goesBack && sealed.IsSealed(string(o.Name)) && s.cfg.Sealed != nil {
-		if err := s.cfg.Sealed.AcceptEarlier(ctx, g, o.Name, o.ID); err != nil {
+		if earlier, err = s.acceptEarlierSealed(ctx, g, o.Name, o.ID); err != nil {
 			return nil, nil, err
 		}
 	}
 	done := &Pinned{Group: g.Name, Name: string(o.Name), ID: o.ID, Index: index, Holders: []coord.Peer{}, Unverified: o.unverified, Kind: share.KindFile, Expiry: expiry, LeftOut: here.leftOut.Count, Problems: here.leftOut.First,
-		Path: here.path, Assumed: o.assumed, here: here, owned: owned}
+		Path: here.path, Assumed: o.assumed, Earlier: earlier, here: here, owned: owned}
 	done.owned.tookName = len(replacer.result.Kept) > 0
 	if here.anew {
 		done.Shared, done.Again = here.path, here.release == nil

@@ -36,6 +36,7 @@ func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.C
 		o, found, err := s.findInIndex(ctx, g, cl, req.PinRequest)
 		if found && req.Replace {
 			o = underMainName(ctx, cl, o)
+			o.Original.Hidden = o.Original.Hidden || s.replacesOwnHidden(ctx, cl, o)
 		}
 		if found || err != nil {
 			return toPin{PinOptions: o}, pinnedHere{}, err
@@ -47,6 +48,26 @@ func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.C
 	}
 	o, err := s.resolvePinTarget(ctx, req.PinRequest)
 	return o, here, err
+}
+
+// replacesOwnHidden reports whether o takes the place of a version that this device has pinned with its hidden files. That choice
+// holds for later versions. If another device has made it, that device's kept version records it.
+func (s *Server) replacesOwnHidden(ctx context.Context, cl *coord.Client, o coord.PinOptions) bool {
+	if o.Kind != coord.KindDir || o.Name == "" {
+		return false
+	}
+	current, _, err := cl.Resolve(ctx, string(o.Name), coord.ReadOptions{})
+	replacesOwn := err == nil && current.ID != o.ID && s.isSelf(current.By)
+	return replacesOwn && cl.OriginalOf(ctx, o.Name).Hidden
+}
+
+// parseName returns the zero value if the request means a path.
+func (r PinRequest) parseName() share.What {
+	if r.findLocalPath() != "" {
+		return share.What{}
+	}
+	what, _ := api.ParseWhat(r.What, r.Literal) // choosePinTarget reports the error
+	return what
 }
 
 // findLocalPath returns the existing file or directory that the request means, or "".

@@ -41,6 +41,13 @@ type SealedPin struct {
 	api.Problems
 }
 
+// EarlierSealed describes the version to which a sealed name went back.
+type EarlierSealed struct {
+	Name share.Name `json:"name"` // name of the file or directory
+	// peers that can open this version, although they were removed as readers; they can't open later versions
+	FormerReaders []peer.ID `json:"former_readers,omitempty"`
+}
+
 // Sealed reports that a sealed pin exists, before it has its replicas. So the client can show the warnings even
 // if the user does not wait.
 type Sealed struct {
@@ -143,6 +150,29 @@ func (s *Server) completeSealedPin(ctx context.Context, cl *coord.Client, staged
 	}
 	s.findOmittedFromSeal(ctx, done, h)
 	return &Sealed{*done, link.String(), isFirst}, nil
+}
+
+// acceptEarlierSealed is called when a sealed name went back to the version id. The result is nil if this peer can't open it.
+func (s *Server) acceptEarlierSealed(ctx context.Context, g coord.Known, pin share.Name, id content.ID) (*EarlierSealed, error) {
+	if err := s.cfg.Sealed.AcceptEarlier(ctx, g, pin, id); err != nil {
+		return nil, err
+	}
+	plain, former, err := s.cfg.Sealed.OpenCurrent(ctx, g, pin)
+	if err != nil {
+		return nil, nil // a writer may go back without being a reader
+	}
+	return &EarlierSealed{plain.Name, former}, nil
+}
+
+// findSealedSecondName returns the name in the group for a second name as readers see it, such as Photos.before-loss.
+func (s *Server) findSealedSecondName(ctx context.Context, g coord.Known, what share.What) (pin share.Name, ok bool) {
+	_, isSecond := pinning.ParseSecondName(string(what.Name))
+	if !isSecond || !isInGroup(what, g) || what.Prefix != "" {
+		return "", false
+	}
+	pin, _ = s.findPinName(ctx, g, what.Name) // after an error, it is the name itself
+	_, isSecond = pinning.ParseSecondName(string(pin))
+	return pin, isSecond && pin != what.Name
 }
 
 func (s *Server) findOmittedFromSeal(ctx context.Context, d *Pinned, h seal.Head) {

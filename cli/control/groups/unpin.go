@@ -69,7 +69,7 @@ func (s *Server) removePin(r *http.Request, req PinRequest) (api.Event, error) {
 		if ok {
 			if readable := findUnsealedPin(ctx, cl, name).ID; !readable.IsZero() {
 				return nil, fault.Errorf(fault.Ambiguous, "%q is pinned twice: sealed, and so that members can read it", share.Escape(string(name))).
-					WithHint("p2pshare unpin %s removes the copies that members can read\np2pshare unpin %s removes the sealed ones", readable, pin)
+					WithHint("p2pshare unpin %s --now removes the copies that members can read\np2pshare unpin %s removes the sealed ones", readable, pin)
 			}
 			name = pin
 		}
@@ -242,7 +242,7 @@ func (s *Server) deleteEarlierVersion(ctx context.Context, g coord.Known, cl *co
 	if len(ids) == 0 {
 		return unknown
 	}
-	if err := s.checkMayDelete(ctx, cl, versions, ids, done.What); err != nil {
+	if err := s.checkMayDelete(ctx, g, cl, versions, ids, done.What); err != nil {
 		return err
 	}
 	silent, err := cl.Discard(ctx, ids, 0)
@@ -251,7 +251,7 @@ func (s *Server) deleteEarlierVersion(ctx context.Context, g coord.Known, cl *co
 }
 
 // checkMayDelete returns an error if the members would not delete these earlier versions.
-func (s *Server) checkMayDelete(ctx context.Context, cl *coord.Client, versions coord.Versions, ids []content.ID, typed string) error {
+func (s *Server) checkMayDelete(ctx context.Context, g coord.Known, cl *coord.Client, versions coord.Versions, ids []content.ID, typed string) error {
 	typed = share.Escape(typed)
 	pins, _, err := cl.PinsOf(ctx, ids, coord.ReadOptions{}, false)
 	switch {
@@ -261,7 +261,9 @@ func (s *Server) checkMayDelete(ctx context.Context, cl *coord.Client, versions 
 		other := cmp.Or(string(optionsOfPin(pins[0]).Name), pins[0].ID.String())
 		return fault.Errorf(fault.Refused, "%s is also pinned as %s", typed, share.Escape(other)).WithHint("first run p2pshare unpin %s", fault.QuoteForShell(other))
 	case !s.isAdmin(ctx, cl):
-		return fault.Errorf(fault.Refused, "%s is an earlier version, which only an admin can delete", typed).OfKind(kindDenied)
+		forMembers := share.What{Name: share.Name(versions.List[0].Name), Prefix: ids[0].Short()} // an admin may not know a sealed name
+		return fault.Errorf(fault.Refused, "%s is an earlier version, which only an admin can delete", typed).
+			WithHint("an admin can run p2pshare unpin %s --group %s", fault.QuoteForShell(forMembers.String()), fault.QuoteForShell(g.Name)).OfKind(kindDenied)
 	case pinning.HasNewestComplete(versions, ids):
 		return fault.Errorf(fault.Refused, "%s is the newest version that has copies", typed).WithHint("wait until the current one has copies, or unpin the whole name")
 	}

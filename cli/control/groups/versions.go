@@ -65,6 +65,11 @@ func (s *Server) listPinVersions(r *http.Request) (PinVersions, error) {
 		return PinVersions{}, err
 	}
 	versions, err := s.readPinVersions(ctx, g, c.Client(g.ID), pin)
+	if errors.Is(err, coord.ErrNotFound) && s.cfg.Sealed != nil {
+		if unpinned := s.cfg.Sealed.ListOnceSealed(g.Name, name); len(unpinned) > 0 {
+			versions, err = s.readPinVersions(ctx, g, c.Client(g.ID), unpinned[0].Name)
+		}
+	}
 	if errors.Is(err, coord.ErrNotFound) {
 		err = fault.Errorf(fault.NotFound, "%q is not pinned in %s", share.Escape(string(name)), share.Escape(g.Name)).WithHint("p2pshare pins lists what is pinned")
 	}

@@ -160,9 +160,9 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		return
 	}
 	if d.Sealed == nil { // otherwise printSealed has printed these lines
-		con.PrintInfo("pinned  %s  %s  in %s%s", share.Escape(cmp.Or(d.Name, "(no name)")), con.FormatID(d.ID), share.Escape(d.Group), con.Detail(" at log index %d", d.Index))
+		con.PrintInfo("pinned  %s  %s  in %s%s", share.Escape(cmp.Or(nameForUser(d), "(no name)")), con.FormatID(d.ID), share.Escape(d.Group), con.Detail(" at log index %d", d.Index))
 		if con.IsBrief() && d.Name != "" {
-			con.PrintInfo("get it  %s", "p2pshare get "+fault.QuoteForShell("@"+d.Group+"/"+d.Name))
+			con.PrintInfo("get it  %s", "p2pshare get "+fault.QuoteForShell("@"+d.Group+"/"+nameForUser(d)))
 		}
 	}
 	switch {

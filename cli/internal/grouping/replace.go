@@ -11,6 +11,8 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -56,6 +58,7 @@ func noteReplacement(con *console.Console, d *groups.Pinned) {
 		con.PrintNote("this version %s", describeChanges(d))
 	}
 	noteKept(con, d)
+	noteFormerReaders(con, d)
 	if d.Replaced.IsZero() {
 		return
 	}
@@ -69,7 +72,7 @@ func noteReplacement(con *console.Console, d *groups.Pinned) {
 	for _, member := range d.Outdated {
 		con.PrintNote("%s runs an older p2pshare, which may delete the previous version at once; update it to keep versions", readMemberNames(con).nameMember(member))
 	}
-	removesReader := d.Sealed != nil && len(d.Sealed.Removed) > 0 // going back would admit the reader again
+	removesReader := d.Sealed != nil && len(d.Sealed.Removed) > 0 // the reader can still open the previous version
 	if !removesReader {
 		con.PrintNote("while a member has the previous version, to go back: p2pshare pin %s --replace --group %s",
 			fault.QuoteForShell(namePreviousVersion(d)), fault.QuoteForShell(d.Group))
@@ -77,10 +80,29 @@ func noteReplacement(con *console.Console, d *groups.Pinned) {
 }
 
 func nameForUser(d *groups.Pinned) string {
-	if d.Sealed != nil {
+	switch {
+	case d.Sealed != nil:
 		return string(d.Sealed.Name)
+	case d.Earlier != nil:
+		return string(d.Earlier.Name)
 	}
 	return d.Name
+}
+
+func secondNameForUser(d *groups.Pinned, k groups.KeptVersion) string {
+	if d.Sealed == nil && d.Earlier == nil {
+		return k.Name
+	}
+	return string(sealed.PlainName(share.Name(k.Name), share.Name(nameForUser(d))))
+}
+
+func noteFormerReaders(con *console.Console, d *groups.Pinned) {
+	if d.Earlier == nil {
+		return
+	}
+	for _, p := range d.Earlier.FormerReaders {
+		con.PrintNote("warning: %s is no longer a reader, but can open this version; later ones stay closed to that device", readMemberNames(con).nameMember(coord.Peer(p.String())))
+	}
 }
 
 func describeChanges(d *groups.Pinned) string {
@@ -102,13 +124,14 @@ func describeChanges(d *groups.Pinned) string {
 
 func noteKept(con *console.Console, d *groups.Pinned) {
 	for _, k := range d.Kept {
+		second := secondNameForUser(d, k)
 		if k.Device != "" {
 			con.PrintNote("%s belonged to %s, whose version stays pinned as %s until that device or an admin unpins it",
-				share.Escape(nameForUser(d)), readMemberNames(con).nameMember(k.Device), share.Escape(k.Name))
+				share.Escape(nameForUser(d)), readMemberNames(con).nameMember(k.Device), share.Escape(second))
 			continue
 		}
 		con.PrintNote("warning: most of %s was deleted or emptied, so the version before stays pinned as %s; to agree: p2pshare unpin %s --group %s",
-			share.Escape(nameForUser(d)), share.Escape(k.Name), fault.QuoteForShell(k.Name), fault.QuoteForShell(d.Group))
+			share.Escape(nameForUser(d)), share.Escape(second), fault.QuoteForShell(second), fault.QuoteForShell(d.Group))
 	}
 }
 

@@ -184,7 +184,7 @@ func printSealed(con *console.Console, d *groups.Sealed) {
 		con.PrintNote("warning: the recovery phrase can't restore it yet; an admin of the group has to run p2pshare group grant %s reader", d.Sealed.Ungranted)
 	}
 	if !d.Sealed.Readable.IsZero() {
-		con.PrintNote("warning: %s is also pinned without --sealed, so members can read those copies; to remove them, run p2pshare unpin %s",
-			share.Escape(string(d.Sealed.Name)), d.Sealed.Readable)
+		con.PrintNote("warning: %s is also pinned without --sealed, so members can read those copies; to remove them, run p2pshare unpin %s --now --group %s",
+			share.Escape(string(d.Sealed.Name)), d.Sealed.Readable, fault.QuoteForShell(d.Group))
 	}
 }

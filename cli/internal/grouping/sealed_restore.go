@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -91,8 +92,13 @@ func restoreSealedPins(ctx context.Context, con *console.Console, use *connect.S
 		con.ReportError(unopened)
 		total = "files and folders; some sealed contents of the group can't be opened now, and may be yours"
 	}
-	complete := 0
+	complete, tooNew := 0, 0
 	for _, p := range all {
+		if oldest := findOldestAfter(ctx, use, p, o.at); !oldest.IsZero() {
+			con.PrintNote("left out: %s, whose oldest version is of %s", human.Name(p.Name, p.Kind), formatVersionDate(oldest))
+			tooNew++
+			continue
+		}
 		if err := restoreSealedPin(ctx, con, use, p, o); err != nil {
 			if ctx.Err() != nil {
 				return err
@@ -102,12 +108,32 @@ func restoreSealedPins(ctx context.Context, con *console.Console, use *connect.S
 		}
 		complete++
 	}
+	if tooNew == len(all) {
+		return fault.Errorf(fault.NotFound, "no member of %s has a version of that time", share.Escape(k.Name))
+	}
 	did := "restored"
 	if o.check {
 		did = "checked"
 	}
 	con.PrintInfo("%s  %d %s", did, complete, total)
 	return nil
+}
+
+// findOldestAfter returns the date of the oldest version of p, if all members have answered and it is after at. Otherwise the
+// result is zero.
+func findOldestAfter(ctx context.Context, use *connect.Session, p share.Indexed, at time.Time) time.Time {
+	if at.IsZero() || !p.At.After(at) {
+		return time.Time{}
+	}
+	versions, _ := use.Own.Coord.ResolveVersions(ctx, p.Group, p.Sealed.Pin) // after an error, the download reports it
+	if len(versions) == 0 {
+		return time.Time{}
+	}
+	oldest := slices.MinFunc(versions, func(a, b share.Indexed) int { return a.At.Compare(b.At) })
+	if len(oldest.Silent) > 0 || !oldest.At.Truncate(time.Second).After(at) {
+		return time.Time{}
+	}
+	return oldest.At
 }
 
 func restoreSealedPin(ctx context.Context, con *console.Console, use *connect.Session, p share.Indexed, o sealedRestoreFlags) error {
@@ -135,14 +161,14 @@ func checkSealedPin(ctx context.Context, con *console.Console, use *connect.Sess
 		if found[0].Sealed() == nil {
 			return fault.Errorf(fault.NotFound, "it is no longer sealed in the group")
 		}
-		p = share.Indexed{Sealed: found[0].Sealed(), Holders: found[0].Holders}
+		p = share.Indexed{Name: p.Name, Sealed: found[0].Sealed(), Holders: found[0].Holders}
 	}
 	if err := use.Own.Sealed.Verify(ctx, p, nil); err != nil {
 		return err
 	}
 	h := p.Sealed.Head
-	con.PrintResult(api.NewDone(share.Got{Name: h.Name, ID: h.ID, Kind: h.Kind, Size: h.Size}),
-		"verified  %s  %s, sealed on %s", human.Name(h.Name, h.Kind), human.Size(h.Size), h.Made.Local().Format(time.DateOnly))
+	con.PrintResult(api.NewDone(share.Got{Name: p.Name, ID: h.ID, Kind: h.Kind, Size: h.Size}),
+		"verified  %s  %s, sealed on %s", human.Name(p.Name, h.Kind), human.Size(h.Size), h.Made.Local().Format(time.DateOnly))
 	if !p.IncompleteAt.IsZero() {
 		con.PrintNote("the newer version of %s is incomplete on the devices that are online", formatVersionDate(p.IncompleteAt))
 	}

@@ -96,6 +96,7 @@ func TestVersionBeforeALossStaysPinned(t *testing.T) {
 			w.expectSecondNames(bob, 1)
 			w.expect(ann, exitDone, "get @office -o all")
 			w.refute(strings.Join(ann.listPaths(), " "), "sealed-")
+			w.expectText(ann, "all/docs.before-loss/c", "c")
 
 			w.expect(ann, exitDone, "pin --replace --wait "+held)
 			w.expect(ann, exitDone, "get @office/docs -o back")
