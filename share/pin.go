@@ -142,3 +142,12 @@ func (l *Library) storesPin(p peer.ID, id content.ID) bool {
 	}
 	return l.cfg.PinSources != nil && slices.ContainsFunc(l.cfg.PinSources(id), func(member peer.AddrInfo) bool { return member.ID == p })
 }
+
+// isSpareSource reports whether the share for a pin is neither its only source nor one of its replicas.
+func (l *Library) isSpareSource(id content.ID) bool {
+	replica, _, err := l.store.Get(id)
+	if err != nil || replica.Adopted {
+		return false
+	}
+	return l.cfg.HasCopyElsewhere != nil && l.cfg.HasCopyElsewhere(id)
+}

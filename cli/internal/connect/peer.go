@@ -97,7 +97,8 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		CacheMax: s.CacheMax, KeepOld: s.KeepOld,
 		Inbox: inbox, Sync: s.Sync, Networks: config.ReadNetworkHistory(s.Home), AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith,
 		PinSources: p.listPinSources, IsKey: p.isRecoveryKey, Temporary: !need.stays,
-		NoWatch: !serving, NoActivity: s.NoActivity, Paused: !need.shares, IsMember: p.isInGroupWith, IsPinnedWith: p.isPinnedWith, Log: log}); err != nil {
+		NoWatch: !serving, NoActivity: s.NoActivity, Paused: !need.shares, IsMember: p.isInGroupWith, IsPinnedWith: p.isPinnedWith,
+		HasCopyElsewhere: p.hasCopyElsewhere, Log: log}); err != nil {
 		return nil, err
 	}
 	if !offline || need.groups {
@@ -143,6 +144,29 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 
 func (p *OwnPeer) isPinnedWith(q peer.ID, id content.ID) bool {
 	return p.Coord != nil && p.Coord.IsPinnedWith(q, id)
+}
+
+// copiesWait is how long the groups may take to say who has a copy.
+const copiesWait = 2 * time.Second
+
+// hasCopyElsewhere reports whether a content is pinned, and has a replica on another device in each of its groups.
+func (p *OwnPeer) hasCopyElsewhere(id content.ID) (isCopied bool) {
+	if p.Coord == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), copiesWait)
+	defer cancel()
+	isOther := func(member coord.Peer) bool { return string(member) != p.Node.ID().String() }
+	for _, g := range p.Coord.Known() {
+		pins, _, _ := p.Coord.Client(g.ID).PinsOf(ctx, []content.ID{id}, coord.ReadOptions{}, false) // empty after an error
+		for _, pin := range pins {
+			isCopied = slices.ContainsFunc(pin.Copies, isOther)
+			if !isCopied {
+				return false
+			}
+		}
+	}
+	return isCopied
 }
 
 func (p *OwnPeer) isRecoveryKey(seed [32]byte) bool {

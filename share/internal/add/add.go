@@ -177,6 +177,7 @@ type addJob struct {
 	options  Options
 	progress *report.Meter
 	isForPin bool
+	isSealed bool // the job only checks the entries of a sealed pin
 	isDir    bool
 	// lifted is the restriction of the directory itself, which the user replaces by naming it; nil: there is none.
 	lifted *report.Scope

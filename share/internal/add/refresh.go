@@ -235,6 +235,7 @@ func (a *addJob) warnOptionsDropped() {
 func (a *addJob) liftEarlierRestriction(s report.Share) {
 	ad := a.adder
 	known, err := ad.Catalog.RestrictedFile(s.Path, s.ID)
+	known = report.Both(known, a.liftRestoreRestriction(s))
 	isWider := known != nil && s.Scope.Wider(*known)
 	endsLater := known != nil && !s.Scope.ByID && access.EndsLater(s.Term.Until, *known)
 	if err == nil && !isWider && !endsLater {

@@ -40,7 +40,7 @@ func (ad *Adder) carryOverRestriction(path string) (*report.Scope, error) {
 	if err != nil || earlier == "" || earlier == path {
 		return nil, err
 	}
-	scope, err := ad.restrictionOfEntry(earlier)
+	scope, err := ad.restrictionOfEntry(earlier, false)
 	if err != nil || scope == nil || !isForFewerOrEnds(*scope) {
 		return nil, err
 	}

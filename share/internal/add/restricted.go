@@ -312,7 +312,15 @@ func (a *addJob) findContentRestriction(path string, now disk.Identity, id conte
 	if narrower != nil {
 		return narrower, nil
 	}
+	restored, err := a.findRestoreRestriction(now)
+	if err != nil {
+		return nil, err
+	}
+	if a.mayResealAt(path) {
+		path = ""
+	}
 	known, err := ad.Catalog.RestrictedFile(path, id)
+	known = report.Both(restored, known)
 	if a.options.HeldBack == "" && ad.Catalog.IsHeldBack(id) {
 		known = &report.Scope{To: ad.Access.Node.ID()}
 	}
@@ -325,7 +333,7 @@ func (a *addJob) findContentRestriction(path string, now disk.Identity, id conte
 // findPathRestriction returns a *restrictedError if the file or directory at path is restricted to fewer people than the
 // new share, otherwise nil.
 func (a *addJob) findPathRestriction(path string) (*restrictedError, error) {
-	known, err := a.adder.restrictionOfEntry(path)
+	known, err := a.adder.restrictionOfEntry(path, a.mayResealAt(path))
 	if err == nil && known == nil && a.mayMeetRenamed {
 		known, err = a.adder.carryOverRestriction(path)
 	}
@@ -341,14 +349,18 @@ func (a *addJob) findPathRestriction(path string) (*restrictedError, error) {
 	return &restrictedError{a.adder.describeAudience(*known)}, nil
 }
 
-// restrictionOfEntry returns the restriction that path has inside a shared directory, or nil.
-func (ad *Adder) restrictionOfEntry(path string) (*report.Scope, error) {
+// restrictionOfEntry returns the restriction that path has inside a shared directory, or nil. With ignoresRecord, only
+// a share of path counts.
+func (ad *Adder) restrictionOfEntry(path string, ignoresRecord bool) (*report.Scope, error) {
 	r, ok, err := ad.Catalog.ByPath(path)
 	if err != nil {
 		return nil, err
 	}
 	if ok && ad.restrictsOtherShares(r) {
 		return r.ScopeOfCopies(), nil
+	}
+	if ignoresRecord {
+		return nil, nil
 	}
 	return ad.Catalog.RestrictedAt(path)
 }

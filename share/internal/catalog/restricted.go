@@ -15,6 +15,7 @@ import (
 //
 //	restricted  "path" SHA-256(path)(32)  → Scope, JSON   a file or directory, with its files
 //	            "id" content ID(32)       → Scope, JSON   a file, wherever it is moved or copied
+//	            "file" inode size mtime   → Scope, JSON   a restored file, wherever it is moved; see restored.go
 var bucketRestricted = []byte("restricted")
 
 const (
@@ -27,7 +28,8 @@ const (
 // storedScope is a scope with its bounds, which its own JSON lacks.
 type storedScope struct {
 	report.Scope
-	Bounds report.Bounds `json:"bounds,omitzero"`
+	Bounds       report.Bounds `json:"bounds,omitzero"`
+	RestoredFrom *SealedPin    `json:"restored_from,omitempty"`
 }
 
 func restrictionKeyOfPath(path string) []byte {
@@ -51,7 +53,7 @@ func (c *Catalog) Restrict(path string, scope report.Scope, ids ...content.ID) e
 			return err
 		}
 		put := func(key []byte, scope *report.Scope) error {
-			data, err := json.Marshal(storedScope{*scope, scope.Bounds})
+			data, err := json.Marshal(storedScope{Scope: *scope, Bounds: scope.Bounds})
 			if err != nil {
 				return err
 			}

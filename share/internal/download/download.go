@@ -66,6 +66,8 @@ type Downloader struct {
 	System    disk.System   // the rules for names of saved files
 	// ScheduleExpiry is called after a download was entered into the catalog with this term.
 	ScheduleExpiry func(report.Term)
+	// IsSpareSource, which may be nil, reports whether a group can do without the share that was made to pin a content.
+	IsSpareSource func(content.ID) bool
 
 	Done, Failed atomic.Int64 // numbers of downloads that have ended
 	queue        Queue
@@ -121,9 +123,10 @@ type Download struct {
 	sealedFile *saving.SealedSource                // see saving.File.Sealed
 	openPlain  func(content.ID, int64) io.ReaderAt // see saving.Job.Plain
 
-	// isEarlierVersion is true for a pinned name that has a newer version. The files that the download replaces may be the last
-	// copies of that one, so they are kept.
-	isEarlierVersion bool
+	// keepsReplaced is true if the user has named a version, or gets one that is not the newest. The files that the download
+	// replaces may be the last copies of later work.
+	keepsReplaced bool
+	restore       *restore // nil unless the content is the user's own sealed pin
 
 	readsThroughCache bool // sealed data comes from package reader, whose traffic is not counted for one download
 }

@@ -31,6 +31,7 @@ type folder struct {
 	earlier catalog.FileVersions // versions that earlier downloads have saved, and that a later one may replace
 	found   catalog.FileVersions // see catalog.SavedDir.Found
 	edited  []string
+	written []string // see change
 	extra   report.FileList
 }
 
@@ -46,7 +47,7 @@ func (d *Download) newFolder(c resolve.Candidate, t *saving.Tree, at target) (*f
 // saveTree saves the files. It stores the scope of the copy only if the download may use the target, because the scope would
 // otherwise restrict a directory of the user.
 func (f *folder) saveTree(ctx context.Context) error {
-	rememberScope := sync.OnceValue(func() error { return f.RememberScope(f.at.path, f.origin.ID, f.tree.Contents) })
+	rememberScope := sync.OnceValue(f.rememberScopeOfTree)
 	f.tree.Review = func(ctx context.Context) (saving.Plan, error) {
 		plan, err := f.reviewExisting(ctx)
 		if err != nil {
@@ -112,14 +113,16 @@ func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err erro
 	case saving.FolderForced:
 		plan.ReplaceAll = true
 	}
-	if err := f.checkOwnShares(f.at.path, f.origin.ID, describeChange(found, facts)); err != nil {
+	planned := describeChange(found, facts)
+	if err := f.checkOwnShares(f.at.path, f.origin.ID, planned); err != nil {
 		return plan, err
 	}
+	f.written = planned.written
 	f.edited, f.found = plan.Edited, catalog.MergeVersions(saved.Found, found.Found)
 	if !plan.KeepOutdated {
 		f.earlier = known
 	}
-	plan.KeepOutdated = plan.KeepOutdated || f.isEarlierVersion
+	plan.KeepOutdated = plan.KeepOutdated || f.keepsReplaced
 	f.announceSettingAside(found, plan)
 	f.recordBeginning(saved, recorded)
 	return plan, nil

@@ -80,11 +80,16 @@ func (d *Download) findOwnShares(target string, id content.ID) (shares []ownShar
 				return nil, err
 			}
 		}
-		if r.Own && isAffected {
+		if r.Own && isAffected && !d.isSpare(r.Record) {
 			shares = append(shares, s)
 		}
 	}
 	return shares, nil
+}
+
+// isSpare reports whether a share exists only for a pin that no longer depends on it.
+func (d *Download) isSpare(r catalog.Record) bool {
+	return r.IsForPin() && d.IsSpareSource != nil && d.IsSpareSource(r.ID)
 }
 
 // checkFileTarget returns ErrInTheWay if saving a single file would change a share of the user.

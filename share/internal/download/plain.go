@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -27,12 +28,18 @@ type PlainKind struct{ *Download }
 // FindContent searches for the content. If a group stores it encrypted, the download continues as a sealed one.
 func (p PlainKind) FindContent(ctx context.Context) (resolve.Candidate, error) {
 	c, err := p.request.Resolve(ctx)
+	asked, _ := p.what.AsVersion()
+	namesVersion := asked.Prefix != "" || !asked.At.IsZero()
+	p.keepsReplaced = namesVersion || c.IsEarlierVersion()
 	if c.IsEarlierVersion() {
-		p.isEarlierVersion = true
 		p.options.NoServe = true // this peer would offer it under the name
 	}
 	if replica := c.Sealed(); err == nil && replica != nil {
 		p.Kind = &sealedKind{Kind: p.Kind, d: p.Download, head: replica.Head}
+		if replica.Own {
+			readers := report.Scope{}.LimitTo(append(slices.Clone(replica.Head.Readers), p.Node.ID())...)
+			p.restore = &restore{from: catalog.SealedPin{Name: replica.Head.Name, Readers: readers}}
+		}
 	}
 	return c, err
 }
@@ -114,7 +121,7 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 	got.Path, got.Size = at.path, max(0, c.Size) // the expected size, in case the download fails
 	f := &saving.File{Job: p.NewJob(), Root: at.parent, Name: at.base, ID: c.ID, Size: p.expectedSize(c), Meter: p.Meter,
 		Path: names.Path(at.base), Hint: max(c.Size, c.Hint), Given: at.path != p.options.Target, Sealed: p.sealedFile,
-		Private: p.private || mayBePrivate(c), Attrs: attrs, KeepReplaced: p.isEarlierVersion}
+		Private: p.private || mayBePrivate(c), Attrs: attrs, KeepReplaced: p.keepsReplaced}
 	if err := p.saveFileAt(ctx, f, at); err != nil {
 		return p.offerOtherName(err, at.path, nil)
 	}
@@ -159,7 +166,7 @@ func (d *Download) saveFileAt(ctx context.Context, f *saving.File, at target) er
 	if errors.Is(err, report.ErrExists) {
 		return cmp.Or(shared, err)
 	}
-	if err != nil {
+	if err != nil || d.restore != nil { // the file may be the original of the pin
 		return err
 	}
 	return d.RememberScope(at.path, f.ID, nil)

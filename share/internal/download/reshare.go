@@ -45,6 +45,9 @@ func (d *Download) RememberScope(path string, id content.ID, listFiles func() ([
 		}
 		return d.Catalog.Unrestrict(path) // an earlier file at path may have been restricted
 	}
+	if d.restore != nil {
+		return d.restrictRestoredPaths(path)
+	}
 	if d.isUsersOwnContent(id) { // its share says who may get the content, so only the path of the copy is restricted
 		return d.excuseFullDisk(d.Catalog.Restrict(path, d.Scope))
 	}
