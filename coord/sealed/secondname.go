@@ -11,7 +11,7 @@ import (
 // A version that must outlast its name is pinned under a second name, which is the first one with a suffix. Readers see
 // sealed-….before-loss as Photos.before-loss. The suffix says openly that it is not the current version. Every writer can choose
 // it, so no other suffixes count.
-var secondNameSuffix = regexp.MustCompile(`\.(?:kept-(?:[a-z0-9]+-)?[0-9a-f]{6}|before-loss(?:-[23])?)$`)
+var secondNameSuffix = regexp.MustCompile(`\.(?:kept-(?:[a-z0-9]+-)?[0-9a-f]{6}|path-[0-9a-f]{6}|before-loss(?:-[23])?)$`)
 
 // cutSuffix splits a second name. The suffix of any other name is empty.
 func cutSuffix(name share.Name) (main, suffix share.Name) {

@@ -44,7 +44,7 @@ type PinRequest struct {
 	Brief bool `json:"brief,omitempty" older:"omit"` // without Wait: leave the replicas and their holders out of the answer, which is then faster
 
 	// true: the client can ask its user, so a request that would replace or unpin another device's version fails with the
-	// kind pin_other_device
+	// kind pin_other_device, and one that would replace the version from another path with pin_other_path
 	Ask        bool `json:"ask,omitempty" older:"omit"`
 	AllowEmpty bool `json:"allow_empty,omitempty" older:"omit"` // true: a directory without files may replace one with files
 }
@@ -227,12 +227,15 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req pinOrder) 
 		}
 	}
 	isSharedHere, _ := s.cfg.Library.Shares(o.ID) // false after an error
-	replacer := &replacer{server: s, client: cl, order: req, here: here, new: version{PinOptions: o.PinOptions}}
+	replacer := &replacer{server: s, group: g.ID, client: cl, order: req, here: here, new: version{PinOptions: o.PinOptions}}
 	if isSharedHere {
 		replacer.new.sources = []coord.Peer{s.self()}
 	}
 	defer replacer.polls.Wait()
 	index, previous, err := pinName(ctx, cl, o.PinOptions, req.seen, isSharedHere, req.Replace, replacer.protect)
+	if !isCertainFailure(ctx, err) {
+		replacer.recordOrigin()
+	}
 	owned := newOwnedPin(g.ID, o.Name, o.ID, here.path)
 	if err != nil {
 		if !isCertainFailure(ctx, err) && s.owned.get(owned.key()) == nil {

@@ -87,6 +87,6 @@ func (d *Pinned) continueWith(renewed *Pinned) {
 	d.ID, d.Index, d.Kind = renewed.ID, renewed.Index, renewed.Kind
 	d.LeftOut, d.Problems, d.here.restless = renewed.LeftOut, renewed.Problems, renewed.here.restless
 	d.Changes = cmp.Or(renewed.Changes, d.Changes)
-	forDevices := slices.DeleteFunc(d.Kept, func(k KeptVersion) bool { return k.Device == "" })
-	d.Kept = append(forDevices, renewed.Kept...)
+	forOthers := slices.DeleteFunc(d.Kept, func(k KeptVersion) bool { return k.Device == "" && k.Path == "" })
+	d.Kept = append(forOthers, renewed.Kept...)
 }

@@ -20,6 +20,8 @@ import (
 const (
 	// KindOtherDevice has the values device, with the name for users, and peer. To agree, repeat the request without Ask.
 	KindOtherDevice = "pin_other_device"
+	// KindOtherPath is for a name that this device has pinned from another path. To agree, repeat the request without Ask.
+	KindOtherPath = "pin_other_path"
 	// KindEmpty is for an empty directory that would replace a full one. To agree, repeat the request with AllowEmpty.
 	KindEmpty = "pin_empty"
 )
@@ -42,6 +44,7 @@ const versionsWait = 1500 * time.Millisecond
 // replacer protects the versions that one request replaces.
 type replacer struct {
 	server *Server
+	group  coord.GroupID
 	client *coord.Client
 	order  pinOrder
 	here   pinnedHere
@@ -49,6 +52,7 @@ type replacer struct {
 
 	polls    sync.WaitGroup
 	versions func() coord.Versions // waits for the members' answers; nil until protect is called
+	other    *otherFolder          // set by collectFacts; nil: there is none
 	result   Replacement
 }
 
@@ -69,6 +73,8 @@ func (r *replacer) protect(ctx context.Context, b coord.Binding) error {
 		return r.explainEmpty()
 	case pinning.OtherDevice:
 		return r.server.explainOtherDevice(r.nameForUser(), facts.Others[0])
+	case pinning.OtherPath:
+		return r.explainOtherPath()
 	}
 	r.result = Replacement{Changes: facts.Changes}
 	if precautions.HoldsBase {
@@ -83,7 +89,11 @@ func (r *replacer) protect(ctx context.Context, b coord.Binding) error {
 		}
 		r.result.Kept = append(r.result.Kept, kept)
 	}
-	return nil
+	if r.other == nil {
+		return nil
+	}
+	r.result.Kept = append(r.result.Kept, KeptVersion{Name: string(r.other.second), ID: r.other.ID, Path: r.other.path})
+	return pinUnderSecondName(ctx, r.client, r.other.version, r.other.second)
 }
 
 // askForVersions asks the members while the request goes on. A brief request asks only if it needs the answer.
@@ -124,13 +134,26 @@ func (r *replacer) collectFacts(ctx context.Context, b coord.Binding, current ve
 			base, f.IsBaseOwn = kept.version, true
 		}
 	}
-	if f.IsBaseOwn && !base.hasCopies {
+	if len(r.new.sources) == 0 { // the name may go back to an earlier version
+		r.new.sources = pinning.ListCopies(r.versions(), r.new.ID)
+	}
+	r.other = nil
+	var ofSamePath version
+	if f.IsBaseOwn && !f.IsEditedDownload {
+		if r.other, ofSamePath, err = r.findOtherFolder(ctx, base); err != nil {
+			return f, base, err
+		}
+	}
+	f.IsOtherFolder = r.other != nil
+	switch {
+	case !ofSamePath.ID.IsZero():
+		base = ofSamePath
+	case f.IsOtherFolder:
+		base, f.IsBaseOwn = current, false
+	case f.IsBaseOwn && !base.hasCopies:
 		if complete, found := pinning.FindLastComplete(r.versions(), s.self()); found {
 			base = describeEarlier(complete, current)
 		}
-	}
-	if len(r.new.sources) == 0 { // the name may go back to an earlier version
-		r.new.sources = pinning.ListCopies(r.versions(), r.new.ID)
 	}
 	var files pinning.Inventory
 	f.Difference, files = s.compareVersions(ctx, base, r.new)

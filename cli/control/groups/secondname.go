@@ -18,9 +18,10 @@ import (
 type KeptVersion struct {
 	Name string     `json:"name"` // the second name
 	ID   content.ID `json:"id"`
-	// Device whose last version it is. Left out: it stays because most of its files are gone from a later version, until a
-	// person unpins it.
+	// Device whose last version it is. If this and the path are left out, it stays because most of its files are gone from a
+	// later version, until a person unpins it.
 	Device coord.Peer `json:"device,omitempty"`
+	Path   string     `json:"path,omitempty"` // other path on this device whose last version it is
 }
 
 // keptPin is the last version of a device under its second name.
@@ -69,7 +70,7 @@ func (s *Server) keepForDevice(ctx context.Context, cl *coord.Client, v version,
 	if !found {
 		kept.name = pinning.NameKept(v.Name, device, s.aliasOf(device))
 	}
-	return KeptVersion{string(kept.name), v.ID, device}, pinUnderSecondName(ctx, cl, v, kept.name)
+	return KeptVersion{Name: string(kept.name), ID: v.ID, Device: device}, pinUnderSecondName(ctx, cl, v, kept.name)
 }
 
 func (s *Server) aliasOf(device coord.Peer) string {

@@ -131,22 +131,25 @@ type Config struct {
 	Aliases *aliases.Book
 	// IsLinked reports whether a link for browsers serves a content. It may be nil.
 	IsLinked func(content.ID) bool
+	// OriginsDir is where the paths of this peer's pins are stored. Empty: they are not.
+	OriginsDir string
 	// RestoreSealed restores sealed files with their recovery phrase. It is nil if this program can't start a second peer.
 	RestoreSealed RestoreFunc
 }
 
 // Server answers the operations on groups and their pins.
 type Server struct {
-	cfg    Config
-	shares *pinShares
-	owned  ownedPins
-	weak   sync.Map // the last weakPins, by coord.GroupID
+	cfg     Config
+	shares  *pinShares
+	owned   ownedPins
+	origins originStore
+	weak    sync.Map // the last weakPins, by coord.GroupID
 
 	restoring sync.Mutex // held during a restore with a recovery phrase, because two peers must not have one identity
 }
 
 func New(cfg Config) *Server {
-	return &Server{cfg: cfg, shares: newPinShares(), owned: ownedPins{byName: map[ownedKey]*ownedPin{}}}
+	return &Server{cfg: cfg, shares: newPinShares(), origins: originStore{dir: cfg.OriginsDir}, owned: ownedPins{byName: map[ownedKey]*ownedPin{}}}
 }
 
 func (s *Server) requireCoord() (*coord.Coord, error) {

@@ -32,6 +32,8 @@ func pinOrAsk(ctx context.Context, con *console.Console, use *connect.Session, r
 			return done, err
 		case e.Kind == groups.KindOtherDevice && req.Ask:
 			question, req.Ask = "Take the name? That device's version stays pinned under a second name.", false
+		case e.Kind == groups.KindOtherPath && req.Ask:
+			question, req.Ask = "Take the name? The version from there stays pinned under a second name.", false
 		case e.Kind == groups.KindEmpty && !req.AllowEmpty:
 			question, req.AllowEmpty = "Pin the empty folder as the new version?", true
 		default:
@@ -125,6 +127,11 @@ func describeChanges(d *groups.Pinned) string {
 func noteKept(con *console.Console, d *groups.Pinned) {
 	for _, k := range d.Kept {
 		second := secondNameForUser(d, k)
+		if k.Path != "" {
+			con.PrintNote("%s was pinned from another path, %s, whose version stays pinned as %s until you unpin it",
+				share.Escape(nameForUser(d)), share.Escape(k.Path), share.Escape(second))
+			continue
+		}
 		if k.Device != "" {
 			con.PrintNote("%s belonged to %s, whose version stays pinned as %s until that device or an admin unpins it",
 				share.Escape(nameForUser(d)), readMemberNames(con).nameMember(k.Device), share.Escape(second))

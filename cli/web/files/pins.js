@@ -34,6 +34,7 @@ function makeQuestion({ kind, values }, request, name) {
   const isOfOtherDevice = isConflict ? !!values?.peer : kind === 'pin_other_device' && request.ask
   if (isOfOtherDevice) return { title, means: t.belongsTo(nameOwner(values)) + ' ' + t.takeNameMeans, yes: t.replaceYes, change: { replace: true, ask: false } }
   if (isConflict) return { title, means: t.replaceInGroupMeans, yes: t.replaceYes, change: { replace: true } }
+  if (kind === 'pin_other_path' && request.ask) return { title, means: said({ kind }), yes: t.replaceYes, change: { ask: false } }
   if (kind === 'pin_empty' && !request.allow_empty) return { title: t.keepEmptyAsk(name), means: said({ kind }), yes: t.replaceYes, change: { allow_empty: true } }
 }
 

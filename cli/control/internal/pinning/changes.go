@@ -26,6 +26,7 @@ type Changes struct {
 
 	earlier int64 // number of files in the earlier version
 	gone    int64 // number of files that were emptied, or removed and not only moved
+	same    int64 // number of files whose contents the later version has, apart from empty ones
 }
 
 // Inventory has the files of a version by the hashes of their paths, so that a million of them need little memory. A single
@@ -84,6 +85,9 @@ func Compare(earlier, now Inventory) *Changes {
 		if isRemovedOrEmpty && !contents[was.content] {
 			c.gone++
 		}
+		if was.size > 0 && contents[was.content] {
+			c.same++
+		}
 	}
 	return c
 }
@@ -100,6 +104,11 @@ func (d Difference) IsMostGone() bool {
 		return 2*d.Size < d.EarlierSize
 	}
 	return 2*d.Changes.gone > d.Changes.earlier
+}
+
+// IsMostSame reports whether more than half of the earlier files are known to be in the later version.
+func (d Difference) IsMostSame() bool {
+	return d.Changes != nil && 2*d.Changes.same > d.Changes.earlier
 }
 
 func (d Difference) removesAnything() bool {

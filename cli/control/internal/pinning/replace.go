@@ -11,11 +11,12 @@ import (
 type Replacement struct {
 	Others           []coord.Peer // see ListOtherPinners
 	IsEditedDownload bool         // the new version is at the path to which this device has downloaded the current one
+	IsOtherFolder    bool         // the last version of this device is from another path, and has not moved from there
 	IsEmptyDir       bool
 	CurrentSize      int64
 
-	// The base is the version that the new one continues: the last one of this device, or the one that it has downloaded. If
-	// there is none, it is the current one.
+	// The base is the version that the new one continues: the last one of this device and path, or the one that it has
+	// downloaded. If there is none, it is the current one.
 	Difference    // from the base
 	IsBaseOwn     bool
 	IsBaseCurrent bool
@@ -31,6 +32,7 @@ type Objection string
 const (
 	NoObjection Objection = ""
 	OtherDevice Objection = "other_device" // the name belongs to another device
+	OtherPath   Objection = "other_path"   // the name belongs to another folder of this device
 	EmptyDir    Objection = "empty"        // an empty directory would replace a full one
 	NeedsAdmin  Objection = "needs_admin"  // no answer helps
 )
@@ -54,6 +56,8 @@ func JudgeReplacement(r Replacement) Precautions {
 		return Precautions{Objection: EmptyDir}
 	case len(p.KeepFor) > 0 && r.MayAsk:
 		return Precautions{Objection: OtherDevice}
+	case r.IsOtherFolder && r.MayAsk:
+		return Precautions{Objection: OtherPath}
 	}
 	return p
 }

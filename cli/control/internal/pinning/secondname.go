@@ -14,6 +14,7 @@ import (
 // of the program keep and repair it. The name itself says what it is for, because the group's state has no field for that:
 //
 //	Documents.kept-ann-3f9a1c   the last version of a device; the digits are from a hash of its peer ID
+//	Documents.path-7be204       the last version from one path of a device; see Origins
 //	Documents.before-loss       the version before most files were gone; a further loss adds -2 or -3
 
 const (
@@ -23,14 +24,14 @@ const (
 )
 
 var (
-	secondNamePattern = regexp.MustCompile(`^(.+)\.(?:kept-(?:[a-z0-9]+-)?([0-9a-f]{6})|before-loss(?:-[23])?)$`)
+	secondNamePattern = regexp.MustCompile(`^(.+)\.(?:kept-(?:[a-z0-9]+-)?([0-9a-f]{6})|path-[0-9a-f]{6}|before-loss(?:-[23])?)$`)
 	notInLabel        = regexp.MustCompile(`[^a-z0-9]`)
 )
 
 // SecondName is a parsed second name.
 type SecondName struct {
 	base share.Name // the main name, shortened if it is long
-	tag  string     // of the device; empty for the version before a loss
+	tag  string     // of the device; empty for the other kinds
 }
 
 // NameKept returns the second name for the last version of a device. alias is what the device calls itself, or "".
