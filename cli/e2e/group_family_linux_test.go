@@ -255,6 +255,7 @@ func TestWhatATypedWordMeans(t *testing.T) {
 	} {
 		for i, meaning := range c.means {
 			ann.typeLine(0, "p2pshare pin pin/taxes --replace --replicas 1 --wait")
+			ann.typeLine(0, "for second in $(p2pshare pins | grep -o 'taxes.path-[0-9a-f]*'); do p2pshare unpin $second; done")
 			ann.expect(0, c.before+"p2pshare "+commands[i]+" --json "+c.word, `"id":"`+ids[meaning])
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -35,23 +36,26 @@ func (a *addJob) mayResealAt(path string) bool {
 	return a.mayReseal(r)
 }
 
-// findRestoreRestriction returns the restriction that a restored file has for the job, wherever it is now, or nil.
-func (a *addJob) findRestoreRestriction(file disk.Identity) (*report.Scope, error) {
+// findRestoreRestriction returns the restriction that a restored file or its copy has for the job, or nil.
+func (a *addJob) findRestoreRestriction(file disk.Identity, id content.ID) (*report.Scope, error) {
 	r, err := a.adder.Catalog.RestoredFile(file)
+	if r == nil && err == nil {
+		r, err = a.adder.Catalog.RestoredCopy(file, id)
+	}
 	if r == nil || a.mayReseal(r) {
 		return nil, err
 	}
 	return &r.Scope, nil
 }
 
-// liftRestoreRestriction is called when the user has shared a single file. It returns the restriction that it has deleted, or nil.
+// liftRestoreRestriction is called when the user has shared a single file. It returns the restriction that it had, or nil.
 func (a *addJob) liftRestoreRestriction(s report.Share) *report.Scope {
 	info, err := disk.Stat(s.Path)
 	if err != nil || a.isDir {
 		return nil
 	}
 	file := disk.IdentityOf(info)
-	known, _ := a.findRestoreRestriction(file) // after an error, the restriction stays
+	known, _ := a.findRestoreRestriction(file, s.ID) // after an error, the restriction stays
 	if known == nil || !s.Scope.Wider(*known) {
 		return nil
 	}

@@ -312,7 +312,7 @@ func (a *addJob) findContentRestriction(path string, now disk.Identity, id conte
 	if narrower != nil {
 		return narrower, nil
 	}
-	restored, err := a.findRestoreRestriction(now)
+	restored, err := a.findRestoreRestriction(now, id)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -11,7 +12,8 @@ import (
 )
 
 // Files from the user's own sealed pin are private, but their originals have the same content IDs, and must stay as they are.
-// So these files are restricted by their paths, and by their identities in case they are moved.
+// So these files are restricted by their paths, and by their identities in case they are moved. Another file with the same
+// content counts as a copy only if it is newer than the restore.
 
 // SealedPin is the user's own pin from which files were restored.
 type SealedPin struct {
@@ -23,6 +25,7 @@ type SealedPin struct {
 type Restored struct {
 	Scope report.Scope
 	From  SealedPin
+	since int64
 }
 
 // restrictionKeyOfFile has the parts of an identity that stay when a file is renamed, or its disk is mounted again.
@@ -92,7 +95,7 @@ func (c *Catalog) readRestored(key []byte) (*Restored, error) {
 		if err := json.Unmarshal(b.Get(key), &stored); err != nil || stored.RestoredFrom == nil {
 			return nil, err
 		}
-		return &Restored{stored.Scope, *stored.RestoredFrom}, nil
+		return &Restored{stored.Scope, *stored.RestoredFrom, stored.Since}, nil
 	})
 }
 
@@ -101,4 +104,39 @@ func (c *Catalog) UnrestrictRestored(f disk.Identity) error {
 	return c.db.Update(func(tx *bbolt.Tx) error {
 		return deleteFromBoundedBucket(tx.Bucket(bucketRestricted), restrictionKeyOfFile(f))
 	})
+}
+
+func restrictionKeyOfCopies(id content.ID) []byte { return append([]byte("copy"), id[:]...) }
+
+// RestrictLaterCopies records r for the files with these contents whose ctime is since or later. An earlier record stays.
+func (c *Catalog) RestrictLaterCopies(r Restored, ids []content.ID, since int64) error {
+	data, err := json.Marshal(storedScope{Scope: r.Scope, RestoredFrom: &r.From, Since: since})
+	if err != nil {
+		return err
+	}
+	return c.db.Update(func(tx *bbolt.Tx) error {
+		b, err := tx.CreateBucketIfNotExists(bucketRestricted)
+		if err != nil {
+			return err
+		}
+		for _, id := range ids {
+			key := restrictionKeyOfCopies(id)
+			if b.Get(key) != nil {
+				continue
+			}
+			if err := putEvictingRandom(b, key, data, restrictedMax); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// RestoredCopy returns nil unless a file with this content was restored before f was written.
+func (c *Catalog) RestoredCopy(f disk.Identity, id content.ID) (*Restored, error) {
+	r, err := c.readRestored(restrictionKeyOfCopies(id))
+	if r == nil || max(f.Ctime, f.Mtime) < r.since {
+		return nil, err
+	}
+	return r, nil
 }

@@ -16,6 +16,7 @@ import (
 //	restricted  "path" SHA-256(path)(32)  → Scope, JSON   a file or directory, with its files
 //	            "id" content ID(32)       → Scope, JSON   a file, wherever it is moved or copied
 //	            "file" inode size mtime   → Scope, JSON   a restored file, wherever it is moved; see restored.go
+//	            "copy" content ID(32)     → Scope, JSON   files with its content that are newer than it
 var bucketRestricted = []byte("restricted")
 
 const (
@@ -30,6 +31,7 @@ type storedScope struct {
 	report.Scope
 	Bounds       report.Bounds `json:"bounds,omitzero"`
 	RestoredFrom *SealedPin    `json:"restored_from,omitempty"`
+	Since        int64         `json:"since,omitempty"` // see RestrictLaterCopies
 }
 
 func restrictionKeyOfPath(path string) []byte {

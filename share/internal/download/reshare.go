@@ -46,7 +46,7 @@ func (d *Download) RememberScope(path string, id content.ID, listFiles func() ([
 		return d.Catalog.Unrestrict(path) // an earlier file at path may have been restricted
 	}
 	if d.restore != nil {
-		return d.restrictRestoredPaths(path)
+		return d.rememberRestore(path, id, listFiles)
 	}
 	if d.isUsersOwnContent(id) { // its share says who may get the content, so only the path of the copy is restricted
 		return d.excuseFullDisk(d.Catalog.Restrict(path, d.Scope))

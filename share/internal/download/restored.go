@@ -1,10 +1,14 @@
 package download
 
 import (
+	"cmp"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
@@ -14,7 +18,19 @@ import (
 // restore is the part of a download that only the user's own sealed pin has.
 type restore struct {
 	from  catalog.SealedPin
-	paths []string // the files and directories that it writes
+	paths []string     // the files and directories that it writes
+	ids   []content.ID // the contents of their files
+}
+
+// rememberRestore is the part of RememberScope for a restore.
+func (d *Download) rememberRestore(path string, id content.ID, listFiles func() ([]content.ID, error)) (err error) {
+	d.restore.ids = []content.ID{id}
+	if listFiles != nil {
+		if d.restore.ids, err = listFiles(); err != nil {
+			return err
+		}
+	}
+	return d.restrictRestoredPaths(path)
 }
 
 // restrictRestoredPaths must be called before anything is saved at these paths.
@@ -23,7 +39,7 @@ func (d *Download) restrictRestoredPaths(paths ...string) error {
 	return d.excuseFullDisk(d.Catalog.RestrictRestored(catalog.Restored{Scope: d.Scope, From: d.restore.from}, paths, nil))
 }
 
-// restrictRestoredFiles lets the restriction follow the saved files if they are moved.
+// restrictRestoredFiles lets the restriction follow the saved files if they are moved or copied.
 func (d *Download) restrictRestoredFiles() error {
 	if d.restore == nil || len(d.restore.paths) == 0 {
 		return nil
@@ -44,7 +60,12 @@ func (d *Download) restrictRestoredFiles() error {
 	for _, path := range d.restore.paths {
 		filepath.WalkDir(path, collect) // collect returns no error
 	}
-	return d.excuseFullDisk(d.Catalog.RestrictRestored(catalog.Restored{Scope: d.Scope, From: d.restore.from}, nil, files))
+	if len(files) == 0 {
+		return nil
+	}
+	r := catalog.Restored{Scope: d.Scope, From: d.restore.from}
+	last := slices.MaxFunc(files, func(a, b disk.Identity) int { return cmp.Compare(a.Ctime, b.Ctime) })
+	return d.excuseFullDisk(errors.Join(d.Catalog.RestrictRestored(r, nil, files), d.Catalog.RestrictLaterCopies(r, d.restore.ids, last.Ctime)))
 }
 
 // isRestoreAmongOriginals reports whether the target is a directory of the user, which must not be restricted as a whole.
