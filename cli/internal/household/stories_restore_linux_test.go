@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/node/testset"
 )
@@ -28,10 +29,10 @@ func TestRestoringASealedPinRestrictsOnlyTheCopy(t *testing.T) {
 		ann, bob := w.addServer("ann"), w.addServer("bob")
 		w.createGroup(ann, bob)
 		pin := pinDocs + "--sealed --recovery-file words --reader " + bob.id
-		for _, name := range []string{"a", "b", "c"} {
-			w.saveFile(ann, "docs/"+name, "text "+name)
+		longAgo := time.Unix(1e9, 0) // also for the disk, which uses the real clock
+		for name, text := range map[string]string{"docs/a": "text a", "docs/b": "text b", "docs/c": "text c", "other/licence": "text b"} {
+			w.must(os.Chtimes(w.saveFile(ann, name, text), longAgo, longAgo))
 		}
-		w.saveFile(ann, "other/licence", "text b")
 		w.expect(ann, exitDone, pin)
 		w.expect(ann, exitDone, "get @office/docs -o back")
 		w.saveFile(ann, "docs/a", "edited")
