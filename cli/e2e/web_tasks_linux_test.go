@@ -452,17 +452,8 @@ func (w *household) keepCopies(t *testing.T) {
 	ann.sees("An admin can invite*")
 	ann.press("Make admin")
 	bob.sees("Invite…")
+	w.keepEmptiedFolder(t)
 	w.keepOthersCopies(t)
-	if err := errors.Join(os.Remove(ann.path("Documents", "Taxes", "2026.txt")), os.Mkdir(ann.path("Documents", "Taxes", "Receipts"), 0o755)); err != nil {
-		t.Fatal(err)
-	}
-	ann.pressAll("Keep copies of a file or folder…", "Documents", "Taxes")
-	ann.sees("Receipts")
-	ann.press("Choose “{}”")
-	ann.sees("The group has another version with that name*")
-	ann.press("Replace")
-	ann.sees("Keep the empty folder as the new version of {}?")
-	ann.press("Cancel")
 	ann.press("Stop keeping copies")
 	ann.sees("The group deletes its copies*")
 	ann.press("Stop keeping copies")
@@ -502,6 +493,22 @@ func (w *household) restoreCopies(t *testing.T, recoveryFiles []string) {
 	bob.press("Restore")
 	checkRestored(t, ann.path("Documents", "Taxes", "2027.txt"), bob.readSavedPath("Taxes"), "2027.txt")
 	bob.press("Close")
+}
+
+// keepEmptiedFolder lets Ann cancel, because the page says that her folder has no files.
+func (w *household) keepEmptiedFolder(t *testing.T) {
+	ann := w.ann
+	taxes := ann.path("Documents", "Taxes")
+	if err := errors.Join(os.RemoveAll(taxes), os.MkdirAll(filepath.Join(taxes, "Receipts"), 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	ann.pressAll("Keep copies of a file or folder…", "Documents", "Taxes")
+	ann.sees("Receipts")
+	ann.press("Choose “{}”")
+	ann.sees("The group has another version with that name*")
+	ann.press("Replace")
+	ann.sees("Keep the empty folder as the new version of {}?")
+	ann.press("Cancel")
 }
 
 // keepOthersCopies lets Ann cancel, because the page says that a name is Bob's, and then remove his copies.
