@@ -4,6 +4,7 @@ import (
 	"context"
 	"regexp"
 	"slices"
+	"sync"
 
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -11,11 +12,13 @@ import (
 // A version that must outlast its name is pinned under a second name, which is the first one with a suffix. Readers see
 // sealed-….before-loss as Photos.before-loss. The suffix says openly that it is not the current version. Every writer can choose
 // it, so no other suffixes count.
-var secondNameSuffix = regexp.MustCompile(`\.(?:kept-(?:[a-z0-9]+-)?[0-9a-f]{6}|path-[0-9a-f]{6}|before-loss(?:-[23])?)$`)
+var secondNameSuffix = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`\.(?:kept-(?:[a-z0-9]+-)?[0-9a-f]{6}|path-[0-9a-f]{6}|before-loss(?:-[23])?)$`)
+})
 
 // cutSuffix splits a second name. The suffix of any other name is empty.
 func cutSuffix(name share.Name) (main, suffix share.Name) {
-	suffix = share.Name(secondNameSuffix.FindString(string(name)))
+	suffix = share.Name(secondNameSuffix().FindString(string(name)))
 	return name[:len(name)-len(suffix)], suffix
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share/seal"
@@ -25,17 +26,17 @@ words: %s
 }
 
 // groupLinks finds the links of groups in a recovery file, with their labels.
-var groupLinks = regexp.MustCompile(`(?:group:\s*)?(p2pshare-group-\S+)`)
+var groupLinks = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?:group:\s*)?(p2pshare-group-\S+)`) })
 
 // SplitRecoveryFile returns the words and the links of a recovery file. The words may stand before the links, or below.
 func SplitRecoveryFile(text string) (words string, links []string) {
-	for _, found := range groupLinks.FindAllStringSubmatch(text, -1) {
+	for _, found := range groupLinks().FindAllStringSubmatch(text, -1) {
 		links = append(links, found[1])
 	}
 	if _, after, ok := strings.Cut(text, "words:"); ok {
 		text = after
 	}
-	for _, part := range groupLinks.Split(text, -1) {
+	for _, part := range groupLinks().Split(text, -1) {
 		if words = strings.TrimSpace(part); words != "" {
 			break
 		}
@@ -46,7 +47,7 @@ func SplitRecoveryFile(text string) (words string, links []string) {
 // ReplaceGroupLink replaces the link of a group in the text of a recovery file, because the members that the old link names
 // may have left. found is false if the text has no link of this group.
 func ReplaceGroupLink(old string, group coord.GroupID, link string) (now string, found bool) {
-	now = groupLinks.ReplaceAllStringFunc(old, func(part string) string {
+	now = groupLinks().ReplaceAllStringFunc(old, func(part string) string {
 		at := strings.Index(part, "p2pshare-group-")
 		if l, err := coord.ParseLink(part[at:]); err != nil || l.Group != group {
 			return part

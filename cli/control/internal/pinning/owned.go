@@ -4,6 +4,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"sync"
 
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/report"
@@ -60,7 +61,7 @@ type Renewals struct {
 func ResumeRenewals(exclude []string) Renewals {
 	r := Renewals{changes: map[share.Path]int{}}
 	for _, pattern := range exclude {
-		r.changes[share.Path(patternSyntax.ReplaceAllString(pattern, "$1"))] = restlessAfter
+		r.changes[share.Path(patternSyntax().ReplaceAllString(pattern, "$1"))] = restlessAfter
 	}
 	return r
 }
@@ -93,14 +94,14 @@ func (r Renewals) ListRestless() (paths []share.Path) {
 }
 
 var (
-	specialInPattern = regexp.MustCompile(`[*?[\\ ]`)
-	patternSyntax    = regexp.MustCompile(`^/|\\(.)`)
+	specialInPattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[*?[\\ ]`) })
+	patternSyntax    = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^/|\\(.)`) })
 )
 
 // Exclude returns patterns for share.AddOptions.Exclude that match exactly these files.
 func Exclude(paths []share.Path) (patterns []string) {
 	for _, path := range paths {
-		patterns = append(patterns, "/"+specialInPattern.ReplaceAllString(string(path), `\$0`))
+		patterns = append(patterns, "/"+specialInPattern().ReplaceAllString(string(path), `\$0`))
 	}
 	return patterns
 }

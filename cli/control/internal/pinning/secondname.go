@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
@@ -24,8 +25,10 @@ const (
 )
 
 var (
-	secondNamePattern = regexp.MustCompile(`^(.+)\.(?:kept-(?:[a-z0-9]+-)?([0-9a-f]{6})|path-[0-9a-f]{6}|before-loss(?:-[23])?)$`)
-	notInLabel        = regexp.MustCompile(`[^a-z0-9]`)
+	secondNamePattern = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(.+)\.(?:kept-(?:[a-z0-9]+-)?([0-9a-f]{6})|path-[0-9a-f]{6}|before-loss(?:-[23])?)$`)
+	})
+	notInLabel = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[^a-z0-9]`) })
 )
 
 // SecondName is a parsed second name.
@@ -36,7 +39,7 @@ type SecondName struct {
 
 // NameKept returns the second name for the last version of a device. alias is what the device calls itself, or "".
 func NameKept(name share.Name, device coord.Peer, alias string) share.Name {
-	label := notInLabel.ReplaceAllString(strings.ToLower(alias), "")
+	label := notInLabel().ReplaceAllString(strings.ToLower(alias), "")
 	if label != "" {
 		label = label[:min(len(label), labelMax)] + "-"
 	}
@@ -67,7 +70,7 @@ func makeTag(text string) string {
 
 // ParseSecondName returns false for an ordinary name.
 func ParseSecondName(name string) (_ SecondName, ok bool) {
-	match := secondNamePattern.FindStringSubmatch(name)
+	match := secondNamePattern().FindStringSubmatch(name)
 	if match == nil {
 		return SecondName{}, false
 	}
