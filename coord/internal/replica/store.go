@@ -268,12 +268,6 @@ func (cs *Inventory) DropLeftover(ctx context.Context, id content.ID) error {
 // IsUnmounted reports whether the disk of the store is not mounted.
 func (cs *Inventory) IsUnmounted() bool { return cs.Store.Usage().NotMounted != nil }
 
-func (cs *Inventory) isSuperseded(id content.ID) bool {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	return cs.superseded[id]
-}
-
 // setSuperseded records whether the replica of an old version must stay until the new version is replicated.
 func (cs *Inventory) setSuperseded(id content.ID, waits bool) { cs.setFlag(&cs.superseded, id, waits) }
 
