@@ -30,10 +30,13 @@ func (c choice) orLater(other choice) choice {
 	return other
 }
 
-var errLaterUnopened = errors.New("the name went back to an earlier version, and this device can't open the later one")
+var (
+	errLaterUnopened = errors.New("the name went back to an earlier version, and this device can't open the later one")
+	errNoHistory     = errors.New("another device has pinned it, and only a member knows whether that is the latest version")
+)
 
 // findChoice returns the last choice for the current version, which has the head h. If another device may have made a later
-// one, it returns the last known choice with errLaterUnopened.
+// one, it returns the last known choice with an error.
 func (x *Index) findChoice(ctx context.Context, group coord.Known, current share.Indexed, h seal.Head) (choice, error) {
 	last := readLastVersion(x.sealedDir(group, current.Name))
 	c := last.lastChoice().orLater(choiceOf(h))
@@ -50,6 +53,9 @@ func (x *Index) findChoice(ctx context.Context, group coord.Known, current share
 		if !isOpened && v.At.After(c.Made) {
 			return c, errLaterUnopened
 		}
+	}
+	if group.Follows && current.By != x.cfg.Node.ID() {
+		return c, errNoHistory
 	}
 	return c, nil
 }

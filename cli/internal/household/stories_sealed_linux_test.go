@@ -69,6 +69,28 @@ func TestGoingBackOnAnotherDeviceAdmitsNoReader(t *testing.T) {
 	}
 }
 
+// A writer that is no member has no history of the name, and the version without Bob is gone.
+func TestGoingBackAdmitsNoReaderThroughAWriterOutsideTheGroup(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	tellStory(t, func(w *world) {
+		desk, laptop, bob := w.addServer("desk"), w.addServer("laptop"), w.addServer("bob")
+		w.createGroup(desk, bob)
+		w.expect(desk, exitDone, "group grant "+laptop.id+" writer")
+		w.expect(laptop, exitDone, "group follow "+w.capture(desk, "group link", `p2pshare-group-\S+`))
+		withBob := w.pinNight(desk, "1", sealDocs+"--reader "+bob.id+" --reader "+laptop.id)
+		withoutBob := w.pinNight(desk, "2", sealDocs+"--reader "+laptop.id)
+		w.expect(desk, exitDone, "pin --replace --wait "+withBob)
+		w.expect(desk, exitDone, "unpin "+withoutBob)
+		time.Sleep(time.Minute)
+		w.copyPhrase(desk, laptop)
+		w.saveFile(laptop, "docs/a.txt", "private")
+		w.expect(laptop, exitRefused, sealDocs, "name all readers")
+		w.expect(laptop, exitDone, sealDocs+"--reader "+desk.id)
+		w.pinNight(laptop, "later", sealDocs)
+		w.expect(bob, exitNotFound, "get @office/docs")
+	})
+}
+
 func TestGoingBackKeepsHiddenFilesInLaterVersions(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	for _, pin := range []string{pinDocs, sealDocs} {
