@@ -246,7 +246,7 @@ func (s *Server) retryLeftOut(ctx context.Context, o *ownedPin, p coord.Pin) {
 	}
 }
 
-// reportLeftOut names the files that pins lack, for the users who have not waited for the copies.
+// reportLeftOut reports the files that were left out of pins, because a pin without --wait has already returned.
 func (s *Server) reportLeftOut() (findings []api.Finding) {
 	for _, o := range s.owned.list() {
 		g, err := s.cfg.Coord.FindKnown(o.group.String())

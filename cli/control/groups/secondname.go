@@ -18,10 +18,10 @@ import (
 type KeptVersion struct {
 	Name string     `json:"name"` // the second name
 	ID   content.ID `json:"id"`
-	// Device whose last version it is. If this and the path are left out, it stays because most of its files are gone from a
-	// later version, until a person unpins it.
+	// Device that pinned this version before another device took the name. If both device and path are left out, the version
+	// is kept because a later one lacks most of its files.
 	Device coord.Peer `json:"device,omitempty"`
-	Path   string     `json:"path,omitempty"` // other path on this device whose last version it is
+	Path   string     `json:"path,omitempty"` // path on this device from which the version was pinned, if the name now has another path
 }
 
 // keptPin is the last version of a device under its second name.

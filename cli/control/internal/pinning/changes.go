@@ -26,7 +26,7 @@ type Changes struct {
 
 	earlier int64 // number of files in the earlier version
 	gone    int64 // number of files that were emptied, or removed and not only moved
-	same    int64 // number of files whose contents the later version has, apart from empty ones
+	same    int64 // number of non-empty files whose content is also in the later version
 }
 
 // Inventory has the files of a version by the hashes of their paths, so that a million of them need little memory. A single
