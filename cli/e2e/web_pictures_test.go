@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -115,6 +116,8 @@ func TestGuestsPickIsInTheActivity(t *testing.T) {
 	b.Open(send.Await(t, "the link", func(e lab.Event) bool { return e.Text("link") != "" }).Text("link"))
 	tickFive(b)
 	checkSavedArchive(t, b, func() { b.Enter(".fv-download") }, fivePhotos...)
+	// The sender counts files only when the browser has closed the connection, which may be after it has saved them.
+	send.Await(t, "the guest's pick", func(e lab.Event) bool { return strings.Contains(e.Text("message"), "has 5 of 41 files") })
 	send.End(t, os.Interrupt)
 	ann.Start(t, "transfers", "--history").Await(t, "5 of 41", func(e lab.Event) bool {
 		picked, _ := e["picked"].(map[string]any)
