@@ -152,7 +152,7 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 			gone = append(gone, p)
 		}
 	}
-	u.store.withLock(func() { u.holdings.excluded = excluded })
+	u.holdings.noteExcluded(excluded)
 	slices.Sort(wanted)
 	slices.Sort(gone)
 	slices.Reverse(gone)

@@ -54,7 +54,7 @@ func isOtherDir(s *state.Folder, root fs.FileInfo) bool {
 // isOtherCopy reports whether another directory, with most of the files but without a journal, has taken the folder's place. Its
 // differences may be older than the records, so it is scanned like the folder of a joining device.
 func (s *scan) isOtherCopy() bool {
-	if !isOtherDir(s.state, s.rootInfo) || s.store.inFolder.Mark != (state.JournalMark{}) {
+	if !isOtherDir(s.state, s.rootInfo) || !s.store.lacksJournal() {
 		return false
 	}
 	present := int64(0)
@@ -116,7 +116,7 @@ func (u *update) findRestoredFiles() doubts {
 	}
 	if u.guard.answering == Accept {
 		maps.DeleteFunc(files, func(p names.Path, _ bool) bool { return u.store.lacksRules(u.Root, p) })
-		u.store.withLock(func() {
+		u.store.changeState(func() {
 			for _, p := range slices.Sorted(maps.Keys(files)) {
 				u.enterAccepted(p)
 			}

@@ -8,12 +8,14 @@ import (
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// board has what the loop shows to the user and to the other devices between two updates. status.go fills and reads it.
+// board has what the loop shows to the user and to the other devices between two updates. Only its methods write its fields.
+// status.go decides the state of the folder, and reads the board for the user.
 type board struct {
 	site
 	store  *store
@@ -33,6 +35,25 @@ type board struct {
 	lostAt    int64           // the time of the newest version that was given up
 }
 
+// noteStart is called when the loop begins, with the tree that gets its notifications.
+func (b *board) noteStart(watched *watch.Tree) {
+	b.store.withLock(func() { b.watched = watched })
+}
+
+// noteEnd is called when the loop has ended.
+func (b *board) noteEnd() {
+	b.store.withLock(func() { b.settled, b.watched = false, nil })
+}
+
+func (b *board) showNotRunning() {
+	b.store.withLock(func() { b.status.State, b.status.Err = report.FollowWaiting, errNotRunning })
+}
+
+// showResumed withdraws the state of a loop that was stopped, because the next one has not looked at the disk yet.
+func (b *board) showResumed() {
+	b.store.withLock(func() { b.status.State, b.status.Err = report.FollowUpdating, nil })
+}
+
 // showBusy ends the state "up to date" until the result of this update is known.
 func (b *board) showBusy() {
 	defer b.syncer.changed.Ring()
@@ -41,6 +62,46 @@ func (b *board) showBusy() {
 	if b.status.State == report.FollowCurrent {
 		b.status.State, b.working = report.FollowUpdating, true
 	}
+}
+
+// outcome is the result of an update; see the fields of board and of report.Synced.
+type outcome struct {
+	state                   report.FollowState
+	reason                  error
+	missing, held           int64
+	problems                *report.Problems
+	scanEvery               time.Duration
+	settled, working, reads bool
+}
+
+// showOutcome shows the result of an update to the user and to the other devices. The caller holds mu.
+func (b *board) showOutcome(o outcome) {
+	b.status.State, b.status.Err = o.state, o.reason
+	b.status.Missing, b.status.Held = o.missing, o.held
+	b.status.Problems, b.status.ProblemCount = o.problems.First, o.problems.Count
+	b.status.ScanEvery = int64(o.scanEvery / time.Second)
+	b.settled, b.working, b.reads = o.settled, o.working, o.reads
+	b.announceProgress()
+}
+
+func (b *board) showOldSize(size int64) {
+	b.store.withLock(func() { b.status.OldSize = size })
+}
+
+// settle records, before the end of an update, that it has tried all that the index wants.
+func (b *board) settle() {
+	b.store.withLock(func() { b.settled = true })
+}
+
+// unsettle records that the index has changed. The caller holds mu.
+func (b *board) unsettle() { b.settled = false }
+
+// knowsOwnFiles reports whether other devices may ask which contents this one has. The caller holds mu.
+func (b *board) knowsOwnFiles() bool { return b.settled && !b.reads }
+
+// noteScanned is called after a scan, with the local paths whose notifications are no changes of the user. The board keeps the map.
+func (b *board) noteScanned(ignorable map[string]bool) {
+	b.store.withLock(func() { b.ignorable = ignorable })
 }
 
 // noteOwnWrite records that an update has changed an entry, so that the notification does not count as a change of the user.
@@ -57,6 +118,23 @@ func (b *board) hasUnscannedChanges() bool {
 	b.store.mu.Lock()
 	defer b.store.mu.Unlock()
 	return b.watched != nil && b.watched.HasChanged(func(local string) bool { return !b.ignorable[local] })
+}
+
+// postUserAnswer passes an answer to the loop. It returns ErrRefused if the folder does not ask.
+func (b *board) postUserAnswer(a Answer) error {
+	b.store.mu.Lock()
+	defer b.store.mu.Unlock()
+	if b.status.State != report.FollowAsking || b.store.record.Paused {
+		return newRefusal(report.KeySyncNoQuestion, "%s: there is no question to answer", names.Escape(b.dir))
+	}
+	b.answer = a.LimitTo(b.status.Err)
+	b.status.State, b.status.Err = report.FollowUpdating, nil
+	b.wakeUp()
+	return nil
+}
+
+func (b *board) forgetUserAnswer() {
+	b.store.withLock(func() { b.answer = "" })
 }
 
 func (b *board) getUserAnswer() (a Answer) {
@@ -99,6 +177,17 @@ func (b *board) announceProgress() {
 	}
 }
 
+// announceChanges is announceProgress for a caller that does not hold mu.
+func (b *board) announceChanges() { b.store.withLock(b.announceProgress) }
+
+// tellProgress returns the progress for the answer to a pull. If that says "behind", the end of it will be announced. The caller
+// holds mu.
+func (b *board) tellProgress() messages.Summary {
+	behind := b.measureProgress().behind
+	b.announced.behind = b.announced.behind || behind
+	return messages.Summary{Behind: behind, Waits: b.announced.waits, Asks: b.announced.asks}
+}
+
 // listLost shows the files whose newest version was given up.
 func (b *board) listLost() {
 	b.store.mu.Lock()
@@ -118,9 +207,10 @@ func (b *board) listLost() {
 	b.status.Lost, b.status.LostPaths = int64(len(lost)), lost[:min(len(lost), pathsShown)]
 }
 
-// forgetLost takes the lost files and old versions off the list. The caller holds mu.
+// forgetLost takes the lost files and old versions off the list.
 func (b *board) forgetLost() error {
-	b.store.record.OldRemoved = time.Time{}
-	b.store.record.LostSeen, b.status.Lost, b.status.LostPaths = max(b.store.record.LostSeen, b.lostAt), 0, nil
-	return b.store.saveRecord()
+	b.store.mu.Lock()
+	defer b.store.mu.Unlock()
+	b.status.Lost, b.status.LostPaths = 0, nil
+	return b.store.saveLossesSeen(b.lostAt)
 }

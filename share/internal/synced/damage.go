@@ -33,7 +33,7 @@ func (s *Syncer) loadFolder(id string) error {
 			err = nil
 			data, _ := os.ReadFile(path)          // it is kept as far as it can be read
 			writeUnsynced(path+asideSuffix, data) // after a rename, a crash would leave no record
-			f.store.noteSetAside(path+asideSuffix, state.ErrDamaged)
+			f.store.saveSetAside(path+asideSuffix, state.ErrDamaged)
 		}
 	}
 	if err == nil {
@@ -48,11 +48,6 @@ func (s *Syncer) readFolder(id, path string) (*folder, error) {
 		return nil, err
 	}
 	return s.newFolder(id, r)
-}
-
-// storeCopyOfRecord is called when the record is on the disk. So a crash can't damage both, and the copy need not be synced.
-func (st *store) storeCopyOfRecord(data []byte) {
-	writeUnsynced(filepath.Join(st.syncer.Dir, st.id+copySuffix), data)
 }
 
 // writeUnsynced replaces a file that the folder can do without, and ignores errors.
@@ -70,27 +65,13 @@ func (st *store) setAsideJournal(j *state.Journal, root *os.Root) {
 		return
 	}
 	disk.Rename(root, j.Name, j.Name+asideSuffix) // after an error, only the log names the file
-	st.noteSetAside(filepath.Join(root.Name(), filepath.FromSlash(j.Name+asideSuffix)), j.Fault)
+	st.saveSetAside(filepath.Join(root.Name(), filepath.FromSlash(j.Name+asideSuffix)), j.Fault)
 	j.Fault = nil
 }
 
 func (st *store) setAsideHistory(why error) {
 	osfile.Rename(st.history.Path, st.history.Path+asideSuffix) // after an error, only the log names the file
-	st.noteSetAside(st.history.Path+asideSuffix, why)
-}
-
-func (st *store) noteSetAside(path string, why error) {
-	st.syncer.Log.Warn("a file of a synced folder can't be used", "path", path, "err", why)
-	others := slices.DeleteFunc(st.listSetAside(), func(p report.SetAsideFile) bool { return p.Path == path })
-	st.withLock(func() {
-		st.record.SetAside = append(others, report.SetAsideFile{Path: path, Why: why.Error()})
-		st.saveRecord()
-	})
-}
-
-// listSetAside returns the files that were set aside, and that the user has not deleted yet.
-func (st *store) listSetAside() []report.SetAsideFile {
-	return slices.DeleteFunc(slices.Clone(st.getRecord().SetAside), func(p report.SetAsideFile) bool { return disk.IsGone(p.Path) })
+	st.saveSetAside(st.history.Path+asideSuffix, why)
 }
 
 // unloadedFolder is a folder whose record can't be loaded.

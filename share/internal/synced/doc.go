@@ -23,6 +23,7 @@
 //
 // # The other files
 //
+//	record.go                the half of the store that keeps the record of a folder
 //	syncer.go, join.go       the list of folders; how a device begins and joins
 //	leave.go                 how a device stops syncing a folder
 //	moved.go, damage.go      how a folder continues at another path, or after a damage of its stored data

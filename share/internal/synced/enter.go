@@ -44,7 +44,7 @@ func (s *scan) enterChanges(whole bool) error {
 	carried := s.findAbsentInRenamedDirs(ignored)
 	var dropped []string
 	var entered bool
-	s.store.withLock(func() {
+	s.store.changeState(func() {
 		defer s.guard.guardIgnoreFiles()()
 		defer s.state.CatchUpSince(s.offSince)()
 		s.offSince = time.Time{}
@@ -73,8 +73,9 @@ func (s *scan) enterChanges(whole bool) error {
 	if err := s.store.saveState(s.root); err != nil {
 		return err
 	}
-	if s.forgetEnteredAnswers(); entered {
-		s.store.withLock(s.board.announceProgress)
+	s.forgetEnteredAnswers()
+	if entered {
+		s.board.announceChanges()
 	}
 	if whole && !s.served.verified && (changed || len(s.stale) > 0) {
 		dropped, s.served.unshared = s.state.CompareWithCatalog(s.syncer.Catalog, s.served.key, s.dir)
@@ -101,10 +102,7 @@ func (sn *scanner) endFirstReading() error {
 		return nil
 	}
 	defer sn.wakeUp() // the next update begins the history
-	sn.store.mu.Lock()
-	defer sn.store.mu.Unlock()
-	sn.store.record.Joining, sn.store.record.Reading = joining, reading
-	return sn.store.saveRecord()
+	return sn.store.saveFirstReading(joining, reading)
 }
 
 // keepOutdatedForEver marks the files of a joining device that the index replaces or deletes. The caller holds mu.
@@ -209,7 +207,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 		})
 	}
 	waits, deleted := map[names.Path]bool{}, map[names.Path]bool{}
-	s.holdings.goneRules = map[names.Path]bool{}
+	s.holdings.forgetGoneRules()
 	for _, g := range s.gone {
 		dir := index.Parent(g.path)
 		withDir := excludes.IsIgnoreFile(g.local) && dir != "." && (!s.seen.Has(dir) || files[dir])
@@ -219,7 +217,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 			waits[dir], s.guard.delayed = true, true
 			s.schedule.scanPath(g.local, false)
 			if withDir && s.holdsBack {
-				s.holdings.goneRules[g.path] = true
+				s.holdings.noteGoneRules(g.path)
 			}
 			continue
 		}

@@ -86,9 +86,24 @@ func (x *exchange) saveDevices() error {
 	for p, d := range x.devices {
 		contacts[p.String()] = d.Contact
 	}
-	x.store.record.Contacts = contacts
-	return x.store.saveRecord()
+	return x.store.saveContacts(contacts)
 }
+
+// storeDevices is saveDevices for a caller that does not hold mu.
+func (x *exchange) storeDevices() {
+	x.store.withLock(func() { x.saveDevices() })
+}
+
+// dropAllNews empties the inbox of a loop that has ended.
+func (x *exchange) dropAllNews() {
+	x.store.withLock(func() { x.takeNews() })
+}
+
+// noteHeard records that the news of a device were merged. The caller holds mu.
+func (x *exchange) noteHeard() { x.heard = true }
+
+// forgetHeard is called when the state was replaced. The caller holds mu.
+func (x *exchange) forgetHeard() { x.heard = false }
 
 // restartPulls asks all devices again, because the state was replaced. They have no news by their own knowledge, so they would stay
 // silent until their next heartbeat.
@@ -106,8 +121,10 @@ func (x *exchange) restartPulls() {
 	}
 }
 
-// forgetAttempts makes the devices count as not dialled yet. The caller holds mu.
+// forgetAttempts makes the devices count as not dialled yet.
 func (x *exchange) forgetAttempts() {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
 	for _, d := range x.devices {
 		d.tried = false
 	}
@@ -149,6 +166,22 @@ func (x *exchange) mayDeviceAnswerSoon() bool {
 // nameDevice returns the name of a member for the user. The caller holds mu.
 func (x *exchange) nameDevice(p peer.ID) string {
 	return cmp.Or(string(x.syncer.Book.Petname(p)), names.Escape(x.members.ByPeer[p].Name), names.ShortPeer(p))
+}
+
+// nameAuthor implements Handle.NameAuthor.
+func (x *exchange) nameAuthor(by string) (name string) {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	namesakes := 0
+	for p, m := range x.members.ByPeer {
+		if m.Name == by {
+			name, namesakes = x.nameDevice(p), namesakes+1
+		}
+	}
+	if namesakes != 1 {
+		return names.Escape(by)
+	}
+	return name
 }
 
 // knowsChangesOfAll reports whether all devices have answered since the start, and their news are merged.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/names"
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // checkRules returns ErrRefused if it is not clear which files of a new folder must stay on this device.
@@ -39,15 +38,7 @@ func (f *folder) changePatterns(exclude []string) error {
 		}
 	}
 	defer f.pauseLoop()()
-	f.store.mu.Lock()
-	defer f.store.mu.Unlock()
-	f.store.record.Exclude = texts
-	if err := f.store.saveRecord(); err != nil {
-		f.store.record.Exclude = former
-		return err
-	}
-	f.store.exclude = patterns
-	return nil
+	return f.store.savePatterns(texts, patterns)
 }
 
 // pauseLoop ends the goroutines of the folder, and returns a function that starts them again.
@@ -63,7 +54,7 @@ func (f *folder) pauseLoop() (resume func()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.start != nil {
-			f.store.withLock(func() { f.board.status.State, f.board.status.Err = report.FollowUpdating, nil })
+			f.board.showResumed()
 			s.start(f)
 		}
 	}

@@ -27,17 +27,7 @@ type Files = map[names.Path]index.Version
 
 // Disclaim keeps this device from verifying the files for others, until end is called.
 func (h Handle) Disclaim(files Files) (end func()) {
-	paths := slices.Collect(maps.Keys(files))
-	count := func(n int) {
-		for _, p := range paths {
-			h.f.holdings.disclaimed[p] += n
-			if h.f.holdings.disclaimed[p] == 0 {
-				delete(h.f.holdings.disclaimed, p)
-			}
-		}
-	}
-	h.f.store.withLock(func() { count(1) })
-	return func() { h.f.store.withLock(func() { count(-1) }) }
+	return h.f.holdings.disclaim(slices.Collect(maps.Keys(files)))
 }
 
 // AskToVerify returns those of at most messages.AskedMax files that a device has just read at their paths. apart is true if these
@@ -57,17 +47,6 @@ func (h Handle) AskToVerify(ctx context.Context, device peer.ID, files Files) (v
 func (h Handle) AskWhichArePresent(ctx context.Context, device peer.ID, ids []content.ID) ([]content.ID, error) {
 	answer, err := h.f.exchange.askWhichArePresent(ctx, peer.AddrInfo{ID: device}, ids)
 	return answer.IDs, err
-}
-
-// verifyForOther answers messages.OpVerify.
-func (h *holdings) verifyForOther(ctx context.Context, asked Files) Files {
-	files := h.verifyFiles(ctx, asked)
-	h.store.withLock(func() { // after the reading, during which the user may have begun to free them
-		maps.DeleteFunc(files, func(p names.Path, v index.Version) bool {
-			return h.disclaimed[p] > 0 || h.store.state == nil || !h.store.state.HasCurrent(p, v.ID)
-		})
-	})
-	return files
 }
 
 // VerifyHere reads the files on this device, and returns those that have the contents of their versions.
@@ -110,7 +89,8 @@ func (e Editor) Discard(ctx context.Context, paths []names.Path, confirm func(na
 }
 
 func (u *update) discardEntry(ctx context.Context, local string, was state.LocalFile, confirm func() error) error {
-	if u.board.noteOwnWrite(local); was.ID == index.Dir {
+	u.board.noteOwnWrite(local)
+	if was.ID == index.Dir {
 		return disk.RemoveDir(u.Root, local)
 	}
 	s, err := u.checkReplaceable(ctx, local, was)
@@ -141,8 +121,5 @@ func (up *updater) applyFirstChoice(root *os.Root) error {
 	if err := e.Commit(func() { up.store.state.LeaveOut(".", only, e.IsSetAside) }); err != nil {
 		return err
 	}
-	up.store.mu.Lock()
-	defer up.store.mu.Unlock()
-	up.store.record.Only = nil
-	return up.store.saveRecord()
+	return up.store.saveFirstChoiceApplied()
 }

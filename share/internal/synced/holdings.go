@@ -2,6 +2,7 @@ package synced
 
 import (
 	"context"
+	"maps"
 	"os"
 	"slices"
 
@@ -14,7 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// holdings answers which contents this device has, for the loop and for other devices.
+// holdings answers which contents this device has, for the loop and for other devices. Only its methods write its fields.
 type holdings struct {
 	site
 	store  *store
@@ -47,6 +48,102 @@ func (h *holdings) selectPresent(ids []content.ID) []content.ID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id content.ID) bool { return !present[id] })
 }
 
+// listPresent is selectPresent for a caller that does not hold mu.
+func (h *holdings) listPresent(ids []content.ID) (present []content.ID) {
+	h.store.withLock(func() { present = h.selectPresent(ids) })
+	return present
+}
+
+// noteFoundInOld records wanted contents that are among the old versions. found has them by their local paths.
+func (h *holdings) noteFoundInOld(found map[string]catalog.HashedFile) {
+	h.store.mu.Lock()
+	defer h.store.mu.Unlock()
+	for at, file := range found {
+		h.inOld[file.Record.ID] = at
+	}
+}
+
+func (h *holdings) forgetFoundInOld(id content.ID) {
+	h.store.withLock(func() { delete(h.inOld, id) })
+}
+
+// noteAsked has the loop check the old versions, because another device is about to rely on them. The caller holds mu.
+func (h *holdings) noteAsked() {
+	if len(h.inOld) > 0 {
+		h.wasAsked = true
+		h.wakeUp()
+	}
+}
+
+// takeWasAsked reports whether noteAsked has requested a check since the last call.
+func (h *holdings) takeWasAsked() (wasAsked bool) {
+	h.store.withLock(func() { wasAsked, h.wasAsked = h.wasAsked, false })
+	return wasAsked
+}
+
+// noteGoneRules records a deleted ignore file that stays in the index for now. The caller holds mu.
+func (h *holdings) noteGoneRules(p names.Path) { h.goneRules[p] = true }
+
+// forgetGoneRules is called before a scan enters its deletions. The caller holds mu.
+func (h *holdings) forgetGoneRules() { h.goneRules = map[names.Path]bool{} }
+
+func (h *holdings) noteExcluded(topmost []names.Path) {
+	h.store.withLock(func() { h.excluded = topmost })
+}
+
+// noteOrphans asks the loop to adopt these files. The caller holds mu.
+func (h *holdings) noteOrphans(orphans []names.Path) {
+	h.orphans = orphans
+	h.wakeUp()
+}
+
+func (h *holdings) takeOrphans() (orphans []names.Path) {
+	h.store.withLock(func() { orphans, h.orphans = h.orphans, nil })
+	return orphans
+}
+
+// noteMismatch tells the loop that the file at p has another content than its record.
+func (h *holdings) noteMismatch(p names.Path, found catalog.HashedFile) {
+	h.store.withLock(func() { h.mismatches[p] = found })
+	h.wakeUp()
+}
+
+func (h *holdings) takeMismatches() map[names.Path]catalog.HashedFile {
+	h.store.mu.Lock()
+	defer h.store.mu.Unlock()
+	mismatches := maps.Clone(h.mismatches)
+	clear(h.mismatches)
+	return mismatches
+}
+
+// disclaim implements Handle.Disclaim.
+func (h *holdings) disclaim(paths []names.Path) (end func()) {
+	h.countDisclaimers(paths, 1)
+	return func() { h.countDisclaimers(paths, -1) }
+}
+
+func (h *holdings) countDisclaimers(paths []names.Path, added int) {
+	h.store.mu.Lock()
+	defer h.store.mu.Unlock()
+	for _, p := range paths {
+		h.disclaimed[p] += added
+		if h.disclaimed[p] == 0 {
+			delete(h.disclaimed, p)
+		}
+	}
+}
+
+// verifyForOther answers messages.OpVerify.
+func (h *holdings) verifyForOther(ctx context.Context, asked Files) Files {
+	files := h.verifyFiles(ctx, asked)
+	h.store.withLock(func() { // after the reading, during which the user may have begun to free them
+		maps.DeleteFunc(files, func(p names.Path, v index.Version) bool {
+			return h.disclaimed[p] > 0 || h.store.state == nil || !h.store.state.HasCurrent(p, v.ID)
+		})
+	})
+	return files
+}
+
 func (h *holdings) verifyFiles(ctx context.Context, files Files) Files {
 	root, err := os.OpenRoot(h.dir)
 	if err != nil {
@@ -56,8 +153,9 @@ func (h *holdings) verifyFiles(ctx context.Context, files Files) Files {
 	locals, verified := map[names.Path]string{}, Files{}
 	var exclude []disk.Pattern
 	h.store.withLock(func() {
+		exclude = h.store.exclude
 		for p, v := range files {
-			if exclude = h.store.exclude; h.store.state != nil && h.store.state.HasCurrent(p, v.ID) {
+			if h.store.state != nil && h.store.state.HasCurrent(p, v.ID) {
 				locals[p] = h.store.state.FindLocalPath(p)
 			}
 		}

@@ -221,7 +221,7 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 		}
 	}
 	if f != nil {
-		f.store.withLock(func() { f.store.record.Only = only })
+		f.store.noteFirstChoice(only)
 		f.exchange.signalDeviceSeen(o.From, "")
 		return dir, f.exchange.rejoinFolder(o.From, known)
 	}

@@ -34,11 +34,7 @@ func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
 		return report.Synced{}, err
 	}
 	last := f.describeFolder()
-	f.store.mu.Lock()
-	err = os.Remove(filepath.Join(s.Dir, f.id+recordSuffix))
-	f.store.stopped = err == nil
-	f.store.mu.Unlock()
-	if err != nil {
+	if err := f.store.removeRecord(); err != nil {
 		return last, err
 	}
 	s.removeFolder(f)

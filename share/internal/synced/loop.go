@@ -12,7 +12,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
-	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -79,7 +78,7 @@ func (f *folder) newLoop() *loop {
 func (l *loop) run(ctx context.Context) {
 	l.store.open()
 	defer l.store.close()
-	l.store.withLock(func() { l.board.watched = l.scanner.tree })
+	l.board.noteStart(l.scanner.tree)
 	var running sync.WaitGroup
 	running.Go(func() { l.scanner.tree.Run(ctx) })
 	running.Go(func() { l.syncer.Catalog.PreloadSynced(ctx, l.dir) }) // while the loop loads the journal
@@ -90,12 +89,10 @@ func (l *loop) run(ctx context.Context) {
 	l.scanner.readers.Wait()
 	l.board.meters.reset()
 	running.Wait()
-	l.store.withLock(func() {
-		l.store.record.OldVersions = cloneOld(l.old.record)
-		l.exchange.saveDevices()
-		l.exchange.takeNews()
-		l.board.settled, l.board.watched = false, nil
-	})
+	l.board.noteEnd()
+	l.exchange.dropAllNews()
+	l.store.noteOldVersions(l.old.record)
+	l.exchange.storeDevices()
 }
 
 func (l *loop) keepUpdated(ctx context.Context) {
@@ -107,7 +104,7 @@ func (l *loop) keepUpdated(ctx context.Context) {
 			return
 		}
 		if l.guard.answering != "" { // clear the answer even after an error, or it could be applied to a later question, such as one about a missing disk
-			l.store.withLock(func() { l.board.answer = "" })
+			l.board.forgetUserAnswer()
 		}
 		l.reportUpdateResult(err)
 		if l.endTask(err); l.task != nil {
@@ -146,7 +143,7 @@ func (l *loop) updateOnce(ctx context.Context) (err error) {
 	defer l.old.tendOldVersions(root)
 	defer func() { l.old.deleteOldVersionsIfFull(root, err) }()
 	l.store.beginRunIfClockJumped()
-	l.store.withLock(l.store.trackChanges)
+	l.store.changeState(l.store.trackChanges)
 	if err := l.updater.completeIntents(ctx, root); err != nil {
 		return err
 	}
@@ -181,11 +178,8 @@ func (l *loop) updateOnce(ctx context.Context) (err error) {
 // openRootAndLoadState opens the folder, and loads the state if necessary. The caller closes the root, even
 // after an error.
 func (l *loop) openRootAndLoadState() (root *os.Root, err error) {
-	if l.store.home == nil {
-		l.store.home, err = os.OpenRoot(l.syncer.Dir)
-		if err != nil {
-			return nil, err
-		}
+	if err := l.store.openHome(); err != nil {
+		return nil, err
 	}
 	if err = l.syncer.Mounts.Check(l.dir); err == nil {
 		root, err = l.guard.openDirOrAskUser()
@@ -203,35 +197,29 @@ func (l *loop) openRootAndLoadState() (root *os.Root, err error) {
 // loadStateIfNeeded loads the state at the start. It loads the state again if the journal in the folder is not the one that this
 // process last wrote. root is nil if the folder can't be opened.
 func (l *loop) loadStateIfNeeded(root *os.Root) error {
-	if l.store.inHome.Current && l.store.inHome.ReadMark(l.store.home, l.id) != l.store.inHome.Mark {
-		l.store.inHome.Current = false
-	}
-	var loaded *state.Folder
-	if root != nil && l.store.inFolder.ReadMark(root, l.id) != l.store.inFolder.Mark {
-		loaded = l.store.inFolder.LoadStateBeside(root, l.id, &l.store.inHome, l.store.home)
+	l.store.checkJournalInHome()
+	if root != nil && l.store.hasOtherJournal(root) {
 		l.schedule.scanAll()
-		if loaded == nil && l.store.inFolder.Fault == nil {
-			l.store.inFolder.Failed, l.store.journalGone = time.Now(), true // the user may be deleting the folder, which a new file would prevent
-			l.old.noteIfRemoved(root)
-		} else if loaded != nil {
+		if loaded, restored := l.store.loadFromFolder(root); loaded != nil {
 			l.old.noteJournalIsBack()
-			last := l.store.inHome.ReadLastCommit(l.store.home)
-			l.guard.restored = loaded.Commit < last
-			loaded.Commit = max(loaded.Commit, last)
+			l.guard.restored = restored
+			return l.replaceState(loaded)
+		}
+		if l.store.inFolder.Fault == nil {
+			l.store.noteJournalGone()
+			l.old.noteIfRemoved(root)
 		}
 	}
-	if loaded == nil && l.store.state != nil {
+	if l.store.state != nil {
 		return nil
 	}
-	if loaded == nil && root != nil && l.store.inFolder.Mark.ID == "" {
+	if root != nil && l.store.inFolder.Mark.ID == "" {
 		l.old.noteIfRemoved(root)
-		l.store.inFolder.CheckFile(root, l.id) // the damage may be in the ID of the folder
+		l.store.checkJournalInFolder(root) // the damage may be in the ID of the folder
 	}
-	if loaded == nil {
-		loaded = l.store.inHome.LoadState(l.store.home, l.id)
-	}
-	if loaded == nil && errors.Is(l.store.inHome.Fault, state.ErrTooNew) {
-		return errStoredByLater
+	loaded, err := l.store.loadFromHome()
+	if err != nil {
+		return err
 	}
 	return l.replaceState(loaded)
 }
@@ -248,11 +236,12 @@ func (l *loop) replaceState(loaded *state.Folder) (err error) {
 	defer l.exchange.restartPulls()
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
-	l.store.state, l.exchange.heard, l.board.settled = cmp.Or(loaded, state.New()), false, false
+	l.store.replaceState(loaded)
+	l.exchange.forgetHeard()
+	l.board.unsettle()
 	l.guard.added = l.store.state.ListAddedSince(l.store.record.AddedSince)
 	if loaded == nil && len(l.exchange.members.Changes) > 1 {
-		l.store.record.Joining = true
-		return l.store.saveRecord()
+		return l.store.saveRejoining()
 	}
 	return nil
 }
@@ -266,7 +255,9 @@ func (l *loop) mergeReceivedNews() (heard bool) {
 	inbox, retry := l.exchange.takeNews()
 	for _, d := range inbox {
 		if d.state == l.store.state {
-			l.mergeNews(d.news, d.apartSince)
+			l.store.learnNews(d.news, d.apartSince)
+			l.exchange.noteHeard()
+			l.board.unsettle()
 		}
 		close(d.merged)
 	}
@@ -276,17 +267,6 @@ func (l *loop) mergeReceivedNews() (heard bool) {
 	}
 	l.store.trackChanges()
 	return l.exchange.heard || len(l.exchange.devices) == 0
-}
-
-// mergeNews merges the news of one device into the index. The caller holds mu.
-func (l *loop) mergeNews(news index.News, apartSince time.Time) {
-	defer l.store.state.CatchUpSince(apartSince)()
-	if news.Known[l.store.state.Run] > l.store.state.Known[l.store.state.Run] { // this device was set back to a snapshot
-		l.store.state.Run = state.NewRandomRunID()
-	}
-	l.store.state.Learn(news)
-	l.store.reclaimGivenUp(news.Versions.All())
-	l.exchange.heard, l.board.settled = true, false
 }
 
 // expireOld lets old versions, the history and the versions of deletions expire, at the start and then regularly.
@@ -305,11 +285,8 @@ func (l *loop) expireOld(root *os.Root) {
 	if (&placing.Batch{Archive: *l.old.open(root)}).ClearLeftovers() {
 		l.board.kept.NoteAdded()
 	}
-	other := excludes.FindOtherSyncProgram(l.dir)
-	l.store.withLock(func() {
-		l.store.record.AlsoSyncedBy = other
-		l.store.state.ForgetOldDeletions(time.Now())
-		l.store.record.OldVersions = cloneOld(l.old.record)
-		l.exchange.saveDevices()
-	})
+	l.store.changeState(func() { l.store.state.ForgetOldDeletions(time.Now()) })
+	l.store.noteOtherSyncProgram(excludes.FindOtherSyncProgram(l.dir))
+	l.store.noteOldVersions(l.old.record)
+	l.exchange.storeDevices()
 }

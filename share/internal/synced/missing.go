@@ -52,12 +52,12 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 	if found || u.isWorking() {
 		return found
 	}
-	u.store.withLock(func() { u.board.settled = true }) // only now may other devices ask what this one has
+	u.board.settle() // only now may other devices ask what this one has
 	lost := slices.Collect(maps.Keys(missing))
 	if lost = u.askWhichAreLost(ctx, lost[:min(len(lost), messages.AskedMax)]); len(lost) == 0 {
 		return false
 	}
-	u.store.withLock(func() {
+	u.store.changeState(func() {
 		defer u.guard.guardIgnoreFiles()()
 		keepFiles := sync.OnceFunc(u.store.keepFilesOfFailedUndo)
 		for _, p := range unsaved {
@@ -159,8 +159,7 @@ func (u *update) askWhichAreLost(ctx context.Context, ids []content.ID) []conten
 	if len(online) != len(before.ByPeer)-1 {
 		return nil
 	}
-	var had []content.ID
-	u.store.withLock(func() { had = u.holdings.selectPresent(ids) })
+	had := u.holdings.listPresent(ids)
 	if len(had) == len(ids) {
 		return nil
 	}

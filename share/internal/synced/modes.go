@@ -81,7 +81,7 @@ func (u *update) carryTakenRights(m move) {
 	left := was.Mode &^ u.findUnscannedChmod(u.state.FindLocalPath(m.from))
 	taken := modes.WithRightToRun(deletion.Mode&^left&0o077, was.ID == index.Dir) &^ left
 	if v.Mode&taken != 0 {
-		u.store.withLock(func() { u.state.ChangeMode(m.to, v.Mode&^taken) })
+		u.store.changeState(func() { u.state.ChangeMode(m.to, v.Mode&^taken) })
 	}
 }
 
@@ -90,7 +90,7 @@ func (u *update) carryTakenRights(m move) {
 func (u *update) keepRestoredDirClosed(p names.Path) {
 	v, was := u.state.Get(p), u.state.Here.Get(p)
 	if restored := v.ID == index.Dir && v.Was != index.Dir && v.By == ""; restored && was.Mode != 0 && u.disk.system.HasModes() {
-		u.store.withLock(func() { u.state.ChangeMode(p, v.Mode&(was.Mode|0o700)) })
+		u.store.changeState(func() { u.state.ChangeMode(p, v.Mode&(was.Mode|0o700)) })
 	}
 }
 

@@ -45,12 +45,9 @@ func (f *folder) hasLeftFor(dir string) bool {
 // join. The caller holds editing.
 func (s *Syncer) moveFolder(f *folder, dir string) (*folder, error) {
 	s.removeFolder(f)
-	var before state.Record
-	f.store.withLock(func() {
-		f.store.stopped = true
-		f.exchange.saveDevices() // only updates f.store.record
-		before = f.store.record
-	})
+	f.store.handOverRecord()
+	f.exchange.storeDevices() // only updates the record in memory
+	before := f.store.getRecord()
 	f.board.news.Ring() // ends the streams of the other devices
 	r := before
 	r.Dir, r.Asked = dir, false

@@ -56,7 +56,7 @@ func (o *oldVersions) listWanted() placing.Contents {
 // it, and the user must not rely on them.
 func (o *oldVersions) noteIfRemoved(root *os.Root) {
 	if _, err := root.Lstat(disk.OldDir); len(o.record.Old) > 0 && errors.Is(err, fs.ErrNotExist) {
-		o.setRemoved(time.Now().UTC())
+		o.store.saveOldRemoved(time.Now().UTC())
 		o.missesJournal, o.changed = true, true
 	}
 }
@@ -64,15 +64,8 @@ func (o *oldVersions) noteIfRemoved(root *os.Root) {
 // noteJournalIsBack is called when a journal was loaded from the folder. If it was missing, then only its disk was.
 func (o *oldVersions) noteJournalIsBack() {
 	if o.missesJournal || o.store.getRecord().Asked {
-		o.setRemoved(time.Time{})
+		o.store.saveOldRemoved(time.Time{})
 	}
-}
-
-func (o *oldVersions) setRemoved(at time.Time) {
-	o.store.withLock(func() {
-		o.store.record.OldRemoved = at
-		o.store.saveRecord()
-	})
 }
 
 // deleteOldVersionsIfFull deletes the oldest old versions after the disk was too full for the journal.
@@ -92,11 +85,7 @@ func (o *oldVersions) findAndShare(ctx context.Context, root *os.Root, missing p
 		return nil
 	}
 	found := o.open(root).Find(ctx, missing)
-	o.store.withLock(func() {
-		for at, file := range found {
-			o.holdings.inOld[file.Record.ID] = at
-		}
-	})
+	o.holdings.noteFoundInOld(found)
 	if o.served.shareFiles(ctx, slices.Collect(maps.Values(found))) != nil {
 		return nil // the next update searches again
 	}
@@ -116,8 +105,7 @@ func (o *oldVersions) isUnserved(id content.ID, at string) bool {
 
 // checkPromisedOldVersions looks whether the old versions are still there that this device has claimed to have. No scan sees them go.
 func (up *updater) checkPromisedOldVersions() {
-	var wasAsked bool
-	up.store.withLock(func() { wasAsked, up.holdings.wasAsked = up.holdings.wasAsked, false })
+	wasAsked := up.holdings.takeWasAsked()
 	for id, at := range up.holdings.inOld { // only the loop changes it
 		if wasAsked && up.old.isUnserved(id, at) {
 			up.schedule.applyNow()
@@ -140,7 +128,7 @@ func (o *oldVersions) forget(match func(id content.ID, at string) bool) {
 	var paths []string
 	for id, at := range o.holdings.inOld { // only the loop changes it
 		if match(id, at) {
-			o.store.withLock(func() { delete(o.holdings.inOld, id) })
+			o.holdings.forgetFoundInOld(id)
 			delete(o.searched, id)
 			paths = append(paths, o.makeAbsolute(at))
 		}
@@ -165,6 +153,6 @@ func (o *oldVersions) tendOldVersions(root *os.Root) {
 	o.changed = false
 	o.open(root).LeaveRoom()
 	size := placing.MeasureOld(root)
-	o.store.withLock(func() { o.board.status.OldSize = size })
+	o.board.showOldSize(size)
 	o.measureAt = start.Add(min(measureFactor*(time.Since(start)-measureFree), tidyEvery))
 }

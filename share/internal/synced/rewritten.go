@@ -68,7 +68,7 @@ func (u *update) keepRulesIfRewritten(p names.Path, staged string) bool {
 	u.syncer.Log.Warn("the earlier rules of an ignore file stay", "dir", u.dir, "path", p, "why", verdict)
 	own, copies := u.store.newVersionFromLocalFile(p), len(u.state.Copies())
 	own.Was = content.ID{} // as a new file, it conflicts with its replacement
-	u.store.withLock(func() { u.state.Edit(p, own) })
+	u.store.changeState(func() { u.state.Edit(p, own) })
 	isConflict := u.state.Get(p) != v || len(u.state.Copies()) > copies
 	u.again = u.again || isConflict
 	return isConflict

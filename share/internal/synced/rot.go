@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"maps"
 	"os"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -18,21 +17,10 @@ import (
 // A disk may change the bytes of a file without a trace in its times. No scan finds that, but a verification does. The damaged file
 // then counts as an outdated version, which the next update replaces. It is kept, because it may be an edit after all.
 
-// noteMismatch tells the loop that the file at p has another content than its record.
-func (h *holdings) noteMismatch(p names.Path, found catalog.HashedFile) {
-	h.store.withLock(func() { h.mismatches[p] = found })
-	h.wakeUp()
-}
-
 // enterMismatches schedules a repair of the damaged files, and a scan of the edited ones.
 func (sn *scanner) enterMismatches(ctx context.Context) error {
-	var mismatches map[names.Path]catalog.HashedFile
-	sn.store.withLock(func() {
-		mismatches = maps.Clone(sn.holdings.mismatches)
-		clear(sn.holdings.mismatches)
-	})
 	var damaged []catalog.HashedFile
-	for p, found := range mismatches {
+	for p, found := range sn.holdings.takeMismatches() {
 		was := sn.store.state.Here.Get(p)
 		if judgeReading(was, found.Record) != readingIsDamage {
 			sn.schedule.scanPath(sn.store.state.FindLocalPath(p), true)

@@ -149,7 +149,7 @@ func (sn *scanner) scanChanges(ctx context.Context, root *os.Root) error {
 		maps.Copy(sn.late, s.skipped)
 		return err
 	}
-	sn.store.withLock(func() { sn.board.ignorable = s.ignorable })
+	sn.board.noteScanned(s.ignorable)
 	sn.schedule.planWholeScan(time.Now(), whole, sn.tree.ReportsAll())
 	if sn.store.awaitsLostJournal() {
 		sn.schedule.scanAllSoon(time.Now())

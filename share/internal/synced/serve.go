@@ -115,19 +115,15 @@ func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, par
 	}
 	switch {
 	case x.store.state == nil || x.store.state != *served || x.store.record.Reading,
-		request.Op == messages.OpHas && (!x.board.settled || x.board.reads):
+		request.Op == messages.OpHas && !x.board.knowsOwnFiles():
 		return answer, news, messages.ErrBusy
 	case request.Op == messages.OpPull:
-		answer.Behind = x.board.measureProgress().behind
-		answer.Waits, answer.Asks, answer.Partial = x.board.announced.waits, x.board.announced.asks, x.store.state.HasChoices()
+		answer = x.board.tellProgress()
+		answer.Partial = x.store.state.HasChoices()
 		answer.Excludes = len(x.store.record.Exclude)+x.store.record.CountStignoreRules() > 0
-		x.board.announced.behind = x.board.announced.behind || answer.Behind
 		return answer, x.store.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, partLen), nil
 	case request.Op == messages.OpHas && len(request.IDs) <= messages.AskedMax:
-		if len(x.holdings.inOld) > 0 {
-			x.holdings.wasAsked = true
-			x.wakeUp()
-		}
+		x.holdings.noteAsked()
 		return messages.Summary{IDs: x.holdings.selectPresent(request.IDs)}, index.News{Known: maps.Clone(x.store.state.Known)}, nil
 	}
 	return answer, news, messages.ErrMalformed
@@ -191,7 +187,8 @@ func (x *exchange) mergeMembersAndAuthorize(p peer.ID, changes []node.Envelope) 
 
 // setMembers changes the set of devices. The caller holds mu.
 func (x *exchange) setMembers(m members.Set) {
-	x.members, x.store.record.Members = m, m.ListEnvelopes()
+	x.members = m
+	x.store.noteMembers(m.ListEnvelopes())
 	for p, d := range x.devices {
 		if !m.IncludesDevice(p) {
 			x.dropNews(d.merged)

@@ -86,8 +86,7 @@ func (x *exchange) countSoleFiles(ctx context.Context, leftOut map[peer.ID]map[n
 	}
 	count, orphans := findLeftOutByAll(x.store.state, slices.Collect(maps.Values(leftOut)))
 	if len(orphans) > 0 && answers == len(x.devices) {
-		x.holdings.orphans = orphans
-		x.wakeUp()
+		x.holdings.noteOrphans(orphans)
 	}
 	return count, true
 }
@@ -138,21 +137,20 @@ func findLeftOutByAll(s *state.Folder, lists []map[names.Path]bool) (count int64
 // adoptOrphans makes this device want the files that an undo or a rename has put where no device keeps them. They may be only among
 // old versions.
 func (up *updater) adoptOrphans() {
-	up.store.mu.Lock()
-	defer up.store.mu.Unlock()
-	for _, p := range up.holdings.orphans {
-		up.store.state.Choose(p, state.Wanted)
-		up.schedule.applyAfresh()
+	orphans := up.holdings.takeOrphans()
+	if len(orphans) == 0 {
+		return
 	}
-	up.holdings.orphans = nil
+	up.store.changeState(func() {
+		for _, p := range orphans {
+			up.store.state.Choose(p, state.Wanted)
+		}
+	})
+	up.schedule.applyAfresh()
 }
 
 func (x *exchange) storeSoleFiles(count int64) {
-	x.store.mu.Lock()
-	defer x.store.mu.Unlock()
-	if x.store.record.OnlyHere != count {
-		x.store.record.OnlyHere = count
-		x.store.saveRecord()
+	if changed := x.store.saveSoleFiles(count); changed {
 		x.syncer.changed.Ring()
 	}
 }

@@ -63,27 +63,28 @@ func (l *loop) reportUpdateResult(err error) {
 	defer l.syncer.changed.Ring()
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
-	s := &l.board.status
-	s.Missing, s.Held, s.Problems, s.ProblemCount = l.updater.missing, held.Count, listed.First, listed.Count
-	s.ScanEvery = int64(l.schedule.polledEvery / time.Second)
-	l.board.settled, l.board.working, l.board.reads = err == nil && !due && len(l.updater.downloads.jobs) == 0, false, !l.unread.readings.IsEmpty()
+	o := outcome{missing: l.updater.missing, held: held.Count, problems: listed, scanEvery: l.schedule.polledEvery}
+	o.settled = err == nil && !due && len(l.updater.downloads.jobs) == 0
+	o.reads = !l.unread.readings.IsEmpty()
+	awaitsDevice := err == errNoAnswer && l.exchange.mayDeviceAnswerSoon()
+	continues := err == nil && working || err == errInterrupted
 	switch {
 	case asked != nil && l.board.answer == "":
-		s.State, s.Err = report.FollowAsking, asked
-	case asked != nil || err == nil && working || err == errInterrupted || err == errNoAnswer && l.exchange.mayDeviceAnswerSoon():
-		s.State, s.Err, l.board.working = report.FollowUpdating, nil, true
+		o.state, o.reason = report.FollowAsking, asked
+	case asked != nil || continues || awaitsDevice:
+		o.state, o.reason, o.working = report.FollowUpdating, nil, true
 	case err != nil:
-		s.State, s.Err = report.FollowWaiting, err
+		o.state, o.reason = report.FollowWaiting, err
 	case held.Count > 0:
-		s.State, s.Err = report.FollowWaiting, problems.ExplainWait(report.KeySyncHeld, "sent", held.Count, held.First[0])
+		o.state, o.reason = report.FollowWaiting, problems.ExplainWait(report.KeySyncHeld, "sent", held.Count, held.First[0])
 	case l.updater.missing > 0:
-		s.State, s.Err = report.FollowWaiting, l.updater.explainMissing()
+		o.state, o.reason = report.FollowWaiting, l.updater.explainMissing()
 	case l.guard.delayed:
-		s.State, s.Err = report.FollowUpdating, nil
+		o.state, o.reason = report.FollowUpdating, nil
 	default:
-		s.State, s.Err = report.FollowCurrent, nil
+		o.state, o.reason = report.FollowCurrent, nil
 	}
-	l.board.announceProgress()
+	l.board.showOutcome(o)
 }
 
 // explainMissing returns the reason why some changes are not on the disk yet. The caller holds mu.
@@ -189,9 +190,10 @@ func (f *folder) describeWithUnscanned() report.Synced {
 // which may last as long as the user works.
 func (s *Syncer) IsWorking(dir string) bool {
 	f, err := s.findByDir(dir)
-	if err != nil {
-		return false
-	}
+	return err == nil && f.isWorking()
+}
+
+func (f *folder) isWorking() bool {
 	f.store.mu.Lock()
 	defer f.store.mu.Unlock()
 	return f.board.working || f.exchange.awaitsNews() || f.board.answer != ""

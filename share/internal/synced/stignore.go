@@ -118,21 +118,6 @@ func (ld *localDisk) updateStignore(at string) ([][]string, error) {
 	}
 	ld.schedule.scanAll()
 	ld.schedule.applyNow()
-	ld.store.mu.Lock()
-	defer ld.store.mu.Unlock()
-	ld.store.record.Stignores = withEntry(record.Stignores, at, lines, len(lines) > 0)
-	ld.store.record.Includes = withEntry(record.Includes, at, now, len(times) > 0)
-	ld.store.saveRecord()
+	ld.store.saveStignore(at, lines, now)
 	return appendList(now.Kept, lines), nil
-}
-
-// withEntry returns a new map, because copies of the record share the former one.
-func withEntry[V any](former map[string]V, key string, value V, exists bool) map[string]V {
-	all := map[string]V{}
-	maps.Copy(all, former)
-	delete(all, key)
-	if exists {
-		all[key] = value
-	}
-	return all
 }

@@ -2,20 +2,21 @@ package synced
 
 import (
 	"cmp"
-	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/history"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// store has what a folder remembers, and writes it to the disk: the record, the two journals (see state.Journal) and the history.
+// store has what a folder remembers, and writes it to the disk: the record (record.go), the two journals (see state.Journal) and the
+// history. The other parts may read its fields, but only its methods write them.
 type store struct {
 	site
 	history history.Log
@@ -38,6 +39,13 @@ type journals struct {
 	looked           time.Time // when the last update began
 }
 
+// init gives a new store the record that it has on the disk, or is about to get, and the patterns of that record.
+func (st *store) init(r state.Record, exclude []disk.Pattern) {
+	st.record, st.exclude = r, exclude
+	st.history.Path = filepath.Join(st.syncer.Dir, st.id+historySuffix)
+	st.history.SetAside = st.setAsideHistory
+}
+
 func (st *store) open() {
 	st.journals = journals{inFolder: state.Journal{Name: state.JournalInFolder}, inHome: state.Journal{Name: st.id + journalSuffix}, looked: time.Now()}
 }
@@ -55,38 +63,35 @@ func (st *store) withLock(fn func()) {
 	fn()
 }
 
-func (st *store) getRecord() (r state.Record) {
-	st.withLock(func() { r = st.record })
-	return r
-}
-
 func (st *store) hasState(s *state.Folder) (has bool) {
 	st.withLock(func() { has = st.state == s })
 	return has
 }
 
-// saveRecord stores the record. It logs an error, because most callers can continue: the record is stored again every hour, and
-// other devices have the members as well. The caller holds mu.
-func (st *store) saveRecord() error {
-	r := &st.record
-	r.V = state.RecordVersion
+// readState calls read with the state, and reports whether it is loaded. It is for other goroutines than the loop.
+func (st *store) readState(read func(*state.Folder)) (loaded bool) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
 	if st.state != nil {
-		r.Files, r.Size, r.AwayFiles, r.AwaySize = st.state.Files, st.state.Size, st.state.AwayFiles, st.state.AwaySize
+		read(st.state)
 	}
-	if st.stopped {
-		return nil
+	return st.state != nil
+}
+
+// changeState lets the loop change the state. Other goroutines see all of the change, or nothing. change holds mu.
+func (st *store) changeState(change func()) { st.withLock(change) }
+
+// replaceState begins with a state that was loaded, or with an empty one if that is nil. The caller holds mu.
+func (st *store) replaceState(loaded *state.Folder) { st.state = cmp.Or(loaded, state.New()) }
+
+// learnNews merges the news of one device into the index. The caller holds mu.
+func (st *store) learnNews(news index.News, apartSince time.Time) {
+	defer st.state.CatchUpSince(apartSince)()
+	if news.Known[st.state.Run] > st.state.Known[st.state.Run] { // this device was set back to a snapshot
+		st.state.Run = state.NewRandomRunID()
 	}
-	data, err := json.Marshal(r)
-	if err == nil {
-		path := filepath.Join(st.syncer.Dir, st.id+recordSuffix)
-		err = disk.NoSpace(disk.Change(disk.StepWrite, "", path, func() error { return osfile.WriteFile(path, data) }))
-	}
-	if err != nil {
-		st.syncer.Log.Warn("storing a synced folder failed", "dir", st.dir, "err", err)
-	} else {
-		st.storeCopyOfRecord(data)
-	}
-	return err
+	st.state.Learn(news)
+	st.reclaimGivenUp(news.Versions.All())
 }
 
 // setLocalFile records what is on the disk at p.
@@ -101,6 +106,53 @@ func (st *store) beginRunIfClockJumped() {
 		st.withLock(func() { st.state.Run = state.NewRandomRunID() })
 	}
 	st.looked = now
+}
+
+// openHome opens the directory of the second journal, unless it is open.
+func (st *store) openHome() (err error) {
+	if st.home == nil {
+		st.home, err = os.OpenRoot(st.syncer.Dir)
+	}
+	return err
+}
+
+// checkJournalInHome has that journal written anew if it is not the one that this process last wrote.
+func (st *store) checkJournalInHome() {
+	if st.inHome.Current && st.inHome.ReadMark(st.home, st.id) != st.inHome.Mark {
+		st.inHome.Current = false
+	}
+}
+
+// checkJournalInFolder lets the next saveState set that journal aside if it is damaged.
+func (st *store) checkJournalInFolder(root *os.Root) { st.inFolder.CheckFile(root, st.id) }
+
+// hasOtherJournal reports whether the journal in the folder is not the one that this process last wrote.
+func (st *store) hasOtherJournal(root *os.Root) bool {
+	return st.inFolder.ReadMark(root, st.id) != st.inFolder.Mark
+}
+
+// lacksJournal reports whether the folder had no journal at the last look.
+func (st *store) lacksJournal() bool { return st.inFolder.Mark == (state.JournalMark{}) }
+
+// loadFromFolder returns the state in the folder's journal, or nil. restored is true if the other journal is newer.
+func (st *store) loadFromFolder(root *os.Root) (loaded *state.Folder, restored bool) {
+	loaded = st.inFolder.LoadStateBeside(root, st.id, &st.inHome, st.home)
+	if loaded == nil {
+		return nil, false
+	}
+	last := st.inHome.ReadLastCommit(st.home)
+	restored = loaded.Commit < last
+	loaded.Commit = max(loaded.Commit, last)
+	return loaded, restored
+}
+
+// loadFromHome returns the state in the journal in the data directory, or nil. Its only error is errStoredByLater.
+func (st *store) loadFromHome() (*state.Folder, error) {
+	loaded := st.inHome.LoadState(st.home, st.id)
+	if loaded == nil && errors.Is(st.inHome.Fault, state.ErrTooNew) {
+		return nil, errStoredByLater
+	}
+	return loaded, nil
 }
 
 // saveState writes the changes to both journals. It returns an error only if both fail. If the journal in the folder falls behind,
@@ -154,6 +206,20 @@ func (st *store) recordChanges() {
 		st.syncer.Log.Warn("storing the history of a synced folder failed", "dir", st.dir, "err", err)
 	}
 }
+
+// noteJournalGone keeps the journal in the folder from being written for a while. The user may be deleting the folder, which a new
+// file would prevent.
+func (st *store) noteJournalGone() { st.inFolder.Failed, st.journalGone = time.Now(), true }
+
+// noteFilesStayed ends that wait, if it has lasted a moment. A scan has found all files, so only the old versions were deleted.
+func (st *store) noteFilesStayed() {
+	if st.journalGone && time.Since(st.inFolder.Failed) >= retryMin {
+		st.inFolder.Failed, st.journalGone = time.Time{}, false
+	}
+}
+
+// noteFolderStays lets the folder get its journal back at once.
+func (st *store) noteFolderStays() { st.inFolder.Failed = time.Time{} }
 
 // awaitsLostJournal reports whether the journal in the folder has just vanished, and was not written again.
 func (st *store) awaitsLostJournal() bool {

@@ -89,10 +89,9 @@ func (s *Syncer) newFolder(id string, r state.Record) (*folder, error) {
 		return nil, err
 	}
 	f := assembleFolder(site{syncer: s, id: id, dir: r.Dir})
-	f.store.record, f.store.exclude = r, exclude
-	f.store.history.Path, f.store.history.SetAside = filepath.Join(s.Dir, id+historySuffix), f.store.setAsideHistory
+	f.store.init(r, exclude)
 	if s.Idle {
-		f.board.status = report.Synced{State: report.FollowWaiting, Err: errNotRunning}
+		f.board.showNotRunning()
 	}
 	f.exchange.setMembers(m)
 	return f, nil
@@ -253,15 +252,8 @@ func (s *Syncer) Answer(dir string, a Answer) error {
 		return err
 	}
 	defer s.changed.Ring()
-	f.store.mu.Lock()
-	defer f.store.mu.Unlock()
 	if a == Dismiss {
 		return f.board.forgetLost()
 	}
-	if f.board.status.State != report.FollowAsking || f.store.record.Paused {
-		return newRefusal(report.KeySyncNoQuestion, "%s: there is no question to answer", names.Escape(dir))
-	}
-	f.board.answer, f.board.status.State, f.board.status.Err = a.LimitTo(f.board.status.Err), report.FollowUpdating, nil
-	f.wakeUp()
-	return nil
+	return f.board.postUserAnswer(a)
 }

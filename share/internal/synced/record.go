@@ -1,0 +1,196 @@
+package synced
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// This file has the half of store that keeps the record. A method that begins with "save" writes the record to the disk. After one
+// that begins with "note", the change waits for the next write.
+
+func (st *store) getRecord() (r state.Record) {
+	st.withLock(func() { r = st.record })
+	return r
+}
+
+// saveRecord stores the record. It logs an error, because most callers can continue: the record is stored again every hour, and
+// other devices have the members as well. The caller holds mu.
+func (st *store) saveRecord() error {
+	r := &st.record
+	r.V = state.RecordVersion
+	if st.state != nil {
+		r.Files, r.Size, r.AwayFiles, r.AwaySize = st.state.Files, st.state.Size, st.state.AwayFiles, st.state.AwaySize
+	}
+	if st.stopped {
+		return nil
+	}
+	data, err := json.Marshal(r)
+	if err == nil {
+		path := filepath.Join(st.syncer.Dir, st.id+recordSuffix)
+		err = disk.NoSpace(disk.Change(disk.StepWrite, "", path, func() error { return osfile.WriteFile(path, data) }))
+	}
+	if err != nil {
+		st.syncer.Log.Warn("storing a synced folder failed", "dir", st.dir, "err", err)
+	} else {
+		st.storeCopyOfRecord(data)
+	}
+	return err
+}
+
+// storeCopyOfRecord is called when the record is on the disk. So a crash can't damage both, and the copy need not be synced.
+func (st *store) storeCopyOfRecord(data []byte) {
+	writeUnsynced(filepath.Join(st.syncer.Dir, st.id+copySuffix), data)
+}
+
+// removeRecord deletes the record from the disk, and keeps it from being written again.
+func (st *store) removeRecord() error {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	err := os.Remove(filepath.Join(st.syncer.Dir, st.id+recordSuffix))
+	st.stopped = err == nil
+	return err
+}
+
+// handOverRecord keeps the record from being written again, because the folder at a new path continues it.
+func (st *store) handOverRecord() {
+	st.withLock(func() { st.stopped = true })
+}
+
+// savePatterns replaces the patterns of this device. After an error, the former ones stay.
+func (st *store) savePatterns(texts []string, patterns []disk.Pattern) error {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	former := st.record.Exclude
+	st.record.Exclude = texts
+	if err := st.saveRecord(); err != nil {
+		st.record.Exclude = former
+		return err
+	}
+	st.exclude = patterns
+	return nil
+}
+
+// saveStignore stores the lines of the .stignore in the directory at, and what is known about the files that it includes.
+func (st *store) saveStignore(at string, lines []string, includes state.Includes) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.record.Stignores = withEntry(st.record.Stignores, at, lines, len(lines) > 0)
+	st.record.Includes = withEntry(st.record.Includes, at, includes, len(includes.Times) > 0)
+	st.saveRecord()
+}
+
+// withEntry returns a new map, because copies of the record share the former one.
+func withEntry[V any](former map[string]V, key string, value V, exists bool) map[string]V {
+	all := map[string]V{}
+	maps.Copy(all, former)
+	delete(all, key)
+	if exists {
+		all[key] = value
+	}
+	return all
+}
+
+func (st *store) savePause(paused bool, until time.Time) error {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.record.Paused, st.record.PausedUntil = paused, until
+	return st.saveRecord()
+}
+
+// noteMembers records the signed changes of the set of devices. The caller holds mu.
+func (st *store) noteMembers(changes []node.Envelope) { st.record.Members = changes }
+
+// saveContacts stores what is known about the devices. The caller holds mu.
+func (st *store) saveContacts(contacts map[string]state.Contact) error {
+	st.record.Contacts = contacts
+	return st.saveRecord()
+}
+
+// saveRejoining makes the device compare its files with those of the others, as in a join. The caller holds mu.
+func (st *store) saveRejoining() error {
+	st.record.Joining = true
+	return st.saveRecord()
+}
+
+// saveFirstReading stores whether a device that has joined or begun the folder is still reading its files.
+func (st *store) saveFirstReading(joining, reading bool) error {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.record.Joining, st.record.Reading = joining, reading
+	return st.saveRecord()
+}
+
+// noteFirstChoice records the paths that the user has chosen when joining.
+func (st *store) noteFirstChoice(only map[names.Path]bool) {
+	st.withLock(func() { st.record.Only = only })
+}
+
+func (st *store) saveFirstChoiceApplied() error {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.record.Only = nil
+	return st.saveRecord()
+}
+
+// saveSoleFiles stores the number of files that no other device keeps.
+func (st *store) saveSoleFiles(count int64) (changed bool) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.record.OnlyHere == count {
+		return false
+	}
+	st.record.OnlyHere = count
+	st.saveRecord()
+	return true
+}
+
+func (st *store) noteOtherSyncProgram(name string) {
+	st.withLock(func() { st.record.AlsoSyncedBy = name })
+}
+
+func (st *store) noteOldVersions(old catalog.OldVersions) {
+	st.withLock(func() { st.record.OldVersions = cloneOld(old) })
+}
+
+// saveOldRemoved stores when the old versions have vanished. The zero time says that they have not.
+func (st *store) saveOldRemoved(at time.Time) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.record.OldRemoved = at
+	st.saveRecord()
+}
+
+// saveLossesSeen stores that the user knows of the vanished old versions, and of the versions that were given up until lostAt. The
+// caller holds mu.
+func (st *store) saveLossesSeen(lostAt int64) error {
+	st.record.OldRemoved = time.Time{}
+	st.record.LostSeen = max(st.record.LostSeen, lostAt)
+	return st.saveRecord()
+}
+
+// saveSetAside adds a damaged file to those that the status lists.
+func (st *store) saveSetAside(path string, why error) {
+	st.syncer.Log.Warn("a file of a synced folder can't be used", "path", path, "err", why)
+	others := slices.DeleteFunc(st.listSetAside(), func(p report.SetAsideFile) bool { return p.Path == path })
+	st.withLock(func() {
+		st.record.SetAside = append(others, report.SetAsideFile{Path: path, Why: why.Error()})
+		st.saveRecord()
+	})
+}
+
+// listSetAside returns the files that were set aside, and that the user has not deleted yet.
+func (st *store) listSetAside() []report.SetAsideFile {
+	return slices.DeleteFunc(slices.Clone(st.getRecord().SetAside), func(p report.SetAsideFile) bool { return disk.IsGone(p.Path) })
+}
