@@ -36,7 +36,7 @@ func (u *Update) findRoom(ctx context.Context) error {
 	if err := u.RestoreOld(ctx, paths); err != nil || len(u.Targets) == 0 {
 		return err
 	}
-	u.MakeRoom(u.SumTargets(), 0)
+	u.MakeRoom(u.SumTargets())
 	return nil
 }
 

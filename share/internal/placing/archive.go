@@ -50,6 +50,7 @@ type oldVersion struct {
 	dir   string // name of the directory in disk.OldDir
 	local string // path that the file had
 	info  fs.FileInfo
+	life  life
 	facts oldFacts
 }
 

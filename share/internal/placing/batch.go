@@ -5,7 +5,7 @@
 // It does not decide which files are wanted, and keeps no records of them: packages follow and synced do. Begin with Batch
 // in this file. move.go places one file and sets the old one aside, download.go gets new ones, and reuse.go renames those that
 // are here already. archive.go finds old versions by their content. They go if a file has too many (thin.go), after some time
-// (old.go), or when the disk is nearly full (room.go), but only if judge.go agrees.
+// (old.go), or when the disk is nearly full (room.go), but only if judge.go agrees. life.go measures how long each one was current.
 package placing
 
 import (

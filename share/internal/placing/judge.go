@@ -10,8 +10,9 @@ import (
 type oldFacts struct {
 	wanted     bool // the directory is to have its content at a path that lacks it
 	expired    bool
-	last       bool // its file would have no old version left
+	vital      bool // it was current for the longest time, or its file was deleted after it
 	between    bool // its file has an earlier and a later version from the same day, and an undo is unlikely to need this one
+	undoable   bool // undoing the last change of its file would bring it back
 	aged       bool // the user has had time to notice that it was replaced
 	superseded bool // a download is about to give its file a newer old version from the same day
 }
@@ -21,12 +22,12 @@ type oldVerdict int
 
 const (
 	staysWanted oldVerdict = iota
-	staysLast
+	staysVital
 	staysRecent
 	goesExpired
 	goesBetween
 	goesAged
-	goesSuperseded
+	goesIfNeeded // only for a write that fails otherwise
 )
 
 func (v oldVerdict) mayGo() bool { return v >= goesExpired }
@@ -38,14 +39,14 @@ func judgeOld(f oldFacts) oldVerdict {
 		return staysWanted
 	case f.expired:
 		return goesExpired
-	case f.last:
-		return staysLast
+	case f.vital:
+		return staysVital
 	case f.between:
 		return goesBetween
-	case f.aged:
+	case f.aged && !f.undoable:
 		return goesAged
-	case f.superseded:
-		return goesSuperseded
+	case f.aged || f.superseded:
+		return goesIfNeeded
 	}
 	return staysRecent
 }

@@ -13,11 +13,13 @@ func TestJudgeOld(t *testing.T) {
 	for facts, want := range map[oldFacts]oldVerdict{
 		{}:                            staysRecent,
 		{wanted: true, expired: true}: staysWanted,
-		{last: true, expired: true}:   goesExpired,
-		{last: true, aged: true}:      staysLast,
+		{vital: true, expired: true}:  goesExpired,
+		{vital: true, aged: true}:     staysVital,
 		{between: true, aged: true}:   goesBetween,
 		{aged: true}:                  goesAged,
-		{superseded: true}:            goesSuperseded,
+		{superseded: true}:            goesIfNeeded,
+		{undoable: true, aged: true}:  goesIfNeeded,
+		{undoable: true}:              staysRecent,
 	} {
 		if got := judgeOld(facts); got != want {
 			t.Errorf("judgeOld(%+v) = %d, want %d", facts, got, want)
@@ -31,11 +33,12 @@ func TestWantedVersionOutlastsThinningFullDisksAndExpiry(t *testing.T) {
 	for i := range 9 {
 		keepVersion(t, b, "plan", fmt.Sprint(i), 1, i, false)
 	}
-	b.deleteVersions(b.listDispensable(b.listExpiring(), 0, nil), 100)
-	if got := listVersions(b); !slices.Equal(got, []string{"1", "8"}) {
-		t.Errorf("a full disk leaves %q, want the wanted version and the last one", got)
+	b.Old.Clock = b.Now.Add(recentFor)
+	b.deleteVersions(b.listDispensable(b.listExpiring(), nil), 100)
+	if got := listVersions(b); !slices.Equal(got, []string{"0", "1", "8"}) {
+		t.Errorf("a full disk leaves %q, want the longest-lived version, the wanted one and the last one", got)
 	}
-	must(t, b.Expire(b.Now.Add(time.Hour), time.Hour, time.Minute))
+	must(t, b.Expire(b.Old.Clock.Add(time.Hour), time.Hour, time.Minute))
 	if got := listVersions(b); !slices.Equal(got, []string{"1"}) {
 		t.Errorf("the expiry leaves %q, want the wanted version", got)
 	}

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// RecentFor is how long the user may need to notice that a file was replaced.
-	RecentFor = 24 * time.Hour
+	// recentFor is how long the user may need to notice that a file was replaced.
+	recentFor = 24 * time.Hour
 	// reserveMax is the free space that old versions leave for other programs.
 	reserveMax = 1 << 30
 )
@@ -45,12 +45,12 @@ func (a *Archive) MeasureLack(need int64) int64 {
 
 // MakeRoom deletes old versions if a download of this size needs their space; see listDispensable. It deletes nothing if the space
 // would not be enough anyway.
-func (b *Batch) MakeRoom(need int64, ageMin time.Duration) {
+func (b *Batch) MakeRoom(need int64) {
 	lack := b.MeasureLack(need)
 	if lack <= 0 {
 		return
 	}
-	if dispensable := b.listDispensable(b.listExpiring(), ageMin, b.Targets); sumSizes(dispensable) >= lack {
+	if dispensable := b.listDispensable(b.listExpiring(), b.Targets); sumSizes(dispensable) >= lack {
 		b.deleteVersions(dispensable, lack)
 	}
 }
@@ -64,7 +64,8 @@ func (a *Archive) LeaveRoom() {
 	}
 	all := a.listExpiring()
 	if lack := min(sumSizes(all)/2-SpareBytes, reserveMax) - free; lack > 0 {
-		a.deleteVersions(a.listDispensable(all, RecentFor, nil), lack)
+		mustBeNeeded := func(v oldVersion) bool { return judgeOld(v.facts) == goesIfNeeded }
+		a.deleteVersions(slices.DeleteFunc(a.listDispensable(all, nil), mustBeNeeded), lack)
 	}
 }
 
@@ -91,47 +92,67 @@ func (a *Archive) listExpiring() (all []oldVersion) {
 func dayOfDir(dir string) string { return dir[:min(len(dir), len(time.DateOnly))] }
 
 // listDispensable returns the versions that may give way to the targets, in the order in which they do.
-func (a *Archive) listDispensable(all []oldVersion, ageMin time.Duration, targets []*Target) []oldVersion {
+func (a *Archive) listDispensable(all []oldVersion, targets []*Target) []oldVersion {
 	byFile, isTarget := map[string][]*oldVersion{}, map[string]bool{}
 	for _, t := range targets {
 		isTarget[t.Local] = true
 	}
 	for i, v := range all {
-		all[i].facts.aged = ageMin == 0 || a.Old.Clock.Sub(a.Old.Old[v.dir]) >= ageMin
+		all[i].facts.aged = a.Old.Clock.Sub(a.Old.Old[v.dir]) >= recentFor
 		byFile[v.local] = append(byFile[v.local], &all[i])
 	}
 	for local, versions := range byFile {
-		compareVersions(versions, isTarget[local])
+		a.compareVersions(versions, isTarget[local])
 	}
 	dispensable := slices.DeleteFunc(slices.Clone(all), func(v oldVersion) bool { return !a.mayDelete(v) })
-	slices.SortStableFunc(dispensable, func(v, w oldVersion) int {
-		return cmp.Or(cmp.Compare(judgeOld(v.facts), judgeOld(w.facts)), a.Old.Old[v.dir].Compare(a.Old.Old[w.dir]))
-	})
+	slices.SortStableFunc(dispensable, a.compareUrgency)
 	return dispensable
 }
 
+// compareUrgency orders versions by their verdicts. Of the aged ones the oldest go first, and of the others the short-lived ones.
+func (a *Archive) compareUrgency(v, w oldVersion) int {
+	verdict := judgeOld(v.facts)
+	order := cmp.Compare(v.life.length(), w.life.length())
+	if verdict == goesAged {
+		order = a.Old.Old[v.dir].Compare(a.Old.Old[w.dir])
+	}
+	return cmp.Or(cmp.Compare(verdict, judgeOld(w.facts)), order)
+}
+
 // compareVersions sets the facts that follow from the order of the versions of one file, which begins with the oldest.
-func compareVersions(versions []*oldVersion, isTarget bool) {
-	var firstOfDay, lasting *oldVersion
-	for i, v := range versions {
-		if firstOfDay == nil || dayOfDir(firstOfDay.dir) != dayOfDir(v.dir) {
+func (a *Archive) compareVersions(versions []*oldVersion, isTarget bool) {
+	oldest, newest := versions[0], versions[len(versions)-1]
+	if oldest == newest {
+		oldest.facts.vital = true
+		return
+	}
+	current := a.findCurrent(newest.local)
+	a.measureLives(versions, current)
+	if marked := markLongestLived(versions); !marked {
+		oldest.facts.vital = true
+	}
+	if current == nil {
+		newest.facts.vital = true
+	}
+
+	firstOfDay := oldest
+	var lasting *oldVersion
+	for i, v := range versions[1:] {
+		before := versions[i]
+		if dayOfDir(firstOfDay.dir) != dayOfDir(v.dir) {
 			firstOfDay = v
-		} else if before := versions[i-1]; before != firstOfDay {
+		} else if before != firstOfDay {
 			before.facts.between = true
 		}
-		if i > 0 && rateLife(versions[i-1].info, v.info) > briefLife {
-			lasting = versions[i-1]
+		if before.life.isLasting() {
+			lasting = before
 		}
 	}
-	if lasting != nil { // an undo would need it
-		lasting.facts.between = false
+	if lasting != nil { // an undo skips the brief ones after it
+		lasting.facts.between, lasting.facts.undoable = false, !newest.life.isLasting()
 	}
-	newest := versions[len(versions)-1]
-	if isTarget && newest != firstOfDay && !newest.facts.aged {
-		newest.facts.superseded, firstOfDay.facts.last = true, true
-	} else {
-		newest.facts.last = true
-	}
+	newest.facts.undoable = true
+	newest.facts.superseded = isTarget && newest != firstOfDay
 }
 
 func sumSizes(versions []oldVersion) (size int64) {

@@ -27,7 +27,7 @@ func TestOldVersionsLeaveRoom(t *testing.T) {
 		keepVersion(t, b, "mail", fmt.Sprint(age), size, 0, false)
 	}
 	must(t, (&Archive{Root: root, Old: b.Old}).Expire(today, 0, 30*24*time.Hour))
-	if got := listVersions(b); !slices.Equal(got, []string{"3", "2", "1", "0"}) {
-		t.Errorf("the versions of %q days ago are left, want the oldest two to give way", got)
+	if got := listVersions(b); !slices.Equal(got, []string{"5", "2", "1", "0"}) {
+		t.Errorf("the versions of %q days ago are left, want the oldest two after the longest-lived one to give way", got)
 	}
 }

@@ -19,9 +19,7 @@ const (
 	largeVersionsMax = 3 // the same for a file that is larger than largeSize
 	largeSize        = 1 << 20
 
-	// A version that was current for longer than briefLife is what undoing a step brings back. A file may have lastingFactor times as
-	// many versions if they are of that kind.
-	briefLife     = time.Minute
+	// A file may have lastingFactor times as many versions if they were current for longer than briefLife.
 	lastingFactor = 4
 )
 
@@ -88,12 +86,13 @@ func (b *Batch) thinOutToday(local string) (string, error) {
 		limit = largeVersionsMax
 	}
 	for len(kept) >= limit {
-		i, lived := findShortestLived(kept, next)
-		if lived > briefLife && len(kept) < lastingFactor*limit {
+		b.measureLives(kept, next)
+		i := findShortestLived(kept)
+		if kept[i].life.isLasting() && len(kept) < lastingFactor*limit {
 			break
 		}
 		kept[i].facts.between = true
-		if err := b.deleteVersion(kept[i]); err == errStays {
+		if err := b.deleteVersion(*kept[i]); err == errStays {
 			break
 		} else if err != nil {
 			return "", err
@@ -117,7 +116,7 @@ func (b *Batch) thinOutToday(local string) (string, error) {
 }
 
 // listVersionsOfToday returns today's directories that can have a version of local, at least one of them free, and the versions in them.
-func (b *Batch) listVersionsOfToday(local string) (dirs []string, kept []oldVersion, err error) {
+func (b *Batch) listVersionsOfToday(local string) (dirs []string, kept []*oldVersion, err error) {
 	for number := 1; ; number++ {
 		dir := disk.NumberedName(b.Now.Format(time.DateOnly), number)
 		if _, exists := b.Old.Old[dir]; len(dirs) > len(kept) && len(dirs) >= versionsMax && (!exists || len(dirs) >= lastingFactor*versionsMax) {
@@ -131,29 +130,21 @@ func (b *Batch) listVersionsOfToday(local string) (dirs []string, kept []oldVers
 			continue
 		}
 		if dirs = append(dirs, dir); info != nil {
-			kept = append(kept, oldVersion{dir: dir, local: local, info: info})
+			kept = append(kept, &oldVersion{dir: dir, local: local, info: info})
 		}
 	}
 }
 
-// findShortestLived returns the index of the version that its successor followed soonest, but never 0. next is the
-// successor of the last one.
-func findShortestLived(kept []oldVersion, next fs.FileInfo) (shortest int, least time.Duration) {
-	for i := len(kept) - 1; i > 0; i-- {
-		if lived := rateLife(kept[i].info, next); shortest == 0 || lived <= least {
-			shortest, least = i, lived
+// findShortestLived returns the index of the version that was current for the shortest time, but never 0. It passes over the
+// longest-lived ones.
+func findShortestLived(kept []*oldVersion) (shortest int) {
+	markLongestLived(kept[1:])
+	shortest = 1
+	for i := 2; i < len(kept); i++ {
+		isShorter := kept[i].life.length() < kept[shortest].life.length()
+		if kept[shortest].facts.vital || isShorter && !kept[i].facts.vital {
+			shortest = i
 		}
-		next = kept[i].info
 	}
-	return shortest, least
-}
-
-// rateLife returns how long a version was current. If the next one has less than half of its size, the file may have been wiped by
-// mistake, so the version counts as if it had lasted for at least an hour.
-func rateLife(version, next fs.FileInfo) time.Duration {
-	lived := next.ModTime().Sub(version.ModTime()).Abs()
-	if next.Size() < version.Size()/2 {
-		return max(lived, time.Hour)
-	}
-	return lived
+	return shortest
 }

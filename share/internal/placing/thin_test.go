@@ -83,6 +83,8 @@ func TestOrderInWhichOldVersionsGiveWay(t *testing.T) {
 	b := openTestBatch(t)
 	today := b.Now
 	b.Now = today.Add(-72 * time.Hour)
+	keepVersion(t, b, "mail", "longest", 9, -1000, false)
+	b.Now = today.Add(-48 * time.Hour)
 	keepVersion(t, b, "mail", "aged", 9, 0, false)
 	b.Now, b.Old.Clock, b.Targets = today, today, []*Target{{Local: "mail"}}
 	for i, text := range []string{"first", "between", "newest"} {
@@ -91,8 +93,9 @@ func TestOrderInWhichOldVersionsGiveWay(t *testing.T) {
 	keepVersion(t, b, "other", "early", 9, 0, false)
 	keepVersion(t, b, "other", "late", 9, 1, false)
 	keepVersion(t, b, "own", "mine", 9, 0, true)
-	for _, want := range []string{"aged first early late newest", "first early late newest", "first early late", "first early late"} {
-		b.deleteVersions(b.listDispensable(b.listExpiring(), RecentFor, b.Targets), 1)
+	writeAt(t, b, "mail", "current", time.Unix(1e9+3*60, 0))
+	for _, want := range []string{"longest aged first early late newest", "longest first early late newest", "longest first early late", "longest first early late"} {
+		b.deleteVersions(b.listDispensable(b.listExpiring(), b.Targets), 1)
 		if got := strings.Join(listVersions(b), " "); got != want {
 			t.Errorf("%q are left, want %q", got, want)
 		}
@@ -156,9 +159,9 @@ func TestVersionsThatAnUndoNeedsStay(t *testing.T) {
 	if got, want := listVersions(b), slices.Concat([]string{"brief"}, lasting, []string{"garbage"}); !slices.Equal(got, want) {
 		t.Errorf("old versions: %q, want %q", got, want)
 	}
-	b.deleteVersions(b.listDispensable(b.listExpiring(), RecentFor, b.Targets), 1<<20)
-	if got := strings.Join(listVersions(b), " "); got != "brief 90 garbage" {
-		t.Errorf("a full disk leaves %q, want the first, the newest, and the one that the last step has replaced", got)
+	b.deleteVersions(b.listDispensable(b.listExpiring(), b.Targets), 1<<20)
+	if got := strings.Join(listVersions(b), " "); got != "brief 0 90 garbage" {
+		t.Errorf("a full disk leaves %q, want the first, the longest-lived, the newest, and the one that the last step has replaced", got)
 	}
 	for minute := 200; minute < 300; minute += 2 {
 		keepVersion(t, b, "plan", "later", 9, minute, false)

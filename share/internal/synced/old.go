@@ -71,7 +71,7 @@ func (o *oldVersions) noteJournalIsBack() {
 // deleteOldVersionsIfFull deletes the oldest old versions after the disk was too full for the journal.
 func (o *oldVersions) deleteOldVersionsIfFull(root *os.Root, err error) {
 	if errors.Is(err, report.ErrNoSpace) {
-		(&placing.Batch{Archive: *o.open(root)}).MakeRoom(o.store.inFolder.Mark.Size, placing.RecentFor)
+		(&placing.Batch{Archive: *o.open(root)}).MakeRoom(o.store.inFolder.Mark.Size)
 	}
 }
 
