@@ -2,9 +2,13 @@ package share
 
 import (
 	"errors"
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
@@ -42,6 +46,184 @@ func TestFollowAsksBeforeItRemovesMuch(t *testing.T) {
 		t.Errorf("after all files were replaced: %v", err)
 	}
 	f.holds(tree{"old/a": "1", "old/b": "2", "old/c": "33, changed", "old/d": "4", "old/e": "5", "old/new": "6", "c2": "c", "new2": "new"})
+}
+
+// numberFiles returns files in dir whose contents differ from each other, and from those of other directories.
+func numberFiles(dir string, count int) tree {
+	files := tree{}
+	for i := range count {
+		path := fmt.Sprintf("%s/%d", dir, i)
+		files[path] = "data of " + path
+	}
+	return files
+}
+
+func joinTrees(parts ...tree) tree {
+	all := tree{}
+	for _, part := range parts {
+		maps.Copy(all, part)
+	}
+	return all
+}
+
+func markAsOld(files tree) tree {
+	old := tree{}
+	for path, data := range files {
+		old["old/"+path] = data
+	}
+	return old
+}
+
+func emptyFiles(files tree) tree {
+	empty := tree{}
+	for path := range files {
+		empty[path] = ""
+	}
+	return empty
+}
+
+// withdraw deletes a file or directory of the publisher.
+func (f *following) withdraw(path string) {
+	f.t.Helper()
+	if err := os.RemoveAll(filepath.Join(f.from, path)); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// asks updates the directory, and returns its question, which must end with text. It reads the record from the catalog first, as
+// after a restart.
+func (f *following) asks(text string) *follow.Question {
+	f.t.Helper()
+	for record, err := range f.bob.lib.catalog.Followed() {
+		if err != nil {
+			f.t.Fatal(err)
+		}
+		f.record = record
+	}
+	err := f.update(f.t.Context())
+	question, asked := errors.AsType[*follow.Question](err)
+	if !asked || !strings.HasSuffix(question.Text, text) {
+		f.t.Fatalf("the update returns %v, want the question %q", err, text)
+	}
+	return question
+}
+
+func (f *following) accept(question *follow.Question) {
+	f.t.Helper()
+	question.Accept(&f.record)
+	if err := f.bob.lib.catalog.PutFollowed(&f.record); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func (f *following) updateWithoutQuestion() {
+	f.t.Helper()
+	if err := f.update(f.t.Context()); err != nil {
+		f.t.Fatalf("the update returns %v, want no question", err)
+	}
+}
+
+func TestFollowKeepsAskingUntilTheFilesReturn(t *testing.T) {
+	t.Parallel()
+	f := startFollowing(t)
+	november, december := numberFiles("november", 4), numberFiles("december", 9)
+	f.write(f.from, joinTrees(november, tree{"note": "note"}))
+	f.updateWithoutQuestion()
+	f.withdraw("november")
+	f.asks("has removed more than half of 5 files")
+
+	f.write(f.from, december)
+	f.withdraw("note")
+	f.record.MostAt = f.record.MostAt.Add(-48 * time.Hour)
+	if err := f.bob.lib.catalog.PutFollowed(&f.record); err != nil {
+		t.Fatal(err)
+	}
+	f.asks("has removed more than half of 5 files")
+	f.holds(joinTrees(november, december, tree{"old/note": "note"}))
+
+	f.write(f.from, tree{"november/0": november["november/0"], "november/1": november["november/1"]})
+	f.asks("has removed 2 of 5 files")
+	f.write(f.from, tree{"november/2": november["november/2"], "moved": november["november/3"]})
+	f.updateWithoutQuestion()
+	f.withdraw("november/0") // the question has forgotten it
+	f.updateWithoutQuestion()
+}
+
+func TestFollowAcceptsOnlyWhatItHasAskedAbout(t *testing.T) {
+	t.Parallel()
+	f := startFollowing(t)
+	photos, letters := numberFiles("photos", 6), numberFiles("letters", 3)
+	f.write(f.from, joinTrees(photos, letters))
+	f.updateWithoutQuestion()
+	f.withdraw("photos")
+	f.asks("has removed more than half of 9 files")
+	f.withdraw("letters")
+	f.write(f.from, tree{"new": "new"})
+	f.accept(f.asks("has removed more than half of 9 files"))
+	second := f.asks("has removed more than half of 4 files")
+	f.holds(joinTrees(markAsOld(photos), letters, tree{"new": "new"}))
+
+	f.accept(second)
+	f.write(f.from, tree{"newer": "newer"}) // the answer outlasts the version
+	f.updateWithoutQuestion()
+	f.holds(joinTrees(markAsOld(photos), markAsOld(letters), tree{"new": "new", "newer": "newer"}))
+}
+
+func TestFollowAsksBeforeItEmptiesMuch(t *testing.T) {
+	t.Parallel()
+	f := startFollowing(t)
+	first, second := numberFiles("first", 2), numberFiles("second", 2)
+	f.write(f.from, joinTrees(first, second, tree{"note": "note"}))
+	f.updateWithoutQuestion()
+	f.write(f.from, emptyFiles(first))
+	f.updateWithoutQuestion()
+	f.write(f.from, joinTrees(emptyFiles(second), tree{"note": "edited"}))
+	question := f.asks("has emptied more than half of 5 files")
+	others := joinTrees(emptyFiles(first), markAsOld(first), tree{"note": "edited", "old/note": "note"})
+	f.holds(joinTrees(others, second))
+
+	f.accept(question)
+	f.updateWithoutQuestion()
+	f.holds(joinTrees(others, emptyFiles(second), markAsOld(second)))
+}
+
+func TestFollowDoesNotAskAboutRotatedLogs(t *testing.T) {
+	t.Parallel()
+	f := startFollowing(t)
+	for day := range 3 {
+		text := fmt.Sprint("day ", day)
+		f.write(f.from, tree{"log": text})
+		f.updateWithoutQuestion()
+		f.write(f.from, tree{"log": "", "log.1": text + ", and its last line"})
+		f.updateWithoutQuestion()
+	}
+}
+
+// Earlier releases have stored only the largest number of files, and the answer.
+func TestFollowTakesOverTheQuestionOfAnEarlierRelease(t *testing.T) {
+	t.Parallel()
+	for _, accepted := range []bool{false, true} {
+		f := startFollowing(t)
+		photos := numberFiles("photos", 3)
+		f.write(f.from, joinTrees(photos, tree{"note": "note"}))
+		f.updateWithoutQuestion()
+		f.withdraw("photos")
+		f.write(f.from, numberFiles("new", 3))
+		f.record.Losses, f.record.Unfinished, f.record.Most, f.record.MostAt = catalog.Losses{}, true, 4, time.Now()
+		if err := f.bob.lib.catalog.PutFollowed(&f.record); err != nil {
+			t.Fatal(err)
+		}
+		if !accepted {
+			f.asks("has removed more than half of 4 files")
+			continue
+		}
+		version, err := f.ann.lib.Add(t.Context(), f.from, AddOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.record.Accepted = []string{version.ID.Hex() + " removal"}
+		f.updateWithoutQuestion()
+	}
 }
 
 // TestFollowAsksBeforeItGoesBack restores the publisher's catalog from an old copy.

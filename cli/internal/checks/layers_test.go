@@ -31,7 +31,7 @@ var layers = []struct{ in, packages string }{
 	{"share/internal", "local placing replicas saving reader recipe"},
 	{"share/internal", "publish search resolve listing watch access"},
 	{"share/internal", "catalog fetch offer sealing activity thumbnail"},
-	{"share/internal", "manifest trust wire jsonlog disk cpace compression yielding bitfield"},
+	{"share/internal", "manifest trust wire jsonlog disk cpace compression yielding bitfield losses"},
 	{"share", "report seal names content"},
 
 	{".", "node"},

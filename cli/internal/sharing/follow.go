@@ -30,8 +30,8 @@ differences are downloaded. Without arguments it lists what is followed.
 
 Your own changes are safe. A file that you edited stays, and the new version is saved
 beside it. Files that the publisher replaces or deletes are kept for 30 days in
-DIR/.p2pshare-old. If more than half of them disappear at once, they stay until you run
-follow --accept DIR.
+DIR/.p2pshare-old. If more than half of them vanish or become empty, they stay until
+you run follow --accept DIR.
 
 The daemon does this, also after a restart. Without a daemon the command runs until
 Ctrl-C.`,

@@ -63,6 +63,8 @@ type Followed struct {
 	// ago.
 	Most   int       `json:"most,omitempty"`
 	MostAt time.Time `json:"most_at,omitzero"`
+	// Losses is the state of the question about removed and emptied files.
+	Losses Losses `json:"losses,omitzero"`
 	// Accepted has the questions about the present version that the user has accepted; see package follow.
 	Accepted []string `json:"accepted,omitempty"`
 	OldVersions
@@ -70,6 +72,23 @@ type Followed struct {
 	Journal JournalMark `json:"journal,omitzero"`
 
 	Key Key `json:"-"`
+}
+
+// Losses is what a followed directory remembers about files that its publisher has removed or emptied; see package follow. The
+// records of these files say which question holds them.
+type Losses struct {
+	Known    bool         `json:"known,omitempty"` // false if the last update was made by a release that stored no questions
+	Open     LossQuestion `json:"open,omitzero"`
+	Accepted string       `json:"accepted,omitempty"` // the ID of the last question that the user has accepted
+	AskedAt  time.Time    `json:"asked_at,omitzero"`  // when files were last held back
+	Emptied  int64        `json:"emptied,omitempty"`  // number of files that were emptied here since Followed.MostAt
+}
+
+// LossQuestion is a question about removed or emptied files. The zero value means that there is none.
+type LossQuestion struct {
+	ID      string `json:"id"`
+	Of      int64  `json:"of"`                // number of files before the loss
+	Earlier int64  `json:"earlier,omitempty"` // those of them that were lost before the question
 }
 
 // OldVersions records since when the replaced files of a followed or synced directory are kept.
@@ -103,6 +122,8 @@ type FollowedFile struct {
 	// Beside is the path of the file that the user edited, if the publisher's version was saved beside it;
 	// otherwise it is empty.
 	Beside string `json:"beside,omitempty"`
+	// Asked is the ID of the LossQuestion that holds the file back; empty: there is none.
+	Asked string `json:"asked,omitempty"`
 
 	Path string `json:"-"` // local path in the followed directory, with '/'
 }

@@ -38,7 +38,7 @@ func allowsIncrementalUpdate(f *catalog.Followed, root *os.Root, system disk.Sys
 type Version struct{ List, Attrs *listing.File }
 
 // extractChanges compares the publisher's version with the one that was saved last. It writes the changed entries and
-// their attributes to part. It returns errWhole if the user may have to be asked about the removed files.
+// their attributes to part.
 func extractChanges(f *catalog.Followed, saved, now, part Version) (*VersionDiff, error) {
 	paths, err := listing.DiffListings(saved.List, now.List, changedPathsMax)
 	if err != nil {
@@ -87,9 +87,6 @@ func extractChanges(f *catalog.Followed, saved, now, part Version) (*VersionDiff
 				c.Dirs = append(c.Dirs, names.Path(dir))
 			}
 		}
-	}
-	if 2*c.Files < max(int64(f.Most), f.Files) {
-		return nil, errWhole
 	}
 	slices.Sort(attrs)
 	return c, errors.Join(part.List.Flush(), part.Attrs.CopyAttrs(now.Attrs, slices.Compact(attrs)))

@@ -72,9 +72,9 @@ func (u *Update) Run(ctx context.Context) error {
 	if err := u.loadVersionsAndPlanRemovals(ctx); err != nil {
 		return err
 	}
-	asked := u.checkMassRemoval()
-	if asked != nil {
-		u.keepFilesGoneUpstream()
+	asked, err := u.holdBackLosses(ctx)
+	if err != nil {
+		return err
 	}
 	u.Record.Unfinished = true
 	if err := u.Catalog.PutFollowed(u.Record); err != nil {

@@ -165,8 +165,10 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 		narrowIfEmpty(k.root, attrs.DirMode(""))
 	}
 	k.content, k.now, k.system = c, Version{list, attrs}, k.System.On(k.root)
+	emptied := f.Losses.Emptied
 	u, err := k.updateChanged(ctx, m)
 	if errors.Is(err, errWhole) {
+		f.Losses.Emptied = emptied // the second attempt counts them again
 		u, err = k.updateAll(ctx)
 	}
 	k.ScheduleExpiry(report.Term{Until: k.Scope.Bounds.Until})

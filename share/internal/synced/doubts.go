@@ -143,7 +143,7 @@ func (v *vanishings) askAbout(all doubts, l loss, outdated int64) {
 	if len(v.asked) == 0 {
 		v.of = l.left + l.lost + outdated
 		v.before = max(0, l.most-l.left-l.lost)
-		v.ofBackup = l.fromBackup && !l.isOfMost()
+		v.ofBackup = l.fromBackup && !l.measure().IsOfMost()
 	}
 	v.asked, v.askedAt = all, time.Now()
 	v.most = l.left

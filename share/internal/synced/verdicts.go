@@ -4,6 +4,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/losses"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
@@ -74,7 +75,7 @@ func judgeLoss(l loss) lossVerdict {
 	switch {
 	case l.lost <= 0:
 		return lossIsOrdinary
-	case l.isOfMost():
+	case l.measure().IsOfMost():
 		return lossOfMost
 	case l.askedBeforeRestart:
 		return lossUnanswered
@@ -84,13 +85,15 @@ func judgeLoss(l loss) lossVerdict {
 		return lossByCrash
 	case l.onlyDownloadsLeft:
 		return lossOfEarlier
-	case l.askedJustNow && l.lost > 1:
+	case l.measure().Continues():
 		return lossContinues
 	}
 	return lossIsOrdinary
 }
 
-func (l loss) isOfMost() bool { return 2*l.left < l.most }
+func (l loss) measure() losses.Loss {
+	return losses.Loss{Lost: l.lost, Left: l.left, Most: l.most, AskedJustNow: l.askedJustNow}
+}
 
 // deletion is a file that the user has deleted or renamed.
 type deletion struct {
