@@ -102,7 +102,7 @@ func (up *updater) applyIndex(ctx context.Context, root *os.Root) error {
 		gone, wanted, err = u.carryOut(ctx, gone, wanted)
 	}
 	up.missing = int64(len(gone)+len(wanted)+len(u.unjudged)) - u.done
-	up.guard.fromBackup = int(u.restoredFiles.countLost())
+	up.guard.noteRestoredFiles(u.restoredFiles)
 	up.backlog.restUntil = time.Now().Add(time.Duration(up.missing) * restPerFile)
 	up.unapplied, up.successorless, up.firstUnavailable = &u.Problems, u.succeeded, ""
 	for p := range u.unavailable {
@@ -161,7 +161,7 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 
 // mustWait reports whether an entry can't be changed now, because the user's own change is not entered yet, or the user is asked.
 func (u *update) mustWait(p names.Path) bool {
-	_, asked := u.guard.asked[p]
+	asked := u.guard.holds(p)
 	_, restored := u.restoredFiles[p]
 	return asked && u.state.Get(p).ID == u.state.Here.Get(p).ID || restored || u.unread.readings.Has(u.state.FindLocalPath(p))
 }
@@ -357,7 +357,7 @@ func (u *update) removeEntry(ctx context.Context, p names.Path) error {
 			return err
 		}
 		u.dropped[u.makeAbsolute(local)] = true
-		u.guard.most--
+		u.guard.noteDeparture()
 		if s != nil {
 			u.Leaving[local] = s
 		}

@@ -69,20 +69,29 @@ func (s *scan) isOtherCopy() bool {
 	return 2*present >= s.state.Counted
 }
 
-// noteRestoredBackup records when the folder was restored, if the journals or the files show that it was.
-func (s *scan) noteRestoredBackup() {
-	switch c := s.rewrites; {
-	case s.joining:
-		s.guard.restored = false
-	case s.guard.restored:
-		s.store.setRestoredAt(time.Now().UnixNano())
+// noteLoaded records whether the journal that was loaded from the folder is older than the one in the data directory.
+func (lg *lossGuard) noteLoaded(isOlder bool) { lg.restored = isOlder }
+
+// detectRestoredBackup records after a walk when the folder was restored, if the journals or the files show that it was.
+func (lg *lossGuard) detectRestoredBackup(c state.RewriteCount, joining bool) {
+	switch {
+	case joining:
+		lg.restored = false
+	case lg.restored:
+		lg.store.setRestoredAt(time.Now().UnixNano())
 	case c.LooksRestored():
-		s.guard.restored = true
+		lg.restored = true
 		if c.Replaced >= state.RewrittenMin {
-			s.store.setRestoredAt(c.First)
+			lg.store.setRestoredAt(c.First)
 		}
 	}
 }
+
+// noteScanned records that a scan has entered its changes, so that later ones are not those of a backup.
+func (lg *lossGuard) noteScanned() { lg.restored = false }
+
+// noteRestoredFiles records the result of update.findRestoredFiles, for the question.
+func (lg *lossGuard) noteRestoredFiles(files doubts) { lg.fromBackup = files.countLost() }
 
 func (st *store) setRestoredAt(at int64) {
 	st.mu.Lock()

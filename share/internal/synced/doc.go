@@ -11,7 +11,7 @@
 //
 //  1. The system reports the path. When the folder is quiet, the scanner adds it to the schedule (scan.go, schedule.go).
 //  2. A scan finds that the file differs from its record (walk.go), and hashes it (read.go). The catalog now serves it.
-//  3. The lossGuard holds the change back if it looks like part of an accident (question.go).
+//  3. The lossGuard holds the change back if it looks like part of an accident (question.go, guard.go).
 //  4. scan.enterFound puts a new version into the index (enter.go), and the store writes the journals (store.go).
 //  5. The board rings (board.go), so Ann's exchange tells Bob's that there are news (serve.go). Bob's asks for them (pull.go).
 //  6. Bob's loop scans first, so that it knows his own changes. Then it merges the news into its index.
@@ -29,7 +29,7 @@
 //	moved.go, damage.go      how a folder continues at another path, or after a damage of its stored data
 //	pause.go                 pauses a folder
 //	readings.go              hashes large files beside the loop
-//	doubts.go, backup.go     what the lossGuard remembers; restored backups
+//	doubts.go, backup.go     which changes are doubtful, and the user's answers; restored backups
 //	jobs.go, progress.go     the running downloads
 //	backlog.go               limits the time and memory that a large number of missing files takes
 //	modes.go, times.go       permissions and times, in both directions

@@ -73,7 +73,7 @@ func (s *scan) enterChanges(whole bool) error {
 	if err := s.store.saveState(s.root); err != nil {
 		return err
 	}
-	s.forgetEnteredAnswers()
+	s.guard.forgetEnteredAnswers(s.isLeftForLater)
 	if entered {
 		s.board.announceChanges()
 	}
@@ -85,7 +85,8 @@ func (s *scan) enterChanges(whole bool) error {
 			return disk.NoSpace(err)
 		}
 	}
-	s.served.verified, s.guard.restored = s.served.verified || whole, false
+	s.served.verified = s.served.verified || whole
+	s.guard.noteScanned()
 	s.compared = true
 	if err := s.startReader(s.ctx, s.root); err != nil {
 		return err
@@ -214,7 +215,8 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 		waitsForOthers := waits[g.path] || withDir && waits[dir]
 		isDeletedFile := g.deleted && g.was.ID != index.Dir
 		if waitsForOthers || isDeletedFile && !isDue(g) {
-			waits[dir], s.guard.delayed = true, true
+			waits[dir] = true
+			s.guard.noteDelay()
 			s.schedule.scanPath(g.local, false)
 			if withDir && s.holdsBack {
 				s.holdings.noteGoneRules(g.path)
@@ -230,13 +232,13 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 			s.state.Edit(g.path, v)
 			deleted[g.path] = true
 		} else if state.CountsAsLossIfGone(g.path, g.was) {
-			s.guard.most--
+			s.guard.noteDeparture()
 		}
 		if excludes.IsIgnoreFile(g.local) {
 			s.schedule.scanPath(path.Dir(g.local), false)
 		}
 		s.state.SetLocalFile(g.path, state.LocalFile{})
-		delete(s.guard.since, g.path)
+		s.guard.noteEntered(g.path)
 		dropped = append(dropped, s.makeAbsolute(g.local))
 	}
 	for _, p := range ignored {
@@ -268,7 +270,7 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	early := s.predatesJoin(e.local)
 	changed := now.ID != was.ID
 	isEdit := changed && now.ID != wanted.ID
-	outdated := changed && s.guard.answered[e.path] == Restore
+	outdated := changed && s.guard.isWantedBack(e.path)
 	if early && was.ID.IsZero() {
 		outdated = outdated || isOutdatedCopy(e, wanted, inIndex)
 	}
@@ -282,7 +284,7 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 		if wanted.ID == was.ID && index.IsFile(was.ID) && now.Identity.Mtime == was.Identity.Mtime {
 			v.Time = wanted.Time // this disk may have rounded it, and the others must see that it has stayed
 		}
-		if early && index.IsFile(wanted.ID) || s.guard.answered[e.path] != "" && s.store.hasRulesInIndex(e.path) {
+		if early && index.IsFile(wanted.ID) || s.guard.isAnswered(e.path) && s.store.hasRulesInIndex(e.path) {
 			v.Was = content.ID{} // it may be a damaged or outdated copy and no edit, so both stay
 		}
 		s.state.EnterEdit(e.path, was, now, v)
@@ -292,9 +294,9 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	if !changed {
 		s.enterTime(e.path, was, &now)
 	}
-	delete(s.guard.since, e.path)
+	s.guard.noteEntered(e.path)
 	if isEmptied(e.path, e.info, was) && !outdated {
-		s.guard.emptied[e.path] = true
+		s.guard.noteEmptied(e.path)
 	}
 	s.state.SetLocalFile(e.path, now)
 }

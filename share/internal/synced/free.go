@@ -101,7 +101,7 @@ func (u *update) discardEntry(ctx context.Context, local string, was state.Local
 		return err
 	}
 	u.dropped[u.makeAbsolute(local)] = true
-	u.guard.most--
+	u.guard.noteDeparture()
 	return nil
 }
 

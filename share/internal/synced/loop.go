@@ -98,7 +98,7 @@ func (l *loop) run(ctx context.Context) {
 func (l *loop) keepUpdated(ctx context.Context) {
 	defer l.endTask(context.Canceled)
 	for {
-		l.guard.answering = l.board.getUserAnswer()
+		l.guard.beginUpdate(l.board.getUserAnswer())
 		err := l.updateOnce(ctx)
 		if ctx.Err() != nil {
 			return
@@ -202,7 +202,7 @@ func (l *loop) loadStateIfNeeded(root *os.Root) error {
 		l.schedule.scanAll()
 		if loaded, restored := l.store.loadFromFolder(root); loaded != nil {
 			l.old.noteJournalIsBack()
-			l.guard.restored = restored
+			l.guard.noteLoaded(restored)
 			return l.replaceState(loaded)
 		}
 		if l.store.inFolder.Fault == nil {
@@ -230,7 +230,6 @@ func (l *loop) replaceState(loaded *state.Folder) (err error) {
 	l.schedule.scanAll()
 	l.schedule.applyNow()
 	l.served.verified, l.scanner.compared = false, false
-	l.guard.vanishings = newVanishings()
 	l.board.kept.NoteAdded()  // they may have been counted while the disk was away
 	defer l.board.news.Ring() // the streams end, because their devices believe that this one knows other stamps
 	defer l.exchange.restartPulls()
@@ -239,7 +238,7 @@ func (l *loop) replaceState(loaded *state.Folder) (err error) {
 	l.store.replaceState(loaded)
 	l.exchange.forgetHeard()
 	l.board.unsettle()
-	l.guard.added = l.store.state.ListAddedSince(l.store.record.AddedSince)
+	l.guard.beginWithState()
 	if loaded == nil && len(l.exchange.members.Changes) > 1 {
 		return l.store.saveRejoining()
 	}

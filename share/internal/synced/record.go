@@ -194,3 +194,21 @@ func (st *store) saveSetAside(path string, why error) {
 func (st *store) listSetAside() []report.SetAsideFile {
 	return slices.DeleteFunc(slices.Clone(st.getRecord().SetAside), func(p report.SetAsideFile) bool { return disk.IsGone(p.Path) })
 }
+
+func (st *store) setAddedSince(ctime int64) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.record.AddedSince != ctime {
+		st.record.AddedSince = ctime
+		st.saveRecord()
+	}
+}
+
+func (st *store) setQuestionPending(asked bool) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.record.Asked != asked {
+		st.record.Asked = asked
+		st.saveRecord()
+	}
+}

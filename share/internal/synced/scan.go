@@ -109,7 +109,8 @@ type goneFile struct {
 
 // takeNotifications adds the changes that the system has reported to the next scan.
 func (sn *scanner) takeNotifications() {
-	sn.guard.taken, sn.takenAt = true, time.Now()
+	sn.guard.noteNotificationsTaken()
+	sn.takenAt = time.Now()
 	if sn.board.hasUnscannedChanges() {
 		sn.board.showBusy()
 	}
@@ -179,7 +180,7 @@ func (sn *scanner) newScan(ctx context.Context, root *os.Root) *scan {
 	if info, err := disk.StatIn(root, "."); err == nil && sn.disk.system.HasModes() && isOtherDir(s.state, info) { // only a whole scan can tell what it is
 		addToScope(s.scope, ".")
 	}
-	for p := range sn.guard.asked { // they may be back under other names
+	for p := range sn.guard.losses.Asked { // they may be back under other names
 		addToScope(s.scope, sn.store.state.FindLocalPath(p))
 	}
 	s.rules = sn.disk.newRules(root, func(p report.Problem) { sn.unread.problems[p.Path] = p })
@@ -232,7 +233,7 @@ func (s *scan) findChanges(whole bool) error {
 	if err != nil {
 		return err
 	}
-	s.noteRestoredBackup()
+	s.guard.detectRestoredBackup(s.rewrites, s.joining)
 	for p, was := range s.state.ListInScope(s.scope) {
 		if s.seen.Has(p) || was.ID.IsZero() {
 			continue

@@ -52,7 +52,7 @@ func (up *updater) collectProblems() (all, held *report.Problems) {
 func (l *loop) reportUpdateResult(err error) {
 	listed, held := l.updater.collectProblems()
 	l.schedule.noteHeld(held.Count > 0)
-	due, asked := l.updater.isApplyDue(), l.guard.findQuestion(int64(l.guard.fromBackup))
+	due, asked := l.updater.isApplyDue(), l.guard.findQuestion()
 	working := due || l.updater.isWorking()
 	if !working {
 		l.board.meters.reset()
