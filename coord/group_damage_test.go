@@ -48,7 +48,7 @@ func TestFlippedBitsAreDetected(t *testing.T) {
 	if len(kinds) < 6 {
 		t.Fatalf("the member keeps %q, want a file of each kind", names)
 	}
-	seed := rand.Uint64()
+	seed := testset.Seed()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	outcomes := map[string]int{}

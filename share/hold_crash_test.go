@@ -134,13 +134,13 @@ func TestOpenBringsTheStoreInOrder(t *testing.T) {
 var crashRounds = flag.Int("crash-rounds", 4, "how often the holder is killed")
 
 // crashSeed repeats a run.
-var crashSeed = flag.Uint64("crash-seed", 0, "seed of the kills; 0: by the clock")
+var crashSeed = flag.Uint64("crash-seed", 0, "seed of the kills; 0: 1, or a random one with TESTS=soak")
 
 func TestKilledHolderLosesAndLeaksNothing(t *testing.T) {
 	testset.Long(t, "kills processes")
 	seed := *crashSeed
 	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
+		seed = testset.Seed()
 	}
 	t.Logf("-crash-seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 1))

@@ -25,7 +25,7 @@ import (
 func TestFollowerSurvivesKills(t *testing.T) {
 	t.Parallel()
 	kills := testset.Count(4, 15, 400)
-	seed := rand.Uint64()
+	seed := testset.Seed()
 	random := rand.New(rand.NewPCG(seed, 0))
 	t.Logf("seed %d", seed)
 	bob := lab.NewPeer(t, lab.Loopback...)

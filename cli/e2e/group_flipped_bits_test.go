@@ -68,7 +68,7 @@ func TestMemberWithAFlippedBitHeals(t *testing.T) {
 	if testset.Soak() {
 		awaitSnapshot(t, all[2])
 	}
-	seed := rand.Uint64()
+	seed := testset.Seed()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	var longest time.Duration

@@ -112,7 +112,7 @@ func TestKill(t *testing.T) {
 	var people crowd
 	people.run(t.Context(), asks...)
 	defer people.stop()
-	seed := rand.Uint64()
+	seed := testset.Seed()
 	random := rand.New(rand.NewPCG(seed, 0))
 	t.Logf("seed %d", seed)
 	round := func(n int, what string, victims func() []*member) {

@@ -233,7 +233,7 @@ func (r *run) cutFollower() {
 // history runs clients for at least the given time and number of faults, and returns their history.
 func (c *cluster) history(t testing.TB, nodes []*coord.Coord, number int, list []fault, length time.Duration, faultsMin int) *history {
 	t.Helper()
-	seed := rand.Uint64()
+	seed := testset.Seed()
 	random := rand.New(rand.NewPCG(seed, 0))
 	h := newHistory()
 	r := &run{cluster: c, random: random}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -17,7 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/synclab"
 )
 
-var syncSeeds = flag.String("sync-seed", "", "of TestSyncSurvivesFaults and TestSyncSurvivesRequests; several, with commas, run side by side; empty: a random one")
+var syncSeeds = flag.String("sync-seed", "", "of TestSyncSurvivesFaults and TestSyncSurvivesRequests; several, with commas, run side by side; empty: 1, or a random one with TESTS=soak")
 
 // These two tests tell a history of package synclab with real processes, mounts and clocks. With EARLIER_VERSION, the device nas of
 // the first seed runs that program. The result also depends on the speed of the daemons, so a failure leaves the history and the logs
@@ -34,7 +33,7 @@ func TestSyncSurvivesRequests(t *testing.T) {
 }
 
 func runSyncSeeds(t *testing.T, rounds, steps int, run func(*synclab.World)) {
-	for i, text := range strings.Split(cmp.Or(*syncSeeds, fmt.Sprint(rand.Uint64())), ",") {
+	for i, text := range strings.Split(cmp.Or(*syncSeeds, fmt.Sprint(testset.Seed())), ",") {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		lab.NoError(t, err)
 		t.Run("seed "+text, func(t *testing.T) {

@@ -12,6 +12,7 @@ package testset
 import (
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -68,6 +69,15 @@ func Count(quick, long, soak int) int {
 		return long
 	}
 	return quick
+}
+
+// Seed returns the seed for a random test. Only the soak set gets a new one each time, so that the other sets check a change,
+// and do not search for old faults. A test should log its seed.
+func Seed() uint64 {
+	if Soak() {
+		return rand.Uint64()
+	}
+	return 1
 }
 
 // Within checks that fn takes at most the given time on the real clock. After a slow run, it repeats fn until more runs

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // small is a Config with segments that are full after a few hundred entries.
@@ -419,7 +420,7 @@ func TestRaftRunsOnIt(t *testing.T) {
 
 // seeded returns a random generator. It prints the seed if the test fails.
 func seeded(t *testing.T) *rand.Rand {
-	seed := uint64(time.Now().UnixNano())
+	seed := testset.Seed()
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("seed %d", seed)
