@@ -17,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -201,7 +202,22 @@ func (cl *Client) RevokeVote(ctx context.Context, p peer.ID) error {
 		}
 	}
 	_, err = cl.sendChange(ctx, wire.Request{Op: wire.OpUnvote, Peer: members[i].Peer})
+	if err == nil {
+		cl.awaitLossOfVote(ctx, members[i].Peer)
+	}
 	return err
+}
+
+// awaitLossOfVote waits until Raft does not count p for the majority, but at most for callWait. The leader changes that only after
+// the command, and first hands over if p is the leader itself. A peer that is no member can't see this, and does not wait.
+func (cl *Client) awaitLossOfVote(ctx context.Context, p Peer) {
+	ctx, cancel := context.WithTimeout(ctx, callWait)
+	defer cancel()
+	for range retry.Attempts(ctx, retry.Plan{Min: retryWait, Max: retryMax}) {
+		if n, err := cl.c.activeRaftNode(cl.group); err != nil || !n.HasVote(p) {
+			return
+		}
+	}
 }
 
 // SetOpen sets whether every peer may read. By default, only peers with a role may read.

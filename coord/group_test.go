@@ -116,6 +116,22 @@ func TestLeaderThatLeavesHandsOver(t *testing.T) {
 	})
 }
 
+func TestLeaderMayGoOfflineAsSoonAsItHasRevokedItsVote(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 3)
+		id := w.createGroup(3)[0].ID()
+		for _, laptop := range []int{1, 0} {
+			if err := w.peers[0].Client(id).RevokeVote(t.Context(), w.peers[laptop].n.ID()); err != nil {
+				t.Fatal(err)
+			}
+			w.isolate(laptop, true)
+		}
+		if _, err := w.peers[2].Client(id).Pin(t.Context(), pinOf("x")); err != nil {
+			t.Errorf("pin by the last voter: %v", err)
+		}
+	})
+}
+
 func TestNonMembersAreRefusedWithReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 2)
