@@ -92,22 +92,14 @@ func TestGroupWithFullDisks(t *testing.T) {
 func testFullDisks(t *testing.T, kind string) {
 	all, disks := onSmallDisks(t, kind)
 	for i, m := range all {
-		if code := m.pin(t, fmt.Sprintf("first-%d", i)); code != 0 {
-			t.Fatalf("pin: exit %d", code)
-		}
+		m.mustPin(t, fmt.Sprintf("first-%d", i))
 	}
 	pinned := []string{"first-0", "first-1", "first-2"}
-	must := func(m *member, name string) {
-		t.Helper()
-		if code := m.pin(t, name); code != 0 {
-			t.Errorf("pin %s: exit %d", name, code)
-		}
-		pinned = append(pinned, name)
-	}
 
 	_, others := leaderOf(t, all)
 	empty := full(t, others[0], disks[others[0]])
-	must(others[1], "with-a-full-follower")
+	others[1].mustPin(t, "with-a-full-follower")
+	pinned = append(pinned, "with-a-full-follower")
 	others[0].reads(t, "a follower whose disk is full", "with-a-full-follower", true)
 	empty()
 	awaitConsistent(t, all, lab.CommandMax)
@@ -127,7 +119,7 @@ func testFullDisks(t *testing.T, kind string) {
 	}
 	awaitGroup(t, all[0], "a leader of full members", func(g lab.Event) bool { return g.Text("leader") != "" && g.Number("voters_up") == 3 })
 	for _, m := range all {
-		r := last.RunPlain(t, "pin", "./refused")
+		r := last.runWhenLed(t, "pin", "./refused")
 		if r.Code != 10 || !strings.Contains(r.Stderr, "disk") || !strings.Contains(r.Stderr, "hint: ") {
 			t.Errorf("pin while all disks are full: exit %d, want 10 and a hint: %s", r.Code, r.Stderr)
 		}

@@ -143,9 +143,7 @@ func TestMemberWithADamagedLogDoesNotVote(t *testing.T) {
 	lab.ParallelIfShort(t)
 	testset.Long(t, "takes some seconds")
 	all := newGroup(t, 3)
-	if code := all[0].pin(t, "before"); code != 0 {
-		t.Fatalf("pin: exit %d", code)
-	}
+	all[0].mustPin(t, "before")
 	awaitConsistent(t, all, lab.CommandMax)
 	for _, m := range all[1:] {
 		m.daemon.End(t, syscall.SIGTERM)

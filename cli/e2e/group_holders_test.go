@@ -348,15 +348,20 @@ func storedFiles(t testing.TB, m *member) map[string]string {
 }
 
 // storeBytes returns the disk space of a member's store, including incomplete files.
+// It lists all files before it measures one, so that it never counts both a deleted file and the one that has got its room.
 func storeBytes(m *member) (n int64) {
+	var paths []string
 	filepath.WalkDir(filepath.Join(m.Home, "store"), func(path string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
-			if info, err := d.Info(); err == nil {
-				n += info.Size()
-			}
+			paths = append(paths, path)
 		}
 		return nil
 	})
+	for _, path := range paths {
+		if info, err := os.Lstat(path); err == nil {
+			n += info.Size()
+		}
+	}
 	return n
 }
 

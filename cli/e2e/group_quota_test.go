@@ -38,11 +38,11 @@ func TestQuotaIsNeverExceeded(t *testing.T) {
 		}
 		return s.ok >= fits*9/10 && s.ok+full == s.all
 	}
-	h.await("what fits is there, and the rest has no room", 5*time.Minute, settled)
-	s, err := h.summarize()
-	if err != nil {
-		t.Fatal(err)
-	}
+	var s pinSummary
+	h.await("what fits is there, and the rest has no room", 5*time.Minute, func(now pinSummary) bool {
+		s = now
+		return settled(s)
+	})
 	t.Logf("%d of %d contents are there, %d would fit", s.ok, s.all, fits)
 	freed := 0
 	for name, p := range h.pins {

@@ -2,9 +2,11 @@ package e2e
 
 import (
 	"os"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 	"github.com/p2pshare/p2pshare/node/testset"
 )
@@ -43,7 +45,15 @@ func TestCopiesSurviveTwoMembers(t *testing.T) {
 	lab.EndAll(t, os.Kill, lead.daemon, other.daemon)
 	killed := time.Now()
 	h.killed = []*member{lead, other}
-	h.await("the loss is seen", o.grace+electionMax, func(s pinSummary) bool { return s.ok < s.all })
+	h.await("the loss is seen", o.grace+electionMax, func(s pinSummary) bool {
+		isLost := func(c groups.PinCopy) bool { return string(c.Peer) == lead.id || string(c.Peer) == other.id }
+		for _, p := range s.lines {
+			if slices.ContainsFunc(p.Copies, isLost) {
+				return false
+			}
+		}
+		return true
+	})
 	_, least := h.await("all are back at three copies", o.grace+60*time.Second, func(s pinSummary) bool {
 		return time.Since(killed) > o.grace && s.ok == s.all
 	})

@@ -77,23 +77,46 @@ func awaitGroup(t testing.TB, m *member, what string, ok func(lab.Event) bool) l
 // pin adds a new file on a member and pins it in the group. It returns the exit code.
 func (m *member) pin(t *testing.T, name string) int {
 	t.Helper()
+	m.addNew(t, name)
+	return m.RunPlain(t, "pin", "./"+name).Code
+}
+
+// mustPin is like pin, for a group that has its majority.
+func (m *member) mustPin(t *testing.T, name string) {
+	t.Helper()
+	m.addNew(t, name)
+	if r := m.runWhenLed(t, "pin", "./"+name); r.Code != 0 {
+		t.Fatalf("pin %s: exit %d\n%s", name, r.Code, r.Stderr)
+	}
+}
+
+// addNew adds a new file, whose content is its name.
+func (m *member) addNew(t *testing.T, name string) {
+	t.Helper()
 	if err := os.WriteFile(filepath.Join(m.Dir, name), []byte(name), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if r := m.RunPlain(t, "add", name); r.Code != 0 {
 		t.Fatalf("add %s: exit %d\n%s", name, r.Code, r.Stderr)
 	}
-	return m.RunPlain(t, "pin", "./"+name).Code
 }
 
-// pins returns the names that a member lists with --fresh. A busy machine can cause an election at any time, so it asks
-// again while the group has no quorum.
+// runWhenLed runs a command. A busy machine can cause an election at any time, so it repeats the command while the group has
+// no quorum (exit code 5), or the result is unknown (8). The group executes a repeated change only once.
+func (m *member) runWhenLed(t *testing.T, args ...string) lab.Result {
+	t.Helper()
+	for deadline := time.Now().Add(lab.CommandMax); ; lab.Pause(t.Context(), lab.LookEvery) {
+		r := m.RunPlain(t, args...)
+		if r.Code != 5 && r.Code != 8 || time.Now().After(deadline) {
+			return r
+		}
+	}
+}
+
+// pins returns the names that a member lists with --fresh.
 func (m *member) pins(t *testing.T) map[string]bool {
 	t.Helper()
-	r := m.RunPlain(t, "pins", "--fresh")
-	for deadline := time.Now().Add(electionMax); r.Code == 5 && time.Now().Before(deadline); r = m.RunPlain(t, "pins", "--fresh") {
-		lab.Pause(t.Context(), lab.LookEvery)
-	}
+	r := m.runWhenLed(t, "pins", "--fresh")
 	if r.Code != 0 {
 		t.Fatalf("pins --fresh: exit %d\n%s", r.Code, r.Stderr)
 	}
@@ -113,17 +136,8 @@ func TestGroupLosesNoPinWithItsLeader(t *testing.T) {
 	acked := map[string]bool{}
 	pin := func(m *member, name string) {
 		t.Helper()
-		for deadline := time.Now().Add(lab.CommandMax); ; lab.Pause(t.Context(), lab.LookEvery) {
-			code := m.pin(t, name)
-			if code == 0 {
-				acked[name] = true
-				return
-			}
-			// Code 8 means that the result is unknown. The next attempt repeats the same request.
-			if code != 5 && code != 8 || time.Now().After(deadline) {
-				t.Fatalf("pin %s: exit %d", name, code)
-			}
-		}
+		m.mustPin(t, name)
+		acked[name] = true
 	}
 	check := func(m *member, when string) {
 		t.Helper()
