@@ -36,10 +36,11 @@ func (u shellUser) join(admin shellUser, flags ...string) {
 	u.typeLine(0, "p2pshare group join "+admin.Must(u.t, append([]string{"group", "invite"}, flags...)...).Text("token"))
 }
 
-// awaitScreen repeats a line until it shows the text.
-func (u shellUser) awaitScreen(line, text string) {
+// awaitScreen repeats a line until it shows the text, and returns that screen.
+func (u shellUser) awaitScreen(line, text string) string {
 	u.t.Helper()
-	u.expect(0, fmt.Sprintf(`for i in $(seq 200); do %[1]s 2>&1 | grep -F '%s' && exit; sleep 0.3; done; %[1]s`, line, text), text)
+	const loop = `for i in $(seq 200); do screen=$(%s 2>&1); [[ $screen = *'%s'* ]] && echo "$screen" && exit; sleep 0.3; done; echo "$screen"; false`
+	return u.typeLine(0, fmt.Sprintf(loop, line, text))
 }
 
 // startNeighbors starts daemons on one local network.

@@ -212,7 +212,10 @@ func (s *shell) interruptCommand(t *testing.T) {
 	}
 }
 
-// play types a command, and waits for the output on the page.
+// glance matches the commands that change nothing, and show only the devices that answer within a second or two.
+var glance = regexp.MustCompile(`^p2pshare (lan|pins|group (status|plan))\b[^|;&]*$`)
+
+// play types a command, and waits for the output on the page. It repeats a glance, because a device may be busy.
 func (s *shell) play(t *testing.T, e example, real placeholders) {
 	t.Helper()
 	if s.busy {
@@ -226,7 +229,7 @@ func (s *shell) play(t *testing.T, e example, real placeholders) {
 	}
 	text, ended, answered := "", false, false
 	shown := 0 // number of lines of e.output that were found
-	deadline := time.After(time.Minute)
+	deadline, repeatUntil := time.After(lab.CommandMax), time.Now().Add(time.Minute)
 	for {
 		raw, more := s.Shown.After(n)
 		text = strings.ReplaceAll(plainText(raw), s.home, "/home/"+e.person)
@@ -245,6 +248,12 @@ func (s *shell) play(t *testing.T, e example, real placeholders) {
 			answered = true
 			s.Write(t, answer+"\n")
 		}
+		if ended && glance.MatchString(e.command) && time.Now().Before(repeatUntil) {
+			lab.Pause(t.Context(), lab.LookEvery)
+			n = s.Shown.Len()
+			s.Write(t, real.replace(e.command)+"\n")
+			continue
+		}
 		if ended {
 			t.Errorf("%s: %s: the program does not print what the page shows: %q. It prints:\n%s", e.place, e.command, missing, text)
 			return
@@ -252,7 +261,7 @@ func (s *shell) play(t *testing.T, e example, real placeholders) {
 		select {
 		case <-more:
 		case <-deadline:
-			t.Errorf("%s: %s: after a minute the program still runs, without %q. It prints:\n%s", e.place, e.command, missing, text)
+			t.Errorf("%s: %s: after %v the program still runs, without %q. It prints:\n%s", e.place, e.command, lab.CommandMax, missing, text)
 			s.busy = true
 			return
 		}

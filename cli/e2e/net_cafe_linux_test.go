@@ -72,8 +72,9 @@ func TestSharesRestInACafeUntilTheirUserAgrees(t *testing.T) {
 	w.move(ann.Netns, w.cafe, "10")
 	ann.awaitScreen("p2pshare status", "4 shares rest, because they are for another local network: exit.txt, plain.txt, lan.txt, in")
 	ann.expect(0, "p2pshare doctor; true", "p2pshare add --extend here")
-	eve.awaitScreen("p2pshare lan", "travels.txt")
-	eve.expect(0, "p2pshare lan", "1 share\n")
+	if screen := eve.awaitScreen("p2pshare lan", "travels.txt"); !strings.Contains(screen, "1 share\n") {
+		t.Errorf("lan shows\n%swant 1 share", screen)
+	}
 	for _, name := range []string{"exit.txt", "plain.txt", "lan.txt", "bobs.txt"} {
 		eve.typeLine(3, "p2pshare get "+name)
 	}

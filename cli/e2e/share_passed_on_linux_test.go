@@ -20,8 +20,9 @@ func TestDownloadIsNoShareOfItsOwn(t *testing.T) {
 	bob.AddFile(t, "own.pdf")
 	daemons[0].End(t, syscall.SIGTERM)
 
-	cat.awaitScreen("p2pshare lan", "own.pdf")
-	cat.expect(0, "p2pshare lan", "2 shares")
+	if screen := cat.awaitScreen("p2pshare lan", "own.pdf"); !strings.Contains(screen, "2 shares") {
+		t.Errorf("lan shows\n%swant 2 shares", screen)
+	}
 	cat.expect(0, "p2pshare find pdf", "served.pdf")
 	cat.typeLine(0, "! (p2pshare lan; p2pshare find pdf) | grep by-")
 	cat.typeLine(0, "p2pshare get by-name.pdf "+id)
