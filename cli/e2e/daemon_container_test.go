@@ -63,15 +63,9 @@ func TestProgramRunsInEmptyRoot(t *testing.T) {
 	if err := os.Chmod(filepath.Join(root, "data"), 0o777|os.ModeSticky); err != nil {
 		t.Fatal(err)
 	}
-	binary, err := os.ReadFile(lab.Program)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for path, data := range map[string][]byte{i.args[0]: binary, "papers/a.txt": []byte("in a container\n")} {
-		if err := os.WriteFile(filepath.Join(root, path), data, 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
+	// This process must not write a program that it runs: https://go.dev/issue/22315.
+	network.Run("install", lab.Program, filepath.Join(root, i.args[0]))
+	lab.NoError(t, os.WriteFile(filepath.Join(root, "papers", "a.txt"), []byte("in a container\n"), 0o644))
 	within := func(env []string, args ...string) *exec.Cmd {
 		c := lab.CommandIn(t.Context(), hosts[0], slices.Concat([]string{chroot, "--userspec=" + i.user, root, i.args[0], "--json"}, args)...)
 		c.Env = slices.Concat(i.env, []string{"PATH=" + os.Getenv("PATH")}, env) // ip searches for chroot in PATH

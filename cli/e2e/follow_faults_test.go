@@ -210,7 +210,7 @@ func TestFollowerWaitsForItsDisk(t *testing.T) {
 					t.Errorf("the content of %s is lost", path)
 				}
 			}
-			t.Logf("updated %v after the repair", f.agree(t, f.to, followMax).Round(time.Millisecond))
+			t.Logf("updated %v after the repair", f.agree(t, f.to, lab.CommandMax).Round(time.Millisecond))
 			awaitFollowState(t, bob, f.to, "current", "", followMax)
 		})
 	}

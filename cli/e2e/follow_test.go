@@ -145,6 +145,7 @@ func TestFollowerLearnsOfChangesOnTheLAN(t *testing.T) {
 	t.Logf("after a restart of the publisher: %v", f.agree(t, f.to, followMax).Round(time.Millisecond))
 
 	// The follower misses a change, and starts before the publisher.
+	awaitFollowState(t, f.bob, f.to, "current", "", followMax) // it records an update after it has saved the files
 	f.daemon.End(t, syscall.SIGTERM)
 	f.write(t, "d2/missed.jpg", 100*lab.KiB, "missed")
 	f.ann.Must(t, "add", "--watch", f.from)
@@ -249,8 +250,8 @@ func TestFollowersSupplyEachOther(t *testing.T) {
 	const size = 24 * lab.MiB
 	before := f.publisher.SentBytes(t)
 	f.write(t, "film.mkv", size, "film")
-	f.agree(t, f.to, followMax)
-	f.agree(t, catDir, followMax)
+	f.agree(t, f.to, lab.CommandMax)
+	f.agree(t, catDir, lab.CommandMax)
 	sent := f.publisher.SentBytes(t) - before
 	t.Logf("the publisher has sent %.2f times the file to two followers", float64(sent)/size)
 	if sent > size*3/2 {

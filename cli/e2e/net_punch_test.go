@@ -3,7 +3,6 @@ package e2e
 import (
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 )
@@ -19,13 +18,8 @@ func TestLinkNeedsNoBootstrapPeer(t *testing.T) {
 
 	path := filepath.Join(ann.Dir, "talk.mp4")
 	lab.WriteRandom(t, path, 3*lab.MiB, "talk")
-	add := ann.Start(t, "add", "talk.mp4")
-	added := add.Await(t, "added", func(e lab.Event) bool { return e.Text("event") == "added" })
-	for deadline := time.Now().Add(lab.CommandMax); added.Text("reach") != "anywhere"; added = ann.Must(t, "add", "talk.mp4") {
-		if time.Now().After(deadline) {
-			t.Fatalf("add says that its link %s reaches %q", added.Text("link"), added.Text("reach"))
-		}
-	}
+	ann.Serve(t, "daemon")
+	added := ann.AwaitLines(t, hasFields(map[string]string{"event": "added", "reach": "anywhere"}), "add", "talk.mp4")[0]
 	done := bob.Must(t, "get", added.Text("link"))
 	lab.CheckSame(t, path, filepath.Join(bob.Dir, "talk.mp4"))
 	sources, _ := done["sources"].([]any)

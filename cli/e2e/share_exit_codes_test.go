@@ -77,14 +77,15 @@ func TestFailuresHaveDifferentExitCodes(t *testing.T) {
 	} {
 		t.Run(fault.name, func(t *testing.T) {
 			t.Parallel() // they wait for hosts that don't respond
-			getter := lab.NewPeer(t, flags...)
-			getter.Netns = hosts[5]
+			var getter *lab.Peer
 			var r lab.Result
 			atMost := 10 * time.Second
 			if fault.code == 8 {
 				atMost *= 2
 			}
 			testset.Within(t, atMost, "get", func() {
+				getter = lab.NewPeer(t, flags...) // has nothing from an earlier run
+				getter.Netns = hosts[5]
 				r = getter.Run(t, append([]string{"get", "--explain"}, fault.args...)...)
 			})
 			last := r.Events[len(r.Events)-1]

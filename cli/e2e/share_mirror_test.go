@@ -273,6 +273,7 @@ func TestPublishedMirrors(t *testing.T) {
 		{id, nil, false},
 		{id, []string{"--mirrors"}, true},
 	} {
+		sharer.LimitUploads(t, map[bool]string{true: "1M", false: "0"}[tt.use]) // the peer must not finish before the mirror begins
 		getter := lab.NewPeer(t, lab.Loopback...)
 		getter.Netns = ns
 		done := getter.Must(t, append([]string{"get", tt.what, "--peer", serving.Addr(t)}, tt.args...)...)

@@ -141,12 +141,9 @@ func TestAddKeepsNoCopy(t *testing.T) {
 
 func TestNamesAreFoundAfterTheBootstrapPeerRestarts(t *testing.T) {
 	t.Parallel()
-	home := lab.NewPeer(t, lab.Loopback...)
+	home := lab.NewPeer(t, lab.FixedLoopback(t)...)
 	boot := home.Serve(t, "bootstrap")
-	addr := boot.Addr(t)
-	listen, _, _ := strings.Cut(addr, "/p2p/")
-	home.Flags = []string{"--listen", listen, "--no-lan"}
-	flags := append([]string{"--bootstrap", addr}, lab.Loopback...)
+	flags := append([]string{"--bootstrap", boot.Addr(t)}, lab.Loopback...)
 	ann, bob := lab.NewPeer(t, flags...), lab.NewPeer(t, flags...)
 	ann.Serve(t, "daemon")
 	for i, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
