@@ -378,3 +378,29 @@ func TestFollowNamesALink(t *testing.T) {
 	}
 	f.holds(tree{"a": "a2", "old/a": "a1"})
 }
+
+func TestFollowerKeepsTheIntactVersionOfADamagedFile(t *testing.T) {
+	t.Parallel()
+	f := startFollowing(t)
+	publish := func(files tree) {
+		f.write(f.from, files)
+		for name := range files {
+			taken := time.Unix(1e9+3600*int64(len(filepath.Base(name))), 0)
+			if err := os.Chtimes(filepath.Join(f.from, name), taken, taken); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := f.update(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	publish(tree{"cut": "whole photo", "moved": "good", "a": "stays", "bb": "stays too"})
+	if err := os.Remove(filepath.Join(f.from, "moved")); err != nil {
+		t.Fatal(err)
+	}
+	publish(tree{"cut": "whole", "album/moved": "g0od"})
+	want := tree{"cut": "whole photo", "moved": "good"}
+	if diff := cmp.Diff(want, readFollowed(t, filepath.Join(f.to, disk.OldDir, disk.OwnDir))); diff != "" {
+		t.Errorf("the kept files differ (-want +got):\n%s", diff)
+	}
+}

@@ -90,6 +90,7 @@ func (u *Update) Run(ctx context.Context) error {
 			return err
 		}
 	}
+	u.KeepMovedIfLastIntact(u.gone)
 	u.Wanted = u.listWanted
 	if err := u.findRoom(ctx); err != nil {
 		return err

@@ -5,7 +5,8 @@
 // It does not decide which files are wanted, and keeps no records of them: packages follow and synced do. Begin with Batch
 // in this file. move.go places one file and sets the old one aside, download.go gets new ones, and reuse.go renames those that
 // are here already. archive.go finds old versions by their content. They go if a file has too many (thin.go), after some time
-// (old.go), or when the disk is nearly full (room.go), but only if judge.go agrees. life.go measures how long each one was current.
+// (old.go), or when the disk is nearly full (room.go), but only if judge.go agrees. life.go measures how long each one was
+// current, and doubt.go finds those that must stay for ever, because their successors may be damaged.
 package placing
 
 import (
@@ -63,6 +64,7 @@ type Target struct {
 	Identity disk.Identity // identity of the saved file; zero until the file is saved
 	Mode     fs.FileMode   // the mode that the saved file has got
 	ReadOnly bool          // even its owner may not write to it
+	Witness  Witness       // see doubt.go
 	Chosen   bool          // the user has asked for this very version
 
 	replaces bool // there is a file at its path

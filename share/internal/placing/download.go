@@ -76,8 +76,8 @@ func (f Staged) Path() string { return path.Join(stagingPath, stagedName(f.Targe
 func (b *Batch) PlaceStaged(ctx context.Context, f Staged, to *Target) error {
 	b.arriving = to.Entry.ID
 	defer func() { b.arriving = content.ID{} }()
-	if s := b.Leaving[to.Local]; s != nil && b.mayBeLastIntact(s, to) {
-		s.Origin = max(s.Origin, catalog.Users)
+	if s := b.Leaving[to.Local]; s != nil && b.mayBeLastIntact(s, to) && !b.beginsWith(ctx, f.Path(), s) {
+		s.keepForEver()
 	}
 	return b.placeFile(ctx, f.Path(), to, f.outboard, catalog.Written)
 }

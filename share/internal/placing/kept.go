@@ -14,30 +14,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// mayBeLastIntact reports whether a file must be kept for ever, because its successor has other bytes with the same size and time.
-// That is how a damaged disk looks. Some programs also edit like that, again and again, so only the first such version is kept.
-func (a *Archive) mayBeLastIntact(s *Source, next *Target) bool {
-	if next.Chosen || s.At != s.Path || s.Found.Size != next.Entry.Size || !isStoredAs(next.Attrs.Mtime, s.Found.Mtime) {
-		return false
-	}
-	for at, info := range a.VersionsOf(s.Path) {
-		if IsOwn(at) && info.Size() == s.Found.Size && info.ModTime().UnixNano() == s.Found.Mtime {
-			return false
-		}
-	}
-	return true
-}
-
-// isStoredAs reports whether a disk may have rounded an exact time to the stored one. The steps are those of NTFS, exFAT, HFS+ and FAT.
-func isStoredAs(exact, stored int64) bool {
-	for _, step := range []time.Duration{1, 100, 10 * time.Millisecond, time.Second, 2 * time.Second} {
-		if stored%int64(step) == 0 && time.Duration(exact-stored).Abs() < step {
-			return true
-		}
-	}
-	return false
-}
-
 // KeptFiles are the old versions that never expire, because they may be the only copies. They are listed until the user has
 // moved or deleted them. Its methods are safe for concurrent use.
 type KeptFiles struct {

@@ -349,6 +349,7 @@ func (u *update) removeEntry(ctx context.Context, p names.Path) error {
 	default:
 		s, err := u.checkReplaceable(ctx, local, was)
 		if err == nil && s != nil {
+			u.keepIfMovedWithDamage(p, s)
 			if err = u.CheckUnedited(ctx, s); err == nil {
 				err = u.SetAside(s)
 			}
@@ -482,11 +483,21 @@ func (u *update) prepareTarget(ctx context.Context, p names.Path, local string) 
 	if s != nil {
 		u.Leaving[local] = s
 	}
-	t := &placing.Target{Local: local, Attrs: disk.Attrs{Path: p, Mtime: v.Time, Mode: modes.OfVersion(v)}, ReadOnly: u.disk.system.HasModes() && v.Mode&0o200 == 0,
-		Entry: names.Entry{Path: names.Path(local), Kind: names.KindFile, ID: v.ID, Size: v.Size, Executable: v.IsExecutable()}}
-	t.Chosen = v.Cause == index.ByUndo || v.Cause == index.ByKeep
+	t := u.newTarget(p, local, v, was.ID)
 	u.paths[t] = p
 	return t, nil
+}
+
+// newTarget describes the version v of a file, which follows the content here.
+func (u *update) newTarget(p names.Path, local string, v index.Version, here content.ID) *placing.Target {
+	return &placing.Target{
+		Local:    local,
+		Entry:    names.Entry{Path: names.Path(local), Kind: names.KindFile, ID: v.ID, Size: v.Size, Executable: v.IsExecutable()},
+		Attrs:    disk.Attrs{Path: p, Mtime: v.Time, Mode: modes.OfVersion(v)},
+		ReadOnly: u.disk.system.HasModes() && v.Mode&0o200 == 0,
+		Chosen:   v.Cause == index.ByUndo || v.Cause == index.ByKeep,
+		Witness:  readWitness(p, v, here),
+	}
 }
 
 func (u *update) createDir(ctx context.Context, p names.Path, local string, v index.Version) error {

@@ -125,7 +125,7 @@ func (u *update) dropTooLarge() {
 			more -= u.CountStagedBytes(t)
 		}
 		if needed+more+spare > free && triesRoom {
-			u.MakeRoom(needed+more+spare)
+			u.MakeRoom(needed + more + spare)
 			free = disk.FreeSpace(u.dir)
 			triesRoom = needed+more+spare <= free
 		}

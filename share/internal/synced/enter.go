@@ -40,6 +40,7 @@ func (s *scan) enterChanges(whole bool) error {
 	s.examineGitFiles()
 	s.markRenamedCopiesGone()
 	s.findSuccessors()
+	s.findDoubtfulChanges()
 	ignored := s.findIgnoredInGoneDirs()
 	carried := s.findAbsentInRenamedDirs(ignored)
 	var dropped []string
@@ -227,7 +228,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 			v := s.newDeletionVersion(g.was.ID)
 			v.Mode, v.WithDir = s.state.Get(g.path).Mode, withDir
 			if g.next != nil {
-				v.Next = g.next.path
+				v.Next, v.Intact = g.next.path, g.next.intact
 			}
 			s.state.Edit(g.path, v)
 			deleted[g.path] = true
@@ -281,8 +282,9 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	case isEdit:
 		v := index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Mode: mode, By: s.syncer.readName(),
 			Time: disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info)).Mtime}
+		v.Intact, v.Redated = e.intact, index.IsFile(was.ID) && mayPassForUnchanged(was.Identity, now.Identity)
 		if wanted.ID == was.ID && index.IsFile(was.ID) && now.Identity.Mtime == was.Identity.Mtime {
-			v.Time = wanted.Time // this disk may have rounded it, and the others must see that it has stayed
+			v.Time = wanted.Time // this disk may have rounded it, and earlier releases must see that it has stayed
 		}
 		if early && index.IsFile(wanted.ID) || s.guard.isAnswered(e.path) && s.store.hasRulesInIndex(e.path) {
 			v.Was = content.ID{} // it may be a damaged or outdated copy and no edit, so both stay

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
@@ -42,9 +43,8 @@ func (s *scan) isLeftForLater(p names.Path) bool {
 func (s *scan) hasLostItsData() bool {
 	return slices.ContainsFunc(s.found, func(e *foundFile) bool {
 		was := s.state.Here.Get(e.path)
-		asked := s.guard.holds(e.path)
-		return isEmptied(e.path, e.info, was) && disk.IdentityOf(e.info).Mtime == was.Identity.Mtime && was.Identity.Ctime != disk.CtimeUnknown && !asked &&
-			!s.isBeingSaved(e)
+		isDoubtful := isEmptied(e.path, e.info, was) && placing.HasTimeStayed(was.Identity, disk.IdentityOf(e.info))
+		return isDoubtful && !s.guard.holds(e.path) && !s.isBeingSaved(e)
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
@@ -95,6 +96,7 @@ type foundFile struct {
 	now       state.LocalFile // its ID is zero if it can't be read
 	unread    error           // why it was not read
 	inherited state.LocalFile // if it was moved here: its record at the old path, for the modes
+	intact    content.ID      // see index.Version
 }
 
 // goneFile is a file or directory that is no longer on the disk.

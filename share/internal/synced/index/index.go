@@ -58,6 +58,12 @@ type Version struct {
 	// Touched is true if a user has changed Time since then. Copies that exist already get it too.
 	Touched bool `json:"touched,omitempty"`
 
+	// Intact is the content that the file had before it got other bytes and kept its time, which may be damage. If the file was also
+	// moved, the deletion of its old path has it too.
+	Intact content.ID `json:"intact,omitzero"`
+	// Redated is true if the file has got a new time on its disk, although Time may look like that of the version before.
+	Redated bool `json:"redated,omitempty"`
+
 	// Staged is a digest of what an index of git stages; 0: it is another file, or that is unknown.
 	Staged uint64 `json:"staged,omitempty,string"`
 	// Since is the stamp of an earlier change, to whose content this version adds no work; see git.go and attrs.go.

@@ -146,3 +146,13 @@ func TestConflictBreaksNoBareRepository(t *testing.T) {
 	bob.start()
 	awaitFiles(t, with(filler, tree{"site.git/refs/heads/main": "of ann", "site.git/refs-heads-main (bob *)": "of bob"}), ann, bob)
 }
+
+func TestRefreshedIndexIsNoDamage(t *testing.T) {
+	ann, bob := startRepository(t, "", "")
+	bob.refreshIndex(1)
+	bob.start()
+	awaitSame(t, ann, bob)
+	if old := ann.listOld(); !strings.Contains(old, "/index=") || strings.Contains(old, "yours") {
+		t.Errorf("ann's old versions are %q, want the index among those that expire", old)
+	}
+}

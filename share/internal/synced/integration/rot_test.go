@@ -93,3 +93,34 @@ func TestVerifyRepairsADamagedFile(t *testing.T) {
 		t.Errorf("bob's old versions are %s, want the damaged file kept", old)
 	}
 }
+
+func TestDamagedFileLeavesTheIntactOneKept(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Wine shows no such change")
+	}
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"cut": "whole photo", "moved": "good", "copied": "fine too", "log": "line"}))
+	bob.editSilently("cut", "whole")
+	bob.start()
+	awaitFiles(t, with(filler, tree{"cut": "whole", "moved": "good", "copied": "fine too", "log": "line"}), ann, bob)
+
+	bob.editSilently("moved", "g0od")
+	bob.rename("moved", "renamed")
+	bob.start()
+	awaitFiles(t, with(filler, tree{"cut": "whole", "renamed": "g0od", "copied": "fine too", "log": "line"}), ann, bob)
+
+	bob.editSilently("log", "line, and more")
+	taken := bob.stat("copied").ModTime()
+	bob.write(tree{"album/copied": "fine"})
+	must(t, os.Chtimes(bob.path("album/copied"), taken, taken))
+	bob.remove("copied")
+	bob.start()
+	awaitFiles(t, with(filler, tree{"cut": "whole", "renamed": "g0od", "album/copied": "fine", "log": "line, and more"}), ann, bob)
+
+	old := ann.listOld()
+	for _, want := range []string{"yours/cut=whole photo", "yours/moved=good", "yours/copied=fine too"} {
+		if !strings.Contains(old, want) || strings.Contains(old, "yours/log") {
+			t.Errorf("ann's old versions are %s, want %s, and the log among those that expire", old, want)
+		}
+	}
+}

@@ -1,0 +1,99 @@
+package synced
+
+import (
+	"path"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// Other bytes with the same time may be damage; see placing/doubt.go. Only the device that sees a file change knows whether its time has
+// stayed, because disks round times, and git's files get other ones. So it says that in the version, and the others keep what they have.
+
+// findDoubtfulChanges sets foundFile.intact. It follows findSuccessors.
+func (s *scan) findDoubtfulChanges() {
+	s.findDamagedSuccessors()
+	for _, e := range s.found {
+		was := s.state.Here.Get(e.path)
+		e.noteIfDoubtful(was.ID, was.Identity)
+	}
+	for _, g := range s.gone {
+		if g.next != nil {
+			g.next.noteIfDoubtful(g.was.ID, g.was.Identity)
+		}
+	}
+}
+
+func (e *foundFile) noteIfDoubtful(id content.ID, was disk.Identity) {
+	hasOtherBytes := index.IsFile(id) && index.IsFile(e.now.ID) && e.now.ID != id
+	if hasOtherBytes && placing.HasTimeStayed(was, e.now.Identity) {
+		e.intact = id
+	}
+}
+
+// findDamagedSuccessors sets goneFile.next of the files that a move has left with neither their inode nor their content.
+func (s *scan) findDamagedSuccessors() {
+	if len(s.gone) == 0 {
+		return
+	}
+	vanished, arrived := map[content.ID]bool{}, map[content.ID]bool{}
+	for _, g := range s.gone {
+		vanished[g.was.ID] = true
+	}
+	newcomers, found := placing.Newcomers{}, map[*placing.Target]*foundFile{}
+	for _, e := range s.found {
+		arrived[e.now.ID] = true
+		if index.IsFile(e.now.ID) && !vanished[e.now.ID] && s.state.Here.Get(e.path).ID.IsZero() {
+			t := &placing.Target{Local: e.local, Entry: names.Entry{Size: e.now.Identity.Size}, Attrs: disk.AttrsOf(e.path, e.info, e.now.Identity)}
+			newcomers.Add(t)
+			found[t] = e
+		}
+	}
+	for i, g := range s.gone {
+		isLost := g.deleted && index.IsFile(g.was.ID) && !arrived[g.was.ID]
+		if !isLost || g.next != nil {
+			continue
+		}
+		if e := found[newcomers.FindMoved(g.local, g.was.Identity)]; e != nil && placing.HasTimeStayed(g.was.Identity, e.now.Identity) {
+			s.gone[i].next = e
+		}
+	}
+}
+
+// mayPassForUnchanged reports whether a file has got a new time that another disk may round to the former one.
+func mayPassForUnchanged(was, now disk.Identity) bool {
+	return now.Mtime != was.Mtime && time.Duration(now.Mtime-was.Mtime).Abs() < 2*placing.RoundingMax // this disk may round too
+}
+
+// readWitness returns what the version v of p says about the time of the content that it follows here.
+func readWitness(p names.Path, v index.Version, here content.ID) placing.Witness {
+	isDatedByWork := v.Staged != 0 || index.IsInGitDir(p) && path.Base(string(p)) == "packed-refs" // earlier releases do not say so
+	switch {
+	case !v.Intact.IsZero() && v.Intact == here:
+		return placing.TimeStayed
+	case v.Redated || isDatedByWork:
+		return placing.TimeChanged
+	}
+	return placing.TimeUnknown
+}
+
+// keepIfMovedWithDamage is called before the deleted file at p is set aside.
+func (u *update) keepIfMovedWithDamage(p names.Path, s *placing.Source) {
+	deletion := u.state.Get(p)
+	v := deletion
+	for i := 0; v.Next != "" && i < renamesMax; i++ {
+		p, v = v.Next, u.state.Get(v.Next)
+	}
+	if !index.IsFile(v.ID) || deletion.Next == "" {
+		return
+	}
+	next := u.newTarget(p, u.state.FindLocalPath(p), v, s.ID)
+	if deletion.Intact == s.ID {
+		next.Witness = placing.TimeStayed
+	}
+	u.KeepIfLastIntact(s, next)
+}
