@@ -67,6 +67,12 @@ func splitOldPath(at string) (dir, local string) {
 // IsOwn reports whether a path is among the old versions that never expire.
 func IsOwn(at string) bool { return strings.HasPrefix(at, oldPath(OwnDir, "")) }
 
+// MayBePrivate reports whether the old version at a path may never have been shared.
+func MayBePrivate(at string) bool {
+	dir, _ := splitOldPath(at)
+	return IsOwn(at) || strings.Contains(dir, ignoredSuffix)
+}
+
 // IsStaged reports whether a path is that of a download which is not at its place yet.
 func IsStaged(at string) bool { return path.Dir(at) == stagingPath }
 

@@ -269,6 +269,24 @@ func (b *Batch) MoveToOld(local string, own bool) (at string, err error) {
 	return at, nil
 }
 
+// ignoredSuffix follows the date in the names of the directories of MoveIgnoredToOld.
+const ignoredSuffix = " ignored"
+
+// MoveIgnoredToOld moves a file or directory that was never shared, and that the user's rules allow to delete, to a place that expires.
+func (b *Batch) MoveIgnoredToOld(local string) error {
+	dir, err := b.findFreeDir(b.Now.Format(time.DateOnly)+ignoredSuffix, new(int), local)
+	if err != nil {
+		return err
+	}
+	at, err := b.makeOldDirs(dir, local)
+	if err != nil {
+		return disk.NoSpace(err)
+	}
+	b.Old.Old[dir] = oldVersionTimestamp(b.Old, b.Now)
+	b.changed[path.Dir(local)] = true
+	return disk.NoSpace(disk.Rename(b.Root, local, at))
+}
+
 // RemoveEmptyDirs removes dir and its parent directories if they have become empty, unless they are wanted.
 func (b *Batch) RemoveEmptyDirs(dir string) {
 	for b.ModeOfDir(dir) == 0 && disk.RemoveDir(b.Root, dir) == nil {

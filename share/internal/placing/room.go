@@ -181,10 +181,10 @@ func (a *Archive) deleteVersions(versions []oldVersion, lack int64) {
 	}
 }
 
-// ExplainNoSpace adds to the error of a full disk that the user can delete the old versions which must not give way by themselves.
+// ExplainNoSpace adds to the error of a full disk that old versions take some of it. Those that are left must not give way by themselves.
 func (a *Archive) ExplainNoSpace(err error) error {
 	if errors.Is(err, report.ErrNoSpace) && MeasureOld(a.Root) > 0 {
-		return fmt.Errorf("%w; free some space, for example in %s", err, disk.OldDir)
+		return fmt.Errorf("%w; free some space, but the old versions in %s may be the only copies", err, disk.OldDir)
 	}
 	return err
 }

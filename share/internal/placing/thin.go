@@ -27,7 +27,7 @@ const (
 func (b *Batch) makeOldPlace(local string, own bool) (at string, err error) {
 	var dir string
 	if own {
-		dir, err = b.findFreeOwnDir(local)
+		dir, err = b.findFreeDir(OwnDir, &b.ownDirs, local)
 	} else {
 		dir, err = b.thinOutToday(local)
 	}
@@ -60,10 +60,11 @@ func (b *Batch) lookAtOldPlace(dir, local string) (info fs.FileInfo, usable bool
 	return nil, true, nil
 }
 
-// findFreeOwnDir returns the first of the directories "yours", "yours (2)" and so on that has a free place for local.
-func (b *Batch) findFreeOwnDir(local string) (string, error) {
-	for b.ownDirs = max(b.ownDirs, 1); ; b.ownDirs++ {
-		dir := disk.NumberedName(OwnDir, b.ownDirs)
+// findFreeDir returns the first of the directories "NAME", "NAME (2)" and so on that has a free place for local. It begins at number,
+// and raises it.
+func (b *Batch) findFreeDir(name string, number *int, local string) (string, error) {
+	for *number = max(*number, 1); ; *number++ {
+		dir := disk.NumberedName(name, *number)
 		if info, usable, err := b.lookAtOldPlace(dir, local); err != nil || usable && info == nil {
 			return dir, err
 		}

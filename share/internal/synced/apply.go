@@ -379,7 +379,7 @@ func (u *update) isBehindLink(local string) bool {
 }
 
 // emptyAndRemoveDir removes a directory whose synced entries are gone. The remaining files exist on this device only, so they are
-// moved to the old versions and kept permanently.
+// moved to the old versions and kept permanently, unless a rule of Syncthing allows to delete them.
 func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string) error {
 	left, err := disk.ReadNames(u.Root, dir)
 	if err != nil {
@@ -399,11 +399,17 @@ func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string
 			return problems.ErrUnscanned
 		}
 	}
+	deletable := u.disk.selectDeletable(u.Root, dir, left)
 	for _, name := range left {
-		if _, err := u.MoveToOld(index.JoinPath(dir, name), true); err != nil {
+		if deletable[name] {
+			err = u.MoveIgnoredToOld(index.JoinPath(dir, name))
+		} else {
+			_, err = u.MoveToOld(index.JoinPath(dir, name), true)
+			u.board.kept.NoteAdded()
+		}
+		if err != nil {
 			return err
 		}
-		u.board.kept.NoteAdded()
 		u.board.noteOwnWrite(index.JoinPath(dir, name))
 	}
 	if err := u.removeIgnoreFiles(ctx, p); err != nil {

@@ -53,7 +53,7 @@ func (h *holdings) listCopies(ctx context.Context, p names.Path) (copies []messa
 			file, _ := old.Hash(ctx, at) // after an error, the copy is invalid
 			c.ID = file.Record.ID
 		}
-		if _, wasSynced := life.Versions[c.ID]; !c.IsInvalid() && (wasSynced || !placing.IsOwn(at)) {
+		if _, wasSynced := life.Versions[c.ID]; !c.IsInvalid() && (wasSynced || !placing.MayBePrivate(at)) {
 			copies = append(copies, c)
 		}
 	}

@@ -22,6 +22,15 @@ import (
 
 // loadStignores implements disk.Rules.Foreign.
 func (ld *localDisk) loadStignores(dir string) (filters []disk.Filter, err error) {
+	all, err := ld.listStignoreFilters(dir)
+	for _, f := range all {
+		filters = append(filters, f.excludes)
+	}
+	return filters, err
+}
+
+// listStignoreFilters returns the rules that begin to apply at dir.
+func (ld *localDisk) listStignoreFilters(dir string) (filters []*stignoreFilter, err error) {
 	for _, at := range excludes.ListStignoreDirs(ld.dir, dir) {
 		lists, err := ld.updateStignore(at)
 		if err == nil && len(lists) == 0 {
@@ -35,7 +44,7 @@ func (ld *localDisk) loadStignores(dir string) (filters []disk.Filter, err error
 			return nil, fmt.Errorf("%w: %w", report.ErrIgnoreFile, err)
 		}
 		for _, rules := range all {
-			filters = append(filters, ld.newStignoreFilter(at, rules).excludes)
+			filters = append(filters, ld.newStignoreFilter(at, rules))
 		}
 	}
 	return filters, nil
@@ -75,10 +84,13 @@ func (ld *localDisk) newStignoreFilter(at string, rules *stignore.Rules) *stigno
 	return &stignoreFilter{ld, rules, normalize(ld.makeAbsolute(at)), normalize(ld.dir), map[string]bool{}}
 }
 
+func (f *stignoreFilter) makeRelative(local string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(path.Join(f.folder, names.Normalize(local)), f.base), "/")
+}
+
 // excludes implements disk.Filter.
 func (f *stignoreFilter) excludes(local string, isDir bool) bool {
-	relative := strings.TrimPrefix(strings.TrimPrefix(path.Join(f.folder, names.Normalize(local)), f.base), "/")
-	ignored, mayHaveExceptions := f.rules.Match(relative)
+	ignored, mayHaveExceptions := f.rules.Match(f.makeRelative(local))
 	if !isDir || !mayHaveExceptions {
 		return ignored
 	}
@@ -98,6 +110,30 @@ func (f *stignoreFilter) hasException(dir string) bool {
 	}
 	entries, _ := os.ReadDir(f.disk.makeAbsolute(dir)) // what can't be read is not sent
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !f.excludes(path.Join(dir, e.Name()), e.IsDir()) })
+}
+
+// selectDeletable returns those of the entries of dir that patterns with (?d) allow to delete, with all that is below them.
+func (ld *localDisk) selectDeletable(root *os.Root, dir string, entries []string) map[string]bool {
+	if len(entries) == 0 {
+		return nil
+	}
+	var filters []*stignoreFilter
+	for at, isTop := dir, false; !isTop; at, isTop = path.Dir(at), at == "." {
+		more, _ := ld.listStignoreFilters(at) // rules that can't be read allow nothing
+		filters = append(filters, more...)
+	}
+	deletable := map[string]bool{}
+	for _, name := range entries {
+		fs.WalkDir(root.FS(), path.Join(dir, name), func(local string, _ fs.DirEntry, err error) error {
+			allows := func(f *stignoreFilter) bool { return f.rules.IsDeletable(f.makeRelative(local)) }
+			deletable[name] = err == nil && slices.ContainsFunc(filters, allows)
+			if !deletable[name] {
+				return fs.SkipAll
+			}
+			return nil
+		})
+	}
+	return deletable
 }
 
 // updateStignore returns the lists of patterns that apply in the directory at. If its files differ from the record, it stores them,

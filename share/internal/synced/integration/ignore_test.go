@@ -364,3 +364,21 @@ func TestIgnoreFileThatGitRemovesComesBack(t *testing.T) {
 	bob.remove(".p2pignore")
 	awaitParts(t, ann, with(files, tree{"ann.key": "secret"}), bob, with(files, tree{"bob.key": "secret"}))
 }
+
+func TestFilesThatSyncthingMayDeleteAreNotKeptForEver(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"app/main": "code"}))
+	ann.stop()
+	ann.write(tree{".stignore": "*.key\n(?d)node_modules\n(?d)cache", "app/node_modules/a/b": "built", "app/cache/my.key": "secret"})
+	ann.start()
+	bob.remove("app")
+	await(t, func() string {
+		if _, err := os.Lstat(ann.path("app")); err == nil {
+			return "ann still has the directory"
+		}
+		return ""
+	})
+	if old := ann.listOld(); !strings.Contains(old, "=built") || strings.Contains(old, "yours/app/node_modules") || !strings.Contains(old, "yours/app/cache/my.key") {
+		t.Errorf("ann's old versions are %s, want node_modules among those that expire, and the key kept", old)
+	}
+}

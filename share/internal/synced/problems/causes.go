@@ -11,7 +11,7 @@ import (
 var ErrUnscanned = report.WithKey(errors.New("it was changed here, or something else is in its place; move that away if this lasts"), "entry.in_the_way", nil)
 
 // ErrTooLarge is the problem of a file for which this disk has no room.
-var ErrTooLarge = report.WithKey(errors.New("it does not fit on this disk; free some space, for example in "+disk.OldDir+", or exclude it"), "entry.too_large", nil)
+var ErrTooLarge = report.WithKey(errors.New("it does not fit on this disk; free some space, or leave files to the other devices with p2pshare sync --free or --only"), "entry.too_large", nil)
 
 // ErrModeStays is the problem of an entry whose permissions this program can't change.
 var ErrModeStays = report.WithKey(errors.New("its owner must take rights from it that the original does not give; use chmod"), "entry.mode_stays", nil)

@@ -128,10 +128,11 @@ type Rules struct {
 }
 
 type pattern struct {
-	matches *regexp.Regexp // the paths that it names, and all below them
-	keep    bool
-	rooted  bool   // it begins with '/'
-	glob    string // without its prefixes
+	matches   *regexp.Regexp // the paths that it names, and all below them
+	keep      bool
+	deletable bool   // it has the prefix (?d)
+	rooted    bool   // it begins with '/'
+	glob      string // without its prefixes
 }
 
 const special = `*?[]{}\`
@@ -162,6 +163,12 @@ func (r *Rules) Match(local string) (ignored, mayHaveExceptions bool) {
 		return false, false
 	}
 	return true, slices.ContainsFunc(r.exceptions, func(i int) bool { return i < first && r.list[i].mayMatchBelow(local) })
+}
+
+// IsDeletable reports whether a path is ignored by a pattern that allows to delete it together with its directory.
+func (r *Rules) IsDeletable(local string) bool {
+	first := r.findFirstMatch(local)
+	return first < len(r.list) && r.list[first].deletable && !r.list[first].keep
 }
 
 func (r *Rules) findFirstMatch(local string) (first int) {
@@ -219,7 +226,7 @@ func parsePattern(line string, foldCase bool) (p pattern, err error) {
 	if err == nil {
 		p.matches, err = regexp.Compile(head + body + "(?:/.*)?$")
 	}
-	p.keep, p.glob = has["!"], glob
+	p.keep, p.deletable, p.glob = has["!"], has["(?d)"], glob
 	if err != nil || glob == "" || strings.HasPrefix(line, "#escape") {
 		return p, fmt.Errorf("\"%s\" is not a pattern that p2pshare understands", names.EscapeCut(line, names.WhatShownMax))
 	}
