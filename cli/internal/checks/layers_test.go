@@ -28,10 +28,10 @@ var layers = []struct{ in, packages string }{
 
 	{".", "share"},
 	{"share/internal", "synced follow download add serve words"},
-	{"share/internal", "local placing replicas saving reader recipe"},
+	{"share/internal", "local placing replicas saving reader recipe inuse"},
 	{"share/internal", "publish search resolve listing watch access"},
 	{"share/internal", "catalog fetch offer sealing activity thumbnail"},
-	{"share/internal", "manifest trust wire jsonlog disk cpace compression yielding bitfield losses"},
+	{"share/internal", "manifest trust wire jsonlog disk cpace compression yielding bitfield losses gitdir"},
 	{"share", "report seal names content"},
 
 	{".", "node"},

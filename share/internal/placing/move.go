@@ -19,6 +19,13 @@ import (
 // as edited.
 var ErrBusy = errors.New("it was changed here during the update")
 
+// openError is ErrBusy for a file that has not changed, but is open for writing.
+type openError struct{}
+
+func (openError) Error() string        { return "a program is using it; close it there" }
+func (openError) ProblemKey() string   { return "entry.in_use" }
+func (openError) Is(target error) bool { return target == ErrBusy }
+
 // placeFile moves a complete file to its target. An old file at the target is moved to the directory for
 // old versions. The new file gets the permissions of the old one.
 func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard *content.Outboard, origin catalog.Origin) error {
@@ -180,7 +187,11 @@ func (b *Batch) prepareToLeave(s *Source) (present bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if disk.IdentityOf(info).Like(s.Found) != s.Found || b.HasWriter(s.Path) || !b.isPrepared(s.Path) {
+	isUnchanged := disk.IdentityOf(info).Like(s.Found) == s.Found
+	if isUnchanged && b.HasWriter(s.Path) {
+		return true, openError{}
+	}
+	if !isUnchanged || !b.isPrepared(s.Path) {
 		return true, ErrBusy
 	}
 	s.replaced, err = disk.ReadProperties(b.Root, s.Path)

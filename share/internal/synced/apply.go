@@ -16,11 +16,11 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
-	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
@@ -306,7 +306,7 @@ func (u *update) collectProblem(local string, err error) (fatal error) {
 // explainEntryError returns the error of one entry in words for the user.
 func explainEntryError(root *os.Root, local string, err error) error {
 	switch {
-	case err == nil || errors.Is(err, errLater) || errors.Is(err, inuse.ErrInUse) || errors.Is(err, problems.ErrModeStays):
+	case err == nil || errors.Is(err, errLater) || errors.Is(err, inuse.ErrInUse) || errors.Is(err, placing.ErrModeStays):
 		return err
 	case errors.Is(err, placing.ErrBusy) || errors.Is(err, fs.ErrExist) || errors.Is(err, problems.ErrUnscanned):
 		return problems.ErrUnscanned

@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
@@ -190,12 +191,12 @@ func (s *scan) inheritNameAndMode() {
 // enterDueDeletions records in the index the deletions whose delay has passed. The old path of a renamed file has no delay.
 // It returns the absolute paths of all files that this device no longer has. The caller holds mu.
 func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool) (dropped []string) {
-	arrived, files, unread := map[content.ID]bool{}, map[names.Path]bool{}, likenesses{}
+	arrived, files, unread := map[content.ID]bool{}, map[names.Path]bool{}, placing.Awaited{}
 	for _, e := range s.found {
 		if index.IsFile(e.now.ID) {
 			arrived[e.now.ID], files[e.path] = true, true
 		} else if e.unread == readings.ErrReading && s.state.Here.Get(e.path).ID.IsZero() {
-			unread.add(e.path)
+			unread.Add(e.path, content.ID{}, "", true)
 		}
 	}
 	isDue := func(g goneFile) bool {
@@ -204,7 +205,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 			renamedUnread:    g.next != nil && g.next.now.ID.IsZero(),
 			livesOn:          g.next != nil || arrived[g.was.ID],
 			delayIsOver:      due(g.path),
-			similarUnread:    unread.has(g.path),
+			similarUnread:    unread.HasSuccessorOf(g.path, ""),
 			rulesAreChanging: s.holdsBack && !excludes.IsIgnoreFile(g.local),
 		})
 	}

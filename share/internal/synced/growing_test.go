@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/inuse"
 )
 
 func TestGrowingFilesWait(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
@@ -26,7 +27,7 @@ type localDisk struct {
 	schedule *schedule
 
 	system    disk.System
-	modes     modeProbe
+	modes     placing.DiskModes
 	dirNames  disk.NameCache            // a scan of the whole folder empties it
 	stignores map[string]parsedStignore // by the local path of its directory
 }

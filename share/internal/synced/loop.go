@@ -136,7 +136,7 @@ func (l *loop) updateOnce(ctx context.Context) (err error) {
 	}
 	if err != nil {
 		l.schedule.scanAll()
-		l.served.verified, l.disk.modes = false, modeProbe{}
+		l.served.verified, l.disk.modes = false, placing.DiskModes{}
 		l.updater.downloads.stop()
 		return err
 	}

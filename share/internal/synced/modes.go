@@ -2,12 +2,12 @@ package synced
 
 import (
 	"cmp"
-	"errors"
 	"io/fs"
 	"os"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
@@ -16,8 +16,7 @@ import (
 )
 
 // No copy is more open than its original. A copy may be less open, for example because of the umask. So the index gets only
-// what the user has changed of a mode, and not the mode itself. Rights for the group and for others are taken from existing
-// copies, but never given to them.
+// what the user has changed of a mode, and not the mode itself. placing.DiskModes applies it to a copy.
 
 // recordModes sets the modes in the new record of an entry, and returns the mode that the index gets.
 func (s *scan) recordModes(e *foundFile, now *state.LocalFile) fs.FileMode {
@@ -61,7 +60,7 @@ func (s *scan) enterFolderMode() {
 	entered, agreed := s.disk.describeDisk(s.root).followChmod(s.rootInfo, was, wanted)
 	switch {
 	case s.joining && s.state.Files == 0 && was.DiskMode == 0: // the mode protects nothing yet
-		if modes.FindReadRights(modes.OnDisk(s.rootInfo)&^modes.OfVersion(wanted), true) == 0 {
+		if placing.FindReadRights(modes.OnDisk(s.rootInfo)&^modes.OfVersion(wanted), true) == 0 {
 			agreed = modes.OfVersion(wanted)
 		}
 	case wanted.ID == index.Dir:
@@ -128,19 +127,13 @@ func (u *update) changeMode(p names.Path, local string) error {
 	if err != nil || info.IsDir() != (v.ID == index.Dir) || !info.IsDir() && !info.Mode().IsRegular() || now.DiskMode != modes.OnDisk(info) {
 		return problems.ErrUnscanned
 	}
-	mode := modes.OfVersion(v)&0o700 | modes.SetExecutable(info.Mode(), info.IsDir() || v.IsExecutable())&v.Mode&0o077
-	if info.IsDir() {
-		mode = mode&0o077 | info.Mode()&0o700
+	set, own := info.Mode(), info.Mode()
+	if !info.IsDir() {
+		own = modes.OfVersion(v)&0o700 | modes.SetExecutable(info.Mode(), v.IsExecutable())&0o077
 	}
-	set := info.Mode() // not read again afterwards, because a chmod of the user would then be taken for this one
-	if mode != info.Mode().Perm() && u.disk.system.HasModes() && !u.disk.describeDisk(u.Root).probeModes().fixed {
-		err := disk.Chmod(u.Root, local, mode|info.Mode()&(fs.ModeSetgid|fs.ModeSticky))
-		if errors.Is(err, fs.ErrPermission) && modes.FindReadRights(info.Mode()&^mode, info.IsDir()) != 0 {
-			return problems.ErrModeStays
-		} else if err != nil && !disk.RefusesModes(err) {
+	if u.disk.system.HasModes() {
+		if set, err = u.disk.modes.LimitMode(u.Root, local, info, own, v.Mode); err != nil {
 			return err
-		} else if err == nil {
-			set = set&^fs.ModePerm | mode
 		}
 	}
 	u.store.setLocalFile(p, state.WithModes(now, v, set))
@@ -151,25 +144,8 @@ func (u *update) changeMode(p names.Path, local string) error {
 // modeDisk works out what the user has changed of a mode on one disk.
 type modeDisk struct {
 	root     *os.Root
-	hasModes bool       // false on Windows
-	probe    *modeProbe // kept between scans
-}
-
-// modeProbe is what a disk does with modes.
-type modeProbe struct {
-	done  bool
-	fixed bool        // all files have the same mode
-	usual fs.FileMode // the rights that a new file can get
-}
-
-// probeModes tries what the disk does with modes, unless that is known.
-func (d modeDisk) probeModes() modeProbe {
-	if !d.probe.done {
-		open, err1 := disk.NewFileMode(d.root, ".", 0o777)
-		closed, err2 := disk.NewFileMode(d.root, ".", 0o600)
-		*d.probe = modeProbe{done: true, fixed: err1 == nil && err2 == nil && open == closed, usual: open}
-	}
-	return *d.probe
+	hasModes bool               // false on Windows
+	probe    *placing.DiskModes // kept between scans
 }
 
 // followChmod returns the mode that the index gets for an entry, and the new value of state.LocalFile.Mode. They differ while the
@@ -182,7 +158,7 @@ func (d modeDisk) followChmod(info fs.FileInfo, was state.LocalFile, wanted inde
 	}
 	if was.DiskMode != 0 {
 		taken, given := modes.WithRightToRun(was.DiskMode&^now, isDir)&^now, now&^was.DiskMode
-		if taken|given != 0 && d.probeModes().fixed { // the disk was mounted with other options
+		if taken|given != 0 && d.probe.Probe(d.root).Fixed { // the disk was mounted with other options
 			taken, given = 0, 0
 		}
 		if agreed = was.Mode&^taken | given; wanted.ID.IsZero() {
@@ -198,7 +174,7 @@ func (d modeDisk) followChmod(info fs.FileInfo, was state.LocalFile, wanted inde
 	}
 	// The entry was here before the join, or before modes were synced. The more private of the two modes counts.
 	entered = d.limitToDisk(modes.OfVersion(wanted), info)
-	if modes.FindReadRights(now&^entered, isDir) != 0 {
+	if placing.FindReadRights(now&^entered, isDir) != 0 {
 		return entered, now
 	}
 	return entered, entered
@@ -208,7 +184,7 @@ func (d modeDisk) followChmod(info fs.FileInfo, was state.LocalFile, wanted inde
 // on this disk could give them.
 func (d modeDisk) limitToDisk(mode fs.FileMode, info fs.FileInfo) fs.FileMode {
 	now := modes.OnDisk(info)
-	if taken := modes.FindReadRights(mode&^now, info.IsDir()); taken != 0 && d.hasModes && taken&d.probeModes().usual != 0 {
+	if taken := placing.FindReadRights(mode&^now, info.IsDir()); taken != 0 && d.hasModes && taken&d.probe.Probe(d.root).Usual != 0 {
 		return mode & (now | 0o700)
 	}
 	return mode

@@ -8,6 +8,7 @@ import (
 	"testing/fstest"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 )
@@ -19,7 +20,7 @@ func TestRecordOfAnEditedPrivateCopyIsPrivate(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := newTestLoop(t, "")
-	l.disk.modes = modeProbe{done: true, usual: 0o755}
+	l.disk.modes = placing.DiskModes{Probed: true, Usual: 0o755}
 	s := &scan{scanner: l.scanner, state: l.store.state}
 	template := content.Root([]byte("template"))
 	s.state.Enter("key", index.Version{ID: template, Mode: 0o644})

@@ -8,21 +8,19 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
-
-// A disk may change the bytes of a file without a trace in its times. No scan finds that, but a verification does. The damaged file
-// then counts as an outdated version, which the next update replaces. It is kept, because it may be an edit after all.
 
 // enterMismatches schedules a repair of the damaged files, and a scan of the edited ones.
 func (sn *scanner) enterMismatches(ctx context.Context) error {
 	var damaged []catalog.HashedFile
 	for p, found := range sn.holdings.takeMismatches() {
 		was := sn.store.state.Here.Get(p)
-		if judgeReading(was, found.Record) != readingIsDamage {
+		if placing.JudgeReading(catalog.FileRecord{ID: was.ID, Identity: was.Identity}, found.Record) != placing.ReadingIsDamage {
 			sn.schedule.scanPath(sn.store.state.FindLocalPath(p), true)
 			continue
 		}
@@ -50,14 +48,14 @@ func (h Handle) CheckFile(ctx context.Context, root *os.Root, p names.Path, loca
 	} else if err != nil {
 		return false, err
 	}
-	verdict := judgeReading(was, found.Record)
-	if verdict != readingIsEqual {
+	verdict := placing.JudgeReading(catalog.FileRecord{ID: was.ID, Identity: was.Identity}, found.Record)
+	if verdict != placing.ReadingIsEqual {
 		h.f.holdings.noteMismatch(p, found)
 	}
-	if verdict == readingIsUnclear {
+	if verdict == placing.ReadingIsUnclear {
 		return false, errUnclearChange
 	}
-	return verdict == readingIsDamage, nil
+	return verdict == placing.ReadingIsDamage, nil
 }
 
 var errUnclearChange = errors.New("it has changed, but has kept its size and time; if that is no edit, p2pshare sync --undo brings the earlier version back if a device still has it")

@@ -15,9 +15,9 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
-	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/pathtree"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/internal/synced/readings"

@@ -1,13 +1,11 @@
 package synced
 
 import (
-	"cmp"
 	"path"
 	"slices"
-	"strings"
 
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -59,31 +57,25 @@ func isFailedUndo(v index.Version) bool { return v.GivenUp && v.ID.IsZero() && v
 
 // awaitedFiles are the files that an update has not saved.
 type awaitedFiles struct {
-	paths    map[names.Path]bool
-	contents map[content.ID]bool
-	alike    map[string]likenesses // of the new ones, by the device that has made them
+	paths map[names.Path]bool
+	files placing.Awaited
 
 	undone bool // an undo is to bring back a deleted one
 }
 
 // collectAwaited returns those of the wanted files that are not on the disk.
 func collectAwaited(s *state.Folder, wanted []names.Path) awaitedFiles {
-	a := awaitedFiles{map[names.Path]bool{}, map[content.ID]bool{}, map[string]likenesses{}, false}
+	a := awaitedFiles{paths: map[names.Path]bool{}}
 	for _, p := range wanted {
 		v, was := s.Get(p), s.Here.Get(p)
 		if !index.IsFile(v.ID) || v.ID == was.ID {
 			continue
 		}
-		a.paths[p], a.contents[v.ID] = true, true
-		if !was.ID.IsZero() && !index.IsInGitDir(p) {
-			continue
+		a.paths[p] = true
+		a.files.Add(p, v.ID, v.By, was.ID.IsZero())
+		if was.ID.IsZero() || index.IsInGitDir(p) {
+			a.undone = a.undone || v.Cause == index.ByUndo
 		}
-		if a.alike[v.By] == nil {
-			a.alike[v.By] = likenesses{}
-		}
-		a.alike[v.By].add(p)
-		a.undone = a.undone || v.Cause == index.ByUndo
-
 	}
 	return a
 }
@@ -102,22 +94,6 @@ func (a awaitedFiles) lacksSuccessor(s *state.Folder, p names.Path) bool {
 			return true
 		}
 	}
-	isMoved := a.contents[was.ID] || a.contents[v.Was]
 	isPartOfUndo := a.undone && v.Cause == index.ByUndo
-	return isMoved || isPartOfUndo || a.alike[v.By].has(p)
-}
-
-// likenesses are the names of new files without their extensions. A deleted file with such a name may have been converted.
-type likenesses map[string]bool
-
-func (l likenesses) add(p names.Path) { l[findLikeness(p)] = true }
-
-func (l likenesses) has(p names.Path) bool { return len(l) > 0 && l[findLikeness(p)] }
-
-func findLikeness(p names.Path) string {
-	if index.IsInGitDir(p) { // without its new pack, a repository needs its old objects
-		return "/git"
-	}
-	name := path.Base(string(p))
-	return cmp.Or(strings.TrimSuffix(name, path.Ext(name)), name)
+	return isPartOfUndo || a.files.HasSuccessorOf(p, v.By, was.ID, v.Was)
 }

@@ -2,7 +2,6 @@ package synced
 
 import (
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/losses"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
@@ -185,26 +184,4 @@ func judgeOccupant(was state.LocalFile, found disk.Identity, isRegular bool) occ
 		return occupantNeedsReading
 	}
 	return occupantIsRecorded
-}
-
-type readingVerdict string
-
-const (
-	readingIsEqual   readingVerdict = "it has the recorded content"
-	readingIsEdit    readingVerdict = "a program has changed it"
-	readingIsUnclear readingVerdict = "it has kept its size and time, but a program may have done that"
-	readingIsDamage  readingVerdict = "no program can change a file without changing its ctime"
-)
-
-// judgeReading decides whether a file that was read again is damaged, so that the copy of another device may replace it.
-func judgeReading(was state.LocalFile, found catalog.FileRecord) readingVerdict {
-	switch before, now := was.Identity, found.Identity; {
-	case found.ID == was.ID:
-		return readingIsEqual
-	case now.Size != before.Size || now.Mtime != before.Mtime:
-		return readingIsEdit
-	case !placing.IsSame(before, now) || now.Settable() || now.Ctime == disk.CtimeUnknown:
-		return readingIsUnclear
-	}
-	return readingIsDamage
 }

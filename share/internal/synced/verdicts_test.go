@@ -86,21 +86,6 @@ func TestJudgeOccupant(t *testing.T) {
 	})
 }
 
-func TestJudgeReading(t *testing.T) {
-	found := func(id byte, mtime, ctime int64) catalog.FileRecord {
-		return catalog.FileRecord{ID: content.ID{id}, Identity: disk.Identity{Ino: 1, Mtime: mtime, Ctime: ctime}}
-	}
-	judge := func(now catalog.FileRecord) readingVerdict {
-		return judgeReading(state.LocalFile{ID: content.ID{1}, Identity: found(1, 3, 4).Identity}, now)
-	}
-	checkVerdicts(t, judge, map[catalog.FileRecord]readingVerdict{
-		found(1, 5, 5): readingIsEqual,
-		found(2, 5, 5): readingIsEdit,
-		found(2, 3, 5): readingIsUnclear,
-		found(2, 3, 4): readingIsDamage,
-	})
-}
-
 func TestJudgeRewrite(t *testing.T) {
 	checkVerdicts(t, judgeRewrite, map[rewrite]rewriteVerdict{
 		{before: 2, after: 3, common: 2, amongMany: true}: rewriteIsEdit,

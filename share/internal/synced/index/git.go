@@ -6,27 +6,12 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/p2pshare/p2pshare/share/internal/gitdir"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // IsInGitDir reports whether p is one of git's own files.
-func IsInGitDir(p names.Path) bool { return findEndOfGitDir(p) > 0 }
-
-// findEndOfGitDir returns the length of the path of git's directory above p, or 0. In a bare repository only the branches
-// count, because people also give names such as "project.git" to directories with their own files.
-func findEndOfGitDir(p names.Path) int {
-	if !strings.Contains(string(p), ".git/") {
-		return 0
-	}
-	at := strings.Index("/"+string(p), "/.git/")
-	if at < 0 {
-		at = strings.Index(string(p), ".git/refs/")
-	}
-	if at < 0 {
-		return 0
-	}
-	return at + len(".git")
-}
+func IsInGitDir(p names.Path) bool { return gitdir.Contains(p) }
 
 // Origin returns the stamp of the change with which a person has given the file its present meaning.
 func (v Version) Origin() Stamp { return cmp.Or(v.Since, v.Stamp) }
@@ -55,7 +40,7 @@ var gitNotes = sync.OnceValue(func() *regexp.Regexp {
 // nameCopyInGitDir returns the path after which the conflict copies of one of git's files are called, or "" if it gets none. They
 // lie directly in .git, as in ".git/refs-heads-main", because git would take a copy beside a branch for a broken branch.
 func nameCopyInGitDir(p names.Path) names.Path {
-	at := findEndOfGitDir(p)
+	at := gitdir.FindEnd(p)
 	if gitNotes().MatchString(string(p[at:])) {
 		return ""
 	}

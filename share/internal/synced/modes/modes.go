@@ -21,14 +21,6 @@ func OfVersion(v index.Version) fs.FileMode { return WithOwnRights(v.Mode, v.ID 
 // OnDisk returns the permissions of an entry on the disk; see WithOwnRights.
 func OnDisk(info fs.FileInfo) fs.FileMode { return WithOwnRights(info.Mode(), info.IsDir()) }
 
-// FindReadRights returns the bits of a mode that show a file, or the content of a directory, to other users.
-func FindReadRights(mode fs.FileMode, isDir bool) fs.FileMode {
-	if isDir {
-		return mode & 0o055
-	}
-	return mode & 0o044
-}
-
 // WithRightToRun completes rights that are taken away: who may not read a file may not run it either.
 func WithRightToRun(taken fs.FileMode, isDir bool) fs.FileMode {
 	if isDir {

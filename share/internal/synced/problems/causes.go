@@ -13,9 +13,6 @@ var ErrUnscanned = report.WithKey(errors.New("it was changed here, or something 
 // ErrTooLarge is the problem of a file for which this disk has no room.
 var ErrTooLarge = report.WithKey(errors.New("it does not fit on this disk; free some space, or leave files to the other devices with p2pshare sync --free or --only"), "entry.too_large", nil)
 
-// ErrModeStays is the problem of an entry whose permissions this program can't change.
-var ErrModeStays = report.WithKey(errors.New("its owner must take rights from it that the original does not give; use chmod"), "entry.mode_stays", nil)
-
 // Problems of mounts and subvolumes inside the folder.
 var (
 	ErrOtherDisk = report.WithKey(errors.New("disks and folders that are mounted inside the folder are not synced"), "entry.other_disk", nil)

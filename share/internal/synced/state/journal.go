@@ -20,9 +20,9 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/jsonlog"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
-	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/synced/pathtree"
 	"github.com/p2pshare/p2pshare/share/internal/wire"

@@ -52,6 +52,11 @@ func IsDatabaseLog(root *os.Root, local string) bool {
 	return err == nil && (size == 0 || header == databaseMagic || isBlank && size%pageSizeMin == 0)
 }
 
+// ListLogNames returns the paths that the logs of a database would have.
+func ListLogNames(database string) []string {
+	return []string{database + walSuffix, database + shmSuffix, database + undoSuffix}
+}
+
 // SplitLogName returns the suffix "" if local is not named like a log.
 func SplitLogName(local string) (database, suffix string) {
 	if i := strings.LastIndexByte(local, '-'); i > 0 && logMagics[local[i:]] != nil {

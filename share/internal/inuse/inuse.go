@@ -1,4 +1,4 @@
-// Package inuse finds out whether a file of a synced folder must wait, because a program is using it. It looks for writers, for
+// Package inuse finds out whether a file of a synced, followed or watched folder must wait, because a program is using it. It looks for writers, for
 // the lock files of office programs, for the logs of SQLite (database.go), and for files that are still growing (growing.go).
 // reader.go hashes the files that pass these checks, and fsync.go waits for those that a program has just written.
 //
@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -86,7 +85,7 @@ func listWordLockNames(name string) []string {
 func isLockOfHeldDocument(root *os.Root, dir, lock string) bool {
 	entries, _ := disk.ReadNames(root, dir) // after an error, the lock file counts for each document that it may belong to
 	return slices.ContainsFunc(entries, func(name string) bool {
-		return name != lock && slices.Contains(listWordLockNames(name), lock) && isHeld(root, index.JoinPath(dir, name))
+		return name != lock && slices.Contains(listWordLockNames(name), lock) && isHeld(root, path.Join(dir, name))
 	})
 }
 
