@@ -30,9 +30,12 @@ type FollowOptions struct {
 // stays, and the publisher's version is saved beside it. Files that the publisher replaces or removes are
 // moved to dir/.p2pshare-old, and stay there for the time Config.KeepOld.
 //
+// If dir follows w already, Follow gets the files again that are missing or damaged there. If dir is a followed
+// directory that was moved, its old path is no longer followed.
+//
 // Follow returns when the first update has ended, or ctx ends; the directory is followed even then. It
-// returns ErrRefused if dir follows another name, or if it is in a watched share of which the publisher's
-// directory contains a copy.
+// returns ErrRefused if dir follows another name, if it is in a watched share of which the publisher's
+// directory contains a copy, or if w is a link whose name the publisher has given to another share.
 func (l *Library) Follow(ctx context.Context, w names.What, dir string, o FollowOptions) (_ Followed, err error) {
 	ctx, end, err := l.life.Use(ctx)
 	if err != nil {
@@ -40,7 +43,8 @@ func (l *Library) Follow(ctx context.Context, w names.What, dir string, o Follow
 	}
 	defer end(&err)
 	f := catalog.Followed{Dir: resolveLinks(dir), Name: w.Name, Publisher: w.Publisher, Group: w.Group, Peers: append(w.Peers, o.Peers...)}
-	if !w.ID.IsZero() && len(w.Peers) > 0 { // a link names the peer that made it
+	isLink := !w.ID.IsZero() && len(w.Peers) > 0
+	if isLink { // it names the peer that made it
 		f.Publisher = w.Peers[0].ID
 	}
 	if w.Petname != "" {
@@ -54,8 +58,14 @@ func (l *Library) Follow(ctx context.Context, w names.What, dir string, o Follow
 	case w.Name == "" || f.Publisher == "" && f.Group == "":
 		return Followed{}, fmt.Errorf("%s: only the folder of a publisher or a group can be followed, such as ann/photos or @team/photos: %w",
 			names.Escape(w.String()), report.ErrRefused)
+	case isLink && l.resolver.HasLostName(ctx, w):
+		return Followed{}, fmt.Errorf("its publisher now shares another folder as %q, so this one can only be downloaded with get: %w",
+			names.Escape(string(w.Name)), report.ErrRefused)
 	}
 	if err := l.syncer.CheckApart(f.Dir); err != nil {
+		return Followed{}, err
+	}
+	if err := l.takeOverMoved(&f); err != nil {
 		return Followed{}, err
 	}
 	if err := l.follower.Add(f); err != nil {
@@ -85,11 +95,34 @@ func (l *Library) Follow(ctx context.Context, w names.What, dir string, o Follow
 	}
 }
 
+// takeOverMoved forgets the old path of a followed directory that the user has moved to f.Dir.
+func (l *Library) takeOverMoved(f *catalog.Followed) error {
+	oldDir, err := l.follower.TakeOverMoved(f)
+	if oldDir == "" {
+		return err
+	}
+	r, isShared, err := l.catalog.ByPath(oldDir)
+	if isShared && r.IsDownload() {
+		_, err = l.removeShare(r, report.StateRemoved)
+	}
+	return err
+}
+
 // resolveLinks resolves the symbolic links in the path of a directory, which may not exist yet. So the same
 // directory can't be followed twice under different paths.
 func resolveLinks(dir string) string { return disk.ResolveExistingLinks(dir) }
 
-// Following returns the followed directories in the order in which they were added.
+// ExamineFollowed is like Following, but first looks at the disk, so that FollowedHere is current. It compares sizes and times, and
+// reads few files. For a directory with more than 10,000 files, it reuses its result for 3 seconds per 10,000 files.
+func (l *Library) ExamineFollowed(ctx context.Context) []Followed {
+	if ctx, end, err := l.life.Use(ctx); err == nil {
+		defer end(&err)
+		l.follower.Survey(ctx)
+	}
+	return l.Following()
+}
+
+// Following returns the followed directories in the order in which they were added. It does not access them.
 func (l *Library) Following() []Followed {
 	list := l.follower.List()
 	for i := range list {

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"iter"
 	"path/filepath"
+	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -30,6 +32,8 @@ type Verified struct {
 	Name   names.Name // empty for a replica
 	Path   string     // empty for a replica
 	Synced bool       // it is a synced folder, or a path in one, and has no ID; Damaged and Repaired count files
+	// Followed is true for a followed directory. Damaged and Repaired count files.
+	Followed bool
 	Scrubbed
 	// Err is the reason why damage was not repaired; nil: nothing is damaged any more.
 	Err error
@@ -41,7 +45,7 @@ type Verified struct {
 // It repairs damaged replicas as Scrub does. It never writes to shared files, because they belong to the
 // user. A modified file is no longer served. Verify returns ErrNotShared if this peer has no such content.
 //
-// It also reads synced folders. While Run runs, it gets their damaged files again from other devices, and keeps the damaged ones
+// It also reads synced and followed folders. While Run runs, it gets their damaged files again from other devices, and keeps the damaged ones
 // among the old versions.
 func (l *Library) Verify(ctx context.Context, what string, o VerifyOptions, found func(Verified) error) (err error) {
 	ctx, end, err := l.life.Use(ctx)
@@ -58,6 +62,7 @@ func (l *Library) Verify(ctx context.Context, what string, o VerifyOptions, foun
 		v.Err = err
 		return found(v)
 	}
+	followed, followedShares := l.Following(), map[string]content.ID{}
 	shares := l.catalog.Shares()
 	if what != "" {
 		shares = l.findSharesOrNone(what)
@@ -66,11 +71,31 @@ func (l *Library) Verify(ctx context.Context, what string, o VerifyOptions, foun
 		if err != nil {
 			return err
 		}
+		if r.IsDownload() && slices.ContainsFunc(followed, func(f Followed) bool { return f.Dir == r.Path }) {
+			followedShares[r.Path] = r.ID
+			continue
+		}
 		if what == "" && l.isChangedDownload(ctx, r) {
 			continue
 		}
 		v := Verified{ID: r.ID, Kind: r.Kind, Name: r.Name, Path: r.Path}
 		v.Read, v.Damaged, err = l.files.Verify(ctx, r, o.Progress)
+		if err := each(v, err); err != nil {
+			return err
+		}
+	}
+	for _, f := range followed {
+		id, isMeant := followedShares[f.Dir]
+		isNamed := what == "" || what == string(f.Name) || filepath.IsAbs(what) && resolveLinks(what) == f.Dir
+		if !isMeant && (!isNamed || f.Changed.IsZero()) {
+			continue
+		}
+		v := Verified{ID: id, Kind: names.KindDir, Name: f.Name, Path: f.Dir, Followed: true}
+		result, err := l.follower.Verify(ctx, f.Dir, o.Progress)
+		if what == "" && errors.Is(err, fs.ErrNotExist) { // the user has moved or deleted it, which is no damage
+			continue
+		}
+		v.Read, v.Damaged, v.Repaired, v.Fetched = result.Read, result.Damaged, result.Repaired, result.Fetched
 		if err := each(v, err); err != nil {
 			return err
 		}

@@ -17,6 +17,7 @@ const (
 	transfersEvery = 250 * time.Millisecond
 	sharesEvery    = time.Second
 	linksEvery     = time.Second
+	surveyEvery    = 5 * time.Second        // for a look at the files of followed directories
 	offersEvery    = 500 * time.Millisecond // for the events "offers" and "inbox"
 	groupsEvery    = time.Second
 	heartbeatEvery = 15 * time.Second
@@ -71,6 +72,10 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 	for _, tell := range s.groups.Followers(ctx, out) {
 		every(groupsEvery, tell)
 	}
+	every(surveyEvery, func() error {
+		s.cfg.Library.ExamineFollowed(ctx) // the event "follow" sends the result
+		return nil
+	})
 	every(offersEvery, api.Changed(out, "follow", func() any { return &Following{s.followedDirs()} }))
 	every(offersEvery, api.Changed(out, "sync", func() any { return &Syncing{s.syncedDirs()} }))
 	every(offersEvery, api.Changed(out, "activity", func() any { return s.jobs.DescribeActivity() }))

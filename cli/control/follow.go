@@ -157,7 +157,10 @@ func (s *Server) unfollowDir(_ *http.Request, req FollowRequest) (api.Event, err
 }
 
 // listFollowed answers GET /follow.
-func (s *Server) listFollowed(*http.Request) ([]*FollowedDir, error) { return s.followedDirs(), nil }
+func (s *Server) listFollowed(r *http.Request) ([]*FollowedDir, error) {
+	s.cfg.Library.ExamineFollowed(r.Context())
+	return s.followedDirs(), nil
+}
 
 func (s *Server) followedDirs() []*FollowedDir {
 	dirs := []*FollowedDir{}
@@ -186,6 +189,38 @@ func examineFollowed(list []share.Followed) (findings []Finding) {
 		findings = append(findings, kind.About(share.Escape(f.Dir)).Because(cause).Report(nil))
 	}
 	return findings
+}
+
+// ExamineFollowedFiles reports the files of a followed directory that are not as its publisher has them.
+//
+// It is for p2pshare itself, and may change.
+func ExamineFollowedFiles(f share.Followed) (findings []Finding) {
+	source := cmp.Or(string(f.Petname), f.Publisher.String())
+	if f.Group != "" {
+		source = "@" + f.Group
+	}
+	command := "p2pshare follow " + fault.QuoteForShell(source+"/"+string(f.Name)) + " " + fault.QuoteForShell(f.Dir)
+	add := func(kind finding.Kind, count int64, paths []string) {
+		if len(paths) > 0 {
+			findings = append(findings, kind.About(share.Escape(f.Dir)).Report(share.Values{"n": count, "file": paths[0], "command": command}))
+		}
+	}
+	add(finding.FollowFilesMissing, f.Missing, f.MissingPaths)
+	add(finding.FollowFilesDamaged, f.Damaged, f.DamagedPaths)
+	add(finding.FollowFilesEdited, f.Edited, f.EditedPaths)
+	add(finding.FollowCopies, f.Copies, f.CopyPaths)
+	return findings
+}
+
+// measureHere returns how much of a share is on this disk, and the number of files that are not. Only the share of a followed
+// directory may lack files.
+func measureHere(sh share.Share, followed []share.Followed) (size, lacking int64) {
+	for _, f := range followed {
+		if lacking = f.Missing + f.Awaited; f.Dir == sh.Path && sh.Download && lacking > 0 {
+			return min(sh.Size, f.SizeHere), lacking
+		}
+	}
+	return sh.Size, 0
 }
 
 // isPublisherAway reports whether an update has failed only because the publisher did not answer.

@@ -158,6 +158,8 @@ type Listed struct {
 	HeldBack bool `json:"held_back,omitempty"`
 	// true: this is a download, which other peers get only by its ID or its exact name
 	Download bool `json:"download,omitempty"`
+	// for a followed directory: number of files that are missing here, or have not arrived; size then counts only what is here
+	Lacking int64 `json:"lacking,omitempty"`
 	// for a share: served; nearby (only on the local network, as its user was told); resting (it is for another local
 	// network); paused; stopped (its command has ended); expired; or held_back
 	Standing share.Standing `json:"standing,omitempty"`
@@ -304,15 +306,17 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 		}
 	}
 	out.Begin(api.ContentTypeLines)
+	followed := s.cfg.Library.ExamineFollowed(r.Context())
 	for sh, err := range s.cfg.Library.ListPage(r.Context(), o) {
 		if err != nil {
 			return err
 		}
+		size, lacking := measureHere(sh, followed)
 		var how share.AddOptions
 		if sh.Kind == share.KindDir {
 			how, _ = s.cfg.Library.AddOptionsOf(sh.Path) // downloaded directories have none
 		}
-		err = out.SendLine(&Listed{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: sh.Size,
+		err = out.SendLine(&Listed{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: size, Lacking: lacking,
 			Path: sh.Path, State: string(sh.State), Files: sh.Files, Added: sh.Added, Mirrors: sh.Mirrors, Note: sh.Note,
 			Watch: s.describeWatchState(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), HeldBack: sh.HeldBack != "",
 			Download: sh.Download, Standing: s.cfg.Library.StandingOf(sh), Until: sh.Term.Until, Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})

@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -8,6 +10,34 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 )
+
+// TestDeletionWaitsOnlyForItsSuccessor converts a file into one that does not fit, and deletes another one.
+func TestDeletionWaitsOnlyForItsSuccessor(t *testing.T) {
+	t.Parallel()
+	to := filepath.Join(lab.SmallDisk(t, "tmpfs", 8), "photos")
+	f := startFollowing(t, lab.NewPeer(t, lab.FixedLoopback(t)...), lab.NewPeer(t, lab.Loopback...), to)
+	f.write(t, "d1/1.tiff", 10*lab.MiB, "converted")
+	f.ann.Must(t, "add", "--watch", f.from)
+	awaitFollowState(t, f.bob, to, "waiting", "1.tiff does not fit", followMax)
+	if err := errors.Join(os.Remove(filepath.Join(f.from, "d1/1.jpg")), os.Remove(filepath.Join(f.from, "d2/2.jpg"))); err != nil {
+		t.Fatal(err)
+	}
+	awaitNoComplaint(t, 200*time.Millisecond, func() string {
+		if lab.Exists(filepath.Join(to, "d2/2.jpg")) {
+			return "the deletion of another file waits"
+		}
+		return ""
+	})
+	if !lab.Exists(filepath.Join(to, "d1/1.jpg")) {
+		t.Error("a file is gone before its successor has arrived")
+	}
+	awaitNoComplaint(t, 200*time.Millisecond, func() string {
+		if list := f.bob.RunPlain(t, "ls").Stdout; strings.Contains(list, "MiB") || !strings.Contains(list, "lacks 1 file") {
+			return "ls must show the size of what is here, and what is not: " + list
+		}
+		return ""
+	})
+}
 
 func TestFollowerKeepsTheLastOldVersionOnATightDisk(t *testing.T) {
 	t.Parallel()

@@ -139,6 +139,27 @@ func keepsPrivateFilesPrivate(t *testing.T, w *way) {
 		s.check(os.WriteFile(s.ann.album(), []byte("a poem"), 0o644))
 		s.checkOnlyOwnerWrites(s.mustTake(w.offer(s).ticket).dir, ".")
 	})
+	t.Run("after a later chmod", func(t *testing.T) {
+		t.Parallel()
+		if !w.keepsUpToDate {
+			t.Skip("a copy that was made once does not change")
+		}
+		s := newScene(t, w)
+		s.chmod(".", 0o755)
+		s.chmod("trip", 0o755)
+		s.chmod("a.txt", 0o644)
+		s.startDaemon(s.ann)
+		s.startDaemon(s.bob)
+		got := s.mustTake(w.offer(s).ticket)
+		for _, step := range []struct {
+			changed string
+			mode    os.FileMode
+			hidden  string
+		}{{"a.txt", 0o600, "a.txt"}, {"trip", 0o700, "trip/b.txt"}, {".", 0o700, "z.txt"}} {
+			s.chmod(step.changed, step.mode)
+			s.await("the chmod of "+step.changed, func() bool { return !s.othersCanRead(got.dir, step.hidden) })
+		}
+	})
 	for name, mode := range map[string]os.FileMode{"open album": 0o755, "private album": 0o700} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

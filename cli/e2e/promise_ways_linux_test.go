@@ -32,9 +32,10 @@ type way struct {
 	// damage damages the files that the way stores at one of the two, and returns their names.
 	damage func(*scene) (*person, []string)
 
-	forOnePerson bool     // only the ticket opens the share, which has the flag --expire
-	forSeveral   []string // flags with which a ticket works several times
-	noFileMode   string   // why a file that is offered alone loses its mode; empty: it does not
+	keepsUpToDate bool     // later changes reach the copy
+	forOnePerson  bool     // only the ticket opens the share, which has the flag --expire
+	forSeveral    []string // flags with which a ticket works several times
+	noFileMode    string   // why a file that is offered alone loses its mode; empty: it does not
 }
 
 // offered is the result of way.offer.
@@ -115,7 +116,8 @@ var byFollow = &way{
 		return s.bob, []string{"catalog.db"}
 	},
 
-	noFileMode: "only folders can be followed",
+	keepsUpToDate: true,
+	noFileMode:    "only folders can be followed",
 }
 
 var bySync = &way{
@@ -136,8 +138,9 @@ var bySync = &way{
 		return s.bob, []string{albumName + " was replaced, because it is damaged"} // people know the folder, and not its ID
 	},
 
-	forOnePerson: true,
-	noFileMode:   "only folders can be synced",
+	forOnePerson:  true,
+	keepsUpToDate: true,
+	noFileMode:    "only folders can be synced",
 }
 
 // byPin needs daemons. Bob's runs only until he has his replica, unless the scene had it before. The replicas are then

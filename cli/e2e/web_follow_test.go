@@ -54,6 +54,14 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	shows("up to date", " · 4 files · 5.0 kB")
 	lab.CheckSameFile(t, filepath.Join(photos, "a.jpg"), filepath.Join(followed, "a.jpg"))
 
+	if err := os.Remove(filepath.Join(followed, "b.jpg")); err != nil {
+		t.Fatal(err)
+	}
+	shows("incomplete", "b.jpg is missing here.")
+	b.Enter(`#followed [aria-label="Get the missing files: photos"]`)
+	shows("up to date", " · 4 files · 5.0 kB")
+	lab.CheckSameFile(t, filepath.Join(photos, "b.jpg"), filepath.Join(followed, "b.jpg"))
+
 	searchOnWeb(b, `"photos"`)
 	b.Enter(`#found [aria-label="Keep up to date: photos"]`)
 	b.Await("the same row", `!document.getElementById('followed').hidden && document.querySelectorAll('#followed-list > li').length === 1`)

@@ -31,13 +31,30 @@ type Followed struct {
 	Kept int64 `json:"kept,omitempty"`
 	// the first 20 of those, as paths in the directory; safe for a terminal
 	KeptPaths []string `json:"kept_paths,omitempty"`
+
+	FollowedHere
+}
+
+// FollowedHere says how a followed directory differed from the publisher's version at the last look at the disk. Each list has the
+// first 20 paths in the directory, and is safe for a terminal.
+type FollowedHere struct {
+	Missing      int64    `json:"missing,omitempty"`       // number of files that were deleted here; following again gets them
+	MissingPaths []string `json:"missing_paths,omitempty"` // the first of those
+	Edited       int64    `json:"edited,omitempty"`        // number of files that were edited here, and so are not replaced
+	EditedPaths  []string `json:"edited_paths,omitempty"`  // the first of those
+	Damaged      int64    `json:"damaged,omitempty"`       // number of files in which a verification has found damage, until they are replaced
+	DamagedPaths []string `json:"damaged_paths,omitempty"` // the first of those
+	Copies       int64    `json:"copies,omitempty"`        // number of the publisher's versions that are saved beside edited files
+	CopyPaths    []string `json:"copy_paths,omitempty"`    // the first of those
+	Awaited      int64    `json:"awaited,omitempty"`       // number of files whose new version has not arrived
+	SizeHere     int64    `json:"size_here,omitempty"`     // only if files are missing or awaited: total size in bytes of those that are here
 }
 
 // FollowState is the state of a followed directory.
 type FollowState string
 
 const (
-	FollowCurrent  FollowState = "current"  // the directory has the publisher's version, except for changes that were made on this machine
+	FollowCurrent  FollowState = "current"  // the directory has the publisher's version, except for the files that are missing, edited or damaged here
 	FollowUpdating FollowState = "updating" // looking for a new version, or saving it
 	FollowWaiting  FollowState = "waiting"  // the last attempt failed; the next one follows automatically
 	FollowAsking   FollowState = "asking"   // the user must decide; see Problem

@@ -55,6 +55,17 @@ var (
 	FollowFails = declare(Kind{area: AreaFollow, weight: api.Warn,
 		text:   "{cause}",
 		remedy: "remove the cause, and the folder is updated by itself; p2pshare follow shows the files that wait"})
+	FollowFilesMissing = declare(Kind{area: AreaFollow, key: "doctor.follow_missing", weight: api.Warn,
+		text:   "{n|one:{file} is|other:{n} files are} missing here{n|one:|other:, such as {file}}",
+		remedy: "to get {n|one:it|other:them} again, run {command}"})
+	FollowFilesDamaged = declare(Kind{area: AreaFollow, key: "doctor.follow_damaged", weight: api.Warn,
+		text:   "{n|one:{file} is|other:{n} files are} damaged here{n|one:|other:, such as {file}}",
+		remedy: "a daemon replaces {n|one:it|other:them} as soon as the publisher can be reached"})
+	FollowFilesEdited = declare(Kind{area: AreaFollow, key: "doctor.follow_edited", weight: api.OK,
+		text: "{n|one:{file} was|other:{n} files were} edited here{n|one:|other:, such as {file}}"})
+	FollowCopies = declare(Kind{area: AreaFollow, key: "doctor.follow_copies", weight: api.Warn,
+		text:   "the publisher's {n|one:version is beside a file|other:versions are beside {n} files} that you edited{n|one::|other:, such as} {file}",
+		remedy: "move such a copy over your file to take the publisher's version, or delete it to keep yours"})
 )
 
 // Synced folders. The command sync prints some of the same sentences, which are therefore passed as causes.

@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
@@ -26,7 +27,8 @@ func FollowCommand(con *console.Console) *cobra.Command {
 		Long: `WHAT is the folder of a publisher (ann/photos) or of a group (@team/photos), or a
 link that its publisher has made. DIR gets its files, and then each change: within
 seconds while the publisher is connected, and otherwise within ten minutes. Only
-differences are downloaded. Without arguments it lists what is followed.
+differences are downloaded. Without arguments it lists what is followed, and what is
+missing, edited or damaged here. The same command again gets the missing files.
 
 Your own changes are safe. A file that you edited stays, and the new version is saved
 beside it. Files that the publisher replaces or deletes are kept for 30 days in
@@ -143,6 +145,7 @@ func listFollowed(ctx context.Context, con *console.Console, use *connect.Sessio
 			con.BufferJSON(f)
 		} else {
 			con.PrintRows(followedText(f))
+			printFilesHere(con, f)
 		}
 	}
 	if none {
@@ -158,6 +161,7 @@ func printFollowed(con *console.Console, f share.Followed) (asText bool) {
 		return false
 	}
 	con.PrintRows(followedText(f))
+	printFilesHere(con, f)
 	for _, p := range f.Problems {
 		con.PrintNote("%s: %s", p.Path, p.Why)
 	}
@@ -165,6 +169,43 @@ func printFollowed(con *console.Console, f share.Followed) (asText bool) {
 		con.PrintNote("%s may be nowhere else, and will not expire: %s", human.Plural(int(f.Kept), "old version"), strings.Join(f.KeptPaths, ", "))
 	}
 	return true
+}
+
+// printFilesHere names the files that are not as the publisher has them, and says what the user can do.
+func printFilesHere(con *console.Console, f share.Followed) {
+	for _, found := range control.ExamineFollowedFiles(f) {
+		switch {
+		case finding.FollowCopies.Is(found) && f.Copies > 1:
+			con.PrintRows("         the publisher's versions are beside files that you edited; " + found.Remedy)
+			for _, path := range f.CopyPaths {
+				con.PrintRows("           " + path)
+			}
+			if more := int(f.Copies) - len(f.CopyPaths); more > 0 {
+				con.PrintRows(fmt.Sprintf("           and %d more", more))
+			}
+		case found.Remedy != "":
+			con.PrintRows("         " + found.Message + "; " + found.Remedy)
+		default:
+			con.PrintRows("         " + found.Message)
+		}
+	}
+}
+
+// describeFilesHere counts the files that are not as the publisher has them, as in "2 missing, 1 edited here". It may be empty.
+func describeFilesHere(f share.Followed) string {
+	var parts []string
+	add := func(n int64, state string) {
+		if n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", n, state))
+		}
+	}
+	add(f.Missing, "missing")
+	add(f.Damaged, "damaged")
+	add(f.Edited, "edited")
+	if parts == nil {
+		return ""
+	}
+	return strings.Join(parts, ", ") + " here"
 }
 
 func followedText(f share.Followed) string {
@@ -178,6 +219,15 @@ func followedText(f share.Followed) string {
 		share.FollowWaiting: "waits: " + f.Problem, share.FollowAsking: "asks: " + f.Problem + "; allow it with --accept"}[f.State]
 	if f.State == share.FollowCurrent && f.Problem != "" { // the publisher has not confirmed that this is its current version
 		state = f.Problem
+	}
+	switch here := describeFilesHere(f); {
+	case here == "":
+	case f.State != share.FollowCurrent || f.Problem != "":
+		state = here + "; " + state
+	case f.Missing+f.Damaged > 0:
+		state = here
+	default:
+		state += ", except for " + here
 	}
 	return fmt.Sprintf("follows  %s/%s → %s  %s; %s", from, share.Escape(string(f.Name)), share.Escape(f.Dir),
 		human.ContentSize(share.KindDir, f.Size, f.Files), state)

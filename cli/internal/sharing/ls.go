@@ -139,10 +139,11 @@ type downloadSum struct {
 func (d *downloadSum) takeFrom(shares iter.Seq2[control.Listed, error]) iter.Seq2[control.Listed, error] {
 	return func(yield func(control.Listed, error) bool) {
 		for l, err := range shares {
-			if l.Download && l.State == string(share.StateShared) {
+			isSummed := l.Download && l.Lacking == 0
+			if isSummed && l.State == string(share.StateShared) {
 				d.count, d.size = d.count+1, d.size+l.Size
 			}
-			if !l.Download && !yield(l, err) {
+			if !isSummed && !yield(l, err) {
 				return
 			}
 		}
@@ -169,7 +170,9 @@ func shareLine(l control.Listed, devices human.Devices, style console.Style) str
 	default:
 		line += "  (watched)"
 	}
-	if l.Count > 0 {
+	if l.Lacking > 0 {
+		line += "  (followed; lacks " + human.Plural(int(l.Lacking), "file") + ": p2pshare follow)"
+	} else if l.Count > 0 {
 		line += "  (" + human.Problems(l.Problems, 1) + ")"
 	}
 	return line

@@ -25,7 +25,7 @@ device keeps for groups, or only WHAT: a name, a content ID, a link, or a path w
 a slash in it.
 
 The damaged parts of a copy are downloaded again from other members. A daemon also
-gets a damaged synced file from another device, and keeps the damaged one. Shared
+gets a damaged synced or followed file again, and keeps the damaged one. Shared
 files are never changed: if one no longer matches, this device stops serving it.`,
 		Example: "  p2pshare verify\n  p2pshare verify talk.mp4",
 		Args:    console.ExpectArgs("at most one WHAT", 0, 1),
@@ -87,8 +87,10 @@ func printVerified(con *console.Console, v *control.Verified) {
 	line := fmt.Sprintf("%-9s %s  %s  %s", v.State, name, v.ID, where)
 	if v.Synced {
 		line = fmt.Sprintf("%-9s %s  synced  %s", v.State, name, where)
+	} else if v.Followed {
+		line = fmt.Sprintf("%-9s %s  followed  %s", v.State, name, where)
 	}
-	if v.Synced && v.Repaired > 0 {
+	if (v.Synced || v.Followed) && v.Repaired > 0 {
 		line += "  " + human.Plural(int(v.Repaired), "file") + " fetched again; the damaged copies are in .p2pshare-old/yours"
 	} else if v.State == control.VerifyRepaired {
 		line += fmt.Sprintf("  %s, %s fetched", human.Plural(int(v.Repaired), "chunk group"), human.Size(v.BytesFetched))

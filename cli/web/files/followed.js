@@ -8,7 +8,7 @@ import { t } from './lang.js'
 import { go } from './places.js'
 import * as questions from './questions.js'
 import { among, clock, petname, size, visible, who } from './text.js'
-import { saidIn } from './words.js'
+import { said, saidIn } from './words.js'
 
 // publisherOf returns the publisher whose version of a folder can be kept up to date here:
 // preferably a contact. It returns undefined for a folder of this device.
@@ -36,7 +36,21 @@ export function follower(name, from) {
   })
 }
 
-const looks = { current: 'ok', asking: 'warn', withdrawn: 'warn' }
+const looks = { current: 'ok', asking: 'warn', withdrawn: 'warn', incomplete: 'warn' }
+
+// describeFilesHere returns a sentence for each way in which files are not as their publisher has them.
+function describeFilesHere(dir) {
+  const kinds = [['doctor.follow_missing', dir.missing, dir.missing_paths], ['doctor.follow_damaged', dir.damaged, dir.damaged_paths],
+    ['doctor.follow_edited', dir.edited, dir.edited_paths], ['doctor.follow_copies', dir.copies, dir.copy_paths]]
+  return kinds.filter(([, n]) => n).map(([key, n, paths]) => said({ key, values: { n, file: paths[0] } }))
+}
+
+function chooseState(dir) {
+  if (dir.problem_key === 'followed.withdrawn') return 'withdrawn'
+  if (dir.state !== 'current') return dir.state
+  if (dir.missing || dir.damaged) return 'incomplete'
+  return dir.problem ? 'waiting' : 'current' // its publisher has not confirmed that it is up to date
+}
 
 function makeRow(dir) {
   const name = visible(dir.name)
@@ -52,14 +66,21 @@ function makeRow(dir) {
     await post('follow', { dir: dir.dir, accept: true })
     stop.focus() // the button for the answer disappears
   })
+  const filesHere = h('p', { class: 'meta' })
+  const copies = h('ul', { class: 'inner' })
+  const refetch = button(t.getMissing, t.onThing(t.getMissing, name), async () => {
+    await post('follow', { what: source(dir) + '/' + dir.name, dir: dir.dir, detached: true })
+    stop.focus() // this button disappears
+  })
   return {
     element: h('li', {}, h('div', { class: 'item' }, fileIcon({ kind: 'dir' }),
-      h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name), state), bar, meta, problem), h('div', { class: 'acts' }, revealer(() => dir.dir, name), stop, allow))),
+      h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name), state), bar, meta, problem, filesHere),
+      h('div', { class: 'acts' }, revealer(() => dir.dir, name), refetch, stop, allow)), copies),
     update(now) {
       dir = now
       const asks = dir.state === 'asking'
       const { done = 0, total } = dir
-      const shown = dir.problem_key === 'followed.withdrawn' ? 'withdrawn' : dir.state === 'current' && dir.problem ? 'waiting' : dir.state // its publisher has not confirmed that it is up to date
+      const shown = chooseState(dir)
       setText(state, t.followStates[shown] ?? shown)
       state.className = 'tag ' + (looks[shown] ?? '')
       bar.hidden = !total
@@ -68,6 +89,11 @@ function makeRow(dir) {
         ...dir.changed ? [t.files(dir.files), size(dir.size), t.lastChange(clock(dir.changed))] : [], visible(dir.dir)].filter(Boolean).join(' · '))
       problem.className = asks ? 'warn' : 'meta'
       setText(problem, !dir.problem ? '' : saidIn(dir, 'problem') + (asks ? ' ' + t.allowMeans : ''))
+      setText(filesHere, describeFilesHere(dir).join(' '))
+      filesHere.hidden = !filesHere.textContent
+      copies.hidden = (dir.copies ?? 0) < 2 // the sentence names a single one
+      keyed(copies, dir.copy_paths ?? [], file => file, file => ({ element: h('li', {}, h('bdi', {}, visible(file))) }))
+      refetch.hidden = !dir.missing
       allow.hidden = !asks
       setText(stop, asks ? t.keepMine : t.stop)
       stop.setAttribute('aria-label', t.onThing(stop.textContent, name))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/inuse"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -48,11 +49,29 @@ func (ad *Adder) Measure(ctx context.Context, path string, o Options, visit func
 // other fields.
 func (a *addJob) newWalker(root *os.Root) (*disk.Walker, error) {
 	excluded, err := disk.ReadPatterns(a.options.Exclude)
-	return &disk.Walker{
+	w := &disk.Walker{
 		Root: root, Hidden: a.options.Hidden, Exclude: excluded,
-		IsTransient: func(local string) bool { return a.options.Watch && disk.IsTemporaryName(local) },
 		Skip: func(local string, id disk.Identity, dir bool) bool {
 			return a.isInDataDir(id) || dir && node.IsHome(filepath.Join(a.path, filepath.FromSlash(local)))
 		},
-	}, err
+	}
+	if a.options.Watch {
+		w.IsTransient = func(local string, problem func(report.Problem)) bool {
+			return disk.IsTemporaryName(local) || visitDatabaseLog(root, local, problem)
+		}
+	}
+	return w, err
+}
+
+// visitDatabaseLog reports whether a file is a log of SQLite. A watched share leaves those out, because a follower would get a log
+// and a database of different moments. A log with changes that the database lacks is a problem.
+func visitDatabaseLog(root *os.Root, local string, problem func(report.Problem)) bool {
+	if !inuse.IsDatabaseLog(root, local) {
+		return false
+	}
+	if inuse.CheckDatabaseLog(root, local) != nil {
+		why := "it has changes of a database, which are shared when a program closes that database"
+		problem(report.Problem{Path: names.Escape(local), Why: why, Key: "entry.database_log"})
+	}
+	return true
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"iter"
 	"time"
 
@@ -45,6 +46,11 @@ type Followed struct {
 	// Unfinished is true while some files in the directory may be of a different version than the one in the
 	// field Version.
 	Unfinished bool `json:"unfinished,omitempty"`
+	// Refetch is true if the user has asked for the files that were deleted here, until an update has planned their download.
+	Refetch bool `json:"refetch,omitempty"`
+	// Attrs are the publisher's attributes whose modes were applied last, and Mode is that of the directory itself in them.
+	Attrs content.ID  `json:"attrs,omitzero"`
+	Mode  fs.FileMode `json:"mode,omitempty"`
 	// Scope says to whom the publisher has restricted the last version.
 	Scope report.Scope `json:"scope,omitzero"`
 	// Heard is when the publisher itself last confirmed which version is the current one. For a name in a group,
@@ -124,6 +130,8 @@ type FollowedFile struct {
 	Beside string `json:"beside,omitempty"`
 	// Asked is the ID of the LossQuestion that holds the file back; empty: there is none.
 	Asked string `json:"asked,omitempty"`
+	// Damaged is the content that a verification has found in place of ID, although no program has changed the file.
+	Damaged content.ID `json:"damaged,omitzero"`
 
 	Path string `json:"-"` // local path in the followed directory, with '/'
 }
@@ -207,6 +215,20 @@ func (c *Catalog) FollowedFiles(key Key) iter.Seq2[FollowedFile, error] {
 // FollowedFile returns the record of the file at a local path in a followed directory.
 func (c *Catalog) FollowedFile(key Key, path string) (FollowedFile, bool, error) {
 	return followedFiles.get(c.db, append(key.Bytes(), path...))
+}
+
+// MarkFollowedFileDamaged sets the field Damaged in the record f, unless the record has changed since the caller has read it.
+func (c *Catalog) MarkFollowedFileDamaged(key Key, f FollowedFile, found content.ID) (marked bool, err error) {
+	err = c.db.Update(func(tx *bbolt.Tx) error {
+		k := append(key.Bytes(), f.Path...)
+		if now, _, err := followedFiles.getInTx(tx, k); err != nil || now != f {
+			return err
+		}
+		f.Damaged, marked = found, true
+		v, err := json.Marshal(f)
+		return errors.Join(err, tx.Bucket(bucketFollowedFiles).Put(k, v))
+	})
+	return marked, err
 }
 
 // ChangeFollowedFiles stores the records in the list put, and deletes the records of the paths in the list

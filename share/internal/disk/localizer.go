@@ -134,6 +134,19 @@ func NumberedName(name string, number int) string {
 	return fmt.Sprintf("%s (%d)%s", stem, number, ext)
 }
 
+// MarkedName inserts a mark such as " (ann)" before the extension of a name, and shortens a name that would be too long. The
+// extension of "a.tar.gz" is ".tar.gz", and "Dr. Who" has none.
+func MarkedName(name, mark string) string {
+	stem, ext := splitExt(name)
+	if strings.Contains(ext, " ") {
+		stem, ext = name, ""
+	}
+	if archive, ok := strings.CutSuffix(stem, ".tar"); ok && archive != "" {
+		stem, ext = archive, ".tar"+ext
+	}
+	return cutBytes(stem, max(0, names.NameBytesMax-len(mark)-len(ext))) + mark + ext
+}
+
 // splitForNumber splits name where a number such as " (2)" can be inserted. It shortens name if the number
 // would not fit.
 func splitForNumber(name string) (stem, ext string) {

@@ -43,8 +43,8 @@ type Walker struct {
 	Omitted func(local string)                             // if set, called for each entry that is left out without being a problem, maybe twice
 	Visit   func(WalkEntry) error
 	Enter   func(local string) // if set, called before a directory is read
-	// IsTransient, if set, returns true for files that will soon be gone. They are left out, and are no problem.
-	IsTransient func(local string) bool
+	// IsTransient, if set, returns true for files that will soon be gone. They are left out, and are no problem unless it reports one.
+	IsTransient func(local string, problem func(report.Problem)) bool
 	// Only, if set, limits the walk: it returns the names to visit in a directory. An entry need not exist.
 	Only func(dir string) []string
 	// Keep, if set, is called for an entry that can't be read at the moment. It shares the entries that the
@@ -219,7 +219,7 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 		return WalkEntry{}, false
 	case errors.Is(err, fs.ErrNotExist): // deleted since the directory was read
 		return WalkEntry{}, false
-	case err == nil && !info.IsDir() && w.IsTransient != nil && w.IsTransient(local):
+	case err == nil && !info.IsDir() && w.IsTransient != nil && w.IsTransient(local, w.Problem):
 		return w.omitEntry(local)
 	case err == nil && w.Skip(local, IdentityOf(info), info.IsDir()):
 		w.Problem(report.Problem{Path: names.Escape(local), Why: "it is in a p2pshare data directory", Key: "data_directory"})

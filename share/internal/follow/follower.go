@@ -6,7 +6,8 @@
 //
 // Begin with Follower.Run in this file, which decides when a directory is updated. version.go finds the
 // publisher's version, and runs a download (package download) of its own kind. update.go compares the files,
-// and package placing saves new ones and keeps old ones.
+// and package placing saves new ones and keeps old ones. survey.go counts what the user has changed here, and verify.go finds
+// what the disk has damaged.
 package follow
 
 import (
@@ -15,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -76,8 +78,17 @@ type job struct {
 	accepted *Question        // guarded by Follower.mu: what the user has accepted; may be nil
 	peers    []peer.AddrInfo  // guarded by Follower.mu: new addresses of the publisher, for the next update
 
+	requested requests // guarded by Follower.mu
+	surveys   surveys
+
 	reporting sync.Mutex            // held during a call of progress
 	progress  func(report.Progress) // guarded by reporting: called during updates; may be nil
+}
+
+// requests is what the user has asked of the next update.
+type requests struct {
+	refetch bool // get the files again that are missing or damaged here
+	repair  bool // only the damaged ones
 }
 
 // New returns a Follower with the followed directories of the catalog.
@@ -120,7 +131,9 @@ func (fo *Follower) List() []report.Followed {
 	defer fo.mu.Unlock()
 	list := make([]report.Followed, 0, len(fo.jobs))
 	for _, j := range fo.jobs {
-		list = append(list, j.status)
+		status := j.status
+		status.FollowedHere = j.surveys.result
+		list = append(list, status)
 	}
 	return list
 }
@@ -142,15 +155,32 @@ func (fo *Follower) findJob(dir string) *job {
 	return nil
 }
 
-// Add begins to follow a directory. If it is followed already with the same name, Add only checks it again, with the new
-// addresses of the publisher.
+func (fo *Follower) listJobs() []*job {
+	fo.mu.Lock()
+	defer fo.mu.Unlock()
+	return slices.Clone(fo.jobs)
+}
+
+func (fo *Follower) readRecord(j *job) catalog.Followed {
+	fo.mu.Lock()
+	defer fo.mu.Unlock()
+	return j.record
+}
+
+func hasSameSource(a, b catalog.Followed) bool {
+	return a.Name.Lookup() == b.Name.Lookup() && a.Publisher == b.Publisher && a.Group == b.Group
+}
+
+// Add begins to follow a directory. If it is followed already with the same name, Add checks it again, with the new
+// addresses of the publisher, and gets the files that are missing here.
 func (fo *Follower) Add(f catalog.Followed) error {
 	fo.mu.Lock()
 	defer fo.mu.Unlock()
 	for _, j := range fo.jobs {
 		r := j.record
 		switch {
-		case r.Dir == f.Dir && r.Name.Lookup() == f.Name.Lookup() && r.Publisher == f.Publisher && r.Group == f.Group:
+		case r.Dir == f.Dir && hasSameSource(r, f):
+			j.requested.refetch = true
 			j.setStatus(report.FollowUpdating, nil)
 			if len(f.Peers) > 0 {
 				j.peers = f.Peers
@@ -167,6 +197,7 @@ func (fo *Follower) Add(f catalog.Followed) error {
 		return err
 	}
 	j := newJob(f)
+	j.requested.refetch = true
 	fo.jobs = append(fo.jobs, j)
 	fo.changed.Ring()
 	if fo.run != nil {
@@ -308,13 +339,18 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 		j.accepted = nil
 	}
 	if len(j.peers) > 0 {
-		old := slices.DeleteFunc(slices.Clone(f.Peers), func(p peer.AddrInfo) bool {
-			return slices.ContainsFunc(j.peers, func(now peer.AddrInfo) bool { return now.ID == p.ID })
-		})
-		f.Peers, j.peers = append(slices.Clone(j.peers), old...), nil
-		f.Peers = f.Peers[:min(len(f.Peers), peersMax)]
+		f.Peers, j.peers = mergePeers(j.peers, f.Peers), nil
 	}
+	requested := j.requested
+	j.requested = requests{}
 	fo.mu.Unlock()
+	if requested.refetch {
+		here := fo.surveyDir(ctx, j)
+		isGone := !isFirstUpdate(&f) && disk.IsGone(f.Dir)
+		f.Refetch = f.Refetch || here.Missing+here.Awaited > 0 || isGone
+		requested.repair = requested.repair || here.Damaged > 0
+	}
+	f.Unfinished = f.Unfinished || f.Refetch || requested.repair
 	begun, start := false, time.Now()
 	got, err := fo.UpdateDir(ctx, &f, sinceLastCall, func(p report.Progress) {
 		fo.mu.Lock()
@@ -334,12 +370,21 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 		}
 	})
 	err = cmp.Or(err, fo.Catalog.PutFollowed(&f))
-	kept, keptPaths := new(placing.KeptFiles).List(f.Dir, keptShown)
+	kept, keptPaths := new(placing.KeptFiles).List(f.Dir, pathsShown)
+	if begun && requested != (requests{}) { // the user waits for the result
+		fo.surveyDir(ctx, j)
+	}
 	fo.mu.Lock()
 	defer fo.mu.Unlock()
 	j.record = f
 	if ctx.Err() != nil {
 		return ctx.Err()
+	}
+	if j.requested != (requests{}) { // the user waits for the result of the next update, which begins at once
+		return err
+	}
+	if begun && requested == (requests{}) && !reflect.ValueOf(j.surveys.result).IsZero() { // the update may have changed the counts
+		j.surveys.forgetAge()
 	}
 	if !f.Heard.Before(start) {
 		j.status.Checked = f.Heard
@@ -358,6 +403,15 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 	j.status.Problems, j.status.ProblemCount = got.Problems, got.ProblemCount
 	fo.changed.Ring()
 	return err
+}
+
+// mergePeers returns the peers to ask first. The addresses in newer replace those of the same peers in older.
+func mergePeers(newer, older []peer.AddrInfo) []peer.AddrInfo {
+	others := slices.DeleteFunc(slices.Clone(older), func(p peer.AddrInfo) bool {
+		return slices.ContainsFunc(newer, func(now peer.AddrInfo) bool { return now.ID == p.ID })
+	})
+	all := slices.Concat(newer, others)
+	return all[:min(len(all), peersMax)]
 }
 
 // unconfirmedError is the problem of a directory that has the last known version, if the publisher has not
@@ -412,6 +466,3 @@ func (fo *Follower) recordConfirmation(j *job) (wasUnconfirmed bool) {
 	j.status.Checked = time.Now()
 	return errors.As(j.status.Err, new(*unconfirmedError))
 }
-
-// keptShown is the length of report.Followed.KeptPaths.
-const keptShown = 20

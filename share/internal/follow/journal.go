@@ -54,17 +54,23 @@ func isUnchangedSinceUpdate(f *catalog.Followed, root *os.Root) bool {
 	if f.Journal.ID == "" {
 		return true // no state is recorded
 	}
+	id, size := identifyJournal(root)
+	return id == f.Journal.ID && size == f.Journal.Size
+}
+
+// identifyJournal returns the ID and the size of the journal in root, or zero values if none can be read.
+func identifyJournal(root *os.Root) (id string, size int64) {
 	file, err := root.Open(journalPath)
 	if err != nil {
-		return false
+		return "", 0
 	}
 	defer file.Close()
-	info, err := file.Stat()
-	if err != nil || info.Size() != f.Journal.Size {
-		return false
-	}
 	var head journalHead
-	return json.NewDecoder(file).Decode(&head) == nil && head.Journal == f.Journal.ID
+	info, err := file.Stat()
+	if err != nil || json.NewDecoder(file).Decode(&head) != nil {
+		return "", 0
+	}
+	return head.Journal, info.Size()
 }
 
 // readJournal returns the records in the journal by path, or nil if the directory has no journal of this

@@ -17,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
@@ -35,6 +36,8 @@ type Update struct {
 	System  disk.System // rules for file names in Root
 	Who     string      // the publisher's name; it is added to the file name of a new version that is saved beside a file that the user has edited
 	Meter   *report.Meter
+	Attrs   content.ID // the publisher's attributes; zero: unknown
+	Modes   modeChanges
 	// Key is the new share that records the files, so that other peers can download them from here; 0: none.
 	// Earlier is the last download of the directory, if it was not followed yet; 0: there was none.
 	Key, Earlier catalog.Key
@@ -52,7 +55,11 @@ type Update struct {
 	has     int                              // number of the publisher's files
 	gone    []*placing.Source                // files that the publisher no longer has, and that were not edited here
 
-	batch recordBatch
+	// beside has the publisher's versions that were saved beside edited files, by the paths of these.
+	beside map[string][]*catalog.FollowedFile
+
+	diskModes placing.DiskModes
+	batch     recordBatch
 }
 
 // Run updates the directory. If single files can't be updated, it lists them in Problems and updates all
@@ -63,7 +70,7 @@ type Update struct {
 // that are replaced or removed are moved to [disk.OldDir].
 func (u *Update) Run(ctx context.Context) error {
 	u.Old, u.Saved, u.Flush = &u.Record.OldVersions, u.recordSaved, u.flushBatch
-
+	u.Prepare = u.removeDatabaseLogs
 	u.ModeOfDir = func(dir string) fs.FileMode { return u.modes[dir] }
 	if err := u.Open(); err != nil {
 		return err
@@ -95,19 +102,56 @@ func (u *Update) Run(ctx context.Context) error {
 	if err := u.findRoom(ctx); err != nil {
 		return err
 	}
-	if err := u.downloadWhatFits(ctx); err != nil {
-		return u.ExplainNoSpace(err)
+	wanted := u.Targets
+	failure := u.downloadWhatFits(ctx)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	err = cmp.Or(u.setAsideRemovedFiles(ctx, wanted), u.flushBatch(ctx))
+	if failure != nil {
+		return u.ExplainNoSpace(failure)
+	}
+	return cmp.Or(err, asked)
+}
+
+// setAsideRemovedFiles carries out the publisher's deletions. A file stays if it may live on in a wanted one that has not arrived.
+func (u *Update) setAsideRemovedFiles(ctx context.Context, wanted []*placing.Target) error {
+	var awaited placing.Awaited
+	for _, t := range wanted {
+		if t.Identity == (disk.Identity{}) {
+			awaited.Add(names.Path(t.Local), t.Entry.ID, "", u.Leaving[t.Local] == nil)
+		}
 	}
 	for _, s := range u.gone {
+		if s.At == s.Path && awaited.HasSuccessorOf(names.Path(s.Path), "", s.ID) {
+			continue
+		}
 		if err := u.setAsideRemovedFile(ctx, s); err != nil {
 			return err
 		}
 	}
-	return cmp.Or(u.flushBatch(ctx), asked)
+	return nil
+}
+
+// removeDatabaseLogs implements placing.Batch.Prepare. The logs that a program has left here would damage the next version of its
+// database. Logs that came from the publisher are ordinary files.
+func (u *Update) removeDatabaseLogs(local string) error {
+	if u.Leaving[local] == nil {
+		return nil
+	}
+	for _, log := range inuse.ListLogNames(local) {
+		if _, isPublished, err := u.Catalog.FollowedFile(u.Record.Key, log); isPublished || err != nil {
+			return err
+		}
+	}
+	if err := inuse.CheckDatabaseLogs(u.Root, local); err != nil {
+		return err
+	}
+	return inuse.RemoveDatabaseLogs(u.Root, local)
 }
 
 // loadVersionsAndPlanRemovals loads the records of the files that earlier updates saved, and the list of the
-// publisher's files. It then finds the files that the publisher has removed.
+// publisher's files. It then takes the rights that the publisher has taken, and finds the files that the publisher has removed.
 func (u *Update) loadVersionsAndPlanRemovals(ctx context.Context) error {
 	u.written, u.isFile, u.ids = map[string]*catalog.FollowedFile{}, map[string]bool{}, map[content.ID]bool{}
 	u.modes = map[string]fs.FileMode{".": disk.UsualDirMode}
@@ -143,6 +187,15 @@ func (u *Update) loadVersionsAndPlanRemovals(ctx context.Context) error {
 		for _, dir := range u.Changed.Dirs {
 			u.modes[string(dir)] = cmp.Or(u.modes[string(dir)], disk.UsualDirMode)
 		}
+	}
+	u.beside = map[string][]*catalog.FollowedFile{}
+	for _, w := range u.written {
+		if w.Beside != "" && !u.isFile[w.Path] {
+			u.beside[w.Beside] = append(u.beside[w.Beside], w)
+		}
+	}
+	if err := u.takeRights(ctx); err != nil {
+		return err
 	}
 	for _, local := range slices.Sorted(maps.Keys(u.written)) {
 		w := u.written[local]
@@ -236,7 +289,7 @@ func (u *Update) setAsideRemovedFile(ctx context.Context, s *placing.Source) err
 // pathState describes what is at a path now.
 type pathState struct {
 	exists    bool
-	untouched bool           // the path has a file with the content that this peer last wrote there
+	untouched bool           // the path has a file that the user has not edited; see findOrigin
 	origin    catalog.Origin // who has written it, if it is untouched
 	exactly   bool           // untouched is true, and the file's times are also unchanged
 	id        content.ID     // zero: the content is unknown, but differs from the wanted one
@@ -266,11 +319,14 @@ func (u *Update) examineFile(ctx context.Context, local string, size int64, want
 		w = &catalog.FollowedFile{}
 	}
 	p.identity = disk.IdentityOf(info)
-	if !w.ID.IsZero() && placing.IsSame(w.Identity, p.identity) && (w.ID == wanted || !p.identity.Settable()) {
+	isRecorded := !w.ID.IsZero() && w.Damaged.IsZero() && placing.IsSame(w.Identity, p.identity)
+	if isRecorded && (w.ID == wanted || !p.identity.Settable()) {
 		p.untouched, p.exactly, p.id, p.origin = true, true, w.ID, w.Origin
 		return p, nil
 	}
-	if info.Size() != size && info.Size() != w.Identity.Size && w.Next.IsZero() {
+	hasSize := func(w *catalog.FollowedFile) bool { return w.Identity.Size == info.Size() }
+	hasKnownSize := info.Size() == size || hasSize(w) || slices.ContainsFunc(u.beside[local], hasSize)
+	if !hasKnownSize && w.Next.IsZero() {
 		return p, nil
 	}
 	f, info, err := disk.OpenShared(func(flag int) (*os.File, error) { return u.Root.OpenFile(local, flag, 0) })
@@ -284,11 +340,27 @@ func (u *Update) examineFile(ctx context.Context, local string, size int64, want
 		return p, ctx.Err()
 	}
 	p.identity, p.read = disk.IdentityOf(info).SettledInPlace(written, start), time.Now()
-	p.untouched = err == nil && (p.id == w.ID || p.id == w.Next)
-	if p.origin = w.Origin; p.id != w.ID {
-		p.origin = max(p.origin, catalog.PerhapsUsers) // an interrupted update has written it, or the user has copied it here
+	if err == nil {
+		p.origin, p.untouched = findOrigin(p.id, w, u.beside[local])
 	}
 	return p, nil
+}
+
+// findOrigin returns who has written a file with the record w, which was found to have this content. It returns false if the content
+// is an edit by the user. A content that came from the publisher never is.
+func findOrigin(id content.ID, w *catalog.FollowedFile, beside []*catalog.FollowedFile) (origin catalog.Origin, untouched bool) {
+	taken := slices.IndexFunc(beside, func(other *catalog.FollowedFile) bool { return other.ID == id })
+	switch {
+	case id == w.Damaged: // it is kept, because it may be an edit after all
+		return catalog.Users, true
+	case id == w.ID:
+		return w.Origin, true
+	case taken >= 0: // the user has given up an edit
+		return beside[taken].Origin, true
+	case id == w.Next: // an interrupted update has written it, or the user has copied it here
+		return max(w.Origin, catalog.PerhapsUsers), true
+	}
+	return catalog.Users, false
 }
 
 // moveBlockingFiles moves files that are in the way to the directory for old versions. A file is in the way if the
@@ -310,17 +382,12 @@ func (u *Update) moveBlockingFiles(ctx context.Context) error {
 
 // planFileWrites finds out which files must be written, and where.
 func (u *Update) planFileWrites(ctx context.Context) error {
-	beside := map[string][]*catalog.FollowedFile{} // files that were saved beside an edited file, by the path of the edited file
-	for _, w := range u.written {
-		if w.Beside != "" && !u.isFile[w.Path] {
-			beside[w.Beside] = append(beside[w.Beside], w)
-		}
-	}
+	needed := map[*catalog.FollowedFile]bool{} // those of u.beside that stay
 	all, respelled := u.Targets, u.indexRemovedByLowerCase()
 	u.Targets = nil
 	for _, t := range all {
 		if t.Entry.Kind == names.KindDir {
-			if w := u.written[t.Local]; w == nil || !w.Dir { // otherwise the directory exists, or the user has deleted it
+			if w := u.written[t.Local]; w == nil || !w.Dir || u.Record.Refetch { // otherwise the directory exists, or the user has deleted it
 				if err := u.CollectProblem(t.Local, u.MakeDir(t.Local)); err != nil {
 					return err
 				}
@@ -344,10 +411,11 @@ func (u *Update) planFileWrites(ctx context.Context) error {
 			return err
 		}
 		w := u.written[t.Local]
-		copied := slices.IndexFunc(beside[t.Local], func(w *catalog.FollowedFile) bool { return w.ID == t.Entry.ID })
+		copied := slices.IndexFunc(u.beside[t.Local], func(w *catalog.FollowedFile) bool { return w.ID == t.Entry.ID && w.Damaged.IsZero() })
 		same := w != nil && w.ID == t.Entry.ID && w.Next.IsZero() // the publisher still has the version that was last written here
+		isDue := found.untouched || !found.exists && u.Record.Refetch
 		switch {
-		case found.exists && found.id == t.Entry.ID && found.exactly && (w.Executable != t.Entry.Executable || w.Time != t.Attrs.Mtime):
+		case found.exactly && found.id == t.Entry.ID && hasOtherFlagOrTime(t, w):
 			u.markAsLeaving(t.Local, found) // only the file's attributes have changed, so MoveLocal saves the file again with the new attributes
 			u.Targets = append(u.Targets, t)
 		case found.exists && found.id == t.Entry.ID:
@@ -356,14 +424,14 @@ func (u *Update) planFileWrites(ctx context.Context) error {
 			}
 			t.Identity = found.identity
 			u.recordSaved(t, found.outboard, found.origin)
-		case same: // edited or deleted here
+		case same && !isDue: // edited or deleted here
 		case !found.exists || found.untouched:
 			u.Targets = append(u.Targets, t)
 			if found.exists {
 				u.markAsLeaving(t.Local, found)
 			}
 		case copied >= 0: // this version was already saved beside the edited file
-			beside[t.Local] = slices.Delete(beside[t.Local], copied, copied+1)
+			needed[u.beside[t.Local][copied]] = true
 		case u.Changed != nil:
 			return errWhole // to find an unused name, all records are needed
 		default:
@@ -372,12 +440,20 @@ func (u *Update) planFileWrites(ctx context.Context) error {
 			u.Targets = append(u.Targets, t)
 		}
 	}
-	for _, w := range slices.Concat(slices.Collect(maps.Values(beside))...) { // w was saved beside a file that the user had edited; now the edited file is gone, or there is a newer version than w
-		if err := u.planFileRemoval(ctx, w); err != nil {
+	for _, w := range slices.Concat(slices.Collect(maps.Values(u.beside))...) {
+		if needed[w] {
+			continue
+		}
+		if err := u.planFileRemoval(ctx, w); err != nil { // the edit is gone, or there is a newer version than w
 			return err
 		}
 	}
 	return nil
+}
+
+// hasOtherFlagOrTime reports whether the publisher has changed the time of a file, or whether it is executable.
+func hasOtherFlagOrTime(t *placing.Target, w *catalog.FollowedFile) bool {
+	return w.Executable != t.Entry.Executable || t.Attrs.Path != "" && w.Time != t.Attrs.Mtime
 }
 
 // indexRemovedByLowerCase returns the files that the publisher no longer has, by their lower-case paths. The publisher
@@ -398,13 +474,12 @@ func (u *Update) indexRemovedByLowerCase() map[string]*placing.Source {
 // "plan (ann, 2026-12-20).txt".
 func (u *Update) reserveConflictCopyName(local string) string {
 	dir, base := path.Split(local)
-	ext := path.Ext(base)
-	if ext == base {
-		ext = ""
-	}
-	first := fmt.Sprintf("%s (%s, %s)%s", base[:len(base)-len(ext)], u.Who, u.Now.Format(time.DateOnly), ext)
+	mark := fmt.Sprintf(" (%s, %s)", u.Who, u.Now.Format(time.DateOnly))
 	for n := 1; ; n++ {
-		name := dir + disk.NumberedName(first, n)
+		name := dir + disk.MarkedName(base, mark)
+		if n > 1 {
+			name = dir + disk.MarkedName(base, fmt.Sprintf("%s (%d)", mark, n))
+		}
 		_, err := u.Root.Lstat(name)
 		if err != nil && (!errors.Is(err, fs.ErrNotExist) || !u.isFile[name] && u.written[name] == nil) {
 			u.isFile[name] = true
@@ -430,7 +505,9 @@ func (u *Update) recordPlannedWrites(ctx context.Context) error {
 			return err
 		}
 	}
-	return u.flushBatch(ctx)
+	err := u.flushBatch(ctx)
+	u.Record.Refetch = u.Record.Refetch && err != nil // from now on, the records ask for the missing files
+	return err
 }
 
 // existingFileOrigin returns who has written a file that was already at the target, with the publisher's content. An

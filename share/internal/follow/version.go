@@ -8,9 +8,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -35,7 +35,18 @@ func (fo *Follower) CheckNews(ctx context.Context, f catalog.Followed) (news, he
 	if errors.Is(err, report.ErrNotFound) {
 		return !f.Withdrawn, false
 	}
-	return err == nil && m.Seq > f.Seq && (m.ID != f.Tried || m.Scope != f.Scope), err == nil
+	differs := m.ID != f.Tried || m.Scope != f.Scope || hasOtherAttrs(f, m.Attrs)
+	return err == nil && m.Seq > f.Seq && differs, err == nil
+}
+
+// hasOtherAttrs reports whether attrs may have other modes or times than those that were applied last.
+func hasOtherAttrs(f catalog.Followed, attrs content.ID) bool {
+	return !attrs.IsZero() && attrs != f.Attrs
+}
+
+// findAttrs returns the ID of the attributes of a version; zero: unknown.
+func findAttrs(c resolve.Candidate) content.ID {
+	return cmp.Or(c.Original().Attrs, download.OpenManifest(c).Attrs)
 }
 
 // requestFor returns the request for the current version. A followed directory waits for that one, so that it never goes
@@ -68,6 +79,8 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 	}
 	fo.confirmVersionWithPublisher(ctx, f)
 	m := download.OpenManifest(found[0])
+	isOutdated := f.Group == "" && m.Seq < f.Seq // another peer has answered first
+	hasNewAttrs := hasOtherAttrs(*f, findAttrs(found[0])) && !isOutdated
 	f.Tried, f.Seq = found[0].ID, max(f.Seq, m.Seq)
 	if found[0].Kind != names.KindDir {
 		return got, notDirectoryError(f)
@@ -80,14 +93,15 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 	if err := (&placing.Archive{Root: root, Old: &f.OldVersions}).Expire(time.Now(), ran, fo.KeepOld); err != nil {
 		fo.Log.Warn("deleting old versions failed", "dir", f.Dir, "err", err)
 	}
-	if f.Tried == f.Version && !f.Unfinished && f.Scope == m.Scope && isUnchangedSinceUpdate(f, root) {
+	isNew := f.Tried != f.Version || f.Unfinished
+	hasNewTerms := f.Scope != m.Scope || hasNewAttrs
+	if !isNew && !hasNewTerms && isUnchangedSinceUpdate(f, root) {
 		return got, nil
 	}
 	d := fo.NewDownload(what, download.Options{AcceptChange: true, InBackground: true, Peers: f.Peers, Patience: -1, Progress: progress, Note: func(text string) {
 		fo.Log.Debug("following a directory", "dir", f.Dir, "note", text)
 	}})
 	d.Seeds = saving.SeedsForUpdate(f.Dir)
-	isNew := f.Tried != f.Version || f.Unfinished
 	got, err = d.Run(ctx, &followKind{PlainKind: download.PlainKind{Download: d}, record: f, root: root})
 	if isNew && fo.Updated != nil {
 		fo.Updated(report.Followed{Dir: f.Dir, Name: f.Name, Publisher: f.Publisher, Group: f.Group, Size: f.Size}, err)
@@ -99,12 +113,15 @@ func notDirectoryError(f *catalog.Followed) error {
 	return fmt.Errorf("%s is a file, and only folders can be followed: %w", names.Escape(string(f.Name)), report.ErrRefused)
 }
 
-// openOrCreateDir opens a followed directory. It creates the directory only before the first update.
+// openOrCreateDir opens a followed directory. It creates the directory only before the first update, or if the user has asked for the missing files.
 func (fo *Follower) openOrCreateDir(f *catalog.Followed) (*os.Root, error) {
 	if err := fo.Mounts.Check(f.Dir); err != nil {
 		return nil, err
 	}
-	if _, err := os.Stat(f.Dir); errors.Is(err, fs.ErrNotExist) && f.Version.IsZero() && !f.Unfinished {
+	if _, err := os.Stat(f.Dir); errors.Is(err, fs.ErrNotExist) {
+		if !isFirstUpdate(f) && !f.Refetch {
+			return nil, fmt.Errorf("%w; if you have moved the folder, follow it at its new path", err)
+		}
 		if err := os.MkdirAll(f.Dir, 0o777); err != nil {
 			return nil, err
 		}
@@ -112,14 +129,7 @@ func (fo *Follower) openOrCreateDir(f *catalog.Followed) (*os.Root, error) {
 	return os.OpenRoot(f.Dir)
 }
 
-// narrowIfEmpty removes the permissions of an empty directory that mode does not have. A directory with files of the
-// user keeps its mode.
-func narrowIfEmpty(root *os.Root, mode fs.FileMode) {
-	info, err := root.Stat(".")
-	if err == nil && !slices.ContainsFunc(disk.NamesIn(root, "."), func(name string) bool { return name != disk.OldDir }) {
-		disk.Chmod(root, ".", info.Mode()&^(fs.ModePerm&^mode)) // ignore the error: the disk may have no modes, or another owner
-	}
-}
+func isFirstUpdate(f *catalog.Followed) bool { return f.Version.IsZero() && !f.Unfinished }
 
 // followKind is the download.Kind of a followed directory. It saves the publisher's version by an Update.
 type followKind struct {
@@ -132,6 +142,7 @@ type followKind struct {
 	share      catalog.Record    // the share of the directory before the update; its key is 0 if there is none
 	system     disk.System       // rules for file names in root
 	saved, now Version           // the version that was saved last, which may be empty, and the publisher's
+	applied    *listing.File     // the attributes whose modes were applied last; nil: unknown
 }
 
 // SaveFile is called only if the publisher has just replaced the directory by a file.
@@ -161,10 +172,13 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	if attrs != nil {
 		defer attrs.Discard()
 	}
-	if f.Version.IsZero() && !f.Unfinished {
+	if isFirstUpdate(f) || f.Refetch {
 		narrowIfEmpty(k.root, attrs.DirMode(""))
 	}
 	k.content, k.now, k.system = c, Version{list, attrs}, k.System.On(k.root)
+	if k.applied, err = k.Listings.Open(f.Attrs); err == nil { // they are kept only as long as a share has them
+		defer k.applied.Close()
+	}
 	emptied := f.Losses.Emptied
 	u, err := k.updateChanged(ctx, m)
 	if errors.Is(err, errWhole) {
@@ -181,15 +195,18 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	if got.Problems, got.ProblemCount = u.Problems.First, u.Problems.Count; got.ProblemCount > 0 {
 		return fmt.Errorf("%w: %s: %s", report.ErrPartial, got.Problems[0].Path, got.Problems[0].Why)
 	}
+	if f.Version != c.ID {
+		f.Changed = time.Now().UTC().Truncate(time.Second)
+	}
 	f.Version, f.Tried, f.Since, f.Scope, f.Unfinished, f.Accepted = c.ID, c.ID, m.Since, m.Scope, false, nil
-	f.Changed, f.Files, f.Size = time.Now().UTC().Truncate(time.Second), u.Tree.Files, u.Tree.Size
+	f.Files, f.Size = u.Tree.Files, u.Tree.Size
 	return nil
 }
 
 // updateAll compares all files, and replaces the share of the directory by a new one.
 func (k *followKind) updateAll(ctx context.Context) (u *Update, err error) {
 	f, u := k.record, k.newUpdate()
-	if f.Version.IsZero() && !f.Unfinished && !k.share.Own {
+	if isFirstUpdate(f) && !k.share.Own {
 		u.Earlier = k.share.Key
 	}
 	// Do not serve the directory if the user has stopped sharing it, or if this peer publishes it as its own
@@ -211,7 +228,8 @@ func (k *followKind) updateAll(ctx context.Context) (u *Update, err error) {
 // the share. It returns errWhole if that is not possible. m is the manifest of the new version.
 func (k *followKind) updateChanged(ctx context.Context, m report.Manifest) (u *Update, err error) {
 	sameShare := k.WillReshare() && !k.share.Own && k.share.Scope == k.Scope.WithoutBounds() && k.share.Name == m.Name
-	if k.saved.Attrs == nil || k.now.Attrs == nil || !sameShare || !allowsIncrementalUpdate(k.record, k.root, k.system) {
+	hasAttrs := k.saved.Attrs != nil && k.now.Attrs != nil && k.record.Attrs == k.share.Attrs
+	if !hasAttrs || !sameShare || !allowsIncrementalUpdate(k.record, k.root, k.system) {
 		return nil, errWhole
 	}
 	if k.saved.List, err = k.Listings.Open(k.share.ID); err != nil {
@@ -238,8 +256,16 @@ func (k *followKind) updateChanged(ctx context.Context, m report.Manifest) (u *U
 
 func (k *followKind) newUpdate() *Update {
 	f := k.record
-	who := cmp.Or(f.Group, string(k.Book.Petname(f.Publisher)), names.ShortPeer(f.Publisher))
-	return &Update{Catalog: k.Catalog, Record: f, Batch: placing.Batch{Archive: placing.Archive{Root: k.root}, Now: time.Now(), Foreign: true}, System: k.system, Who: who, Meter: k.Meter}
+	who := cmp.Or(f.Group, string(k.Book.Petname(f.Publisher)), nameStranger(f.Publisher))
+	return &Update{Catalog: k.Catalog, Record: f, Batch: placing.Batch{Archive: placing.Archive{Root: k.root}, Now: time.Now(), Foreign: true},
+		System: k.system, Who: who, Meter: k.Meter, Attrs: findAttrs(k.content), Modes: modeChanges{k.applied, k.now}}
+}
+
+// nameStranger returns what stands for a publisher without a petname in the name of a copy. It has the end of the ID, because
+// checkCircle would miss two peers that give each other's files the same name.
+func nameStranger(publisher peer.ID) string {
+	id := publisher.String()
+	return "publisher " + id[max(0, len(id)-4):]
 }
 
 // runUpdate saves the files in v, which may be a part of the publisher's version.

@@ -57,6 +57,27 @@ func (r *Resolver) NewestOfLink(ctx context.Context, link names.What) (id conten
 	return link.ID, ""
 }
 
+// HasLostName reports whether the peer that has made a link still has that share, but has given its name to another one. It returns
+// false if that peer does not answer soon.
+func (r *Resolver) HasLostName(ctx context.Context, link names.What) bool {
+	ctx, cancel := patience.WithTimeout(ctx, publisherGrace)
+	defer cancel()
+	ctx, q, end := r.newQuietRequest(ctx, link, nil)
+	defer end()
+	publisher := link.Peers[0].ID
+	if _, err := q.ResolveID(ctx); err == nil { // otherwise the publisher may still know a later version
+		q.awaitSource(ctx, publisher, false)
+	}
+	named, err := r.Newest(ctx, publisher, link.Name) // first, so that a change of the linked share looks like no other share
+	if err != nil || named.ID == link.ID {
+		return false
+	}
+	linked := slices.Concat(r.askAboutID(ctx, publisher, wire.OpNewest, link.ID), r.askAboutID(ctx, publisher, wire.OpID, link.ID))
+	linked = slices.DeleteFunc(linked, func(m report.Manifest) bool { return m.Publisher != publisher })
+	hasName := func(m report.Manifest) bool { return m.ID == named.ID || m.Seq >= named.Seq && m.Name == named.Name }
+	return len(linked) > 0 && !slices.ContainsFunc(linked, hasName)
+}
+
 func describeNewerVersion(m report.Manifest) string {
 	return fmt.Sprintf(`"%s" has changed since its link was made: this is the newest version, of %s`,
 		names.Escape(string(m.Name)), m.Issued.Local().Format("2006-01-02 15:04"))
@@ -96,12 +117,17 @@ func (r *Resolver) listPresentVersions(ctx context.Context, publisher peer.ID, l
 		}
 		return versions
 	}
+	return r.askAboutID(ctx, publisher, wire.OpNewest, linked)
+}
+
+// askAboutID returns the manifests with which a connected peer answers a request about a content; none after an error.
+func (r *Resolver) askAboutID(ctx context.Context, publisher peer.ID, op string, id content.ID) (versions []report.Manifest) {
 	if !r.Node.Connected(publisher) {
 		return nil
 	}
 	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
 	defer cancel()
-	request := wire.MetaRequest{Op: wire.OpNewest, ID: linked.String()}
+	request := wire.MetaRequest{Op: op, ID: id.String()}
 	_, err := manifest.AskConnected(ctx, r.Node, peer.AddrInfo{ID: publisher}, request, func(m report.Manifest, _ node.Envelope, _ manifest.Provenance) error {
 		versions = append(versions, m)
 		return nil

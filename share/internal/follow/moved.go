@@ -1,0 +1,49 @@
+package follow
+
+import (
+	"os"
+
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+)
+
+// TakeOverMoved checks whether f.Dir is a followed directory that the user has moved or renamed. If so, it stops following the old
+// path, lets f continue with what was known there, and returns that path. Call it before Add.
+func (fo *Follower) TakeOverMoved(f *catalog.Followed) (oldDir string, err error) {
+	j := fo.findMoved(*f)
+	if j == nil {
+		return "", nil
+	}
+	old, err := fo.Remove(fo.readRecord(j).Dir)
+	if err != nil {
+		return "", err
+	}
+	moved := fo.readRecord(j)
+	moved.Key, moved.Dir, moved.Peers = 0, f.Dir, mergePeers(f.Peers, moved.Peers)
+	moved.Version = content.ID{} // so that the next update shares the directory at its new path
+	moved.Journal.Size = 0       // so that it takes the records of the files from the journal
+	moved.Refetch = true
+	*f = moved
+	return old.Dir, nil
+}
+
+// findMoved returns the job whose directory is gone, and whose journal is now in f.Dir; nil if there is none.
+func (fo *Follower) findMoved(f catalog.Followed) *job {
+	root, err := os.OpenRoot(f.Dir)
+	if err != nil {
+		return nil
+	}
+	defer root.Close()
+	id, _ := identifyJournal(root)
+	for _, j := range fo.listJobs() {
+		old := fo.readRecord(j)
+		if id == "" || old.Journal.ID != id || !hasSameSource(old, f) {
+			continue
+		}
+		if disk.IsGone(old.Dir) && fo.Mounts.Check(old.Dir) == nil { // a disk that is not mounted may come back
+			return j
+		}
+	}
+	return nil
+}
