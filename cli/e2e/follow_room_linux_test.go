@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,8 +33,9 @@ func TestDeletionWaitsOnlyForItsSuccessor(t *testing.T) {
 		t.Error("a file is gone before its successor has arrived")
 	}
 	awaitNoComplaint(t, 200*time.Millisecond, func() string {
-		if list := f.bob.RunPlain(t, "ls").Stdout; strings.Contains(list, "MiB") || !strings.Contains(list, "lacks 1 file") {
-			return "ls must show the size of what is here, and what is not: " + list
+		list := f.bob.RunPlain(t, "ls").Events
+		if len(list) != 1 || list[0].Number("size") > lab.MiB || list[0].Number("lacking") != 1 {
+			return fmt.Sprint("ls must show the size of what is here, and that one file is not: ", list)
 		}
 		return ""
 	})
