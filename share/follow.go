@@ -139,6 +139,7 @@ func (l *Library) Unfollow(dir string) (Followed, error) {
 	if err := l.life.Err(); err != nil {
 		return Followed{}, err
 	}
+	defer l.reserve.Lend()()
 	f, err := l.follower.Remove(resolveLinks(dir))
 	f.Petname = l.book.Petname(f.Publisher)
 	return f, err

@@ -143,6 +143,7 @@ func (l *Library) Remove(ctx context.Context, what string) (_ []report.Share, er
 }
 
 func (l *Library) removeShare(r catalog.Record, why report.State) (done bool, err error) {
+	defer l.reserve.Lend()()
 	recorded := r
 	if why == report.StateExpired {
 		r.Term = Term{} // so that the publisher finds the keys that it has announced

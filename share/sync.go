@@ -178,6 +178,7 @@ func (l *Library) SyncingChanged() <-chan struct{} { return l.syncer.Changed() }
 // synced folder.
 func (l *Library) StopSync(ctx context.Context, dir string) (Synced, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) (Synced, error) {
+		defer l.reserve.Lend()()
 		return l.syncer.Stop(ctx, resolveLinks(filepath.Clean(dir)))
 	})
 }

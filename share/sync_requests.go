@@ -133,6 +133,7 @@ func (l *Library) FreeSynced(ctx context.Context, path string, o ChooseOptions) 
 		if o.Older < 0 {
 			return SyncResult{}, fmt.Errorf("the age %v is negative: %w", o.Older, report.ErrRefused)
 		}
+		defer l.reserve.Lend()()
 		return requests.Free(ctx, h, requests.ChooseOptions(o))
 	})
 }

@@ -159,6 +159,7 @@ func (l *Library) CollectExcept(ctx context.Context, isNeeded func(content.ID) b
 		return c, err
 	}
 	defer end(&err)
+	defer l.reserve.Lend()()
 	leftFiles{l}.removeFilesOfEndedOffers()
 	c.Holds, c.Bytes, err = l.store.Collect(ctx, isNeeded)
 	cache, failed := l.opener.ClearCache()
