@@ -25,6 +25,7 @@ const (
 func (a *action) printHistory(ctx context.Context) error {
 	con, table := a.con, tabwriter.NewWriter(a.con.Out, 0, 0, 2, ' ', 0)
 	var newest int64
+	var rows []share.SyncStep
 	for step, err := range listAtPath[share.SyncStep](ctx, a, syncfiles.PathHistory) {
 		if err != nil {
 			return err
@@ -35,8 +36,13 @@ func (a *action) printHistory(ctx context.Context) error {
 		if con.JSON {
 			con.BufferJSON(step)
 		} else {
-			fmt.Fprintf(table, "%d\t%s\t%s\t%s\n", step.Number, human.MomentText(step.Began, time.Now()), cmp.Or(step.By, "?"), stepText(step))
+			rows = append(rows, step)
 		}
+	}
+	// The steps arrive by their last changes, but a row shows when its step began.
+	slices.SortFunc(rows, func(a, b share.SyncStep) int { return cmp.Compare(b.Number, a.Number) })
+	for _, step := range rows {
+		fmt.Fprintf(table, "%d\t%s\t%s\t%s\n", step.Number, human.MomentText(step.Began, time.Now()), cmp.Or(step.By, "?"), stepText(step))
 	}
 	table.Flush()
 	con.Out.Flush()

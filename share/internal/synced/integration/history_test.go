@@ -96,3 +96,19 @@ func TestStateSaysThatTheOldVersionsWereDeleted(t *testing.T) {
 		t.Errorf("after the answer dismiss: %+v, %v; want no note", s, err)
 	}
 }
+
+func TestStepsOfOneFileHaveRisingNumbers(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	edit := func(from, to *device, local, text string) {
+		from.write(tree{local: text})
+		to.awaitText(local, text)
+		await(t, func() string { return describeUnrest([]*device{ann, bob}) })
+	}
+	edit(ann, bob, "1", "ann begins a step")
+	edit(bob, ann, "2", "by bob")
+	edit(ann, bob, "2", "by ann")
+	if steps := ann.listSteps("2"); steps[0].By == steps[1].By || steps[0].Number < steps[1].Number {
+		t.Errorf("the steps are %+v, want ann's last one to have the highest number", steps)
+	}
+}
