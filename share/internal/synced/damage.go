@@ -1,6 +1,7 @@
 package synced
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"os"
@@ -28,6 +29,9 @@ var (
 func (s *Syncer) loadFolder(id string) error {
 	path := filepath.Join(s.Dir, id+recordSuffix)
 	f, err := s.readFolder(id, path)
+	if err == nil {
+		s.setAsideCopyIfDamaged(f, path)
+	}
 	if err != nil && !errors.Is(err, state.ErrTooNew) { // a later release may not have updated the copy
 		if f, _ = s.readFolder(id, filepath.Join(s.Dir, id+copySuffix)); f != nil {
 			err = nil
@@ -42,6 +46,21 @@ func (s *Syncer) loadFolder(id string) error {
 	return err
 }
 
+// setAsideCopyIfDamaged checks the copy of the record at path. A copy that is missing, or has only zeros, is no damage, because it is
+// written without a sync. The next write of the record replaces it.
+func (s *Syncer) setAsideCopyIfDamaged(f *folder, path string) {
+	copyPath := filepath.Join(s.Dir, f.id+copySuffix)
+	data, _ := os.ReadFile(copyPath) // after an error, it counts as missing
+	record, _ := os.ReadFile(path)   // after an error, the copy is checked by itself
+	if bytes.Equal(data, record) || len(bytes.Trim(data, "\x00")) == 0 {
+		return
+	}
+	if _, err := s.readFolder(f.id, copyPath); err != nil && !errors.Is(err, state.ErrTooNew) {
+		writeUnsynced(copyPath+asideSuffix, data)
+		f.store.saveSetAside(copyPath+asideSuffix, state.ErrDamaged)
+	}
+}
+
 func (s *Syncer) readFolder(id, path string) (*folder, error) {
 	r, err := state.ReadRecord(path)
 	if err != nil {
@@ -53,9 +72,13 @@ func (s *Syncer) readFolder(id, path string) (*folder, error) {
 // writeUnsynced replaces a file that the folder can do without, and ignores errors.
 func writeUnsynced(path string, data []byte) {
 	os.Remove(path)
-	if file, err := osfile.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err == nil {
-		file.Write(data)
-		file.Close()
+	file, err := osfile.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return
+	}
+	_, err = file.Write(data)
+	if errors.Join(err, file.Close()) != nil {
+		os.Remove(path) // a part of it would look like damage
 	}
 }
 

@@ -80,7 +80,7 @@ func (s *Syncer) removeJournalInHome(id string) {
 // forgetFolder removes the rest of what the data directory has about a folder.
 func (s *Syncer) forgetFolder(id, dir string) error {
 	s.changed.Ring()
-	for _, suffix := range []string{copySuffix, historySuffix, recordSuffix + asideSuffix, journalSuffix + asideSuffix, historySuffix + asideSuffix} {
+	for _, suffix := range []string{copySuffix, historySuffix, recordSuffix + asideSuffix, copySuffix + asideSuffix, journalSuffix + asideSuffix, historySuffix + asideSuffix} {
 		os.Remove(filepath.Join(s.Dir, id+suffix)) // ignore the error: the file may be missing, and does no harm
 	}
 	return s.removeFromCatalog(dir)

@@ -184,3 +184,18 @@ func TestVeryLongPathIsRefused(t *testing.T) {
 		t.Errorf("Sync = %.200v, want that it is too long", err)
 	}
 }
+
+func TestDamagedCopyOfTheRecordIsListed(t *testing.T) {
+	t.Parallel()
+	ann := newDevice(t, "ann", filler)
+	ann.invite()
+	for _, c := range []struct{ size, listed int }{{0, 0}, {100, 1}} { // a crash may leave an empty copy
+		ann.awaitState(share.FollowCurrent)
+		ann.stop()
+		must(t, os.Truncate(ann.findStored(".copy"), int64(c.size)))
+		ann.start()
+		if got := ann.status().SetAside; len(got) != c.listed {
+			t.Errorf("with a copy of %d bytes, %v is listed, want %d files", c.size, got, c.listed)
+		}
+	}
+}
