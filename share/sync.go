@@ -33,6 +33,8 @@ type SyncOptions struct {
 
 	// Expire is how long the code of Sync is valid; 0: an hour.
 	Expire time.Duration
+	// NoCodeForPatterns keeps Sync from making a code if it changes the patterns of a folder that is synced already.
+	NoCodeForPatterns bool
 
 	// Peers are asked first by JoinSync; see ReceiveOptions.
 	Peers []peer.AddrInfo
@@ -69,11 +71,17 @@ func (l *Library) Sync(ctx context.Context, dir string, o SyncOptions) (Synced, 
 			return Synced{}, errOfferLife
 		}
 		dir := resolveLinks(filepath.Clean(dir))
-		if err := l.syncer.Begin(dir, disk.ReadProgramExclusions(o.Exclude, dir)); err != nil {
+		changedPatterns, err := l.syncer.Begin(dir, disk.ReadProgramExclusions(o.Exclude, dir))
+		if err != nil {
 			return Synced{}, err
 		}
-		if s, err := l.awaitUpdateEnd(ctx, dir, report.PhaseHashing, o); err != nil {
+		s, err := l.awaitUpdateEnd(ctx, dir, report.PhaseHashing, o)
+		if err != nil {
 			return s, err
+		}
+		if changedPatterns && o.NoCodeForPatterns {
+			s.Code, s.Expires = "", time.Time{} // those of an earlier call
+			return s, nil
 		}
 		if err := l.syncer.Invite(dir, o.Expire); err != nil {
 			return Synced{}, err

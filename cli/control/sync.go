@@ -30,6 +30,9 @@ type SyncRequest struct {
 	Answer string `json:"answer,omitempty"`
 	Remove string `json:"remove,omitempty"` // name or peer ID of a device to remove from the folder
 
+	// true: a request that changes the patterns of a synced folder makes no code
+	NoCodeForPatterns bool `json:"no_code_for_patterns,omitempty" older:"omit"`
+
 	Only        []string `json:"only,omitempty"`         // with a code: download nothing but these paths in the folder
 	ChooseLater bool     `json:"choose_later,omitempty"` // with a code: true: download nothing until POST /sync/fetch
 	Pause       bool     `json:"pause,omitempty"`        // true: pause the folder
@@ -108,7 +111,7 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 		return nil, fault.Errorf(fault.Refused, "p2pshare runs for one command only, and syncs nothing").WithHint("start p2pshare daemon")
 	}
 	api.DescribeTask(r.Context(), "syncing a folder", req.Code == "" && req.Answer == "") // a code and an answer work only once
-	o := share.SyncOptions{Exclude: req.Exclude, Only: req.Only, ChooseLater: req.ChooseLater,
+	o := share.SyncOptions{Exclude: req.Exclude, Only: req.Only, ChooseLater: req.ChooseLater, NoCodeForPatterns: req.NoCodeForPatterns,
 		Detached: req.Detached, Expire: time.Duration(req.Expire * float64(time.Second)), Progress: out.Progress, Note: out.Note}
 	var f share.Synced
 	var err error

@@ -22,10 +22,19 @@ type Synced struct {
 	// the first 20 conflict copies, as paths in the folder
 	CopyPaths []names.Path `json:"copy_paths,omitempty"`
 
+	// the first 20 files or directories that two devices have renamed differently, and that have both names now; the answer dismiss
+	// clears the list
+	RenamedTwice []DoubleRename `json:"renamed_twice,omitempty"`
+
 	// number of files that the user has left to the other devices; they count neither as files nor as missing
 	Elsewhere int64 `json:"elsewhere,omitempty"`
 	// their total size in bytes
 	ElsewhereSize int64 `json:"elsewhere_size,omitempty"`
+	// number of files that the user has left to the other devices, and that all of these lack because they exclude or have freed them;
+	// they do not count as elsewhere, and are known only while all devices are online
+	Nowhere int64 `json:"nowhere,omitempty"`
+	// their total size in bytes
+	NowhereSize int64 `json:"nowhere_size,omitempty"`
 	// number of files on this device that no other one keeps, because they all have freed or excluded them
 	OnlyHere int64 `json:"only_here,omitempty"`
 	// this device leaves files to the others, or will do so with new files at the top of the folder; known only while it syncs
@@ -68,6 +77,12 @@ type Synced struct {
 
 	Problems     []Problem `json:"problems"`                // the first files that are not synced, sorted by path
 	ProblemCount int64     `json:"problem_count,omitempty"` // number of all such files
+}
+
+// DoubleRename is a file or directory of a synced folder that two devices have renamed differently.
+type DoubleRename struct {
+	From names.Path    `json:"from"` // its former path in the folder
+	To   [2]names.Path `json:"to"`   // its two paths now
 }
 
 // SetAsideFile is a record or journal of a synced folder that was damaged, or that only a newer version can read.

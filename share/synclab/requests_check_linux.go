@@ -204,8 +204,8 @@ func (w *requestWorld) compareParts(q quietMoment) string {
 		return fmt.Sprintf("%s no device has %q", prefix, slices.Sorted(maps.Keys(missing)))
 	}
 	for _, m := range w.machines {
-		if s := m.ReadStatus(); s.Files+s.Elsewhere != int64(len(q.files)) {
-			return fmt.Sprintf("%s %s counts %d files, want %d", prefix, m.Name, s.Files+s.Elsewhere, len(q.files))
+		if s := m.ReadStatus(); s.Files+s.Elsewhere+s.Nowhere != int64(len(q.files)) {
+			return fmt.Sprintf("%s %s counts %d files, want %d", prefix, m.Name, s.Files+s.Elsewhere+s.Nowhere, len(q.files))
 		}
 	}
 	return ""

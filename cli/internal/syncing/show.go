@@ -35,6 +35,15 @@ func printInvitation(con *console.Console, d *control.SyncedDir) {
 	con.PrintInfo("until     %s; the code works once", offers.Clock(d.Expires, time.Now()))
 }
 
+// printNewPatterns prints a folder whose patterns were changed.
+func printNewPatterns(con *console.Console, d *control.SyncedDir) {
+	printSynced(con, d, syncStateText(markFalseContacts(con, d), false))
+	printOwnRules(con, d)
+	if d.OnlyHere > 0 && len(d.Exclude) > 0 {
+		con.PrintNote("warning: no other device keeps %s of this folder, so an excluded file that you delete here may be on no device", human.Plural(int(d.OnlyHere), "file"))
+	}
+}
+
 // joinCommandText returns the command with which another device joins a folder.
 func joinCommandText(d *control.SyncedDir) string {
 	command := human.CommandWithCode(d.Flags, "sync", human.ShortCode(d.Code))
@@ -120,6 +129,9 @@ func syncStateText(d *control.SyncedDir, detailed bool) string {
 	if d.OnlyHere > 0 {
 		parts = append(parts, human.Plural(int(d.OnlyHere), "file")+" only on this device")
 	}
+	if d.Nowhere > 0 {
+		parts = append(parts, human.Plural(int(d.Nowhere), "freed file")+" on no device")
+	}
 	if len(with) > 0 {
 		parts = append(parts, "with "+strings.Join(with, ", "))
 	}
@@ -177,6 +189,12 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 	lines := slices.Concat(remedyLines(d, dir, con.OutStyle()), fileListLines("conflict copy", "conflict copies", escapePaths(d.CopyPaths), d.Copies))
 	if d.Copies > 0 {
 		lines = append(lines, "do: "+control.ConflictRemedy(dir))
+	}
+	for _, r := range d.RenamedTwice {
+		lines = append(lines, fmt.Sprintf("renamed twice: %s is now both %s and %s", share.Escape(string(r.From)), share.Escape(string(r.To[0])), share.Escape(string(r.To[1]))))
+	}
+	if len(d.RenamedTwice) > 0 {
+		lines = append(lines, "do: compare the two and delete one, or keep both with p2pshare sync --dismiss "+dir)
 	}
 	lines = append(lines, fileListLines("not synced", "not synced", problems, d.ProblemCount)...)
 	if d.Kept > 0 {

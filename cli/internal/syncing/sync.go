@@ -103,6 +103,7 @@ func runSync(con *console.Console, cmd *cobra.Command, args []string, f syncFlag
 			return err
 		}
 		req.Exclude = patterns[req.Dir]
+		req.NoCodeForPatterns = req.Code == "" && !cmd.Flags().Changed("expire")
 	}
 	req.Expire, req.Only = f.expire.Seconds(), relativeTo(req.Dir, f.only)
 	return startSyncing(con, cmd, req)
@@ -169,6 +170,8 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 				warnOfUnknownChoices(ctx, con, use, d.Dir, req.Only)
 			case req.Answer != "":
 				printSynced(con, d, syncStateText(markFalseContacts(con, d), false))
+			case d.Code == "" && req.NoCodeForPatterns:
+				printNewPatterns(con, d)
 			default:
 				printInvitation(con, d)
 				w.invited = d

@@ -57,10 +57,31 @@ func (r *Rules) Excludes(local string, dir bool) (bool, error) {
 	if in.excluded || IsIgnoreFile(path.Base(local)) {
 		return in.excluded, nil
 	}
+	err := in.err
+	if unknown, ok := errors.AsType[*UnknownRulesError](err); ok && unknown.needs(local, dir) {
+		err = nil
+	}
 	if !dir && r.Original != nil {
 		local = r.Original(local)
 	}
-	return r.excludesEntry(in, local, dir), in.err
+	return r.excludesEntry(in, local, dir), err
+}
+
+// UnknownRulesError is an error of Rules.Foreign. It does not apply to the file that would end it, so that this file can be saved.
+type UnknownRulesError struct {
+	Awaited string // the path of that file from the root; empty: there is none
+	Err     error
+}
+
+func (e *UnknownRulesError) Error() string { return e.Err.Error() }
+func (e *UnknownRulesError) Unwrap() error { return e.Err }
+
+// needs reports whether an entry is the awaited file, or a directory above it.
+func (e *UnknownRulesError) needs(local string, dir bool) bool {
+	if dir {
+		return strings.HasPrefix(e.Awaited, local+"/")
+	}
+	return local == e.Awaited
 }
 
 func (r *Rules) excludesEntry(in dirRules, local string, dir bool) bool {

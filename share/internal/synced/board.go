@@ -42,6 +42,7 @@ func (b *board) noteStart(watched *watch.Tree) {
 
 // noteEnd is called when the loop has ended.
 func (b *board) noteEnd() {
+	b.showNowhere(0, 0)
 	b.store.withLock(func() { b.settled, b.watched = false, nil })
 }
 
@@ -86,6 +87,16 @@ func (b *board) showOutcome(o outcome) {
 
 func (b *board) showOldSize(size int64) {
 	b.store.withLock(func() { b.status.OldSize = size })
+}
+
+// showNowhere shows the files that this device has freed, and that no other one has.
+func (b *board) showNowhere(files, size int64) {
+	b.store.mu.Lock()
+	defer b.store.mu.Unlock()
+	if b.status.Nowhere != files || b.status.NowhereSize != size {
+		b.status.Nowhere, b.status.NowhereSize = files, size
+		b.syncer.changed.Ring()
+	}
 }
 
 // settle records, before the end of an update, that it has tried all that the index wants.
@@ -159,7 +170,7 @@ func (b *board) measureProgress() progress {
 		waits: b.status.Held > 0, asks: b.status.State == report.FollowAsking}
 	if b.store.state != nil {
 		now.partial = b.store.state.HasChoices()
-		if now.partial {
+		if now.partial || b.store.record.HasOwnRules() { // the others count what it lacks
 			now.files, now.away = b.store.state.Files, b.store.state.AwayFiles
 		}
 		for _, number := range b.store.state.Known {

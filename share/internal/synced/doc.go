@@ -33,7 +33,8 @@
 //	jobs.go, progress.go     the running downloads
 //	backlog.go               limits the time and memory that a large number of missing files takes
 //	modes.go, times.go       permissions and times, in both directions
-//	rename.go                renames directories as a whole
+//	rename.go, carry.go      renames directories as a whole, also with the entries that are not on this disk
+//	twice.go                 lists what two devices have renamed differently
 //	successor.go             keeps a deleted file until its successor has arrived
 //	old.go, missing.go       finds wanted content among the old versions, and gives up what no device has
 //	rot.go                   repairs the files that a disk has damaged

@@ -12,8 +12,16 @@ func checkRules(dir string, exclude []string) error {
 	if _, err := excludes.ParsePatterns(exclude); err != nil {
 		return newRefusal("sync.bad_pattern", "exclude %v", err)
 	}
+	return checkStignores(dir, true)
+}
+
+// checkStignores returns ErrRefused if the rules of Syncthing for the folder at dir can't be read. A device that joins may lack an
+// included file. It then sends nothing, and saves nothing else, until another device has sent that file.
+func checkStignores(dir string, mayJoin bool) error {
 	for _, at := range excludes.ListStignoreDirs(dir, ".") {
-		if _, _, _, err := excludes.ReadStignore(dir, at, nil); err != nil {
+		_, _, _, err := excludes.ReadStignore(dir, at, nil)
+		mayArrive := mayJoin && excludes.FindAwaitedInclude(dir, err) != ""
+		if err != nil && !mayArrive {
 			return newRefusal("sync.bad_stignore", "%v; repair or remove that file, because it may keep private files on this device", err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -87,15 +88,23 @@ func (s *Syncer) CheckNew(dir string, exclude []string) error {
 
 // Begin makes the directory dir a synced folder with this device alone. If dir is synced already, it only changes the patterns. If a
 // synced folder was moved to dir, that folder continues there.
-func (s *Syncer) Begin(dir string, exclude []string) error {
+func (s *Syncer) Begin(dir string, exclude []string) (changedPatterns bool, err error) {
 	s.editing.Lock()
 	defer s.editing.Unlock()
-	if f, err := s.findByDir(dir); err == nil {
-		return f.changePatterns(exclude)
-	} else if !errors.Is(err, report.ErrNotSynced) {
-		return err
+	f, err := s.findByDir(dir)
+	if errors.Is(err, report.ErrNotSynced) {
+		return false, s.beginFolder(dir, exclude)
+	} else if err != nil {
+		return false, err
 	}
-	if err := s.CheckNew(dir, exclude); err != nil {
+	former := f.store.getRecord().Exclude
+	err = f.changePatterns(exclude)
+	return !slices.Equal(former, f.store.getRecord().Exclude), err
+}
+
+// beginFolder is Begin for a directory that is not synced. The caller holds editing.
+func (s *Syncer) beginFolder(dir string, exclude []string) error {
+	if err := cmp.Or(s.CheckNew(dir, exclude), checkStignores(dir, false)); err != nil {
 		return err
 	}
 	if _, err := os.Stat(dir); err != nil {

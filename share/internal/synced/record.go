@@ -172,10 +172,26 @@ func (st *store) saveOldRemoved(at time.Time) {
 	st.saveRecord()
 }
 
-// saveLossesSeen stores that the user knows of the vanished old versions, and of the versions that were given up until lostAt. The
-// caller holds mu.
+// saveDoubleRenames adds to the list of entries with two new names, and drops those that have lost one. The caller holds mu.
+func (st *store) saveDoubleRenames(found []report.DoubleRename) {
+	all := slices.Clone(st.record.RenamedTwice)
+	for _, r := range found {
+		if !slices.Contains(all, r) {
+			all = append(all, r)
+		}
+	}
+	all = selectDoubleRenames(st.state, all)
+	all = all[:min(len(all), pathsShown)]
+	if !slices.Equal(all, st.record.RenamedTwice) {
+		st.record.RenamedTwice = all
+		st.saveRecord()
+	}
+}
+
+// saveLossesSeen stores that the user knows of the vanished old versions, of the double renames, and of the versions that were given up
+// until lostAt. The caller holds mu.
 func (st *store) saveLossesSeen(lostAt int64) error {
-	st.record.OldRemoved = time.Time{}
+	st.record.OldRemoved, st.record.RenamedTwice = time.Time{}, nil
 	st.record.LostSeen = max(st.record.LostSeen, lostAt)
 	return st.saveRecord()
 }

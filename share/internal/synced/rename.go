@@ -60,7 +60,8 @@ func (s *scan) findRenamedDirs() map[names.Path]names.Path {
 		}
 	}
 	isRename := func(m move) bool {
-		return goneDirs[m.from] && s.state.Here.Get(m.to).ID.IsZero() && !index.IsFile(s.state.Get(m.to).ID)
+		isFree := s.state.Here.Get(m.to).ID.IsZero() || goneDirs[m.to] // its directory may have been renamed as well, as in a swap
+		return goneDirs[m.from] && isFree && !index.IsFile(s.state.Get(m.to).ID)
 	}
 	renamed := map[names.Path]names.Path{}
 	for _, m := range count.listRenamedDirs(isRename) {
@@ -73,43 +74,6 @@ func (s *scan) findRenamedDirs() map[names.Path]names.Path {
 		}
 	}
 	return renamed
-}
-
-// findAbsentInRenamedDirs returns the moves of the entries that are not on this disk, and whose directory the user has renamed.
-func (s *scan) findAbsentInRenamedDirs(ignored []names.Path) (carried []move) {
-	renamed, tops := s.findRenamedDirs(), map[names.Path]bool{}
-	for from := range renamed {
-		tops[from] = true
-	}
-	slices.Sort(ignored)
-	for p, v := range s.state.BelowAny(tops) {
-		if _, isIgnored := slices.BinarySearch(ignored, p); v.ID.IsZero() || isIgnored || !s.state.Here.Get(p).ID.IsZero() {
-			continue
-		}
-		dir := index.Parent(p)
-		for renamed[dir] == "" {
-			dir = index.Parent(dir)
-		}
-		to, _ := move{dir, renamed[dir]}.findNewPath(p)
-		taken := s.state.Get(to).ID
-		if messages.IsValidPath(to) && !s.seen.Has(p) && !s.seen.Has(to) && (taken.IsZero() || taken == v.ID) {
-			carried = append(carried, move{from: p, to: to})
-		}
-	}
-	slices.SortFunc(carried, func(a, b move) int { return cmp.Compare(a.from, b.from) })
-	return carried
-}
-
-// enterCarried moves entries in the index. The caller holds mu.
-func (s *scan) enterCarried(carried []move) {
-	for _, m := range carried {
-		v := s.state.Get(m.from)
-		gone := s.newDeletionVersion(v.ID)
-		gone.Next, gone.Mode = m.to, v.Mode
-		v.Was, v.Since, v.GivenUp, v.Cause = content.ID{}, index.Stamp{}, false, index.ByCarrying
-		s.state.Enter(m.to, v)
-		s.state.Enter(m.from, gone)
-	}
 }
 
 // candidatesMax limits the new paths that are tried for one of many equal files with the same name.

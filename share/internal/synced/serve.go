@@ -120,7 +120,7 @@ func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, par
 	case request.Op == messages.OpPull:
 		answer = x.board.tellProgress()
 		answer.Partial = x.store.state.HasChoices()
-		answer.Excludes = len(x.store.record.Exclude)+x.store.record.CountStignoreRules() > 0
+		answer.Excludes = x.store.record.HasOwnRules()
 		return answer, x.store.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, partLen), nil
 	case request.Op == messages.OpHas && len(request.IDs) <= messages.AskedMax:
 		x.holdings.noteAsked()

@@ -52,9 +52,11 @@ func (x *exchange) keepCountingSoleFiles(ctx context.Context) {
 	leftOut := map[peer.ID]map[names.Path]bool{} // the last answers, which stay while a device is offline
 	for {
 		here, there, start := x.board.news.Next(), x.newsArrived.Next(), time.Now()
-		if count, known := x.countSoleFiles(ctx, leftOut); known {
-			x.storeSoleFiles(count)
+		count, known := x.countSoleFiles(ctx, leftOut)
+		if known {
+			x.storeSoleFiles(count.onlyHere)
 		}
+		x.board.showNowhere(count.nowhere, count.nowhereSize)
 		chans.Await(ctx, time.After(min(max(recountMin, recountFactor*time.Since(start)), retryMax)))
 		select {
 		case <-here:
@@ -65,11 +67,17 @@ func (x *exchange) keepCountingSoleFiles(ctx context.Context) {
 	}
 }
 
+// soleCount counts the files that all other devices leave out.
+type soleCount struct {
+	onlyHere             int64
+	nowhere, nowhereSize int64 // this device has freed them
+}
+
 // countSoleFiles updates leftOut. The count is not known while a device has not answered since the start.
-func (x *exchange) countSoleFiles(ctx context.Context, leftOut map[peer.ID]map[names.Path]bool) (count int64, known bool) {
+func (x *exchange) countSoleFiles(ctx context.Context, leftOut map[peer.ID]map[names.Path]bool) (count soleCount, known bool) {
 	if x.needsNoCount() {
 		clear(leftOut)
-		return 0, true
+		return soleCount{}, true
 	}
 	answers := 0
 	for _, d := range x.listOnline() {
@@ -82,10 +90,13 @@ func (x *exchange) countSoleFiles(ctx context.Context, leftOut map[peer.ID]map[n
 	defer x.store.mu.Unlock()
 	maps.DeleteFunc(leftOut, func(p peer.ID, _ map[names.Path]bool) bool { return x.devices[p] == nil })
 	if len(leftOut) == 0 || len(leftOut) < len(x.devices) || x.store.state == nil {
-		return 0, false
+		return soleCount{}, false
 	}
 	count, orphans := findLeftOutByAll(x.store.state, slices.Collect(maps.Values(leftOut)))
-	if len(orphans) > 0 && answers == len(x.devices) {
+	if answers < len(x.devices) { // a device may have fetched them since its last answer
+		return soleCount{onlyHere: count.onlyHere}, true
+	}
+	if len(orphans) > 0 {
 		x.holdings.noteOrphans(orphans)
 	}
 	return count, true
@@ -114,8 +125,8 @@ func (x *exchange) askWhatIsLeftOut(ctx context.Context, device peer.ID) (map[na
 	return paths, err
 }
 
-// findLeftOutByAll returns the number of files that only this device keeps, and the orphans; see adoptOrphans.
-func findLeftOutByAll(s *state.Folder, lists []map[names.Path]bool) (count int64, orphans []names.Path) {
+// findLeftOutByAll counts the files that no other device keeps, and returns the orphans; see adoptOrphans.
+func findLeftOutByAll(s *state.Folder, lists []map[names.Path]bool) (count soleCount, orphans []names.Path) {
 	for top := range lists[0] {
 		if index.IsAtOrBelowAny(index.Parent(top), lists[0]) {
 			continue
@@ -125,9 +136,12 @@ func findLeftOutByAll(s *state.Folder, lists []map[names.Path]bool) (count int64
 			switch {
 			case !index.IsFile(v.ID) || slices.ContainsFunc(lists[1:], isKeptBy):
 			case s.HasCurrent(p, v.ID):
-				count++
+				count.onlyHere++
 			case s.IsAway(p) && v.Cause != "":
 				orphans = append(orphans, p)
+			case s.IsAway(p):
+				count.nowhere++
+				count.nowhereSize += v.Size
 			}
 		}
 	}

@@ -133,6 +133,9 @@ func (f *folder) describeFolder() report.Synced {
 	if f.store.state != nil {
 		s.Elsewhere, s.ElsewhereSize = f.store.state.AwayFiles, f.store.state.AwaySize
 		s.Partial = s.Elsewhere > 0 || f.store.state.ChoiceOf(".") != state.Wanted
+		s.Nowhere, s.NowhereSize = min(s.Nowhere, s.Elsewhere), min(s.NowhereSize, s.ElsewhereSize) // they were counted a moment ago
+		s.Elsewhere, s.ElsewhereSize = s.Elsewhere-s.Nowhere, s.ElsewhereSize-s.NowhereSize
+		s.RenamedTwice = selectDoubleRenames(f.store.state, f.store.record.RenamedTwice)
 		copies := f.store.state.Copies()
 		s.Files, s.Size, s.Copies, s.CopyPaths = f.store.state.Files, f.store.state.Size, int64(len(copies)), copies[:min(len(copies), pathsShown)]
 	}

@@ -41,7 +41,8 @@ func (ld *localDisk) listStignoreFilters(dir string) (filters []*stignoreFilter,
 			all, err = ld.parseStignore(at, lists)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%w: %w", report.ErrIgnoreFile, err)
+			awaited := excludes.FindAwaitedInclude(ld.dir, err)
+			return nil, &disk.UnknownRulesError{Awaited: awaited, Err: fmt.Errorf("%w: %w", report.ErrIgnoreFile, err)}
 		}
 		for _, rules := range all {
 			filters = append(filters, ld.newStignoreFilter(at, rules))

@@ -90,7 +90,9 @@ func (st *store) learnNews(news index.News, apartSince time.Time) {
 	if news.Known[st.state.Run] > st.state.Known[st.state.Run] { // this device was set back to a snapshot
 		st.state.Run = state.NewRandomRunID()
 	}
+	renamedTwice := findDoubleRenames(st.state, news)
 	st.state.Learn(news)
+	st.saveDoubleRenames(renamedTwice)
 	st.reclaimGivenUp(news.Versions.All())
 }
 

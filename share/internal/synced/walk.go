@@ -179,4 +179,7 @@ func (s *scan) reportProblem(local string, err error) {
 			s.late[local] = true
 		}
 	}
+	if errors.Is(err, report.ErrIgnoreFile) && s.predatesJoin(local) {
+		s.late[local] = true
+	}
 }

@@ -36,6 +36,20 @@ func ReadStignore(folder, at string, before stignore.Included) (lines []string, 
 	return lines, included, true, err
 }
 
+// FindAwaitedInclude returns the local path of the included file whose absence is the cause of an error of ReadStignore. It returns ""
+// if there is another cause, or the file is not in the folder, so that no other device can send it.
+func FindAwaitedInclude(folder string, err error) string {
+	missing, ok := errors.AsType[stignore.MissingError](err)
+	if !ok {
+		return ""
+	}
+	local, err := filepath.Rel(folder, string(missing))
+	if err != nil || !filepath.IsLocal(local) {
+		return ""
+	}
+	return filepath.ToSlash(local)
+}
+
 // FindOtherSyncProgram returns the name of another program that syncs dir, or "". Each of the two would see the other's
 // work as changes by the user.
 func FindOtherSyncProgram(dir string) string {

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -78,4 +79,20 @@ func TestChangesThatWaitForUnreadableRulesAreCounted(t *testing.T) {
 	ann.awaitStatus("the cause", func(s share.Synced) bool { return s.Missing == 1 && strings.Contains(s.Problem, "ignore file") })
 	ann.write(tree{"rules": "*.a\n"})
 	ann.awaitText("new", "from bob")
+}
+
+func TestDeviceJoinsWithoutTheFileThatItsStignoreIncludes(t *testing.T) {
+	t.Parallel()
+	files := with(filler, tree{"conf/rules": "*.key\n"})
+	ann, cat := startPair(t, with(files, tree{"1": "outdated"}))
+	ann.write(tree{"1": files["1"]})
+	awaitFiles(t, files, ann, cat)
+	private := tree{".stignore": "#include conf/rules\n", "bank.key": "secret"}
+	bob := newDevice(t, "bob", with(private, tree{"new": "from bob", "1": "outdated"}))
+	if _, err := bob.Lib.Sync(t.Context(), bob.dir, share.SyncOptions{}); !errors.Is(err, share.ErrRefused) {
+		t.Fatalf("Sync without the included file = %v, want ErrRefused", err)
+	}
+	bob.join(ann, share.SyncOptions{})
+	files = with(files, tree{"new": "from bob"})
+	awaitParts(t, ann, files, bob, with(files, private))
 }

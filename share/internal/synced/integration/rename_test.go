@@ -13,6 +13,8 @@ import (
 
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // filen-desktop#152.
@@ -202,4 +204,68 @@ func TestDirectoryMovesWithTheFilesThatAreNotHere(t *testing.T) {
 	bob.rename("part", "unselected")
 	bob.start()
 	awaitFiles(t, with(filler, tree{"freed/": "", "2025/a": "a", "unselected/b": "b", "unselected/away/c": "c", "unselected/d": "d"}), ann)
+}
+
+func TestFreedFilesFollowADirectoryThatGivesItsNameAway(t *testing.T) {
+	t.Parallel()
+	files := tree{"a/here": "1", "a/freed": "22", "a/both": "333", "a/mixed": "4444", "a/sub/deep": "55555", "b/here": "666666", "b/both": "7777777", "b/mixed": "88888888"}
+	// moveTo returns the files of the two directories under other names.
+	moveTo := func(files tree, a, b string) tree {
+		moved := with(filler, nil)
+		for local, text := range files {
+			moved[map[byte]string{'a': a, 'b': b}[local[0]]+local[1:]] = text
+		}
+		return moved
+	}
+	for name, c := range map[string]struct {
+		renames [][2]string
+		added   tree
+		a, b    string // the names afterwards
+	}{
+		"swap":  {[][2]string{{"a", "c"}, {"b", "a"}, {"c", "b"}}, nil, "b", "a"},
+		"chain": {[][2]string{{"a", "c"}, {"b", "a"}}, nil, "c", "a"},
+		"reuse": {[][2]string{{"a", "c"}}, tree{"a/freed": "a new file", "a/sub/deep": "another new file"}, "c", "b"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			ann, bob := startPair(t, with(filler, files))
+			if _, known := disk.BirthTime(bob.dir, bob.stat(".")); !known {
+				t.Skip("this disk can't tell a renamed directory from a new one")
+			}
+			for _, local := range []string{"a/freed", "a/both", "a/mixed", "a/sub", "b/both"} {
+				bob.free(local, share.ChooseOptions{})
+			}
+			bob.stop()
+			for _, r := range c.renames {
+				bob.rename(r[0], r[1])
+			}
+			bob.write(c.added)
+			ofBob := readTree(bob.dir)
+			bob.start()
+			awaitParts(t, ann, with(moveTo(files, c.a, c.b), c.added), bob, ofBob)
+		})
+	}
+}
+
+func TestTwoRenamesOfOneDirectoryAreListed(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"trip/1": "forum", "trip/day/2": "fountain"}))
+	bob.pause(0)
+	ann.rename("trip", "rome")
+	ann.awaitStatus("the rename", func(share.Synced) bool {
+		return len(ann.listSteps("rome/day/2")) > 0 && len(ann.listSteps("rome/1")) > 0
+	})
+	bob.rename("trip", "italy")
+	bob.resume()
+	one := tree{"rome/1": "forum", "rome/day/2": "fountain"}
+	awaitFiles(t, with(with(filler, one), tree{"italy/1": "forum", "italy/day/2": "fountain"}), ann, bob)
+	listed := append(ann.status().RenamedTwice, bob.status().RenamedTwice...)
+	if want := (report.DoubleRename{From: "trip", To: [2]names.Path{"italy", "rome"}}); len(listed) == 0 || listed[0] != want {
+		t.Errorf("the devices list %v, want %v", listed, want)
+	}
+	bob.remove("italy")
+	awaitFiles(t, with(filler, one), ann, bob)
+	if listed = append(ann.status().RenamedTwice, bob.status().RenamedTwice...); len(listed) > 0 {
+		t.Errorf("the devices still list %v", listed)
+	}
 }

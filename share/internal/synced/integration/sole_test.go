@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -85,4 +86,17 @@ func TestFileThatIsMovedWhereNobodyKeepsItStays(t *testing.T) {
 	bob.rename("trip", "archive")
 	bob.awaitText("archive/a.raw", "the only copy")
 	ann.awaitStatus("the kept file", func(s share.Synced) bool { return s.Kept == 1 })
+}
+
+func TestFreedFilesThatTheirOnlyHolderHasDroppedAreNotElsewhere(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "waits for a recount")
+	ann, bob := startPair(t, photos)
+	bob.free("2025", share.ChooseOptions{})
+	s, err := ann.Lib.Sync(t.Context(), ann.dir, share.SyncOptions{Exclude: []string{"/2025/oslo"}, NoCodeForPatterns: true})
+	if err != nil || s.Code != "" {
+		t.Fatalf("Sync with new patterns = %+v, %v; want no code", s, err)
+	}
+	ann.remove("2025/oslo")
+	bob.awaitStatus("the loss", func(s share.Synced) bool { return s.Nowhere == 1 && s.NowhereSize == 5 && s.Elsewhere == 1 })
 }

@@ -64,6 +64,9 @@ func (r Record) CountStignoreRules() (n int) {
 	return n
 }
 
+// HasOwnRules reports whether this device leaves files out by rules that the others do not have.
+func (r Record) HasOwnRules() bool { return len(r.Exclude)+r.CountStignoreRules() > 0 }
+
 // RecordVersion is the value of Record.V that this release reads and writes.
 const RecordVersion = 1
 
@@ -109,6 +112,9 @@ type Record struct {
 
 	// OnlyHere is the last count of the files that no other device keeps.
 	OnlyHere int64 `json:"only_here,omitempty"`
+
+	// RenamedTwice has the entries that two devices have renamed differently; see ../twice.go.
+	RenamedTwice []report.DoubleRename `json:"renamed_twice,omitempty"`
 
 	// SetAside has the files that could not be used; see ../damage.go.
 	SetAside []report.SetAsideFile `json:"set_aside,omitempty"`

@@ -41,6 +41,11 @@ func Read(file string, before Included) ([]string, Included, error) {
 // directory of .stignore, with '/'.
 type Included map[string]int64
 
+// MissingError is the path of an included file that has never been there.
+type MissingError string
+
+func (e MissingError) Error() string { return names.Escape(string(e)) + " is missing" }
+
 type reader struct {
 	files, lines     []string
 	before, included Included
@@ -53,6 +58,9 @@ func (r *reader) includeFile(file string) error {
 	if _, isKnown := r.before[name]; isKnown && errors.Is(err, fs.ErrNotExist) {
 		r.included[name] = 0
 		return nil
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return MissingError(file)
 	}
 	if err == nil {
 		r.included[name] = info.ModTime().UnixNano()
