@@ -78,11 +78,11 @@ func (lg *lossGuard) detectRestoredBackup(c state.RewriteCount, joining bool) {
 	case joining:
 		lg.restored = false
 	case lg.restored:
-		lg.store.setRestoredAt(time.Now().UnixNano())
+		lg.store.saveRestoredAt(time.Now().UnixNano())
 	case c.LooksRestored():
 		lg.restored = true
 		if c.Replaced >= state.RewrittenMin {
-			lg.store.setRestoredAt(c.First)
+			lg.store.saveRestoredAt(c.First)
 		}
 	}
 }
@@ -92,15 +92,6 @@ func (lg *lossGuard) noteScanned() { lg.restored = false }
 
 // noteRestoredFiles records the result of update.findRestoredFiles, for the question.
 func (lg *lossGuard) noteRestoredFiles(files doubts) { lg.fromBackup = files.countLost() }
-
-func (st *store) setRestoredAt(at int64) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if st.record.RestoredAt != at {
-		st.record.RestoredAt = at
-		st.saveRecord()
-	}
-}
 
 // restoredFor is how long a restored folder waits for the changes of a device that is offline.
 const restoredFor = 7 * 24 * time.Hour
@@ -133,7 +124,7 @@ func (u *update) findRestoredFiles() doubts {
 		})
 	}
 	if u.guard.answering == Accept || u.guard.answering == Restore || len(files) == 0 && (u.exchange.knowsChangesOfAll() || time.Since(time.Unix(0, at)) > restoredFor) {
-		u.store.setRestoredAt(0)
+		u.store.saveRestoredAt(0)
 		return nil
 	}
 	return files

@@ -68,7 +68,7 @@ func (lg *lossGuard) openDirOrAskUser() (*os.Root, error) {
 		return root, err
 	}
 	if lg.answering == "" {
-		lg.store.setQuestionPending(true)
+		lg.store.saveQuestionPending(true)
 		return nil, report.WithKey(question("the folder has vanished here; its disk may be missing; if you have moved it, run p2pshare sync with its new path"), report.KeySyncFolderVanished, nil)
 	}
 	if err := os.MkdirAll(lg.dir, 0o777); err != nil { // it gets its mode before its files
@@ -206,7 +206,7 @@ func (lg *lossGuard) applyAnswer(root *os.Root) {
 // yet, for example because they are in use, because it forgets the answer.
 func (lg *lossGuard) storeQuestion() {
 	isRestoring := slices.Contains(slices.Collect(maps.Values(lg.answered)), Restore)
-	lg.store.setQuestionPending(lg.losses.IsAsking() || isRestoring)
+	lg.store.saveQuestionPending(lg.losses.IsAsking() || isRestoring)
 }
 
 // dropAskedChanges returns the changes of a scan without those that the question is about. Deleted files that the user wants back
@@ -277,7 +277,7 @@ func (lg *lossGuard) followRename(from, to names.Path) {
 func (lg *lossGuard) noteDownloaded(p names.Path) {
 	if lg.added == nil {
 		lg.added = map[names.Path]bool{}
-		lg.store.setAddedSince(lg.store.state.Here.Get(p).Identity.Ctime)
+		lg.store.saveAddedSince(lg.store.state.Here.Get(p).Identity.Ctime)
 	}
 	lg.added[p], lg.taken = true, false
 }
@@ -291,7 +291,7 @@ func (lg *lossGuard) noteDownloadedBeforeCrash(p names.Path) {
 
 func (lg *lossGuard) forgetDownloaded() {
 	lg.added = nil
-	lg.store.setAddedSince(0)
+	lg.store.saveAddedSince(0)
 }
 
 // noteNotificationsTaken records that the next scan knows all changes up to now.

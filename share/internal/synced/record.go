@@ -156,6 +156,15 @@ func (st *store) saveSoleFiles(count int64) (changed bool) {
 	return true
 }
 
+func (st *store) saveRestoredAt(at int64) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.record.RestoredAt != at {
+		st.record.RestoredAt = at
+		st.saveRecord()
+	}
+}
+
 func (st *store) noteOtherSyncProgram(name string) {
 	st.withLock(func() { st.record.AlsoSyncedBy = name })
 }
@@ -211,7 +220,7 @@ func (st *store) listSetAside() []report.SetAsideFile {
 	return slices.DeleteFunc(slices.Clone(st.getRecord().SetAside), func(p report.SetAsideFile) bool { return disk.IsGone(p.Path) })
 }
 
-func (st *store) setAddedSince(ctime int64) {
+func (st *store) saveAddedSince(ctime int64) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if st.record.AddedSince != ctime {
@@ -220,7 +229,7 @@ func (st *store) setAddedSince(ctime int64) {
 	}
 }
 
-func (st *store) setQuestionPending(asked bool) {
+func (st *store) saveQuestionPending(asked bool) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if st.record.Asked != asked {
