@@ -44,8 +44,9 @@ func TestPageCorrectsACode(t *testing.T) {
 	row := `document.querySelector('#received li')`
 	receiveOnWeb(b, number+"-"+strings.Split(words, "-")[0])
 	b.Await("that half a code is not taken for a name", `/^This is not a code/.test(`+row+`?.querySelector('.bad')?.textContent)`)
+	awaitQuestion := b.Watch("the question", row+`?.querySelector('.warn').textContent === 'Nobody here has `+wrong+`. Is the number right?' && `+row+`.querySelector('button').textContent === 'Cancel'`)
 	receiveOnWeb(b, wrong+"-"+words)
-	b.Await("the question", row+`?.querySelector('.warn').textContent === 'Nobody here has `+wrong+`. Is the number right?' && `+row+`.querySelector('button').textContent === 'Cancel'`)
+	awaitQuestion()
 	checkAllLooks(b, "code-question")
 
 	// Now two words are swapped. The code must stay in the field, and the previous search must end.

@@ -177,8 +177,9 @@ func TestGroupAndLinksByKeyboard(t *testing.T) {
 	openPlace(b, "settings")
 	b.TabTo("#set-max_up")
 	b.TypeText("16 Mbit/s")
+	awaitSaved := b.Watch("that it is set", `document.getElementById('told').textContent === 'The setting is saved'`)
 	b.Press("Enter")
-	b.Await("that it is set", `document.getElementById('told').textContent === 'The setting is saved'`)
+	awaitSaved()
 	if limits := here.RunPlain(t, "limits").Events; len(limits) != 1 || limits[0].Number("max_up") != 2e6 {
 		t.Errorf("the page has set %v", limits)
 	}

@@ -44,8 +44,9 @@ func TestPageByKeyboard(t *testing.T) {
 	b.ChooseFiles("#share-files", secret)
 	b.Await("it to be read", `window.reading`)
 	b.TabTo(`[aria-label="Cancel secret.txt"]`)
+	awaitEnd := b.Watch("the end of that", `!document.querySelector('#sharing li') && /^secret.txt is not shared/.test(document.getElementById('told').textContent)`)
 	b.Press("Enter")
-	b.Await("the end of that", `!document.querySelector('#sharing li') && /^secret.txt is not shared/.test(document.getElementById('told').textContent)`)
+	awaitEnd()
 
 	// Share a file in place.
 	placed := filepath.Join(here.Dir, "placed.txt")

@@ -37,7 +37,8 @@ func TestPageInOtherLanguages(t *testing.T) {
 		b.Await(old[1]+" at the address "+old[0], `document.getElementById('`+old[1]+`').checkVisibility()`)
 	}
 	b.CheckNoProblems()
+	awaitReason := b.Watch("the reason in German", `/^Das ist keine Dateikennung/.test(document.getElementById('alarm').textContent)`)
 	receiveOnWeb(b, "b3:1")
-	b.Await("the reason in German", `/^Das ist keine Dateikennung/.test(document.getElementById('alarm').textContent)`)
+	awaitReason()
 	checkMessagesInFrench(b, agent)
 }

@@ -43,9 +43,11 @@ func TestPageRespondsWithManyTabs(t *testing.T) {
 	})
 	limit := func(megabytes int) {
 		t.Helper()
+		b.Run(`document.getElementById('told').textContent = ''`)
+		awaitAnswer := b.Watch("the button's answer", `/^The setting is saved/.test(document.getElementById('told').textContent)`)
 		began := time.Now()
-		b.Run(fmt.Sprintf(`document.getElementById('told').textContent = ''; location.hash = 'status'; document.querySelector('#set-max_up').value = %d; document.getElementById('limits').requestSubmit()`, megabytes))
-		b.Await("the button's answer", `/^The setting is saved/.test(document.getElementById('told').textContent)`)
+		b.Run(fmt.Sprintf(`location.hash = 'status'; document.querySelector('#set-max_up').value = %d; document.getElementById('limits').requestSubmit()`, megabytes))
+		awaitAnswer()
 		if took := time.Since(began); took > 20*time.Second {
 			t.Errorf("a button was answered after %s", took)
 		}

@@ -24,8 +24,9 @@ func TestSettingsTakeTheLineOfABootstrapPeer(t *testing.T) {
 	}
 
 	line := boot.Ready.Text("join")
+	awaitRefusal := b.Watch("the refusal", `/Copy it again/.test(document.querySelector('#alarm').textContent)`)
 	saveLine(line[:len(line)/2])
-	b.Await("the refusal", `/Copy it again/.test(document.querySelector('#alarm').textContent)`)
+	awaitRefusal()
 	saveLine(line)
 	b.Await("the answer", `/^The server has answered. This computer has the key/.test(document.querySelector('#server-state').textContent)`)
 	b.Await("the address without the key", `/^127.0.0.1:\d+$/.test(document.querySelector('#set-bootstrap').value)`)

@@ -82,11 +82,12 @@ func TestPageUndoesChanges(t *testing.T) {
 	t.Parallel()
 	ann, bob := startSyncedNotes(t, "", "contract.docx", "plan.txt", "a.txt", "b.txt")
 	ann.sees("has everything")
+	awaitPending := ann.watch("Changes are pending.*")
+	ann.press("History and undo")
 	if err := os.Remove(ann.path("notes", "contract.docx")); err != nil {
 		t.Fatal(err)
 	}
-	ann.press("History and undo")
-	ann.sees("Changes are pending.*")
+	awaitPending()
 	ann.at("Deleted: contract.docx").press("Undo")
 	ann.sees("1 file was restored.")
 	ann.awaitFile("contract.docx", "contract.docx")

@@ -353,8 +353,9 @@ func (w *household) limitSpeed(t *testing.T) {
 	ann.at("Disk:").seesAtOnce("{} free")
 	ann.check("settings")
 	ann.fill("Send at most, MB/s", "0.1")
+	awaitSaved := ann.watch("The setting is saved")
 	ann.press("Save the limits")
-	ann.sees("The setting is saved")
+	awaitSaved()
 	before := ann.peer.RunPlain(t, "status").Events[0].Text("since")
 	ann.press("Restart p2pshare")
 	ann.sees("This takes a few seconds.*")
@@ -429,8 +430,9 @@ func (w *household) block(*testing.T) {
 
 func (w *household) moveComputer(t *testing.T) {
 	ann := w.ann
+	awaitSaved := ann.watch("The setting is saved")
 	ann.pressAll("Settings", "Start with the computer")
-	ann.sees("The setting is saved")
+	awaitSaved()
 	ann.press("Move to another computer")
 	data := ann.at("Copy this folder*").seesMatch(`^/`)
 	ann.check("move")

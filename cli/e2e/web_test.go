@@ -218,9 +218,10 @@ func TestPageInChromium(t *testing.T) {
 	b.Run(button("Pause") + `.click()`)
 	b.Await("the pause", `/^Paused at/.test(document.querySelector('#down .meta').textContent)`)
 	ann.LimitUploads(t, "0")
+	awaitMessage := b.Watch("its telling", `/film.mkv is here/.test(document.getElementById('told').textContent)`)
 	b.Run(button("Resume") + `.click()`)
 	b.Await("the end", `/Received.* 25.2 MB/.test(document.querySelector('.past')?.textContent)`)
-	b.Await("its telling", `/film.mkv is here/.test(document.getElementById('told').textContent)`)
+	awaitMessage()
 	lab.CheckSameFile(t, film, filepath.Join(folder, "film.mkv"))
 
 	saveUnderOtherName(b, here, ann, folder)

@@ -220,6 +220,12 @@ func (u *user) seesMatch(pattern string) string {
 	return u.b.Text(`seen`)
 }
 
+// watch is like sees, for a message that is shown only for a while. Call it before the cause, and its result afterwards.
+func (u *user) watch(english string) (await func()) {
+	u.b.T.Helper()
+	return u.turn().Watch(english, u.lookUp(".told, p", u.translate(english)))
+}
+
 // seesAtOnce is like sees, but the text must be on the screen without scrolling, and nothing may cover it.
 func (u *user) seesAtOnce(english string) {
 	u.b.T.Helper()

@@ -170,6 +170,24 @@ func (b *Chromium) Await(what, condition string) {
 	}
 }
 
+// Watch is for a condition that is true only for a while, such as a message that fades. From now on, the page checks it after
+// each change of its document, so a test that stalls misses nothing. The result waits until the condition has been true.
+func (b *Chromium) Watch(what, condition string) (await func()) {
+	b.T.Helper()
+	session, happened := b.Session(), `window[`+QuoteJS("happened: "+what)+`]`
+	b.Run(happened + ` = false
+		new MutationObserver((_, observer) => {
+			if (!(` + condition + `)) return
+			` + happened + ` = true
+			observer.disconnect()
+		}).observe(document, { subtree: true, childList: true, attributes: true })`)
+	return func() {
+		b.T.Helper()
+		b.UseSession(session)
+		b.Await(what, happened)
+	}
+}
+
 // SaveTo sets the directory for downloads.
 func (b *Chromium) SaveTo(dir string) {
 	b.T.Helper()
