@@ -200,7 +200,7 @@ func sendSlowly(t *testing.T, ann *lab.Peer, name, rate string) (daemon *lab.Pro
 func reloadPage(t *testing.T, v lab.Browser, ann *lab.Peer) {
 	film := filepath.Join(ann.Dir, "film.mkv")
 	lab.WriteRandom(t, film, 24*lab.MiB, "film")
-	daemon, link := sendSlowly(t, ann, "film.mkv", "2M")
+	daemon, link := sendSlowly(t, ann, "film.mkv", "512K")
 	defer daemon.End(t, syscall.SIGTERM)
 	downloads := t.TempDir()
 	v.SaveTo(downloads)
@@ -209,8 +209,8 @@ func reloadPage(t *testing.T, v lab.Browser, ann *lab.Peer) {
 	v.Await("a part of the file", `document.querySelector('progress')?.value > 0.55`) // 13 MiB, of which 8 are saved
 	v.Run(`window.old = true`)
 	v.Reload()
+	awaitSender(v, "the page again", `!window.old && `+button("Download"))
 	ann.LimitUploads(t, "0")
-	v.Await("the page again", `!window.old && `+button("Download"))
 	click(v, "Download")
 	v.Await("some progress", `document.querySelector('progress')?.value > 0`)
 	if v.Text(`String(document.querySelector('progress').value >= 0.3)`) != "true" {
@@ -223,7 +223,7 @@ func reloadPage(t *testing.T, v lab.Browser, ann *lab.Peer) {
 func stopSender(t *testing.T, v lab.Browser, ann *lab.Peer) {
 	film := filepath.Join(ann.Dir, "series.mkv")
 	lab.WriteRandom(t, film, 4*lab.MiB, "series")
-	daemon, link := sendSlowly(t, ann, "series.mkv", "256K")
+	daemon, link := sendSlowly(t, ann, "series.mkv", "96K")
 	downloads := t.TempDir()
 	v.SaveTo(downloads)
 	visit(v, link)

@@ -86,7 +86,7 @@ func (w *household) dropOnDevice(t *testing.T) {
 	for i := range 40 {
 		ann.write(t, 1e6, "Concert", fmt.Sprint(i, ".mp3"))
 	}
-	ann.peer.LimitUploads(t, "2M")
+	ann.peer.LimitUploads(t, "600K")
 	ann.dropFiles("bob-pc", ann.path("Concert"))
 	w.bob.seesMatch(`sends you Concert$`)
 	w.bob.misses("not for Bob")

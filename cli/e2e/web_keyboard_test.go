@@ -15,8 +15,8 @@ func TestPageByKeyboard(t *testing.T) {
 	b := lab.StartChromium(t)
 	sharer, here := lab.NewPeer(t, lab.Loopback...), lab.NewPeer(t, lab.Loopback...)
 	film := filepath.Join(sharer.Dir, "film.mkv")
-	lab.WriteRandom(t, film, 8<<20, "film")
-	serving := sharer.Serve(t, "daemon", "--max-up", "512K")
+	lab.WriteRandom(t, film, 32<<20, "film")
+	serving := sharer.Serve(t, "daemon", "--max-up", "256K") // the film must outlast many keys, also on a busy machine
 	link := sharer.Must(t, "add", film).Text("link")
 	folder := filepath.Join(here.Dir, "folder")
 	here.Serve(t, "daemon", "--folder", folder, "--peer", serving.Addr(t))

@@ -206,6 +206,7 @@ func TestPageInChromium(t *testing.T) {
 	b.Await("the bar to move", `document.querySelector('#down progress').value > `+first+` && document.querySelector('#down progress').value < 1`)
 	b.Await("rate, time left and the source", `/of 25.2 MB · .*\/s · .* left/.test(document.querySelector('#down .meta').textContent) &&
 		/Ann's laptop/.test(document.querySelector('#down .meta').textContent)`)
+	ann.LimitUploads(t, "32K") // the film must outlast the check, also on a busy machine
 	checkAllLooks(b, "get")
 	b.SetMedia("light", "no-preference")
 	b.Await("no drawing of a single source", `!document.querySelector('#down .flow')`)

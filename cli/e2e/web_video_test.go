@@ -110,16 +110,17 @@ func TestFilmIsStreamed(t *testing.T) {
 		b.Await("the film to play", `document.querySelector('video').currentTime > 0.5`)
 		const there = 50
 		began := time.Now()
-		b.Run(fmt.Sprintf(`document.querySelector('video').currentTime = %d`, there))
+		// In slow motion, the film does not end while the test stalls.
+		b.Run(fmt.Sprintf(`void Object.assign(document.querySelector('video'), { playbackRate: 0.1, currentTime: %d })`, there))
 		b.Await("what is there", fmt.Sprintf(`!document.querySelector('video').seeking && document.querySelector('video').readyState >= 2 && document.querySelector('video').currentTime >= %d`, there))
 		took := time.Since(began)
 		b.Await("it to go on there", fmt.Sprintf(`document.querySelector('video').currentTime > %d`, there))
 		b.Run(`document.querySelector('video').pause()`)
+		fetched := here.RunPlain(t, "status").Events[0].Number("cache")
 		at := b.Text(`String(Math.floor(document.querySelector('video').currentTime))`)
 		if shown := readShownSecond(b); fmt.Sprint(shown) != at {
 			t.Errorf("at %s s it shows second %d", at, shown)
 		}
-		fetched := here.RunPlain(t, "status").Events[0].Number("cache")
 		t.Logf("%.1f MiB, %.1f MiB of it fetched; the part at %d s was there after %s", float64(size)/lab.MiB, float64(fetched)/lab.MiB, there, took)
 		if fetched > size/2 {
 			t.Errorf("%d of %d bytes were fetched to play %s s and seek", fetched, size, at)
