@@ -119,14 +119,20 @@ func (d *virtualDesktop) listNewPages() []string {
 	return slices.Compact(regexp.MustCompile(`http://\S+#\w{64}`).FindAllString(string(data), -1))[d.pages:]
 }
 
-// showNextPage waits until p2pshare has started the browser.
+// showNextPage waits until p2pshare has started the browser. It skips unexpected pages with chosen files, because the
+// repeated keys of sendAllInThunar may open one at any later time.
 func (d *virtualDesktop) showNextPage(what, condition string) {
 	d.Helper()
-	d.await("http", func() (string, bool) { return fmt.Sprint(d.listNewPages()), true })
-	d.closePage()
-	d.browser.Open(d.listNewPages()[0])
-	d.pages++
-	d.browser.Await(what, condition)
+	for {
+		d.await("http", func() (string, bool) { return fmt.Sprint(d.listNewPages()), true })
+		d.closePage()
+		d.browser.Open(d.listNewPages()[0])
+		d.pages++
+		d.browser.Await(what, `(window.isExpected = !!(`+condition+`)) || document.querySelector('#chosen li')`)
+		if d.browser.Text(`String(isExpected)`) == "true" {
+			return
+		}
+	}
 }
 
 func (d *virtualDesktop) closePage() {
@@ -175,7 +181,6 @@ func TestDoorsOfTheDesktop(t *testing.T) {
 	if offers := d.user.RunPlain(t, "inbox", "--sent"); offers.Code != 0 || len(offers.Events) > 0 {
 		t.Errorf("offers before a click: %+v", offers)
 	}
-	d.pages += len(d.listNewPages()) // of repeated keys
 
 	// A link is only filled in, until the user clicks.
 	eve := lab.NewLANPeer(t, hosts[1], "--alias=<i>eve")

@@ -205,6 +205,8 @@ func TestAllScreensShowTheSameFindings(t *testing.T) {
 	browser.Open(ann.Must(t, "ui", "--no-browser").Text("url"))
 	browser.Await("the page", `document.querySelector('#problems') && document.querySelector('.alias').textContent`)
 	browser.Run(`location.hash = 'settings'`)
+	// The page asks again like the commands, because a busy member may answer too late.
+	const askAgain = `window.asking ??= import('/ui/status.js').then(status => status.shown()).finally(() => { window.asking = null })`
 	for _, c := range []struct {
 		cause             func()
 		terminal, webPage string
@@ -219,7 +221,7 @@ func TestAllScreensShowTheSameFindings(t *testing.T) {
 			ann.awaitScreen("p2pshare "+command, c.terminal)
 		}
 		browser.Reload()
-		browser.Await(c.webPage, `document.querySelector('#problems')?.innerText.replace(/\s/g, ' ').includes(`+lab.QuoteJS(c.webPage)+`)`)
+		browser.Await(c.webPage, askAgain+`, document.querySelector('#problems')?.innerText.replace(/\s/g, ' ').includes(`+lab.QuoteJS(c.webPage)+`)`)
 	}
 }
 

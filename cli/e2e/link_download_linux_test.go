@@ -137,8 +137,10 @@ func openLeft(t *testing.T, v lab.Browser, ann, nas *lab.Peer) {
 		return r.Events[slices.IndexFunc(r.Events, lab.OfKind("offered"))].Text("web_link")
 	}
 	receive(t, v, leave("left.mkv"), film)
+	awaitLeftFilesGone(t, nas, "after the film was downloaded") // the page must stay open until it has reported that
 	visit(v, leave("--text", "only a text"))
 	awaitSender(v, "the text", `/only a text/.test(document.body.textContent)`)
+	awaitLeftFilesGone(t, nas, "after the text was read")
 
 	link := leave("left.mkv", "trip", "--text", "from the hills")
 	downloads := t.TempDir()

@@ -95,6 +95,7 @@ func TestPhoneSharesFilesWithAPairedComputer(t *testing.T) {
 	b.Open(home + "#" + link)
 	press("Remember this computer")
 	computer := b.Text(`document.querySelector('h1 bdi').textContent`)
+	b.Await("the service worker", `navigator.serviceWorker.controller`) // it can't claim a page that is still on its way
 	b.Open(home + "menu.html")
 	b.Await("the menu", `document.forms.length && navigator.serviceWorker.controller`)
 	b.ChooseFiles("input", photo)

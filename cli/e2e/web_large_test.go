@@ -158,7 +158,7 @@ func addNeighbors(t *testing.T, port int, self string) {
 // echoTo reads the text that a peer wants to have echoed.
 func echoTo(t *testing.T, c *net.UDPConn, id p2ppeer.ID) string {
 	t.Helper()
-	c.SetReadDeadline(time.Now().Add(20 * time.Second))
+	c.SetReadDeadline(time.Now().Add(lab.CommandMax))
 	buf := make([]byte, 2048)
 	for {
 		n, _, err := c.ReadFromUDP(buf)

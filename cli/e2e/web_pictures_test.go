@@ -50,8 +50,14 @@ func tickFive(b *lab.Chromium) {
 	b.Press("ArrowRight", " ", "ArrowRight", "Shift+ArrowRight", "Shift+ArrowRight", "Enter", "ArrowRight", "ArrowRight")
 	b.Await("the whole photo", `document.querySelector('.fv-stage > img[alt="IMG [6].jpg"]')?.naturalWidth === 480`)
 	b.Press(" ", "Escape")
-	b.Await("the focus on that photo", `document.activeElement.matches('.fv-open') && document.activeElement.textContent.startsWith('IMG [6]')`)
+	awaitFocusOnPhoto(b, 6)
 	b.Await("five ticks, and two stops for Tab", `document.querySelector('.fv-download').textContent === 'Download 5' && document.querySelectorAll('.fv li [tabindex="0"]').length === 2`)
+}
+
+// awaitFocusOnPhoto waits for the last step of a viewer that closes.
+func awaitFocusOnPhoto(b *lab.Chromium, n int) {
+	b.T.Helper()
+	b.Await("the focus on "+holidayPhoto(n), `document.activeElement.matches('.fv-open') && document.activeElement.textContent.startsWith(`+lab.QuoteJS(holidayPhoto(n))+`)`)
 }
 
 // checkSavedArchive calls save, which must download Holiday.zip with exactly these files.
@@ -94,6 +100,7 @@ func TestGuestPicksPhotos(t *testing.T) {
 	b.Await("the next photo after a swipe", `document.querySelector('.fv-top span').textContent === '7 of 40'`)
 	checkAllLooks(b, "photos-viewer")
 	b.Press("Escape")
+	awaitFocusOnPhoto(b, 7)
 	checkSavedArchive(t, b, func() { b.Enter(".fv-download") }, fivePhotos...)
 	b.Run(`document.querySelector('a.fv-open').click()`)
 	b.Await("the subfolder", `document.querySelector('div.fv .fv-list bdi')?.textContent === 'route.txt'`)
@@ -138,6 +145,7 @@ func TestNeighborPicksPhotos(t *testing.T) {
 	downloadFive := func(into string) {
 		t.Helper()
 		b.Enter(".fv-download")
+		b.Await("the end of the dialog", `!document.querySelector('dialog[open]')`)
 		for _, name := range fivePhotos {
 			for deadline := time.Now().Add(lab.BrowserMax); time.Now().Before(deadline); lab.Pause(t.Context(), lab.LookEvery) {
 				if _, err := os.Stat(filepath.Join(into, name)); err == nil {

@@ -71,21 +71,25 @@ func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			shown := u.turn().Text(`import('/ui/synced.js').then(list => {
-				list.update({ dirs: [` + string(folder) + `] })
-				return document.getElementById('synced-list').innerText
-			})`)
+			var shown struct { // read in one step, because an event of the daemon may empty the list
+				Text  string
+				Green bool
+			}
+			lab.NoError(t, u.turn().Eval(`import('/ui/synced.js').then(list => {
+				list.update({ dirs: [`+string(folder)+`] })
+				return { text: document.getElementById('synced-list').innerText, green: !!document.querySelector('#synced-list .tag.ok') }
+			})`, &shown))
 			check := func(texts []string, want bool) {
 				for _, text := range texts {
-					if got := regexp.MustCompile(u.translate(text)).MatchString(shown); got != want {
-						t.Errorf("%s in %s shows %q: %v, want %v:\n%s", c.name, h.language, text, got, want, shown)
+					if got := regexp.MustCompile(u.translate(text)).MatchString(shown.Text); got != want {
+						t.Errorf("%s in %s shows %q: %v, want %v:\n%s", c.name, h.language, text, got, want, shown.Text)
 					}
 				}
 			}
 			check(c.want, true)
 			check(append(c.absent, "untranslated", "undefined"), false)
-			if green := b.Text(`String(!!document.querySelector('#synced-list .tag.ok'))`) == "true"; green != c.green {
-				t.Errorf("%s is green: %v, want %v", c.name, green, c.green)
+			if shown.Green != c.green {
+				t.Errorf("%s is green: %v, want %v", c.name, shown.Green, c.green)
 			}
 			if *everyLook || c.name == "lists" || c.name == "backup" {
 				u.check("sync-" + c.name)

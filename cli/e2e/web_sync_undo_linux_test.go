@@ -33,7 +33,7 @@ func (o notesOwner) save(name, text string) {
 // awaitFile waits until a file has a text. An empty text stands for a missing file.
 func (o notesOwner) awaitFile(name, want string) {
 	o.t.Helper()
-	for limit := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+	for limit := time.Now().Add(lab.CommandMax); ; time.Sleep(50 * time.Millisecond) {
 		got, err := os.ReadFile(o.path("notes", name))
 		if string(got) == want {
 			return

@@ -200,7 +200,9 @@ func TestPageInChromium(t *testing.T) {
 	checkAllLooks(b, "people")
 
 	// Download her film, and check that the progress bar moves.
-	b.Run(`[...document.querySelectorAll('#people-list button')].find(e => e.getAttribute('aria-label') === "Receive film.mkv from Ann's laptop").click()`)
+	const receiveFilm = `document.querySelector('#people-list [aria-label="Receive film.mkv from Ann\'s laptop"]')`
+	b.Await("her film", receiveFilm)
+	b.Run(receiveFilm + `.click()`)
 	b.Await("the bar to begin", `document.querySelector('#down progress')?.value > 0`)
 	first := b.Text(`String(document.querySelector('#down progress').value)`)
 	b.Await("the bar to move", `document.querySelector('#down progress').value > `+first+` && document.querySelector('#down progress').value < 1`)

@@ -158,7 +158,8 @@ func (u *user) press(english string) {
 		for _, kind := range []string{"mousePressed", "mouseReleased"} {
 			b.Must("Input.dispatchMouseEvent", lab.Event{"type": kind, "x": at[0], "y": at[1], "button": "left", "clickCount": 1}, nil)
 		}
-		if b.Text(`String(!window.aim || !!aim.hit)`) == "true" { // a link may have left the page
+		var missed bool
+		if err := b.Eval(`!!window.aim && !aim.hit`, &missed); err != nil || !missed { // Eval fails if the click replaces the page
 			return
 		}
 	}

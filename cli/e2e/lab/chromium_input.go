@@ -37,10 +37,12 @@ func (b *Chromium) TypeText(text string) {
 	b.Must("Input.insertText", Event{"text": text}, nil)
 }
 
-// TabTo presses Tab until a matching element has the focus, and checks that the focus is visible.
+// TabTo presses Tab until a matching element has the focus, and checks that the focus is visible. It first waits until
+// such an element is shown, and no dialog is in front of it.
 func (b *Chromium) TabTo(selector string) {
 	b.T.Helper()
-	b.Await(selector, `document.querySelector(`+QuoteJS(selector)+`)?.checkVisibility()`)
+	const front = `([...document.querySelectorAll('dialog:modal')].pop() ?? document)`
+	b.Await(selector, `[...`+front+`.querySelectorAll(`+QuoteJS(selector)+`)].some(e => e.checkVisibility())`)
 	for range 120 {
 		b.Press("Tab")
 		var here, seen bool
