@@ -45,7 +45,8 @@ func startVirtualDesktop(t *testing.T, netns string) *virtualDesktop {
 	}
 	d.user.Env = []string{"HOME=" + me, "XDG_RUNTIME_DIR=" + me, "PATH=" + me + ":" + os.Getenv("PATH"), "LANG=C.UTF-8",
 		"DISPLAY=:763", "DBUS_SESSION_BUS_ADDRESS=unix:abstract=bus", "NO_AT_BRIDGE=1", "GSETTINGS_BACKEND=memory"}
-	d.start("Xvfb", ":763", "-nolock", "-noreset", "-nolisten", "unix", "-extension", "GLX") // its abstract socket belongs to the namespace
+	// The screen's abstract socket belongs to the namespace. Keys must not repeat, because xdotool may hold one for seconds.
+	d.start("Xvfb", ":763", "-nolock", "-noreset", "-nolisten", "unix", "-extension", "GLX", "-ardelay", "60000")
 	d.start("dbus-daemon", "--config-file=bus.conf")
 	d.awaitOutput("screen", "xdotool", "getmouselocation")
 	d.awaitOutput("(", busCall("org.freedesktop.DBus", "/", "org.freedesktop.DBus.GetId")...)
