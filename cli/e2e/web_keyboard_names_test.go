@@ -161,7 +161,7 @@ func TestGroupAndLinksByKeyboard(t *testing.T) {
 	b.Await("the recovery key", `document.querySelector('dialog[open] .mono')`)
 	b.Press("Escape")
 	b.Await("the names of shares to choose from", `document.querySelector('#groups-list [name=what]').list.options[0]?.value === 'papers'`)
-	b.Enter("#groups-list summary")
+	b.Enter("#groups-list .card summary")
 	b.TabTo("#groups-list [name=what]")
 	b.TypeText("papers")
 	b.Press("Enter")
