@@ -53,15 +53,15 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 		return found
 	}
 	u.board.settle() // only now may other devices ask what this one has
-	lost := slices.Collect(maps.Keys(missing))
-	if lost = u.askWhichAreLost(ctx, lost[:min(len(lost), messages.AskedMax)]); len(lost) == 0 {
+	lost := u.findLostVersions(ctx, unsaved)
+	if len(lost) == 0 {
 		return false
 	}
 	u.store.changeState(func() {
 		defer u.guard.guardIgnoreFiles()()
 		keepFiles := sync.OnceFunc(u.store.keepFilesOfFailedUndo)
 		for _, p := range unsaved {
-			if id := u.state.Get(p).ID; slices.Contains(lost, id) {
+			if id, isLost := lost[p]; isLost && u.state.Get(p).ID == id {
 				u.syncer.Log.Warn("no device has this version any more", "dir", u.dir, "path", p, "id", id)
 				v := u.store.newVersionFromLocalFile(p)
 				v.GivenUp, v.Time, v.Cause = true, u.newDeletionVersion(id).Time, u.state.Get(p).Cause
@@ -72,6 +72,36 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 		}
 	})
 	return true
+}
+
+// findLostVersions returns the contents that this device may give up at some of the paths.
+func (u *update) findLostVersions(ctx context.Context, paths []names.Path) map[names.Path]content.ID {
+	asked := map[content.ID]bool{}
+	for _, p := range paths {
+		if len(asked)+2 > messages.AskedMax {
+			break
+		}
+		asked[u.state.Get(p).ID], asked[u.store.findVersionToKeep(p)] = true, true
+	}
+	gone, lost := u.askWhichAreLost(ctx, slices.Collect(maps.Keys(asked))), map[names.Path]content.ID{}
+	for _, p := range paths {
+		if id := u.state.Get(p).ID; slices.Contains(gone, id) && slices.Contains(gone, u.store.findVersionToKeep(p)) {
+			lost[p] = id
+		}
+	}
+	return lost
+}
+
+// findVersionToKeep returns the content that no device may have before this one enters its own file at p. That is the wanted one, except
+// if an undo was to replace a file that has not arrived here. A device with that file must then give up, because this one would replace it by
+// an outdated version.
+func (st *store) findVersionToKeep(p names.Path) content.ID {
+	v, here := st.state.Get(p), st.state.Here.Get(p)
+	isBehind := index.IsFile(here.ID) && index.IsFile(v.Was) && here.ID != v.Was
+	if v.Cause == index.ByUndo && isBehind {
+		return v.Was
+	}
+	return v.ID
 }
 
 // newVersionFromLocalFile returns the file at p on this disk, or its absence, as the version that replaces the
