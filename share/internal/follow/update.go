@@ -247,7 +247,8 @@ func (u *Update) planFileRemoval(ctx context.Context, w *catalog.FollowedFile) e
 	if err != nil {
 		return u.CollectProblem(w.Path, err)
 	}
-	if found.untouched && w.Origin != catalog.Users {
+	isOurs := w.Origin != catalog.Users || found.id == w.Damaged // a repair that is not complete has changed the origin
+	if found.untouched && isOurs {
 		u.gone = append(u.gone, u.markAsLeaving(w.Path, found))
 		return nil
 	}
