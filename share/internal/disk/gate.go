@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 )
@@ -93,6 +94,11 @@ func MkdirAll(root *os.Root, dir string, mode fs.FileMode) error {
 // Chmod is root.Chmod as a step.
 func Chmod(root *os.Root, name string, mode fs.FileMode) error {
 	return Change(StepAttrs, root.Name(), name, func() error { return root.Chmod(name, mode) })
+}
+
+// SetTime sets the modification time of a file, as a step.
+func SetTime(root *os.Root, name string, to time.Time) error {
+	return Change(StepAttrs, root.Name(), name, func() error { return root.Chtimes(name, time.Time{}, to) })
 }
 
 // WriteFile is root.WriteFile as a step.

@@ -84,7 +84,8 @@ type Source struct {
 	Origin catalog.Origin
 	Edited bool // set by CheckUnedited: the file has other content than ID, although its times are unchanged
 
-	replaced *disk.FileProperties // permissions of the file, if it was moved out of the way
+	replaced   *disk.FileProperties // permissions of the file, if it was moved out of the way
+	lastIntact bool                 // it is kept only because its successor may be damaged
 }
 
 // changedMax is the number of changed directories from which it is faster to sync the whole file system.

@@ -89,7 +89,21 @@ func (b *Batch) KeepIfLastIntact(s *Source, next *Target) {
 	}
 }
 
-func (s *Source) keepForEver() { s.Origin = max(s.Origin, catalog.Users) }
+func (s *Source) keepForEver() {
+	if s.Origin != catalog.Users {
+		s.Origin, s.lastIntact = catalog.Users, true
+	}
+}
+
+// redateIfRepaired gives a damaged file a slightly later time when it has made way for the whole one. Otherwise mayBeLastIntact would
+// take it for the intact version, and let the whole one expire after the next damage.
+func (b *Batch) redateIfRepaired(s *Source, whole *Target) {
+	isKeptAsEdit := IsOwn(s.At) && !s.lastIntact && whole.Witness != TimeStayed
+	isLikeWhole := s.Found.Size == whole.Entry.Size && isStoredAs(whole.Attrs.Time().UnixNano(), s.Found.Mtime)
+	if isKeptAsEdit && isLikeWhole && s.ID != whole.Entry.ID {
+		disk.SetTime(b.Root, s.At, time.Unix(0, s.Found.Mtime).Add(RoundingMax)) // the repair has succeeded even if this fails
+	}
+}
 
 // beginsWith reports whether a longer file begins with all bytes of s, so that it loses none of them.
 func (b *Batch) beginsWith(ctx context.Context, at string, s *Source) bool {

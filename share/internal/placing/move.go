@@ -52,6 +52,9 @@ func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard 
 	if err := b.moveIntoPlace(from, t.Local, present); err != nil {
 		return err
 	}
+	if present != nil {
+		b.redateIfRepaired(present, t)
+	}
 	b.changed[path.Dir(from)], b.changed[path.Dir(t.Local)] = true, true
 	info, err := disk.LstatIn(b.Root, t.Local)
 	if err != nil {

@@ -92,6 +92,13 @@ func TestVerifyRepairsADamagedFile(t *testing.T) {
 	if old := bob.listOld(); old != "yours/photo=g0od" {
 		t.Errorf("bob's old versions are %s, want the damaged file kept", old)
 	}
+
+	ann.editSilently("photo", "go")
+	ann.start()
+	awaitFiles(t, with(filler, tree{"photo": "go"}), ann, bob)
+	if old := bob.listOld(); !strings.Contains(old, "yours (2)/photo=good") {
+		t.Errorf("after a second damage, bob's old versions are %s, want the whole file kept as well", old)
+	}
 }
 
 func TestDamagedFileLeavesTheIntactOneKept(t *testing.T) {
