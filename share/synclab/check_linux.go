@@ -2,7 +2,6 @@ package synclab
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -150,9 +149,9 @@ func (m *machine) summarize() (folder sums, files, size int64) {
 	folder = sums{}
 	for local, it := range m.look() {
 		if it.mode.IsDir() {
-			folder[local] = [sha256.Size]byte{}
+			folder[local] = noFile
 		} else if !isSecret(local) {
-			folder[local], files, size = sha256.Sum256(fmt.Append(nil, it.text, it.size)), files+1, size+it.size
+			folder[local], files, size = hashBytes(fmt.Append(nil, it.text, it.size)), files+1, size+it.size
 		}
 	}
 	return folder, files, size
@@ -215,7 +214,7 @@ func (w *World) checkTexts() (present map[text]int) {
 	for local, sum := range w.machines[0].readFolder() {
 		n, whole := w.saved[sum]
 		switch present[n]++; {
-		case sum == [sha256.Size]byte{} || sum == sha256.Sum256(nil) || strings.HasPrefix(filepath.Base(local), ignoreFile):
+		case sum == noFile || sum == hashBytes(nil) || strings.HasPrefix(filepath.Base(local), ignoreFile):
 		case !whole:
 			w.complain(readText(w.machines[0].path(local)), "is damaged in "+local)
 		case stripCopyMarks(local) != local && w.brought[stripCopyMarks(local)]: // the first answer to a joining device was outdated

@@ -24,6 +24,12 @@ func (w *World) startMachine(m *machine) {
 	w.record(m, "is on")
 }
 
+func (w *World) startAll() {
+	for _, m := range w.machines {
+		w.startMachine(m)
+	}
+}
+
 // killDaemon kills a daemon, if possible in the middle of an update.
 func (w *World) killDaemon(m *machine) {
 	if !m.IsOn() {
@@ -52,9 +58,14 @@ func (m *machine) setClock(wrongBy time.Duration) {
 	m.SetClock(wrongBy)
 }
 
+// moveClock sets a clock wrong. Simulated daemons share one clock, so there it shows only in the times that people give their files.
 func (w *World) moveClock(m *machine) {
 	m.setClock(pickOne(w.Rand, []time.Duration{0, 0, 5 * time.Minute, -3 * time.Hour, 2 * oneDay, -400 * oneDay, 400 * oneDay}))
-	w.noteFault(m, "clock jumps", m.clockError)
+	kind := "clock jumps"
+	if _, sharesClock := m.Device.(Simulated); sharesClock {
+		kind = "wrong times of files"
+	}
+	w.noteFault(m, kind, m.clockError)
 }
 
 // forgetDeletions starts a daemon a hundred days later. At its start, it forgets the deletions that are older than 90 days.

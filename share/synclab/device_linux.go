@@ -1,7 +1,7 @@
 package synclab
 
 import (
-	"crypto/sha256"
+	"hash/maphash"
 	"maps"
 	"os"
 	"path/filepath"
@@ -46,6 +46,30 @@ type Device interface {
 	Send(Request) (share.SyncResult, error)
 }
 
+// Simulated is a Device in virtual time, with what the histories need that run only there.
+type Simulated interface {
+	Device
+
+	// SetApart cuts or repairs the line to another device.
+	SetApart(other Device, apart bool)
+	// SetRoomOfOnlyDisk is like SetRoom for a device whose folder and data directory share a disk.
+	SetRoomOfOnlyDisk(room int64)
+	// SkipToNow is called while the device is off. Its old versions become as old as if its daemon had run until now.
+	SkipToNow()
+	Verify() share.Verified
+
+	// Publish shares the folder, and watches it.
+	Publish()
+	// Follow returns before the files have arrived.
+	Follow(publisher Device)
+	// ReadFollowed returns the zero value if the device follows no folder.
+	ReadFollowed() share.Followed
+	// Accept answers the question of the followed folder.
+	Accept()
+}
+
+func (m *machine) simulated() Simulated { return m.Device.(Simulated) }
+
 // WholeDisk is the room on a disk that never fills up.
 const WholeDisk = -1
 
@@ -70,6 +94,11 @@ type Request struct {
 	Time   time.Time `json:"time,omitzero"`
 	Only   []string  `json:"only,omitempty"`
 	Choice string    `json:"choice,omitempty"`
+
+	// Only Simulated devices know these options of an undo.
+	Step, Through int64 `json:"-"`
+	DryRun        bool  `json:"-"`
+	Attached      bool  `json:"-"` // Send returns when the files have arrived
 }
 
 func (m *machine) isEarlier() bool { return m.Earlier }
@@ -83,13 +112,27 @@ func (m *machine) write(local, text string) {
 
 func (m *machine) rename(from, to string) { must(m.t, os.Rename(m.path(from), m.path(to))) }
 
+func (m *machine) setTime(local string, to time.Time) {
+	must(m.t, os.Chtimes(m.path(local), time.Time{}, to))
+}
+
 // listEntries returns the sorted paths in the folder, without the ignored files.
 func (m *machine) listEntries() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.look())), func(local string) bool { return local == "." || isSecret(local) })
 }
 
-// sums has the hashes of files by their paths. That of a directory is zero.
-type sums = map[string][sha256.Size]byte
+// digest is a fast hash of a content. It differs between processes.
+type digest uint64
+
+// noFile is the digest of a directory, and of a path that has nothing.
+const noFile digest = 0
+
+var digestSeed = maphash.MakeSeed()
+
+func hashBytes(data []byte) digest { return digest(maphash.Bytes(digestSeed, data)) }
+
+// sums has the digests of files and directories by their paths.
+type sums = map[string]digest
 
 func (m *machine) readFolder() sums {
 	files := sums{}
@@ -99,12 +142,12 @@ func (m *machine) readFolder() sums {
 	return files
 }
 
-// hashFile returns zero for a directory, and for a file that has vanished.
-func hashFile(path string) (sum [sha256.Size]byte) {
-	if data, err := os.ReadFile(path); err == nil {
-		sum = sha256.Sum256(data)
+func hashFile(path string) digest {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return noFile
 	}
-	return sum
+	return hashBytes(data)
 }
 
 func listDifferent[V comparable](a, b map[string]V) (paths []string) {

@@ -1,4 +1,4 @@
-// Package synclab lets random people work in a synced folder while things go wrong, and checks the promises of sync. It is only
+// Package synclab lets random people work in a folder while things go wrong, and checks the promises of sync and follow. It is only
 // for the tests of this repository, and runs on Linux.
 //
 // The same people and checks meet two kinds of Device: simulated ones in share/internal/synced/simulation, and real processes in
@@ -10,7 +10,11 @@
 //	daemon_linux.go, disk_linux.go   what happens to daemons, clocks and memberships; to disks and whole folders
 //	requests*_linux.go               RunRequests and its checks
 //	tight_linux.go, kill_linux.go    RunTightDisks; RunKillInUpdate
-//	last_copy_linux.go               the check before each step that destroys a file
+//	undo_linux.go                    the undos of RunTightDisks
+//	mishaps_linux.go                 RunMishaps
+//	follow*_linux.go                 RunFollow and its checks
+//	damage_linux.go, apart_linux.go  rotten and shortened files; devices that can't reach each other
+//	wanted_linux.go                  what a person would want back; the check before each step that destroys a file
 //
 // It is for p2pshare itself, and may change.
 package synclab

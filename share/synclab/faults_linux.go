@@ -2,6 +2,7 @@ package synclab
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share"
@@ -30,6 +31,12 @@ func (w *World) RunFaults() {
 			w.settleAndCheck()
 		}
 	}
+}
+
+// RunFaultsApart is like RunFaults, but also cuts the lines between devices. It needs Simulated ones.
+func (w *World) RunFaultsApart() {
+	w.extraFaults = slices.Repeat([]func(*machine){w.separateForSomeSteps}, 8)
+	w.RunFaults()
 }
 
 func (w *World) beginFolder() {
@@ -88,6 +95,7 @@ func (w *World) causeFault(m *machine) {
 	if len(w.faults) == 0 {
 		w.faults = []func(*machine){w.killDaemon, w.killDaemon, w.killDaemon, w.killDaemon, w.leaveOff, w.moveClock, w.forgetDeletions,
 			w.leaveFolder, w.fillDisks, w.saveTooLargeFile, w.removeDisk, w.emptyFolder, w.restoreBackup}
+		w.faults = append(w.faults, w.extraFaults...)
 		w.Shuffle(len(w.faults), func(i, j int) { w.faults[i], w.faults[j] = w.faults[j], w.faults[i] })
 	}
 	w.faults[0](m)

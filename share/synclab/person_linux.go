@@ -1,7 +1,6 @@
 package synclab
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -137,7 +136,9 @@ func (w *World) giveUp(m *machine, local string) bool {
 			w.deleted[n] = m
 		}
 		delete(w.alive, n)
+		delete(w.perhapsAlive, n)
 		delete(m.held, n)
+		w.lives[n].damaged = false
 	}
 	for _, name := range listSecrets(m.path(local)) {
 		delete(m.secrets, name)
@@ -167,7 +168,7 @@ func (w *World) touchFile(m *machine, local string) {
 		w.count["touches"]++
 		w.chmodded[n] = true
 		w.record(m, "touches %d in %s", n, local)
-		must(m.t, os.Chtimes(m.path(local), time.Time{}, time.Now()))
+		m.setTime(local, time.Now())
 	}
 }
 
@@ -213,7 +214,8 @@ func (w *World) createText(m *machine, local string, size int) (f *os.File, n te
 		filling = filling[w.IntN(content.GroupSize):] // it has to be downloaded
 	}
 	data = append(fmt.Appendf(nil, "%-*d\n", textHead-1, n), filling[:size]...)
-	w.saved[sha256.Sum256(data)], w.alive[n], w.precious[n], m.held[n] = n, true, w.IntN(5) == 0, true
+	w.saved[hashBytes(data)], w.alive[n], w.precious[n], m.held[n] = n, true, w.IntN(5) == 0, true
+	w.lives[n] = &life{size: int64(len(data)), names: map[string]bool{nameFile(local): true}}
 	w.record(m, "saves %d in %s with the mode %o", n, local, w.noteMode(m, original{text: n}, local))
 	return f, n, data
 }
@@ -257,6 +259,7 @@ func (w *World) noteMoved(m *machine, how, from, to string) {
 		if n := items[local].text; n != 0 && isWithin(local, to) {
 			w.record(m, "%s %d from %s to %s", how, n, from, to)
 			w.moved[n], m.held[n] = true, true
+			w.lives[n].noteName(local)
 			delete(w.dead, n) // a restored backup has it until its device has caught up
 			w.noteMode(m, original{text: n}, local)
 			for _, o := range m.open {

@@ -71,11 +71,24 @@ func (w *requestWorld) checkTextsAreInFolders() {
 		}
 		for n := range missing {
 			if !w.isDraft[n] {
-				return fmt.Sprintf("step %d: text %d is in no folder%s", w.step, n, w.findInHistory(fmt.Sprintf("s %d ", n)))
+				return fmt.Sprintf("text %d is in no folder%s", n, w.findInHistory(fmt.Sprintf("s %d ", n)))
 			}
 		}
 		return ""
 	})
+}
+
+// checkStaysInArea checks that an undo has changed only files in the top directory of its path. No file moves between those.
+func (w *requestWorld) checkStaysInArea(r *syncRequest) {
+	area, _, _ := strings.Cut(r.scope, "/")
+	if r.kind != "undo" || area == "." {
+		return
+	}
+	for _, c := range r.result.First {
+		if !isWithin(string(c.Path), area) {
+			w.t.Errorf("step %d: the undo of %s on %s has changed %s", r.step, r.scope, r.asker.Name, c.Path)
+		}
+	}
 }
 
 // checkOneOtherDeviceSuffices makes nas the only device that can verify a file, and the only source of an undo.
@@ -217,10 +230,16 @@ func (w *requestWorld) fetchEverywhere(q quietMoment) {
 	for _, m := range w.askers {
 		w.mustRequest(m, "fetch", ".", Request{})
 	}
+	w.awaitFolder(q)
+}
+
+// awaitFolder waits until all devices have the folder of a moment.
+func (w *requestWorld) awaitFolder(q quietMoment) {
+	w.t.Helper()
 	w.awaitRest(func() string {
 		for _, m := range w.machines {
 			if differ := listDifferent(q.sums, m.readFolder()); len(differ) > 0 {
-				return fmt.Sprintf("step %d: after fetching all files, %s differs in %q", w.step, m.Name, differ)
+				return fmt.Sprintf("%s differs from the folder of %s in %q", m.Name, q.at.Format("15:04:05.000"), differ)
 			}
 		}
 		return ""

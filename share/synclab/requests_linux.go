@@ -2,7 +2,6 @@ package synclab
 
 import (
 	"fmt"
-	"os"
 	"path"
 	"slices"
 	"time"
@@ -125,7 +124,7 @@ func (w *requestWorld) saveText(m *machine, local string) {
 	n := text(len(w.saved) + 1)
 	if w.saveFile(m, local, w.pickSize(), func() {}); w.alive[n] {
 		w.isDraft[n], w.precious[n] = isWithin(local, draftsDir), false
-		must(w.t, os.Chtimes(m.path(local), time.Time{}, time.Now().Add(time.Duration(n)*2*time.Minute)))
+		m.setTime(local, time.Now().Add(time.Duration(n)*2*time.Minute))
 	}
 }
 
@@ -148,6 +147,7 @@ func (w *requestWorld) acceptQuestion(m *machine) {
 type syncRequest struct {
 	asker  *machine
 	kind   string
+	scope  string
 	step   int
 	done   chan struct{} // closed when the fields below are set
 	result share.SyncResult
@@ -155,9 +155,13 @@ type syncRequest struct {
 }
 
 func (w *requestWorld) startRequest(m *machine, kind, local string, body Request) *syncRequest {
-	w.record(m, "asks to %s %s %v %s %s", kind, local, body.Only, body.Choice, body.Time.Format(time.StampMilli))
-	r := &syncRequest{asker: m, kind: kind, step: w.step, done: make(chan struct{})}
-	w.running = append(w.running, r)
+	if !body.DryRun {
+		w.record(m, "asks to %s %s %v %s %s", kind, local, body.Only, body.Choice, body.Time.Format(time.StampMilli))
+	}
+	r := &syncRequest{asker: m, kind: kind, scope: local, step: w.step, done: make(chan struct{})}
+	if !body.DryRun {
+		w.running = append(w.running, r)
+	}
 	body.Kind, body.Path = kind, m.path(local)
 	go func() {
 		defer close(r.done)
@@ -217,6 +221,7 @@ func (w *requestWorld) settleRequests() {
 			w.count[r.kind]++
 			w.count["freed files"] += int(result.Freed)
 		}
+		w.checkStaysInArea(r)
 		w.record(r.asker, "has answered the %s of step %d with %v %v, %v", r.kind, r.step, r.result.First, r.result.Problems, r.err)
 	}
 	w.running = nil

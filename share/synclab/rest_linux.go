@@ -50,11 +50,19 @@ func (w *World) awaitSameFolder() {
 func (w *World) describeMachines() (text string) {
 	for _, m := range w.machines {
 		if m.IsOn() && !m.left {
-			s, log := m.ReadStatus(), m.ReadLog()
-			text += fmt.Sprintf("\n%s: %s %s %+v\n%s", m.Name, s.State, s.Problem, s.Problems, log[max(0, len(log)-1000):])
+			log := m.ReadLog()
+			text += fmt.Sprintf("\n%s: %s\n%s", m.Name, w.describeState(m), log[max(0, len(log)-1000):])
 		}
 	}
 	return text
+}
+
+func (w *World) describeState(m *machine) string {
+	if w.follows {
+		return fmt.Sprintf("%+v", m.simulated().ReadFollowed())
+	}
+	s := m.ReadStatus()
+	return fmt.Sprintf("%s %s %+v", s.State, s.Problem, s.Problems)
 }
 
 // describeUnrest returns why the machines do not yet agree that nothing is left to do, or "".

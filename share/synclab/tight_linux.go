@@ -1,11 +1,8 @@
 package synclab
 
 import (
-	"cmp"
-	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -13,17 +10,15 @@ import (
 )
 
 // RunTightDisks lets a person overwrite, rename, delete, undo, free and fetch photos, while disks have room for only a few more,
-// daemons are killed, and days pass. It relies on CheckRemoval, and needs a clock that costs no real time. It also checks that:
+// daemons are killed, lines are cut, and days pass. It needs Simulated devices, and relies on CheckRemoval. It also checks that:
 //
 //  1. a request that frees nothing changes nothing,
 //  2. each device counts the files that no other one has, and
-//  3. with enough room, the devices agree in the end, and have each text that nobody has replaced or deleted.
+//  3. with enough room, the devices agree in the end, and have each text that nobody has replaced or deleted, or that an
+//     undo has promised.
 func (w *World) RunTightDisks() {
 	r, ann := w.withRequests(), w.machines[0]
-	w.makeDir(ann, ".", 0o755)
-	for _, local := range photos {
-		w.saveNote(ann, local, photoSize)
-	}
+	w.beginAlbum(ann, photos)
 	w.joinAll()
 	w.awaitSameFolder()
 	w.tightenDisk(w.machines[1])
@@ -40,6 +35,7 @@ func (w *World) RunTightDisks() {
 	}
 	for _, m := range w.machines {
 		m.SetRoom(m.Disk, WholeDisk)
+		w.reunite(m)
 	}
 	r.settleRequests()
 	r.checkTextsAreInFolders()
@@ -52,10 +48,17 @@ func (w *World) RunTightDisks() {
 
 var photos = []string{"photos/a", "photos/b", "photos/c", "photos/d/a"}
 
-const photoSize = 64 << 10
+func (w *World) savePhoto(m *machine, local string) { w.saveNote(m, local, w.photoSize) }
+
+// overwriteAll is what a tool does by mistake.
+func (w *World) overwriteAll(m *machine) {
+	for _, local := range photos {
+		w.savePhoto(m, local)
+	}
+}
 
 func (w *World) tightenDisk(m *machine) {
-	room := int64(photoSize/2 + w.IntN(4*photoSize))
+	room := int64(w.photoSize/2 + w.IntN(w.photoSize<<(1+w.IntN(3))))
 	m.SetRoom(m.Disk, room)
 	w.noteFault(m, "tight disks", room)
 }
@@ -64,18 +67,23 @@ func (w *requestWorld) takeTightStep(m *machine) {
 	entry := w.pickEntry(m, photosDir)
 	switch k := w.IntN(100); {
 	case k < 30:
-		w.saveNote(m, photos[w.IntN(len(photos))>>w.IntN(3)], photoSize)
-	case k < 40:
-		for _, local := range photos {
-			w.saveNote(m, local, photoSize)
+		local := photos[w.IntN(len(photos))>>w.IntN(3)]
+		for range 1 + w.IntN(3) {
+			w.savePhoto(m, local)
+			w.Pause(time.Second)
 		}
+	case k < 40:
+		w.overwriteAll(m)
 	case k < 45 && entry != photosDir:
 		w.deleteEntry(m, entry)
 	case k < 50 && entry != photosDir:
 		w.moveEntry(m, entry, fmt.Sprint(photosDir, "/", w.step))
+	case k < 64:
+		w.undoLastStep(m, pickOne(w.Rand, []string{".", ".", pickOne(w.Rand, photos)}))
+	case k < 68 && len(w.apart) == 0:
+		w.separate(m, w.pickOther(m))
 	case k < 68:
-		clear(w.alive) // any text may become an old version
-		w.startRequest(m, "undo", ".", Request{}).awaitResult()
+		w.reunite(m)
 	case k < 78:
 		w.checkFree(m, pickOne(w.Rand, []string{entry, photosDir}))
 		w.checkFree(pickOne(w.Rand, w.machines), photosDir)
@@ -84,7 +92,7 @@ func (w *requestWorld) takeTightStep(m *machine) {
 	case k < 88:
 		w.tightenDisk(pickOne(w.Rand, w.machines))
 	default:
-		w.passDays(pickOne(w.Rand, []time.Duration{2, 2, 2, 31}) * oneDay)
+		w.passDays(w.pickDays())
 	}
 }
 
@@ -101,25 +109,28 @@ func (w *requestWorld) checkFree(m *machine, local string) {
 }
 
 func (m *machine) hasChoices() bool {
-	s := m.loadState()
+	root, err := os.OpenRoot(m.Folder)
+	must(m.t, err)
+	defer root.Close()
+	s := (&state.Journal{Name: state.JournalInFolder}).LoadState(root, state.ReadFolderID(m.Folder))
 	return s == nil || s.HasChoices()
 }
 
-// passDays lets days pass with all machines off. Old versions age only while a daemon runs, so it also sets their clock.
+// pickDays returns a weekend, or the time after which old versions have expired.
+func (w *World) pickDays() time.Duration {
+	return pickOne(w.Rand, []time.Duration{2 * oneDay, 2 * oneDay, 2 * oneDay, w.KeepOld + oneDay})
+}
+
+// passDays lets days pass with all machines off.
 func (w *World) passDays(span time.Duration) {
 	for _, m := range w.machines {
 		m.TurnOff()
 	}
 	w.noteFault(w.machines[0], "days", span)
+	w.ageTexts(int(span / oneDay))
 	w.Pause(span)
 	for _, m := range w.machines {
-		paths, err := filepath.Glob(filepath.Join(m.Home, "synced", "*.json"))
-		must(w.t, err)
-		record, err := state.ReadRecord(paths[0])
-		must(w.t, err)
-		record.Clock = time.Now()
-		data, err := json.Marshal(record)
-		must(w.t, cmp.Or(err, os.WriteFile(paths[0], data, 0o600)))
+		m.simulated().SkipToNow()
 	}
 }
 

@@ -1,7 +1,6 @@
 package synclab
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -21,6 +20,8 @@ type Config struct {
 	FilmSize    int   // of a file that does not fit on a tight disk
 	TightRoom   int64 // the room on that disk
 
+	KeepOld time.Duration // the setting of the devices; only CheckRemoval and Simulated devices need it
+
 	Pause     func(time.Duration) // lets the daemons work
 	ThinkMax  time.Duration       // the longest pause after a person has acted
 	PollEvery time.Duration       // the shortest pause between two checks of the same complaint
@@ -34,14 +35,18 @@ type World struct {
 	Config
 	*rand.Rand
 	expectations
-	t        *testing.T
-	machines []*machine
-	step     int
-	faults   []func(*machine) // the next ones
-	unlucky  *machine
-	emptied  bool // its folder was emptied since the last quiet phase
-	history  []byte
-	count    map[string]int
+	t           *testing.T
+	machines    []*machine
+	step        int
+	faults      []func(*machine) // the next ones
+	extraFaults []func(*machine) // beside those that any Device can have
+	unlucky     *machine
+	emptied     bool // its folder was emptied since the last quiet phase
+	apart       map[[2]*machine]bool
+	photoSize   int  // about that of each photo
+	follows     bool // the folder is followed, and not synced
+	history     []byte
+	count       map[string]int
 }
 
 // machine is a device whose folder and data directory have disks of their own.
@@ -71,6 +76,7 @@ type machine struct {
 // NewWorld returns a world with these devices.
 func NewWorld(t *testing.T, c Config, devices ...Device) *World {
 	w := &World{Config: c, Rand: rand.New(rand.NewPCG(c.Seed, 0)), t: t, count: map[string]int{}, expectations: newExpectations()}
+	w.apart = map[[2]*machine]bool{}
 	for _, d := range devices {
 		m := &machine{Device: d, Setup: d.Describe(), t: t, held: map[text]bool{}, secrets: map[string]bool{}}
 		w.machines = append(w.machines, m)
@@ -106,7 +112,7 @@ func (w *World) record(m *machine, format string, args ...any) {
 
 // expectations are what people know about their texts.
 type expectations struct {
-	saved    map[[sha256.Size]byte]text
+	saved    map[digest]text
 	alive    map[text]bool     // nobody has replaced or deleted it, so it must be in the folder
 	precious map[text]bool     // nobody will replace or delete it before the next quiet phase
 	agreed   map[text]int      // how often the folder had it in the last quiet phase
@@ -117,11 +123,16 @@ type expectations struct {
 	dead     map[text]bool     // it was missing in a quiet phase, and must not come back
 	brought  map[string]bool   // the paths that joining devices had since the last quiet phase
 	rights   map[original]*rights
+
+	lives        map[text]*life
+	askedFor     map[text]bool // an undo has made it alive again
+	perhapsAlive map[text]bool // after an undo, people don't know whether it is the newest version of its file
 }
 
 func newExpectations() expectations {
-	return expectations{saved: map[[sha256.Size]byte]text{}, alive: map[text]bool{}, precious: map[text]bool{}, moved: map[text]bool{},
-		chmodded: map[text]bool{}, restored: map[text]bool{}, deleted: map[text]*machine{}, dead: map[text]bool{}, brought: map[string]bool{}, rights: map[original]*rights{}}
+	return expectations{saved: map[digest]text{}, alive: map[text]bool{}, precious: map[text]bool{}, moved: map[text]bool{},
+		chmodded: map[text]bool{}, restored: map[text]bool{}, deleted: map[text]*machine{}, dead: map[text]bool{}, brought: map[string]bool{}, rights: map[original]*rights{},
+		lives: map[text]*life{}, askedFor: map[text]bool{}, perhapsAlive: map[text]bool{}}
 }
 
 // Note adds a line about a device to the history.

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"syscall"
 
+	"github.com/fsnotify/fsnotify"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
@@ -19,11 +20,17 @@ type dirEvents struct {
 	found  map[string]disk.Identity // directory -> its identity when it was added
 	remote map[uint64]bool          // device number -> true if other computers may change files on the disk
 	named  map[dirNumber]string     // path under which the system reports the changes of a directory that has several
+
+	simulated chan fsnotify.Event // replaces notify if Simulated is set
 }
 
 // newDirEvents starts the system's notifications. The caller must close the field notify, unless it is nil.
 func newDirEvents() dirEvents {
 	d := dirEvents{uses: map[string]int{}, found: map[string]disk.Identity{}, remote: map[uint64]bool{}, named: map[dirNumber]string{}}
+	if Simulated != nil {
+		d.simulated = make(chan fsnotify.Event, simulatedMax)
+		return d
+	}
 	d.notify, d.failed = newNotifier()
 	return d
 }
@@ -59,6 +66,10 @@ var errDirsMax = fmt.Errorf("it has more than %d folders, which is the maximum f
 // before. Add is called for each directory at each scan, because the system's notifications end when a
 // directory is moved.
 func (d *dirEvents) Add(dir string, more bool) error {
+	if d.simulated != nil {
+		Simulated(dir, d.simulated)
+		return nil
+	}
 	if d.notify == nil {
 		return d.failed
 	}

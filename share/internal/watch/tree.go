@@ -36,8 +36,8 @@ const (
 	treePathsMax = 100_000
 )
 
-// Simulated, if set, sends the changes in a directory to a Tree in place of the system. A goroutine that waits for the system
-// would stop the clock of a simulation.
+// Simulated, if set, sends the changes in a directory to a Tree or a Watcher in place of the system. A goroutine that waits for the
+// system would stop the clock of a simulation.
 var Simulated func(dir string, to chan<- fsnotify.Event)
 
 // simulatedMax is more events than a simulation causes at once.

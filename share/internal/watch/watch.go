@@ -277,6 +277,9 @@ func (w *Watcher) startNotifications(ctx context.Context, collecting *sync.WaitG
 		return
 	}
 	notify := w.dirs.notify // collectEvents must not read w.dirs, which belongs to the loop
+	if w.dirs.simulated != nil {
+		notify = &notifier{Events: w.dirs.simulated}
+	}
 	collecting.Go(func() { w.collectEvents(ctx, notify) })
 }
 
@@ -298,6 +301,8 @@ func (w *Watcher) collectEvents(ctx context.Context, notify *notifier) {
 			}
 			w.edits.markEventsLost(time.Now())
 			w.markAllChanged()
+		case <-ctx.Done():
+			return
 		}
 	}
 }

@@ -2,7 +2,9 @@ package simulation
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"log/slog"
 	"math/rand/v2"
@@ -19,18 +21,21 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/synclab"
 	"golang.org/x/sys/unix"
 )
 
-// device is a synclab.Device whose daemon is a library in this process.
+// device is a synclab.Simulated whose daemon is a library in this process.
 type device struct {
 	*simulation
 	synclab.Setup
 	number int
 	key    crypto.PrivKey
+	id     peer.ID
+	apart  map[*device]bool
 	sizes  map[string]int64 // guarded by mu: of the disks that can fill up
 	log    bytes.Buffer
 	killed atomic.Bool
@@ -42,11 +47,13 @@ type device struct {
 
 func (s *simulation) addDevice(name string) *device {
 	dir := filepath.Join(s.dir, name)
-	d := &device{simulation: s, number: len(s.devices) + 1, sizes: map[string]int64{}}
+	d := &device{simulation: s, number: len(s.devices) + 1, sizes: map[string]int64{}, apart: map[*device]bool{}}
 	d.Setup = synclab.Setup{Name: name, Disk: dir + "/disk", Folder: dir + "/disk/notes", HomeDisk: dir + "/home", Home: dir + "/home"}
 	key, _, err := crypto.GenerateEd25519Key(rand.NewChaCha8([32]byte{byte(d.number), byte(s.random.Uint32())}))
 	d.must(errors.Join(err, os.MkdirAll(d.Disk, 0o755), os.Mkdir(d.Home, 0o700)))
 	d.key = key
+	d.id, err = peer.IDFromPrivateKey(key)
+	d.must(err)
 	s.devices = append(s.devices, d)
 	return d
 }
@@ -62,8 +69,11 @@ func (d *device) Describe() synclab.Setup { return d.Setup }
 func (d *device) IsOn() bool              { return d.stop != nil }
 func (d *device) ReadLog() string         { return d.log.String() }
 
-// SetClock does nothing, so a wrong clock shows only in the times that people give their files.
+// SetClock does nothing, because all devices share the clock of package synctest.
 func (d *device) SetClock(time.Duration) {}
+
+// keepOld is the setting that people have chosen.
+const keepOld = 20 * 24 * time.Hour
 
 func (d *device) TurnOn() {
 	d.killed.Store(false)
@@ -72,7 +82,7 @@ func (d *device) TurnOn() {
 	n, err := node.New(ctx, node.Config{Host: d.host, Alias: d.Name, NoDHT: true, NoMulticast: true})
 	d.must(err)
 	log := slog.New(slog.NewTextHandler(&d.log, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	d.library, err = share.Open(n, share.Config{Dir: d.Home, DeleteAfter: 3 * time.Second, NoCompression: true, NoActivity: true, Log: log})
+	d.library, err = share.Open(n, share.Config{Dir: d.Home, KeepOld: keepOld, DeleteAfter: 3 * time.Second, NoCompression: true, NoActivity: true, Log: log})
 	d.must(err)
 	var running sync.WaitGroup
 	running.Go(func() { n.Run(ctx) })
@@ -117,6 +127,30 @@ func (d *device) TurnOnLater(by time.Duration) time.Duration {
 		next.TurnOn()
 	}
 	return 0
+}
+
+// SkipToNow sets the stored clock of the old versions, which advances only while a daemon runs.
+func (d *device) SkipToNow() {
+	paths, err := filepath.Glob(filepath.Join(d.Home, "synced", "*.json"))
+	d.must(err)
+	if len(paths) == 0 {
+		d.setClockOfFollowed()
+		return
+	}
+	record, err := state.ReadRecord(paths[0])
+	d.must(err)
+	record.Clock = time.Now()
+	data, err := json.Marshal(record)
+	d.must(cmp.Or(err, os.WriteFile(paths[0], data, 0o600)))
+}
+
+func (d *device) Verify() (v share.Verified) {
+	defer d.pause(0)
+	d.must(d.library.Verify(d.t.Context(), d.Folder, share.VerifyOptions{}, func(found share.Verified) error {
+		v = found
+		return nil
+	}))
+	return v
 }
 
 func (d *device) Unmount() (mount func()) {
@@ -172,7 +206,7 @@ func (d *device) Send(r synclab.Request) (share.SyncResult, error) {
 	d.changes.deliver()
 	switch ctx := d.t.Context(); r.Kind {
 	case "undo":
-		return d.library.UndoSync(ctx, r.Path, share.UndoOptions{Time: r.Time, Detached: true})
+		return d.library.UndoSync(ctx, r.Path, share.UndoOptions{Time: r.Time, Step: r.Step, Through: r.Through, DryRun: r.DryRun, Detached: !r.Attached})
 	case "keep":
 		return d.library.KeepSynced(ctx, r.Path, share.KeepOptions{Choice: r.Choice, Detached: true})
 	case "fetch":

@@ -31,6 +31,8 @@ type simulation struct {
 	devices []*device
 	world   *synclab.World
 
+	slowAnswers bool // answers take time as well as requests, so two requests can cross
+
 	mu   sync.Mutex // held during a step; guards trap, and the fields of the devices that say so
 	trap *trap      // may be nil
 
@@ -159,6 +161,8 @@ func (d *device) SetRoom(dir string, room int64) {
 	}
 }
 
+func (d *device) SetRoomOfOnlyDisk(room int64) { d.SetRoom(filepath.Dir(d.Disk), room) }
+
 // countFreeBytes is negative if people have saved more than fits. The caller holds mu.
 func (d *device) countFreeBytes(path string) int64 {
 	for dir, size := range d.sizes {
@@ -169,10 +173,10 @@ func (d *device) countFreeBytes(path string) int64 {
 	return 1 << 40
 }
 
-// measureFiles leaves out the journal, whose length depends on the numbers of inodes.
+// measureFiles leaves out the journal in the folder, whose length depends on the numbers of inodes.
 func measureFiles(dir string) (size int64) {
 	filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() || strings.HasSuffix(path, state.JournalInFolder) {
+		if err != nil || e.IsDir() || isJournalInFolder(path) {
 			return nil
 		}
 		if info, err := e.Info(); err == nil {
@@ -181,4 +185,8 @@ func measureFiles(dir string) (size int64) {
 		return nil
 	})
 	return size
+}
+
+func isJournalInFolder(path string) bool {
+	return strings.HasSuffix(path, state.JournalInFolder) || strings.HasSuffix(path, disk.OldDir+"/.journal")
 }

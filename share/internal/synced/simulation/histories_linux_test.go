@@ -25,24 +25,33 @@ import (
 var (
 	firstSeed = flag.Uint64("seed", 0, "of the first history")
 	histories = flag.Int("histories", 0, "number of histories; 0: one with -seed, and otherwise as many as TESTS asks for")
-	stride    = flag.Uint64("stride", 1, "distance between two seeds; 8 stays with one kind of history")
+	stride    = flag.Uint64("stride", 1, "distance between two seeds; 16 stays with one kind of history")
 	trace     = flag.Bool("steps", false, "print each step on a disk")
 )
 
-// kinds are chosen by the remainder of the seed.
-var kinds = [8]struct {
+// kind is a kind of history.
+type kind struct {
 	name          string
 	run           func(*synclab.World)
 	rounds, steps int
-}{
-	{"faults", (*synclab.World).RunFaults, 1, 20},
-	{"tight disks", (*synclab.World).RunTightDisks, 1, 12},
-	{"kill in an update", (*synclab.World).RunKillInUpdate, 3, 0},
-	{"tight disks", (*synclab.World).RunTightDisks, 1, 12},
-	{"faults", (*synclab.World).RunFaults, 1, 20},
-	{"tight disks", (*synclab.World).RunTightDisks, 1, 12},
-	{"kill in an update", (*synclab.World).RunKillInUpdate, 3, 0},
-	{"requests", (*synclab.World).RunRequests, 1, 12},
+}
+
+var (
+	faults      = kind{"faults", (*synclab.World).RunFaults, 1, 20}
+	faultsApart = kind{"faults apart", (*synclab.World).RunFaultsApart, 1, 20}
+	tightDisks  = kind{"tight disks", (*synclab.World).RunTightDisks, 1, 10}
+	kills       = kind{"kill in an update", (*synclab.World).RunKillInUpdate, 3, 0}
+	requests    = kind{"requests", (*synclab.World).RunRequests, 1, 12}
+	mishaps     = kind{"mishaps", (*synclab.World).RunMishaps, 1, 3}
+	follow      = kind{"follow", (*synclab.World).RunFollow, 1, 5}
+)
+
+// kinds are chosen by the remainder of the seed.
+var kinds = [16]kind{
+	faults, tightDisks, kills, follow,
+	faults, tightDisks, mishaps, requests,
+	faults, tightDisks, mishaps, follow,
+	faultsApart, tightDisks, mishaps, follow,
 }
 
 func TestMain(m *testing.M) {
@@ -79,9 +88,10 @@ func TestHistories(t *testing.T) {
 // rareSeeds have shown faults that the first few hundred do not.
 var rareSeeds = []uint64{
 	11944, 14336, // a directory is renamed while another device asks about an emptied file in it
-	17960, // a file is replaced by a read-only one after a kill
-	8488,  // a device leaves right after its disk was full, and joins again
-	19012, // one device deletes its journal, and the other is restored from a backup
+	17960,     // a file is replaced by a read-only one after a kill
+	8488,      // a device leaves right after its disk was full, and joins again
+	19012,     // one device deletes its journal, and the other is restored from a backup
+	614, 1478, // a file is damaged again after its repair
 }
 
 func listSeeds() (seeds []uint64) {
@@ -114,13 +124,14 @@ func tellHistory(t *testing.T, seed uint64, changes *notifier, happened map[stri
 	kind, random := kinds[seed%uint64(len(kinds))], rand.New(rand.NewPCG(seed, 1))
 
 	s := newSimulation(t, random, changes)
+	s.slowAnswers = kind.name == requests.name
 	var devices []synclab.Device
 	for _, name := range []string{"ann", "bob", "nas"}[:2+random.IntN(2)] {
 		devices = append(devices, s.addDevice(name))
 	}
 	s.world = synclab.NewWorld(t, synclab.Config{
 		Seed: seed, Rounds: kind.rounds, Steps: kind.steps, Archived: 4, FreesAtOnce: 1,
-		FaultEvery: 5, FaultSteps: 8, FilmSize: 1 << 20, TightRoom: 900 << 10,
+		FaultEvery: 5, FaultSteps: 8, FilmSize: 1 << 20, TightRoom: 900 << 10, KeepOld: keepOld,
 		Pause: s.pause, ThinkMax: time.Second, PollEvery: 700 * time.Millisecond, WaitMax: 10 * time.Minute, HaltsAnywhere: true,
 	}, devices...)
 	defer func() {

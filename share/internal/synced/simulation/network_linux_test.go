@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/share/synclab"
 )
 
 // plugIn gives each direction another delay, so that the clock decides which of two messages comes first.
@@ -20,20 +21,37 @@ func (d *device) plugIn() {
 	d.must(err)
 	delays := map[peer.ID]time.Duration{}
 	for _, other := range d.devices {
-		id, err := peer.IDFromPrivateKey(other.key)
-		if err == nil && other.IsOn() {
-			_, err = d.net.LinkPeers(h.ID(), id)
+		if other.IsOn() && !d.apart[other] {
+			d.link(other)
 		}
-		d.must(err)
-		delays[id] = time.Millisecond + time.Duration(d.random.Int64N(int64(20*time.Millisecond)))
+		delays[other.id] = time.Millisecond + time.Duration(d.random.Int64N(int64(20*time.Millisecond)))
 	}
-	d.host = slowHost{h, delays, new(atomic.Int64)}
+	d.host = slowHost{h, delays, new(atomic.Int64), d.slowAnswers}
 }
 
 func (d *device) unplug() {
 	for _, other := range d.net.Peers() {
-		d.net.UnlinkPeers(d.host.ID(), other) // fails if it is off
-		d.net.DisconnectPeers(d.host.ID(), other)
+		d.unlink(other)
+	}
+}
+
+func (d *device) link(other *device) {
+	_, err := d.net.LinkPeers(d.id, other.id)
+	d.must(err)
+}
+
+func (d *device) unlink(other peer.ID) {
+	d.net.UnlinkPeers(d.id, other) // fails if it is off
+	d.net.DisconnectPeers(d.id, other)
+}
+
+func (d *device) SetApart(from synclab.Device, apart bool) {
+	other := from.(*device)
+	d.apart[other], other.apart[d] = apart, apart
+	if apart {
+		d.unlink(other.id)
+	} else if d.IsOn() && other.IsOn() {
+		d.link(other)
 	}
 }
 
@@ -42,6 +60,17 @@ type slowHost struct {
 	host.Host
 	delays map[peer.ID]time.Duration
 	calls  *atomic.Int64 // each call waits a nanosecond longer, because synctest shuffles timers that end together
+
+	slowAnswers bool
+}
+
+func (h slowHost) SetStreamHandler(id protocol.ID, handle network.StreamHandler) {
+	h.Host.SetStreamHandler(id, func(s network.Stream) {
+		if h.slowAnswers {
+			s = &slowStream{Stream: s, delay: h.delays[s.Conn().RemotePeer()], calls: h.calls}
+		}
+		handle(s)
+	})
 }
 
 func (h slowHost) NewStream(ctx context.Context, p peer.ID, protocols ...protocol.ID) (network.Stream, error) {

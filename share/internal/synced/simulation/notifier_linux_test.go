@@ -48,6 +48,14 @@ func (n *notifier) watchDir(dir string, events chan<- fsnotify.Event) {
 	}
 }
 
+var operations = map[uint32]fsnotify.Op{
+	unix.IN_CREATE | unix.IN_MOVED_TO:      fsnotify.Create,
+	unix.IN_MODIFY:                         fsnotify.Write,
+	unix.IN_ATTRIB:                         fsnotify.Chmod,
+	unix.IN_MOVED_FROM | unix.IN_MOVE_SELF: fsnotify.Rename,
+	unix.IN_DELETE | unix.IN_DELETE_SELF:   fsnotify.Remove,
+}
+
 // deliver passes on the changes since the last call.
 func (n *notifier) deliver() {
 	n.mu.Lock()
@@ -58,8 +66,10 @@ func (n *notifier) deliver() {
 		start, _ := binary.Decode(data, binary.NativeEndian, &head) // the system returns whole events
 		end, dir := start+int(head.Len), n.watches[head.Wd]
 		event := fsnotify.Event{Name: filepath.Join(dir.path, unix.ByteSliceToString(data[start:end]))}
-		if head.Mask&unix.IN_MODIFY != 0 {
-			event.Op = fsnotify.Write
+		for mask, op := range operations {
+			if head.Mask&mask != 0 {
+				event.Op |= op
+			}
 		}
 		chans.TrySend(dir.events, event) // its device may be off
 		data = data[end:]
