@@ -229,6 +229,26 @@ func TestFollowTakesOverTheQuestionOfAnEarlierRelease(t *testing.T) {
 // TestFollowAsksBeforeItGoesBack restores the publisher's catalog from an old copy.
 func TestFollowAsksBeforeItGoesBack(t *testing.T) {
 	t.Parallel()
+	testGoingBack(t, func(f *following) { f.must(f.update(t.Context())) })
+}
+
+func TestFollowAsksBeforeItUndoesAnIncompleteUpdate(t *testing.T) {
+	t.Parallel()
+	testGoingBack(t, func(f *following) {
+		link := filepath.Join(f.to, "video")
+		if err := os.Symlink(t.TempDir(), link); err != nil {
+			t.Skipf("no symbolic links here: %v", err)
+		}
+		f.write(f.from, tree{"video/1": "1"})
+		if err := f.update(t.Context()); !errors.Is(err, ErrPartial) {
+			t.Fatalf("the update returns %v, want that it is incomplete", err)
+		}
+		f.must(os.Remove(link))
+	})
+}
+
+// testGoingBack calls update for the version that the publisher's backup lacks.
+func testGoingBack(t *testing.T, update func(*following)) {
 	home := t.TempDir()
 	ann, stop := startPeer(t, node.Config{Dir: home})
 	bob, _ := startPeer(t, node.Config{})
@@ -255,7 +275,7 @@ func TestFollowAsksBeforeItGoesBack(t *testing.T) {
 	}
 	restart(home)
 	f.write(f.from, tree{"a": "a2"})
-	f.update(t.Context())
+	update(f)
 	f.holds(tree{"a": "a2", "b": "b1", "old/a": "a1"})
 	stop()
 

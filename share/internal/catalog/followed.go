@@ -34,7 +34,8 @@ type Followed struct {
 	Group     string     `json:"group,omitempty"` // local name of the group, if the name is in a group
 	// Peers are asked first for new versions.
 	Peers []peer.AddrInfo `json:"peers,omitempty"`
-	// Version is the last version that was saved completely. Seq and Since are those of its manifest.
+	// Version is the last version that was saved completely. Seq is that of the newest manifest that was found, and Since that
+	// of the last version with which an update has begun to change the directory.
 	Version content.ID `json:"version,omitzero"`
 	Seq     int64      `json:"seq,omitempty"`
 	Since   int64      `json:"since,omitempty"`

@@ -7,7 +7,7 @@
 // Begin with Follower.Run in this file, which decides when a directory is updated. version.go finds the
 // publisher's version, and runs a download (package download) of its own kind. update.go compares the files,
 // and package placing saves new ones and keeps old ones. survey.go counts what the user has changed here, and verify.go finds
-// what the disk has damaged.
+// what the disk has damaged. slow.go keeps large files from holding up other changes.
 package follow
 
 import (
@@ -80,6 +80,7 @@ type job struct {
 
 	requested requests // guarded by Follower.mu
 	surveys   surveys
+	slow      slowDownloads
 
 	reporting sync.Mutex            // held during a call of progress
 	progress  func(report.Progress) // guarded by reporting: called during updates; may be nil
@@ -312,6 +313,10 @@ func (fo *Follower) watchNeighbors(ctx context.Context) {
 
 // runJob keeps one directory up to date until ctx ends.
 func (fo *Follower) runJob(ctx context.Context, j *job) {
+	j.slow.wakeUp = j.wakeUp
+	j.slow.isAsked = func() bool { return fo.hasRequest(j) }
+	j.slow.progress = func(p report.Progress) { fo.reportProgress(j, p) }
+	defer j.slow.stopAll()
 	retry, began := retryMin, time.Now()
 	for ctx.Err() == nil {
 		err := fo.updateDirectory(ctx, j, time.Since(began))
@@ -352,23 +357,20 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 	}
 	f.Unfinished = f.Unfinished || f.Refetch || requested.repair
 	begun, start := false, time.Now()
-	got, err := fo.UpdateDir(ctx, &f, sinceLastCall, func(p report.Progress) {
+	got, err := fo.updateOrGiveWay(ctx, &f, sinceLastCall, func(p report.Progress) {
 		fo.mu.Lock()
 		if !begun { // there is a new version
 			begun = true
 			j.setStatus(report.FollowUpdating, nil)
 			fo.changed.Ring()
 		}
-		if p.Phase == report.PhaseFetching {
-			j.status.Done, j.status.Total = p.Done, p.Total
-		}
 		fo.mu.Unlock()
-		j.reporting.Lock()
-		defer j.reporting.Unlock()
-		if j.progress != nil {
-			j.progress(p)
-		}
-	})
+		fo.reportProgress(j, p)
+	}, &j.slow)
+	isUnfinished := errors.Is(err, errUnfinished)
+	if isUnfinished {
+		err = nil
+	}
 	err = cmp.Or(err, fo.Catalog.PutFollowed(&f))
 	kept, keptPaths := new(placing.KeptFiles).List(f.Dir, pathsShown)
 	if begun && requested != (requests{}) { // the user waits for the result
@@ -395,6 +397,8 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 		state = report.FollowAsking
 	} else if err != nil {
 		state = report.FollowWaiting
+	} else if isUnfinished {
+		state = report.FollowUpdating
 	} else {
 		problem = checkConfirmed(f, start)
 	}
@@ -403,6 +407,26 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 	j.status.Problems, j.status.ProblemCount = got.Problems, got.ProblemCount
 	fo.changed.Ring()
 	return err
+}
+
+func (fo *Follower) reportProgress(j *job, p report.Progress) {
+	fo.mu.Lock()
+	if p.Phase == report.PhaseFetching && j.status.State == report.FollowUpdating {
+		j.status.Done, j.status.Total = p.Done, p.Total
+	}
+	fo.mu.Unlock()
+	j.reporting.Lock()
+	defer j.reporting.Unlock()
+	if j.progress != nil {
+		j.progress(p)
+	}
+}
+
+// hasRequest reports whether the user has asked for something that the next update does.
+func (fo *Follower) hasRequest(j *job) bool {
+	fo.mu.Lock()
+	defer fo.mu.Unlock()
+	return j.requested != (requests{}) || j.accepted != nil
 }
 
 // mergePeers returns the peers to ask first. The addresses in newer replace those of the same peers in older.

@@ -42,10 +42,10 @@ func (u *Update) findRoom(ctx context.Context) error {
 
 // downloadWhatFits leaves the files for which the disk has no room to the next update, so that they hold up no others. If none seems to
 // fit, it tries all, because sparse and cloned files need less than their size.
-func (u *Update) downloadWhatFits(ctx context.Context) error {
+func (u *Update) downloadWhatFits(ctx context.Context, wanted []*placing.Target) error {
 	free := disk.FreeSpace(u.Root.Name())
 	if free < 0 || u.SumTargets() <= free {
-		return u.DownloadMissing(ctx, u.Tree)
+		return u.downloadLargeLast(ctx, wanted)
 	}
 	slices.SortStableFunc(u.Targets, func(a, b *placing.Target) int { return cmp.Compare(a.Entry.Size, b.Entry.Size) })
 	fitting := slices.IndexFunc(u.Targets, func(t *placing.Target) bool {
@@ -53,7 +53,7 @@ func (u *Update) downloadWhatFits(ctx context.Context) error {
 		return free < 0
 	})
 	if fitting < 0 {
-		return u.DownloadMissing(ctx, u.Tree)
+		return u.downloadLargeLast(ctx, wanted)
 	}
 	var postponed error
 	first := u.Targets[fitting].Local
@@ -61,7 +61,7 @@ func (u *Update) downloadWhatFits(ctx context.Context) error {
 		u.Targets, postponed = u.Targets[:fitting], report.ErrNoSpace
 		u.Problems.Add(report.ProblemOf(first, postponed)) // also keeps what has arrived of it
 	}
-	err := cmp.Or(u.DownloadMissing(ctx, u.Tree), postponed)
+	err := cmp.Or(u.downloadLargeLast(ctx, wanted), postponed)
 	if errors.Is(err, report.ErrNoSpace) {
 		return fmt.Errorf("%s does not fit: %w", names.Escape(first), err)
 	}

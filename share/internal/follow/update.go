@@ -37,6 +37,7 @@ type Update struct {
 	Who     string      // the publisher's name; it is added to the file name of a new version that is saved beside a file that the user has edited
 	Meter   *report.Meter
 	Attrs   content.ID // the publisher's attributes; zero: unknown
+	Since   int64      // see report.Manifest.Since
 	Modes   modeChanges
 	// Key is the new share that records the files, so that other peers can download them from here; 0: none.
 	// Earlier is the last download of the directory, if it was not followed yet; 0: there was none.
@@ -57,6 +58,10 @@ type Update struct {
 
 	// beside has the publisher's versions that were saved beside edited files, by the paths of these.
 	beside map[string][]*catalog.FollowedFile
+
+	slow         *slowLink                // nil: the update never gives way; see slow.go
+	arrived      map[*placing.Target]bool // those that slow downloads have completed
+	isUnfinished bool                     // large files are left to a later update
 
 	diskModes placing.DiskModes
 	batch     recordBatch
@@ -83,7 +88,7 @@ func (u *Update) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	u.Record.Unfinished = true
+	u.Record.Unfinished, u.Record.Since = true, u.Since
 	if err := u.Catalog.PutFollowed(u.Record); err != nil {
 		return err
 	}
@@ -103,11 +108,12 @@ func (u *Update) Run(ctx context.Context) error {
 		return err
 	}
 	wanted := u.Targets
-	failure := u.downloadWhatFits(ctx)
+	u.arrived = u.reviewSlowDownloads()
+	failure := u.downloadWhatFits(ctx, wanted)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	err = cmp.Or(u.setAsideRemovedFiles(ctx, wanted), u.flushBatch(ctx))
+	err = cmp.Or(u.setAsideRemovedFiles(ctx, wanted, nil), u.flushBatch(ctx))
 	if failure != nil {
 		return u.ExplainNoSpace(failure)
 	}
@@ -115,23 +121,35 @@ func (u *Update) Run(ctx context.Context) error {
 }
 
 // setAsideRemovedFiles carries out the publisher's deletions. A file stays if it may live on in a wanted one that has not arrived.
-func (u *Update) setAsideRemovedFiles(ctx context.Context, wanted []*placing.Target) error {
+// It also stays if it has the size of a file in next, whose download looks for data in such files. u.gone keeps those that stay.
+func (u *Update) setAsideRemovedFiles(ctx context.Context, wanted, next []*placing.Target) error {
+	if len(u.gone) == 0 {
+		return nil
+	}
 	var awaited placing.Awaited
 	for _, t := range wanted {
-		if t.Identity == (disk.Identity{}) {
+		if !isSaved(t) {
 			awaited.Add(names.Path(t.Local), t.Entry.ID, "", u.Leaving[t.Local] == nil)
 		}
 	}
+	sizes := map[int64]bool{}
+	for _, t := range next {
+		sizes[t.Entry.Size] = true
+	}
+	var staying []*placing.Source
 	for _, s := range u.gone {
-		if s.At == s.Path && awaited.HasSuccessorOf(names.Path(s.Path), "", s.ID) {
-			continue
-		}
-		if err := u.setAsideRemovedFile(ctx, s); err != nil {
+		isNeeded := sizes[s.Found.Size] || awaited.HasSuccessorOf(names.Path(s.Path), "", s.ID)
+		if s.At == s.Path && isNeeded {
+			staying = append(staying, s)
+		} else if err := u.setAsideRemovedFile(ctx, s); err != nil {
 			return err
 		}
 	}
+	u.gone = staying
 	return nil
 }
+
+func isSaved(t *placing.Target) bool { return t.Identity != disk.Identity{} }
 
 // removeDatabaseLogs implements placing.Batch.Prepare. The logs that a program has left here would damage the next version of its
 // database. Logs that came from the publisher are ordinary files.

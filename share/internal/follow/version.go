@@ -70,7 +70,12 @@ func (fo *Follower) confirmVersionWithPublisher(ctx context.Context, f *catalog.
 // UpdateDir finds the publisher's current version of a directory, and saves it unless f.Version is this version
 // already. It updates f, also f.Heard if the publisher has answered. The argument ran is the time since the last
 // call. The result lists the files that could not be updated.
-func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time.Duration, progress func(report.Progress)) (got download.Got, err error) {
+func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time.Duration, progress func(report.Progress)) (download.Got, error) {
+	return fo.updateOrGiveWay(ctx, f, ran, progress, nil)
+}
+
+// updateOrGiveWay is like UpdateDir. Unless slow is nil, it may leave large files to it, and then returns errUnfinished.
+func (fo *Follower) updateOrGiveWay(ctx context.Context, f *catalog.Followed, ran time.Duration, progress func(report.Progress), slow *slowDownloads) (got download.Got, err error) {
 	what := requestFor(*f)
 	found, err := fo.Resolver.Find(ctx, what, resolve.FindOptions{AcceptChange: true, Peers: f.Peers})
 	if err != nil {
@@ -98,15 +103,40 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 	if !isNew && !hasNewTerms && isUnchangedSinceUpdate(f, root) {
 		return got, nil
 	}
-	d := fo.NewDownload(what, download.Options{AcceptChange: true, InBackground: true, Peers: f.Peers, Patience: -1, Progress: progress, Note: func(text string) {
-		fo.Log.Debug("following a directory", "dir", f.Dir, "note", text)
-	}})
-	d.Seeds = saving.SeedsForUpdate(f.Dir)
-	got, err = d.Run(ctx, &followKind{PlainKind: download.PlainKind{Download: d}, record: f, root: root})
+	d := fo.prepareDownload(*f, progress)
+	k := &followKind{PlainKind: download.PlainKind{Download: d}, record: f, root: root}
+	if slow != nil {
+		k.slow = fo.linkSlowDownloads(ctx, slow, *f)
+	}
+	got, err = d.Run(ctx, k)
+	if err == nil && k.isUnfinished {
+		return got, errUnfinished
+	}
 	if isNew && fo.Updated != nil {
 		fo.Updated(report.Followed{Dir: f.Dir, Name: f.Name, Publisher: f.Publisher, Group: f.Group, Size: f.Size}, err)
 	}
 	return got, err
+}
+
+func (fo *Follower) prepareDownload(f catalog.Followed, progress func(report.Progress)) *download.Download {
+	d := fo.NewDownload(requestFor(f), download.Options{AcceptChange: true, InBackground: true, Peers: f.Peers, Patience: -1, Progress: progress, Note: func(text string) {
+		fo.Log.Debug("following a directory", "dir", f.Dir, "note", text)
+	}})
+	d.Seeds = saving.SeedsForUpdate(f.Dir)
+	return d
+}
+
+// linkSlowDownloads prepares an update to the version f.Tried. The slow downloads that it starts run at most until ctx ends.
+func (fo *Follower) linkSlowDownloads(ctx context.Context, slow *slowDownloads, f catalog.Followed) *slowLink {
+	link := &slowLink{slowDownloads: slow}
+	link.hasNews = func(ctx context.Context) bool {
+		news, _ := fo.CheckNews(ctx, f)
+		return news
+	}
+	link.continueDownload = func(staging *os.Root, t *placing.Target) {
+		slow.start(ctx, fo.prepareDownload(f, nil), link.scope, staging, t)
+	}
+	return link
 }
 
 func notDirectoryError(f *catalog.Followed) error {
@@ -136,13 +166,15 @@ type followKind struct {
 	download.PlainKind
 	record *catalog.Followed
 	root   *os.Root
+	slow   *slowLink // may be nil
 
 	// Set by SaveDir.
-	content    resolve.Candidate // the publisher's version
-	share      catalog.Record    // the share of the directory before the update; its key is 0 if there is none
-	system     disk.System       // rules for file names in root
-	saved, now Version           // the version that was saved last, which may be empty, and the publisher's
-	applied    *listing.File     // the attributes whose modes were applied last; nil: unknown
+	isUnfinished bool              // see errUnfinished
+	content      resolve.Candidate // the publisher's version
+	share        catalog.Record    // the share of the directory before the update; its key is 0 if there is none
+	system       disk.System       // rules for file names in root
+	saved, now   Version           // the version that was saved last, which may be empty, and the publisher's
+	applied      *listing.File     // the attributes whose modes were applied last; nil: unknown
 }
 
 // SaveFile is called only if the publisher has just replaced the directory by a file.
@@ -153,8 +185,11 @@ func (k *followKind) SaveFile(context.Context, resolve.Candidate, *download.Got)
 // SaveDir updates the directory to the version c. If it can, it visits only the files that have changed.
 func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *download.Got) (err error) {
 	f, m := k.record, download.OpenManifest(c)
-	if err := cmp.Or(k.checkCircle(c.ID, list), checkRollback(f, m), k.CheckOutsideHome(f.Dir)); err != nil {
+	if err := cmp.Or(k.checkCircle(c.ID, list), k.checkOlderVersion(ctx, m), k.CheckOutsideHome(f.Dir)); err != nil {
 		return err
+	}
+	if k.slow != nil {
+		k.slow.scope = k.Scope
 	}
 	defer k.Access.RecordArrival(f.Dir, k.Scope)()
 	if k.share, _, err = k.Catalog.ByPath(f.Dir); err != nil {
@@ -195,12 +230,30 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	if got.Problems, got.ProblemCount = u.Problems.First, u.Problems.Count; got.ProblemCount > 0 {
 		return fmt.Errorf("%w: %s: %s", report.ErrPartial, got.Problems[0].Path, got.Problems[0].Why)
 	}
+	if u.isUnfinished {
+		k.isUnfinished = true
+		return nil
+	}
 	if f.Version != c.ID {
 		f.Changed = time.Now().UTC().Truncate(time.Second)
 	}
-	f.Version, f.Tried, f.Since, f.Scope, f.Unfinished, f.Accepted = c.ID, c.ID, m.Since, m.Scope, false, nil
+	f.Version, f.Tried, f.Scope, f.Unfinished, f.Accepted = c.ID, c.ID, m.Scope, false, nil
 	f.Files, f.Size = u.Tree.Files, u.Tree.Size
 	return nil
+}
+
+// checkOlderVersion is checkRollback, but does not blame the publisher for an earlier manifest that another peer still has. After
+// a crash in an update, this peer's own share has one.
+func (k *followKind) checkOlderVersion(ctx context.Context, m report.Manifest) error {
+	f := k.record
+	question := checkRollback(f, m)
+	if question == nil || f.Group != "" || m.Seq >= f.Seq {
+		return question
+	}
+	if newest, err := k.Resolver.Newest(ctx, f.Publisher, f.Name); err == nil && newest.ID == m.ID {
+		return question
+	}
+	return fmt.Errorf("only an older version was found: %w", report.ErrUnreachable)
 }
 
 // updateAll compares all files, and replaces the share of the directory by a new one.
@@ -258,7 +311,8 @@ func (k *followKind) newUpdate() *Update {
 	f := k.record
 	who := cmp.Or(f.Group, string(k.Book.Petname(f.Publisher)), nameStranger(f.Publisher))
 	return &Update{Catalog: k.Catalog, Record: f, Batch: placing.Batch{Archive: placing.Archive{Root: k.root}, Now: time.Now(), Foreign: true},
-		System: k.system, Who: who, Meter: k.Meter, Attrs: findAttrs(k.content), Modes: modeChanges{k.applied, k.now}}
+		System: k.system, Who: who, Meter: k.Meter, Attrs: findAttrs(k.content), Modes: modeChanges{k.applied, k.now},
+		Since: download.OpenManifest(k.content).Since, slow: k.slow}
 }
 
 // nameStranger returns what stands for a publisher without a petname in the name of a copy. It has the end of the ID, because

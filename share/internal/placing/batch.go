@@ -49,6 +49,7 @@ type Batch struct {
 	Prepare func(local string) error
 
 	Targets  []*Target          // the files to save
+	Later    []*Target          // files of other downloads, whose data DownloadMissing leaves in the staging directory
 	Leaving  map[string]*Source // by path: the files that are replaced or removed
 	Problems report.Problems    // files that could not be updated
 

@@ -48,7 +48,7 @@ func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 	if dir.Close(); err != nil || tree.Problems.Count+b.Problems.Count+tree.Missing.Load() > 0 {
 		return err // the next update resumes the missing files
 	}
-	return b.CleanStaging(nil)
+	return b.CleanStaging(b.Later)
 }
 
 // OpenStaging returns the directory for Stage, and prepares these targets for it. They must not change while Stage runs. The caller
@@ -126,6 +126,14 @@ func (b *Batch) MoveStaged(from, to *Target) {
 		return path.Join(stagingPath, disk.PartialPrefix+stagedName(t)+disk.PartialSuffix)
 	}
 	disk.Rename(b.Root, partial(from), partial(to)) // after an error, the download begins again
+}
+
+// MoveComplete is like MoveStaged for a file that is complete.
+func (b *Batch) MoveComplete(from, to *Target) error {
+	if stagedName(from) == stagedName(to) {
+		return nil
+	}
+	return disk.Rename(b.Root, Staged{Target: from}.Path(), Staged{Target: to}.Path())
 }
 
 const stagedNameBytes = 16
