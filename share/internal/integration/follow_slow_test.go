@@ -1,4 +1,4 @@
-package share_test
+package integration
 
 import (
 	"bytes"
