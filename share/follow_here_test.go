@@ -1,11 +1,13 @@
 package share
 
 import (
+	"crypto/rand"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/follow"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 )
 
 func (f *following) must(errs ...error) {
@@ -272,5 +276,135 @@ func TestFollowSaysThatAFileIsOpen(t *testing.T) {
 	f.write(f.from, tree{"a": "a2"})
 	if err := f.update(t.Context()); err == nil || !strings.Contains(err.Error(), "a program is using it") {
 		t.Errorf("the update returns %v", err)
+	}
+}
+
+// rewrite changes a file, and gives it a time.
+func (f *following) rewrite(dir, name, text string, mtime time.Time) {
+	f.write(dir, tree{name: text})
+	f.must(os.Chtimes(filepath.Join(dir, name), time.Time{}, mtime))
+}
+
+var longAgo = time.Date(2020, 5, 1, 10, 1, 7, 0, time.UTC)
+
+func (f *following) keeps(want ...string) {
+	f.t.Helper()
+	_, got := new(placing.KeptFiles).List(f.to, 20)
+	for i := range got {
+		got[i] = strings.TrimPrefix(got[i], disk.OldDir+"/yours/")
+	}
+	if !slices.Equal(got, want) {
+		f.t.Errorf("%q are kept for ever, want %q", got, want)
+	}
+}
+
+func (f *following) verify() (result Verified) {
+	f.must(f.bob.lib.Verify(f.t.Context(), "", VerifyOptions{}, func(v Verified) error {
+		result = v
+		return nil
+	}))
+	return result
+}
+
+func TestFollowKeepsTheOriginalOfARenamedAndDamagedFile(t *testing.T) {
+	t.Parallel()
+	for _, removedWith := range []int{0, 20} { // so many raise a question
+		f := startFollowing(t)
+		texts := tree{}
+		for _, name := range []string{"cut", "rotten", "deleted", "log"} {
+			for len(texts[name]) < 9000 {
+				texts[name] += rand.Text()
+			}
+			f.rewrite(f.from, name, texts[name], longAgo)
+		}
+		f.write(f.from, numberFiles("stays", 3))
+		f.write(f.from, numberFiles("goes", removedWith))
+		f.update(t.Context())
+		for _, name := range []string{"cut", "rotten", "deleted", "log", "goes"} {
+			f.must(os.RemoveAll(filepath.Join(f.from, name)))
+		}
+		f.rewrite(f.from, "final", texts["cut"][:4096], longAgo)
+		f.rewrite(f.from, "album/photo", "rot"+texts["rotten"][3:], longAgo)
+		f.rewrite(f.from, "log.gz", texts["log"][:100]+"packed", longAgo)
+		question, asks := errors.AsType[*follow.Question](f.update(t.Context()))
+		if asks != (removedWith > 0) {
+			t.Fatalf("with %d more removed files, the question is %v", removedWith, question)
+		}
+		if asks {
+			question.Accept(&f.record)
+			f.must(f.update(t.Context()))
+		}
+		f.keeps("cut", "rotten")
+	}
+}
+
+func TestVerifyRepairsAFollowedFileWithANewCtime(t *testing.T) {
+	t.Parallel()
+	f := startFollowing(t)
+	f.rewrite(f.from, "photo", "good", longAgo)
+	f.follow()
+	settle()
+	f.rewrite(f.to, "photo", "bad!", longAgo)
+	if v := f.verify(); v.Repaired != 1 || v.Err != nil {
+		t.Errorf("Verify finds %+v, want one repaired file", v)
+	}
+	f.holds(tree{"photo": "good", "old/photo": "bad!"})
+	f.keeps("photo")
+	f.must(os.RemoveAll(filepath.Join(f.to, disk.OldDir, "yours")))
+	if got := f.bob.lib.ExamineFollowed(t.Context())[0]; got.Kept != 0 {
+		t.Errorf("%q count as kept after their deletion", got.KeptPaths)
+	}
+}
+
+func TestFollowListsARemovedFileThatMayBeDamaged(t *testing.T) {
+	t.Parallel()
+	f := startFollowing(t)
+	f.write(f.from, numberFiles("stays", 3))
+	f.rewrite(f.from, "photo", "good", longAgo)
+	f.follow()
+	settle()
+	f.rewrite(f.to, "photo", "bad!", longAgo)
+	f.must(os.Rename(f.from+"/photo", f.from+"/renamed"))
+	f.follow()
+	f.finds(FollowedHere{Edited: 1, EditedPaths: []string{"photo"}})
+	if v := f.verify(); v.Damaged != 1 || v.Repaired != 0 {
+		t.Errorf("Verify finds %+v, want one damaged file, and no repair", v)
+	}
+	f.keeps("photo")
+	f.finds(FollowedHere{})
+}
+
+func TestFollowKnowsWhatChangesHereDuringAQuestion(t *testing.T) {
+	t.Parallel()
+	f := startFollowing(t)
+	f.write(f.from, numberFiles("stays", 8))
+	f.write(f.from, numberFiles("goes", 10))
+	f.rewrite(f.from, "goes/a", "good a", longAgo)
+	f.rewrite(f.from, "goes/b", "good b", longAgo)
+	f.follow()
+	f.must(os.RemoveAll(f.from + "/goes"))
+	addTo(t, f.ann.lib, f.from, AddOptions{})
+	ask := func() (got Followed) {
+		for end := time.Now().Add(time.Minute); got.State != FollowAsking && time.Now().Before(end); {
+			var err error
+			got, err = f.bob.lib.Follow(t.Context(), What{Name: "photos", Publisher: f.ann.ID()}, f.to, FollowOptions{Peers: f.record.Peers})
+			f.must(err)
+		}
+		return got
+	}
+	question := ask().Problem
+	settle()
+	f.must(os.Remove(f.to+"/goes/0"), os.Remove(f.to+"/goes/1"))
+	f.write(f.to, tree{"goes/2": "mine"})
+	f.rewrite(f.to, "goes/a", "bad! a", longAgo)
+	f.rewrite(f.to, "goes/b", "bad! b", longAgo)
+	for range 2 {
+		if now := ask().Problem; now != question {
+			t.Errorf("the question %q has become %q", question, now)
+		}
+		if v := f.verify(); v.Err == nil || !strings.Contains(v.Err.Error(), "goes/a, goes/b: no repair is possible") {
+			t.Errorf("Verify finds %+v, want two files that can't be repaired", v)
+		}
+		f.finds(FollowedHere{Edited: 1, EditedPaths: []string{"goes/2"}, Damaged: 2, DamagedPaths: []string{"goes/a", "goes/b"}})
 	}
 }

@@ -131,8 +131,10 @@ type FollowedFile struct {
 	Beside string `json:"beside,omitempty"`
 	// Asked is the ID of the LossQuestion that holds the file back; empty: there is none.
 	Asked string `json:"asked,omitempty"`
-	// Damaged is the content that a verification has found in place of ID, although no program has changed the file.
+	// Damaged is the content that a verification has found in place of ID, although the file has kept its size and time.
 	Damaged content.ID `json:"damaged,omitzero"`
+	// Orphaned is true if the publisher has removed the file, and the record stays only because the file may be damaged here.
+	Orphaned bool `json:"orphaned,omitempty"`
 
 	Path string `json:"-"` // local path in the followed directory, with '/'
 }

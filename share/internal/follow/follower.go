@@ -26,7 +26,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/download"
-	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
@@ -81,6 +80,7 @@ type job struct {
 	requested requests // guarded by Follower.mu
 	surveys   surveys
 	slow      slowDownloads
+	kept      keptCount
 
 	reporting sync.Mutex            // held during a call of progress
 	progress  func(report.Progress) // guarded by reporting: called during updates; may be nil
@@ -134,6 +134,7 @@ func (fo *Follower) List() []report.Followed {
 	for _, j := range fo.jobs {
 		status := j.status
 		status.FollowedHere = j.surveys.result
+		status.Kept, status.KeptPaths = j.kept.count, j.kept.first
 		list = append(list, status)
 	}
 	return list
@@ -372,7 +373,8 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 		err = nil
 	}
 	err = cmp.Or(err, fo.Catalog.PutFollowed(&f))
-	kept, keptPaths := new(placing.KeptFiles).List(f.Dir, pathsShown)
+	j.kept.files.NoteAdded()
+	fo.countKept(j, f.Dir)
 	if begun && requested != (requests{}) { // the user waits for the result
 		fo.surveyDir(ctx, j)
 	}
@@ -403,7 +405,6 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 		problem = checkConfirmed(f, start)
 	}
 	j.setStatus(state, problem)
-	j.status.Kept, j.status.KeptPaths = kept, keptPaths
 	j.status.Problems, j.status.ProblemCount = got.Problems, got.ProblemCount
 	fo.changed.Ring()
 	return err

@@ -84,11 +84,12 @@ func (u *Update) holdBackLosses(ctx context.Context) (asked, err error) {
 	}
 	stored.AskedAt, stored.Known = guard.AskedAt, true
 	f.Most, f.MostAt, f.Losses = int(guard.Most), guard.MostAt, stored
+	changedHere := u.settleLeftovers(stored.Open.ID)
 	if !guard.IsAsking() {
 		return nil, nil
 	}
 	u.keepHeldFiles(guard)
-	return u.describeLoss(guard, r), nil
+	return u.describeLoss(guard, r, changedHere), nil
 }
 
 // findRemovals compares the publisher's files with the records. A record with the field Next was counted by an interrupted update.
@@ -111,7 +112,7 @@ func (u *Update) findRemovals(ctx context.Context) (removals, error) {
 			r.refilled++
 		}
 		if t.Entry.Size > 0 || t.Entry.ID == w.ID {
-			if w.Asked != "" {
+			if w.Asked != "" || w.Orphaned {
 				r.returned = append(r.returned, w)
 			}
 			continue
@@ -177,7 +178,7 @@ func (u *Update) storeHeldFiles(ctx context.Context, guard *losses.Guard, return
 }
 
 func (u *Update) setQuestion(ctx context.Context, w *catalog.FollowedFile, id string) error {
-	w.Asked = id
+	w.Asked, w.Orphaned = id, false
 	u.batch.put = append(u.batch.put, *w)
 	return u.flushIfFull(ctx)
 }
@@ -193,10 +194,10 @@ func (u *Update) keepHeldFiles(guard *losses.Guard) {
 	})
 }
 
-// describeLoss returns the open question.
-func (u *Update) describeLoss(guard *losses.Guard, r removals) error {
+// describeLoss returns the open question. changedHere is the number of its files that the user has since edited or deleted.
+func (u *Update) describeLoss(guard *losses.Guard, r removals, changedHere int64) error {
 	open := u.Record.Losses.Open
-	var held, emptied int64
+	held, emptied := changedHere, int64(0)
 	for p := range guard.Asked {
 		if u.written[string(p)].Asked != open.ID {
 			continue

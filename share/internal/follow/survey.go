@@ -93,6 +93,7 @@ func (fo *Follower) surveyDir(ctx context.Context, j *job) report.FollowedHere {
 		fo.Log.Debug("looking at a followed directory failed", "dir", f.Dir, "err", err)
 		return report.FollowedHere{}
 	}
+	fo.countKept(j, f.Dir)
 	fo.mu.Lock()
 	defer fo.mu.Unlock()
 	if began.Before(j.surveys.resultOf) {
@@ -104,6 +105,23 @@ func (fo *Follower) surveyDir(ctx context.Context, j *job) report.FollowedHere {
 	j.surveys.result, j.surveys.resultOf = s.found, began
 	j.surveys.reusable = time.Now().Add(time.Duration(f.Files/filesPerStep) * reusePerStep)
 	return s.found
+}
+
+// keptCount is the last result of placing.KeptFiles.List for one directory.
+type keptCount struct {
+	counting sync.Mutex // so that an older result can't replace a newer one
+	files    placing.KeptFiles
+	count    int64    // guarded by Follower.mu
+	first    []string // guarded by Follower.mu
+}
+
+func (fo *Follower) countKept(j *job, dir string) {
+	j.kept.counting.Lock()
+	defer j.kept.counting.Unlock()
+	count, first := j.kept.files.List(dir, pathsShown)
+	fo.mu.Lock()
+	defer fo.mu.Unlock()
+	j.kept.count, j.kept.first = count, first
 }
 
 func (fo *Follower) hasUnfinishedUpdate(j *job) bool {
@@ -181,7 +199,8 @@ func (s *survey) listUnusual(ctx context.Context) (unusual []string, _ error) {
 
 func (s *survey) isAsSaved(info fs.FileInfo, w *catalog.FollowedFile) bool {
 	_, wasRead := s.readings.Load(w.Path)
-	return hasSizeAndTime(info, w) && w.Next.IsZero() && w.Damaged.IsZero() && !wasRead
+	isSuspect := !w.Damaged.IsZero() || w.Orphaned || wasRead
+	return hasSizeAndTime(info, w) && w.Next.IsZero() && !isSuspect
 }
 
 func hasSizeAndTime(info fs.FileInfo, w *catalog.FollowedFile) bool {
@@ -198,6 +217,7 @@ func (s *survey) countUnusual(ctx context.Context, w catalog.FollowedFile, unfin
 		s.found.SizeHere += info.Size()
 	}
 	switch {
+	case isGone && (w.Asked != "" || w.Orphaned): // the publisher does not have it either
 	case isGone && isPlanned:
 		s.found.Awaited++
 	case isGone:
@@ -205,7 +225,7 @@ func (s *survey) countUnusual(ctx context.Context, w catalog.FollowedFile, unfin
 	case err != nil: // it is behind a link or in a closed directory, which the update of this file reports
 	case !w.Damaged.IsZero() && hasSizeAndTime(info, &w):
 		countFile(&s.found.Damaged, &s.found.DamagedPaths, w.Path)
-	case !s.hasPublishersContent(ctx, info, w):
+	case w.Orphaned || !s.hasPublishersContent(ctx, info, w):
 		countFile(&s.found.Edited, &s.found.EditedPaths, w.Path)
 	case isPlanned && w.Next != w.ID:
 		s.found.Awaited++

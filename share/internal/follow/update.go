@@ -59,6 +59,9 @@ type Update struct {
 	// beside has the publisher's versions that were saved beside edited files, by the paths of these.
 	beside map[string][]*catalog.FollowedFile
 
+	departures placing.Departures
+	leftovers  []leftover
+
 	slow         *slowLink                // nil: the update never gives way; see slow.go
 	arrived      map[*placing.Target]bool // those that slow downloads have completed
 	isUnfinished bool                     // large files are left to a later update
@@ -84,6 +87,7 @@ func (u *Update) Run(ctx context.Context) error {
 	if err := u.loadVersionsAndPlanRemovals(ctx); err != nil {
 		return err
 	}
+	removed := slices.Clone(u.gone)
 	asked, err := u.holdBackLosses(ctx)
 	if err != nil {
 		return err
@@ -103,6 +107,7 @@ func (u *Update) Run(ctx context.Context) error {
 		}
 	}
 	u.KeepMovedIfLastIntact(u.gone)
+	u.watchForDamagedCopies(removed)
 	u.Wanted = u.listWanted
 	if err := u.findRoom(ctx); err != nil {
 		return err
@@ -126,10 +131,19 @@ func (u *Update) setAsideRemovedFiles(ctx context.Context, wanted, next []*placi
 	if len(u.gone) == 0 {
 		return nil
 	}
+	if len(u.departures) > 0 { // a batch can't store a record and then delete it
+		if err := u.flushBatch(ctx); err != nil {
+			return err
+		}
+	}
 	var awaited placing.Awaited
+	mayBeOriginal := map[*placing.Source]bool{}
 	for _, t := range wanted {
 		if !isSaved(t) {
 			awaited.Add(names.Path(t.Local), t.Entry.ID, "", u.Leaving[t.Local] == nil)
+			for _, s := range u.departures.ListPossibleOriginals(t) {
+				mayBeOriginal[s] = true
+			}
 		}
 	}
 	sizes := map[int64]bool{}
@@ -138,7 +152,7 @@ func (u *Update) setAsideRemovedFiles(ctx context.Context, wanted, next []*placi
 	}
 	var staying []*placing.Source
 	for _, s := range u.gone {
-		isNeeded := sizes[s.Found.Size] || awaited.HasSuccessorOf(names.Path(s.Path), "", s.ID)
+		isNeeded := mayBeOriginal[s] || sizes[s.Found.Size] || awaited.HasSuccessorOf(names.Path(s.Path), "", s.ID)
 		if s.At == s.Path && isNeeded {
 			staying = append(staying, s)
 		} else if err := u.setAsideRemovedFile(ctx, s); err != nil {
@@ -250,7 +264,7 @@ func (u *Update) loadAndReconcileRecords(ctx context.Context) error {
 	err := u.reconcileRecordsWithJournal(ctx)
 	u.Record.Plain = u.System == disk.System{}
 	for _, w := range u.written {
-		if !w.Dir && w.Beside == "" {
+		if !w.Dir && w.Beside == "" && !w.Orphaned {
 			u.had++
 		}
 		u.Record.Plain = u.Record.Plain && w.Beside == ""
@@ -275,7 +289,13 @@ func (u *Update) planFileRemoval(ctx context.Context, w *catalog.FollowedFile) e
 	} else if !found.exists {
 		u.RemoveEmptyDirs(dir)
 	}
-	u.batch.gone = append(u.batch.gone, w.Path)
+	if w.Dir || w.Beside != "" {
+		u.batch.gone = append(u.batch.gone, w.Path)
+		return nil
+	}
+	hasOtherBytes := !found.untouched && !found.id.IsZero()
+	looksUnchanged := found.identity.Size == w.Identity.Size && found.identity.Mtime == w.Identity.Mtime
+	u.leftovers = append(u.leftovers, leftover{w, hasOtherBytes && looksUnchanged})
 	return nil
 }
 

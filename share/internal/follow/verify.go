@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
-	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -20,13 +21,13 @@ import (
 type Verified struct{ Read, Damaged, Repaired, Fetched int64 }
 
 var (
-	errUnclearChange = errors.New("it has changed, but has kept its size and time; if that is no edit, move it away and run the follow command again")
-	errAwaitsSource  = errors.New("it is damaged, and is repaired as soon as another device can send it")
-	errAwaitsDaemon  = errors.New("it is damaged, and is repaired when the folder is followed again, for example by p2pshare daemon")
+	errAwaitsSource = errors.New("the repair waits until another device can send the data")
+	errAwaitsDaemon = errors.New("the repair waits until the folder is followed again, for example by p2pshare daemon")
+	errRemoved      = errors.New("no repair is possible, because the publisher no longer has the data")
 )
 
 // Verify reads the files that updates have saved in a followed directory, except those that the user has edited or deleted. While Run
-// runs, it gets the damaged ones again. Its error names the first file that is still damaged.
+// runs, it gets the damaged ones again. Its error names the files that are still damaged.
 func (fo *Follower) Verify(ctx context.Context, dir string, progress func(report.Progress)) (Verified, error) {
 	fo.mu.Lock()
 	j := fo.findJob(dir)
@@ -41,7 +42,7 @@ func (fo *Follower) Verify(ctx context.Context, dir string, progress func(report
 		err = cmp.Or(err, v.awaitRepairs(ctx))
 	}
 	v.result.Read = v.read.Load()
-	return v.result, cmp.Or(err, v.firstProblem)
+	return v.result, cmp.Or(err, v.describeProblems())
 }
 
 // verification is one call of Verify.
@@ -51,10 +52,10 @@ type verification struct {
 	record   catalog.Followed
 	meter    *report.Meter
 
-	read         atomic.Int64
-	damaged      []catalog.FollowedFile
-	result       Verified
-	firstProblem error
+	read     atomic.Int64
+	damaged  []catalog.FollowedFile
+	result   Verified
+	problems []unrepaired
 }
 
 func (v *verification) findDamage(ctx context.Context) error {
@@ -97,12 +98,10 @@ func (v *verification) checkFile(ctx context.Context, root *os.Root, w catalog.F
 		return err
 	}
 	verdict := placing.JudgeReading(catalog.FileRecord{ID: w.ID, Identity: w.Identity}, found)
-	switch {
-	case verdict == placing.ReadingIsDamage || found.ID == w.Damaged:
+	// A backup with hard links or a chmod takes the proof away. The repair loses nothing, because it keeps the file's bytes.
+	mayBeDamage := verdict == placing.ReadingIsUnclear && found.ID != w.Next
+	if verdict == placing.ReadingIsDamage || mayBeDamage || found.ID == w.Damaged {
 		return v.recordDamage(w, found)
-	case verdict == placing.ReadingIsUnclear && found.ID != w.Next:
-		v.job.surveys.readings.Store(w.Path, found)
-		return errUnclearChange
 	}
 	return nil
 }
@@ -136,10 +135,12 @@ func (v *verification) awaitRepairs(ctx context.Context) error {
 		return err
 	}
 	for _, w := range v.damaged {
-		now, _, err := fo.Catalog.FollowedFile(v.record.Key, w.Path)
+		now, isRecorded, err := fo.Catalog.FollowedFile(v.record.Key, w.Path)
 		switch {
 		case err != nil:
 			return err
+		case !isRecorded || now.Asked != "" || now.Orphaned:
+			v.noteProblem(w.Path, errRemoved)
 		case now.Damaged.IsZero():
 			v.result.Repaired++
 			v.result.Fetched += now.Identity.Size
@@ -150,10 +151,36 @@ func (v *verification) awaitRepairs(ctx context.Context) error {
 	return nil
 }
 
-func (v *verification) noteProblem(local string, err error) {
-	if v.firstProblem == nil {
-		v.firstProblem = fmt.Errorf("%s: %w", names.Escape(local), err)
+// unrepaired are the files that stay damaged for one reason.
+type unrepaired struct {
+	why   error
+	count int64
+	first []string
+}
+
+func (v *verification) noteProblem(local string, why error) {
+	i := slices.IndexFunc(v.problems, func(p unrepaired) bool { return p.why == why })
+	if i < 0 {
+		i = len(v.problems)
+		v.problems = append(v.problems, unrepaired{why: why})
 	}
+	countFile(&v.problems[i].count, &v.problems[i].first, local)
+}
+
+// describeProblems returns an error that names the files which are still damaged, or nil.
+func (v *verification) describeProblems() (all error) {
+	for _, p := range v.problems[:min(len(v.problems), pathsShown)] {
+		files := strings.Join(p.first, ", ")
+		if more := p.count - int64(len(p.first)); more > 0 {
+			files += fmt.Sprintf(" and %d more", more)
+		}
+		err := fmt.Errorf("%s: %w", files, p.why)
+		if all != nil {
+			err = fmt.Errorf("%w; %w", all, err)
+		}
+		all = err
+	}
+	return all
 }
 
 // requestRepair makes the next update compare all files, and reports whether that update begins now.

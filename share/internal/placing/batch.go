@@ -6,7 +6,7 @@
 // in this file. move.go places one file and sets the old one aside, download.go gets new ones, and reuse.go renames those that
 // are here already. archive.go finds old versions by their content. They go if a file has too many (thin.go), after some time
 // (old.go), or when the disk is nearly full (room.go), but only if judge.go agrees. life.go measures how long each one was
-// current, and doubt.go finds those that must stay for ever, because their successors may be damaged.
+// current, and doubt.go and departures.go find those that must stay for ever, because their successors may be damaged.
 //
 // Both packages also take these rules from here: which rights a copy loses (rights.go), whether a file is damaged (reading.go), and
 // for which files a deletion waits (successor.go).
