@@ -71,9 +71,13 @@ func (l *Library) Sync(ctx context.Context, dir string, o SyncOptions) (Synced, 
 			return Synced{}, errOfferLife
 		}
 		dir := resolveLinks(filepath.Clean(dir))
+		before, _ := l.syncer.Describe(dir) // it may not be synced yet
 		changedPatterns, err := l.syncer.Begin(dir, disk.ReadProgramExclusions(o.Exclude, dir))
 		if err != nil {
 			return Synced{}, err
+		}
+		if changedPatterns {
+			l.awaitReconnection(ctx, dir, before.Devices)
 		}
 		s, err := l.awaitUpdateEnd(ctx, dir, report.PhaseHashing, o)
 		if err != nil {
@@ -88,6 +92,27 @@ func (l *Library) Sync(ctx context.Context, dir string, o SyncOptions) (Synced, 
 		}
 		return l.syncer.Describe(dir)
 	})
+}
+
+// reconnectWait is how long Sync waits for the devices after new patterns have restarted a folder.
+const reconnectWait = 5 * time.Second
+
+// awaitReconnection waits for those of the devices that were online, so that they are not reported as offline.
+func (l *Library) awaitReconnection(ctx context.Context, dir string, before []SyncedDevice) {
+	ctx, cancel := context.WithTimeout(ctx, reconnectWait)
+	defer cancel()
+	wasOnline := map[peer.ID]bool{}
+	for _, d := range before {
+		wasOnline[d.Peer] = d.Online
+	}
+	isAwaited := func(d SyncedDevice) bool { return wasOnline[d.Peer] && !d.Online }
+	for {
+		changed := l.syncer.Changed()
+		s, _ := l.syncer.Describe(dir) // the caller's next step reports the error
+		if !slices.ContainsFunc(s.Devices, isAwaited) || chans.Await(ctx, changed) != nil {
+			return
+		}
+	}
 }
 
 // JoinSync joins the synced folder for which Sync has made the code. dir is the absolute path of the folder on this device, and

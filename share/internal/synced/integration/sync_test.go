@@ -194,3 +194,14 @@ func TestWrongUsesKeepTheCode(t *testing.T) {
 		t.Errorf("JoinSync with a used code = %v, want ErrRefused", err)
 	}
 }
+
+func TestNewPatternsLeaveTheOtherDeviceOnline(t *testing.T) {
+	t.Parallel()
+	ann, _ := startPair(t, filler)
+	isOnline := func(s share.Synced) bool { return len(s.Devices) == 1 && s.Devices[0].Online }
+	ann.awaitStatus("the other device", isOnline)
+	s, err := ann.Lib.Sync(t.Context(), ann.dir, share.SyncOptions{Exclude: []string{"*.tmp"}, NoCodeForPatterns: true})
+	if err != nil || !isOnline(s) {
+		t.Errorf("Sync with new patterns = %+v, %v; want the other device online", s.Devices, err)
+	}
+}
