@@ -186,7 +186,7 @@ func examineFollowed(list []share.Followed) (findings []Finding) {
 			continue
 		}
 		cause := finding.Cause{Key: newFollowedDir(f).ProblemKey, Text: f.Problem}
-		findings = append(findings, kind.About(share.Escape(f.Dir)).Because(cause).Report(nil))
+		findings = append(findings, kind.About(share.Escape(f.Dir)).Because(cause).Report(share.Values{"dir": fault.QuoteForShell(f.Dir)}))
 	}
 	return findings
 }
@@ -209,8 +209,14 @@ func ExamineFollowedFiles(f share.Followed) (findings []Finding) {
 	add(finding.FollowFilesDamaged, f.Damaged, f.DamagedPaths)
 	add(finding.FollowFilesEdited, f.Edited, f.EditedPaths)
 	add(finding.FollowCopies, f.Copies, f.CopyPaths)
+	add(finding.FollowFilesKept.Because(finding.Cause{Text: FollowedKeptRemedy}), f.Kept, f.KeptPaths)
 	return findings
 }
+
+// FollowedKeptRemedy is what the user can do about the kept files of a followed directory.
+//
+// It is for p2pshare itself, and may change.
+const FollowedKeptRemedy = "kept files may be the only copies: move those that you need to another place, and delete the others"
 
 // measureHere returns how much of a share is on this disk, and the number of files that are not. Only the share of a followed
 // directory may lack files.

@@ -2,6 +2,7 @@ package control
 
 import (
 	"io/fs"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,5 +15,15 @@ func TestFollowedDirectoryThatWaitsIsReportedUnlessItsPublisherIsAway(t *testing
 		if got := examineFollowed([]share.Followed{f}); len(got) != want {
 			t.Errorf("%v: %d findings, want %d", err, len(got), want)
 		}
+	}
+}
+
+func TestFindingsOfAFollowedDirectoryNameItAndItsKeptFiles(t *testing.T) {
+	f := share.Followed{Dir: "album", State: share.FollowAsking, Kept: 1, KeptPaths: []string{".p2pshare-old/yours/a"}}
+	if got := examineFollowed([]share.Followed{f}); len(got) != 1 || !strings.Contains(got[0].Remedy, "--accept album ") {
+		t.Errorf("the question has the findings %+v", got)
+	}
+	if got := ExamineFollowedFiles(f); len(got) != 1 || got[0].Message != "files kept in .p2pshare-old: 1" {
+		t.Errorf("the kept file has the findings %+v", got)
 	}
 }

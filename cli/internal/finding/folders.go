@@ -48,7 +48,7 @@ var (
 var (
 	FollowAsks = declare(Kind{area: AreaFollow, weight: api.Warn,
 		text:   "{cause}",
-		remedy: "run p2pshare follow --accept DIR to allow it, or --stop DIR to keep the files as they are"})
+		remedy: "run p2pshare follow --accept {dir} to allow it, or --stop {dir} to keep the files as they are"})
 	FollowNeverUpdated = declare(Kind{area: AreaFollow, weight: api.Warn,
 		text:   "{cause}",
 		remedy: "the folder is updated when the publisher is online and the disk is writable"})
@@ -60,12 +60,15 @@ var (
 		remedy: "to get {n|one:it|other:them} again, run {command}"})
 	FollowFilesDamaged = declare(Kind{area: AreaFollow, key: "doctor.follow_damaged", weight: api.Warn,
 		text:   "{n|one:{file} is|other:{n} files are} damaged here{n|one:|other:, such as {file}}",
-		remedy: "a daemon replaces {n|one:it|other:them} as soon as the publisher can be reached"})
+		remedy: "a daemon replaces {n|one:it|other:them} as soon as the publisher can be reached, unless the publisher has removed {n|one:it|other:them}"})
 	FollowFilesEdited = declare(Kind{area: AreaFollow, key: "doctor.follow_edited", weight: api.OK,
 		text: "{n|one:{file} was|other:{n} files were} edited here{n|one:|other:, such as {file}}"})
 	FollowCopies = declare(Kind{area: AreaFollow, key: "doctor.follow_copies", weight: api.Warn,
 		text:   "the publisher's {n|one:version is beside a file|other:versions are beside {n} files} that you edited{n|one::|other:, such as} {file}",
 		remedy: "move such a copy over your file to take the publisher's version, or delete it to keep yours"})
+	FollowFilesKept = declare(Kind{area: AreaFollow, key: "doctor.sync_kept", weight: api.Warn,
+		text:   "files kept in .p2pshare-old: {n}",
+		remedy: "p2pshare follow lists them; {cause}"})
 )
 
 // Synced folders. The command sync prints some of the same sentences, which are therefore passed as causes.

@@ -165,9 +165,6 @@ func printFollowed(con *console.Console, f share.Followed) (asText bool) {
 	for _, p := range f.Problems {
 		con.PrintNote("%s: %s", p.Path, p.Why)
 	}
-	if len(f.KeptPaths) > 0 {
-		con.PrintNote("%s may be nowhere else, and will not expire: %s", human.Plural(int(f.Kept), "old version"), strings.Join(f.KeptPaths, ", "))
-	}
 	return true
 }
 
@@ -183,6 +180,11 @@ func printFilesHere(con *console.Console, f share.Followed) {
 			if more := int(f.Copies) - len(f.CopyPaths); more > 0 {
 				con.PrintRows(fmt.Sprintf("           and %d more", more))
 			}
+		case finding.FollowFilesKept.Is(found):
+			for _, line := range human.FileListLines("kept", "kept", f.KeptPaths, f.Kept) {
+				con.PrintRows("         " + line)
+			}
+			con.PrintRows("         do: " + control.FollowedKeptRemedy)
 		case found.Remedy != "":
 			con.PrintRows("         " + found.Message + "; " + found.Remedy)
 		default:

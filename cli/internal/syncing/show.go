@@ -186,7 +186,7 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 	for _, p := range d.Problems {
 		problems = append(problems, p.Path+": "+p.Why)
 	}
-	lines := slices.Concat(remedyLines(d, dir, con.OutStyle()), fileListLines("conflict copy", "conflict copies", escapePaths(d.CopyPaths), d.Copies))
+	lines := slices.Concat(remedyLines(d, dir, con.OutStyle()), human.FileListLines("conflict copy", "conflict copies", escapePaths(d.CopyPaths), d.Copies))
 	if d.Copies > 0 {
 		lines = append(lines, "do: "+control.ConflictRemedy(dir))
 	}
@@ -196,12 +196,12 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 	if len(d.RenamedTwice) > 0 {
 		lines = append(lines, "do: compare the two and delete one, or keep both with p2pshare sync --dismiss "+dir)
 	}
-	lines = append(lines, fileListLines("not synced", "not synced", problems, d.ProblemCount)...)
+	lines = append(lines, human.FileListLines("not synced", "not synced", problems, d.ProblemCount)...)
 	if d.Kept > 0 {
-		lines = append(append(lines, fileListLines("kept", "kept", d.KeptPaths, d.Kept)...), "do: "+control.KeptRemedy)
+		lines = append(append(lines, human.FileListLines("kept", "kept", d.KeptPaths, d.Kept)...), "do: "+control.KeptRemedy)
 	}
 	if d.Lost > 0 {
-		lines = append(append(lines, fileListLines("newest version lost", "newest version lost", escapePaths(d.LostPaths), d.Lost)...), "do: "+d.LostRemedy(dir))
+		lines = append(append(lines, human.FileListLines("newest version lost", "newest version lost", escapePaths(d.LostPaths), d.Lost)...), "do: "+d.LostRemedy(dir))
 	}
 	if !d.OldRemoved.IsZero() {
 		lines = append(lines, control.OldRemovedText, "do: "+control.OldRemovedRemedy(dir))
@@ -237,17 +237,6 @@ func remedyLines(d *control.SyncedDir, dir string, style console.Style) []string
 		return []string{"do: " + d.Remedy(dir)}
 	}
 	return nil
-}
-
-// fileListLines returns a line with the label one for each of the first files, and a line with the label many for the rest of count.
-func fileListLines(one, many string, first []string, count int64) (lines []string) {
-	for _, file := range first {
-		lines = append(lines, one+": "+file)
-	}
-	if more := count - int64(len(first)); more > 0 {
-		lines = append(lines, fmt.Sprintf("%s: %d more", many, more))
-	}
-	return lines
 }
 
 func escapePaths(paths []share.Path) (escaped []string) {

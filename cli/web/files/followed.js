@@ -41,7 +41,8 @@ const looks = { current: 'ok', asking: 'warn', withdrawn: 'warn', incomplete: 'w
 // describeFilesHere returns a sentence for each way in which files are not as their publisher has them.
 function describeFilesHere(dir) {
   const kinds = [['doctor.follow_missing', dir.missing, dir.missing_paths], ['doctor.follow_damaged', dir.damaged, dir.damaged_paths],
-    ['doctor.follow_edited', dir.edited, dir.edited_paths], ['doctor.follow_copies', dir.copies, dir.copy_paths]]
+    ['doctor.follow_edited', dir.edited, dir.edited_paths], ['doctor.follow_copies', dir.copies, dir.copy_paths],
+    ['doctor.sync_kept', dir.kept, dir.kept_paths]]
   return kinds.filter(([, n]) => n).map(([key, n, paths]) => said({ key, values: { n, file: paths[0] } }))
 }
 
