@@ -41,6 +41,9 @@ type Meeting struct {
 	IsConnected func(peer.ID) bool
 	// Reach is called when it is this peer's turn to dial, or when the other one has connected. Calls may overlap.
 	Reach func(context.Context, Card)
+	// Failed is called when an attempt has finally failed, after Reach has returned. A later attempt may still succeed. Calls
+	// may overlap. It may be nil.
+	Failed func(Failure)
 }
 
 // attendee is a running Meeting. Only the goroutine of Meet changes its fields.
@@ -174,7 +177,12 @@ func (a *attendee) welcomeGuests(ctx context.Context) {
 		if guest.echo != a.own.nonce || !a.isExpected(guest) || slices.ContainsFunc(a.dialled, guest.isSame) {
 			continue
 		}
-		if a.startDial(func() { a.takeTurn(ctx, guest) }) {
+		failure, end := a.expectFailure(guest), time.Now().Add(a.chooseHostTurn(guest)+silenceAfter)
+		attempt := func() {
+			a.takeTurn(ctx, guest)
+			a.judgeAttempt(ctx, failure, end)
+		}
+		if a.startDial(attempt) {
 			a.dialled = append(a.dialled[max(0, len(a.dialled)-dialsMax):], guest)
 		}
 	}
@@ -204,14 +212,18 @@ func (a *attendee) visitHost(ctx context.Context) {
 		a.stopApproach()
 		ctx, a.stopApproach = context.WithCancel(ctx)
 		a.knock(host)
-		a.startDial(func() { a.approach(ctx, host, turn) })
+		failure, end := a.expectFailure(host), time.Now().Add(turn+silenceAfter)
+		a.startDial(func() {
+			a.approach(ctx, host, turn)
+			a.judgeAttempt(ctx, failure, end)
+		})
 	}
 	a.keepCardOnBoard()
 }
 
-func (a *attendee) chooseHostTurn(host Card) time.Duration {
+func (a *attendee) chooseHostTurn(other Card) time.Duration {
 	switch {
-	case host.IsStrict || a.place.isStrict:
+	case other.IsStrict || a.place.isStrict:
 		return hostTurnIfStrict
 	case a.Only != "":
 		return pollLater + hostTurn
