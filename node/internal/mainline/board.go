@@ -28,6 +28,7 @@ const (
 type Card struct {
 	peer.AddrInfo
 	IsStrict bool // see Status
+	CanGuess bool // the peer takes part in guessing ports, which earlier releases do not
 
 	nonce string // changes when the peer wants another attempt
 	echo  string // the nonce of the host's card that a guest has read; empty: this is the host
@@ -84,6 +85,9 @@ func (c Card) encode() dict {
 	if c.IsStrict {
 		d["s"] = int64(1)
 	}
+	if c.CanGuess {
+		d["g"] = int64(1)
+	}
 	return d
 }
 
@@ -105,6 +109,7 @@ func parseCards(all dict) (cards []Card) {
 			}
 		}
 		c.ID, c.Addrs = id, selectAddrs(c.Addrs)
+		c.CanGuess = field[int64](d, "g") == 1
 		cards = append(cards, c)
 	}
 	return cards
