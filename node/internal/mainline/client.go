@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"io"
+	"iter"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -71,6 +72,8 @@ type Client struct {
 	known   []node // the newest last
 	status  Status
 }
+
+const transactionLen = 4 // the nodes of pkarr accept no other
 
 type transaction struct {
 	id   string
@@ -148,13 +151,12 @@ func (c *Client) Test(ctx context.Context) {
 }
 
 func (c *Client) ask(ctx context.Context, to netip.AddrPort, method string, args dict) (_ answer, ok bool) {
-	t, result := transaction{randomBytes(4), to}, make(chan answer, 1)
+	t, result := transaction{randomBytes(transactionLen), to}, make(chan answer, 1)
 	c.mu.Lock()
 	c.pending[t] = result
 	c.mu.Unlock()
 	defer c.endTransaction(t)
-	args["id"] = c.id
-	c.cfg.Sockets.send(encodeQuery(t.id, method, args), to)
+	c.sendQuery(t, method, args)
 	select {
 	case a := <-result:
 		return a, true
@@ -162,6 +164,34 @@ func (c *Client) ask(ctx context.Context, to netip.AddrPort, method string, args
 	case <-ctx.Done():
 	}
 	return answer{}, false
+}
+
+// askAll asks the authors of earlier answers at once. It yields their indexes and their new answers, as these arrive.
+func (c *Client) askAll(ctx context.Context, earlier []answer, method string, args func(answer) dict) iter.Seq2[int, answer] {
+	return func(yield func(int, answer) bool) {
+		ctx, cancel := context.WithCancel(ctx)
+		var asking sync.WaitGroup
+		defer asking.Wait()
+		defer cancel()
+		answers, ended := make([]answer, len(earlier)), make(chan int, len(earlier))
+		for i, e := range earlier {
+			asking.Go(func() {
+				answers[i], _ = c.ask(ctx, e.from.addr, method, args(e)) // silence has no author
+				ended <- i
+			})
+		}
+		for range earlier {
+			i := <-ended
+			if answers[i].from.addr.IsValid() && !yield(i, answers[i]) {
+				return
+			}
+		}
+	}
+}
+
+func (c *Client) sendQuery(t transaction, method string, args dict) {
+	args["id"] = c.id
+	c.cfg.Sockets.send(encodeQuery(t.id, method, args), t.with)
 }
 
 // endTransaction returns nil if the transaction is unknown, or has ended.

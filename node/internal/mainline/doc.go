@@ -6,7 +6,9 @@
 //
 //	meeting.go   these steps; begin here
 //	board.go     the keys, and the cards on a board
-//	lookup.go    finds the nodes that store a board, and the outside address
+//	lookup.go    finds the nodes that store a board
+//	holders.go   reads the board at these nodes, and writes it until they confirm it
+//	outside.go   the address at which the nodes see this peer
 //	client.go    a read-only node (BEP 43) that remembers other nodes
 //	krpc.go      the messages; bencode.go has their encoding
 //	socket.go    shares QUIC's socket, because only its mapping in the NAT is of use

@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	lookupMax   = 8 * time.Second
+	lookupMax = 8 * time.Second
+	// These two count separately for the nodes with fitting IDs and for the others, so that those can't use them up.
 	queriesMax  = 100
 	parallelMax = 6
 	// A node that has not answered after slowAfter no longer holds up a lookup. Its answer still counts.
@@ -41,6 +42,7 @@ type lookup struct {
 	target     string
 	candidates []*candidate // the closest first
 	asked      map[netip.AddrPort]bool
+	queries    map[bool]int // by whether the ID fits
 	answered   int
 
 	asking  sync.WaitGroup
@@ -49,12 +51,10 @@ type lookup struct {
 }
 
 func (c *Client) lookUp(ctx context.Context, target string) (f found) {
-	l := &lookup{client: c, target: target, asked: map[netip.AddrPort]bool{}, results: make(chan func(), queriesMax+len(c.cfg.Entries))}
+	l := &lookup{client: c, target: target, asked: map[netip.AddrPort]bool{}, queries: map[bool]int{},
+		results: make(chan func(), 2*queriesMax+len(c.cfg.Entries))}
 	if c.cfg.Sockets.isOpen() {
 		l.run(ctx)
-	}
-	if ctx.Err() != nil {
-		return f
 	}
 	var answers []answer
 	for _, n := range l.candidates {
@@ -62,7 +62,13 @@ func (c *Client) lookUp(ctx context.Context, target string) (f found) {
 			answers, f.items = append(answers, *n.answer), append(f.items, n.answer.item)
 		}
 	}
-	f.holders = chooseHolders(answers)
+	if ctx.Err() == nil {
+		c.completeVotes(ctx, answers)
+	}
+	if ctx.Err() != nil {
+		return found{}
+	}
+	f.holders = mixHolders(chooseHolders(answers))
 	f.outside, f.isStrict = electOutsideAddr(answers)
 	c.recordLookup(l.asked, answers, f.isStrict)
 	return f
@@ -105,28 +111,45 @@ func (l *lookup) addCandidates(nodes []node) {
 }
 
 // askClosest asks those of the closest nodes that were not asked yet. It reports whether none is left to wait for.
+// Nodes that may have chosen their IDs are asked too, but do not take the place of the closest ones with fitting IDs.
+//
+// Source: BEP 42, "Enforcement".
 func (l *lookup) askClosest(ctx context.Context) (isSettled bool) {
-	hopeful := slices.DeleteFunc(slices.Clone(l.candidates), (*candidate).isSlow)
-	waiting := 0
-	for _, c := range hopeful[:min(len(hopeful), closest)] {
-		if c.asked.IsZero() && waiting < parallelMax && len(l.asked) < queriesMax {
+	var fitting, others []*candidate
+	for place, c := range slices.DeleteFunc(slices.Clone(l.candidates), (*candidate).isSlow) {
+		if len(fitting) == closest {
+			break
+		}
+		if c.hasFittingID() {
+			fitting = append(fitting, c)
+		} else if place < closest {
+			others = append(others, c)
+		}
+	}
+	return l.askGroup(ctx, fitting)+l.askGroup(ctx, others) == 0
+}
+
+func (l *lookup) askGroup(ctx context.Context, group []*candidate) (waiting int) {
+	for _, c := range group {
+		if c.asked.IsZero() && waiting < parallelMax && l.queries[c.hasFittingID()] < queriesMax {
 			l.askCandidate(ctx, c)
 		}
 		if c.answer == nil && !c.asked.IsZero() {
 			waiting++
 		}
 	}
-	return waiting == 0
+	return waiting
 }
 
 func (l *lookup) askCandidate(ctx context.Context, c *candidate) {
 	c.asked, l.asked[c.addr] = time.Now(), true
+	l.queries[c.hasFittingID()]++
 	l.open++
 	l.asking.Go(func() {
 		a, ok := l.client.ask(ctx, c.addr, "get", dict{"target": l.target})
 		l.results <- func() {
 			if ok {
-				c.id, c.answer = a.from.id, &a
+				c.id, c.answer = a.from.id, &a // to drop it for another ID would let any node hide it, by listing it wrongly
 				l.answered++
 				l.addCandidates(a.nodes)
 			}
@@ -160,18 +183,17 @@ func chooseHolders(answers []answer) (holders []answer) {
 	return holders
 }
 
-// electOutsideAddr returns the address that most nodes have seen. The NAT is strict if that is no majority.
-func electOutsideAddr(answers []answer) (best netip.AddrPort, isStrict bool) {
-	const votersMin = 3
-	votes, voters := map[netip.AddrPort]int{}, 0
-	for _, a := range answers {
-		if !a.seenAs.IsValid() {
-			continue
-		}
-		voters++
-		if votes[a.seenAs]++; votes[a.seenAs] > votes[best] {
-			best = a.seenAs
+// mixHolders spreads the holders with fitting IDs evenly among the others, so that polls in turn soon come to one.
+func mixHolders(holders []answer) (mixed []answer) {
+	fitting := slices.DeleteFunc(slices.Clone(holders), func(a answer) bool { return !a.from.hasFittingID() })
+	others := slices.DeleteFunc(slices.Clone(holders), func(a answer) bool { return a.from.hasFittingID() })
+	for taken := 0; len(mixed) < len(holders); {
+		if taken*len(holders) < (len(mixed)+1)*len(fitting) {
+			mixed = append(mixed, fitting[taken])
+			taken++
+		} else {
+			mixed = append(mixed, others[len(mixed)-taken])
 		}
 	}
-	return best, voters >= votersMin && 2*votes[best] <= voters
+	return mixed
 }

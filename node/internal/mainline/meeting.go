@@ -22,9 +22,9 @@ const (
 	// hostTurn is how long a guest waits for the host's dial before it dials itself. Behind a strict NAT, waiting helps less.
 	hostTurn         = 6 * time.Second
 	hostTurnIfStrict = 2 * time.Second
-	// oddAnswersMax is after how many polls in a row without an answer, or with another outside address, the lookup is repeated.
-	oddAnswersMax = 3
-	dialsMax      = 2 * cardsMax // at a time
+	// silentPollsMax is after how many polls in a row without an answer the lookup is repeated.
+	silentPollsMax = 3
+	dialsMax       = 2 * cardsMax // at a time
 )
 
 // Meeting describes one side of a meeting.
@@ -41,6 +41,8 @@ type Meeting struct {
 	IsConnected func(peer.ID) bool
 	// Reach is called when it is this peer's turn to dial, or when the other one has connected. Calls may overlap.
 	Reach func(context.Context, Card)
+	// Posted is called once, when a node has first confirmed that it stores this peer's card. It may be nil, and must not wait.
+	Posted func()
 	// Failed is called when an attempt has finally failed, after Reach has returned. A later attempt may still succeed. Calls
 	// may overlap. It may be nil.
 	Failed func(Failure)
@@ -55,9 +57,14 @@ type attendee struct {
 	dials  errgroup.Group
 
 	place found
-	seq   int64  // of the newest item
+	item  item   // the newest one
 	cards []Card // of that item
 	own   Card
+
+	writesLeft int       // how often the item may still be written to all holders; 0 once they have confirmed it
+	renewAt    time.Time // before this, other addresses do not cause a new card
+	renewPause time.Duration
+	blindPolls int // in a row, whose answers have not named the outside address
 
 	dialled      []Card    // at a host: the last guests
 	retryAt      time.Time // at a guest: when it approaches the same card of the host again
@@ -78,6 +85,7 @@ func (c *Client) Meet(ctx context.Context, m Meeting) {
 		}
 		a.read(a.place.items...)
 		a.renewCard()
+		a.renewAt, a.renewPause = time.Time{}, pollSoon
 		a.watchBoard(ctx, moved)
 		if time.Since(began) >= retryMax {
 			attempt.Pause, attempt.Next = 0, retryMin
@@ -86,23 +94,39 @@ func (c *Client) Meet(ctx context.Context, m Meeting) {
 }
 
 func (a *attendee) renewCard() {
-	a.own = Card{AddrInfo: peer.AddrInfo{ID: a.Self, Addrs: a.Addrs()}, IsStrict: a.place.isStrict, nonce: randomBytes(nonceLen)}
+	a.own = Card{AddrInfo: peer.AddrInfo{ID: a.Self, Addrs: a.listAddrs()}, IsStrict: a.place.isStrict, nonce: randomBytes(nonceLen)}
+}
+
+// listAddrs returns the addresses that belong on the own card now.
+func (a *attendee) listAddrs() []ma.Multiaddr {
+	var outside []ma.Multiaddr
 	if at := a.place.outside; at.IsValid() {
-		a.own.Addrs = slices.Concat([]ma.Multiaddr{ma.StringCast(fmt.Sprintf("/ip4/%s/udp/%d/quic-v1", at.Addr(), at.Port()))}, a.own.Addrs)
+		outside = append(outside, ma.StringCast(fmt.Sprintf("/ip4/%s/udp/%d/quic-v1", at.Addr(), at.Port())))
 	}
+	return selectAddrs(append(outside, a.Addrs()...))
+}
+
+// followAddrs renews the card if an address has come or gone. The pauses grow, because one may do so all day.
+func (a *attendee) followAddrs() {
+	if time.Now().Before(a.renewAt) || slices.EqualFunc(a.listAddrs(), a.own.Addrs, ma.Multiaddr.Equal) {
+		return
+	}
+	a.renewCard()
+	a.renewAt, a.renewPause = time.Now().Add(a.renewPause), 4*a.renewPause
 }
 
 // watchBoard asks one holder after the other, and acts on the cards, until a new lookup is due.
 func (a *attendee) watchBoard(ctx context.Context, moved <-chan struct{}) {
 	refresh := time.After(refreshEvery)
-	for turn, odd := 0, 0; odd < oddAnswersMax; turn++ {
+	for turn, silent := 0, 0; silent < silentPollsMax; turn++ {
+		a.followAddrs()
 		if a.IsHost {
 			a.welcomeGuests(ctx)
 		} else {
 			a.visitHost(ctx)
 		}
 		pause := pollLater
-		if time.Since(a.began) < a.EagerFor || odd > 0 {
+		if time.Since(a.began) < a.EagerFor || silent > 0 || a.writesLeft > 0 {
 			pause = pollSoon
 		}
 		select {
@@ -114,56 +138,27 @@ func (a *attendee) watchBoard(ctx context.Context, moved <-chan struct{}) {
 		case <-ctx.Done():
 			return
 		}
-		if odd++; a.poll(ctx, &a.place.holders[turn%len(a.place.holders)]) {
-			odd = 0
-		}
-	}
-}
-
-// poll reads the board at one holder. It reports whether that has answered, and still sees the same outside address.
-func (a *attendee) poll(ctx context.Context, holder *answer) (isAsBefore bool) {
-	now, ok := a.client.ask(ctx, holder.from.addr, "get", dict{"target": a.board.target(), "seq": a.seq})
-	if !ok {
-		return false
-	}
-	holder.token = now.token
-	a.read(now.item)
-	return now.seenAs == holder.seenAs || a.place.isStrict && now.seenAs.Addr() == holder.seenAs.Addr()
-}
-
-// read takes the cards of the newest genuine item. An older one may be a replay.
-func (a *attendee) read(items ...item) {
-	for _, i := range items {
-		if i.seq <= a.seq {
+		holder := &a.place.holders[turn%len(a.place.holders)]
+		seenAs, ok := a.poll(ctx, holder)
+		if !ok {
+			silent++
 			continue
 		}
-		if cards, ok := a.board.open(i); ok {
-			a.seq, a.cards = i.seq, cards
+		silent = 0
+		if a.hasNewOutsideAddr(ctx, holder, seenAs) {
+			return
 		}
-	}
-}
-
-// keepCardOnBoard writes the own card if it is missing, for example because another guest has written at the same time.
-func (a *attendee) keepCardOnBoard() {
-	if !slices.ContainsFunc(a.cards, a.own.isSame) {
-		a.write(withCard(a.cards, a.own))
 	}
 }
 
 // withdraw empties the board of a code that has ended, so that a late guest does not wait for its host.
 func (a *attendee) withdraw() {
-	if a.IsHost && a.Only == "" {
-		a.write(nil)
+	if !a.IsHost || a.Only != "" {
+		return
 	}
-}
-
-// write does not wait for the answers, because one holder that has the item is enough.
-func (a *attendee) write(cards []Card) {
-	a.seq, a.cards = max(a.seq+1, time.Now().UnixMicro()), cards
-	i := a.board.seal(a.cards, a.seq)
+	a.replaceItem(nil)
 	for _, holder := range a.place.holders {
-		args := dict{"id": a.client.id, "token": holder.token, "k": string(a.board.public), "seq": i.seq, "sig": i.signature, "v": i.value}
-		a.client.cfg.Sockets.send(encodeQuery(randomBytes(4), "put", args), holder.from.addr)
+		a.sendItem(holder)
 	}
 }
 
@@ -186,7 +181,7 @@ func (a *attendee) welcomeGuests(ctx context.Context) {
 			a.dialled = append(a.dialled[max(0, len(a.dialled)-dialsMax):], guest)
 		}
 	}
-	a.keepCardOnBoard()
+	a.keepCardOnBoard(ctx)
 }
 
 func (a *attendee) startDial(dial func()) (started bool) {
@@ -199,6 +194,7 @@ func (a *attendee) startDial(dial func()) (started bool) {
 // visitHost answers each new card of the host. It answers the same one again after growing pauses.
 func (a *attendee) visitHost(ctx context.Context) {
 	if len(a.cards) == 0 || !a.cards[0].isHost() || !a.isExpected(a.cards[0]) {
+		a.writesLeft = 0 // the own card has gone with the host's
 		return
 	}
 	host := a.cards[0]
@@ -210,7 +206,8 @@ func (a *attendee) visitHost(ctx context.Context) {
 		a.retryAt = time.Now().Add(a.retryPause)
 		a.own.nonce, a.own.echo = randomBytes(nonceLen), host.nonce
 		a.stopApproach()
-		ctx, a.stopApproach = context.WithCancel(ctx)
+		ctx, stop := context.WithCancel(ctx)
+		a.stopApproach = stop
 		a.knock(host)
 		failure, end := a.expectFailure(host), time.Now().Add(turn+silenceAfter)
 		a.startDial(func() {
@@ -218,7 +215,7 @@ func (a *attendee) visitHost(ctx context.Context) {
 			a.judgeAttempt(ctx, failure, end)
 		})
 	}
-	a.keepCardOnBoard()
+	a.keepCardOnBoard(ctx)
 }
 
 func (a *attendee) chooseHostTurn(other Card) time.Duration {

@@ -231,8 +231,8 @@ func TestOnlyTheNewestGenuineItemCounts(t *testing.T) {
 	full, raised := a.board.seal(slices.Repeat([]Card{card}, cardsMax), 2), a.board.seal(nil, 1)
 	raised.seq = 3
 	a.read(full, a.board.seal(nil, 1), raised, newBoard([]byte("other")).seal(nil, 4), item{seq: 5})
-	if a.seq != 2 || len(a.cards) != cardsMax || len(full.value) > 900 {
-		t.Errorf("read %d cards of item %d, which has %d bytes", len(a.cards), a.seq, len(full.value))
+	if a.item.seq != 2 || len(a.cards) != cardsMax || len(full.value) > 900 {
+		t.Errorf("read %d cards of item %d, which has %d bytes", len(a.cards), a.item.seq, len(full.value))
 	}
 }
 
