@@ -53,6 +53,9 @@ func HomeAddr() netip.Addr { return netaddr.HomeAddr() }
 // after the start, the best addresses may still be missing; see AwaitReach.
 func (n *Node) LinkAddrs() []ma.Multiaddr { return n.ownAddrs.Choose(n.reachableAddrs()) }
 
+// cardAddrs returns the addresses for a meeting in the Mainline DHT.
+func (n *Node) cardAddrs() []ma.Multiaddr { return n.ownAddrs.ChooseForCard(n.reachableAddrs()) }
+
 // reachableAddrs returns all addresses at which other peers can dial this one.
 func (n *Node) reachableAddrs() []ma.Multiaddr {
 	all := n.host.Addrs()

@@ -179,7 +179,7 @@ func (n *Node) FindInMainline(ctx context.Context, secret func() []byte) iter.Se
 }
 
 func (n *Node) newMeeting(secret []byte) mainline.Meeting {
-	return mainline.Meeting{Secret: secret, Self: n.ID(), EagerFor: codeEagerFor, Addrs: n.LinkAddrs, IsConnected: n.Connected,
+	return mainline.Meeting{Secret: secret, Self: n.ID(), EagerFor: codeEagerFor, Addrs: n.cardAddrs, IsConnected: n.Connected,
 		Reach: func(ctx context.Context, other mainline.Card) {
 			n.recordCard(other)
 			err := n.Dial(ctx, other.AddrInfo)

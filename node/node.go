@@ -259,7 +259,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	n.streams = serving.New(n.log)
 	n.ports.init(func() netip.Addr { return n.punch.IP4() })
 	n.outside.announced = cfg.Announce
-	n.ownAddrs.Machine = cfg.Machine
+	n.ownAddrs.Machine, n.ownAddrs.Announced = cfg.Machine, cfg.Announce
 	n.moves.init()
 	n.localNetworks.Machine = cfg.Machine
 

@@ -35,7 +35,8 @@ const (
 // LinkChooser chooses addresses for links. It caches for a second which networks this machine's addresses
 // belong to. The zero value is ready.
 type LinkChooser struct {
-	Machine Machine
+	Machine   Machine
+	Announced []ma.Multiaddr // configured by the user
 
 	mu   sync.Mutex
 	of   addrRoles // guarded by mu
@@ -47,16 +48,32 @@ func (k *LinkChooser) Choose(all []ma.Multiaddr) []ma.Multiaddr {
 	return addRelayAlternatives(k.cachedAddrRoles().chooseAddrs(all), all)
 }
 
+// ChooseForCard is like Choose, but does not leave out QUIC over IPv6: two firewalls let that pass once both sides have dialled.
+func (k *LinkChooser) ChooseForCard(all []ma.Multiaddr) []ma.Multiaddr {
+	others := slices.DeleteFunc(slices.Clone(all), func(a ma.Multiaddr) bool {
+		transport, _ := PortOf(a)
+		return transport != ma.P_UDP || addrRoles{}.classifyAddr(a) != linkPublic6
+	})
+	chosen := k.Choose(all)
+	for _, a := range k.Choose(others) {
+		if !ma.Contains(chosen, a) {
+			chosen = append(chosen, a)
+		}
+	}
+	return chosen
+}
+
 func (k *LinkChooser) cachedAddrRoles() addrRoles {
 	if k.Machine != nil {
 		_, own := k.Machine.Interface()
-		return addrRoles{source: own.Addr()}
+		return addrRoles{source: own.Addr(), announced: k.Announced}
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if time.Now().After(k.till) {
 		_, source := Gateway()
-		k.of, k.till = addrRoles{source, containerInterfaceAddrs()}, time.Now().Add(ownFor)
+		k.of = addrRoles{source: source, source6: findSourceIPv6(), announced: k.Announced, containers: containerInterfaceAddrs()}
+		k.till = time.Now().Add(ownFor)
 	}
 	return k.of
 }
@@ -70,7 +87,9 @@ func Anywhere(addrs []ma.Multiaddr) bool {
 }
 
 type addrRoles struct {
-	source     netip.Addr   // address towards the internet; invalid if there is no route to it
+	source     netip.Addr // address towards the internet; invalid if there is no route to it
+	source6    netip.Addr // the same for IPv6
+	announced  []ma.Multiaddr
 	containers []netip.Addr // this machine's addresses in the networks of its containers and virtual machines
 }
 
@@ -96,6 +115,18 @@ func (o addrRoles) classifyAddr(a ma.Multiaddr) linkClass {
 	return linkOther
 }
 
+// rankIPv6 orders the public IPv6 addresses of a machine, which often has several. A firewall lets packets in only at the
+// address from which packets have left. Only the user knows better.
+func (o addrRoles) rankIPv6(a ma.Multiaddr) int {
+	switch ip, _ := IPOf(a); {
+	case o.classifyAddr(a) != linkPublic6, ma.Contains(o.announced, a):
+		return 0
+	case ip.IsValid() && ip == o.source6:
+		return 1
+	}
+	return 2
+}
+
 // chooseAddrs selects one address of each class for each listening port, and one for each relay, because further
 // addresses would lead to the same listener. Of the private addresses, it selects one for each network,
 // because peers on one network can't dial the addresses of another.
@@ -105,7 +136,8 @@ func (o addrRoles) classifyAddr(a ma.Multiaddr) linkClass {
 func (o addrRoles) chooseAddrs(all []ma.Multiaddr) (chosen []ma.Multiaddr) {
 	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b ma.Multiaddr) int {
-		return cmp.Or(int(o.classifyAddr(a)-o.classifyAddr(b)), DialClass(a)-DialClass(b), a[0].Protocol().Size-b[0].Protocol().Size)
+		return cmp.Or(int(o.classifyAddr(a)-o.classifyAddr(b)), DialClass(a)-DialClass(b),
+			a[0].Protocol().Size-b[0].Protocol().Size, o.rankIPv6(a)-o.rankIPv6(b))
 	})
 	type way struct {
 		class   linkClass

@@ -1,10 +1,12 @@
 package netaddr
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	ma "github.com/multiformats/go-multiaddr"
 )
@@ -29,7 +31,7 @@ func TestLinkOrdersAddresses(t *testing.T) {
 }
 
 func TestLinkHasTheWaysThatReachFarthest(t *testing.T) {
-	home := addrRoles{netip.MustParseAddr("192.168.1.10"), []netip.Addr{netip.MustParseAddr("172.17.0.1"), netip.MustParseAddr("172.18.0.1")}}
+	home := addrRoles{source: netip.MustParseAddr("192.168.1.10"), containers: []netip.Addr{netip.MustParseAddr("172.17.0.1"), netip.MustParseAddr("172.18.0.1")}}
 	private := []string{"/ip4/172.17.0.1/tcp/7", "/ip4/172.18.0.1/tcp/7", "/ip4/127.0.0.1/tcp/7", "/ip4/192.168.1.10/tcp/7", "/ip4/192.168.1.10/udp/7/quic-v1"}
 	for _, c := range []struct {
 		name     string
@@ -78,5 +80,29 @@ func TestLinkHasOtherVersionsAndPortsOfARelay(t *testing.T) {
 	want := []string{"/ip4/44.0.0.10/tcp/4001", "/ip4/44.0.0.10/udp/4001/quic-v1", "/ip6/2a0e:b4::1/tcp/443", "/ip4/44.0.0.10/tcp/443", "/ip6/2a0e:b4::1/tcp/4001", home}
 	if !slices.Equal(got, want) {
 		t.Errorf("the link has %q, want %q", got, want)
+	}
+}
+
+func TestLinkAndCardHaveTheIPv6AddressFromWhichPacketsLeave(t *testing.T) {
+	all := []ma.Multiaddr{ma.StringCast("/ip4/44.0.0.1/tcp/7")}
+	for _, ip := range []string{"2a0e:b4::1", "2a0e:b4::2", "2a0e:b4::3"} {
+		all = append(all, ma.StringCast("/ip6/"+ip+"/tcp/7"), ma.StringCast("/ip6/"+ip+"/udp/7/quic-v1"))
+	}
+	for _, c := range []struct {
+		source    string
+		announced []ma.Multiaddr
+		want      string
+	}{
+		{"2a0e:b4::2", nil, "2a0e:b4::2"},
+		{"2a0e:b4::3", nil, "2a0e:b4::3"},
+		{"fd00::1", nil, "2a0e:b4::1"},
+		{"2a0e:b4::2", all[5:], "2a0e:b4::3"},
+	} {
+		k := LinkChooser{of: addrRoles{source6: netip.MustParseAddr(c.source), announced: c.announced}, till: time.Now().Add(time.Hour)}
+		link := "/ip4/44.0.0.1/tcp/7 /ip6/" + c.want + "/tcp/7"
+		want := fmt.Sprintf("[%s] [%[1]s /ip6/%s/udp/7/quic-v1]", link, c.want)
+		if got := fmt.Sprint(k.Choose(all), k.ChooseForCard(all)); got != want {
+			t.Errorf("link and card: %s, want %s", got, want)
+		}
 	}
 }
