@@ -39,7 +39,8 @@ type wire interface {
 	isOpen() bool
 	deliverTo(func(dict, netip.AddrPort))
 	send(b []byte, to netip.AddrPort)
-	knock(to netip.AddrPort)
+	knock(to netip.AddrPort, ttl int)
+	reaches(closed netip.AddrPort, ttl int) bool
 	beginTurn(to netip.AddrPort)
 }
 
@@ -66,6 +67,8 @@ type Client struct {
 	id      string
 	changed chans.Bell // rings after each lookup
 	lost    chans.Bell // rings when Test gets no answer
+	// routers has one value. Whoever has taken it may count anew, and puts it back.
+	routers chan routerCount
 
 	mu      sync.Mutex // guards the fields below
 	pending map[transaction]chan answer
@@ -85,7 +88,8 @@ func New(cfg Config) *Client {
 	if len(cfg.Entries) == 0 {
 		cfg.Entries = defaultEntries
 	}
-	c := &Client{cfg: cfg, id: randomBytes(idLen), pending: map[transaction]chan answer{}}
+	c := &Client{cfg: cfg, id: randomBytes(idLen), pending: map[transaction]chan answer{}, routers: make(chan routerCount, 1)}
+	c.routers <- routerCount{}
 	c.loadNodes()
 	cfg.Sockets.deliverTo(c.receive)
 	return c

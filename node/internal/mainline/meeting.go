@@ -68,6 +68,7 @@ type attendee struct {
 
 	dialled      []Card    // at a host: the last guests
 	retryAt      time.Time // at a guest: when it approaches the same card of the host again
+	retries      int
 	retryPause   time.Duration
 	stopApproach context.CancelFunc
 }
@@ -200,18 +201,20 @@ func (a *attendee) visitHost(ctx context.Context) {
 	host := a.cards[0]
 	if isNew := host.nonce != a.own.echo; isNew || time.Now().After(a.retryAt) {
 		turn := a.chooseHostTurn(host)
-		if a.retryPause *= 4; isNew {
-			a.retryPause = turn + routerForgetsAfter
+		a.retries, a.retryPause = a.retries+1, 4*a.retryPause
+		if isNew {
+			a.retries, a.retryPause = 0, turn+routerForgetsAfter
 		}
 		a.retryAt = time.Now().Add(a.retryPause)
 		a.own.nonce, a.own.echo = randomBytes(nonceLen), host.nonce
 		a.stopApproach()
 		ctx, stop := context.WithCancel(ctx)
 		a.stopApproach = stop
-		a.knock(host)
+		ttl := chooseKnockTTL(a.client.countRouters(a.place.outside.Addr()), a.retries)
+		a.knock(host, ttl)
 		failure, end := a.expectFailure(host), time.Now().Add(turn+silenceAfter)
 		a.startDial(func() {
-			a.approach(ctx, host, turn)
+			a.approach(ctx, host, turn, ttl)
 			a.judgeAttempt(ctx, failure, end)
 		})
 	}
@@ -229,12 +232,12 @@ func (a *attendee) chooseHostTurn(other Card) time.Duration {
 }
 
 // approach keeps the own NAT open while it is the host's turn to dial.
-func (a *attendee) approach(ctx context.Context, host Card, turn time.Duration) {
+func (a *attendee) approach(ctx context.Context, host Card, turn time.Duration, ttl int) {
 	knock, look := time.Tick(2*pollSoon), time.Tick(pollSoon/20)
 	for end := time.Now().Add(turn); time.Now().Before(end) && !a.IsConnected(host.ID); {
 		select {
 		case <-knock:
-			a.knock(host)
+			a.knock(host, ttl)
 		case <-look:
 		case <-ctx.Done():
 			return
@@ -250,9 +253,9 @@ func (a *attendee) takeTurn(ctx context.Context, other Card) {
 	a.Reach(ctx, other)
 }
 
-func (a *attendee) knock(host Card) {
+func (a *attendee) knock(host Card, ttl int) {
 	if addr, ok := host.outsideAddr(); ok {
-		a.client.cfg.Sockets.knock(addr)
+		a.client.cfg.Sockets.knock(addr, ttl)
 	}
 }
 

@@ -28,6 +28,9 @@ type world struct {
 	mu     sync.Mutex
 	items  map[string]dict // by node and target
 	silent map[netip.AddrPort]bool
+	// These two may be nil, and are called with mu held.
+	loses func(query dict) bool
+	alter func(from node, query, message dict)
 }
 
 func newWorld(t *testing.T) *world {
@@ -50,6 +53,8 @@ type home struct {
 	bytes   atomic.Int64
 	met     chan Card
 	outside netip.AddrPort // guarded by world.mu
+	depth   int            // routers in a row; 0: the outermost one is silent
+	knocks  []int          // guarded by world.mu: their TTLs
 }
 
 func (w *world) addHome(number int, dir string) *home {
@@ -64,8 +69,20 @@ const headersLen = 28
 
 func (h *home) isOpen() bool                           { return true }
 func (h *home) deliverTo(f func(dict, netip.AddrPort)) { h.deliver = f }
-func (h *home) knock(netip.AddrPort)                   { h.bytes.Add(headersLen + 1) }
 func (h *home) beginTurn(netip.AddrPort)               {}
+
+func (h *home) knock(_ netip.AddrPort, ttl int) {
+	h.world.mu.Lock()
+	defer h.world.mu.Unlock()
+	h.bytes.Add(headersLen + 1)
+	h.knocks = append(h.knocks, ttl)
+}
+
+func (h *home) reaches(closed netip.AddrPort, ttl int) bool {
+	h.world.mu.Lock()
+	defer h.world.mu.Unlock()
+	return closed.Addr() == h.outside.Addr() && h.depth > 0 && ttl >= h.depth
+}
 
 func (h *home) send(b []byte, to netip.AddrPort) {
 	h.world.mu.Lock()
@@ -74,11 +91,15 @@ func (h *home) send(b []byte, to netip.AddrPort) {
 	if h.bytes.Add(int64(headersLen + len(b))); !mayContact(to) || query["ro"] != int64(1) {
 		h.t.Errorf("sent %q to %s", b, to)
 	}
-	if h.silent[to] {
+	if h.silent[to] || h.loses != nil && h.loses(query) {
 		return
 	}
-	r := h.respond(h.nodes[to.Addr().As4()[1]], field[dict](query, "a"))
+	asked := h.nodes[to.Addr().As4()[1]]
+	r := h.respond(asked, field[dict](query, "a"))
 	message := dict{"t": query["t"], "y": "r", "ip": encodeAddr(h.outside), "r": r}
+	if h.alter != nil {
+		h.alter(asked, query, message)
+	}
 	h.bytes.Add(int64(headersLen + len(encode(nil, message))))
 	time.AfterFunc(80*time.Millisecond, func() {
 		h.deliver(message, to)

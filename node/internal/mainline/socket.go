@@ -61,14 +61,11 @@ func (ss *Sockets) send(b []byte, to netip.AddrPort) {
 	}
 }
 
-// knockTTL lets a packet pass the own router, and end at the next one.
-const knockTTL = 2
-
 // knock opens the own NAT for packets from an address. The packet must not arrive: some routers would remember it as a
 // connection to themselves, and then give their device another port.
-func (ss *Sockets) knock(to netip.AddrPort) {
+func (ss *Sockets) knock(to netip.AddrPort, ttl int) {
 	if s := ss.first(); s != nil {
-		s.writeWithTTL([]byte{0}, to, knockTTL)
+		s.writeWithTTL([]byte{0}, to, ttl)
 	}
 }
 
