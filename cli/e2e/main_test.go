@@ -49,6 +49,8 @@ var roles = map[string]func() error{
 	"tunnel":           tunnelRole,
 }
 
+var builtProgram = flag.String("program", "", "absolute path of a built p2pshare to test; empty: build it")
+
 func TestMain(m *testing.M) {
 	if role, ok := roles[os.Getenv(lab.RoleVariable)]; ok {
 		if err := role(); err != nil {
@@ -63,6 +65,10 @@ func TestMain(m *testing.M) {
 	}
 	flag.Parse()
 	if testset.Quick() && flag.Lookup("test.bench").Value.String() == "" {
+		os.Exit(m.Run())
+	}
+	if *builtProgram != "" {
+		lab.Program = *builtProgram
 		os.Exit(m.Run())
 	}
 	os.Exit(buildAndRun(m))

@@ -11,7 +11,9 @@ resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_N
 addresses = sys.argv[1:]
 # By default, libtorrent would contact a public entry node and the router.
 quiet = {"dht_bootstrap_nodes": "", "enable_upnp": False, "enable_natpmp": False, "enable_lsd": False, "alert_mask": 0}
-nodes = [lt.session({"listen_interfaces": address + ":6881", **quiet}) for address in addresses]
+# These few nodes do the work that millions would share. The limit for the packets of one address stays.
+busy = {"dht_upload_rate_limit": 1_000_000}
+nodes = [lt.session({"listen_interfaces": address + ":6881", **quiet, **busy}) for address in addresses]
 
 
 def count_known(node):

@@ -4,6 +4,8 @@ import (
 	_ "embed"
 	"fmt"
 	"os/exec"
+	"sync/atomic"
+	"testing"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/testset"
@@ -23,7 +25,7 @@ const (
 type Mainline struct {
 	*Network
 	core  string // namespace of that router
-	homes int
+	homes *atomic.Int32
 }
 
 // StartMainline starts the nodes at 44.10.0.1, 44.11.0.1 and so on, because libtorrent accepts only one of a subnet.
@@ -32,7 +34,7 @@ func (nw *Network) StartMainline() *Mainline {
 	NeedLibtorrent(nw.T)
 	NeedNFT(nw.T)
 	count := testset.Count(21, 21, 60)
-	m := &Mainline{Network: nw, core: nw.Host("core")}
+	m := &Mainline{Network: nw, core: nw.Host("core"), homes: new(atomic.Int32)}
 	nodes := nw.Host("nodes")
 	m.connectToCore(nodes, "nodes", MainlineEntry, "44.0.0.0/8")
 	args := []string{"netns", "exec", nodes, Python, "-c", mainlineScript}
@@ -40,7 +42,7 @@ func (nw *Network) StartMainline() *Mainline {
 		args = append(args, fmt.Sprintf("44.%d.0.1", 10+i))
 		nw.Run("ip", "-n", nodes, "addr", "replace", args[len(args)-1]+"/8", "dev", "wan0")
 	}
-	nw.RunIn(m.core, "sysctl", "-qw", "net.ipv4.ip_forward=1")
+	nw.RunIn(m.core, "sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1")
 	// libtorrent lists a writer as a node. In so small a DHT, one home would ask the other, and open its NAT by luck.
 	nw.RunIn(m.core, "nft", fmt.Sprintf(`table ip lab { chain through { type filter hook forward priority 0;
 		ip daddr 44.%d.0.0-44.255.0.0 drop
@@ -62,23 +64,66 @@ func (m *Mainline) Silence(address string) {
 	m.RunIn(m.core, "nft", "add rule ip lab through ip daddr "+address+" drop")
 }
 
-// Settle returns a peer in a new home, which has the outside address 45.N.0.1.
+// Within returns the same internet for a subtest, whose homes are removed when it ends. Such subtests may run side by side.
+func (m *Mainline) Within(t testing.TB) *Mainline {
+	return &Mainline{Network: &Network{T: t, prefix: m.prefix}, core: m.core, homes: m.homes}
+}
+
+// Access describes how a computer is connected to a Mainline.
+type Access struct {
+	Router      Router // the one with the outside address
+	InnerRouter bool   // an ordinary router lies between that one and the computer
+	IPv6        bool   // behind a firewall, and with a temporary address; not with InnerRouter
+	Distance    int    // number of routers that packets pass between Router and that of another home; 0: 1
+}
+
+// Settle returns a peer in a new home, which has an outside address in 45.1.0.0/16.
 func (m *Mainline) Settle(r Router, flags ...string) (*Peer, *Home) {
 	m.T.Helper()
-	m.homes++
-	name := fmt.Sprint("home", m.homes)
-	h := &Home{Network: m.Network, number: m.homes, Router: m.Host("nat-" + name)}
-	m.connectToCore(h.Router, name, fmt.Sprintf("45.%d.0.1", h.number), fmt.Sprintf("45.%d.0.0/16", h.number))
-	h.startRouter(r)
+	return m.SettleWith(Access{Router: r}, flags...)
+}
+
+// SettleWith is like Settle, for more kinds of homes.
+func (m *Mainline) SettleWith(a Access, flags ...string) (*Peer, *Home) {
+	m.T.Helper()
+	h := &Home{Network: m.Network, number: int(m.homes.Add(1))}
+	name, outside := h.lineName(), h.outsideAddress(1)
+	h.Router = m.Host("nat-" + name)
+	m.connectToCore(h.Router, name, outside, outside)
+	h.startRouter(a.Router)
+	if a.Distance > 1 {
+		h.lengthenWayOut(a.Distance - 1)
+	}
 	const absentIPFS = "/ip4/44.200.0.1/tcp/4001/p2p/12D3KooWGao1MmQGD67A1z3MZaVSuWeHeCZvw4gxmRHKkXhj76C5"
 	p := NewPeer(m.T, append(flags, "--mainline-nodes", MainlineEntry+":6881", "--ipfs-peer", absentIPFS)...)
-	p.Netns = h.Host(name)
+	innermost := h
+	if a.InnerRouter {
+		innermost = h.addInnerRouter(name)
+	}
+	p.Netns = innermost.Host(name)
+	if a.IPv6 {
+		h.guardIPv6()
+		h.DualStack(p.Netns)
+		h.addTemporaryAddress(p.Netns)
+		m.Run("ip", "-n", m.core, "route", "add", h.prefix6()+"/64", "dev", name)
+	}
 	return p, h
+}
+
+// lineName returns the name of the core's interface towards a home.
+func (h *Home) lineName() string { return fmt.Sprint("home", h.number) }
+
+// outsideAddress returns the home's address in 45.block.0.0/16. The homes fill one /24 after the other, because libtorrent
+// lists a writer as a node, but only one of a /24. Hundreds of homes that have left would otherwise hide the real nodes.
+func (h *Home) outsideAddress(block int) string {
+	return fmt.Sprintf("45.%d.%d.%d", block, h.number/250, 1+h.number%250)
 }
 
 // Renumber gives a home another outside address, as providers do at night.
 func (m *Mainline) Renumber(h *Home) {
+	outside := h.outsideAddress(2)
+	m.Run("ip", "-n", m.core, "route", "add", outside, "dev", h.lineName())
 	m.Run("ip", "-n", h.Router, "addr", "flush", "dev", "wan0")
-	m.Run("ip", "-n", h.Router, "addr", "add", fmt.Sprintf("45.%d.7.7/8", h.number), "dev", "wan0")
+	m.Run("ip", "-n", h.Router, "addr", "add", outside+"/8", "dev", "wan0")
 	m.Run("ip", "-n", h.Router, "route", "replace", "default", "dev", "wan0")
 }

@@ -110,7 +110,7 @@ func (r Router) Rules() string {
 type Home struct {
 	*Network
 	Router string // namespace of the router
-	number int    // its addresses begin with 192.168.number
+	number int    // its addresses begin with 192.168.number, modulo 256
 	hosts  int
 }
 
@@ -134,7 +134,7 @@ func (h *Home) startRouter(r Router) {
 }
 
 // Address returns the address of the host with this number. The router has the number 1.
-func (h *Home) Address(host int) string { return fmt.Sprintf("192.168.%d.%d", h.number, host) }
+func (h *Home) Address(host int) string { return fmt.Sprintf("192.168.%d.%d", h.number%256, host) }
 
 // Host creates a host in the home network, with an address from 192.168.N.10.
 func (h *Home) Host(name string) string {
@@ -150,7 +150,7 @@ func (h *Home) Host(name string) string {
 // there.
 func (h *Home) DualStack(hosts ...string) {
 	h.T.Helper()
-	net := fmt.Sprintf("2a0e:b4:%d::", h.number)
+	net := h.prefix6()
 	h.RunIn(h.Router, "sysctl", "-qw", "net.ipv6.conf.all.forwarding=1")
 	h.Run("ip", "-n", h.Router, "addr", "add", net+"1/64", "dev", "br0")
 	h.Run("ip", "-n", h.Router, "-6", "route", "add", "default", "dev", "wan0")
@@ -158,6 +158,49 @@ func (h *Home) DualStack(hosts ...string) {
 		h.Run("ip", "-n", ns, "addr", "add", fmt.Sprintf("%s%d/64", net, 10+i), "dev", "eth0")
 		h.Run("ip", "-n", ns, "-6", "route", "add", "default", "via", net+"1")
 	}
+}
+
+func (h *Home) prefix6() string { return fmt.Sprintf("2a0e:b4:%d::", h.number) }
+
+// guardIPv6 lets the router drop the IPv6 packets that no host of the home has asked for.
+func (h *Home) guardIPv6() {
+	h.T.Helper()
+	h.RunIn(h.Router, "nft", `table ip6 firewall { chain through { type filter hook forward priority 0; policy drop;
+		ct state established,related accept; iifname "br0" accept
+	}
+}`)
+}
+
+// addTemporaryAddress gives the first host of DualStack a temporary address (RFC 8981), from which it then sends.
+func (h *Home) addTemporaryAddress(ns string) {
+	h.T.Helper()
+	h.RunIn(ns, "sysctl", "-qw", "net.ipv6.conf.eth0.use_tempaddr=2")
+	h.Run("ip", "-n", ns, "addr", "change", h.prefix6()+"10/64", "dev", "eth0", "mngtmpaddr")
+	if h.Run("ip", "-n", ns, "-6", "addr", "show", "temporary") == "" {
+		h.T.Fatal("the host got no temporary address")
+	}
+}
+
+// addInnerRouter connects an ordinary router to the home, and returns the network behind it.
+func (h *Home) addInnerRouter(name string) *Home {
+	h.T.Helper()
+	inner := &Home{Network: h.Network, number: h.number + 128, Router: h.Network.Host("inner-" + name)}
+	h.AddInterface(inner.Router, "wan0", h.Address(2)+"/24", h.Router)
+	h.Run("ip", "-n", inner.Router, "route", "add", "default", "via", h.Address(1))
+	inner.startRouter(Router{})
+	return inner
+}
+
+// lengthenWayOut takes as much from the TTL of each packet that leaves the home as so many further routers would. A packet
+// that would end at one of them ends at the next real one.
+func (h *Home) lengthenWayOut(routers int) {
+	h.T.Helper()
+	const usualTTL = 64
+	rules := `table inet way { chain leave { type filter hook postrouting priority 200; oifname != "wan0" return;`
+	for ttl := 2; ttl <= usualTTL; ttl++ { // nft can neither subtract, nor take a TTL from a map
+		rules += fmt.Sprintf("ip ttl %[1]d ip ttl set %[2]d; ip6 hoplimit %[1]d ip6 hoplimit set %[2]d;", ttl, max(1, ttl-routers))
+	}
+	h.RunIn(h.Router, "nft", rules+"}; }")
 }
 
 // SentPackets returns the packets that the hosts of the home sent to the internet, and their destinations as
