@@ -176,13 +176,21 @@ func (p homePair) timeOfGoodEnd(r tryResult) time.Duration {
 	return r.arrived
 }
 
+// settingUpTry lets the tries begin one after the other. Each computes for a second at first, so tries that begin together
+// would measure how long they wait for a processor.
+var settingUpTry sync.Mutex
+
 // try starts get as soon as send has printed the code, and watches both.
 func (p homePair) try(t *testing.T, m *lab.Mainline, distance int, atMost time.Duration) tryResult {
+	endSetUp := sync.OnceFunc(settingUpTry.Unlock)
+	settingUpTry.Lock()
+	defer endSetUp()
 	m = m.Within(t)
 	p.sender.Distance, p.receiver.Distance = distance, distance
 	ann, _ := m.SettleWith(p.sender.Access, "--internet")
 	bob, _ := m.SettleWith(p.receiver.Access, "--internet")
 	send, code := sendPhotoFar(t, ann)
+	endSetUp()
 	get := bob.Start(t, "get", code)
 	r, screens := p.watch(send, get, atMost)
 	if r.arrived > 0 {
