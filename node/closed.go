@@ -10,8 +10,10 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+	ma "github.com/multiformats/go-multiaddr"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node/internal/membership"
+	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
 
 // NetworkKey is the secret of a closed network; see Config.NetworkKey. The zero value stands for an open network. Its
@@ -100,6 +102,24 @@ func (n *Node) compareKeys(p peer.ID) error {
 		return KeyUnwanted
 	}
 	return nil
+}
+
+// explainClosedRelay replaces the error of a dial if all relays among the addresses of p refuse this peer for its key.
+func (n *Node) explainClosedRelay(p peer.AddrInfo, err error) error {
+	if err == nil || errors.Is(err, context.Canceled) {
+		return err
+	}
+	var mismatch error
+	for _, a := range ma.FilterAddrs(p.Addrs, netaddr.Relayed) {
+		mismatch = n.compareKeys(netaddr.RelayOf(a).ID)
+		if mismatch != KeyMissing && mismatch != KeyDiffers {
+			return err
+		}
+	}
+	if mismatch == nil {
+		return err
+	}
+	return fmt.Errorf("its relay %w", mismatch)
 }
 
 // awaitKeyComparison is like compareKeys, but waits for the handshake of a new connection.

@@ -45,7 +45,7 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 	}
 	p.Addrs = slices.Concat(p.Addrs, n.lan.Load().Addrs(p.ID), n.lan.Load().OutsiderAddrs(p.ID))
 	defer n.recordExclusion(ctx, p.ID)
-	defer func() { err = n.meetings.explainDial(p.ID, err) }()
+	defer func() { err = n.explainDial(p.ID, n.explainClosedRelay(p, err)) }()
 	if n.Connected(p.ID) {
 		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
 	}

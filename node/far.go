@@ -11,8 +11,11 @@ import (
 // FarReach says whether peers on other networks can reach this one. It is for p2pshare itself, and may change.
 type FarReach struct {
 	Way    FarWay // how they find and dial this peer without knowing its address, or why they can't
-	ByCode bool   // they find it by the code of an offer
+	ByCode bool   // they find it by the code of an offer, and have a way in
 	ByLink bool   // they can dial an address in its links
+	// NeedsPunching is true if ByCode depends on their own routers, because this peer has neither an open port nor a relay
+	// of its own. The relays of IPFS carry no files.
+	NeedsPunching bool
 }
 
 // FarWay is the way from other networks to this peer, or the reason why there is none. It is for p2pshare itself, and may change.
@@ -58,11 +61,23 @@ type farFacts struct {
 }
 
 func judgeFarReach(f farFacts) FarReach {
+	way := f.findWay()
+	byCode := way == FarMainline || way == FarRelay || way == FarDirect
+	hasOwnRelay := f.isInOwnDHT && canBeDialedAtRelay(f.addrs)
 	return FarReach{
-		Way:    f.findWay(),
-		ByCode: f.meetsInMainline || f.isInIPFS || f.isInOwnDHT && Anywhere(f.addrs),
-		ByLink: canBeDialedDirectly(f.linkAddrs) || canBeDialedAtRelay(f.linkAddrs) && !f.hasLostBootstrap,
+		Way:           way,
+		ByCode:        byCode,
+		NeedsPunching: byCode && !hasOwnRelay && !f.hasOpenPort(),
+		ByLink:        canBeDialedDirectly(f.linkAddrs) || canBeDialedAtRelay(f.linkAddrs) && !f.hasLostBootstrap,
 	}
+}
+
+// hasOpenPort does not trust an untested IPv6 address, because home routers have a firewall for those.
+func (f farFacts) hasOpenPort() bool {
+	if f.tested != network.ReachabilityUnknown {
+		return f.tested == network.ReachabilityPublic && canBeDialedDirectly(f.addrs)
+	}
+	return canBeDialedDirectly(slices.DeleteFunc(slices.Clone(f.addrs), func(a ma.Multiaddr) bool { return netaddr.Has(a, ma.P_IP6) }))
 }
 
 func (f farFacts) findWay() FarWay {

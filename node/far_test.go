@@ -20,12 +20,14 @@ func TestJudgeFarReach(t *testing.T) {
 		"only a public address":  {farFacts{hasDHT: true}, []ma.Multiaddr{public}, FarReach{Way: FarUnwanted, ByLink: true}},
 		"no server answers":      {farFacts{hasDHT: true, isWanted: true}, []ma.Multiaddr{public}, FarReach{Way: FarNoAnswer, ByLink: true}},
 		"a server without relay": {farFacts{hasDHT: true, isWanted: true, isInOwnDHT: true}, []ma.Multiaddr{private}, FarReach{Way: FarNoRoute}},
-		"IPFS without relay":     {farFacts{hasDHT: true, isWanted: true, isInIPFS: true}, []ma.Multiaddr{private}, FarReach{Way: FarNoRoute, ByCode: true}},
-		"a firewall":             {farFacts{hasDHT: true, isWanted: true, isInOwnDHT: true, tested: behindNAT}, []ma.Multiaddr{private, public}, FarReach{FarNoRoute, true, true}},
-		"a relay":                {farFacts{hasDHT: true, isWanted: true, isInOwnDHT: true, tested: behindNAT}, []ma.Multiaddr{public, relay}, FarReach{FarRelay, true, true}},
+		"IPFS without relay":     {farFacts{hasDHT: true, isWanted: true, isInIPFS: true}, []ma.Multiaddr{private}, FarReach{Way: FarNoRoute}},
+		"a relay of IPFS":        {farFacts{hasDHT: true, isWanted: true, isInIPFS: true}, []ma.Multiaddr{private, relay}, FarReach{FarRelay, true, true, true}},
+		"untested IPv6":          {farFacts{hasDHT: true, isWanted: true, isInIPFS: true}, []ma.Multiaddr{ma.StringCast("/ip6/2a0e:44::1/tcp/1")}, FarReach{FarDirect, true, true, true}},
+		"a firewall":             {farFacts{hasDHT: true, isWanted: true, isInOwnDHT: true, tested: behindNAT}, []ma.Multiaddr{private, public}, FarReach{Way: FarNoRoute, ByLink: true}},
+		"a relay":                {farFacts{hasDHT: true, isWanted: true, isInOwnDHT: true, tested: behindNAT}, []ma.Multiaddr{public, relay}, FarReach{FarRelay, true, true, false}},
 		"a lost relay":           {farFacts{hasDHT: true, isWanted: true, hasLostBootstrap: true}, []ma.Multiaddr{private, relay}, FarReach{Way: FarNoAnswer}},
-		"direct":                 {farFacts{hasDHT: true, isWanted: true, isInOwnDHT: true}, []ma.Multiaddr{public}, FarReach{FarDirect, true, true}},
-		"Mainline":               {farFacts{hasDHT: true, isWanted: true, meetsInMainline: true}, []ma.Multiaddr{private}, FarReach{Way: FarMainline, ByCode: true}},
+		"direct":                 {farFacts{hasDHT: true, isWanted: true, isInOwnDHT: true}, []ma.Multiaddr{public}, FarReach{FarDirect, true, true, false}},
+		"Mainline":               {farFacts{hasDHT: true, isWanted: true, meetsInMainline: true}, []ma.Multiaddr{private}, FarReach{Way: FarMainline, ByCode: true, NeedsPunching: true}},
 	} {
 		c.facts.addrs, c.facts.linkAddrs = c.addrs, c.addrs
 		if got := judgeFarReach(c.facts); got != c.want {

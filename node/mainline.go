@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"iter"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,7 +13,6 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/mainline"
-	"github.com/p2pshare/p2pshare/node/limit"
 )
 
 // meetings is the state of a Node for BitTorrent's Mainline DHT.
@@ -24,14 +22,14 @@ type meetings struct {
 	client   atomic.Pointer[mainline.Client] // nil while this peer does not use that DHT
 	joined   chans.Bell                      // rings when client is set
 	met      chans.Bell                      // see NextMeeting
+	missed   chans.Bell                      // see NextFailedMeeting
 
-	mu     sync.Mutex // guards the fields below
-	lists  []func(context.Context) []peer.ID
-	known  map[peer.ID]time.Time    // since when each known device is listed
-	routes map[peer.ID]NoRouteError // why a dial may fail, for the peers whose cards were read last
+	mu       sync.Mutex // guards the fields below
+	lists    []func(context.Context) []peer.ID
+	known    map[peer.ID]time.Time    // since when each known device is listed
+	routes   map[peer.ID]NoRouteError // why the last attempt to meet a peer has failed
+	searches map[string]*hostSearch   // by their secrets
 }
-
-const routesMax = 256
 
 // MainlineStatus is what the last lookup in the Mainline DHT has shown.
 type MainlineStatus struct {
@@ -39,37 +37,6 @@ type MainlineStatus struct {
 	Nodes    int  // how many nodes have answered
 	IsStrict bool // the NAT of this peer allows no hole punching
 }
-
-// NoRouteError reports that a peer was found in the Mainline DHT, and that a strict NAT prevents a connection.
-type NoRouteError struct {
-	IsStrictHere, IsStrictThere bool
-	Err                         error // of the dial
-}
-
-func (e *NoRouteError) Error() string {
-	return "the other device was found, but " + e.describeObstacle()
-}
-
-// DescribeAbsence returns a text and its key for a known device. That may also be off, because its card stays in the DHT for hours.
-func (e *NoRouteError) DescribeAbsence() (text, key string) {
-	text = "it is off, or " + e.describeObstacle()
-	if e.IsStrictHere {
-		return text, "network.off_or_strict_here"
-	}
-	return text, "network.off_or_strict_there"
-}
-
-func (e *NoRouteError) describeObstacle() string {
-	whose := "both networks are"
-	if !e.IsStrictHere {
-		whose = "its network is"
-	} else if !e.IsStrictThere {
-		whose = "your network is"
-	}
-	return whose + " too strict for a direct connection: a relay is needed"
-}
-
-func (e *NoRouteError) Unwrap() error { return e.Err }
 
 // UseMainline does for a running peer what Config.Mainline does, until the peer closes.
 func (n *Node) UseMainline() {
@@ -138,46 +105,6 @@ func (n *Node) awaitMainlineClient(ctx context.Context) *mainline.Client {
 	return n.meetings.client.Load()
 }
 
-// codeEagerFor is the usual lifetime of a code. The board of an older one is read less often.
-const codeEagerFor = time.Hour
-
-// HostInMainline dials each peer that calls FindInMainline with one of the secrets, until ctx ends. It calls secrets once
-// this peer uses the Mainline DHT, which may be never.
-//
-// It is for p2pshare itself, and may change.
-func (n *Node) HostInMainline(ctx context.Context, secrets func() [][]byte) {
-	ctx, cancel := n.life.Within(ctx)
-	defer cancel()
-	client := n.awaitMainlineClient(ctx)
-	if client == nil {
-		return
-	}
-	var hosting sync.WaitGroup
-	defer hosting.Wait()
-	for _, secret := range secrets() {
-		m := n.newMeeting(secret)
-		m.IsHost = true
-		hosting.Go(func() { client.Meet(ctx, m) })
-	}
-}
-
-// FindInMainline yields the peer that calls HostInMainline, when that has connected or should be dialled. It searches
-// until ctx ends, and may yield a peer several times. It calls secret once this peer uses the Mainline DHT.
-//
-// It is for p2pshare itself, and may change.
-func (n *Node) FindInMainline(ctx context.Context, secret func() []byte) iter.Seq[peer.AddrInfo] {
-	return runSearches(n, ctx, func(ctx context.Context, found func(peer.AddrInfo)) {
-		if client := n.awaitMainlineClient(ctx); client != nil {
-			m := n.newMeeting(secret())
-			m.Reach = func(_ context.Context, host mainline.Card) {
-				n.recordCard(host)
-				found(host.AddrInfo)
-			}
-			client.Meet(ctx, m)
-		}
-	})
-}
-
 func (n *Node) newMeeting(secret []byte) mainline.Meeting {
 	return mainline.Meeting{Secret: secret, Self: n.ID(), EagerFor: codeEagerFor, Addrs: n.cardAddrs, IsConnected: n.Connected,
 		Reach: func(ctx context.Context, other mainline.Card) {
@@ -193,25 +120,4 @@ func (n *Node) recordCard(c mainline.Card) {
 	if s, ok := n.host.Network().(*swarm.Swarm); ok {
 		s.Backoff().Clear(c.ID)
 	}
-	n.meetings.mu.Lock()
-	defer n.meetings.mu.Unlock()
-	if n.meetings.routes == nil {
-		n.meetings.routes = map[peer.ID]NoRouteError{}
-	}
-	limit.MakeRoom(n.meetings.routes, routesMax)
-	n.meetings.routes[c.ID] = NoRouteError{IsStrictHere: n.Mainline().IsStrict, IsStrictThere: c.IsStrict}
-}
-
-// explainDial returns the result of a dial, as a *NoRouteError if a strict NAT is the likely cause.
-func (m *meetings) explainDial(p peer.ID, err error) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if err == nil {
-		delete(m.routes, p) // there is a way, so a later failure has another cause
-	}
-	if route := m.routes[p]; route.IsStrictHere || route.IsStrictThere {
-		route.Err = err
-		return &route
-	}
-	return err
 }

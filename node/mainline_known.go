@@ -92,6 +92,7 @@ func (n *Node) keepAppointment(ctx context.Context, client *mainline.Client, a a
 	}
 	m := n.newMeeting(secret)
 	m.IsHost, m.Only, m.EagerFor = n.ID() < a.with, a.with, knownEagerFor
+	m.Failed = n.meetings.recordFailureOfKnown
 	client.Meet(ctx, m)
 	if n.Connected(a.with) {
 		n.meetings.met.Ring()

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/activity"
 	"github.com/p2pshare/p2pshare/share/internal/add"
@@ -426,6 +427,9 @@ type ReceiveOptions struct {
 	Send bool
 	// Progress, if set, is called from one goroutine at a time.
 	Progress func(report.Progress)
+	// Missed, if set, is called when the other device was found and could not be connected, and the search continues. Calls may
+	// overlap. It is for p2pshare itself, and may change.
+	Missed func(*node.NoRouteError)
 }
 
 var (
@@ -471,7 +475,7 @@ func (l *Library) findSenderAndProveCode(ctx context.Context, code names.Code, o
 		}
 	}
 	tell(report.PhaseLAN)
-	return l.offers.Find(ctx, code, o.Peers, func() { tell(report.PhaseDHT) })
+	return l.offers.Find(ctx, code, o.Peers, offer.SearchNews{Searching: func() { tell(report.PhaseDHT) }, Missed: o.Missed})
 }
 
 // RequestOptions describe a request for files.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced"
@@ -40,6 +41,8 @@ type SyncOptions struct {
 	Peers []peer.AddrInfo
 	// SearchMax is how long JoinSync searches for the device that has made the code; 0: until its context ends.
 	SearchMax time.Duration
+	// Missed is as in ReceiveOptions. It is for p2pshare itself, and may change.
+	Missed func(*node.NoRouteError)
 	// Only has paths in the folder. If it has any, JoinSync downloads nothing else; see Library.FetchSynced.
 	Only []string
 	// ChooseLater makes JoinSync download nothing until Library.FetchSynced is called.
@@ -158,7 +161,7 @@ func (l *Library) JoinSync(ctx context.Context, code names.Code, dir string, o S
 func (l *Library) findInvitation(ctx context.Context, code names.Code, o SyncOptions) (report.Offer, error) {
 	search, cancel := context.WithTimeout(ctx, cmp.Or(o.SearchMax, offerLifeMax))
 	defer cancel()
-	found, err := l.findSenderAndProveCode(search, code, ReceiveOptions{Peers: o.Peers, Progress: o.Progress})
+	found, err := l.findSenderAndProveCode(search, code, ReceiveOptions{Peers: o.Peers, Progress: o.Progress, Missed: o.Missed})
 	if err == nil && found.Sync == nil {
 		if found.Receive { // free the place in a request; an offer frees it automatically, because this peer downloads nothing
 			l.offers.Refuse(ctx, found)

@@ -9,7 +9,6 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/cli/control/internal/health"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share"
 )
 
 // flagsToFindThisPeer returns the flags of p2pshare with which a peer with default settings finds this one by a code.
@@ -24,7 +23,7 @@ func (s *Server) flagsToFindThisPeer() (flags []string) {
 	if n.HasDHT() {
 		flags = append(flags, repeatFlag("--bootstrap", slices.Concat(s.cfg.Bootstrap, s.publicAddrsOfNearServers()))...)
 	}
-	if n.LANStatus().Port != node.LANPortDefault && s.codeReach() == share.LinkNetwork {
+	if n.LANStatus().Port != node.LANPortDefault && !n.FarReach().ByCode {
 		// Unlike --lan-port, --peer also works beside a daemon.
 		flags = append(flags, repeatFlag("--peer", s.addrForNeighbors())...)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/internal/health"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/finding"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -103,15 +104,31 @@ func (s *Server) listCodeObstacles(reach share.LinkReach) []api.Obstacle {
 		}
 		far = append(far, finding.ReachOnlyWithKey.Report(values))
 	}
-	if reach != share.LinkNetwork || !n.HasMainline() {
-		return finding.AsObstacles(local, far)
+	if reach == share.LinkAnywhere {
+		return finding.AsObstacles(local, far, s.examinePunching())
 	}
-	status := n.Mainline()
-	mainline := health.JudgeMainline(status)
-	if !status.Tried || mainline.State == OK { // it may still be the way out
+	way, status := n.FarReach().Way, n.Mainline()
+	if way == node.FarMainline {
+		return finding.AsObstacles(local, []Finding{finding.ReachUnposted.Report(nil)})
+	}
+	if way == node.FarNoRoute && n.IPFSPeers() > 0 {
+		far = append(far, finding.ReachNoWayIn.Report(nil))
+	}
+	switch {
+	case !n.HasMainline():
+		return finding.AsObstacles(local, far)
+	case !status.Tried: // it may still be the way out
 		return finding.AsObstacles(local)
 	}
-	return finding.AsObstacles(local, append(far, mainline))
+	return finding.AsObstacles(local, append(far, health.JudgeMainline(status)))
+}
+
+// examinePunching returns what limits a code that works beyond this network.
+func (s *Server) examinePunching() []Finding {
+	if !s.cfg.Node.FarReach().NeedsPunching {
+		return nil
+	}
+	return []Finding{finding.ReachMostHomes.Report(nil)}
 }
 
 // findShareObstacles tests the local network, and returns what is in the way of a share. It also reports a first dial that is

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -78,7 +79,7 @@ func NewSyncedDir(f share.Synced) *SyncedDir {
 func (s *Server) describeSynced(f share.Synced) *SyncedDir {
 	d := NewSyncedDir(f)
 	if f.Code != "" {
-		d.Reach, d.Flags = s.codeReach(), s.flagsToFindThisPeer()
+		d.Reach, d.Flags = s.cfg.Library.ReachOfCode(f.Code), s.flagsToFindThisPeer()
 		d.Obstacles = s.listCodeObstacles(d.Reach)
 	}
 	return d
@@ -171,6 +172,7 @@ func (s *Server) joinSyncedFolder(ctx context.Context, req SyncRequest, o share.
 		}
 	}
 	out.Begin(api.ContentTypeLines)
+	o.Missed = offers.WarnOfMisses(func(w *api.Warning) { out.Send(w) })
 	err = s.offers.Search(ctx, link.Code, out.Note, func(wait time.Duration) (err error) {
 		o.SearchMax = wait
 		f, err = s.cfg.Library.JoinSync(ctx, link.Code, req.Dir, o)

@@ -74,7 +74,7 @@ func TestMainlineNeedsConsentAndNamesAStrictNetwork(t *testing.T) {
 		}
 	}
 	send.Write(t, "i\n")
-	send.Await(t, 0, reachAnywhere)
+	send.Await(t, 0, reachMostHomes)
 	if r := carol.RunPlain(t, "get", "--internet", code); r.Code != 7 || !strings.Contains(r.Stderr, "your network is too strict") {
 		t.Errorf("behind a strict NAT: exit %d: %s", r.Code, r.Stderr)
 	}

@@ -17,10 +17,10 @@ import (
 )
 
 var (
-	reachNearby   = regexp.MustCompile(`reach     on this (network|device only: .*)\. Type i and Enter to go further \(IPFS and BitTorrent\)\r\n`)
-	reachAnywhere = regexp.MustCompile(`reach     from anywhere`)
-	askedInternet = regexp.MustCompile(`Search the internet\?.* \[y/N/always\] $`)
-	typedCommand  = regexp.MustCompile(`get it    p2pshare get (\S+)`)
+	reachNearby    = regexp.MustCompile(`reach     on this (network|device only: .*)\. Type i and Enter to go further \(IPFS and BitTorrent\)\r\n`)
+	reachMostHomes = regexp.MustCompile(`reach     from most homes`)
+	askedInternet  = regexp.MustCompile(`Search the internet\?.* \[y/N/always\] $`)
+	typedCommand   = regexp.MustCompile(`get it    p2pshare get (\S+)`)
 )
 
 // Ann and Bob are on different networks, and type only what their screens show.
@@ -51,7 +51,7 @@ func TestOneLineOnEachSideReachesOtherNetworks(t *testing.T) {
 		t.Errorf("a stray line has switched the internet on:\n%s", send.Shown.String())
 	}
 	send.Write(t, "i\n")
-	send.Await(t, 0, reachAnywhere)
+	send.Await(t, 0, regexp.MustCompile(`reach .*can find this one, but have no way in`)) // it listens only on loopback
 	get.Write(t, "always\n")
 	if exit := get.End(); exit != 0 {
 		t.Fatalf("get exits with %d:\n%s", exit, get.Shown.String())
@@ -112,7 +112,7 @@ func TestSyncedFolderGoesFromHomeToHome(t *testing.T) {
 	invite := ann.OnTerminal(t, 200, unchanged, "sync", "notes")
 	shown := invite.Await(t, 0, regexp.MustCompile(`Type i and Enter for a device elsewhere`))
 	invite.Write(t, "i\n")
-	invite.Await(t, 0, reachAnywhere)
+	invite.Await(t, 0, reachMostHomes)
 	join := bob.OnTerminal(t, 200, unchanged, "sync", regexp.MustCompile(`join      p2pshare sync (\S+)`).FindStringSubmatch(shown)[1], "notes")
 	join.Await(t, 0, regexp.MustCompile(`(?s)Search the internet, now and from now on\?.* \[y/N\] $`))
 	join.Write(t, "y\n")

@@ -494,7 +494,7 @@ func sendToAnotherHome(t *testing.T, h habit) {
 		ann.seesAtOnce("It works on this network.")
 		ann.check("reach-send")
 		ann.press("Let people elsewhere get it")
-		ann.seesAtOnce("It works everywhere.")
+		ann.seesAtOnce("It works from most homes.")
 
 		bob.fill("Code, link or file name", code)
 		bob.press("Receive")

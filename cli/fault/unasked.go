@@ -83,9 +83,16 @@ func (e *Error) AddHint(line string) *Error {
 }
 
 func explainNoRoute(route *node.NoRouteError) *Error {
-	e := Errorf(Unreachable, "%s", route.Error()).WithHint("%s", RelayRemedy)
-	if !route.IsStrictHere {
-		return e.WithKey("network.strict_there", nil)
+	return Errorf(Unreachable, "%s", route.Error()).WithHint("%s", MeetingRemedy(route.Key())).WithKey(route.Key(), nil)
+}
+
+// MeetingRemedy returns what helps against the *node.NoRouteError with this key.
+func MeetingRemedy(key string) string {
+	switch key {
+	case "network.same_router":
+		return "run p2pshare doctor on both devices, or name the local address of the code's device with --peer HOST:PORT"
+	case "network.no_connection":
+		return "if it still runs, another attempt follows within a minute; otherwise run p2pshare doctor on both devices"
 	}
-	return e.WithKey("network.strict_here", nil)
+	return RelayRemedy
 }

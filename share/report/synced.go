@@ -74,6 +74,9 @@ type Synced struct {
 
 	Code    string    `json:"code,omitempty"`   // the newest code with which a device can join; left out: there is none
 	Expires time.Time `json:"expires,omitzero"` // when that code expires
+	// why a device that has tried that code could not connect
+	CodeProblem    string `json:"code_problem,omitempty"`
+	CodeProblemKey string `json:"code_problem_key,omitempty"` // names that text, for translations
 
 	Problems     []Problem `json:"problems"`                // the first files that are not synced, sorted by path
 	ProblemCount int64     `json:"problem_count,omitempty"` // number of all such files

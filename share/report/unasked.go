@@ -108,3 +108,10 @@ func andMore(n int, thing string) string {
 	}
 	return ", and " + Count(n, "other "+thing) + " failed"
 }
+
+// IsFailedMeeting reports whether the key of a problem is that of a *node.NoRouteError. It is for p2pshare itself, and may change.
+func IsFailedMeeting(key string) bool { return strings.HasPrefix(key, "network.") }
+
+// ErrSenderSeen is part of the error of a search that has seen the device of a code in the Mainline DHT, and has no
+// connection to it yet. It is for p2pshare itself, and may change.
+var ErrSenderSeen = errors.New("BitTorrent's network knows the code")

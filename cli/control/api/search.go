@@ -60,5 +60,8 @@ const KeyOnlyLoopback = "doctor.only_loopback"
 // KeyClosed is the key of the obstacle that only members of a closed network find this peer.
 const KeyClosed = "reach.closed"
 
+// KeyMostHomes is the key of the obstacle that a code works only if the receiver's router allows a direct connection.
+const KeyMostHomes = "reach.most_homes"
+
 // SameObstacle reports whether a and b tell the user the same.
 func SameObstacle(a, b Obstacle) bool { return a.Message == b.Message }

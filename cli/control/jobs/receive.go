@@ -62,7 +62,7 @@ func (s *Server) receiveFiles(ctx context.Context, g *errgroup.Group, r *http.Re
 		contentType = api.ContentTypeFrames
 	}
 	out.Begin(contentType)
-	options.Progress = out.Progress
+	options.Progress, options.Missed = out.Progress, offers.WarnOfMisses(func(w *api.Warning) { out.Send(w) })
 	if req.Ask {
 		return s.requestAndReceiveFiles(ctx, g, r, req, out)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // PhaseSending is the phase of a Progress event that reports how much the receivers of an offer have
@@ -45,7 +46,8 @@ func (s *Server) streamOfferEvents(ctx context.Context, reported share.Offer, re
 		if !now.State.Open() {
 			return offerResult(now)
 		}
-		if where := s.cfg.Reach(); reach.Reach != "" {
+		if reach.Reach != "" {
+			where := s.cfg.Library.ReachOfCode(now.Code)
 			if obstacles := s.cfg.Obstacles(where); where != reach.Reach || !slices.EqualFunc(obstacles, reach.Obstacles, api.SameObstacle) {
 				reach = Reach{where, s.cfg.Flags(), obstacles}
 				tell(new(reach))
@@ -72,6 +74,9 @@ func (s *Server) streamOfferEvents(ctx context.Context, reported share.Offer, re
 
 // AskNews returns the events of a request for files since the last check.
 func AskNews(before, now share.Offer) (news []api.Event) {
+	if now.Problem != before.Problem && hasFailedMeeting(now) {
+		news = append(news, MeetingWarning(now.Problem, now.ProblemKey))
+	}
 	if now.Tries > before.Tries {
 		news = append(news, &WrongCode{Tries: now.Tries, Left: max(0, codeTriesMax-now.Tries)})
 	}
@@ -80,6 +85,8 @@ func AskNews(before, now share.Offer) (news []api.Event) {
 	}
 	return news
 }
+
+func hasFailedMeeting(o share.Offer) bool { return report.IsFailedMeeting(o.ProblemKey) }
 
 // AskEnd returns the error for the user if a request for files has ended in this state, and nothing was
 // received.
@@ -103,7 +110,8 @@ func withHolderAsReceiver(o share.Offer) share.Offer {
 }
 
 func offerChangeEvents(before, now share.Offer) (news []api.Event) {
-	if now.Problem != before.Problem && now.Problem != "" && now.State.Open() {
+	hasNewProblem := now.Problem != before.Problem && now.Problem != ""
+	if hasNewProblem && now.State.Open() && !hasFailedMeeting(now) {
 		news = append(news, &api.Note{Message: now.Problem})
 	}
 	if now.LaterFiles > before.LaterFiles {

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 const (
@@ -48,10 +50,14 @@ func (s *Server) Search(ctx context.Context, code share.Code, note func(string),
 		}
 	}
 	if err = try(first); errors.Is(err, share.ErrNotFound) && second >= findOfferSoon && (limited || s.cfg.SearchesDHT()) {
-		note("no device answers to the number " + code.Number + " yet: is it right, and does the sender still wait?")
+		if !errors.Is(err, report.ErrSenderSeen) {
+			note("no device answers to the number " + code.Number + " yet: is it right, and does the sender still wait?")
+		}
 		err = try(second)
 	}
 	switch {
+	case errors.As(err, new(*node.NoRouteError)):
+		return fault.Of(err)
 	case errors.Is(err, share.ErrCodeSends):
 		return fault.Of(err).WithHint("p2pshare send FILE --to %s", code)
 	case errors.Is(err, share.ErrCodeSyncs):

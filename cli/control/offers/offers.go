@@ -48,7 +48,7 @@ type Config struct {
 	DialPeers func(context.Context, []peer.AddrInfo)
 	// SearchesDHT reports whether this peer is connected to a DHT.
 	SearchesDHT func() bool
-	// Reach returns where receivers can find this peer by a code.
+	// Reach is ignored, because share.Library.ReachOfCode answers for each code.
 	Reach func() share.LinkReach
 	// TestNetwork tests the local network and the bootstrap peers, and Obstacles returns what is in the way of a code with
 	// the given reach, as far as it is known.

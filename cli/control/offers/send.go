@@ -215,7 +215,7 @@ func (s *Server) openOfferLinks(ctx context.Context, g *errgroup.Group, o share.
 	offered.WebLink = s.cfg.Links.NewOfferOnPage(ctx, o, req.WebPage, out)
 	if o.Code != "" && !o.Sealed {
 		s.cfg.TestNetwork(ctx)
-		offered.Reach, offered.Flags = s.cfg.Reach(), s.cfg.Flags()
+		offered.Reach, offered.Flags = s.cfg.Library.ReachOfCode(o.Code), s.cfg.Flags()
 		offered.Obstacles = s.cfg.Obstacles(offered.Reach)
 	}
 	return offered
@@ -274,6 +274,9 @@ func (s *Server) reportWrongCodes(reported *atomic.Pointer[share.Offer], out *ap
 			out.Send(e)
 			told := *before
 			told.Tries = now.Tries
+			if hasFailedMeeting(now) {
+				told.Problem = now.Problem
+			}
 			reported.Store(&told)
 		}
 	}
@@ -372,7 +375,9 @@ func listFriendsAndMembers(self peer.ID, friends []share.Friend, members []peer.
 func (s *Server) findReceiver(ctx context.Context, name string, named []peer.AddrInfo, note func(string)) (peer.ID, error) {
 	_, err := s.cfg.Library.ResolveReceiver(name)
 	if link, noCode := share.ParseCodeLink(name); errors.Is(err, share.ErrNotFound) && noCode == nil {
-		request, err := s.Find(ctx, link.Code, share.ReceiveOptions{Peers: slices.Concat(link.Peers, named, s.cfg.Peers), Send: true}, note)
+		o := share.ReceiveOptions{Peers: slices.Concat(link.Peers, named, s.cfg.Peers), Send: true}
+		o.Missed = WarnOfMisses(func(w *api.Warning) { note(w.Message) })
+		request, err := s.Find(ctx, link.Code, o, note)
 		return request.From, err
 	}
 	return s.FindDevice(ctx, name)

@@ -108,7 +108,7 @@ var (
 		text:   "the bootstrap peer {name} has the ID {now} instead of {was}",
 		remedy: BootstrapChangeRemedy})
 	ClosedNetwork = declare(Kind{area: AreaDHT, subject: "network key", key: api.KeyClosed, weight: api.OK,
-		text: "this device belongs to a closed network: it finds only devices with the same key, also on the local network"})
+		text: "this device belongs to a closed network: it finds only devices with the same key, also on the local network, and ignores the settings internet and ipfs"})
 )
 
 // The public networks.
@@ -122,6 +122,8 @@ var (
 		text: "codes and known devices are found through BitTorrent's network"})
 	MainlineOff = declare(Kind{area: AreaMainline, subject: "network", key: "doctor.mainline_off", weight: api.OK,
 		text: "BitTorrent's network is not used, because of the setting {name}"})
+	MainlineBehindProxy = declare(Kind{area: AreaMainline, subject: "network", key: "doctor.mainline_proxy", weight: api.OK,
+		text: "BitTorrent's network is not used, because this device uses a proxy (HTTPS_PROXY, ALL_PROXY or the setting proxy)"})
 	MainlineSilent = declare(Kind{area: AreaMainline, subject: "network", key: "doctor.mainline_silent", weight: api.Warn,
 		text:   "no node of BitTorrent's network answers",
 		remedy: fault.MainlineRemedy})
@@ -172,6 +174,12 @@ var (
 	ReachWithoutIPFS = declare(Kind{area: AreaIPFS, subject: "network", key: "doctor.ipfs_silent", weight: api.Fail,
 		text:   "{cause}",
 		remedy: fault.IPFSRemedy})
+	ReachMostHomes = declare(Kind{area: AreaNAT, subject: "reachability", key: api.KeyMostHomes, weight: api.OK,
+		text: "some networks can't connect, because this device has neither an open port nor a relay of its own"})
+	ReachNoWayIn = declare(Kind{area: AreaNAT, subject: "reachability", key: "reach.no_way_in", weight: api.Warn,
+		text: "devices elsewhere can find this one, but have no way in so far"})
+	ReachUnposted = declare(Kind{area: AreaMainline, subject: "network", key: "reach.connecting", weight: api.OK, untested: true,
+		text: "the code is not in the public networks yet"})
 	ReachConnecting = declare(Kind{area: AreaDHT, subject: "peers", key: "reach.connecting", weight: api.OK, untested: true,
 		text: "{cause} so far"})
 )

@@ -10,6 +10,9 @@ import (
 
 // Reach returns from where others can reach this peer, and the obstacles.
 func Reach(where share.LinkReach, obstacles []api.Obstacle) string {
+	if i := slices.IndexFunc(obstacles, func(o api.Obstacle) bool { return o.Key == api.KeyMostHomes }); i >= 0 {
+		return QualifiedReach("from most homes", where, slices.Delete(slices.Clone(obstacles), i, i+1))
+	}
 	if where == share.LinkAnywhere {
 		return QualifiedReach("from anywhere", where, obstacles)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -145,8 +146,13 @@ func (w *folderWatcher) printInvitationNews(dirs []*control.SyncedDir) (stillOpe
 		}
 		con.PrintNote("the code works no longer; p2pshare sync %s makes another one", con.FolderArgument(before.Dir))
 	default:
-		if now := *dirs[i]; now.Reach != before.Reach || !slices.EqualFunc(now.Obstacles, before.Obstacles, api.SameObstacle) {
-			now.Code, now.Expires, now.Devices, w.invited = before.Code, before.Expires, before.Devices, &now
+		now := *dirs[i]
+		now.Code, now.Expires, now.Devices, w.invited = before.Code, before.Expires, before.Devices, &now
+		if now.CodeProblem != "" && now.CodeProblem != before.CodeProblem {
+			warning := offers.MeetingWarning(now.CodeProblem, now.CodeProblemKey)
+			con.PrintEventAsNote(warning, "warning: "+warning.Message)
+		}
+		if now.Reach != before.Reach || !slices.EqualFunc(now.Obstacles, before.Obstacles, api.SameObstacle) {
 			con.PrintInfo("reach     %s", human.Reach(now.Reach, now.Obstacles))
 			con.PrintRemedies(now.Obstacles)
 		}

@@ -8,7 +8,7 @@ import { field, picture } from './links.js'
 import { makeRoom } from './now.js'
 import { visible } from './text.js'
 import { describeUses, makeLimitLifter, manyUses } from './uses.js'
-import { said } from './words.js'
+import { said, saidIn } from './words.js'
 
 let asking = false // the user waits for a new link
 let before = new Set() // IDs of the links at that time
@@ -45,7 +45,7 @@ function makeRow(o) {
     update(now) {
       o = now
       const locked = o.state === 'locked'
-      setText(state, locked ? t.lockedRequest : !o.web_link ? t.linkIsGone : [describeUses(o), t.savesInto(visible(o.dir)), o.tries && t.wrongCodes(o.tries)].filter(Boolean).join(' · '))
+      setText(state, locked ? t.lockedRequest : !o.web_link ? t.linkIsGone : [describeUses(o), t.savesInto(visible(o.dir)), o.tries && t.wrongCodes(o.tries), saidIn(o, 'problem')].filter(Boolean).join(' · '))
       end.hidden = locked
       lifter.update(o)
       if (locked || !o.web_link) give.replaceChildren()

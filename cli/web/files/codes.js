@@ -22,6 +22,7 @@ export function codeSearch(field, list, texts, use) {
       await use(code, line => {
         if (line.event === 'progress') mine.at(line.phase)
         if (line.event === 'note') mine.doubt()
+        if (line.event === 'warning') mine.warn(said(line))
       }, mine.signal)
       mine.end()
       if (field.value.trim() === code) field.value = ''
@@ -42,7 +43,7 @@ function begin(list, texts, number, again) {
   const doubt = h('p', { class: 'warn', role: 'status' })
   const row = h('li', {}, h('div', { class: 'item short' }, h('div', { class: 'text' }, h('p', { class: 'title' }, t.codeNumber(number)), doubt, state),
     h('div', { class: 'acts' }, button(t.cancel, texts.cancel, async () => mine.end()))))
-  let failed = false, asked = false
+  let failed = false, asked = false, warning = ''
   const mine = {
     signal: stop.signal,
     joined: 0, // when this peer joined the IPFS network, if the user allowed it meanwhile
@@ -50,8 +51,12 @@ function begin(list, texts, number, again) {
       setText(state, texts[phase] ?? texts.looking)
       if (phase === 'dialling') mine.found()
     },
+    warn(text) {
+      warning = text
+      setText(doubt, text)
+    },
     doubt() {
-      setText(doubt, t.nobodyHas(number))
+      setText(doubt, warning || t.nobodyHas(number))
       if (asked) return
       asked = true
       searchInternet(texts.elsewhere, texts.note, () => {

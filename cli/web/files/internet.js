@@ -15,14 +15,15 @@ const explain = note => h('p', { class: 'quiet' }, t.serversSeeYou, note && ' ' 
 
 /**
  * reachText adds the obstacles to the text that says where a code or a link works. It leaves the text out if the code or
- * link works nowhere.
+ * link works nowhere, or if an obstacle says where it works.
  * @param {string} text
- * @param {{reach?: string, obstacles?: {local?: boolean}[]}} state
+ * @param {{reach?: string, obstacles?: {local?: boolean, key?: string}[]}} state
  * @returns {string}
  */
 export function reachText(text, { reach, obstacles = [] }) {
   const nowhere = reach !== 'anywhere' && obstacles.some(o => o.local)
-  return [...nowhere ? [] : [text], ...obstacles.map(said)].join(' ')
+  const mostHomes = obstacles.some(o => o.key === 'reach.most_homes')
+  return [...nowhere || mostHomes ? [] : [text], ...obstacles.map(said)].join(' ')
 }
 
 // codeReach says where a code works, and lets the user extend that. label is the text of the button, and note is added to its explanation.

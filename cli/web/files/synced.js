@@ -12,7 +12,7 @@ import { plain } from './syncparts.js'
 import { makePause } from './syncpause.js'
 import { makeTree } from './synctree.js'
 import { ago, among, clock, shortPeer, size, visible } from './text.js'
-import { causeOf, said } from './words.js'
+import { causeOf, said, saidIn } from './words.js'
 
 const reloadMin = 5000 // ms; the browser's clock may be ahead of the peer's
 
@@ -186,10 +186,11 @@ function makeDevices(path, name) {
   const none = h('p', { class: 'meta' })
   return {
     element: h('div', {}, h('h4', {}, t.otherDevices), list, none),
-    update({ devices, code, paused }) {
+    update(dir) {
+      const { devices, code, paused } = dir
       const label = device => among(device.name) + (devices.some(other => other !== device && other.name === device.name) ? ' ' + shortPeer(device.peer) : '')
       keyed(list, devices.map(device => ({ ...device, label: label(device), pausedHere: paused })), device => device.peer, device => makeDevice(device, path, name))
-      setText(none, code ? t.waitingForDevice : devices.length ? '' : t.noOtherDevice)
+      setText(none, code ? saidIn(dir, 'code_problem') || t.waitingForDevice : devices.length ? '' : t.noOtherDevice)
       return true
     },
   }

@@ -54,7 +54,7 @@ func (s codedOffer) keepAnnouncingCode(ctx context.Context) {
 	var public sync.WaitGroup
 	defer public.Wait()
 	public.Go(func() { s.keepAnnouncingInIPFS(ctx) })
-	public.Go(func() { s.desk.cfg.Node.HostInMainline(ctx, s.listMainlineSecrets) })
+	public.Go(func() { s.hostInMainline(ctx) })
 	n, keys := s.desk.cfg.Node, codeNumberDHTKeys(s.snapshotOffer().parseCode())
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: announceSoon, Max: announceEvery}, n.NextChange) {
 		bounded, cancel := context.WithTimeout(ctx, announceMax)
@@ -104,12 +104,4 @@ func (s *sentOffer) listKeysInIPFS() (first, later []multihash.Multihash) {
 		later = append(later, s.snapshotOffer().parseCode().Key())
 	}
 	return first, later
-}
-
-// listMainlineSecrets locks desk.mu, and returns the secret of each code of an open offer.
-func (s *sentOffer) listMainlineSecrets() (secrets [][]byte) {
-	for _, r := range s.computeIPFSRendezvous() {
-		secrets = append(secrets, r.MainlineSecret())
-	}
-	return secrets
 }

@@ -201,6 +201,7 @@ func (s *sentOffer) admitOrCountWrongCode(p peer.ID, right, byToken bool) (left 
 				taker.Alias = names.Escape(n.Alias)
 			}
 		}
+		s.forgetFailedMeetings()
 		s.takeFreeOrIdleSlot()
 		s.addReceiver(taker)
 		d.saveOffers()

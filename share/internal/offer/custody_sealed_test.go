@@ -316,7 +316,7 @@ func TestHolderCanNotUseTheCode(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if _, err := nas.Find(ctx, code, nil, func() {}); !errors.Is(err, report.ErrRefused) || !strings.Contains(err.Error(), "another one") {
+		if _, err := nas.Find(ctx, code, nil, SearchNews{}); !errors.Is(err, report.ErrRefused) || !strings.Contains(err.Error(), "another one") {
 			t.Errorf("Find = %v", err)
 		}
 	})

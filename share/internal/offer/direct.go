@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -26,6 +27,9 @@ func (s directOffer) newDeliveryMessage() message {
 // be offline.
 func (s directOffer) keepSendingOffer(ctx context.Context, newMessage func() message) {
 	s.desk.runWhileConditionHolds(ctx, s.isOpen, func(ctx context.Context) {
+		var reporting sync.WaitGroup
+		defer reporting.Wait()
+		reporting.Go(func() { s.keepReportingFailedMeetings(ctx) })
 		for range s.desk.retryAttempts(ctx) {
 			m := newMessage()
 			if m.Offer == nil || m.Offer.Life <= 0 { // after it has expired, the offer stays open only for a download that has begun

@@ -1,7 +1,6 @@
 package offer
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -54,10 +53,20 @@ const (
 	rollCallMax = 3 * time.Second
 )
 
+// SearchNews has the functions that Find calls while it searches. Each may be nil.
+type SearchNews struct {
+	Searching func() // the local network has not answered immediately
+	// Missed means that the sender was found and could not be connected, and that the search continues. Calls may overlap.
+	Missed func(*node.NoRouteError)
+}
+
 type codeSearch struct {
-	desk *Desk
-	code names.Code // with the verifier in place of the words if the code is long
-	note *seal.Key  // opens the offer of a long code; nil: the code is not long
+	news        SearchNews
+	hostFound   chans.Bell // rings when it is time to dial a sender in the Mainline DHT
+	hasSeenHost bool       // it has rung; only searchMainline uses this while the search runs
+	desk        *Desk
+	code        names.Code // with the verifier in place of the words if the code is long
+	note        *seal.Key  // opens the offer of a long code; nil: the code is not long
 	// rendezvous returns the names.Rendezvous of the code. The first call takes a moment.
 	rendezvous func() names.Rendezvous
 
@@ -66,6 +75,7 @@ type codeSearch struct {
 	proved   limit.Counter[bool] // number of peers to which the code was proved, with its number and with a token
 	refused  error               // the most informative refusal so far
 	dialErrs map[peer.ID]error   // the result of the last dial to each peer
+	noRoute  *node.NoRouteError  // why a sender in the Mainline DHT could not be connected
 	found    *report.Offer
 	done     context.CancelFunc
 	group    sync.WaitGroup
@@ -74,12 +84,12 @@ type codeSearch struct {
 
 // Find finds the peer that has an offer with the number of this code, proves to it that this peer knows the
 // words, and returns its offer. It sends nothing that could be used later to test guesses of the words. The
-// given peers are asked first. If the local network does not answer immediately, Find calls the function searching. The
-// search continues until ctx ends. Then Find returns the refusal that it received, or ErrNotFound.
-func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo, searching func()) (report.Offer, error) {
+// given peers are asked first. The search continues until ctx ends. Then Find returns the refusal that it received, or
+// ErrNotFound. If a router keeps the sender away, the error has a *node.NoRouteError, and may come earlier.
+func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo, news SearchNews) (report.Offer, error) {
 	search, cancel := context.WithCancel(ctx)
 	defer cancel()
-	f := &codeSearch{desk: d, code: code, seen: map[peer.ID]bool{d.cfg.Node.ID(): true}, dialErrs: map[peer.ID]error{},
+	f := &codeSearch{desk: d, news: news, code: code, seen: map[peer.ID]bool{d.cfg.Node.ID(): true}, dialErrs: map[peer.ID]error{},
 		done: cancel, slots: make(chan struct{}, askParallel)}
 	if code.Long() {
 		keys := seal.KeysOfCode(code)
@@ -91,7 +101,7 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 	f.rendezvous = sync.OnceValue(f.code.Rendezvous)
 	f.startAskingPeers(search, slices.Values(peers), false)
 	f.group.Go(func() { f.keepAskingLAN(search) })
-	f.group.Go(func() { f.searchDHTs(search, searching) })
+	f.group.Go(func() { f.searchDHTs(search) })
 	absent := f.callRollAtEnd(search)
 	<-search.Done()
 	f.group.Wait()
@@ -102,6 +112,8 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 		return *f.found, nil
 	case f.refused != nil:
 		return report.Offer{}, f.refused
+	case f.noRoute != nil && ctx.Err() == nil:
+		return report.Offer{}, f.noRoute
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return report.Offer{}, f.notFoundError(absent)
 	}
@@ -122,6 +134,9 @@ func (f *codeSearch) callRollAtEnd(ctx context.Context) node.Absent {
 
 // The caller holds f.mu.
 func (f *codeSearch) notFoundError(absent node.Absent) error {
+	if f.noRoute != nil {
+		return errors.Join(f.noRoute, report.ErrSenderSeen, report.ErrNotFound)
+	}
 	var unanswered []error
 	for _, p := range slices.Sorted(maps.Keys(f.dialErrs)) {
 		if err := f.dialErrs[p]; err != nil {
@@ -131,6 +146,12 @@ func (f *codeSearch) notFoundError(absent node.Absent) error {
 	err := report.NotFound("no device has an offer with the number "+f.code.Number, absent, unanswered)
 	if errors.Is(err, report.ErrUnasked) {
 		err = fmt.Errorf("the offer with the number %s: %w", f.code.Number, err)
+	}
+	switch {
+	case f.hasSeenHost:
+		return fmt.Errorf("%w; %w", err, report.ErrSenderSeen)
+	case errors.Is(err, report.ErrUnasked) && f.desk.cfg.Node.Mainline().Nodes > 0:
+		return fmt.Errorf("%w; BitTorrent's network answers, and has led to no sender: the code may be wrong, or its device may have stopped", err)
 	}
 	return err
 }
@@ -150,12 +171,14 @@ func (f *codeSearch) keepAskingLAN(ctx context.Context) {
 	}
 }
 
-func (f *codeSearch) searchDHTs(ctx context.Context, searching func()) {
+func (f *codeSearch) searchDHTs(ctx context.Context) {
 	n := f.desk.cfg.Node
 	if chans.Await(ctx, time.After(searchAgain/4)) != nil { // first wait for the local network, which may answer immediately
 		return
 	}
-	searching()
+	if f.news.Searching != nil {
+		f.news.Searching()
+	}
 	attempts := retry.Attempts(ctx, retry.Plan{Min: searchAgain, Max: searchEvery}, n.NextChange) // begin again in another network
 	f.group.Go(func() {
 		for range attempts {
@@ -164,9 +187,7 @@ func (f *codeSearch) searchDHTs(ctx context.Context, searching func()) {
 			}
 		}
 	})
-	f.group.Go(func() {
-		f.startAskingPeers(ctx, n.FindInMainline(ctx, func() []byte { return f.rendezvous().MainlineSecret() }), true)
-	})
+	f.group.Go(func() { f.searchMainline(ctx) })
 	waited := false
 	for range attempts {
 		if n.HasIPFS() && !waited {
@@ -196,7 +217,7 @@ func (f *codeSearch) startAskingPeers(ctx context.Context, peers iter.Seq[peer.A
 			continue
 		}
 		f.group.Go(func() {
-			for range retry.Attempts(ctx, retry.Plan{Min: askAgain, Max: askAgainMax}) {
+			for range retry.Attempts(ctx, retry.Plan{Min: askAgain, Max: askAgainMax}, f.hostFound.Next) {
 				if o, err := f.proveCodeWhenSlotFree(ctx, p, byRendezvous); f.recordResult(p, o, err) {
 					return
 				}
@@ -249,9 +270,6 @@ func (f *codeSearch) recordResult(p peer.AddrInfo, o report.Offer, err error) (f
 	case err == nil:
 		f.found = &o
 		f.done()
-	case f.isHopeless(err):
-		f.refused = cmp.Or(f.refused, err)
-		f.done()
 	case isRefusal(err):
 		if f.refused == nil {
 			patience.AfterFunc(settleMax, f.done)
@@ -265,12 +283,6 @@ func (f *codeSearch) recordResult(p peer.AddrInfo, o report.Offer, err error) (f
 			errors.Is(err, errTooManyHave) || errors.Is(err, report.ErrCorrupt)
 	}
 	return true
-}
-
-// isHopeless reports whether the sender can be reached only through a relay, and no DHT could name one.
-func (f *codeSearch) isHopeless(err error) bool {
-	n := f.desk.cfg.Node
-	return errors.As(err, new(*node.NoRouteError)) && n.DHTPeers()+n.IPFSPeers() == 0
 }
 
 // reserveCodeProof is called for each peer that claims to have an offer with the number or, with byToken, also the

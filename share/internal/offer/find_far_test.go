@@ -61,7 +61,7 @@ func sendFar(t *testing.T, net *nodetest.SimulatedIPFS, count int, delay time.Du
 		pairs.Go(func() {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			if o, err := bob.Find(ctx, code, nil, func() {}); err != nil || o.Text != "hello" {
+			if o, err := bob.Find(ctx, code, nil, SearchNews{}); err != nil || o.Text != "hello" {
 				t.Errorf("Find = %+v, %v", o, err)
 			}
 			took[i] = time.Since(begun)

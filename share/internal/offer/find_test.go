@@ -54,7 +54,7 @@ func TestASenderWhoseConnectionEndsIsAskedAgain(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
-		got, err := bob.Find(ctx, code, []peer.AddrInfo{nodes[0].AddrInfo()}, func() {})
+		got, err := bob.Find(ctx, code, []peer.AddrInfo{nodes[0].AddrInfo()}, SearchNews{})
 		if err != nil || got.Text != "hello" {
 			t.Errorf("Find = %+v, %v after %d attempts", got, err, asked.Load())
 		}
@@ -116,7 +116,7 @@ func TestABlockedDiskDoesNotDelayAnOffer(t *testing.T) {
 			t.Fatal(err)
 		}
 		begun := time.Now()
-		got, err := bob.Find(t.Context(), code, []peer.AddrInfo{nodes[0].AddrInfo()}, func() {})
+		got, err := bob.Find(t.Context(), code, []peer.AddrInfo{nodes[0].AddrInfo()}, SearchNews{})
 		if err != nil || len(got.Items) != 1 || !got.Items[0].ID.IsZero() || time.Since(begun) > 2*unchangedMax {
 			t.Errorf("Find = %+v, %v after %v, want an item without an ID", got, err, time.Since(begun))
 		}

@@ -52,13 +52,13 @@ func TestStrangersCannotEndAnOffer(t *testing.T) {
 		typo := code
 		typo.Words = "zoo-zoo-zoo"
 		at := []peer.AddrInfo{nodes[0].AddrInfo()}
-		if _, err := bob.Find(t.Context(), typo, at, func() {}); !errors.Is(err, report.ErrRefused) {
+		if _, err := bob.Find(t.Context(), typo, at, SearchNews{}); !errors.Is(err, report.ErrRefused) {
 			t.Errorf("Find with wrong words = %v", err)
 		}
 		if tries := 1 + guess(ann, o.ID, false); tries != guessesMax {
 			t.Errorf("%d wrong codes were accepted, want %d", tries, guessesMax)
 		}
-		if got, err := bob.Find(t.Context(), code, at, func() {}); err != nil || got.Text != "hello" {
+		if got, err := bob.Find(t.Context(), code, at, SearchNews{}); err != nil || got.Text != "hello" {
 			t.Errorf("Find after the guesses of strangers = %+v, %v", got, err)
 		}
 	})

@@ -100,7 +100,7 @@ func TestReceiversWaitBrieflyForTheSize(t *testing.T) {
 			defer time.AfterFunc(known, func() { ann.SetSizes(o.ID, []report.OfferItem{{Name: "photos", Kind: names.KindDir, Size: 5}}) }).Stop()
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			defer cancel()
-			if got, err := bob.Find(ctx, code, []peer.AddrInfo{nodes[0].AddrInfo()}, func() {}); err != nil || got.Size != want {
+			if got, err := bob.Find(ctx, code, []peer.AddrInfo{nodes[0].AddrInfo()}, SearchNews{}); err != nil || got.Size != want {
 				t.Errorf("Find = %+v, %v, want the size %d", got, err, want)
 			}
 		})

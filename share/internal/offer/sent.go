@@ -47,6 +47,9 @@ type sentOffer struct {
 	wrong      limit.Counter[peer.ID] // number of wrong codes of each peer since the last start
 	rendezvous []names.Rendezvous     // of each code; nil until it is needed; see computeIPFSRendezvous
 
+	isPosted        bool     // a node of the Mainline DHT has confirmed the code
+	meetingProblems []string // the keys that recordFailedMeeting has reported
+
 	clock time.Time // when the offer was made, by the monotonic clock; zero after a restart
 	given time.Time // when a receiver was last seen to download the offer; for a holder that stores the files, when the last bytes arrived
 

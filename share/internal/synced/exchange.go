@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
@@ -42,8 +41,7 @@ type device struct {
 	greeted bool  // state.Contact.Can was received since this peer was started
 	refusal error // one of messages.Refusals, messages.ErrMalformed or errTooManyRuns; nil: none
 
-	noRoute  *node.NoRouteError // of the last dial; nil: no strict NAT is known
-	ending   members.Ending     // with messages.ErrRemoved
+	ending   members.Ending // with messages.ErrRemoved
 	known    index.Known
 	expected bool // it is about to answer, for example because it has just invited this device
 	answers  bool // it has answered the greeting of the open stream; its news may take long to arrive

@@ -86,7 +86,6 @@ func (x *exchange) keepPulling(ctx context.Context, p peer.ID, d *device) {
 			if d.online && d.isFresh() {
 				d.Seen = time.Now().UTC()
 			}
-			d.noRoute, _ = errors.AsType[*node.NoRouteError](err)
 			d.paused = d.paused && errors.Is(err, messages.ErrBusy)
 			d.online, d.tried, d.expected = false, !readySoon, d.expected && readySoon
 			if removed, ok := errors.AsType[messages.RemovedError](err); ok {

@@ -141,6 +141,7 @@ func (f *folder) describeFolder() report.Synced {
 	}
 	if len(invitations) > 0 {
 		s.Code, s.Expires = invitations[0].Code, invitations[0].Expires
+		s.CodeProblem, s.CodeProblemKey = invitations[0].Problem, invitations[0].ProblemKey
 	}
 	removed := !f.exchange.members.IncludesDevice(f.syncer.Node.ID())
 	for p, d := range f.exchange.devices {
@@ -151,8 +152,8 @@ func (f *folder) describeFolder() report.Synced {
 		if d.reading || d.answers && f.store.record.Joining && !f.exchange.heard { // its index is arriving, and this device has nothing to offer yet
 			shown.Online, shown.Current = true, true
 		}
-		if d.noRoute != nil && !shown.Online {
-			shown.Obstacle, shown.ObstacleKey = d.noRoute.DescribeAbsence()
+		if why := f.syncer.Node.WhyNotMet(p); why != nil && why.HasKnownCause() && !shown.Online {
+			shown.Obstacle, shown.ObstacleKey = why.DescribeAbsence()
 		}
 		if d.refusal != nil {
 			shown.Problem, removed = d.refusal.Error(), removed || d.refusal == messages.ErrRemoved

@@ -11,6 +11,9 @@ import (
 
 func (p *Peer) examineMainline(ctx context.Context) []api.Finding {
 	if setting := p.Node.SettingAgainstMainline(); setting != "" && p.Node.WantsMainline() {
+		if setting == "proxy" { // it may also come from the environment
+			return []api.Finding{finding.MainlineBehindProxy.Report(nil)}
+		}
 		return []api.Finding{finding.MainlineOff.Report(share.Values{"name": setting})}
 	}
 	if !p.Node.HasMainline() {

@@ -1,0 +1,161 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/internal/mainline"
+	"github.com/p2pshare/p2pshare/node/limit"
+)
+
+const (
+	// codeEagerFor is the usual lifetime of a code. The board of an older one is read less often.
+	codeEagerFor = time.Hour
+	// searchLingers is how long a search continues after its caller's deadline. Callers search in rounds, and an attempt to
+	// connect may take longer than a round.
+	searchLingers = 5 * time.Second
+	hostsMax      = 8 // of one search; everybody with the secret can claim to be the host
+)
+
+// Hosting describes a code for HostCodeInMainline. It is for p2pshare itself, and may change.
+type Hosting struct {
+	// Secrets is called once this peer uses the Mainline DHT, which may be never.
+	Secrets func() [][]byte
+	// Posted is called when a node has confirmed that guests can find this peer. It may be nil.
+	Posted func()
+	// Failed is called when a guest was found, and could not be connected. Everybody with a secret can cause any number of
+	// calls, and they may overlap. It may be nil.
+	Failed func(guest peer.ID, why *NoRouteError)
+}
+
+// HostInMainline is HostCodeInMainline for a caller that needs no news.
+//
+// It is for p2pshare itself, and may change.
+func (n *Node) HostInMainline(ctx context.Context, secrets func() [][]byte) {
+	n.HostCodeInMainline(ctx, Hosting{Secrets: secrets})
+}
+
+// HostCodeInMainline dials each peer that calls FindInMainline with one of the secrets, until ctx ends.
+//
+// It is for p2pshare itself, and may change.
+func (n *Node) HostCodeInMainline(ctx context.Context, h Hosting) {
+	if h.Secrets == nil {
+		return
+	}
+	ctx, cancel := n.life.Within(ctx)
+	defer cancel()
+	client := n.awaitMainlineClient(ctx)
+	if client == nil {
+		return
+	}
+	var hosting sync.WaitGroup
+	defer hosting.Wait()
+	for _, secret := range h.Secrets() {
+		m := n.newMeeting(secret)
+		m.IsHost, m.Posted = true, h.Posted
+		if h.Failed != nil {
+			m.Failed = func(f mainline.Failure) { h.Failed(f.Other.ID, new(explainFailure(f))) }
+		}
+		hosting.Go(func() { client.Meet(ctx, m) })
+	}
+}
+
+// hostSearch is the guest's side of a meeting, which all callers of FindInMainline with its secret share.
+type hostSearch struct {
+	stop  context.CancelFunc
+	found chans.Bell
+
+	callers int                       // guarded by meetings.mu
+	hosts   map[peer.ID]peer.AddrInfo // guarded by meetings.mu
+}
+
+// FindInMainline yields the peer that calls HostInMainline, when that has connected or should be dialled. It searches
+// until ctx ends, and may yield a peer several times. It calls secret once this peer uses the Mainline DHT. WhyNotMet
+// reports if the attempt to connect to a yielded peer has failed.
+//
+// It is for p2pshare itself, and may change.
+func (n *Node) FindInMainline(ctx context.Context, secret func() []byte) iter.Seq[peer.AddrInfo] {
+	return runSearches(n, ctx, func(searching context.Context, found func(peer.AddrInfo)) {
+		client := n.awaitMainlineClient(searching)
+		if client == nil {
+			return
+		}
+		s, leave := n.joinHostSearch(client, secret())
+		for searching.Err() == nil {
+			news := s.found.Next()
+			for _, host := range n.meetings.copyHosts(s) {
+				found(host)
+			}
+			chans.Await(searching, news)
+		}
+		if ctx != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			time.AfterFunc(searchLingers, leave)
+		} else {
+			leave()
+		}
+	})
+}
+
+// joinHostSearch starts the search for a secret unless it runs. It ends when its last caller leaves, or this peer closes.
+func (n *Node) joinHostSearch(client *mainline.Client, secret []byte) (_ *hostSearch, leave func()) {
+	m := &n.meetings
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.searches == nil {
+		m.searches = map[string]*hostSearch{}
+	}
+	s := m.searches[string(secret)]
+	if s == nil {
+		ctx, stop := context.WithCancel(context.Background())
+		s = &hostSearch{stop: stop, hosts: map[peer.ID]peer.AddrInfo{}}
+		m.searches[string(secret)] = s
+		if ctx, end, err := n.life.Use(ctx); err == nil {
+			go func() {
+				defer end(&err)
+				client.Meet(ctx, n.newGuestMeeting(s, secret))
+			}()
+		}
+	}
+	s.callers++
+	return s, func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		s.callers--
+		if s.callers == 0 {
+			s.stop()
+			delete(m.searches, string(secret))
+		}
+	}
+}
+
+func (n *Node) newGuestMeeting(s *hostSearch, secret []byte) mainline.Meeting {
+	m := n.newMeeting(secret)
+	m.Failed = n.meetings.recordFailure
+	m.Reach = func(ctx context.Context, host mainline.Card) {
+		n.meetings.forgetFailure(host.ID)
+		n.recordCard(host)
+		n.meetings.addHost(s, host.AddrInfo)
+		n.Dial(ctx, host.AddrInfo) // the callers get the result from their own dials, but the verdict must wait for it
+	}
+	return m
+}
+
+func (m *meetings) addHost(s *hostSearch, host peer.AddrInfo) {
+	defer s.found.Ring()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	limit.MakeRoom(s.hosts, hostsMax)
+	s.hosts[host.ID] = host
+}
+
+func (m *meetings) copyHosts(s *hostSearch) map[peer.ID]peer.AddrInfo {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return maps.Clone(s.hosts)
+}

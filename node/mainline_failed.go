@@ -1,0 +1,119 @@
+package node
+
+import (
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/internal/mainline"
+	"github.com/p2pshare/p2pshare/node/limit"
+)
+
+const routesMax = 256
+
+// NoRouteError reports that a peer was found in the Mainline DHT, and that no connection could be made.
+type NoRouteError struct {
+	IsStrictHere, IsStrictThere bool
+	HasSameRouter               bool  // both peers have one public address
+	Err                         error // of the dial; may be nil
+}
+
+func (e *NoRouteError) Error() string {
+	text, _ := e.describeObstacle()
+	return "the other device was found, but " + text
+}
+
+// Key names the text of Error, for translations. It is for p2pshare itself, and may change.
+func (e *NoRouteError) Key() string {
+	_, key := e.describeObstacle()
+	return key
+}
+
+// HasKnownCause reports whether a router is known to be in the way. It is for p2pshare itself, and may change.
+func (e *NoRouteError) HasKnownCause() bool {
+	return e.IsStrictHere || e.IsStrictThere || e.HasSameRouter
+}
+
+// DescribeAbsence returns a text and its key for a known device. That may also be off, because its card stays in the DHT for hours.
+func (e *NoRouteError) DescribeAbsence() (text, key string) {
+	text, _ = e.describeObstacle()
+	text = "it is off, or " + text
+	if e.IsStrictHere {
+		return text, "network.off_or_strict_here"
+	}
+	return text, "network.off_or_strict_there"
+}
+
+func (e *NoRouteError) describeObstacle() (text, key string) {
+	const tooStrict = " too strict for a direct connection: a relay is needed"
+	switch {
+	case e.HasSameRouter:
+		return "it has stopped, or the router that both devices share does not connect them", "network.same_router"
+	case e.IsStrictHere && e.IsStrictThere:
+		return "both networks are" + tooStrict, "network.strict_both"
+	case e.IsStrictHere:
+		return "your network is" + tooStrict, "network.strict_here"
+	case e.IsStrictThere:
+		return "its network is" + tooStrict, "network.strict_there"
+	}
+	return "it has stopped, or a firewall on one side is in the way", "network.no_connection"
+}
+
+func (e *NoRouteError) Unwrap() error { return e.Err }
+
+// WhyNotMet returns why the last attempt to meet p through the Mainline DHT has failed, or nil.
+//
+// It is for p2pshare itself, and may change.
+func (n *Node) WhyNotMet(p peer.ID) *NoRouteError {
+	n.meetings.mu.Lock()
+	defer n.meetings.mu.Unlock()
+	if route, ok := n.meetings.routes[p]; ok {
+		return &route
+	}
+	return nil
+}
+
+// NextFailedMeeting returns a channel that is closed when WhyNotMet next has news.
+//
+// It is for p2pshare itself, and may change.
+func (n *Node) NextFailedMeeting() <-chan struct{} { return n.meetings.missed.Next() }
+
+func explainFailure(f mainline.Failure) NoRouteError {
+	return NoRouteError{IsStrictHere: f.IsStrictHere, IsStrictThere: f.Other.IsStrict, HasSameRouter: f.HasSameAddress}
+}
+
+func (m *meetings) recordFailure(f mainline.Failure) {
+	defer m.missed.Ring()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.routes == nil {
+		m.routes = map[peer.ID]NoRouteError{}
+	}
+	limit.MakeRoom(m.routes, routesMax)
+	m.routes[f.Other.ID] = explainFailure(f)
+}
+
+// recordFailureOfKnown records only a strict NAT. Otherwise the device is most likely off, and has left its card.
+func (m *meetings) recordFailureOfKnown(f mainline.Failure) {
+	if isStrict := f.IsStrictHere || f.Other.IsStrict; isStrict && !f.HasSameAddress {
+		m.recordFailure(f)
+	} else {
+		m.forgetFailure(f.Other.ID)
+	}
+}
+
+func (m *meetings) forgetFailure(p peer.ID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.routes, p)
+}
+
+// explainDial returns the result of a dial, as a *NoRouteError if a router is the likely cause.
+func (n *Node) explainDial(p peer.ID, err error) error {
+	if err == nil {
+		n.meetings.forgetFailure(p) // there is a way, so a later failure has another cause
+		return nil
+	}
+	if route := n.WhyNotMet(p); route != nil && route.HasKnownCause() {
+		route.Err = err
+		return route
+	}
+	return err
+}
