@@ -40,7 +40,7 @@ func (n *Node) FarReach() FarReach {
 		isWanted:         n.HasIPFS() || n.HasMainline() || n.BootstrapPeers() > 0,
 		isInIPFS:         n.IPFSPeers() > 0,
 		isInOwnDHT:       n.BootstrapPeers() > 0 && n.DHTPeers() > 0,
-		meetsInMainline:  mainline.Nodes > 0 && !mainline.IsStrict,
+		meetsInMainline:  mainline.Nodes > 0,
 		hasLostBootstrap: len(absent.Bootstrap) > 0 && n.DHTPeers()+n.IPFSPeers() == 0,
 		tested:           n.Reachability(),
 		addrs:            n.Addrs(),

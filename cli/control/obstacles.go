@@ -128,7 +128,11 @@ func (s *Server) examinePunching() []Finding {
 	if !s.cfg.Node.FarReach().NeedsPunching {
 		return nil
 	}
-	return []Finding{finding.ReachMostHomes.Report(nil)}
+	limits := []Finding{finding.ReachMostHomes.Report(nil)}
+	if s.cfg.Node.Mainline().IsStrict {
+		limits = append(limits, finding.MainlineStrict.Report(nil))
+	}
+	return limits
 }
 
 // findShareObstacles tests the local network, and returns what is in the way of a share. It also reports a first dial that is

@@ -91,6 +91,8 @@ func MeetingRemedy(key string) string {
 	switch key {
 	case "network.same_router":
 		return "run p2pshare doctor on both devices, or name the local address of the code's device with --peer HOST:PORT"
+	case "network.strict_here", "network.strict_there": // guessing the port may succeed the next time
+		return "try again; or " + RelayRemedy
 	case "network.no_connection":
 		return "if it still runs, another attempt follows within a minute; otherwise run p2pshare doctor on both devices"
 	}

@@ -128,7 +128,7 @@ var (
 		text:   "no node of BitTorrent's network answers",
 		remedy: fault.MainlineRemedy})
 	MainlineStrict = declare(Kind{area: AreaMainline, subject: "network", key: "doctor.mainline_strict", weight: api.Warn,
-		text:   "your network is too strict for direct connections to other homes",
+		text:   "your network is strict, so connecting takes longer, and may fail with another strict one",
 		remedy: fault.RelayRemedy})
 )
 
