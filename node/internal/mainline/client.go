@@ -67,8 +67,6 @@ type Client struct {
 	id      string
 	changed chans.Bell // rings after each lookup
 	lost    chans.Bell // rings when Test gets no answer
-	// routers has one value. Whoever has taken it may count anew, and puts it back.
-	routers chan routerCount
 
 	mu      sync.Mutex // guards the fields below
 	pending map[transaction]chan answer
@@ -88,8 +86,7 @@ func New(cfg Config) *Client {
 	if len(cfg.Entries) == 0 {
 		cfg.Entries = defaultEntries
 	}
-	c := &Client{cfg: cfg, id: randomBytes(idLen), pending: map[transaction]chan answer{}, routers: make(chan routerCount, 1)}
-	c.routers <- routerCount{}
+	c := &Client{cfg: cfg, id: randomBytes(idLen), pending: map[transaction]chan answer{}}
 	c.loadNodes()
 	cfg.Sockets.deliverTo(c.receive)
 	return c

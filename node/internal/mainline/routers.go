@@ -1,16 +1,17 @@
 package mainline
 
 import (
+	"errors"
 	"net"
 	"net/netip"
+	"syscall"
 	"time"
-
-	"golang.org/x/net/ipv4"
 )
 
 // A knock must pass all routers up to the one that has the outside address, and must not reach the other peer's. Between two
 // neighbors there may be only one more. So the own routers are counted, as traceroute does: the one with the outside address
-// refuses a packet for a closed port, if the packet lives long enough.
+// refuses a dial of a closed port, if the packet lives long enough. That uses TCP, because routers refuse only about one UDP
+// packet a second, and the search for a way to forward ports has used these up.
 
 const (
 	routersMax = 4
@@ -18,32 +19,19 @@ const (
 	refusalMax = 100 * time.Millisecond
 )
 
-// routerCount is how many routers a packet passes until it has got the outside address.
-type routerCount struct {
-	count   int // 0: unknown
-	outside netip.Addr
-	moved   <-chan struct{}
-	at      time.Time
-}
-
-// countRouters returns 0 if the outermost router does not answer. All meetings share one count, because routers answer
-// only a few such packets at a time.
+// countRouters returns how many routers a packet passes until it has the outside address, or 0 if the last one is silent.
 func (c *Client) countRouters(outside netip.Addr) int {
-	if !outside.IsValid() {
-		return 0
-	}
-	known, moved := <-c.routers, c.cfg.Moved()
-	defer func() { c.routers <- known }()
-	if known.outside == outside && known.moved == moved && time.Since(known.at) < refreshEvery {
-		return known.count
-	}
-	known = routerCount{outside: outside, moved: moved, at: time.Now()}
-	for ttl := 1; ttl <= routersMax && known.count == 0; ttl++ {
-		if c.cfg.Sockets.reaches(netip.AddrPortFrom(outside, closedPort), ttl) {
-			known.count = ttl
+	reaches := func(ttl int) bool { return c.cfg.Sockets.reaches(netip.AddrPortFrom(outside, closedPort), ttl) }
+	for ttl := 1; ttl <= routersMax && outside.IsValid(); ttl++ {
+		if !reaches(ttl) {
+			continue
 		}
+		for ttl > 1 && reaches(ttl-1) { // an earlier refusal may have been lost, or late
+			ttl--
+		}
+		return ttl
 	}
-	return known.count
+	return 0
 }
 
 // chooseKnockTTL returns a TTL that ends at the first router after the own ones. If their number is unknown, attempts assume
@@ -58,19 +46,16 @@ func chooseKnockTTL(routers, retries int) int {
 	return 2
 }
 
-// reaches reports whether a closed port refuses a packet that has left with this TTL. It waits for at most refusalMax.
+// reaches reports whether a dial with this TTL gets an answer from the address. It waits for at most refusalMax.
 func (*Sockets) reaches(closed netip.AddrPort, ttl int) bool {
-	conn, err := net.DialUDP("udp4", nil, net.UDPAddrFromAddrPort(closed))
+	dialer := net.Dialer{Timeout: refusalMax, Control: func(_, _ string, raw syscall.RawConn) (err error) {
+		raw.Control(func(fd uintptr) { err = prepareProbe(fd, ttl) }) // fails only for a closed socket
+		return err
+	}}
+	conn, err := dialer.Dial("tcp4", closed.String())
 	if err != nil {
-		return false
+		return errors.Is(err, errRefused)
 	}
-	defer conn.Close()
-	if ipv4.NewConn(conn).SetTTL(ttl) != nil {
-		return false
-	}
-	reportRefusals(conn)
-	conn.Write([]byte{0}) // an error is like a lost packet
-	conn.SetReadDeadline(time.Now().Add(refusalMax))
-	_, err = conn.Read(make([]byte, 1))
-	return isRefusal(err)
+	conn.Close()
+	return true
 }

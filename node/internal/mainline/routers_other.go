@@ -2,12 +2,10 @@
 
 package mainline
 
-import (
-	"errors"
-	"net"
-	"syscall"
-)
+import "syscall"
 
-func reportRefusals(*net.UDPConn) {} // a connected socket always does
+const errRefused = syscall.ECONNREFUSED
 
-func isRefusal(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }
+func prepareProbe(fd uintptr, ttl int) error {
+	return syscall.SetsockoptInt(int(fd), syscall.IPPROTO_IP, syscall.IP_TTL, ttl)
+}

@@ -2,6 +2,7 @@ package mainline
 
 import (
 	"net"
+	"net/netip"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -26,21 +27,38 @@ func TestKnockPassesTheOwnRoutersAndNoMore(t *testing.T) {
 	}
 }
 
+// lossyHome misses the first refusal.
+type lossyHome struct {
+	*home
+	hasMissed bool
+}
+
+func (h *lossyHome) reaches(closed netip.AddrPort, ttl int) bool {
+	reaches, hadMissed := h.home.reaches(closed, ttl), h.hasMissed
+	h.hasMissed = hadMissed || reaches
+	return reaches && hadMissed
+}
+
+func TestLostRefusalAddsNoRouter(t *testing.T) {
+	h := newWorld(t).addHome(1, "")
+	h.depth, h.cfg.Sockets = 2, &lossyHome{home: h}
+	if got := h.countRouters(h.outside.Addr()); got != 2 {
+		t.Errorf("countRouters = %d, want 2", got)
+	}
+}
+
 func TestSocketNoticesARefusal(t *testing.T) {
-	conn, err := net.ListenPacket("udp4", "127.0.0.1:0")
+	listener, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+	listener.Close()
 	var ss Sockets
-	port := toAddrPort(conn.LocalAddr())
-	if ss.reaches(port, 1) {
-		t.Error("silence counts as a refusal")
-	}
-	conn.Close()
+	port := listener.Addr().(*net.TCPAddr).AddrPort()
 	for range 100 { // on a busy machine, the wait may be over before it has begun
 		if ss.reaches(port, 1) {
 			return
 		}
 	}
-	t.Error("this machine seems not to refuse a packet for a closed port")
+	t.Error("this machine seems not to refuse a dial of a closed port")
 }

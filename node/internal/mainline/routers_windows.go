@@ -1,25 +1,24 @@
 package mainline
 
 import (
-	"errors"
-	"net"
 	"unsafe"
 
 	"golang.org/x/sys/windows"
 )
 
-// reportRefusals turns on what Go turns off for each UDP socket. After an error, the router only seems silent.
-func reportRefusals(conn *net.UDPConn) {
-	raw, err := conn.SyscallConn()
-	if err != nil {
-		return
-	}
-	raw.Control(func(fd uintptr) {
-		on, written := uint32(1), uint32(0)
-		windows.WSAIoctl(windows.Handle(fd), windows.SIO_UDP_CONNRESET, (*byte)(unsafe.Pointer(&on)), uint32(unsafe.Sizeof(on)), nil, 0, &written, nil, 0)
-	})
-}
+const errRefused = windows.WSAECONNREFUSED
 
-func isRefusal(err error) bool {
-	return errors.Is(err, windows.WSAECONNRESET) || errors.Is(err, windows.ERROR_PORT_UNREACHABLE)
+// prepareProbe also keeps Windows from trying again for seconds after a refusal, as Go does for the loopback address.
+func prepareProbe(fd uintptr, ttl int) error {
+	const sioTCPInitialRTO = windows.IOC_IN | windows.IOC_VENDOR | 17
+	once := struct { // TCP_INITIAL_RTO_PARAMETERS
+		rtt             uint16
+		retransmissions uint8
+	}{rtt: 0xffff, retransmissions: 0xfe} // unspecified, and none
+	var written uint32
+	err := windows.WSAIoctl(windows.Handle(fd), sioTCPInitialRTO, (*byte)(unsafe.Pointer(&once)), uint32(unsafe.Sizeof(once)), nil, 0, &written, nil, 0)
+	if err != nil {
+		return err
+	}
+	return windows.SetsockoptInt(windows.Handle(fd), windows.IPPROTO_IP, windows.IP_TTL, ttl)
 }
