@@ -24,6 +24,7 @@ import (
 type quicTransport struct {
 	transport.Transport
 	proxy *proxy.Proxy
+	paths *paths
 }
 
 // ListenOrder makes QUIC listen before other transports on the same port, as in libp2p.
@@ -36,7 +37,24 @@ func (t *quicTransport) Dial(ctx context.Context, a ma.Multiaddr, p peer.ID) (tr
 		}
 		ctx = network.WithSimultaneousConnect(ctx, true, why)
 	}
+	if path := t.paths.find(a); path != nil {
+		return path.Dial(ctx, a, p)
+	}
 	return t.Transport.Dial(ctx, a, p)
+}
+
+func (t *quicTransport) Listen(a ma.Multiaddr) (transport.Listener, error) {
+	l, err := t.Transport.Listen(a)
+	if err != nil {
+		return nil, err
+	}
+	return &pathListener{Listener: l, paths: t.paths}, nil
+}
+
+// Close is called by libp2p, after it has closed the connections.
+func (t *quicTransport) Close() error {
+	t.paths.close()
+	return nil
 }
 
 // errNotPunched is returned for addresses that a hole punch ignores. libp2p dials all known addresses, eight

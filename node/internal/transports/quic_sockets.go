@@ -15,13 +15,7 @@ import (
 // drops libp2p's own guards against floods, so they are set here again. metrics may be nil.
 func QUICSocketsConstructor(listen func(string, *net.UDPAddr) (net.PacketConn, error), metrics prometheus.Registerer) any {
 	return func(reset quic.StatelessResetKey, token quic.TokenGeneratorKey, resources network.ResourceManager, life fx.Lifecycle) (*quicreuse.ConnManager, error) {
-		options := []quicreuse.Option{
-			quicreuse.OverrideListenUDP(listen),
-			quicreuse.VerifySourceAddress(resources.VerifySourceAddress),
-			quicreuse.ConnContext(func(ctx context.Context, caller *quic.ClientInfo) (context.Context, error) {
-				return admitCaller(ctx, resources, caller.RemoteAddr)
-			}),
-		}
+		options := guardSockets(listen, resources)
 		if metrics != nil {
 			options = append(options, quicreuse.EnableMetrics(metrics))
 		}
@@ -30,6 +24,16 @@ func QUICSocketsConstructor(listen func(string, *net.UDPAddr) (net.PacketConn, e
 			life.Append(fx.StopHook(conns.Close))
 		}
 		return conns, err
+	}
+}
+
+func guardSockets(listen func(string, *net.UDPAddr) (net.PacketConn, error), resources network.ResourceManager) []quicreuse.Option {
+	return []quicreuse.Option{
+		quicreuse.OverrideListenUDP(listen),
+		quicreuse.VerifySourceAddress(resources.VerifySourceAddress),
+		quicreuse.ConnContext(func(ctx context.Context, caller *quic.ClientInfo) (context.Context, error) {
+			return admitCaller(ctx, resources, caller.RemoteAddr)
+		}),
 	}
 }
 

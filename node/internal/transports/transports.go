@@ -4,7 +4,7 @@
 //
 // Start with Set in transports.go, which creates the transports, and Bulk in bulk.go. The layers of a TCP
 // connection are in tls.go, record.go and muxer.go. The dials of a hole punch are in punch.go, and those
-// through a proxy in proxied.go.
+// through a proxy in proxied.go. quic_paths.go has the further sockets of a peer behind a strict NAT.
 package transports
 
 import (
@@ -48,6 +48,7 @@ type Set struct {
 	// newQUIC returns another transport on the host's UDP sockets. A field or method with a *quicreuse.ConnManager
 	// would make each package that uses a node.Node compile the generic types of quic-go again.
 	newQUIC func(crypto.PrivKey) (transport.Transport, error)
+	paths   *paths
 
 	upgrader transport.Upgrader
 }
@@ -75,11 +76,13 @@ func (s *Set) Upgrader() transport.Upgrader { return s.upgrader }
 // QUICConstructor returns the argument of libp2p.Transport that creates the QUIC transport of s.
 func QUICConstructor(s *Set) any {
 	return func(key crypto.PrivKey, m *quicreuse.ConnManager, psk pnet.PSK, g connmgr.ConnectionGater, rm network.ResourceManager) (*quicTransport, error) {
+		paths := newPaths(key, g, rm)
 		if key.Equals(s.key) { // this is the main host; AutoNAT's second host has another key
+			s.paths = paths
 			s.newQUIC = func(key crypto.PrivKey) (transport.Transport, error) { return newQUICTransport(key, m, nil, nil, rm) }
 		}
 		t, err := newQUICTransport(key, m, psk, g, rm)
-		return &quicTransport{t, s.proxy}, err
+		return &quicTransport{t, s.proxy, paths}, err
 	}
 }
 
