@@ -28,6 +28,7 @@ type meetings struct {
 	lists    []func(context.Context) []peer.ID
 	known    map[peer.ID]time.Time    // since when each known device is listed
 	routes   map[peer.ID]NoRouteError // why the last attempt to meet a peer has failed
+	guessing map[peer.ID]bool         // the known devices whose port, or this peer's, may have to be guessed
 	searches map[string]*hostSearch   // by their secrets
 }
 
@@ -47,7 +48,8 @@ func (n *Node) UseMainline() {
 		return
 	}
 	n.meetings.client.Store(mainline.New(mainline.Config{
-		Sockets: &n.meetings.sockets, Entries: n.cfg.MainlineNodes, Dir: n.home.Dir(), Moved: n.Moved, Log: n.log}))
+		Sockets: &n.meetings.sockets, Entries: n.cfg.MainlineNodes, Dir: n.home.Dir(), Moved: n.Moved, Log: n.log,
+		Guessing: mainline.Guessing{Spares: &n.meetings.sockets, Adopt: n.transports.AddPath}}))
 	n.meetings.joined.Ring()
 }
 

@@ -76,6 +76,9 @@ func (n *Node) WhyNotMet(p peer.ID) *NoRouteError {
 func (n *Node) NextFailedMeeting() <-chan struct{} { return n.meetings.missed.Next() }
 
 func explainFailure(f mainline.Failure) NoRouteError {
+	if f.MayHaveLeft {
+		return NoRouteError{}
+	}
 	return NoRouteError{IsStrictHere: f.IsStrictHere, IsStrictThere: f.Other.IsStrict, HasSameRouter: f.HasSameAddress}
 }
 
@@ -92,9 +95,12 @@ func (m *meetings) recordFailure(f mainline.Failure) {
 
 // recordFailureOfKnown records only a strict NAT. Otherwise the device is most likely off, and has left its card.
 func (m *meetings) recordFailureOfKnown(f mainline.Failure) {
-	if isStrict := f.IsStrictHere || f.Other.IsStrict; isStrict && !f.HasSameAddress {
+	isStrict := f.IsStrictHere || f.Other.IsStrict
+	switch {
+	case f.MayHaveLeft: // it may also have given up guessing, so an earlier verdict stands
+	case isStrict && !f.HasSameAddress:
 		m.recordFailure(f)
-	} else {
+	default:
 		m.forgetFailure(f.Other.ID)
 	}
 }

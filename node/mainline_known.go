@@ -11,6 +11,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/mainline"
+	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/node/retry"
 )
 
@@ -21,6 +22,8 @@ const (
 	absentMax = 32
 	// knownEagerFor is long enough for a device that has waited for hours to read its board, and to dial.
 	knownEagerFor = 30 * time.Second
+	// guessingTakes is how much longer a first meeting may take if a port must be guessed.
+	guessingTakes = 20 * time.Second
 )
 
 // AddKnownDevices adds a function that lists devices which may know this one too, the most important first. While this
@@ -93,6 +96,11 @@ func (n *Node) keepAppointment(ctx context.Context, client *mainline.Client, a a
 	m := n.newMeeting(secret)
 	m.IsHost, m.Only, m.EagerFor = n.ID() < a.with, a.with, knownEagerFor
 	m.Failed = n.meetings.recordFailureOfKnown
+	dial := m.Reach
+	m.Reach = func(ctx context.Context, other mainline.Card) {
+		n.meetings.expectGuessing(other.ID, other.CanGuess && other.IsStrict != n.Mainline().IsStrict)
+		dial(ctx, other)
+	}
 	client.Meet(ctx, m)
 	if n.Connected(a.with) {
 		n.meetings.met.Ring()
@@ -123,12 +131,33 @@ func (m *meetings) knownSince(p peer.ID) time.Time {
 	return m.known[p]
 }
 
+func (m *meetings) expectGuessing(p peer.ID, isExpected bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.guessing == nil {
+		m.guessing = map[peer.ID]bool{}
+	}
+	limit.MakeRoom(m.guessing, routesMax)
+	m.guessing[p] = isExpected
+}
+
+// isFirstMeetingDue reports whether a known device may not have had the time to connect yet.
+func (m *meetings) isFirstMeetingDue(p peer.ID) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	wait := knownEagerFor
+	if m.guessing[p] {
+		wait += guessingTakes
+	}
+	return time.Since(m.known[p]) < wait
+}
+
 // AwaitFirstMeeting gives a known device the time to notice in the Mainline DHT that this peer has begun to look for it.
 // It returns false at once if that time is over.
 //
 // It is for p2pshare itself, and may change.
 func (n *Node) AwaitFirstMeeting(ctx context.Context, p peer.ID) (hasWaited bool) {
-	if time.Since(n.meetings.knownSince(p)) >= knownEagerFor {
+	if !n.meetings.isFirstMeetingDue(p) {
 		return false
 	}
 	n.awaitKnownDevice(p)(ctx, func(peer.AddrInfo) {})
@@ -141,7 +170,7 @@ func (n *Node) awaitKnownDevice(p peer.ID) lifecycle.Search[peer.AddrInfo] {
 		if n.AwaitMainline(ctx).Nodes == 0 {
 			return
 		}
-		for time.Since(n.meetings.knownSince(p)) < knownEagerFor && lifecycle.Sleep(ctx, knownEvery/10) == nil {
+		for n.meetings.isFirstMeetingDue(p) && lifecycle.Sleep(ctx, knownEvery/10) == nil {
 			if addr := n.AddrOf(p); addr != nil {
 				found(peer.AddrInfo{ID: p, Addrs: []ma.Multiaddr{addr}})
 				return

@@ -60,6 +60,7 @@ func TestMainlineFindsACode(t *testing.T) {
 
 func TestMainlineNeedsConsentAndNamesAStrictNetwork(t *testing.T) {
 	m := startMainline(t)
+	m.DropProbes()
 	ann, annHome := m.Settle(lab.Router{})
 	bob, bobHome := m.Settle(lab.Router{})
 	carol, carolHome := m.Settle(lab.Router{Mapping: lab.Symmetric})
@@ -107,6 +108,7 @@ func TestMainlineKeepsAFolderInSyncAtNewAddresses(t *testing.T) {
 
 func TestMainlineNamesTheStrictNetworkOfAKnownDevice(t *testing.T) {
 	m := startMainline(t)
+	m.DropProbes()
 	ann, _ := m.Settle(lab.Router{}, "--internet")
 	bob, _ := m.Settle(lab.Router{}, "--internet")
 	ann.Serve(t, "daemon")

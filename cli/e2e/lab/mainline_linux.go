@@ -64,6 +64,11 @@ func (m *Mainline) Silence(address string) {
 	m.RunIn(m.core, "nft", "add rule ip lab through ip daddr "+address+" drop")
 }
 
+// DropProbes lets every guess of a port miss.
+func (m *Mainline) DropProbes() {
+	m.RunIn(m.core, "nft", "add rule ip lab through meta l4proto udp @th,64,32 0x64313a67 drop") // they begin with d1:g
+}
+
 // Within returns the same internet for a subtest, whose homes are removed when it ends. Such subtests may run side by side.
 func (m *Mainline) Within(t testing.TB) *Mainline {
 	return &Mainline{Network: &Network{T: t, prefix: m.prefix}, core: m.core, homes: m.homes}

@@ -51,6 +51,8 @@ type Config struct {
 	// Moved returns a channel that is closed when this machine next changes its network.
 	Moved func() <-chan struct{}
 	Log   *slog.Logger
+
+	Guessing Guessing
 }
 
 // Status is what the last lookup has shown.
@@ -67,6 +69,8 @@ type Client struct {
 	id      string
 	changed chans.Bell // rings after each lookup
 	lost    chans.Bell // rings when Test gets no answer
+
+	guesses peerGuesses
 
 	mu      sync.Mutex // guards the fields below
 	pending map[transaction]chan answer
@@ -207,6 +211,7 @@ func (c *Client) endTransaction(t transaction) chan<- answer {
 func (c *Client) receive(message dict, from netip.AddrPort) {
 	a, ok := parseAnswer(message, from)
 	if !ok {
+		c.receiveProbe(message, from)
 		return
 	}
 	if result := c.endTransaction(transaction{field[string](message, "t"), from}); result != nil {

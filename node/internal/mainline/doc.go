@@ -10,6 +10,7 @@
 //	holders.go   reads the board at these nodes, and writes it until they confirm it
 //	outside.go   the address at which the nodes see this peer
 //	routers.go   counts the own routers, so that a knock passes these and no more
+//	guess.go     guesses the port of a strict NAT, after the dials have failed
 //	client.go    a read-only node (BEP 43) that remembers other nodes
 //	krpc.go      the messages; bencode.go has their encoding
 //	socket.go    shares QUIC's socket, because only its mapping in the NAT is of use

@@ -22,12 +22,13 @@ type node struct {
 	addr netip.AddrPort
 }
 
-// answer is a checked response to find_node, get or put.
+// answer is a checked response to one of the queries.
 type answer struct {
 	from   node
 	seenAs netip.AddrPort // the asker's outside address (BEP 42); may be invalid
 	nodes  []node
-	token  string // allows a put
+	peers  []netip.AddrPort // see witness.go
+	token  string           // allows a put
 	item   item
 }
 
@@ -49,6 +50,7 @@ func parseAnswer(message dict, from netip.AddrPort) (a answer, ok bool) {
 		from:   node{field[string](r, "id"), from},
 		seenAs: parseAddr(field[string](message, "ip")),
 		nodes:  parseNodes(field[string](r, "nodes"), 2*closest),
+		peers:  parsePeers(field[[]any](r, "values")),
 		token:  field[string](r, "token"),
 		item:   item{field[int64](r, "seq"), field[string](r, "v"), field[string](r, "sig")},
 	}

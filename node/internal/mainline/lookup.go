@@ -20,10 +20,11 @@ const (
 
 // found is the result of a lookup.
 type found struct {
-	holders  []answer       // of the nodes that should store the item
-	items    []item         // from all nodes
-	outside  netip.AddrPort // invalid: unknown
-	isStrict bool
+	holders   []answer       // of the nodes that should store the item
+	witnesses []node         // see witness.go
+	items     []item         // from all nodes
+	outside   netip.AddrPort // invalid: unknown
+	isStrict  bool
 }
 
 type candidate struct {
@@ -69,6 +70,7 @@ func (c *Client) lookUp(ctx context.Context, target string) (f found) {
 		return found{}
 	}
 	f.holders = mixHolders(chooseHolders(answers))
+	f.witnesses = chooseWitnesses(answers)
 	f.outside, f.isStrict = electOutsideAddr(answers)
 	c.recordLookup(l.asked, answers, f.isStrict)
 	return f

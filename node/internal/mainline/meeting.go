@@ -71,6 +71,7 @@ type attendee struct {
 	retries      int
 	retryPause   time.Duration
 	stopApproach context.CancelFunc
+	guesses      meetingGuesses
 }
 
 // Meet attends a meeting until ctx ends.
@@ -96,15 +97,20 @@ func (c *Client) Meet(ctx context.Context, m Meeting) {
 
 func (a *attendee) renewCard() {
 	a.own = Card{AddrInfo: peer.AddrInfo{ID: a.Self, Addrs: a.listAddrs()}, IsStrict: a.place.isStrict, nonce: randomBytes(nonceLen)}
+	a.own.CanGuess = a.client.canGuess()
 }
 
 // listAddrs returns the addresses that belong on the own card now.
 func (a *attendee) listAddrs() []ma.Multiaddr {
 	var outside []ma.Multiaddr
 	if at := a.place.outside; at.IsValid() {
-		outside = append(outside, ma.StringCast(fmt.Sprintf("/ip4/%s/udp/%d/quic-v1", at.Addr(), at.Port())))
+		outside = append(outside, toQUICAddr(at))
 	}
 	return selectAddrs(append(outside, a.Addrs()...))
+}
+
+func toQUICAddr(at netip.AddrPort) ma.Multiaddr {
+	return ma.StringCast(fmt.Sprintf("/ip4/%s/udp/%d/quic-v1", at.Addr(), at.Port()))
 }
 
 // followAddrs renews the card if an address has come or gone. The pauses grow, because one may do so all day.
@@ -174,9 +180,10 @@ func (a *attendee) welcomeGuests(ctx context.Context) {
 			continue
 		}
 		failure, end := a.expectFailure(guest), time.Now().Add(a.chooseHostTurn(guest)+silenceAfter)
+		guess := a.prepareGuess(guest)
 		attempt := func() {
 			a.takeTurn(ctx, guest)
-			a.judgeAttempt(ctx, failure, end)
+			a.judgeAttempt(ctx, failure, end, guess)
 		}
 		if a.startDial(attempt) {
 			a.dialled = append(a.dialled[max(0, len(a.dialled)-dialsMax):], guest)
@@ -213,9 +220,10 @@ func (a *attendee) visitHost(ctx context.Context) {
 		ttl := chooseKnockTTL(a.client.countRouters(a.place.outside.Addr()), a.retries)
 		a.knock(host, ttl)
 		failure, end := a.expectFailure(host), time.Now().Add(turn+silenceAfter)
+		guess := a.prepareGuess(host)
 		a.startDial(func() {
 			a.approach(ctx, host, turn, ttl)
-			a.judgeAttempt(ctx, failure, end)
+			a.judgeAttempt(ctx, failure, end, guess)
 		})
 	}
 	a.keepCardOnBoard(ctx)
