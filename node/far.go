@@ -72,12 +72,8 @@ func judgeFarReach(f farFacts) FarReach {
 	}
 }
 
-// hasOpenPort does not trust an untested IPv6 address, because home routers have a firewall for those.
 func (f farFacts) hasOpenPort() bool {
-	if f.tested != network.ReachabilityUnknown {
-		return f.tested == network.ReachabilityPublic && canBeDialedDirectly(f.addrs)
-	}
-	return canBeDialedDirectly(slices.DeleteFunc(slices.Clone(f.addrs), func(a ma.Multiaddr) bool { return netaddr.Has(a, ma.P_IP6) }))
+	return canBeDialedDirectly(f.addrs) && f.tested != network.ReachabilityPrivate
 }
 
 func (f farFacts) findWay() FarWay {
@@ -87,7 +83,7 @@ func (f farFacts) findWay() FarWay {
 		return FarNoDHT
 	case !f.isWanted:
 		return FarUnwanted
-	case isFound && canBeDialedDirectly(f.addrs) && f.tested != network.ReachabilityPrivate:
+	case isFound && f.hasOpenPort():
 		return FarDirect
 	case isFound && canBeDialedAtRelay(f.addrs):
 		return FarRelay

@@ -22,7 +22,6 @@ func TestJudgeFarReach(t *testing.T) {
 		"a server without relay": {farFacts{hasDHT: true, isWanted: true, isInOwnDHT: true}, []ma.Multiaddr{private}, FarReach{Way: FarNoRoute}},
 		"IPFS without relay":     {farFacts{hasDHT: true, isWanted: true, isInIPFS: true}, []ma.Multiaddr{private}, FarReach{Way: FarNoRoute}},
 		"a relay of IPFS":        {farFacts{hasDHT: true, isWanted: true, isInIPFS: true}, []ma.Multiaddr{private, relay}, FarReach{FarRelay, true, true, true}},
-		"untested IPv6":          {farFacts{hasDHT: true, isWanted: true, isInIPFS: true}, []ma.Multiaddr{ma.StringCast("/ip6/2a0e:44::1/tcp/1")}, FarReach{FarDirect, true, true, true}},
 		"a firewall":             {farFacts{hasDHT: true, isWanted: true, isInOwnDHT: true, tested: behindNAT}, []ma.Multiaddr{private, public}, FarReach{Way: FarNoRoute, ByLink: true}},
 		"a relay":                {farFacts{hasDHT: true, isWanted: true, isInOwnDHT: true, tested: behindNAT}, []ma.Multiaddr{public, relay}, FarReach{FarRelay, true, true, false}},
 		"a lost relay":           {farFacts{hasDHT: true, isWanted: true, hasLostBootstrap: true}, []ma.Multiaddr{private, relay}, FarReach{Way: FarNoAnswer}},

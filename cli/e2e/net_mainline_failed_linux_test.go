@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 )
@@ -27,7 +28,9 @@ func TestTwoStrictHomesAreBothToldWhy(t *testing.T) {
 	} {
 		maker := ann.OnTerminal(t, 400, func(*exec.Cmd) {}, strings.Fields(c.maker)...)
 		code := anyCode.FindString(maker.Await(t, 0, anyCode))
-		r := bob.RunPlain(t, strings.Fields(strings.Replace(c.user, "CODE", code, 1))...)
+		began := time.Now()
+		r := bob.Run(t, strings.Fields(strings.Replace(c.user, "CODE", code, 1))...)
+		t.Log(c.user, "has ended after", time.Since(began))
 		if r.Code != 7 || !strings.Contains(r.Stderr, cause) {
 			t.Errorf("%s: exit %d: %s", c.user, r.Code, r.Stderr)
 		}
