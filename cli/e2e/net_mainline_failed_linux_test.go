@@ -23,7 +23,7 @@ func TestTwoStrictHomesAreBothToldWhy(t *testing.T) {
 	anyCode := regexp.MustCompile(`\d{4}(-[a-z]+){3}`)
 	for _, c := range []struct{ maker, user string }{
 		{"send notes", "get CODE"},
-		{"receive", "send notes --to CODE"},
+		{"receive --link", "send notes --to CODE"},
 		{"sync notes", "sync CODE theirs"},
 	} {
 		maker := ann.OnTerminal(t, 400, func(*exec.Cmd) {}, strings.Fields(c.maker)...)
