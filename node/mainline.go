@@ -7,12 +7,16 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
+	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/mainline"
+	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/limit"
 )
 
 // meetings is the state of a Node for BitTorrent's Mainline DHT.
@@ -24,12 +28,12 @@ type meetings struct {
 	met      chans.Bell                      // see NextMeeting
 	missed   chans.Bell                      // see NextFailedMeeting
 
-	mu       sync.Mutex // guards the fields below
-	lists    []func(context.Context) []peer.ID
-	known    map[peer.ID]time.Time    // since when each known device is listed
-	routes   map[peer.ID]NoRouteError // why the last attempt to meet a peer has failed
-	guessing map[peer.ID]bool         // the known devices whose port, or this peer's, may have to be guessed
-	searches map[string]*hostSearch   // by their secrets
+	mu        sync.Mutex // guards the fields below
+	lists     []func(context.Context) []peer.ID
+	known     map[peer.ID]time.Time    // since when each known device is listed
+	routes    map[peer.ID]NoRouteError // why the last attempt to meet a peer has failed
+	mustGuess map[peer.ID]bool         // for the peers whose cards were read last: whether a port may have to be guessed
+	searches  map[string]*hostSearch   // by their secrets
 }
 
 // MainlineStatus is what the last lookup in the Mainline DHT has shown.
@@ -50,6 +54,7 @@ func (n *Node) UseMainline() {
 	n.meetings.client.Store(mainline.New(mainline.Config{
 		Sockets: &n.meetings.sockets, Entries: n.cfg.MainlineNodes, Dir: n.home.Dir(), Moved: n.Moved, Log: n.log,
 		Guessing: mainline.Guessing{Spares: &n.meetings.sockets, Adopt: n.transports.AddPath}}))
+	n.host.Network().Notify(&network.NotifyBundle{DisconnectedF: n.rememberHole})
 	n.meetings.joined.Ring()
 }
 
@@ -121,5 +126,28 @@ func (n *Node) recordCard(c mainline.Card) {
 	n.host.Peerstore().AddAddrs(c.ID, c.Addrs, peerstore.TempAddrTTL)
 	if s, ok := n.host.Network().(*swarm.Swarm); ok {
 		s.Backoff().Clear(c.ID)
+	}
+	mustGuess := c.CanGuess && c.IsStrict != n.Mainline().IsStrict
+	n.meetings.mu.Lock()
+	defer n.meetings.mu.Unlock()
+	if n.meetings.mustGuess == nil {
+		n.meetings.mustGuess = map[peer.ID]bool{}
+	}
+	limit.MakeRoom(n.meetings.mustGuess, routesMax)
+	n.meetings.mustGuess[c.ID] = mustGuess
+}
+
+// holeLasts is how long routers keep a hole after its connection has been lost. It differs from the times of libp2p,
+// which deletes the addresses that have one of these.
+const holeLasts = 90 * time.Second
+
+// rememberHole lets a lost connection with a peer of the Mainline DHT come back. libp2p keeps only the addresses that the
+// peer has named, and a peer behind a NAT may not know its outside one.
+func (n *Node) rememberHole(_ network.Network, c network.Conn) {
+	n.meetings.mu.Lock()
+	_, wasMet := n.meetings.mustGuess[c.RemotePeer()]
+	n.meetings.mu.Unlock()
+	if addr := c.RemoteMultiaddr(); wasMet && netaddr.Has(addr, ma.P_QUIC_V1) && !netaddr.Relayed(addr) {
+		n.host.Peerstore().AddAddr(c.RemotePeer(), addr, holeLasts)
 	}
 }

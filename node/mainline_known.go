@@ -11,7 +11,6 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/mainline"
-	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/node/retry"
 )
 
@@ -96,11 +95,6 @@ func (n *Node) keepAppointment(ctx context.Context, client *mainline.Client, a a
 	m := n.newMeeting(secret)
 	m.IsHost, m.Only, m.EagerFor = n.ID() < a.with, a.with, knownEagerFor
 	m.Failed = n.meetings.recordFailureOfKnown
-	dial := m.Reach
-	m.Reach = func(ctx context.Context, other mainline.Card) {
-		n.meetings.expectGuessing(other.ID, other.CanGuess && other.IsStrict != n.Mainline().IsStrict)
-		dial(ctx, other)
-	}
 	client.Meet(ctx, m)
 	if n.Connected(a.with) {
 		n.meetings.met.Ring()
@@ -131,22 +125,12 @@ func (m *meetings) knownSince(p peer.ID) time.Time {
 	return m.known[p]
 }
 
-func (m *meetings) expectGuessing(p peer.ID, isExpected bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.guessing == nil {
-		m.guessing = map[peer.ID]bool{}
-	}
-	limit.MakeRoom(m.guessing, routesMax)
-	m.guessing[p] = isExpected
-}
-
 // isFirstMeetingDue reports whether a known device may not have had the time to connect yet.
 func (m *meetings) isFirstMeetingDue(p peer.ID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	wait := knownEagerFor
-	if m.guessing[p] {
+	if m.mustGuess[p] {
 		wait += guessingTakes
 	}
 	return time.Since(m.known[p]) < wait

@@ -68,3 +68,17 @@ func TestMainlineStaysOffWhereItMust(t *testing.T) {
 		}
 	}
 }
+
+func TestTheAddressOfALostConnectionIsKeptForAPeerOfMainline(t *testing.T) {
+	cfg := Config{Mainline: true, MainlineNodes: []string{"127.0.0.1:1"}, Listen: []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/udp/0/quic-v1")}}
+	ann, _ := start(t, cfg)
+	bob, _ := start(t, cfg)
+	ann.recordCard(mainline.Card{AddrInfo: bob.AddrInfo()})
+	if err := ann.Dial(t.Context(), bob.AddrInfo()); err != nil {
+		t.Fatal(err)
+	}
+	hole := ann.AddrOf(bob.ID())
+	ann.host.Peerstore().ClearAddrs(bob.ID()) // as if he had not named it
+	ann.host.Network().ClosePeer(bob.ID())
+	eventually(t, "the address is known again", func() bool { return ma.Contains(ann.host.Peerstore().Addrs(bob.ID()), hole) })
+}

@@ -120,8 +120,8 @@ func (g *guess) awaitTurn(ctx context.Context) bool {
 
 func (g *guess) proveAndProbe(ctx context.Context) {
 	if g.own.IsStrict {
-		// If the routers are silent, a TTL that is too low does least harm: a silent router tracks no unasked packets
-		// either, so the second round of probes works.
+		// If the routers are silent, a TTL that is too low does least harm: a silent router seldom tracks unasked
+		// packets, so the second round of probes works.
 		g.knockTTL = max(1, g.client.countRouters(g.here)) + 1
 	}
 	if !g.proveAddr(ctx) {
