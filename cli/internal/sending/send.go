@@ -118,6 +118,8 @@ func runSend(con *console.Console, cmd *cobra.Command, paths []string, f sendFla
 			offered, err := client.SendDetached(ctx, req, show.printEvent)
 			show.progress.EraseBar()
 			if err == nil {
+				first := offers.Reach{Reach: offered.Reach, Flags: offered.Flags, Obstacles: offered.Obstacles}
+				offered.Reach, offered.Obstacles = connect.AwaitCodeReach(ctx, con, client, first)
 				show.printEvent(offered)
 			}
 			if err == nil && f.Leave {

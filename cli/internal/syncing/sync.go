@@ -13,6 +13,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
@@ -173,6 +174,10 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 			case d.Code == "" && req.NoCodeForPatterns:
 				printNewPatterns(con, d)
 			default:
+				if !use.Hello().Temporary && !w.isOnTerminal() { // otherwise the command stays, and prints each change
+					first := offers.Reach{Reach: d.Reach, Flags: d.Flags, Obstacles: d.Obstacles}
+					d.Reach, d.Obstacles = connect.AwaitCodeReach(ctx, con, use.Client, first)
+				}
 				printInvitation(con, d)
 				w.invited = d
 			}
