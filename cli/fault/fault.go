@@ -354,6 +354,8 @@ func Of(err error) *Error {
 	case Unreachable:
 		if unasked, ok := errors.AsType[*share.UnaskedError](err); ok {
 			e.explainUnasked(unasked, LANRemedy)
+		} else if errors.Is(err, node.KeyMissing) || errors.Is(err, node.KeyDiffers) {
+			e.Key, e.Hint = "network.other_key", outsiderRemedy
 		}
 	case Ambiguous:
 		if ambiguous, ok := errors.AsType[*share.AmbiguousError](err); ok {

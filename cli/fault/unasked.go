@@ -29,6 +29,8 @@ const (
 	joinRemedy  = "each device needs the current line of the bootstrap peer, which p2pshare bootstrap --line prints there"
 	noKeyRemedy = "give it the key of your closed network; or, " + LeaveClosedNetwork
 	proxyRemedy = "check the proxy in HTTPS_PROXY, ALL_PROXY or the setting proxy, and restart a running daemon; NO_PROXY lists hosts that need no proxy"
+
+	outsiderRemedy = "ask a member of that network for its join command, which p2pshare bootstrap --line prints on the bootstrap peer"
 )
 
 // ExplainAbsentBootstrap returns the message key and the remedy for the first bootstrap peer in a. silentKey is the key
