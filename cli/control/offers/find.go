@@ -21,6 +21,9 @@ const (
 	findOfferMax  = 80 * time.Second
 )
 
+// checkCodeHint names the words, because the public networks find a sender only if the first word is right.
+const checkCodeHint = "check the number and the words of the code, and that the sender still waits: a code works once, and for a time"
+
 // Find finds the peer that has made a code, and proves to it that this peer knows the code. The result is an
 // offer or, with o.Send, a request for files.
 func (s *Server) Find(ctx context.Context, code share.Code, o share.ReceiveOptions, note func(string)) (offer share.Offer, err error) {
@@ -51,7 +54,7 @@ func (s *Server) Search(ctx context.Context, code share.Code, note func(string),
 	}
 	if err = try(first); errors.Is(err, share.ErrNotFound) && second >= findOfferSoon && (limited || s.cfg.SearchesDHT()) {
 		if !errors.Is(err, report.ErrSenderSeen) {
-			note("no device answers to the number " + code.Number + " yet: is it right, and does the sender still wait?")
+			note("no device answers to the code yet: are its number and its words right, and does the sender still wait?")
 		}
 		err = try(second)
 	}
@@ -65,13 +68,23 @@ func (s *Server) Search(ctx context.Context, code share.Code, note func(string),
 	case errors.Is(err, share.ErrCodeSyncsNothing):
 		return fault.Of(err).WithHint("p2pshare get CODE receives files, and p2pshare send FILE --to CODE sends them; p2pshare sync DIR on the other device prints a code for syncing")
 	case errors.Is(err, share.ErrUnasked):
-		return s.cfg.AddLANHint(err, fault.Of(err)).OfKind(fault.KindNoSender)
+		e := s.cfg.AddLANHint(err, fault.Of(err))
+		return doubtCode(err, e, s.cfg.SearchesDHT()).OfKind(fault.KindNoSender)
 	case errors.Is(err, share.ErrNotFound):
-		e := fault.Of(err).WithHint("look whether the code is right, and the sender still waits: a code works once, and for a time")
+		e := fault.Of(err).WithHint(checkCodeHint)
 		if !s.cfg.SearchesDHT() {
 			e = e.AddHint("on another network both need --bootstrap or --internet")
 		}
 		return s.cfg.AddLANHint(err, e).OfKind(fault.KindNoSender)
 	}
 	return err
+}
+
+// doubtCode puts checkCodeHint before the hints about silent networks if another DHT has answered without a sender. e is the
+// form of err for users.
+func doubtCode(err error, e *fault.Error, searchesDHT bool) *fault.Error {
+	if !searchesDHT || errors.Is(err, report.ErrSenderSeen) {
+		return e
+	}
+	return e.WithHint(checkCodeHint).AddHint(e.Hint)
 }
