@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -106,6 +107,9 @@ func TestSpaceIsChecked(t *testing.T) {
 		if little, much := CheckSpace(f, 1), CheckSpace(f, math.MaxInt64/2); little != nil || !errors.Is(much, report.ErrNoSpace) {
 			t.Errorf("%s: CheckSpace = %v for a byte, and %v for 4 EiB", f.Name(), little, much)
 		}
+	}
+	if err := CheckSpace(f, math.MaxInt64/2); err == nil || !strings.Contains(err.Error(), "are free beyond a reserve of 1048576") {
+		t.Errorf("CheckSpace = %v, want an error that names the reserve", err)
 	}
 }
 

@@ -18,7 +18,7 @@ func CheckSpace(f *os.File, need int64) error {
 		return nil
 	}
 	if free := freeSpaceOf(f); free >= 0 && need > free {
-		err := fmt.Errorf("%d bytes are needed, and %d are free: %w", need, free, report.ErrNoSpace)
+		err := fmt.Errorf("%d bytes are needed, and %d are free beyond a reserve of %d: %w", need, free, spaceKept, report.ErrNoSpace)
 		return report.WithKey(err, "error.space", report.Values{"needed_bytes": need, "free_bytes": free})
 	}
 	return nil
