@@ -23,6 +23,9 @@ const (
 	// Small routers have room for 4,096.
 	flowsMax  = 2 * triesMax
 	flowsLast = 2 * time.Minute
+	// triesMin is for how many flows there must be room before a guess begins. So many tries still hit in 92 % of the
+	// attempts, and they are more than sparesMax.
+	triesMin = triesMax / 2
 	// queueMax is how long a guess waits for the end of another one.
 	queueMax = 15 * time.Second
 )
@@ -88,14 +91,25 @@ func (p *peerGuesses) beginIfAllowed(failures *rate.Limiter) (hasBegun, isBusy b
 		return false, true
 	}
 	p.ended = slices.DeleteFunc(p.ended, func(e endedGuess) bool { return time.Since(e.at) >= time.Hour })
-	flows := triesMax // the most that the next guess can add
-	for _, e := range p.ended {
+	p.isRunning = len(p.ended) < guessesPerHour && countFreeFlows(p.ended) >= triesMin && failures.Tokens() >= 1
+	return p.isRunning, false
+}
+
+// countAllowedTries returns how many ports the running guess may try.
+func (p *peerGuesses) countAllowedTries() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return min(triesMax, countFreeFlows(p.ended))
+}
+
+func countFreeFlows(ended []endedGuess) int {
+	free := flowsMax
+	for _, e := range ended {
 		if time.Since(e.at) < flowsLast {
-			flows += e.flows
+			free -= e.flows
 		}
 	}
-	p.isRunning = len(p.ended) < guessesPerHour && flows <= flowsMax && failures.Tokens() >= 1
-	return p.isRunning, false
+	return free
 }
 
 func (p *peerGuesses) end(flows int) {

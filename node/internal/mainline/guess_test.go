@@ -256,6 +256,49 @@ func TestManyGuestsDoNotFillTheRouter(t *testing.T) {
 	})
 }
 
+func TestAGuessUsesTheRoomThatAMissAndAHitHaveLeft(t *testing.T) {
+	simulate(t, func(t *testing.T, w *natWorld) func() {
+		const hitAfter = 200
+		easy, strict := w.addSite(ordinaryRouter), w.addSite(strictRouter)
+		strict.isDeaf = true
+		easy.guesses.end(triesMax)
+		easy.guesses.end(hitAfter)
+		easy.meet(t.Context(), "pair", true, strict.self)
+		strict.meet(t.Context(), "pair", false, easy.self)
+		time.Sleep(40 * time.Second)
+		return func() {
+			tries, room := len(w.probes[strict.outside.Addr()]), flowsMax-triesMax-hitAfter
+			if tries < room || tries > room+answersMax {
+				t.Errorf("%d tries, want %d", tries, room)
+			}
+		}
+	})
+}
+
+func TestAHostGivesNoVerdictWhileItsGuestBeginsAgain(t *testing.T) {
+	simulate(t, func(t *testing.T, w *natWorld) func() {
+		host, guest := w.addSite(ordinaryRouter), w.addSite(strictRouter)
+		guest.isDeaf = true
+		first, leave := context.WithCancel(t.Context())
+		host.meet(t.Context(), "code", true, "")
+		guest.meet(first, "code", false, "")
+		for !guest.isProbed() {
+			time.Sleep(batchEvery)
+		}
+		leave()
+		guest.meet(t.Context(), "code", false, "")
+		time.Sleep(40 * time.Second)
+		return func() {
+			if len(host.failures) != 1 || len(guest.failures) != 1 {
+				t.Fatalf("the host has reported %d failures, and the guest %d; want one each", len(host.failures), len(guest.failures))
+			}
+			if early := guest.failures[0].Sub(host.failures[0]); early > skewMax {
+				t.Errorf("the host has given up %v before the guest", early)
+			}
+		}
+	})
+}
+
 func TestAPeerLimitsItsGuessesPerHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p peerGuesses

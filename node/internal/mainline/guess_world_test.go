@@ -154,6 +154,12 @@ func (s *site) isConnected(p peer.ID) bool {
 	return s.connected[p]
 }
 
+func (s *site) isProbed() bool {
+	s.net.mu.Lock()
+	defer s.net.mu.Unlock()
+	return len(s.net.probes[s.outside.Addr()]) > 0
+}
+
 func (s *site) send(b []byte, to netip.AddrPort) { s.transmit(quicPort, b, to, usualTTL) }
 
 func (s *site) reaches(_ netip.AddrPort, ttl int) bool {

@@ -66,7 +66,7 @@ type attendee struct {
 	renewPause time.Duration
 	blindPolls int // in a row, whose answers have not named the outside address
 
-	dialled      []Card    // at a host: the last guests
+	welcomes     []welcome // at a host: the last ones
 	retryAt      time.Time // at a guest: when it approaches the same card of the host again
 	retries      int
 	retryPause   time.Duration
@@ -173,23 +173,49 @@ func (c Card) isSame(other Card) bool { return c.ID == other.ID && c.nonce == ot
 
 func (a *attendee) isExpected(c Card) bool { return c.ID != a.Self && (a.Only == "" || c.ID == a.Only) }
 
+// welcome is a host's attempt with one card of a guest.
+type welcome struct {
+	guest Card
+	stop  context.CancelFunc
+}
+
 // welcomeGuests dials the guests that have read the present card, and so have opened their NATs for its address.
 func (a *attendee) welcomeGuests(ctx context.Context) {
+	a.stopWelcomes(func(guest Card) bool { return guest.echo != a.own.nonce })
 	for _, guest := range a.cards {
-		if guest.echo != a.own.nonce || !a.isExpected(guest) || slices.ContainsFunc(a.dialled, guest.isSame) {
-			continue
-		}
-		failure, end := a.expectFailure(guest), time.Now().Add(a.chooseHostTurn(guest)+silenceAfter)
-		guess := a.prepareGuess(guest)
-		attempt := func() {
-			a.takeTurn(ctx, guest)
-			a.judgeAttempt(ctx, failure, end, guess)
-		}
-		if a.startDial(attempt) {
-			a.dialled = append(a.dialled[max(0, len(a.dialled)-dialsMax):], guest)
+		isWelcomed := slices.ContainsFunc(a.welcomes, func(w welcome) bool { return w.guest.isSame(guest) })
+		if guest.echo == a.own.nonce && a.isExpected(guest) && !isWelcomed {
+			a.welcomeGuest(ctx, guest)
 		}
 	}
 	a.keepCardOnBoard(ctx)
+}
+
+// stopWelcomes ends the attempts of which a card has been renewed. Their guests begin again, so an old attempt would guess
+// alone, delay the new one, and report a failure that is none.
+func (a *attendee) stopWelcomes(isOutdated func(guest Card) bool) {
+	for _, w := range a.welcomes {
+		if isOutdated(w.guest) {
+			w.stop()
+		}
+	}
+}
+
+func (a *attendee) welcomeGuest(ctx context.Context, guest Card) {
+	a.stopWelcomes(func(earlier Card) bool { return earlier.ID == guest.ID })
+	failure, end := a.expectFailure(guest), time.Now().Add(a.chooseHostTurn(guest)+silenceAfter)
+	guess := a.prepareGuess(guest)
+	ctx, stop := context.WithCancel(ctx)
+	attempt := func() {
+		defer stop()
+		a.takeTurn(ctx, guest)
+		a.judgeAttempt(ctx, failure, end, guess)
+	}
+	if !a.startDial(attempt) {
+		stop()
+		return
+	}
+	a.welcomes = append(a.welcomes[max(0, len(a.welcomes)-dialsMax):], welcome{guest, stop})
 }
 
 func (a *attendee) startDial(dial func()) (started bool) {

@@ -228,15 +228,15 @@ func sendUnlessFull(queue chan<- netip.AddrPort, addr netip.AddrPort) {
 func (g *guess) sendTries(ctx context.Context) {
 	try := g.encodeProbe(probeTry)
 	chans.Await(ctx, time.After(skewMax))
-	sendInBatches(ctx, choosePorts(), triesBatch, func(port uint16) {
+	sendInBatches(ctx, choosePorts(g.client.guesses.countAllowedTries()), triesBatch, func(port uint16) {
 		g.flows++
 		g.client.cfg.Sockets.send(try, netip.AddrPortFrom(g.there.Addr(), port))
 	})
 }
 
-// choosePorts returns triesMax different ports.
-func choosePorts() (ports []uint16) {
-	for len(ports) < triesMax {
+// choosePorts returns different ports.
+func choosePorts(count int) (ports []uint16) {
+	for len(ports) < count {
 		if port := uint16(portMin + rand.N(1<<16-portMin)); !slices.Contains(ports, port) {
 			ports = append(ports, port)
 		}
