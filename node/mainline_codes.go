@@ -57,13 +57,22 @@ func (n *Node) HostCodeInMainline(ctx context.Context, h Hosting) {
 	var hosting sync.WaitGroup
 	defer hosting.Wait()
 	for _, secret := range h.Secrets() {
-		m := n.newMeeting(secret)
-		m.IsHost, m.Posted = true, h.Posted
-		if h.Failed != nil {
-			m.Failed = func(f mainline.Failure) { h.Failed(f.Other.ID, new(explainFailure(f))) }
-		}
-		hosting.Go(func() { client.Meet(ctx, m) })
+		hosting.Go(func() { client.Meet(ctx, n.newHostMeeting(h, secret)) })
 	}
+}
+
+func (n *Node) newHostMeeting(h Hosting, secret []byte) mainline.Meeting {
+	m := n.newMeeting(secret)
+	m.IsHost, m.Posted = true, h.Posted
+	if h.Failed != nil {
+		m.Failed = func(f mainline.Failure) { h.Failed(f.Other.ID, new(explainFailure(f))) }
+	}
+	dial := m.Reach
+	m.Reach = func(ctx context.Context, guest mainline.Card) {
+		n.EndDead(ctx, guest.ID) // a guest that comes back has noticed the loss of its connection before this peer
+		dial(ctx, guest)
+	}
+	return m
 }
 
 // hostSearch is the guest's side of a meeting, which all callers of FindInMainline with its secret share.

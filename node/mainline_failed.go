@@ -33,7 +33,10 @@ func (e *NoRouteError) HasKnownCause() bool {
 
 // DescribeAbsence returns a text and its key for a known device. That may also be off, because its card stays in the DHT for hours.
 func (e *NoRouteError) DescribeAbsence() (text, key string) {
-	text, _ = e.describeObstacle()
+	text, key = e.describeObstacle()
+	if e.HasSameRouter { // that text allows for a device that is off
+		return text, key
+	}
 	text = "it is off, or " + text
 	if e.IsStrictHere {
 		return text, "network.off_or_strict_here"

@@ -54,6 +54,8 @@ func (dl *Downloader) DownloadOffer(ctx context.Context, o report.Offer, options
 	}
 	options.Dir = cmp.Or(options.Dir, o.Dir)
 	t := &offerDownload{Downloader: dl, offer: o, options: options, sender: dl.Book.DisplayName(o.From, alias)}
+	stopMeeting := dl.Offers.KeepMeetingSender(ctx, o)
+	defer stopMeeting()
 	err := t.downloadOffer(ctx)
 	if err != nil && ctx.Err() == nil { // the offer stays accepted, and Inbox shows why the download failed
 		dl.Offers.RecordResult(o, report.OfferAccepted, failureReason(err))

@@ -59,6 +59,8 @@ type Desk struct {
 	near    chans.Bell              // signals that a new neighbor has appeared
 	allowed map[string][]*sentOffer // the open offers from this peer, by the path of each offered file or directory
 	notes   map[string]*note        // the sealed offers that were opened by their codes; see makeNoteKey
+
+	usedCodes map[codeUse]usedCode // the last codes that this peer has proved
 }
 
 // Open reads the stored offers. Run ends the offers that were not meant to continue after a restart.
@@ -70,7 +72,7 @@ func Open(cfg Config) (*Desk, error) {
 	if damaged != "" {
 		cfg.Log.Warn("the offers of the home can't be read, and new ones are begun", "kept", damaged)
 	}
-	d := &Desk{cfg: cfg, store: b, allowed: b.indexOffersByPath(), notes: map[string]*note{}}
+	d := &Desk{cfg: cfg, store: b, allowed: b.indexOffersByPath(), notes: map[string]*note{}, usedCodes: map[codeUse]usedCode{}}
 	for _, s := range b.Sent {
 		s.desk = d
 	}

@@ -27,9 +27,10 @@ func (s directOffer) newDeliveryMessage() message {
 // be offline.
 func (s directOffer) keepSendingOffer(ctx context.Context, newMessage func() message) {
 	s.desk.runWhileConditionHolds(ctx, s.isOpen, func(ctx context.Context) {
-		var reporting sync.WaitGroup
-		defer reporting.Wait()
-		reporting.Go(func() { s.keepReportingFailedMeetings(ctx) })
+		var meeting sync.WaitGroup
+		defer meeting.Wait()
+		meeting.Go(func() { s.keepMeetingReceiver(ctx) })
+		meeting.Go(func() { s.keepReportingFailedMeetings(ctx) })
 		for range s.desk.retryAttempts(ctx) {
 			m := newMessage()
 			if m.Offer == nil || m.Offer.Life <= 0 { // after it has expired, the offer stays open only for a download that has begun

@@ -10,6 +10,7 @@
 //	deposit.go, custody.go     a sealed offer at its sender, and at the third peer where it waits for its receivers
 //	serve.go, hash.go          the sender answers its receivers, also before the files are hashed
 //	find.go, ask.go, watch.go  the receiver finds the sender of a code, requests the items, and watches the offer
+//	reunion.go                 the peer that has typed a code meets its maker again after a loss
 //	prove.go, lines.go         the lines of the two protocols
 //
 // The package does not transfer the files. They are downloaded by /p2pshare/data/1 like any other content,

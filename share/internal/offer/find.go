@@ -109,6 +109,7 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 	defer f.mu.Unlock()
 	switch {
 	case f.found != nil:
+		d.rememberCode(*f.found, f.rendezvous)
 		return *f.found, nil
 	case f.refused != nil:
 		return report.Offer{}, f.refused
