@@ -299,6 +299,20 @@ func TestAHostGivesNoVerdictWhileItsGuestBeginsAgain(t *testing.T) {
 	})
 }
 
+func TestAHostKnocksAtItsTurn(t *testing.T) {
+	simulate(t, func(t *testing.T, w *natWorld) func() {
+		host, guest := w.addSite(trackingRouter), w.addSite(trackingRouter)
+		host.meet(t.Context(), "code", true, "")
+		guest.meet(t.Context(), "code", false, "")
+		time.Sleep(20 * time.Second)
+		return func() {
+			if len(host.knocks) != 1 {
+				t.Errorf("the host has knocked %d times, want once", len(host.knocks))
+			}
+		}
+	})
+}
+
 func TestAPeerLimitsItsGuessesPerHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p peerGuesses

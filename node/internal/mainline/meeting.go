@@ -208,6 +208,8 @@ func (a *attendee) welcomeGuest(ctx context.Context, guest Card) {
 	ctx, stop := context.WithCancel(ctx)
 	attempt := func() {
 		defer stop()
+		// libp2p may merge the dial with one that has just failed, and send nothing. The guest's dial must still get in.
+		a.knock(guest, routersMax+1)
 		a.takeTurn(ctx, guest)
 		a.judgeAttempt(ctx, failure, end, guess)
 	}
