@@ -53,6 +53,7 @@ func TestPageStaysResponsive(t *testing.T) {
 	}
 	serving := here.Serve(t, "daemon", "--folder", here.Dir)
 	setScreen(b, 1280, 720, false, "light")
+	b.Must("Performance.enable", nil, nil)
 	var took float64
 	for i := range 3 { // the fastest of three counts, because the machine may be busy with other tests
 		if i > 0 {
@@ -61,9 +62,7 @@ func TestPageStaysResponsive(t *testing.T) {
 		}
 		openWeb(t, b, here)
 		b.Await("the shares", `document.querySelectorAll('#shares-list li').length === 100`)
-		if err := b.Eval(`performance.now()`, &took); err != nil {
-			t.Fatal(err)
-		}
+		took = measureAsIfAlone(b, `performance.now()`)
 		if took <= 5000 {
 			break
 		}
@@ -78,11 +77,7 @@ func TestPageStaysResponsive(t *testing.T) {
 	b.Run(`window.tasks = []; new PerformanceObserver(list => tasks.push(...list.getEntries().map(e => e.duration))).observe({ type: 'longtask', buffered: true })`)
 	// A stall of the machine lengthens one task. A slow page has many long tasks, so the third longest counts.
 	const busy = `(tasks.toSorted((a, b) => b - a)[2] ?? 0)`
-	var most, elements float64
-	if err := b.Eval(busy, &most); err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("meanwhile it was busy for %.0f ms at once", most)
+	t.Logf("meanwhile it was busy for %.0f ms at once", measureAsIfAlone(b, busy))
 	b.Run(`document.getElementById('shares-filter').focus()`)
 	b.TypeText("file-01242")
 	b.Await("the one", `document.querySelectorAll('#shares-list li').length === 1 && document.querySelector('#shares-list h3').textContent === 'file-01242.txt'`)
@@ -97,19 +92,41 @@ func TestPageStaysResponsive(t *testing.T) {
 	t.Logf("%d neighbors were told of within %s", manyNeighbors, time.Since(began).Round(time.Millisecond))
 	b.Await("all neighbors", fmt.Sprintf(`document.getElementById('neighbors').ariaLabel === '%d devices'`, manyNeighbors))
 	b.Await("some of them", `document.querySelectorAll('#people-list > li').length === 30`)
-	if err := b.Eval(busy, &most); err != nil {
-		t.Fatal(err)
-	}
+	most := measureAsIfAlone(b, busy)
 	t.Logf("%d neighbors came within %s, in %s elements; the page was busy for %.0f ms at once", manyNeighbors, time.Since(began).Round(time.Millisecond), countElements(b), most)
 	if most > 500 {
 		t.Errorf("the page did not answer for %.0f ms", most)
 	}
 	b.Run(`for (let i = 0; i < 3; i++) setTimeout(() => { for (const began = performance.now(); performance.now() < began + 600;); })`)
 	b.Await("that this would be seen", busy+` > 500`)
+	var elements float64
 	if err := b.Eval(`document.querySelectorAll('*').length`, &elements); err != nil || elements > 5000 {
 		t.Errorf("the page has %.0f elements, %v", elements, err)
 	}
 	b.CheckNoProblems()
+}
+
+// measureAsIfAlone returns the time that a script gives, less the share in which the page has waited for a processor.
+func measureAsIfAlone(b *lab.Chromium, script string) (milliseconds float64) {
+	b.T.Helper()
+	lab.NoError(b.T, b.Eval(script, &milliseconds))
+	var answer struct {
+		Metrics []struct {
+			Name  string
+			Value float64
+		}
+	}
+	b.Must("Performance.getMetrics", nil, &answer)
+	seconds := map[string]float64{}
+	for _, m := range answer.Metrics {
+		seconds[m.Name] = m.Value
+	}
+	computing, inTasks := seconds["ThreadTime"], seconds["TaskDuration"]
+	if computing <= 0 || inTasks <= 0 {
+		b.T.Fatalf("the browser has not measured its tasks: %v", seconds)
+	}
+	b.T.Logf("the page has computed for %.2f s, in tasks of %.2f s", computing, inTasks)
+	return milliseconds * min(1, computing/inTasks)
 }
 
 func countElements(b *lab.Chromium) string {
