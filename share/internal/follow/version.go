@@ -39,9 +39,10 @@ func (fo *Follower) CheckNews(ctx context.Context, f catalog.Followed) (news, he
 	return err == nil && m.Seq > f.Seq && differs, err == nil
 }
 
-// hasOtherAttrs reports whether attrs may have other modes or times than those that were applied last.
+// hasOtherAttrs reports whether attrs may have other modes or times than those that were applied last. Earlier releases
+// have not recorded those, and their folders stay untouched until the next update.
 func hasOtherAttrs(f catalog.Followed, attrs content.ID) bool {
-	return !attrs.IsZero() && attrs != f.Attrs
+	return !attrs.IsZero() && !f.Attrs.IsZero() && attrs != f.Attrs
 }
 
 // findAttrs returns the ID of the attributes of a version; zero: unknown.
