@@ -90,7 +90,7 @@ func (m *member) mustPin(t *testing.T, name string) {
 	}
 }
 
-// addNew adds a new file, whose content is its name.
+// addNew creates a file that contains its own name, and shares it.
 func (m *member) addNew(t *testing.T, name string) {
 	t.Helper()
 	if err := os.WriteFile(filepath.Join(m.Dir, name), []byte(name), 0o644); err != nil {

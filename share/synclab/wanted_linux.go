@@ -35,7 +35,8 @@ func nameFile(local string) string {
 	return stripCopyMarks(strings.TrimSuffix(path.Base(local), ".tmp"))
 }
 
-// outweighs reports whether people who have an old version do not miss another one of the same file. They don't count days exactly.
+// outweighs reports whether this version was current for at least a tenth as long as the other one. Whoever still has it then
+// does not miss the other one.
 func (l *life) outweighs(other *life) bool { return 10*l.daysShown >= other.days }
 
 // beginAlbum saves photos that have not changed for two years.

@@ -69,7 +69,7 @@ func (m *Mainline) DropProbes() {
 	m.RunIn(m.core, "nft", "add rule ip lab through meta l4proto udp @th,64,32 0x64313a67 drop") // they begin with d1:g
 }
 
-// Within returns the same internet for a subtest, whose homes are removed when it ends. Such subtests may run side by side.
+// Within lets a subtest use this internet. Its homes are removed when it ends. Such subtests may run side by side.
 func (m *Mainline) Within(t testing.TB) *Mainline {
 	return &Mainline{Network: &Network{T: t, prefix: m.prefix}, core: m.core, homes: m.homes}
 }

@@ -35,7 +35,7 @@ func printInvitation(con *console.Console, d *control.SyncedDir) {
 	con.PrintInfo("until     %s; the code works once", offers.Clock(d.Expires, time.Now()))
 }
 
-// printNewPatterns prints a folder whose patterns were changed.
+// printNewPatterns shows the state and the rules of a folder after the user has changed what it excludes.
 func printNewPatterns(con *console.Console, d *control.SyncedDir) {
 	printSynced(con, d, syncStateText(markFalseContacts(con, d), false))
 	printOwnRules(con, d)

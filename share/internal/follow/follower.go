@@ -5,9 +5,9 @@
 // where they are kept for some time.
 //
 // Begin with Follower.Run in this file, which decides when a directory is updated. version.go finds the
-// publisher's version, and runs a download (package download) of its own kind. update.go compares the files,
-// and package placing saves new ones and keeps old ones. survey.go counts what the user has changed here, and verify.go finds
-// what the disk has damaged. slow.go keeps large files from holding up other changes.
+// publisher's version, and runs a download (package download) of its own kind. update.go has the steps of an update.
+// It compares the files (examine.go, writes.go), and package placing saves new ones and keeps old ones. survey.go counts what the
+// user has changed here, and verify.go finds what the disk has damaged. slow.go keeps large files from holding up other changes.
 package follow
 
 import (

@@ -160,7 +160,8 @@ func (s *survey) run(ctx context.Context, dir string, isUnfinished func() bool) 
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
-		if w.Path = local; isRecorded || s.beside[local] != nil {
+		w.Path = local
+		if isRecorded || s.beside[local] != nil {
 			s.countUnusual(ctx, w, unfinished)
 		}
 	}

@@ -35,7 +35,7 @@
 //	modes.go, times.go       permissions and times, in both directions
 //	rename.go, carry.go      renames directories as a whole, also with the entries that are not on this disk
 //	twice.go                 lists what two devices have renamed differently
-//	successor.go             keeps a deleted file until its successor has arrived
+//	remove.go, successor.go  carries out deletions; keeps a deleted file until its successor has arrived
 //	old.go, missing.go       finds wanted content among the old versions, and gives up what no device has
 //	rot.go                   repairs the files that a disk has damaged
 //	names.go                 chooses the names that entries get on this disk

@@ -76,7 +76,11 @@ func (s *scan) isIgnoreFileChanging(in *os.Root, dir names.Path) bool {
 func (s *scan) holdBackUnsureEdits() {
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
 		id := e.now.ID
-		if !e.unsure || !index.IsFile(id) || id == s.state.Here.Get(e.path).ID || id == s.state.Get(e.path).ID || s.guard.isWantedBack(e.path) {
+		if !e.unsure || !index.IsFile(id) {
+			return false
+		}
+		isKnown := id == s.state.Here.Get(e.path).ID || id == s.state.Get(e.path).ID
+		if isKnown || s.guard.isWantedBack(e.path) {
 			return false
 		}
 		s.holdsBack = true
