@@ -195,6 +195,38 @@ func TestFollowRepeatsAChmodThatTakesRights(t *testing.T) {
 	}
 }
 
+// Earlier releases have not stored which modes they have applied, and the first ones had no journal.
+func TestFollowRepeatsAChmodInTheFolderOfAnEarlierRelease(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no modes")
+	}
+	t.Parallel()
+	f := startFollowing(t)
+	f.write(f.from, tree{"key": "k"})
+	f.must(os.Chmod(f.from+"/key", 0o644))
+	f.update(t.Context())
+	journal := filepath.Join(f.to, ".p2pshare-old", ".journal")
+	f.record.Attrs, f.record.Mode, f.record.Journal = ID{}, 0, catalog.JournalMark{}
+	f.must(os.Remove(journal), os.Chmod(f.to+"/key", 0o644))
+
+	for _, mode := range []fs.FileMode{0o640, 0o600} {
+		f.must(os.Chmod(f.from+"/key", mode))
+		s := addTo(t, f.ann.lib, f.from, AddOptions{})
+		if news, _ := f.bob.lib.follower.CheckNews(t.Context(), f.record); !news {
+			t.Fatal("the follower does not learn of the change")
+		}
+		for end := time.Now().Add(time.Minute); f.record.LimitedTo != s.Attrs && time.Now().Before(end); {
+			f.update(t.Context())
+		}
+		if info, err := os.Stat(f.to + "/key"); err != nil || info.Mode().Perm() != mode {
+			t.Errorf("the copy has the mode %v (%v), want %v", info.Mode(), err, mode)
+		}
+	}
+	if _, err := os.Stat(journal); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("looking for a journal returns %v, want that no file was written", err)
+	}
+}
+
 func TestFollowContinuesInAMovedFolder(t *testing.T) {
 	t.Parallel()
 	f := startFollowing(t)

@@ -52,6 +52,8 @@ type Followed struct {
 	// Attrs are the publisher's attributes whose modes were applied last, and Mode is that of the directory itself in them.
 	Attrs content.ID  `json:"attrs,omitzero"`
 	Mode  fs.FileMode `json:"mode,omitempty"`
+	// LimitedTo replaces Attrs until the first update of a directory that an earlier release has followed.
+	LimitedTo content.ID `json:"limited_to,omitzero"`
 	// Scope says to whom the publisher has restricted the last version.
 	Scope report.Scope `json:"scope,omitzero"`
 	// Heard is when the publisher itself last confirmed which version is the current one. For a name in a group,

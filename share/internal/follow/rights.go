@@ -9,9 +9,12 @@ import (
 	"path"
 	"slices"
 
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -69,6 +72,27 @@ func (u *Update) takeRights(ctx context.Context) error {
 		u.Record.Attrs, u.Record.Mode = u.Attrs, u.Modes.now.Attrs.DirMode("")
 	}
 	return nil
+}
+
+// takeRightsWithoutUpdate limits the copies in a directory that an earlier release has followed. It writes no file, not even the
+// journal, because an upgrade must leave the files as they are.
+func (k *followKind) takeRightsWithoutUpdate(ctx context.Context, got *download.Got) error {
+	withoutJournal := *k.record
+	withoutJournal.Journal = catalog.JournalMark{}
+	u := k.newUpdate()
+	u.Record, u.Old = &withoutJournal, &withoutJournal.OldVersions
+	u.Tree, u.Listing = &saving.Tree{Attrs: k.now.Attrs}, k.now.List
+	if err := u.Open(); err != nil {
+		return err
+	}
+	defer u.Close()
+	for _, step := range []func(context.Context) error{u.loadAllRecords, u.listTargets, u.takeRights, u.flushBatch} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	k.record.LimitedTo, k.record.Mode = withoutJournal.Attrs, withoutJournal.Mode
+	return u.reportProblems(got)
 }
 
 func (u *Update) limitEntries(ctx context.Context) error {

@@ -181,11 +181,27 @@ func (u *Update) removeDatabaseLogs(local string) error {
 // loadVersionsAndPlanRemovals loads the records of the files that earlier updates saved, and the list of the
 // publisher's files. It then takes the rights that the publisher has taken, and finds the files that the publisher has removed.
 func (u *Update) loadVersionsAndPlanRemovals(ctx context.Context) error {
-	u.written, u.isFile, u.ids = map[string]*catalog.FollowedFile{}, map[string]bool{}, map[content.ID]bool{}
-	u.modes = map[string]fs.FileMode{".": disk.UsualDirMode}
-	if err := u.loadAndReconcileRecords(ctx); err != nil {
-		return err
+	for _, step := range []func(context.Context) error{u.loadAndReconcileRecords, u.listTargets, u.takeRights} {
+		if err := step(ctx); err != nil {
+			return err
+		}
 	}
+	for _, local := range slices.Sorted(maps.Keys(u.written)) {
+		w := u.written[local]
+		if w.Beside != "" || u.isFile[local] && !w.Dir || w.Dir && u.modes[local] != 0 {
+			continue
+		}
+		if err := u.planFileRemoval(ctx, w); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listTargets makes a target of each of the publisher's entries. Call it after the records were loaded.
+func (u *Update) listTargets(ctx context.Context) error {
+	u.isFile, u.ids = map[string]bool{}, map[content.ID]bool{}
+	u.modes = map[string]fs.FileMode{".": disk.UsualDirMode}
 	here, attrs := disk.NewLocalizer(u.System), listing.WalkAttrs(u.Tree.Attrs)
 	defer attrs.Stop()
 	for e, err := range u.Listing.Entries() {
@@ -222,24 +238,13 @@ func (u *Update) loadVersionsAndPlanRemovals(ctx context.Context) error {
 			u.beside[w.Beside] = append(u.beside[w.Beside], w)
 		}
 	}
-	if err := u.takeRights(ctx); err != nil {
-		return err
-	}
-	for _, local := range slices.Sorted(maps.Keys(u.written)) {
-		w := u.written[local]
-		if w.Beside != "" || u.isFile[local] && !w.Dir || w.Dir && u.modes[local] != 0 {
-			continue
-		}
-		if err := u.planFileRemoval(ctx, w); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 
 // loadAndReconcileRecords loads the records of the files that earlier updates have written, or those in u.Changed.
 func (u *Update) loadAndReconcileRecords(ctx context.Context) error {
 	if u.Changed != nil {
+		u.written = map[string]*catalog.FollowedFile{}
 		for _, p := range u.Changed.Paths {
 			f, ok, err := u.Catalog.FollowedFile(u.Record.Key, string(p))
 			if err != nil {
@@ -251,11 +256,8 @@ func (u *Update) loadAndReconcileRecords(ctx context.Context) error {
 		}
 		return nil
 	}
-	for f, err := range u.Catalog.FollowedFiles(u.Record.Key) {
-		if err != nil {
-			return err
-		}
-		u.written[f.Path] = &f
+	if err := u.loadAllRecords(ctx); err != nil {
+		return err
 	}
 	err := u.reconcileRecordsWithJournal(ctx)
 	u.Record.Plain = u.System == disk.System{}
@@ -266,6 +268,17 @@ func (u *Update) loadAndReconcileRecords(ctx context.Context) error {
 		u.Record.Plain = u.Record.Plain && w.Beside == ""
 	}
 	return err
+}
+
+func (u *Update) loadAllRecords(ctx context.Context) error {
+	u.written = map[string]*catalog.FollowedFile{}
+	for f, err := range u.Catalog.FollowedFiles(u.Record.Key) {
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		u.written[f.Path] = &f
+	}
+	return nil
 }
 
 // planFileRemoval is called for a file that the publisher no longer has. It adds the file to u.gone, unless the user

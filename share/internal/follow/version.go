@@ -39,10 +39,9 @@ func (fo *Follower) CheckNews(ctx context.Context, f catalog.Followed) (news, he
 	return err == nil && m.Seq > f.Seq && differs, err == nil
 }
 
-// hasOtherAttrs reports whether attrs may have other modes or times than those that were applied last. Earlier releases
-// have not recorded those, and their folders stay untouched until the next update.
+// hasOtherAttrs reports whether attrs may have other modes or times than those that were applied last.
 func hasOtherAttrs(f catalog.Followed, attrs content.ID) bool {
-	return !attrs.IsZero() && !f.Attrs.IsZero() && attrs != f.Attrs
+	return !attrs.IsZero() && attrs != cmp.Or(f.Attrs, f.LimitedTo)
 }
 
 // findAttrs returns the ID of the attributes of a version; zero: unknown.
@@ -100,12 +99,13 @@ func (fo *Follower) updateOrGiveWay(ctx context.Context, f *catalog.Followed, ra
 		fo.Log.Warn("deleting old versions failed", "dir", f.Dir, "err", err)
 	}
 	isNew := f.Tried != f.Version || f.Unfinished
-	hasNewTerms := f.Scope != m.Scope || hasNewAttrs
-	if !isNew && !hasNewTerms && isUnchangedSinceUpdate(f, root) {
+	needsUpdate := isNew || f.Scope != m.Scope || !isUnchangedSinceUpdate(f, root)
+	if !needsUpdate && !hasNewAttrs {
 		return got, nil
 	}
 	d := fo.prepareDownload(*f, progress)
 	k := &followKind{PlainKind: download.PlainKind{Download: d}, record: f, root: root}
+	k.onlyTakesRights = !needsUpdate && f.Attrs.IsZero()
 	if slow != nil {
 		k.slow = fo.linkSlowDownloads(ctx, slow, *f)
 	}
@@ -168,6 +168,8 @@ type followKind struct {
 	record *catalog.Followed
 	root   *os.Root
 	slow   *slowLink // may be nil
+	// onlyTakesRights is true if an earlier release has saved this version already.
+	onlyTakesRights bool
 
 	// Set by SaveDir.
 	isUnfinished bool              // see errUnfinished
@@ -212,8 +214,11 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 		narrowIfEmpty(k.root, attrs.DirMode(""))
 	}
 	k.content, k.now, k.system = c, Version{list, attrs}, k.System.On(k.root)
-	if k.applied, err = k.Listings.Open(f.Attrs); err == nil { // they are kept only as long as a share has them
+	if k.applied, err = k.Listings.Open(cmp.Or(f.Attrs, f.LimitedTo)); err == nil { // they are kept only as long as a share has them
 		defer k.applied.Close()
+	}
+	if k.onlyTakesRights && c.ID == f.Version {
+		return k.takeRightsWithoutUpdate(ctx, got)
 	}
 	emptied := f.Losses.Emptied
 	u, err := k.updateChanged(ctx, m)
@@ -228,8 +233,8 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	for _, p := range u.Tree.Problems.First {
 		u.Problems.Add(p)
 	}
-	if got.Problems, got.ProblemCount = u.Problems.First, u.Problems.Count; got.ProblemCount > 0 {
-		return fmt.Errorf("%w: %s: %s", report.ErrPartial, got.Problems[0].Path, got.Problems[0].Why)
+	if err := u.reportProblems(got); err != nil {
+		return err
 	}
 	if u.isUnfinished {
 		k.isUnfinished = true
@@ -241,6 +246,15 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	f.Version, f.Tried, f.Scope, f.Unfinished, f.Accepted = c.ID, c.ID, m.Scope, false, nil
 	f.Files, f.Size = u.Tree.Files, u.Tree.Size
 	return nil
+}
+
+// reportProblems lists the files that could not be updated in got, and returns an error if there are any.
+func (u *Update) reportProblems(got *download.Got) error {
+	got.Problems, got.ProblemCount = u.Problems.First, u.Problems.Count
+	if got.ProblemCount == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: %s: %s", report.ErrPartial, got.Problems[0].Path, got.Problems[0].Why)
 }
 
 // checkOlderVersion is checkRollback, but does not blame the publisher for an earlier manifest that another peer still has. After
