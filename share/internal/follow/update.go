@@ -137,7 +137,7 @@ func (u *Update) setAsideRemovedFiles(ctx context.Context, wanted, next []*placi
 	for _, t := range wanted {
 		if !isSaved(t) {
 			awaited.Add(names.Path(t.Local), t.Entry.ID, "", u.Leaving[t.Local] == nil)
-			for _, s := range u.departures.ListPossibleOriginals(t) {
+			for _, s := range u.ListPossibleOriginals(t, u.departures) {
 				mayBeOriginal[s] = true
 			}
 		}

@@ -27,8 +27,12 @@ func (d Departures) Add(s *Source) {
 	}
 }
 
-// ListPossibleOriginals returns the files that damage may have turned into t, as far as times and sizes tell.
-func (d Departures) ListPossibleOriginals(t *Target) (sources []*Source) {
+// ListPossibleOriginals returns the departures that damage may have turned into t, as far as times and sizes tell. It returns none if
+// that is also true of the file that t replaces, because all files from one archive may have the same time.
+func (b *Batch) ListPossibleOriginals(t *Target, d Departures) (sources []*Source) {
+	if replaced := b.Leaving[t.Local]; replaced != nil && mayHaveBecome(replaced, t) {
+		return nil
+	}
 	for _, gone := range d.listCandidates(t) {
 		sources = append(sources, gone.Source)
 	}
@@ -36,11 +40,10 @@ func (d Departures) ListPossibleOriginals(t *Target) (sources []*Source) {
 }
 
 func (d Departures) listCandidates(t *Target) (candidates []*departure) {
-	mtime := t.Attrs.Time().UnixNano()
-	step := mtime / int64(RoundingMax)
+	step := t.Attrs.Time().UnixNano() / int64(RoundingMax)
 	for _, near := range []int64{step, step + 1} { // a disk may have rounded the time up
 		for _, gone := range d[near] {
-			if gone.Found.Size >= t.Entry.Size && isStoredAs(mtime, gone.Found.Mtime) {
+			if mayHaveBecome(gone.Source, t) {
 				candidates = append(candidates, gone)
 			}
 		}
@@ -49,6 +52,11 @@ func (d Departures) listCandidates(t *Target) (candidates []*departure) {
 		return nil
 	}
 	return candidates
+}
+
+// mayHaveBecome reports whether t has the time of s, and is not longer.
+func mayHaveBecome(s *Source, t *Target) bool {
+	return s.Found.Size >= t.Entry.Size && isStoredAs(t.Attrs.Time().UnixNano(), s.Found.Mtime)
 }
 
 // KeepOriginalsOf is called when t was saved. It keeps the departures for ever of which t is a shortened or spoilt copy, and returns them.

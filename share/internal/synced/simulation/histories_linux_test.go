@@ -92,6 +92,7 @@ var rareSeeds = []uint64{
 	8488,      // a device leaves right after its disk was full, and joins again
 	19012,     // one device deletes its journal, and the other is restored from a backup
 	614, 1478, // a file is damaged again after its repair
+	3519, // a shortened file does not fit, and has the time of a deleted one
 }
 
 func listSeeds() (seeds []uint64) {
