@@ -227,6 +227,19 @@ func TestFollowRepeatsAChmodInTheFolderOfAnEarlierRelease(t *testing.T) {
 	}
 }
 
+// The remains of a download may have filled the disk, so no later download succeeds that could clean up.
+func TestFollowDeletesTheDownloadOfAFileThatIsNoLongerWanted(t *testing.T) {
+	t.Parallel()
+	f := startFollowing(t)
+	f.write(f.from, tree{"a": "a1", "b": "b1", "c": "c1"})
+	f.update(t.Context())
+	partial := disk.PartialPrefix + strings.Repeat("0", 32) + disk.PartialSuffix
+	f.write(f.to, tree{disk.OldDir + "/.new/" + partial: "half of a film"})
+	f.must(os.Remove(f.from + "/c"))
+	f.update(t.Context())
+	f.holds(tree{"a": "a1", "b": "b1", "old/c": "c1"})
+}
+
 func TestFollowContinuesInAMovedFolder(t *testing.T) {
 	t.Parallel()
 	f := startFollowing(t)

@@ -23,9 +23,8 @@ func (u *Update) listWanted() placing.Contents {
 	return wanted
 }
 
-// findRoom prepares a download that does not fit. It takes back the old versions that the publisher has returned to, and then lets
-// others give way.
-func (u *Update) findRoom(ctx context.Context) error {
+// restoreOldIfTight takes back the old versions that the publisher has returned to, if their download does not fit.
+func (u *Update) restoreOldIfTight(ctx context.Context) error {
 	if len(u.Targets) == 0 || u.MeasureLack(u.SumTargets()) <= 0 {
 		return nil
 	}
@@ -33,11 +32,15 @@ func (u *Update) findRoom(ctx context.Context) error {
 	for at, file := range u.Find(ctx, u.listWanted()) {
 		paths[file.Record.ID] = at
 	}
-	if err := u.RestoreOld(ctx, paths); err != nil || len(u.Targets) == 0 {
-		return err
+	return u.RestoreOld(ctx, paths)
+}
+
+// findRoom deletes what has arrived of files that are no longer wanted, and then lets old versions give way to the targets.
+func (u *Update) findRoom() {
+	u.CleanStaging(slices.Concat(u.Targets, u.listSlowTargets())) // ignore the error: the next update tries again
+	if len(u.Targets) > 0 {
+		u.MakeRoom(u.SumTargets())
 	}
-	u.MakeRoom(u.SumTargets())
-	return nil
 }
 
 // downloadWhatFits leaves the files for which the disk has no room to the next update, so that they hold up no others. If none seems to

@@ -128,12 +128,11 @@ func (u *Update) reviewSlowDownloads() (arrived map[*placing.Target]bool) {
 	}
 	arrived = map[*placing.Target]bool{}
 	var running []*slowDownload
-	keep := slices.Clone(u.Targets)
 	for _, d := range u.slow.all {
 		heir, isPathTaken := findHeir(d.target, u.Targets)
 		isNeeded := heir != nil && !isPathTaken && d.scope == u.slow.scope
 		if isNeeded && !d.hasEnded() {
-			running, keep = append(running, d), append(keep, d.target)
+			running = append(running, d)
 			continue
 		}
 		d.stop()
@@ -146,8 +145,17 @@ func (u *Update) reviewSlowDownloads() (arrived map[*placing.Target]bool) {
 		}
 	}
 	u.slow.all = running
-	u.CleanStaging(keep) // ignore the error: the next download cleans up too
 	return arrived
+}
+
+func (u *Update) listSlowTargets() (targets []*placing.Target) {
+	if u.slow == nil {
+		return nil
+	}
+	for _, d := range u.slow.all {
+		targets = append(targets, d.target)
+	}
+	return targets
 }
 
 // findHeir returns the wanted file with the content of t, which the publisher may have renamed, or nil. It also reports whether another
@@ -179,11 +187,7 @@ func (u *Update) downloadLargeLast(ctx context.Context, wanted []*placing.Target
 			large = append(large, t)
 		}
 	}
-	if u.slow != nil {
-		for _, d := range u.slow.all {
-			waiting = append(waiting, d.target)
-		}
-	}
+	waiting = append(waiting, u.listSlowTargets()...)
 	u.isUnfinished = len(waiting) > 0
 	u.Targets, u.Later = quick, slices.Concat(large, waiting)
 	if err := u.DownloadMissing(ctx, u.Tree); err != nil || len(large) == 0 {

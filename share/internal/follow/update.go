@@ -105,11 +105,12 @@ func (u *Update) Run(ctx context.Context) error {
 	u.KeepMovedIfLastIntact(u.gone)
 	u.watchForDamagedCopies(removed)
 	u.Wanted = u.listWanted
-	if err := u.findRoom(ctx); err != nil {
+	if err := u.restoreOldIfTight(ctx); err != nil {
 		return err
 	}
 	wanted := u.Targets
 	u.arrived = u.reviewSlowDownloads()
+	u.findRoom()
 	failure := u.downloadWhatFits(ctx, wanted)
 	if ctx.Err() != nil {
 		return ctx.Err()
