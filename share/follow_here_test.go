@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/follow"
@@ -206,7 +207,7 @@ func TestFollowRepeatsAChmodInTheFolderOfAnEarlierRelease(t *testing.T) {
 	f.must(os.Chmod(f.from+"/key", 0o644))
 	f.update(t.Context())
 	journal := filepath.Join(f.to, ".p2pshare-old", ".journal")
-	f.record.Attrs, f.record.Mode, f.record.Journal = ID{}, 0, catalog.JournalMark{}
+	f.record.Attrs, f.record.Mode, f.record.Journal = content.ID{}, 0, catalog.JournalMark{}
 	f.must(os.Remove(journal), os.Chmod(f.to+"/key", 0o644))
 
 	for _, mode := range []fs.FileMode{0o640, 0o600} {
