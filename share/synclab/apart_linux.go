@@ -21,12 +21,26 @@ func (w *World) areApart(m, other *machine) bool {
 	return w.apart[[2]*machine{m, other}] || w.apart[[2]*machine{other, m}]
 }
 
+// noteReplaced records that a person replaces or deletes a text, if no other machine can learn of that now.
+func (w *World) noteReplaced(m *machine, n text) {
+	isReached := func(other *machine) bool { return !w.areApart(m, other) }
+	if !slices.ContainsFunc(w.listOthers(m), isReached) {
+		m.unreported = append(m.unreported, n)
+	}
+}
+
+// isReplacedUnheard reports whether a text was replaced or deleted on another machine, and m has yet to learn of that.
+func (w *World) isReplacedUnheard(m *machine, n text) bool {
+	return slices.ContainsFunc(w.listOthers(m), func(other *machine) bool { return slices.Contains(other.unreported, n) })
+}
+
 // reunite ends all separations of a machine.
 func (w *World) reunite(m *machine) {
 	for _, other := range w.machines {
 		if w.areApart(m, other) {
 			delete(w.apart, [2]*machine{m, other})
 			delete(w.apart, [2]*machine{other, m})
+			m.unreported, other.unreported = nil, nil
 			m.simulated().SetApart(other.Device, false)
 			w.record(m, "reaches %s again", other.Name)
 		}

@@ -135,6 +135,7 @@ func (w *World) giveUp(m *machine, local string) bool {
 		if !m.joins { // a join deletes nothing
 			w.deleted[n] = m
 		}
+		w.noteReplaced(m, n)
 		delete(w.alive, n)
 		delete(w.perhapsAlive, n)
 		delete(m.held, n)

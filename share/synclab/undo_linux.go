@@ -12,7 +12,7 @@ import (
 // This file has the undos of RunTightDisks. The devices are seldom at rest there, so only the screen can say what an undo asks for.
 
 // undoLastStep looks at the plan for a path, and carries it out. From then on, each text that the plan has promised must survive
-// and must arrive in a folder, unless it was lost before.
+// and must arrive in a folder, unless it was lost before. Another person's change of that very text still counts if it arrives later.
 func (w *requestWorld) undoLastStep(m *machine, scope string) {
 	plan, ok := w.startRequest(m, "undo", scope, Request{DryRun: true}).awaitResult()
 	if !ok || plan.Undone == nil {
@@ -31,7 +31,7 @@ func (w *requestWorld) undoLastStep(m *machine, scope string) {
 		w.lives[n].noteName(local)
 		w.perhapsAlive[n] = true
 		isRefused := slices.ContainsFunc(result.Problems, func(p share.Problem) bool { return p.Path == local })
-		if !isRefused && w.isWithinReach(m, n) {
+		if !isRefused && w.isWithinReach(m, n) && !w.isReplacedUnheard(m, n) {
 			w.alive[n], w.askedFor[n] = true, true
 			w.count["texts that an undo asks for"]++
 			w.record(m, "expects %d in %s", n, local)
@@ -78,6 +78,9 @@ func (w *requestWorld) retireReplacedTexts(m *machine, plan share.SyncResult, pr
 	for _, c := range plan.First {
 		for n, l := range w.lives {
 			isReplaced := l.names[nameFile(string(c.Path))] || l.names[nameFile(string(c.To))]
+			if isReplaced {
+				w.noteReplaced(m, n)
+			}
 			if isReplaced && w.alive[n] && !stays[n] {
 				delete(w.alive, n)
 				w.perhapsAlive[n] = true

@@ -57,6 +57,7 @@ type machine struct {
 	clockError time.Duration
 	held       map[text]bool   // was in its folder, and its person has not destroyed it
 	secrets    map[string]bool // names of the ignored files that its person has saved, and has not destroyed
+	unreported []text          // its person has replaced or deleted them since it last reached another machine
 	open       []*openFile
 	backups    []string        // directories with the copies "folder" and "home"
 	seen       map[uint64]item // by inode: what its folder had at the last look
