@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -20,6 +21,8 @@ import (
 // ErrNoBulk is returned by OpenBulk and OpenNear if no bulk connection to the peer is possible. Use a libp2p
 // stream instead.
 var ErrNoBulk = transports.ErrNoBulk
+
+var errOnlyForMembers = errors.New("this protocol is only for the members of a closed network")
 
 // OpenNear opens a bulk connection over the local network to a peer that is connected over the internet. It
 // returns ErrNoBulk if p was not heard on the local network since the last failed attempt, or is already
@@ -63,11 +66,16 @@ func (n *Node) HandleBulk(proto protocol.ID, streams, bulk HandlerConfig, fn fun
 		}
 		return fn(ctx, StreamOf(s))
 	})
-	n.bulk.Handle(proto, serving.HandlerConfig(bulk), func(ctx context.Context, c *transports.BulkConn) error { return fn(ctx, c) })
+	n.bulk.Handle(proto, serving.HandlerConfig(bulk), func(ctx context.Context, c *transports.BulkConn) error {
+		if n.gate != nil && !n.gate.AllowsCaller(c.Peer(), proto) {
+			return errOnlyForMembers
+		}
+		return fn(ctx, c)
+	})
 }
 
-// OpenBulk opens a bulk connection to a peer that is already connected over libp2p. It takes at most five
-// seconds. Only the first read shows whether the other side has accepted the connection. OpenBulk returns
+// OpenBulk opens a bulk connection to a peer that is already connected over libp2p, over TCP or else over QUIC. It takes at
+// most five seconds. Only the first read shows whether the other side has accepted the connection. OpenBulk returns
 // ErrNoBulk if no suitable address of p is known. The caller closes or resets the Stream.
 func (n *Node) OpenBulk(ctx context.Context, p peer.ID, proto protocol.ID) (_ Stream, err error) {
 	ctx, end, err := n.life.Use(ctx)
@@ -75,15 +83,24 @@ func (n *Node) OpenBulk(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 		return nil, err
 	}
 	defer end(&err)
-	addr := n.findLANDialAddr(p)
-	if addr == nil || !netaddr.ConnectedDirectly(n.host.Network(), p) {
-		addr = n.bulk.AddrOf(p)
+	var c *transports.BulkConn
+	if near := n.findLANDialAddr(p); near != nil && netaddr.ConnectedDirectly(n.host.Network(), p) {
+		c, err = n.bulk.Dial(ctx, p, proto, near)
+	} else {
+		c, err = n.bulk.Open(ctx, p, proto)
 	}
-	c, err := n.bulk.Dial(ctx, p, proto, addr)
 	if err != nil {
 		return nil, err
 	}
 	return c, nil
+}
+
+// IsBulkOverQUIC reports whether a result of OpenBulk runs over QUIC, and not over TCP.
+//
+// It is for p2pshare itself, and may change.
+func IsBulkOverQUIC(s Stream) bool {
+	c, isBulk := s.(*transports.BulkConn)
+	return isBulk && c.IsQUIC()
 }
 
 // findLANDialAddr returns an address at which p can be dialled on the local network. It is nil if p is already

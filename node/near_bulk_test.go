@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
@@ -30,7 +31,18 @@ func echoStream(_ context.Context, s Stream) error {
 // startBulk runs a server of echo, and a client that is connected to it.
 func startBulk(t *testing.T, c HandlerConfig, fn func(context.Context, Stream) error) (server, client *Node, stop func()) {
 	t.Helper()
-	server, err := New(t.Context(), Config{Listen: loopback(0), NoDHT: true, NoMulticast: true})
+	return startBulkAt(t, loopback(0), c, fn)
+}
+
+// onEachTransport runs a test for a server that listens only for TCP, and for one that listens only for QUIC.
+func onEachTransport(t *testing.T, test func(t *testing.T, listen []ma.Multiaddr)) {
+	t.Run("TCP", func(t *testing.T) { test(t, loopback(0)) })
+	t.Run("QUIC", func(t *testing.T) { test(t, loopbackQUIC) })
+}
+
+func startBulkAt(t *testing.T, listen []ma.Multiaddr, c HandlerConfig, fn func(context.Context, Stream) error) (server, client *Node, stop func()) {
+	t.Helper()
+	server, err := New(t.Context(), Config{Listen: listen, NoDHT: true, NoMulticast: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,9 +78,11 @@ func answers(s Stream) bool {
 	return err == nil && b[0] == 7
 }
 
-func TestBulkConnectionCarriesBytesBothWays(t *testing.T) {
+func TestBulkConnectionCarriesBytesBothWays(t *testing.T) { onEachTransport(t, testBytesBothWays) }
+
+func testBytesBothWays(t *testing.T, listen []ma.Multiaddr) {
 	from := make(chan peer.ID, 1)
-	server, client, _ := startBulk(t, HandlerConfig{}, func(ctx context.Context, s Stream) error {
+	server, client, _ := startBulkAt(t, listen, HandlerConfig{}, func(ctx context.Context, s Stream) error {
 		from <- s.Peer()
 		return echoStream(ctx, s)
 	})
@@ -107,8 +121,12 @@ func TestBulkConnectionCarriesBytesBothWays(t *testing.T) {
 }
 
 func TestHandlerOfABulkConnectionEndsWithRun(t *testing.T) {
+	onEachTransport(t, testHandlerEndsWithRun)
+}
+
+func testHandlerEndsWithRun(t *testing.T, listen []ma.Multiaddr) {
 	entered, left := make(chan struct{}), make(chan struct{})
-	server, client, stop := startBulk(t, HandlerConfig{}, func(_ context.Context, s Stream) error {
+	server, client, stop := startBulkAt(t, listen, HandlerConfig{}, func(_ context.Context, s Stream) error {
 		close(entered)
 		defer close(left)
 		_, err := io.Copy(io.Discard, s)
@@ -124,8 +142,10 @@ func TestHandlerOfABulkConnectionEndsWithRun(t *testing.T) {
 	}
 }
 
-func TestBulkConnectionsOfOnePeerAreBounded(t *testing.T) {
-	server, client, _ := startBulk(t, HandlerConfig{PerPeer: 2}, echoStream)
+func TestBulkConnectionsOfOnePeerAreBounded(t *testing.T) { onEachTransport(t, testBoundOfOnePeer) }
+
+func testBoundOfOnePeer(t *testing.T, listen []ma.Multiaddr) {
+	server, client, _ := startBulkAt(t, listen, HandlerConfig{PerPeer: 2}, echoStream)
 	first, second := openBulk(t, client, server.ID()), openBulk(t, client, server.ID())
 	if !answers(first) || !answers(second) {
 		t.Fatal("a connection within the bound is not served")
@@ -197,22 +217,82 @@ func TestBulkConnectionNeedsOneOfLibp2p(t *testing.T) {
 	}
 }
 
-func TestThereIsNoBulkConnectionWithoutTCP(t *testing.T) {
-	server, err := New(t.Context(), Config{Listen: []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/udp/0/quic-v1")}, NoDHT: true, NoMulticast: true})
+func TestThereIsNoBulkConnectionToAPeerThatIsNotConnected(t *testing.T) {
+	client, _ := start(t, Config{NoDHT: true})
+	if _, err := client.OpenBulk(t.Context(), client.ID(), echo); !errors.Is(err, transports.ErrNoBulk) {
+		t.Errorf("OpenBulk = %v, want ErrNoBulk", err)
+	}
+}
+
+func TestCloseOfABulkConnectionLosesNoData(t *testing.T) {
+	onEachTransport(t, func(t *testing.T, listen []ma.Multiaddr) {
+		data := make([]byte, 200<<10)
+		rand.Read(data)
+		server, client, _ := startBulkAt(t, listen, HandlerConfig{}, func(_ context.Context, s Stream) error {
+			_, err := s.Write(data)
+			return err
+		})
+		if got, err := io.ReadAll(openBulk(t, client, server.ID())); err != nil || !bytes.Equal(got, data) {
+			t.Errorf("%d of %d bytes have arrived: %v", len(got), len(data), err)
+		}
+	})
+}
+
+func TestBulkConnectionsOfAClosedNetworkAreOnlyForMembers(t *testing.T) {
+	onEachTransport(t, func(t *testing.T, listen []ma.Multiaddr) {
+		secret := NewNetworkKey()
+		server, err := New(t.Context(), Config{Listen: listen, NetworkKey: secret, NoDHT: true, NoMulticast: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		server.HandleBulk(echo, HandlerConfig{}, HandlerConfig{}, echoStream)
+		run(t, server)
+		for isMember, key := range map[bool]NetworkKey{true: secret, false: NewNetworkKey()} {
+			client, _ := start(t, Config{NoDHT: true, NetworkKey: key})
+			if err := client.host.Connect(t.Context(), server.AddrInfo()); err != nil {
+				t.Fatal(err)
+			}
+			if got := answers(openBulk(t, client, server.ID())); got != isMember {
+				t.Errorf("member: %t, served: %t", isMember, got)
+			}
+		}
+	})
+}
+
+// The peer has announced a TCP port that never answers, like one behind a router.
+func TestBulkConnectionTakesQUICIfTCPIsSilent(t *testing.T) {
+	server, client, _ := startBulkAt(t, loopbackQUIC, HandlerConfig{}, echoStream)
+	silent, err := manet.Listen(loopback(0)[0])
 	if err != nil {
 		t.Fatal(err)
 	}
-	server.HandleBulk(echo, HandlerConfig{}, HandlerConfig{}, echoStream)
-	run(t, server)
-	client, _ := start(t, Config{NoDHT: true})
-	if err := client.Connect(t.Context(), server.AddrInfo()); err != nil {
+	defer silent.Close()
+	client.host.Peerstore().AddAddr(server.ID(), silent.Multiaddr(), time.Hour)
+	for range 2 {
+		if s := openBulk(t, client, server.ID()); !IsBulkOverQUIC(s) || !answers(s) {
+			t.Fatal("there is no working connection over QUIC")
+		}
+	}
+	if conns := client.host.Network().ConnsToPeer(server.ID()); len(conns) != 1 {
+		t.Errorf("libp2p has %d connections, want only its own", len(conns))
+	}
+}
+
+// A peer of an earlier version, like any other of libp2p, does not know the ALPN of bulk connections.
+func TestPeerWithoutBulkConnectionsOverQUICStaysConnected(t *testing.T) {
+	other, err := libp2p.New(libp2p.ListenAddrs(loopbackQUIC...), libp2p.DisableRelay(), libp2p.DisableMetrics())
+	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := client.OpenBulk(t.Context(), server.ID(), echo); !errors.Is(err, transports.ErrNoBulk) {
-		t.Errorf("OpenBulk = %v, want ErrNoBulk", err)
-	}
-	if _, err := client.OpenBulk(t.Context(), client.ID(), echo); !errors.Is(err, transports.ErrNoBulk) {
-		t.Errorf("OpenBulk to a peer that is not connected = %v, want ErrNoBulk", err)
+	defer other.Close()
+	for range 2 { // its listener also survives
+		client, _ := start(t, Config{NoDHT: true})
+		if err := client.Connect(t.Context(), peer.AddrInfo{ID: other.ID(), Addrs: other.Addrs()}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := client.OpenBulk(t.Context(), other.ID(), echo); err == nil || !client.Connected(other.ID()) {
+			t.Errorf("OpenBulk = %v, and connected is %t", err, client.Connected(other.ID()))
+		}
 	}
 }
 

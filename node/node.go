@@ -280,7 +280,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 	n.relayed.watch(n.host.Network())
-	if n.bulk, err = transports.NewBulk(n.host, n.key, n.transports, n.streams, n.log); err != nil {
+	if n.bulk, err = transports.NewBulk(n.host, n.transports, n.streams, n.log); err != nil {
 		return nil, err
 	}
 	n.checker = liveness.New(n.host, !cfg.hasRealSockets(), cfg.Machine, cfg.Proxy, n.bulk.MovesContent, n.log)

@@ -40,6 +40,11 @@ func (g *Gate) AdmitsOutsiders(proto protocol.ID) bool {
 	return g.admitted[proto]
 }
 
+// AllowsCaller reports whether p may use a protocol over a connection that libp2p does not know. It may wait for the handshake.
+func (g *Gate) AllowsCaller(p peer.ID, proto protocol.ID) bool {
+	return g.allowsStream(p, network.DirInbound, proto)
+}
+
 // allowsStream reports whether a stream with p may use a protocol. It may wait for the handshake.
 func (g *Gate) allowsStream(p peer.ID, dir network.Direction, proto protocol.ID) bool {
 	switch {

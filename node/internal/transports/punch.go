@@ -25,6 +25,7 @@ type quicTransport struct {
 	transport.Transport
 	proxy *proxy.Proxy
 	paths *paths
+	udp   bulkSockets
 }
 
 // ListenOrder makes QUIC listen before other transports on the same port, as in libp2p.
@@ -44,7 +45,7 @@ func (t *quicTransport) Dial(ctx context.Context, a ma.Multiaddr, p peer.ID) (tr
 }
 
 func (t *quicTransport) Listen(a ma.Multiaddr) (transport.Listener, error) {
-	l, err := t.Transport.Listen(a)
+	l, err := listenWithBulk(t.Transport, t.udp, a, func(quicCaller) bool { return true })
 	if err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ const pathLingers = time.Minute
 // paths has the paths of one host.
 type paths struct {
 	// newTransport returns a transport that has only this socket. The closer closes that too.
-	newTransport func(net.PacketConn) (transport.Transport, io.Closer, error)
+	newTransport func(net.PacketConn) (transport.Transport, bulkSockets, io.Closer, error)
 	lingers      time.Duration
 	accepted     chan transport.CapableConn // the host's QUIC listeners take them
 	running      sync.WaitGroup
@@ -46,29 +46,33 @@ type paths struct {
 
 type path struct {
 	transport.Transport
+	udp    bulkSockets
 	remote ma.Multiaddr
 	end    context.CancelFunc
 
 	mu       sync.Mutex // guards the fields below
-	conns    []transport.CapableConn
+	conns    []pathConn
 	lastUsed time.Time
 }
 
-func newPaths(key crypto.PrivKey, gater connmgr.ConnectionGater, resources network.ResourceManager) *paths {
-	newTransport := func(socket net.PacketConn) (transport.Transport, io.Closer, error) {
+// pathConn is a libp2p connection or a bulk connection.
+type pathConn interface{ IsClosed() bool }
+
+func (s *Set) newPaths(key crypto.PrivKey, gater connmgr.ConnectionGater, resources network.ResourceManager) *paths {
+	newTransport := func(socket net.PacketConn) (transport.Transport, bulkSockets, io.Closer, error) {
 		var reset quic.StatelessResetKey
 		var token quic.TokenGeneratorKey
 		rand.Read(reset[:])
 		rand.Read(token[:])
 		conns, err := quicreuse.NewConnManager(reset, token, guardSockets(listenOnce(socket), resources)...)
 		if err != nil {
-			return nil, nil, err
+			return nil, nil, nil, err
 		}
 		t, err := newQUICTransport(key, conns, nil, gater, resources)
 		if err != nil {
 			conns.Close()
 		}
-		return t, conns, err
+		return t, sharedUDP{conns, s}, conns, err
 	}
 	return &paths{newTransport: newTransport, lingers: pathLingers, accepted: make(chan transport.CapableConn)}
 }
@@ -98,16 +102,17 @@ func (ps *paths) add(socket net.PacketConn, remote netip.AddrPort) error {
 	if err := errors.Join(errHere, errThere); err != nil {
 		return err
 	}
-	t, closer, err := ps.newTransport(socket)
+	t, udp, closer, err := ps.newTransport(socket)
 	if err != nil {
 		return err
 	}
-	listener, err := t.Listen(here)
+	p := &path{Transport: t, udp: udp, remote: there, lastUsed: time.Now()}
+	listener, err := p.listen(here)
 	if err != nil {
 		return errors.Join(err, closer.Close())
 	}
 	ctx, end := context.WithCancel(context.Background()) // ends at the latest in close
-	p := &path{Transport: t, remote: there, end: end, lastUsed: time.Now()}
+	p.end = end
 	serve := func() {
 		defer closer.Close()
 		defer ps.remove(p)
@@ -155,11 +160,10 @@ func (ps *paths) acceptConns(ctx context.Context, p *path, listener transport.Li
 		if err != nil {
 			return
 		}
-		if !c.RemoteMultiaddr().Equal(p.remote) {
+		if !p.admit(c, c.RemoteMultiaddr()) {
 			c.Close()
 			continue
 		}
-		p.trackConn(c)
 		select {
 		case ps.accepted <- c:
 		case <-ctx.Done():
@@ -190,6 +194,19 @@ func (ps *paths) close() {
 	ps.running.Wait()
 }
 
+func (p *path) listen(at ma.Multiaddr) (transport.Listener, error) {
+	return listenWithBulk(p.Transport, p.udp, at, func(c quicCaller) bool { return p.admit(c, c.remoteAddr()) })
+}
+
+// admit tracks an inbound connection, unless it is from another address than the path's.
+func (p *path) admit(c pathConn, from ma.Multiaddr) (isAdmitted bool) {
+	if !from.Equal(p.remote) {
+		return false
+	}
+	p.trackConn(c)
+	return true
+}
+
 func (p *path) Dial(ctx context.Context, a ma.Multiaddr, id peer.ID) (transport.CapableConn, error) {
 	c, err := p.Transport.Dial(ctx, a, id)
 	if err == nil {
@@ -198,7 +215,7 @@ func (p *path) Dial(ctx context.Context, a ma.Multiaddr, id peer.ID) (transport.
 	return c, err
 }
 
-func (p *path) trackConn(c transport.CapableConn) {
+func (p *path) trackConn(c pathConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.conns = append(p.conns, c)
@@ -211,7 +228,7 @@ func (p *path) measureIdleTime() time.Duration {
 	if len(p.conns) > 0 {
 		p.lastUsed = time.Now()
 	}
-	p.conns = slices.DeleteFunc(p.conns, transport.CapableConn.IsClosed)
+	p.conns = slices.DeleteFunc(p.conns, pathConn.IsClosed)
 	return time.Since(p.lastUsed)
 }
 

@@ -22,7 +22,7 @@ import (
 // pathPair is a host with a path to another one.
 type pathPair struct {
 	strict, other host.Host
-	set           *Set
+	set, otherSet *Set
 	addr          ma.Multiaddr // of the path's socket
 	closed        chan struct{}
 }
@@ -55,7 +55,7 @@ func newQUICHost(t *testing.T, options ...libp2p.Option) (host.Host, *Set) {
 func newPathPair(t *testing.T, lingers time.Duration, options ...libp2p.Option) *pathPair {
 	p := &pathPair{closed: make(chan struct{})}
 	p.strict, p.set = newQUICHost(t, options...)
-	p.other, _ = newQUICHost(t)
+	p.other, p.otherSet = newQUICHost(t)
 	socket, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		t.Fatal(err)

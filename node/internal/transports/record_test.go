@@ -38,7 +38,7 @@ func tlsPair(t *testing.T) (a, b *BulkConn) {
 			t.Error(err)
 			return nil
 		}
-		conn, err := handshakeBulkConn(t.Context(), addressed, side, config, keys)
+		conn, _, err := handshakeBulkConn(t.Context(), addressed, side, config, keys)
 		if err != nil {
 			t.Error(err)
 		}
@@ -113,7 +113,7 @@ func TestGatheredWritesStayWhole(t *testing.T) {
 		}
 	}
 	for _, c := range []*BulkConn{a, b} {
-		if c.below.buf != nil || c.below.out != nil {
+		if below := c.carrier.(tcpCarrier).below; below.buf != nil || below.out != nil {
 			t.Error("an idle connection holds its buffers")
 		}
 	}

@@ -2,7 +2,7 @@
 // that p2pshare needs. It also has bulk connections, which move content without a multiplexer. It does not
 // choose addresses or peers.
 //
-// Start with Set in transports.go, which creates the transports, and Bulk in bulk.go. The layers of a TCP
+// Start with Set in transports.go, which creates the transports, and Bulk in bulk*.go. The layers of a TCP
 // connection are in tls.go, record.go and muxer.go. The dials of a hole punch are in punch.go, and those
 // through a proxy in proxied.go. quic_paths.go has the further sockets of a peer behind a strict NAT.
 package transports
@@ -50,11 +50,18 @@ type Set struct {
 	newQUIC func(crypto.PrivKey) (transport.Transport, error)
 	paths   *paths
 
+	udp          bulkSockets // of the host's listeners
+	quicCallers  chan quicCaller
+	bulkIdentity func() (tlsIdentity, error)
+
 	upgrader transport.Upgrader
 }
 
 // New returns an empty Set. through is nil if there is no proxy.
-func New(key crypto.PrivKey, through *proxy.Proxy) *Set { return &Set{key: key, proxy: through} }
+func New(key crypto.PrivKey, through *proxy.Proxy) *Set {
+	identity := sync.OnceValues(func() (tlsIdentity, error) { return newTLSIdentity(key) })
+	return &Set{key: key, proxy: through, quicCallers: make(chan quicCaller), bulkIdentity: identity}
+}
 
 // NewTCP creates the TCP transport. It is an argument of libp2p.Transport.
 func (s *Set) NewTCP(u transport.Upgrader, rm network.ResourceManager, shared *tcpreuse.ConnMgr) (*sharedTCP, error) {
@@ -76,13 +83,13 @@ func (s *Set) Upgrader() transport.Upgrader { return s.upgrader }
 // QUICConstructor returns the argument of libp2p.Transport that creates the QUIC transport of s.
 func QUICConstructor(s *Set) any {
 	return func(key crypto.PrivKey, m *quicreuse.ConnManager, psk pnet.PSK, g connmgr.ConnectionGater, rm network.ResourceManager) (*quicTransport, error) {
-		paths := newPaths(key, g, rm)
+		paths, udp := s.newPaths(key, g, rm), sharedUDP{m, s}
 		if key.Equals(s.key) { // this is the main host; AutoNAT's second host has another key
-			s.paths = paths
+			s.paths, s.udp = paths, udp
 			s.newQUIC = func(key crypto.PrivKey) (transport.Transport, error) { return newQUICTransport(key, m, nil, nil, rm) }
 		}
 		t, err := newQUICTransport(key, m, psk, g, rm)
-		return &quicTransport{t, s.proxy, paths}, err
+		return &quicTransport{t, s.proxy, paths, udp}, err
 	}
 }
 
