@@ -33,19 +33,14 @@ const (
 	startGain     = 1.25
 	startRoom     = 8
 
+	// A window grows by this factor in a round without a queue.
+	growth = 1.5
+
 	// fastRate is the rate in bytes per second above which processors cause the delays, and not a home's line.
 	fastRate = 40e6
 
-	// At the beginning of each period the sender lets the queue drain, and sees the delay without it. Periods begin at the
-	// same wall-clock times for all transfers, so that a later one does not take the queue of an earlier one for distance.
-	period   = 10 * time.Second
-	drainMax = 4 * time.Second
-
 	// shareQueueMax is the longest queue in which a transfer keeps its share. The line may have become slower than that share.
 	shareQueueMax = 450 * time.Millisecond
-
-	basePeriods = 12 // how long the least delay is remembered
-	peakPeriods = 3  // the same for the best rate; periods in which others filled the queue do not count
 )
 
 // Sample is what one confirmation shows.
@@ -65,6 +60,9 @@ type span struct {
 	oneWay    time.Duration // the least
 	roundTrip time.Duration // the least
 	wasHeld   bool
+
+	samples   int
+	oneWaySum float64
 }
 
 const unknown = time.Duration(math.MaxInt64)
@@ -76,6 +74,13 @@ func (s *span) add(next Sample) {
 	s.oneWay = min(s.oneWay, next.OneWay)
 	s.roundTrip = min(s.roundTrip, next.Confirmed.Sub(next.Sent))
 	s.wasHeld = s.wasHeld || next.WasHeld
+	s.samples++
+	s.oneWaySum += float64(next.OneWay)
+}
+
+// measureJitter returns by how much the mean delay exceeds the least one.
+func (s *span) measureJitter() time.Duration {
+	return time.Duration(s.oneWaySum/float64(s.samples)) - s.oneWay
 }
 
 func (s *span) rateUntil(now time.Time) float64 { return float64(s.bytes) / now.Sub(s.began).Seconds() }
@@ -85,25 +90,21 @@ type Window struct {
 	manners manners
 	size    float64
 
-	round, second span
-	queue         time.Duration // of the last round
-	roundTrip     time.Duration // of the last round
-	isYielding    bool
+	round      span
+	queue      time.Duration // of the last round
+	roundTrip  time.Duration // of the last round
+	isYielding bool
 
 	startRate  float64
 	flatRounds int
 
-	periodBegan time.Time
-	drainsUntil time.Time
-	refilled    time.Time       // data that was sent earlier says nothing about the usual queue
-	bases       []time.Duration // the least one-way delay of each period, the current one last
-	peaks       []float64       // the same for the best rate
+	line
+	short shortQueue
 }
 
 // NewWindow returns the window for transfers that a person waits for, or for those in the background.
 func NewWindow(now time.Time, inBackground bool) *Window {
-	w := &Window{manners: foreground, size: firstSize, round: beginSpan(now), second: beginSpan(now),
-		periodBegan: now.Truncate(period), bases: []time.Duration{unknown}, peaks: []float64{0}}
+	w := &Window{manners: foreground, size: firstSize, round: beginSpan(now), line: newLine(now)}
 	if inBackground {
 		w.manners = background
 	}
@@ -129,10 +130,11 @@ func (w *Window) Record(s Sample) {
 	}
 	w.rememberExtremes(s)
 	if s.Sent.Before(w.refilled) {
-		w.forgetPeaksIfQueueWasOwn(s)
+		w.recordAfterDrain(s)
 		w.round = beginSpan(now)
 		return
 	}
+	w.correctPeakByDrain()
 	if w.isStarting() && s.WasHeld && w.measureQueue(s.OneWay) < w.manners.target {
 		w.size = min(w.size+2*float64(s.Bytes), sizeMax)
 	}
@@ -145,46 +147,16 @@ func (w *Window) Record(s Sample) {
 
 func (w *Window) isStarting() bool { return w.flatRounds < flatRoundsMax }
 
-func (w *Window) measureQueue(oneWay time.Duration) time.Duration {
-	return oneWay - slices.Min(w.bases)
-}
-
-func (w *Window) rememberExtremes(s Sample) {
-	base, peak := &w.bases[len(w.bases)-1], &w.peaks[len(w.peaks)-1]
-	*base = min(*base, s.OneWay)
-	if w.second.add(s); s.Confirmed.Sub(w.second.began) >= time.Second {
-		*peak = max(*peak, w.second.rateUntil(s.Confirmed))
-		w.second = beginSpan(s.Confirmed)
+// chooseTarget returns the queue to aim at now.
+func (w *Window) chooseTarget() time.Duration {
+	switch {
+	case w.manners == foreground: // a long distance may be the queue of somebody who was there first
+		return max(w.manners.target, (w.roundTrip-w.queue)/2)
+	case w.short.isSuspected:
+		return shortTarget
 	}
+	return w.manners.target
 }
-
-func (w *Window) beginPeriod(now time.Time) {
-	if wasAlone := w.measureQueue(w.bases[len(w.bases)-1]) < w.manners.target/2; wasAlone {
-		w.peaks = keepLast(append(w.peaks, 0), peakPeriods)
-	}
-	w.bases = keepLast(append(w.bases, unknown), basePeriods)
-	w.periodBegan = now.Truncate(period)
-	if w.queue >= w.manners.target/4 && slices.Max(w.peaks) > 0 {
-		drain := min(w.roundTrip*5/4, drainMax)
-		w.drainsUntil = now.Add(drain)
-		w.refilled = w.drainsUntil.Add(drain)
-	}
-}
-
-// forgetPeaksIfQueueWasOwn is called during a drain. If a long queue vanishes, no other traffic has caused it: the line has
-// become slower, or further transfers of p2pshare insist on their shares.
-func (w *Window) forgetPeaksIfQueueWasOwn(s Sample) {
-	// On a very slow line, even the first piece needs a noticeable time to pass.
-	passage := time.Duration(float64(w.roundTrip) * min(2*float64(s.Bytes)/w.size, 1.0/piecesPerWindow))
-	if w.queue > w.manners.target*3/2 && w.measureQueue(s.OneWay) < w.manners.target/4+passage {
-		w.peaks = []float64{0}
-		w.second = beginSpan(s.Confirmed)
-		w.size = min(w.size, w.size*float64(s.Confirmed.Sub(s.Sent)+w.manners.target)/float64(w.roundTrip))
-		w.queue = w.manners.target
-	}
-}
-
-func keepLast[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }
 
 func (w *Window) endRound(rate float64) {
 	queueBefore := w.queue
@@ -194,16 +166,17 @@ func (w *Window) endRound(rate float64) {
 		w.queue = 0
 	}
 	distance := w.roundTrip - w.queue
-	target := w.manners.target
-	if w.manners == foreground { // a long distance may be the queue of somebody who was there first
-		target = max(target, distance/2)
+	if w.manners == background {
+		w.short.judge(w.round, &w.line)
 	}
+	target := w.chooseTarget()
 	ideal := rate*(distance+target).Seconds() + sizeBonus
 	hasLongQueue := min(w.queue, queueBefore) > target
+	w.short.recordRound(hasLongQueue)
 
 	switch {
 	case w.queue < target/2 && w.round.wasHeld:
-		w.size *= 1.5
+		w.size *= w.short.limitGrowth(growth)
 	case hasLongQueue:
 		w.size = min(w.size, (w.size+ideal)/2, 2*ideal)
 	default:
@@ -216,7 +189,7 @@ func (w *Window) endRound(rate float64) {
 	peak := slices.Max(w.peaks)
 	ownShare := w.manners.share * peak * (distance + min(w.queue, shareQueueMax)).Seconds()
 	w.size = min(max(w.size, ownShare), sizeMax)
-	w.isYielding = hasLongQueue && w.queue > 2*target && rate < 0.7*peak
+	w.isYielding = hasLongQueue && w.queue > 2*max(target, w.manners.target) && rate < 0.7*peak
 }
 
 func (w *Window) countFlatRound(rate float64, hasLongQueue bool) {

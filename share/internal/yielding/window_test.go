@@ -15,36 +15,63 @@ const (
 	packetSize = 1250
 )
 
-// line is a router's queue in front of a slow link, in steps of one tick.
-type line struct {
+// link is a router's queue in front of a slow line, in steps of one tick.
+type link struct {
 	rate   float64       // bytes per second
 	trip   time.Duration // round trip without the queue
 	jitter time.Duration
 	now    time.Time
-	free   time.Time // when the link has sent all of its queue
+	free   time.Time // when the line has sent all of its queue
 	flows  []*flow
 }
 
-// flow has a window, or is a housemate who keeps a queue of 300 ms.
+// flow has a window, or is a housemate.
 type flow struct {
 	window   *Window
+	mate     housemate
 	underWay []Sample
 }
 
-func (l *line) addFlow(inBackground bool) {
+// housemate sends like TCP. It doubles its window in each round trip until the router's queue overflows. Then it takes three tenths
+// off, and wins them back in a cycle of eight seconds.
+type housemate struct {
+	queueMax   time.Duration
+	size, step float64 // bytes; the growth in each tick, 0 until the first overflow
+	calmUntil  time.Time
+}
+
+func (m *housemate) adapt(l *link) {
+	queue := l.free.Sub(l.now)
+	switch {
+	case l.now.Before(m.calmUntil):
+	case queue > m.queueMax:
+		m.size *= 0.7
+		m.step, m.calmUntil = m.size*3/7/float64(8*time.Second/tick), l.now.Add(2*(l.trip+queue))
+	case m.step == 0:
+		m.size += m.size * 0.7 * float64(tick) / float64(max(l.trip+queue, 10*tick))
+	default:
+		m.size += m.step
+	}
+}
+
+func (l *link) addHousemate(queueMax time.Duration) {
+	l.flows = append(l.flows, &flow{mate: housemate{queueMax: queueMax, size: 4 * packetSize}})
+}
+
+func (l *link) addFlow(inBackground bool) {
 	l.flows = append(l.flows, &flow{window: NewWindow(l.now, inBackground)})
 }
 
-func (l *line) hasRoom(f *flow) bool {
+func (l *link) hasRoom(f *flow) bool {
 	if f.window == nil {
-		return l.free.Sub(l.now) < 300*time.Millisecond
+		return float64(len(f.underWay)*packetSize) < f.mate.size
 	}
 	size, _ := f.window.Size(l.now)
 	return int64(len(f.underWay)*packetSize) < max(size, pieceMin)
 }
 
 // run returns the part of the line that the flows with a window have used, and the median queue.
-func (l *line) run(d time.Duration) (used float64, queue time.Duration) {
+func (l *link) run(d time.Duration) (used float64, queue time.Duration) {
 	var queues []time.Duration
 	random := rand.New(rand.NewPCG(1, 1))
 	for range d / tick {
@@ -58,6 +85,9 @@ func (l *line) run(d time.Duration) (used float64, queue time.Duration) {
 					f.window.Record(s)
 					used += packetSize / l.rate / d.Seconds()
 				}
+			}
+			if f.window == nil {
+				f.mate.adapt(l)
 			}
 			for l.hasRoom(f) {
 				l.free = l.free.Add(time.Duration(packetSize / l.rate * float64(time.Second)))
@@ -78,7 +108,7 @@ type goals struct {
 	besideMin, besideMax float64
 }
 
-func (g goals) checkAlone(t *testing.T, l *line, d time.Duration) {
+func (g goals) checkAlone(t *testing.T, l *link, d time.Duration) {
 	t.Helper()
 	if used, queue := l.run(d); used < g.used || queue > g.queue {
 		t.Errorf("uses %.2f of the line with a queue of %v, want at least %.2f and at most %v", used, queue, g.used, g.queue)
@@ -86,12 +116,12 @@ func (g goals) checkAlone(t *testing.T, l *line, d time.Duration) {
 }
 
 // onEachLine runs a test on lines that one transfer has used for five seconds.
-func onEachLine(t *testing.T, test func(*testing.T, *line, goals)) {
+func onEachLine(t *testing.T, test func(*testing.T, *link, goals)) {
 	for _, g := range []goals{{true, 0.9, 60 * time.Millisecond, 0.02, 0.25}, {false, 0.95, 100 * time.Millisecond, 0.35, 0.65}} {
 		for _, megabits := range []float64{5, 20, 100}[:testset.Count(2, 3, 3)] {
 			for _, trip := range []time.Duration{0, 40 * time.Millisecond} {
 				t.Run(fmt.Sprint("background ", g.inBackground, megabits, " Mbit ", trip), func(t *testing.T) {
-					l := &line{rate: megabits * 1e6 / 8, trip: trip, now: time.Unix(1e9, 0)}
+					l := &link{rate: megabits * 1e6 / 8, trip: trip, now: time.Unix(1e9, 0)}
 					l.addFlow(g.inBackground)
 					l.run(5 * time.Second)
 					test(t, l, g)
@@ -102,9 +132,9 @@ func onEachLine(t *testing.T, test func(*testing.T, *line, goals)) {
 }
 
 func TestWindowFillsTheLineAndYieldsToAHousemate(t *testing.T) {
-	onEachLine(t, func(t *testing.T, l *line, g goals) {
+	onEachLine(t, func(t *testing.T, l *link, g goals) {
 		g.checkAlone(t, l, period)
-		l.flows = append(l.flows, &flow{})
+		l.addHousemate(400 * time.Millisecond)
 		l.run(3 * time.Second)
 		if used, _ := l.run(4 * period); used < g.besideMin || used > g.besideMax || !l.flows[0].window.IsYielding() {
 			t.Errorf("beside a housemate it uses %.2f of the line, and yielding is %t", used, l.flows[0].window.IsYielding())
@@ -116,7 +146,7 @@ func TestWindowFillsTheLineAndYieldsToAHousemate(t *testing.T) {
 }
 
 func TestLaterTransfersDoNotAddTheirDelays(t *testing.T) {
-	onEachLine(t, func(t *testing.T, l *line, g goals) {
+	onEachLine(t, func(t *testing.T, l *link, g goals) {
 		for range 2 {
 			l.addFlow(g.inBackground)
 			l.run(3 * time.Second)
@@ -127,26 +157,48 @@ func TestLaterTransfersDoNotAddTheirDelays(t *testing.T) {
 }
 
 func TestJitterIsNoQueue(t *testing.T) {
-	onEachLine(t, func(t *testing.T, l *line, g goals) {
+	onEachLine(t, func(t *testing.T, l *link, g goals) {
 		l.jitter = 20 * time.Millisecond
 		g.checkAlone(t, l, period)
 	})
 }
 
 func TestWindowFollowsAChangeOfTheLine(t *testing.T) {
-	onEachLine(t, func(t *testing.T, l *line, g goals) {
+	onEachLine(t, func(t *testing.T, l *link, g goals) {
 		l.rate /= 3
 		l.run((peakPeriods + 2) * period)
 		g.checkAlone(t, l, period)
 		l.trip += 100 * time.Millisecond
-		l.run((basePeriods + 2) * period)
+		l.run(2*period + 2*time.Second)
 		g.checkAlone(t, l, period)
 	})
 }
 
+func TestBackgroundYieldsBehindAShortQueue(t *testing.T) {
+	l := &link{rate: 20e6 / 8, trip: 40 * time.Millisecond, now: time.Unix(1e9, 0)}
+	l.addFlow(true)
+	l.run(period)
+	l.flows = append(l.flows, &flow{mate: housemate{queueMax: time.Second, size: l.rate * 0.06, step: 1e-9}}) // alone, it keeps 20 ms
+	l.run(period)
+	if used, _ := l.run(period); used > 0.15 {
+		t.Errorf("beside the housemate it uses %.2f of the line", used)
+	}
+}
+
+func TestForegroundGetsItsShareFromAHousemateWhoWasFirst(t *testing.T) {
+	l := &link{rate: 100e6 / 8, trip: 40 * time.Millisecond, now: time.Unix(1e9, 0)}
+	l.flows = []*flow{{mate: housemate{queueMax: 400 * time.Millisecond, size: l.rate * 0.1, step: l.rate / 1e4}}} // its queue is still growing
+	l.run(time.Second)
+	l.addFlow(false)
+	l.run(4 * period)
+	if used, _ := l.run(2 * period); used < 0.3 || used > 0.65 {
+		t.Errorf("beside the housemate it uses %.2f of the line", used)
+	}
+}
+
 func TestALineThatBeginsToCrawlIsNoHousemate(t *testing.T) {
 	for _, inBackground := range []bool{false, true} {
-		l := &line{rate: 4e6 / 8, now: time.Unix(1e9, 0)}
+		l := &link{rate: 4e6 / 8, now: time.Unix(1e9, 0)}
 		l.addFlow(inBackground)
 		l.run(period)
 		l.rate = 300e3 / 8
