@@ -38,6 +38,7 @@ func (s *madeSource) Peer() peer.ID        { return s.id }
 func (s *madeSource) Via() node.Via        { return node.ViaLAN }
 func (s *madeSource) Close()               {}
 func (s *madeSource) isDisconnected() bool { return false }
+func (s *madeSource) maxPendingFiles() int { return smallWindowMax }
 
 func (s *madeSource) Size(context.Context, content.ID) (int64, error) {
 	if s.notHeld {

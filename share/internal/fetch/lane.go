@@ -153,6 +153,12 @@ func (l *lane) waitingForAnswerSince() (since time.Time, waiting bool) {
 	return l.since, len(l.pending) > 0
 }
 
+// measureSilence returns how long l has waited for data, if a request is pending.
+func (l *lane) measureSilence() (_ time.Duration, isWaiting bool) {
+	since, isWaiting := l.waitingForAnswerSince()
+	return min(time.Since(since), time.Since(l.waitingForDataSince())), isWaiting
+}
+
 // waitingForDataSince returns since when l has waited for data. This is now if received data is still being processed,
 // for example by a slow disk, or is held back by this peer's own rate limit.
 func (l *lane) waitingForDataSince() time.Time {

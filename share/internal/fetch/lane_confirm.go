@@ -109,3 +109,12 @@ func (ss *SourceSet) chooseConfirmTerms() *confirmTerms {
 	}
 	return &confirmTerms{ss.engine.began, ss.InBackground, ss.Meter}
 }
+
+// hasWindowInForeground reports whether a person waits for the download, and the peer keeps all lanes together within one window of
+// package yielding. w may be nil.
+func (w *streamOpener) hasWindowInForeground() bool {
+	if w == nil || w.confirm == nil {
+		return false
+	}
+	return !w.confirm.inBackground && w.node.Speaks(w.to, wire.ConfirmProtocol)
+}

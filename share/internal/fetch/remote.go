@@ -32,6 +32,8 @@ type Remote struct {
 	passedOn func() bool                                // value for wire.DataRequest.PassedOn: whether the data will be shared with others; nil: the peer does not support this field
 	refused  func()                                     // called when the peer refuses a request because passedOn returned true
 
+	overQUIC atomic.Bool // the newest bulk connection runs over QUIC
+
 	wasUseful bool          // the peer was a useful source before, over another connection
 	removed   chan struct{} // closed when the SourceSet drops the source; nil: the source is not monitored
 	toRedial  bool          // whether to redial the peer; set before close(removed)
@@ -47,6 +49,7 @@ type Remote struct {
 	stops             []func()       // guarded by mu: functions that cancel the goroutines that open connections
 	received          int64          // guarded by mu; in bytes
 	receivedAtRenewal int64          // guarded by mu: number of bytes received before the main connection was last renewed
+	receivedWhenStuck int64          // guarded by mu: the same when stuck lanes were last replaced
 	renewedInRow      int            // guarded by mu: number of renewals since data arrived
 	renewedEarly      bool           // guarded by mu: a lost connection was replaced before any data arrived
 	resetsInRow       int            // guarded by mu: consecutive connections that the peer reset immediately; see recordResetAtStreamLimit
@@ -60,7 +63,7 @@ type Remote struct {
 }
 
 const (
-	// BulkLanes is the number of bulk connections to one source. Two take a tenth less processor time than a
+	// BulkLanes is the number of bulk connections to one source at first. Over TCP, two take a tenth less processor time than a
 	// libp2p stream and are 1.1 times as fast on two cores. More are not faster.
 	BulkLanes = 2
 	// bulkMin is the number of expected or received bytes above which bulk connections are worth opening.
@@ -97,13 +100,15 @@ func (e *Engine) openCountedRemote(ctx context.Context, p peer.ID, pace *Limiter
 	if w.gauge != nil {
 		w.gauge.SameMachine = l.stream.Via() == node.ViaLAN && slices.ContainsFunc(l.addrs, manet.IsIPLoopback)
 	}
-	r := &Remote{id: p, opener: w, openBulk: func(ctx context.Context) (node.Stream, error) {
+	r := &Remote{id: p, opener: w}
+	r.openBulk = func(ctx context.Context) (node.Stream, error) {
 		s, err := e.node.OpenBulk(ctx, p, wire.DataProtocol)
 		if err != nil {
 			return nil, err
 		}
+		r.overQUIC.Store(node.IsBulkOverQUIC(s))
 		return paced(s), nil
-	}}
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.setAndWatchMainConn(ctx, l)
@@ -262,8 +267,8 @@ func (r *Remote) timeWaitingForData() time.Duration {
 	r.mu.Unlock()
 	silent := time.Duration(math.MaxInt64)
 	for _, l := range lanes {
-		if since, owes := l.waitingForAnswerSince(); owes {
-			silent = min(silent, time.Since(since), time.Since(l.waitingForDataSince()))
+		if ofLane, isWaiting := l.measureSilence(); isWaiting {
+			silent = min(silent, ofLane)
 		}
 	}
 	if silent == math.MaxInt64 {

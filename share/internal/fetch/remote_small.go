@@ -1,15 +1,43 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// A single connection is not enough for many small files. The libp2p connection of two distant peers usually
-// runs over QUIC. If its packets are delayed or lost while it starts, it stays slow for many seconds. So small
-// files also come over the bulk connections.
+// A single connection is not enough for many small files. It can have only so many open requests, and if its packets are
+// delayed or lost while it starts, it stays slow for many seconds. So small files also come over the bulk connections.
+
+// maxPendingFiles returns how many small files may be requested at a time. On a long path, each connection needs its own.
+func (r *Remote) maxPendingFiles() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.minRoundTrip() < farRTT {
+		return smallWindowMax
+	}
+	return smallWindowMax * max(len(r.bulk), 1)
+}
+
+// lacksRequests reports whether the limit of maxPendingFiles holds back a download with this rate. It does if most of what was
+// requested is on its way, and little waits at the source.
+func (r *Remote) lacksRequests(rate float64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var requests int
+	var bytes int64
+	for _, l := range r.bulk {
+		requests += l.countRequests()
+		bytes += l.pendingBytes.Load()
+	}
+	isAtLimit := requests >= len(r.bulk)*smallWindowMax/2
+	return isAtLimit && float64(bytes) < requestedTrips*rate*r.minRoundTrip().Seconds()
+}
+
+// requestedTrips is for how many round trips small files should be requested ahead, so that the source never waits.
+const requestedTrips = 3
 
 // isDisconnected reports whether r has no connection. Then the next request opens one, which may take seconds.
 func (r *Remote) isDisconnected() bool { return r.controlLane().isBroken() }
@@ -46,7 +74,7 @@ func (r *Remote) requestSmallFiles(ctx context.Context, files []*SmallFile, answ
 }
 
 // spreadOverLanes assigns files to the bulk connections, or to the main connection if there are none. Each gets about
-// the same amount of pending data.
+// the same amount of pending data, unless it has enough requests: a peer whose queue is full reads no confirmations either.
 func (r *Remote) spreadOverLanes(files []*SmallFile) map[*lane][]*SmallFile {
 	r.mu.Lock()
 	lanes := slices.Clone(r.bulk)
@@ -54,17 +82,38 @@ func (r *Remote) spreadOverLanes(files []*SmallFile) map[*lane][]*SmallFile {
 		lanes = []*lane{r.main}
 	}
 	r.mu.Unlock()
-	pending := make([]int64, len(lanes))
+	loads := make([]*laneLoad, len(lanes))
 	for i, l := range lanes {
-		pending[i] = l.pendingBytes.Load()
+		loads[i] = &laneLoad{lane: l, requests: l.countRequests(), bytes: l.pendingBytes.Load()}
 	}
 	assigned := map[*lane][]*SmallFile{}
 	for _, f := range files {
-		least := slices.Index(pending, slices.Min(pending))
-		pending[least] += f.Entry.Size
-		assigned[lanes[least]] = append(assigned[lanes[least]], f)
+		least := slices.MinFunc(loads, compareLoads)
+		least.requests++
+		least.bytes += f.Entry.Size
+		assigned[least.lane] = append(assigned[least.lane], f)
 	}
 	return assigned
+}
+
+// laneLoad is what is pending on a connection.
+type laneLoad struct {
+	lane     *lane
+	requests int
+	bytes    int64
+}
+
+func compareLoads(a, b *laneLoad) int {
+	if max(a.requests, b.requests) >= smallWindowMax {
+		return cmp.Compare(a.requests, b.requests)
+	}
+	return cmp.Compare(a.bytes, b.bytes)
+}
+
+func (l *lane) countRequests() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.pending)
 }
 
 // ExpectBytes opens bulk connections to all sources, also to those that are added later, if the download is large

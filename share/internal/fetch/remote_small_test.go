@@ -67,6 +67,26 @@ func TestSmallFilesGoToTheLeastBusyConnections(t *testing.T) {
 	}
 }
 
+// Tiny files weigh nothing beside large ones, but a peer takes only so many requests on one connection.
+func TestNoConnectionGetsTooManySmallFiles(t *testing.T) {
+	r := &Remote{main: &lane{}, bulk: []*lane{{}, {}}}
+	r.bulk[0].pendingBytes.Store(1 << 30)
+	for _, assigned := range r.spreadOverLanes(files(2 * smallWindowMax)) {
+		if len(assigned) != smallWindowMax {
+			t.Errorf("a connection gets %d files, want %d", len(assigned), smallWindowMax)
+		}
+	}
+}
+
+func TestEachConnectionToADistantSourceHasItsOwnSmallFiles(t *testing.T) {
+	for trip, want := range map[time.Duration]int{time.Millisecond: smallWindowMax, 80 * time.Millisecond: 3 * smallWindowMax} {
+		r := &Remote{main: &lane{rtt: trip}, bulk: []*lane{{}, {}, {}}}
+		if got := r.maxPendingFiles(); got != want {
+			t.Errorf("with a round trip of %v, %d files are requested at a time, want %d", trip, got, want)
+		}
+	}
+}
+
 // If connections break, the missing files are requested from the same source over those that are left.
 func TestSmallFilesOfBrokenConnections(t *testing.T) {
 	contents := smallContents(1000)

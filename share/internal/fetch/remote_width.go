@@ -31,10 +31,17 @@ const (
 	groupsPerLane = 2
 )
 
-// startAdjustingLanes starts to adjust the number of bulk connections, if the round trip is long enough to matter.
-// The caller holds r.mu.
+// startAdjustingLanes starts to adjust the number of bulk connections, if it can matter. It does on a long path, and
+// over QUIC, which gives way to a housemate's TCP more than it should. The caller holds r.mu.
 func (r *Remote) startAdjustingLanes(ctx context.Context, id content.ID) {
-	if r.adjusting || r.closed || len(r.bulk) == 0 || r.minRoundTrip() < farRTT {
+	if r.adjusting || r.closed || len(r.bulk) == 0 {
+		return
+	}
+	isReady := r.minRoundTrip() >= farRTT
+	if r.overQUIC.Load() {
+		isReady = r.bulkOpening == 0 // so that adjustLaneCount can close the second one
+	}
+	if !isReady {
 		return
 	}
 	r.adjusting = true
@@ -58,10 +65,7 @@ func (r *Remote) minRoundTrip() time.Duration {
 // connections there should be.
 func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 	r.mu.Lock()
-	w := widthTuner{least: r.lanesPlanned, most: lanesMax, lanes: len(r.bulk)}
-	if r.lanesPlanned < BulkLanes {
-		w.most = lanesMaxShared
-	}
+	w := r.newWidthTuner()
 	every := min(max(lookRTTs*r.minRoundTrip(), lookMin), lookMax)
 	r.mu.Unlock()
 	defer func() {
@@ -69,19 +73,27 @@ func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 		defer r.mu.Unlock()
 		r.adjusting, r.requestMin = false, 0
 	}()
+	if r.overQUIC.Load() {
+		r.setLaneCount(ctx, id, w.lanes)
+	}
 	tick := time.Tick(every)
 	before := r.countTraffic()
-	for idle := 0; idle < idleLooksMax; {
+	for idle := 0; idle < idleLooksMax || r.mayHaveStuckLane(); {
 		if chans.Await(ctx, tick) != nil {
 			return
 		}
 		r.reopenMainConnIfLost(ctx)
-		full, known := r.probeCongestion(ctx, id)
+		probed, known := r.probeCongestion(ctx, id)
+		if known && r.overQUIC.Load() {
+			r.replaceStuckLanes(ctx, id, probed.roundTrip)
+		}
 		now := r.countTraffic()
 		seconds := now.at.Sub(before.at).Seconds()
-		g := measurement{rate: float64(now.received-before.received) / seconds, saved: float64(now.saved-before.saved) / seconds, congested: full}
+		g := measurement{rate: float64(now.received-before.received) / seconds, saved: float64(now.saved-before.saved) / seconds}
+		g.roundTrip, g.congested = probed.roundTrip, probed.isLate
 		before = now
 		g.lanes, g.idle = r.laneStatus()
+		g.lacksRequests = r.lacksRequests(g.rate + g.saved)
 		g.idle = g.idle || !known || g.rate == 0 // without an answer or data, the network is probably down, so the measurement does not count
 		if g.lanes == 0 {
 			return // a new main connection has replaced the bulk connections, or they were all lost
@@ -103,6 +115,22 @@ func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 			before = r.countTraffic()
 		}
 	}
+}
+
+// newWidthTuner begins with one lane over QUIC. A second one would use no other core there, and behind a short queue it would only
+// take from others. The caller holds r.mu.
+func (r *Remote) newWidthTuner() widthTuner {
+	w := widthTuner{least: r.lanesPlanned, most: lanesMax, lanes: len(r.bulk), isNear: r.minRoundTrip() < farRTT}
+	if r.lanesPlanned < BulkLanes {
+		w.most = lanesMaxShared
+	}
+	if r.overQUIC.Load() {
+		w.least, w.claimsShare = 1, r.opener.hasWindowInForeground()
+	}
+	if w.lanes <= r.lanesPlanned { // more have proved useful before a pause
+		w.lanes = min(w.lanes, w.least)
+	}
+	return w
 }
 
 // reopenMainConnIfLost reopens the main connection if it was lost while bulk connections still work, for example after
@@ -180,26 +208,35 @@ func (r *Remote) retireBusiestLane(rate float64) (retired bool) {
 	return true
 }
 
+// probe is the quickest answer to a small request.
+type probe struct {
+	roundTrip time.Duration
+	isLate    bool
+}
+
 // probeCongestion sends a small request during the download and reports whether its answer was delayed by a queue
 // on the line or at the source. It repeats the request, because a single delay may be caused by packet loss
 // or a busy machine. The result answered is false if the peer did not answer in time.
-func (r *Remote) probeCongestion(ctx context.Context, id content.ID) (congested, answered bool) {
+func (r *Remote) probeCongestion(ctx context.Context, id content.ID) (p probe, answered bool) {
 	r.mu.Lock()
 	trip, main := r.minRoundTrip(), r.main
 	r.mu.Unlock()
 	ctx, cancel := patience.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+	p.roundTrip = probeTimeout
 	for range 3 {
 		asked := time.Now()
 		main.askAndWait(ctx, wire.DataRequest{Kind: wire.FrameInfo, ID: id}, func(wire.DataAnswer) error { return nil })
 		if ctx.Err() != nil || main.isBroken() {
-			return false, false
+			return probe{}, false
 		}
-		if time.Since(asked) <= trip+max(trip/congestedFraction, congestedMin) {
-			return false, true
+		p.roundTrip = min(p.roundTrip, time.Since(asked))
+		p.isLate = p.roundTrip > trip+max(trip/congestedFraction, congestedMin)
+		if !p.isLate {
+			break
 		}
 	}
-	return true, true
+	return p, true
 }
 
 // setLaneCount changes the number of bulk connections to n. Connections that another call is opening count towards n.
@@ -249,8 +286,19 @@ func (r *Remote) setMinGroupsInFlight(rate float64, lanes int) {
 	}
 }
 
+// minGroupsInFlight adds what the connections have beyond their own minimum. Otherwise a new one would get no request until the
+// others have worked off theirs.
 func (r *Remote) minGroupsInFlight() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.requestMin
+	if r.requestMin == 0 {
+		return 0
+	}
+	groups := r.requestMin + r.main.countPendingGroups()
+	for _, l := range r.bulk {
+		groups += max(0, l.countPendingGroups()-groupsPerLane)
+	}
+	return groups
 }
+
+func (l *lane) countPendingGroups() int { return int(l.pendingBytes.Load() / content.GroupSize) }

@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	// smallWindowMax is how many small files are requested from one source at a time. 128 files of 32 KiB
+	// smallWindowMax is how many small files are requested on one connection at a time. 128 files of 32 KiB
 	// fill a path of 400 Mb/s with a round trip of 80 ms. The limit is below wire.RequestsOpenMax, to leave
 	// room for larger files on the stream.
 	smallWindowMax = 128
 	// smallWindowMin is how many files are requested from a source at first. The number grows with the
 	// answers, so that a slow source has few pending requests.
 	smallWindowMin  = 16
-	smallWaitingMax = 2048
+	smallWaitingMax = 2 * lanesMax * smallWindowMax
 )
 
 // SmallFetch downloads many files of one chunk group whose size and ID are known from a directory's listing.
@@ -52,6 +52,7 @@ type SmallFetch struct {
 type smallSource struct {
 	wake        chan struct{} // capacity 1; wakes the goroutine of this source
 	pending     int           // number of pending requests
+	refillAt    int           // more files are requested when no more than so many are pending
 	useless     bool          // no longer used
 	busySince   time.Time     // time of the first busy answer since the last file from this source; zero: it is not busy
 	pausedUntil time.Time
@@ -71,6 +72,7 @@ type smallArrival struct {
 type pipeline interface {
 	Source
 	isDisconnected() bool
+	maxPendingFiles() int
 	requestSmallFiles(ctx context.Context, files []*SmallFile, answer smallAnswer) (cancel func())
 }
 
@@ -207,10 +209,12 @@ func (s *SmallFetch) keepRequestingFiles(ctx context.Context, p pipeline, src *s
 	for window := smallWindowMin; ; {
 		var files []*SmallFile
 		lost := p.isDisconnected()
+		window = min(window, p.maxPendingFiles())
 		s.mu.Lock()
+		src.refillAt = window - min(window, smallWindowMax)/2
 		owed, gone, rest := src.pending, src.useless, time.Until(src.pausedUntil)
-		if owed <= window/2 && !gone && rest <= 0 {
-			n := window - owed
+		if owed <= src.refillAt && !gone && rest <= 0 {
+			n := min(window-owed, smallWindowMax)
 			if lost {
 				n = 1 // other sources can send the rest while p is connected again
 			}
@@ -225,7 +229,7 @@ func (s *SmallFetch) keepRequestingFiles(ctx context.Context, p pipeline, src *s
 		if len(files) > 0 {
 			pending = slices.DeleteFunc(pending, func(b *smallBatch) bool { return b.pending.Load() == 0 })
 			pending = append(pending, s.requestFiles(ctx, p, files))
-			window = min(2*window, smallWindowMax)
+			window *= 2
 			continue
 		}
 		var rested <-chan time.Time
@@ -287,7 +291,7 @@ func (s *SmallFetch) countAnswer(p pipeline) {
 	defer s.mu.Unlock()
 	src := s.bySource[p]
 	src.pending--
-	if n := src.pending; n == smallWindowMax/2 || n == 0 || n == smallWindowMin/2 || n == smallWindowMin {
+	if src.pending == src.refillAt || src.pending == 0 {
 		src.wakeUp()
 	}
 }

@@ -8,7 +8,7 @@ import "time"
 // Sixteen such connections are sixteen times as fast. If a single connection already fills the line, more of
 // them would only take bandwidth from other users.
 //
-// The connections are called lanes here. While the line is not congested, their number is doubled. If this
+// The connections are called lanes here, and may run over TCP or QUIC. While the line is not congested, their number is doubled. If this
 // does not increase the rate enough, it is undone. Half of the lanes are closed if the other half is nearly
 // as fast as all of them:
 //
@@ -17,6 +17,10 @@ import "time"
 //	   ↑  ↑──── kept if the rate grows enough, else undone ────────┘
 //	   │           line congested, or more lanes than have proved useful
 //	   └── kept unless the rate drops ── half the lanes ←── steady, with more lanes than at first
+//
+// A person who waits for a download expects half of a line that a housemate also uses. The housemate's TCP fills the router's queue,
+// and quic-go widens a window by only one packet in each of these long round trips. A new connection begins with dozens. So in a long
+// queue, lanes over QUIC are added without a trial, until losses keep their windows small.
 
 const (
 	// lanesMax is the maximum number of bulk connections to a source. lanesMaxShared is the lower maximum if
@@ -31,6 +35,11 @@ const (
 	// closes connections that are almost idle.
 	laneRateMin = 16 << 10
 
+	// A round trip above longQueueTrip is taken for a housemate's queue. There, lanes are added while each has more than
+	// claimedWindow bytes on their way, which is a little more than a new one begins with.
+	longQueueTrip = 200 * time.Millisecond
+	claimedWindow = 48 << 10
+
 	// A measurement takes about six round trips.
 	lookRTTs       = 6
 	lookMin        = 300 * time.Millisecond
@@ -40,9 +49,11 @@ const (
 	lossMax        = 0.2  // after the number of connections was halved, it stays halved if the rate has fallen by at most this fraction
 	growing        = 1.25 // if the rate grows by this factor, the connections are still starting up
 	falling        = 0.75 // if the rate falls below this fraction of an earlier one, packet loss is still reducing the connections' windows
+	halved         = 0.5  // if the rate falls below this fraction of that on the congested line, the line has room again
 	congestedLooks = 2    // the path to the source counts as congested after this many consecutive congested measurements
 	congestedPause = 32   // after congestion, connections are added only after this many measurements, because TCP leaves bandwidth unused for a while
 	fullLooks      = 3    // consecutive congested measurements until fewer connections are tried
+	provedLooks    = 24   // connections that have proved useful stay for this many measurements, even if they fill the line
 	restLooks      = 4    // number of measurements between a failed trial and the next trial; it doubles with each further failure
 	restLooksMax   = 1024
 )
@@ -50,6 +61,10 @@ const (
 // widthTuner decides how many bulk connections to use. It does not depend on the clock.
 type widthTuner struct {
 	least, most int // minimum and maximum number of connections; least is also the initial number
+
+	isNear bool // the path is so short that packet loss hardly slows a lane down
+	// claimsShare is true over QUIC, if a person waits for the download, and if the sender limits the sum of the lanes.
+	claimsShare bool
 
 	lanes         int     // intended number of connections
 	trialFrom     int     // number of connections before the current trial; 0: there is no trial
@@ -63,14 +78,18 @@ type widthTuner struct {
 	rest          int     // number of measurements until the next trial
 	congestedLeft int     // measurements until more connections may be tried; set after congestion
 	failedTrials  int     // consecutive failed trials
+	provedLeft    int     // measurements until fewer connections may be tried
+	congestedRate float64 // bytes per second in the last congested measurement
 }
 
 type measurement struct {
-	rate      float64 // bytes per second on the wire
-	saved     float64 // bytes per second that compression has saved
-	lanes     int
-	congested bool // small requests were delayed
-	idle      bool // a connection had no pending requests
+	rate          float64 // bytes per second on the wire
+	saved         float64 // bytes per second that compression has saved
+	lanes         int
+	congested     bool          // small requests were delayed
+	roundTrip     time.Duration // of small requests
+	lacksRequests bool          // the connections could carry more small files than may be requested on them
+	idle          bool          // a connection had no pending requests
 }
 
 // chooseConnCount evaluates a measurement and returns how many connections there should be.
@@ -80,32 +99,65 @@ func (w *widthTuner) chooseConnCount(g measurement) int {
 		last = g.rate // the connections are not starting up: the sender only compresses less
 	}
 	w.last, w.lastSaved = g.rate, g.saved
-	if w.congestedLeft--; !g.congested || g.idle {
-		w.congestedRow = 0
-	} else if w.congestedRow++; w.congestedRow >= congestedLooks { // several measurements in a row must show congestion, because a lost packet can cause a single delay
-		w.congestedLeft = congestedPause
-	} else {
-		w.congestedLeft = max(w.congestedLeft, fullLooks)
+	w.provedLeft--
+	window := g.rate * g.roundTrip.Seconds() / float64(max(g.lanes, 1))
+	isClaiming := w.claimsShare && g.roundTrip > longQueueTrip && !g.idle
+	if isClaiming && window > claimedWindow {
+		return w.claimShare(g.lanes, window)
 	}
+	if isClaiming && window > claimedWindow/2 { // fewer lanes would be too few
+		w.useful, w.provedLeft = max(w.useful, g.lanes), max(w.provedLeft, 1)
+	}
+	w.recordCongestion(g)
 	switch {
 	case g.idle:
 	case w.trialFrom > 0:
 		w.evaluateConnCountTrial(g)
 	case g.lanes != w.lanes: // some connections opened late or were lost
 		w.lanes = g.lanes
+	case g.lacksRequests && !w.isNear && w.lanes >= w.useful: // otherwise the peer has refused more
+		w.lanes = min(2*w.lanes, w.most)
+		w.useful, w.provedLeft = w.lanes, provedLooks
 	case w.rest > 0:
 		w.rest--
 	case g.congested:
-		if w.congestedRow >= fullLooks && w.lanes > w.least {
+		if w.congestedRow >= fullLooks && w.lanes > w.least && w.provedLeft <= 0 {
 			w.beginConnCountTrial(max(w.lanes/2, w.least), (g.rate+last)/2)
 		}
 	case g.rate > growing*last || w.lanes == w.least && g.rate < falling*last: // do not change the number of connections before their rate is stable
-	case w.congestedLeft > 0:
-	case w.lanes < w.most && g.rate >= laneRateMin*float64(w.lanes):
+	case w.congestedLeft > 0 && max(g.rate, last) > halved*w.congestedRate:
+	case !w.isNear && w.lanes < w.most && g.rate >= laneRateMin*float64(w.lanes):
 		w.beginConnCountTrial(min(2*w.lanes, w.most), (g.rate+last)/2)
 	case w.lanes > max(w.useful, w.least):
 		w.beginConnCountTrial(max(w.lanes/2, w.least), (g.rate+last)/2)
 	}
+	return w.lanes
+}
+
+// recordCongestion trusts only several measurements in a row, because a lost packet can cause a single delay.
+func (w *widthTuner) recordCongestion(g measurement) {
+	w.congestedLeft--
+	if !g.congested || g.idle {
+		w.congestedRow = 0
+		return
+	}
+	w.congestedRow++
+	w.congestedRate = g.rate
+	if w.congestedRow >= congestedLooks {
+		w.congestedLeft = congestedPause
+	} else {
+		w.congestedLeft = max(w.congestedLeft, fullLooks)
+	}
+}
+
+// claimShare adds to the lanes, each of which has this window. A trial would only measure how the housemate's upload rises and falls.
+func (w *widthTuner) claimShare(lanes int, window float64) int {
+	more := lanes
+	if window < 3*claimedWindow/2 { // the share is near
+		more = (lanes + 1) / 2
+	}
+	w.lanes = min(lanes+more, w.most)
+	w.trialFrom, w.congestedRow = 0, 0
 	return w.lanes
 }
 
@@ -131,7 +183,7 @@ func (w *widthTuner) evaluateConnCountTrial(g measurement) {
 	added := float64(g.lanes-w.trialFrom) / float64(w.trialFrom)
 	switch {
 	case g.rate >= w.before*(1+gainMin*added):
-		w.useful, w.failedTrials = w.lanes, 0
+		w.useful, w.failedTrials, w.provedLeft = w.lanes, 0, provedLooks
 		w.endConnCountTrial(true)
 	case w.looks > trialLooks && w.failedTrials == 0 && g.rate < falling*max(w.best, w.before):
 		w.endConnCountTrial(true) // the rate fell for another reason, so this does not count against the new number of connections

@@ -1,10 +1,14 @@
 package fetch
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // lossyLine simulates a line shared by several connections, in steps of one round trip. As in TCP, each
@@ -167,5 +171,66 @@ func TestEndOfCompressionDoesNotLookLikeStartingConnections(t *testing.T) {
 				t.Errorf("%s: %d connections stay, although they are no faster than 2", name, g.lanes)
 			}
 		}
+	}
+}
+
+// The rate of the download is what its lanes' windows carry in the housemate's queue.
+func TestLanesOverQUICClaimAShareOfALongQueue(t *testing.T) {
+	const trip = 400 * time.Millisecond
+	for name, test := range map[string]struct {
+		claimsShare bool
+		shareBytes  float64 // of the queue; beyond that, losses keep the windows small
+		least, most int
+	}{
+		"slow line":         {true, 100 << 10, 2, 3},
+		"fast line":         {true, 2 << 20, lanesMax, lanesMax},
+		"in the background": {false, 2 << 20, 1, 1},
+	} {
+		w := widthTuner{least: 1, most: lanesMax, lanes: 1, claimsShare: test.claimsShare}
+		lanes := 1
+		for range 10 {
+			underWay := min(float64(lanes)*(80<<10), test.shareBytes)
+			lanes = w.chooseConnCount(measurement{rate: underWay / trip.Seconds(), lanes: lanes, roundTrip: trip, congested: true})
+		}
+		if kept := cmp.Or(w.trialFrom, lanes); kept < test.least || kept > test.most {
+			t.Errorf("%s: %d lanes, want %d to %d", name, kept, test.least, test.most)
+		}
+	}
+}
+
+func TestLanesAreAddedSoonIfALineThatWasFullBeginsToLosePackets(t *testing.T) {
+	w := newWidth(BulkLanes)
+	for range congestedLooks {
+		w.chooseConnCount(measurement{rate: 10e6, lanes: BulkLanes, congested: true})
+	}
+	for range 3 {
+		if w.chooseConnCount(measurement{rate: 2e6, lanes: BulkLanes}) > BulkLanes {
+			return
+		}
+	}
+	t.Error("no lanes are added")
+}
+
+func TestANewLaneGetsRequestsBesideABusyOne(t *testing.T) {
+	busy := &lane{}
+	busy.pendingBytes.Store(20 * content.GroupSize)
+	r := &Remote{main: &lane{}, bulk: []*lane{busy, {}}}
+	r.setMinGroupsInFlight(1e6, len(r.bulk))
+	if got := r.minGroupsInFlight(); got != 20+groupsPerLane {
+		t.Errorf("%d chunk groups may be requested, want %d more than the 20 that are", got, groupsPerLane)
+	}
+}
+
+func TestLanesAreAddedForMoreSmallFilesUntilThePeerRefuses(t *testing.T) {
+	w := widthTuner{least: 1, most: lanesMax, lanes: 1}
+	lanes, refused := 1, 0
+	for range 10 {
+		wanted := w.chooseConnCount(measurement{rate: 1e6, lanes: lanes, congested: true, lacksRequests: true})
+		if lanes = min(wanted, 4); wanted > lanes {
+			refused++
+		}
+	}
+	if lanes != 4 || refused != 1 {
+		t.Errorf("there are %d lanes, and more were refused %d times, want 4, and once", lanes, refused)
 	}
 }
