@@ -46,19 +46,25 @@ func rowFarMany(x *trial) {
 	root := filepath.Join(x.TempDir(), "tree")
 	bytes := writeSmallFiles(x, root, files)
 	from := lab.StartRsync(x, there, lab.FarAddress, root)
-	what := shareFar(x, there, root)
 	out := x.TempDir()
-	took := x.contest(bytes,
-		contender{"p2pshare get", func(round int) time.Duration {
+	getter := func(name, what string) contender {
+		var used usageSum
+		return contender{name, func(round int) time.Duration {
 			bob := lab.NewPeer(x, farFlags...)
 			bob.Netns = here
-			to := filepath.Join(out, fmt.Sprint("ours", round))
+			to := filepath.Join(out, fmt.Sprint(name, round))
 			r := x.run(bob, "get", what, "-o", to)
 			if round == 0 {
 				lab.CheckSameTree(x, root, to)
+				used.add(r.cpu, r.memory)
+				x.note(name+", first round", "%s", used.describe(bytes))
 			}
 			return r.took
-		}},
+		}}
+	}
+	took := x.contest(bytes,
+		getter("p2pshare get", shareFar(x, there, root)),
+		getter("p2pshare get, QUIC", shareFar(x, there, root, "--listen", "/ip4/"+lab.FarAddress+"/udp/0/quic-v1")),
 		contender{"rsync -a", func(round int) time.Duration {
 			to := filepath.Join(out, fmt.Sprint("rsync", round))
 			return x.tool("ip", "netns", "exec", here, "rsync", "-a", from, to)
@@ -66,12 +72,14 @@ func rowFarMany(x *trial) {
 	trips := took["p2pshare get"].median() / farTime.Seconds()
 	x.note("round trips that fit into the time", "%.0f for %d files", trips, files)
 	x.atLeast("files a round trip", float64(files)/trips, 20, "")
+	x.compareTimes(took, "p2pshare get", "rsync -a", 0.6)
+	x.atMost("over QUIC, time by that of rsync -a", took["p2pshare get, QUIC"].median()/took["rsync -a"].median(), 0.6, "×")
 }
 
 // shareFar shares a path from a daemon in a namespace, and returns the link.
-func shareFar(x *trial, ns, path string) string {
+func shareFar(x *trial, ns, path string, flags ...string) string {
 	x.Helper()
-	ann := lab.NewPeer(x, farFlags...)
+	ann := lab.NewPeer(x, append(flags, farFlags...)...)
 	ann.Netns = ns
 	ann.Serve(x, "daemon")
 	added := ann.RunPlain(x, "add", path)

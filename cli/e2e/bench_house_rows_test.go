@@ -73,6 +73,45 @@ func rowHouseRough(x *trial) {
 	})
 }
 
+// rowHouseShort has a router with a short queue, in which a full line shows as loss, and hardly as delay.
+func rowHouseShort(x *trial) {
+	var cases []houseCase
+	for _, isQUIC := range []bool{false, true} {
+		for _, tool := range []string{"background", "get"} {
+			c := newHouseCase(tool, 20, houseTrip)
+			c.isQUIC, c.line.Queue = isQUIC, 25*time.Millisecond
+			cases = append(cases, c)
+		}
+	}
+	measureManners(x, cases...)
+}
+
+// rowHouseFirst begins a transfer over QUIC when the housemate's upload has filled the router's queue.
+func rowHouseFirst(x *trial) {
+	var hs houses
+	for _, megabits := range []int{5, 20, 100} {
+		c := newHouseCase("get", megabits, houseTrip)
+		c.isQUIC = true
+		hs = append(hs, buildHouse(x, c))
+	}
+	for _, h := range hs {
+		lab.StartProcess(x, h.command(h.cloud, h.mateUpload...))
+	}
+	time.Sleep(10 * time.Second)
+	for _, h := range hs {
+		h.starts[0]()
+	}
+	time.Sleep(20 * time.Second)
+	hs.watch(30*time.Second, func(h *house) func() {
+		used := h.beginCounting(h.receiving...)
+		return func() {
+			share := used()
+			x.atLeast(h.String()+": beside the housemate", share, 35, "%")
+			x.atMost(h.String()+": beside the housemate, at most", share, 65, "%")
+		}
+	})
+}
+
 // manners are the results of one house: per cent of its line, and milliseconds.
 type manners struct{ alone, added, mate, beside, after float64 }
 
@@ -102,9 +141,7 @@ func measureManners(x *trial, cases ...houseCase) {
 	})
 	for _, h := range hs {
 		h.judge(*results[h])
-		for _, ns := range h.receiving {
-			h.street.Run("ip", "-n", ns, "link", "set", "eth0", "down") // frees the processors for the next houses
-		}
+		h.end()
 	}
 }
 
@@ -116,7 +153,14 @@ func (h *house) judge(m manners) {
 		x.note(name+"idle line used; added round trip; housemate", "%.0f %%; %.0f ms; %.0f %%", m.alone, m.added, m.mate)
 		return
 	case "get":
+		if h.line.Queue > 0 { // there, the transport alone decides the share
+			x.note(name+"idle line used; added round trip; housemate", "%.0f %%; %.0f ms; %.0f %%", m.alone, m.added, m.mate)
+			return
+		}
 		least, most = manners{alone: 95, mate: 35, beside: 35}, manners{added: 100}
+	}
+	if h.isQUIC && h.tool == "get" {
+		x.atMost(name+"beside the housemate, at most", m.beside, 65, "%")
 	}
 	x.atLeast(name+"idle line used", m.alone, least.alone, "%")
 	x.atMost(name+"added round trip", m.added, most.added, "ms")

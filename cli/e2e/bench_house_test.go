@@ -27,6 +27,9 @@ func (c houseCase) String() string {
 	if c.isQUIC {
 		name += ", QUIC"
 	}
+	if c.line.Queue > 0 {
+		name += fmt.Sprint(", queue of ", c.line.Queue)
+	}
 	if c.senders*c.receivers > 1 {
 		name += fmt.Sprintf(", %d to %d", c.senders, c.receivers)
 	}
@@ -158,6 +161,13 @@ func (h *house) beginPinging() func() float64 {
 			h.x.Fatalf("ping printed %q", &out)
 		}
 		return times.median() - float64(h.line.RoundTrip.Milliseconds())
+	}
+}
+
+// end frees the processors for the next houses.
+func (h *house) end() {
+	for _, ns := range append(h.receiving, h.cloud) {
+		h.street.Run("ip", "-n", ns, "link", "set", "eth0", "down")
 	}
 }
 

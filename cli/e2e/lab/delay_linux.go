@@ -85,7 +85,7 @@ func (nw *Network) tunnel(ns, dev, cidr, mtu string) *os.File {
 	result := make(chan opened)
 	go func() {
 		runtime.LockOSThread() // never unlocked: the thread stays in the namespace, and exits with the goroutine
-		fd, err := openTunnel(ns, dev)
+		fd, err := openTunnel(ns, dev, mtu == farMTU)
 		result <- opened{fd, err}
 	}()
 	r := <-result
@@ -97,8 +97,9 @@ func (nw *Network) tunnel(ns, dev, cidr, mtu string) *os.File {
 	return os.NewFile(uintptr(r.fd), dev+" of "+ns)
 }
 
-// openTunnel moves the calling thread to a namespace, and creates a tunnel there.
-func openTunnel(ns, dev string) (fd int, err error) {
+// openTunnel moves the calling thread to a namespace, and creates a tunnel there. QUIC sends no large packets. So a tunnel that
+// hasLargePackets passes the batches of a UDP socket whole, as a network card takes them. It must lead to another such tunnel.
+func openTunnel(ns, dev string, hasLargePackets bool) (fd int, err error) {
 	f, err := os.Open("/var/run/netns/" + ns)
 	if err != nil {
 		return 0, err
@@ -111,15 +112,23 @@ func openTunnel(ns, dev string) (fd int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	flags := uint16(unix.IFF_TUN | unix.IFF_NO_PI)
+	if hasLargePackets {
+		flags |= unix.IFF_VNET_HDR
+	}
 	request, err := unix.NewIfreq(dev)
 	if err == nil {
-		request.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
+		request.SetUint16(flags)
 		err = unix.IoctlIfreq(fd, unix.TUNSETIFF, request)
 	}
 	if err != nil {
 		unix.Close(fd)
+		return 0, err
 	}
-	return fd, err
+	if hasLargePackets {
+		unix.IoctlSetInt(fd, unix.TUNSETOFFLOAD, unix.TUN_F_CSUM|unix.TUN_F_USO4|unix.TUN_F_USO6) // before Linux 6.2, packets pass one by one
+	}
+	return fd, nil
 }
 
 // carry forwards packets from one tunnel to another until one of them is closed. It drops some packets
@@ -140,7 +149,7 @@ func carry(from, to *os.File, delay, jitter time.Duration, loss float64) {
 	defer writing.Wait()
 	defer close(queue)
 	chance := rand.New(rand.NewPCG(1, 1))
-	buf := make([]byte, 64*KiB)
+	buf := make([]byte, 65*KiB) // a batch with its header
 	for {
 		n, err := from.Read(buf)
 		if err != nil {

@@ -36,7 +36,7 @@ func (nw *Network) StartMainline() *Mainline {
 	count := testset.Count(21, 21, 60)
 	m := &Mainline{Network: nw, core: nw.Host("core"), homes: new(atomic.Int32)}
 	nodes := nw.Host("nodes")
-	m.connectToCore(nodes, "nodes", MainlineEntry, "44.0.0.0/8")
+	m.connectToCore(nodes, "nodes", MainlineEntry, "44.0.0.0/8", 0)
 	args := []string{"netns", "exec", nodes, Python, "-c", mainlineScript}
 	for i := range count {
 		args = append(args, fmt.Sprintf("44.%d.0.1", 10+i))
@@ -53,8 +53,8 @@ func (nw *Network) StartMainline() *Mainline {
 	return m
 }
 
-func (m *Mainline) connectToCore(ns, dev, address, routed string) {
-	m.connectTunnels(m.tunnel(ns, "wan0", address+"/8", "1500"), m.tunnel(m.core, dev, "46.0.0.1/32", "1500"), mainlineTrip/4, 0, 0)
+func (m *Mainline) connectToCore(ns, dev, address, routed string, loss float64) {
+	m.connectTunnels(m.tunnel(ns, "wan0", address+"/8", "1500"), m.tunnel(m.core, dev, "46.0.0.1/32", "1500"), mainlineTrip/4, 0, loss)
 	m.Run("ip", "-n", ns, "route", "add", "default", "dev", "wan0")
 	m.Run("ip", "-n", m.core, "route", "add", routed, "dev", dev)
 }
@@ -80,6 +80,7 @@ type Access struct {
 	InnerRouter bool   // an ordinary router lies between that one and the computer
 	IPv6        bool   // behind a firewall, and with a temporary address; not with InnerRouter
 	Distance    int    // number of routers that packets pass between Router and that of another home; 0: 1
+	Line        Line   // only its rate, queue and loss count; zero: it has no limits
 }
 
 // Settle returns a peer in a new home, which has an outside address in 45.1.0.0/16.
@@ -94,7 +95,7 @@ func (m *Mainline) SettleWith(a Access, flags ...string) (*Peer, *Home) {
 	h := &Home{Network: m.Network, number: int(m.homes.Add(1))}
 	name, outside := h.lineName(), h.outsideAddress(1)
 	h.Router = m.Host("nat-" + name)
-	m.connectToCore(h.Router, name, outside, outside)
+	m.connectToCore(h.Router, name, outside, outside, a.Line.Loss)
 	h.startRouter(a.Router)
 	if a.Distance > 1 {
 		h.lengthenWayOut(a.Distance - 1)
@@ -106,6 +107,10 @@ func (m *Mainline) SettleWith(a Access, flags ...string) (*Peer, *Home) {
 		innermost = h.addInnerRouter(name)
 	}
 	p.Netns = innermost.Host(name)
+	if a.Line.Megabits > 0 {
+		m.limitRate(h.Router, "wan0", a.Line)
+		m.useCUBIC(p.Netns, innermost.Address(1))
+	}
 	if a.IPv6 {
 		h.guardIPv6()
 		h.DualStack(p.Netns)
@@ -114,6 +119,26 @@ func (m *Mainline) SettleWith(a Access, flags ...string) (*Peer, *Home) {
 	}
 	return p, h
 }
+
+// StartBootstrap starts a p2pshare bootstrap peer with a public address, and returns that.
+func (m *Mainline) StartBootstrap() string {
+	m.T.Helper()
+	const address = "47.0.0.10"
+	boot := NewPeer(m.T, "--no-lan")
+	boot.Netns = m.Host("boot")
+	m.connectToCore(boot.Netns, "boot", address, address, 0)
+	return boot.Serve(m.T, "bootstrap").Addr(m.T)
+}
+
+// ForwardTCP forwards a port to the first host of a home, and returns the home's outside address.
+func (m *Mainline) ForwardTCP(h *Home, port int) string {
+	m.T.Helper()
+	m.RunIn(h.Router, "nft", fmt.Sprintf(`add rule ip nat enter iifname "wan0" tcp dport %d dnat to %s`, port, h.Address(10)))
+	return h.outsideAddress(1)
+}
+
+// CountArrived returns the bytes of the IP packets that have reached a host of a home.
+func (m *Mainline) CountArrived(ns string) int64 { return m.countArrived(ns) }
 
 // lineName returns the name of the core's interface towards a home.
 func (h *Home) lineName() string { return fmt.Sprint("home", h.number) }
