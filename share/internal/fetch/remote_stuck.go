@@ -17,7 +17,9 @@ const (
 	stuckTrips = 4
 )
 
-func (r *Remote) mayHaveStuckLane() bool { return r.overQUIC.Load() && r.timeWaitingForData() > lookMin }
+func (r *Remote) mayHaveStuckLane() bool {
+	return r.overQUIC.Load() && r.timeWaitingForData() > lookMin
+}
 
 // replaceStuckLanes is called when the peer has answered a small request within roundTrip. It replaces lanes again only after data
 // has arrived, so that a source which is just very slow can complete a chunk group.
