@@ -72,6 +72,12 @@ func (a *Archive) findTimeOfMove(v *oldVersion) time.Time {
 // isOfSameDay reports whether t is in the day on which the version was replaced.
 func (v oldVersion) isOfSameDay(t time.Time) bool { return t.Format(time.DateOnly) == dayOfDir(v.dir) }
 
+// hasLastedOvernight reports whether the version was the current one when the day of its replacement began. Mostly that is the first
+// old version of the day, but a device that was behind replaces an older one first.
+func (v oldVersion) hasLastedOvernight() bool {
+	return v.life.isLasting() && v.info.ModTime().Format(time.DateOnly) < dayOfDir(v.dir)
+}
+
 func isBetween(from, t, to time.Time) bool { return t.After(from) && t.Before(to) }
 
 // rateLife returns life.dated of a version that had left its path by the time moved. If the next one has less than half of its size, the

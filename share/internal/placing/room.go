@@ -152,7 +152,7 @@ func (a *Archive) compareVersions(versions []*oldVersion, isTarget bool) {
 		lasting.facts.between, lasting.facts.undoable = false, !newest.life.isLasting()
 	}
 	newest.facts.undoable = true
-	newest.facts.superseded = isTarget && newest != firstOfDay
+	newest.facts.superseded = isTarget && newest != firstOfDay && !newest.hasLastedOvernight()
 }
 
 func sumSizes(versions []oldVersion) (size int64) {
