@@ -70,7 +70,7 @@ func (w *requestWorld) readPromises(m *machine, plan share.SyncResult, step Requ
 func (w *requestWorld) retireReplacedTexts(m *machine, plan share.SyncResult, promised map[string]text) {
 	stays := map[text]bool{}
 	for local, n := range promised {
-		if len(w.findCopies(n)) == 0 && len(w.apart) == 0 {
+		if len(w.findCopies(n)) == 0 && len(w.apart) == 0 && !w.hasRivalEdit(m, local) {
 			stays[readText(m.path(local))] = true
 			w.count["undos of lost versions"]++
 		}
@@ -87,6 +87,15 @@ func (w *requestWorld) retireReplacedTexts(m *machine, plan share.SyncResult, pr
 			}
 		}
 	}
+}
+
+// hasRivalEdit reports whether another machine has an edit of a file that this one has not heard of. Devices that were apart take
+// some seconds to find each other again.
+func (w *World) hasRivalEdit(m *machine, local string) bool {
+	return slices.ContainsFunc(w.machines, func(other *machine) bool {
+		theirs := readText(other.path(local))
+		return w.alive[theirs] && len(w.findCopiesOn(m, theirs)) == 0
+	})
 }
 
 // isWithinReach reports whether a machine has a text, or can talk to one that has it.
