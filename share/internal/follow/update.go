@@ -136,8 +136,11 @@ func (u *Update) setAsideRemovedFiles(ctx context.Context, wanted, next []*placi
 	var awaited placing.Awaited
 	mayBeOriginal := map[*placing.Source]bool{}
 	for _, t := range wanted {
-		if !isSaved(t) {
-			awaited.Add(names.Path(t.Local), t.Entry.ID, "", u.Leaving[t.Local] == nil)
+		if isSaved(t) {
+			continue
+		}
+		awaited.Add(names.Path(t.Local), t.Entry.ID, "", u.isNewPath(t.Local))
+		if !u.isFetchedAgain(t) {
 			for _, s := range u.ListPossibleOriginals(t, u.departures) {
 				mayBeOriginal[s] = true
 			}
@@ -158,6 +161,18 @@ func (u *Update) setAsideRemovedFiles(ctx context.Context, wanted, next []*placi
 	}
 	u.gone = staying
 	return nil
+}
+
+// isFetchedAgain reports whether t only brings back what an earlier update has written at its path.
+func (u *Update) isFetchedAgain(t *placing.Target) bool {
+	w := u.written[t.Local]
+	return w != nil && w.ID == t.Entry.ID
+}
+
+// isNewPath reports whether the publisher had no file at a path before. A file that the user has deleted here is not new.
+func (u *Update) isNewPath(local string) bool {
+	w := u.written[local]
+	return u.Leaving[local] == nil && (w == nil || w.ID.IsZero())
 }
 
 func isSaved(t *placing.Target) bool { return t.Identity != disk.Identity{} }

@@ -92,9 +92,10 @@ var rareSeeds = []uint64{
 	8488,      // a device leaves right after its disk was full, and joins again
 	19012,     // one device deletes its journal, and the other is restored from a backup
 	614, 1478, // a file is damaged again after its repair
-	3519,  // a shortened file does not fit, and has the time of a deleted one
-	4525,  // an undo brings back a version that another device has replaced while they were apart
-	14393, // a version arrives days late on a tight disk, and is replaced at once
+	3519,         // a shortened file does not fit, and has the time of a deleted one
+	4525,         // an undo brings back a version that another device has replaced while they were apart
+	14393,        // a version arrives days late on a tight disk, and is replaced at once
+	18383, 18527, // a file is deleted while a follower has no room for a missing one of the same name
 }
 
 func listSeeds() (seeds []uint64) {
