@@ -65,7 +65,7 @@ type quicCaller interface {
 	awaitProtocol(context.Context) (protocol.ID, error)
 }
 
-// listenWithBulk opens a listener of t whose socket also accepts the bulk connections that admit allows.
+// listenWithBulk opens a libp2p listener, and accepts bulk connections on the same socket. admit filters those.
 func listenWithBulk(t transport.Transport, udp bulkSockets, at ma.Multiaddr, admit func(quicCaller) bool) (transport.Listener, error) {
 	l, err := t.Listen(at)
 	if err != nil {

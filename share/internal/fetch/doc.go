@@ -10,7 +10,7 @@
 //	picker           decides which source is asked for which chunk groups
 //	drive.go         sends these requests until the content is complete
 //	width.go         decides how many connections to open to a peer
-//	remote_stuck.go  replaces connections of QUIC whose packets have become too large
+//	remote_stuck.go  replaces QUIC connections that stall when the path's MTU shrinks
 //	remote_fast.go   decides whether other downloading peers are needed as sources
 //	transfer.go      a [Transfer] is content that is partly on this machine; other peers
 //	                 can already download it

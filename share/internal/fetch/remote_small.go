@@ -74,7 +74,8 @@ func (r *Remote) requestSmallFiles(ctx context.Context, files []*SmallFile, answ
 }
 
 // spreadOverLanes assigns files to the bulk connections, or to the main connection if there are none. Each gets about
-// the same amount of pending data, unless it has enough requests: a peer whose queue is full reads no confirmations either.
+// the same amount of pending data. None gets more than its limit of requests, because a peer stops reading when its
+// queue is full, and then misses the confirmations too.
 func (r *Remote) spreadOverLanes(files []*SmallFile) map[*lane][]*SmallFile {
 	r.mu.Lock()
 	lanes := slices.Clone(r.bulk)

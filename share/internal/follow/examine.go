@@ -42,7 +42,8 @@ func (u *Update) examineFile(ctx context.Context, local string, size int64, want
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return p, nil
 	}
-	if p.exists = true; err != nil || !info.Mode().IsRegular() {
+	p.exists = true
+	if err != nil || !info.Mode().IsRegular() {
 		return p, err
 	}
 	w := u.written[local]

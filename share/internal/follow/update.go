@@ -204,7 +204,8 @@ func (u *Update) loadVersionsAndPlanRemovals(ctx context.Context) error {
 	}
 	for _, local := range slices.Sorted(maps.Keys(u.written)) {
 		w := u.written[local]
-		if w.Beside != "" || u.isFile[local] && !w.Dir || w.Dir && u.modes[local] != 0 {
+		isStillFile, isStillDir := !w.Dir && u.isFile[local], w.Dir && u.modes[local] != 0
+		if w.Beside != "" || isStillFile || isStillDir {
 			continue
 		}
 		if err := u.planFileRemoval(ctx, w); err != nil {
