@@ -32,7 +32,7 @@ func (c *Console) ReportError(err error) {
 }
 
 func (c *Console) printHint(hint string) {
-	fmt.Fprintln(c.IO.Err, c.fitToTerminal(c.errStyle.Dim("hint:")+" "+c.errStyle.styleHint(hint)))
+	fmt.Fprintln(c.IO.Err, fitTo(c.IO.Err, c.errStyle.Dim("hint:")+" "+c.errStyle.styleHint(hint)))
 }
 
 // ReportPartial reports that some files failed, also with -q. It sets the exit code Partial, unless an earlier error has set

@@ -1,56 +1,32 @@
 package console
 
 import (
-	"slices"
-	"strings"
+	"fmt"
+	"io"
 
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 )
 
-// continuation begins each further line of a note, so that a word of a stranger never stands where a label would.
-const continuation = "  "
+func (c *Console) formatNote(text string) string { return fitTo(c.IO.Err, c.errStyle.noteLine(text)) }
 
-var stylePattern = compileLater("\x1b\\[\\d+m")
-
-func (c *Console) formatNote(text string) string { return c.fitToTerminal(c.errStyle.noteLine(text)) }
-
-// fitToTerminal breaks a note between words if stderr is a terminal. A pipe gets one line.
-func (c *Console) fitToTerminal(text string) string {
-	if !IsTerminal(c.IO.Err) || strings.Contains(text, "\n") {
+// fitTo breaks the lines of a text between words if the stream is a terminal. A pipe gets them as they are.
+func fitTo(stream io.Writer, text string) string {
+	if !IsTerminal(stream) {
 		return text
 	}
-	return breakBetweenWords(text, TerminalWidth(c.IO.Err, "")())
+	return human.WrapMessage(text, TerminalWidth(stream, "")())
 }
 
-func breakBetweenWords(text string, width int) string {
-	var lines []string
-	line, text := cutUnbreakable(text, width)
-	for text != "" {
-		var next string
-		if next, text = cutUnbreakable(text, width); measureStyled(line+" "+next) <= width {
-			line += " " + next
-		} else {
-			lines, line = append(lines, line), continuation+next
+// PrintTable prints requested data as a table that fits the terminal; see human.Table. Without rows it prints nothing.
+// Call it only for output that IsBrief, because scripts know other lines.
+func (c *Console) PrintTable(columns []human.Column, rows [][]string) {
+	if len(rows) == 0 {
+		return
+	}
+	for i, line := range human.Table(columns, rows, TerminalWidth(c.IO.Out, "")()) {
+		if i == 0 {
+			line = c.outStyle.Dim(line)
 		}
+		fmt.Fprintln(c.Out, line)
 	}
-	return strings.Join(append(lines, line), "\n")
 }
-
-// cutUnbreakable returns the first word of a text, or the whole command that begins there, because the user may copy it.
-func cutUnbreakable(text string, width int) (first, rest string) {
-	first, rest, _ = strings.Cut(text, " ")
-	if !slices.Contains([]string{"p2pshare", "sudo", "echo", "netsh"}, stylePattern().ReplaceAllString(first, "")) {
-		return first, rest
-	}
-	clause, after, found := strings.Cut(text, "; ")
-	if found {
-		clause += ";"
-	}
-	hasLongArguments := strings.ContainsAny(clause, `/\"=|`) || strings.Contains(clause, " '") || strings.Contains(clause, " 12D3KooW")
-	if hasLongArguments || measureStyled(continuation+clause) <= width {
-		return clause, after
-	}
-	return first, rest // a sentence that only names a command
-}
-
-func measureStyled(text string) int { return human.Width(stylePattern().ReplaceAllString(text, "")) }

@@ -16,22 +16,16 @@ const (
 // CountRows returns how many rows of a terminal the lines take. They may have styles and colors.
 func CountRows(lines []string) (rows int) {
 	for _, line := range lines {
-		columns := 0
-		for line != "" {
-			text, rest, _ := strings.Cut(line, "\x1b[")
-			columns += Width(text)
-			_, line, _ = strings.Cut(rest, "m")
-		}
-		rows += 1 + max(0, columns-1)/ScreenColumns
+		rows += 1 + max(0, Width(line)-1)/ScreenColumns
 	}
 	return rows
 }
 
 // Width returns the width of escaped text in terminal columns. Wide letters take two columns, and
-// combining marks none. Source: UAX 11, revision 40.
+// combining marks and styles none. Source: UAX 11, revision 40.
 func Width(s string) int {
 	n := 0
-	for _, r := range s {
+	for _, r := range stripStyles(s) {
 		n += runeWidth(r)
 	}
 	return n
@@ -61,19 +55,18 @@ func Clip(s string, columnsMax int) string {
 	return s
 }
 
-// Wrap breaks text into lines of at most width columns. A longer word gets a line of its own.
-func Wrap(text string, width int) (lines []string) {
-	line := ""
-	for _, word := range strings.Fields(text) {
-		if line != "" && Width(line)+1+Width(word) > width {
-			lines, line = append(lines, line), ""
-		}
-		if line != "" {
-			line += " "
-		}
-		line += word
+// stripStyles returns a text without the escape sequences that choose styles and colors.
+func stripStyles(text string) string {
+	if !strings.Contains(text, "\x1b[") {
+		return text
 	}
-	return append(lines, line)
+	var plain strings.Builder
+	for text != "" {
+		before, rest, _ := strings.Cut(text, "\x1b[")
+		plain.WriteString(before)
+		_, text, _ = strings.Cut(rest, "m")
+	}
+	return plain.String()
 }
 
 func alignRows(rows [][]string) string {

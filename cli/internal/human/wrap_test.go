@@ -1,4 +1,4 @@
-package console
+package human
 
 import (
 	"strings"
@@ -14,7 +14,7 @@ func TestNotesBreakBetweenWordsButNotInCommands(t *testing.T) {
 		"hint: run\n  p2pshare get 'a name that is longer than the line'",
 		"hint: p2pshare lan shows the\n  devices that are here",
 	} {
-		if got := breakBetweenWords(strings.ReplaceAll(want, "\n  ", " "), 30); got != want {
+		if got := WrapMessage(strings.ReplaceAll(want, "\n  ", " "), 30); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
