@@ -63,6 +63,19 @@ func TestGuardOfAnOpenAPI(t *testing.T) {
 	}
 }
 
+func TestProxyWithoutHeadersGetsNoFile(t *testing.T) {
+	for _, c := range []struct {
+		names []string
+		want  int
+	}{{nil, 200}, {[]string{"nas.example.org"}, 401}} {
+		g := access.GuardTCP(listeningAt{netip.MustParseAddrPort("127.0.0.1:4711")}, c.names, "token", "", nil,
+			http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+		if got := statusFrom(g, "127.0.0.1:5000", "/b3/00ff", "127.0.0.1:4711", nil); got != c.want {
+			t.Errorf("with the names %q, a file without the token = %d, want %d", c.names, got, c.want)
+		}
+	}
+}
+
 // TestOpenMetrics checks that monitoring programs can use any name of the machine, and get only the metrics.
 func TestOpenMetrics(t *testing.T) {
 	_, s := startOffline(t)

@@ -166,7 +166,12 @@ func (g *guard) needsNoToken(r *http.Request, isLocalHostHeader bool) bool {
 	if r.Method == http.MethodOptions && r.URL.Path == "/" { // Windows sends no password with it; see gateway.IsDrive
 		return true
 	}
-	return isLinkablePage(r) && (r.URL.Path == "/" || isPathBelow(r.URL.Path, "/b3/") && isLocalHostHeader && isFromThisMachine(r) && !isForwarded(r))
+	if !isLinkablePage(r) {
+		return false
+	}
+	mayBeProxy := isForwarded(r) || g.others.expectsProxy()
+	isLocal := isLocalHostHeader && isFromThisMachine(r) && !mayBeProxy
+	return r.URL.Path == "/" || isLocal && isPathBelow(r.URL.Path, "/b3/")
 }
 
 // isForwarded reports whether a request comes from a proxy, which may run on this machine while the client does not.

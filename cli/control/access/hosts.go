@@ -59,6 +59,10 @@ func newOtherHosts(l net.Listener, names []string) otherHosts {
 	return o
 }
 
+// expectsProxy reports whether the user has set a name that only a proxy on this machine can lead here. A proxy need not
+// show itself in any header, so its requests may look like local ones.
+func (o otherHosts) expectsProxy() bool { return !o.open && len(o.names) > 0 }
+
 // acceptsHost reports whether a Host header names this machine.
 func (o otherHosts) acceptsHost(host string) bool {
 	name, _, err := net.SplitHostPort(host)
