@@ -68,9 +68,20 @@ func TestManualLinksAreValid(t *testing.T) {
 			}
 		}
 	}
-	for _, topic := range manual.Topics() {
-		if !strings.Contains(texts["../README.md"], "(cli/manual/"+topic+".md)") {
-			t.Errorf("the README does not name the page %s", topic)
+}
+
+func TestReadmeGroupsThePagesAsHelpDoes(t *testing.T) {
+	_, table, _ := strings.Cut(documents(t)["../README.md"], "\n## Manual\n")
+	for _, part := range manual.Parts() {
+		title := "**" + part.Title + "**"
+		for _, topic := range part.Topics {
+			row := title + " | [" + topic + "](cli/manual/" + topic + ".md)"
+			var found bool
+			_, table, found = strings.Cut(table, row)
+			if !found {
+				t.Fatalf("the README's table of pages lacks this row, or has it in another place: %s", row)
+			}
+			title = "|" // an empty cell
 		}
 	}
 }
