@@ -173,6 +173,15 @@ func (n *Node) FindProviders(ctx context.Context, key mh.Multihash) iter.Seq[pee
 	}
 }
 
+// DHTQuery is one request of a lookup. It is for p2pshare itself, and may change.
+type DHTQuery = kademlia.Query
+
+// WithQueryWatcher returns a context with which FindProviders calls watch when it asks a server, and again when that
+// answers. The calls come from several goroutines. It is for p2pshare itself, and may change.
+func WithQueryWatcher(ctx context.Context, watch func(DHTQuery)) context.Context {
+	return kademlia.WithQueryWatcher(ctx, watch)
+}
+
 // FindProvidersWithin asks both DHTs for the providers of key with a limited number of requests, and yields
 // each peer once. closest is how many of the peers nearest to the key must answer before the lookup ends.
 // The callback sent is called before each request, from several goroutines. If it returns false, the lookup ends.

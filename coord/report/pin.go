@@ -30,6 +30,19 @@ type Pin struct {
 	Reserve  []Peer `json:"reserve,omitempty"`  // members that would replace a holder, in order; only if an explanation was requested
 	Lack     string `json:"lack,omitempty"`     // why the plan has fewer holders than wanted: "members" or "room"
 	Storing  int    `json:"storing,omitempty"`  // with Lack: how many members store replicas, including offline ones; 0: unknown
+
+	// Scores has the holders and the members around them, in the order in which they are considered; only if an explanation was
+	// requested. Members before 0.3.0 leave it out.
+	Scores []Score `json:"scores,omitempty"`
+}
+
+// Score is the result of the rendezvous hashing for one member and one content. It is for p2pshare itself, and may change.
+type Score struct {
+	Peer Peer `json:"peer"`
+	// a hash of the content and the member, weighted by the member's capacity, in thousandths; the lowest scores win
+	Thousandths uint64 `json:"thousandths"`
+	// members of a lower level come first, whatever their scores, because they are much larger than the others
+	Level int `json:"level,omitempty"`
 }
 
 // DateOf returns when the name Names[i] was pinned, or the zero time if that is unknown.

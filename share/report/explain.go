@@ -2,7 +2,9 @@ package report
 
 import (
 	"cmp"
+	"encoding/hex"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -15,7 +17,7 @@ import (
 // Tried describes one source that a download tried, and the result. Source and Error are safe for a terminal.
 type Tried struct {
 	// the source that was asked: "trust book", "group NAME", "record of PEER", "local network", "DHT", "this
-	// machine", "peer" or "mirror"
+	// machine", "peer" or "mirror"; the search for a name adds "name key", "DHT peer" and "manifest"
 	Source string  `json:"source"`
 	Peer   peer.ID `json:"peer,omitempty"` // left out: the source is not a peer
 	// how the peer was found: named (by the user), publisher, lan or dht; left out for sources that are always asked
@@ -26,9 +28,27 @@ type Tried struct {
 	Bytes  int64     `json:"bytes"`           // bytes that were downloaded from this source
 	Count  int       `json:"count,omitempty"` // number of results: providers, neighbors or manifests
 	Error  string    `json:"error,omitempty"` // reason why the source could not be used
+
+	Key      string `json:"key,omitempty"`      // the key of the name that was searched for: a multihash in hexadecimal digits
+	Distance string `json:"distance,omitempty"` // of a DHT peer from that key: the XOR of their SHA-256 hashes, in hexadecimal digits
+	Answered bool   `json:"answered,omitempty"` // the DHT peer has answered; count is the number of other peers that it has named
+	Manifest string `json:"manifest,omitempty"` // the JSON that a publisher has signed; untrusted text: escape it before showing
 }
 
+// The values of Tried.Source for the steps of a search for a name.
+const (
+	SourceNameKey  = "name key" // It is for p2pshare itself, and may change.
+	SourceDHTPeer  = "DHT peer" // It is for p2pshare itself, and may change.
+	SourceManifest = "manifest" // It is for p2pshare itself, and may change.
+)
+
 const triedSourcesMax = 512
+
+// stepsMax limits the entries of these sources, so that they leave room for the others.
+var stepsMax = map[string]int{SourceDHTPeer: 128, SourceManifest: 4}
+
+// trailOrder has the sources in the order of a search. Those that are not listed come first.
+var trailOrder = []string{SourceNameKey, "local network", "DHT", SourceDHTPeer, "peer", "mirror", SourceManifest}
 
 // Trail records the sources that a download tries. A nil Trail records nothing. Its methods are safe for
 // concurrent use.
@@ -128,7 +148,41 @@ func (t *Trail) Gave(stats []SourceStat, corrupt []*CorruptError) {
 	}
 }
 
-// All returns the entries in the order of their creation.
+// Queried records a request to a peer of a DHT, or its answer. It is for p2pshare itself, and may change.
+func (t *Trail) Queried(q node.DHTQuery) {
+	t.noteStep(SourceDHTPeer, string(q.Distance), func(e *Tried) {
+		e.Peer, e.Distance = q.Server, hex.EncodeToString(q.Distance)
+		e.Answered, e.Count = e.Answered || q.Answered, max(e.Count, q.Referred)
+	})
+}
+
+// Signed records a manifest whose signature is valid. It is for p2pshare itself, and may change.
+func (t *Trail) Signed(manifest node.Envelope) {
+	t.noteStep(SourceManifest, string(manifest.Signature), func(e *Tried) { e.Manifest = string(manifest.Content) })
+}
+
+// noteStep is like Note, for one of several entries of a source in stepsMax.
+func (t *Trail) noteStep(source, id string, change func(*Tried)) {
+	if t == nil {
+		return
+	}
+	key, steps := source+"\x02"+id, 0
+	t.mu.Lock()
+	for other, e := range t.entries {
+		if e.Source == source && other != key {
+			steps++
+		}
+	}
+	t.mu.Unlock()
+	if steps < stepsMax[source] {
+		t.Note(key, func(e *Tried) {
+			e.Source = source
+			change(e)
+		})
+	}
+}
+
+// All returns the entries by the steps of a search, and within each step in the order of their creation.
 func (t *Trail) All() []Tried {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -136,6 +190,9 @@ func (t *Trail) All() []Tried {
 	for _, key := range t.order {
 		all = append(all, *t.entries[key])
 	}
+	slices.SortStableFunc(all, func(a, b Tried) int {
+		return cmp.Compare(slices.Index(trailOrder, a.Source), slices.Index(trailOrder, b.Source))
+	})
 	return all
 }
 

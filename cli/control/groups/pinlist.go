@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -53,6 +54,8 @@ type PinLine struct {
 	Holders []PinHolder  `json:"holders,omitempty"` // only with explain=true: members that are planned to store a replica, in order of preference
 	Reserve []coord.Peer `json:"reserve,omitempty"` // only with explain=true: members that would replace a holder, in order
 	Why     string       `json:"why,omitempty"`     // only with explain=true: reason why these holders were chosen
+	// only with explain=true: the scores of the rendezvous hashing, in the order in which the members are considered
+	Scores []report.Score `json:"scores,omitempty"`
 
 	Date time.Time `json:"date,omitzero"` // time at which the name was pinned with this content; left out: unknown
 	// only in GET /pins, for a pin without a verified replica: the newest earlier version of its name that has one
@@ -112,6 +115,9 @@ func (s *Server) listOpenableSealedPins(ctx context.Context, g coord.Known) map[
 	return plain
 }
 
+// explainedMax is the number of pins whose explanations fit into one answer of a member.
+const explainedMax = 100
+
 // pinsWait is the time limit for the first page of a fresh list. It is enough for an election, which takes
 // about two seconds. The rest of a long list may take longer.
 const pinsWait = 4 * time.Second
@@ -162,10 +168,15 @@ func withReplacementOrder(ctx context.Context, cl *coord.Client, pins []coord.Pi
 	for _, p := range pins {
 		ids = append(ids, p.ID)
 	}
-	if more, _, err := cl.PinsOf(ctx, ids, o, true); err == nil && len(more) == len(pins) {
-		return more
+	var explained []coord.Pin
+	for some := range slices.Chunk(ids, explainedMax) {
+		more, _, err := cl.PinsOf(ctx, some, o, true)
+		if err != nil || len(more) != len(some) {
+			return pins
+		}
+		explained = append(explained, more...)
 	}
-	return pins
+	return explained
 }
 
 // pinLines returns the lines of a pin, one for each of its names. holdings has the state that each member has reported for its
@@ -221,7 +232,7 @@ func (line *PinLine) addPlacement(p coord.Pin, holdings map[coord.Peer]coord.Hol
 		}
 		line.Holders = append(line.Holders, h)
 	}
-	line.Reserve = p.Reserve
+	line.Reserve, line.Scores = p.Reserve, p.Scores
 	switch {
 	case p.Replicas == coord.ReplicasAll:
 		line.Why = "every member that stores replicas"

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -67,7 +69,7 @@ and --stale does not ask the other members.`,
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&explain, "explain", false, "show which members keep each copy, which ones are next, and why")
+	cmd.Flags().BoolVar(&explain, "explain", false, "show which members keep each copy, and their scores in the hashing: the lowest win")
 	addGroupFlag(cmd, &group)
 	addFreshnessFlags(cmd)
 	return cmd
@@ -122,7 +124,32 @@ func pinLine(p groups.PinLine, names memberNames) string {
 	if p.Why != "" {
 		fmt.Fprintf(&b, "\n    why      %s", names.nameIDs(p.Why))
 	}
+	for i := range p.Scores {
+		fmt.Fprintf(&b, "\n    score    %s", scoreText(p, i, names))
+	}
 	return b.String()
+}
+
+// scoreText returns the score p.Scores[i], its member, and whether that has won a copy.
+func scoreText(p groups.PinLine, i int, names memberNames) string {
+	wins := func(s report.Score) bool {
+		return slices.ContainsFunc(p.Holders, func(h groups.PinHolder) bool { return h.Peer == s.Peer })
+	}
+	s := p.Scores[i]
+	text := fmt.Sprintf("%.3f  %s", float64(s.Thousandths)/1000, names.nameMember(s.Peer))
+	switch {
+	case wins(s):
+		text += "  wins"
+	case slices.Contains(p.Doubted, s.Peer):
+		text += "  passed over: it failed a check"
+	case p.Lack == "room" || slices.ContainsFunc(p.Scores[i:], wins):
+		text += "  passed over for its zone or its load"
+	}
+	allWin := len(p.Holders) == len(p.Scores)
+	if !allWin && s.Level < p.Scores[len(p.Scores)-1].Level {
+		text += " (goes first for its capacity)"
+	}
+	return text
 }
 
 func pinStateText(s groups.PinState) string {

@@ -9,8 +9,11 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-// TriedSource returns one line of the output of --explain.
+// TriedSource returns the output of --explain for one source.
 func TriedSource(e *api.Source) string {
+	if text := lookupStepText(e); text != "" {
+		return text
+	}
 	who := e.Source
 	if e.Source == "peer" {
 		who = "device " + e.Peer.String()

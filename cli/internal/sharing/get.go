@@ -108,7 +108,7 @@ and the exit code is 12.`,
 	flags.BoolVar(&f.Strict, "strict", false, "refuse a name that only strangers publish")
 	flags.BoolVar(&f.Any, "any", false, "ask strangers if the group or the trusted publisher of a name can't be reached")
 	flags.BoolVar(&f.AcceptChange, "accept-change", false, "accept that a group or trusted publisher now means another file by this name")
-	flags.BoolVar(&f.Explain, "explain", false, "print one line for each source that was tried")
+	flags.BoolVar(&f.Explain, "explain", false, "show the search: the name's key, who was asked, and the signed JSON")
 	console.AddListFlag(cmd, &f.Mirrors, "mirror", "also download from this `URL` of the file (repeatable)")
 	flags.BoolVar(&f.AnyMirrors, "mirrors", false, "also download from mirrors that only strangers name")
 	flags.BoolVar(&f.NoServe, "no-serve", false, "do not share the download from the daemon")

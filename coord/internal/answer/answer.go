@@ -42,10 +42,13 @@ func AddPins(a *wire.Answer, s *pinset.State, plan *pinset.Plan, heard lead.Memb
 		w := NewPin(s, p)
 		place, _ := plan.Place(p.ID)
 		addPlacement(&w, p, place, sound, heard, r.Explain)
+		if r.Explain {
+			w.Scores = selectScores(plan.Scores(p.ID), w.Holders)
+		}
 		if w.Lack != "" {
 			w.Storing = storing()
 		}
-		room -= 512 + peerBytes*(len(p.Copies)+len(w.Holders)+len(w.Unproven)+len(w.Reserve))
+		room -= 512 + peerBytes*(len(p.Copies)+len(w.Holders)+len(w.Unproven)+len(w.Reserve)+2*len(w.Scores))
 		for _, n := range w.Names {
 			room -= maxEscapedSize(n) + dateBytes
 		}
@@ -198,6 +201,21 @@ func NewPin(s *pinset.State, p pinset.Pin) report.Pin {
 func newMember(s *pinset.State, m pinset.Member) report.Member {
 	return report.Member{Peer: m.Peer, Vote: m.Vote, MayVote: m.MayVote, AtOnce: s.VotesAtOnce(m), Roles: s.Roles(m.Peer), Capacity: m.Capacity,
 		Zone: m.Zone, Addrs: m.Addrs, NoStore: m.NoStore, By: m.By, Index: m.Index, Away: m.Away, Unproven: m.Unproven}
+}
+
+// selectScores returns the scores of the holders, and of the first reserveMax other members.
+func selectScores(all []report.Score, holders []report.Peer) (scores []report.Score) {
+	others := 0
+	for _, s := range all {
+		isHolder := slices.Contains(holders, s.Peer)
+		if !isHolder {
+			others++
+		}
+		if isHolder || others <= reserveMax {
+			scores = append(scores, s)
+		}
+	}
+	return scores
 }
 
 // addPlacement sets the fields of p that list members.

@@ -341,12 +341,7 @@ func (p *Plan) Place(id content.ID) (Placement, bool) {
 	for _, m := range holders {
 		w.Holders = append(w.Holders, p.planned[m].Peer)
 	}
-	var o order
-	for _, c := range p.clocks {
-		if c.first <= at {
-			o.reset(c.clocks, x.placementKey())
-		}
-	}
+	o := p.newOrder(x, at)
 	for i := range p.planned {
 		m, _ := o.nthRankedMember(i)
 		if !slices.Contains(holders, m) && !p.state.isUnproven(x, p.planned[m].Peer) {
@@ -361,6 +356,16 @@ func (p *Plan) Place(id content.ID) (Placement, bool) {
 		w.Lack = LackRoom
 	}
 	return w, true
+}
+
+// newOrder returns the order of the members for the pin at this index of p.entries.
+func (p *Plan) newOrder(x *pin, at int) (o order) {
+	for _, c := range p.clocks {
+		if c.first <= at {
+			o.reset(c.clocks, x.placementKey())
+		}
+	}
+	return o
 }
 
 func (s *State) isUnproven(x *pin, peer Peer) bool {

@@ -21,11 +21,8 @@ func (p *Client) Providers(key mh.Multihash) lifecycle.Search[peer.AddrInfo] {
 		if p == nil || !p.Wait(ctx) {
 			return
 		}
-		for q := range p.dht.FindProvidersAsync(ctx, kademlia.KeyCID(Key(key)), 0) {
-			if q.ID != p.Host.ID() {
-				found(peer.AddrInfo{ID: q.ID, Addrs: p.allowedAddrs(q.Addrs)})
-			}
-		}
+		search := kademlia.SearchProviders(p.dht, Key(key))
+		search(ctx, func(q peer.AddrInfo) { found(peer.AddrInfo{ID: q.ID, Addrs: p.allowedAddrs(q.Addrs)}) })
 	}
 }
 

@@ -184,6 +184,12 @@ func (r *DHT) Providers(key mh.Multihash) lifecycle.Search[peer.AddrInfo] {
 		if r == nil {
 			return
 		}
+		if findQueryWatcher(ctx) != nil { // the dual DHT drops the last events of a lookup
+			for p := range lifecycle.Gather(ctx, SearchProviders(r.Dual.WAN, key), SearchProviders(r.Dual.LAN, key)) {
+				found(p)
+			}
+			return
+		}
 		for p := range r.Dual.FindProvidersAsync(ctx, KeyCID(key), 0) {
 			if p.ID != r.Host.ID() {
 				found(p)

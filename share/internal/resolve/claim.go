@@ -29,6 +29,7 @@ func (s *search) recordClaim(c claim) (accepted bool) {
 	if s.resolver.Book.Blocked(m.Publisher, m.ID) {
 		return false
 	}
+	s.trail.Signed(c.envelope)
 	last, ok, err := s.resolver.Catalog.LastVersion(m.Publisher, m.Name)
 	if err != nil {
 		s.resolver.Log.Warn("looking up earlier downloads failed", "err", err)

@@ -112,6 +112,7 @@ func (s *search) startSearchDeadlines(ctx context.Context) (strangers context.Co
 // askAllSources asks this peer's catalog, the peers that the request names, the local network and the DHTs,
 // until all have answered or ctx ends.
 func (s *search) askAllSources(ctx context.Context) error {
+	s.trail.Note(report.SourceNameKey, s.addKey)
 	if err := s.searchOwnShares(); err != nil {
 		return err
 	}
@@ -128,6 +129,8 @@ func (s *search) askAllSources(ctx context.Context) error {
 	s.absent = absent
 	return nil
 }
+
+func (s *search) addKey(e *report.Tried) { e.Key = s.name.Key().HexString() }
 
 // isDecided reports whether a manifest was found, or the only publisher that counts has answered.
 func (s *search) isDecided() bool {
@@ -205,7 +208,7 @@ func (s *search) askLAN(g *sync.WaitGroup) {
 	s.report.LAN = true
 	s.mu.Unlock()
 	s.beginPhase(report.PhaseLAN)
-	s.trail.Note("local network", func(*report.Tried) {})
+	s.trail.Note("local network", s.addKey)
 	ctx, cancel := patience.WithTimeout(s.finding, fetch.LANSearchMax)
 	defer cancel()
 	for p := range s.resolver.Node.Want(ctx, s.name.Key()) {
@@ -413,8 +416,12 @@ func (s *search) askDHT(ctx context.Context, g *sync.WaitGroup) {
 			s.askProviders(ctx, g, s.resolver.Node.FindProvidersIPFS(ctx, manifest.NameRecordKey(s.from, s.name)))
 		})
 	}
-	s.askProviders(ctx, g, s.resolver.Node.FindProviders(ctx, s.name.Key()))
-	s.trail.Note("DHT", func(*report.Tried) {})
+	s.trail.Note("DHT", s.addKey)
+	lookup := ctx
+	if s.trail != nil {
+		lookup = node.WithQueryWatcher(ctx, s.trail.Queried)
+	}
+	s.askProviders(ctx, g, s.resolver.Node.FindProviders(lookup, s.name.Key()))
 }
 
 func (s *search) askProviders(ctx context.Context, g *sync.WaitGroup, named iter.Seq[peer.AddrInfo]) {

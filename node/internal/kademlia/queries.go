@@ -1,0 +1,63 @@
+package kademlia
+
+import (
+	"context"
+	"sync"
+
+	dht "github.com/libp2p/go-libp2p-kad-dht"
+	kb "github.com/libp2p/go-libp2p-kbucket"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/routing"
+	mh "github.com/multiformats/go-multihash"
+	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+)
+
+// Query is one request of a lookup to a server of a DHT.
+type Query struct {
+	Server   peer.ID
+	Distance []byte // SHA-256 of the key, XOR SHA-256 of the server's ID
+	Answered bool
+	Referred int // the number of other servers that the answer names
+}
+
+type watcherKey struct{}
+
+// WithQueryWatcher implements node.WithQueryWatcher.
+func WithQueryWatcher(ctx context.Context, watch func(Query)) context.Context {
+	return context.WithValue(ctx, watcherKey{}, watch)
+}
+
+func findQueryWatcher(ctx context.Context) func(Query) {
+	watch, _ := ctx.Value(watcherKey{}).(func(Query))
+	return watch
+}
+
+// SearchProviders returns a search for the providers of key in one DHT, other than this peer. It reports its requests to the
+// watcher of its context, if there is one.
+func SearchProviders(d *dht.IpfsDHT, key mh.Multihash) lifecycle.Search[peer.AddrInfo] {
+	return func(ctx context.Context, found func(peer.AddrInfo)) {
+		var watching sync.WaitGroup
+		defer watching.Wait()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel() // closes events
+		if watch := findQueryWatcher(ctx); watch != nil {
+			var events <-chan *routing.QueryEvent
+			ctx, events = routing.RegisterForQueryEvents(ctx)
+			watching.Go(func() { reportQueries(events, key, watch) })
+		}
+		for p := range d.FindProvidersAsync(ctx, KeyCID(key), 0) {
+			if p.ID != d.PeerID() {
+				found(p)
+			}
+		}
+	}
+}
+
+func reportQueries(events <-chan *routing.QueryEvent, key mh.Multihash, watch func(Query)) {
+	target := kb.ConvertKey(string(key))
+	for e := range events {
+		if e.Type == routing.SendingQuery || e.Type == routing.PeerResponse {
+			watch(Query{Server: e.ID, Distance: kb.Xor(target, kb.ConvertPeerID(e.ID)), Answered: e.Type == routing.PeerResponse, Referred: len(e.Responses)})
+		}
+	}
+}
