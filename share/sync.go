@@ -36,6 +36,8 @@ type SyncOptions struct {
 	Expire time.Duration
 	// NoCodeForPatterns keeps Sync from making a code if it changes the patterns of a folder that is synced already.
 	NoCodeForPatterns bool
+	// NoCodeIfJoined keeps Sync from making a code for a folder that has other devices.
+	NoCodeIfJoined bool
 
 	// Peers are asked first by JoinSync; see ReceiveOptions.
 	Peers []peer.AddrInfo
@@ -86,7 +88,8 @@ func (l *Library) Sync(ctx context.Context, dir string, o SyncOptions) (Synced, 
 		if err != nil {
 			return s, err
 		}
-		if changedPatterns && o.NoCodeForPatterns {
+		needsNoCode := o.NoCodeIfJoined && len(s.Devices) > 0
+		if needsNoCode || changedPatterns && o.NoCodeForPatterns {
 			s.Code, s.Expires = "", time.Time{} // those of an earlier call
 			return s, nil
 		}
@@ -191,6 +194,32 @@ func (l *Library) awaitUpdateEnd(ctx context.Context, dir string, phase report.P
 			return s, err
 		}
 	}
+}
+
+// SettleSync scans the synced folder dir, and waits until it is the same here and on the devices that are online, or until they can
+// get no further. The state of the result and its devices say which of the two it is. A device counts as online if it has answered
+// after since, even if it has gone again; zero: during this call. Only the field Progress of o is used. It needs Run.
+//
+// It is for p2pshare itself, and may change.
+func (l *Library) SettleSync(ctx context.Context, dir string, since time.Time, o SyncOptions) (Synced, error) {
+	return runUntilClose(ctx, l, func(ctx context.Context) (s Synced, err error) {
+		dir := resolveLinks(filepath.Clean(dir))
+		settled := make(chan struct{})
+		go func() {
+			defer close(settled)
+			s, err = l.syncer.Settle(ctx, dir, cmp.Or(since, time.Now()), l.up.TotalBytes)
+		}()
+		for {
+			select {
+			case <-settled:
+				return s, err
+			case <-l.syncer.Changed():
+			}
+			if now, _ := l.syncer.Describe(dir); o.Progress != nil && now.Total > 0 { // Settle returns the error
+				o.Progress(report.Progress{Phase: report.PhaseFetching, Done: now.Done, Total: now.Total})
+			}
+		}
+	})
 }
 
 // Syncing returns the synced folders, sorted by their paths.

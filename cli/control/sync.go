@@ -14,8 +14,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// SyncRequest is the body of POST /sync and DELETE /sync. In POST, at most one of the fields code, answer, remove, pause and
-// resume may be set. Without them, the request begins to sync dir, or invites one more device.
+// SyncRequest is the body of POST /sync and DELETE /sync. In POST, at most one of the fields code, answer, remove, pause, resume and
+// settle may be set. Without them, the request begins to sync dir, or invites one more device.
 type SyncRequest struct {
 	// absolute path of the folder on this device. With a code it need not exist, and if it is left out, a new directory in the
 	// folder of this peer is used.
@@ -33,6 +33,13 @@ type SyncRequest struct {
 
 	// true: a request that changes the patterns of a synced folder makes no code
 	NoCodeForPatterns bool `json:"no_code_for_patterns,omitempty" older:"omit"`
+	// true: a request for a folder that has other devices makes no code
+	NoCodeIfJoined bool `json:"no_code_if_joined,omitempty"`
+
+	// true: scan the folder, and answer when it is the same on the devices that are online, or when they can get no further
+	Settle bool `json:"settle,omitempty"`
+	// with settle: a device counts as online if it has answered after this time; left out: during the request
+	Since time.Time `json:"since,omitzero"`
 
 	Only        []string `json:"only,omitempty"`         // with a code: download nothing but these paths in the folder
 	ChooseLater bool     `json:"choose_later,omitempty"` // with a code: true: download nothing until POST /sync/fetch
@@ -112,13 +119,16 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 		return nil, fault.Errorf(fault.Refused, "p2pshare runs for one command only, and syncs nothing").WithHint("start p2pshare daemon")
 	}
 	api.DescribeTask(r.Context(), "syncing a folder", req.Code == "" && req.Answer == "") // a code and an answer work only once
-	o := share.SyncOptions{Exclude: req.Exclude, Only: req.Only, ChooseLater: req.ChooseLater, NoCodeForPatterns: req.NoCodeForPatterns,
+	o := share.SyncOptions{Exclude: req.Exclude, Only: req.Only, ChooseLater: req.ChooseLater, NoCodeForPatterns: req.NoCodeForPatterns, NoCodeIfJoined: req.NoCodeIfJoined,
 		Detached: req.Detached, Expire: time.Duration(req.Expire * float64(time.Second)), Progress: out.Progress, Note: out.Note}
 	var f share.Synced
 	var err error
 	switch {
 	case req.Code != "":
 		f, err = s.joinSyncedFolder(r.Context(), req, o, out)
+	case req.Settle:
+		out.Begin(api.ContentTypeLines)
+		f, err = s.cfg.Library.SettleSync(r.Context(), req.Dir, req.Since, o)
 	case req.Answer != "":
 		out.Begin(api.ContentTypeLines)
 		f, err = s.cfg.Library.AnswerSync(r.Context(), req.Dir, share.SyncAnswer(req.Answer), o)
@@ -139,10 +149,10 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 }
 
 func (req SyncRequest) checkFields() error {
-	actions := slices.DeleteFunc([]bool{req.Code != "", req.Answer != "", req.Remove != "", req.Pause, req.Resume}, func(set bool) bool { return !set })
+	actions := slices.DeleteFunc([]bool{req.Code != "", req.Answer != "", req.Remove != "", req.Pause, req.Resume, req.Settle}, func(set bool) bool { return !set })
 	switch answer := share.SyncAnswer(req.Answer); {
 	case len(actions) > 1:
-		return fault.Errorf(fault.Usage, "code, answer, remove, pause and resume exclude each other")
+		return fault.Errorf(fault.Usage, "code, answer, remove, pause, resume and settle exclude each other")
 	case (len(req.Only) > 0 || req.ChooseLater) && req.Code == "" || req.PauseFor != 0 && !req.Pause:
 		return fault.Errorf(fault.Usage, "only needs code, and pause_s needs pause")
 	case req.PauseFor != 0 && (req.PauseFor < 1 || req.PauseFor > api.TimeoutMax.Seconds()):

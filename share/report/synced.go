@@ -111,6 +111,8 @@ type SyncedDevice struct {
 
 	Reading bool `json:"reading,omitempty"` // it sends the files of a new folder when it has read them all
 
+	Connecting bool `json:"connecting,omitempty"` // this device has just started, and does not know yet whether it is online
+
 	Paused     bool `json:"paused,omitempty"`      // its user has paused the folder, so it does not count as online
 	Partial    bool `json:"partial,omitempty"`     // it keeps only the files that its user has chosen
 	MayExclude bool `json:"may_exclude,omitempty"` // it has rules of its own that leave files out, or its release does not say

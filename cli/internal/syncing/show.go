@@ -23,7 +23,7 @@ func printInvitation(con *console.Console, d *control.SyncedDir) {
 	}
 	text := folderSizeText(d)
 	if d.State != share.FollowCurrent || len(d.Devices) > 0 {
-		text = syncStateText(markFalseContacts(con, d), false)
+		text = stateLine(con, d, false)
 	}
 	if d.State == share.FollowUpdating && len(d.Devices) == 0 {
 		text = "its files are still being read; a device that joins gets them afterwards"
@@ -35,10 +35,15 @@ func printInvitation(con *console.Console, d *control.SyncedDir) {
 	con.PrintInfo("until     %s; the code works once", offers.Clock(d.Expires, time.Now()))
 }
 
+// printState prints the state and the rules of a folder.
+func printState(con *console.Console, d *control.SyncedDir) {
+	printSynced(con, d, stateLine(con, d, false))
+	printOwnRules(con, d)
+}
+
 // printNewPatterns shows the state and the rules of a folder after the user has changed what it excludes.
 func printNewPatterns(con *console.Console, d *control.SyncedDir) {
-	printSynced(con, d, syncStateText(markFalseContacts(con, d), false))
-	printOwnRules(con, d)
+	printState(con, d)
 	if d.OnlyHere > 0 && len(d.Exclude) > 0 {
 		con.PrintNote("warning: no other device keeps %s of this folder, so an excluded file that you delete here may be on no device", human.Plural(int(d.OnlyHere), "file"))
 	}
@@ -54,6 +59,11 @@ func joinCommandText(d *control.SyncedDir) string {
 }
 
 func printJoined(con *console.Console, d *control.SyncedDir) {
+	printJoinedDevices(con, d)
+	printState(con, d)
+}
+
+func printJoinedDevices(con *console.Console, d *control.SyncedDir) {
 	var names []string
 	for _, device := range markFalseContacts(con, d).Devices {
 		names = append(names, device.Name)
@@ -63,8 +73,6 @@ func printJoined(con *console.Console, d *control.SyncedDir) {
 		kept = "; where files were different, both versions are kept"
 	}
 	con.PrintInfo("joined    %s with %s%s", con.TildePath(d.Dir), strings.Join(names, ", "), kept)
-	printSynced(con, d, syncStateText(markFalseContacts(con, d), false))
-	printOwnRules(con, d)
 }
 
 // printSynced prints the path of a folder and the given text, and below them what the user has to decide or to repair.
@@ -95,6 +103,22 @@ func folderSizeText(d *control.SyncedDir) string {
 	return amountText(d.Files, d.Size)
 }
 
+// stateLine is syncStateText for this console. There, a folder without another device is not called up to date.
+func stateLine(con *console.Console, d *control.SyncedDir, detailed bool) string {
+	isAlone := len(d.Devices) == 0 && d.State == share.FollowCurrent && d.Copies == 0
+	if isAlone && con.IsBrief() {
+		return "no other device; " + folderSizeText(d)
+	}
+	return syncStateText(markFalseContacts(con, d), detailed)
+}
+
+// isConnecting reports whether the folder has met no device yet, and is still looking for one.
+func isConnecting(d *control.SyncedDir) bool {
+	isOnline := func(device share.SyncedDevice) bool { return device.Online }
+	isSought := func(device share.SyncedDevice) bool { return device.Connecting }
+	return slices.ContainsFunc(d.Devices, isSought) && !slices.ContainsFunc(d.Devices, isOnline)
+}
+
 // syncStateText returns the state of a folder and of its devices in one line. If detailed is true, the line also has the
 // parts that change all the time: which devices lack changes, and when offline devices were last seen.
 func syncStateText(d *control.SyncedDir, detailed bool) string {
@@ -114,6 +138,8 @@ func syncStateText(d *control.SyncedDir, detailed bool) string {
 			others = append(others, device.Name+" lacks changes")
 		case device.Paused:
 			others = append(others, device.Name+" is paused")
+		case device.Connecting && !detailed:
+			others = append(others, "looking for "+device.Name)
 		case !detailed:
 			others = append(others, device.Name+" is offline")
 		case device.Seen.IsZero():
@@ -126,6 +152,9 @@ func syncStateText(d *control.SyncedDir, detailed bool) string {
 		}
 	}
 	parts := []string{syncStateWords(d), folderSizeText(d)}
+	if !detailed && d.State == share.FollowCurrent && isConnecting(d) {
+		parts[0] = "connecting"
+	}
 	if d.OnlyHere > 0 {
 		parts = append(parts, human.Plural(int(d.OnlyHere), "file")+" only on this device")
 	}

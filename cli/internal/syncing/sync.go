@@ -1,7 +1,7 @@
 // Package syncing has the command sync, and the lines about synced folders that status and the daemon print.
 //
-// sync.go sends the requests, show.go describes a folder, and watch.go prints its changes while the command runs. flags.go
-// reads the command line, and actions.go runs the flags for history, conflicts and chosen files. The peer does the syncing, in package share.
+// sync.go sends the requests, show.go describes a folder, and watch.go prints its changes while the command runs. exit.go
+// syncs once. flags.go reads the command line, and actions.go runs the flags for history, conflicts and chosen files. The peer does the syncing, in package share.
 package syncing
 
 import (
@@ -44,12 +44,15 @@ It "asks" if most files vanish, are emptied, or come from a backup. These change
 not spread until you answer with --restore or --accept.
 
 The daemon does this, also after a restart. Without a daemon the command runs until
-Ctrl-C. See also p2pshare help syncing.`,
+Ctrl-C, and makes a code only for the second device, or with --expire. With --exit
+it syncs once. See also p2pshare help syncing.`,
 		Example: "  p2pshare sync ~/notes\n  p2pshare sync 4821-guitar-river-lamp ~/notes\n  p2pshare sync\n  p2pshare sync --undo ~/notes/plan.txt\n  p2pshare sync --undo yesterday 18:00 ~/notes\n  p2pshare sync --remove old-laptop ~/notes",
 		Args:    f.checkArgs,
 		RunE:    func(cmd *cobra.Command, args []string) error { return runSync(con, cmd, args, f) },
 	}
 	f.addTo(cmd)
+	config.AddPartialOKFlag(cmd)
+	console.HideRareFlags(cmd, "partial-ok")
 	config.AddNetworkFlags(cmd)
 	return cmd
 }
@@ -85,6 +88,8 @@ func runSync(con *console.Console, cmd *cobra.Command, args []string, f syncFlag
 		return runAction(con, cmd, f.action, req.Dir, f)
 	case len(f.only) > 0 && req.Code == "" && (len(f.exclude) > 0 || cmd.Flags().Changed("expire")):
 		return console.UsageError(cmd, "without a code, --only goes with neither --exclude nor --expire")
+	case len(f.only) > 0 && req.Code == "" && f.exit:
+		return console.UsageError(cmd, "without a code, --only does not go with --exit")
 	case len(f.only) > 0 && req.Code == "":
 		return runAction(con, cmd, "only", req.Dir, f)
 	case f.stop: // with the network, so that the other devices learn of it
@@ -104,10 +109,11 @@ func runSync(con *console.Console, cmd *cobra.Command, args []string, f syncFlag
 			return err
 		}
 		req.Exclude = patterns[req.Dir]
-		req.NoCodeForPatterns = req.Code == "" && !cmd.Flags().Changed("expire")
+		req.NoCodeForPatterns = req.Code == "" && !cmd.Flags().Changed("expire") && !f.exit
 	}
 	req.Expire, req.Only = f.expire.Seconds(), relativeTo(req.Dir, f.only)
-	return startSyncing(con, cmd, req)
+	req.NoCodeIfJoined = f.exit
+	return startSyncing(con, cmd, req, f.exit)
 }
 
 func stopSyncing(ctx context.Context, con *console.Console, use *connect.Session, dir string, yes bool) error {
@@ -142,8 +148,8 @@ func removeDevice(ctx context.Context, con *console.Console, use *connect.Sessio
 }
 
 // startSyncing sends a request that needs a peer that syncs, and then prints what happens to the folders. Without
-// a daemon, the command runs until Ctrl-C.
-func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequest) error {
+// a daemon, the command runs until Ctrl-C, unless exit is set.
+func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequest, exit bool) error {
 	s, err := config.Read(con, cmd)
 	if err != nil {
 		return err
@@ -155,11 +161,18 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 	defer cancel()
 	dir := req.Dir // empty until the peer has chosen one
 	s.OwnFolder = dir
-	w := &folderWatcher{con: con, shown: map[string]*control.SyncedDir{}, printed: map[string]string{}}
+	w := &folderWatcher{con: con, exits: exit, shown: map[string]*control.SyncedDir{}, printed: map[string]string{}}
+	stay := control.StayRequest{Activity: "syncing a folder"}
+	if exit {
+		once := &singleSync{con: con, req: req, began: time.Now(), watcher: w}
+		return connect.RunAndStay(ctx, con, s, &connect.StayingCommand{Need: connect.NeedServing, Request: stay, Begin: once.run})
+	}
+	asksForCode := cmd.Flags().Changed("expire") || con.Quiet || con.JSON // scripts read the code from these two
 	return connect.RunAndStay(ctx, con, s, &connect.StayingCommand{
 		Need:    connect.NeedServing,
-		Request: control.StayRequest{Activity: "syncing a folder"},
+		Request: stay,
 		Begin: func(ctx context.Context, use *connect.Session) error {
+			req.NoCodeIfJoined = use.Own != nil && !asksForCode // without a daemon, the command is also the way to continue
 			d, err := requestSync(ctx, con, use, req)
 			if err != nil {
 				return err
@@ -170,9 +183,12 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 				printJoined(con, d)
 				warnOfUnknownChoices(ctx, con, use, d.Dir, req.Only)
 			case req.Answer != "":
-				printSynced(con, d, syncStateText(markFalseContacts(con, d), false))
+				printSynced(con, d, stateLine(con, d, false))
 			case d.Code == "" && req.NoCodeForPatterns:
 				printNewPatterns(con, d)
+			case d.Code == "" && req.NoCodeIfJoined:
+				printState(con, d)
+				con.PrintNote("to add a device, run p2pshare sync --expire 1h %s", con.FolderArgument(d.Dir))
 			default:
 				if !use.Hello().Temporary && !w.isOnTerminal() { // otherwise the command stays, and prints each change
 					first := offers.Reach{Reach: d.Reach, Flags: d.Flags, Obstacles: d.Obstacles}
@@ -306,7 +322,7 @@ func listSynced(ctx context.Context, con *console.Console, use *connect.Session)
 			continue
 		}
 		name := con.TildePath(d.Dir)
-		fmt.Fprintf(con.Out, "%s%s  %s\n", name, strings.Repeat(" ", width-human.Width(name)), syncStateText(markFalseContacts(con, d), true))
+		fmt.Fprintf(con.Out, "%s%s  %s\n", name, strings.Repeat(" ", width-human.Width(name)), stateLine(con, d, true))
 		for _, line := range slices.Concat(attentionLines(con, d), syncSetupLines(d)) {
 			fmt.Fprintln(con.Out, line)
 		}

@@ -31,6 +31,7 @@ type folderWatcher struct {
 	use     *connect.Session
 	invited *control.SyncedDir // the folder for which the command has made a code; nil: there is no code, or no longer
 	endedAt time.Time          // when that code was first missing
+	exits   bool               // the command prints the state of its folder once, at its end
 
 	shown   map[string]*control.SyncedDir // the folders at the last check, by their paths
 	printed map[string]string             // the last text about each of them
@@ -104,7 +105,7 @@ func (w *folderWatcher) printFolder(d *control.SyncedDir) {
 	con, before := w.con, w.shown[d.Dir]
 	w.shown[d.Dir] = d
 	describe := func(d *control.SyncedDir) string {
-		return syncStateText(markFalseContacts(con, d), false) + strings.Join(attentionLines(con, d), "\n")
+		return stateLine(con, d, false) + strings.Join(attentionLines(con, d), "\n")
 	}
 	if before = cmp.Or(before, d); w.printed[d.Dir] == "" {
 		w.printed[d.Dir] = describe(before)
@@ -115,9 +116,10 @@ func (w *folderWatcher) printFolder(d *control.SyncedDir) {
 	for _, name := range devicesOnlyIn(before, d) {
 		con.PrintInfo("left      %s no longer syncs %s", name, con.TildePath(d.Dir))
 	}
-	if text := describe(d); w.use.Hello().Temporary && d.State != share.FollowUpdating && text != w.printed[d.Dir] {
+	printsStates := w.use.Hello().Temporary && !w.exits
+	if text := describe(d); printsStates && d.State != share.FollowUpdating && text != w.printed[d.Dir] {
 		w.printed[d.Dir] = text
-		printSynced(con, d, syncStateText(markFalseContacts(con, d), false))
+		printSynced(con, d, stateLine(con, d, false))
 	}
 }
 

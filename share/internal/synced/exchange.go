@@ -57,6 +57,26 @@ type device struct {
 	appearedAt time.Time     // when appeared has last rung for a sign of the device
 	merged     chan struct{} // of its last delivery
 	runsPaid   time.Time     // see admitRuns
+
+	listedAt time.Time // when this process has learned of the device
+	pulledAt time.Time // when it has last answered a pull; zero: not since this peer was started
+	told     progress  // of this device, in the last answer to a pull
+	learned  progress  // the same for the answer before, which has arrived for certain
+}
+
+// isConnecting reports whether the device may be about to come online.
+func (d *device) isConnecting() bool {
+	mayAnswer := d.answers || !d.tried || time.Since(d.appearedAt) < catchUpMax
+	return mayAnswer && !d.online && !d.paused
+}
+
+// firstMeetingMax is how long it may take after a start to find a device on the local network, if its last address has failed.
+const firstMeetingMax = 2 * time.Second
+
+// isSought reports whether it is too early after the start to call the device offline.
+func (d *device) isSought() bool {
+	isNew := d.pulledAt.IsZero() && d.refusal == nil && !d.paused
+	return isNew && (d.isConnecting() || time.Since(d.listedAt) < firstMeetingMax)
 }
 
 // isFresh reports whether the device has missed no heartbeat, as it does while this one sleeps.
@@ -133,8 +153,7 @@ func (x *exchange) expectsNewsSoon() bool {
 	x.store.mu.Lock()
 	defer x.store.mu.Unlock()
 	for _, d := range x.devices {
-		isConnecting := d.answers || !d.tried || time.Since(d.appearedAt) < catchUpMax
-		if isConnecting && !d.online && !d.paused {
+		if d.isConnecting() {
 			return true
 		}
 	}

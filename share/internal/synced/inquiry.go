@@ -3,6 +3,7 @@ package synced
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -17,6 +18,11 @@ import (
 // askSlowly sends an inquiry about some files, and returns its answer, which may have the given number of versions. It returns
 // messages.ErrOutdated if the device lacks the ability.
 func (x *exchange) askSlowly(ctx context.Context, device peer.ID, ability string, request messages.Summary, about Files, versions int) (messages.Message, error) {
+	return x.inquire(ctx, device, ability, request, index.NewsOf(about), versions)
+}
+
+// inquire is askSlowly with any stamps and versions in the request.
+func (x *exchange) inquire(ctx context.Context, device peer.ID, ability string, request messages.Summary, about index.News, versions int) (messages.Message, error) {
 	c, closeConn, err := x.dialAndGreetDevice(ctx, peer.AddrInfo{ID: device})
 	if err != nil {
 		return messages.Message{}, err
@@ -25,7 +31,7 @@ func (x *exchange) askSlowly(ctx context.Context, device peer.ID, ability string
 	if !x.isAble(device, ability) {
 		return messages.Message{}, messages.ErrOutdated
 	}
-	answer, err := x.askDevice(c, request, index.NewsOf(about), versions)
+	answer, err := x.askDevice(c, request, about, versions)
 	for err == nil && answer.Op == messages.OpWait {
 		answer, err = c.ReadMessage(versions)
 	}
@@ -38,7 +44,7 @@ func (x *exchange) isAble(device peer.ID, ability string) (able bool) {
 }
 
 func isInquiry(op string) bool {
-	return op == messages.OpVerify || op == messages.OpLeftOut || op == messages.OpVersions
+	return slices.Contains([]string{messages.OpVerify, messages.OpLeftOut, messages.OpVersions, messages.OpSettle}, op)
 }
 
 // answerInquiry keeps the stream alive until the answer is ready.
@@ -47,7 +53,13 @@ func (x *exchange) answerInquiry(ctx context.Context, c *messages.Conn, request 
 	defer cancel()
 	var answer messages.Message
 	ready := make(chan error)
-	go func() { ready <- x.holdings.prepareAnswer(ctx, request, &answer) }()
+	go func() {
+		if request.Op == messages.OpSettle {
+			ready <- x.settleForDevice(ctx, c.Conn().RemotePeer(), request.IndexNews.Known, &answer)
+		} else {
+			ready <- x.holdings.prepareAnswer(ctx, request, &answer)
+		}
+	}()
 	for {
 		select {
 		case err := <-ready:

@@ -191,7 +191,7 @@ func (x *exchange) deliverNews(d *device, c *messages.Conn, answer messages.Mess
 		apartSince = d.Seen
 	}
 	d.online, d.refusal, d.conn, d.Seen = true, nil, c.Conn().ID(), time.Now().UTC()
-	d.reading = false
+	d.reading, d.pulledAt = false, time.Now()
 	d.known, d.behind = answer.IndexNews.Known, answer.Behind
 	d.waits, d.asks, d.expected = answer.Waits, answer.Asks, false
 	d.excludes = answer.Excludes || d.lacks(members.CanVerify)

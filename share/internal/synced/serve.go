@@ -119,6 +119,9 @@ func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, par
 		return answer, news, messages.ErrBusy
 	case request.Op == messages.OpPull:
 		answer = x.board.tellProgress()
+		if d := x.devices[c.Conn().RemotePeer()]; d != nil {
+			d.learned, d.told = d.told, x.board.measureProgress()
+		}
 		answer.Partial = x.store.state.HasChoices()
 		answer.Excludes = x.store.record.HasOwnRules()
 		return answer, x.store.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, partLen), nil
@@ -197,7 +200,7 @@ func (x *exchange) setMembers(m members.Set) {
 	}
 	for p := range m.ByPeer {
 		if x.devices[p] == nil && p != x.syncer.Node.ID() {
-			x.devices[p] = &device{Contact: x.store.record.Contacts[p.String()]}
+			x.devices[p] = &device{Contact: x.store.record.Contacts[p.String()], listedAt: time.Now()}
 		}
 	}
 	x.retry = true // the last device that might have a missing file may be gone

@@ -143,6 +143,7 @@ func (f *folder) describeFolder() report.Synced {
 		s.Code, s.Expires = invitations[0].Code, invitations[0].Expires
 		s.CodeProblem, s.CodeProblemKey = invitations[0].Problem, invitations[0].ProblemKey
 	}
+	isDialling := !f.syncer.Idle && !f.store.record.Paused
 	removed := !f.exchange.members.IncludesDevice(f.syncer.Node.ID())
 	for p, d := range f.exchange.devices {
 		shown := report.SyncedDevice{Peer: p, Name: f.exchange.nameDevice(p), Seen: d.Seen.Truncate(time.Second), Online: d.online, Paused: d.paused && !d.online, Partial: d.Partial, MayExclude: d.excludes}
@@ -152,6 +153,7 @@ func (f *folder) describeFolder() report.Synced {
 		if d.reading || d.answers && f.store.record.Joining && !f.exchange.heard { // its index is arriving, and this device has nothing to offer yet
 			shown.Online, shown.Current = true, true
 		}
+		shown.Connecting = isDialling && !shown.Online && d.isSought()
 		if why := f.syncer.Node.WhyNotMet(p); why != nil && why.HasKnownCause() && !shown.Online {
 			shown.Obstacle, shown.ObstacleKey = why.DescribeAbsence()
 		}

@@ -13,10 +13,11 @@ const (
 	CanMarks       = "marks"          // refuses a request whose messages.Summary.Mark it sees
 	CanLeftOut     = "left_out"       // answers messages.OpLeftOut
 	CanVersions    = "versions"       // answers messages.OpVersions
+	CanSettle      = "settle"         // answers messages.OpSettle
 )
 
 // Abilities lists all that this release can do.
-var Abilities = []string{canPassFields, CanReadNeeds, CanManyChanges, CanManyRuns, CanParts, CanVerify, CanMarks, CanLeftOut, CanVersions}
+var Abilities = []string{canPassFields, CanReadNeeds, CanManyChanges, CanManyRuns, CanParts, CanVerify, CanMarks, CanLeftOut, CanVersions, CanSettle}
 
 const (
 	// FirstChangesMax and FirstRunsMax are the limits of the first release.

@@ -51,6 +51,7 @@ const (
 	OpVerify   = "verify"   // asks which of some versions the device can read at their paths
 	OpLeftOut  = "left_out" // asks which entries the device does not keep
 	OpVersions = "versions" // asks which versions of one file the device has
+	OpSettle   = "settle"   // asks the device to scan, and to answer when it has done all that it can
 )
 
 // Line is one line of a message. It has only one of the fields, except that Path and Version come together. Its content is
