@@ -174,12 +174,20 @@ func (n *Node) FindProviders(ctx context.Context, key mh.Multihash) iter.Seq[pee
 }
 
 // DHTQuery is one request of a lookup. It is for p2pshare itself, and may change.
-type DHTQuery = kademlia.Query
+type DHTQuery struct {
+	Server   peer.ID
+	Distance []byte // SHA-256 of the key, XOR SHA-256 of the server's ID
+	Answered bool
+	Referred int // the number of other servers that the answer names
+}
 
 // WithQueryWatcher returns a context with which FindProviders calls watch when it asks a server, and again when that
 // answers. The calls come from several goroutines. It is for p2pshare itself, and may change.
 func WithQueryWatcher(ctx context.Context, watch func(DHTQuery)) context.Context {
-	return kademlia.WithQueryWatcher(ctx, watch)
+	if ctx == nil || watch == nil {
+		return ctx
+	}
+	return kademlia.WithQueryWatcher(ctx, func(q kademlia.Query) { watch(DHTQuery(q)) })
 }
 
 // FindProvidersWithin asks both DHTs for the providers of key with a limited number of requests, and yields

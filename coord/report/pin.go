@@ -41,7 +41,7 @@ type Score struct {
 	Peer Peer `json:"peer"`
 	// a hash of the content and the member, weighted by the member's capacity, in thousandths; the lowest scores win
 	Thousandths uint64 `json:"thousandths"`
-	// members of a lower level come first, whatever their scores, because they are much larger than the others
+	// members of a lower level come first, whatever their scores, so that the loads follow the capacities
 	Level int `json:"level,omitempty"`
 }
 

@@ -12,12 +12,12 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 )
 
-// Query is one request of a lookup to a server of a DHT.
+// Query is documented as node.DHTQuery.
 type Query struct {
 	Server   peer.ID
-	Distance []byte // SHA-256 of the key, XOR SHA-256 of the server's ID
+	Distance []byte
 	Answered bool
-	Referred int // the number of other servers that the answer names
+	Referred int
 }
 
 type watcherKey struct{}
