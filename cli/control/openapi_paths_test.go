@@ -167,6 +167,7 @@ var describedOperations = map[string]describedOperation{
 		answer: listAnswer{"InboxList"}, lines: []any{share.Offer{}}},
 	"GET " + offers.PathInbox + "/files": {id: "listOfferedFiles", tag: "sending", about: "List the files of an offer to this peer, without accepting it.",
 		params: []object{needed(query("id", "string", "of the offer"))}, answer: offers.OfferedFiles{}},
+	"GET " + offers.PathInbox + "/room": {id: "measureRoom", tag: "sending", about: "Return the free space in the folder for received files.", answer: offers.InboxRoom{}},
 	"GET " + offers.PathInbox + "/file": {id: "openOfferedFile", tag: "sending", about: "Return a file of an offer to this peer, without accepting the offer.",
 		params: []object{needed(query("id", "string", "of the offer")), needed(query("path", "string", "from GET /inbox/files")), thumbnailFormat}, kind: "*/*"},
 	"POST " + offers.PathInbox + "/{op}": {id: "changeInbox", tag: "sending", about: "Accept an offer to this peer, which is then got in the background, or decline it.",

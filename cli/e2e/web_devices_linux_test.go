@@ -93,7 +93,7 @@ func (w *household) dropOnDevice(t *testing.T) {
 	ann.press("Remove")
 	ann.fill("Or write a message", " ")
 	w.bob.press("Accept")
-	ann.at("Concert").seesMatch(`^([5-9]|\d\d)\.\d MB of 40.0 MB · .+/s · .+ left$`)
+	ann.at("Concert").seesMatch(`^([5-9]\.\d|\d\d) MiB of 38 MiB · .+/s · .+ left$`)
 	w.b.Run(`document.activeElement.blur()`)
 	ann.check("send")
 	ann.peer.LimitUploads(t, "0")

@@ -44,14 +44,14 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 		t.Error("the user could follow his own folder")
 	}
 	b.Enter(`#people-list [aria-label="Keep up to date: photos"]`)
-	shows("up to date", "shared by Ann's laptop · 3 files · 3.0 kB")
+	shows("up to date", "shared by Ann's laptop · 3 files · 2.9 KiB")
 	followed := filepath.Join(here.Dir, "p2pshare", "photos (2)")
 	lab.CheckSameFile(t, filepath.Join(photos, "a.jpg"), filepath.Join(followed, "a.jpg"))
 	checkAllLooks(b, "followed")
 
 	lab.WriteRandom(t, filepath.Join(photos, "a.jpg"), 2000, "another")
 	lab.WriteRandom(t, filepath.Join(photos, "d.jpg"), 1000, "d.jpg")
-	shows("up to date", " · 4 files · 5.0 kB")
+	shows("up to date", " · 4 files · 4.9 KiB")
 	lab.CheckSameFile(t, filepath.Join(photos, "a.jpg"), filepath.Join(followed, "a.jpg"))
 
 	if err := os.Remove(filepath.Join(followed, "b.jpg")); err != nil {
@@ -59,7 +59,7 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	}
 	shows("incomplete", "b.jpg is missing here.")
 	b.Enter(`#followed [aria-label="Get the missing files: photos"]`)
-	shows("up to date", " · 4 files · 5.0 kB")
+	shows("up to date", " · 4 files · 4.9 KiB")
 	lab.CheckSameFile(t, filepath.Join(photos, "b.jpg"), filepath.Join(followed, "b.jpg"))
 
 	searchOnWeb(b, `"photos"`)
@@ -75,7 +75,7 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	b.Await("the question in the title", `document.title === '(1) The folder photos needs your decision'`)
 	checkAllLooks(b, "follow-question")
 	b.Enter(`#followed [aria-label="Allow: photos"]`)
-	shows("up to date", " · 1 file · 1.0 kB")
+	shows("up to date", " · 1 file · 1000 B")
 	if lab.Exists(filepath.Join(followed, "a.jpg")) {
 		t.Error("a file is still there after its deletion was allowed")
 	}

@@ -63,7 +63,7 @@ func TestNamesByKeyboard(t *testing.T) {
 	b.Press("Enter")
 	b.Await("two candidates", `document.querySelectorAll('#down .inner li').length === 2`)
 	checkAllLooks(b, "choose")
-	b.Enter(`#down [aria-label^="Receive this one: report.pdf, 3.0 kB"]`)
+	b.Enter(`#down [aria-label^="Receive this one: report.pdf, 2.9 KiB"]`)
 	b.Await("the chosen one", `/Received/.test(document.querySelector('.past')?.textContent)`)
 	lab.CheckSameFile(t, filepath.Join(bob.Dir, "report.pdf"), filepath.Join(folder, "report.pdf"))
 

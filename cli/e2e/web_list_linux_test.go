@@ -31,6 +31,8 @@ func TestSecondStepsOnTheFirstPage(t *testing.T) {
 	w.removeMessage(t)
 	w.cancelSending(t)
 	w.acceptOntoFullDisk(t)
+	w.sendEditedFilesAgain(t)
+	w.receiveFromNearby(t)
 	w.showAlbumToGuest(t)
 }
 
@@ -72,7 +74,7 @@ func (o *owner) awaitRows(count int) {
 }
 
 func (w *household) sendThreeMessages(t *testing.T) {
-	for i, text := range []string{"See (https://example.org/a_(b)?c=d).", "javascript:alert(1) http://bank.example@example.org", "hunter2"} {
+	for i, text := range []string{"See (https://example.org/a_(b)?c=d). http://a.cn/x。谢 „http://a.de“ http://a.fr…", "javascript:alert(1) http://bank.example@example.org", "hunter2"} {
 		w.ann.fill("Or write a message", text)
 		w.ann.press("bob-pc")
 		w.ann.awaitRows(4 + i)
@@ -81,7 +83,7 @@ func (w *household) sendThreeMessages(t *testing.T) {
 		o.awaitRows(6)
 		o.check("six-" + o.name)
 		w.b.Await("a page without scrolling", `document.documentElement.scrollHeight <= innerHeight`)
-		if links := w.b.Text(`[...document.querySelectorAll('.text-box a')].join(' ')`); links != "https://example.org/a_(b)?c=d" {
+		if links := w.b.Text(`[...document.querySelectorAll('.text-box a')].join(' ')`); links != "https://example.org/a_(b)?c=d http://a.cn/x http://a.de/ http://a.fr/" {
 			t.Errorf("the messages link to %q", links)
 		}
 	}
@@ -104,7 +106,7 @@ func (w *household) cancelSending(t *testing.T) {
 	ann.peer.LimitUploads(t, "200K")
 	ann.dropFiles("bob-pc", ann.write(t, 20e6, "film.mkv"))
 	bob.press("Accept")
-	bob.seesMatch(`[1-9]\d* .B of 20`)
+	bob.seesMatch(`[1-9]\d* .iB of 19`)
 	ann.press("Cancel")
 	bob.sees("The sender has cancelled.*")
 	ann.sees("Cancelled")
@@ -124,6 +126,66 @@ func (w *household) acceptOntoFullDisk(t *testing.T) {
 	w.bob.sees("Not enough space:*")
 	w.ann.sees("The download has stopped*")
 	w.ann.press("Cancel")
+
+	useFolder := func(dir string) {
+		w.bob.turn().Run(`import('/ui/api.js').then(({ post }) => post('settings', { folder: ` + lab.QuoteJS(dir) + ` }))`)
+	}
+	useFolder(w.bob.path("Stick", "new"))
+	w.ann.dropFiles("bob-pc", w.ann.write(t, 3e6, "large.iso"))
+	w.bob.at("large.iso").sees("Not enough space: 2.9 MiB needed")
+	w.bob.check("no-room")
+	w.bob.dropFiles("Code", w.bob.write(t, 1, "tiny.txt"))
+	w.bob.sees("64 MiB must stay free")
+	w.bob.turn().Run(`document.querySelector('.unfinished .remover').click(); document.querySelector('#chosen button').click()`)
+	useFolder(w.bob.path("p2pshare"))
+	w.bob.turn().Await("the offer without a warning", `document.querySelector('#inbox .meta.warn')?.hidden`)
+	w.bob.press("Decline")
+}
+
+// sendEditedFilesAgain sends a dropped file, which the browser can read again, and after a reload one that it has lost.
+func (w *household) sendEditedFilesAgain(t *testing.T) {
+	ann, bob := w.ann, w.bob
+	draft, other := ann.write(t, 1000, "draft.txt"), ann.write(t, 2072, "other.txt")
+	ann.chooseFiles("Choose files…", draft)
+	ann.sees("1000 B")
+	ann.chooseFiles("Choose files…", draft, other)
+	ann.sees("2 files · 3.0 KiB")
+	ann.check("chosen")
+	ann.press("Clear")
+	ann.misses("draft.txt")
+
+	ann.dropFiles("bob-pc", draft)
+	bob.at("draft.txt").press("Accept")
+	ann.at("draft.txt").sees("Delivered to {}")
+	ann.write(t, 1500, "draft.txt")
+	awaitNote := ann.watch("Changed since then:*")
+	ann.at("draft.txt").press("Send again")
+	awaitNote()
+	ann.press("bob-pc")
+	bob.at("draft.txt").press("Accept")
+	bob.sees("draft (2).txt")
+	lab.CheckSameFile(t, draft, bob.path("p2pshare", "draft (2).txt"))
+
+	ann.turn().Reload()
+	ann.at("draft.txt").chooseFiles("Send again", draft)
+	ann.turn().Await("the chosen file", `document.querySelector('#chosen li')`)
+	w.b.Run(`document.querySelector('#chosen button').click()`)
+}
+
+func (w *household) receiveFromNearby(t *testing.T) {
+	w.bob.misses("Nearby")
+	for _, name := range []string{"one.txt", "two.txt", "Music/three.mp3", "talk.txt"} {
+		w.ann.write(t, 1000, name)
+		w.ann.peer.Must(t, "add", w.ann.path(strings.TrimSuffix(name, "/three.mp3")))
+	}
+	w.bob.at("Music").sees("Look inside")
+	w.bob.at("talk.txt").sees("from ann-laptop")
+	w.b.Await("three lines", `document.querySelectorAll('#nearby li').length === 3`)
+	w.b.Run(`document.getElementById('nearby').scrollIntoView()`)
+	w.bob.check("nearby")
+	w.bob.at("talk.txt").press("Receive")
+	w.bob.at("talk.txt").sees("Received from ann-laptop")
+	lab.CheckSameFile(t, w.ann.path("talk.txt"), w.bob.path("p2pshare", "talk.txt"))
 }
 
 func (w *household) showAlbumToGuest(t *testing.T) {

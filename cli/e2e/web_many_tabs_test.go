@@ -41,18 +41,18 @@ func TestPageRespondsWithManyTabs(t *testing.T) {
 		b.Run(`location.hash = 'shares'`)
 		b.Await("who downloads, where the shares are", `/^slow \d.txtto /.test(document.querySelector('#shares #up li')?.textContent) && document.getElementById('up').checkVisibility()`)
 	})
-	limit := func(megabytes int) {
+	limit := func(mebibytes int) {
 		t.Helper()
 		b.Run(`document.getElementById('told').textContent = ''`)
 		awaitAnswer := b.Watch("the button's answer", `/^The setting is saved/.test(document.getElementById('told').textContent)`)
 		began := time.Now()
-		b.Run(fmt.Sprintf(`location.hash = 'status'; document.querySelector('#set-max_up').value = %d; document.getElementById('limits').requestSubmit()`, megabytes))
+		b.Run(fmt.Sprintf(`location.hash = 'status'; document.querySelector('#set-max_up').value = %d; document.getElementById('limits').requestSubmit()`, mebibytes))
 		awaitAnswer()
 		if took := time.Since(began); took > 20*time.Second {
 			t.Errorf("a button was answered after %s", took)
 		}
-		if now := here.RunPlain(t, "limits").Events[0].Number("max_up"); now != int64(megabytes)*1e6 {
-			t.Errorf("the limit is %d, want %d MB", now, megabytes)
+		if now := here.RunPlain(t, "limits").Events[0].Number("max_up"); now != int64(mebibytes)<<20 {
+			t.Errorf("the limit is %d, want %d MiB", now, mebibytes)
 		}
 	}
 	limit(3)

@@ -34,7 +34,7 @@ func checkMessagesInFrench(b *lab.Chromium, agent string) {
 		t.Errorf("the findings are not all French:\n%s", findings)
 	}
 	for request, want := range map[string]string{
-		`'limits', { max_up: 1 }`:  "Cette limite est trop basse. Choisissez au moins 16,4 ko par seconde, ou aucune limite.",
+		`'limits', { max_up: 1 }`:  "Cette limite est trop basse. Choisissez au moins 16 Kio par seconde, ou aucune limite.",
 		`'shares', { path: 'a' }`:  "Saisissez le chemin entier",
 		`'limits', { unknown: 1 }`: "p2pshare ne peut pas utiliser ce qui a été saisi. Détails (en anglais)\u00a0: the body is not as expected",
 	} {

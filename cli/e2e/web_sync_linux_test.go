@@ -49,6 +49,9 @@ func TestPageSyncsFolder(t *testing.T) {
 	choose(bob, "work")
 	bob.sees("All files that are already in this folder*")
 	bob.press("Join")
+	ann.sees("bob-pc")
+	ann.misses("Other devices")
+	ann.press("Details")
 	ann.at("bob-pc").sees("has everything")
 	ann.misses(code)
 	for _, o := range []*owner{ann, bob} {
@@ -79,7 +82,12 @@ func TestPageSyncsFolder(t *testing.T) {
 
 	ann.at("bob-pc").press("Remove…")
 	ann.press("Remove")
-	ann.sees("No other device has this folder.")
+	ann.sees("no other device")
+	ann.turn().Reload()
+	ann.sees("{} no longer syncs this folder.")
+	ann.check("sync-alone")
+	ann.press("×")
+	ann.misses("{} no longer syncs this folder.")
 	bob.sees("This computer was removed from the folder.*")
 	bob.press("Stop syncing")
 	bob.sees("The files stay on this computer*")
@@ -112,7 +120,8 @@ func TestScreenshotOfSyncedFolders(t *testing.T) {
 		desktop.peer.Must(t, "sync", code, desktop.path(folder))
 	}
 	laptop.pressAll("Sharing", "Synced")
-	laptop.at("Notes").sees("has everything")
+	laptop.at("Notes").seesMatch(`^ann-desktop$`)
+	laptop.at("Photos").press("Details")
 	laptop.at("Photos").sees("has everything")
 	laptop.check("synced")
 }

@@ -34,8 +34,9 @@ func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
 		green        bool
 		want, absent []string
 	}{
-		{"quiet", current(share.Synced{OldSize: 120e6, ScanEvery: 40}), true,
+		{"quiet", current(share.Synced{OldSize: 120e6, ScanEvery: 40, Devices: []share.SyncedDevice{{Name: "ann", Online: true, Current: true}}}), true,
 			[]string{"Old versions: {} in .p2pshare-old", "Checked every {} s"}, []string{"needs your attention"}},
+		{"alone", current(share.Synced{}), false, []string{"no other device", "Add a device"}, []string{"up to date"}},
 		{"held", blocked(share.FollowWaiting, "sync.held", cause(3, "entry.in_use")), false,
 			[]string{"waits", "notes.db", "A program is using it.*"}, []string{"continues automatically"}},
 		{"large", blocked(share.FollowWaiting, "sync.not_saved", cause(1, "entry.too_large")), false, []string{"It does not fit on this disk.*"}, nil},
@@ -77,6 +78,7 @@ func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
 			}
 			lab.NoError(t, u.turn().Eval(`import('/ui/synced.js').then(list => {
 				list.update({ dirs: [`+string(folder)+`] })
+				document.querySelector('#synced-list [aria-expanded=false]')?.click()
 				return { text: document.getElementById('synced-list').innerText, green: !!document.querySelector('#synced-list .tag.ok') }
 			})`, &shown))
 			check := func(texts []string, want bool) {

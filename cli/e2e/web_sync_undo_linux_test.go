@@ -59,7 +59,7 @@ func startSyncedNotes(t *testing.T, only string, files ...string) (ann, bob note
 		t.Fatal(err)
 	}
 	ann.pressAll("Sharing", "Synced")
-	bob.pressAll("Sharing", "Synced", "Change…", "Home folder", "notes")
+	bob.pressAll("Sharing", "Synced", "Join a synced folder…", "Change…", "Home folder", "notes")
 	bob.sees("There is no other folder in it.")
 	bob.press("Choose “{}”")
 	if only != "" {
@@ -67,6 +67,10 @@ func startSyncedNotes(t *testing.T, only string, files ...string) (ann, bob note
 	}
 	bob.fill("Code from the other device", ann.peer.Must(t, "sync", ann.path("notes")).Text("code"))
 	bob.press("Join")
+	ann.press("Details")
+	if only == "" { // otherwise they open automatically
+		bob.press("Details")
+	}
 	bob.at("ann-laptop").sees("has everything")
 	if only != "" && only != nothingYet {
 		bob.press(only)

@@ -352,7 +352,7 @@ func (w *household) limitSpeed(t *testing.T) {
 	ann.at("People elsewhere:").seesAtOnce("can’t reach you")
 	ann.at("Disk:").seesAtOnce("{} free")
 	ann.check("settings")
-	ann.fill("Send at most, MB/s", "0.1")
+	ann.fill("Send at most, MiB/s", "0.1")
 	awaitSaved := ann.watch("The setting is saved")
 	ann.press("Save the limits")
 	awaitSaved()
@@ -362,7 +362,7 @@ func (w *household) limitSpeed(t *testing.T) {
 	ann.press("Restart p2pshare")
 	w.b.Await("the restart", `import('/ui/api.js').then(({ one }) => one('status')).then(now => window.since = now.since, () => {}), window.since && since !== `+lab.QuoteJS(before))
 	ann.sees("running")
-	if up := ann.peer.RunPlain(t, "limits").Events[0].Number("max_up"); up != 100_000 {
+	if up := ann.peer.RunPlain(t, "limits").Events[0].Number("max_up"); up != 104_858 {
 		t.Errorf("after a restart, the limit is %d", up)
 	}
 }
@@ -384,7 +384,7 @@ func (w *household) pauseAndCancel(t *testing.T) {
 	if lab.Exists(w.bob.path("p2pshare", "film.mkv")) {
 		t.Error("the cancelled film is there")
 	}
-	w.ann.fill("Send at most, MB/s", "0")
+	w.ann.fill("Send at most, MiB/s", "0")
 	w.ann.press("Save the limits")
 }
 
@@ -493,14 +493,19 @@ func sendToAnotherHome(t *testing.T, h habit) {
 		code := ann.seesMatch(codePattern)
 		ann.seesAtOnce("It works on this network.")
 		ann.check("reach-send")
-		ann.press("Let people elsewhere get it")
+		ann.misses("Strangers in the networks*")
+		ann.press("Let people elsewhere get it…")
+		ann.sees("Strangers in the networks*")
+		ann.press("Allow")
 		ann.seesAtOnce("It works from most homes.")
 
 		bob.fill("Code, link or file name", code)
 		bob.press("Receive")
 		bob.seesAtOnce("Is the sender on another network?")
 		bob.check("reach-receive")
-		bob.press("Search the internet")
+		bob.press("Search the internet…")
+		bob.sees("Strangers in the networks*")
+		bob.press("Allow")
 		last := time.Now()
 		bob.at("photo.jpg").seesAtOnce("Show in folder")
 		took := time.Since(last)

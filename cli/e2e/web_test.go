@@ -206,7 +206,7 @@ func TestPageInChromium(t *testing.T) {
 	b.Await("the bar to begin", `document.querySelector('#down progress')?.value > 0`)
 	first := b.Text(`String(document.querySelector('#down progress').value)`)
 	b.Await("the bar to move", `document.querySelector('#down progress').value > `+first+` && document.querySelector('#down progress').value < 1`)
-	b.Await("rate, time left and the source", `/of 25.2 MB · .*\/s · .* left/.test(document.querySelector('#down .meta').textContent) &&
+	b.Await("rate, time left and the source", `/of 24 MiB · .*\/s · .* left/.test(document.querySelector('#down .meta').textContent) &&
 		/Ann's laptop/.test(document.querySelector('#down .meta').textContent)`)
 	ann.LimitUploads(t, "32K") // the film must outlast the check, also on a busy machine
 	checkAllLooks(b, "get")
@@ -223,7 +223,7 @@ func TestPageInChromium(t *testing.T) {
 	ann.LimitUploads(t, "0")
 	awaitMessage := b.Watch("its telling", `/film.mkv is here/.test(document.getElementById('told').textContent)`)
 	b.Run(button("Resume") + `.click()`)
-	b.Await("the end", `/Received.* 25.2 MB/.test(document.querySelector('.past')?.textContent)`)
+	b.Await("the end", `/Received.* 24 MiB/.test(document.querySelector('.past')?.textContent)`)
 	awaitMessage()
 	lab.CheckSameFile(t, film, filepath.Join(folder, "film.mkv"))
 

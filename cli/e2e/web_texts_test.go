@@ -78,7 +78,8 @@ func checkErrorTexts(b *lab.Chromium) {
 		b.T.Fatal(err)
 	}
 	for given, want := range map[string]string{
-		`{ key: 'error.space', kind: 'no_space', values: { needed_bytes: 136314880, free_bytes: 40894464 } }`: "Not enough space: 136 MB needed, 40.9 MB free.",
+		`{ key: 'error.space', kind: 'no_space', values: { needed_bytes: 136314880, free_bytes: 40894464 } }`: "Not enough space: 130 MiB needed, 39 MiB free.",
+		`{ key: 'error.space', values: { needed_bytes: 1048575, free_bytes: 10188 } }`:                        "Not enough space: 1.0 MiB needed, 9.9 KiB free.",
 		`{ key: 'code.wrong_tries', values: { left: 1 } }`:                                                    "The words don’t match. Check them: 1 try left.",
 		`{ key: 'code.wrong_tries', values: { left: 0 } }`:                                                    "The words don’t match. No try is left. Ask for a new code.",
 		`{ key: 'add.also_shared' }`:                                                                          "The same file is also in your shares for other people, who can download it there.",

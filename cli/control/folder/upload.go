@@ -181,7 +181,7 @@ func CheckRoom(size, free int64, dir string) error {
 	}
 	return fault.Errorf(fault.NoSpace, "%s are to come, and %s are free in %s, where %s must stay free",
 		gateway.SizeText(size), gateway.SizeText(free), share.Escape(dir), gateway.SizeText(UploadSpare)).
-		WithKey("error.space", share.Values{"needed_bytes": size + UploadSpare, "free_bytes": free})
+		WithKey("error.upload_space", share.Values{"size_bytes": size, "free_bytes": free, "spare_bytes": int64(UploadSpare)})
 }
 
 func (f *Folder) receiveUpload(w http.ResponseWriter, r *http.Request) (done *Uploaded, err error) {

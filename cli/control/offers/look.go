@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/localfiles"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -61,6 +62,24 @@ func (s *Server) findOfferedFile(r *http.Request) (share.Meant, error) {
 		err = fault.Errorf(fault.Usage, "%s is a folder: name a file in it", share.Escape(string(p)))
 	}
 	return m, err
+}
+
+// InboxRoom is the answer of GET /inbox/room.
+type InboxRoom struct {
+	Free int64 `json:"free"` // bytes that are free in the folder for received files; -1: unknown
+}
+
+// measureRoom answers GET /inbox/room. The folder may not exist before the first download.
+func (s *Server) measureRoom(*http.Request) (*InboxRoom, error) {
+	dir := s.cfg.Folder.Path()
+	if dir == "" {
+		return &InboxRoom{Free: -1}, nil
+	}
+	dir, err := localfiles.NearestExistingPath(dir)
+	if err != nil {
+		return nil, err
+	}
+	return &InboxRoom{Free: share.FreeSpace(dir)}, nil
 }
 
 // pickFiles reduces an offer to the paths in req.Only, if that field is set.

@@ -86,6 +86,7 @@ func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
 		api.On("GET", PathInbox, api.Streams(s.listInbox)).Listing("offers", ""),
 		api.On("GET", PathInbox+"/files", api.Objects(s.listOfferedFiles)),
 		api.On("GET", PathInbox+"/file", s.serveOfferedFile),
+		api.On("GET", PathInbox+"/room", api.Objects(s.measureRoom)),
 		api.On("POST", PathInbox+"/{op}", api.Answers(s.changeInbox)),
 	}
 }
@@ -140,12 +141,10 @@ type UsesRequest struct {
 	Uses int    `json:"uses"` // how often its code and its links work from now on, at least; from 1 to 10,000
 }
 
-const usesMax = 10_000
-
 // allowUses answers POST /offers/uses.
 func (s *Server) allowUses(_ *http.Request, req UsesRequest) (api.Event, error) {
-	if req.Uses < 1 || req.Uses > usesMax {
-		return nil, fault.Errorf(fault.Usage, "uses must be a number from 1 to %d", usesMax)
+	if req.Uses < 1 || req.Uses > terms.UsesMax {
+		return nil, fault.Errorf(fault.Usage, "uses must be a number from 1 to %d", terms.UsesMax)
 	}
 	if err := s.cfg.Library.AllowOfferUses(req.ID, req.Uses); err != nil {
 		return nil, explainUnknownOffer(err, req.ID)

@@ -27,7 +27,7 @@ type SendRequest struct {
 	// receiver: a petname, the name of a device on the local network, a peer ID, or the code of a request for
 	// files; empty: anybody with the code of this offer
 	To        string  `json:"to,omitempty"`
-	Receivers int     `json:"receivers,omitempty"` // number of peers that may use the code; 0: 1
+	Receivers int     `json:"receivers,omitempty"` // number of peers that may use the code, at most 10,000; 0: 1
 	Expire    float64 `json:"expire_s,omitempty"`  // lifetime of the offer in seconds; 0: one hour, or one week for a named receiver
 	Detached  bool    `json:"detached,omitempty"`  // true: keep the offer even if the connection closes or the peer restarts
 	Link      bool    `json:"link,omitempty"`      // true: also serve the offer to browsers on the local network

@@ -56,8 +56,8 @@ export function makeRow(row, remove) {
  * @type {(row: Row, text: string, name: string) => HTMLElement | undefined}
  */
 function makeSender({ action, offer, count, items = [] }, text, name) {
-  const files = items.length === count && items.every(isInPlace) ? items : undefined
-  const canPassOn = ['receive', 'download'].includes(action) && files?.length
+  const files = items.length === count ? items : undefined
+  const canPassOn = ['receive', 'download'].includes(action) && files?.length && files.every(isInPlace)
   if (action === 'send' ? !count && !text || !files && !wasSentHere(offer) : !canPassOn) return
   const label = canPassOn ? t.sendDots : t.sendAgain
   return Object.assign(button(label, t.onThing(label, name), () => chooseAgain(canPassOn ? { files } : { offer, files, text })), { className: 'plain' })

@@ -17,6 +17,7 @@ import { t } from './lang.js'
 import * as library from './library.js'
 import * as links from './links.js'
 import * as names from './names.js'
+import * as nearby from './nearby.js'
 import * as offers from './offers.js'
 import * as people from './people.js'
 import * as places from './places.js'
@@ -33,7 +34,7 @@ import * as syncing from './syncing.js'
 import * as transfers from './transfers.js'
 
 async function start() {
-  for (const part of [send, receive, find, activity, asked, inbox, sharing, shares, links, syncing, groups, people, names, settings, answers, status, files]) part.start()
+  for (const part of [send, receive, nearby, find, activity, asked, inbox, sharing, shares, links, syncing, groups, people, names, settings, answers, status, files]) part.start()
   links.onChange(shares.redraw)
   names.onChange(drawPeople)
   places.onChange(questions.draw)
@@ -44,7 +45,7 @@ async function start() {
     return send.takeDrop(dropped, target)
   })
   places.start({
-    send: [send.drawDevices, library.shown, names.load, activity.load],
+    send: [send.drawDevices, nearby.draw, library.shown, names.load, activity.load],
     shares: [library.shown, names.load],
     synced: [syncing.shown],
     groups: [library.shown, groups.shown],
@@ -64,6 +65,7 @@ const meetPeer = () => Promise.all([loadHere(), names.load()]).catch(alarm)
 const drawPeople = soon(() => {
   people.draw()
   send.drawDevices()
+  nearby.draw()
   sharing.drawAudience()
 })
 

@@ -43,13 +43,16 @@ export function startDrop(take) {
     over(inside = 0)
     // The entries are only available until this listener returns, so get all of them first.
     const entries = [...event.dataTransfer.items].map(item => item.webkitGetAsEntry()).filter(Boolean)
-    take(async found => (await Promise.all(entries.map(entry => walk(entry, entry.name, found)))).flat(), event.target).catch(alarm)
+    take(async found => (await Promise.all(entries.map(entry => readDropped(entry, found)))).flat(), event.target).catch(alarm)
   })
   document.addEventListener('paste', event => {
     const files = document.querySelector('dialog[open]') ? [] : takePastedFiles(event)
     if (files.length) take(() => files.map(file => ({ file, path: file.name })), document.body).catch(alarm) // never the circle with the focus
   })
 }
+
+/** @type {(entry: FileSystemEntry, found: () => void) => Promise<any[]>} Each file keeps the entry, which can be read again. */
+const readDropped = async (entry, found) => (await walk(entry, entry.name, found)).map(file => ({ ...file, entry }))
 
 // walk returns the files of a dropped entry. An unreadable file has an error instead of its
 // content; the others are still processed.
@@ -86,6 +89,21 @@ export async function things(list, dropped) {
 }
 
 const sum = (list, of) => list.reduce((all, one) => all + of(one), 0)
+
+/** @type {(thing: any) => string} identify returns the same text for a thing that is chosen twice. */
+export const identify = thing => thing.path ?? thing.files.map(({ path, file }) => [path, file.size, file.lastModified].join(' ')).sort().join('\n')
+
+/**
+ * readAgain returns the present version of a thing, without its copy. It returns nothing if the browser refuses, as it does for a
+ * file from its dialog that has changed since it was chosen.
+ * @type {(thing: any) => Promise<any>}
+ */
+export async function readAgain({ name, folder, files: before }) {
+  const { entry } = before[0]
+  const files = entry ? await readDropped(entry, () => {}) : before.map(({ path, file }) => ({ path, file }))
+  const canRead = await Promise.all(files.map(({ file, error }) => error ? Promise.reject(error) : file.slice(0, 1).arrayBuffer())).then(() => true, () => false)
+  return canRead && files.length ? { name, folder, files, size: sum(files, f => f.file.size) } : undefined
+}
 
 // title returns a name for several files or folders.
 export const title = things => things.length > 1 ? t.andMore(visible(things[0].name), things.length - 1) : visible(things[0].name)

@@ -15,6 +15,7 @@ import { isSaved, makeRoom, subjectOf } from './now.js'
 import { title } from './offers.js'
 import { offeredThumbnail, showOffer } from './pictures.js'
 import { isShown } from './places.js'
+import { makeRoomWarning } from './room.js'
 import { isInvitation, petname, setAlias, size, visible, who } from './text.js'
 import { said } from './words.js'
 
@@ -94,6 +95,7 @@ function makeNotice(o) {
   const from = h('span') // who isolates right-to-left names
   const meta = h('p', { class: 'meta' })
   const bar = h('progress', { max: 1, 'aria-label': title(o, t.aMessage) })
+  const room = makeRoomWarning(() => o.state === 'waiting' && o.items?.length ? o.size || 1 : 0) // the size grows while the sender reads
   const invites = !o.items?.length && isInvitation(o.text)
   const take = more => async () => {
     if (invites && !await offerToJoinGroup(o.text)) return
@@ -131,7 +133,7 @@ function makeNotice(o) {
   })
   const text = !(invites && o.state === 'waiting') && o.text
   return {
-    element: h('li', {}, h('div', { class: 'item' }, icon, h('div', { class: 'text' }, h('p', {}, h('strong', {}, from), ' ' + t.sendsYou + ' ', h('bdi', {}, title(o, t.aMessage))), bar, meta),
+    element: h('li', {}, h('div', { class: 'item' }, icon, h('div', { class: 'text' }, h('p', {}, h('strong', {}, from), ' ' + t.sendsYou + ' ', h('bdi', {}, title(o, t.aMessage))), bar, meta, room),
       h('div', { class: 'acts' }, accept, look, decline, elsewhere, always, text && messageCopier(text))), text && messageBox(text), cross),
     update(now) {
       o = now

@@ -2,16 +2,18 @@
 // to strangers, so this needs consent.
 
 import { one, post } from './api.js'
-import { alarm, button, h, setText } from './dom.js'
+import { alarm, ask, button, h, setText } from './dom.js'
 import { t } from './lang.js'
 import { said } from './words.js'
 
 const lookEvery = 1000 // ms
 
-// join uses the network until p2pshare stops.
-const join = () => post('ipfs', { now: true, mainline: true })
-
-const explain = note => h('p', { class: 'quiet' }, t.serversSeeYou, note && ' ' + note)
+/**
+ * askToJoin explains the networks, and reports whether the user has agreed. They are then used until p2pshare stops.
+ * @type {(note?: string) => Promise<boolean>}
+ */
+const askToJoin = note => ask(t.useInternetAsk, [h('p', {}, t.serversSeeYou), note && h('p', {}, note)], t.allow,
+  () => post('ipfs', { now: true, mainline: true }))
 
 /**
  * reachText adds the obstacles to the text that says where a code or a link works. It leaves the text out if the code or
@@ -30,11 +32,11 @@ export function reachText(text, { reach, obstacles = [] }) {
 export function codeReach(label = t.letOthersGetIt, note) {
   const state = h('p', { class: 'quiet', role: 'status', tabindex: -1 })
   const allow = button(label, '', async () => {
-    await join()
+    if (!await askToJoin(note)) return
     await look()
     if (question.hidden) state.focus() // the button had it
   })
-  const question = h('div', { hidden: true }, h('p', { class: 'row' }, allow), explain(note))
+  const question = h('p', { class: 'row', hidden: true }, allow)
   const box = h('div', {}, state, question)
   async function look() {
     const [now, network] = await Promise.all([one('status'), post('ipfs')])
@@ -52,10 +54,10 @@ export function codeReach(label = t.letOthersGetIt, note) {
 export async function searchInternet(question, note, joined) {
   if (!(await post('ipfs')).ask) return ''
   const search = button(t.searchInternet, '', async () => {
-    await join()
+    if (!await askToJoin(note)) return
     box.remove()
     joined()
   })
-  const box = h('div', {}, h('p', {}, question), h('p', { class: 'row' }, search), explain(note))
+  const box = h('div', {}, h('p', {}, question), h('p', { class: 'row' }, search))
   return box
 }

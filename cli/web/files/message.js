@@ -4,8 +4,9 @@ import { copier, h } from './dom.js'
 import { t } from './lang.js'
 import { visibleText } from './text.js'
 
-// An address ends before the punctuation of its sentence. It includes only brackets that it has opened.
-const webAddress = /(\bhttps?:\/\/(?:[^\s<>"\\()]|\([^\s<>"\\()]*\))+(?<![.,;:!?'’”»*\]]))/i
+// An address ends before the punctuation of its sentence. It includes only brackets that it has opened. Chinese and Japanese
+// have no space after their punctuation, so that ends an address wherever it stands, like quotes and an ellipsis.
+const webAddress = /(\bhttps?:\/\/(?:[^\s<>"\\()“”„«»‹›…、。，；：！？（）「」『』【】《》]|\([^\s<>"\\()]*\))+(?<![.,;:!?'‘’*\]]))/i
 
 /**
  * makeLink leaves an address with a user name as text, because that name can pose as the host.

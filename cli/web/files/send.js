@@ -6,7 +6,7 @@ import { makeCircle } from './avatar.js'
 import { browse } from './browse.js'
 import { devices } from './devices.js'
 import { $, act, alarm, button, h, keyed, pages, setText, tell } from './dom.js'
-import { chooser, copyIn, missing, things, title, working } from './files.js'
+import { chooser, copyIn, identify, missing, readAgain, things, title, working } from './files.js'
 import { lastName } from './here.js'
 import { t } from './lang.js'
 import { makeRoom } from './now.js'
@@ -31,6 +31,11 @@ export function start() {
   $('send-terms').addEventListener('submit', event => event.preventDefault())
   for (const id of ['send-code', 'send-link']) $(id).addEventListener('click', act(() => sendOrChoose(receiverOf($(id)))))
   $('send-text').addEventListener('input', drawNextStep)
+  $('chosen-clear').addEventListener('click', () => {
+    chosen = chosen.filter(thing => thing.sending)
+    draw()
+    $('choose-send-files').focus() // this button disappears
+  })
   $('send-at-once').addEventListener('change', () => {
     const files = [...$('send-at-once').files].map(file => ({ file, path: file.name }))
     $('send-at-once').value = ''
@@ -78,38 +83,49 @@ export function chooseFor(receiver) {
  */
 export function preselect(paths) {
   go('send')
-  put(paths.filter(path => !chosen.some(thing => thing.path === path)).map(path => ({ path, name: lastName(path) })))
+  put(paths.map(path => ({ path, name: lastName(path) })))
 }
 
 /** @type {Map<string, any[]>} what this tab has sent, by offer. The peer deletes its copies of such files. */
 const sentThings = new Map()
 
+/** @typedef {{name: string, kind: string, path?: string, gone?: boolean, changed?: boolean}} Item */
+
 /**
- * chooseAgain makes an earlier transfer the draft, in place of the chosen files. It sends nothing.
- * @param {{offer?: string, files?: {name: string, kind: string, path?: string}[], text?: string}} earlier without files if their places are unknown
+ * chooseAgain makes an earlier transfer the draft, in place of the chosen files. It sends nothing. For files that are
+ * out of reach, it opens the dialog for choosing them.
+ * @param {{offer?: string, files?: Item[], text?: string}} earlier
  */
-export async function chooseAgain({ offer, files, text }) {
-  const again = sentThings.get(offer)?.map(withoutCopy) ?? files?.map(({ path, kind }) => ({ path, kind, name: lastName(path) }))
+export async function chooseAgain({ offer, files = [], text }) {
   if (text) $('send-text').value = text
   chosen = chosen.filter(thing => thing.sending)
-  put(again) // before the check, because the next click may come first
+  const earlier = sentThings.get(offer) ?? files
+  rereading = Promise.all(earlier.map(findPresentVersion))
+  const present = await rereading
+  put(present.filter(Boolean))
   $('receivers').querySelector('button').focus()
-  if (await canRead(again)) return
-  chosen = chosen.filter(thing => !again.includes(thing))
-  draw()
-  tell(t.chooseFilesAgain)
-  $('choose-send-files').focus()
+  const changed = earlier.filter((thing, i) => present[i] && (thing.files ? identify(thing) !== identify(present[i]) : files.some(item => item.changed && item.path === thing.path)))
+  const lost = earlier.filter((_, i) => !present[i])
+  const notes = [changed.length && t.sendsPresentVersion(title(changed)), lost.length && t.chooseAgain(title(lost))].filter(Boolean)
+  if (notes.length) tell(notes.join(' '))
+  if (!lost.length) return
+  const opener = $(lost[0].folder || lost[0].kind === 'dir' ? 'choose-send-folder' : 'choose-send-files')
+  opener.focus()
+  if (opener.id === 'choose-send-files') opener.click() // the dialog for folders would cover the note
+}
+
+/** @type {Promise<any[]>} resolves when chooseAgain has its files, which the next click must wait for */
+let rereading
+
+/** @type {(earlier: any) => Promise<any>} findPresentVersion takes a thing or an Item, and returns nothing if it is out of reach. */
+async function findPresentVersion(earlier) {
+  if (earlier.files) return readAgain(earlier)
+  const { path, kind, gone } = earlier
+  return path && !gone ? { path, kind, name: lastName(path) } : undefined
 }
 
 /** @type {(offer?: string) => boolean} */
 export const wasSentHere = offer => sentThings.has(offer)
-
-/** @type {(things: any[]) => Promise<boolean>} A browser refuses to read a file that has changed since it was chosen. */
-const canRead = things => Promise.all(things.flatMap(thing => thing.files ?? []).map(({ file }) => file.slice(0, 1).arrayBuffer()))
-  .then(() => true, () => false)
-
-/** @type {(thing: any) => any} */
-const withoutCopy = thing => ({ ...thing, root: undefined, batch: undefined, files: thing.files?.map(file => ({ ...file, copied: false })) })
 
 /**
  * takePastedText adds a text to the message if it was pasted outside of all fields.
@@ -128,7 +144,10 @@ const listUnsent = () => chosen.filter(thing => !thing.sending)
 const hasDraft = () => listUnsent().length > 0 || $('send-text').value.trim() !== ''
 
 function put(more) {
-  chosen.push(...more)
+  const known = new Set(listUnsent().map(identify))
+  const { repeated = [], fresh = [] } = Object.groupBy(more, thing => known.has(identify(thing)) ? 'repeated' : 'fresh')
+  if (repeated.length) tell(t.alreadyChosen(title(repeated)))
+  chosen.push(...fresh)
   draw()
   $('receivers').scrollIntoView({ block: 'nearest' }) // the next step
 }
@@ -141,6 +160,8 @@ function drawNextStep() {
 // draw lists the files to send. Files that are being prepared have a progress row instead.
 function draw() {
   drawNextStep()
+  $('chosen-sum').hidden = listUnsent().length < 2
+  setText($('chosen-n'), describeAmount(listUnsent()))
   keyed($('chosen'), listUnsent(), thing => thing, thing => {
     const remove = button(t.remove, t.onThing(t.remove, visible(thing.name)), async () => {
       chosen = chosen.filter(other => other !== thing)
@@ -150,6 +171,13 @@ function draw() {
     return { element: h('li', { class: 'item' }, thumbnail(describeThing(thing)), h('div', { class: 'text' }, h('bdi', { class: 'title' }, visible(thing.name)), ' ',
       h('span', { class: 'meta' }, thing.path ? visible(thing.path) : size(thing.size))), h('div', { class: 'acts' }, remove)) }
   })
+}
+
+/** @type {(things: any[]) => string} The page does not know what is in a path of the peer's computer. */
+function describeAmount(things) {
+  if (things.some(thing => !thing.files)) return t.items(things.length)
+  const files = things.flatMap(thing => thing.files)
+  return t.files(files.length) + ' · ' + size(files.reduce((bytes, { file }) => bytes + file.size, 0))
 }
 
 /**
@@ -189,6 +217,7 @@ function makeDevice({ peer }) {
  * @param {Receiver} receiver
  */
 async function sendOrChoose(receiver) {
+  await rereading
   if (!hasDraft()) return chooseFor(receiver)
   let text = $('send-text').value
   if (new Blob([text]).size > textMax) {

@@ -8,10 +8,10 @@ import { languages, t } from './lang.js'
 import { forgetLogin } from './session.js'
 import { said } from './words.js'
 
-const megabyte = 1e6
+const mebibyte = 2 ** 20
 const rates = ['max_up', 'max_down']
-// A rate is a number of MB/s, unless it has a unit. The groups are the number, the unit's prefix, and the rest of a unit of bits.
-const rateForm = String.raw`\s*(\d+[.,]?\d*|[.,]\d+)\s*(?:([kKmMgG])(?:[Bo](?:\/s|ps)?|([bB]its?(?:\/s)?|bps|(?<![mg])b\/s))\s*)?`
+// A rate is a number of MiB/s, unless it has a unit. The groups are the number, the unit's prefix, its i, and the rest of a unit of bits.
+const rateForm = String.raw`\s*(\d+[.,]?\d*|[.,]\d+)\s*(?:([kKmMgG])(i?)(?:[Bo](?:\/s|ps)?|([bB]its?(?:\/s)?|bps|(?<![mg])b\/s))\s*)?`
 const switches = ['autostart', 'menus', 'notifications', 'activity', 'ipfs']
 const field = name => $('set-' + name)
 
@@ -39,8 +39,8 @@ export function start() {
 
 // parseRate returns the bytes per second in a text that the browser has checked against rateForm. An empty text is 0.
 function parseRate(text) {
-  const [, number = '0', prefix = 'M', bits] = text.match(rateForm) ?? []
-  const unit = { k: 1e3, m: megabyte, g: 1e9 }[prefix.toLowerCase()]
+  const [, number = '0', prefix = 'M', binary = 'i', bits] = text.match(rateForm) ?? []
+  const unit = (binary ? 1024 : 1000) ** { k: 1, m: 2, g: 3 }[prefix.toLowerCase()]
   return Math.round(Number(number.replace(',', '.')) * unit / (bits ? 8 : 1))
 }
 
@@ -98,7 +98,7 @@ function draw(now) {
   setFolder(now.folder ?? '')
   field('language').value = now.language ?? ''
   for (const name of switches) field(name).checked = !!now[name]
-  for (const name of rates) if (!edited.has(name)) field(name).value = now[name] ? String(+(now[name] / megabyte).toFixed(3)) : ''
+  for (const name of rates) if (!edited.has(name)) field(name).value = now[name] ? String(+(now[name] / mebibyte).toFixed(3)) : ''
   if (!edited.has('bootstrap')) field('bootstrap').value = (now.bootstrap ?? []).join(' ')
   setText($('server-state'), now.closed_network ? t.inClosedNetwork : '')
   for (const name of ['alias', 'folder', 'language', 'bootstrap', ...switches, ...rates]) drawLock(field(name), now.locked[name])

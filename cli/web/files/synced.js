@@ -8,6 +8,7 @@ import { t } from './lang.js'
 import * as questions from './questions.js'
 import { makeConflicts } from './syncconflicts.js'
 import { makeHistory } from './synchistory.js'
+import { makeDepartures, rememberDevices } from './syncleft.js'
 import { plain } from './syncparts.js'
 import { makePause } from './syncpause.js'
 import { makeTree } from './synctree.js'
@@ -29,6 +30,7 @@ export function update(now) {
     if (arrived) tell(t.deviceJoined(among(arrived.name), among(dir.name)))
   }
   dirs = named
+  rememberDevices(dirs)
   keyed($('synced-list'), [...dirs.filter(asks), ...dirs.filter(dir => !asks(dir))], dir => dir.dir, makeRow)
   questions.update('synced', dirs)
   clearTimeout(expiry)
@@ -61,6 +63,23 @@ const needsAttention = dir => !!(dir.copies || dir.kept || dir.lost) || dir.devi
 /** @type {(device: {waits?: boolean, asks?: boolean, problem?: string, paused?: boolean}) => boolean} */
 const isInTrouble = device => !device.paused && !!(device.problem || device.waits || device.asks)
 
+/** @type {(dir: any) => boolean} needsDetails reports whether the user's next step is among the details of a folder. */
+function needsDetails(dir) {
+  const mustChoose = dir.elsewhere > 0 && !dir.files
+  return mustChoose || !!dir.paused || dir.problem_key === 'sync.removed'
+}
+
+/** @type {(dir: any) => string} */
+function findShownState(dir) {
+  if (dir.problem_key === 'sync.removed') return 'removed'
+  if (dir.paused) return 'paused'
+  if (dir.state !== 'current') return dir.state
+  if (dir.copies) return 'conflicts'
+  return dir.devices.length ? 'current' : 'alone'
+}
+
+const stateTexts = { ...t.followStates, removed: t.removedHere, waiting: t.folderWaits, paused: t.syncPaused, conflicts: t.hasConflicts, alone: t.noOtherDevice }
+
 const oldVersions = '.p2pshare-old'
 
 const soleWaitMax = 10e3 // ms
@@ -92,26 +111,38 @@ function makeRow({ dir: path, name: given }) {
   const attention = h('span', { class: 'tag warn' }, t.needsAttention)
   const heading = h('h3', { tabindex: -1 }, h('bdi', {}, visible(given)), ' ', state, ' ', attention)
   const bar = h('progress', { max: 1, 'aria-label': name })
-  const meta = h('p', { class: 'meta' })
+  const devices = h('p', { class: 'meta' })
+  const meta = h('p', { class: 'meta text' })
   const problem = h('p', { role: 'status' })
   const other = h('p', { class: 'meta warn' })
-  const add = button(t.addDevice, t.onThing(t.addDevice, name), () => invite(path))
+  const makeInviter = () => button(t.addDevice, t.onThing(t.addDevice, name), () => invite(path))
+  const add = makeInviter()
+  const addFirst = makeInviter()
   const stop = plain(button(t.stopSyncing, t.onThing(t.stopSyncing, name), async () => {
     const means = await explainLeaving(t.stopSyncingMeans, path)
     if (await ask(t.stopSyncingAsk(name), means, t.stopSyncing, () => remove('sync', { dir: path }))) tell(t.notSyncedNow(name))
   }))
   const pause = makePause(path, name)
-  const parts = [makeQuestion, makeCode, makeConflicts, makeDevices, makeKept, makeLost, makeProblems, makeHistory, makeTree, makeUpkeep].map(make => make(path, name))
+  const news = [makeQuestion, makeCode, makeDepartures, makeConflicts, makeKept, makeLost, makeProblems].map(make => make(path, name))
+  const rest = [makeDevices, makeHistory, makeTree, makeUpkeep].map(make => make(path, name))
+  const details = h('div', { hidden: true },
+    h('div', { class: 'item summary' }, meta, h('div', { class: 'acts' }, add, pause.element, revealer(() => path, name), stop)), rest.map(part => part.element))
+  const toggle = plain(button(t.details, t.onThing(t.details, name), () => showDetails(details.hidden)))
+  const showDetails = (/** @type {boolean} */ isOpen) => {
+    details.hidden = !isOpen
+    toggle.ariaExpanded = String(isOpen)
+  }
+  showDetails(false)
+  let neededDetails = false
   return {
-    element: h('li', {}, h('div', { class: 'item' },
-      h('div', { class: 'text' }, heading, bar, meta), h('div', { class: 'acts' }, add, pause.element, revealer(() => path, name), stop)),
-    problem, other, parts.map(part => part.element)),
+    element: h('li', {}, h('div', { class: 'item short' }, h('div', { class: 'text' }, heading, bar, devices), h('div', { class: 'acts' }, addFirst, toggle)),
+      problem, other, news.map(part => part.element), details),
     update(dir) {
       const focused = heading.closest('li').contains(document.activeElement) && /** @type {HTMLElement} */ (document.activeElement)
-      const shown = dir.problem_key === 'sync.removed' ? 'removed' : dir.paused ? 'paused' : dir.state === 'current' && dir.copies ? 'conflicts' : dir.state
+      const shown = findShownState(dir)
       const { done = 0, total } = dir
       const blocked = !dir.paused && ['waiting', 'asking'].includes(dir.state)
-      setText(state, { removed: t.removedHere, waiting: t.folderWaits, paused: t.syncPaused, conflicts: t.hasConflicts }[shown] ?? t.followStates[shown] ?? shown)
+      setText(state, stateTexts[shown] ?? shown)
       attention.hidden = blocked || shown === 'conflicts' || !needsAttention(dir)
       state.className = 'tag ' + (blocked || shown === 'conflicts' ? 'warn' : shown === 'current' && attention.hidden ? 'ok' : '')
       bar.hidden = !total
@@ -119,11 +150,15 @@ function makeRow({ dir: path, name: given }) {
       const elsewhere = dir.elsewhere && t.filesElsewhere(t.files(dir.elsewhere), size(dir.elsewhere_size ?? 0))
       setText(meta, [total && t.ofTotal(size(done), size(total)), t.files(dir.files), size(dir.size), elsewhere,
         dir.only_here && t.filesOnlyHere(dir.only_here), among(path)].filter(Boolean).join(' · '))
+      setText(devices, summarizeDevices(dir))
+      if (needsDetails(dir) && !neededDetails) showDetails(true) // only the user closes them
+      neededDetails = needsDetails(dir)
       problem.className = blocked ? 'warn' : 'meta'
       setText(problem, describeProblem(dir))
       setText(other, dir.also_synced_by ? t.alsoSyncedBy(dir.also_synced_by) : '')
-      add.hidden = shown === 'removed' || asks(dir) || !!dir.code || !!dir.paused
-      for (const part of [pause, ...parts]) part.element.hidden = !part.update(dir)
+      addFirst.hidden = shown !== 'alone' || !!dir.code
+      add.hidden = ['removed', 'paused', 'asking', 'alone'].includes(shown) || !!dir.code
+      for (const part of [pause, ...news, ...rest]) part.element.hidden = !part.update(dir)
       if (focused && !focused.offsetParent) heading.focus({ preventScroll: true }) // its control has disappeared
     },
   }
@@ -181,17 +216,27 @@ const showCode = (code, expires) => [
   h('div', {}, h('p', {}, t.enterCodeThere(clock(expires))), codeReach(t.letOthersJoin, t.syncElsewhere)),
 ]
 
+/** @type {(dir: any) => any[]} labelDevices adds the ID to a name that two devices have. */
+function labelDevices({ devices, paused }) {
+  const label = device => among(device.name) + (devices.some(other => other !== device && other.name === device.name) ? ' ' + shortPeer(device.peer) : '')
+  return devices.map(device => ({ ...device, label: label(device), pausedHere: paused }))
+}
+
+/** @type {(dir: any) => string} summarizeDevices gives only the name of a device that has everything. */
+function summarizeDevices(dir) {
+  const hasAll = device => device.current && !device.partial && !device.reading
+  const needsNoWord = device => dir.paused || hasAll(device) && !isInTrouble(device)
+  const names = labelDevices(dir).map(device => needsNoWord(device) ? device.label : `${device.label} (${describeDevice(device)})`)
+  return [names.join(', '), dir.code && (saidIn(dir, 'code_problem') || t.waitingForDevice)].filter(Boolean).join(' · ')
+}
+
 function makeDevices(path, name) {
   const list = h('ul', { class: 'inner', 'aria-label': t.onThing(t.otherDevices, name) })
-  const none = h('p', { class: 'meta' })
   return {
-    element: h('div', {}, h('h4', {}, t.otherDevices), list, none),
+    element: h('div', {}, h('h4', {}, t.otherDevices), list),
     update(dir) {
-      const { devices, code, paused } = dir
-      const label = device => among(device.name) + (devices.some(other => other !== device && other.name === device.name) ? ' ' + shortPeer(device.peer) : '')
-      keyed(list, devices.map(device => ({ ...device, label: label(device), pausedHere: paused })), device => device.peer, device => makeDevice(device, path, name))
-      setText(none, code ? saidIn(dir, 'code_problem') || t.waitingForDevice : devices.length ? '' : t.noOtherDevice)
-      return true
+      keyed(list, labelDevices(dir), device => device.peer, device => makeDevice(device, path, name))
+      return dir.devices.length
     },
   }
 }

@@ -19,6 +19,10 @@ export function start() {
     const folder = await browse(t.chooseToSync)
     if (folder) await invite(folder.path)
   }))
+  $('join-open').addEventListener('click', () => {
+    showForm($('join-card').hidden)
+    $('join').code.focus()
+  })
   $('join').addEventListener('submit', act(() => {
     if (!place && !here.folder) throw new Error(t.noFolderToSave)
     $('join-note').hidden = true
@@ -36,10 +40,17 @@ export function start() {
 // devices can then write to this one.
 export function offerToJoin(code) {
   go('synced')
+  showForm(true)
   $('join').code.value = code
   $('join-note').hidden = false
-  $('join').parentElement.scrollIntoView({ block: 'nearest' })
+  $('join-card').scrollIntoView({ block: 'nearest' })
   $('join-now').focus()
+}
+
+/** @param {boolean} isOpen */
+function showForm(isOpen) {
+  $('join-card').hidden = !isOpen
+  $('join-open').ariaExpanded = String(isOpen)
 }
 
 async function choosePlace() {
@@ -63,6 +74,7 @@ async function join(code, on, signal) {
   const dir = await post('sync', { code, ...(place && { dir: place }), choose_later: $('join').later.checked, detached: true }, on, signal)
   setPlace('')
   $('join').later.checked = false
+  showForm(false)
   showFolder(dir)
   tell(t.folderJoined(among(lastName(dir.dir))))
 }

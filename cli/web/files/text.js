@@ -1,11 +1,18 @@
 // Formats sizes, times and names of peers.
 
 import { lang, locale, t } from './lang.js'
-import { among, sizes, visible, visibleText } from './visible.js'
+import { among, visible, visibleText } from './visible.js'
 
 export { among, visible, visibleText }
 
-export const size = sizes(lang, t.byteUnits)
+const digits = [0, 1].map(n => new Intl.NumberFormat(lang, { minimumFractionDigits: n, maximumFractionDigits: n, useGrouping: false }))
+
+/** @type {(bytes: number) => string} size has the units and the digits that the commands print. */
+export function size(bytes) {
+  let unit = 0
+  for (; bytes >= 1023.5 && unit < t.byteUnits.length - 1; unit++) bytes /= 1024
+  return digits[unit && bytes < 9.95 ? 1 : 0].format(bytes) + ' ' + t.byteUnits[unit]
+}
 
 export const rate = bytes => size(bytes) + '/s'
 

@@ -9,7 +9,7 @@ import { clock } from './text.js'
 
 export const manyUses = 10000 // the most that the peer allows
 
-/** @type {(offer: Terms) => boolean} A user can type at most 1,000. */
+/** @type {(offer: Terms) => boolean} Each use lowers the number, so any large one stands for manyUses. */
 export const hasNoLimit = offer => offer.uses > 1000
 
 /** @type {(offer: Terms) => string} */

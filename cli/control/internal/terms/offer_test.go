@@ -16,6 +16,8 @@ func TestCheckOffer(t *testing.T) {
 		{HasReceiver: true, Receivers: 1}: week,
 		{IsLeft: true, NamesHolder: true}: week,
 		{HasReceiver: true, Seconds: 1.5}: 1500 * time.Millisecond,
+		{Receivers: 10_000}:               0,
+		{Receivers: 10_001}:               refused,
 		{Receivers: -1}:                   refused,
 		{HasReceiver: true, Receivers: 2}: refused,
 		{IsLeft: true, HasReceiver: true}: refused,
