@@ -2,18 +2,15 @@ package control
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -54,7 +51,8 @@ func (*Searched) Event() string { return "searched" }
 func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 	values := r.URL.Query()
 	q, err := share.ParseQuery(values["q"]...)
-	if secret := api.CheckSearchable(strings.Join(values["q"], " ")); secret != nil {
+	typed := strings.Join(values["q"], " ")
+	if secret := api.CheckSearchable(typed); secret != nil {
 		err = secret
 	}
 	if err != nil {
@@ -67,7 +65,7 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 	if err != nil {
 		return err
 	}
-	o := share.SearchOptions{Peers: append(peers, s.cfg.Peers...)}
+	o := share.SearchOptions{Peers: append(peers, s.cfg.Peers...), Typed: typed}
 	out.Begin(api.ContentTypeLines)
 	start := time.Now()
 	first := time.Duration(0)
@@ -76,10 +74,7 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 		return s.explainSearchError(err)
 	}
 	told := trust.Lookalikes()
-	var telling sync.Mutex // guards the variables told and first
 	o.Found = func(h share.Hit) {
-		telling.Lock()
-		defer telling.Unlock()
 		told.Add(string(h.Name))
 		h.Like = share.Name(told.Like(string(h.Name)))
 		if first == 0 {
@@ -91,25 +86,12 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 	if values.Get("explain") == "true" {
 		o.Tried = out.Tried
 	}
-	var begun []share.Hit
-	var looking sync.WaitGroup
-	looking.Go(func() { begun = s.searchByWordPrefixes(r.Context(), q, trust, o.Found) })
 	found, err := s.cfg.Library.Search(r.Context(), q, o)
-	looking.Wait()
-	for _, h := range begun {
-		if !slices.ContainsFunc(found.Hits, func(known share.Hit) bool { return known.ID == h.ID }) {
-			found.Hits = append(found.Hits, h)
-		}
-	}
-	foundNone := errors.Is(err, share.ErrNotFound) || errors.Is(err, share.ErrMayBeCode)
-	if foundNone && len(found.Hits) > 0 {
-		err = nil
-	}
 	if err != nil {
-		for _, why := range found.Partial {
-			out.Note("partial: " + why)
+		for i, why := range found.Partial {
+			out.Send(&api.Note{Message: "partial: " + why, Key: found.PartialKeys[i]})
 		}
-		return s.explainWithSimilarNames(r.Context(), strings.Join(values["q"], " "), err)
+		return s.explainNoHits(r.Context(), typed, err)
 	}
 	out.Send(&Searched{Found: len(found.Hits), Asked: found.Asked, Messages: found.Messages, Seconds: api.Seconds(time.Since(start)),
 		Partial: len(found.Partial) > 0, Why: found.Partial, WhyKeys: found.PartialKeys, First: api.Seconds(first)})
@@ -119,34 +101,14 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 	return api.SendLines(out, found.Hits)
 }
 
-// searchByWordPrefixes finds shares of this peer and its neighbors by the beginnings of words, so that users see
-// results while they type. Library.Search can't find these shares, because the indexes that it asks contain
-// hashes of whole words.
-func (s *Server) searchByWordPrefixes(ctx context.Context, q share.Query, trust share.Trust, found func(share.Hit)) (hits []share.Hit) {
-	begins := func(name share.Name, size int64) bool { return q.MatchBeginnings(name, size) && !q.Match(name, size) }
-	take := func(one share.Listed, where string, tier int) {
-		if !begins(one.Name, one.Size) || len(hits) == beginningsMax || slices.ContainsFunc(hits, func(h share.Hit) bool { return h.ID == one.ID }) {
-			return
-		}
-		h := share.Hit{ID: one.ID, Name: one.Name, Kind: one.Kind, Size: one.Size, Note: one.Note, Watched: one.Watched, Words: q.Words, Publishers: []peer.ID{one.Publisher},
-			Networks: 1, Tier: tier, Where: []string{where}, Reachable: true, Verified: where == "local", Mixed: mixedScriptsText(string(one.Name))}
-		hits = append(hits, h)
-		found(h)
+// explainNoHits says what may help after a search without a result. If everybody has answered, no device is to blame.
+func (s *Server) explainNoHits(ctx context.Context, typed string, err error) *fault.Error {
+	e := s.explainWithSimilarNames(ctx, typed, err)
+	if e.Code != fault.NotFound || len(e.Similar) > 0 {
+		return e
 	}
-	for sh, err := range s.cfg.Library.ListPage(ctx, share.ListOptions{Newest: true, Match: begins, Limit: beginningsMax}) {
-		if err == nil && sh.State == share.StateShared && s.isListed(sh) {
-			take(share.Listed{Name: sh.Name, ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Note: sh.Note, Publisher: s.cfg.Node.ID()}, "local", 0)
-		}
-	}
-	s.fetchNeighborShares(ctx, func(one share.Listed) { take(one, "lan", trust.Tier(one.Publisher)) })
-	return hits
+	return s.addLANHint(err, e.WithHint("check the spelling, or try fewer words"))
 }
-
-func (s *Server) isListed(sh share.Share) bool {
-	return !sh.Download && !sh.Scope.Unlisted && !s.cfg.Library.Kept(sh.Scope)
-}
-
-const beginningsMax = 100
 
 // Find searches for shares by words. During the search, it calls on(e) for each *Found, *Progress, *Note and
 // *Source, and finally for *Searched. It then yields the results, best first.

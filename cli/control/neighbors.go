@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -78,6 +79,8 @@ const (
 	browseParallel = 16
 	// firstMax is how many of a neighbor's shares are listed.
 	firstMax = 20
+	// deviceSharesMax is how many are listed if the user asks for one device.
+	deviceSharesMax = 1000
 )
 
 // listNeighbors answers GET /neighbors with the peers on the local network and their shares. With watch=true
@@ -309,6 +312,39 @@ func (b *neighborBrowser) sortedNeighbors() []*Neighbor {
 		return cmp.Or(strings.Compare(a.Name, b.Name), cmp.Compare(a.Peer, b.Peer))
 	})
 	return all
+}
+
+// listDeviceOrFail answers GET /entries for a name that no share has. If a device has that name, it lists the device's shares.
+// A share comes first, because any device can choose its name.
+func (s *Server) listDeviceOrFail(ctx context.Context, out *api.Stream, what share.What, notFound error) error {
+	name := share.Escape(string(what.Name))
+	device, err := s.cfg.Library.ResolveReceiver(name)
+	if errors.Is(err, share.ErrNotFound) {
+		return s.explainDownloadError(ctx, what, notFound)
+	}
+	if err != nil {
+		return err
+	}
+	shared, err := s.cfg.Library.SharesOf(ctx, peer.AddrInfo{ID: device}, deviceSharesMax)
+	if errors.Is(err, share.ErrUnreachable) {
+		return fault.Errorf(fault.Unreachable, "the device %s does not answer", name).WithHint("try again when it is online")
+	}
+	if err != nil {
+		return err
+	}
+	if len(shared.First) == 0 {
+		return fault.Errorf(fault.NotFound, "the device %s shares nothing with this one", name)
+	}
+	assumed := "these are the shares of the device " + name
+	if shared.More {
+		assumed = fmt.Sprintf("these are the newest %d shares of the device %s; p2pshare find searches all", len(shared.First), name)
+	}
+	var lines []*Listed
+	for _, one := range shared.First {
+		lines = append(lines, &Listed{Name: string(one.Name), ID: one.ID, Kind: one.Kind, Size: one.Size, Path: string(one.Name), State: stateRemote, Note: one.Note})
+	}
+	lines[0].Assumed = assumed
+	return api.SendLines(out, lines)
 }
 
 func neighborProblemText(err error) (problem, key string) {

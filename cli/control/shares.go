@@ -393,6 +393,9 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 	out.Begin(api.ContentTypeLines)
 	isFound := inside == ""
 	for e, err := range s.cfg.Library.Entries(r.Context(), what, share.FindOptions{Peers: peers, Note: func(text string) { version = text }}) {
+		if errors.Is(err, share.ErrNotFound) && isBareName(what) && inside == "" && !api.QueryFlag(r, "literal") {
+			return s.listDeviceOrFail(r.Context(), out, what, err)
+		}
 		if err != nil {
 			return s.explainDownloadError(r.Context(), what, err)
 		}

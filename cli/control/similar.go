@@ -9,6 +9,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 const (
@@ -18,12 +19,13 @@ const (
 
 // pickSimilarNames returns the names that the user may have meant by a word that was not found. It compares the whole names and
 // their single words. It omits names that terminals can't display.
-func pickSimilarNames(word string, names []string) (similar []string) {
-	word = strings.ToLower(word)
-	byForm := map[string]string{} // by the lower-case text that is compared
-	for _, name := range names {
-		whole := strings.ToLower(name)
-		if share.Escape(name) != name || whole == word {
+func pickSimilarNames(word string, known []string) (similar []string) {
+	typed := share.Name(word).Lookup()
+	word = names.PlainForm(word)
+	byForm := map[string]string{} // by the plain form that is compared
+	for _, name := range known {
+		whole := names.PlainForm(name)
+		if share.Escape(name) != name || share.Name(name).Lookup() == typed {
 			continue
 		}
 		byForm[whole] = name

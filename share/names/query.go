@@ -260,7 +260,7 @@ func (q Query) String() string {
 // Match reports whether a file with this name and size in bytes matches q.
 func (q Query) Match(n Name, size int64) bool { return q.matchName(n, size, false) }
 
-// beginningMin is how many letters of an incomplete word MatchBeginnings needs.
+// beginningMin is how many letters of an incomplete word MatchBeginnings and a Matcher need.
 const beginningMin = 3
 
 // MatchBeginnings is Match, but also accepts incomplete words: "urlau" matches "Urlaub.jpg". Only local

@@ -13,7 +13,7 @@ import (
 type SearchResult struct {
 	Hits     []Hit // best first
 	Asked    int   // number of peers that answered
-	Messages int   // number of messages to peers: DHT requests, queries and test downloads; at most 40
+	Messages int   // number of messages to peers: DHT requests, queries and probes; at most 40, and one for each neighbor and contact
 	// Partial lists the reasons why there may be more results, as text that can be printed; empty: no such
 	// reason is known.
 	Partial []string
@@ -38,12 +38,26 @@ type Hit struct {
 	// how much the publishers are trusted: 0 for shares of this peer, 1 for names in a group, 2 for
 	// publishers with a petname, 3 for unknown publishers
 	Tier      int        `json:"tier"`
-	Where     []string   `json:"where"`             // where the result was found: "local", "group NAME", "lan", "dht", or "peer" for a peer that the user named
+	Where     []string   `json:"where"`             // where the result was found: "local", "group NAME", "lan", "contact", "dht", or "peer" for a peer that the user named
 	Reachable bool       `json:"reachable"`         // true: a peer that has the content has answered, and no download from it has failed since
 	Verified  bool       `json:"verified"`          // true: the content is on this machine
 	Mixed     string     `json:"mixed,omitempty"`   // alphabets that are mixed in a word of the name, which may make it look like another name; left out: none
 	Like      names.Name `json:"like,omitempty"`    // other name, in the results or in the trust book, that looks like this one; left out: none
 	Watched   *bool      `json:"watched,omitempty"` // for a directory: true if one of its publishers shares changes automatically; left out: unknown
+
+	// For a file or subdirectory inside a shared directory: where it is. Its only publisher is then the peer that has reported
+	// it. The ID of a subdirectory has only zeros. Left out: the result is a share.
+	Inside *Place `json:"inside,omitempty"`
+}
+
+// Place says where in a shared directory a search has found something. Its texts are untrusted: escape them before showing.
+// It is for p2pshare itself, and may change.
+type Place struct {
+	What     string     `json:"what"`      // text with which a download gets it, such as DEVICE/FOLDER/PATH
+	Device   peer.ID    `json:"device"`    // peer that has the directory
+	Folder   names.Name `json:"folder"`    // name of the shared directory
+	FolderID content.ID `json:"folder_id"` // ID of the shared directory
+	Path     names.Path `json:"path"`      // path inside the directory
 }
 
 // Shared lists the shares that a peer reports.

@@ -30,6 +30,7 @@ type Progress struct {
 // Note is a message for the user. Control characters are escaped.
 type Note struct {
 	Message string `json:"message"`
+	Key     string `json:"key,omitempty"` // key of Message, for programs that show their own messages
 }
 
 // Warning tells the user that something was left out. Control characters are escaped.

@@ -151,7 +151,22 @@ func printNeighbor(con *console.Console, n control.Neighbor, marks *human.NameWa
 			marks.Add(sh.Name)+human.NoteSuffix(sh.Note))
 	}
 	if more := n.Shares - len(n.First); more > 0 && len(n.First) > 0 {
-		fmt.Fprintf(con.Out, "%11s  and %d more\n", "", more)
+		fmt.Fprintf(con.Out, "%11s  and %d more%s\n", "", more, suggestListing(con, n))
 	}
 	con.Out.Flush()
+}
+
+// suggestListing returns the end of a line that tells a person how to see all shares of a neighbor.
+func suggestListing(con *console.Console, n control.Neighbor) string {
+	if !con.IsBrief() {
+		return ""
+	}
+	devices, word := con.Devices(), n.Peer.String()
+	switch quoted := fault.QuoteForShell(n.Name); {
+	case devices.Petname(n.Peer) != "":
+		word = fault.QuoteForShell(string(devices.Petname(n.Peer)))
+	case human.NameArgument(n.Name) == quoted && !devices.ResemblesContact(n.Name):
+		word = quoted
+	}
+	return ": p2pshare ls " + word
 }

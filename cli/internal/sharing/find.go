@@ -3,6 +3,7 @@ package sharing
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"unicode"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -25,19 +27,17 @@ func FindCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "find WORD…",
 		Short: "Search for shared files by words of their names",
-		Long: `It searches the shares of this device, of its groups and of the local network, and
-asks the devices that the DHT lists for the rarest word. A name must contain all
-words. Results appear on stderr as they arrive, and are listed at the end, the best
-first: more trusted, reachable, and reported from more networks. Names inside
-shared folders are not searched.
+		Long: `It searches the shares of this device, of its neighbors and of its contacts, also
+inside folders, and the pins of its groups. Of other devices it finds only the names
+of shares, through the DHT. A name must contain all words; case and accents do not
+matter. The best results come first, each with the word that get takes.
 
   -WORD           leave out names with this word; --without WORD does the same
   "final report"  these words in this order; there are no operators in quotes
   ext:pdf         names that end in .pdf; of several, any one matches
   size:>10M       larger files; also <, >=, <= and 1M..10M
 
-A search asks a limited number of devices for a few seconds. It prints "partial" if
-there may be more results.`,
+If something could not be searched, a line that begins with "partial" says what.`,
 		Example: "  p2pshare find report 2024\n  p2pshare find report -draft ext:pdf 'size:>1M'\n  p2pshare find '\"final report\"'",
 		Args:    console.ExpectArgs("a WORD", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -115,9 +115,12 @@ func runFind(con *console.Console, cmd *cobra.Command, req control.FindRequest) 
 	req.Peers = s.TakePeersForRequest()
 	return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
 		live := &searchPrinter{con: con, progress: con.NewProgress()}
-		err := console.PrintLines(con, use.Find(ctx, req, live.printEvent), "", func(h share.Hit) string { return hitLine(h, con.OutStyle()) })
-		live.eraseAll()
-		return err
+		defer live.eraseAll()
+		hits := use.Find(ctx, req, live.printEvent)
+		if con.IsBrief() {
+			return live.printTable(hits)
+		}
+		return console.PrintLines(con, hits, "", func(h share.Hit) string { return hitLine(h, con.OutStyle()) })
 	})
 }
 
@@ -128,7 +131,8 @@ type searchPrinter struct {
 	con      *console.Console
 	progress *console.Progress
 	hits     []share.Hit
-	drawn    int // number of lines that the list takes on the terminal
+	gaps     []string // what was not searched, if it waits for the end of the table
+	drawn    int      // number of lines that the list takes on the terminal
 }
 
 func (f *searchPrinter) printEvent(e api.Event) {
@@ -141,10 +145,9 @@ func (f *searchPrinter) printEvent(e api.Event) {
 		if con.JSON && !con.Quiet {
 			con.EmitJSON(e)
 		}
-		if !con.JSON {
-			for _, why := range e.Why {
-				con.PrintNote("partial: %s", why)
-			}
+		f.gaps = e.Why
+		if !con.JSON && !con.IsBrief() {
+			f.printGaps()
 		}
 	default:
 		f.eraseList()
@@ -153,9 +156,87 @@ func (f *searchPrinter) printEvent(e api.Event) {
 	}
 }
 
+func (f *searchPrinter) printGaps() {
+	for _, why := range f.gaps {
+		f.con.PrintNote("partial: %s", why)
+	}
+}
+
+func (f *searchPrinter) printTable(results iter.Seq2[share.Hit, error]) error {
+	var hits []share.Hit
+	uses := map[string]int{} // of each name by shares
+	for h, err := range results {
+		if err != nil {
+			return err
+		}
+		hits = append(hits, h)
+		if h.Inside == nil {
+			uses[h.Name.Lookup()]++
+		}
+	}
+	devices := f.con.Devices()
+	var rows [][]string
+	for _, h := range hits {
+		size := ""
+		if h.Size >= 0 {
+			size = human.Size(h.Size)
+		}
+		remarks := strings.TrimLeft(hitWarnings(h)+human.NoteSuffix(h.Note), ",: ")
+		rows = append(rows, []string{size, hitWord(h, uses[h.Name.Lookup()] == 1), hitOrigin(h, devices), remarks})
+	}
+	f.con.PrintTable([]human.Column{{Header: "SIZE", IsNumber: true}, {Header: "GET IT AS"}, {Header: "FROM", IsProse: true}, {Header: "NOTE", IsProse: true}}, rows)
+	f.con.Out.Flush()
+	f.printGaps()
+	return nil
+}
+
+// hitWord returns the argument with which get downloads a result.
+func hitWord(h share.Hit, hasUniqueName bool) string {
+	word := string(h.Name)
+	switch {
+	case h.Inside != nil:
+		word = h.Inside.What
+	case !hasUniqueName:
+		word += "#" + h.ID.Short()
+	case human.NameArgument(word) != fault.QuoteForShell(word):
+		return human.NameArgument(word)
+	}
+	if h.Kind == share.KindDir && (h.Inside != nil || hasUniqueName) {
+		word += "/"
+	}
+	if strings.HasPrefix(word, "-") {
+		return "-- " + fault.QuoteForShell(word)
+	}
+	return fault.QuoteForShell(word)
+}
+
+// originsMax is how many publishers of a result are named.
+const originsMax = 2
+
+// hitOrigin names the publishers and the groups of a result.
+func hitOrigin(h share.Hit, devices human.Devices) string {
+	var who []string
+	for _, p := range h.Publishers[:min(len(h.Publishers), originsMax)] {
+		if p == devices.Self {
+			who = append(who, "this device")
+		} else {
+			who = append(who, devices.Peer(p, ""))
+		}
+	}
+	if more := len(h.Publishers) - originsMax; more > 0 {
+		who = append(who, fmt.Sprintf("%d more", more))
+	}
+	for _, where := range h.Where {
+		if strings.HasPrefix(where, "group ") {
+			who = append(who, share.Escape(where))
+		}
+	}
+	return strings.Join(who, ", ")
+}
+
 func (f *searchPrinter) showHit(e *control.Found) {
 	con := f.con
-	i := slices.IndexFunc(f.hits, func(h share.Hit) bool { return h.ID == e.ID })
+	i := slices.IndexFunc(f.hits, func(h share.Hit) bool { return h.ID == e.ID && h.Inside == nil && e.Inside == nil })
 	known := i >= 0
 	if known {
 		f.hits[i] = e.Hit
@@ -186,7 +267,7 @@ func (f *searchPrinter) drawList() {
 	for _, h := range shown {
 		fmt.Fprintf(con.IO.Err, "%s\n", human.Clip(hitLine(h, console.Style{}), width))
 	}
-	fmt.Fprintf(con.IO.Err, "%s found so far\n", human.Plural(len(f.hits), "content"))
+	fmt.Fprintf(con.IO.Err, "%s found so far\n", human.Plural(len(f.hits), "result"))
 	f.drawn = len(shown) + 1
 }
 
@@ -208,13 +289,25 @@ func hitLine(h share.Hit, style console.Style) string {
 	for i, w := range h.Where {
 		where[i] = share.Escape(w)
 	}
-	line := fmt.Sprintf("%9s  %s  %s  %s", human.SizeOrUnknown(h.Size), style.Dim(h.ID.Short()), human.Name(h.Name, h.Kind), strings.Join(where, ", "))
+	id, name := h.ID.Short(), human.Name(h.Name, h.Kind)
+	if h.ID.IsZero() {
+		id = ""
+	}
+	if h.Inside != nil {
+		name = hitWord(h, true)
+	}
+	line := fmt.Sprintf("%9s  %s  %s  %s", human.SizeOrUnknown(h.Size), style.Dim(fmt.Sprintf("%8s", id)), name, strings.Join(where, ", "))
 	if n := len(h.Publishers); n > 0 {
 		line += ", " + human.Plural(n, "publisher")
 		if h.Networks > 0 && h.Networks < n {
 			line += " in " + human.Plural(h.Networks, "network")
 		}
 	}
+	return line + hitWarnings(h) + human.NoteSuffix(h.Note)
+}
+
+// hitWarnings returns a text in which a comma stands before each warning.
+func hitWarnings(h share.Hit) (line string) {
 	if !h.Verified && !h.Reachable {
 		line += ", not reachable"
 	}
@@ -224,5 +317,5 @@ func hitLine(h share.Hit, style console.Style) string {
 	if h.Like != "" {
 		line += ", " + human.LookalikeWarning(string(h.Like))
 	}
-	return line + human.NoteSuffix(h.Note)
+	return line
 }

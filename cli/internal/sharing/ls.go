@@ -26,7 +26,7 @@ func LsCommand(con *console.Console) *cobra.Command {
 		Short: "List what you share, or the files in a shared folder",
 		Long: `Without WHAT it lists what this device shares, and whether the files have changed on
 the disk. With WHAT it lists the files in that folder, which this device or
-another one shares. With @GROUP it lists the pins of that group. In a terminal,
+another one shares. With a device or @GROUP it lists its shares or pins. In a terminal,
 downloads are summed up; -v lists each.`,
 		Args: console.ExpectArgs("at most one WHAT", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -219,8 +219,8 @@ func scopeText(l control.Listed, devices human.Devices) string {
 }
 
 func entryLine(l control.Listed, style console.Style) string {
-	if l.Kind == share.KindDir {
+	if l.ID.IsZero() {
 		return fmt.Sprintf("%9s  %8s  %s/%s", "-", "", share.Escape(l.Path), human.MixedScriptsWarning(l.Path))
 	}
-	return fmt.Sprintf("%9s  %s  %s%s", human.Size(l.Size), style.Dim(l.ID.Short()), share.Escape(l.Path), human.MixedScriptsWarning(l.Path))
+	return fmt.Sprintf("%9s  %s  %s%s", human.Size(l.Size), style.Dim(l.ID.Short()), human.Name(l.Path, l.Kind), human.MixedScriptsWarning(l.Path))
 }

@@ -32,7 +32,7 @@ export async function searchFor(words, literal = false) {
   searching?.abort()
   const mine = searching = new AbortController()
   const hits = new Map()
-  const draw = () => pages($('found'), [...hits.values()], hit => hit.id, makeHit, '', draw, 50)
+  const draw = () => pages($('found'), [...hits.values()], keyOf, makeHit, '', draw, 50)
   const later = soon(draw)
   draw()
   makeRoom()
@@ -40,14 +40,16 @@ export async function searchFor(words, literal = false) {
   $('find-h').focus()
   setText($('find-state'), t.searching)
   let ended
+  const gaps = [] // what a search without a result could not search
   try {
     for await (const line of list('find', { q: words, literal: String(literal) }, mine.signal)) {
       if (line.event === 'searched') {
         ended = line
         hits.clear() // the final list follows, best results first
       }
+      if (line.event === 'note' && line.key) gaps.push(said(line))
       if (line.event && line.event !== 'found') continue
-      hits.set(line.id, line)
+      hits.set(keyOf(line), line)
       later()
     }
     draw()
@@ -66,10 +68,16 @@ export async function searchFor(words, literal = false) {
       closeResults()
       throw error
     }
-    setText($('find-state'), error.kind === 'unasked' ? said(error) : t.nothingFound + ' ' + t.searchAdvice)
+    setText($('find-state'), error.kind === 'unasked' ? said(error) : [t.nothingFound, ...gaps, t.searchAdvice].join(' '))
     if (error.similar) suggest(error.similar)
   }
 }
+
+/** @type {(hit: { id: string, inside?: { what: string } }) => string} */
+const keyOf = hit => hit.inside?.what ?? hit.id
+
+/** @type {(at: { folder: string, path: string }) => string} folderOf returns the folders above a result. */
+const folderOf = at => [at.folder, ...at.path.split('/').slice(0, -1)].map(visible).join(' › ')
 
 // suggest offers similar names if nothing was found.
 function suggest(names) {
@@ -82,19 +90,20 @@ function makeHit(hit) {
   const mixed = h('span', { class: 'tag warn' })
   const publisher = () => publisherOf(hit.publishers ?? [])
   const follow = follower(hit.name, publisher)
+  const isSubfolder = hit.kind === 'dir' && !!hit.inside // it has no ID
   return {
     element: h('li', {}, h('div', { class: 'item' }, fileIcon(hit), // no thumbnail: a result may be from anyone
       h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name), mixed), meta),
-      h('div', { class: 'acts' }, button(t.receive, t.receiveThing(name), () => get({ what: hit.id, name: hit.name })), follow,
-        hit.kind === 'dir' ? button(t.lookInside, t.lookInsideThing(name), () => showFolder(hit, get)) : opener(hit, name),
-        Object.assign(button(t.details, t.detailsOf(name), () => details(hit, name)), { className: 'plain' })))),
+      h('div', { class: 'acts' }, button(t.receive, t.receiveThing(name), () => get({ what: keyOf(hit), name: hit.name })), follow,
+        !isSubfolder && (hit.kind === 'dir' ? button(t.lookInside, t.lookInsideThing(name), () => showFolder(hit, get)) : opener(hit, name)),
+        !isSubfolder && Object.assign(button(t.details, t.detailsOf(name), () => details(hit, name)), { className: 'plain' })))),
     update(now) {
       hit = now
       const warnings = [hit.mixed && t.mixes(hit.mixed), hit.like && t.looksLike(visible(hit.like))].filter(Boolean)
       mixed.hidden = !warnings.length
-      follow.hidden = hit.kind !== 'dir' || hit.watched === false || !publisher()
+      follow.hidden = hit.kind !== 'dir' || isSubfolder || hit.watched === false || !publisher()
       setText(mixed, warnings.join(', '))
-      setText(meta, [size(hit.size), hit.publishers?.length ? t.sharedBy(hit.publishers.slice(0, 2).map(who).join(', ')) : t.tiers[hit.tier] ?? '',
+      setText(meta, [!isSubfolder && size(hit.size), hit.inside && folderOf(hit.inside), hit.publishers?.length ? t.sharedBy(hit.publishers.slice(0, 2).map(who).join(', ')) : t.tiers[hit.tier] ?? '',
         hit.verified || hit.reachable ? t.canBeHad : t.noneAnswers].filter(Boolean).join(' · '))
     },
   }

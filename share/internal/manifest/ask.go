@@ -131,7 +131,11 @@ func Read(s io.ReadWriter, q wire.MetaRequest, fn func(report.Manifest, node.Env
 				return end, ErrBusy
 			}
 			if a.Error != "" {
+				end.Error = a.Error
 				return end, fmt.Errorf("device responded: %q", names.Escape(a.Error[:min(len(a.Error), wire.ErrorTextMax)]))
+			}
+			if err := a.CheckDirs(); err != nil {
+				return end, &report.CorruptError{Reason: err.Error()}
 			}
 			end.MetaAnswer = a
 			return end, nil

@@ -3,15 +3,23 @@
 // resolve does.
 //
 // A search asks this peer's catalog, the indexes of groups, the local network, and the peers that the DHTs
-// name for the rarest words (dht.go). The number of messages is limited (budget.go). What several peers
+// name for the rarest words (dht.go). The number of messages is limited (budget.go). Neighbors and contacts
+// (near.go) are also asked to scan the insides of their directories (scan.go). What several peers
 // report about one content becomes one [report.Hit]; hit.go ranks them. Begin with search.go.
 package search
 
-import "github.com/p2pshare/p2pshare/share/internal/resolve"
+import (
+	"github.com/p2pshare/p2pshare/share/internal/resolve"
+	"github.com/p2pshare/p2pshare/share/report"
+)
 
 // Searcher searches for shares. Its methods are safe for concurrent use.
 type Searcher struct {
 	resolve.Config // its SearchMax also limits the time of one search by words
 	// Groups searches the indexes of groups; nil: there are none.
 	Groups GroupsFunc
+	// Listings is the directory with the listings of this peer's shares.
+	Listings string
+	// WordFor is Interpreter.WordFor of package words.
+	WordFor func(at report.Place, isNameEnough bool, trust report.Trust) string
 }

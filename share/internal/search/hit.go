@@ -22,6 +22,7 @@ type hit struct {
 	networks []netip.Prefix
 	names    []spelling
 	noteTier int                // how much the publisher of Note is trusted; see Tier
+	isLoose  bool               // the name has only the beginning of a word, or other accents
 	failed   bool               // no holder that was asked serves the content
 	current  bool               // the publisher itself reports the content, or the content is on this machine
 	versions []publishedVersion // the publishers' names for the content, with the sequence numbers of their manifests
@@ -100,7 +101,7 @@ func (h *hit) voteForName(n names.Name, network netip.Prefix) {
 // rankHits sorts the best results first: by trust, then reachable ones first, then local ones first, then
 // by the number of networks that report them. Among equal results, each network gets one place before any
 // network gets a second one, so that 500 results from one publisher do not fill the first 500 places. Within
-// this order, names with fewer words come first, and then names are sorted alphabetically.
+// this order, exact matches and names with fewer words come first, and then names are sorted alphabetically.
 func rankHits(hits []hit) {
 	words := map[content.ID]int{}
 	for _, h := range hits {
@@ -111,7 +112,8 @@ func rankHits(hits []hit) {
 			resolve.CompareTrueFirst(a.Verified, b.Verified), cmp.Compare(b.Networks, a.Networks))
 	}
 	near := func(a, b hit) int {
-		return cmp.Or(cmp.Compare(words[a.ID], words[b.ID]), cmp.Compare(a.Name.Lookup(), b.Name.Lookup()), bytes.Compare(a.ID[:], b.ID[:]))
+		return cmp.Or(resolve.CompareTrueFirst(!a.isLoose, !b.isLoose), cmp.Compare(words[a.ID], words[b.ID]),
+			cmp.Compare(a.Name.Lookup(), b.Name.Lookup()), bytes.Compare(a.ID[:], b.ID[:]))
 	}
 	slices.SortFunc(hits, func(a, b hit) int { return cmp.Or(like(a, b), near(a, b)) })
 	for start := 0; start < len(hits); {
@@ -150,9 +152,10 @@ func (h *hit) clone() hit {
 
 // Values of Hit.Where.
 const (
-	whereLocal = "local"
-	whereGroup = "group "
-	whereLAN   = "lan"
-	whereDHT   = "dht"
-	wherePeer  = "peer"
+	whereLocal   = "local"
+	whereGroup   = "group "
+	whereLAN     = "lan"
+	whereDHT     = "dht"
+	wherePeer    = "peer"
+	whereContact = "contact"
 )

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/access"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
@@ -42,6 +44,7 @@ type Options struct {
 	Found    func(report.Hit)
 	Progress func(report.Progress)
 	Tried    func(report.Tried)
+	Typed    string
 }
 
 // GroupsFunc calls found() for each name in this peer's groups that match() accepts.
@@ -74,32 +77,53 @@ func (r *Searcher) searchOnce(ctx context.Context, q names.Query, o Options, tru
 	s := &search{searcher: r, query: q, options: o, trust: trust, trail: trail, meter: round.Meter,
 		budget: newBudget(), slots: make(chan struct{}, manifest.AskParallel),
 		hits: map[content.ID]*hit{}, newest: map[publishedName]int64{}, asked: map[peer.ID]bool{r.Node.ID(): true}, networks: map[netip.Prefix]int{},
-		providers: map[peer.ID]bool{}}
+		providers: map[peer.ID]bool{}, gaps: map[peer.ID]gap{}, missed: map[peer.ID]gap{}, matcher: names.NewMatcher(q)}
 	whole := ctx
 	ctx, cancel := patience.WithTimeout(ctx, round.Max)
 	defer cancel()
 	s.first = sync.OnceFunc(func() { patience.AfterFunc(seekAfterFirst, cancel) })
-	if err := s.searchOwnShares(); err != nil {
+	if err := s.searchOwnShares(ctx); err != nil {
 		return report.SearchResult{}, err
 	}
+	listening, stopListening := patience.WithTimeout(ctx, fetch.LANSearchMax)
+	defer stopListening()
+	s.listening, s.firstOnLAN = listening, sync.OnceFunc(func() { patience.AfterFunc(lanSeekAfterFirst, stopListening) })
 	absent := s.askAllSourcesAndCallRoll(ctx)
 	if whole.Err() != nil {
 		return report.SearchResult{}, whole.Err()
 	}
 	hits := s.rankedHits()
 	s.probeBestHits(whole, hits)
-	result := report.SearchResult{Hits: []report.Hit{}, Asked: s.report.Asked, Messages: s.budget.sentCount()}
+	result := report.SearchResult{Hits: []report.Hit{}, Asked: s.report.Asked, Messages: s.budget.sentCount() + int(s.nearMessages.Load())}
 	for _, h := range s.rankedHits() {
 		result.Hits = append(result.Hits, h.Hit)
 	}
+	result.Hits = append(result.Hits, s.rankedEntries()...)
 	result.Partial, result.PartialKeys = s.whyIncomplete()
 	if whole.Err() != nil {
 		return report.SearchResult{}, whole.Err()
 	}
 	if len(result.Hits) == 0 {
-		return result, fmt.Errorf("\"%s\": %w", names.EscapeCut(q.String(), 80), report.NotFound(report.Searched(r.Node, s.report), absent, s.report.Unanswered))
+		return result, fmt.Errorf("\"%s\": %w", names.EscapeCut(cmp.Or(o.Typed, q.String()), 80), s.explainNoResult(absent))
 	}
 	return result, nil
+}
+
+// explainNoResult names a silent neighbor once, although both the roll call and the query have missed it.
+func (s *search) explainNoResult(absent node.Absent) error {
+	var unanswered []error
+	for _, f := range s.failures {
+		if !slices.ContainsFunc(absent.Neighbors, func(n node.Neighbor) bool { return n.ID == f.peer }) {
+			unanswered = append(unanswered, f.err)
+		}
+	}
+	return report.NotFound(report.Searched(s.searcher.Node, s.report), absent, unanswered)
+}
+
+// failure is a peer that did not answer in time.
+type failure struct {
+	peer peer.ID
+	err  error
 }
 
 type publishedName struct {
@@ -118,6 +142,7 @@ type publishedVersion struct {
 type search struct {
 	searcher *Searcher
 	query    names.Query
+	matcher  *names.Matcher
 	options  Options
 	trust    report.Trust
 	trail    *report.Trail
@@ -126,7 +151,11 @@ type search struct {
 	slots    chan struct{} // one token for each running request; capacity manifest.AskParallel
 	first    func()        // called when the first peer has answered with a match
 
-	neighbors atomic.Int32 // number of neighbors that were found
+	listening  context.Context // ends when the search no longer waits for further neighbors
+	firstOnLAN func()          // called when the first neighbor has a match
+
+	neighbors    atomic.Int32 // number of neighbors that have a word of the query
+	nearMessages atomic.Int32 // number of queries that the budget does not count; see near.go
 
 	mu        sync.Mutex // guards the fields below; held while options.Found is called
 	hits      map[content.ID]*hit
@@ -136,20 +165,32 @@ type search struct {
 	networks  map[netip.Prefix]int    // by network: number of providers that were asked
 	waiting   []peer.AddrInfo         // providers from the DHTs that were not asked yet
 	left      int                     // number of peers that were found and never asked
-	late      int                     // number of peers that did not answer in time
-	cut       int                     // number of peers that have more matches than they sent
-	full      bool                    // more than hitsMax contents were found
+	failures  []failure
+	entries   []report.Hit    // results inside directories
+	gaps      map[peer.ID]gap // see recordGap
+	missed    map[peer.ID]gap // see recordMissed
+	cut       int             // number of peers that have more matches than they sent
+	full      bool            // more than hitsMax contents were found
 	report    report.SearchReport
 }
 
-func (s *search) searchOwnShares() error {
+func (s *search) searchOwnShares(ctx context.Context) error {
 	self := peer.AddrInfo{ID: s.searcher.Node.ID()}
 	found, more, err := s.searcher.Catalog.SearchShares(s.query, nil, access.Any, time.Now(), hitsMax)
 	if err != nil {
 		return err
 	}
-	if more {
+	scanned, err := s.scanOwnShares(ctx)
+	if err != nil {
+		return err
+	}
+	if more || scanned.HasMore {
 		s.cut++
+	}
+	for _, r := range scanned.Named {
+		if !s.query.Match(r.Name, r.Size) { // otherwise the index has it
+			found = append(found, r)
+		}
 	}
 	for _, r := range found {
 		m, err := manifest.Open(*r.Envelope, time.Now())
@@ -166,12 +207,34 @@ func (s *search) searchOwnShares() error {
 	return nil
 }
 
+// scanOwnShares records the matching entries of this peer's directories.
+func (s *search) scanOwnShares(ctx context.Context) (Scanned, error) {
+	listed := func(yield func(catalog.Record, error) bool) {
+		for r, err := range s.searcher.Catalog.Newest() {
+			if (err != nil || r.Listable()) && !yield(r, err) {
+				return
+			}
+		}
+	}
+	self := s.searcher.Node.ID()
+	scanned, err := Scan{Query: s.query, Listings: s.searcher.Listings, Shares: listed, MayOpen: s.searcher.Servable,
+		MayGet: func(catalog.Record, names.Entry) bool { return true }}.Run(ctx)
+	if scanned.IsUnfinished {
+		s.recordGap(self, gapUnfinished)
+	}
+	for _, dir := range scanned.Dirs {
+		namesakes, _ := s.searcher.Catalog.ByName(dir.Name.Digest(), 2) // after an error, the result has a short ID
+		s.addEntries(self, whereLocal, dir.Envelope.Sender, wire.DirOf(dir.ID, dir.Name, len(namesakes) != 1, dir.Entries))
+	}
+	return scanned, err
+}
+
 // askAllSourcesAndCallRoll is like askAllSources. Without a result, it also waits for late neighbors, and returns who
 // can't be asked.
 func (s *search) askAllSourcesAndCallRoll(ctx context.Context) node.Absent {
 	var late sync.WaitGroup
 	defer late.Wait()
-	hasResult := func() bool { return len(s.rankedHits()) > 0 }
+	hasResult := func() bool { return len(s.rankedHits())+len(s.rankedEntries()) > 0 }
 	return fetch.AskAndCallRoll(ctx, s.searcher.Node, s.neighborKeys(), func() { s.askAllSources(ctx) }, hasResult,
 		func(p peer.AddrInfo) { s.askNeighbor(ctx, p, &late) })
 }
@@ -182,6 +245,7 @@ func (s *search) askAllSources(ctx context.Context) {
 	for _, p := range s.options.Peers {
 		g.Go(func() { s.askNamedPeer(ctx, p) })
 	}
+	s.askContacts(ctx, &g)
 	g.Go(func() { s.askGroups(ctx) })
 	g.Go(func() { s.askLAN(ctx, &g) })
 	g.Go(func() { s.askDHT(ctx, &g) })
@@ -211,7 +275,7 @@ func (s *search) askGroups(ctx context.Context) {
 	}
 	ctx, cancel := patience.WithTimeout(ctx, resolve.GroupsMax)
 	defer cancel()
-	err := s.searcher.Groups(ctx, s.query.Match, s.addGroupHit)
+	err := s.searcher.Groups(ctx, s.matcher.Match, s.addGroupHit)
 	if err != nil {
 		s.trail.Note("groups", func(e *report.Tried) { e.Error = report.ErrorText(err) })
 	}
@@ -235,7 +299,7 @@ func (s *search) addGroupHit(e report.Indexed) {
 	s.reportHit(h)
 }
 
-// askLAN asks the neighbors that have a share with the rarest word of the query in its name.
+// askLAN asks all neighbors. Those that have a share with the rarest word of the query are asked even if there are too many.
 func (s *search) askLAN(ctx context.Context, g *sync.WaitGroup) {
 	if !s.searcher.Node.HasLAN() {
 		return
@@ -245,11 +309,9 @@ func (s *search) askLAN(ctx context.Context, g *sync.WaitGroup) {
 	s.mu.Unlock()
 	s.meter.Begin(report.PhaseLAN, 0)
 	s.trail.Note("local network", func(*report.Tried) {})
-	listening, cancel := patience.WithTimeout(ctx, fetch.LANSearchMax)
-	defer cancel()
-	answered := sync.OnceFunc(func() { patience.AfterFunc(lanSeekAfterFirst, cancel) })
-	for p := range s.searcher.Node.Want(listening, s.neighborKeys()...) {
-		answered()
+	g.Go(func() { s.askAllNeighbors(ctx, g) })
+	for p := range s.searcher.Node.Want(s.listening, s.neighborKeys()...) {
+		s.firstOnLAN()
 		s.trail.Note("local network", func(e *report.Tried) { e.Count++ })
 		s.askNeighbor(ctx, p, g)
 	}
@@ -310,46 +372,7 @@ func (s *search) askReservedPeer(ctx context.Context, p peer.AddrInfo, where str
 		s.recordFailure(p.ID, ctx.Err())
 		return
 	}
-	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
-	defer cancel()
-	err := s.searcher.Node.Dial(ctx, p)
-	s.budget.recordDialResult(err == nil)
-	if err != nil {
-		s.recordFailure(p.ID, err)
-		return
-	}
-	var claims []peerReport
-	var reached node.Via
-	of := map[content.ID]int{} // number of publishers that p reports for a content
-	end, err := manifest.AskConnected(ctx, s.searcher.Node, p, wire.MetaRequest{Op: wire.OpSearch, Query: &s.query}, func(m report.Manifest, _ node.Envelope, how manifest.Provenance) error {
-		reached = how.Via
-		if of[m.ID]++; of[m.ID] > hitPublishersOfOne || !s.query.Match(m.Name, m.Size) {
-			return nil
-		}
-		s.trail.Told(p.ID, m.Issued)
-		claims = append(claims, peerReport{manifest: m, by: p, where: where, tier: s.trust.Tier(m.Publisher)})
-		return nil
-	})
-	s.trail.Reached(s.searcher.Node, p.ID, reached, err)
-	if err != nil { // one invalid manifest discredits the whole answer
-		s.recordFailure(p.ID, err)
-		return
-	}
-	network := node.NetworkOf(s.searcher.Node.AddrOf(p.ID))
-	for i := range claims {
-		claims[i].network = network
-	}
-	s.mu.Lock()
-	s.report.Asked++
-	if end.Partial {
-		s.cut++
-	}
-	s.mu.Unlock()
-	s.meter.Asked()
-	if len(claims) > 0 {
-		s.addPeerReports(claims)
-		s.first()
-	}
+	s.dialAndAsk(ctx, p, where, s.budget.recordDialResult)
 }
 
 // recordFailure records that a peer did not answer, or gave an invalid answer.
@@ -361,8 +384,7 @@ func (s *search) recordFailure(p peer.ID, err error) {
 		s.report.Corrupt = append(s.report.Corrupt, bad)
 		return
 	}
-	s.late++
-	s.report.Unanswered = append(s.report.Unanswered, report.Unanswered(p, err))
+	s.failures = append(s.failures, failure{p, report.Unanswered(p, err)})
 }
 
 func (s *search) addPeerReports(claims []peerReport) {
@@ -379,6 +401,7 @@ func (s *search) addPeerReports(claims []peerReport) {
 			continue
 		}
 		h.addReport(t)
+		h.isLoose = !s.query.Match(h.Name, h.Size)
 		k := publishedName{m.Publisher, m.Name.Lookup()}
 		s.newest[k] = max(s.newest[k], m.Seq)
 		h.current = h.current || t.by.ID == m.Publisher || t.where == whereLocal
@@ -477,11 +500,12 @@ func (s *search) mayTransferFrom(p peer.AddrInfo) bool {
 func (s *search) whyIncomplete() (why, keys []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	why, keys = s.describeGaps()
 	if n := s.left; n > 0 {
 		why = append(why, report.Count(n, "device")+" or more with possible matches were not asked")
 		keys = append(keys, "search.not_asked")
 	}
-	if n := s.late; n > 0 {
+	if n := len(s.failures); n > 0 {
 		why = append(why, report.Count(n, "device")+" did not respond")
 		keys = append(keys, "search.no_answer")
 	}
@@ -492,6 +516,10 @@ func (s *search) whyIncomplete() (why, keys []string) {
 	if s.full {
 		why = append(why, fmt.Sprintf("there are more than %d matches", hitsMax))
 		keys = append(keys, "search.many")
+	}
+	if len(s.hits)+len(s.entries) == 0 && s.report.DHT && s.searcher.Node.BootstrapPeers() > 0 {
+		why = append(why, "beyond neighbors and contacts, only the names of shares were searched, with their accents")
+		keys = append(keys, "search.far")
 	}
 	return why, keys
 }

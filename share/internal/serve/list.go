@@ -14,7 +14,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
-	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // A peer can ask for the list of the shares that it may know of, one page at a time. The catalog lists the
@@ -73,16 +72,24 @@ func (s *Server) writePage(w io.Writer, before catalog.Key, from access.Asker, t
 			break
 		}
 		before = r.Key
-		if !from.Allows(r) || !r.Listable() || time.Until(r.Expires) < 0 || !s.Files.Servable(r) {
+		if !isListedFor(r, from) || !s.Files.Servable(r) {
 			continue
 		}
-		if err := wire.WriteLine(w, wire.MetaAnswer{Manifest: r.Envelope.Encode(), Scope: wire.ScopeOf(from.ScopeToTell(r), from.ID)}); err != nil {
+		if err := writeManifest(w, r, from); err != nil {
 			return err
 		}
 		shown++
 	}
 	end.Total = max(total, shown) // shares may have been added since they were counted
 	return wire.WriteLine(w, end)
+}
+
+func isListedFor(r catalog.Record, from access.Asker) bool {
+	return from.Allows(r) && r.Listable() && time.Until(r.Expires) >= 0
+}
+
+func writeManifest(w io.Writer, r catalog.Record, from access.Asker) error {
+	return wire.WriteLine(w, wire.MetaAnswer{Manifest: r.Envelope.Encode(), Scope: wire.ScopeOf(from.ScopeToTell(r), from.ID)})
 }
 
 // cursorMaker makes the cursors with which other peers request the next page. A cursor is the key of the last
@@ -165,33 +172,4 @@ func (t throttle) answerExclusively(ctx context.Context, w io.Writer, write func
 	}
 	_, err = answer.WriteTo(w)
 	return err
-}
-
-// answerSearch answers one request with wire.OpSearch. Only one search runs at a time, and all searches
-// together use at most a fifth of one processor.
-func (s *Server) answerSearch(ctx context.Context, w io.Writer, q *names.Query, from access.Asker) error {
-	if q == nil {
-		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: "a search without a query"})
-	}
-	if err := q.Check(); err != nil {
-		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: err.Error()})
-	}
-	to := from.Audiences() // before the turn, because this may wait for the asker
-	return s.searches.answerExclusively(ctx, w, func(found io.Writer) error { return s.writeSearchResults(found, *q, from, to) })
-}
-
-func (s *Server) writeSearchResults(w io.Writer, q names.Query, from access.Asker, to []catalog.Audience) error {
-	found, more, err := s.Catalog.SearchShares(q, to, from.Allows, time.Now(), wire.MetaManifestsMax)
-	if err != nil {
-		return err
-	}
-	for _, r := range found {
-		if !s.Files.Servable(r) {
-			continue
-		}
-		if err := wire.WriteLine(w, wire.MetaAnswer{Manifest: r.Envelope.Encode(), Scope: wire.ScopeOf(from.ScopeToTell(r), from.ID)}); err != nil {
-			return err
-		}
-	}
-	return wire.WriteLine(w, wire.MetaAnswer{End: true, Partial: more})
 }

@@ -39,7 +39,7 @@ func (s *Server) serveMeta(ctx context.Context, stream network.Stream) error {
 			return err
 		}
 		if s.Book.Blocked(stream.Conn().RemotePeer(), content.ID{}) {
-			return wire.WriteLine(stream, wire.MetaAnswer{End: true, Error: "refused"}) // return no error, because the stream would then be reset, and the answer lost
+			return wire.WriteLine(stream, wire.MetaAnswer{End: true, Error: wire.ErrorRefused}) // return no error, because the stream would then be reset, and the answer lost
 		}
 		if err := errors.Join(s.AnswerMeta(ctx, out, line, from), out.Flush()); err != nil {
 			return err
@@ -55,11 +55,11 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 	case q.Op == wire.OpHaves:
 		return s.answerAvailabilityRequest(ctx, w, q, from.ByID())
 	case s.Visitor:
-		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: "a visitor, who shares nothing"})
+		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: wire.ErrorVisitor})
 	case q.Op == wire.OpList:
 		return s.answerList(ctx, w, q.After, from)
 	case q.Op == wire.OpSearch:
-		return s.answerSearch(ctx, w, q.Query, from)
+		return s.answerSearch(ctx, w, q, from)
 	case q.Op == wire.OpID || q.Op == wire.OpNewest:
 		from = from.ByID()
 	}
@@ -85,7 +85,7 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 			end.Edited = end.Edited || isEdited
 			continue
 		}
-		if err := wire.WriteLine(w, wire.MetaAnswer{Manifest: r.Envelope.Encode(), Scope: wire.ScopeOf(from.ScopeToTell(r), from.ID)}); err != nil {
+		if err := writeManifest(w, r, from); err != nil {
 			return err
 		}
 	}
@@ -141,5 +141,5 @@ func (s *Server) requestedShares(q wire.MetaRequest) ([]catalog.Record, error) {
 		}
 		return s.Catalog.ByID(id, wire.MetaManifestsMax)
 	}
-	return nil, errors.New("unknown op")
+	return nil, errors.New(wire.ErrorUnknownOp)
 }

@@ -65,8 +65,9 @@ type Server struct {
 	paths    yielding.Paths
 	encoders *compression.Encoders
 	cursors  cursorMaker
-	lists    throttle // creates pages of the list of shares one at a time
-	searches throttle // runs searches one at a time
+	lists    throttle      // creates pages of the list of shares one at a time
+	searches throttle      // runs searches one at a time
+	scans    *fairThrottle // runs the searches inside directories one at a time
 	asking   recentAskers
 	recipes  recipeCache
 	decoding thumbnail.Budget     // for the thumbnails that other peers request
@@ -77,7 +78,7 @@ type Server struct {
 func New(c Config) *Server {
 	return &Server{Config: c, encoders: compression.NewEncoders(), decoding: thumbnail.NewBudget(),
 		uploads: uploads{servingReports: newServingReports(c.Serving), byPeer: map[peer.ID]*upload{}},
-		cursors: newCursorMaker(), lists: newThrottle(), searches: newThrottle(), asking: recentAskers{byID: map[content.ID][]askedAt{}}}
+		cursors: newCursorMaker(), lists: newThrottle(), searches: newThrottle(), scans: newFairThrottle(), asking: recentAskers{byID: map[content.ID][]askedAt{}}}
 }
 
 // Run reports the downloads by other peers to Config.Serving until ctx ends. If Config.Serving is nil, Run

@@ -46,6 +46,8 @@ type MetaRequest struct {
 	After string       `json:"after,omitempty"` // for OpList: value of Next in the previous answer; untrusted
 	First int64        `json:"first,omitempty"` // for OpHaves: the first chunk group to report; untrusted
 	Query *names.Query `json:"query,omitempty"` // for OpSearch; untrusted
+
+	Inside bool `json:"inside,omitempty"` // for OpSearch: also search inside directories, and match as names.Matcher does
 }
 
 // Values of MetaRequest.Op.
@@ -69,6 +71,10 @@ type MetaAnswer struct {
 	Partial  bool            `json:"partial,omitempty"` // last line of OpSearch: there are more results
 	Edited   bool            `json:"edited,omitempty"`  // last line of OpName or OpID: the peer has shared such a file, and changed it since
 	Scope    *Scope          `json:"scope,omitempty"`   // restrictions of a manifest or, in the last line of OpID, of the content; nil: unknown
+
+	// The following fields answer MetaRequest.Inside and are untrusted.
+	Inside string `json:"inside,omitempty"`
+	Dirs   []Dir  `json:"dirs,omitempty"`
 
 	// The following fields answer OpHaves and are untrusted.
 	Size  int64      `json:"size,omitempty"`

@@ -10,6 +10,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/reader"
+	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -56,7 +57,12 @@ func (in *Interpreter) RememberHits(hits []report.Hit) {
 		if len(h.Publishers) == 1 {
 			s.Publisher = h.Publishers[0]
 		}
-		shares = append(shares, s)
+		if at := h.Inside; at != nil {
+			s = listedShare{Name: at.Folder, ID: at.FolderID, Kind: names.KindDir, Holder: at.Device}
+		}
+		if !slices.Contains(shares, s) {
+			shares = append(shares, s)
+		}
 	}
 	in.shown.add(shares)
 }

@@ -1,0 +1,117 @@
+package integration
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/librarytest"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
+	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// addFolder shares a new folder with one file, and returns the file's path.
+func addFolder(t *testing.T, p *librarytest.Peer, folder, file, data string, o share.AddOptions) string {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), folder)
+	sharetest.WriteBelow(t, filepath.Join(dir, file), []byte(data))
+	p.Add(t, dir, o)
+	return filepath.Join(dir, file)
+}
+
+func searchAt(t *testing.T, asker *librarytest.Peer, query string, peers ...peer.AddrInfo) (share.SearchResult, error) {
+	return asker.Lib.Search(t.Context(), peertest.ParseQuery(t, query), share.SearchOptions{Peers: peers})
+}
+
+func TestEachHitInsideAFolderHasAWordThatGetsIt(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	cat, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	addFolder(t, ann, "Media", "Films/Café 1.mp4", "ann's first", share.AddOptions{})
+	addFolder(t, ann, "Media", "Films/Café 1.mp4", "ann's second", share.AddOptions{})
+	addFolder(t, ann, "My films", "Cafe\u0301 2.mp4", "ann's third", share.AddOptions{})
+	addFolder(t, cat, "Media", "Films/Café 1.mp4", "cat's", share.AddOptions{})
+	if _, err := bob.Lib.TrustPeer(ann.ID(), "ann"); err != nil {
+		t.Fatal(err)
+	}
+	r, err := searchAt(t, bob, "cafe", ann.AddrInfo(), cat.AddrInfo())
+	if err != nil || len(r.Hits) != 4 || len(r.Partial) > 0 {
+		t.Fatalf("found %+v, %v", r, err)
+	}
+	if !slices.ContainsFunc(r.Hits, func(h share.Hit) bool { return h.Inside.What == "ann/My films/Café 2.mp4" }) {
+		t.Error("no result is called by the names of the contact and the folder")
+	}
+	for _, h := range r.Hits {
+		got, err := bob.Get(t, h.Inside.What, share.GetOptions{Dir: t.TempDir(), NoServe: true})
+		if err != nil || got.ID != h.ID {
+			t.Errorf("%s gets %+v, %v, want %s", h.Inside.What, got, err, h.ID)
+		}
+	}
+}
+
+func TestSearchNamesOnlyEntriesThatTheAskerMayGet(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	eve, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	forBob := share.AddOptions{Scope: report.Scope{To: bob.ID()}}
+	addFolder(t, ann, "open", "plan open.txt", "1", share.AddOptions{})
+	addFolder(t, ann, "bob's", "plan for bob.txt", "2", forBob)
+	addFolder(t, ann, "unlisted", "plan unlisted.txt", "3", share.AddOptions{Scope: report.Scope{Unlisted: true}})
+	ann.Add(t, addFolder(t, ann, "mixed", "plan restricted.txt", "4", share.AddOptions{}), forBob)
+	addFolder(t, ann, "blocked", "plan blocked.txt", "5", share.AddOptions{})
+	if err := ann.Lib.Block("", content.Root([]byte("5"))); err != nil {
+		t.Fatal(err)
+	}
+	addFolder(t, bob, "downloaded", "plan downloaded.txt", "6", share.AddOptions{})
+	if _, err := ann.Get(t, "downloaded", share.GetOptions{Peers: []peer.AddrInfo{bob.AddrInfo()}}); err != nil {
+		t.Fatal(err)
+	}
+	for asker, want := range map[*librarytest.Peer][]names.Name{
+		eve: {"plan open.txt"},
+		bob: {"plan downloaded.txt", "plan for bob.txt", "plan open.txt", "plan restricted.txt"}, // the first is his own
+	} {
+		r, err := searchAt(t, asker, "plan", ann.AddrInfo())
+		if got := slices.Sorted(slices.Values(found(r))); err != nil || !slices.Equal(got, want) {
+			t.Errorf("found %q, %v, want %q", got, err, want)
+		}
+	}
+}
+
+func TestSearchSaysWhatWasNotSearched(t *testing.T) {
+	t.Parallel()
+	publisher := peertest.NewPublisher(t)
+	folder := publisher.Manifest("Media", content.Root([]byte("listing")), 4)
+	folder.Kind = names.KindDir
+	line := string(peertest.ManifestLine(publisher.Sign(t, folder)))
+	withEntry := func(path string) string {
+		return fmt.Sprintf(`{"end":true,"inside":"all","dirs":[{"id":%q,"name":"Media","entries":[{"path":%q,"kind":"dir"}]}]}`, folder.ID, path)
+	}
+	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	if _, err := bob.Lib.TrustPeer(sharetest.ID(t, sharetest.Key(t, 7)), "cat"); err != nil {
+		t.Fatal(err)
+	}
+	for end, want := range map[string][]string{
+		`{"end":true,"total":1}`:       {"search.offline", "search.earlier"},
+		`{"end":true,"inside":"busy"}`: {"search.offline", "search.busy"},
+		`{"end":true,"inside":"part"}`: {"search.offline", "search.unfinished"},
+		withEntry("../holiday"):        {"search.offline"},
+		withEntry("something else"):    {"search.offline"},
+	} {
+		other := peertest.Start(t, nil, peertest.Handlers{wire.MetaProtocol: peertest.AnswerMeta([]byte(line + end + "\n"))})
+		r, err := searchAt(t, bob, "holiday", other.AddrInfo())
+		if !errors.Is(err, report.ErrNotFound) || !slices.Equal(r.PartialKeys, want) {
+			t.Errorf("after %s: %+v, %v, want %q", end, r, err, want)
+		}
+	}
+}

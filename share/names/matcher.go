@@ -1,0 +1,129 @@
+package names
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Matcher compares names with a query as a person would. It ignores accents, and accepts the beginning of a word: "cafe" and
+// "caf" match "Café.jpg". No index can do that, because the keys of words have their accents. Its methods are safe for
+// concurrent use. It is for p2pshare itself, and may change.
+type Matcher struct {
+	query Query  // its texts are in plain form
+	words []word // for query.Words
+
+	mu    sync.Mutex
+	forms plainForms // guarded by mu
+}
+
+type word struct {
+	text     string
+	mayBegin bool // a longer word that begins with it matches too
+}
+
+// NewMatcher returns a Matcher for q. It is for p2pshare itself, and may change.
+func NewMatcher(q Query) *Matcher {
+	m := &Matcher{query: q}
+	for _, w := range q.Words {
+		m.words = append(m.words, word{m.forms.convert(w), utf8.RuneCountInString(w) >= beginningMin})
+	}
+	for _, list := range []*[]string{&m.query.Texts, &m.query.Not, &m.query.NotTexts, &m.query.Ext, &m.query.NotExt} {
+		*list = slices.Clone(*list)
+		for i, text := range *list {
+			(*list)[i] = m.forms.convert(text)
+		}
+	}
+	return m
+}
+
+// Match reports whether a file with this name and size in bytes matches the query. It is for p2pshare itself, and may change.
+func (m *Matcher) Match(n Name, size int64) bool {
+	return size >= m.query.Min && (m.query.Max == 0 || size <= m.query.Max) && m.MatchName(n)
+}
+
+// MatchName is like Match, but ignores the query's limits for the size. It is for p2pshare itself, and may change.
+func (m *Matcher) MatchName(n Name) bool {
+	m.mu.Lock()
+	form := m.forms.convert(string(n))
+	m.mu.Unlock()
+	q := &m.query
+	lacksWord := func(w word) bool { return !w.isIn(form) }
+	hasWord := func(text string) bool { return word{text: text}.isIn(form) }
+	hasText := func(text string) bool { return strings.Contains(form, text) }
+	lacksText := func(text string) bool { return !hasText(text) }
+	hasExt := func(ext string) bool { return len(form) > len(ext)+1 && strings.HasSuffix(form, "."+ext) }
+	if slices.ContainsFunc(m.words, lacksWord) || slices.ContainsFunc(q.Texts, lacksText) {
+		return false
+	}
+	if len(q.Ext) > 0 && !slices.ContainsFunc(q.Ext, hasExt) {
+		return false
+	}
+	return !slices.ContainsFunc(q.Not, hasWord) && !slices.ContainsFunc(q.NotTexts, hasText) && !slices.ContainsFunc(q.NotExt, hasExt)
+}
+
+func (w word) isIn(form string) bool {
+	for from := 0; from < len(form); {
+		i := strings.Index(form[from:], w.text)
+		if i < 0 {
+			break
+		}
+		start := from + i
+		if isWordBoundary(form, start) && (w.mayBegin || isWordBoundary(form, start+len(w.text))) {
+			return true
+		}
+		from = start + 1
+	}
+	return false
+}
+
+// isWordBoundary reports whether a word may begin or end at this byte of a text.
+func isWordBoundary(text string, at int) bool {
+	continuesWord := func(r rune) bool {
+		isPart := unicode.IsLetter(r) || unicode.IsNumber(r) || unicode.IsMark(r) && !unicode.Is(unicode.Inherited, r)
+		return isPart && (r < utf8.RuneSelf || !isUnspacedScript(r))
+	}
+	before, _ := utf8.DecodeLastRuneInString(text[:at])
+	after, _ := utf8.DecodeRuneInString(text[at:])
+	return !continuesWord(before) || !continuesWord(after)
+}
+
+// PlainForm returns s without case, accents and typographic quotes. It is only for comparing, and is in no key.
+// It is for p2pshare itself, and may change.
+func PlainForm(s string) string { return new(plainForms).convert(s) }
+
+// plainForms caches the plain forms of characters, which makes a search of many names twenty times as fast.
+type plainForms struct{ of map[rune]string }
+
+func (p *plainForms) convert(s string) string {
+	if isASCII(s) {
+		return strings.ToLower(s)
+	}
+	if p.of == nil {
+		p.of = map[rune]string{}
+	}
+	var b strings.Builder
+	b.Grow(len(s))
+	for _, r := range s {
+		form, isKnown := p.of[r]
+		if !isKnown {
+			form = plainFormOf(r)
+			p.of[r] = form
+		}
+		b.WriteString(form)
+	}
+	return b.String()
+}
+
+func plainFormOf(r rune) string {
+	isAccent := func(r rune) bool { return 0x300 <= r && r <= 0x36F } // the block Combining Diacritical Marks
+	return plainLetters().Replace(withoutRunes(NFD(lookupForm(string(r))), isAccent))
+}
+
+// plainLetters replaces the characters that Unicode does not decompose by what people type for them.
+var plainLetters = sync.OnceValue(func() *strings.Replacer {
+	return strings.NewReplacer("ı", "i", "ø", "o", "ł", "l", "đ", "d", "ð", "d", "ħ", "h", "æ", "ae", "œ", "oe",
+		"’", "'", "‘", "'", "ʼ", "'", "–", "-", "—", "-", "‐", "-")
+})
