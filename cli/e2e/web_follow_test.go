@@ -66,6 +66,15 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	b.Enter(`#found [aria-label="Keep up to date: photos"]`)
 	b.Await("the same row", `!document.getElementById('followed').hidden && document.querySelectorAll('#followed-list > li').length === 1`)
 
+	// A search also finds a file inside the folder.
+	searchOnWeb(b, `"d.jpg"`)
+	b.Await("its folder", `/photos · shared by Ann's laptop/.test(document.querySelector('#found .meta')?.textContent)`)
+	b.Await("the end of the search", `/^1 result in/.test(document.getElementById('find-state').textContent)`)
+	awaitMessage := b.Watch("the download", `/d.jpg is here/.test(document.getElementById('told').textContent)`)
+	b.Run(`document.querySelector('#found [aria-label="Receive d.jpg"]').click()`)
+	awaitMessage()
+	lab.CheckSameFile(t, filepath.Join(photos, "d.jpg"), filepath.Join(here.Dir, "p2pshare", "d.jpg"))
+
 	for _, name := range []string{"a.jpg", "b.jpg", "c.jpg"} {
 		if err := os.Remove(filepath.Join(photos, name)); err != nil {
 			t.Fatal(err)

@@ -113,6 +113,7 @@ func reachesFar(reach string) bool {
 type row struct {
 	Event, Name, ID, Path string
 	First                 []row // the shares of a device that lan lists
+	Inside struct{ Folder, Path string } // where find has found a file in a folder
 }
 
 func readRows(screen string) (rows []row) {

@@ -265,7 +265,11 @@ func (f *searchPrinter) drawList() {
 	width := max(f.progress.Width()-1, 20)
 	shown := f.hits[max(0, len(f.hits)-hitsShown):]
 	for _, h := range shown {
-		fmt.Fprintf(con.IO.Err, "%s\n", human.Clip(hitLine(h, console.Style{}), width))
+		line := hitLine(h, console.Style{})
+		if con.IsBrief() {
+			line = hitWord(h, true)
+		}
+		fmt.Fprintf(con.IO.Err, "%s\n", human.Clip(line, width))
 	}
 	fmt.Fprintf(con.IO.Err, "%s found so far\n", human.Plural(len(f.hits), "result"))
 	f.drawn = len(shown) + 1

@@ -3,6 +3,7 @@ package integration
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -52,9 +53,14 @@ func TestEachHitInsideAFolderHasAWordThatGetsIt(t *testing.T) {
 		t.Error("no result is called by the names of the contact and the folder")
 	}
 	for _, h := range r.Hits {
-		got, err := bob.Get(t, h.Inside.What, share.GetOptions{Dir: t.TempDir(), NoServe: true})
-		if err != nil || got.ID != h.ID {
-			t.Errorf("%s gets %+v, %v, want %s", h.Inside.What, got, err, h.ID)
+		m, err := bob.Lib.Interpret(t.Context(), h.Inside.What, share.InterpretOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		target := filepath.Join(t.TempDir(), "film")
+		_, err = bob.Lib.Get(t.Context(), m.What, share.GetOptions{Path: m.Inside, Target: target, NoServe: true})
+		if data, _ := os.ReadFile(target); err != nil || content.Root(data) != h.ID {
+			t.Errorf("%s gets %q, %v, want %s", h.Inside.What, data, err, h.ID)
 		}
 	}
 }
