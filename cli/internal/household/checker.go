@@ -1,6 +1,7 @@
 package household
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -106,23 +107,22 @@ func (k *checker) checkEnded(c *command) {
 	case "lan":
 		for _, neighbor := range readRows(c.screen.String()) {
 			for _, listed := range neighbor.First {
-				k.checkListed(c, listed.Name, "", k.findDevice(neighbor.Name))
+				k.checkListed(c, listed.Name, k.findDevice(neighbor.Name))
 			}
 		}
 	case "find":
 		for _, found := range readRows(c.screen.String()) {
-			k.checkListed(c, cmp.Or(found.Inside.Folder, found.Name), found.Inside.Path, nil)
+			k.checkListed(c, cmp.Or(found.Inside.Folder, found.Name), nil)
 		}
 	}
 }
 
-// checkListed checks a name that lan or find has shown, and a path inside it, which may be empty. holder is nil if the screen
-// does not say which device has it.
-func (k *checker) checkListed(c *command, name, inside string, holder *device) {
+// checkListed checks a name that lan or find has shown. holder is nil if the screen does not say which device has it.
+func (k *checker) checkListed(c *command, name string, holder *device) {
 	candidates := k.listPromises(func(p *promise) bool { return p.name == name && (holder == nil || p.holder == holder) })
 	kind := leakUnpromised
 	for _, p := range candidates {
-		verdict := p.judge(c.device, p.files[path.Join(name, inside)], c.typedAt)
+		verdict := p.judge(c.device, "", c.typedAt)
 		switch {
 		case p.kind == ownShare && verdict == noFault:
 			return

@@ -112,8 +112,8 @@ func reachesFar(reach string) bool {
 // A row is a line of ls, lan or find with --json.
 type row struct {
 	Event, Name, ID, Path string
-	First                 []row // the shares of a device that lan lists
-	Inside struct{ Folder, Path string } // where find has found a file in a folder
+	First                 []row                   // the shares of a device that lan lists
+	Inside                struct{ Folder string } // the share in which find has found a file
 }
 
 func readRows(screen string) (rows []row) {
