@@ -156,7 +156,27 @@ func loadOrCreatePortFile(in *home.Home) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return port, osfile.WriteFile(filepath.Join(in.Dir(), portFile), []byte(strconv.Itoa(port)+"\n"))
+	return port, savePortFile(in, port)
+}
+
+// keepNamedPort stores the TCP port that addrs name for all interfaces. Other peers have saved the address of a bootstrap peer,
+// so it must keep its port if it is started again without addresses.
+func keepNamedPort(addrs []ma.Multiaddr, in *home.Home, log *slog.Logger) {
+	for _, a := range addrs {
+		text, _ := a.ValueForProtocol(ma.P_TCP) // empty for UDP
+		port, _ := strconv.Atoi(text)
+		if in == nil || port == 0 || !manet.IsIPUnspecified(a) {
+			continue
+		}
+		if err := savePortFile(in, port); err != nil {
+			log.Warn("saving the listen port failed", "err", err)
+		}
+		return
+	}
+}
+
+func savePortFile(in *home.Home, port int) error {
+	return osfile.WriteFile(filepath.Join(in.Dir(), portFile), []byte(strconv.Itoa(port)+"\n"))
 }
 
 const portFile = "port"

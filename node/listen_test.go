@@ -57,6 +57,26 @@ func TestListenPortIsDrawnOnceAndKept(t *testing.T) {
 	}
 }
 
+func TestBootstrapPeerKeepsANamedPort(t *testing.T) {
+	dir := t.TempDir()
+	port, err := pickFreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	named := defaultListenAddrs(port)[0]
+	for _, listen := range [][]ma.Multiaddr{{named}, nil} {
+		n, err := New(t.Context(), Config{Dir: dir, Role: RoleHelper, Listen: listen, NoDHT: true, NoMulticast: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		stop := run(t, n)
+		if got := n.host.Network().ListenAddresses(); !ma.Contains(got, named) {
+			t.Errorf("with the addresses %v it listens on %v, want %v", listen, got, named)
+		}
+		stop()
+	}
+}
+
 func TestListenNamesTheAddressThatIsTaken(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

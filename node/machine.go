@@ -46,7 +46,11 @@ func (n *Node) listenOnMachine() error {
 	switch {
 	case n.cfg.Machine == nil:
 		n.moves.detectUnlistedInterfaces()
-		return openListeners(n.host.Network(), n.cfg.Listen, n.home, n.log)
+		err := openListeners(n.host.Network(), n.cfg.Listen, n.home, n.log)
+		if err == nil && n.cfg.Role == RoleHelper {
+			keepNamedPort(n.cfg.Listen, n.home, n.log)
+		}
+		return err
 	case n.cfg.Listen == nil:
 		return n.host.Network().Listen(ma.StringCast("/ip4/0.0.0.0/tcp/4001"))
 	}

@@ -21,6 +21,7 @@ func BootstrapCommand(con *console.Console) *cobra.Command {
 		Short: "Run a public device through which others find each other",
 		Long: `It prints which port to open, and the line to type on each device. It runs until
 Ctrl-C or SIGTERM; p2pshare service install bootstrap starts it at each boot.
+It keeps the port of --listen for later starts.
 
 It is a DHT server, and tests for others whether they can be reached. It also carries
 files between devices that can't connect directly, 512 KiB a second unless --relay says
