@@ -147,8 +147,11 @@ func QueryPairs(words []string) (pairs []WordPair) {
 // digits, - and _. PastedWord returns s unchanged if it has no such word.
 func PastedWord(s, prefix string) string {
 	text := s
-	if at := strings.LastIndex(s, prefix); at >= 0 {
-		text, _, _ = strings.Cut(s[len(strings.TrimRight(s[:at], "_")):], " --") // a flag may follow
+	if prefix != "" && !strings.Contains(s, prefix) { // a phone begins a message with a capital
+		text = strings.Replace(s, strings.ToUpper(prefix[:1])+prefix[1:], prefix, 1)
+	}
+	if at := strings.LastIndex(text, prefix); at >= 0 {
+		text, _, _ = strings.Cut(text[len(strings.TrimRight(text[:at], "_")):], " --") // a flag may follow
 		// White space and reply marks may be inside the word, and all other wrappers end it.
 		if end := strings.IndexFunc(text, func(r rune) bool { return strings.ContainsRune(pastedAround+"~", r) && !unicode.IsSpace(r) && r != '>' }); end >= 0 {
 			text = text[:end]

@@ -16,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -95,11 +96,28 @@ func encodeLinkOrToken(prefix string, v any) string {
 	return prefix + base64.RawURLEncoding.EncodeToString(data)
 }
 
-// parseLinkOrToken decodes a link or token into v, and checks its format version. s may contain line breaks from an
-// email. head must point to the linkJSON inside v, which has the version.
+// greetingWordsMax is how many words may follow a pasted link or token.
+const greetingWordsMax = 50
+
+// findPastedWord returns the link or token in s. Since white space may be inside it, only its content shows where it ends.
+func findPastedWord(s, prefix string) string {
+	rest := s
+	for range greetingWordsMax + 1 {
+		word := share.PastedWord(rest, prefix)
+		data, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(word, prefix))
+		if err == nil && json.Valid(data) {
+			return word
+		}
+		rest = strings.TrimSpace(rest[:max(0, strings.LastIndexFunc(rest, unicode.IsSpace))])
+	}
+	return share.PastedWord(s, prefix)
+}
+
+// parseLinkOrToken decodes a link or token into v, and checks its format version. s may contain line breaks and a greeting from
+// an email. head must point to the linkJSON inside v, which has the version.
 func parseLinkOrToken(s, prefix, what string, v any, head *linkJSON) error {
 	if len(s) <= 2*wordMax {
-		s = share.PastedWord(s, prefix)
+		s = findPastedWord(s, prefix)
 	}
 	text, ok := strings.CutPrefix(s, prefix)
 	if !ok || len(s) > wordMax {

@@ -74,3 +74,12 @@ func FuzzParseLink(f *testing.F) {
 		ParseToken(s)
 	})
 }
+
+func TestInvitationIsFoundInAMail(t *testing.T) {
+	want := Token{Link: Link{Group: record.GroupID{7}, Epoch: 3, Name: "office"}}.String()
+	for _, mail := range []string{"P" + want[1:], want + "\n\nBest wishes,\nAnn", "Hi Bob\n" + want[:40] + "\n" + want[40:] + " see you"} {
+		if got, err := ParseToken(mail); err != nil || got.String() != want {
+			t.Errorf("ParseToken(%q) = %s, %v", mail, got, err)
+		}
+	}
+}
