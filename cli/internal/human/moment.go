@@ -34,8 +34,8 @@ func ParseMoment(text string, now time.Time) (_ time.Time, ok bool) {
 
 // ParsePeriod is like ParseMoment, but also returns the last instant of the day, minute or second that the text names.
 func ParsePeriod(text string, now time.Time) (first, last time.Time, ok bool) {
-	text = trimWeekday(strings.TrimSpace(text))
-	if span, err := ParseSpan(trimAgo(text)); err == nil {
+	text = moveDayFirst(trimWeekday(strings.TrimSpace(text)))
+	if span, err := ParseSpan(replaceArticle(trimAgo(text))); err == nil {
 		return now.Add(-span), now.Add(-span), span > 0
 	}
 	for _, layout := range []string{"2006-01-02T15:04", "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", time.RFC3339} {
@@ -100,10 +100,30 @@ func trimAgo(text string) string {
 	return text
 }
 
+// replaceArticle turns "an hour" into "1 hour".
+func replaceArticle(text string) string {
+	word, unit, _ := strings.Cut(text, " ")
+	if strings.EqualFold(word, "a") || strings.EqualFold(word, "an") {
+		return "1 " + unit
+	}
+	return text
+}
+
+// moveDayFirst turns "18:00 yesterday" into "yesterday 18:00".
+func moveDayFirst(text string) string {
+	for _, day := range []string{"today", "yesterday"} {
+		if clock, ok := strings.CutSuffix(strings.ToLower(text), " "+day); ok {
+			return day + " " + clock
+		}
+	}
+	return text
+}
+
 // setClock returns the time of day that a text in lower case names, on the given day.
 func setClock(day time.Time, text string) (first, last time.Time, ok bool) {
 	text = strings.TrimPrefix(text, "at ")
 	text = strings.Replace(text, "noon", "12pm", 1)
+	text = strings.Replace(text, "midnight", "12am", 1)
 	for _, layout := range []string{"", "15:04", time.TimeOnly, "3pm", "3 pm", "3:04pm", "3:04 pm"} {
 		if t, err := time.Parse(layout, strings.TrimSpace(text)); err == nil {
 			first = time.Date(day.Year(), day.Month(), day.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), day.Location())
