@@ -58,6 +58,7 @@ KEYs the command explains these settings; with -q it prints only their values.`,
 					understood = s.describeAsUnderstood(row.key)
 				}
 				switch {
+				case len(keys) == 0 && row.key == obsoleteKey && !con.JSON:
 				case len(keys) == 0:
 					printSetting(con, row, s, understood)
 				case !slices.Contains(keys, row.key):
@@ -91,7 +92,7 @@ func parseSettingKey(cmd *cobra.Command, text string) (string, error) {
 	text, value, sets := strings.Cut(text, "=")
 	key := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(text, "--"), "-", "_"))
 	key = strings.TrimPrefix(key, "p2pshare_")
-	switch known := slices.Contains(keys, key); {
+	switch known := slices.Contains(keys, key) || key == obsoleteKey; {
 	case known && !sets:
 		return key, nil
 	case known:

@@ -131,7 +131,7 @@ var settingTable = []setting{
 		"Contacts, and members of your groups, can then leave files at this device for somebody who is offline. The files are encrypted: this device can't read them, and learns only their size. They are deleted when they were downloaded, or when their time is over. p2pshare inbox --sent lists them, and p2pshare inbox end ID deletes them."},
 	{"partial_ok", boolSetting, "",
 		"With true, add and get exit with 0 instead of 12 when only some files can't be shared or downloaded. These files are reported either way."},
-	{"sync", boolSetting, "",
+	{obsoleteKey, boolSetting, "",
 		"Has no effect any more: a download is always on the disk before it is reported as saved."},
 	{"timeout", textSetting, "",
 		"After this time a command gives up. What it has done so far is kept. The default is 0, which means never."},
@@ -179,11 +179,16 @@ func findSetting(key string) setting {
 	return settingTable[slices.IndexFunc(settingTable, func(s setting) bool { return s.key == key })]
 }
 
-// Keys returns the keys of all settings, in display order.
+// obsoleteKey is a setting that is still accepted, but that no list shows.
+const obsoleteKey = "sync"
+
+// Keys returns the keys of all settings in use, in display order.
 func Keys() []string {
 	var keys []string
 	for _, s := range settingTable {
-		keys = append(keys, s.key)
+		if s.key != obsoleteKey {
+			keys = append(keys, s.key)
+		}
 	}
 	return keys
 }
