@@ -152,7 +152,7 @@ func (w *offerReceiver) answerOffer(ctx context.Context, use *connect.Session, o
 	}
 	req := w.request
 	req.Offer, req.Always = o.ID, always
-	if err := receiveOffer(ctx, con, w.settings, use, req); err != nil {
+	if err := receiveOffer(ctx, con, w.settings, use, req, w.in != nil); err != nil {
 		return err
 	}
 	w.received, w.states[o.ID] = true, share.OfferDelivered

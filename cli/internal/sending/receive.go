@@ -57,7 +57,8 @@ The link opens in any browser; with p2pshare, the code works in p2pshare send --
 What arrives is saved without asking.
 
 Files are saved in the current folder. If a name is taken by another file, a
-number is added, as in photo (2).jpg; --force replaces that file. A text is printed.`,
+number is added, as in photo (2).jpg. For a single file you are then asked whether
+it replaces the other one; --force does that without asking. A text is printed.`,
 		Example: "  p2pshare receive 4821-guitar-river-lamp\n  p2pshare receive\n  p2pshare receive --link -o ~/Downloads",
 		Args:    console.ExpectArgs("one CODE", 0, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -128,7 +129,7 @@ func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f Downlo
 		})
 	}
 	err = connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-		return receiveOffer(ctx, con, s, use, req)
+		return receiveOffer(ctx, con, s, use, req, con.IsInteractive())
 	})
 	if req.Target == "" { // without a target, a name that is taken gets a number
 		return err
@@ -155,7 +156,7 @@ func (f *DownloadFlags) makeRequest(cmd *cobra.Command) (req jobs.ReceiveRequest
 	return req, err
 }
 
-func receiveOffer(ctx context.Context, con *console.Console, s *config.Settings, use *connect.Session, req jobs.ReceiveRequest) error {
+func receiveOffer(ctx context.Context, con *console.Console, s *config.Settings, use *connect.Session, req jobs.ReceiveRequest, mayAsk bool) error {
 	out := console.NewResumingWriter(con.IO.Out)
 	show := &receivePrinter{con: con, settings: s, progress: con.NewProgress(), stream: req.Stream}
 	show.progress.Streaming = req.Stream
@@ -171,6 +172,9 @@ func receiveOffer(ctx context.Context, con *console.Console, s *config.Settings,
 		return console.WithResumeHint(err, req.Stream)
 	}
 	show.printReceived(received)
+	if mayAsk && req.Dir != "" && show.saved != nil {
+		return askToReplace(ctx, con, show.saved, show.onlyName)
+	}
 	return nil
 }
 
@@ -194,6 +198,8 @@ type receivePrinter struct {
 	stream   bool // stdout receives the file
 	offered  bool // the sender was found
 	text     string
+	onlyName share.Name // name of the offer's file, if it has just one
+	saved    *api.Done  // the item that was saved last
 }
 
 func (r *receivePrinter) printEvent(e api.Event) {
@@ -201,12 +207,16 @@ func (r *receivePrinter) printEvent(e api.Event) {
 	switch e := e.(type) {
 	case *offers.Offered:
 		r.offered, r.text = true, e.Text
+		if e.Count == 1 && len(e.Items) == 1 && e.Items[0].Kind == share.KindFile {
+			r.onlyName = e.Items[0].Name
+		}
 		if !con.JSON && !con.Quiet {
 			r.progress.PrintLine(senderDisplayName(con.Devices(), e.Offer) + " sends " + offerText(e.Offer))
 			return
 		}
 	case *api.Done:
 		r.progress.EraseBar()
+		r.saved = e
 		con.PrintSaved(e, r.stream)
 		if e.ProblemCount > 0 {
 			con.ReportPartial(share.Escape(e.Path), e.Unsaved(), "all others are saved", r.settings.PartialOK)
