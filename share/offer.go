@@ -269,10 +269,11 @@ func shareToOfferItem(s report.Share) report.OfferItem {
 // shareAndDescribeItems returns the items of an offer in their current versions, and shares changed files again, because they may
 // have been edited after Send. Directories lack the paths that are new since then. An item that can't be sent any more has no ID.
 func (l offeredFiles) shareAndDescribeItems(ctx context.Context, offerID string, paths []string) (items []report.OfferItem, err error) {
-	laterFiles := int64(0)
+	var laterFiles, missingPaths int64
 	for _, path := range paths {
 		item, later, err := l.shareListedPaths(ctx, offerID, path)
 		laterFiles += later
+		missingPaths += l.countMissingPaths(offerID, item, path)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
@@ -285,7 +286,7 @@ func (l offeredFiles) shareAndDescribeItems(ctx context.Context, offerID string,
 		}
 		items = append(items, item)
 	}
-	l.offers.RecordLaterFiles(offerID, laterFiles)
+	l.offers.RecordChangedPaths(offerID, laterFiles, missingPaths)
 	return items, nil
 }
 
@@ -536,9 +537,16 @@ func (l *Library) ResolveReceiver(text string) (peer.ID, error) {
 	if p, err := l.ParsePublisher(text); err == nil {
 		return p, nil
 	}
+	trust, _ := l.Trust() // without it, there are no contacts
+	for _, contact := range trust.Friends {
+		if names.IsTypedAlias(text, string(contact.Name)) { // before a stranger, who can choose any name
+			return contact.Peer, nil
+		}
+	}
 	var found []peer.ID
 	for _, n := range l.node.Neighbors() {
-		if n.Alias != "" && (strings.EqualFold(n.Alias, text) || strings.EqualFold(names.Escape(n.Alias), text)) || names.IsShortPeer(text, n.ID) {
+		isNamed := names.IsTypedAlias(text, n.Alias) || names.IsTypedAlias(text, names.Escape(n.Alias))
+		if isNamed || names.IsShortPeer(text, n.ID) {
 			found = append(found, n.ID)
 		}
 	}

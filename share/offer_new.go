@@ -108,7 +108,7 @@ func (n *newOffer) fixPaths(ctx context.Context, items []report.OfferItem) (err 
 			return err
 		}
 	}
-	n.offers.RecordLaterFiles(n.offer.ID, laterFiles)
+	n.offers.RecordChangedPaths(n.offer.ID, laterFiles, 0)
 	return nil
 }
 

@@ -37,6 +37,23 @@ func (l offeredFiles) shareListedPaths(ctx context.Context, offerID, path string
 	return l.limitItem(ctx, path, item, listed)
 }
 
+// countMissingPaths returns how many of the paths that an offer had in the directory at path are not in item. After an error it
+// returns 0, because only a note needs the number.
+func (l offeredFiles) countMissingPaths(offerID string, item report.OfferItem, path string) int64 {
+	if item.Kind != names.KindDir {
+		return 0
+	}
+	listed, err := l.offers.LoadPaths(offerID, path)
+	if err != nil {
+		return 0
+	}
+	left, err := l.collectPaths(item.ID)
+	if err != nil {
+		return 0
+	}
+	return int64(max(0, listing.PathSet(listed).Len()-left.Len()))
+}
+
 // findIntactShare returns the unwatched directory at path if others may download it, and none of its files has changed. New
 // files are not sent anyway, so they are no reason to replace that share by one for the receivers alone.
 func (l offeredFiles) findIntactShare(ctx context.Context, path string) (r catalog.Record, ok bool) {

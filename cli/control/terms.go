@@ -28,6 +28,8 @@ type AddTerms struct {
 	// with keep: the people that this request names replace the earlier ones; a private download, a moved file and
 	// a path in a restricted directory are shared as requested
 	OnlyUnnamed bool `json:"only_unnamed,omitempty" older:"omit"`
+	// with keep: the people that this request names get the path in addition to the earlier ones
+	AddsPeople bool `json:"adds_people,omitempty" older:"omit"`
 	// true: if the name belongs to a share of another path, answer with an error of the kind name_taken; left out: the new
 	// share gets the name, with a warning
 	RefuseTakenName bool `json:"refuse_taken_name,omitempty" older:"omit"`
@@ -95,7 +97,7 @@ func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ 
 		o.MovedFrom = from
 	}
 	if isRestricted && t.IfRestricted != "" {
-		o, kept = s.keepRestrictions(old, o, t.OnlyUnnamed)
+		o, kept = s.keepRestrictions(old, o, t.AddTerms)
 	}
 	if kept != "" && t.IfRestricted == RefuseIfRestricted {
 		verb := "is"
@@ -150,14 +152,17 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-// keepRestrictions returns o with the restrictions of old that it lacks, and describes them. For onlyUnnamed see AddTerms.
-func (s *Server) keepRestrictions(old share.Share, o share.AddOptions, onlyUnnamed bool) (_ share.AddOptions, kept string) {
+// keepRestrictions returns o with the restrictions of old that it lacks, and describes them.
+func (s *Server) keepRestrictions(old share.Share, o share.AddOptions, t AddTerms) (_ share.AddOptions, kept string) {
 	earlier := terms.Earlier{Scope: old.Scope, IsRecorded: old.Path != "", HeldBack: old.HeldBack, Until: old.Term.Until}
 	if earlier.IsRecorded {
 		how, _ := s.cfg.Library.AddOptionsOf(old.Path) // a download has none
 		earlier.Exclude = how.Exclude
 	}
-	o, lacking := terms.KeepRestrictions(earlier, o, onlyUnnamed)
+	if t.AddsPeople {
+		o.Scope = terms.AddPeople(o.Scope, old.Scope)
+	}
+	o, lacking := terms.KeepRestrictions(earlier, o, t.OnlyUnnamed || t.AddsPeople)
 	return o, s.describeKept(lacking)
 }
 

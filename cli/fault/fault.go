@@ -440,11 +440,12 @@ func Nearest(word string, names []string) (near []string) {
 	return near
 }
 
-// editDistance returns the edit distance between a and b: the number of inserted, deleted, changed and swapped
+// editDistance returns the edit distance between two texts: the number of inserted, deleted, changed and swapped
 // letters.
 //
 // Source: the optimal string alignment distance; Boytsov 2011, section 2.2.
-func editDistance(a, b string) int {
+func editDistance(first, second string) int {
+	a, b := []rune(first), []rune(second)
 	rows := make([][]int, len(a)+1)
 	for i := range rows {
 		rows[i] = make([]int, len(b)+1)

@@ -9,7 +9,10 @@ import (
 // explainTypedText sets the hint for a typed text whose meaning is unknown or doubtful.
 func (e *Error) explainTypedText(err error) {
 	if unknown, ok := errors.AsType[*report.UnknownOwnerError](err); ok {
-		e.Hint = HintForPath(unknown.First, unknown.Rest)
+		e.Hint = lookAroundHint
+		if search := Of(unknown.Search); search != nil { // the text is valid, and may work when a device is back
+			e.Code, e.Kind = search.Code, search.Kind
+		}
 	}
 	doubt, ok := errors.AsType[*report.DoubtError](err)
 	switch {
@@ -23,6 +26,7 @@ func (e *Error) explainTypedText(err error) {
 
 // HintForPath returns the hint for a request dir/inside, if dir is neither a device nor a shared folder.
 func HintForPath(dir, inside string) string {
-	return "no device or shared folder " + QuoteForShell(dir) + " was found that could have " + QuoteForShell(inside) +
-		"\np2pshare lan shows the devices here, and p2pshare trust DEVICE --as CONTACT saves one as a contact, for CONTACT/NAME"
+	return "no device or shared folder " + QuoteForShell(dir) + " was found that could have " + QuoteForShell(inside) + "\n" + lookAroundHint
 }
+
+const lookAroundHint = "p2pshare lan shows the devices here, and p2pshare trust DEVICE --as CONTACT saves one as a contact, for CONTACT/NAME"

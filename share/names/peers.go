@@ -222,3 +222,20 @@ func ParsePetname(s string) (Petname, error) {
 	}
 	return Petname(n), nil
 }
+
+// IsTypedAlias reports whether text is the name of a device as people type or paste it: in any case, with any kind of
+// apostrophe, and with spaces or quotes around it. It is for p2pshare itself, and may change.
+func IsTypedAlias(text, alias string) bool {
+	text, alias = straightenApostrophes(strings.TrimSpace(text)), straightenApostrophes(strings.TrimSpace(alias))
+	inner, _ := cutQuotes(text)
+	return alias != "" && (strings.EqualFold(text, alias) || strings.EqualFold(inner, alias))
+}
+
+func straightenApostrophes(s string) string {
+	return strings.Map(func(r rune) rune {
+		if strings.ContainsRune("’‘´`ʼ", r) {
+			return '\''
+		}
+		return r
+	}, s)
+}

@@ -98,3 +98,17 @@ func FuzzParsePeer(f *testing.F) {
 		}
 	})
 }
+
+func TestIsTypedAlias(t *testing.T) {
+	for text, want := range map[string]bool{
+		"Ann’s laptop": true, "ann's LAPTOP": true, "Ann's laptop ": true, `"Ann's laptop"`: true, "‘Ann’s laptop’": true,
+		"ann": false, "Anns laptop": false, "": false,
+	} {
+		if got := IsTypedAlias(text, "Ann’s laptop"); got != want {
+			t.Errorf("IsTypedAlias(%q) = %t, want %t", text, got, want)
+		}
+	}
+	if IsTypedAlias(" ", "") {
+		t.Error("a space names a device without a name")
+	}
+}

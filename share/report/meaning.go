@@ -40,10 +40,14 @@ var (
 
 // UnknownOwnerError is returned for a text FIRST/REST if FIRST is no contact, device or shared directory. It matches
 // names.ErrBadWhat.
-type UnknownOwnerError struct{ First, Rest string }
+type UnknownOwnerError struct {
+	First, Rest string
+	Search      error // why no directory FIRST was found
+}
 
 func (e *UnknownOwnerError) Error() string {
-	return fmt.Sprintf("%s: %q: %q is neither a device ID nor a contact", names.ErrBadWhat, names.Escape(e.First+"/"+e.Rest), names.Escape(e.First))
+	return fmt.Sprintf("%q: %q is neither a device ID nor a contact, and no device or shared folder of this name was found",
+		names.Escape(e.First+"/"+e.Rest), names.Escape(e.First))
 }
 
 func (e *UnknownOwnerError) Unwrap() error { return names.ErrBadWhat }

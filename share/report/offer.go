@@ -35,6 +35,8 @@ type Offer struct {
 	// only at the sender: number of files that came into its directories after it was sent, and that receivers do not get.
 	// They are counted when a receiver asks for the files.
 	LaterFiles int64 `json:"later_files,omitempty"`
+	// only at the sender: number of files and directories that were taken out of its directories after it was sent
+	MissingPaths int64 `json:"missing_paths,omitempty"`
 
 	Left   int          `json:"left,omitempty"`   // only at the sender: number of peers that may still accept the offer
 	Uses   int          `json:"uses,omitempty"`   // only at the sender: how often the code still works, which includes the transfers that have begun

@@ -250,7 +250,7 @@ func Searched(n *node.Node, r SearchReport) string {
 	if r.Partial {
 		partial = fmt.Sprintf("; only %d of them were asked", AskedMax)
 	}
-	return fmt.Sprintf("asked %s (%s connected) and found %s%s", where, Count(r.DHTPeers, "device"), Count(r.Announced, "provider"), partial)
+	return fmt.Sprintf("asked %s (%s connected), and no device offers it to this one%s", where, Count(r.DHTPeers, "device"), partial)
 }
 
 func whyNoDHT(n *node.Node) string {

@@ -3,6 +3,7 @@ package groups
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -97,6 +98,7 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 		return nil, err
 	}
 	out.Send(begun)
+	s.warnOfOutsideReaders(cl, req.Sealed.Readers, out)
 	if err := s.awaitProvenReplicas(ctx, cl, req, done, out); err != nil {
 		return nil, err
 	}
@@ -107,6 +109,18 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	s.findOmittedFromSeal(ctx, done, staged.Head) // files may have been created during the wait
 	done.recordVerdict()
 	return done, s.cfg.Sealed.Unstage(ctx, staged.Dir)
+}
+
+// warnOfOutsideReaders names the readers that could open a sealed pin, but can't download it. Only a member knows them.
+func (s *Server) warnOfOutsideReaders(cl *coord.Client, readers []peer.ID, out *api.Stream) {
+	if !cl.MayRead(s.cfg.Node.ID()) {
+		return
+	}
+	for _, p := range readers {
+		if !cl.MayRead(p) {
+			out.Send(&api.Warning{Message: fmt.Sprintf("%s can't get the files until an admin runs p2pshare group grant %[1]s reader", p)})
+		}
+	}
 }
 
 // settleOwner stores the owner that a request has, if any. It returns the peer that the stored recovery phrase stands for.

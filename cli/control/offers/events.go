@@ -117,6 +117,9 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 	if now.LaterFiles > before.LaterFiles {
 		news = append(news, laterFilesNote(now.LaterFiles))
 	}
+	if now.MissingPaths > before.MissingPaths {
+		news = append(news, missingPathsNote(now.MissingPaths))
+	}
 	news = append(news, AskNews(before, now)...)
 	for _, t := range now.Takers {
 		was := earlierReceiverState(before, t)
@@ -152,6 +155,10 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 
 func laterFilesNote(count int64) *api.Note {
 	return &api.Note{Message: fmt.Sprintf("files that came into a folder after you sent it, and are not sent: %d", count)}
+}
+
+func missingPathsNote(count int64) *api.Note {
+	return &api.Note{Message: fmt.Sprintf("files and folders that were taken out after you sent them, and are not sent: %d", count)}
 }
 
 func describePick(t share.OfferTaker) string {

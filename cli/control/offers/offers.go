@@ -24,6 +24,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/gateway"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"golang.org/x/sync/errgroup"
@@ -42,6 +43,8 @@ type Config struct {
 	// MeetNeighbors waits until the peers on the local network are known. It returns an error if this machine
 	// has no local network.
 	MeetNeighbors func(context.Context) error
+	// Neighbors returns the peers on the local network; nil: none are suggested for a mistyped name.
+	Neighbors func() []node.Neighbor
 	// EnterNetwork waits until a peer that has just started is connected to others.
 	EnterNetwork func(context.Context)
 	// DialPeers connects to peers, as far as that is possible within some seconds.

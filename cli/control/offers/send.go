@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -391,7 +392,25 @@ func (s *Server) FindDevice(ctx context.Context, name string) (peer.ID, error) {
 		p, err = s.cfg.Library.ResolveReceiver(name)
 	}
 	if errors.Is(err, share.ErrNotFound) {
-		return "", fault.Of(err).WithHint("p2pshare lan shows the devices that are here, and p2pshare trust your contacts; p2pshare id on the other device prints its ID").OfKind("no_such_device")
+		return "", fault.Of(err).WithHint("%s", s.adviseOnUnknownDevice(name)).OfKind("no_such_device")
 	}
 	return p, err
+}
+
+// adviseOnUnknownDevice only suggests a similar name, because a guess could give private files to a stranger.
+func (s *Server) adviseOnUnknownDevice(name string) string {
+	known := map[string]string{}      // by the name in lower case
+	trust, _ := s.cfg.Library.Trust() // without it, there are no contacts
+	for _, contact := range trust.Friends {
+		known[strings.ToLower(string(contact.Name))] = string(contact.Name)
+	}
+	if s.cfg.Neighbors != nil {
+		for _, n := range s.cfg.Neighbors() {
+			known[strings.ToLower(n.Alias)] = share.Escape(n.Alias)
+		}
+	}
+	if near := fault.Nearest(strings.ToLower(name), slices.Sorted(maps.Keys(known))); len(near) > 0 {
+		return "did you mean " + fault.QuoteForShell(known[near[0]]) + "?"
+	}
+	return "p2pshare lan shows the devices that are here; one appears only while p2pshare runs on it, for example p2pshare receive"
 }

@@ -137,6 +137,8 @@ func printPinEvent(con *console.Console, e api.Event) {
 	switch e := e.(type) {
 	case *groups.Sealed:
 		printSealed(con, e)
+	case *api.Warning:
+		con.PrintEventAsNote(e, "warning: "+e.Message)
 	case *groups.Copied:
 		con.PrintEventAsNote(e, copyProgressText(e, readMemberNames(con)))
 	}

@@ -18,7 +18,8 @@ var questions = []struct {
 	answers []string
 }{
 	{regexp.MustCompile(`Search the internet`), []string{"n"}}, // the public networks are not simulated
-	{regexp.MustCompile(`^Keep that\?`), []string{"", "n"}},
+	{regexp.MustCompile(`^Keep that.*\?`), []string{"", "n"}},
+	{regexp.MustCompile(`^Replace .* with it\?`), []string{""}}, // the checker does not know this way to lose a file
 	{regexp.MustCompile(`^which one\?`), []string{"", "1", "2"}},
 	{regexp.MustCompile(`^Download ".*"\?`), []string{"", "n"}},
 	{regexp.MustCompile(`^Save the download as`), []string{"", "n"}},

@@ -24,6 +24,16 @@ func (w *world) copyPhrase(from, to *device) {
 	w.saveFile(to, "words", string(from.readFiles()["words"]))
 }
 
+func TestReaderOutsideTheGroupIsNamed(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob, eve := w.addServer("ann"), w.addServer("bob"), w.addServer("eve")
+		w.createGroup(ann, bob)
+		w.saveFile(ann, "docs/a.txt", "1")
+		screen := w.expect(ann, exitDone, sealDocs+"--reader "+bob.id+" --reader "+eve.id, "group grant "+eve.id+" reader")
+		w.refute(screen, "group grant "+bob.id)
+	})
+}
+
 func TestGoingBackKeepsTheReaders(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	tellStory(t, func(w *world) {

@@ -111,14 +111,19 @@ func (p *pathAdder) askAboutRestrictions(ctx context.Context) error {
 	if len(p.pending) > 1 {
 		what += fmt.Sprintf(" and %d more", len(p.pending)-1)
 	}
-	question := fmt.Sprintf("%s: %s.\nKeep that? [Y/n] ", what, first.soFar)
+	keep := "Keep that?"
+	namesPeople := first.request.Scope.To != "" || len(first.request.To) > 0
+	if namesPeople {
+		keep = "Keep that in addition to your --to?"
+	}
+	question := fmt.Sprintf("%s: %s.\n%s [Y/n] ", what, first.soFar, keep)
 	answer, _ := p.con.Ask(ctx, bufio.NewReaderSize(p.con.IO.In, console.AnswerMax), question) // only a clear no drops them
 	choice := control.KeepRestrictions
 	if slices.Contains([]string{"n", "no"}, strings.ToLower(answer)) {
 		choice = ""
 	}
 	for i := range p.pending {
-		p.pending[i].IfRestricted = choice
+		p.pending[i].IfRestricted, p.pending[i].AddsPeople = choice, namesPeople
 	}
 	return ctx.Err()
 }

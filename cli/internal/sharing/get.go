@@ -88,6 +88,9 @@ and the exit code is 12.`,
 			if f.At, err = con.ReadAtFlag(cmd); err != nil {
 				return err
 			}
+			if !f.Literal {
+				args = joinBrokenLink(args)
+			}
 			if len(args) > 1 {
 				return getSeveral(con, cmd, args, f)
 			}

@@ -40,6 +40,19 @@ func getSeveral(con *console.Console, cmd *cobra.Command, all []string, f getFla
 	return err
 }
 
+// joinBrokenLink returns one argument if args are the pieces of a link that a mail has broken, and otherwise args.
+func joinBrokenLink(args []string) []string {
+	hasID := func(text string) bool {
+		m, err := share.ParseTyped(text, share.InterpretOptions{})
+		return err == nil && !m.What.ID.IsZero()
+	}
+	whole := strings.Join(args, "")
+	if !hasID(whole) || slices.ContainsFunc(args, hasID) {
+		return args
+	}
+	return []string{whole}
+}
+
 // hasNoName reports whether text is a content ID, or may be a short one.
 func hasNoName(text string) bool {
 	m, err := share.ParseTyped(text, share.InterpretOptions{})

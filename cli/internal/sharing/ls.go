@@ -103,9 +103,12 @@ func requireVersion(entries iter.Seq2[control.Listed, error]) iter.Seq2[control.
 
 func listShares(ctx context.Context, con *console.Console, use *connect.Session, devices human.Devices) error {
 	var marks human.NameWarnings
-	forOthers := false
+	forOthers, hasMissing := false, false
 	defer func() {
 		con.Out.Flush() // the note belongs below the list
+		if hasMissing && con.IsBrief() {
+			con.PrintNote("a missing share was moved or deleted: add its new path, or remove its row with rm")
+		}
 		if forOthers && use.Own != nil {
 			con.PrintNote("no daemon is running, so nobody can download this now; p2pshare daemon shares it")
 		} else if hello := use.Hello(); forOthers && hello.PassesOn && !hello.ServesShares() {
@@ -120,7 +123,8 @@ func listShares(ctx context.Context, con *console.Console, use *connect.Session,
 		shares = downloads.takeFrom(shares)
 	}
 	err := console.PrintLines(con, shares, "nothing is shared; p2pshare add PATH shares a file", func(l control.Listed) string {
-		forOthers = forOthers || !l.Kept
+		forOthers = forOthers || !l.Kept && !l.HeldBack
+		hasMissing = hasMissing || l.State == string(share.StateMissing)
 		return shareLine(l, devices, con.OutStyle()) + marks.Add(l.Name) + human.NoteSuffix(l.Note)
 	})
 	if downloads.count > 0 {

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control"
@@ -178,6 +180,9 @@ func changeTrust(con *console.Console, cmd *cobra.Command, op string, req contro
 		if req.Petname != "" {
 			con.NotePeerWords("p2pshare id on that device must show these words: %s", done.Peer)
 		}
+		if op == "untrust" {
+			noteSharesFor(ctx, con, use, done.Peer)
+		}
 		if done.Mixed != "" {
 			con.PrintNote("warning: the name mixes %s letters, and may look like another", done.Mixed)
 		}
@@ -186,6 +191,19 @@ func changeTrust(con *console.Console, cmd *cobra.Command, op string, req contro
 		}
 		return nil
 	})
+}
+
+// noteSharesFor tells the user that shares for a former contact stay open, because they are for its device ID.
+func noteSharesFor(ctx context.Context, con *console.Console, use *connect.Session, former peer.ID) {
+	count := 0
+	for l, err := range use.Shares(ctx) {
+		if err == nil && !l.Kept && slices.Contains(l.Scope.People(), former) {
+			count++
+		}
+	}
+	if count > 0 {
+		con.PrintNote("that device can still download %s that you made for it; p2pshare block %s stops that", human.Plural(count, "share"), former)
+	}
 }
 
 func acceptChangeLine(who string, accepts bool) string {

@@ -26,9 +26,11 @@ func digestPath(p string, isDir bool) pathDigest {
 	return pathDigest(sum[:])
 }
 
+func (s PathSet) Len() int { return len(s) / pathDigestLen }
+
 func (s PathSet) Has(p names.Path, isDir bool) bool {
 	wanted := digestPath(string(p), isDir)
-	_, found := sort.Find(len(s)/pathDigestLen, func(i int) int {
+	_, found := sort.Find(s.Len(), func(i int) int {
 		return bytes.Compare(wanted[:], s[i*pathDigestLen:][:pathDigestLen])
 	})
 	return found

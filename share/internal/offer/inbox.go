@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -229,7 +228,7 @@ func (d *Desk) PeersWithAlias(alias string) (peers []peer.ID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	met := func(p peer.ID, called string, state report.OfferState) {
-		if state == report.OfferDelivered && p != "" && strings.EqualFold(called, alias) && !slices.Contains(peers, p) {
+		if state == report.OfferDelivered && p != "" && names.IsTypedAlias(alias, called) && !slices.Contains(peers, p) {
 			peers = append(peers, p)
 		}
 	}

@@ -54,13 +54,13 @@ func (d *Desk) removeUnusedPaths() {
 	}
 }
 
-// RecordLaterFiles sets the field LaterFiles of an offer, if that is open.
-func (d *Desk) RecordLaterFiles(id string, count int64) {
+// RecordChangedPaths sets the fields LaterFiles and MissingPaths of an offer, if that is open.
+func (d *Desk) RecordChangedPaths(id string, later, missing int64) {
 	d.withOpenOffer(id, func(s *sentOffer) error {
-		if s.LaterFiles == count {
+		if s.LaterFiles == later && s.MissingPaths == missing {
 			return nil
 		}
-		s.LaterFiles = count
+		s.LaterFiles, s.MissingPaths = later, missing
 		return d.saveOffers()
 	})
 }

@@ -89,7 +89,7 @@ func (q *inquiry) interpretFolder(ctx context.Context, parts []string) (report.M
 	}
 	_, err = q.Resolver.Find(ctx, folder, resolve.FindOptions{Peers: q.options.Peers, Any: true})
 	if errors.Is(err, report.ErrNotFound) || errors.Is(err, report.ErrUnreachable) {
-		return report.Meaning{}, &report.UnknownOwnerError{First: parts[0], Rest: parts[1]}
+		return report.Meaning{}, &report.UnknownOwnerError{First: parts[0], Rest: parts[1], Search: err}
 	}
 	return m, nil // the caller's own search reports other errors
 }

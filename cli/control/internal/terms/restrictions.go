@@ -59,6 +59,14 @@ func KeepRestrictions(old Earlier, o share.AddOptions, mayReplacePeople bool) (_
 	return o, kept
 }
 
+// AddPeople returns asked for its own people and those of old. If asked names nobody, it is returned unchanged.
+func AddPeople(asked, old share.Scope) share.Scope {
+	if asked.To == "" {
+		return asked
+	}
+	return asked.LimitTo(slices.Concat(old.People(), asked.People())...)
+}
+
 // narrowScope returns asked with the restrictions of old. If the two have no person in common, those of old stay.
 func narrowScope(asked, old share.Scope) share.Scope {
 	asked.LANOnly, asked.Unlisted = old.LANOnly || asked.LANOnly, old.Unlisted || asked.Unlisted
