@@ -44,22 +44,20 @@ func TestPageShowsActivity(t *testing.T) {
 	texts := func(selector string) string {
 		return `[...document.querySelectorAll('#activity ` + selector + `')].map(e => e.textContent).join('|')`
 	}
-	b.Await("the rows by day", `/^(Today|Yesterday)\|Message\|beach.jpg and 1 more\|\w+day, .*\|contract.pdf$/.test(`+texts(":is(h2, h3)")+`)`)
+	b.Await("the rows by day", `/^(Today|Yesterday)\|“<img.*4711”\|beach.jpg and 1 more\|\w+day, .*\|contract.pdf$/.test(`+texts(":is(h2, h3)")+`)`)
 	b.Await("the sender", texts(".result")+`.startsWith('Received from <i>Ann</i>|')`)
 	b.Await("the message", texts(".text-box")+` === '<img src=x>\\u{202e} Wi-Fi: 4711'`)
-	b.Await("buttons for existing files only", texts(".acts > *")+` === 'Copy|Open|Show in folder|Open|Show in folder|Send…' && /no longer at/.test(`+texts(".meta")+`)`)
+	b.Run(`for (const e of document.querySelectorAll('#activity :is(.toggle, .dots)')) e.click()`)
+	b.Await("buttons for existing files only", texts(".acts :is(button, a):not(.dots)")+` === 'Copy|Remove from the list|Open|Show in folder|Remove from the list|`+
+		`Open|Show in folder|Send…|Remove from the list' && /no longer at/.test(`+texts(".meta")+`)`)
 	b.Run(`fetch(document.querySelector('#activity a').href).then(r => r.blob()).then(file => { window.opened = file.size })`)
 	b.Await("the file", `window.opened === 1000`)
 	b.Run(`document.body.classList.add('desktop'); document.getElementById('activity').scrollIntoView()`)
 	checkAllLooks(b, "activity")
 
 	lab.WriteRandom(t, filepath.Join(here.Dir, "beach.jpg"), 7, "another file")
-	notes := t.TempDir()
-	ann.RunPlain(t, "sync", here.RunPlain(t, "sync", notes).Events[0].Text("code"), "notes")
-	lab.WriteRandom(t, filepath.Join(notes, "plan.txt"), 10, "plan")
-	b.Await("the change in a synced folder", `/^Synced folder, changed on this computer.*1 added · such as plan.txt/.test(`+texts("li p")+`)`)
-	b.Await("the link to its history", `document.querySelector('#activity a[href="#synced"]')`)
-	b.Await("no Open for a replaced file", `/changed or replaced at/.test(`+texts("li")+`) && !document.querySelector('#activity .inner a')`)
+	b.Run(`dispatchEvent(new Event('focus'))`)
+	b.Await("no Open for a replaced file", `/changed or replaced at/.test(`+texts("li")+`) && !document.querySelector('#activity [aria-label^="Open: beach"]')`)
 
 	b.Run(`location.hash = 'settings'`)
 	b.Await("the switch", `document.getElementById('set-activity').checked`)

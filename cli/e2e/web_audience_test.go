@@ -45,6 +45,7 @@ func TestPageSaysWhoCanDownload(t *testing.T) {
 	b.Run(`document.querySelector('#found [aria-label="Receive talk.txt"]').click()`)
 	box := `document.querySelector('.past label.check:not([hidden]) input')`
 	b.Await("that others can download it", box+`?.checked && `+box+`.parentElement.textContent === 'Others can download this from you too'`)
+	b.Run(`document.querySelector('.past .toggle').click()`)
 	checkAllLooks(b, "onward")
 	for _, shares := range []int{1, 2, 1} {
 		b.Run(box + `.click()`)

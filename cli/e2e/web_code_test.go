@@ -66,7 +66,7 @@ func TestPageCorrectsACode(t *testing.T) {
 
 	// The photo is shared with this device only, so it must remain in the activity list, and must not
 	// appear as a share.
-	b.Await("the photo for this device only", `document.querySelector('.past [aria-label="Open photo.jpg in a new tab"]') && !document.querySelector('#down li')`)
+	b.Await("the photo for this device only", `document.querySelector('.past [aria-label="Open: photo.jpg"]') && !document.querySelector('#down li')`)
 	b.Run(`location.hash = 'shares'`)
 	b.Await("no share", `document.querySelector('#shares-list .none')?.textContent === 'Nothing shared yet. Choose files or a folder above.'`)
 }

@@ -66,7 +66,9 @@ func (w *household) sendByKeyboard(t *testing.T) {
 	for _, photo := range photos {
 		lab.CheckSameFile(t, photo, w.ann.path("p2pshare", filepath.Base(photo)))
 	}
+	w.b.Await("the thumbnail of what was sent", `document.querySelector('.past .toggle img')`)
 	w.bob.check("delivered")
+	w.ann.unfold()
 	w.ann.turn().Await("four thumbnails", `document.querySelectorAll('.past .strip img').length === 4`)
 	w.ann.check("received")
 	w.ann.press("See all")

@@ -104,8 +104,8 @@ func TestPageByKeyboard(t *testing.T) {
 	b.Press(" ")
 	b.Await("the end", `/Received/.test(document.querySelector('.past')?.textContent)`)
 	lab.CheckSameFile(t, film, filepath.Join(folder, "film.mkv"))
-	b.TabTo(`.past .remover`)
-	b.Press("Enter")
+	b.Enter(`.past .dots`)
+	b.Enter(`.past [aria-label^="Remove"]`)
 	b.Await("an empty list", `!document.querySelector('#down li, .past .good')`)
 
 	// Save a contact by its ID.

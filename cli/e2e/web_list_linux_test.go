@@ -44,20 +44,27 @@ func (w *household) sendPastedFileThreeTimes(t *testing.T) {
 	ann.sees("plan.txt")
 	ann.press("bob-pc")
 	bob.write(t, 1, "Documents", "other")
-	bob.pressAll("People", "Send and receive", "Save elsewhere…", "Documents")
+	bob.pressAll("People", "Send and receive")
+	bob.at("sends you").choose("Save elsewhere…")
+	bob.press("Documents")
 	w.b.Run(`history.back()`)
 	w.b.Await("the same page without the dialog", `!document.querySelector('dialog[open]') && location.hash === '#send'`)
-	bob.pressAll("Save elsewhere…", "Documents")
+	bob.at("sends you").choose("Save elsewhere…")
+	bob.press("Documents")
 	bob.sees("There is no other folder in it.")
 	bob.fill("Name of a new folder in it. Leave this empty to use the chosen folder itself.", "Tax")
 	bob.seesMatch("Choose “.?Tax")
 	bob.press("Choose “{}”")
+	bob.at("Received~").unfold()
 	bob.sees(bob.path("Documents", "Tax", "plan.txt"))
 
-	ann.pressAll("Send again", "bob-pc")
-	bob.pressAll("Always accept from {}", "Save contact")
+	ann.choose("Send again")
+	ann.press("bob-pc")
+	bob.at("sends you").choose("Always accept from {}")
+	bob.press("Save contact")
 	ann.awaitRows(2)
-	ann.pressAll("Send again", "bob-pc")
+	ann.choose("Send again")
+	ann.press("bob-pc")
 	bob.awaitRows(3)
 	lab.CheckSameFile(t, bob.path("Documents", "Tax", "plan.txt"), bob.path("p2pshare", "plan.txt"))
 
@@ -91,7 +98,7 @@ func (w *household) sendThreeMessages(t *testing.T) {
 
 func (w *household) removeMessage(t *testing.T) {
 	for _, o := range []*owner{w.ann, w.bob} {
-		o.at("hunter2").press("×")
+		o.at("hunter2").choose("Remove from the list")
 		o.awaitRows(5)
 		for _, name := range []string{"activity.jsonl", "offers.json"} {
 			if data, err := os.ReadFile(filepath.Join(o.peer.Home, name)); err != nil || bytes.Contains(data, []byte("hunter2")) {
@@ -111,7 +118,7 @@ func (w *household) cancelSending(t *testing.T) {
 	bob.sees("The sender has cancelled.*")
 	ann.sees("Cancelled")
 	ann.peer.LimitUploads(t, "0")
-	ann.at("film.mkv").press("Send again")
+	ann.at("film.mkv").choose("Send again")
 	ann.press("bob-pc")
 	bob.press("Accept")
 	bob.at("film.mkv").sees("Open")
@@ -120,7 +127,9 @@ func (w *household) cancelSending(t *testing.T) {
 
 func (w *household) acceptOntoFullDisk(t *testing.T) {
 	w.ann.dropFiles("bob-pc", w.ann.write(t, 3e6, "big.iso"))
-	w.bob.pressAll("Save elsewhere…", "Home folder", "Stick")
+	w.bob.at("sends you").choose("Save elsewhere…")
+	w.bob.seesMatch("Choose “.?Tax") // the last answer
+	w.bob.pressAll("Computer", "Home folder", "Stick")
 	w.bob.sees("There is no other folder in it.")
 	w.bob.press("Choose “{}”")
 	w.bob.sees("Not enough space:*")
@@ -159,7 +168,7 @@ func (w *household) sendEditedFilesAgain(t *testing.T) {
 	ann.at("draft.txt").sees("Delivered to {}")
 	ann.write(t, 1500, "draft.txt")
 	awaitNote := ann.watch("Changed since then:*")
-	ann.at("draft.txt").press("Send again")
+	ann.at("draft.txt").choose("Send again")
 	awaitNote()
 	ann.press("bob-pc")
 	bob.at("draft.txt").press("Accept")
@@ -167,6 +176,7 @@ func (w *household) sendEditedFilesAgain(t *testing.T) {
 	lab.CheckSameFile(t, draft, bob.path("p2pshare", "draft (2).txt"))
 
 	ann.turn().Reload()
+	ann.at("draft.txt").press("⋯")
 	ann.at("draft.txt").chooseFiles("Send again", draft)
 	ann.turn().Await("the chosen file", `document.querySelector('#chosen li')`)
 	w.b.Run(`document.querySelector('#chosen button').click()`)

@@ -38,7 +38,7 @@ func TestSendOnThePage(t *testing.T) {
 	b.Await("where it works", hers+`.querySelector('.give [role=status]').textContent`)
 	checkAllLooks(b, "send")
 	code := strings.ToUpper(strings.ReplaceAll(b.Text(hers+`.querySelector('.code').textContent`), "-", " "))
-	b.Run(hers + `.querySelector('.give .plain').click()`)
+	b.Run(hers + `.querySelector('.give .row > :last-child').click()`)
 	b.Await("the picture", hers+`.querySelector('img.qr')?.naturalWidth > 0`)
 	b.InTab(his, func() {
 		b.Await("his page", `document.querySelector('#line.on')`)
@@ -70,7 +70,7 @@ func TestSendOnThePage(t *testing.T) {
 		b.Run(`document.querySelector('#inbox-list button.main').click()`)
 		b.Await("no notice", `document.getElementById('inbox-list').hidden`)
 	})
-	b.Await("the delivery", `/^notes.txtDelivered/.test(document.querySelector('.past').textContent)`)
+	b.Await("the delivery", `/^notes.txt 2.0 KiBDelivered/.test(document.querySelector('.past').textContent)`)
 	lab.CheckSameFile(t, notes, filepath.Join(folder, "notes.txt"))
 
 	// The code in a link for files must also work in p2pshare.
@@ -121,7 +121,8 @@ func TestSendOnThePage(t *testing.T) {
 	})
 	b.AwaitSaved()
 	lab.CheckSameFile(t, ticket, filepath.Join(downloads, "ticket.bin"))
-	b.Await("the delivery", `/^Delivered to a browser at 10\.77\.0\.1 · Waiting for 2 people$/.test(`+hers+`.querySelector('[role=status]').textContent)`)
+	b.Await("the delivery", `/^Delivered to a browser · Waiting for 2 people$/.test(`+hers+`.querySelector('[role=status]').textContent)`)
+	b.Await("its address", hers+`.querySelector('.body').innerText.includes('browser at 10.77.0.1')`)
 
 	// The dialog with a share's link must begin with the QR code for phones.
 	ann.Must(t, "add", photo)

@@ -179,11 +179,13 @@ func (w *household) getFromPhone(t *testing.T) {
 	phone.chooseFiles("Choose files", photos...)
 	phone.press("Send")
 	phone.sees("Everything has arrived.")
+	w.ann.at("cake.jpg").seesAtOnce("Open")
 	for _, photo := range photos {
-		w.ann.at(filepath.Base(photo)).seesAtOnce("Open")
 		lab.CheckSameFile(t, photo, w.ann.path("p2pshare", filepath.Base(photo)))
 	}
+	w.ann.at("cake.jpg").press("⋯")
 	w.ann.seesAtOnce("Show in folder")
+	w.b.Press("Escape")
 	if rows := w.b.Text(`String([...document.querySelectorAll('main .list > li')].filter(e => /cake|candles/.test(e.innerText)).length)`); rows != "1" {
 		t.Errorf("two photos that came together have %s rows", rows)
 	}
@@ -193,7 +195,10 @@ func (w *household) getFromPhone(t *testing.T) {
 	w.ann.at("guests.txt").sees("Open")
 	w.ann.check("arrived")
 	w.ann.at("Files for you").press("Cancel")
-	w.ann.at("candles.jpg").open("Open", func() { w.b.Await("the photo", `document.contentType === 'image/jpeg'`) })
+	w.ann.at("cake.jpg").press("Open")
+	w.ann.sees("candles.jpg")
+	w.ann.press("Close")
+	w.ann.at("guests.txt").open("Open", func() { w.b.Await("the list", `document.contentType === 'text/plain'`) })
 }
 
 func (w *household) sendByCode(t *testing.T) {
@@ -209,7 +214,7 @@ func (w *household) sendByCode(t *testing.T) {
 	w.bob.seesAtOnce("The words don’t match.*")
 	w.bob.fill("Code, link or file name", code)
 	w.bob.press("Receive")
-	w.bob.at("ticket.png").seesAtOnce("Show in folder")
+	w.bob.at("ticket.png").seesAtOnce("Open")
 	w.bob.misses("The words don’t match.*")
 	lab.CheckSameFile(t, ticket, w.bob.path("p2pshare", "ticket.png"))
 }
@@ -234,7 +239,7 @@ func (w *household) sendToDevice(t *testing.T) {
 	notes := w.ann.write(t, 2000, "notes.txt")
 	w.ann.at("Bob").chooseFiles("Send…", notes)
 	w.bob.pressAll("Accept", "Send and receive")
-	w.bob.at("notes.txt").seesAtOnce("Show in folder")
+	w.bob.at("notes.txt").seesAtOnce("Open")
 	lab.CheckSameFile(t, notes, w.bob.path("p2pshare", "notes.txt"))
 	w.ann.at("notes.txt").seesAtOnce("Delivered to {}")
 
@@ -407,7 +412,9 @@ func (w *household) fillDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	bob.press("Try again")
-	bob.at("film.mkv").seesAtOnce("Others can download this from you too")
+	bob.at("film.mkv").seesAtOnce("passed on")
+	bob.at("passed on").unfold()
+	bob.at("film.mkv").sees("Others can download this from you too")
 	lab.CheckSameFile(t, w.ann.path("film.mkv"), filepath.Join(stick, "film.mkv"))
 }
 
@@ -507,7 +514,7 @@ func sendToAnotherHome(t *testing.T, h habit) {
 		bob.sees("Strangers in the networks*")
 		bob.press("Allow")
 		last := time.Now()
-		bob.at("photo.jpg").seesAtOnce("Show in folder")
+		bob.at("photo.jpg").seesAtOnce("Open")
 		took := time.Since(last)
 		lab.CheckSameFile(t, photo, bob.path("p2pshare", "photo.jpg"))
 		ann.b.CheckNoProblems()

@@ -223,7 +223,7 @@ func TestPageInChromium(t *testing.T) {
 	ann.LimitUploads(t, "0")
 	awaitMessage := b.Watch("its telling", `/film.mkv is here/.test(document.getElementById('told').textContent)`)
 	b.Run(button("Resume") + `.click()`)
-	b.Await("the end", `/Received.* 24 MiB/.test(document.querySelector('.past')?.textContent)`)
+	b.Await("the end", `/24 MiB.*Received/.test(document.querySelector('.past')?.textContent)`)
 	awaitMessage()
 	lab.CheckSameFile(t, film, filepath.Join(folder, "film.mkv"))
 
@@ -288,7 +288,7 @@ func saveUnderOtherName(b *lab.Chromium, here, ann *lab.Peer, folder string) {
 	row := `document.querySelector('#down li')`
 	b.Await("the button", row+`?.querySelector('button:not([hidden])').textContent === 'Save as “talk (2).txt”'`)
 	b.Run(row + `.querySelector('button:not([hidden])').click()`)
-	b.Await("the end", `/saved as .*talk \(2\).txt/.test(document.querySelector('.past .meta')?.textContent)`)
+	b.Await("the end", `/saved as .*talk \(2\).txt/.test(document.querySelector('.past .body')?.textContent)`)
 	lab.CheckSameFile(b.T, talk, filepath.Join(folder, "talk (2).txt"))
 	if info, err := os.Stat(mine); err != nil || info.Size() != 1000 {
 		b.T.Errorf("what was there is %v, %v", info, err)

@@ -139,15 +139,33 @@ func (u *user) findControl(english string) string {
 // has no effect, and press aims again.
 func (u *user) press(english string) {
 	u.b.T.Helper()
+	u.click(english, u.findControl(english))
+}
+
+// choose presses an entry in the menu of a row.
+func (u *user) choose(english string) {
+	u.b.T.Helper()
+	u.pressAll("⋯", english)
+}
+
+// unfold opens the row of a transfer with a click on its name.
+func (u *user) unfold() {
+	u.b.T.Helper()
+	u.click("that opens the row", u.lookUp(".head:has([aria-expanded=false]) h3", ""))
+}
+
+// click is press for the element that some JavaScript finds.
+func (u *user) click(name, find string) {
+	u.b.T.Helper()
 	b := u.turn()
 	for range 10 {
-		b.Await("the control "+english, `(e => {
+		b.Await("the control "+name, `(e => {
 			if (!e || e.ariaBusy) return false
 			if (!`+uncovered+`(e)) e.scrollIntoView({ block: 'center' })
 			const r = e.getClientRects()[0]
 			window.aim = { e, at: [r.x + r.width / 2, r.y + r.height / 2] }
 			return `+uncovered+`(e)
-		})(`+u.findControl(english)+`)`)
+		})(`+find+`)`)
 		var at [2]float64
 		if err := b.Eval(`addEventListener('click', window.judge ??= event => {
 			aim.hit = aim.e.contains(event.target)
@@ -163,7 +181,7 @@ func (u *user) press(english string) {
 			return
 		}
 	}
-	b.T.Fatalf("%s does not stand still", english)
+	b.T.Fatalf("%s does not stand still", name)
 }
 
 // pressAll presses several controls, one after the other.

@@ -1,139 +1,134 @@
-// One row of the saved list of transfers. Its names and texts come from other peers.
+// One row of the saved list of transfers: two lines, which open on a click, and a menu. Its names and texts come from other peers.
 
-import { remove } from './api.js'
-import { $, button, h, pages, remover } from './dom.js'
-import { here, lastName, opener, pathIn, revealer } from './here.js'
+import { describeFiles, findFolderID, isIncoming, isInPlace, makeIcon, makeNote, makeOpener, makeRevealer } from './activity-files.js'
+import { button, h, setChildren, setText } from './dom.js'
+import { makeFold, makeRowIcon } from './fold.js'
+import { lastName } from './here.js'
 import { locale, t } from './lang.js'
-import * as library from './library.js'
+import { makeMenu } from './menu.js'
 import { messageBox, messageCopier } from './message.js'
-import { describePick, title } from './offers.js'
+import { describePick, findSentFile, title } from './offers.js'
 import { findOnward, makeOnward } from './onward.js'
-import { thumbnail } from './pictures.js'
 import { chooseAgain, wasSentHere } from './send.js'
-import { isInPlace, makeStrip } from './strip.js'
-import { among, isInvitation, petnames, size, visible, who } from './text.js'
+import { among, dayAndClock, hasName, isInvitation, petnames, shortPeer, size, visible, whoOrAnother } from './text.js'
+
+/** @import { Row } from './activity-files.js' */
+
+/** @type {Set<string>} the rows that are open: received offers by the offer's ID, and others by their own */
+const opened = new Set()
+
+const shortMessageMax = 20 // characters that fit into the first line on a phone
 
 /**
- * These types are ActivityItem and Activity in openapi.json.
- * @typedef {{name: string, kind: 'file' | 'dir', path?: string, gone?: boolean, changed?: boolean, target?: string}} Item
- * @typedef {{id: string, time: string, action: string, outcome: string, reason?: string, cause?: string, offer?: string,
- *   peer?: string, petname?: string, alias?: string, browser?: string, mirror?: string, group?: string, others?: number, here?: boolean,
- *   items?: Item[], count: number, size: number, bytes?: number, text?: string, picked?: {count: number, of?: number, size: number},
- *   changes?: {added: number, changed: number, deleted: number, renamed: number, paths?: string[]}}} Row
+ * showMessage opens the row of a new message, unless its first line has all of it.
+ * @type {(offer: {id: string, count: number, text: string}) => void}
  */
+export function showMessage({ id, count, text }) {
+  const isShort = text.length <= shortMessageMax && !/\n|:\/\//.test(text)
+  if (!isInvitation(text) && (count || !isShort)) opened.add(id)
+}
 
-/** @type {(row: Row) => string} A row is drawn again when its key changes. */
-export const rowKey = row => JSON.stringify([row, here.folder, nameOtherSide(row), row.items?.map(findFolderID), findOnward(row)?.id])
+/** @type {(row: Row) => string} */
+const messageOf = row => !isInvitation(row.text) && row.text || ''
 
 /**
  * @param {Row} row
  * @param {() => Promise<void>} remove
- * @returns {{element: HTMLElement, update?: () => void}}
+ * @returns {{element: HTMLElement, update: (row: Row) => void}}
  */
 export function makeRow(row, remove) {
-  const only = row.items?.length === 1 && row.items[0]
-  const name = title(row, t.messageTitle) || t.unknown
-  const text = !isInvitation(row.text) && row.text
-  const isFine = ['done', 'left'].includes(row.outcome) || row.action === 'upload'
-  const time = new Date(row.time).toLocaleTimeString(locale, { hour: '2-digit', minute: '2-digit' }).replace(' ', '\u00a0')
-  const mayPoseAsContact = row.action === 'receive' && row.alias && !row.petname && petnames().length > 0
-  const onward = findOnward(row) && makeOnward(findOnward(row))
-  const element = h('li', { class: 'past' },
-    h('div', { class: 'item' }, text && messageBox(text), row.items?.[0] && makeIcon(row.items[0]),
-      h('div', { class: 'text' },
-        h('h3', { class: text && !row.items ? 'title unseen' : 'title', tabindex: -1, title: only?.path }, h('bdi', {}, name)),
-        h('p', { class: row.outcome === 'done' ? 'result good' : isFine ? 'result' : 'result warn' }, describeResult(row)), ' ',
-        h('p', { class: 'meta' }, joinFacts(mayPoseAsContact && t.notAContact, time, describeAmount(row), only && describePlace(only, row))),
-        row.action === 'sync' && h('p', { class: 'meta' }, h('a', { href: '#synced' }, t.history))),
-      h('div', { class: 'acts' }, only ? makeButtons(only) : [], text && messageCopier(text), makeSender(row, text || '', name))),
-    row.items?.length > 1 && (makeStrip(title(row), row.items, row.count) ?? makeItemList(row)),
-    onward?.element, remover(name, remove))
-  return { element, update: onward?.update }
+  const key = row.action === 'receive' && row.offer || row.id
+  const text = h('div', { class: 'text' })
+  const acts = h('div', { class: 'acts' })
+  const note = h('span', { class: 'meta note' })
+  const menu = makeMenu(nameRow(row), () => [
+    !isIncoming(row) && makeOpener(row),
+    makeRevealer(row),
+    makeSender(row, nameRow(row)),
+    button(t.removeFromList, t.onThing(t.removeFromList, nameRow(row)), remove),
+  ])
+  const fold = makeFold(nameRow(row), [text, acts], isOpen => isOpen ? opened.add(key) : opened.delete(key))
+  let onward, drawn
+
+  function draw() {
+    const message = messageOf(row)
+    const copier = message && messageCopier(message)
+    const main = row.items ? isIncoming(row) && makeOpener(row) : copier
+    onward = findOnward(row) && makeOnward(findOnward(row))
+    fold.toggle.replaceChildren(row.items ? makeIcon(row, row.items[0]) : makeRowIcon('message'))
+    text.replaceChildren(
+      h('div', {}, h('h3', { class: 'title', tabindex: -1 }, h('bdi', {}, nameRow(row))), ' ', h('span', { class: 'meta' }, describeAmount(row))),
+      h('div', {}, h('p', { class: 'result ' + chooseLook(row) }, describeResult(row)), ' ', note))
+    setChildren(acts, main, menu)
+    setChildren(fold.body, message && messageBox(message), row.items && copier && h('p', { class: 'row' }, copier), ...describeFiles(row),
+      makeNote(joinFacts(dayAndClock(row.time), describeAddress(row))), onward?.element)
+  }
+
+  return {
+    element: h('li', { class: 'past' }, fold.head, fold.body),
+    update(now) {
+      row = now
+      const first = row.items?.[0]
+      const facts = JSON.stringify([row, nameOtherSide(row), first && findFolderID(first), !!findSentFile(row.offer, first?.name), findOnward(row)?.id])
+      if (facts !== drawn) draw()
+      drawn = facts
+      const isPassedOn = onward?.update()
+      setText(note, mayPoseAsContact(row) ? t.noContact : isPassedOn ? t.passedOn : formatHour(row.time))
+      note.classList.toggle('hour', !mayPoseAsContact(row) && !isPassedOn)
+      fold.setOpen(opened.has(key))
+    },
+  }
 }
+
+/** @type {(row: Row) => string} nameRow calls a single received file by the name that it has here. */
+function nameRow(row) {
+  const saved = isIncoming(row) && row.count === 1 && row.items?.[0].path
+  return saved ? visible(lastName(saved)) : title(row) || t.unknown
+}
+
+/** @type {(time: string) => string} */
+const formatHour = time => new Date(time).toLocaleTimeString(locale, { hour: '2-digit', minute: '2-digit' })
+
+/** @type {(row: Row) => boolean} */
+const mayPoseAsContact = row => row.action === 'receive' && !!row.alias && !row.petname && petnames().length > 0
+
+/** @type {(row: Row) => string} */
+const chooseLook = ({ action, outcome }) => outcome === 'done' ? 'good' : outcome === 'left' || action === 'upload' ? '' : 'warn'
 
 /**
  * makeSender returns the button that chooses the files and the message of a row, so that the next click sends them.
- * @type {(row: Row, text: string, name: string) => HTMLElement | undefined}
+ * @type {(row: Row, name: string) => HTMLElement | undefined}
  */
-function makeSender({ action, offer, count, items = [] }, text, name) {
+function makeSender(row, name) {
+  const { action, offer, count, items = [] } = row
+  const text = messageOf(row)
   const files = items.length === count ? items : undefined
-  const canPassOn = ['receive', 'download'].includes(action) && files?.length && files.every(isInPlace)
-  if (action === 'send' ? !count && !text || !files && !wasSentHere(offer) : !canPassOn) return
-  const label = canPassOn ? t.sendDots : t.sendAgain
-  return Object.assign(button(label, t.onThing(label, name), () => chooseAgain(canPassOn ? { files } : { offer, files, text })), { className: 'plain' })
+  const canPassOn = isIncoming(row) && files?.length && files.every(isInPlace)
+  if (canPassOn) return button(t.sendDots, t.onThing(t.sendDots, name), () => chooseAgain({ files }))
+  const canRepeat = (count || text) && (files || wasSentHere(offer))
+  if (action === 'send' && canRepeat) return button(t.sendAgain, t.onThing(t.sendAgain, name), () => chooseAgain({ offer, files, text }))
 }
-
-/** @type {(item: Item) => HTMLElement} */
-const makeIcon = item => thumbnail(isInPlace(item) ? item : { name: item.name, kind: item.kind })
 
 /** @type {(...facts: (string | false | undefined)[]) => string} */
-const joinFacts = (...facts) => facts.filter(Boolean).join(' · ')
+export const joinFacts = (...facts) => facts.filter(Boolean).join(' · ')
 
-/**
- * @param {Row} row
- * @returns {HTMLElement}
- */
-function makeItemList(row) {
-  const list = h('ul', { class: 'inner', 'aria-label': title(row) })
-  const box = h('div', {}, list)
-  const drawItems = () => pages(list, row.items, item => item, item => ({ element: h('li', { class: 'item' }, makeIcon(item),
-    h('div', { class: 'text' }, h('bdi', {}, visible(item.name)),
-      h('p', { class: 'meta' }, describePlace(item, row) || !item.path && row.action === 'receive' && t.activityOutcomes.failed)), h('div', { class: 'acts' }, makeButtons(item))) }), '', drawItems, 3)
-  drawItems()
-  return box
-}
-
-/**
- * findFolderID returns the content ID of a folder that is shared.
- * @type {(item: Item) => string | undefined}
- */
-const findFolderID = item => item.kind === 'dir' ? library.at(item.path)?.id : undefined
-
-/**
- * @param {Item} item
- * @returns {HTMLElement[]}
- */
-function makeButtons(item) {
-  if (!item.path || item.gone) return []
-  const id = findFolderID(item)
-  const name = visible(item.name)
-  return [!item.changed && opener({ ...item, id }, name), revealer(() => item.path, name)]
-}
-
-/**
- * describePlace says nothing about a file that is where the user expects it.
- * @param {Item} item
- * @param {Row} row
- * @returns {string}
- */
-function describePlace({ name, path, gone, changed, target }, { action }) {
-  const isUsual = place => place === pathIn(here.folder, name)
-  if (!path) return target && !isUsual(target) ? t.meantForPath(among(target)) : ''
-  if (gone) return t.noLongerAt(among(path))
-  if (changed) return t.replacedAt(among(path))
-  if (isUsual(path) || !['receive', 'download'].includes(action)) return ''
-  return t.savedAs(among(path === pathIn(here.folder, lastName(path)) ? lastName(path) : path))
-}
-
-/**
- * nameOtherSide returns an empty text if the other side is unknown.
- * @param {Row} row
- * @returns {string}
- */
+/** @type {(row: Row) => string} nameOtherSide returns an empty text if the other side is unknown. */
 function nameOtherSide(row) {
   if (row.here) return t.thisComputer
-  if (row.browser) return t.browserAt(visible(row.browser))
-  const known = row.petname || row.mirror || row.group || row.action === 'sync' && row.alias
-  if (known) return among(known)
-  if (row.peer) return who(row.peer)
+  if (row.browser) return t.aBrowser
+  if (row.petname || row.mirror) return among(row.petname || row.mirror)
+  if (row.peer) return whoOrAnother(row.peer)
   return row.alias ? `${among(row.alias)} (${t.nameNotVerified})` : ''
 }
 
-/**
- * @param {Row} row
- * @returns {string}
- */
-function describeResult(row) {
+/** @type {(row: Row) => string} describeAddress identifies the other side if it has no name. */
+export function describeAddress({ browser, peer }) {
+  if (browser) return t.browserAddress(visible(browser))
+  return peer && !hasName(peer) ? t.deviceCalled(shortPeer(peer)) : ''
+}
+
+/** @type {(row: Row) => string} */
+export function describeResult(row) {
   const who = row.others ? t.andMore(nameOtherSide(row), row.others) : nameOtherSide(row)
   if (row.outcome === 'unconfirmed' && row.items?.[0].kind === 'dir') return t.filesUploadedTo(who) // perhaps one file many times
   if (row.action === 'upload') return (row.outcome === 'partial' ? t.partlyUploadedTo : t.uploadedTo)(who)
@@ -144,18 +139,12 @@ function describeResult(row) {
   }
   if (row.picked) return describePick(who, row.picked)
   if (row.action === 'send') return who ? t.deliveredTo(who) : t.delivered
-  return ({ follow: t.updatedFrom, sync: t.changedOn }[row.action] ?? t.receivedFrom)(who)
+  return t.receivedFrom(who)
 }
 
-/**
- * @param {Row} row
- * @returns {string}
- */
-function describeAmount({ action, outcome, bytes, size: total, changes, picked }) {
+/** @type {(row: Row) => string} */
+export function describeAmount({ action, outcome, bytes, size: total, picked }) {
   if (picked) return t.ofTotal(size(picked.size), size(total))
   if (action === 'upload') return outcome === 'partial' ? t.ofTotal(size(bytes), size(total)) : size(bytes)
-  if (!changes) return total ? size(total) : ''
-  const counts = Object.entries({ added: t.activityAdded, changed: t.activityChanged, deleted: t.activityDeleted, renamed: t.activityRenamed })
-    .filter(([kind]) => changes[kind]).map(([kind, text]) => text(changes[kind]))
-  return joinFacts(counts.join(', '), changes.paths && t.activitySuchAs(changes.paths.map(among).join(', ')))
+  return total ? size(total) : ''
 }

@@ -1,6 +1,7 @@
-// The saved list of what was sent, received, uploaded and synced, by day.
+// The saved list of what was sent and received, by day. Shares, synced and followed folders report on their own cards.
 
-import { makeRow, rowKey } from './activity-row.js'
+import { makeRow } from './activity-row.js'
+import * as uploads from './activity-uploads.js'
 import { all, post, remove } from './api.js'
 import { $, act, alarm, ask, h, keyed, setText, soon, tell } from './dom.js'
 import { moveMessagesToList } from './inbox.js'
@@ -8,21 +9,26 @@ import { locale, t } from './lang.js'
 import * as library from './library.js'
 import { isRunning, setSaved, setSavedList, subjectOf } from './now.js'
 import { isShown } from './places.js'
-import { rememberAlias, visible } from './text.js'
+import { rememberAliases } from './text.js'
 
-/** @import { Row } from './activity-row.js' */
+/** @import { Row } from './activity-files.js' */
 
 const step = 20
 const recentMax = 2 // more would push the devices off a narrow screen
+const wide = matchMedia('(min-width: 72rem)') // the list then has its own column
 let shownMax = step
 /** @type {Row[]} */
-let rows = [] // newest first; one more than is shown, if there are more
+let rows = [] // newest first; more than are shown, if there are more
+let canClear = false // also the uploads of shares
 let requests = 0
 /** @type {number | undefined} Later transfers have just ended, so they stay at the top of a narrow page. */
 let recentAfter
 
 /** @type {(row: Row) => boolean} */
 const isOwnTransfer = row => ['send', 'receive', 'download'].includes(row.action)
+
+/** @type {(row: Row) => boolean} An upload without a path belongs to an offer, so it has no card. */
+const isListed = row => isOwnTransfer(row) || row.action === 'upload' && !row.items[0].path
 
 /** @type {(row: Row) => string} */
 const subjectOfRow = row => subjectOf({ offer: row.offer, name: row.action === 'download' ? row.items?.[0].name : undefined })
@@ -43,9 +49,11 @@ export function start() {
       draw()
     },
   })
+  wide.addEventListener('change', draw)
+  addEventListener('focus', reload) // the user may have moved a file in another window
   setInterval(draw, 60000) // today becomes yesterday
   $('activity-more').addEventListener('click', act(async () => {
-    const first = $('activity').querySelectorAll('.title').length
+    const first = $('activity').querySelectorAll('h3').length
     shownMax += 5 * step
     await load()
     $('activity').querySelectorAll('h3')[first]?.focus()
@@ -61,18 +69,27 @@ export function start() {
 /** @returns {Promise<void>} */
 export async function load() {
   const mine = ++requests
-  const loaded = await all('activity', { limit: shownMax + 1 })
+  const loaded = await loadEnough()
   if (mine !== requests) return
-  rows = loaded
+  rows = loaded.filter(isListed)
+  canClear = loaded.some(row => row.action !== 'sync')
+  rememberAliases(loaded)
   recentAfter ??= findNewestTime()
   const subjects = new Map()
   for (const row of rows) {
-    if (row.peer && row.alias) rememberAlias(row.peer, visible(row.alias))
     subjects.set(subjectOfRow(row), subjects.get(subjectOfRow(row)) || ['done', 'partial'].includes(row.outcome))
   }
   setSaved(subjects)
   draw()
   moveMessagesToList()
+}
+
+/** @type {() => Promise<Row[]>} loadEnough goes back until it has more rows for this list than are shown, or all. */
+async function loadEnough() {
+  for (let limit = 2 * shownMax; ; limit *= 8) {
+    const loaded = await all('activity', { limit })
+    if (loaded.length < limit || loaded.filter(isListed).length > shownMax) return loaded
+  }
 }
 
 /**
@@ -89,14 +106,15 @@ async function removeRows(unwanted) {
 export const removeFailure = subject => removeRows(rows.filter(row => subjectOfRow(row) === subject && row.outcome === 'failed'))
 
 /** @type {(list: HTMLElement, some: Row[]) => void} */
-const drawRows = (list, some) => keyed(list, some, rowKey, row => makeRow(row, () => removeRows([row])))
+const drawRows = (list, some) => keyed(list, some, row => row.id, row => makeRow(row, () => removeRows([row])))
 
 /**
- * reload loads the list after a moment, if it is visible.
+ * reload loads the rows after a moment, if a view shows them.
  * @type {() => void}
  */
 const reload = soon(() => {
-  if (isShown('send')) load().catch(error => { if ($('line').classList.contains('on')) alarm(error) }) // a stopped peer has its own notice
+  const loading = isShown('send') ? load() : isShown('shares') ? uploads.load() : undefined
+  loading?.catch(error => { if ($('line').classList.contains('on')) alarm(error) }) // a stopped peer has its own notice
 }, 200)
 
 /**
@@ -113,15 +131,15 @@ export function draw() {
   /** @type {Map<string, Row[]>} */
   const days = new Map()
   const ended = rows.slice(0, shownMax).filter(row => !isStillRunning(row))
-  const recent = ended.filter(row => isOwnTransfer(row) && Date.parse(row.time) > recentAfter).slice(0, recentMax)
+  const recent = ended.filter(row => isOwnTransfer(row) && Date.parse(row.time) > recentAfter).slice(0, wide.matches ? 0 : recentMax)
   drawRows($('just-ended'), recent)
   for (const row of ended.filter(row => !recent.includes(row))) {
     const day = new Date(row.time).toDateString()
     days.set(day, [...days.get(day) ?? [], row])
   }
   keyed($('activity-days'), [...days], ([day]) => day, makeDay)
-  $('activity').hidden = !rows.length && $('activity-off').hidden
-  $('activity-clear').hidden = !rows.length
+  $('activity').hidden = !canClear && $('activity-off').hidden
+  $('activity-clear').hidden = !canClear
   $('activity-more').hidden = rows.length <= shownMax
 }
 

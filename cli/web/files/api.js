@@ -95,6 +95,11 @@ export async function one(path, values = {}) {
 /** @type {(path: string, values: Record<string, string>, signal?: AbortSignal) => Promise<Blob>} */
 export const blob = async (path, values, signal) => (await ask(path + '?' + query(values), { signal })).blob()
 
+/** @type {(path: string) => Promise<void>} checkFile throws the reason why a file of the peer's computer can't be opened. */
+export async function checkFile(path) {
+  await (await ask('file?' + query({ path }), { headers: { Range: 'bytes=0-0' }, cache: 'no-store' })).blob()
+}
+
 // change sends a request that changes something. It calls on with each line of the
 // response, and returns the last line.
 export async function change(method, path, body = {}, on = line => {}, signal) {

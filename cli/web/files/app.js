@@ -1,6 +1,7 @@
 // Starts the web interface, and passes the events of the peer to the modules that show them.
 
 import * as activity from './activity.js'
+import * as uploads from './activity-uploads.js'
 import * as answers from './answers.js'
 import * as asked from './asked.js'
 import { clearNeighbors, updateNeighbor } from './devices.js'
@@ -36,6 +37,7 @@ import * as transfers from './transfers.js'
 async function start() {
   for (const part of [send, receive, nearby, find, activity, asked, inbox, sharing, shares, links, syncing, groups, people, names, settings, answers, status, files]) part.start()
   links.onChange(shares.redraw)
+  uploads.onChange(shares.redraw)
   names.onChange(drawPeople)
   places.onChange(questions.draw)
   transfers.onSearch(find.searchFor)
@@ -46,7 +48,7 @@ async function start() {
   })
   places.start({
     send: [send.drawDevices, nearby.draw, library.shown, names.load, activity.load],
-    shares: [library.shown, names.load],
+    shares: [library.shown, names.load, uploads.load],
     synced: [syncing.shown],
     groups: [library.shown, groups.shown],
     people: [names.load, people.shown],

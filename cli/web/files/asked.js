@@ -2,6 +2,7 @@
 
 import { post, remove } from './api.js'
 import { $, act, button, h, keyed, setText, tell } from './dom.js'
+import { makeFold, makeRowIcon, openIfNewest } from './fold.js'
 import { here } from './here.js'
 import { t } from './lang.js'
 import { field, picture } from './links.js'
@@ -37,15 +38,17 @@ function makeRow(o) {
   const state = h('p', { class: 'meta', role: 'status' })
   const give = h('div', { class: 'give' })
   const end = button(t.cancel, t.endRequest, () => remove('offers', { id: o.id }))
-  end.className = 'plain'
   const lifter = makeLimitLifter(o.id)
+  const fold = makeFold(t.filesForYou, [h('div', { class: 'text' }, h('h3', {}, t.filesForYou), state), h('div', { class: 'acts' }, end)])
+  fold.toggle.append(makeRowIcon('request'))
+  fold.body.append(give, h('p', { class: 'meta' }, t.savesInto(visible(o.dir))), lifter.element)
+  openIfNewest(fold, o)
   return {
-    element: h('li', {}, h('div', { class: 'item short' },
-      h('div', { class: 'text' }, h('p', { class: 'title' }, t.filesForYou), state), h('div', { class: 'acts' }, end)), give, lifter.element),
+    element: h('li', {}, fold.head, fold.body),
     update(now) {
       o = now
       const locked = o.state === 'locked'
-      setText(state, locked ? t.lockedRequest : !o.web_link ? t.linkIsGone : [describeUses(o), t.savesInto(visible(o.dir)), o.tries && t.wrongCodes(o.tries), saidIn(o, 'problem')].filter(Boolean).join(' · '))
+      setText(state, locked ? t.lockedRequest : !o.web_link ? t.linkIsGone : [describeUses(o), o.tries && t.wrongCodes(o.tries), saidIn(o, 'problem')].filter(Boolean).join(' · '))
       end.hidden = locked
       lifter.update(o)
       if (locked || !o.web_link) give.replaceChildren()

@@ -12,8 +12,9 @@ const placeName = place => t.places[place.kind] ?? visible(place.name)
 
 // browse returns the chosen { path, name }, or null if the user cancels. With files, the user may also
 // choose a file. options is an element that is shown above the buttons. newName is its field for a new folder.
+// The dialog begins in the folder start, if that exists.
 /** @returns {Promise<{ path: string, name: string } | null>} */
-export async function browse(title, { files = false, options = undefined, newName = undefined } = {}) {
+export async function browse(title, { files = false, options = undefined, newName = undefined, start = undefined } = {}) {
   let current, chosen
   let currentName = ''
   let turn = 0 // number of the newest request
@@ -73,7 +74,7 @@ export async function browse(title, { files = false, options = undefined, newNam
       event.preventDefault()
       choose(typed.value.trim())
     } }, h('label', { class: 'grow' }, t.wholePath, typed), h('button', {}, t.choose))))
-  enter().catch(alarm)
+  enter(start).catch(() => enter()).catch(alarm)
   await closed
   return chosen ?? null
 }
@@ -87,10 +88,17 @@ function stepsTo({ trail = [], places = [] }) {
 
 /**
  * browseOrName returns the path of a folder that exists, or of a new one in it. It returns nothing if the user cancels.
- * @type {(title: string) => Promise<string | undefined>}
+ * @type {(title: string, start?: string) => Promise<string | undefined>}
  */
-export async function browseOrName(title) {
+export async function browseOrName(title, start) {
   const name = h('input', { name: 'name', autocomplete: 'off' })
-  const folder = await browse(title, { options: h('label', {}, t.newFolderInIt, name), newName: name })
+  const folder = await browse(title, { options: h('label', {}, t.newFolderInIt, name), newName: name, start })
   return folder && name.value.trim() ? pathIn(folder.path, name.value.trim()) : folder?.path
+}
+
+/** @type {(name: string) => Promise<string | undefined>} browseElsewhere asks where to save something, and begins at the last answer. */
+export async function browseElsewhere(name) {
+  const dir = await browseOrName(t.saveElsewhereAsk(name), localStorage.getItem('elsewhere') ?? undefined)
+  if (dir) localStorage.setItem('elsewhere', dir)
+  return dir
 }

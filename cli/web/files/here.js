@@ -1,10 +1,10 @@
 // The computer on which the peer runs: its name, its folder, and buttons that open its files.
 
-import { one, post } from './api.js'
+import { checkFile, one, post } from './api.js'
 import { $, alarm, button, h, setText } from './dom.js'
 import { isViewable, typeOf } from './folderview-icon.js'
 import { t } from './lang.js'
-import { addressOf, showFile, showFolder } from './pictures.js'
+import { addressOf, showFolder, showPictures } from './pictures.js'
 import { among, setAlias } from './text.js'
 
 // elsewhere is true if the web interface is open on another machine than the peer.
@@ -42,6 +42,9 @@ export function setFolder(folder) {
 // lastName returns the last element of a path.
 export const lastName = path => path.split(/[/\\]/).filter(Boolean).pop() ?? path
 
+/** @type {(path: string) => string} folderOf returns a path without its last element. */
+export const folderOf = path => path.slice(0, path.lastIndexOf(lastName(path))).replace(/([^:])[/\\]$/, '$1')
+
 // pathIn returns the path of a file in a directory of the peer's computer. The file's own path has slashes.
 export function pathIn(dir, file) {
   const separator = dir.startsWith('/') ? '/' : '\\'
@@ -70,14 +73,16 @@ export function opener(thing, label) {
 export function setTarget(link, /** @type {{ id?: string, path?: string, name?: string, kind?: string }} */ { id, path, name = '', kind }, label) {
   link.href = addressOf({ id, path, name })
   const needsViewer = isViewable(name) && !opensInTab(name)
-  link.onclick = kind !== 'dir' && !needsViewer ? null : event => {
+  const staysOnPage = kind === 'dir' || needsViewer
+  link.onclick = id && !staysOnPage ? null : event => {
     if (id && (event.ctrlKey || event.metaKey)) return
     event.preventDefault()
     if (kind === 'dir') showFolder({ id, path, name: name || label })
-    else showFile({ id, path, name })
+    else if (needsViewer) showPictures([{ id, path, name }], 0)
+    else checkFile(path).then(() => open(link.href, '_blank', 'noopener,noreferrer'), alarm) // the tab would show the error as JSON
   }
   const shown = kind === 'dir' || isViewable(name) || opensInTab(name) || !kind && !name.includes('.')
   link.classList.toggle('saves', !shown && !elsewhere)
   setText(link, shown ? t.open : t.download)
-  link.setAttribute('aria-label', link.onclick ? t.onThing(t.open, label) : shown ? t.openInTab(label) : t.downloadThing(label))
+  link.setAttribute('aria-label', staysOnPage ? t.onThing(t.open, label) : shown ? t.openInTab(label) : t.downloadThing(label))
 }

@@ -1,17 +1,21 @@
 // Notices about offers to this device. Their texts come from other peers, so they may be
 // false.
 
+import { showMessage } from './activity-row.js'
 import * as attention from './attention.js'
 import { one, post } from './api.js'
-import { browseOrName } from './browse.js'
+import { browseElsewhere } from './browse.js'
+import { devices } from './devices.js'
 import { $, alarm, button, h, keyed, remover, setText } from './dom.js'
-import { fileIcon, isViewable } from './folderview-icon.js'
+import { makeRowIcon } from './fold.js'
+import { fileIcon, isPicture, isViewable } from './folderview-icon.js'
 import { here } from './here.js'
 import { offerToJoinGroup } from './invitations.js'
 import { t } from './lang.js'
+import { makeMenu } from './menu.js'
 import { messageBox, messageCopier } from './message.js'
 import { load as loadNames, trust } from './names.js'
-import { isSaved, makeRoom, subjectOf } from './now.js'
+import { isSaved, makeRoom, redrawSaved, subjectOf } from './now.js'
 import { title } from './offers.js'
 import { offeredThumbnail, showOffer } from './pictures.js'
 import { isShown } from './places.js'
@@ -22,8 +26,11 @@ import { said } from './words.js'
 let offers = []
 let coming = [] // downloads
 
+const notifier = h('button', { type: 'button' }) // stands in the menu that is open
+
 export function start() {
-  attention.offer($('notify'))
+  attention.offer(notifier)
+  new ResizeObserver(() => document.documentElement.style.setProperty('--waiting', $('inbox').offsetHeight + 'px')).observe($('inbox'))
   document.addEventListener('visibilitychange', moveMessagesToList)
 }
 
@@ -38,6 +45,7 @@ let strangersMessagesLeft = 20 // further ones wait as notices, so that they can
 export function moveMessagesToList() {
   const isListSeen = isShown('send') && !document.hidden && $('activity-off').hidden
   for (const o of offers.filter(o => o.text && !ended.has(o.id))) {
+    if (isListSeen && !read.has(o.id)) showMessage(o)
     if (isListSeen && isSaved(subjectOf({ offer: o.id }), true)) read.add(o.id)
     const waits = o.state === 'waiting' && isOnlyMessage(o) && !read.has(o.id)
     if (isListSeen && waits && (petname(o.from) !== undefined || strangersMessagesLeft-- > 0)) confirmMessage(o).catch(alarm)
@@ -45,6 +53,7 @@ export function moveMessagesToList() {
     ended.add(o.id)
     post('inbox/decline', { id: o.id }).catch(() => {}) // removes the offer, unless another tab has done that
   }
+  redrawSaved()
   draw()
 }
 
@@ -87,7 +96,6 @@ function draw() {
   const more = shown.length - shownMax
   setText($('inbox-more'), more > 0 ? t.moreOffers(more) : '')
   setText($('inbox-n'), asking.length ? t.offersWaiting(asking.length) : '')
-  $('notify').parentElement.hidden = !asking.length
   attention.ask('offers', asking.map(o => ({ id: o.id, text: who(o.from) + ' ' + t.sendsYou + ' ' + title(o, t.aMessage) })))
 }
 
@@ -97,33 +105,24 @@ function makeNotice(o) {
   const bar = h('progress', { max: 1, 'aria-label': title(o, t.aMessage) })
   const room = makeRoomWarning(() => o.state === 'waiting' && o.items?.length ? o.size || 1 : 0) // the size grows while the sender reads
   const invites = !o.items?.length && isInvitation(o.text)
-  const take = more => async () => {
+  const take = async more => {
     if (invites && !await offerToJoinGroup(o.text)) return
     if (isShown('send')) makeRoom()
     else taken.add(o.id)
     if (!o.items?.length) read.add(o.id)
     await post('inbox/accept', { id: o.id, ...more })
   }
-  const accept = button(invites ? t.join : t.accept, '', take())
+  const accept = button(invites ? t.join : t.accept, '', () => take())
   accept.classList.add('main')
-  const first = o.items?.[0]
-  const icon = first && fileIcon(first, () => petname(o.from) !== undefined && offeredThumbnail(o.id, first.name) || undefined) // a stranger's picture needs a click
-  const look = button(t.lookInside, t.lookInsideThing(title(o, t.aMessage)), () => showOffer(title(o, t.aMessage), o, only => take({ only })()))
+  const icon = o.items?.length ? fileIcon(o.items[0]) : makeRowIcon('message')
+  const look = () => showOffer(title(o, t.aMessage), o, only => take({ only }))
+  const thumbnails = Object.assign(button(makeThumbnails(o), t.lookInsideThing(title(o, t.aMessage)), look), { className: 'look', title: t.lookInside })
+  const menu = makeMenu(title(o, t.aMessage), () => listActions(o, take, look))
   let files = ''
   countFiles(o).then(text => {
     files = text
     if (text) draw()
   })
-  const elsewhere = button(t.saveElsewhere, '', async () => {
-    const dir = await browseOrName(t.saveElsewhereAsk(title(o)))
-    if (dir) await take({ dir })()
-  })
-  const always = button('', '', async () => {
-    if (petname(o.from) === undefined && !await trust(o.from, who(o.from))) return
-    await take({ always: true })()
-    await loadNames()
-  })
-  elsewhere.className = always.className = 'plain'
   const decline = button(t.decline, '', () => post('inbox/decline', { id: o.id }))
   const cross = remover(title(o, t.aMessage), async () => {
     if (o.state === 'waiting') await confirmMessage(o)
@@ -133,8 +132,8 @@ function makeNotice(o) {
   })
   const text = !(invites && o.state === 'waiting') && o.text
   return {
-    element: h('li', {}, h('div', { class: 'item' }, icon, h('div', { class: 'text' }, h('p', {}, h('strong', {}, from), ' ' + t.sendsYou + ' ', h('bdi', {}, title(o, t.aMessage))), bar, meta, room),
-      h('div', { class: 'acts' }, accept, look, decline, elsewhere, always, text && messageCopier(text))), text && messageBox(text), cross),
+    element: h('li', {}, h('div', { class: 'item' }, icon, thumbnails, h('div', { class: 'text' }, h('p', {}, h('strong', {}, from), ' ' + t.sendsYou + ' ', h('bdi', {}, title(o, t.aMessage))), bar, meta, room),
+      h('div', { class: 'acts' }, text && messageCopier(text), accept, decline, menu)), text && messageBox(text), cross),
     update(now) {
       o = now
       const asks = o.state === 'waiting' && !isOnlyMessage(o)
@@ -144,16 +143,51 @@ function makeNotice(o) {
         : [files, o.items?.length ? size(o.size) + ' · ' + t.savedIn(here.folder) : '', petname(o.from) === undefined ? t.notAContact : ''].filter(Boolean).join(' · '))
       bar.hidden = !isComing(o)
       bar.value = load?.total ? load.done / load.total : 0
-      look.hidden = !asks || !first || !!o.sealed || o.count === 1 && first.kind !== 'dir' && !isViewable(first.name)
+      icon.hidden = asks && canLookInside(o)
+      thumbnails.hidden = !icon.hidden
       accept.hidden = decline.hidden = !asks
-      elsewhere.hidden = always.hidden = !asks || invites
+      menu.hidden = !asks || invites
       cross.hidden = asks
-      setText(always, t.acceptAlways(who(o.from)))
       if (!invites) accept.setAttribute('aria-label', t.acceptThing(title(o, t.aMessage), who(o.from)))
       decline.setAttribute('aria-label', t.declineThing(title(o, t.aMessage), who(o.from)))
     },
   }
 }
+
+/** @type {(offer: any) => boolean} */
+function canLookInside({ items: [first] = [], count, sealed }) {
+  return !!first && !sealed && (count > 1 || first.kind === 'dir' || isViewable(first.name))
+}
+
+const thumbnailsMax = 4
+
+/** @type {(offer: any) => HTMLElement[]} A stranger's pictures need a click, so they get only one icon. */
+function makeThumbnails({ id, from, items = [] }) {
+  const pictures = petname(from) === undefined ? [] : items.filter(item => isPicture(item.name))
+  if (!pictures.length) return items.slice(0, 1).map(item => fileIcon(item))
+  return pictures.slice(0, thumbnailsMax).map(item => fileIcon(item, () => offeredThumbnail(id, item.name)))
+}
+
+/**
+ * listActions returns the menu of an offer that waits. Only contacts and devices nearby can be accepted always: another sender
+ * may be a browser, which has no words to compare.
+ * @param {any} o
+ * @param {(more: object) => Promise<void>} accept
+ * @param {() => void} look
+ */
+const listActions = (o, accept, look) => [
+  canLookInside(o) && button(t.lookInside, '', look),
+  button(t.saveElsewhere, '', async () => {
+    const dir = await browseElsewhere(title(o))
+    if (dir) await accept({ dir })
+  }),
+  devices().some(device => device.peer === o.from) && button(t.acceptAlways(who(o.from)), '', async () => {
+    if (petname(o.from) === undefined && !await trust(o.from, who(o.from))) return
+    await accept({ always: true })
+    await loadNames()
+  }),
+  notifier,
+]
 
 /**
  * countFiles says how many files an offer has. It returns '' for a single file, and if the sender does not tell.

@@ -13,6 +13,9 @@ let past = { redraw() {}, makeRoom() {} }
 /** @param {typeof past} list the functions of the list of saved rows */
 export function setSavedList(list) { past = list }
 
+/** @type {() => void} */
+export const redrawSaved = () => past.redraw()
+
 /** @param {typeof saved} subjects */
 export function setSaved(subjects) {
   saved = subjects

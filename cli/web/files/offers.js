@@ -2,13 +2,14 @@
 
 import { post, remove } from './api.js'
 import { $, button, copier, h, pages, remover, setText, tell } from './dom.js'
+import { makeFold, makeRowIcon, openIfNewest } from './fold.js'
 import { codeReach } from './internet.js'
 import { t } from './lang.js'
 import { anyBrowser, field, picture } from './links.js'
 import { runningList, subjectOf } from './now.js'
 import { thumbnail } from './pictures.js'
 import { isShown } from './places.js'
-import { isInvitation, rate, setAlias, size, span, visible, who } from './text.js'
+import { isInvitation, rate, setAlias, size, span, visible, who, whoOrAnother } from './text.js'
 import { describeUses, hasNoLimit, makeLimitLifter } from './uses.js'
 import { saidIn } from './words.js'
 
@@ -19,9 +20,16 @@ let going = [] // uploads
 
 const byLink = new Set() // IDs of the offers that show their link instead of their code
 
+/** @type {Map<string, {name: string, file?: File}[]>} what this tab has sent, by offer. The peer keeps no copies for thumbnails. */
+const sentFiles = new Map()
+
+/** @type {(offer: string | undefined, name: string) => File | undefined} */
+export const findSentFile = (offer, name) => sentFiles.get(offer)?.find(sent => sent.name === name)?.file
+
 // made immediately shows an offer that was created in this tab. files are the sources for its thumbnail.
 export function made(offer, withLink, files = []) {
   if (withLink) byLink.add(offer.id)
+  if (files.length) sentFiles.set(offer.id, files)
   $('offers').after($('asked')) // the newest QR code is on top
   offers = [offers.find(o => o.id === offer.id && !isOpen(o)) ?? { uses: offer.left, ...offer }, ...offers.filter(o => o.id !== offer.id)]
   draw()
@@ -80,8 +88,14 @@ function begin(text) {
   return visible(first.length > 40 ? first.slice(0, 39).join('') + '…' : first.join(''))
 }
 
-// whoTakes returns the name of a receiver: a device, or a browser with its address.
-const whoTakes = taker => taker.peer ? who(taker.peer) : t.browserAt(visible(taker.alias ?? ''))
+/** @type {(taker: {peer?: string}) => string} */
+const whoTakes = taker => taker.peer ? whoOrAnother(taker.peer) : t.aBrowser
+
+/** @type {(takers: {peer?: string}[]) => string} nameTakers counts those that have the same name as another, such as browsers. */
+function nameTakers(takers) {
+  const names = [...new Set(takers.map(whoTakes))]
+  return names.length < takers.length ? t.andMore(names.join(', '), takers.length - names.length) : names.join(', ')
+}
 
 /** @type {(who: string, picked: { count: number, of?: number }) => string} */
 export const describePick = (who, { count, of }) => of ? t.hasFiles(who, count, of) : t.pickedBy(who, count)
@@ -98,11 +112,12 @@ function makeRow(o) {
   const numbers = h('p', { class: 'meta' })
   const code = h('div')
   const cancel = button(t.cancel, t.cancelSending(title(o)), () => remove('offers', { id: o.id }))
-  cancel.className = 'plain'
   const cross = remover(title(o), () => list.remove(o.id))
   const lifter = makeLimitLifter(o.id)
-  const element = h('li', {}, h('div', { class: 'item short' }, o.items?.[0] && thumbnail({ name: o.items[0].name, kind: o.items[0].kind }),
-    h('div', { class: 'text' }, h('h3', { tabindex: -1 }, h('bdi', {}, title(o))), meta, state, bar, numbers), h('div', { class: 'acts' }, cancel)), code, lifter.element, cross)
+  const addresses = h('p', { class: 'meta' })
+  const icon = o.items?.[0] ? thumbnail({ name: o.items[0].name, kind: o.items[0].kind }) : makeRowIcon('message')
+  const parts = [h('div', { class: 'text' }, h('h3', { tabindex: -1 }, h('bdi', {}, title(o))), meta, state, bar, numbers), h('div', { class: 'acts' }, cancel)]
+  const element = h('li', {}, o.code ? foldCode(o, icon, parts, [code, lifter.element, addresses]) : h('div', { class: 'item' }, icon, parts), cross)
   return {
     element,
     update(now) {
@@ -121,22 +136,31 @@ function makeRow(o) {
       bar.hidden = numbers.hidden = !open || !taking.length
       meta.hidden = !bar.hidden && !!o.to // the other lines then have the receiver and the size
       if (!bar.hidden) drawProgress(bar, numbers, o, taking)
+      setText(addresses, (o.takers ?? []).filter(taker => !taker.peer).map(taker => t.browserAddress(visible(taker.alias ?? ''))).join(' · '))
       drawCode(code, lasts && o.code && o.left > 0 ? o : null)
     },
   }
 }
 
+/** @type {(o: any, icon: HTMLElement, parts: HTMLElement[], inside: HTMLElement[]) => HTMLElement[]} */
+function foldCode(o, icon, parts, inside) {
+  const fold = makeFold(title(o), parts)
+  fold.toggle.append(icon)
+  fold.body.append(...inside)
+  openIfNewest(fold, o)
+  return [fold.head, fold.body]
+}
+
 function describe(o, open, taking) {
-  const all = takers => takers.map(whoTakes).join(', ')
   const have = (o.takers ?? []).filter(taker => taker.state === 'delivered' && !taker.picked)
-  const results = [have.length && t.deliveredTo(all(have)), ...(o.takers ?? []).filter(taker => taker.picked).map(describeTakerPick)].filter(Boolean)
+  const results = [have.length && t.deliveredTo(nameTakers(have)), ...(o.takers ?? []).filter(taker => taker.picked).map(describeTakerPick)].filter(Boolean)
   const browsing = (o.takers ?? []).filter(taker => taker.browsing && !taker.picked)
   const isCancelled = o.state === 'declined' && o.takers?.some(taker => taker.cancelled)
   if (!open) return results.join(' · ') || (isCancelled ? ends.ended : ends[o.state])
   return [
     ...results,
-    browsing.length && t.linkOpenedBy(all(browsing)),
-    taking.length && t.downloading(all(taking), taking.length),
+    browsing.length && t.linkOpenedBy(nameTakers(browsing)),
+    taking.length && t.downloading(nameTakers(taking), taking.length),
     o.problem ? visible(saidIn(o, 'problem')) : o.sealed && o.items?.length ? t.leaving : o.to ? !taking.length && (o.takers?.[0]?.stopped ? t.stoppedThere : t.mustAccept)
       : o.left > 0 && !hasNoLimit(o) && (o.left > 1 || !o.takers?.some(taker => taker.browsing)) && t.waitingFor(o.left),
     o.later_files && t.laterFiles(o.later_files),
@@ -193,7 +217,6 @@ function drawCode(box, o) {
     if (!o.link && !o.web_link) made(await post('offers', { id: o.id })) // a link ends if its address is gone after a restart
     else draw()
   })
-  other.className = 'plain'
   box.replaceChildren(linked ? showLink(o, other) : showCode(o, (!o.sealed || o.web_link) && other))
   if (hadFocus) other.focus()
 }

@@ -58,12 +58,13 @@ const sourcesAt = locate => ({
 })
 
 /**
- * showFile lets the browser try one picture or video.
- * @param {Thing & Entry} file
+ * showPictures lets the browser try pictures or videos, one by one.
+ * @param {(Thing & Entry)[]} files
+ * @param {number} first index
  */
-export async function showFile(file) {
+export async function showPictures(files, first) {
   const parent = document.querySelector('main').appendChild(h('div', { class: 'fv' }))
-  await showViewer(parent, [file], file, { words: folderWords, ...sourcesAt(addressOf) })
+  await showViewer(parent, files, files[first], { words: folderWords, ...sourcesAt(addressOf) })
   parent.remove()
 }
 
@@ -71,13 +72,15 @@ export async function showFile(file) {
  * showFiles shows files and folders of the peer's computer.
  * @param {string} name
  * @param {Entry[]} files
+ * @param {HTMLElement} [further] button for the other files, if these are only the first ones
  */
-export function showFiles(name, files) {
-  showView({ name, list: folder => folder ? listLocal(folder.path) : files, ...sourcesAt(localAddress) })
+export function showFiles(name, files, further) {
+  showView({ name, list: folder => folder ? listLocal(folder.path) : files, ...sourcesAt(localAddress), actions: further ? [further] : [] })
+  if (further) noteCut(files.length)
 }
 
 /** @type {(path: string) => Promise<Entry[]>} */
-async function listLocal(path) {
+export async function listLocal(path) {
   const entries = []
   let page
   do {
@@ -101,7 +104,9 @@ export function showFolder({ id, peer, path, name }, receive, at) {
   const locate = (entry, more) => addressOf({ id, peer, name: entry?.name ?? name }, { ...entry && { path: entry.path }, ...more })
   const download = async (entries, { all, folder }) => {
     if (receive) {
-      await receive({ what: id, name: folder?.name ?? name, path: folder?.path, include: all ? undefined : entries.map(patternOf) })
+      const only = all ? folder : entries.length === 1 ? entries[0] : undefined
+      const part = only ?? folder
+      await receive({ what: id, name: part?.name ?? name, path: part?.path, include: all || only ? undefined : entries.map(patternOf) })
       $('dialog').close()
     } else h('a', { download: true, href: locate(folder, { format: 'zip', ...!all && { pick: entries.map(entry => entry.position).join('.') } }) }).click()
   }

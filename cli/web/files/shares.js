@@ -1,9 +1,10 @@
 // Lists the shares of this device. New ones are made in sharing.js.
 
+import { describeUploads } from './activity-uploads.js'
 import { all as collect, remove } from './api.js'
 import { describeAudience, makeAudience } from './audience.js'
 import { browse } from './browse.js'
-import { $, alarm, ask, button, h, pages, setChildren, setText, show, showFilter, soon, tell } from './dom.js'
+import { $, alarm, ask, button, h, keyed, pages, setChildren, setText, show, showFilter, soon, tell } from './dom.js'
 import { elsewhere, opener, revealer, setTarget } from './here.js'
 import { t } from './lang.js'
 import * as library from './library.js'
@@ -57,7 +58,7 @@ function draw() {
     100, found ? undefined : total?.shares)
 }
 
-export const redraw = draw // called when links are opened or closed
+export const redraw = draw // called when links are opened or closed, and after uploads
 
 const states = { shared: '', modified: t.changedSince, missing: t.goneSince }
 
@@ -80,6 +81,7 @@ function makeRow(share) {
   const name = visible(share.name)
   const meta = h('p', { class: 'meta' })
   const wrong = h('p', { class: 'meta bad' })
+  const uploads = h('div', { class: 'uploads' })
   const watched = h('span', { class: 'tag' })
   const action = (text, label, work, className = '') => Object.assign(button(text, label, work), { className })
   const link = opener()
@@ -96,7 +98,7 @@ function makeRow(share) {
   return {
     element: h('li', {}, h('div', { class: 'item' }, thumbnail(share),
       h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name), watched), meta, wrong), main),
-    h('div', { class: 'item below' }, h('p', { class: 'text meta' }, visible(share.path)), others)),
+    h('div', { class: 'item below' }, h('p', { class: 'text meta' }, visible(share.path)), others), uploads),
     update(now) {
       share = now
       const reachable = openLink(share)
@@ -106,6 +108,7 @@ function makeRow(share) {
       save.href = link.href + (share.kind === 'dir' ? '&format=zip' : '')
       setChildren(main, ...gone ? [locate] : [share.state === 'modified' && anew, give, link, elsewhere && link.textContent !== save.textContent && save, access])
       setChildren(others, !gone && reveal, share.problem_count && leftOut, reachable && shut, stop)
+      keyed(uploads, describeUploads(share.path), line => line, line => ({ element: h('p', { class: 'meta' }, line) }))
       watched.hidden = !watch || gone
       setText(watched, !watch ? '' : watch.problem ? t.notUpToDate : t.upToDate)
       watched.className = watch?.problem ? 'tag warn' : 'tag ok'

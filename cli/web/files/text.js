@@ -73,14 +73,27 @@ const aliases = new Map()
 export const setAlias = (id, name) => aliases.set(id, name)
 
 /** @type {(id: string, name: string) => void} rememberAlias keeps a name that is known already, because it is newer. */
-export const rememberAlias = (id, name) => { setAlias(id, aliases.get(id) ?? name) }
+const rememberAlias = (id, name) => { setAlias(id, aliases.get(id) ?? name) }
 
-// who returns the name of a device: that of the contact, otherwise its own alias. If
-// another device has a similar name, the ID is added.
+/** @type {(rows: {peer?: string, alias?: string}[]) => void} */
+export function rememberAliases(rows) {
+  for (const { peer, alias } of rows) if (peer && alias) rememberAlias(peer, visible(alias))
+}
+
+/** @type {(id: string) => boolean} */
+export const hasName = id => !!(book.get(id) ?? aliases.get(id))
+
+/** @type {(id: string) => string} whoOrAnother is like who, but shows no ID for a device without a name. */
+export const whoOrAnother = id => hasName(id) ? who(id) : t.anotherDevice
+
+const usualBrowserName = /^((Android|iPhone|iPad|Windows|Mac|CrOS|Linux) )?browser$/ // see deviceName in cli/page
+
+// who returns the name of a device: that of the contact, otherwise its own alias. If another device has a similar name,
+// the ID is added. Browsers need none among each other, because they show no ID to compare it with.
 export function who(id) {
   const name = book.get(id) ?? aliases.get(id)
   if (!name) return shortPeer(id)
-  const alike = [...book, ...aliases].filter(([other, theirs]) => other !== id && plainly(theirs) === plainly(name))
+  const alike = [...book, ...usualBrowserName.test(name) ? [] : aliases].filter(([other, theirs]) => other !== id && plainly(theirs) === plainly(name))
   if (!alike.length || book.has(id)) return among(name)
   const isImitated = alike.some(([other]) => shortPeer(other) === shortPeer(id))
   return among(name) + ' ' + (isImitated ? id : shortPeer(id))

@@ -2,7 +2,7 @@
 
 import { removeFailure } from './activity.js'
 import { post, remove } from './api.js'
-import { browse } from './browse.js'
+import { browseElsewhere } from './browse.js'
 import { $, alarm, ask, button, h, keyed, remover, setText, tell } from './dom.js'
 import { fileIcon } from './folderview-icon.js'
 import { here, lastName, opener, revealer, setTarget } from './here.js'
@@ -13,7 +13,7 @@ import { title as offerTitle } from './offers.js'
 import { setDownloads } from './onward.js'
 import { go, isShown } from './places.js'
 import { drawSources, nameSource } from './sources.js'
-import { among, rate, size, span, visible, who } from './text.js'
+import { among, rate, size, span, visible, who, whoOrAnother } from './text.js'
 import { said } from './words.js'
 
 let searchFor
@@ -112,7 +112,7 @@ function makeDown(one) {
     await change('cancel', one.state !== 'done' && { remove: true })
     if (loses) tell(t.nothingLeftOf(title(one)))
   }
-  const cancel = Object.assign(button(t.cancel, '', end), { className: 'plain' })
+  const cancel = button(t.cancel, '', end)
   const cross = remover('', end)
   const again = ways.map(way => {
     const element = button('', '', async () => {
@@ -213,8 +213,8 @@ const ways = [{
   text: () => t.saveElsewhere,
   fits: (one, kind) => elsewhere.includes(kind),
   how: async one => {
-    const chosen = await browse(t.saveElsewhereAsk(title(one)))
-    return chosen && { dir: chosen.path }
+    const dir = await browseElsewhere(title(one))
+    return dir && { dir }
   },
 }, {
   text: () => t.tryAgain,
@@ -274,7 +274,7 @@ function makeUp() {
     element: h('li', {}, h('h3', {}, name), meta),
     update(one) {
       setText(name, title(one))
-      setText(meta, [t.to(who(one.peer)), size(one.done), one.rate ? rate(one.rate) : ''].filter(Boolean).join(' · '))
+      setText(meta, [t.to(whoOrAnother(one.peer)), size(one.done), one.rate ? rate(one.rate) : ''].filter(Boolean).join(' · '))
     },
   }
 }

@@ -22,7 +22,6 @@ export function describeUses(offer) {
 /** @type {(id: string) => {element: HTMLElement, update: (offer: Terms) => void}} */
 export function makeLimitLifter(id) {
   const element = button('', '', () => post('offers/uses', { id, uses: manyUses }))
-  element.className = 'plain'
   return {
     element,
     update(offer) {
