@@ -377,7 +377,7 @@ func (w *household) pauseAndCancel(t *testing.T) {
 	w.bob.press("People")
 	film.press("Receive")
 	film.seesAtOnce("Pause")
-	film.seesMatch(`[1-9][\d.,]*\s[kM]\w \S+ 6[.,]3\sM`)
+	film.seesMatch(`[1-9][\d.,]*\s[KM]i\w \S+ 6[.,]0\sMi`)
 	w.ann.peer.LimitUploads(t, "32K") // the film must outlast the check, also on a busy machine
 	w.bob.check("get")
 	film.press("Pause")
