@@ -68,7 +68,7 @@ func TestMainlineNeedsConsentAndNamesAStrictNetwork(t *testing.T) {
 	send := ann.OnTerminal(t, 400, func(*exec.Cmd) {}, "send", "--text", "hello")
 	code := typedCommand.FindStringSubmatch(send.Await(t, 0, reachNearby))[1]
 	get := bob.OnTerminal(t, 400, func(*exec.Cmd) {}, "get", code)
-	get.Await(t, 0, regexp.MustCompile(`BitTorrent.* \[y/N/always\] $`))
+	get.Await(t, 0, regexp.MustCompile(`(?s)BitTorrent.* \[y/N/always\] $`))
 	for _, home := range []*lab.Home{annHome, bobHome, carolHome} {
 		if _, to := home.SentPackets(); strings.Contains(to, lab.MainlineEntry) {
 			t.Errorf("before consent, packets went to\n%s", to)

@@ -19,7 +19,7 @@ import (
 var (
 	reachNearby    = regexp.MustCompile(`reach     on this (network|device only: .*)\. Type i and Enter to go further \(IPFS and BitTorrent\)\r\n`)
 	reachMostHomes = regexp.MustCompile(`reach     from most homes`)
-	askedInternet  = regexp.MustCompile(`Search the internet\?.* \[y/N/always\] $`)
+	askedInternet  = regexp.MustCompile(`(?s)Search the internet\?.* \[y/N/always\] $`)
 	typedCommand   = regexp.MustCompile(`get it    p2pshare get (\S+)`)
 )
 

@@ -29,8 +29,8 @@ func TestDownloadIsNoShareOfItsOwn(t *testing.T) {
 
 	term := bob.OnTerminal(t, 200, func(*exec.Cmd) {}, "ls")
 	term.End()
-	if screen := term.Shown.String(); strings.Count(screen, "\n") != 3 || !strings.Contains(screen, " downloads, which others can't list") {
-		t.Errorf("ls shows\n%swant own.pdf, served.pdf, and one line for the downloads", screen)
+	if screen := term.Shown.String(); strings.Count(screen, "\n") != 4 || !strings.Contains(screen, " downloads, which others can't list") {
+		t.Errorf("ls shows\n%swant headers, own.pdf, served.pdf, and one line for the downloads", screen)
 	}
 	if rows := bob.RunPlain(t, "ls").Events; len(rows) != 6 {
 		t.Errorf("ls --json has %d rows, want 6: %v", len(rows), rows)

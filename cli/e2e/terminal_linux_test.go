@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -89,6 +90,60 @@ func TestTerminalAddAndGetAreBrief(t *testing.T) {
 	add.Write(t, "\x03")
 	checkScreen(t, add, `added .*\nget it .*\nreach   on this network, until Ctrl-C\n`)
 	checkScreen(t, startStyled(t, bob, "trust", "ann", "--as", "anna"), `any device can pose as "ann"`, `trusted +12D3KooW\w{44} is anna`)
+}
+
+// checkCalm waits for the end of a command, and checks the rows that stay on its terminal, without those of a QR code: at most
+// six, none wider than 80 columns, and no long ID. All of them together must match the pattern.
+func checkCalm(t *testing.T, term *lab.Terminal, wantCode int, pattern string) {
+	t.Helper()
+	code := term.End()
+	var rows []string
+	for row := range strings.SplitSeq(strings.TrimSuffix(term.Shown.String(), "\r\n"), "\r\n") {
+		if strings.Contains(row, "\x1b[A") { // it replaces the row above
+			rows = rows[:len(rows)-1]
+		}
+		if !strings.Contains(row, "\x1b[30;107m") {
+			rows = append(rows, strings.TrimPrefix(plainText(row[strings.LastIndex(row, "\r")+1:]), "^C"))
+		}
+	}
+	text := strings.Join(rows, "\n")
+	isCrowded := len(rows) > 6 || regexp.MustCompile(`.{81}|\w{52}`).MatchString(text)
+	if code != wantCode || isCrowded || !regexp.MustCompile(pattern).MatchString(text) {
+		t.Errorf("exit %d, want %d, and at most six rows like %q:\n%s", code, wantCode, pattern, text)
+	}
+}
+
+func TestTerminalEverydayCommandsTakeSixRows(t *testing.T) {
+	t.Parallel()
+	w := newTown(t)
+	ann, bob := w.newUser(t, w.home, "10").Peer, w.newUser(t, w.home, "11").Peer
+	ann.Flags, ann.Env = nil, []string{"P2PSHARE_ALIAS=ann"}
+	bob.Flags, bob.Env = nil, []string{"P2PSHARE_ALIAS=bob"}
+	for _, name := range []string{"talk.mp4", "a.txt"} {
+		lab.WriteRandom(t, filepath.Join(ann.Dir, name), 50*lab.KiB, name)
+	}
+
+	add := startStyled(t, ann, "add", "talk.mp4")
+	add.Await(t, 0, regexp.MustCompile(`Ctrl-C`))
+	checkCalm(t, startStyled(t, bob, "get", "talk.mp4"), 0, `^saved .* from "ann", every byte verified$`)
+	add.Write(t, "\x03")
+	add.End()
+	if err := os.Remove(filepath.Join(bob.Dir, "talk.mp4")); err != nil {
+		t.Fatal(err)
+	}
+	checkCalm(t, startStyled(t, bob, "get", "talk.mp4"), 3, `^p2pshare: "talk.mp4": "ann" can't be reached[^:]*\nhint: [^:]*$`)
+	checkCalm(t, startStyled(t, bob, "get", "other.mp4"), 3, `^p2pshare: "other.mp4": no device on the local network has it\nhint: [^:]*$`)
+
+	send := startStyled(t, ann, "send", "talk.mp4", "a.txt")
+	code := anyCode.FindString(send.Await(t, 0, regexp.MustCompile(`reach`)))
+	checkCalm(t, startStyled(t, bob, "get", code), 0, `^"ann" .*\nsaved .*"ann"\nsaved .*"ann"\nverified .*$`)
+	checkCalm(t, send, 0, `^sends .*\nphones .*\nget it +p2pshare get `+code+`\nuntil .*\nreach .*\ndelivered to "bob"$`)
+
+	add = startStyled(t, bob, "add", "a.txt")
+	add.Await(t, 0, regexp.MustCompile(`Ctrl-C`))
+	add.Write(t, "\x03")
+	checkCalm(t, add, 0, `^added .*\nget it .*\nreach .*\nnote: `)
+	checkCalm(t, startStyled(t, bob, "ls"), 0, `^NAME +SIZE +STATE +PATH.*\na\.txt +50 KiB +stopped`)
 }
 
 // The devices do not use the local network, so they can learn their names only as members.

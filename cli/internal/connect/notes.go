@@ -64,7 +64,11 @@ func NoteEarlierShares(ctx context.Context, con *console.Console, use *Session, 
 		return except[l.Path]
 	})
 	if s := use.Settings; far && (s.IPFS || len(s.Bootstrap) > 0 || s.Router == node.RouterAlways) {
-		names += "; also to other networks, unless ls says \"lan only\""
+		limit := "lan only"
+		if con.IsBrief() {
+			limit = "local network only"
+		}
+		names += fmt.Sprintf("; also to other networks, unless ls says %q", limit)
 	}
 	if names != "" {
 		con.PrintNote("this device also shares what was added earlier: %s; p2pshare ls lists it, and p2pshare rm NAME stops sharing it", names)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -72,7 +73,70 @@ func (c *Console) shortenNote(text string) string {
 	if strings.HasPrefix(text, "unverified name: claimed by 1 publisher") {
 		return "" // the result names the device, in the quotes of a stranger
 	}
-	return text
+	return c.shortenIDs(text)
+}
+
+// shortenIDs replaces the IDs of known devices by their names, and shortens content IDs. It leaves commands as they are.
+func (c *Console) shortenIDs(text string) string {
+	hasID := strings.Contains(text, "12D3KooW") || strings.Contains(text, "b3:")
+	if !hasID || c.Home == "" {
+		return text
+	}
+	devices, words := c.Devices(), strings.Split(text, " ")
+	known := slices.Collect(maps.Keys(devices.Aliases))
+	for i, word := range words {
+		if word == "p2pshare" {
+			break
+		}
+		bare := strings.TrimRight(word, ",:;")
+		name := bare
+		if id, err := content.Parse(bare); err == nil && strings.HasPrefix(bare, "b3:") {
+			name = id.Short()
+		} else if p, err := share.ParsePeerID(bare); err == nil {
+			name = devices.PeerWithID(p, "")
+		} else if strings.HasSuffix(bare, "…") {
+			if p, _ := devices.Find(bare, known); p != "" { // an ID that fits several devices stays
+				name = devices.Peer(p, "")
+			}
+		}
+		words[i] = name + word[len(bare):]
+	}
+	return strings.Join(words, " ")
+}
+
+// shortenError adapts an error to brief output. A search of only the local network gets one cause and one remedy, in place of
+// the ways to search farther.
+func (c *Console) shortenError(e *fault.Error) *fault.Error {
+	short := *e
+	short.Message = c.shortenIDs(e.Message)
+	cause, isOnlyLocal := strings.CutSuffix(short.Message, ", and no bootstrap peer is configured: not found")
+	if !isOnlyLocal {
+		return &short
+	}
+	remedy := "p2pshare lan lists what is shared here; for other networks, see p2pshare help networks"
+	for hint := range strings.SplitSeq(e.Hint, "\n") {
+		switch {
+		case hint == "", strings.HasPrefix(hint, "name a bootstrap peer"), strings.HasPrefix(hint, "only this network was searched"):
+		case strings.HasPrefix(hint, "no other device was seen on this network"):
+			remedy = "no other device was seen; if one is running here, p2pshare doctor looks for the cause; for other networks, see p2pshare help networks"
+		default:
+			short.Message, short.Hint = cause, hint
+			return &short
+		}
+	}
+	short.Message, short.Hint = cause, remedy
+	return &short
+}
+
+// SumUpVerified leaves "every byte verified" out of the brief lines of the following downloads. The result says it once for all.
+func (c *Console) SumUpVerified() (printSum func()) {
+	c.verified = new(int)
+	return func() {
+		if *c.verified > 0 {
+			c.PrintInfo("verified  every byte that was saved")
+		}
+		c.verified = nil
+	}
 }
 
 var (
@@ -91,12 +155,15 @@ func (c *Console) briefDownloadLine(d *api.Done, where string) string {
 	if len(d.Sources) > 0 {
 		line += " from " + from
 	}
-	if hasSavedTraffic(d) {
-		line += ", " + human.Size(d.BytesReceived) + " over the network"
+	if hasSavedTraffic(d) && d.BytesReceived < d.Size/2 {
+		line += " (only " + human.Size(d.BytesReceived) + " had to be sent)"
 	}
 	switch {
 	case d.Edited.Count > 0:
 		return line + exceptForEdits
+	case c.verified != nil:
+		*c.verified++
+		return line
 	case d.Extra.Count > 0:
 		return line + ", every byte of them verified"
 	}

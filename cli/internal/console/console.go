@@ -61,6 +61,8 @@ type Console struct {
 
 	log  *slog.Logger    // set by OpenLog or Logger
 	seen map[string]bool // see IsFirstTime
+
+	verified *int // number of downloads since SumUpVerified; nil: each line says it
 }
 
 // New returns a console that uses these streams. The caller flushes Out at the end.

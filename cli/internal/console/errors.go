@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
 )
 
@@ -22,13 +23,26 @@ func (c *Console) ReportError(err error) {
 	if c.JSON {
 		c.EmitJSON(e.OfKind("")) // omit the kind of the error, which only the web interface needs
 	}
-	fmt.Fprintln(c.IO.Err, c.errStyle.Red("p2pshare: "+e.Message))
-	if len(e.Candidates) > 0 {
+	isBrief := c.IsBrief() && IsTerminal(c.IO.Err)
+	if isBrief {
+		e = c.shortenError(e)
+	}
+	c.PrintOnStderr("%s", c.errStyle.Red("p2pshare: "+e.Message))
+	switch {
+	case len(e.Candidates) == 0:
+	case isBrief:
+		c.PrintCandidates(e.Candidates)
+	default:
 		fmt.Fprint(c.IO.Err, human.CandidateTable(e.Candidates))
 	}
 	for hint := range strings.Lines(e.Hint) {
 		c.printHint(strings.TrimSuffix(hint, "\n"))
 	}
+}
+
+// PrintCandidates prints the numbered candidates of an ambiguous name on stderr, which must be a terminal.
+func (c *Console) PrintCandidates(candidates []share.Candidate) {
+	fmt.Fprint(c.IO.Err, human.CandidateMenu(candidates, c.Devices(), TerminalWidth(c.IO.Err, "")()))
 }
 
 func (c *Console) printHint(hint string) {
@@ -43,7 +57,7 @@ func (c *Console) ReportPartial(what string, p api.Problems, hint string, partia
 
 // ReportPartialUpTo is like ReportPartial, and names at most shownMax files.
 func (c *Console) ReportPartialUpTo(shownMax int, what string, p api.Problems, hint string, partialOK bool) {
-	fmt.Fprintln(c.IO.Err, c.errStyle.Red("p2pshare: "+what+": "+human.Problems(p, shownMax)))
+	c.PrintOnStderr("%s", c.errStyle.Red("p2pshare: "+what+": "+human.Problems(p, shownMax)))
 	if partialOK {
 		return
 	}

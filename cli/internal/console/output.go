@@ -32,12 +32,12 @@ func (c *Console) PrintRows(lines ...string) {
 
 // Printf prints requested data, also with -q. Like the other methods with a format, it applies Style.Sprintf.
 func (c *Console) Printf(format string, args ...any) {
-	c.Out.WriteString(c.outStyle.Sprintf(format, args...))
+	c.Out.WriteString(fitTo(c.IO.Out, c.outStyle.Sprintf(format, args...)))
 }
 
 // PrintOnStderr prints a line on stderr, also with -q.
 func (c *Console) PrintOnStderr(format string, args ...any) {
-	fmt.Fprintln(c.IO.Err, c.errStyle.Sprintf(format, args...))
+	fmt.Fprintln(c.IO.Err, fitTo(c.IO.Err, c.errStyle.Sprintf(format, args...)))
 }
 
 // PrintResult prints the result of a command: v with --json, otherwise a line that confirms an action.
@@ -52,6 +52,33 @@ func (c *Console) PrintResult(v any, format string, args ...any) {
 // PrintLines prints each line of a listing as it arrives, because there may be a million. If the daemon stops after the
 // first line, the returned error prevents a retry, because a retry would print the same lines again.
 func PrintLines[T any](c *Console, lines iter.Seq2[T, error], noteIfEmpty string, format func(T) string) error {
+	return printEach(c, lines, noteIfEmpty, func(l T) { fmt.Fprintln(c.Out, fitTo(c.IO.Out, format(l))) })
+}
+
+// tableRowsMax is how many rows PrintListing collects for one table. A longer listing becomes several tables.
+const tableRowsMax = 1000
+
+// PrintListing is like PrintLines, but prints a table if the output is brief. format returns both forms of an item.
+func PrintListing[T any](c *Console, items iter.Seq2[T, error], noteIfEmpty string, columns []human.Column, format func(T) (line string, cells []string)) error {
+	if !c.IsBrief() {
+		return PrintLines(c, items, noteIfEmpty, func(item T) string {
+			line, _ := format(item)
+			return line
+		})
+	}
+	var rows [][]string
+	err := printEach(c, items, noteIfEmpty, func(item T) {
+		_, cells := format(item)
+		if rows = append(rows, cells); len(rows) == tableRowsMax {
+			c.PrintTable(columns, rows)
+			rows = nil
+		}
+	})
+	c.PrintTable(columns, rows)
+	return err
+}
+
+func printEach[T any](c *Console, lines iter.Seq2[T, error], noteIfEmpty string, printText func(T)) error {
 	printed := false
 	for l, err := range lines {
 		if errors.Is(err, fault.ErrGone) && printed {
@@ -64,7 +91,7 @@ func PrintLines[T any](c *Console, lines iter.Seq2[T, error], noteIfEmpty string
 		if c.JSON {
 			c.BufferJSON(l)
 		} else {
-			fmt.Fprintln(c.Out, format(l))
+			printText(l)
 		}
 	}
 	if !printed && noteIfEmpty != "" && !c.JSON {
@@ -118,7 +145,7 @@ func (c *Console) PrintSaved(d *api.Done, stream bool) {
 	case !stream:
 		c.PrintResult(d, "%s", c.outStyle.Rows(downloadLine(d, share.Escape(RelativePath(d.Path)))))
 	case !c.Quiet && !c.JSON:
-		fmt.Fprintln(c.IO.Err, c.errStyle.Rows(downloadLine(d, share.Escape(string(d.Name)))))
+		c.PrintOnStderr("%s", c.errStyle.Rows(downloadLine(d, share.Escape(string(d.Name)))))
 	}
 	c.printDifferences(d)
 }

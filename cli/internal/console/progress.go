@@ -55,10 +55,10 @@ func (p *Progress) PrintEvent(e api.Event) {
 		p.PrintLine(human.TriedSource(e))
 	case *api.Note:
 		if text := p.con.shortenNote(e.Message); text != "" {
-			p.PrintLine(p.con.formatNote(text))
+			p.PrintLine(p.con.errStyle.noteLine(text))
 		}
 	case *api.Warning:
-		p.PrintLine(p.con.formatNote("warning: " + e.Message))
+		p.PrintLine(p.con.errStyle.noteLine("warning: " + e.Message))
 	}
 }
 
@@ -87,7 +87,7 @@ func (p *Progress) DrawBar(line string) {
 // PrintLine prints one line on stderr, above the bar if there is one.
 func (p *Progress) PrintLine(text string) {
 	p.EraseBar()
-	fmt.Fprintln(p.con.IO.Err, text)
+	fmt.Fprintln(p.con.IO.Err, fitTo(p.con.IO.Err, text))
 }
 
 // EraseBar removes the progress bar. Call it before printing anything else.

@@ -75,7 +75,7 @@ const TypedMax = 8 << 10
 // Ask prints a question and reads a line. If ctx ends first, the reading goroutine stays blocked on the
 // terminal, which is fine because the process then exits.
 func (c *Console) Ask(ctx context.Context, in *bufio.Reader, question string) (string, error) {
-	fmt.Fprint(c.IO.Err, question)
+	fmt.Fprint(c.IO.Err, fitTo(c.IO.Err, question))
 	type result struct {
 		line string
 		err  error

@@ -24,9 +24,10 @@ func (c *Console) PrintTable(columns []human.Column, rows [][]string) {
 		return
 	}
 	for i, line := range human.Table(columns, rows, TerminalWidth(c.IO.Out, "")()) {
-		if i == 0 {
-			line = c.outStyle.Dim(line)
+		if i > 0 {
+			fmt.Fprintln(c.Out, line)
+		} else if line != "" { // the columns have headers
+			fmt.Fprintln(c.Out, c.outStyle.Dim(line))
 		}
-		fmt.Fprintln(c.Out, line)
 	}
 }

@@ -61,16 +61,17 @@ func (n memberNames) petnameSuffix(member coord.Peer) string {
 
 // briefStateText describes a group without the terms of Raft: who is online, and whether the group can make changes.
 func briefStateText(g groups.GroupStatus, names memberNames) string {
-	online, width := 0, 0
+	online := 0
 	for _, m := range g.Members {
-		if width = max(width, human.Width(names.nameMember(m.Peer))); m.Up {
+		if m.Up {
 			online++
 		}
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "  %d of %s online", online, human.Plural(len(g.Members), "member"))
+	var rows [][]string
 	for _, m := range g.Members {
-		name, state := names.nameMember(m.Peer), "online "
+		state := "online"
 		if !m.Up {
 			state = names.style.Red("offline")
 		}
@@ -81,8 +82,10 @@ func briefStateText(g groups.GroupStatus, names memberNames) string {
 		if m.Peer == g.Leader {
 			roles += ", leader"
 		}
-		fmt.Fprintf(&b, "\n  %s%*s  %s  %s%s", name, width-human.Width(name), "", state, names.style.Dim(roles), names.style.Red(troubleText(m)))
+		rows = append(rows, []string{"  " + names.nameMember(m.Peer), state, names.style.Dim(roles) + names.style.Red(troubleText(m))})
 	}
+	columns := []human.Column{{Header: "  MEMBER"}, {Header: "STATE"}, {Header: "ROLES", IsProse: true}}
+	b.WriteString("\n" + strings.Join(human.Table(columns, rows, human.ScreenColumns), "\n"))
 	switch {
 	case g.Unreachable:
 		fmt.Fprintf(&b, "\n  no member answers: %s", staleText(g.Age))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"net/url"
 	"slices"
 	"strconv"
@@ -54,13 +55,12 @@ and --stale does not ask the other members.`,
 			note, cut := newStaleNotePrinter(con, query), false
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
 				names := readMemberNames(con)
-				err := console.PrintLines(con, use.Pins(ctx, query), "nothing is pinned", func(p groups.PinLine) string {
+				err := printPins(con, use.Pins(ctx, query), names, explain, func(p groups.PinLine) {
 					note(p.Stale, p.Age)
 					if p.Cut && !cut {
 						cut = true
 						con.PrintNote("the list is not complete: a follower keeps only the beginning")
 					}
-					return pinLine(p, names)
 				})
 				if err == nil && con.IsBrief() && !query.Has("stale") {
 					noteOfflineMembers(ctx, con, use, group)
@@ -75,34 +75,79 @@ and --stale does not ask the other members.`,
 	return cmd
 }
 
-func pinLine(p groups.PinLine, names memberNames) string {
-	var b strings.Builder
-	name := human.Name(cmp.Or(p.Name, "(no name)"), p.Kind)
-	if p.Sealed != nil {
-		name = human.Name(p.Sealed.Name, p.Sealed.Kind) + "  (" + share.Escape(p.Name)
-		if !p.Sealed.Own {
-			name += ", another recovery phrase"
-		}
-		name += ")"
+// printPins calls note for each pin that it prints as text. The lines of --explain fit into no table.
+func printPins(con *console.Console, pins iter.Seq2[groups.PinLine, error], names memberNames, explain bool, note func(groups.PinLine)) error {
+	const noteIfEmpty = "nothing is pinned"
+	line := func(p groups.PinLine) string {
+		note(p)
+		return pinLine(p, names)
 	}
+	if explain {
+		return console.PrintLines(con, pins, noteIfEmpty, line)
+	}
+	columns := []human.Column{{Header: "NAME"}, {Header: "SIZE", IsNumber: true}, {Header: "COPIES"}, {Header: "NOTE", IsProse: true}}
+	return console.PrintListing(con, pins, noteIfEmpty, columns, func(p groups.PinLine) (string, []string) { return line(p), pinRow(p, names) })
+}
+
+func pinRow(p groups.PinLine, names memberNames) []string {
+	remarks := listPinTimes(p)
+	if p.Earlier != nil {
+		remarks = append(remarks, earlierVersionText(*p.Earlier))
+	}
+	if p.Health != string(coord.HealthOK) {
+		remarks = append(remarks, names.nameIDs(p.Remedy))
+	}
+	name := pinNameText(p)
+	if p.Name == "" {
+		name += " " + p.ID.Short() // the user can type nothing else
+	}
+	return []string{name, human.Size(p.Size), pinCopiesText(p, 0, names), human.Remarks(remarks...)}
+}
+
+func pinNameText(p groups.PinLine) string {
+	if p.Sealed == nil {
+		return human.Name(cmp.Or(p.Name, "(no name)"), p.Kind)
+	}
+	name := human.Name(p.Sealed.Name, p.Sealed.Kind) + "  (" + share.Escape(p.Name)
+	if !p.Sealed.Own {
+		name += ", another recovery phrase"
+	}
+	return name + ")"
+}
+
+// pinCopiesText returns the state of a pin's copies, padded to a width.
+func pinCopiesText(p groups.PinLine, width int, names memberNames) string {
 	state := pinStateText(p.PinState)
 	if copies, ok := strings.CutPrefix(state, "degraded "); ok && names.Brief {
 		state = "only " + copies
 	} else if copies, ok := strings.CutPrefix(state, "unknown "); ok && names.Brief {
 		state = "at least " + copies
 	}
-	if state = fmt.Sprintf("%-14s", state); strings.HasPrefix(state, "lost") {
-		state = names.style.Red(state)
+	state = fmt.Sprintf("%-*s", width, state)
+	if strings.HasPrefix(state, "lost") {
+		return names.style.Red(state)
 	}
-	fmt.Fprintf(&b, "%9s  %s  %s  %s", human.Size(p.Size), names.style.Dim(p.ID.Short()), state, name)
+	return state
+}
+
+func listPinTimes(p groups.PinLine) (times []string) {
 	if !p.Date.IsZero() {
-		fmt.Fprintf(&b, "  (of %s)", formatVersionDate(p.Date))
+		times = append(times, "of "+formatVersionDate(p.Date))
 	}
 	if at := oldestVerificationTime(p); !at.IsZero() {
-		fmt.Fprintf(&b, "  (verified %s ago)", human.Span(max(0, time.Since(at).Seconds())))
+		times = append(times, "verified "+human.Span(max(0, time.Since(at).Seconds()))+" ago")
 	}
 	if !p.Expires.IsZero() {
-		fmt.Fprintf(&b, "  (expires %s)", p.Expires.Local().Format("2006-01-02 15:04"))
+		times = append(times, "expires "+p.Expires.Local().Format("2006-01-02 15:04"))
+	}
+	return times
+}
+
+func pinLine(p groups.PinLine, names memberNames) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%9s  %s  %s  %s", human.Size(p.Size), names.style.Dim(p.ID.Short()), pinCopiesText(p, 14, names), pinNameText(p))
+	for _, text := range listPinTimes(p) {
+		fmt.Fprintf(&b, "  (%s)", text)
 	}
 	if p.Earlier != nil {
 		fmt.Fprintf(&b, "\n    %s", earlierVersionText(*p.Earlier))

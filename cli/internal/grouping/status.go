@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
@@ -177,9 +178,10 @@ prints a note and the last known state.`,
 			note := newStaleNotePrinter(con, query)
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
 				names := readMemberNames(con)
-				return console.PrintLines(con, use.GroupMembers(ctx, query), "", func(m groups.MemberLine) string {
+				columns := []human.Column{{Header: "MEMBER"}, {Header: "VOTE"}, {Header: "ROLES"}, {Header: "NOTE", IsProse: true}}
+				return console.PrintListing(con, use.GroupMembers(ctx, query), "", columns, func(m groups.MemberLine) (string, []string) {
 					note(m.Stale, m.Age)
-					return memberText(m, names)
+					return formatMember(m, names)
 				})
 			})
 		},
@@ -189,17 +191,12 @@ prints a note and the last known state.`,
 	return cmd
 }
 
-func memberText(m groups.MemberLine, names memberNames) string {
+func formatMember(m groups.MemberLine, names memberNames) (line string, cells []string) {
 	var b strings.Builder
 	vote := m.Vote.String()
 	if m.MayVote && m.Vote == coord.Learner {
 		vote = "learner, waiting for a vote"
 	}
-	gap := "  "
-	if names.Brief { // names differ in length, so the rest gets a line of its own
-		gap = "\n    "
-	}
-	fmt.Fprintf(&b, "%s%s%s  %s", names.nameMember(m.Peer), gap, vote, m.Roles)
 	if m.Zone != "" {
 		fmt.Fprintf(&b, "  zone %s", share.Escape(m.Zone))
 	}
@@ -223,14 +220,12 @@ func memberText(m groups.MemberLine, names memberNames) string {
 	case m.DiskBroken:
 		b.WriteString("  disk failing or read-only")
 	}
-	if names.Brief {
-		return b.String()
-	}
+	cells = []string{names.nameMember(m.Peer), vote, m.Roles.String(), strings.TrimSpace(b.String())}
 	fmt.Fprintf(&b, "  by %s at log index %d", share.Escape(string(m.By)), m.Index)
 	for _, addr := range m.Addrs {
 		fmt.Fprintf(&b, "  %s", share.Escape(addr))
 	}
-	return b.String() + names.petnameSuffix(m.Peer)
+	return strings.Join(cells[:3], "  ") + b.String() + names.petnameSuffix(m.Peer), cells
 }
 
 func logCommand(con *console.Console) *cobra.Command {
@@ -254,12 +249,13 @@ change, and the change. The group keeps the last 10,000 changes.`,
 			note := newStaleNotePrinter(con, query)
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
 				names := readMemberNames(con)
-				return console.PrintLines(con, use.GroupLog(ctx, query), "", func(c groups.ChangeLine) string {
+				columns := []human.Column{{Header: "INDEX", IsNumber: true}, {Header: "TIME"}, {Header: "BY"}, {Header: "CHANGE", IsProse: true}}
+				return console.PrintListing(con, use.GroupLog(ctx, query), "", columns, func(c groups.ChangeLine) (string, []string) {
 					note(c.Stale, -1)
 					if c.Earlier {
 						con.PrintNote("there are earlier changes: --limit 0 shows all that the group keeps")
 					}
-					return changeText(c, names)
+					return formatChange(c, names)
 				})
 			})
 		},
@@ -271,11 +267,8 @@ change, and the change. The group keeps the last 10,000 changes.`,
 	return cmd
 }
 
-func changeText(c groups.ChangeLine, names memberNames) string {
-	if names.Brief {
-		return fmt.Sprintf("%6d  %s  %-8s  %s  by %s", c.Index, c.Time.Local().Format("2006-01-02 15:04"), share.Escape(c.What),
-			names.nameIDs(cmp.Or(c.Subject, "-")), names.nameMember(c.By))
-	}
-	return fmt.Sprintf("%6d  %s  %s  %-8s  %s", c.Index, c.Time.Local().Format("2006-01-02 15:04:05"), names.nameMember(c.By),
-		share.Escape(c.What), names.nameIDs(cmp.Or(c.Subject, "-")))
+func formatChange(c groups.ChangeLine, names memberNames) (line string, cells []string) {
+	at, by, what, subject := c.Time.Local(), names.nameMember(c.By), share.Escape(c.What), names.nameIDs(cmp.Or(c.Subject, "-"))
+	return fmt.Sprintf("%6d  %s  %s  %-8s  %s", c.Index, at.Format(time.DateTime), by, what, subject),
+		[]string{fmt.Sprint(c.Index), at.Format("2006-01-02 15:04"), by, what + " " + subject}
 }

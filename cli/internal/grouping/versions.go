@@ -3,7 +3,6 @@ package grouping
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -52,9 +51,16 @@ func parsePinName(text string) (share.What, error) {
 
 func printVersions(con *console.Console, all groups.PinVersions) {
 	names := readMemberNames(con)
+	var rows [][]string
 	for _, v := range all.Versions {
-		con.PrintResult(v, "%s", versionLine(v, names))
+		row := versionRow(v, names)
+		if con.IsBrief() && !con.Quiet {
+			rows = append(rows, row)
+		} else {
+			con.PrintResult(v, "%s  %9s  %s  %s", row[0], row[1], row[2], row[3])
+		}
 	}
+	con.PrintTable([]human.Column{{Header: "DATE"}, {Header: "SIZE", IsNumber: true}, {Header: "VERSION"}, {Header: "NOTE", IsProse: true}}, rows)
 	con.Out.Flush() // the notes belong below the list
 	if all.Stale {
 		con.PrintNote("too few members are online to confirm which version is the current one")
@@ -71,7 +77,7 @@ func printVersions(con *console.Console, all groups.PinVersions) {
 	}
 }
 
-func versionLine(v groups.PinVersion, names memberNames) string {
+func versionRow(v groups.PinVersion, names memberNames) []string {
 	size, what := v.Size, "(sealed, and this device can't open it)"
 	if v.Sealed != nil {
 		size = v.Sealed.Size
@@ -94,7 +100,7 @@ func versionLine(v groups.PinVersion, names memberNames) string {
 	if v.Leaving {
 		facts = append(facts, "unpinned, so it goes within a day")
 	}
-	return fmt.Sprintf("%s  %9s  %s  %s", formatVersionDate(v.Date), human.Size(size), what, strings.Join(facts, "; "))
+	return []string{formatVersionDate(v.Date), human.Size(size), what, strings.Join(facts, "; ")}
 }
 
 func formatVersionDate(t time.Time) string { return t.Local().Format("Mon 2006-01-02 15:04") }

@@ -1,6 +1,7 @@
 package household
 
 import (
+	"cmp"
 	"encoding/json"
 	"regexp"
 	"strings"
@@ -17,6 +18,7 @@ const (
 
 var (
 	addedPattern     = regexp.MustCompile(`(?m)^added +(.+?)/?  .*?(?:, for (.*))?$`)
+	getLinkPattern   = regexp.MustCompile(`(?m)^get it +p2pshare get '?(p2pshare:[^'\s]+)`)
 	clockPattern     = regexp.MustCompile(`(?m)^(?:reach .*, )?until +(\d\d:\d\d)`)
 	leftOutPattern   = regexp.MustCompile(`(?m)^warning: left out (.+?): `)
 	takenOutPattern  = regexp.MustCompile(`(?m)^warning: (.+) is now shared without it`)
@@ -97,7 +99,7 @@ func readAdded(screen string) (a added, ok bool) {
 		name:       m[1],
 		audience:   m[2] + findLabeled(screen, "for"),
 		reach:      findLabeled(screen, "reach"),
-		link:       findLabeled(screen, "link"),
+		link:       cmp.Or(findLabeled(screen, "link"), strings.Join(findAll(getLinkPattern, screen), "")),
 		clock:      strings.Join(findAll(clockPattern, screen), ""),
 		takenOutOf: findAll(takenOutPattern, screen),
 		leftOut:    findAll(leftOutPattern, screen),

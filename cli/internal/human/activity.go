@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -22,21 +23,48 @@ var activityReasons = map[string]string{
 	"unreachable": "the source stopped or was offline", "not_found": "no source had it", "refused": "it was refused", "timeout": "the time ran out",
 }
 
-// Activity returns a row of the activity list. If whole is true, further lines have the row's files and its complete message.
-// formatPath returns a path in a form that is safe for a terminal.
+// Activity returns a row of the activity list for a script. If whole is true, further lines have the row's files and its complete
+// message. formatPath returns a path in a form that is safe for a terminal.
 func Activity(a share.Activity, whole bool, formatPath func(string) string) string {
-	verb := string(a.Outcome)
-	if a.Picked.Count > 0 {
-		verb = "picked"
-	} else if a.Outcome == share.OutcomeDone || a.Action == share.ActivityUpload {
-		verb = cmp.Or(activityVerbs[a.Action], string(a.Action))
+	line := joinNonEmpty("  ", a.Time.Local().Format("2006-01-02 15:04"), fmt.Sprintf("%-10s", formatVerb(a)), formatItems(a), formatDetails(a, formatPath))
+	return strings.Join(append([]string{line}, listContents(a, whole, formatPath)...), "\n    ")
+}
+
+// ActivityColumns are the columns for ActivityRows.
+func ActivityColumns() []Column {
+	return []Column{{Header: "TIME"}, {Header: "EVENT"}, {Header: "NAME"}, {Header: "DETAILS", IsProse: true}}
+}
+
+// ActivityRows is Activity for a table. Today's rows have no date.
+func ActivityRows(a share.Activity, whole bool, formatPath func(string) string, now time.Time) [][]string {
+	at := strings.TrimPrefix(a.Time.Local().Format("2006-01-02 15:04"), now.Local().Format(time.DateOnly)+" ")
+	rows := [][]string{{at, formatVerb(a), formatItems(a), formatDetails(a, formatPath)}}
+	for _, line := range listContents(a, whole, formatPath) {
+		rows = append(rows, []string{"", "", "", line})
 	}
+	return rows
+}
+
+func formatVerb(a share.Activity) string {
+	switch {
+	case a.Picked.Count > 0:
+		return "picked"
+	case a.Outcome == share.OutcomeDone || a.Action == share.ActivityUpload:
+		return share.Escape(cmp.Or(activityVerbs[a.Action], string(a.Action)))
+	}
+	return share.Escape(string(a.Outcome))
+}
+
+func formatDetails(a share.Activity, formatPath func(string) string) string {
 	text := ""
 	if a.Text != "" {
 		text = `"` + Clip(share.Escape(a.Text), noteColumnsMax) + `"`
 	}
-	lines := []string{joinNonEmpty("  ", a.Time.Local().Format("2006-01-02 15:04"), fmt.Sprintf("%-10s", share.Escape(verb)),
-		formatItems(a), formatAmount(a), formatOtherSide(a), formatPlace(a.Items, formatPath), cmp.Or(activityReasons[a.Reason], share.Escape(a.Cause)), text)}
+	return joinNonEmpty("  ", formatAmount(a), formatOtherSide(a), formatPlace(a.Items, formatPath), cmp.Or(activityReasons[a.Reason], share.Escape(a.Cause)), text)
+}
+
+// listContents returns the files and the complete message of a row, if whole is true.
+func listContents(a share.Activity, whole bool, formatPath func(string) string) (lines []string) {
 	if whole && len(a.Items) > 1 {
 		for _, item := range a.Items {
 			lines = append(lines, joinNonEmpty("  ", Name(item.Name, item.Kind), formatPlace([]share.ActivityItem{item}, formatPath)))
@@ -47,7 +75,7 @@ func Activity(a share.Activity, whole bool, formatPath func(string) string) stri
 			lines = append(lines, "| "+share.Escape(strings.TrimRight(line, "\r\n")))
 		}
 	}
-	return strings.Join(lines, "\n    ")
+	return lines
 }
 
 func joinNonEmpty(separator string, parts ...string) string {

@@ -16,46 +16,28 @@ const (
 	candidateNameMax   = 40 // width of the name in columns; the first digits of the ID follow it
 )
 
-// CandidateTable lists the candidates of an ambiguous name. Package share has sorted them by trust, then by
+// CandidateTable lists the candidates of an ambiguous name for a script. Package share has sorted them by trust, then by
 // reachability, and then by the number of their publishers' networks.
 func CandidateTable(candidates []share.Candidate) string {
-	return alignRows(candidateRows(candidates, Devices{})) + moreCandidatesText(candidates)
+	header := []string{"content", "size", "tier", "claimed by", "first seen", ""}
+	return alignRows(append([][]string{header}, candidateRows(candidates, Devices{})...)) + moreCandidatesText(candidates)
 }
 
-// CandidateMenu returns CandidateTable with a number before each candidate, or a list with several lines per
-// candidate if the terminal is too narrow for the table.
-func CandidateMenu(candidates []share.Candidate, devices Devices, columns int) string {
+// CandidateMenu is CandidateTable for a terminal of this width, with a number before each candidate.
+func CandidateMenu(candidates []share.Candidate, devices Devices, width int) string {
+	columns := []Column{{IsNumber: true}, {Header: "NAME"}, {Header: "SIZE", IsNumber: true}, {Header: "CLAIMED BY"}, {Header: "NOTE", IsProse: true}}
 	rows := candidateRows(candidates, devices)
 	for i, row := range rows {
-		number := ""
-		if i > 0 {
-			number = strconv.Itoa(i)
-		}
-		rows[i] = append([]string{number}, row...)
-	}
-	table := alignRows(rows)
-	for line := range strings.Lines(table) {
-		if width := Width(strings.TrimSuffix(line, "\n")); columns > 0 && width > columns {
-			return candidateList(rows[1:]) + moreCandidatesText(candidates)
-		}
-	}
-	return table + moreCandidatesText(candidates)
-}
-
-func candidateList(rows [][]string) string {
-	var b strings.Builder
-	for _, row := range rows {
-		number, name, size, tier, by, seen, reach := row[0], row[1], row[2], row[3], row[4], row[5], row[6]
-		fmt.Fprintf(&b, "%3s  %s\n     %s, %s, %s\n     %s\n", number, name, size, tier, reach, by)
+		name, size, tier, by, seen, reach := row[0], row[1], row[2], row[3], row[4], row[5]
 		if seen != "" {
-			fmt.Fprintf(&b, "     first seen %s\n", seen)
+			seen = "first seen " + seen
 		}
+		rows[i] = []string{strconv.Itoa(i + 1), name, size, by, Remarks(tier, seen, reach)}
 	}
-	return b.String()
+	return strings.Join(Table(columns, rows, width), "\n") + "\n" + moreCandidatesText(candidates)
 }
 
-func candidateRows(candidates []share.Candidate, devices Devices) [][]string {
-	rows := [][]string{{"content", "size", "tier", "claimed by", "first seen", ""}}
+func candidateRows(candidates []share.Candidate, devices Devices) (rows [][]string) {
 	for _, c := range candidates[:min(len(candidates), CandidatesShownMax)] {
 		reach := "reachable"
 		if !c.Reachable {

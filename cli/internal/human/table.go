@@ -9,7 +9,7 @@ import (
 type Column struct {
 	Header   string
 	IsNumber bool // the cells are aligned to the right
-	IsProse  bool // a cell may break between words; other cells stay whole, because the user may type them
+	IsProse  bool // only for the last column: it breaks between words; other cells stay whole, because the user may type them
 }
 
 const (
@@ -23,10 +23,15 @@ const (
 func Table(columns []Column, rows [][]string, width int) (lines []string) {
 	widths := fitColumns(columns, rows, width)
 	headers := make([]string, len(columns))
+	room := width
 	for i, column := range columns {
-		if widths[i] > 0 {
+		if widths[i] == 0 {
+			continue
+		}
+		if Width(column.Header) <= room {
 			headers[i] = column.Header
 		}
+		room -= widths[i] + columnGap
 	}
 	for _, row := range slices.Concat([][]string{headers}, rows) {
 		lines = append(lines, layOutRow(columns, widths, row, width)...)
@@ -34,7 +39,8 @@ func Table(columns []Column, rows [][]string, width int) (lines []string) {
 	return lines
 }
 
-// fitColumns returns the width of each column, or 0 for an empty one. It narrows the widest columns until all fit.
+// fitColumns returns the width of each column, or 0 for an empty one. It narrows the widest columns until all fit. Prose
+// gets the room that is left.
 func fitColumns(columns []Column, rows [][]string, width int) []int {
 	cellWidths := make([][]int, len(columns))
 	for _, row := range rows {
@@ -47,7 +53,7 @@ func fitColumns(columns []Column, rows [][]string, width int) []int {
 		total := -columnGap
 		for i, column := range columns {
 			widths[i] = measureColumn(column, cellWidths[i], limit)
-			if widths[i] > 0 {
+			if widths[i] > 0 && !column.IsProse {
 				total += widths[i] + columnGap
 			}
 		}
@@ -61,9 +67,6 @@ func fitColumns(columns []Column, rows [][]string, width int) []int {
 // measureColumn returns the width of the widest cell up to a limit. One long name therefore does not widen its column.
 func measureColumn(column Column, cellWidths []int, limit int) (widest int) {
 	for _, w := range cellWidths {
-		if w > limit && column.IsProse {
-			w = limit
-		}
 		if w > limit && !column.IsNumber {
 			w = 1
 		}
@@ -97,10 +100,11 @@ func layOutRow(columns []Column, widths []int, row []string, width int) []string
 		case at+Width(cell) <= width:
 			put(cell, at)
 		case columns[i].IsProse:
-			if width-at < proseMin {
+			pieces := splitKeepingCommands(cell)
+			if width-at < proseMin || slices.ContainsFunc(pieces, func(piece string) bool { return at+Width(piece) > width }) {
 				at = min(at, columnGap)
 			}
-			for _, part := range wrapPieces(splitKeepingCommands(cell, width-at), width-at, "") {
+			for _, part := range wrapPieces(pieces, width-at, "") {
 				put(part, at)
 			}
 		default:
@@ -108,4 +112,13 @@ func layOutRow(columns []Column, widths []int, row []string, width int) []string
 		}
 	}
 	return lines
+}
+
+// Remarks joins the texts that are not empty to one cell.
+func Remarks(texts ...string) string {
+	trimmed := make([]string, len(texts))
+	for i, text := range texts {
+		trimmed[i] = strings.TrimLeft(text, ": ") // some are made for the end of a line
+	}
+	return joinNonEmpty("; ", trimmed...)
 }

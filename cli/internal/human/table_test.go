@@ -18,7 +18,7 @@ dim       12 KiB  this note is longer than
                   the room that it has
 a name with spaces that the user types.txt
              1 B`
-	if got := stripStyles(strings.Join(Table(columns, rows, 44), "\n")); got != want {
+	if got := stripStyles(strings.Join(Table(columns, rows, 42), "\n")); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }

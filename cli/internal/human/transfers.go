@@ -13,9 +13,21 @@ import (
 
 const yieldingText = "yielding to other traffic"
 
-// Transfer returns the line of a download or an upload in the list of transfers.
+// TransferColumns are the columns for the cells of Devices.TransferRow.
+func TransferColumns() []Column {
+	return []Column{{Header: "ID", IsNumber: true}, {Header: "WAY"}, {Header: "STATE"}, {Header: "DONE", IsNumber: true},
+		{Header: "RATE", IsNumber: true}, {Header: "NAME"}, {Header: "NOTE", IsProse: true}}
+}
+
+// Transfer returns the line of a download or an upload for a script.
 func (d Devices) Transfer(t jobs.Transfer) string {
-	name := cmp.Or(t.Name, t.Content.Short())
+	c := d.TransferRow(t)
+	return joinNonEmpty("  ", fmt.Sprintf("%4s  %-4s  %-7s  %9s  %11s  %s", c[0], c[1], c[2], c[3], c[4], c[5]), c[6])
+}
+
+// TransferRow returns the cells of a download or an upload.
+func (d Devices) TransferRow(t jobs.Transfer) []string {
+	name := share.Escape(cmp.Or(t.Name, t.Content.Short()))
 	if t.Direction == jobs.DirectionUp {
 		to := d.Name(t.Peer)
 		if t.Via == node.ViaRelay {
@@ -24,13 +36,13 @@ func (d Devices) Transfer(t jobs.Transfer) string {
 		if t.Yielding {
 			to += "  " + yieldingText
 		}
-		return fmt.Sprintf("%4s  up    %-7s  %9s  %11s  %s  to %s", "-", t.State, Size(t.Done), Rate(t.Rate), share.Escape(name), to)
+		return []string{"-", "up", string(t.State), Size(t.Done), Rate(t.Rate), name, "to " + to}
 	}
 	state := string(t.State)
 	if t.State == jobs.TransferRunning && t.Phase == share.PhaseQueued {
 		state = "queued"
 	}
-	parts := []string{fmt.Sprintf("%4s  down  %-7s  %9s  %11s  %s", t.ID, state, transferDoneText(t), Rate(t.Rate), share.Escape(name))}
+	var parts []string
 	if t.ETA > 0 {
 		parts = append(parts, Span(math.Ceil(t.ETA))+" left")
 	}
@@ -52,7 +64,7 @@ func (d Devices) Transfer(t jobs.Transfer) string {
 	if t.Problem != "" {
 		parts = append(parts, t.Problem)
 	}
-	return strings.Join(parts, "  ")
+	return []string{t.ID, "down", state, transferDoneText(t), Rate(t.Rate), name, strings.Join(parts, "  ")}
 }
 
 func transferDoneText(t jobs.Transfer) string {

@@ -21,7 +21,7 @@ func WrapMessage(text string, width int) string {
 		}
 		label, rest := cutLabel(line)
 		indent := strings.Repeat(" ", max(Width(label), 2))
-		pieces := splitKeepingCommands(rest, width-len(indent))
+		pieces := splitKeepingCommands(rest)
 		pieces[0] = label + pieces[0]
 		lines = append(lines, wrapPieces(pieces, width, indent)...)
 	}
@@ -58,30 +58,48 @@ func wrapPieces(pieces []string, width int, indent string) (lines []string) {
 }
 
 // splitKeepingCommands splits a text at each space that is not in a command.
-func splitKeepingCommands(text string, width int) (pieces []string) {
-	for {
-		piece := findUnbreakable(text, width)
-		pieces = append(pieces, piece)
-		if len(piece) == len(text) {
-			return pieces
-		}
-		text = text[len(piece)+1:]
+func splitKeepingCommands(text string) (pieces []string) {
+	for words := strings.Split(text, " "); len(words) > 0; {
+		n := countCommandWords(words)
+		pieces, words = append(pieces, strings.Join(words[:n], " ")), words[n:]
 	}
+	return pieces
 }
 
-// findUnbreakable returns the first word of a text, or the whole command that begins there.
-func findUnbreakable(text string, width int) string {
-	word, _, _ := strings.Cut(text, " ")
-	if !slices.Contains([]string{"p2pshare", "sudo", "echo", "netsh", "curl", "wget"}, stripStyles(word)) {
-		return word
+const (
+	commandWordsMin = 4 // as in p2pshare group leave office
+	proseWordsMin   = 3 // so many plain words in a row are no arguments
+)
+
+// countCommandWords returns the length of the command with which the words begin, or 1 if there is none. A command ends with
+// its clause, or where the sentence continues.
+func countCommandWords(words []string) int {
+	program := stripStyles(words[0])
+	if !slices.Contains([]string{"p2pshare", "sudo", "echo", "netsh", "ufw", "curl", "wget"}, program) {
+		return 1
 	}
-	clause, _, found := strings.Cut(text, "; ")
-	if found {
-		clause += ";"
+	quote := ""
+	for i, word := range words {
+		word = stripStyles(word)
+		if quote == "" && strings.IndexAny(word, `'"`) == 0 {
+			quote, word = word[:1], word[1:]
+		}
+		if quote != "" && !strings.HasSuffix(strings.TrimRight(word, ";,"), quote) {
+			continue
+		}
+		quote = ""
+		mayEnd := program == "p2pshare" && i+1 >= commandWordsMin && !strings.HasPrefix(word, "-")
+		endsClause := strings.HasSuffix(word, ";") || strings.HasSuffix(word, ",")
+		if endsClause || mayEnd && beginsWithProse(words[i+1:]) {
+			return i + 1
+		}
 	}
-	hasLongArguments := strings.ContainsAny(clause, `/\"=|`) || strings.Contains(clause, " '") || strings.Contains(clause, " 12D3KooW")
-	if hasLongArguments || Width(clause) <= width {
-		return clause
+	return len(words)
+}
+
+func beginsWithProse(words []string) bool {
+	isArgument := func(word string) bool {
+		return strings.Trim(strings.TrimRight(word, ";,:"), "abcdefghijklmnopqrstuvwxyz0123456789") != ""
 	}
-	return word // a sentence that only names a command
+	return len(words) >= proseWordsMin && !slices.ContainsFunc(words[:proseWordsMin], isArgument)
 }

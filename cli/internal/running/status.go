@@ -192,22 +192,16 @@ func PeersCommand(con *console.Console) *cobra.Command {
 
 func listPeers(ctx context.Context, con *console.Console, use *connect.Session) error {
 	devices := sync.OnceValue(con.Devices) // a new peer learns names while it connects
-	return console.PrintLines(con, use.Peers(ctx), "no device is connected; p2pshare doctor finds out why", func(c control.Conn) string {
-		if c.Mismatch != "" {
-			return connLine(c, devices()) + "  (" + c.Mismatch + ")"
+	columns := []human.Column{{Header: "DEVICE"}, {Header: "VIA"}, {Header: "WAY"}, {Header: "FOR", IsNumber: true}, {Header: "NOTE", IsProse: true}}
+	return console.PrintListing(con, use.Peers(ctx), "no device is connected; p2pshare doctor finds out why", columns, func(c control.Conn) (string, []string) {
+		direction, age := "out", human.Span(time.Since(c.Opened).Seconds())
+		if c.Inbound {
+			direction = "in"
 		}
-		return connLine(c, devices())
+		line := fmt.Sprintf("%s  %-6s  %-3s  %s  for %s  %s", c.Peer, c.Via, direction, c.Addr, age, share.Escape(c.Agent))
+		if c.Mismatch != "" {
+			line += "  (" + c.Mismatch + ")"
+		}
+		return line, []string{devices().Name(c.Peer), string(c.Via), direction, age, c.Mismatch}
 	})
-}
-
-func connLine(c control.Conn, devices human.Devices) string {
-	direction := "out"
-	if c.Inbound {
-		direction = "in"
-	}
-	if devices.Brief {
-		return fmt.Sprintf("%-6s  %-3s  %s  for %s", c.Via, direction, devices.Name(c.Peer), human.Span(time.Since(c.Opened).Seconds()))
-	}
-	return fmt.Sprintf("%s  %-6s  %-3s  %s  for %s  %s", c.Peer, c.Via, direction, c.Addr,
-		human.Span(time.Since(c.Opened).Seconds()), share.Escape(c.Agent))
 }

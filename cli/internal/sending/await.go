@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"strings"
 
@@ -129,7 +128,7 @@ func (w *offerReceiver) answerOffer(ctx context.Context, use *connect.Session, o
 		con.EmitJSON(&offers.OfferChanged{Offer: o})
 	} else {
 		sender := con.Devices().PeerWithID(o.From, o.Alias)
-		fmt.Fprintf(con.IO.Err, "%s sends %s%s\n", sender, offerText(o), human.NoteSuffix(o.Text))
+		con.PrintOnStderr("%s sends %s%s", sender, offerText(o), human.NoteSuffix(o.Text))
 	}
 	always := false
 	if !w.yes {

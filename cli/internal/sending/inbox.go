@@ -35,9 +35,9 @@ accepted or refused automatically.`,
 			return connect.RunCommand(con, cmd, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
 				devices := con.Devices()
 				if sent {
-					return printOffers(con, devices, use.Offers(ctx), sentLine, "nothing was sent from here")
+					return printOffers(con, devices, use.Offers(ctx), describeReceivers, "nothing was sent from here")
 				}
-				return printOffers(con, devices, use.Inbox(ctx, false), inboxLine, "nothing was sent to this device")
+				return printOffers(con, devices, use.Inbox(ctx, false), describeSender, "nothing was sent to this device")
 			})
 		},
 	}
@@ -189,32 +189,37 @@ func expandOfferID(known []share.Offer, begun string) string {
 	return found
 }
 
-func printOffers(con *console.Console, devices human.Devices, list iter.Seq2[share.Offer, error], line func(human.Devices, share.Offer) string, textIfEmpty string) error {
+func printOffers(con *console.Console, devices human.Devices, list iter.Seq2[share.Offer, error], otherSide func(human.Devices, share.Offer) string, textIfEmpty string) error {
+	var rows [][]string
 	empty := true
 	for o, err := range list {
 		if err != nil {
 			return err
 		}
 		empty = false
-		if con.JSON {
+		switch {
+		case con.JSON:
 			con.BufferJSON(o)
-		} else {
-			fmt.Fprintln(con.Out, line(devices, o))
+		case con.IsBrief():
+			rows = append(rows, []string{o.ID, string(o.State), offerText(o), strings.TrimSpace(otherSide(devices, o) + offerLineSuffix(o))})
+		default:
+			fmt.Fprintln(con.Out, offerLine(o, otherSide(devices, o)))
 		}
 	}
+	con.PrintTable([]human.Column{{Header: "ID"}, {Header: "STATE"}, {Header: "WHAT"}, {Header: "DETAILS", IsProse: true}}, rows)
 	if empty {
 		con.PrintInfo("%s", textIfEmpty)
 	}
 	return nil
 }
 
-func inboxLine(devices human.Devices, o share.Offer) string {
-	return offerLinePrefix(o) + "  from " + senderDisplayName(devices, o) + offerLineSuffix(o)
+func describeSender(devices human.Devices, o share.Offer) string {
+	return "  from " + senderDisplayName(devices, o)
 }
 
-func sentLine(devices human.Devices, o share.Offer) string {
+func describeReceivers(devices human.Devices, o share.Offer) string {
 	if o.Sealed {
-		return offerLinePrefix(o) + sealedOfferHolderText(devices, o) + offerLineSuffix(o)
+		return sealedOfferHolderText(devices, o)
 	}
 	var to []string
 	for _, t := range o.Takers[:min(len(o.Takers), takersShown)] {
@@ -240,7 +245,7 @@ func sentLine(devices human.Devices, o share.Offer) string {
 	if o.Receive {
 		direction = "  from "
 	}
-	return offerLinePrefix(o) + direction + strings.Join(to, ", ") + offerLineSuffix(o)
+	return direction + strings.Join(to, ", ")
 }
 
 // sealedOfferHolderText returns where a sealed offer is stored and its code, or for whom this peer stores it.
@@ -258,8 +263,9 @@ func sealedOfferHolderText(devices human.Devices, o share.Offer) string {
 // takersShown limits the number of receivers that are named in one line.
 const takersShown = 3
 
-func offerLinePrefix(o share.Offer) string {
-	return fmt.Sprintf("%s  %-9s  %s", o.ID, o.State, offerText(o))
+// offerLine returns the line of an offer for a script. otherSide begins with two spaces.
+func offerLine(o share.Offer, otherSide string) string {
+	return fmt.Sprintf("%s  %-9s  %s", o.ID, o.State, offerText(o)) + otherSide + offerLineSuffix(o)
 }
 
 func offerLineSuffix(o share.Offer) string {

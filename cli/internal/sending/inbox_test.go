@@ -32,13 +32,13 @@ func TestSealedOffersAreListed(t *testing.T) {
 		{ended, "k3v9  ended      film.mp4, 3.0 MiB  at nas (" + share.ShortPeer("nas") + ")"},
 		{stored, "k3v9  waiting    encrypted files, 3.0 MiB  for ann (" + share.ShortPeer("ann") + ")  until " + end},
 	} {
-		if got := sentLine(devices, row.offer); got != row.want {
+		if got := offerLine(row.offer, describeReceivers(devices, row.offer)); got != row.want {
 			t.Errorf("%s is listed as\n%s\nwant\n%s", row.offer.State, got, row.want)
 		}
 	}
 	received := sealed
 	received.From, received.Alias, received.Code, received.State = "nas", "Ann\x1b", "", share.OfferDelivered
-	if got, want := inboxLine(devices, received), "k3v9  delivered  film.mp4, 3.0 MiB  from Ann\\x1b (by way of nas)"; got != want {
+	if got, want := offerLine(received, describeSender(devices, received)), "k3v9  delivered  film.mp4, 3.0 MiB  from Ann\\x1b (by way of nas)"; got != want {
 		t.Errorf("the receiver lists\n%s\nwant\n%s", got, want)
 	}
 	lines := openOfferLines(console.Style{}, &offers.Offered{Offer: sealed}, "nas", "p2pshare inbox end k3v9", 24, time.Now())

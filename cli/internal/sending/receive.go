@@ -162,6 +162,9 @@ func receiveOffer(ctx context.Context, con *console.Console, s *config.Settings,
 	show.progress.Streaming = req.Stream
 	received, err := receiveFromAnywhere(ctx, con, use, req, out, show)
 	show.progress.EraseBar()
+	if show.printSum != nil {
+		show.printSum()
+	}
 	if connect.IsDaemonStopped(err) && out.Written > 0 {
 		return fault.Errorf(fault.Failed, "the running p2pshare stopped in the middle of the stream").WithHint("run the same command again")
 	}
@@ -200,6 +203,7 @@ type receivePrinter struct {
 	text     string
 	onlyName share.Name // name of the offer's file, if it has just one
 	saved    *api.Done  // the item that was saved last
+	printSum func()     // see Console.SumUpVerified; nil unless the offer has several items
 }
 
 func (r *receivePrinter) printEvent(e api.Event) {
@@ -209,6 +213,9 @@ func (r *receivePrinter) printEvent(e api.Event) {
 		r.offered, r.text = true, e.Text
 		if e.Count == 1 && len(e.Items) == 1 && e.Items[0].Kind == share.KindFile {
 			r.onlyName = e.Items[0].Name
+		}
+		if e.Count > 1 {
+			r.printSum = con.SumUpVerified()
 		}
 		if !con.JSON && !con.Quiet {
 			r.progress.PrintLine(senderDisplayName(con.Devices(), e.Offer) + " sends " + offerText(e.Offer))

@@ -284,7 +284,7 @@ func joinIPFSOnRequest(ctx context.Context, con *console.Console, use *connect.S
 				mu.Unlock()
 				return
 			}
-			show.reach = "" // the typed line follows it
+			show.reach, show.taking = "", "" // the typed line follows them
 			agreed := show.invites && connect.AsksForInternet(line)
 			if agreed {
 				show.invites, show.joinedIPFS = false, true

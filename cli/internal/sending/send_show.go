@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -30,6 +31,7 @@ type sendPrinter struct {
 	code       string
 	command    string // what the receiver has to type, as it was printed
 	reach      string // the line that says where the code works, if it is the last one on the terminal
+	taking     string // the line that names who downloads the offer, if it is the last one on the terminal
 	readsLines bool   // the user can type a line; see joinIPFSOnRequest
 	invites    bool   // the line tells the user to type i
 
@@ -57,8 +59,9 @@ func (s *sendPrinter) printEvent(e api.Event) {
 		s.offered, s.printed = true, *offered
 	}
 	_, isReach := e.(*offers.Reach)
+	taking := s.taking
 	if _, isProgress := e.(*api.Progress); !isReach && !isProgress && !again {
-		s.reach = "" // another line follows it
+		s.reach, s.taking = "", "" // another line follows them
 	}
 	if con.JSON {
 		if !isReach && !con.Quiet || isOffer {
@@ -90,9 +93,13 @@ func (s *sendPrinter) printEvent(e api.Event) {
 		s.progress.PrintLine(wrongCodeLine(e))
 	case *offers.Taking:
 		s.progress.EraseBar()
-		con.PrintInfo("%s downloads it", s.devices.Peer(e.Receiver, e.Alias))
+		s.taking = s.takingLine(e.Receiver, e.Alias)
+		con.PrintInfo("%s", s.taking)
 	case *offers.Delivered:
 		s.progress.EraseBar()
+		if con.IsBrief() && taking == s.takingLine(e.Receiver, e.Alias) {
+			s.eraseLastLine(taking)
+		}
 		if e.Browser != "" {
 			con.PrintInfo("delivered to a browser at %s", e.Browser)
 			return
@@ -111,6 +118,10 @@ func (s *sendPrinter) printEvent(e api.Event) {
 	default:
 		s.progress.PrintEvent(e)
 	}
+}
+
+func (s *sendPrinter) takingLine(receiver peer.ID, alias string) string {
+	return s.devices.Peer(receiver, alias) + " downloads it"
 }
 
 // printOffer prints a new offer. The code is near the end, where it stays visible.
@@ -138,7 +149,7 @@ func (s *sendPrinter) printOffer(e *offers.Offered) {
 	if e.Reach != "" {
 		height--
 	}
-	con.PrintRows(openOfferLines(con.OutStyle(), e, to, end, height, time.Now())...)
+	con.PrintRows(openOfferLines(e, to, end, height, time.Now())...)
 }
 
 // printInitialReach prints where the code of a new offer works.
@@ -171,13 +182,20 @@ func (s *sendPrinter) printSent(sent *offers.Sent) {
 func (s *sendPrinter) printReachLine(text string, obstacles ...api.Obstacle) {
 	s.progress.EraseBar()
 	line := "reach     " + text
-	if width := s.progress.Width; s.reach != "" && width != nil && width() > human.Width(s.reach) && console.IsTerminal(s.con.IO.Out) {
-		s.con.PrintInfo("\x1b[A\r\x1b[K%s", s.con.OutStyle().Rows(line))
-	} else {
-		s.con.PrintRows(line)
-	}
+	s.eraseLastLine(s.reach)
+	s.con.PrintRows(line)
+	s.taking = ""
 	if s.reach = line; s.con.PrintRemedies(obstacles) {
 		s.reach = ""
+	}
+}
+
+// eraseLastLine erases a line that is the last one on a terminal, if it has taken one row. It does nothing for an empty line.
+func (s *sendPrinter) eraseLastLine(line string) {
+	width := s.progress.Width
+	canRedraw := width != nil && console.IsTerminal(s.con.IO.Out)
+	if line != "" && canRedraw && width() > human.Width(line) {
+		s.con.Out.WriteString("\x1b[A\r\x1b[K")
 	}
 }
 
@@ -190,14 +208,19 @@ func receiverCommandText(flags []string, code string) string {
 // openOfferLines returns the lines that describe an open offer to its sender. The argument to names the receiver, or the
 // peer that stores a sealed offer. height is the number of rows of the terminal, or 0 without a terminal. The QR code is
 // left out unless it fits there together with the other lines, the typed command and a progress bar.
-func openOfferLines(style console.Style, e *offers.Offered, to, howToEnd string, height int, now time.Time) []string {
+func openOfferLines(e *offers.Offered, to, howToEnd string, height int, now time.Time) []string {
 	what, amount := offerNamesAndSize(e.Offer)
 	verb := "sends     "
 	if e.Sealed {
 		verb = "leaves    "
 	}
+	isTerminal := height > 0
+	hasFolder := !e.Sealed && slices.ContainsFunc(e.Items, func(item share.OfferItem) bool { return item.Kind == share.KindDir })
+	if hasFolder && isTerminal {
+		amount += "; files added later are not sent"
+	}
 	lines := []string{verb + human.Clip(what, human.ScreenColumns-len(verb)-len(amount)) + amount}
-	if !e.Sealed && slices.ContainsFunc(e.Items, func(item share.OfferItem) bool { return item.Kind == share.KindDir }) {
+	if hasFolder && !isTerminal {
 		lines = append(lines, "later     new files in a folder are not sent")
 	}
 	until := "until     " + offers.Clock(e.Expires, now) + ", or " + howToEnd
@@ -210,7 +233,6 @@ func openOfferLines(style console.Style, e *offers.Offered, to, howToEnd string,
 		return append(lines, "to        "+to, until)
 	}
 	short := human.ShortCode(e.Code)
-	gap, code := []string{""}, []string{"    " + style.Bold(short)}
 	last := []string{"get it    " + receiverCommandText(e.Flags, short), until}
 	if short != e.Code {
 		last = slices.Insert(last, 1, "or        "+receiverCommandText(omitMainline(e.Flags), e.Code)+" with earlier versions")
@@ -220,13 +242,14 @@ func openOfferLines(style console.Style, e *offers.Offered, to, howToEnd string,
 	}
 	if e.Link != "" {
 		lines = append(lines, "phones    "+e.Link+" (plain HTTP)")
-		for _, code := range [][]string{code, nil} { // the command also contains the code
-			if whole := slices.Concat(lines, human.QRCode(e.Link), code, last); human.CountRows(whole) <= height-2 {
-				return whole
-			}
+		if whole := slices.Concat(lines, human.QRCode(e.Link), last); human.CountRows(whole) <= height-2 {
+			return whole
 		}
 	}
-	return slices.Concat(lines, gap, code, gap, last)
+	if isTerminal {
+		return append(lines, last...)
+	}
+	return slices.Concat(lines, []string{"", "    " + short, ""}, last) // scripts look for the code on a line of its own
 }
 
 func wrongCodeLine(e *offers.WrongCode) string {

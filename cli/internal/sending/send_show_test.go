@@ -51,7 +51,7 @@ func TestSendPrinter(t *testing.T) {
 // Only earlier versions need the last two digits of a code that is made with --ipfs.
 func TestLongNumberIsForEarlierVersions(t *testing.T) {
 	e := &offers.Offered{Offer: share.Offer{Code: "482193-guitar-river-lamp"}, Flags: []string{"--ipfs"}}
-	lines := strings.Join(openOfferLines(console.Style{}, e, "", "Ctrl-C", 0, time.Now()), "\n")
+	lines := strings.Join(openOfferLines(e, "", "Ctrl-C", 0, time.Now()), "\n")
 	for _, want := range []string{
 		"\n    4821-guitar-river-lamp\n", "\nget it    p2pshare --ipfs get 4821-guitar-river-lamp\n",
 		"\nor        p2pshare --ipfs get 482193-guitar-river-lamp with earlier versions\n",
@@ -68,7 +68,7 @@ func TestOfferFitsASmallTerminal(t *testing.T) {
 	long := share.OfferItem{Name: share.Name(strings.Repeat("長", 80)), Kind: share.KindFile, Size: 3 << 20}
 	e := &offers.Offered{Link: "http://192.168.100.200:65535/#Knw7qETvL998rYW7mNapiA", Offer: share.Offer{Code: "4821-abstract-abstract-abstract",
 		Items: []share.OfferItem{long, long}, Count: 10_000, Size: 1023 << 40, Expires: time.Now().Add(48 * time.Hour)}}
-	lines := openOfferLines(console.Style{}, e, "", "Ctrl-C", 23, time.Now()) // one row less, for the line "reach"
+	lines := openOfferLines(e, "", "Ctrl-C", 23, time.Now()) // one row less, for the line "reach"
 	if len(lines) > 21 {
 		t.Errorf("%d lines, want 21 at most", len(lines))
 	}
@@ -86,7 +86,7 @@ func TestOfferFitsASmallTerminal(t *testing.T) {
 	// The link for any browser takes several rows, so the QR code needs a higher terminal.
 	e.WebLink = "https://share.example/#" + e.Code + "/" + strings.Repeat("y", 430)
 	for height, fits := range map[int]bool{24: false, 29: false, 30: true, 60: true} {
-		lines := openOfferLines(console.Style{}, e, "", "Ctrl-C", height, time.Now())
+		lines := openOfferLines(e, "", "Ctrl-C", height, time.Now())
 		if rows := human.CountRows(lines); rows > height-2 || slices.Contains(lines, code[0]) != fits {
 			t.Errorf("%d rows on a terminal with %d, want the QR code: %v\n%s", rows, height, fits, strings.Join(lines, "\n"))
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -15,12 +16,31 @@ import (
 // printBriefly prints a new share in one line. The link follows if the name may not be enough to find the share.
 func (p *pathAdder) printBriefly(e *control.Added, audience string, wantsWebLink bool) {
 	p.con.PrintInfo("added   %s  %s, for %s", human.Name(e.Name, e.Kind), human.ContentSize(e.Kind, e.Size, e.Files), audience)
-	if isRestricted(e) || e.Reach == share.LinkAnywhere || e.Announced == share.AnnouncedPending {
+	if isRestricted(e) {
+		p.con.PrintRows("get it  p2pshare get " + fault.QuoteForShell(e.Link))
+	} else if e.Reach == share.LinkAnywhere || e.Announced == share.AnnouncedPending {
 		p.con.PrintInfo("link    %s", share.Escape(e.Link))
 	}
 	if wantsWebLink && e.WebLink != "" {
 		p.con.PrintInfo("browser  %s", e.WebLink)
 	}
+}
+
+// printOrHold prints an event of a request. In brief output a note waits for printHeldNotes, so that the result comes first.
+func (p *pathAdder) printOrHold(show *console.Progress, e api.Event) {
+	if note, ok := e.(*api.Note); ok && p.con.IsBrief() {
+		p.notes = append(p.notes, note)
+		return
+	}
+	show.PrintEvent(e)
+}
+
+func (p *pathAdder) printHeldNotes() {
+	for _, note := range p.notes {
+		p.con.Out.Flush()
+		p.con.NewProgress().PrintEvent(note)
+	}
+	p.notes = nil
 }
 
 func isRestricted(e *control.Added) bool { return e.Scope.To != "" || e.Scope.Unlisted }
@@ -36,13 +56,13 @@ func (p *pathAdder) printHowToGet(hello api.Hello) {
 		con.PrintNote("nobody can download this yet; p2pshare daemon shares it")
 		return
 	}
-	what := "NAME"
-	if isRestricted(e) {
-		what = "LINK"
-	} else if p.count == 1 {
-		what = human.NameArgument(string(e.Name))
+	switch {
+	case isRestricted(e): // each share has its own command
+	case p.count == 1:
+		con.PrintInfo("get it  %s", "p2pshare get "+human.NameArgument(string(e.Name)))
+	default:
+		con.PrintInfo("get it  %s", "p2pshare get NAME")
 	}
-	con.PrintInfo("get it  %s", "p2pshare get "+what)
 	until := fmt.Sprintf("process %d ends", hello.PID)
 	if !hello.Temporary {
 		until = con.OutStyle().Bold("p2pshare rm NAME")

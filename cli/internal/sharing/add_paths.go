@@ -34,6 +34,7 @@ type pathAdder struct {
 	count       int           // number of shares that were printed
 	unannounced int           // number of added shares that are still being announced
 	staysNear   bool          // other networks can't reach them, even by a link
+	notes       []*api.Note   // see printOrHold
 
 	command    string           // see control.AddTerms; empty with --exit
 	shared     map[string]bool  // the paths that were added
@@ -58,6 +59,7 @@ type takenName struct {
 func (p *pathAdder) addPending(ctx context.Context, use *connect.Session) error {
 	defer p.notePendingAnnouncements()
 	defer p.noteAmbiguousNetwork()
+	defer p.printHeldNotes()
 	defer p.printHowToGet(use.Hello())
 	for {
 		err := p.sendPending(ctx, use)
@@ -147,7 +149,7 @@ func (p *pathAdder) sendPending(ctx context.Context, use *connect.Session) error
 	}
 	for len(p.pending) > 0 {
 		show := p.con.NewProgress()
-		added, err := use.Add(ctx, p.pending[0], show.PrintEvent)
+		added, err := use.Add(ctx, p.pending[0], func(e api.Event) { p.printOrHold(show, e) })
 		show.EraseBar()
 		if err := p.reportAdded(ctx, p.pending[0], added, err); err != nil {
 			return err
@@ -189,7 +191,7 @@ func (p *pathAdder) addTogether(ctx context.Context, use *connect.Session) error
 		switch {
 		case failed != nil || len(p.pending) == 0:
 		case !ok:
-			show.PrintEvent(e)
+			p.printOrHold(show, e)
 		default:
 			show.EraseBar()
 			var err error
@@ -231,6 +233,9 @@ func (p *pathAdder) reportAdded(ctx context.Context, req control.AddRequest, add
 		con.ReportError(console.AddMissingPathHint(req.Path, console.WithHint(err, "share it under another name with --name NAME", fault.Usage)))
 	default:
 		con.ReportError(err)
+	}
+	if len(p.pending) > 1 { // those of the last path follow the lines for all paths
+		p.printHeldNotes()
 	}
 	return nil
 }

@@ -323,8 +323,10 @@ func newDownloadAttempt(con *console.Console, s *config.Settings, req jobs.GetRe
 		}
 		show := con.NewProgress()
 		show.Streaming = req.Stream
-		got, err := use.Get(ctx, req, out, show.PrintEvent)
+		absence := &publisherAbsence{con: con, progress: show}
+		got, err := use.Get(ctx, req, out, absence.printEvent)
 		show.EraseBar()
+		err = absence.explain(req.What, err)
 		if connect.IsDaemonStopped(err) && out.Written > 0 && !isRequestByID(req) {
 			return false, fault.Errorf(fault.Failed, "the running p2pshare stopped in the middle of the stream").
 				WithHint("run the same command again; a download by b3:HASH would have continued")
@@ -434,11 +436,8 @@ func askWhichCandidate(ctx context.Context, con *console.Console, err error) (pi
 		return pick, err
 	}
 	shown := e.Candidates[:min(len(e.Candidates), human.CandidatesShownMax)]
-	columns := 0
-	if width := console.TerminalWidth(con.IO.Err, ""); width != nil {
-		columns = width()
-	}
-	fmt.Fprintf(con.IO.Err, "%s\n%s", e.Message, human.CandidateMenu(e.Candidates, con.Devices(), columns))
+	con.PrintOnStderr("%s", e.Message)
+	con.PrintCandidates(e.Candidates)
 	asked := *e
 	asked.Candidates = nil // already printed
 	in := bufio.NewReaderSize(io.LimitReader(con.IO.In, answersMax*console.AnswerMax), console.AnswerMax)

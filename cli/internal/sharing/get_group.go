@@ -104,9 +104,10 @@ func listWholeGroup(con *console.Console, cmd *cobra.Command, group string) erro
 	}
 	isUnconfirmed := false
 	err := connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-		return console.PrintLines(con, use.Pins(ctx, url.Values{"group": {group}}), "nothing is pinned", func(p groups.PinLine) string {
+		columns := []human.Column{{Header: "NAME"}, {Header: "SIZE", IsNumber: true}, {Header: "NOTE", IsProse: true}}
+		return console.PrintListing(con, use.Pins(ctx, url.Values{"group": {group}}), "nothing is pinned", columns, func(p groups.PinLine) (string, []string) {
 			isUnconfirmed = isUnconfirmed || p.Stale || p.Cut
-			return pinEntryLine(group, p, con.OutStyle())
+			return formatPinEntry(group, p, con.OutStyle())
 		})
 	})
 	if isUnconfirmed {
@@ -115,13 +116,15 @@ func listWholeGroup(con *console.Console, cmd *cobra.Command, group string) erro
 	return err
 }
 
-func pinEntryLine(group string, p groups.PinLine, style console.Style) string {
+func formatPinEntry(group string, p groups.PinLine, style console.Style) (line string, cells []string) {
 	if p.Sealed != nil {
 		p.ID, p.Kind, p.Size = p.Sealed.ID, p.Sealed.Kind, p.Sealed.Size
 	}
-	line := fmt.Sprintf("%9s  %s  %s", human.Size(p.Size), style.Dim(p.ID.Short()), human.Name(formatPinRequest(group, p), p.Kind))
+	name, size := human.Name(formatPinRequest(group, p), p.Kind), human.Size(p.Size)
+	line = fmt.Sprintf("%9s  %s  %s", size, style.Dim(p.ID.Short()), name)
 	if isUnopened(p) {
-		line += "  (this device can't open it now)"
+		const note = "this device can't open it now"
+		return line + "  (" + note + ")", []string{name, size, note}
 	}
-	return line
+	return line, []string{name, size}
 }

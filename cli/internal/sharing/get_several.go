@@ -81,6 +81,7 @@ func getEach(con *console.Console, cmd *cobra.Command, all []string, f getFlags,
 		return 0, err
 	}
 	f.output, f.isOneOfMany = "", true
+	defer con.SumUpVerified()()
 	for i, what := range all {
 		f.MayBeCode = console.IsInCodePair(all, i)
 		err := runGet(con, cmd, what, f)

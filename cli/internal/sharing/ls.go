@@ -122,13 +122,16 @@ func listShares(ctx context.Context, con *console.Console, use *connect.Session,
 	if con.IsBrief() {
 		shares = downloads.takeFrom(shares)
 	}
-	err := console.PrintLines(con, shares, "nothing is shared; p2pshare add PATH shares a file", func(l control.Listed) string {
+	columns := []human.Column{{Header: "NAME"}, {Header: "SIZE", IsNumber: true}, {Header: "STATE"}, {Header: "PATH"}, {Header: "NOTE", IsProse: true}}
+	err := console.PrintListing(con, shares, "nothing is shared; p2pshare add PATH shares a file", columns, func(l control.Listed) (string, []string) {
 		forOthers = forOthers || !l.Kept && !l.HeldBack
 		hasMissing = hasMissing || l.State == string(share.StateMissing)
-		return shareLine(l, devices, con.OutStyle()) + marks.Add(l.Name) + human.NoteSuffix(l.Note)
+		remarks, warning, note := listShareRemarks(l, devices), marks.Add(l.Name), human.NoteSuffix(l.Note)
+		return shareLine(l, remarks, con.OutStyle()) + warning + note, []string{human.Name(l.Name, l.Kind), human.Size(l.Size),
+			shareStateText(l, 0, con.OutStyle()), con.TildePath(l.Path), human.Remarks(append(remarks, warning, note)...)}
 	})
 	if downloads.count > 0 {
-		con.Printf("%9s  in %s, which others can't list; p2pshare ls -v shows each\n", human.Size(downloads.size), human.Plural(downloads.count, "download"))
+		con.Printf("%s in %s, which others can't list; p2pshare ls -v shows each\n", human.Size(downloads.size), human.Plural(downloads.count, "download"))
 	}
 	return err
 }
@@ -154,32 +157,50 @@ func (d *downloadSum) takeFrom(shares iter.Seq2[control.Listed, error]) iter.Seq
 	}
 }
 
-func shareLine(l control.Listed, devices human.Devices, style console.Style) string {
-	state := fmt.Sprintf("%-8s", l.State)
-	if l.State != string(share.StateShared) {
-		state = style.Red(state)
-	} else if l.Kept {
-		state = "private "
-	} else if isHalted(l.Standing) {
-		state = fmt.Sprintf("%-8s", l.Standing)
+func shareLine(l control.Listed, remarks []string, style console.Style) string {
+	line := fmt.Sprintf("%9s  %s  %s  %s  %s", human.Size(l.Size), shareStateText(l, len("modified"), style), style.Dim(l.ID.Short()),
+		human.Name(l.Name, l.Kind), share.Escape(l.Path))
+	for _, remark := range remarks {
+		line += "  (" + remark + ")"
 	}
-	line := fmt.Sprintf("%9s  %s  %s  %s  %s", human.Size(l.Size), state, style.Dim(l.ID.Short()), human.Name(l.Name, l.Kind), share.Escape(l.Path))
-	line += scopeText(l, devices)
+	return line
+}
+
+// shareStateText returns one word, padded to a width.
+func shareStateText(l control.Listed, width int, style console.Style) string {
+	state := l.State
+	switch {
+	case state != string(share.StateShared):
+		return style.Red(fmt.Sprintf("%-*s", width, state))
+	case l.Kept:
+		state = "private"
+	case isHalted(l.Standing):
+		state = string(l.Standing)
+	}
+	return fmt.Sprintf("%-*s", width, state)
+}
+
+// listShareRemarks returns the limits and the problems of a share.
+func listShareRemarks(l control.Listed, devices human.Devices) (remarks []string) {
+	if scope := scopeText(l, devices); scope != "" {
+		remarks = append(remarks, scope)
+	}
 	switch w := l.Watch; {
 	case w == nil:
 	case w.Problem != "":
-		line += "  (watched; " + w.Problem + ")"
+		remarks = append(remarks, "watched; "+w.Problem)
 	case w.Running && !w.Events && !w.Scanned.IsZero():
-		line += fmt.Sprintf("  (watched; scanned every %s)", human.Span(w.Every))
+		remarks = append(remarks, "watched; scanned every "+human.Span(w.Every))
 	default:
-		line += "  (watched)"
+		remarks = append(remarks, "watched")
 	}
 	if l.Lacking > 0 {
-		line += "  (followed; lacks " + human.Plural(int(l.Lacking), "file") + ": p2pshare follow)"
-	} else if l.Count > 0 {
-		line += "  (" + human.Problems(l.Problems, 1) + ")"
+		return append(remarks, "followed; lacks "+human.Plural(int(l.Lacking), "file")+": p2pshare follow")
 	}
-	return line
+	if l.Count > 0 {
+		return append(remarks, human.Problems(l.Problems, 1))
+	}
+	return remarks
 }
 
 // isHalted reports whether a share is not served for a reason of its own.
@@ -191,9 +212,9 @@ func scopeText(l control.Listed, devices human.Devices) string {
 	var limits []string
 	switch {
 	case l.HeldBack:
-		return "  (held back: from another closed network)"
+		return "held back: from another closed network"
 	case l.Kept:
-		return "  (for you only)"
+		return "for you only"
 	case l.Scope.To != "":
 		limits = append(limits, "to "+share.Scope{To: l.Scope.To, Also: l.Scope.Also}.WhoNamed(devices.PetnameOrName))
 	}
@@ -203,6 +224,8 @@ func scopeText(l control.Listed, devices human.Devices) string {
 	switch {
 	case l.Standing == share.StandingResting:
 		limits = append(limits, "not for this network")
+	case devices.Brief && (l.Scope.LANOnly || l.Standing == share.StandingNearby):
+		limits = append(limits, "local network only")
 	case l.Scope.LANOnly, l.Standing == share.StandingNearby && l.Download:
 		limits = append(limits, "lan only")
 	case l.Standing == share.StandingNearby:
@@ -216,10 +239,7 @@ func scopeText(l control.Listed, devices human.Devices) string {
 	} else if l.Scope.Unlisted {
 		limits = append(limits, "unlisted")
 	}
-	if limits == nil {
-		return ""
-	}
-	return "  (" + strings.Join(limits, ", ") + ")"
+	return strings.Join(limits, ", ")
 }
 
 func entryLine(l control.Listed, style console.Style) string {

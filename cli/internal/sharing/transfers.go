@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -83,9 +84,10 @@ func printRecentAndRunning(ctx context.Context, con *console.Console, use *conne
 	if len(rows) > 0 {
 		noteIfEmpty, gap = "", "\n"
 	}
-	return console.PrintLines(con, use.Transfers(ctx), noteIfEmpty, func(t jobs.Transfer) (line string) {
-		line, gap = gap+devices.Transfer(t), ""
-		return line
+	return console.PrintListing(con, use.Transfers(ctx), noteIfEmpty, human.TransferColumns(), func(t jobs.Transfer) (string, []string) {
+		con.Out.WriteString(gap)
+		gap = ""
+		return devices.Transfer(t), devices.TransferRow(t)
 	})
 }
 
@@ -118,13 +120,18 @@ func fetchActivity(ctx context.Context, con *console.Console, use *connect.Sessi
 
 // printActivity prints the newest row last, where a terminal shows it.
 func printActivity(con *console.Console, rows []share.Activity, whole bool) {
+	var table [][]string
 	for _, a := range slices.Backward(rows) {
-		if con.JSON {
+		switch {
+		case con.JSON:
 			con.BufferJSON(a)
-		} else {
+		case con.IsBrief():
+			table = append(table, human.ActivityRows(a, whole, con.TildePath, time.Now())...)
+		default:
 			fmt.Fprintln(con.Out, human.Activity(a, whole, con.TildePath))
 		}
 	}
+	con.PrintTable(human.ActivityColumns(), table)
 }
 
 func clearActivity(ctx context.Context, con *console.Console, use *connect.Session) error {

@@ -233,12 +233,16 @@ func trustChangeLine(d *control.NamesChanged) string {
 
 func listTrust(ctx context.Context, con *console.Console, use *connect.Session) error {
 	devices := con.Devices()
-	return console.PrintLines(con, use.Names(ctx), "you have no contacts, choices or blocks", func(e control.TrustEntry) string {
-		return con.OutStyle().Rows(trustLine(e, devices))
+	columns := []human.Column{{Header: "KIND"}, {Header: "NAME"}, {Header: "DETAILS", IsProse: true}}
+	return console.PrintListing(con, use.Names(ctx), "you have no contacts, choices or blocks", columns, func(e control.TrustEntry) (string, []string) {
+		kind, name, details := describeTrustEntry(e, devices)
+		line := strings.TrimRight(fmt.Sprintf("%-8s %s%s", kind, name, details), " ")
+		return con.OutStyle().Rows(line), []string{kind, name, strings.TrimSpace(details)}
 	})
 }
 
-func trustLine(e control.TrustEntry, devices human.Devices) string {
+// describeTrustEntry returns the three parts of a line. If there is a name, the details begin with two spaces.
+func describeTrustEntry(e control.TrustEntry, devices human.Devices) (kind, name, details string) {
 	since := e.Since.Local().Format(time.DateTime)
 	if e.Since.IsZero() {
 		since = "an unknown time"
@@ -250,12 +254,12 @@ func trustLine(e control.TrustEntry, devices human.Devices) string {
 	warning = acceptTexts[e.Accept] + warning
 	switch e.Kind {
 	case "device":
-		return "device   " + devices.Name(e.Peer) + warning
+		return e.Kind, devices.Name(e.Peer), warning
 	case "petname":
 		if devices.Brief {
-			return fmt.Sprintf("contact  %s  %s%s", share.Escape(string(e.Petname)), e.Peer, warning)
+			return "contact", share.Escape(string(e.Petname)), "  " + share.ShortPeer(e.Peer) + warning
 		}
-		return fmt.Sprintf("petname  %s  %s  since %s%s", share.Escape(string(e.Petname)), e.Peer, since, warning)
+		return e.Kind, share.Escape(string(e.Petname)), fmt.Sprintf("  %s  since %s%s", e.Peer, since, warning)
 	case "choice":
 		means := "not downloaded yet"
 		if !e.ID.IsZero() {
@@ -265,15 +269,15 @@ func trustLine(e control.TrustEntry, devices human.Devices) string {
 		if e.Tier != nil {
 			tier = choiceText[min(max(*e.Tier, 0), len(choiceText)-1)]
 		}
-		return fmt.Sprintf("name     %s  of %s, %s, %s, since %s%s", share.Escape(string(e.Name)), devices.Name(e.Peer), means, tier, since, warning)
+		return "name", share.Escape(string(e.Name)), fmt.Sprintf("  of %s, %s, %s, since %s%s", devices.Name(e.Peer), means, tier, since, warning)
 	case "block":
-		return fmt.Sprintf("block    %s  since %s", cmp.Or(devices.Name(e.Peer), e.ID.String()), since)
+		return e.Kind, cmp.Or(devices.Name(e.Peer), e.ID.String()), "  since " + since
 	case "unread":
-		return "unread   " + e.Problem + ": correct it in trust.txt"
+		return e.Kind, "", e.Problem + ": correct it in trust.txt"
 	case "damaged":
-		return "damaged  " + share.Escape(e.Path) + "  is an earlier trust.txt that could not be read: repair it and put it back, or delete it"
+		return e.Kind, share.Escape(e.Path), "  is an earlier trust.txt that could not be read: repair it and put it back, or delete it"
 	}
-	return share.Escape(e.Kind)
+	return share.Escape(e.Kind), "", ""
 }
 
 // choiceText describes how the file for a name was chosen. The index is the field Tier of the choice: the

@@ -84,7 +84,10 @@ func printVerified(con *console.Console, v *control.Verified) {
 	if v.Held {
 		name, where = "held for a group", ""
 	}
-	line := fmt.Sprintf("%-9s %s  %s  %s", v.State, name, v.ID, where)
+	if con.IsBrief() && v.Held {
+		where = con.FormatID(v.ID) // it has no name
+	}
+	line := fmt.Sprintf("%-9s %s%s  %s", v.State, name, con.Detail("  %s", v.ID), where)
 	if v.Synced {
 		line = fmt.Sprintf("%-9s %s  synced  %s", v.State, name, where)
 	} else if v.Followed {

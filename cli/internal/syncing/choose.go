@@ -9,7 +9,6 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/syncfiles"
@@ -22,7 +21,7 @@ import (
 )
 
 func (a *action) printEntries(ctx context.Context) error {
-	table := tabwriter.NewWriter(a.con.Out, 0, 0, 2, ' ', 0)
+	var rows [][]string
 	for e, err := range listAtPath[share.SyncEntry](ctx, a, syncfiles.PathEntries) {
 		switch name := share.Escape(path.Base(string(e.Path))); {
 		case err != nil:
@@ -30,12 +29,12 @@ func (a *action) printEntries(ctx context.Context) error {
 		case a.con.JSON:
 			a.con.BufferJSON(e)
 		case e.IsDir:
-			fmt.Fprintf(table, "%s/\t%s\t%s\n", name, amountText(e.Files, e.Size), placeText(e))
+			rows = append(rows, []string{name + "/", amountText(e.Files, e.Size), placeText(e)})
 		default:
-			fmt.Fprintf(table, "%s\t%s\t%s\n", name, human.Size(e.Size), placeText(e))
+			rows = append(rows, []string{name, human.Size(e.Size), placeText(e)})
 		}
 	}
-	table.Flush()
+	printTable(a.con, []human.Column{{Header: "NAME"}, {Header: "SIZE", IsNumber: true}, {Header: "WHERE"}}, rows)
 	a.noteIfOutdated(ctx)
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"text/tabwriter"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/syncfiles"
@@ -43,23 +42,27 @@ func (a *action) printConflicts(ctx context.Context) error {
 func (a *action) printConflict(c syncfiles.ComparedConflict, inFull bool) {
 	out := a.con.Out
 	fmt.Fprintln(out, share.Escape(string(c.Path)))
-	table, authors := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0), map[share.Path]string{}
+	var rows [][]string
+	authors := map[share.Path]string{}
 	for i, v := range c.Versions {
 		if authors[v.Path] = cmp.Or(v.By, "?"); slices.ContainsFunc(c.Versions[:i], func(other share.SyncVersion) bool { return other.By == v.By }) {
 			authors[v.Path] += fmt.Sprintf(" (%d)", i+1)
 		}
-		fmt.Fprintf(table, "    %s\t%s\t%s\t%s\n", authors[v.Path], human.MomentText(v.Time, time.Now()), human.Size(v.Size), share.Escape(path.Base(string(v.Path))))
+		rows = append(rows, []string{"    " + authors[v.Path], human.MomentText(v.Time, time.Now()), human.Size(v.Size), share.Escape(path.Base(string(v.Path)))})
 	}
-	table.Flush()
+	printTable(a.con, []human.Column{{Header: "    BY"}, {Header: "TIME"}, {Header: "SIZE", IsNumber: true}, {Header: "FILE"}}, rows)
 	for _, d := range c.Differences {
 		lines := slices.DeleteFunc(d.Lines, func(line string) bool { return line[0] != '-' && line[0] != '+' })
 		if !inFull {
 			lines = lines[:min(len(lines), diffLinesShown)]
 		}
+		rows = nil
 		for _, line := range lines {
-			fmt.Fprintf(table, "      only %s:\t%s\n", authors[map[byte]share.Path{'-': c.Versions[0].Path, '+': d.Path}[line[0]]], line[1:])
+			author := authors[map[byte]share.Path{'-': c.Versions[0].Path, '+': d.Path}[line[0]]]
+			rows = append(rows, []string{"      only " + author + ":", line[1:]})
 		}
-		if table.Flush(); d.Count > len(lines) {
+		printTable(a.con, []human.Column{{}, {IsProse: true}}, rows)
+		if d.Count > len(lines) {
 			fmt.Fprintf(out, "      and %s\n", human.Plural(d.Count-len(lines), "more line"))
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/syncfiles"
@@ -23,7 +22,7 @@ const (
 )
 
 func (a *action) printHistory(ctx context.Context) error {
-	con, table := a.con, tabwriter.NewWriter(a.con.Out, 0, 0, 2, ' ', 0)
+	con := a.con
 	var newest int64
 	var rows []share.SyncStep
 	for step, err := range listAtPath[share.SyncStep](ctx, a, syncfiles.PathHistory) {
@@ -41,10 +40,11 @@ func (a *action) printHistory(ctx context.Context) error {
 	}
 	// The steps arrive by their last changes, but a row shows when its step began.
 	slices.SortFunc(rows, func(a, b share.SyncStep) int { return cmp.Compare(b.Number, a.Number) })
+	var table [][]string
 	for _, step := range rows {
-		fmt.Fprintf(table, "%d\t%s\t%s\t%s\n", step.Number, human.MomentText(step.Began, time.Now()), cmp.Or(step.By, "?"), stepText(step))
+		table = append(table, []string{fmt.Sprint(step.Number), human.MomentText(step.Began, time.Now()), cmp.Or(step.By, "?"), stepText(step)})
 	}
-	table.Flush()
+	printTable(con, []human.Column{{Header: "STEP"}, {Header: "TIME"}, {Header: "BY"}, {Header: "CHANGE", IsProse: true}}, table)
 	con.Out.Flush()
 	if newest == 0 {
 		con.PrintNote("the history has no change of %s", con.TildePath(a.path))

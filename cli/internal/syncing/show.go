@@ -30,7 +30,9 @@ func printInvitation(con *console.Console, d *control.SyncedDir) {
 	}
 	printSynced(con, d, text)
 	printOwnRules(con, d)
-	con.PrintInfo("\n    %s\n", con.OutStyle().Bold(human.ShortCode(d.Code)))
+	if !con.IsBrief() { // scripts look for the code on a line of its own
+		con.PrintInfo("\n    %s\n", human.ShortCode(d.Code))
+	}
 	con.PrintInfo("join      %s", joinCommandText(d))
 	con.PrintInfo("until     %s; the code works once", offers.Clock(d.Expires, time.Now()))
 }

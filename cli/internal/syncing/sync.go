@@ -316,9 +316,14 @@ func listSynced(ctx context.Context, con *console.Console, use *connect.Session)
 	for _, d := range dirs {
 		width = max(width, human.Width(con.TildePath(d.Dir)))
 	}
+	var rows [][]string
 	for _, d := range dirs {
 		if con.JSON {
 			con.BufferJSON(*d)
+			continue
+		}
+		if con.IsBrief() {
+			rows = append(rows, listFolderRows(con, d)...)
 			continue
 		}
 		name := con.TildePath(d.Dir)
@@ -327,6 +332,7 @@ func listSynced(ctx context.Context, con *console.Console, use *connect.Session)
 			fmt.Fprintln(con.Out, line)
 		}
 	}
+	con.PrintTable([]human.Column{{Header: "FOLDER"}, {Header: "STATE", IsProse: true}}, rows)
 	if len(dirs) > 0 && !con.JSON && con.IsInteractive() {
 		con.Out.Flush()
 		con.PrintNote("p2pshare sync --history %s lists the changes, which you can undo", con.FolderArgument(dirs[0].Dir))

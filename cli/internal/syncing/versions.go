@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"text/tabwriter"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/syncfiles"
@@ -43,7 +42,7 @@ func (a *action) printVersions(ctx context.Context) {
 		return
 	}
 	fmt.Fprintln(con.Out, "versions")
-	table := tabwriter.NewWriter(con.Out, 0, 0, 2, ' ', 0)
+	var rows [][]string
 	for _, v := range versions {
 		remark := ""
 		if v.Current {
@@ -51,9 +50,9 @@ func (a *action) printVersions(ctx context.Context) {
 		} else if v.Unconfirmed {
 			remark = "  (perhaps on a device that could not be asked)"
 		}
-		fmt.Fprintf(table, "    %s\t%s\t%s\t%s%s\n", v.Name, human.MomentText(v.Time, time.Now()), cmp.Or(v.By, "?"), human.Size(v.Size), remark)
+		rows = append(rows, []string{"    " + v.Name, human.MomentText(v.Time, time.Now()), cmp.Or(v.By, "?"), human.Size(v.Size) + remark})
 	}
-	table.Flush()
+	printTable(con, []human.Column{{Header: "    VERSION"}, {Header: "TIME"}, {Header: "BY"}, {Header: "SIZE", IsProse: true}}, rows)
 	con.Out.Flush()
 	con.PrintNote("p2pshare sync --undo %s %s restores that version", versions[earlier].Name, con.FolderArgument(a.path))
 }
