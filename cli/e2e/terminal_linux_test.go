@@ -92,9 +92,9 @@ func TestTerminalAddAndGetAreBrief(t *testing.T) {
 	checkScreen(t, startStyled(t, bob, "trust", "ann", "--as", "anna"), `any device can pose as "ann"`, `trusted +12D3KooW\w{44} is anna`)
 }
 
-// checkCalm waits for the end of a command, and checks the rows that stay on its terminal, without those of a QR code: at most
+// checkSixRows waits for the end of a command, and checks the rows that stay on its terminal, without those of a QR code: at most
 // six, none wider than 80 columns, and no long ID. All of them together must match the pattern.
-func checkCalm(t *testing.T, term *lab.Terminal, wantCode int, pattern string) {
+func checkSixRows(t *testing.T, term *lab.Terminal, wantCode int, pattern string) {
 	t.Helper()
 	code := term.End()
 	var rows []string
@@ -125,25 +125,26 @@ func TestTerminalEverydayCommandsTakeSixRows(t *testing.T) {
 
 	add := startStyled(t, ann, "add", "talk.mp4")
 	add.Await(t, 0, regexp.MustCompile(`Ctrl-C`))
-	checkCalm(t, startStyled(t, bob, "get", "talk.mp4"), 0, `^saved .* from "ann", every byte verified$`)
+	checkSixRows(t, startStyled(t, bob, "get", "talk.mp4"), 0, `^saved .* from "ann", every byte verified$`)
 	add.Write(t, "\x03")
 	add.End()
 	if err := os.Remove(filepath.Join(bob.Dir, "talk.mp4")); err != nil {
 		t.Fatal(err)
 	}
-	checkCalm(t, startStyled(t, bob, "get", "talk.mp4"), 3, `^p2pshare: "talk.mp4": "ann" can't be reached[^:]*\nhint: [^:]*$`)
-	checkCalm(t, startStyled(t, bob, "get", "other.mp4"), 3, `^p2pshare: "other.mp4": no device on the local network has it\nhint: [^:]*$`)
+	checkSixRows(t, startStyled(t, bob, "get", "talk.mp4"), 3, `^p2pshare: "talk.mp4": "ann" can't be reached[^:]*\nhint: [^:]*$`)
+	checkSixRows(t, startStyled(t, bob, "get", "other.mp4"), 3, `^p2pshare: "other.mp4": no device on the local network has it\nhint: [^:]*$`)
 
 	send := startStyled(t, ann, "send", "talk.mp4", "a.txt")
-	code := anyCode.FindString(send.Await(t, 0, regexp.MustCompile(`reach`)))
-	checkCalm(t, startStyled(t, bob, "get", code), 0, `^"ann" .*\nsaved .*"ann"\nsaved .*"ann"\nverified .*$`)
-	checkCalm(t, send, 0, `^sends .*\nphones .*\nget it +p2pshare get `+code+`\nuntil .*\nreach .*\ndelivered to "bob"$`)
+	code := typedCommand.FindStringSubmatch(plainText(send.Await(t, 0, regexp.MustCompile(`reach`))))[1]
+	checkSixRows(t, startStyled(t, bob, "get", code), 0, `^"ann" .*\nsaved .*"ann"\nsaved .*"ann"\nverified .*$`)
+	checkSixRows(t, send, 0, `^sends .*\nphones .*\nget it +p2pshare get `+code+`\nuntil .*\nreach .*\ndelivered to "bob"$`)
 
-	add = startStyled(t, bob, "add", "a.txt")
+	lab.WriteRandom(t, filepath.Join(bob.Dir, "b.txt"), 50*lab.KiB, "b")
+	add = startStyled(t, bob, "add", "b.txt")
 	add.Await(t, 0, regexp.MustCompile(`Ctrl-C`))
 	add.Write(t, "\x03")
-	checkCalm(t, add, 0, `^added .*\nget it .*\nreach .*\nnote: `)
-	checkCalm(t, startStyled(t, bob, "ls"), 0, `^NAME +SIZE +STATE +PATH.*\na\.txt +50 KiB +stopped`)
+	checkSixRows(t, add, 0, `^added .*\nget it .*\nreach .*\nnote: `)
+	checkSixRows(t, startStyled(t, bob, "ls"), 0, `^NAME +SIZE +STATE +PATH.*\nb\.txt +50 KiB +stopped`)
 }
 
 // The devices do not use the local network, so they can learn their names only as members.

@@ -18,6 +18,9 @@ import (
 // IDs are short. Otherwise the lines have the form that scripts know.
 func (c *Console) IsBrief() bool { return c.isOutTerminal && !c.JSON && c.Verbose == 0 }
 
+// HasBriefErrors is IsBrief for errors. A file that receives them gets the lines that scripts know.
+func (c *Console) HasBriefErrors() bool { return c.IsBrief() && IsTerminal(c.IO.Err) }
+
 // Detail returns a part of a result that brief output leaves out.
 func (c *Console) Detail(format string, args ...any) string {
 	if c.IsBrief() {
@@ -109,6 +112,7 @@ func (c *Console) shortenIDs(text string) string {
 func (c *Console) shortenError(e *fault.Error) *fault.Error {
 	short := *e
 	short.Message = c.shortenIDs(e.Message)
+	short.Hint = strings.Replace(e.Hint, "; or name another device that has it with --peer", "", 1)
 	cause, isOnlyLocal := strings.CutSuffix(short.Message, ", and no bootstrap peer is configured: not found")
 	if !isOnlyLocal {
 		return &short

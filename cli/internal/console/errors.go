@@ -23,14 +23,13 @@ func (c *Console) ReportError(err error) {
 	if c.JSON {
 		c.EmitJSON(e.OfKind("")) // omit the kind of the error, which only the web interface needs
 	}
-	isBrief := c.IsBrief() && IsTerminal(c.IO.Err)
-	if isBrief {
+	if c.HasBriefErrors() {
 		e = c.shortenError(e)
 	}
 	c.PrintOnStderr("%s", c.errStyle.Red("p2pshare: "+e.Message))
 	switch {
 	case len(e.Candidates) == 0:
-	case isBrief:
+	case c.HasBriefErrors():
 		c.PrintCandidates(e.Candidates)
 	default:
 		fmt.Fprint(c.IO.Err, human.CandidateTable(e.Candidates))

@@ -8,7 +8,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -41,8 +40,8 @@ func TestSealedOffersAreListed(t *testing.T) {
 	if got, want := offerLine(received, describeSender(devices, received)), "k3v9  delivered  film.mp4, 3.0 MiB  from Ann\\x1b (by way of nas)"; got != want {
 		t.Errorf("the receiver lists\n%s\nwant\n%s", got, want)
 	}
-	lines := openOfferLines(console.Style{}, &offers.Offered{Offer: sealed}, "nas", "p2pshare inbox end k3v9", 24, time.Now())
-	want := []string{"leaves    film.mp4, 3.0 MiB", "at        nas, encrypted", "", "    " + sealed.Code, "",
+	lines := openOfferLines(&offers.Offered{Offer: sealed}, "nas", "p2pshare inbox end k3v9", 24, time.Now())
+	want := []string{"leaves    film.mp4, 3.0 MiB", "at        nas, encrypted",
 		"get it    p2pshare get " + sealed.Code, "until     " + end + ", or p2pshare inbox end k3v9"}
 	if !slices.Equal(lines, want) {
 		t.Errorf("send prints\n%s\nwant\n%s", strings.Join(lines, "\n"), strings.Join(want, "\n"))
