@@ -9,7 +9,7 @@ import (
 type Column struct {
 	Header   string
 	IsNumber bool // the cells are aligned to the right
-	IsProse  bool // only for the last column: it breaks between words; other cells stay whole, because the user may type them
+	IsProse  bool // for the last columns: a cell breaks between words; other cells stay whole, because the user may type them
 }
 
 const (

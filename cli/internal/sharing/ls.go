@@ -75,13 +75,14 @@ func listEntries(ctx context.Context, con *console.Console, use *connect.Session
 	if !req.At.IsZero() {
 		entries = requireVersion(entries)
 	}
-	return console.PrintLines(con, entries, "the folder is empty", func(l control.Listed) string {
+	columns := []human.Column{{Header: "SIZE", IsNumber: true}, {Header: "PATH"}, {Header: "NOTE", IsProse: true}}
+	return console.PrintListing(con, entries, "the folder is empty", columns, func(l control.Listed) (string, []string) {
 		for _, note := range []string{l.Assumed, l.Version} {
 			if note != "" {
 				con.PrintNote("%s", note)
 			}
 		}
-		return entryLine(l, con.OutStyle())
+		return entryLine(l, con.OutStyle()), entryRow(l)
 	})
 }
 
@@ -247,4 +248,12 @@ func entryLine(l control.Listed, style console.Style) string {
 		return fmt.Sprintf("%9s  %8s  %s/%s", "-", "", share.Escape(l.Path), human.MixedScriptsWarning(l.Path))
 	}
 	return fmt.Sprintf("%9s  %s  %s%s", human.Size(l.Size), style.Dim(l.ID.Short()), human.Name(l.Path, l.Kind), human.MixedScriptsWarning(l.Path))
+}
+
+func entryRow(l control.Listed) []string {
+	warning := human.Remarks(human.MixedScriptsWarning(l.Path))
+	if l.ID.IsZero() {
+		return []string{"-", share.Escape(l.Path) + "/", warning}
+	}
+	return []string{human.Size(l.Size), human.Name(l.Path, l.Kind), warning}
 }
