@@ -23,7 +23,7 @@ func scanOf(t testing.TB, paths []string) Scan {
 	for _, p := range slices.Sorted(slices.Values(paths)) {
 		listing = names.AppendEntry(listing, names.Entry{Path: names.Path(p), Kind: names.KindFile, ID: content.Root([]byte(p)), Size: 5})
 	}
-	dir := catalog.Record{Key: 1, Share: report.Share{Name: "Media", Kind: names.KindDir, ID: content.Root(listing)}}
+	dir := catalog.Record{Key: 1, Share: report.Share{Name: "Media", Kind: names.KindDir, ID: content.Root([]byte("listing"))}}
 	s := Scan{Listings: t.TempDir(), Shares: func(yield func(catalog.Record, error) bool) { yield(dir, nil) },
 		MayOpen: func(catalog.Record) bool { return true }, MayGet: func(catalog.Record, names.Entry) bool { return true }}
 	if err := os.WriteFile(filepath.Join(s.Listings, dir.ID.Hex()), listing, 0o600); err != nil {
