@@ -453,6 +453,8 @@ func (l *live) offers(t *testing.T) {
 		if op == "end" {
 			l.ask(l.his.HTTP, "GET", api.ObjectPrefix+offers.PathInbox+"/files?id="+offered.ID, 200, "")
 			l.ask(l.his.HTTP, "GET", offers.PathInbox+"/files?id="+offered.ID, 200, "")
+			l.ask(l.his.HTTP, "GET", api.ObjectPrefix+offers.PathInbox+"/room", 200, "")
+			l.ask(l.his.HTTP, "GET", offers.PathInbox+"/room", 200, "")
 			l.ask(l.his.HTTP, "GET", offers.PathInbox+"/file?path=for+bob.txt&id="+offered.ID, 200, "")
 			must(l.client.EndOffer(ctx, offered.ID))(t)
 			continue
