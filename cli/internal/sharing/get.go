@@ -49,7 +49,7 @@ func GetCommand(con *console.Console) *cobra.Command {
 
   talk.mp4               a name
   talk.mp4#9f3c21ab      a name, and the beginning of its content ID
-  9f3c21ab               a short ID, which lan, ls and find print
+  9f3c21ab               a short ID, which lan, ls -v and find print
   ann/talk.mp4           a name published by ann: a contact, device ID or device
   photos/a.jpg           one file of a folder; also after its ID or link
   ann/photos/a.jpg       one file of a folder that ann publishes
