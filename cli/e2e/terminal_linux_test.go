@@ -142,8 +142,10 @@ func TestTerminalEverydayCommandsTakeSixRows(t *testing.T) {
 	lab.WriteRandom(t, filepath.Join(bob.Dir, "b.txt"), 50*lab.KiB, "b")
 	add = startStyled(t, bob, "add", "b.txt")
 	add.Await(t, 0, regexp.MustCompile(`Ctrl-C`))
+	checkSixRows(t, startStyled(t, ann, "get", "b.txt"), 0, `^saved `)
+	add.Await(t, 0, regexp.MustCompile(`sent.* b\.txt`)) // it serves now, so Ctrl-C is no interruption
 	add.Write(t, "\x03")
-	checkSixRows(t, add, 0, `^added .*\nget it .*\nreach .*\nnote: `)
+	checkSixRows(t, add, 0, `^added .*\nget it .*\nreach .*\nsent .*\nnote: `)
 	checkSixRows(t, startStyled(t, bob, "ls"), 0, `^NAME +SIZE +STATE +PATH.*\nb\.txt +50 KiB +stopped`)
 }
 
