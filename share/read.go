@@ -8,10 +8,10 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/reader"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // OpenOptions are the options of Look, Open and ReadDir.
@@ -144,21 +144,17 @@ func (l *Library) Times(m Meant) (of func(names.Path) time.Time, end func()) {
 	return l.opener.Times(m)
 }
 
-// ReadTimes yields the modification times in a pin's list, which names.Original.Attrs names. It ends early if the list can't
-// be read. It is for p2pshare itself, and may change.
-func (l *Library) ReadTimes(ctx context.Context, list content.ID, o OpenOptions) iter.Seq2[names.Path, time.Time] {
-	return func(yield func(names.Path, time.Time) bool) {
-		r, err := l.OpenMeant(ctx, NewMeant("", list, names.KindFile, -1, o.Peers...), o)
-		if err != nil {
-			return
-		}
-		defer r.Close()
-		for a, err := range disk.ReadAttrs(r) {
-			if err != nil || !yield(a.Path, a.Time()) {
-				return
-			}
-		}
-	}
+// FetchTimes is like Times, but downloads the times that another peer has published. For a file without a time, it
+// has the time of publishing. It is for p2pshare itself, and may change.
+func (l *Library) FetchTimes(ctx context.Context, m Meant) (of func(names.Path) time.Time, end func()) {
+	return l.opener.FetchTimes(ctx, m)
+}
+
+// FindDates returns the argument of Meant.WithDates for the ID in w. Look finds the dates only for a name.
+// It is for p2pshare itself, and may change.
+func (l *Library) FindDates(ctx context.Context, w names.What, o OpenOptions) report.Dates {
+	dates, _ := runUntilClose(ctx, l, func(ctx context.Context) (report.Dates, error) { return l.opener.FindDates(ctx, w, o.Peers), nil })
+	return dates // zero after Close
 }
 
 // Modes is like Times, but its first function returns the permissions that a copy of a file may have at most, so that it

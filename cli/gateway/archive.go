@@ -3,7 +3,6 @@ package gateway
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -32,9 +31,6 @@ type archiveItem struct {
 	under string
 	// only has the names of the wanted entries of a directory. If it is nil, all are wanted.
 	only map[string]bool
-	// pinnedTimes has the times of the files if the directory is a pin. It is read once, because both passes over an
-	// archive must see the same times.
-	pinnedTimes map[share.Path]time.Time
 }
 
 type archiveEntry struct {
@@ -102,7 +98,7 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 		return nil
 	}
 	h.Set("Content-Type", "application/zip")
-	h.Set("Content-Disposition", "attachment; "+filenameParams(name))
+	h.Set("Content-Disposition", "attachment; "+filenameParams(r, name))
 	h.Set("Accept-Ranges", "bytes")
 	size := int64(plan.size)
 	from := resumeOffset(r, tag, size)
@@ -184,7 +180,7 @@ func (g *Gateway) archiveEntries(r *http.Request, contents []archiveItem, o shar
 
 func (g *Gateway) yieldItemEntries(r *http.Request, c archiveItem, o share.OpenOptions, yield func(archiveEntry, error) bool) (more bool) {
 	m := c.meant
-	timeOf, end := g.cfg.Library.Times(m)
+	timeOf, end := g.cfg.Library.FetchTimes(r.Context(), m)
 	defer end()
 	modeOf, endModes := g.cfg.Library.Modes(m)
 	defer endModes()
@@ -192,7 +188,7 @@ func (g *Gateway) yieldItemEntries(r *http.Request, c archiveItem, o share.OpenO
 		size, err := g.contentSize(r, m, o)
 		return yield(archiveEntry{c.under, m, share.Entry{Kind: m.Kind, ID: m.ID, Size: size}, timeOf(""), fs.ModePerm &^ modeOf("")}, err) && err == nil
 	}
-	if c.under != "" && !yield(archiveEntry{name: c.under, entry: share.Entry{Kind: share.KindDir}}, nil) {
+	if c.under != "" && !yield(archiveEntry{name: c.under, entry: share.Entry{Kind: share.KindDir}, time: timeOf("")}, nil) {
 		return false
 	}
 	for e, err := range g.cfg.Library.ReadMeant(r.Context(), m, o) {
@@ -203,8 +199,7 @@ func (g *Gateway) yieldItemEntries(r *http.Request, c archiveItem, o share.OpenO
 		if c.under != "" {
 			inside = c.under + "/" + inside
 		}
-		modified := cmp.Or(timeOf(e.Path), c.pinnedTimes[e.Path])
-		if !yield(archiveEntry{inside, m.Within(e), e, modified, fs.ModePerm &^ modeOf(e.Path)}, err) || err != nil {
+		if !yield(archiveEntry{inside, m.Within(e), e, timeOf(e.Path), fs.ModePerm &^ modeOf(e.Path)}, err) || err != nil {
 			return false
 		}
 	}

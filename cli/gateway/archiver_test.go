@@ -63,7 +63,7 @@ func TestArchiveIsReadAsAStreamAndGoesOn(t *testing.T) {
 		switch f.Name {
 		case "large.bin":
 			want, mode = "2019-05-05", 0o600
-		case "old.jpg", "none/":
+		case "old.jpg":
 			want = "1980-01-01"
 		}
 		if date != want || f.Mode().Perm() != mode || f.Name != "none/" && f.Method != zip.Deflate {

@@ -56,7 +56,7 @@ func (g *Gateway) List(r *http.Request, m share.Meant) (*Listing, error) {
 	}
 	pass := r.URL.Query().Get(PassParam)
 	list := &Listing{Texts: preferredLanguageTexts(r), Version: describeVersion(m)}
-	timeOf, end := g.cfg.Library.Times(m)
+	timeOf, end := g.cfg.Library.FetchTimes(r.Context(), m)
 	defer end()
 	for i, e := range rows {
 		file := ListedFile{Name: share.Escape(e.name), URL: g.entryURL(pass, m, e.path), Position: from + i, Dir: e.dir}

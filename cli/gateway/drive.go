@@ -16,6 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // The drive is a read-only WebDAV tree for file managers and rclone:
@@ -50,6 +51,7 @@ const (
 // drive serves the WebDAV tree at /dav. Its methods are safe for concurrent use.
 type drive struct {
 	gateway *Gateway
+	base    string              // URL path of the root
 	lists   cache[[]*driveNode] // listings of peers and groups, by path
 
 	mu   sync.Mutex
@@ -72,7 +74,7 @@ type driveNode struct {
 }
 
 func newDrive(g *Gateway) *drive {
-	return &drive{gateway: g, lists: cache[[]*driveNode]{max: 64, time: listCacheTime}}
+	return &drive{gateway: g, base: drivePath, lists: cache[[]*driveNode]{max: 64, time: listCacheTime}}
 }
 
 // IsDrive reports whether a request is for the WebDAV drive. Windows first sends OPTIONS and PROPFIND for the root of
@@ -86,8 +88,8 @@ const (
 	driveDirMethods = "OPTIONS, PROPFIND"
 )
 
-func requestDrivePath(r *http.Request) string {
-	return path.Clean("/" + strings.TrimPrefix(r.URL.Path, drivePath))
+func (d *drive) requestPath(r *http.Request) string {
+	return path.Clean("/" + strings.TrimPrefix(r.URL.Path, d.base))
 }
 
 func (d *drive) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -104,7 +106,7 @@ func (d *drive) serveMethod(w http.ResponseWriter, r *http.Request) error {
 	case http.MethodGet, http.MethodHead:
 		return d.serveGet(w, r)
 	case "PROPFIND":
-		d.servePropfind(w, r)
+		d.servePropfind(w, r, d.rootNode())
 	case http.MethodPut, http.MethodPost, http.MethodPatch, http.MethodDelete, "MKCOL", "COPY", "MOVE", "PROPPATCH", "LOCK", "UNLOCK":
 		// Status 405 would be wrong, because the response to MKCOL would then mean that the directory exists.
 		// Source: RFC 4918, section 9.3.1.
@@ -117,7 +119,7 @@ func (d *drive) serveMethod(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (d *drive) serveGet(w http.ResponseWriter, r *http.Request) error {
-	n, err := d.findNode(r.Context(), requestDrivePath(r))
+	n, err := d.findNode(r.Context(), d.rootNode(), d.requestPath(r))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		d.gateway.serveMessage(w, r, http.StatusNotFound, "there is no such file in the drive")
@@ -140,7 +142,11 @@ func (d *drive) rootNode() *driveNode {
 		{name: "group", dir: true, list: d.listGroups},
 		{name: "publishers", dir: true, list: d.listPublishers},
 	}
-	return &driveNode{name: "/", dir: true, list: func(context.Context) ([]*driveNode, error) { return top, nil }}
+	return newRootNode(top, time.Time{})
+}
+
+func newRootNode(children []*driveNode, at time.Time) *driveNode {
+	return &driveNode{name: "/", dir: true, at: at, list: func(context.Context) ([]*driveNode, error) { return children, nil }}
 }
 
 func contentNode(m share.Meant, at time.Time) *driveNode {
@@ -187,7 +193,7 @@ func (d *drive) newPeerShareLister(p peer.AddrInfo) func(context.Context) ([]*dr
 	return func(ctx context.Context) (nodes []*driveNode, err error) {
 		shared, err := d.gateway.cfg.Library.SharesOf(ctx, p, driveShares)
 		for _, s := range shared.First {
-			nodes = append(nodes, contentNode(share.NewMeant(s.Name, s.ID, s.Kind, s.Size, p), time.Time{}))
+			nodes = append(nodes, contentNode(share.NewMeant(s.Name, s.ID, s.Kind, s.Size, p).WithDates(s.Dates), s.Dates.Time))
 		}
 		if len(nodes) > 0 {
 			err = nil // show the shares that were received before the error
@@ -225,7 +231,7 @@ func (d *drive) unsealPins(ctx context.Context, group string, nodes []*driveNode
 		if i < 0 {
 			continue
 		}
-		nodes[i] = contentNode(share.MeantOf(p), p.Sealed.Head.Made)
+		nodes[i] = contentNode(share.MeantOf(p), cmp.Or(p.Sealed.Head.Original.Modified, p.Sealed.Head.Made))
 		if p.Sealed.Own {
 			nodes[own], nodes[i] = nodes[i], nodes[own]
 			own++
@@ -251,9 +257,11 @@ func (d *drive) listPins(ctx context.Context, c *coord.Client, o coord.ReadOptio
 			if p.Kind == coord.KindDir {
 				kind = share.KindDir
 			}
-			for _, text := range p.Names {
+			for i, text := range p.Names {
 				if name, err := share.ParseName(text); err == nil && len(nodes) < driveNames {
-					nodes = append(nodes, contentNode(share.NewMeant(name, p.ID, kind, p.Size, holders...), time.Time{}))
+					original := p.Source.OriginalOf(name)
+					dates := report.Dates{List: original.Attrs, Time: cmp.Or(original.Modified, p.DateOf(i))}
+					nodes = append(nodes, contentNode(share.NewMeant(name, p.ID, kind, p.Size, holders...).WithDates(dates), dates.Time))
 				}
 			}
 		}
@@ -273,8 +281,8 @@ func (d *drive) withCacheAndTimeout(key string, list func(context.Context) ([]*d
 	}
 }
 
-func (d *drive) findNode(ctx context.Context, at string) (*driveNode, error) {
-	n, above := d.rootNode(), "/"
+func (d *drive) findNode(ctx context.Context, root *driveNode, at string) (*driveNode, error) {
+	n, above := root, "/"
 	for part := range strings.SplitSeq(strings.Trim(at, "/"), "/") {
 		if part == "" {
 			continue
@@ -316,7 +324,7 @@ func (d *drive) listDirCached(ctx context.Context, at string, n *driveNode) (*dr
 
 // listSharedDir lists a shared directory.
 func (d *drive) listSharedDir(ctx context.Context, n *driveNode) (nodes []*driveNode, err error) {
-	timeOf, end := d.gateway.cfg.Library.Times(n.meant)
+	timeOf, end := d.gateway.cfg.Library.FetchTimes(ctx, n.meant)
 	defer end()
 	err = forEachChild(d.gateway.cfg.Library.ReadChildren(ctx, n.meant, d.gateway.openOptions()), n.meant.Path, func(e dirRow) bool {
 		child := &driveNode{name: e.name, dir: e.dir, size: e.entry.Size, at: n.at}

@@ -41,6 +41,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 const (
@@ -85,6 +86,8 @@ type Config struct {
 	PagePolicy string
 	// Scripts is true if listings may run the folder view: see Listing.AllowScript.
 	Scripts bool
+	// Attach is true if browsers must save all files, also those that they can display.
+	Attach bool
 	// Packed, if set, is called for each file that was written into an archive, with its name there.
 	Packed func(name string, file share.Entry)
 }
@@ -96,12 +99,14 @@ type Gateway struct {
 	names cache[share.Meant]
 
 	meanings cache[share.Meaning]
+	dates    cache[report.Dates] // of directories, by ID
 }
 
 func New(c Config) *Gateway {
 	c.PagePolicy = cmp.Or(c.PagePolicy, policyPage)
 	return &Gateway{cfg: c, slots: make(chan struct{}, answersMax),
 		names:    cache[share.Meant]{max: nameCacheMax, time: nameCacheTime},
+		dates:    cache[report.Dates]{max: nameCacheMax, time: dirCacheTime},
 		meanings: cache[share.Meaning]{max: nameCacheMax, time: nameCacheTime}}
 }
 
@@ -165,6 +170,9 @@ func (g *Gateway) serveRequestedContent(w http.ResponseWriter, r *http.Request, 
 	m, err := g.Look(r.Context(), what, o)
 	if err != nil {
 		return err
+	}
+	if isDir := m.Kind == share.KindDir || o.Path != ""; isDir && !what.ID.IsZero() && wantsDates(r, m) {
+		m = g.addDirDates(r.Context(), what, m)
 	}
 	if isByName := r.PathValue("hash") == ""; isByName || m.Kind == share.KindDir {
 		// Clients must check for changes before they use a cached response: a name may soon refer to other
@@ -231,7 +239,7 @@ func (g *Gateway) serveContent(w http.ResponseWriter, r *http.Request, m share.M
 		if err != nil {
 			return err
 		}
-		item := archiveItem{meant: m, only: only, pinnedTimes: g.readPinnedTimes(r.Context(), m)}
+		item := archiveItem{meant: m, only: only}
 		return g.serveArchive(w, r, cmp.Or(m.Name, share.Name(m.ID.Hex()))+".zip", []archiveItem{item}, o)
 	}
 	return g.serveDirPage(w, r, m)
@@ -296,7 +304,10 @@ func (g *Gateway) serveFile(w http.ResponseWriter, r *http.Request, m share.Mean
 	defer opened.Close()
 	name := cmp.Or(m.Name, opened.Name(), share.Name(m.ID.Hex()))
 	h := w.Header()
-	setFileHeaders(h, name)
+	setFileHeaders(h, r, name)
+	if g.cfg.Attach {
+		h.Set("Content-Disposition", "attachment; "+filenameParams(r, name))
+	}
 	h.Set("ETag", `"`+m.ID.Hex()+`"`)
 	body := &errorReader{ReadSeeker: opened}
 	if r.Method == http.MethodGet && r.Header.Get("If-None-Match") == "" {
@@ -311,6 +322,7 @@ func (g *Gateway) serveFile(w http.ResponseWriter, r *http.Request, m share.Mean
 	if !strings.Contains(r.Header.Get("If-None-Match"), m.ID.Hex()) {
 		h.Set("Content-Type", dropWrongCharset(h.Get("Content-Type"), opened))
 	}
+	g.setLastModified(w, r, m)
 	http.ServeContent(&patientWriter{ResponseWriter: w}, r, "", time.Time{}, body)
 	if body.err != nil {
 		panic(http.ErrAbortHandler) // abort the response, so that the client does not take it for complete

@@ -25,7 +25,7 @@ const (
 	policyPage = "sandbox allow-same-origin allow-downloads allow-forms; default-src 'none'; img-src 'self' data:; media-src 'self'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 )
 
-func setFileHeaders(h http.Header, name share.Name) {
+func setFileHeaders(h http.Header, r *http.Request, name share.Name) {
 	kind := cmp.Or(name.Media(), "application/octet-stream")
 	disposition, policy := "attachment", policyFile
 	if isInlineMediaType(kind) {
@@ -35,7 +35,7 @@ func setFileHeaders(h http.Header, name share.Name) {
 		policy = policyPlayed
 	}
 	h.Set("Content-Type", kind)
-	h.Set("Content-Disposition", disposition+"; "+filenameParams(name))
+	h.Set("Content-Disposition", disposition+"; "+filenameParams(r, name))
 	Seal(h, policy)
 }
 
@@ -46,7 +46,7 @@ func ServeFile(w http.ResponseWriter, r *http.Request, name share.Name, file io.
 		r.Header.Del("Range") // RFC 9110, section 14.2: a server may ignore the header
 	}
 	h := w.Header()
-	setFileHeaders(h, name)
+	setFileHeaders(h, r, name)
 	h.Set("Content-Type", dropWrongCharset(h.Get("Content-Type"), file))
 	h.Set("Cache-Control", "no-store")
 	http.ServeContent(&patientWriter{ResponseWriter: w}, r, "", time.Time{}, file)
@@ -85,12 +85,14 @@ func isPlayable(kind string) bool {
 }
 
 // filenameParams returns the parameters of Content-Disposition for a file name: in ASCII for old programs, and in
-// UTF-8.
+// UTF-8. curl reads only the first parameter, and uses its bytes as they are.
 //
 // Source: RFC 6266, section 4.3, with the encoding of RFC 8187.
-func filenameParams(name share.Name) string {
+func filenameParams(r *http.Request, name share.Name) string {
+	isCurl := strings.HasPrefix(r.UserAgent(), "curl/")
 	plain := strings.Map(func(r rune) rune {
-		if r < ' ' || r > '~' || strings.ContainsRune(`"\%`, r) {
+		isAmbiguous := r > '~' || r == '%'
+		if r < ' ' || strings.ContainsRune(`"\`, r) || isAmbiguous && !isCurl {
 			return '_'
 		}
 		return r

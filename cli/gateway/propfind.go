@@ -56,7 +56,7 @@ func (d *drive) davProperties(name string, n *driveNode) []property {
 }
 
 // servePropfind sends the properties of an entry of the drive. With Depth 1 it also sends those of the direct children.
-func (d *drive) servePropfind(w http.ResponseWriter, r *http.Request) {
+func (d *drive) servePropfind(w http.ResponseWriter, r *http.Request, root *driveNode) {
 	h := w.Header()
 	depth := r.Header.Get("Depth")
 	if depth != "0" && depth != "1" {
@@ -70,12 +70,12 @@ func (d *drive) servePropfind(w http.ResponseWriter, r *http.Request) {
 		d.gateway.serveMessage(w, r, http.StatusBadRequest, "the body is no propfind element of WebDAV: "+err.Error())
 		return
 	}
-	at, dir := requestDrivePath(r), &driveDir{}
-	n, err := d.findNode(r.Context(), at)
+	at, dir := d.requestPath(r), &driveDir{}
+	n, err := d.findNode(r.Context(), root, at)
 	if err == nil && n.dir && depth == "1" {
 		dir, err = d.listDirCached(r.Context(), at, n)
 	}
-	if r.URL.Path == "/" { // the directory above the drive
+	if r.URL.Path == "/" && d.base != "/" { // the directory above the drive
 		at = ".."
 		if depth == "1" {
 			name := path.Base(drivePath)
@@ -123,7 +123,7 @@ func (d *drive) writeResponseElement(out *bufio.Writer, asked *propfind, at stri
 			}
 		}
 	}
-	href := path.Join(drivePath, at)
+	href := path.Join(d.base, at)
 	if n.dir && href != "/" {
 		href += "/"
 	}

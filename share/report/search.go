@@ -76,6 +76,8 @@ type Listed struct {
 	Publisher peer.ID    `json:"publisher"`         // peer that signed the manifest, which may not be the peer that shares the content
 	Note      string     `json:"note,omitempty"`    // the publisher's note, at most 1 KiB; untrusted text: escape it before showing
 	Watched   *bool      `json:"watched,omitempty"` // for a directory: true if its publisher shares changes automatically; left out: unknown
+
+	Dates Dates `json:"-"` // It is for p2pshare itself, and may change.
 }
 
 // Indexed is the entry for a name in the index of a group.

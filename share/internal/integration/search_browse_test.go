@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
@@ -111,7 +112,7 @@ func TestSharesOfBlamesWhoTellsLies(t *testing.T) {
 			liar := listPeer(t, answer)
 			got, err := asker.Lib.SharesOf(t.Context(), liar, 1000)
 			peertest.WantCorrupt(t, err, liar.ID)
-			if !cmp.Equal(got, share.Shared{}) {
+			if !equalShares(got, share.Shared{}) {
 				t.Errorf("SharesOf = %+v, want nothing of a liar's answer", got)
 			}
 		})
@@ -187,12 +188,12 @@ func TestSharesOfShowsDuplicatesOnce(t *testing.T) {
 	want := share.Shared{Total: 6, First: []share.Listed{
 		listed("a", sharetest.NumberID(1), names.KindFile, 1, p.ID), listed("b", sharetest.NumberID(1), names.KindFile, 1, p.ID), listed("a", sharetest.NumberID(2), names.KindFile, 1, p.ID),
 	}}
-	if err != nil || !cmp.Equal(got, want) {
+	if err != nil || !equalShares(got, want) {
 		t.Errorf("SharesOf = %+v, %v, want %+v", got, err, want)
 	}
 	got, err = asker.Lib.SharesOf(t.Context(), from, 2)
 	want.First, want.More = want.First[:2], true
-	if err != nil || !cmp.Equal(got, want) {
+	if err != nil || !equalShares(got, want) {
 		t.Errorf("SharesOf two = %+v, %v, want %+v", got, err, want)
 	}
 }
@@ -215,7 +216,7 @@ func TestSharesOfReturnsWhatCameBeforeAnError(t *testing.T) {
 	})
 	want := share.Shared{First: []share.Listed{listed("a", sharetest.NumberID(1), names.KindFile, 1, p.ID)}, Total: 3, More: true}
 	got, err := asker.Lib.SharesOf(t.Context(), from, 64)
-	if err == nil || !strings.Contains(err.Error(), "busy") || strings.Contains(err.Error(), "\x1b") || errors.Is(err, report.ErrCorrupt) || !cmp.Equal(got, want) {
+	if err == nil || !strings.Contains(err.Error(), "busy") || strings.Contains(err.Error(), "\x1b") || errors.Is(err, report.ErrCorrupt) || !equalShares(got, want) {
 		t.Errorf("SharesOf a busy peer = %+v, %v, want %+v, and its word", got, err, want)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -224,7 +225,7 @@ func TestSharesOfReturnsWhatCameBeforeAnError(t *testing.T) {
 		cancel()
 	}()
 	got, err = asker.Lib.SharesOf(ctx, from, 64)
-	if !errors.Is(err, context.Canceled) || !cmp.Equal(got, want) {
+	if !errors.Is(err, context.Canceled) || !equalShares(got, want) {
 		t.Errorf("SharesOf a silent peer = %+v, %v, want %+v, canceled", got, err, want)
 	}
 }
@@ -243,7 +244,7 @@ func TestSharesOfARealPeer(t *testing.T) {
 		}
 		return got
 	}
-	if got := sharesOf(asker, 64); !cmp.Equal(got, share.Shared{}) {
+	if got := sharesOf(asker, 64); !equalShares(got, share.Shared{}) {
 		t.Errorf("an empty peer shares %+v", got)
 	}
 
@@ -263,20 +264,20 @@ func TestSharesOfARealPeer(t *testing.T) {
 	r := librarytest.Add(t, sharer.Lib, filepath.Join(sharer.Folder, "album"), share.AddOptions{})
 	want = append([]share.Listed{listed("album", r.ID, names.KindDir, 1, sharer.ID())}, want...)
 	want[0].Watched = new(false)
-	if got := sharesOf(asker, 20); !cmp.Equal(got, share.Shared{First: want[:20], Total: files + 3, More: true}) {
+	if got := sharesOf(asker, 20); !equalShares(got, share.Shared{First: want[:20], Total: files + 3, More: true}) {
 		t.Errorf("the first 20 are %+v", got)
 	}
-	if got := sharesOf(asker, 1000); !cmp.Equal(got, share.Shared{First: want, Total: files + 3, More: false}) {
+	if got := sharesOf(asker, 1000); !equalShares(got, share.Shared{First: want, Total: files + 3, More: false}) {
 		t.Errorf("all are %+v, want %+v", got, want)
 	}
 	others := slices.Delete(slices.Clone(want), 1, 2)
-	if got := sharesOf(other, files+2); !cmp.Equal(got, share.Shared{First: others, Total: files + 2, More: false}) {
+	if got := sharesOf(other, files+2); !equalShares(got, share.Shared{First: others, Total: files + 2, More: false}) {
 		t.Errorf("what another peer sees is %+v, want %+v", got, others)
 	}
 	if _, err := sharer.Lib.Remove(t.Context(), "album"); err != nil {
 		t.Fatal(err)
 	}
-	if got := sharesOf(asker, 1); !cmp.Equal(got, share.Shared{First: want[1:2], Total: files + 2, More: true}) {
+	if got := sharesOf(asker, 1); !equalShares(got, share.Shared{First: want[1:2], Total: files + 2, More: true}) {
 		t.Errorf("without the album the first is %+v", got)
 	}
 
@@ -287,7 +288,7 @@ func TestSharesOfARealPeer(t *testing.T) {
 		}
 	}
 	got, err := asker.Lib.SharesOf(t.Context(), other.AddrInfo(), 64)
-	if want := (share.Shared{First: []share.Listed{want[len(want)-8]}, Total: 1}); err != nil || !cmp.Equal(got, want) {
+	if want := (share.Shared{First: []share.Listed{want[len(want)-8]}, Total: 1}); err != nil || !equalShares(got, want) {
 		t.Errorf("the getter shares %+v, %v, want %+v", got, err, want)
 	}
 
@@ -302,3 +303,5 @@ func TestSharesOfARealPeer(t *testing.T) {
 func listed(name names.Name, id content.ID, kind names.Kind, size int64, publisher peer.ID) share.Listed {
 	return share.Listed{Name: name, ID: id, Kind: kind, Size: size, Publisher: publisher}
 }
+
+func equalShares(a, b share.Shared) bool { return cmp.Equal(a, b, cmpopts.IgnoreTypes(report.Dates{})) }

@@ -56,7 +56,7 @@ type AttrsWalk struct {
 	next func() (disk.Attrs, error, bool)
 	stop func()
 	at   disk.Attrs
-	seek *File // nil, or the file in which Of may skip lines
+	seek *io.SectionReader // nil, or the attributes, in which Of may skip lines
 	// above has the lines whose paths are prefixes of the path that was last passed to Of(). They may belong
 	// to its parent directories.
 	above []disk.Attrs
@@ -75,16 +75,24 @@ func WalkAttrs(f *File) *AttrsWalk {
 // SeekAttrs is like WalkAttrs, but Of reads only a small part of a long file if the paths are far apart. DirMode
 // must not be called.
 func SeekAttrs(f *File) *AttrsWalk {
-	w := WalkAttrs(f)
-	w.seek = f
+	if f == nil {
+		return WalkAttrs(nil)
+	}
+	return SeekAttrsIn(io.NewSectionReader(f.file, 0, f.size))
+}
+
+// SeekAttrsIn is like SeekAttrs for attributes that are not in a File.
+func SeekAttrsIn(attrs *io.SectionReader) *AttrsWalk {
+	w := &AttrsWalk{seek: attrs}
+	w.next, w.stop = iter.Pull2(disk.ReadAttrs(attrs))
 	return w
 }
 
 // skipTo continues the walk shortly before p.
 func (w *AttrsWalk) skipTo(p names.Path) {
 	w.stop()
-	r := io.NewSectionReader(w.seek.file, 0, w.seek.size)
-	if err := seekNearPath(r, w.seek.size, string(p), attrsPath); err != nil {
+	r := io.NewSectionReader(w.seek, 0, w.seek.Size())
+	if err := seekNearPath(r, w.seek.Size(), string(p), attrsPath); err != nil {
 		w.next = nil
 		return
 	}

@@ -327,7 +327,7 @@ func (op *Opener) ReadChildren(ctx context.Context, m Resolved, o Options) iter.
 func (r Resolved) Within(e names.Entry) Resolved {
 	h := r.origin
 	h.within = r.ID
-	return Resolved{Name: names.Name(path.Base(string(e.Path))), ID: e.ID, Kind: e.Kind, Size: e.Size, origin: h}
+	return Resolved{Name: names.Name(path.Base(string(e.Path))), ID: e.ID, Kind: e.Kind, Size: e.Size, origin: h, entry: e.Path}
 }
 
 // readListing opens the listing that contains the directory m, and yields the entries that read selects.

@@ -97,7 +97,8 @@ type Resolved struct {
 	Size int64      // according to the listing or the manifest; -1: unknown
 
 	origin  `json:"-"`
-	version string // for a pinned name: which version this is, for the user
+	entry   names.Path // path in the directory origin.within; empty: there is none
+	version string     // for a pinned name: which version this is, for the user
 }
 
 // NewResolved returns a Resolved for a content whose ID and kind are known, so that it can be opened without Resolve.
@@ -254,7 +255,7 @@ func (op *Opener) resolveName(ctx context.Context, w names.What, o lookOptions) 
 		return Resolved{Name: c.Name, ID: c.ID, Kind: c.Kind, Size: c.Size, origin: origin{peers: c.Holders, sealed: c.Sealed()}, version: q.DescribeVersion(c)}, nil
 	}
 	return Resolved{Name: c.Name, ID: c.ID, Kind: cmp.Or(c.Kind, names.KindFile), Size: c.Size, version: q.DescribeVersion(c),
-		origin: origin{mirrors: q.MirrorsOf(c.ID), Scope: c.Scope}.mergedWith(origin{peers: append(c.Holders, o.Peers...)})}, nil
+		origin: origin{mirrors: q.MirrorsOf(c.ID), Scope: c.Scope, dates: readCandidateDates(c)}.mergedWith(origin{peers: append(c.Holders, o.Peers...)})}, nil
 }
 
 // Open opens a file for reading at any position; see Library.Open of package share.

@@ -287,16 +287,7 @@ func (op *Opener) Times(m Resolved) (of func(names.Path) time.Time, end func()) 
 	if err != nil {
 		return unknown, func() {}
 	}
-	walk := listing.SeekAttrs(f)
-	return func(p names.Path) time.Time {
-			if a := walk.Of(p); a.Path != "" {
-				return a.Time()
-			}
-			return time.Time{}
-		}, func() {
-			walk.Stop()
-			f.Close()
-		}
+	return walkTimes(listing.SeekAttrs(f), f)
 }
 
 // PoolMax is how many calls of ReadAt on one Reader run at the same time; further calls wait. Each call

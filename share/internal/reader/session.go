@@ -46,6 +46,7 @@ type origin struct {
 	peers   []peer.AddrInfo
 	within  content.ID // ID of a directory that contains the content, or zero
 	mirrors []string
+	dates   report.Dates   // of the content, or of the directory within
 	Scope   *report.Scope  // who may download the content; nil: unknown
 	sealed  *report.Sealed // the sealed replica that contains the content; nil: it is not sealed
 	// offered is how long to wait for peers if the content is in an offer, so that only they have it. 0: it is
