@@ -102,7 +102,9 @@ func TestARequestOpensOnAWebPage(t *testing.T) {
 		if lines := ann.server.offers.Lines(ann.lib.Offers()); !slices.ContainsFunc(lines, func(l *offers.OfferLine) bool { return l.ID == made.ID && l.WebLink == made.WebLink }) {
 			t.Errorf("the list of offers has not the link %s: %+v", made.WebLink, lines)
 		}
-		answer, err := http.Get(made.WebLink)
+		request := must(http.NewRequest("GET", made.WebLink, nil))(t)
+		request.Header.Set("Accept", "text/html")
+		answer, err := http.DefaultClient.Do(request)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -62,6 +62,7 @@ func newBrowser(t *testing.T, l *links.ServingLink) *browser {
 func (b *browser) do(method, path, kind string, body io.Reader, headers ...string) (int, string, http.Header) {
 	b.t.Helper()
 	r, _ := http.NewRequest(method, b.base+path, body)
+	r.Header.Set("Accept", "text/html")
 	if kind != "" {
 		r.Header.Set("Content-Type", kind)
 	}

@@ -173,6 +173,7 @@ func (b *browser) awaitGone(language string) (page string) {
 		if err != nil {
 			b.t.Fatal(err)
 		}
+		r.Header.Set("Accept", "text/html")
 		r.Header.Set("Accept-Language", language)
 		if resp, err := b.client.Do(r); err == nil {
 			text, err := io.ReadAll(resp.Body)

@@ -178,7 +178,7 @@ func startUI(d *desk, _ string) (*lab.Process, func()) {
 
 // checkPage fails the test unless a web server answers with a page.
 func (d *desk) checkPage(url string) {
-	page, _ := lab.CommandIn(d.t.Context(), d.ann.Netns, "curl", "-s", "--noproxy", "*", url).Output() // an error leaves the page empty
+	page, _ := lab.CommandIn(d.t.Context(), d.ann.Netns, "curl", "-s", "-H", "Accept: text/html", "--noproxy", "*", url).Output() // an error leaves the page empty
 	if !strings.Contains(string(page), "<html") {
 		d.t.Errorf("%s answers %q, want a page", url, page)
 	}

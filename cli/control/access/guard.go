@@ -52,7 +52,8 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		own, inSession = g.sessions.findByKeyOrPass(r, time.Now())
 	}
 	if e := g.checkRequest(r, inSession); e != nil {
-		if e.status == http.StatusUnauthorized && gateway.IsDrive(r) {
+		isBrowser := strings.HasPrefix(r.UserAgent(), "Mozilla/") // it would show a dialog
+		if e.status == http.StatusUnauthorized && (gateway.IsDrive(r) || takesPassword(r) && !isBrowser) {
 			w.Header().Set("WWW-Authenticate", `Basic realm="p2pshare: the password is the API's token, as in api.token", charset="UTF-8"`)
 		}
 		api.WriteErrorStatus(w, e.status, e.Error)
@@ -241,10 +242,16 @@ func isFetchSiteAllowed(r *http.Request) bool {
 // the password, because browsers send saved passwords only with requests from the same origin. Besides, the
 // WebDAV drive is read-only.
 func requestToken(r *http.Request) string {
-	if _, password, ok := r.BasicAuth(); ok && gateway.IsDrive(r) {
+	if _, password, ok := r.BasicAuth(); ok && takesPassword(r) {
 		return password
 	}
 	return authorizationValue(r, "Bearer ")
+}
+
+// takesPassword reports whether a request only reads shared content, so that it may have the token as its password.
+func takesPassword(r *http.Request) bool {
+	isContent := isPathBelow(r.URL.Path, "/name/") || isPathBelow(r.URL.Path, "/b3/")
+	return gateway.IsDrive(r) || isContent && !IsMutatingRequest(r)
 }
 
 // authorizationValue returns the value of the header Authorization without the given scheme, or "" if the header has

@@ -76,17 +76,32 @@ func (s *Server) requestAndReceiveFiles(ctx context.Context, g *errgroup.Group, 
 	s.asked.Store(request.ID, true)
 	defer s.asked.Delete(request.ID)
 	defer s.cfg.Library.EndOffer(context.WithoutCancel(ctx), request.ID) // fails if the request has ended already
-	out.Send(s.cfg.Offers.Asked(ctx, &page, request, req.WebPage, req.Address, out))
 	in := &requestReceiver{Server: s, out: out, request: request, stopped: make(chan struct{}, 1), progress: map[string]share.Progress{}, partial: map[peer.ID]bool{}}
 	in.received.Path = req.Dir
+	defer s.cfg.Offers.WatchUploads(request.ID, in.recordUpload)()
+	out.Send(s.cfg.Offers.Asked(ctx, &page, request, req.WebPage, req.Address, out))
 	state, err := in.downloadUntilRequestEnds(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if in.received.Seconds = api.Seconds(time.Since(request.Made)); in.received.Items == 0 && state != share.OfferDelivered {
+	in.mu.Lock()
+	received := in.received
+	in.mu.Unlock()
+	if received.Items == 0 && state != share.OfferDelivered {
 		return nil, offers.AskEnd(state)
 	}
-	return &in.received, nil
+	received.Seconds = api.Seconds(time.Since(request.Made))
+	return &received, nil
+}
+
+// recordUpload reports a file that a program such as curl has sent to the link of the request.
+func (r *requestReceiver) recordUpload(file *api.Received) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.received.Items++
+	r.received.Size += file.Size
+	r.received.From, r.received.Alias = file.From, ""
+	r.out.Note("saved " + share.Escape(file.Path) + " from " + file.From)
 }
 
 // downloadUntilRequestEnds downloads the offers that arrive for the request. When the request has ended and all

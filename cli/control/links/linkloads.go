@@ -39,8 +39,9 @@ type linkLoads struct {
 // linkLoad records what one IP address has downloaded from a link.
 type linkLoad struct {
 	items []loadedItem
-	files fileSizes       // the complete files; nil after told
-	pick  share.OfferPick // their number and size
+	files fileSizes              // the complete files; nil after told
+	parts map[string]*loadedItem // files in directories that have begun to arrive, by the same paths; at most partsMax
+	pick  share.OfferPick        // their number and size
 	told  bool
 
 	hasLooked bool // it has displayed a file
@@ -59,6 +60,18 @@ func (g *linkLoad) addFiles(files fileSizes) {
 	}
 }
 
+// addRangeOfFile is like loadedItem.addRange for a file in a directory.
+func (g *linkLoad) addRangeOfFile(path string, r byteRange, size int64, confirmed bool) {
+	part := cmp.Or(g.parts[path], &loadedItem{})
+	part.addRange(r, size, confirmed)
+	if part.whole {
+		delete(g.parts, path)
+		g.addFiles(fileSizes{path: size})
+	} else if len(g.parts) < partsMax {
+		g.parts[path] = part
+	}
+}
+
 type loadedItem struct {
 	whole  bool
 	got    []byteRange // received ranges, sorted and not adjacent; at most rangesMax
@@ -72,6 +85,7 @@ type byteRange struct{ first, end int64 }
 const (
 	loadersMax = 64
 	rangesMax  = 1024
+	partsMax   = 256
 	// confirmMax is how long the other end may take to receive the data that is still buffered on this
 	// machine after the response was written.
 	confirmMax = time.Minute
@@ -166,7 +180,7 @@ func (t *linkLoads) updateLoad(from netip.Addr, allFiles int, change func(*linkL
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.by[from] == nil && len(t.by) < loadersMax {
-		t.by[from] = &linkLoad{items: make([]loadedItem, t.items), files: fileSizes{}, pick: share.OfferPick{Of: allFiles}}
+		t.by[from] = &linkLoad{items: make([]loadedItem, t.items), files: fileSizes{}, parts: map[string]*loadedItem{}, pick: share.OfferPick{Of: allFiles}}
 	}
 	g := t.by[from]
 	if g == nil || g.told {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"math"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -61,20 +60,22 @@ func (l *servedLink) checkAcceptable(name string, size int64) error {
 var errLinkFull = fault.Errorf(fault.Refused, "the link takes no more files")
 
 func (l *servedLink) receiveRawFile(w http.ResponseWriter, r *http.Request) {
-	name := r.URL.Query().Get("name")
-	err := l.checkAcceptable(name, max(0, r.ContentLength))
-	saved := ""
-	if err == nil {
-		saved, err = l.saveUploadedFile(r, name, api.PatientBody(w, r))
-	}
+	file, err := l.checkAndSaveBody(w, r, r.URL.Query().Get("name"))
 	if err != nil {
 		l.refuseFile(w, r, err)
 		return
 	}
 	if mark := r.URL.Query().Get("mark"); mark != "" && len(mark) <= markMax {
-		l.saved.Store(mark, saved)
+		l.saved.Store(mark, file.Path)
 	}
-	respondSaved(w, http.StatusCreated, saved)
+	respondSaved(w, http.StatusCreated, file.Path)
+}
+
+func (l *servedLink) checkAndSaveBody(w http.ResponseWriter, r *http.Request, name string) (ReceivedFile, error) {
+	if err := l.checkAcceptable(name, max(0, r.ContentLength)); err != nil {
+		return ReceivedFile{}, err
+	}
+	return l.saveUploadedFile(r, name, api.PatientBody(w, r))
 }
 
 func respondSaved(w http.ResponseWriter, status int, path string) {
@@ -112,7 +113,7 @@ func (l *servedLink) receiveForm(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (l *servedLink) saveUploadedFile(r *http.Request, name string, in io.Reader) (saved string, err error) {
+func (l *servedLink) saveUploadedFile(r *http.Request, name string, in io.Reader) (ReceivedFile, error) {
 	l.mu.Lock()
 	full := l.files >= l.req.ReceiveFiles
 	if !full {
@@ -120,15 +121,15 @@ func (l *servedLink) saveUploadedFile(r *http.Request, name string, in io.Reader
 	}
 	l.mu.Unlock()
 	if full {
-		return "", errLinkFull
+		return ReceivedFile{}, errLinkFull
 	}
-	from, _, _ := net.SplitHostPort(r.RemoteAddr)
+	from := remoteHost(r)
 	saved, size, err := l.contents.Library.ReceiveFromBrowser(from, l.req.Receive, name, in, l.req.ReceiveBytes)
 	if err != nil {
 		l.mu.Lock()
 		l.files--
 		l.mu.Unlock()
-		return "", err
+		return ReceivedFile{}, err
 	}
 	l.mu.Lock()
 	l.received++
@@ -137,7 +138,7 @@ func (l *servedLink) saveUploadedFile(r *http.Request, name string, in io.Reader
 	l.mu.Unlock()
 	l.arrived()
 	l.told(&api.Received{Path: saved, Size: size, From: from})
-	return saved, nil
+	return ReceivedFile{saved, size, from}, nil
 }
 
 func (l *servedLink) refuseFile(w http.ResponseWriter, r *http.Request, err error) {
@@ -147,7 +148,9 @@ func (l *servedLink) refuseFile(w http.ResponseWriter, r *http.Request, err erro
 		why = in.Say("noMoreFiles")
 	case errors.Is(err, share.ErrTooLarge), errors.As(err, new(*http.MaxBytesError)):
 		status = http.StatusRequestEntityTooLarge
-		why = in.Say("tooLarge", "{size}", in.Size(l.req.ReceiveBytes))
+		if !l.isRequest { // its limit is for all files together
+			why = in.Say("tooLarge", "{size}", in.Size(l.req.ReceiveBytes))
+		}
 	case errors.Is(err, share.ErrNoSpace):
 		why = in.Say("noSpace")
 	case errors.Is(err, share.ErrBadName):

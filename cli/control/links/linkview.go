@@ -104,11 +104,11 @@ func (l *servedLink) listPagePeers() string {
 }
 
 // respondWithNotice answers with a page that has only a title and a notice, given by the keys of their texts. The
-// page's script gets them as plain text.
-func respondWithNotice(w http.ResponseWriter, r *http.Request, status int, title, notice string, values ...string) {
+// page's script and other programs get them as plain text.
+func (l *servedLink) respondWithNotice(w http.ResponseWriter, r *http.Request, status int, title, notice string, values ...string) {
 	in := preferredLanguageTexts(r)
 	title, notice = in.Say(title), in.Say(notice, values...)
-	if r.Method == http.MethodPut || r.URL.Path == "/takes" {
+	if r.Method == http.MethodPut || r.URL.Path == "/takes" || l.isFromProgram(r) {
 		http.Error(w, title+" "+notice, status)
 		return
 	}

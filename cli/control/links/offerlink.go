@@ -1,6 +1,7 @@
 package links
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -82,16 +83,15 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 		taken = nil
 	}
 	isFile := false // as opposed to the page of a directory
-	files := fileSizes{}
+	files, size := fileSizes{}, int64(0)
 	answer := func(w http.ResponseWriter) {
 		c := l.configureGateway(base)
+		c.Attach = !r.URL.Query().Has("look")
 		c.Packed = func(_ string, file share.Entry) { files[path.Join(string(m.Name), string(file.Path))] = file.Size }
 		gateway.New(c).Answer(w, r, m)
 		isFile = w.Header().Get("Accept-Ranges") == "bytes"
-		if isFile && r.Header.Get("Range") == "" && r.URL.Query().Get("format") != "zip" {
-			size, _ := strconv.ParseInt(w.Header().Get("Content-Length"), 10, 64) // the gateway knows the size of each file
-			files[path.Join(string(m.Name), r.URL.Query().Get("path"))] = size
-		}
+		size = readWholeSize(w.Header())
+		l.reportMissingFiles(w, r)
 	}
 	taken.serveAndRecordDownload(w, r, answer, func(g *linkLoad, sent byteRange, whole, confirmed bool) {
 		q := r.URL.Query()
@@ -108,13 +108,31 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 		case confirmed && (isFile || q.Get("format") == "zip"):
 			g.items[n].picked += sent.end - sent.first
 		}
-		if m.Kind == share.KindDir && whole && confirmed {
+		switch isArchive := q.Get("format") == "zip"; {
+		case m.Kind != share.KindDir:
+			if g.items[n].whole {
+				g.addFiles(fileSizes{string(m.Name): m.Size})
+			}
+		case isArchive && whole && confirmed:
 			g.addFiles(files)
-		}
-		if m.Kind != share.KindDir && g.items[n].whole {
-			g.addFiles(fileSizes{string(m.Name): m.Size})
+		case !isArchive && isFile:
+			g.addRangeOfFile(path.Join(string(m.Name), q.Get("path")), sent, size, confirmed)
 		}
 	})
+}
+
+// readWholeSize returns the size of the file of which a response has all or a range.
+func readWholeSize(h http.Header) int64 {
+	_, whole, _ := strings.Cut(h.Get("Content-Range"), "/")
+	size, _ := strconv.ParseInt(cmp.Or(whole, h.Get("Content-Length")), 10, 64) // the gateway knows the size of each file
+	return size
+}
+
+// reportMissingFiles tells the sender of an offer if the archive in w has left out files.
+func (l *servedLink) reportMissingFiles(w http.ResponseWriter, r *http.Request) {
+	if l.offer != "" && r.Method == http.MethodGet && w.Header().Get(gateway.HeaderMissing) != "" {
+		l.contents.Library.OfferLacks(l.offer, remoteHost(r)) // the offer may have ended already
+	}
 }
 
 // countFiles returns the number of files in all items, or 0 if a directory can't be read.
@@ -139,7 +157,10 @@ func (l *servedLink) serveArchive(w http.ResponseWriter, r *http.Request) {
 	name := share.Name("p2pshare " + l.made.Format("2006-01-02 15.04") + ".zip")
 	files, c := fileSizes{}, l.configureGateway("")
 	c.Packed = func(name string, file share.Entry) { files[name] = file.Size }
-	answer := func(w http.ResponseWriter) { gateway.New(c).AnswerAll(w, r, name, l.listCurrentItems()) }
+	answer := func(w http.ResponseWriter) {
+		gateway.New(c).AnswerAll(w, r, name, l.listCurrentItems())
+		l.reportMissingFiles(w, r)
+	}
 	l.taken.serveAndRecordDownload(w, r, answer, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
 		if whole && confirmed {
 			g.addFiles(files)
@@ -214,7 +235,7 @@ func (l *servedLink) respondEnded(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if l.unshared.Load() {
-		respondWithNotice(w, r, http.StatusGone, "noLongerShared", "askForIt")
+		l.respondWithNotice(w, r, http.StatusGone, "noLongerShared", "askForIt")
 		return
 	}
 	title, notice, from := "linkEnded", "askForAnother", escapeForPage(l.from)
@@ -226,7 +247,7 @@ func (l *servedLink) respondEnded(w http.ResponseWriter, r *http.Request) {
 			notice = "askSender"
 		}
 	}
-	respondWithNotice(w, r, http.StatusGone, title, notice, "{name}", from)
+	l.respondWithNotice(w, r, http.StatusGone, title, notice, "{name}", from)
 }
 
 // LinkOffered serves an offer to browsers at an IP address, until the offer or ctx ends. It returns the URL
@@ -265,6 +286,8 @@ func (s *Server) serveOfferAsLink(ctx context.Context, g *errgroup.Group, o shar
 		return "", err
 	}
 	ctx, l.stop = context.WithCancel(ctx)
+	l.isRequest = o.Receive
+	l.told = func(file *api.Received) { s.reportUpload(o.ID, file) }
 	l.taken.countFiles = sync.OnceValue(func() int { return l.countFiles(ctx) })
 	l.taken.picked = func(from netip.Addr, picked share.OfferPick) {
 		s.Cfg.Contents.Library.OfferPicked(o.ID, from.String(), picked) // the offer may have ended already

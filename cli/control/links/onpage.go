@@ -97,6 +97,17 @@ func webPageURL(served string) string {
 	return root + "page"
 }
 
+// ShortRequestLink returns a form of the link of RequestOnPage that a person can type, or "" if the link is not on the page
+// that this peer serves. The page at this address adds the peer's addresses.
+func (s *Server) ShortRequestLink(r share.Offer, webLink string) string {
+	served := s.OfOffer(r.ID)
+	if served == "" || !strings.HasPrefix(webLink, webPageURL(served)) {
+		return ""
+	}
+	root, _, _ := strings.Cut(served, "#")
+	return root + "#" + r.Code
+}
+
 // OpenRequestOnPage returns the link that RequestOnPage made for a request. It is empty if the request has ended,
 // or was made for another web page than that in the settings.
 func (s *Server) OpenRequestOnPage(r share.Offer) string {

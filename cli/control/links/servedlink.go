@@ -8,7 +8,6 @@ import (
 	_ "embed"
 	"encoding/base64"
 	"errors"
-	"fmt"
 	"html/template"
 	"net"
 	"net/http"
@@ -42,23 +41,26 @@ type servedLink struct {
 	token    string
 	cookie   string // value of the cookie
 	made     time.Time
-	expires  time.Time       // wall-clock time, which also advances while the machine sleeps
-	told     func(api.Event) // called for each received file
-	arrived  func()          // the same, also for a detached link
-	stop     func()          // ends the link early
-	end      func()          // ends a share that was created for the link
-	path     string          // absolute path of the served file or directory; empty: it is on another peer, or there is none
+	expires  time.Time           // wall-clock time, which also advances while the machine sleeps
+	told     func(*api.Received) // called for each received file
+	arrived  func()              // the same, also for a detached link
+	stop     func()              // ends the link early
+	end      func()              // ends a share that was created for the link
+	path     string              // absolute path of the served file or directory; empty: it is on another peer, or there is none
 	mux      http.ServeMux
+	tree     func() *gateway.Tree // lists the items for programs
+	uploads  programUploads
 
 	ofShare  bool        // the link serves a share of this peer, and ends with it
 	unshared atomic.Bool // that share was removed
 	area     share.Area  // the local networks in which the link was made
 
 	// Set only for the link of an offer; see offerlink.go.
-	offer string // ID of the offer; empty: this is a link of POST /serve-link
-	text  string
-	from  string // name of this peer on the page; may be empty
-	taken *linkLoads
+	offer     string // ID of the offer; empty: this is a link of POST /serve-link
+	text      string
+	from      string // name of this peer on the page; may be empty
+	taken     *linkLoads
+	isRequest bool // the offer is a request for files
 	// hashing is true until items and expires are known, because the files of the offer are still being hashed.
 	hashing atomic.Bool
 
@@ -113,6 +115,7 @@ func (l *servedLink) listenAndAddRoutes(address string, port int) error {
 	l.host = strings.TrimSuffix(l.listener.Addr().String(), ":80") // browsers omit port 80
 	l.Url = "http://" + l.host + "/#" + l.token
 
+	l.tree = sync.OnceValue(func() *gateway.Tree { return l.newGateway("").NewTree() })
 	l.mux.HandleFunc("GET /{$}", l.servePage)
 	l.mux.HandleFunc("POST /open", l.redeemToken)
 	l.mux.HandleFunc("GET /file", l.requireCookie(l.withHashingNotice(l.withActivity(l.serveItem))))
@@ -203,7 +206,7 @@ func (l *servedLink) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if l.timeLeft() <= 0 { // the machine was asleep when the link expired
-		respondWithNotice(w, r, http.StatusGone, "linkEnded", "askForAnother")
+		l.respondWithNotice(w, r, http.StatusGone, "linkEnded", "askForAnother")
 		return
 	}
 	if l.isUnshared() {
@@ -212,6 +215,10 @@ func (l *servedLink) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if l.restsWithShare() {
 		http.Error(w, "p2pshare: this link is for another local network", http.StatusForbidden)
+		return
+	}
+	if l.isFromProgram(r) {
+		l.serveProgram(w, r)
 		return
 	}
 	l.mux.ServeHTTP(w, r)
@@ -224,8 +231,9 @@ func (l *servedLink) admitRequest(w http.ResponseWriter, r *http.Request) (admit
 	w.Header().Set("Referrer-Policy", "same-origin") // without this header, browsers do not send the origin of a form
 	w.Header().Set("Cache-Control", "no-store")
 	origin := r.Header.Values("Origin")
-	if strings.TrimSuffix(r.Host, ":80") != l.host || len(origin) > 1 || len(origin) == 1 && origin[0] != "http://"+l.host ||
-		r.Method != http.MethodGet && r.Method != http.MethodHead && len(origin) == 0 {
+	isForeign := len(origin) > 1 || len(origin) == 1 && origin[0] != "http://"+l.host
+	needsOrigin := r.Method != http.MethodGet && r.Method != http.MethodHead && !l.isFromProgram(r)
+	if strings.TrimSuffix(r.Host, ":80") != l.host || isForeign || needsOrigin && len(origin) == 0 {
 		http.Error(w, "p2pshare: requests from elsewhere are refused", http.StatusForbidden)
 		return false
 	}
@@ -234,9 +242,19 @@ func (l *servedLink) admitRequest(w http.ResponseWriter, r *http.Request) (admit
 
 func equalSecrets(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
 
+func (l *servedLink) isToken(typed string) bool {
+	return equalSecrets(strings.ToUpper(strings.Join(strings.Fields(typed), "")), l.token)
+}
+
+func remoteHost(r *http.Request) string {
+	host, _, _ := net.SplitHostPort(r.RemoteAddr)
+	return host
+}
+
 // cookieName contains the port, because browsers send cookies to all ports of a host.
 func (l *servedLink) cookieName() string {
-	return fmt.Sprintf("p2pshare-link-%d", l.listener.Addr().(*net.TCPAddr).Port)
+	_, port, _ := net.SplitHostPort(l.host)
+	return "p2pshare-link-" + cmp.Or(port, "80")
 }
 
 func (l *servedLink) hasCookie(r *http.Request) bool {
@@ -246,7 +264,7 @@ func (l *servedLink) hasCookie(r *http.Request) bool {
 func (l *servedLink) requireCookie(h http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !l.hasCookie(r) {
-			respondWithNotice(w, r, http.StatusUnauthorized, "openAgain", "mustBeComplete")
+			l.respondWithNotice(w, r, http.StatusUnauthorized, "openAgain", "mustBeComplete")
 			return
 		}
 		h(w, r)
@@ -258,7 +276,7 @@ func (l *servedLink) servePage(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Security-Policy", contentSecurityPolicy())
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	if !l.hasCookie(r) {
-		linkTemplate().Execute(w, &linkView{Texts: preferredLanguageTexts(r)})
+		linkTemplate().Execute(w, &linkView{Texts: preferredLanguageTexts(r), Peers: l.listPagePeers()})
 		return
 	}
 	l.withHashingNotice(l.serveItemsPage)(w, r)
@@ -269,11 +287,14 @@ func (l *servedLink) serveItemsPage(w http.ResponseWriter, r *http.Request) {
 	if view.Listing != nil {
 		view.Listing.AllowScript(w.Header())
 	}
-	l.taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { linkTemplate().Execute(w, view) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
-		if len(l.items) == 0 && whole && confirmed { // the offer is only a text, which this page contains
-			g.items[0].whole = true
-		}
-	})
+	l.taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { linkTemplate().Execute(w, view) }, l.recordTextDownload)
+}
+
+// recordTextDownload records a response with the text of the offer, which is all of it if there are no files.
+func (l *servedLink) recordTextDownload(g *linkLoad, _ byteRange, whole, confirmed bool) {
+	if len(l.items) == 0 && whole && confirmed {
+		g.items[0].whole = true
+	}
 }
 
 // withHashingNotice returns a handler that asks the browser to wait while the files of an offer are being hashed.
@@ -284,7 +305,8 @@ func (l *servedLink) withHashingNotice(h http.HandlerFunc) http.HandlerFunc {
 			return
 		}
 		w.Header().Set("Refresh", "2") // reload the page every two seconds
-		respondWithNotice(w, r, http.StatusServiceUnavailable, "notReady", "stillReading")
+		w.Header().Set("Retry-After", "2")
+		l.respondWithNotice(w, r, http.StatusServiceUnavailable, "notReady", "stillReading")
 	}
 }
 
@@ -298,9 +320,8 @@ func (l *servedLink) withActivity(h http.HandlerFunc) http.HandlerFunc {
 		defer func() { // deferred because the gateway panics to abort a response
 			isFile := w.Header().Get("Content-Disposition") != "" // and not the page of a directory
 			if isFile && r.Method == http.MethodGet && counted.status < http.StatusMultipleChoices && counted.written > 0 {
-				from, _, _ := net.SplitHostPort(r.RemoteAddr)
 				m := l.listCurrentItems()[0]
-				l.contents.Library.RecordBrowserDownload(from, share.Share{Name: m.Name, Kind: m.Kind, Size: m.Size, Path: l.path}, counted.written)
+				l.contents.Library.RecordBrowserDownload(remoteHost(r), share.Share{Name: m.Name, Kind: m.Kind, Size: m.Size, Path: l.path}, counted.written)
 			}
 		}()
 		h(counted, r)
@@ -327,8 +348,8 @@ func (l *servedLink) redeemToken(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusSeeOther)
 		return
 	}
-	if !equalSecrets(strings.ToUpper(strings.Join(strings.Fields(code), "")), l.token) {
-		respondWithNotice(w, r, http.StatusForbidden, "wrongCode", "goBack")
+	if !l.isToken(code) {
+		l.respondWithNotice(w, r, http.StatusForbidden, "wrongCode", "goBack")
 		return
 	}
 	http.SetCookie(w, &http.Cookie{Name: l.cookieName(), Value: l.cookie, Path: "/", HttpOnly: true,

@@ -2,8 +2,8 @@
 // file, directory or offer, and can also receive files. It expires after a limited time. Package gateway
 // reads the files, which may be on other peers.
 //
-// Begin reading at Server.Routes. servedlink.go has the page of a link and its access checks, and
-// linkloads.go finds out who has downloaded all of an offer.
+// Begin reading at Server.Routes. servedlink.go has the page of a link and its access checks, programs.go
+// serves curl and WebDAV, and linkloads.go finds out who has downloaded all of an offer.
 //
 // It is for p2pshare itself, and may change.
 package links
@@ -58,13 +58,14 @@ type Config struct {
 
 // Server serves links to browsers, and handles the API requests that create, list and stop links.
 type Server struct {
-	Cfg      Config
-	served   servedLinks
-	arrivals chans.Bell       // rings when a browser has sent a file
-	ended    chan *servedLink // links whose offer or share has ended
-	forLinks linkShares
-	keeping  sync.Mutex // held while the file OfferLinksName is changed
-	forPages sync.Map   // IDs of the offers that were made for the web page of a link; see offerFileOnWebPage
+	Cfg            Config
+	served         servedLinks
+	arrivals       chans.Bell       // rings when a browser has sent a file
+	ended          chan *servedLink // links whose offer or share has ended
+	forLinks       linkShares
+	keeping        sync.Mutex // held while the file OfferLinksName is changed
+	uploadWatchers sync.Map   // the functions of WatchUploads, by the IDs of their requests
+	forPages       sync.Map   // IDs of the offers that were made for the web page of a link; see offerFileOnWebPage
 }
 
 // New returns a server. If an earlier run was killed, New ends the shares that were created for the links of
@@ -214,7 +215,7 @@ func (s *Server) serveLink(
 		g.Go(func() error { return s.RunLink(ctx, l) })
 		return l.servingEvent(), nil
 	}
-	l.told = out.Send
+	l.told = func(file *api.Received) { out.Send(file) }
 	out.Send(l.servingEvent())
 	err = s.RunLink(ctx, l)
 	out.AbortIfCutOff() // if this peer stops, the link has not expired, and the command continues with another peer
@@ -332,7 +333,7 @@ func (s *Server) openLocalLink(ctx context.Context, l *servedLink, path string) 
 
 func (s *Server) newLink(expires time.Time) *servedLink {
 	return &servedLink{contents: s.Cfg.Contents, token: rand.Text(), cookie: rand.Text(), made: time.Now(), expires: expires.Round(0),
-		told: func(api.Event) {}, arrived: s.arrivals.Ring, stop: func() {}, end: func() {}}
+		told: func(*api.Received) {}, arrived: s.arrivals.Ring, stop: func() {}, end: func() {}}
 }
 
 // chooseListenAddr returns the address to listen on. The default is this machine's private address on the local

@@ -37,6 +37,7 @@ func TestLinkOnPort80(t *testing.T) {
 	for host, want := range map[string]int{"127.0.0.80": 200, "127.0.0.80:80": 200, "127.0.0.80:8080": 403, "127.0.0.1": 403} {
 		r, w := httptest.NewRequest("GET", "/", nil), httptest.NewRecorder()
 		r.Host = host
+		r.Header.Set("Accept", "text/html")
 		if l.ServeHTTP(w, r); w.Code != want {
 			t.Errorf("Host %s: %d, want %d", host, w.Code, want)
 		}

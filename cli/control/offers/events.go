@@ -80,7 +80,7 @@ func AskNews(before, now share.Offer) (news []api.Event) {
 	if now.Tries > before.Tries {
 		news = append(news, &WrongCode{Tries: now.Tries, Left: max(0, codeTriesMax-now.Tries)})
 	}
-	if now.Receive && len(now.Takers) > len(before.Takers) {
+	if now.Receive && len(now.Takers) > len(before.Takers) && now.Takers[len(now.Takers)-1].Peer != "" { // curl is listed only when it has finished
 		news = append(news, &api.Note{Message: "somebody uses the code, and can send files now"})
 	}
 	return news
@@ -128,6 +128,9 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 		}
 		if t.State.Open() && t.Picked != was.Picked {
 			news = append(news, &api.Note{Message: describePick(t) + "; the link still works"})
+		}
+		if hasOnlyLooked(t) && !hasOnlyLooked(was) {
+			news = append(news, &api.Note{Message: receiverDisplayName(t) + " has opened a file without saving it; the link still works"})
 		}
 		if was.State == t.State {
 			continue
@@ -177,6 +180,9 @@ func earlierReceiverState(before share.Offer, now share.OfferTaker) share.OfferT
 	}
 	return share.OfferTaker{}
 }
+
+// hasOnlyLooked reports whether a browser or a player has displayed a file, and has saved none.
+func hasOnlyLooked(t share.OfferTaker) bool { return t.Peer == "" && t.Browsing && t.Picked.Count == 0 }
 
 // hasStartedDownload reports whether a receiver has started to download an offer and has sent its name.
 func hasStartedDownload(t share.OfferTaker) bool {

@@ -189,8 +189,9 @@ func (s *Server) Lines(offers []share.Offer) []*OfferLine {
 			continue
 		}
 		line := &OfferLine{o, s.cfg.Links.OfOffer(o.ID), s.cfg.Links.OfferOnPage(o, "")}
-		if o.Receive { // only its web link is for browsers
-			line.Link, line.WebLink = "", s.cfg.Links.OpenRequestOnPage(o)
+		if o.Receive {
+			line.WebLink = s.cfg.Links.OpenRequestOnPage(o)
+			line.Link = s.cfg.Links.ShortRequestLink(o, line.WebLink)
 		}
 		all = append(all, line)
 	}
@@ -287,7 +288,13 @@ func (s *Server) Accept(req InboxRequest) (share.Offer, error) {
 // links.Server.RequestOnPage.
 func (s *Server) Asked(ctx context.Context, g *errgroup.Group, r share.Offer, page, address string, out *api.Stream) *Offered {
 	defer s.cfg.Links.KeepOfferLink(r.ID)
-	return &Offered{Offer: r, WebLink: s.cfg.Links.RequestOnPage(ctx, g, r, page, address, out)}
+	webLink := s.cfg.Links.RequestOnPage(ctx, g, r, page, address, out)
+	return &Offered{Offer: r, Link: s.cfg.Links.ShortRequestLink(r, webLink), WebLink: webLink}
+}
+
+// WatchUploads calls links.Server.WatchUploads.
+func (s *Server) WatchUploads(request string, told func(*api.Received)) (stop func()) {
+	return s.cfg.Links.WatchUploads(request, told)
 }
 
 // FindSent finds an offer or a request for files by this peer.

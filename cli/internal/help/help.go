@@ -265,6 +265,7 @@ func writeCommandList(w io.Writer, con *console.Console, root *cobra.Command, al
 More help:
   p2pshare help COMMAND   how to use a command
   p2pshare help manual    the pages of the manual
+  p2pshare help drive     shared files in a file manager or a player
   p2pshare help settings  the settings
   p2pshare help --all     all commands and global flags, and the exit codes
 `))

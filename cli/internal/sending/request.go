@@ -139,7 +139,11 @@ func (p *requestPrinter) printRequest(e *offers.Offered) {
 	if p.detached {
 		end = "p2pshare inbox end " + e.ID
 	}
-	for _, line := range fileRequestLines(e, end, console.TerminalHeight(con.IO.Out), time.Now()) {
+	shown := *e
+	if con.IsBrief() && e.Link != "" { // a person can type the short link
+		shown.WebLink = e.Link
+	}
+	for _, line := range fileRequestLines(&shown, end, console.TerminalHeight(con.IO.Out), time.Now()) {
 		con.PrintRows(line)
 	}
 	if con.IsOffline() {

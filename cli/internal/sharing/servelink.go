@@ -34,7 +34,8 @@ func ServeLinkCommand(con *console.Console) *cobra.Command {
 expires. Everyone on the local network who has the link can open it in a browser,
 without p2pshare. The part behind the # is a secret that browsers send to no other
 server. The page is plain HTTP: whoever can listen on the network can read it all.
-A local file that is not shared yet is shared by the link only.
+A local file that is not shared yet is shared by the link only. curl, wget,
+players and WebDAV clients send the secret as their password.
 
 With the setting web_page it also prints a link that opens in any browser, on any
 network, and is encrypted.
@@ -141,6 +142,7 @@ func printLinkEvent(con *console.Console, e api.Event) {
 		if e.WebLink != "" {
 			con.PrintInfo("browser  %s", e.WebLink)
 		}
+		con.PrintInfo("or run   %s", e.CurlCommand())
 		until := e.Expires.Local().Format("2006-01-02 15:04")
 		if !e.ID.IsZero() {
 			con.PrintInfo("serves   %s until %s", share.Escape(string(e.Name)), until)

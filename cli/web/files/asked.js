@@ -52,7 +52,7 @@ function makeRow(o) {
       end.hidden = locked
       lifter.update(o)
       if (locked || !o.web_link) give.replaceChildren()
-      else if (!give.childElementCount) give.append(...show(o.web_link))
+      else if (!give.childElementCount) give.append(...show(o.link || o.web_link))
     },
   }
 }

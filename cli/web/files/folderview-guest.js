@@ -25,7 +25,9 @@ function download(chosen, { all }) {
     address.searchParams.set('version', version)
   }
   const isOneFile = !all && chosen.length === 1 && chosen[0].kind !== 'dir'
-  make('a', { download: '', href: isOneFile ? chosen[0].file : address }).click()
+  // Without the attribute download, a link that has ended shows its page. With it, no upload is interrupted.
+  const mayUpload = document.getElementById('send') !== null
+  make('a', { ...mayUpload && { download: '' }, href: isOneFile ? chosen[0].file : address }).click()
 }
 
 form.replaceWith(folderView({

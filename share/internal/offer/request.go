@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -57,6 +59,21 @@ func (d *Desk) findOpenFileRequest(p peer.ID) (_ request, ok bool) {
 		}
 	}
 	return request{}, false
+}
+
+// isPageOfEndedRequest locks d.mu, and reports whether c is from a web page that was opened for a request which has ended.
+// Unlike a device, such a page has no other reason to make offers. The page may still ask about its earlier offer h.
+func (d *Desk) isPageOfEndedRequest(c network.Conn, h *head) bool {
+	if _, err := c.RemoteMultiaddr().ValueForProtocol(ma.P_WEBRTC_DIRECT); err != nil || h == nil {
+		return false
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	p := c.RemotePeer()
+	if _, isOpen := d.findOpenFileRequest(p); isOpen || d.store.findInInbox(h.ID, p) != nil {
+		return false
+	}
+	return slices.ContainsFunc(d.store.Sent, func(s *sentOffer) bool { return s.Receive && !s.State.Open() && s.findReceiver(p) != nil })
 }
 
 // countOpenOffers returns how many offers of p are open for a request. It is 0 for the other kinds.

@@ -35,6 +35,9 @@ func (d *Desk) serveOffers(ctx context.Context, s network.Stream) error {
 	o := d.findSentOffer(q.ID)
 	switch q.Op {
 	case opOffer:
+		if d.isPageOfEndedRequest(s.Conn(), q.Offer) {
+			return wire.WriteLine(s, message{Error: "the link has ended"})
+		}
 		return wire.WriteLine(s, d.receiveOffer(p, q.Offer))
 	case opTake:
 		if o == nil {

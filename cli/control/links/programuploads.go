@@ -1,0 +1,149 @@
+package links
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// batchPause is the pause after which a program's uploads are complete, and count as one use of a request for files.
+// HTTP does not say which file is the last one.
+const batchPause = 3 * time.Second
+
+// receiveFromProgram answers PUT /NAME with the name under which the file was saved.
+func (l *servedLink) receiveFromProgram(w http.ResponseWriter, r *http.Request) {
+	name := strings.TrimPrefix(r.URL.Path, "/")
+	var file ReceivedFile
+	var err error
+	switch {
+	case !l.isRequest && l.req.Receive == "":
+		respondWithLine(w, http.StatusForbidden, "this link takes no files")
+		return
+	case strings.Contains(name, "/"):
+		respondWithLine(w, http.StatusConflict, "this link takes no folders: send their files, or an archive")
+		return
+	case r.Header.Get("Content-Range") != "": // RFC 9110, section 14.5: a part must not be saved as if it were the file
+		respondWithLine(w, http.StatusBadRequest, "an upload can't be resumed: send the whole file")
+		return
+	case l.isRequest:
+		file, err = l.receiveForRequest(w, r, name)
+	default:
+		file, err = l.checkAndSaveBody(w, r, name)
+	}
+	if err != nil {
+		l.refuseFile(w, r, err)
+		return
+	}
+	l.uploads.add(file.From, name, file.Size)
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	w.WriteHeader(http.StatusCreated)
+	fmt.Fprintf(w, "saved as %s\n", share.Escape(filepath.Base(file.Path)))
+}
+
+func (l *servedLink) receiveForRequest(w http.ResponseWriter, r *http.Request, name string) (file ReceivedFile, err error) {
+	library := l.contents.Library
+	file.From = remoteHost(r)
+	l.uploads.begin(file.From)
+	defer l.uploads.end(file.From, func() { library.OfferLoaded(l.offer, file.From) }) // the request may have ended already
+	file.Path, file.Size, err = library.ReceiveForRequest(l.offer, file.From, name, api.PatientBody(w, r), r.ContentLength)
+	if err == nil {
+		l.arrived()
+		l.told(&api.Received{Path: file.Path, Size: file.Size, From: file.From})
+	}
+	return file, err
+}
+
+// WatchUploads calls told for each file that a program sends to the link of a request, until stop is called.
+func (s *Server) WatchUploads(request string, told func(*api.Received)) (stop func()) {
+	s.uploadWatchers.Store(request, told)
+	return func() { s.uploadWatchers.Delete(request) }
+}
+
+func (s *Server) reportUpload(request string, file *api.Received) {
+	if told, ok := s.uploadWatchers.Load(request); ok {
+		told.(func(*api.Received))(file)
+	}
+}
+
+// programUploads records the files that programs have sent to a link. The zero value is ready.
+type programUploads struct {
+	mu sync.Mutex
+	by map[string]*uploader // guarded by mu: by IP address; only clients with the secret get here
+}
+
+type uploader struct {
+	sizes   map[string]int64 // by the names that the client gave
+	hasNew  bool             // a file has arrived since the last batch was complete
+	running int
+	begun   int // number of all uploads, by which a timer finds out that it is outdated
+}
+
+// findOrAdd needs u.mu.
+func (u *programUploads) findOrAdd(from string) *uploader {
+	if u.by == nil {
+		u.by = map[string]*uploader{}
+	}
+	if u.by[from] == nil {
+		u.by[from] = &uploader{sizes: map[string]int64{}}
+	}
+	return u.by[from]
+}
+
+func (u *programUploads) add(from, name string, size int64) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	c := u.findOrAdd(from)
+	c.sizes[name], c.hasNew = size, true
+}
+
+// list returns the upload of a client with this name, or all of them if the name is empty.
+func (u *programUploads) list(from, name string) (files []share.Meant) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	sizes := u.findOrAdd(from).sizes
+	if size, ok := sizes[name]; ok {
+		sizes = map[string]int64{name: size}
+	} else if name != "" {
+		return nil
+	}
+	for name, size := range sizes {
+		files = append(files, share.NewMeant(share.Name(name), content.ID{}, share.KindFile, size))
+	}
+	return files
+}
+
+func (u *programUploads) begin(from string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	c := u.findOrAdd(from)
+	c.running++
+	c.begun++
+}
+
+// end calls complete after batchPause, if a file has arrived and the client has begun no other upload.
+func (u *programUploads) end(from string, complete func()) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	c := u.findOrAdd(from)
+	c.running--
+	if c.running > 0 {
+		return
+	}
+	begun := c.begun
+	time.AfterFunc(batchPause, func() {
+		u.mu.Lock()
+		isComplete := c.hasNew && c.begun == begun
+		c.hasNew = c.hasNew && !isComplete
+		u.mu.Unlock()
+		if isComplete {
+			complete()
+		}
+	})
+}

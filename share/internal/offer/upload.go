@@ -1,0 +1,66 @@
+package offer
+
+import (
+	"crypto/subtle"
+	"fmt"
+	"math"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// Programs such as curl send files for a request over HTTP, with the code as their password. They have no peer ID. Like a
+// browser that downloads an offer, such a sender takes its slot only at the end; see RecordBrowserDownload.
+
+// CheckRequestCode reports whether the client at an IP address knows the code of an open request. Wrong codes count
+// like those of a peer. The error is the reason why the client can't use the request with any code.
+func (d *Desk) CheckRequestCode(id, address string, code names.Code) (isRight bool, err error) {
+	err = d.withOpenOffer(id, func(s *sentOffer) error {
+		client := peer.ID("address " + address)
+		if !s.Receive {
+			return errNoOffer
+		}
+		if err := s.checkAdmission(client, false); err != nil {
+			return err
+		}
+		isRight = subtle.ConstantTimeCompare([]byte(code.String()), []byte(s.parseCode().String())) == 1
+		if !isRight {
+			s.countWrongCode(client, false)
+			d.saveOffers()
+		}
+		return nil
+	})
+	return isRight, err
+}
+
+// AdmitUpload reserves room in a request for one file. A negative size is unknown, and gets all the room. The caller saves at
+// most sizeMax bytes in dir, and then calls end with the size of the file, which is 0 after an error.
+func (d *Desk) AdmitUpload(id string, size int64) (dir string, sizeMax int64, end func(saved int64), err error) {
+	err = d.withOpenOffer(id, func(s *sentOffer) error {
+		room := s.countBytesLeftToReceive()
+		switch {
+		case !s.Receive || s.hasExpired():
+			return errNoOffer
+		case size > room:
+			return fmt.Errorf("the receiver accepts only %d bytes more: %w", room, report.ErrRefused)
+		case s.Count >= requestItemsMax:
+			return fmt.Errorf("the receiver accepts no more files: %w", report.ErrRefused)
+		}
+		dir, sizeMax = s.Dir, size
+		if size < 0 {
+			sizeMax = min(room, math.MaxInt64-1) // the caller reads one byte more
+		}
+		reserved := min(sizeMax, s.Max) // nothing if there is no limit
+		s.Size += reserved
+		s.Count++
+		end = func(saved int64) {
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			s.Size += saved - reserved
+			d.saveOffers()
+		}
+		return nil
+	})
+	return dir, sizeMax, end, err
+}
