@@ -56,7 +56,7 @@ func TestPageSaysWhoCanDownload(t *testing.T) {
 	}
 
 	// The switch must also apply to the next download, even after a reload.
-	b.Must("Page.reload", nil, nil)
+	b.Reload()
 	b.Await("the page again", `document.querySelector('#activity li') && !document.querySelector('#down li') && document.getElementById('neighbors').textContent === '1'`)
 	receiveOnWeb(b, "plan.txt")
 	b.Await("the plan", `/plan.txt[^]*Received/.test(document.querySelector('.past')?.textContent)`)
