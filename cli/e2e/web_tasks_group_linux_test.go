@@ -84,6 +84,7 @@ func (w *household) restoreCopies(t *testing.T, recoveryFiles []string) {
 	earlier.press("Look inside")
 	ann.sees("2026.txt")
 	ann.press("Restore all")
+	ann.at("Taxes").unfold()
 	checkRestored(t, first, ann.readSavedPath("Taxes"), "2026.txt")
 	ann.pressAll("People", "Keep copies together, in a group")
 
