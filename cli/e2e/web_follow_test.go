@@ -70,9 +70,8 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	searchOnWeb(b, `"d.jpg"`)
 	b.Await("its folder", `/photos · shared by Ann's laptop/.test(document.querySelector('#found .meta')?.textContent)`)
 	b.Await("the end of the search", `/^1 result in/.test(document.getElementById('find-state').textContent)`)
-	awaitMessage := b.Watch("the download", `/d.jpg is here/.test(document.getElementById('told').textContent)`)
 	b.Run(`document.querySelector('#found [aria-label="Receive d.jpg"]').click()`)
-	awaitMessage()
+	b.Await("the download", `[...document.querySelectorAll('.past')].some(row => row.textContent.trim().startsWith('d.jpg'))`)
 	lab.CheckSameFile(t, filepath.Join(photos, "d.jpg"), filepath.Join(here.Dir, "p2pshare", "d.jpg"))
 
 	for _, name := range []string{"a.jpg", "b.jpg", "c.jpg"} {
