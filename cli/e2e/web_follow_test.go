@@ -66,14 +66,6 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	b.Enter(`#found [aria-label="Keep up to date: photos"]`)
 	b.Await("the same row", `!document.getElementById('followed').hidden && document.querySelectorAll('#followed-list > li').length === 1`)
 
-	// A search also finds a file inside the folder.
-	searchOnWeb(b, `"d.jpg"`)
-	b.Await("its folder", `/photos · shared by Ann's laptop/.test(document.querySelector('#found .meta')?.textContent)`)
-	b.Await("the end of the search", `/^1 result in/.test(document.getElementById('find-state').textContent)`)
-	b.Run(`document.querySelector('#found [aria-label="Receive d.jpg"]').click()`)
-	b.Await("the download", `[...document.querySelectorAll('.past')].some(row => row.textContent.trim().startsWith('d.jpg'))`)
-	lab.CheckSameFile(t, filepath.Join(photos, "d.jpg"), filepath.Join(here.Dir, "p2pshare", "d.jpg"))
-
 	for _, name := range []string{"a.jpg", "b.jpg", "c.jpg"} {
 		if err := os.Remove(filepath.Join(photos, name)); err != nil {
 			t.Fatal(err)
@@ -94,5 +86,13 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	if entries, err := os.ReadDir(filepath.Dir(mine)); err != nil || len(entries) != 1 {
 		t.Errorf("the user's own folder of that name has %v, %v", entries, err)
 	}
+
+	// A search also finds a file inside the folder.
+	searchOnWeb(b, `"d.jpg"`)
+	b.Await("its folder", `/photos · shared by Ann's laptop/.test(document.querySelector('#found .meta')?.textContent)`)
+	b.Await("the end of the search", `/^1 result in/.test(document.getElementById('find-state').textContent)`)
+	b.Run(`document.querySelector('#found [aria-label="Receive d.jpg"]').click()`)
+	b.Await("the download", `[...document.querySelectorAll('.past')].some(row => row.textContent.trim().startsWith('d.jpg'))`)
+	lab.CheckSameFile(t, filepath.Join(photos, "d.jpg"), filepath.Join(here.Dir, "p2pshare", "d.jpg"))
 	b.CheckNoProblems()
 }
