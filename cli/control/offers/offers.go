@@ -144,10 +144,12 @@ type UsesRequest struct {
 	Uses int    `json:"uses"` // how often its code and its links work from now on, at least; from 1 to 10,000
 }
 
+const usesMax = 10_000
+
 // allowUses answers POST /offers/uses.
 func (s *Server) allowUses(_ *http.Request, req UsesRequest) (api.Event, error) {
-	if req.Uses < 1 || req.Uses > terms.UsesMax {
-		return nil, fault.Errorf(fault.Usage, "uses must be a number from 1 to %d", terms.UsesMax)
+	if req.Uses < 1 || req.Uses > usesMax {
+		return nil, fault.Errorf(fault.Usage, "uses must be a number from 1 to %d", usesMax)
 	}
 	if err := s.cfg.Library.AllowOfferUses(req.ID, req.Uses); err != nil {
 		return nil, explainUnknownOffer(err, req.ID)

@@ -13,9 +13,6 @@ import (
 // offline for some days.
 const awayLifetime = 7 * 24 * time.Hour
 
-// UsesMax limits how often a code or a link can be used.
-const UsesMax = 10_000
-
 // Offer is what a request asks of a new offer.
 type Offer struct {
 	HasContent  bool // it has paths or a text
@@ -36,8 +33,6 @@ func (o Offer) Check() (lifetime time.Duration, _ error) {
 		return 0, fault.Errorf(fault.Usage, "neither paths nor a text to send")
 	case o.Receivers < 0 || o.HasReceiver && o.Receivers > 1:
 		return 0, fault.Errorf(fault.Usage, "give either a device or a number of receivers, not both")
-	case o.Receivers > UsesMax:
-		return 0, fault.Errorf(fault.Usage, "a code works for at most %d receivers", UsesMax)
 	case o.IsLeft && (o.HasReceiver || o.HasLink):
 		return 0, fault.Errorf(fault.Usage, "what is left at another device is for whoever has the code, and has no link for the local network")
 	case o.NamesHolder && !o.IsLeft:
