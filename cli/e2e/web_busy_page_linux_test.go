@@ -25,11 +25,12 @@ func TestBusyFirstPage(t *testing.T) {
 	home.Dir = makeShortDir(t, "ann")
 	w.ann = newOwner(t, w.b, habit{"en", busyLooks[0]}, home, "ann-laptop")
 	w.bob = &owner{peer: lab.NewLANPeer(t, ns)}
-	w.bob.peer.Serve(t, "daemon", "--alias", "bob-pc")
+	w.bob.daemon = w.bob.peer.Serve(t, "daemon", "--alias", "bob-pc")
 	w.ann.sees("bob-pc")
 	w.makeBusy(t)
 
 	ann := w.ann
+	ann.turn().Await("ten ended transfers, a code and a link", `document.querySelectorAll('.past').length === 10 && document.querySelectorAll('#now li').length === 2`)
 	w.b.Run(`scrollTo(0, 0)`)
 	ann.check("busy")
 	saveScreenshot(w.b, "busy")
@@ -71,6 +72,9 @@ func TestBusyFirstPage(t *testing.T) {
 	ann.at("Media").sees("One or more of its files were uploaded to {}")
 	w.b.CheckNoProblems()
 	w.openMovedFile(t)
+	w.receiveWebAddress(t)
+	w.reloadWithClosedCode()
+	w.loadWithoutAnswers(t)
 }
 
 var busyLooks = []appearance{{"desktop", 1280, 800, false, "light"}, {"desktop-dark", 1280, 800, false, "dark"}}
@@ -110,8 +114,9 @@ func (w *household) makeBusy(t *testing.T) {
 	sendToBob(ann.write(t, 2e6, "A backup with a name that is much too long for one line of the list.zip"))
 	sendToBob(ann.paintSmallPhotos(t, "Garden", 1)...)
 	sendToBob("--text", "The password of the Wi-Fi is on the fridge")
-	run(ann, "get", bob.peer.Must(t, "add", bob.write(t, 5000, "song.mp3")).Text("id"))
-	run(bob, "get", ann.peer.Must(t, "add", filepath.Dir(ann.write(t, 5000, "Media", "film.mkv"))).Text("id"))
+	// A busy neighbor is not always found within a second.
+	run(ann, "get", "--peer", bob.daemon.Addr(t), bob.peer.Must(t, "add", bob.write(t, 5000, "song.mp3")).Text("id"))
+	run(bob, "get", "--peer", ann.daemon.Addr(t), ann.peer.Must(t, "add", filepath.Dir(ann.write(t, 5000, "Media", "film.mkv"))).Text("id"))
 	notes := filepath.Dir(ann.write(t, 10, "Notes", "todo.txt"))
 	run(bob, "sync", run(ann, "sync", notes).Events[0].Text("code"), "Notes")
 	ann.write(t, 10, "Notes", "shopping.txt")
@@ -148,6 +153,32 @@ func (w *household) openMovedFile(t *testing.T) {
 	w.b.Run(`dispatchEvent(new Event('focus'))`)
 	contract.unfold()
 	contract.sees("no longer at {}")
+}
+
+func (w *household) receiveWebAddress(t *testing.T) {
+	w.bob.peer.Start(t, "send", "--to", w.ann.daemon.ID(), "--text", "https://example.org/recipe")
+	w.b.Await("the address, once", `document.querySelector('.past .text-box a')?.checkVisibility() && document.body.innerText.split('/recipe').length === 2`)
+}
+
+func (w *household) reloadWithClosedCode() {
+	const toggle = `document.querySelector('#offers .toggle')`
+	w.b.Run(toggle + `.click()`)
+	w.b.Reload()
+	w.b.Await("the closed row", toggle+`?.ariaExpanded === 'false'`)
+}
+
+// loadWithoutAnswers checks that the page says nothing about devices and settings before it knows them.
+func (w *household) loadWithoutAnswers(t *testing.T) {
+	w.b.Must("Page.addScriptToEvaluateOnNewDocument", lab.Event{"source": `{ const request = fetch
+		window.fetch = (url, options) => /api.v1.(events|settings)/.test(url) ? new Promise(() => {}) : request(url, options) }`}, nil)
+	w.b.Reload()
+	for view, claim := range map[string]string{"send": "#no-devices", "people": "#people-list .none", "settings": "#set-activity"} {
+		w.b.Run(`location.hash = '` + view + `'`)
+		w.b.Await(view, `document.querySelector('#bar [aria-current]')?.hash === '#`+view+`'`)
+		if w.b.Text(`String(!!document.querySelector('`+claim+`')?.checkVisibility({ visibilityProperty: true }))`) == "true" {
+			t.Errorf("the page shows %s, and does not know", claim)
+		}
+	}
 }
 
 // paintSmallPhotos writes n pictures whose names are a prefix and a number from 100 on, and returns their paths.

@@ -6,7 +6,7 @@ import { makeFold, makeRowIcon } from './fold.js'
 import { lastName } from './here.js'
 import { locale, t } from './lang.js'
 import { makeMenu } from './menu.js'
-import { messageBox, messageCopier } from './message.js'
+import { findSite, messageBox, messageCopier } from './message.js'
 import { describePick, findSentFile, title } from './offers.js'
 import { findOnward, makeOnward } from './onward.js'
 import { chooseAgain, wasSentHere } from './send.js'
@@ -47,8 +47,18 @@ export function makeRow(row, remove) {
     makeSender(row, nameRow(row)),
     button(t.removeFromList, t.onThing(t.removeFromList, nameRow(row)), remove),
   ])
-  const fold = makeFold(nameRow(row), [text, acts], isOpen => isOpen ? opened.add(key) : opened.delete(key))
+  const name = h('bdi')
+  const fold = makeFold(nameRow(row), [text, acts], isOpen => {
+    if (isOpen) opened.add(key)
+    else opened.delete(key)
+    drawName()
+  })
   let onward, drawn
+
+  function drawName() {
+    const showsLink = opened.has(key) && !row.items
+    setText(name, showsLink && findSite(messageOf(row)) || nameRow(row)) // the whole address is right below
+  }
 
   function draw() {
     const message = messageOf(row)
@@ -57,7 +67,7 @@ export function makeRow(row, remove) {
     onward = findOnward(row) && makeOnward(findOnward(row))
     fold.toggle.replaceChildren(row.items ? makeIcon(row, row.items[0]) : makeRowIcon('message'))
     text.replaceChildren(
-      h('div', {}, h('h3', { class: 'title', tabindex: -1 }, h('bdi', {}, nameRow(row))), ' ', h('span', { class: 'meta' }, describeAmount(row))),
+      h('div', {}, h('h3', { class: 'title', tabindex: -1 }, name), ' ', h('span', { class: 'meta' }, describeAmount(row))),
       h('div', {}, h('p', { class: 'result ' + chooseLook(row) }, describeResult(row)), ' ', note))
     setChildren(acts, main, menu)
     setChildren(fold.body, message && messageBox(message), row.items && copier && h('p', { class: 'row' }, copier), ...describeFiles(row),
@@ -75,6 +85,8 @@ export function makeRow(row, remove) {
       const isPassedOn = onward?.update()
       setText(note, mayPoseAsContact(row) ? t.noContact : isPassedOn ? t.passedOn : formatHour(row.time))
       note.classList.toggle('hour', !mayPoseAsContact(row) && !isPassedOn)
+      note.classList.toggle('stranger', mayPoseAsContact(row))
+      drawName()
       fold.setOpen(opened.has(key))
     },
   }

@@ -36,6 +36,15 @@ const subjectOfRow = row => subjectOf({ offer: row.offer, name: row.action === '
 /** @type {(row: Row) => boolean} A complete download of the same name is an earlier transfer. */
 const isStillRunning = row => isRunning(subjectOfRow(row)) && (!!row.offer || row.outcome !== 'done')
 
+/**
+ * forgetCopies removes the paths of the temporary copies that the peer has sent. A later file of the same name gets the same path.
+ * @type {(row: Row) => Row}
+ */
+function forgetCopies(row) {
+  const isCopy = item => row.action === 'send' && /[/\\]\.p2pshare-sent[/\\]/.test(item.path ?? '')
+  return { ...row, items: row.items?.map(item => isCopy(item) ? { name: item.name, kind: item.kind } : item) }
+}
+
 /** @type {() => number} */
 const findNewestTime = () => Date.parse(rows.find(isOwnTransfer)?.time ?? rows.at(-1)?.time) || 0
 
@@ -71,7 +80,7 @@ export async function load() {
   const mine = ++requests
   const loaded = await loadEnough()
   if (mine !== requests) return
-  rows = loaded.filter(isListed)
+  rows = loaded.filter(isListed).map(forgetCopies)
   canClear = loaded.some(row => row.action !== 'sync')
   rememberAliases(loaded)
   recentAfter ??= findNewestTime()

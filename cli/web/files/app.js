@@ -3,8 +3,9 @@
 import * as activity from './activity.js'
 import * as uploads from './activity-uploads.js'
 import * as answers from './answers.js'
+import { one } from './api.js'
 import * as asked from './asked.js'
-import { clearNeighbors, updateNeighbor } from './devices.js'
+import { clearNeighbors, expectNeighbors, updateNeighbor } from './devices.js'
 import { $, alarm, setText, soon } from './dom.js'
 import * as doors from './doors.js'
 import { follow } from './events.js'
@@ -71,6 +72,20 @@ const drawPeople = soon(() => {
   sharing.drawAudience()
 })
 
+const neighborsWaitMax = 5000 // ms; a neighbor that leaves meanwhile has no event
+
+/** awaitNeighbors forgets the neighbors, which the peer reports one by one after a page has connected. */
+function awaitNeighbors() {
+  const expect = count => {
+    expectNeighbors(count)
+    drawPeople()
+  }
+  clearNeighbors()
+  drawPeople()
+  one('status').then(now => expect(now.neighbors ?? 0), () => {}) // a stopped peer has its own notice
+  setTimeout(expect, neighborsWaitMax, 0)
+}
+
 let version // of the peer that served this page
 let stopped // timer; runs while the peer is unreachable
 
@@ -97,8 +112,7 @@ function listen() {
       if (version) meetPeer().then(places.refresh)
       version ??= now.version
       doors.reportPresence()
-      clearNeighbors()
-      drawPeople()
+      awaitNeighbors()
     },
     transfers(now) {
       transfers.update(now)

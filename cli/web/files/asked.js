@@ -2,7 +2,7 @@
 
 import { post, remove } from './api.js'
 import { $, act, button, h, keyed, setText, tell } from './dom.js'
-import { makeFold, makeRowIcon, openIfNewest } from './fold.js'
+import { makeCodeFold, makeRowIcon } from './fold.js'
 import { here } from './here.js'
 import { t } from './lang.js'
 import { field, picture } from './links.js'
@@ -39,10 +39,9 @@ function makeRow(o) {
   const give = h('div', { class: 'give' })
   const end = button(t.cancel, t.endRequest, () => remove('offers', { id: o.id }))
   const lifter = makeLimitLifter(o.id)
-  const fold = makeFold(t.filesForYou, [h('div', { class: 'text' }, h('h3', {}, t.filesForYou), state), h('div', { class: 'acts' }, end)])
+  const fold = makeCodeFold(o, t.filesForYou, [h('div', { class: 'text' }, h('h3', {}, t.filesForYou), state), h('div', { class: 'acts' }, end)])
   fold.toggle.append(makeRowIcon('request'))
   fold.body.append(give, h('p', { class: 'meta' }, t.savesInto(visible(o.dir))), lifter.element)
-  openIfNewest(fold, o)
   return {
     element: h('li', {}, fold.head, fold.body),
     update(now) {

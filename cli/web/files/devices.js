@@ -6,11 +6,25 @@ import { accepted, isBlocked, petname, petnames, setAlias, visible, who } from '
 const nearby = new Map()
 const order = new Intl.Collator(lang)
 
-export const clearNeighbors = () => nearby.clear()
+const reported = new Set() // neighbors that were in an event since the page has connected
+let expected = Infinity
+
+export function clearNeighbors() {
+  nearby.clear()
+  reported.clear()
+  expected = Infinity
+}
+
+/** @param {number} count of the neighbors whose events are on their way */
+export function expectNeighbors(count) { expected = Math.min(expected, count) }
+
+/** @type {() => boolean} Until then, the page must not say that a device is missing. */
+export const areNeighborsKnown = () => reported.size >= expected
 
 export function updateNeighbor(n) {
   if (n.state === 'left') nearby.delete(n.peer)
   else nearby.set(n.peer, n)
+  reported.add(n.peer)
   setAlias(n.peer, visible(n.name))
 }
 

@@ -38,15 +38,19 @@ export function makeFold(name, parts, toggled) {
 let newest
 
 /**
- * openIfNewest opens the row of a code or a link, and closes that of the one before, so that the page shows only one.
- * @type {(fold: Fold, offer: {made: string}) => void}
+ * makeCodeFold returns the row of a code or a link. The newest one closes the one before, so that the page shows only one.
+ * It is open unless the user has closed it in this tab.
+ * @type {(offer: {id: string, made: string}, name: string, parts: HTMLElement[]) => Fold}
  */
-export function openIfNewest(fold, offer) {
+export function makeCodeFold(offer, name, parts) {
+  const key = 'closed-' + offer.id
+  const fold = makeFold(name, parts, isOpen => isOpen ? sessionStorage.removeItem(key) : sessionStorage.setItem(key, 'yes'))
   const made = Date.parse(offer.made)
-  if (newest?.made > made) return
+  if (newest?.made > made) return fold
   newest?.fold.setOpen(false)
   newest = { fold, made }
-  fold.setOpen(true)
+  fold.setOpen(!sessionStorage.getItem(key))
+  return fold
 }
 
 const outlines = { message: 'M4 5h16v11h-9l-4 4v-4H4Z', request: 'M12 4v11M7.5 10.5 12 15l4.5-4.5M5 19h14' }

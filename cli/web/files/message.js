@@ -8,12 +8,17 @@ import { visibleText } from './text.js'
 // have no space after their punctuation, so that ends an address wherever it stands, like quotes and an ellipsis.
 const webAddress = /(\bhttps?:\/\/(?:[^\s<>"\\()“”„«»‹›…、。，；：！？（）「」『』【】《》]|\([^\s<>"\\()]*\))+(?<![.,;:!?'‘’*\]]))/i
 
-/**
- * makeLink leaves an address with a user name as text, because that name can pose as the host.
- * @type {(address: string) => HTMLElement | string}
- */
-const makeLink = address => URL.canParse(address) && !/^[^/]*\/+[^/]*@/.test(address)
-  ? h('a', { href: address, target: '_blank', rel: 'noopener noreferrer' }, address) : address
+/** @type {(address: string) => boolean} An address with a user name stays text, because that name can pose as the host. */
+const canLink = address => URL.canParse(address) && !/^[^/]*\/+[^/]*@/.test(address)
+
+/** @type {(address: string) => HTMLElement | string} */
+const makeLink = address => canLink(address) ? h('a', { href: address, target: '_blank', rel: 'noopener noreferrer' }, address) : address
+
+/** @type {(text: string) => string} findSite returns the host of a message that is only a link, and otherwise an empty text. */
+export function findSite(text) {
+  const address = visibleText(text).trim()
+  return address.match(webAddress)?.[0] === address && canLink(address) ? new URL(address).host : ''
+}
 
 /** @type {(text: string) => HTMLElement} */
 export const messageBox = text => h('div', { class: 'text-box', tabindex: 0, role: 'group', 'aria-label': t.theMessage, dir: 'auto' },

@@ -2,7 +2,7 @@
 
 import { post, remove } from './api.js'
 import { $, button, copier, h, pages, remover, setText, tell } from './dom.js'
-import { makeFold, makeRowIcon, openIfNewest } from './fold.js'
+import { makeCodeFold, makeRowIcon } from './fold.js'
 import { codeReach } from './internet.js'
 import { t } from './lang.js'
 import { anyBrowser, field, picture } from './links.js'
@@ -144,10 +144,9 @@ function makeRow(o) {
 
 /** @type {(o: any, icon: HTMLElement, parts: HTMLElement[], inside: HTMLElement[]) => HTMLElement[]} */
 function foldCode(o, icon, parts, inside) {
-  const fold = makeFold(title(o), parts)
+  const fold = makeCodeFold(o, title(o), parts)
   fold.toggle.append(icon)
   fold.body.append(...inside)
-  openIfNewest(fold, o)
   return [fold.head, fold.body]
 }
 

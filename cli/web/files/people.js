@@ -3,7 +3,7 @@
 
 import { one } from './api.js'
 import { avatar } from './avatar.js'
-import { devices } from './devices.js'
+import { areNeighborsKnown, devices } from './devices.js'
 import { $, act, button, h, pages, setText, showFilter } from './dom.js'
 import { follower, publisherOf } from './followed.js'
 import { opener } from './here.js'
@@ -35,7 +35,8 @@ export function draw() {
   const filter = $('people-filter').value.trim().toLowerCase()
   const has = text => text.toLowerCase().includes(filter)
   const some = all.filter(({ name, neighbor }) => has(name) || neighbor && (has(neighbor.name) || neighbor.first.some(s => has(s.name))))
-  pages($('people-list'), some, device => device.peer, makeCard, all.length ? t.nobodyOfThatName : t.nobodyNearby, draw, 30)
+  const none = all.length ? t.nobodyOfThatName : t.nobodyNearby
+  pages($('people-list'), some, device => device.peer, makeCard, areNeighborsKnown() ? none : '', draw, 30)
 }
 
 function makeCard(device) {
@@ -72,7 +73,8 @@ function makeCard(device) {
       trust.className = device.contact ? 'plain' : ''
       trust.setAttribute('aria-label', device.contact ? t.removeContact(label) : t.saveAsContactThing(label))
       block.setAttribute('aria-label', t.blockThing(label))
-      setText(meta, !n ? t.notNearby : [t.isNearby, n.name && n.name !== device.name && t.callsItself(visible(n.name)),
+      const absence = areNeighborsKnown() ? t.notNearby : ''
+      setText(meta, !n ? absence : [t.isNearby, n.name && n.name !== device.name && t.callsItself(visible(n.name)),
         n.problem ? saidIn(n, 'problem') : n.first.length && t.sharesNewest(n.shares, n.shares > n.first.length && n.first.length)].filter(Boolean).join(' · '))
       meta.classList.toggle('bad', !!n?.problem)
       shares.setAttribute('aria-label', t.sharesOf(label))

@@ -4,7 +4,7 @@
 import { post } from './api.js'
 import { makeCircle } from './avatar.js'
 import { browse } from './browse.js'
-import { devices } from './devices.js'
+import { areNeighborsKnown, devices } from './devices.js'
 import { $, act, alarm, button, h, keyed, pages, setText, tell } from './dom.js'
 import { chooser, copyIn, identify, missing, readAgain, things, title, working } from './files.js'
 import { lastName } from './here.js'
@@ -191,7 +191,7 @@ export function drawDevices() {
   if ($('send').hidden) return
   const all = devices()
   pages($('devices'), all, device => device.peer, makeDevice, '', drawDevices, 6)
-  $('no-devices').hidden = all.some(device => device.neighbor)
+  $('no-devices').hidden = !areNeighborsKnown() || all.some(device => device.neighbor)
 }
 
 function makeDevice({ peer }) {
@@ -203,7 +203,8 @@ function makeDevice({ peer }) {
     update(device) {
       const part = progress.get(peer)
       const name = device.name ? who(peer) : t.nameless
-      const state = part !== undefined ? t.preparing(Math.floor(100 * part)) : device.neighbor ? t.isNearby : t.isAway
+      const presence = device.neighbor ? t.isNearby : areNeighborsKnown() ? t.isAway : ''
+      const state = part !== undefined ? t.preparing(Math.floor(100 * part)) : presence
       circle.show({ name, state, action: t.sendTo(name), away: !device.neighbor })
       bar.hidden = part === undefined
       bar.value = part ?? 0

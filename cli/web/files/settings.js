@@ -95,6 +95,7 @@ export async function save(changes) {
 }
 
 function draw(now) {
+  $('settings-list').classList.remove('loading')
   setFolder(now.folder ?? '')
   field('language').value = now.language ?? ''
   for (const name of switches) field(name).checked = !!now[name]
