@@ -73,6 +73,7 @@ func (o *singleSync) beginOrJoin(ctx context.Context, use *connect.Session) erro
 func judgeSettled(d *control.SyncedDir) *fault.Error {
 	offline := nameDevices(d, func(device share.SyncedDevice) bool { return !device.Online && device.Problem == "" })
 	refusing := nameDevices(d, func(device share.SyncedDevice) bool { return device.Problem != "" })
+	paused := nameDevices(d, func(device share.SyncedDevice) bool { return device.Paused })
 	different := nameDevices(d, func(device share.SyncedDevice) bool {
 		return device.Online && (!device.Current || device.Waits || device.Asks)
 	})
@@ -90,6 +91,9 @@ func judgeSettled(d *control.SyncedDir) *fault.Error {
 		return fault.Errorf(fault.Refused, "the folder was not synced with %s", refusing)
 	case len(d.Devices) == 0:
 		return fault.Errorf(fault.Unreachable, "nothing was synced, because no other device has joined")
+	case metNone && paused != "":
+		return fault.Errorf(fault.Refused, "nothing was synced, because the folder is paused on %s", paused).
+			WithHint("run p2pshare sync --resume with that folder there")
 	case metNone:
 		return fault.Errorf(fault.Unreachable, "nothing was synced, because no other device is online: %s", offline).
 			WithHint("run p2pshare daemon there, or this command at the same time")

@@ -22,6 +22,7 @@ func TestExitCodeSaysWhetherAllIsTheSame(t *testing.T) {
 		"one lacks changes": {current, share.SyncedDevice{Name: "ann", Online: true}, fault.Partial},
 		"one asks":          {current, share.SyncedDevice{Name: "ann", Online: true, Current: true, Asks: true}, fault.Partial},
 		"one refuses":       {current, share.SyncedDevice{Name: "ann", Problem: "why"}, fault.Refused},
+		"paused there":      {current, share.SyncedDevice{Name: "ann", Paused: true}, fault.Refused},
 		"paused":            {share.Synced{State: share.FollowWaiting, Paused: true}, same, fault.Refused},
 		"a question":        {blockedFolder(share.FollowAsking, "sync.most_vanished", "why"), same, fault.Refused},
 		"unreadable":        {blockedFolder(share.FollowWaiting, "sync.held", heldText), same, fault.Partial},
