@@ -52,7 +52,7 @@ func (p *Progress) PrintEvent(e api.Event) {
 	case *api.Progress:
 		p.showProgress(e, time.Now())
 	case *api.Source:
-		p.PrintLine(human.TriedSource(e))
+		p.PrintLine(human.TriedSource(e, p.con.HasBriefErrors()))
 	case *api.Note:
 		if text := p.con.shortenNote(e.Message); text != "" {
 			p.PrintLine(p.con.errStyle.noteLine(text))

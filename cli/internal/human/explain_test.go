@@ -3,6 +3,9 @@ package human
 import (
 	"strings"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/share"
 )
 
 func TestSignedJSONIsSafeForATerminal(t *testing.T) {
@@ -13,5 +16,17 @@ func TestSignedJSONIsSafeForATerminal(t *testing.T) {
 	}
 	if got, want := indentJSON(`{"name":"a\u0026b"}`), "  {\n    \"name\": \"a\\u0026b\"\n  }"; got != want {
 		t.Errorf("indentJSON = %q, want %q", got, want)
+	}
+}
+
+func TestTerminalGetsPlainWordsForASource(t *testing.T) {
+	for want, tried := range map[string]api.Tried{
+		"tried: this device, 1 result":                          {Source: "this machine", Via: share.ViaLocal, Count: 1},
+		"tried: group office, reached on the local network":     {Source: "group office", Via: "lan"},
+		"tried: what this name has meant on this device before": {Source: "trust book", Count: 1},
+	} {
+		if got := TriedSource(&api.Source{Tried: tried}, true); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package human
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -9,12 +10,18 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-// TriedSource returns the output of --explain for one source.
-func TriedSource(e *api.Source) string {
+// TriedSource returns the output of --explain for one source. isPlain chooses words for people over those that scripts know.
+func TriedSource(e *api.Source, isPlain bool) string {
 	if text := lookupStepText(e); text != "" {
 		return text
 	}
-	who := e.Source
+	if isPlain && e.Source == "trust book" {
+		return "tried: what this name has meant on this device before"
+	}
+	who, reached, results := e.Source, "reached "+string(e.Via), fmt.Sprint("named ", e.Count)
+	if isPlain {
+		who, reached, results = cmp.Or(plainSource[who], who), plainVia[e.Via], Plural(e.Count, "result")
+	}
 	if e.Source == "peer" {
 		who = "device " + e.Peer.String()
 	}
@@ -26,11 +33,11 @@ func TriedSource(e *api.Source) string {
 	if e.Addr != "" {
 		add("at %s", share.Escape(e.Addr))
 	}
-	if e.Via != "" {
-		add("reached %s", e.Via)
+	if e.Via != "" && reached != "" {
+		add("%s", reached)
 	}
 	if e.Count > 0 {
-		add("named %d", e.Count)
+		add("%s", results)
 	}
 	if e.Age > 0 {
 		add("signed %s ago", Span(e.Age))
@@ -45,6 +52,10 @@ func TriedSource(e *api.Source) string {
 }
 
 var foundText = map[string]string{"named": "its address", "publisher": "its name", "lan": "the local network", "dht": "the DHT", "told": "another device"}
+
+var plainSource = map[string]string{"this machine": "this device"}
+
+var plainVia = map[node.Via]string{node.ViaLAN: "reached on the local network", node.ViaDirect: "reached directly", node.ViaRelay: "reached through a relay"}
 
 // Sources returns where a finished download came from, such as "2 peers and 1 mirror".
 func Sources(sources []share.SourceStat) string {
