@@ -3,6 +3,7 @@ package fault
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/node"
@@ -67,7 +68,26 @@ func (e *Error) explainUnasked(u *share.UnaskedError, lanRemedy string) {
 			e.Key, hints = cmp.Or(e.Key, part.key), append(hints, part.remedy)
 		}
 	}
+	for _, gap := range u.Gaps {
+		e.Key = cmp.Or(e.Key, gap.Key)
+		if remedy := gapRemedy(gap.Key); !slices.Contains(hints, remedy) {
+			hints = append(hints, remedy)
+		}
+	}
 	e.Hint = strings.Join(hints, "\n")
+}
+
+// gapRemedy returns what helps against the gap of a search that has this key.
+func gapRemedy(key string) string {
+	switch key {
+	case "search.offline":
+		return "if that contact may have it, try again when p2pshare runs there"
+	case "search.earlier":
+		return "update p2pshare there, or look into its folders yourself: p2pshare lan lists them, and p2pshare ls FOLDER their files"
+	case "search.not_asked":
+		return "if you know which device has it, name it with --peer"
+	}
+	return "try again, or look into a folder with p2pshare ls DEVICE/FOLDER"
 }
 
 // WithLANRemedy returns a copy of e, the error for u, with a better remedy than LANRemedy. It is for p2pshare itself, and may change.

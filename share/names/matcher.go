@@ -41,23 +41,55 @@ func NewMatcher(q Query) *Matcher {
 
 // Match reports whether a file with this name and size in bytes matches the query. It is for p2pshare itself, and may change.
 func (m *Matcher) Match(n Name, size int64) bool {
-	return size >= m.query.Min && (m.query.Max == 0 || size <= m.query.Max) && m.MatchName(n)
-}
-
-// MatchName is like Match, but ignores the query's limits for the size. It is for p2pshare itself, and may change.
-func (m *Matcher) MatchName(n Name) bool {
-	m.mu.Lock()
-	form := m.forms.convert(string(n))
-	m.mu.Unlock()
-	q := &m.query
-	lacksWord := func(w word) bool { return !w.isIn(form) }
-	hasWord := func(text string) bool { return word{text: text}.isIn(form) }
-	hasText := func(text string) bool { return strings.Contains(form, text) }
-	lacksText := func(text string) bool { return !hasText(text) }
-	hasExt := func(ext string) bool { return len(form) > len(ext)+1 && strings.HasSuffix(form, "."+ext) }
-	if slices.ContainsFunc(m.words, lacksWord) || slices.ContainsFunc(q.Texts, lacksText) {
+	if !m.MatchSize(size) {
 		return false
 	}
+	form := m.convert(string(n))
+	return m.hasAllWords(form) && m.passesFilters(form)
+}
+
+// MatchSize reports whether a size in bytes is within the query's limits. It is for p2pshare itself, and may change.
+func (m *Matcher) MatchSize(size int64) bool {
+	return size >= m.query.Min && (m.query.Max == 0 || size <= m.query.Max)
+}
+
+// MatchPath reports whether the entry at p in a shared directory matches, whatever its size. The words may be anywhere in the
+// directory's name and the path. But the entry's own name must have one of them, or a wanted extension, so that the name of a
+// directory does not find all its files. It is for p2pshare itself, and may change.
+func (m *Matcher) MatchPath(dir Name, p Path) bool {
+	start := strings.LastIndexByte(string(p), '/') + 1
+	form := m.convert(string(p[start:]))
+	isSingledOut := len(m.query.Ext) > 0 || m.hasAnyWord(form)
+	if !isSingledOut || !m.passesFilters(form) {
+		return false
+	}
+	return m.hasAllWords(m.convert(string(dir)+"/"+string(p[:start])) + form)
+}
+
+func (m *Matcher) convert(s string) string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.forms.convert(s)
+}
+
+func (m *Matcher) hasAnyWord(form string) bool {
+	hasWord := func(w word) bool { return w.isIn(form) }
+	hasText := func(text string) bool { return strings.Contains(form, text) }
+	return slices.ContainsFunc(m.words, hasWord) || slices.ContainsFunc(m.query.Texts, hasText)
+}
+
+func (m *Matcher) hasAllWords(form string) bool {
+	lacksWord := func(w word) bool { return !w.isIn(form) }
+	lacksText := func(text string) bool { return !strings.Contains(form, text) }
+	return !slices.ContainsFunc(m.words, lacksWord) && !slices.ContainsFunc(m.query.Texts, lacksText)
+}
+
+// passesFilters reports whether a name has a wanted extension, and nothing that the query leaves out.
+func (m *Matcher) passesFilters(form string) bool {
+	q := &m.query
+	hasWord := func(text string) bool { return word{text: text}.isIn(form) }
+	hasText := func(text string) bool { return strings.Contains(form, text) }
+	hasExt := func(ext string) bool { return len(form) > len(ext)+1 && strings.HasSuffix(form, "."+ext) }
 	if len(q.Ext) > 0 && !slices.ContainsFunc(q.Ext, hasExt) {
 		return false
 	}

@@ -30,7 +30,7 @@ type Hit struct {
 	// Description by the most trusted publisher that has one. If several are equally trusted, it is the first
 	// one received. Untrusted text: escape it before showing.
 	Note       string    `json:"note,omitempty"`
-	Words      []string  `json:"words"`      // words of the query that the name contains, sorted
+	Words      []string  `json:"words"`      // words of the query that the name or its path contains, sorted
 	Publishers []peer.ID `json:"publishers"` // peers that published the content under this name, at most 16
 	// Number of different networks (/24 for IPv4, /48 for IPv6) whose peers reported the result. This machine
 	// counts as one. Many publishers in one network count only once.
@@ -45,9 +45,18 @@ type Hit struct {
 	Like      names.Name `json:"like,omitempty"`    // other name, in the results or in the trust book, that looks like this one; left out: none
 	Watched   *bool      `json:"watched,omitempty"` // for a directory: true if one of its publishers shares changes automatically; left out: unknown
 
-	// For a file or subdirectory inside a shared directory: where it is. Its only publisher is then the peer that has reported
+	// For a file or subdirectory inside a shared directory: where it is. Its publishers are then the peers that have reported
 	// it. The ID of a subdirectory has only zeros. Left out: the result is a share.
 	Inside *Place `json:"inside,omitempty"`
+}
+
+// IsSameEntry reports whether two results are one entry of a directory, which the same text downloads.
+// It is for p2pshare itself, and may change.
+func (h Hit) IsSameEntry(other Hit) bool {
+	if h.Inside == nil || other.Inside == nil {
+		return false
+	}
+	return h.ID == other.ID && h.Inside.What == other.Inside.What && h.Inside.FolderID == other.Inside.FolderID
 }
 
 // Place says where in a shared directory a search has found something. Its texts are untrusted: escape them before showing.

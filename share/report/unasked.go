@@ -19,6 +19,14 @@ var ErrUnasked = errors.New("not everybody could be asked")
 type UnaskedError struct {
 	Absent node.Absent
 	Peers  []error // one for each peer that was named or found, and did not answer
+	Gaps   []Gap   // It is for p2pshare itself, and may change.
+}
+
+// Gap names the devices whose shares a search by words has not searched completely, for one reason.
+// It is for p2pshare itself, and may change.
+type Gap struct {
+	Key  string // as in Message
+	Text string // safe for a terminal
 }
 
 func (e *UnaskedError) Error() string {
@@ -26,7 +34,14 @@ func (e *UnaskedError) Error() string {
 	if len(e.Peers) > 0 {
 		who = append(who, node.PlainText(e.Peers[0])+andMore(len(e.Peers)-1, "peer"))
 	}
-	return ErrUnasked.Error() + ": " + strings.Join(who, "; ")
+	what := ErrUnasked.Error()
+	if len(who) == 0 && len(e.Gaps) > 0 {
+		what = "not everything could be searched"
+	}
+	for _, gap := range e.Gaps {
+		who = append(who, gap.Text)
+	}
+	return what + ": " + strings.Join(who, "; ")
 }
 
 func (e *UnaskedError) Is(target error) bool { return target == ErrUnasked || target == ErrNotFound }

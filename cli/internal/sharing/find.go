@@ -29,15 +29,17 @@ func FindCommand(con *console.Console) *cobra.Command {
 		Short: "Search for shared files by words of their names",
 		Long: `It searches the shares of this device, of its neighbors and of its contacts, also
 inside folders, and the pins of its groups. Of other devices it finds only the names
-of shares, through the DHT. A name must contain all words; case and accents do not
-matter. The best results come first, each with the word that get takes.
+of shares, through the DHT. A name must contain all words, or one if its folders
+have the others; case and accents do not matter. The best results come first, each
+with the word that get takes.
 
   -WORD           leave out names with this word; --without WORD does the same
   "final report"  these words in this order; there are no operators in quotes
   ext:pdf         names that end in .pdf; of several, any one matches
   size:>10M       larger files; also <, >=, <= and 1M..10M
 
-If something could not be searched, a line that begins with "partial" says what.`,
+If something could not be searched, a line that begins with "partial" says what.
+Without a result, the exit code is then 7 if a device was left out.`,
 		Example: "  p2pshare find report 2024\n  p2pshare find report -draft ext:pdf 'size:>1M'\n  p2pshare find '\"final report\"'",
 		Args:    console.ExpectArgs("a WORD", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -236,7 +238,8 @@ func hitOrigin(h share.Hit, devices human.Devices) string {
 
 func (f *searchPrinter) showHit(e *control.Found) {
 	con := f.con
-	i := slices.IndexFunc(f.hits, func(h share.Hit) bool { return h.ID == e.ID && h.Inside == nil && e.Inside == nil })
+	isSameShare := func(h share.Hit) bool { return h.ID == e.ID && h.Inside == nil && e.Inside == nil }
+	i := slices.IndexFunc(f.hits, func(h share.Hit) bool { return isSameShare(h) || h.IsSameEntry(e.Hit) })
 	known := i >= 0
 	if known {
 		f.hits[i] = e.Hit

@@ -68,7 +68,8 @@ export async function searchFor(words, literal = false) {
       closeResults()
       throw error
     }
-    setText($('find-state'), error.kind === 'unasked' ? said(error) : [t.nothingFound, ...gaps, t.searchAdvice].join(' '))
+    const hasOwnText = error.kind === 'unasked' && !error.key?.startsWith('search.') // otherwise the gaps say it
+    setText($('find-state'), hasOwnText ? said(error) : [t.nothingFound, ...gaps, t.searchAdvice].join(' '))
     if (error.similar) suggest(error.similar)
   }
 }

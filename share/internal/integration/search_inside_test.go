@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -116,8 +117,38 @@ func TestSearchSaysWhatWasNotSearched(t *testing.T) {
 	} {
 		other := peertest.Start(t, nil, peertest.Handlers{wire.MetaProtocol: peertest.AnswerMeta([]byte(line + end + "\n"))})
 		r, err := searchAt(t, bob, "holiday", other.AddrInfo())
-		if !errors.Is(err, report.ErrNotFound) || !slices.Equal(r.PartialKeys, want) {
-			t.Errorf("after %s: %+v, %v, want %q", end, r, err, want)
+		if !errors.Is(err, report.ErrUnasked) || !slices.Equal(r.PartialKeys, want) {
+			t.Fatalf("after %s: %+v, %v, want %q", end, r, err, want)
 		}
+		for _, why := range r.Partial {
+			if !strings.Contains(err.Error(), why) {
+				t.Errorf("the error %q does not say %q", err, why)
+			}
+		}
+	}
+}
+
+func TestEarlierVersionWithoutFoldersIsSearchedCompletely(t *testing.T) {
+	t.Parallel()
+	publisher := peertest.NewPublisher(t)
+	line := string(peertest.ManifestLine(publisher.Sign(t, publisher.Manifest("talk.mp4", content.Root([]byte("talk")), 4))))
+	old := peertest.Start(t, nil, peertest.Handlers{wire.MetaProtocol: peertest.AnswerMeta([]byte(line + `{"end":true,"total":1}` + "\n"))})
+	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	if _, err := searchAt(t, bob, "holiday", old.AddrInfo()); !errors.Is(err, report.ErrNotFound) || errors.Is(err, report.ErrUnasked) {
+		t.Errorf("got %v, want a plain ErrNotFound", err)
+	}
+}
+
+func TestSameFolderOnTwoDevicesGivesOneHit(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	cat, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	for _, p := range []*librarytest.Peer{ann, cat} {
+		addFolder(t, p, "Music", "Beyoncé/Déjà vu.mp3", "song", share.AddOptions{})
+	}
+	r, err := searchAt(t, bob, "music beyonce deja", ann.AddrInfo(), cat.AddrInfo())
+	if err != nil || len(r.Hits) != 1 || len(r.Hits[0].Publishers) != 2 {
+		t.Errorf("found %+v, %v, want one result with two publishers", r, err)
 	}
 }

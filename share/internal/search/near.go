@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -167,12 +168,8 @@ func (s *search) addEntries(holder peer.ID, where string, publisher peer.ID, dir
 	defer s.mu.Unlock()
 	for _, claimed := range dir.Entries {
 		e := claimed.AsListed()
-		if !matchesEntry(s.matcher, s.query, e) || s.searcher.Book.Blocked("", e.ID) {
+		if !matchesEntry(s.matcher, s.query, names.Name(dir.Name), e) || s.searcher.Book.Blocked("", e.ID) {
 			continue
-		}
-		if len(s.entries) == hitsMax {
-			s.full = true
-			break
 		}
 		name := baseName(string(e.Path))
 		h := report.Hit{ID: e.ID, Name: name, Kind: e.Kind, Size: e.Size, Words: append([]string{}, s.query.Words...), Publishers: []peer.ID{holder},
@@ -183,12 +180,37 @@ func (s *search) addEntries(holder peer.ID, where string, publisher peer.ID, dir
 			h.Size = -1
 		}
 		h.Inside.What = s.searcher.WordFor(*h.Inside, publisher == holder && !dir.HasNamesake, s.trust)
-		s.entries, hasAdded = append(s.entries, h), true
+		i := slices.IndexFunc(s.entries, h.IsSameEntry)
+		switch {
+		case i >= 0:
+			h = s.mergeEntries(s.entries[i], h)
+			s.entries[i] = h
+		case len(s.entries) == hitsMax:
+			s.full = true
+			return hasAdded
+		default:
+			s.entries = append(s.entries, h)
+		}
+		hasAdded = true
 		if s.options.Found != nil {
 			s.options.Found(h)
 		}
 	}
 	return hasAdded
+}
+
+// mergeEntries adds the only holder of later to h. It copies the lists of h, because options.Found may have kept them.
+func (s *search) mergeEntries(h, later report.Hit) report.Hit {
+	if len(h.Publishers) < hitPublishersMax {
+		h.Publishers = appendIfNew(slices.Clone(h.Publishers), later.Publishers[0])
+	}
+	h.Where = appendIfNew(slices.Clone(h.Where), later.Where[0])
+	networks := map[netip.Prefix]bool{}
+	for _, p := range h.Publishers {
+		networks[node.NetworkOf(s.searcher.Node.AddrOf(p))] = true
+	}
+	h.Networks, h.Tier, h.Verified = len(networks), min(h.Tier, later.Tier), h.Verified || later.Verified
+	return h
 }
 
 // rankedEntries returns the results inside directories. Those of this peer come last, because its user has them already.
@@ -221,7 +243,7 @@ func (s *search) recordMissed(p peer.ID, why gap) {
 }
 
 // describeGaps returns a sentence and its key for each kind of gap. The caller holds s.mu.
-func (s *search) describeGaps() (why, keys []string) {
+func (s *search) describeGaps() (described []report.Gap) {
 	gaps := maps.Clone(s.gaps)
 	for p, reason := range s.missed {
 		if !s.asked[p] {
@@ -245,10 +267,14 @@ func (s *search) describeGaps() (why, keys []string) {
 			}
 		}
 		if len(who) > 0 {
-			why, keys = append(why, kind.front+joinNames(who)+kind.back), append(keys, kind.key)
+			described = append(described, report.Gap{Key: kind.key, Text: kind.front + joinNames(who) + kind.back})
 		}
 	}
-	return why, keys
+	if s.left > 0 {
+		text := report.Count(s.left, "device") + " or more with possible matches were not asked"
+		described = append(described, report.Gap{Key: "search.not_asked", Text: text})
+	}
+	return described
 }
 
 // namePeer puts the name that a device gives itself in quotes, so that it can't pass for a contact.

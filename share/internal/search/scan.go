@@ -93,7 +93,7 @@ func (sc *scanner) scanDir(ctx context.Context, dir catalog.Record) error {
 		return err
 	}
 	defer file.Close()
-	for e, err := range sc.matchListing(ctx, file) {
+	for e, err := range sc.matchListing(ctx, dir.Name, file) {
 		if err != nil {
 			return err
 		}
@@ -125,8 +125,8 @@ func (sc *scanner) addEntry(dir catalog.Record, e names.Entry) bool {
 	return true
 }
 
-// matchListing yields the files and subdirectories whose own names match. It parses only the lines of these files.
-func (sc *scanner) matchListing(ctx context.Context, listing io.Reader) iter.Seq2[names.Entry, error] {
+// matchListing yields the files and subdirectories of a share that match. It parses only the lines of these files.
+func (sc *scanner) matchListing(ctx context.Context, share names.Name, listing io.Reader) iter.Seq2[names.Entry, error] {
 	return func(yield func(names.Entry, error) bool) {
 		lines := bufio.NewScanner(listing)
 		lines.Buffer(make([]byte, 64<<10), 0)
@@ -139,16 +139,16 @@ func (sc *scanner) matchListing(ctx context.Context, listing io.Reader) iter.Seq
 			path := pathOfLine(lines.Bytes())
 			for dir := range newDirs(previous, path) {
 				e := names.Entry{Path: names.Path(dir), Kind: names.KindDir}
-				if matchesEntry(sc.matcher, sc.Query, e) && !yield(e, nil) {
+				if matchesEntry(sc.matcher, sc.Query, share, e) && !yield(e, nil) {
 					return
 				}
 			}
 			previous = path
-			if !sc.matcher.MatchName(baseName(path)) {
+			if !sc.matcher.MatchPath(share, names.Path(path)) {
 				continue
 			}
 			e, err := names.ParseEntry([]byte(lines.Text() + "\n"))
-			isDue := err != nil || matchesEntry(sc.matcher, sc.Query, e)
+			isDue := err != nil || matchesEntry(sc.matcher, sc.Query, share, e)
 			if isDue && !yield(e, err) {
 				return
 			}
@@ -179,9 +179,9 @@ func newDirs(previous, path string) iter.Seq[string] {
 func baseName(path string) names.Name { return names.Name(path[strings.LastIndexByte(path, '/')+1:]) }
 
 // matchesEntry is false for a subdirectory if q limits the size, because a listing has no such size.
-func matchesEntry(m *names.Matcher, q names.Query, e names.Entry) bool {
+func matchesEntry(m *names.Matcher, q names.Query, share names.Name, e names.Entry) bool {
 	if e.Kind == names.KindDir && q.Min+q.Max != 0 {
 		return false
 	}
-	return m.Match(baseName(string(e.Path)), e.Size)
+	return m.MatchSize(e.Size) && m.MatchPath(share, e.Path)
 }

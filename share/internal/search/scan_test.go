@@ -56,6 +56,11 @@ func TestScanFindsFilesAndEachSubdirectoryOnce(t *testing.T) {
 		"holiday size:<9": {`Films/a "holiday".mp4`, "Holiday.txt"},
 		"holiday size:>9": nil,
 		"kind":            nil,
+		"films holiday":   {`Films/a "holiday".mp4`},
+		"media other":     {"other.txt"},
+		"media":           nil,
+		"films other":     nil,
+		"holiday ext:jpg": {"Holiday/a.jpg", "Holiday/b/c.jpg"},
 	} {
 		got, scanned := runScan(t.Context(), t, s, query)
 		if !slices.Equal(got, want) || scanned.HasMore || scanned.IsUnfinished {

@@ -117,6 +117,12 @@ func (s *search) explainNoResult(absent node.Absent) error {
 			unanswered = append(unanswered, f.err)
 		}
 	}
+	s.mu.Lock()
+	gaps := s.describeGaps()
+	s.mu.Unlock()
+	if len(gaps) > 0 {
+		return fmt.Errorf("not found, but %w", &report.UnaskedError{Absent: absent, Peers: unanswered, Gaps: gaps})
+	}
 	return report.NotFound(report.Searched(s.searcher.Node, s.report), absent, unanswered)
 }
 
@@ -500,10 +506,8 @@ func (s *search) mayTransferFrom(p peer.AddrInfo) bool {
 func (s *search) whyIncomplete() (why, keys []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	why, keys = s.describeGaps()
-	if n := s.left; n > 0 {
-		why = append(why, report.Count(n, "device")+" or more with possible matches were not asked")
-		keys = append(keys, "search.not_asked")
+	for _, gap := range s.describeGaps() {
+		why, keys = append(why, gap.Text), append(keys, gap.Key)
 	}
 	if n := len(s.failures); n > 0 {
 		why = append(why, report.Count(n, "device")+" did not respond")
