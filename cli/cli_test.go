@@ -97,3 +97,22 @@ func TestManPages(t *testing.T) {
 		t.Errorf("%d pages", pages)
 	}
 }
+
+// interruptingWriter calls the function at each write.
+type interruptingWriter func()
+
+func (interrupt interruptingWriter) Write(p []byte) (int, error) {
+	interrupt()
+	return len(p), nil
+}
+
+func TestInterruptAfterTheResultOfAddIsItsNormalEnd(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var stderr bytes.Buffer
+	args := []string{"--home", t.TempDir(), "add", "cli.go", "--no-lan", "--no-dht", "--listen", "/ip4/127.0.0.1/tcp/0"}
+	code := Run(ctx, args, IO{In: strings.NewReader(""), Out: interruptingWriter(interrupt), Err: &stderr, Env: func(string) string { return "" }})
+	if code != 0 || !strings.Contains(stderr.String(), "has stopped sharing") {
+		t.Errorf("exit %d: %s", code, &stderr)
+	}
+}

@@ -110,6 +110,7 @@ func (l leftFiles) sendSealedViaHolder(ctx context.Context, o SendOptions) (_ re
 		sent.Offer.Size += head.Size
 	}
 	sent.Offer.Count = len(sent.Items)
+	o.tellHidden(offeredFiles(l).findHiddenOnDisk(ctx, o))
 	return l.depositAtFirstHolder(ctx, sent, note, rooms, o.Expire)
 }
 
@@ -161,7 +162,7 @@ func (l leftFiles) sealAndShareItem(ctx context.Context, path, target string, o 
 	if err != nil {
 		return head, item, err
 	}
-	head, problems, count, err := l.sealSelection(ctx, path, sealing.Selection{Hidden: true, Check: check}, f, o.Progress)
+	head, problems, count, err := l.sealSelection(ctx, path, sealing.Selection{Hidden: true, Exclude: o.Exclude[path], Check: check}, f, o.Progress)
 	if err := disk.NoSpace(errors.Join(err, f.Close())); err != nil {
 		return head, item, fmt.Errorf("%s: %w", names.Escape(path), err)
 	}

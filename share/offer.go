@@ -38,6 +38,9 @@ type SendOptions struct {
 	// Paths are the absolute paths of the offered files and directories. The files are read in place and not
 	// copied.
 	Paths []string
+	// Exclude has patterns of entries to leave out, as in AddOptions, for some of the Paths. Without Leave, Send returns
+	// ErrRefused if such an entry is in a share of that path. It is for p2pshare itself, and may change.
+	Exclude map[string][]string
 	// Text is a message of at most OfferTextMax bytes.
 	Text string
 	// To is the only peer that can receive the offer. Empty: Send creates a code, and any peer with the code
@@ -70,6 +73,9 @@ type SendOptions struct {
 	// are 0, and Offers has them later. Opened may run at the same time as Progress and Warn. It is not called
 	// for an offer with To or Leave, or with a file that another peer has shared with some peers only.
 	Opened func(report.Offer)
+	// HasHidden, if set, is called before Opened, and before Send returns an offer. It gets the paths of the first few hidden
+	// entries in the directories, as far as they are known. Those of directories end with '/'. It is for p2pshare itself, and may change.
+	HasHidden func(paths []string)
 }
 
 // ErrNoHolder is returned by Send if no peer in SendOptions.LeaveAt can store the offer. It matches
@@ -133,6 +139,9 @@ func (l *Library) Send(ctx context.Context, o SendOptions) (_ report.Offer, err 
 		seen[path] = true
 		return again
 	})
+	if o.Exclude, err = (offeredFiles{l}).completeExclusions(ctx, o); err != nil {
+		return report.Offer{}, err
+	}
 	if o.Leave {
 		return leftFiles{l}.sendSealedViaHolder(ctx, o)
 	}
@@ -183,7 +192,7 @@ func (l offeredFiles) shareItem(ctx context.Context, path string, o SendOptions)
 		return shareToOfferItem(s), false, err
 	}
 	was, _ := add.OptionsOf(old) // use the same name and excluded files as the earlier share
-	add := AddOptions{Name: was.Name, Hidden: true, Exclude: was.Exclude,
+	add := AddOptions{Name: was.Name, Hidden: true, Exclude: o.choosePatterns(path, was.Exclude),
 		Scope: report.Scope{To: l.node.ID()}, Progress: o.Progress, Warn: o.Warn, WarnMessage: o.WarnMessage}
 	s, err := l.Add(ctx, path, add)
 	if err == nil && known && !l.Kept(old.Scope) {

@@ -30,6 +30,7 @@ type newOffer struct {
 	opened  report.Offer // the offer if it was opened early; otherwise its ID is empty
 	// measured has the paths that each directory had when the offer was opened early; nil if they are unknown.
 	measured map[string]listing.PathSet
+	hidden   hiddenNames // found while the directories were measured
 }
 
 func (n *newOffer) makeOffer(ctx context.Context) (report.Offer, error) {
@@ -46,6 +47,10 @@ func (n *newOffer) makeOffer(ctx context.Context) (report.Offer, error) {
 	opening.Wait()
 	if err == nil {
 		err = n.fixPaths(ctx, items)
+	}
+	if err == nil {
+		n.hidden, err = n.findHiddenInItems(items)
+		n.options.tellHidden(n.hidden)
 	}
 	if n.opened.ID != "" {
 		return n.completeOffer(ctx, items, err)
@@ -81,6 +86,7 @@ func (n *newOffer) hashAndShareItems(ctx context.Context) (items []report.OfferI
 		items = append(items, item)
 		done += item.Size
 		n.warnIfRestricted(path, item, o)
+		n.warnOfEarlierExclusions(path, o)
 	}
 	return items, nil
 }
@@ -94,6 +100,12 @@ func (n *newOffer) fixPaths(ctx context.Context, items []report.OfferItem) (err 
 			continue
 		}
 		listed, wasMeasured := n.measured[path]
+		if !wasMeasured && n.options.Exclude[path] != nil { // a watched share may have got an excluded file by now
+			if _, listed, err = n.measureItem(ctx, path); err != nil {
+				return err
+			}
+			wasMeasured = true
+		}
 		later := int64(0)
 		if wasMeasured {
 			items[i], later, err = n.limitItem(ctx, path, items[i], listed)
@@ -142,6 +154,7 @@ func (n *newOffer) openEarlyAndAwaitEnd(ctx, soon context.Context, stop func()) 
 		return
 	}
 	n.opened = early
+	n.options.tellHidden(n.hidden)
 	n.options.Opened(early)
 	var measuring sync.WaitGroup
 	defer measuring.Wait()
@@ -190,7 +203,11 @@ func (n *newOffer) measureItem(ctx context.Context, path string) (report.Share, 
 	collect := func(e disk.WalkEntry) { paths.Add(e.Path, e.Dir) }
 	how, _ := add.OptionsOf(old)
 	how.Hidden = how.Hidden || old.Key == 0 || n.isSharedOnlyForOffers(old)
-	s, err := n.adder.Measure(ctx, path, how, collect)
+	how.Exclude = n.options.choosePatterns(path, how.Exclude)
+	s, err := n.adder.Measure(ctx, path, how, func(e disk.WalkEntry) {
+		collect(e)
+		n.hidden.add(e.Path, e.Dir)
+	})
 	if err == nil && !how.Hidden {
 		how.Hidden = true
 		_, err = n.adder.Measure(ctx, path, how, collect)

@@ -100,17 +100,24 @@ func (l offeredFiles) loadListedPaths(offerID, path string) (listing.PathSet, er
 
 // collectPaths returns the paths of a stored listing.
 func (l offeredFiles) collectPaths(id content.ID) (listing.PathSet, error) {
-	list, err := l.adder.Listings.Open(id)
-	if err != nil {
+	var paths listing.PathCollector
+	if err := l.visitListing(id, paths.Add); err != nil {
 		return nil, err
 	}
+	return paths.Set(), nil
+}
+
+func (l offeredFiles) visitListing(id content.ID, visit func(p names.Path, isDir bool)) error {
+	list, err := l.adder.Listings.Open(id)
+	if err != nil {
+		return err
+	}
 	defer list.Close()
-	var paths listing.PathCollector
 	for e, err := range list.Entries() {
 		if err != nil {
-			return nil, err
+			return err
 		}
-		paths.Add(e.Path, e.Kind == names.KindDir)
+		visit(e.Path, e.Kind == names.KindDir)
 	}
-	return paths.Set(), nil
+	return nil
 }

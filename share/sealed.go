@@ -79,7 +79,10 @@ func (l *Library) newReaderCheck(ctx context.Context, path string, readers []pee
 func (l *Library) completeSelection(path string, chosen sealing.Selection) (sealing.Selection, error) {
 	old, _, err := l.catalog.ByPath(path)
 	how, _ := add.OptionsOf(old)
-	chosen.Hidden, chosen.Exclude = chosen.Hidden || how.Hidden, how.Exclude
+	chosen.Hidden = chosen.Hidden || how.Hidden
+	if chosen.Exclude == nil { // those of an offer include them already
+		chosen.Exclude = how.Exclude
+	}
 	return chosen, err
 }
 

@@ -25,6 +25,8 @@ import (
 type SendRequest struct {
 	Paths []string `json:"paths,omitempty"` // absolute paths of the files and directories to send; they must stay there until the offer ends
 	Text  string   `json:"text,omitempty"`  // message to send, at most 16 KiB
+	// for some of the paths: patterns of entries to leave out, in the format of .p2pignore files
+	Exclude map[string][]string `json:"exclude,omitempty"`
 	// receiver: a petname, the name of a device on the local network, a peer ID, or the code of a request for
 	// files; empty: anybody with the code of this offer
 	To        string  `json:"to,omitempty"`
@@ -63,6 +65,8 @@ type Offered struct {
 	// flags that a receiver has to add to p2pshare: --ipfs, or --bootstrap or --peer with an address;
 	// left out: the code works on the networks of this machine only
 	Flags []string `json:"flags,omitempty"`
+	// for POST /send: paths of the first few hidden entries that are sent in the directories; those of directories end with /
+	Hidden []string `json:"hidden,omitempty"`
 
 	Obstacles []api.Obstacle `json:"obstacles,omitempty"` // why fewer people can reach this peer than its settings allow
 	api.Told
@@ -165,6 +169,8 @@ func (s *Server) sendOffer(
 	}
 	var offered *Offered
 	var early atomic.Pointer[share.Offer]
+	var hidden []string
+	options.HasHidden = func(paths []string) { hidden = paths }
 	options.WarnMessage = out.WarnMessage
 	options.Progress = func(p share.Progress) {
 		out.Progress(p)
@@ -173,6 +179,7 @@ func (s *Server) sendOffer(
 	if !req.Detached { // the code of a detached offer is not told early, because that offer still ends with the connection during the hashing
 		options.Opened = func(o share.Offer) {
 			offered = s.openOfferLinks(ctx, g, o, req, out)
+			offered.Hidden = hidden
 			out.Send(&Opened{*offered})
 			early.Store(&o)
 		}
@@ -191,6 +198,7 @@ func (s *Server) sendOffer(
 	} else {
 		offered = s.openOfferLinks(ctx, g, offer, req, out)
 	}
+	offered.Hidden = hidden
 	if req.Detached {
 		s.cfg.Links.KeepOfferLink(offer.ID)
 		return offered, nil
@@ -327,7 +335,7 @@ func (s *Server) parseSendAndFindPeers(ctx context.Context, req SendRequest, not
 	if req.To != "" || req.Leave {
 		s.cfg.DialPeers(ctx, named)
 	}
-	o = share.SendOptions{Paths: req.Paths, Text: req.Text, Receivers: req.Receivers, Expire: expire, Keep: req.Detached, Leave: req.Leave}
+	o = share.SendOptions{Paths: req.Paths, Exclude: req.Exclude, Text: req.Text, Receivers: req.Receivers, Expire: expire, Keep: req.Detached, Leave: req.Leave}
 	switch {
 	case req.To != "":
 		o.To, err = s.findReceiver(ctx, req.To, named, note)

@@ -95,10 +95,11 @@ func stayWithPeer(ctx context.Context, con *console.Console, use *Session, c *St
 		return err
 	}
 	if !c.Noticed {
-		if err := c.Notice(ctx, use); err != nil {
+		err := c.Notice(ctx, use)
+		if err != nil && ctx.Err() == nil { // after Ctrl-C, the command still says what remains
 			return err
 		}
-		c.Noticed = true
+		c.Noticed = err == nil
 	}
 	if c.Watch != nil {
 		err = c.Watch(stay.ctx, use, stay.events)

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -31,6 +32,7 @@ import (
 type sendFlags struct {
 	offers.SendRequest
 	name       string
+	exclude    []string
 	expire     time.Duration
 	leave      time.Duration // how long another peer stores it; 0: it is not left anywhere
 	background bool
@@ -46,6 +48,9 @@ func SendCommand(con *console.Console) *cobra.Command {
 		Long: `It prints a code, for example 4821-guitar-river-lamp. Tell it to the other person,
 who types p2pshare get and the code. The code works once, and each device can try three
 wrong codes. The command waits until everything has arrived; Ctrl-C ends the offer.
+
+A folder is sent with its hidden files, such as .env and .git. --exclude, or a
+.p2pignore file in the folder, leaves files out. Both follow the rules of .gitignore.
 
 With --to it sends to a device without a code: a contact, the name of a device that
 p2pshare lan lists, or a device ID. Somebody accepts the offer there: in the web
@@ -71,6 +76,7 @@ read the files. Wrong codes do not end such an offer.`,
 	flags.StringVar(&f.To, "to", "", "send to `WHO`: a contact, a device on this network, a device ID, or the code of receive --link")
 	flags.StringVar(&f.Text, "text", "", "send this `TEXT`, alone or with files")
 	flags.StringVar(&f.name, "name", "", "`NAME` for standard input (default: stdin)")
+	console.AddListFlag(cmd, &f.exclude, "exclude", "leave out this path, or what matches this `GLOB` (repeatable)")
 	flags.IntVar(&f.Receivers, "receivers", 1, "`NUMBER` of people that may use the code")
 	f.expire = time.Hour
 	console.AddSpanFlag(cmd, &f.expire, "expire", "end the offer after this `SPAN`, for example 10m or 3d (default 1h)")
@@ -251,7 +257,26 @@ func makeSendRequest(ctx context.Context, con *console.Console, paths []string, 
 		}
 		req.Paths = append(req.Paths, path)
 	}
-	return req, clean, nil
+	err = applyExcludeFlags(ctx, con, f.exclude, &req)
+	return req, clean, err
+}
+
+// applyExcludeFlags gives each path of req its own patterns, and drops the paths that are left out whole.
+func applyExcludeFlags(ctx context.Context, con *console.Console, typed []string, req *offers.SendRequest) (err error) {
+	if len(typed) == 0 || len(req.Paths) == 0 {
+		return nil
+	}
+	if req.Exclude, err = con.ReadExcludeFlags(ctx, typed, req.Paths); err != nil {
+		return err
+	}
+	req.Paths = slices.DeleteFunc(req.Paths, func(path string) bool {
+		_, isKept := req.Exclude[path]
+		return !isKept
+	})
+	if len(req.Paths) == 0 {
+		return fault.Errorf(fault.Usage, "--exclude leaves out every PATH")
+	}
+	return nil
 }
 
 // joinIPFSOnRequest lets the user type i and Enter while an offer is open. The peer then joins the IPFS network, so that people on

@@ -55,6 +55,7 @@ func (s *sendPrinter) printEvent(e api.Event) {
 	}
 	again := isOffer && s.offered // it was printed when its code began to work
 	moved := offered != nil && s.printed.ID != "" && offered.Link == s.printed.Link && offered.WebLink == s.printed.WebLink
+	hasOtherHidden := again && len(offered.Hidden) > 0 && !slices.Equal(offered.Hidden, s.printed.Hidden)
 	if offered != nil {
 		s.offered, s.printed = true, *offered
 	}
@@ -78,6 +79,10 @@ func (s *sendPrinter) printEvent(e api.Event) {
 		s.progress.EraseBar()
 		if !again && !moved { // an offer that has moved to a daemon is printed again only if it has other links
 			s.printOffer(offered)
+		}
+		if hasOtherHidden { // a large folder was not completely listed when the code was printed
+			s.reach, s.taking = "", ""
+			con.PrintRows(hiddenLine(offered.Hidden))
 		}
 		if !again && !con.Quiet {
 			s.printInitialReach(offered)
@@ -216,12 +221,19 @@ func openOfferLines(e *offers.Offered, to, howToEnd string, height int, now time
 	}
 	isTerminal := height > 0
 	hasFolder := !e.Sealed && slices.ContainsFunc(e.Items, func(item share.OfferItem) bool { return item.Kind == share.KindDir })
-	if hasFolder && isTerminal {
-		amount += "; files added later are not sent"
+	firstLine := func(remark string) string {
+		return verb + human.Clip(what, human.ScreenColumns-human.Width(verb+amount+remark)) + amount + remark
 	}
-	lines := []string{verb + human.Clip(what, human.ScreenColumns-len(verb)-len(amount)) + amount}
-	if hasFolder && !isTerminal {
+	lines := []string{firstLine("")}
+	if hasFolder && isTerminal {
+		lines[0] = firstLine("; files added later are not sent")
+	} else if hasFolder {
 		lines = append(lines, "later     new files in a folder are not sent")
+	}
+	shorter := lines // for a terminal that has no room for the QR code otherwise
+	if len(e.Hidden) > 0 {
+		lines = append(lines, hiddenLine(e.Hidden))
+		shorter = []string{firstLine(", with hidden " + listHidden(e.Hidden, 24))}
 	}
 	until := "until     " + offers.Clock(e.Expires, now) + ", or " + howToEnd
 	if e.Left == 1 && e.Link+e.WebLink != "" {
@@ -241,15 +253,32 @@ func openOfferLines(e *offers.Offered, to, howToEnd string, height int, now time
 		last = slices.Insert(last, 1, "browser   "+e.WebLink)
 	}
 	if e.Link != "" {
-		lines = append(lines, "phones    "+e.Link+" (plain HTTP)")
-		if whole := slices.Concat(lines, human.QRCode(e.Link), last); human.CountRows(whole) <= height-2 {
-			return whole
+		phones := []string{"phones    " + e.Link + " (plain HTTP)"}
+		for _, first := range [][]string{lines, shorter} {
+			if whole := slices.Concat(first, phones, human.QRCode(e.Link), last); human.CountRows(whole) <= height-2 {
+				return whole
+			}
 		}
+		lines = append(lines, phones...)
 	}
 	if isTerminal {
 		return append(lines, last...)
 	}
 	return slices.Concat(lines, []string{"", "    " + short, ""}, last) // scripts look for the code on a line of its own
+}
+
+func hiddenLine(paths []string) string {
+	const before, after = "hidden    files are sent too: ", " (see --exclude)"
+	return before + listHidden(paths, human.ScreenColumns-len(before+after)) + after
+}
+
+// listHidden names the first of the hidden entries of an offer.
+func listHidden(paths []string, columnsMax int) string {
+	list := share.Escape(strings.Join(paths[:min(len(paths), itemsNamed)], ", "))
+	if len(paths) > itemsNamed {
+		list += ", …"
+	}
+	return human.Clip(list, columnsMax)
 }
 
 func wrongCodeLine(e *offers.WrongCode) string {

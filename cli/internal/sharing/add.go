@@ -144,7 +144,11 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 			if con.ExitCode != fault.Done && con.ExitCode != fault.Partial {
 				return connect.ErrNothingToStayFor
 			}
-			return connect.AskOpenReachQuestions(ctx, con, use)
+			err = connect.AskOpenReachQuestions(ctx, con, use)
+			if ctx.Err() != nil && use.Hello().Temporary { // the result is printed, so Ctrl-C is the normal end
+				return nil
+			}
+			return err
 		},
 		Notice: func(ctx context.Context, use *connect.Session) error {
 			if err := connect.NoteEarlierShares(ctx, con, use, added); err != nil {

@@ -205,6 +205,10 @@ func (p *pathAdder) addTogether(ctx context.Context, use *connect.Session) error
 			p.pending = p.pending[1:]
 		}
 	}, added)
+	isInterrupted := errors.Is(ctx.Err(), context.Canceled)
+	if isInterrupted && len(p.pending) == 0 && use.Hello().Temporary { // all results are printed, so Ctrl-C is the normal end
+		return failed
+	}
 	return cmp.Or(failed, err)
 }
 

@@ -70,7 +70,8 @@ The file is saved under its name in the current folder. After an interruption
 the partial file stays, and the same command resumes the download. With -o DIR a
 folder is saved as DIR, or inside DIR if that exists. -o DIR/ makes the folder.
 Your earlier copy of a folder is updated, and your edits in it stay. If something
-else has the name, get offers another one.
+else has the name, get offers another one. What comes by a code is saved beside
+your copy, as in photos (2); with --force it updates that copy.
 
 If some files of a folder can't be saved, they are listed, the others are saved,
 and the exit code is 12.`,

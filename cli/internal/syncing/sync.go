@@ -45,7 +45,7 @@ not spread until you answer with --restore or --accept.
 
 The daemon does this, also after a restart. Without a daemon the command runs until
 Ctrl-C, and makes a code only for the second device, or with --expire. With --exit
-it syncs once. See also p2pshare help syncing.`,
+it syncs once. For a one-way copy, use follow. See also p2pshare help syncing.`,
 		Example: "  p2pshare sync ~/notes\n  p2pshare sync 4821-guitar-river-lamp ~/notes\n  p2pshare sync\n  p2pshare sync --undo ~/notes/plan.txt\n  p2pshare sync --undo yesterday 18:00 ~/notes\n  p2pshare sync --remove old-laptop ~/notes",
 		Args:    f.checkArgs,
 		RunE:    func(cmd *cobra.Command, args []string) error { return runSync(con, cmd, args, f) },

@@ -111,6 +111,8 @@ type Download struct {
 	request *resolve.Request       // finds the requested content and its sources
 	serving saving.ServedTransfers // serves the saved files until they are in the catalog
 
+	renamedNote string // for the user, if the download succeeds: it has another name than its content
+
 	// Settings that a Kind may change.
 	private    bool                                // the file is private, or may be
 	selected   disk.Attrs                          // of the file that options.Path selects
@@ -167,6 +169,9 @@ func (d *Download) Run(whole context.Context, kind Kind) (Got, error) {
 	d.serving.End(&d.Engine.Transfers)
 	if err == nil {
 		d.request.NoteDissent(ctx)
+	}
+	if err == nil && d.renamedNote != "" {
+		d.Meter.Note("%s", d.renamedNote)
 	}
 	cancel()
 	d.request.Close()

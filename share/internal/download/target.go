@@ -63,7 +63,7 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 	}
 	if at.base == "" {
 		if at.base = d.localName(name, root); at.base != string(spelled) {
-			d.Meter.Note("%s was saved as %s", names.Escape(string(spelled)), names.Escape(at.base))
+			d.renamedNote = fmt.Sprintf("%s was saved as %s", names.Escape(string(spelled)), names.Escape(at.base))
 		}
 	}
 	at.parent, at.path = root, filepath.Join(dir, at.base)

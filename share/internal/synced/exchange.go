@@ -2,6 +2,7 @@ package synced
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -58,6 +59,7 @@ type device struct {
 	merged     chan struct{} // of its last delivery
 	runsPaid   time.Time     // see admitRuns
 
+	isAdded  bool      // it has become a member while this process had the folder
 	listedAt time.Time // when this process has learned of the device
 	pulledAt time.Time // when it has last answered a pull; zero: not since this peer was started
 	told     progress  // of this device, in the last answer to a pull
@@ -77,6 +79,15 @@ const firstMeetingMax = 2 * time.Second
 func (d *device) isSought() bool {
 	isNew := d.pulledAt.IsZero() && d.refusal == nil && !d.paused
 	return isNew && (d.isConnecting() || time.Since(d.listedAt) < firstMeetingMax)
+}
+
+// joiningMax is how long a device may take to store a folder to which it was added.
+const joiningMax = 10 * time.Second
+
+// isJoining reports whether err only means that the device was just added, and has not stored the folder yet.
+func (d *device) isJoining(err error) bool {
+	isNew := d.isAdded && d.pulledAt.IsZero() && time.Since(d.listedAt) < joiningMax
+	return isNew && errors.Is(err, messages.ErrUnknown)
 }
 
 // isFresh reports whether the device has missed no heartbeat, as it does while this one sleeps.

@@ -78,8 +78,13 @@ func (x *exchange) keepPulling(ctx context.Context, p peer.ID, d *device) {
 			if _, removed := errors.AsType[messages.RemovedError](err); removed && len(x.members.Changes) != changes {
 				err = messages.ErrBusy // this device may have joined again since the refusal
 			}
+			isJoining := d.isJoining(err)
+			if isJoining {
+				err = messages.ErrBusy
+			}
 			d.reading = d.reading && errors.Is(err, messages.ErrBusy)
-			readySoon := d.reading || errors.Is(err, messages.ErrBusy) && attempt.Number < 10 // one of the two devices may still be loading its state
+			mayBeLoading := errors.Is(err, messages.ErrBusy) && attempt.Number < 10 // one of the two devices may still be loading its state
+			readySoon := d.reading || isJoining || mayBeLoading
 			if d.online || readySoon {
 				attempt.Pause, attempt.Next = redialMin, redialMin
 			}

@@ -190,6 +190,7 @@ func (x *exchange) mergeMembersAndAuthorize(p peer.ID, changes []node.Envelope) 
 
 // setMembers changes the set of devices. The caller holds mu.
 func (x *exchange) setMembers(m members.Set) {
+	former := x.members
 	x.members = m
 	x.store.noteMembers(m.ListEnvelopes())
 	for p, d := range x.devices {
@@ -200,7 +201,8 @@ func (x *exchange) setMembers(m members.Set) {
 	}
 	for p := range m.ByPeer {
 		if x.devices[p] == nil && p != x.syncer.Node.ID() {
-			x.devices[p] = &device{Contact: x.store.record.Contacts[p.String()], listedAt: time.Now()}
+			isAdded := len(former.Changes) > 0 && !former.IncludesDevice(p)
+			x.devices[p] = &device{Contact: x.store.record.Contacts[p.String()], isAdded: isAdded, listedAt: time.Now()}
 		}
 	}
 	x.retry = true // the last device that might have a missing file may be gone

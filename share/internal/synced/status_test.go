@@ -2,7 +2,9 @@ package synced
 
 import (
 	"testing"
+	"time"
 
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -13,6 +15,26 @@ func TestJoiningDeviceIsBusyWhileTheFirstIndexArrives(t *testing.T) {
 		f := l.board
 		if l.reportUpdateResult(errNoAnswer); (f.status.State == report.FollowUpdating) != answers {
 			t.Errorf("the other device has answered the greeting: %t, and the folder is %s", answers, f.status.State)
+		}
+	}
+}
+
+func TestDeviceThatWasJustAddedIsJoining(t *testing.T) {
+	soon, past := time.Now().Add(time.Hour), time.Now().Add(-time.Hour)
+	for _, tt := range []struct {
+		name   string
+		device *device
+		err    error
+		want   bool
+	}{
+		{"just added", &device{isAdded: true, listedAt: soon}, messages.ErrUnknown, true},
+		{"added long ago", &device{isAdded: true, listedAt: past}, messages.ErrUnknown, false},
+		{"has had the folder", &device{isAdded: true, listedAt: soon, pulledAt: past}, messages.ErrUnknown, false},
+		{"a member before the start", &device{listedAt: soon}, messages.ErrUnknown, false},
+		{"another refusal", &device{isAdded: true, listedAt: soon}, messages.ErrOutdated, false},
+	} {
+		if got := tt.device.isJoining(tt.err); got != tt.want {
+			t.Errorf("%s: isJoining = %t, want %t", tt.name, got, tt.want)
 		}
 	}
 }

@@ -1,0 +1,72 @@
+package share
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/share/internal/add"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// hiddenNamesMax is how many entries SendOptions.HasHidden gets.
+const hiddenNamesMax = 4
+
+// hiddenNames are the hidden entries that are nearest to the top of the offered directories.
+type hiddenNames []string
+
+// add records the first hidden entry on the way to p, if there is one.
+func (h *hiddenNames) add(p names.Path, isDir bool) {
+	name := string(p)
+	start := strings.Index("/"+name, "/.")
+	if start < 0 {
+		return
+	}
+	if isDir {
+		name += "/"
+	}
+	if end := strings.IndexByte(name[start:], '/'); end >= 0 {
+		name = name[:start+end+1]
+	}
+	if at, isKnown := slices.BinarySearchFunc(*h, name, compareByDepth); !isKnown && at < hiddenNamesMax {
+		*h = slices.Insert(*h, at, name)[:min(len(*h)+1, hiddenNamesMax)]
+	}
+}
+
+func compareByDepth(a, b string) int {
+	depth := func(path string) int { return strings.Count(strings.TrimSuffix(path, "/"), "/") }
+	return cmp.Or(cmp.Compare(depth(a), depth(b)), cmp.Compare(a, b))
+}
+
+func (o SendOptions) tellHidden(found hiddenNames) {
+	if o.HasHidden != nil {
+		o.HasHidden(slices.Clone(found))
+	}
+}
+
+// findHiddenInItems returns the hidden entries of the hashed directories among items.
+func (l offeredFiles) findHiddenInItems(items []report.OfferItem) (found hiddenNames, _ error) {
+	for _, item := range items {
+		if item.Kind != names.KindDir {
+			continue
+		}
+		if err := l.visitListing(item.ID, found.add); err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
+}
+
+// findHiddenOnDisk returns the hidden entries that an offer with Leave has.
+func (l offeredFiles) findHiddenOnDisk(ctx context.Context, o SendOptions) (found hiddenNames) {
+	for _, path := range o.Paths {
+		old, _, _ := l.catalog.ByPath(path) // the sealing reports all errors
+		was, _ := add.OptionsOf(old)
+		how := add.Options{Hidden: true, Exclude: o.choosePatterns(path, was.Exclude)}
+		l.adder.Measure(ctx, path, how, func(e disk.WalkEntry) { found.add(e.Path, e.Dir) })
+	}
+	return found
+}
