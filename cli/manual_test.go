@@ -92,7 +92,14 @@ var (
 )
 
 // othersFlags lists flags of other programs in the manual, with the text that must be in the same line.
-var othersFlags = map[string]string{"--strip-components": "tar ", "--now": "systemctl ", "--user": "ctl ", "--network": "docker run ", "--ignore-missing": "sha256sum "}
+var othersFlags = map[string]string{
+	"--content-disposition": "wget ",
+	"--ignore-missing":      "sha256sum ",
+	"--network":             "docker run ",
+	"--now":                 "systemctl ",
+	"--strip-components":    "tar ",
+	"--user":                "ctl ",
+}
 
 func TestManualMentionsOnlyExistingCommandsAndFlags(t *testing.T) {
 	root := newRootCommand(new(console.Console))
