@@ -33,7 +33,7 @@ func (l *Library) ReceiveForRequest(id, address, name string, in io.Reader, size
 	return saved, savedSize, nil
 }
 
-// OfferLacks records that the archive for a browser lacks files of an offer, because they were changed or deleted.
+// OfferLacks records that a guest lacks files of an offer, because they were changed or deleted.
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) OfferLacks(id, address string) error {

@@ -85,7 +85,7 @@ func (l *Library) MayReceive(dir, name string, size int64) error {
 		return err
 	}
 	if free := disk.FreeSpace(dir); free >= 0 && size > free-receiveSpare {
-		err := fmt.Errorf("%d bytes are to come, and %d are free: %w", size, free, report.ErrNoSpace)
+		err := fmt.Errorf("%d bytes are to come, and %d are free, but %d MiB must stay free: %w", size, free, receiveSpare>>20, report.ErrNoSpace)
 		return report.WithKey(err, "error.space", report.Values{"needed_bytes": size, "free_bytes": free})
 	}
 	return nil

@@ -83,7 +83,10 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 	h := w.Header()
 	if missing.names != nil {
 		h.Set(HeaderMissing, strconv.Itoa(len(missing.names)))
-		if err := plan.addWithoutData(missing.listEntry(), sum); err != nil {
+	}
+	texts := g.listAddedTexts(missing)
+	for _, t := range texts {
+		if err := plan.addWithoutData(t.archiveEntry, sum); err != nil {
 			return err
 		}
 	}
@@ -121,8 +124,8 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 		}
 	}
 	var err error
-	if missing.names != nil {
-		err = out.addFile(missing.listEntry(), bytes.NewReader(missing.text))
+	for _, t := range texts {
+		err = errors.Join(err, out.addFile(t.archiveEntry, bytes.NewReader(t.text)))
 	}
 	if errors.Join(err, out.close(), buffer.Flush()) != nil {
 		panic(http.ErrAbortHandler)

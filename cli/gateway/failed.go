@@ -47,6 +47,9 @@ func (g *Gateway) serveMessage(w http.ResponseWriter, r *http.Request, status in
 	switch status {
 	case http.StatusNotFound:
 		view.Title = "nobodyHasIt"
+		if h.Get(HeaderMissing) != "" {
+			view.Title, view.Advice = "noLongerShared", "askForIt"
+		}
 	case http.StatusBadRequest, http.StatusConflict, http.StatusForbidden, http.StatusRequestedRangeNotSatisfiable:
 		view.Title, view.Advice = "cantOpenLink", "maybeIncomplete"
 	}

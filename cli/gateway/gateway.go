@@ -76,8 +76,12 @@ type Config struct {
 	// Peers are asked first when searching.
 	Peers []peer.AddrInfo
 	// OnlyLocal is true if everything that is served is a share of this peer. An archive then leaves out the files that
-	// were changed or deleted, and lists them.
+	// were changed or deleted, and lists them. A request for such a file is told why it fails.
 	OnlyLocal bool
+	// Message, if set, is added to archives as a text file. It is for p2pshare itself, and may change.
+	Message string
+	// Made is the date of the text files that are added to archives. It is for p2pshare itself, and may change.
+	Made time.Time
 	// Base is the URL for links in directory listings. If it is empty, the links begin with /b3/HASH.
 	Base string
 	// Style is the style sheet of the HTML pages. Rules for directory listings apply to body.folder.
@@ -295,6 +299,11 @@ func (g *Gateway) serveFile(w http.ResponseWriter, r *http.Request, m share.Mean
 	}
 	if strings.Count(r.Header.Get("Range"), ",") >= RangesMax { // RFC 9110, section 15.5.17: requests with many ranges may be refused
 		g.serveMessage(w, r, http.StatusRequestedRangeNotSatisfiable, fmt.Sprintf("more than %d ranges", RangesMax))
+		return nil
+	}
+	if g.isMissing(r, m.ID) {
+		w.Header().Set(HeaderMissing, "1")
+		g.serveMessage(w, r, http.StatusNotFound, "the file was changed or deleted after the link was made: ask for a new link")
 		return nil
 	}
 	opened, err := g.cfg.Library.OpenMeant(r.Context(), m, o)

@@ -2,6 +2,9 @@ package jobs
 
 import (
 	"context"
+	"errors"
+	"io"
+	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -53,6 +56,7 @@ type requestReceiver struct {
 	mu       sync.Mutex                // guards the fields below
 	progress map[string]share.Progress // of the running downloads, by the ID of the offer
 	partial  map[peer.ID]bool          // senders of which some files can't be saved here, so that their offers stay open
+	missing  map[upload]bool           // uploads that have failed, and were not repeated; at most missingMax
 	received api.Received
 }
 
@@ -76,7 +80,7 @@ func (s *Server) requestAndReceiveFiles(ctx context.Context, g *errgroup.Group, 
 	s.asked.Store(request.ID, true)
 	defer s.asked.Delete(request.ID)
 	defer s.cfg.Library.EndOffer(context.WithoutCancel(ctx), request.ID) // fails if the request has ended already
-	in := &requestReceiver{Server: s, out: out, request: request, stopped: make(chan struct{}, 1), progress: map[string]share.Progress{}, partial: map[peer.ID]bool{}}
+	in := &requestReceiver{Server: s, out: out, request: request, stopped: make(chan struct{}, 1), progress: map[string]share.Progress{}, partial: map[peer.ID]bool{}, missing: map[upload]bool{}}
 	in.received.Path = req.Dir
 	defer s.cfg.Offers.WatchUploads(request.ID, in.recordUpload)()
 	out.Send(s.cfg.Offers.Asked(ctx, &page, request, req.WebPage, req.Address, out))
@@ -86,6 +90,9 @@ func (s *Server) requestAndReceiveFiles(ctx context.Context, g *errgroup.Group, 
 	}
 	in.mu.Lock()
 	received := in.received
+	for u := range in.missing {
+		out.Warn(KeyUploadMissing, u.String()+" has not arrived")
+	}
 	in.mu.Unlock()
 	if received.Items == 0 && state != share.OfferDelivered {
 		return nil, offers.AskEnd(state)
@@ -94,10 +101,41 @@ func (s *Server) requestAndReceiveFiles(ctx context.Context, g *errgroup.Group, 
 	return &received, nil
 }
 
+// KeyUploadMissing is the key of the warning, at the end of a request, that a file of a guest has not arrived.
+//
+// It is for p2pshare itself, and may change.
+const KeyUploadMissing = "link.upload_missing"
+
+const (
+	missingMax    = 100
+	uploadNameMax = 255 // bytes
+)
+
+// upload identifies a file that a program sends to the link of a request.
+type upload struct{ name, from string }
+
+func (u upload) String() string { return share.Escape(u.name) + " from " + u.from }
+
+func explainUploadError(err error) string {
+	if errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(*net.OpError)) {
+		return "the upload was cut off"
+	}
+	return fault.OneLine(fault.Of(err).Message)
+}
+
 // recordUpload reports a file that a program such as curl has sent to the link of the request.
-func (r *requestReceiver) recordUpload(file *api.Received) {
+func (r *requestReceiver) recordUpload(name string, file *api.Received, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	u := upload{name[:min(len(name), uploadNameMax)], file.From}
+	if err != nil {
+		if len(r.missing) < missingMax {
+			r.missing[u] = true
+		}
+		r.out.Note(u.String() + " was not saved: " + explainUploadError(err))
+		return
+	}
+	delete(r.missing, u)
 	r.received.Items++
 	r.received.Size += file.Size
 	r.received.From, r.received.Alias = file.From, ""

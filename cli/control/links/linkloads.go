@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,7 +30,8 @@ type linkLoads struct {
 	picked     func(netip.Addr, share.OfferPick) // called when an address has further files but not all, or displays its first
 	countFiles func() int                        // of all items together; 0: unknown
 
-	reporting sync.Mutex // keeps the calls of told and picked in order
+	reporting sync.Mutex   // keeps the calls of told and picked in order
+	requests  atomic.Int64 // number of requests that have begun
 
 	mu    sync.Mutex
 	by    map[netip.Addr]*linkLoad  // guarded by mu; at most loadersMax
@@ -61,9 +63,9 @@ func (g *linkLoad) addFiles(files fileSizes) {
 }
 
 // addRangeOfFile is like loadedItem.addRange for a file in a directory.
-func (g *linkLoad) addRangeOfFile(path string, r byteRange, size int64, confirmed bool) {
+func (g *linkLoad) addRangeOfFile(path string, r sentRange, size int64) {
 	part := cmp.Or(g.parts[path], &loadedItem{})
-	part.addRange(r, size, confirmed)
+	part.addRange(r, size)
 	if part.whole {
 		delete(g.parts, path)
 		g.addFiles(fileSizes{path: size})
@@ -75,17 +77,25 @@ func (g *linkLoad) addRangeOfFile(path string, r byteRange, size int64, confirme
 type loadedItem struct {
 	whole  bool
 	got    []byteRange // received ranges, sorted and not adjacent; at most rangesMax
-	cut    byteRange   // the last range of which the browser may have received only a part
+	recent []sentRange // the last recentMax responses
 	picked int64       // bytes that were displayed, or received as single files and partial archives of a directory
 }
 
 // byteRange has the bytes from first to end-1.
 type byteRange struct{ first, end int64 }
 
+// sentRange is the range that one response has written.
+type sentRange struct {
+	byteRange
+	number    int64 // of its request, in the order in which they began
+	confirmed bool  // the other end has received all of it
+}
+
 const (
 	loadersMax = 64
 	rangesMax  = 1024
 	partsMax   = 256
+	recentMax  = 16
 	// confirmMax is how long the other end may take to receive the data that is still buffered on this
 	// machine after the response was written.
 	confirmMax = time.Minute
@@ -96,24 +106,68 @@ func newLinkLoads(items int, told func(netip.Addr)) *linkLoads {
 		by: map[netip.Addr]*linkLoad{}, conns: map[string]*confirmedConn{}}
 }
 
-// serveAndRecordDownload calls f to answer a request. After the connection has ended, it calls note(g, sent, whole,
-// confirmed) to record the download. The argument sent is the range that was written. The argument whole is
-// true if f has returned normally, and confirmed is true if the other end has received everything.
-func (t *linkLoads) serveAndRecordDownload(w http.ResponseWriter, r *http.Request, f func(http.ResponseWriter), note func(g *linkLoad, sent byteRange, whole, confirmed bool)) {
-	if t == nil || r.Method != http.MethodGet {
-		f(w)
+// downloadNote records a download after its connection has ended. The argument whole is true if the handler has returned
+// normally.
+type downloadNote func(g *linkLoad, sent sentRange, whole bool)
+
+// pickPause is how long a guest who has some of the files keeps the use of a link without a download.
+const pickPause = time.Minute
+
+// serveDownload is like serveAndRecord, for a response that may use up the link. It is refused if other guests have all uses.
+func (l *servedLink) serveDownload(w http.ResponseWriter, r *http.Request, f func(http.ResponseWriter), note downloadNote) {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	if l.taken == nil || r.Method != http.MethodGet || l.taken.hasDownloadedAll(from.Addr()) {
+		l.taken.serveAndRecord(w, r, f, note, func() {})
 		return
 	}
+	release, ok := l.holdUse(w, r)
+	if !ok {
+		return
+	}
+	l.taken.serveAndRecord(w, r, f, note, func() {
+		keep := time.Duration(0)
+		if l.taken.hasSomeFiles(from.Addr()) {
+			keep = pickPause
+		}
+		release(keep)
+	})
+}
+
+// serveAndRecord calls f to answer a request. After the connection has ended, it calls note if data was sent, and then done.
+func (t *linkLoads) serveAndRecord(w http.ResponseWriter, r *http.Request, f func(http.ResponseWriter), note downloadNote, done func()) {
+	if t == nil || r.Method != http.MethodGet {
+		f(w)
+		done()
+		return
+	}
+	if strings.Contains(r.Header.Get("Range"), ",") { // several ranges can't be recorded, so the client gets the whole file
+		r.Header.Del("Range")
+	}
 	w.Header().Set("Connection", "close")
-	counted := &loadWriter{ResponseWriter: w}
+	counted, number := &loadWriter{ResponseWriter: w}, t.requests.Add(1)
 	whole := false
 	defer func() { // deferred because the gateway panics to abort a response
-		if sent, ok := counted.sentRange(); ok {
-			t.setCloseCallback(r.RemoteAddr, func(g *linkLoad, confirmed bool) { note(g, sent, whole, confirmed) })
+		written, ok := counted.writtenRange()
+		if !ok {
+			done()
+			return
 		}
+		from, _ := netip.ParseAddrPort(r.RemoteAddr)
+		t.callAfterClose(r.RemoteAddr, func(confirmed bool) {
+			t.recordDownload(from.Addr(), func(g *linkLoad) { note(g, sentRange{written, number, confirmed}, whole) })
+			done()
+		})
 	}()
 	f(counted)
 	whole = w.Header().Get(gateway.HeaderMissing) == ""
+}
+
+// hasSomeFiles reports whether the client at an address has complete files, but not all.
+func (t *linkLoads) hasSomeFiles(from netip.Addr) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	g := t.by[from]
+	return g != nil && !g.told && g.pick.Count > 0
 }
 
 // hasDownloadedAll reports whether the client at an address has downloaded everything that the link serves.
@@ -133,7 +187,10 @@ func (t *linkLoads) countBytesOfIncomplete(n int, size int64) map[netip.Addr]int
 		for _, r := range item.got {
 			bytes += r.end - r.first
 		}
-		if bytes = max(bytes, item.cut.end-item.cut.first); item.whole {
+		for _, r := range item.recent {
+			bytes = max(bytes, r.end-r.first)
+		}
+		if item.whole {
 			bytes = size
 		}
 		if !g.told && g.pick.Count == 0 && bytes > 0 {
@@ -149,22 +206,27 @@ func (t *linkLoads) hasConns() bool {
 	return len(t.conns) > 0
 }
 
-func (t *linkLoads) setCloseCallback(remote string, note func(g *linkLoad, confirmed bool)) {
+// callAfterClose calls closed when a connection has ended, with whether the other end has received everything.
+func (t *linkLoads) callAfterClose(remote string, closed func(confirmed bool)) {
 	t.mu.Lock()
-	defer t.mu.Unlock()
-	if c := t.conns[remote]; c != nil {
-		c.note.Store(&note)
+	c := t.conns[remote]
+	if c != nil {
+		c.closed.Store(&closed)
+	}
+	t.mu.Unlock()
+	if c == nil { // net/http closes a connection as soon as a write fails
+		closed(false)
 	}
 }
 
 // recordDownload records a download after its connection has ended, and reports what the address has now.
-func (t *linkLoads) recordDownload(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) {
+func (t *linkLoads) recordDownload(from netip.Addr, note func(*linkLoad)) {
 	t.reporting.Lock()
 	defer t.reporting.Unlock()
 	isFirstLook := false
 	pick, hasAll := t.updateLoad(from, t.countFiles(), func(g *linkLoad) {
 		isKnown := g.hasLooked || g.pick.Count > 0
-		note(g, confirmed)
+		note(g)
 		isFirstLook = g.hasLooked && !isKnown
 	})
 	switch {
@@ -200,15 +262,24 @@ func (t *linkLoads) updateLoad(from netip.Addr, allFiles int, change func(*linkL
 
 // addRange records that a range of an item was sent. size is the size of the whole item in bytes. If the range is not confirmed,
 // an unknown part of it has arrived. That part counts only if a later request begins inside the range, because the client must
-// then have the bytes before that point.
-func (i *loadedItem) addRange(r byteRange, size int64, confirmed bool) {
-	if !confirmed {
-		i.cut = r
-		return
+// then have the bytes before that point. The later request may end first, because a lost connection is noticed late.
+func (i *loadedItem) addRange(r sentRange, size int64) {
+	for _, other := range i.recent {
+		earlier, later := other, r
+		if later.number < earlier.number {
+			earlier, later = later, earlier
+		}
+		if earlier.first < later.first && later.first <= earlier.end {
+			i.addReceived(byteRange{earlier.first, later.first}, size)
+		}
 	}
-	if i.cut.first <= r.first && r.first <= i.cut.end {
-		r.first = i.cut.first
+	i.recent = append(i.recent[max(0, len(i.recent)+1-recentMax):], r)
+	if r.confirmed {
+		i.addReceived(r.byteRange, size)
 	}
+}
+
+func (i *loadedItem) addReceived(r byteRange, size int64) {
 	all := append(i.got, r)
 	slices.SortFunc(all, func(a, b byteRange) int { return cmp.Compare(a.first, b.first) })
 	joined := all[:1]
@@ -244,9 +315,8 @@ func (c *loadWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// sentRange returns the range of the file that was written. ok is false for errors and for responses with several
-// ranges.
-func (c *loadWriter) sentRange() (r byteRange, ok bool) {
+// writtenRange returns the range of the file that was written. ok is false for errors.
+func (c *loadWriter) writtenRange() (r byteRange, ok bool) {
 	switch c.status {
 	case 0, http.StatusOK:
 	case http.StatusPartialContent:
@@ -282,8 +352,8 @@ func (l *confirmingListener) Accept() (net.Conn, error) {
 // until the other end has closed the connection as well.
 type confirmedConn struct {
 	net.Conn
-	taken *linkLoads
-	note  atomic.Pointer[func(g *linkLoad, confirmed bool)] // records the download; nil: there was none
+	taken  *linkLoads
+	closed atomic.Pointer[func(confirmed bool)] // records the download; nil: there was none
 }
 
 // Close implements net.Conn. After a download, it first waits until the other end has closed the connection.
@@ -295,9 +365,8 @@ func (c *confirmedConn) Close() error {
 		delete(c.taken.conns, remote)
 	}
 	c.taken.mu.Unlock()
-	if note := c.note.Swap(nil); note != nil {
-		from, _ := netip.ParseAddrPort(remote)
-		c.taken.recordDownload(from.Addr(), *note, c.closeWriteAndAwaitEOF())
+	if closed := c.closed.Swap(nil); closed != nil {
+		(*closed)(c.closeWriteAndAwaitEOF())
 	}
 	return c.Conn.Close()
 }

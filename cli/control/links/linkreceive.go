@@ -153,6 +153,7 @@ func (l *servedLink) refuseFile(w http.ResponseWriter, r *http.Request, err erro
 		}
 	case errors.Is(err, share.ErrNoSpace):
 		why = in.Say("noSpace")
+		l.noSpace(remoteHost(r), err)
 	case errors.Is(err, share.ErrBadName):
 		status = http.StatusBadRequest
 		why = in.Say("badName")

@@ -29,7 +29,10 @@ import (
 func (s *Server) OpenOfferLink(o OfferLink) (l *servedLink, err error) {
 	l = s.newLink(o.Expires)
 	l.items, l.text, l.from, l.offer = withUniqueNames(o.Items), o.Text, s.Cfg.Alias(), o.Offer
-	l.taken = newLinkLoads(max(1, len(o.Items)), o.Taken)
+	l.taken = newLinkLoads(max(1, len(o.Items)), func(from netip.Addr) {
+		o.Taken(from)
+		l.uses.forget(from.String())
+	})
 	port := 0
 	if o.URL != "" {
 		host, token, _ := strings.Cut(strings.TrimPrefix(o.URL, "http://"), "/#")
@@ -78,47 +81,69 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	m, taken := l.listCurrentItems()[n], l.taken
-	if gateway.WantsThumbnail(r) {
-		taken = nil
-	}
+	m, q := l.listCurrentItems()[n], r.URL.Query()
 	isFile := false // as opposed to the page of a directory
 	files, size := fileSizes{}, int64(0)
 	answer := func(w http.ResponseWriter) {
 		c := l.configureGateway(base)
-		c.Attach = !r.URL.Query().Has("look")
+		c.Attach = !q.Has("look")
 		c.Packed = func(_ string, file share.Entry) { files[path.Join(string(m.Name), string(file.Path))] = file.Size }
 		gateway.New(c).Answer(w, r, m)
 		isFile = w.Header().Get("Accept-Ranges") == "bytes"
 		size = readWholeSize(w.Header())
 		l.reportMissingFiles(w, r)
 	}
-	taken.serveAndRecordDownload(w, r, answer, func(g *linkLoad, sent byteRange, whole, confirmed bool) {
-		q := r.URL.Query()
-		if q.Has("look") { // the browser only displays the file, and must still be able to save it
-			g.hasLooked = true
-			g.items[n].picked += sent.end - sent.first
-			return
-		}
+	noteLook := func(g *linkLoad, sent sentRange, _ bool) {
+		g.hasLooked = true
+		g.items[n].picked += sent.end - sent.first
+	}
+	noteDownload := func(g *linkLoad, sent sentRange, whole bool) {
+		isArchive, isComplete := q.Get("format") == "zip", whole && sent.confirmed
 		switch {
 		case m.Kind != share.KindDir:
-			g.items[n].addRange(sent, m.Size, confirmed)
-		case whole && confirmed && q.Get("format") == "zip" && q.Get("path") == "" && !q.Has("pick"):
+			g.items[n].addRange(sent, m.Size)
+		case isComplete && isArchive && q.Get("path") == "" && !q.Has("pick"):
 			g.items[n].whole = true
-		case confirmed && (isFile || q.Get("format") == "zip"):
+		case sent.confirmed && (isFile || isArchive):
 			g.items[n].picked += sent.end - sent.first
 		}
-		switch isArchive := q.Get("format") == "zip"; {
+		switch {
 		case m.Kind != share.KindDir:
 			if g.items[n].whole {
 				g.addFiles(fileSizes{string(m.Name): m.Size})
 			}
-		case isArchive && whole && confirmed:
+		case isArchive && isComplete:
 			g.addFiles(files)
 		case !isArchive && isFile:
-			g.addRangeOfFile(path.Join(string(m.Name), q.Get("path")), sent, size, confirmed)
+			g.addRangeOfFile(path.Join(string(m.Name), q.Get("path")), sent, size)
 		}
-	})
+	}
+	switch {
+	case l.taken == nil, gateway.WantsThumbnail(r):
+		answer(w)
+	case q.Has("look"): // the browser only displays the file, and must still be able to save it
+		l.taken.serveAndRecord(w, r, answer, noteLook, func() {})
+	case l.wantsDirPage(r, m):
+		answer(w)
+	default:
+		l.serveDownload(w, r, answer, noteDownload)
+	}
+}
+
+// wantsDirPage reports whether a request for the item m is for the page of a directory.
+func (l *servedLink) wantsDirPage(r *http.Request, m share.Meant) bool {
+	q := r.URL.Query()
+	if m.Kind != share.KindDir || q.Get("format") == "zip" {
+		return false
+	}
+	if q.Get("path") == "" {
+		return true
+	}
+	p, err := share.ParsePath(q.Get("path"))
+	if err == nil {
+		m, err = l.contents.Library.LookIn(r.Context(), m, p, share.OpenOptions{})
+	}
+	return err == nil && m.Kind == share.KindDir
 }
 
 // readWholeSize returns the size of the file of which a response has all or a range.
@@ -128,7 +153,7 @@ func readWholeSize(h http.Header) int64 {
 	return size
 }
 
-// reportMissingFiles tells the sender of an offer if the archive in w has left out files.
+// reportMissingFiles tells the sender of an offer if the response in w lacks files that were changed or deleted.
 func (l *servedLink) reportMissingFiles(w http.ResponseWriter, r *http.Request) {
 	if l.offer != "" && r.Method == http.MethodGet && w.Header().Get(gateway.HeaderMissing) != "" {
 		l.contents.Library.OfferLacks(l.offer, remoteHost(r)) // the offer may have ended already
@@ -157,17 +182,20 @@ func (l *servedLink) serveArchive(w http.ResponseWriter, r *http.Request) {
 	name := share.Name("p2pshare " + l.made.Format("2006-01-02 15.04") + ".zip")
 	files, c := fileSizes{}, l.configureGateway("")
 	c.Packed = func(name string, file share.Entry) { files[name] = file.Size }
+	if l.isFromProgram(r) { // a browser shows the text on the page
+		c.Message = l.text
+	}
 	answer := func(w http.ResponseWriter) {
 		gateway.New(c).AnswerAll(w, r, name, l.listCurrentItems())
 		l.reportMissingFiles(w, r)
 	}
-	l.taken.serveAndRecordDownload(w, r, answer, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
-		if whole && confirmed {
+	l.serveDownload(w, r, answer, func(g *linkLoad, sent sentRange, whole bool) {
+		if whole && sent.confirmed {
 			g.addFiles(files)
 		}
 		picks, _ := gateway.ParsePicks(r) // they are valid, because the archive was sent
 		for n := range g.items {
-			g.items[n].whole = g.items[n].whole || whole && confirmed && picks.Includes(n)
+			g.items[n].whole = g.items[n].whole || whole && sent.confirmed && picks.Includes(n)
 		}
 	})
 }
@@ -191,6 +219,7 @@ func (l *servedLink) newGateway(base string) *gateway.Gateway {
 
 func (l *servedLink) configureGateway(base string) gateway.Config {
 	c := l.contents
+	c.Made = l.made
 	c.Base, c.PagePolicy, c.Scripts, c.OnlyLocal = base, contentSecurityPolicy(), true, l.path != "" || l.offer != ""
 	return c
 }
@@ -287,7 +316,7 @@ func (s *Server) serveOfferAsLink(ctx context.Context, g *errgroup.Group, o shar
 	}
 	ctx, l.stop = context.WithCancel(ctx)
 	l.isRequest = o.Receive
-	l.told = func(file *api.Received) { s.reportUpload(o.ID, file) }
+	l.uploaded = func(name string, file *api.Received, err error) { s.reportUpload(o.ID, name, file, err) }
 	l.taken.countFiles = sync.OnceValue(func() int { return l.countFiles(ctx) })
 	l.taken.picked = func(from netip.Addr, picked share.OfferPick) {
 		s.Cfg.Contents.Library.OfferPicked(o.ID, from.String(), picked) // the offer may have ended already

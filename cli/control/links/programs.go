@@ -16,7 +16,7 @@ import (
 // Programs such as curl, wget, players and WebDAV clients send the secret of a link as their HTTP password. They see
 // the files by name:
 //
-//	GET /          the only file, or all files as a ZIP archive; the text, if there are no files
+//	GET /          the only file, the text, or everything as a ZIP archive
 //	GET /PATH      a file, or a directory as a ZIP archive
 //	PROPFIND /PATH a listing
 //	PUT /NAME      an upload; see programuploads.go
@@ -77,7 +77,7 @@ func (l *servedLink) serveProgram(w http.ResponseWriter, r *http.Request) {
 // to be guessed. The code of a request for files has few, so its guesses are counted.
 func (l *servedLink) checkPassword(w http.ResponseWriter, r *http.Request) (isRight bool) {
 	_, password, _ := r.BasicAuth()
-	password = password[strings.LastIndexByte(password, '#')+1:]
+	password = cutSecret(password)
 	if !l.isRequest {
 		isRight = l.isToken(password)
 	} else if code, err := share.ParseCode(password); err == nil {
@@ -121,7 +121,7 @@ func (l *servedLink) serveByPath(w http.ResponseWriter, r *http.Request) {
 	case at == "" && len(items) == 0:
 		l.serveText(w, r)
 		return
-	case at == "" && len(items) > 1:
+	case at == "" && (len(items) > 1 || l.text != "" && !isFromPlayer(r)):
 		l.serveArchive(w, r)
 		return
 	}
@@ -173,9 +173,11 @@ func (l *servedLink) serveText(w http.ResponseWriter, r *http.Request) {
 		respondWithLine(w, http.StatusNotFound, "this link only receives files: "+l.describeCommand())
 		return
 	}
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	w.Header().Set("Content-Disposition", `inline; filename="message.txt"`)
-	l.taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { io.WriteString(w, l.text) }, l.recordTextDownload)
+	l.serveDownload(w, r, func(w http.ResponseWriter) {
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		w.Header().Set("Content-Disposition", `inline; filename="message.txt"`)
+		io.WriteString(w, l.text)
+	}, recordTextDownload)
 }
 
 // serveListing answers PROPFIND. A client also finds its own uploads, because rclone checks each one, and would repeat it.

@@ -17,6 +17,9 @@ import (
 // HTTP does not say which file is the last one.
 const batchPause = 3 * time.Second
 
+// retryPause replaces batchPause after an upload that has failed, so that the guest can try again.
+const retryPause = 30 * time.Second
+
 // receiveFromProgram answers PUT /NAME with the name under which the file was saved.
 func (l *servedLink) receiveFromProgram(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, "/")
@@ -33,42 +36,63 @@ func (l *servedLink) receiveFromProgram(w http.ResponseWriter, r *http.Request) 
 		respondWithLine(w, http.StatusBadRequest, "an upload can't be resumed: send the whole file")
 		return
 	case l.isRequest:
-		file, err = l.receiveForRequest(w, r, name)
+		release, ok := l.holdUse(w, r)
+		if !ok {
+			return
+		}
+		file, err = l.receiveForRequest(w, r, name, release)
 	default:
 		file, err = l.checkAndSaveBody(w, r, name)
+		if err == nil {
+			l.uploads.add(file.From, name, file.Size)
+		}
 	}
 	if err != nil {
 		l.refuseFile(w, r, err)
 		return
 	}
-	l.uploads.add(file.From, name, file.Size)
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(http.StatusCreated)
 	fmt.Fprintf(w, "saved as %s\n", share.Escape(filepath.Base(file.Path)))
 }
 
-func (l *servedLink) receiveForRequest(w http.ResponseWriter, r *http.Request, name string) (file ReceivedFile, err error) {
-	library := l.contents.Library
-	file.From = remoteHost(r)
-	l.uploads.begin(file.From)
-	defer l.uploads.end(file.From, func() { library.OfferLoaded(l.offer, file.From) }) // the request may have ended already
-	file.Path, file.Size, err = library.ReceiveForRequest(l.offer, file.From, name, api.PatientBody(w, r), r.ContentLength)
+// receiveForRequest saves a file for a guest that holds a use. The guest keeps the use until its batch is complete.
+func (l *servedLink) receiveForRequest(w http.ResponseWriter, r *http.Request, name string, release func(keep time.Duration)) (file ReceivedFile, err error) {
+	library, from := l.contents.Library, remoteHost(r)
+	l.uploads.begin(from)
+	file.From = from
+	file.Path, file.Size, err = library.ReceiveForRequest(l.offer, from, name, api.PatientBody(w, r), r.ContentLength)
+	pause := retryPause
 	if err == nil {
+		pause = batchPause
+		l.uploads.add(from, name, file.Size)
 		l.arrived()
-		l.told(&api.Received{Path: file.Path, Size: file.Size, From: file.From})
+	}
+	l.uploaded(name, &api.Received{Path: file.Path, Size: file.Size, From: from}, err)
+	hasBatch := l.uploads.end(from, pause, func() {
+		library.OfferLoaded(l.offer, from) // the request may have ended already
+		l.uses.forget(from)
+	})
+	if hasBatch {
+		release(l.timeLeft())
+	} else {
+		release(0)
 	}
 	return file, err
 }
 
+// UploadWatcher is called after each upload, with the name that the guest gave. After an error, file has only the field From.
+type UploadWatcher = func(name string, file *api.Received, err error)
+
 // WatchUploads calls told for each file that a program sends to the link of a request, until stop is called.
-func (s *Server) WatchUploads(request string, told func(*api.Received)) (stop func()) {
+func (s *Server) WatchUploads(request string, told UploadWatcher) (stop func()) {
 	s.uploadWatchers.Store(request, told)
 	return func() { s.uploadWatchers.Delete(request) }
 }
 
-func (s *Server) reportUpload(request string, file *api.Received) {
+func (s *Server) reportUpload(request, name string, file *api.Received, err error) {
 	if told, ok := s.uploadWatchers.Load(request); ok {
-		told.(func(*api.Received))(file)
+		told.(UploadWatcher)(name, file, err)
 	}
 }
 
@@ -127,17 +151,18 @@ func (u *programUploads) begin(from string) {
 	c.begun++
 }
 
-// end calls complete after batchPause, if a file has arrived and the client has begun no other upload.
-func (u *programUploads) end(from string, complete func()) {
+// end calls complete after a pause, if a file has arrived and the client has begun no other upload. It reports whether a file
+// has arrived in this batch.
+func (u *programUploads) end(from string, pause time.Duration, complete func()) (hasBatch bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	c := u.findOrAdd(from)
 	c.running--
 	if c.running > 0 {
-		return
+		return c.hasNew
 	}
 	begun := c.begun
-	time.AfterFunc(batchPause, func() {
+	time.AfterFunc(pause, func() {
 		u.mu.Lock()
 		isComplete := c.hasNew && c.begun == begun
 		c.hasNew = c.hasNew && !isComplete
@@ -146,4 +171,5 @@ func (u *programUploads) end(from string, complete func()) {
 			complete()
 		}
 	})
+	return c.hasNew
 }

@@ -41,12 +41,13 @@ type servedLink struct {
 	token    string
 	cookie   string // value of the cookie
 	made     time.Time
-	expires  time.Time           // wall-clock time, which also advances while the machine sleeps
-	told     func(*api.Received) // called for each received file
-	arrived  func()              // the same, also for a detached link
-	stop     func()              // ends the link early
-	end      func()              // ends a share that was created for the link
-	path     string              // absolute path of the served file or directory; empty: it is on another peer, or there is none
+	expires  time.Time                    // wall-clock time, which also advances while the machine sleeps
+	told     func(*api.Received)          // called for each received file
+	arrived  func()                       // the same, also for a detached link
+	noSpace  func(from string, err error) // called for each file that does not fit on the disk
+	stop     func()                       // ends the link early
+	end      func()                       // ends a share that was created for the link
+	path     string                       // absolute path of the served file or directory; empty: it is on another peer, or there is none
 	mux      http.ServeMux
 	tree     func() *gateway.Tree // lists the items for programs
 	uploads  programUploads
@@ -60,7 +61,9 @@ type servedLink struct {
 	text      string
 	from      string // name of this peer on the page; may be empty
 	taken     *linkLoads
-	isRequest bool // the offer is a request for files
+	uses      heldUses
+	isRequest bool          // the offer is a request for files
+	uploaded  UploadWatcher // for a request
 	// hashing is true until items and expires are known, because the files of the offer are still being hashed.
 	hashing atomic.Bool
 
@@ -242,6 +245,12 @@ func (l *servedLink) admitRequest(w http.ResponseWriter, r *http.Request) (admit
 
 func equalSecrets(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
 
+// cutSecret returns the token or the code in a whole link, or in its part after #, where addresses may follow a code.
+func cutSecret(typed string) string {
+	secret, _, _ := strings.Cut(typed[strings.LastIndexByte(typed, '#')+1:], "/")
+	return secret
+}
+
 func (l *servedLink) isToken(typed string) bool {
 	return equalSecrets(strings.ToUpper(strings.Join(strings.Fields(typed), "")), l.token)
 }
@@ -287,12 +296,17 @@ func (l *servedLink) serveItemsPage(w http.ResponseWriter, r *http.Request) {
 	if view.Listing != nil {
 		view.Listing.AllowScript(w.Header())
 	}
-	l.taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { linkTemplate().Execute(w, view) }, l.recordTextDownload)
+	answer := func(w http.ResponseWriter) { linkTemplate().Execute(w, view) }
+	if len(l.items) > 0 {
+		answer(w)
+		return
+	}
+	l.serveDownload(w, r, answer, recordTextDownload)
 }
 
-// recordTextDownload records a response with the text of the offer, which is all of it if there are no files.
-func (l *servedLink) recordTextDownload(g *linkLoad, _ byteRange, whole, confirmed bool) {
-	if len(l.items) == 0 && whole && confirmed {
+// recordTextDownload records a response with the text of an offer that has no files.
+func recordTextDownload(g *linkLoad, sent sentRange, whole bool) {
+	if whole && sent.confirmed {
 		g.items[0].whole = true
 	}
 }
@@ -339,10 +353,7 @@ func (l *servedLink) serveEncryptedDownloadPage(w http.ResponseWriter, _ *http.R
 // redeemToken checks the token from the page's script or form, and sets the cookie.
 func (l *servedLink) redeemToken(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 4096)
-	code := r.PostFormValue("code")
-	if i := strings.LastIndexByte(code, '#'); i >= 0 { // the whole link was pasted
-		code = code[i+1:]
-	}
+	code := cutSecret(r.PostFormValue("code"))
 	if words, err := share.ParseCode(code); err == nil && l.listPagePeers() != "" { // that page proves the words, and wrong ones are counted
 		w.Header().Set("Location", "/page#"+words.String()+"/"+l.listPagePeers())
 		w.WriteHeader(http.StatusSeeOther)

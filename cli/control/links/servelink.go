@@ -3,7 +3,7 @@
 // reads the files, which may be on other peers.
 //
 // Begin reading at Server.Routes. servedlink.go has the page of a link and its access checks, programs.go
-// serves curl and WebDAV, and linkloads.go finds out who has downloaded all of an offer.
+// serves curl and WebDAV, linkloads.go finds out who has downloaded all of an offer, and helduses.go who may begin.
 //
 // It is for p2pshare itself, and may change.
 package links
@@ -216,6 +216,9 @@ func (s *Server) serveLink(
 		return l.servingEvent(), nil
 	}
 	l.told = func(file *api.Received) { out.Send(file) }
+	l.noSpace = func(from string, err error) {
+		out.Note("a file from " + from + " was refused: " + fault.Of(err).Message)
+	}
 	out.Send(l.servingEvent())
 	err = s.RunLink(ctx, l)
 	out.AbortIfCutOff() // if this peer stops, the link has not expired, and the command continues with another peer
@@ -333,7 +336,7 @@ func (s *Server) openLocalLink(ctx context.Context, l *servedLink, path string) 
 
 func (s *Server) newLink(expires time.Time) *servedLink {
 	return &servedLink{contents: s.Cfg.Contents, token: rand.Text(), cookie: rand.Text(), made: time.Now(), expires: expires.Round(0),
-		told: func(*api.Received) {}, arrived: s.arrivals.Ring, stop: func() {}, end: func() {}}
+		told: func(*api.Received) {}, arrived: s.arrivals.Ring, noSpace: func(string, error) {}, stop: func() {}, end: func() {}}
 }
 
 // chooseListenAddr returns the address to listen on. The default is this machine's private address on the local

@@ -295,7 +295,7 @@ func (s *Server) Asked(ctx context.Context, g *errgroup.Group, r share.Offer, pa
 }
 
 // WatchUploads calls links.Server.WatchUploads.
-func (s *Server) WatchUploads(request string, told func(*api.Received)) (stop func()) {
+func (s *Server) WatchUploads(request string, told links.UploadWatcher) (stop func()) {
 	return s.cfg.Links.WatchUploads(request, told)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
@@ -100,6 +101,10 @@ func (p *requestPrinter) printEvent(e api.Event) {
 	con := p.con
 	if done, ok := e.(*api.Done); ok && done.ProblemCount > 0 {
 		defer con.ReportPartial(share.Escape(done.Path), done.Unsaved(), "all others are saved", p.settings.PartialOK)
+	}
+	warning, _ := e.(*api.Warning)
+	if warning != nil && warning.Key == jobs.KeyUploadMissing && !p.settings.PartialOK {
+		con.ExitCode = fault.Partial
 	}
 	made, isOffer := e.(*offers.Offered)
 	p.asked = p.asked || isOffer

@@ -106,7 +106,7 @@ func (s *sendPrinter) printEvent(e api.Event) {
 			s.eraseLastLine(taking)
 		}
 		if e.Browser != "" {
-			con.PrintInfo("delivered to a browser at %s", e.Browser)
+			con.PrintInfo("delivered to a guest at %s", e.Browser)
 			return
 		}
 		if e.Picked.Count > 0 {

@@ -39,7 +39,7 @@ func TestSendPrinter(t *testing.T) {
 	want := "sends     photo.jpg, trip\\u202e/, photo.jpg and 1 more, 10 MiB in all\nlater     new files in a folder are not sent\n\n    4821-guitar-river-lamp\n\n" +
 		"get it    p2pshare --ipfs get 4821-guitar-river-lamp\nuntil     " + until.Format("2006-01-02 15:04") + ", or Ctrl-C\n" +
 		"reach     on this network\nreach     from anywhere\n" +
-		"Bob downloads it\ndelivered to a browser at 192.168.1.7\ndelivered to Ann\\x1b[31m\n"
+		"Bob downloads it\ndelivered to a guest at 192.168.1.7\ndelivered to Ann\\x1b[31m\n"
 	if out.String() != want {
 		t.Errorf("stdout has\n%s\nwant\n%s", out.String(), want)
 	}

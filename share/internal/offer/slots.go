@@ -168,7 +168,7 @@ func (d *Desk) RecordBrowserPick(id, address string, picked report.OfferPick) er
 // RecordIncompleteArchive tells the user that the browser at the given address has not got all files of an offer.
 func (d *Desk) RecordIncompleteArchive(id, address string) error {
 	return d.withOpenOffer(id, func(s *sentOffer) error {
-		s.Problem = "the .zip for " + address + " lacks files that you have changed or deleted since: send them again"
+		s.Problem = "the guest at " + address + " lacks files that you have changed or deleted since: send them again"
 		s.ProblemKey = "offer.zip_lacks"
 		return d.saveOffers()
 	})
