@@ -169,7 +169,7 @@ func TestOwnerOfALinkLearnsThatTheDiskIsTooSmall(t *testing.T) {
 	const size = 1 << 60
 	l, events, _ := startLink(t, startRunning(t), links.ServeLinkRequest{Receive: t.TempDir(), ReceiveBytes: size})
 	newGuest(t, l.URL, "127.0.0.1").begin("PUT /huge", fmt.Sprintf("Content-Length: %d\r\nExpect: 100-continue\r\n", int64(size))).Close()
-	if note, _ := (<-events).(*api.Note); note == nil || !strings.Contains(note.Message, "32 MiB must stay free") {
-		t.Errorf("the owner reads %+v", note)
+	if warning, _ := (<-events).(*api.Warning); warning == nil || !strings.Contains(warning.Message, "32 MiB must stay free") {
+		t.Errorf("the owner reads %+v", warning)
 	}
 }

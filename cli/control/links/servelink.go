@@ -217,7 +217,7 @@ func (s *Server) serveLink(
 	}
 	l.told = func(file *api.Received) { out.Send(file) }
 	l.noSpace = func(from string, err error) {
-		out.Note("a file from " + from + " was refused: " + fault.Of(err).Message)
+		out.Warn(fault.Of(err).PlainKey(), "a file from "+from+" was refused: "+fault.Of(err).Message)
 	}
 	out.Send(l.servingEvent())
 	err = s.RunLink(ctx, l)
