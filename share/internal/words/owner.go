@@ -25,7 +25,7 @@ func (q *inquiry) interpretOwner(ctx context.Context, m report.Meaning) (report.
 	}
 	parts := strings.Split(path.Join(string(m.What.Petname), string(m.What.Name), string(m.Inside)), "/")
 	device, used, err := q.cutDevice(parts)
-	if errors.Is(err, report.ErrNotFound) {
+	if errors.Is(err, report.ErrNotFound) || device == q.Node.ID() { // a neighbor may have the same name as this device
 		q.awaitNeighbors(ctx)
 		device, used, err = q.cutDevice(parts)
 	}
