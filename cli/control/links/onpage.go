@@ -105,7 +105,9 @@ func (s *Server) ShortRequestLink(r share.Offer, webLink string) string {
 		return ""
 	}
 	root, _, _ := strings.Cut(served, "#")
-	return root + "#" + r.Code
+	_, secret, _ := strings.Cut(webLink, "#")
+	code, _, _ := strings.Cut(secret, "/") // unlike r.Code, it has no more digits than the page takes
+	return root + "#" + code
 }
 
 // OpenRequestOnPage returns the link that RequestOnPage made for a request. It is empty if the request has ended,

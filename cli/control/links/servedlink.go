@@ -355,6 +355,7 @@ func (l *servedLink) redeemToken(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 4096)
 	code := cutSecret(r.PostFormValue("code"))
 	if words, err := share.ParseCode(code); err == nil && l.listPagePeers() != "" { // that page proves the words, and wrong ones are counted
+		words.Number = words.ShortNumber() // the page takes no more digits
 		w.Header().Set("Location", "/page#"+words.String()+"/"+l.listPagePeers())
 		w.WriteHeader(http.StatusSeeOther)
 		return

@@ -24,7 +24,7 @@ func (d *Desk) CheckRequestCode(id, address string, code names.Code) (isRight bo
 		if err := s.checkAdmission(client, false); err != nil {
 			return err
 		}
-		isRight = subtle.ConstantTimeCompare([]byte(code.String()), []byte(s.parseCode().String())) == 1
+		isRight = isFormOfCode(code, s.parseCode())
 		if !isRight {
 			s.countWrongCode(client, false)
 			d.saveOffers()
@@ -32,6 +32,12 @@ func (d *Desk) CheckRequestCode(id, address string, code names.Code) (isRight bo
 		return nil
 	})
 	return isRight, err
+}
+
+// isFormOfCode reports whether typed is the code, or the code as a link has it, with only four digits.
+func isFormOfCode(typed, code names.Code) bool {
+	hasNumber := typed.Number == code.Number || typed.Number == code.ShortNumber()
+	return subtle.ConstantTimeCompare([]byte(typed.Words), []byte(code.Words)) == 1 && hasNumber
 }
 
 // AdmitUpload reserves room in a request for one file. A negative size is unknown, and gets all the room. The caller saves at
