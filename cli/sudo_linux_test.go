@@ -58,12 +58,16 @@ func TestDaemonOfRootInTheDataDirectoryOfAUser(t *testing.T) {
 	_, kill := startDaemon(user)
 	kill()
 	os.Remove(filepath.Join(home, "api.token"))
+	os.Remove(filepath.Join(home, "reserve"))
 	pid, kill := startDaemon(0)
 	checkRefusal(fmt.Sprint("sudo kill ", pid))
 	if info, err := os.Stat(filepath.Join(home, "api.token")); err != nil || info.Sys().(*syscall.Stat_t).Uid != 0 {
 		t.Errorf("the token of root's daemon does not belong to root (%v)", err)
 	}
 	kill()
+	if err := os.WriteFile(filepath.Join(home, "reserve"), nil, 0o600); err != nil { // unless root's daemon has come that far
+		t.Fatal(err)
+	}
 	left := filepath.Join(home, "left")
 	if err := os.MkdirAll(left, 0o700); err != nil {
 		t.Fatal(err)

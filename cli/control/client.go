@@ -52,7 +52,7 @@ func ConnectOn(ctx context.Context, m node.Machine, home string, own bool) (*Cli
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return dialControl(ctx, m, home) }
 	c, err := api.Connect(ctx, dial, eventKinds, timeout)
 	if errors.Is(err, fs.ErrPermission) {
-		return nil, access.ExplainForbiddenSocket(home, ipfsTold)
+		return nil, access.ExplainForbiddenSocket(home, ipfsTold, "reserve") // the reserve only holds space
 	}
 	if err != nil {
 		return nil, err
