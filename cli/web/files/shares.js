@@ -95,10 +95,12 @@ function makeRow(share) {
   const reveal = revealer(() => share.path, name)
   const stop = action(t.stopSharingYes, t.stopSharing(name), () => stopSharing(share, name), 'plain')
   const [main, others] = [0, 1].map(() => h('div', { class: 'acts' }))
+  const path = h('p', { class: 'text meta' }, visible(share.path))
+  const element = h('li', {}, h('div', { class: 'item' }, thumbnail(share),
+    h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name), watched), meta, wrong), main),
+  h('div', { class: 'item below' }, path, others))
   return {
-    element: h('li', {}, h('div', { class: 'item' }, thumbnail(share),
-      h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name), watched), meta, wrong), main),
-    h('div', { class: 'item below' }, h('p', { class: 'text meta' }, visible(share.path)), others), uploads),
+    element,
     update(now) {
       share = now
       const reachable = openLink(share)
@@ -109,6 +111,7 @@ function makeRow(share) {
       setChildren(main, ...gone ? [locate] : [share.state === 'modified' && anew, give, link, elsewhere && link.textContent !== save.textContent && save, access])
       setChildren(others, !gone && reveal, share.problem_count && leftOut, reachable && shut, stop)
       keyed(uploads, describeUploads(share.path), line => line, line => ({ element: h('p', { class: 'meta' }, line) }))
+      if (uploads.hasChildNodes()) element.append(uploads) // a long list has few rows with uploads
       watched.hidden = !watch || gone
       setText(watched, !watch ? '' : watch.problem ? t.notUpToDate : t.upToDate)
       watched.className = watch?.problem ? 'tag warn' : 'tag ok'
