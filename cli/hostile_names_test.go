@@ -58,7 +58,7 @@ var shownNames = map[string]string{
 // of the argument. refused and shown are the allowed exit codes for names in refusedNames and shownNames.
 var nameUses = []nameUse{
 	{"get %", "2", "3"}, {"get --literal %", "2", "3"}, {"get @office/%", "2", "3"}, {"get @%/report.pdf", "2", "3"},
-	{"get %#9f3c21ab", "2", "3"}, {"get PEER/%", "2", "7"}, {"get %/report.pdf", "2", "2"}, {"get p2pshare:b3:HASH?name=%", "2 3", "3"},
+	{"get %#9f3c21ab", "2", "3"}, {"get PEER/%", "2", "7"}, {"get %/report.pdf", "2", "3"}, {"get p2pshare:b3:HASH?name=%", "2 3", "3"},
 	{"get x --from %", "2", "2"}, {"get x --path %", "2", "3"}, {"find %", "2 3", "3"}, {"find ext:%", "2 3", "3"},
 	{"ls %", "2", "3"}, {"rm %", "2", "3"}, {"verify %", "2", "3"}, {"serve-link % --address 192.0.2.1", "2", "3"},
 	{"pin %x", "2 3", "3"}, {"pin x --group %", "2 3", "3"}, {"pin a.txt --sealed --reader %", "2", "2"}, {"pin ./no/%- --sealed", "1 2", "1"}, {"unpin %", "2", "3"},
@@ -74,7 +74,7 @@ var nameUses = []nameUse{
 	{"transfers pause %", "2 3", "3"}, {"transfers resume %", "2 3", "3"}, {"transfers cancel %", "2 3", "3"},
 	{"send ./no/%-", "1 2", "1"}, {"send a.txt --to %", "2 3", "3"}, {"send a.txt --leave 1h --at %", "2 3", "3"}, {"receive %", "2", "2"},
 	{"web -o a.txt/%-", "1 2", "1"}, {"ui --no-browser --send -- ./no/%-", "1 2 3", "3"}, {"ui --no-browser --open -- %", "0 2", "0"},
-	{"follow --stop %", "2 3", "3"}, {"follow %/x dir", "2", "2"},
+	{"follow --stop %", "2 3", "3"}, {"follow %/x dir", "2", "3"},
 	{"sync ./no/%-", "1 2 3", "1 2 3"}, {"sync % dir", "2", "2"}, {"sync --stop %x", "2 3", "3"}, {"sync --restore %x", "2 3", "3"}, {"sync --remove % dir", "2 3", "3"},
 	{"inbox accept %", "2 3", "3"}, {"inbox decline %", "2 3", "3"}, {"inbox end %", "2 3", "3"},
 	{"config set % 1", "2", "2"}, {"config set max_up x%", "2", "2"}, {"config unset %", "2", "2"}, {"config help %", "2", "2"}, {"service install --print %", "2", "2"},
