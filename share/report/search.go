@@ -47,7 +47,7 @@ type Hit struct {
 
 	// For a file or subdirectory inside a shared directory: where it is. Its publishers are then the peers that have reported
 	// it. The ID of a subdirectory has only zeros. Left out: the result is a share.
-	Inside *Place `json:"inside,omitempty"`
+	Inside *HitPlace `json:"inside,omitempty"`
 }
 
 // IsSameEntry reports whether two results are one entry of a directory, which the same text downloads.
@@ -59,9 +59,9 @@ func (h Hit) IsSameEntry(other Hit) bool {
 	return h.ID == other.ID && h.Inside.What == other.Inside.What && h.Inside.FolderID == other.Inside.FolderID
 }
 
-// Place says where in a shared directory a search has found something. Its texts are untrusted: escape them before showing.
+// HitPlace says where in a shared directory a search has found something. Its texts are untrusted: escape them before showing.
 // It is for p2pshare itself, and may change.
-type Place struct {
+type HitPlace struct {
 	What     string     `json:"what"`      // text with which a download gets it, such as DEVICE/FOLDER/PATH
 	Device   peer.ID    `json:"device"`    // peer that has the directory
 	Folder   names.Name `json:"folder"`    // name of the shared directory

@@ -21,5 +21,5 @@ type Searcher struct {
 	// Listings is the directory with the listings of this peer's shares.
 	Listings string
 	// WordFor is Interpreter.WordFor of package words.
-	WordFor func(at report.Place, isNameEnough bool, trust report.Trust) string
+	WordFor func(at report.HitPlace, isNameEnough bool, trust report.Trust) string
 }

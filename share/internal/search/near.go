@@ -175,7 +175,7 @@ func (s *search) addEntries(holder peer.ID, where string, publisher peer.ID, dir
 		h := report.Hit{ID: e.ID, Name: name, Kind: e.Kind, Size: e.Size, Words: append([]string{}, s.query.Words...), Publishers: []peer.ID{holder},
 			Networks: 1, Tier: tier, Where: []string{where}, Reachable: true, Verified: where == whereLocal,
 			Mixed:  strings.Join(names.MixedScripts(string(name)), ", "),
-			Inside: &report.Place{Folder: names.Name(dir.Name), FolderID: dir.ID, Path: e.Path, Device: holder}}
+			Inside: &report.HitPlace{Folder: names.Name(dir.Name), FolderID: dir.ID, Path: e.Path, Device: holder}}
 		if e.Kind == names.KindDir {
 			h.Size = -1
 		}

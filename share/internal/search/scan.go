@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// scanMax is how long one scan may take. That is enough for some millions of files; see BenchmarkScan.
+	// scanMax is how long one scan may take. BenchmarkScan shows how many files that allows.
 	scanMax = time.Second
 	// linesPerCheck is how many lines of a listing are read between two looks at the clock.
 	linesPerCheck = 1024

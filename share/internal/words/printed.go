@@ -11,7 +11,7 @@ import (
 // WordFor returns a text that Interpret takes for an entry of a shared directory. That is DEVICE/FOLDER/PATH if it has no
 // other meaning, because it still works after the directory has changed. Otherwise it is SHORTID/PATH. isNameEnough is true if
 // the device has published the directory, and nothing else under that name.
-func (in *Interpreter) WordFor(at report.Place, isNameEnough bool, trust report.Trust) string {
+func (in *Interpreter) WordFor(at report.HitPlace, isNameEnough bool, trust report.Trust) string {
 	if device := in.wordForDevice(at.Device, trust); device != "" && isNameEnough {
 		text := device + "/" + string(at.Folder) + "/" + string(at.Path)
 		m, err := Parse(text, Options{TakesCode: true})
