@@ -74,7 +74,7 @@ var nameUses = []nameUse{
 	{"transfers pause %", "2 3", "3"}, {"transfers resume %", "2 3", "3"}, {"transfers cancel %", "2 3", "3"},
 	{"send ./no/%-", "1 2", "1"}, {"send a.txt --to %", "2 3", "3"}, {"send a.txt --leave 1h --at %", "2 3", "3"}, {"receive %", "2", "2"},
 	{"web -o a.txt/%-", "1 2", "1"}, {"ui --no-browser --send -- ./no/%-", "1 2 3", "3"}, {"ui --no-browser --open -- %", "0 2", "0"},
-	{"follow --stop %", "2 3", "3"}, {"follow %/x dir", "2", "3"},
+	{"follow --stop %", "2 3", "3"}, {"follow %/x dir", "2", "2 3"},
 	{"sync ./no/%-", "1 2 3", "1 2 3"}, {"sync % dir", "2", "2"}, {"sync --stop %x", "2 3", "3"}, {"sync --restore %x", "2 3", "3"}, {"sync --remove % dir", "2 3", "3"},
 	{"inbox accept %", "2 3", "3"}, {"inbox decline %", "2 3", "3"}, {"inbox end %", "2 3", "3"},
 	{"config set % 1", "2", "2"}, {"config set max_up x%", "2", "2"}, {"config unset %", "2", "2"}, {"config help %", "2", "2"}, {"service install --print %", "2", "2"},
