@@ -159,7 +159,9 @@ func TestSharesOfPagesOnUpToItsLimit(t *testing.T) {
 				t.Fatalf("limit %d: %d shares after %d questions, more %v, total %d, %v, want %d after %d", tt.limit, len(got.First), asked.Load(), got.More, got.Total, err, tt.want, tt.asked)
 			}
 			for i, s := range got.First {
-				if want := (listed(names.Name(fmt.Sprint("file ", i)), sharetest.NumberID(i), names.KindFile, int64(i), p.ID)); s != want {
+				want := listed(names.Name(fmt.Sprint("file ", i)), sharetest.NumberID(i), names.KindFile, int64(i), p.ID)
+				want.Dates.Time = s.Dates.Time // the time of signing
+				if s != want {
 					t.Fatalf("limit %d: share %d is %+v, want %+v", tt.limit, i, s, want)
 				}
 			}
