@@ -79,7 +79,7 @@ export function setTarget(link, /** @type {{ id?: string, path?: string, name?: 
     event.preventDefault()
     if (kind === 'dir') showFolder({ id, path, name: name || label })
     else if (needsViewer) showPictures([{ id, path, name }], 0)
-    else checkFile(path).then(() => open(link.href, '_blank', 'noopener,noreferrer'), alarm) // the tab would show the error as JSON
+    else checkFile(path).then(() => open(link.href, link.target, 'noopener,noreferrer'), alarm) // the tab would show the error as JSON
   }
   const shown = kind === 'dir' || isViewable(name) || opensInTab(name) || !kind && !name.includes('.')
   link.classList.toggle('saves', !shown && !elsewhere)
