@@ -54,7 +54,7 @@ func TestACodeIsFoundOnTheLocalNetwork(t *testing.T) {
 // Other peers may claim the number of a code. The one that knows the words is found, and each of the others
 // can test one guess.
 func TestOnlyWhoKnowsTheWordsIsBelieved(t *testing.T) {
-	t.Parallel()
+	// This test runs alone, because the search has only 1.5 s for ann after the first refusal.
 	net := librarytest.StartNetwork(t, 2)
 	ann, bob := net[1], net[2]
 	o, err := ann.Lib.Send(t.Context(), share.SendOptions{Text: "for bob"})
