@@ -22,7 +22,7 @@ type UnaskedError struct {
 	Gaps   []Gap   // It is for p2pshare itself, and may change.
 }
 
-// Gap names the devices whose shares a search by words has not searched completely, for one reason.
+// Gap lists the devices that a search did not cover completely, all for the same reason.
 // It is for p2pshare itself, and may change.
 type Gap struct {
 	Key  string // as in Message

@@ -50,7 +50,7 @@ func (u *heldUses) hold(guest string, countUses func() int) (release func(keep t
 	}, true
 }
 
-// forget ends the hold of a guest whose use the offer has counted.
+// forget removes the record of a guest, after the offer has counted that use.
 func (u *heldUses) forget(guest string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

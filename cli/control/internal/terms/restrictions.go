@@ -59,7 +59,7 @@ func KeepRestrictions(old Earlier, o share.AddOptions, mayReplacePeople bool) (_
 	return o, kept
 }
 
-// AddPeople returns asked for its own people and those of old. If asked names nobody, it is returned unchanged.
+// AddPeople adds the devices of old to those of asked. If asked names no device, it is returned unchanged.
 func AddPeople(asked, old share.Scope) share.Scope {
 	if asked.To == "" {
 		return asked
