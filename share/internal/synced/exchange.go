@@ -55,6 +55,7 @@ type device struct {
 	conn     string // ID of the connection of the stream
 
 	hangUp     func()        // ends the open stream; nil: there is none
+	asksFor    *state.Folder // the state for which the open stream asks
 	appearedAt time.Time     // when appeared has last rung for a sign of the device
 	merged     chan struct{} // of its last delivery
 	runsPaid   time.Time     // see admitRuns
@@ -135,12 +136,12 @@ func (x *exchange) noteHeard() { x.heard = true }
 func (x *exchange) forgetHeard() { x.heard = false }
 
 // restartPulls asks all devices again, because the state was replaced. They have no news by their own knowledge, so they would stay
-// silent until their next heartbeat.
+// silent until their next heartbeat. A stream that asks for the new state already stays, or its device would count as offline.
 func (x *exchange) restartPulls() {
 	var hangUps []func()
 	x.store.withLock(func() {
 		for _, d := range x.devices {
-			if d.hangUp != nil {
+			if d.hangUp != nil && d.asksFor != x.store.state {
 				d.expected, hangUps = true, append(hangUps, d.hangUp)
 			}
 		}

@@ -117,7 +117,7 @@ func (x *exchange) pullFrom(ctx context.Context, p peer.ID, d *device, begun *st
 	}
 	defer closeConn()
 	x.store.withLock(func() { d.answers = true })
-	defer x.store.withLock(func() { d.answers, d.hangUp = false, nil })
+	defer x.store.withLock(func() { d.answers, d.hangUp, d.asksFor = false, nil, nil })
 	x.wakeUp()
 	var checking sync.WaitGroup
 	defer checking.Wait()
@@ -133,7 +133,7 @@ func (x *exchange) pullFrom(ctx context.Context, p peer.ID, d *device, begun *st
 				asked = x.store.state
 			}
 			if asked != nil && asked == x.store.state {
-				d.hangUp = closeConn
+				d.hangUp, d.asksFor = closeConn, asked
 				own, digest = index.News{Known: maps.Clone(asked.Known)}, asked.Digest
 			}
 			if begun.State != asked || !slices.Contains(d.Can, members.CanParts) {

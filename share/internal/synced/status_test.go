@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -16,6 +17,15 @@ func TestJoiningDeviceIsBusyWhileTheFirstIndexArrives(t *testing.T) {
 		if l.reportUpdateResult(errNoAnswer); (f.status.State == report.FollowUpdating) != answers {
 			t.Errorf("the other device has answered the greeting: %t, and the folder is %s", answers, f.status.State)
 		}
+	}
+}
+
+func TestOnlyStreamsForAnEarlierStateAreRestarted(t *testing.T) {
+	l, ended := newTestLoop(t, ""), ""
+	l.exchange.devices["ann"] = &device{asksFor: state.New(), hangUp: func() { ended += "ann" }}
+	l.exchange.devices["bob"] = &device{asksFor: l.store.state, hangUp: func() { ended += "bob" }}
+	if l.exchange.restartPulls(); ended != "ann" {
+		t.Errorf("the streams of %q have ended, want only that of ann", ended)
 	}
 }
 
