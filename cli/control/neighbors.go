@@ -262,7 +262,7 @@ func (b *neighborBrowser) startListingShares(ctx context.Context, g *errgroup.Gr
 // neighbor has left.
 func (b *neighborBrowser) fetchAndReportShares(ctx context.Context, n node.Neighbor, turn int) {
 	line := newNeighbor(n)
-	ctx, cancel := context.WithTimeout(ctx, browseMax)
+	ctx, cancel := patience.WithTimeout(ctx, browseMax)
 	defer cancel()
 	shared, err := b.server.cfg.Library.SharesOf(ctx, peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}, firstMax)
 	if err != nil {

@@ -82,10 +82,10 @@ func TestNameIsFoundOnTheLAN(t *testing.T) {
 
 	for _, asker := range []*lab.Peer{bob, cat} { // with a daemon, and without one
 		var line lab.Event
-		testset.Mostly(t, "Ann among the neighbors", func() (any, bool) { // she has a second to answer
+		testset.Mostly(t, "Ann among the neighbors", func() (any, bool) { // she has a second to answer, and three to list her shares
 			all := listNeighbors(t, asker)
 			line = all[a.ID()]
-			return all, line != nil
+			return all, line != nil && line.Text("problem") == ""
 		})
 		if line.Text("name") != "Ann's laptop" || line.Number("shares") != 1 {
 			t.Errorf("lan: %v, want 1 share of Ann's laptop", line)
