@@ -418,6 +418,15 @@ func (l *Library) OfferPicked(id, address string, picked OfferPick) error {
 	return callIfOpen(l, func() error { return l.offers.RecordBrowserPick(id, address, picked) })
 }
 
+// AdmitGuest must be called before a browser or program at an IP address begins a transfer that may use up an offer or request.
+// After the transfer, call release with the time for which the guest keeps that use. ErrNotFound: the offer has ended. Other
+// errors mean that all uses are taken for now.
+//
+// It is for p2pshare itself, and may change.
+func (l *Library) AdmitGuest(id, address string) (release func(keep time.Duration), err error) {
+	return returnResultIfOpen(l, func() (func(time.Duration), error) { return l.offers.AdmitGuest(id, address) })
+}
+
 // OfferLoaded records that a browser at an IP address has completely downloaded an offer of this peer. The
 // browser counts as one of the receivers, but has no peer ID. ErrNotFound: the offer has ended.
 //

@@ -26,7 +26,8 @@ import (
 func offeredLink(t *testing.T, p *running, o links.OfferLink) (b *browser, last *atomic.Bool, taken chan string) {
 	t.Helper()
 	taken, last = make(chan string, 8), new(atomic.Bool)
-	o.Offer, o.Address, o.Expires = "an ID", "127.0.0.1", time.Now().Add(time.Hour)
+	offer := must(p.lib.Send(t.Context(), share.SendOptions{Text: "the link does not show this", Receivers: 8}))(t)
+	o.Offer, o.Address, o.Expires = offer.ID, "127.0.0.1", time.Now().Add(time.Hour)
 	o.Taken = func(from netip.Addr) { taken <- fmt.Sprint(from, " ", last.Load()) }
 	l, err := p.server.links.OpenOfferLink(o)
 	if err != nil {

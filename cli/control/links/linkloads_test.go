@@ -1,10 +1,6 @@
 package links
 
-import (
-	"testing"
-	"testing/synctest"
-	"time"
-)
+import "testing"
 
 func TestResumedDownloadIsWhole(t *testing.T) {
 	cut := func(number, first, end int64) sentRange { return sentRange{byteRange{first, end}, number, false} }
@@ -26,20 +22,4 @@ func TestResumedDownloadIsWhole(t *testing.T) {
 			t.Errorf("%s: whole is %v", name, item.whole)
 		}
 	}
-}
-
-func TestGuestKeepsAUseBetweenFiles(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var uses heldUses
-		once := func() int { return 1 }
-		release, _ := uses.hold("bob", once)
-		release(pickPause)
-		if _, ok := uses.hold("cat", once); ok {
-			t.Error("a second guest gets the use during the pause")
-		}
-		time.Sleep(pickPause)
-		if _, ok := uses.hold("cat", once); !ok {
-			t.Error("the use is not free after the pause")
-		}
-	})
 }

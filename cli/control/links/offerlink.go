@@ -3,6 +3,7 @@ package links
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -29,10 +30,7 @@ import (
 func (s *Server) OpenOfferLink(o OfferLink) (l *servedLink, err error) {
 	l = s.newLink(o.Expires)
 	l.items, l.text, l.from, l.offer = withUniqueNames(o.Items), o.Text, s.Cfg.Alias(), o.Offer
-	l.taken = newLinkLoads(max(1, len(o.Items)), func(from netip.Addr) {
-		o.Taken(from)
-		l.uses.forget(from.String())
-	})
+	l.taken = newLinkLoads(max(1, len(o.Items)), o.Taken)
 	port := 0
 	if o.URL != "" {
 		host, token, _ := strings.Cut(strings.TrimPrefix(o.URL, "http://"), "/#")
@@ -51,6 +49,19 @@ func (s *Server) OpenOfferLink(o OfferLink) (l *servedLink, err error) {
 		return nil, err
 	}
 	return l, nil
+}
+
+// holdUse reserves a use of the offer for the guest who sends r; see Library.AdmitGuest. If there is none, it answers the request.
+func (l *servedLink) holdUse(w http.ResponseWriter, r *http.Request) (release func(keep time.Duration), ok bool) {
+	release, err := l.contents.Library.AdmitGuest(l.offer, remoteHost(r))
+	switch {
+	case errors.Is(err, share.ErrNotFound):
+		l.respondEnded(w, r)
+	case err != nil:
+		w.Header().Set("Retry-After", "5")
+		l.respondWithNotice(w, r, http.StatusServiceUnavailable, "linkInUse", "worksIfTheyStop")
+	}
+	return release, err == nil
 }
 
 // withUniqueNames returns items with unique names. It adds numbers to names that occur more than once.

@@ -71,7 +71,6 @@ func (l *servedLink) receiveForRequest(w http.ResponseWriter, r *http.Request, n
 	l.uploaded(name, &api.Received{Path: file.Path, Size: file.Size, From: from}, err)
 	hasBatch := l.uploads.end(from, pause, func() {
 		library.OfferLoaded(l.offer, from) // the request may have ended already
-		l.uses.forget(from)
 	})
 	if hasBatch {
 		release(l.timeLeft())

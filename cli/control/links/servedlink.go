@@ -61,7 +61,6 @@ type servedLink struct {
 	text      string
 	from      string // name of this peer on the page; may be empty
 	taken     *linkLoads
-	uses      heldUses
 	isRequest bool          // the offer is a request for files
 	uploaded  UploadWatcher // for a request
 	// hashing is true until items and expires are known, because the files of the offer are still being hashed.

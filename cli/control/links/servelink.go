@@ -3,7 +3,7 @@
 // reads the files, which may be on other peers.
 //
 // Begin reading at Server.Routes. servedlink.go has the page of a link and its access checks, programs.go
-// serves curl and WebDAV, linkloads.go finds out who has downloaded all of an offer, and helduses.go who may begin.
+// serves curl and WebDAV, and linkloads.go finds out who has downloaded all of an offer.
 //
 // It is for p2pshare itself, and may change.
 package links

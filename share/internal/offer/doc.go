@@ -4,6 +4,7 @@
 //	desk.go, store.go          runs the offers, ends expired ones, and stores them in a file
 //	code.go, announce.go       an offer with a code: the sender checks the words of receivers, and announces it
 //	guesses.go, slots.go       how many wrong and right codes it accepts
+//	guests.go, upload.go       browsers and programs that use its link
 //	direct.go, inbox.go        an offer to a peer that is chosen by name: delivery and inbox
 //	request.go                 a code with which others send files to this peer
 //	invitation.go              a code with which a device joins a synced folder

@@ -65,7 +65,8 @@ type sentOffer struct {
 	incomplete  map[peer.ID]bool  // receivers whose last list of the items had some that can't be sent; see recordMissingItems
 	listedSizes map[peer.ID]int64 // total size of the last list of the items that each receiver got
 
-	watchers limit.Counter[peer.ID] // number of open streams of each receiver that downloads the offer; see WatchEnd
+	watchers limit.Counter[peer.ID]  // number of open streams of each receiver that downloads the offer; see WatchEnd
+	guests   map[string]*reservation // by IP address; see guests.go
 }
 
 // kind is what differs between the six kinds of offers. Each embeds *sentOffer, whose methods are the defaults.

@@ -18,10 +18,18 @@ const formerMax = 32
 // takeFreeOrIdleSlot uses a free slot of the offer, or that of a peer that transfers nothing now. It returns false if
 // there is none.
 func (s *sentOffer) takeFreeOrIdleSlot() (ok bool) {
-	if s.Left > 0 {
-		s.Left--
-		return true
+	if !s.hasFreeSlot() && !s.freeIdleSlot() {
+		return false
 	}
+	s.Left--
+	return true
+}
+
+// hasFreeSlot reports whether the offer has a slot that no peer has, and no guest has reserved.
+func (s *sentOffer) hasFreeSlot() bool { return s.Left > s.countGuests() }
+
+// freeIdleSlot takes its slot from a peer that transfers nothing now. It returns false if there is none.
+func (s *sentOffer) freeIdleSlot() (ok bool) {
 	i := s.findIdleReceiver()
 	if i < 0 {
 		return false
@@ -29,6 +37,7 @@ func (s *sentOffer) takeFreeOrIdleSlot() (ok bool) {
 	s.Former = append(s.Former, s.Takers[i])
 	s.Former = s.Former[max(0, len(s.Former)-formerMax):]
 	s.Takers = slices.Delete(s.Takers, i, i+1)
+	s.Left++
 	return true
 }
 
@@ -94,7 +103,7 @@ func (d *Desk) Allows(path string, p peer.ID) bool {
 	return slices.ContainsFunc(d.allowed[path], func(s *sentOffer) bool { return s.keepOrRegainSlot(p) })
 }
 
-// holdsSlot reports whether a receiver has a slot that is not used up. A browser takes its slot only when it has everything.
+// holdsSlot reports whether a receiver has a slot that is not used up. For those of guests, see guests.go.
 func holdsSlot(t report.OfferTaker) bool { return t.Peer != "" && t.State.Open() }
 
 func (s *sentOffer) hasUnfinishedReceiver() bool { return slices.ContainsFunc(s.Takers, holdsSlot) }
@@ -139,50 +148,6 @@ func (s *sentOffer) endStateIfUsedUp() report.OfferState {
 		return report.OfferDelivered
 	}
 	return report.OfferDeclined
-}
-
-// RecordBrowserDownload records that the browser at the given address has downloaded a whole offer of this peer. The browser
-// counts as one receiver. Peers that already download the offer by its code can complete that.
-func (d *Desk) RecordBrowserDownload(id, address string) error {
-	s := d.findSentOffer(id)
-	if s == nil || !d.evaluateUnderLock(s.isOpen) {
-		return errNoOffer
-	}
-	s.changeAndMaybeFinish(func() report.OfferState {
-		s.takeFreeOrIdleSlot() // without a slot, the browser has downloaded the offer in addition to the other receivers
-		s.putBrowser(report.OfferTaker{Alias: address, State: report.OfferDelivered})
-		return s.endStateIfUsedUp()
-	})
-	return nil
-}
-
-// RecordBrowserPick records that the browser at the given address has some files of an offer, or has only looked at them.
-// That uses no slot.
-func (d *Desk) RecordBrowserPick(id, address string, picked report.OfferPick) error {
-	return d.withOpenOffer(id, func(s *sentOffer) error {
-		s.putBrowser(report.OfferTaker{Alias: address, State: report.OfferWaiting, Browsing: true, Picked: picked})
-		return nil
-	})
-}
-
-// RecordIncompleteArchive tells the user that the browser at the given address has not got all files of an offer.
-func (d *Desk) RecordIncompleteArchive(id, address string) error {
-	return d.withOpenOffer(id, func(s *sentOffer) error {
-		s.Problem = "the guest at " + address + " lacks files that you have changed or deleted since: send them again"
-		s.ProblemKey = "offer.zip_lacks"
-		return d.saveOffers()
-	})
-}
-
-// putBrowser stores and reports the state of a browser, in place of its unfinished one.
-func (s *sentOffer) putBrowser(t report.OfferTaker) {
-	t.At = makeTimestamp()
-	isEarlier := func(other report.OfferTaker) bool {
-		return other.Peer == "" && other.Alias == t.Alias && other.State.Open()
-	}
-	s.Takers = append(slices.DeleteFunc(s.Takers, isEarlier), t)
-	s.reportReceiver(t)
-	s.desk.saveOffers()
 }
 
 // Needs reports whether an open offer includes the share at path.

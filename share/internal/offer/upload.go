@@ -10,8 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// Programs such as curl send files for a request over HTTP, with the code as their password. They have no peer ID. Like a
-// browser that downloads an offer, such a sender takes its slot only at the end; see RecordBrowserDownload.
+// Programs such as curl send files for a request over HTTP, with the code as their password. They are guests; see guests.go.
 
 // CheckRequestCode reports whether the client at an IP address knows the code of an open request. Wrong codes count
 // like those of a peer. The error is the reason why the client can't use the request with any code.
@@ -21,7 +20,7 @@ func (d *Desk) CheckRequestCode(id, address string, code names.Code) (isRight bo
 		if !s.Receive {
 			return errNoOffer
 		}
-		if err := s.checkAdmission(client, false); err != nil {
+		if err := s.checkAdmission(client, false); err != nil && err != ErrCodeBusy { // AdmitGuest knows whose turn it is
 			return err
 		}
 		isRight = isFormOfCode(code, s.parseCode())
