@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
@@ -92,6 +93,22 @@ func TestSearchNamesOnlyEntriesThatTheAskerMayGet(t *testing.T) {
 		if got := slices.Sorted(slices.Values(found(r))); err != nil || !slices.Equal(got, want) {
 			t.Errorf("found %q, %v, want %q", got, err, want)
 		}
+	}
+}
+
+func TestSearchSkipsFoldersThatAreNotServed(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	addFolder(t, ann, "open", "plan open.txt", "1", share.AddOptions{})
+	addFolder(t, ann, "at home", "plan elsewhere.txt", "2", share.AddOptions{Area: report.AreaElsewhere})
+	addFolder(t, ann, "brief", "plan expired.txt", "3", share.AddOptions{Term: share.Term{Until: time.Now()}})
+	if r, err := searchAt(t, bob, "plan", ann.AddrInfo()); err != nil || !slices.Equal(found(r), []names.Name{"plan open.txt"}) {
+		t.Errorf("found %q, %v, want only the file of the open folder", found(r), err)
+	}
+	ann.Lib.PauseShares()
+	if r, err := searchAt(t, bob, "plan", ann.AddrInfo()); !errors.Is(err, report.ErrNotFound) {
+		t.Errorf("found %q, %v in paused shares", found(r), err)
 	}
 }
 
