@@ -14,8 +14,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// The receivers of an offer may download all files of the share of a directory, and a directory has only one share. So the files
-// of SendOptions.Exclude must stay out of that share.
+// A directory has only one share, from which all its offers are made. Send keeps the files of SendOptions.Exclude out of that share.
+// If the user adds them later, offer_withheld.go keeps them from the receivers.
 
 // completeExclusions returns o.Exclude together with the patterns with which the paths are shared already.
 func (l offeredFiles) completeExclusions(ctx context.Context, o SendOptions) (map[string][]string, error) {

@@ -53,7 +53,7 @@ func (l offeredFiles) findHiddenInItems(items []report.OfferItem) (found hiddenN
 		if item.Kind != names.KindDir {
 			continue
 		}
-		if err := l.visitListing(item.ID, found.add); err != nil {
+		if err := l.visitListing(item.ID, func(e names.Entry) { found.add(e.Path, e.Kind == names.KindDir) }); err != nil {
 			return nil, err
 		}
 	}

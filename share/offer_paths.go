@@ -101,13 +101,13 @@ func (l offeredFiles) loadListedPaths(offerID, path string) (listing.PathSet, er
 // collectPaths returns the paths of a stored listing.
 func (l offeredFiles) collectPaths(id content.ID) (listing.PathSet, error) {
 	var paths listing.PathCollector
-	if err := l.visitListing(id, paths.Add); err != nil {
+	if err := l.visitListing(id, func(e names.Entry) { paths.Add(e.Path, e.Kind == names.KindDir) }); err != nil {
 		return nil, err
 	}
 	return paths.Set(), nil
 }
 
-func (l offeredFiles) visitListing(id content.ID, visit func(p names.Path, isDir bool)) error {
+func (l offeredFiles) visitListing(id content.ID, visit func(names.Entry)) error {
 	list, err := l.adder.Listings.Open(id)
 	if err != nil {
 		return err
@@ -117,7 +117,7 @@ func (l offeredFiles) visitListing(id content.ID, visit func(p names.Path, isDir
 		if err != nil {
 			return err
 		}
-		visit(e.Path, e.Kind == names.KindDir)
+		visit(e)
 	}
 	return nil
 }

@@ -66,6 +66,8 @@ type Config struct {
 	Transfers *fetch.Transfers // running downloads
 	// Offered reports whether an offer to a peer includes the file or directory at path.
 	Offered func(path string, to peer.ID) bool
+	// IsOutsideOffers, which may be nil, reports whether the directory dir is offered to a peer, but without one of its contents.
+	IsOutsideOffers func(dir catalog.Record, id content.ID, to peer.ID) bool
 	// Synced reports whether a peer is one of the devices of the synced folder at dir.
 	Synced func(dir string, with peer.ID) bool
 	Terms  *Terms

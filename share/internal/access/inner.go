@@ -46,11 +46,22 @@ func (ru *Rules) Widens(dir report.Share, restriction report.Scope) bool {
 // DropWithheld returns found without the files that their directories must not give to the asker.
 func (ru *Rules) DropWithheld(found catalog.Holders, from Asker) (rest catalog.Holders) {
 	for i, r := range found.Shares {
+		if ru.isLeftOutOfOffer(r, found.Files[i].ID, from) {
+			continue
+		}
 		if !ru.isWithheld(found, i) || ru.copiesPin(r, from) {
 			rest.Files, rest.Shares = append(rest.Files, found.Files[i]), append(rest.Shares, r)
 		}
 	}
 	return rest
+}
+
+// isLeftOutOfOffer reports whether the asker may download the directory dir only because of offers, and these lack the content id.
+func (ru *Rules) isLeftOutOfOffer(dir catalog.Record, id content.ID, from Asker) bool {
+	if dir.Kind != names.KindDir || dir.Stage == catalog.StageSynced || ru.IsOutsideOffers == nil {
+		return false
+	}
+	return !from.ByID().Allows(dir) && ru.IsOutsideOffers(dir, id, from.ID)
 }
 
 // isWithheld reports whether the file with index i is restricted beyond its directory. After an error it is.

@@ -11,7 +11,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
+	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -63,6 +66,33 @@ func TestOfferLacksExcludedFiles(t *testing.T) {
 				t.Errorf("Leave %t: the receiver's %s: %v", leaves, name, err)
 			}
 		}
+	}
+}
+
+func TestReceiverGetsNoExcludedFileByItsID(t *testing.T) {
+	t.Parallel()
+	net := librarytest.StartNetwork(t, 3)
+	ann, bob, cat := net[1], net[2], net[3]
+	proj, fromAnn := writeProject(t, ann), []peer.AddrInfo{ann.AddrInfo()}
+	made, err := ann.Lib.Send(t.Context(), share.SendOptions{Paths: []string{proj}, Exclude: map[string][]string{proj: {".env"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := bob.Lib.ReceiveCode(t.Context(), peertest.ParseCode(t, made.Code), share.ReceiveOptions{Peers: fromAnn}); err != nil {
+		t.Fatal(err)
+	}
+	ann.Write(t, "proj/copy.c", []byte("code"))
+	whole := ann.Add(t, proj, share.AddOptions{Hidden: true, Scope: report.Scope{To: cat.ID()}})
+	secret := content.Root([]byte("secret"))
+	for _, id := range []content.ID{secret, whole.ID} {
+		if _, err := bob.Get(t, id.String(), share.GetOptions{Peers: fromAnn}); err == nil {
+			t.Errorf("the receiver gets %s, which is not in the offer", id)
+		}
+	}
+	takeOffer(t, made, ann, bob)
+	sharetest.MustHold(t, filepath.Join(bob.Folder, "proj", "main.c"), []byte("code"))
+	if _, err := cat.Get(t, secret.String(), share.GetOptions{Peers: fromAnn}); err != nil {
+		t.Errorf("the peer for whom the whole directory is shared: %v", err)
 	}
 }
 

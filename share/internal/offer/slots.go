@@ -96,11 +96,24 @@ func (s *sentOffer) keepOrRegainSlot(p peer.ID) (hasSlot bool) {
 	return true
 }
 
-// Allows reports whether p may download the share at path because it was offered to p.
+// Allows reports whether p may download the share at path because it was offered to p. Nobody may before the files
+// are hashed, because only then the offer knows which paths it has.
 func (d *Desk) Allows(path string, p peer.ID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.ContainsFunc(d.allowed[path], func(s *sentOffer) bool { return s.keepOrRegainSlot(p) })
+	return slices.ContainsFunc(d.allowed[path], func(s *sentOffer) bool { return !s.Hashing && s.keepOrRegainSlot(p) })
+}
+
+// ListOffersOf returns the IDs of the open offers by which p may get the share at path, now or when it has a slot again.
+func (d *Desk) ListOffersOf(path string, p peer.ID) (ids []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, s := range d.allowed[path] {
+		if !s.Hashing && (s.hasReceiver(p) || findPeer(s.Former, p) != nil) {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
 }
 
 // holdsSlot reports whether a receiver has a slot that is not used up. For those of guests, see guests.go.
