@@ -149,6 +149,13 @@ func TestTerminalEverydayCommandsTakeSixRows(t *testing.T) {
 	checkSixRows(t, startStyled(t, bob, "ls"), 0, `^NAME +SIZE +STATE +PATH.*\nb\.txt +50 KiB +stopped`)
 }
 
+func TestTerminalSaysOnceWhatWasNotSearched(t *testing.T) {
+	t.Parallel()
+	ann := newNamedPeer(t, lab.NewNetwork(t).LAN(1)[0], "ann")
+	checkScreen(t, startStyled(t, ann, "trust", "12D3KooWCRSitZiFJCtdyAK8SmDAavQKpxZqsp3pPp389Xbhowr2", "--as", "dan"))
+	checkSixRows(t, startStyled(t, ann, "find", "holiday"), 7, `^p2pshare: "holiday": not found, but (?s:.*)dan\s+could\s+not`)
+}
+
 // The devices do not use the local network, so they can learn their names only as members.
 func TestTerminalNamesOfflineMembers(t *testing.T) {
 	t.Parallel()

@@ -38,8 +38,8 @@ with the word that get takes.
   ext:pdf         names that end in .pdf; of several, any one matches
   size:>10M       larger files; also <, >=, <= and 1M..10M
 
-If something could not be searched, a line that begins with "partial" says what.
-Without a result, the exit code is then 7 if a device was left out.`,
+If something could not be searched, the error or a line that begins with "partial"
+says what. Without a result, the exit code is then 7 if a device was left out.`,
 		Example: "  p2pshare find report 2024\n  p2pshare find report -draft ext:pdf 'size:>1M'\n  p2pshare find '\"final report\"'",
 		Args:    console.ExpectArgs("a WORD", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -139,6 +139,12 @@ type searchPrinter struct {
 
 func (f *searchPrinter) printEvent(e api.Event) {
 	con := f.con
+	if note, ok := e.(*api.Note); ok && con.HasBriefErrors() {
+		if why, isGap := strings.CutPrefix(note.Message, "partial: "); isGap { // an error follows, which may say the same
+			f.gaps = append(f.gaps, why)
+			return
+		}
+	}
 	switch e := e.(type) {
 	case *control.Found:
 		f.showHit(e)
@@ -169,6 +175,9 @@ func (f *searchPrinter) printTable(results iter.Seq2[share.Hit, error]) error {
 	uses := map[string]int{} // of each name by shares
 	for h, err := range results {
 		if err != nil {
+			f.eraseAll()
+			f.gaps = slices.DeleteFunc(f.gaps, func(why string) bool { return strings.Contains(err.Error(), why) })
+			f.printGaps()
 			return err
 		}
 		hits = append(hits, h)
