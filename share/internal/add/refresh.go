@@ -156,7 +156,11 @@ func (a *addJob) warnAndLiftRestriction(ctx context.Context, s report.Share) {
 	ad := a.adder
 	who := ad.Access.DescribeScope
 	if old := a.previous; old.Key != 0 && old.Scope != s.Scope && s.Scope.Wider(old.Scope) {
-		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", who(old.Scope), who(s.Scope))
+		before := who(old.Scope)
+		if ad.Access.IsPrivate(old.Scope) && ad.IsOffered(old.Path) {
+			before = "the receivers of an offer only"
+		}
+		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", before, who(s.Scope))
 	}
 	if a.options.MovedFrom != "" && a.lifted != nil && s.Scope.Wider(*a.lifted) {
 		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", who(*a.lifted), who(s.Scope))
