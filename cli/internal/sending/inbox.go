@@ -1,6 +1,7 @@
 package sending
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -274,8 +275,12 @@ func offerLineSuffix(o share.Offer) string {
 		text = "  until " + offers.Clock(o.Expires, time.Now())
 	}
 	for _, t := range o.Takers[:min(len(o.Takers), takersShown)] {
-		if t.Picked.Count > 0 {
-			text += "  picked: " + human.Pick(t.Picked)
+		if t.Picked.Count == 0 {
+			continue
+		}
+		text += "  picked: " + human.Pick(t.Picked)
+		if len(o.Takers) > 1 {
+			text += ", by " + cmp.Or(fault.OneLine(t.Alias), share.ShortPeer(t.Peer))
 		}
 	}
 	if o.Problem != "" {
