@@ -83,3 +83,29 @@ func TestEachGuestUsesUpOneSlot(t *testing.T) {
 		admitGuest(t, d, o, "dan", report.ErrNotFound)
 	})
 }
+
+func TestSenderThatHasGoneDoesNotBlockARequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := nodetest.New(t, 2)
+		d, bob := openDesk(t, nodes[0]), nodes[1].ID()
+		r, err := d.Create(report.Offer{Receive: true, Dir: "/in", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, nil, false)
+		if err == nil {
+			_, err = d.findSentOffer(r.ID).admitOrCountWrongCode(bob, true, false)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		sent, err := d.AddToInbox(report.Offer{ID: NewID(), From: bob, Request: r.ID, Count: 1, Expires: r.Expires}, r.Dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		admitGuest(t, d, r, "cat", ErrCodeBusy)
+		if err := d.RecordResult(sent, report.OfferAccepted, "its sender can't be reached now"); err != nil {
+			t.Fatal(err)
+		}
+		admitGuest(t, d, r, "cat", nil)
+		if state := d.Inbox()[0].State; state != report.OfferEnded {
+			t.Errorf("the offer of the sender that has lost its slot is %s", state)
+		}
+	})
+}

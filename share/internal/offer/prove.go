@@ -28,7 +28,7 @@ var (
 	errCodeUsed    = report.WithKey(errors.New("the code has been used"), "code.used", nil)
 	ErrCodeExpired = report.WithKey(errors.New("the code has expired"), "code.expired", nil)
 	ErrCodeTries   = report.WithKey(errors.New("there were too many wrong tries"), "code.locked", nil)
-	ErrCodeBusy    = report.WithKey(errors.New("another device downloads with this code now: it works again if that stops"), "code.busy", nil)
+	ErrCodeBusy    = report.WithKey(errors.New("another device is using this code now: it works again if that stops"), "code.busy", nil)
 	// errCodeEarly: the peer will have the files of a sealed offer. It also matches errNoCode.
 	errCodeEarly = report.WithKey(fmt.Errorf("%w: its files are still arriving", errNoCode), "code.early", nil)
 )

@@ -76,14 +76,26 @@ func (d *Desk) isPageOfEndedRequest(c network.Conn, h *head) bool {
 	return slices.ContainsFunc(d.store.Sent, func(s *sentOffer) bool { return s.Receive && !s.State.Open() && s.findReceiver(p) != nil })
 }
 
-// countOpenOffers returns how many offers of p are open for a request. It is 0 for the other kinds.
-func (s *sentOffer) countOpenOffers(p peer.ID) (count int) {
+// listOpenOffers returns the offers of p that are open for a request. The other kinds have none.
+func (s *sentOffer) listOpenOffers(p peer.ID) (open []*inboxOffer) {
 	for _, t := range s.desk.store.Inbox {
 		if t.Request == s.ID && t.From == p && t.State.Open() {
-			count++
+			open = append(open, t)
 		}
 	}
-	return count
+	return open
+}
+
+// awaitsFilesOf reports whether p has open offers for a request. They do not count if p has gone, and their downloads have failed.
+func (s *sentOffer) awaitsFilesOf(p peer.ID) bool {
+	return slices.ContainsFunc(s.listOpenOffers(p), func(t *inboxOffer) bool { return t.Problem == "" || s.desk.cfg.Node.Connected(p) })
+}
+
+// endOffersOf ends the offers of a sender that loses its slot. Otherwise they would arrive when it returns.
+func (s *sentOffer) endOffersOf(p peer.ID) {
+	for _, t := range s.listOpenOffers(p) {
+		t.State = report.OfferEnded
+	}
 }
 
 // countBytesLeftToReceive returns how many more bytes a request accepts.
@@ -97,7 +109,7 @@ func (s *sentOffer) countBytesLeftToReceive() int64 {
 // acceptOffer accepts o, or returns the reason why the request does not accept it.
 func (r request) acceptOffer(o *report.Offer) (refusal string) {
 	switch fault := refuseHiddenNames(o.Items); {
-	case r.countOpenOffers(o.From) >= requestEach:
+	case len(r.listOpenOffers(o.From)) >= requestEach:
 		return "too many offers at a time: wait until the others have arrived"
 	case o.Size > r.countBytesLeftToReceive():
 		return fmt.Sprintf("the receiver accepts only %d bytes more", r.countBytesLeftToReceive())
@@ -204,7 +216,7 @@ func (s *sentOffer) recordOfferArrival(p peer.ID) (end report.OfferState) {
 	if !s.State.Open() {
 		return ""
 	}
-	if t := s.findReceiver(p); t != nil && s.countOpenOffers(p) == 0 {
+	if t := s.findReceiver(p); t != nil && len(s.listOpenOffers(p)) == 0 {
 		t.State, t.At = report.OfferDelivered, makeTimestamp()
 	}
 	if s.Left > 0 || s.hasUnfinishedReceiver() {

@@ -34,6 +34,7 @@ func (s *sentOffer) freeIdleSlot() (ok bool) {
 	if i < 0 {
 		return false
 	}
+	s.endOffersOf(s.Takers[i].Peer)
 	s.Former = append(s.Former, s.Takers[i])
 	s.Former = s.Former[max(0, len(s.Former)-formerMax):]
 	s.Takers = slices.Delete(s.Takers, i, i+1)
@@ -54,7 +55,7 @@ func (s *sentOffer) findIdleReceiver() int {
 		return -1
 	}
 	return slices.IndexFunc(s.Takers, func(t report.OfferTaker) bool {
-		return holdsSlot(t) && s.watchers[t.Peer] == 0 && !s.desk.cfg.Giving(t.Peer) && s.countOpenOffers(t.Peer) == 0
+		return holdsSlot(t) && s.watchers[t.Peer] == 0 && !s.desk.cfg.Giving(t.Peer) && !s.awaitsFilesOf(t.Peer)
 	})
 }
 
