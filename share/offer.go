@@ -427,6 +427,20 @@ func (l *Library) AdmitGuest(id, address string) (release func(keep time.Duratio
 	return returnResultIfOpen(l, func() (func(time.Duration), error) { return l.offers.AdmitGuest(id, address) })
 }
 
+// SaveGuests stores what the guests of an offer's link have done so far, until the offer ends. The caller chooses the format.
+//
+// It is for p2pshare itself, and may change.
+func (l *Library) SaveGuests(id string, data []byte) error {
+	return callIfOpen(l, func() error { return l.offers.SaveGuests(id, data) })
+}
+
+// LoadGuests returns what SaveGuests has stored, also in an earlier process.
+//
+// It is for p2pshare itself, and may change.
+func (l *Library) LoadGuests(id string) ([]byte, error) {
+	return returnResultIfOpen(l, func() ([]byte, error) { return l.offers.LoadGuests(id) })
+}
+
 // OfferLoaded records that a browser at an IP address has completely downloaded an offer of this peer. The
 // browser counts as one of the receivers, but has no peer ID. ErrNotFound: the offer has ended.
 //

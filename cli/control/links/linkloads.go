@@ -16,6 +16,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/gateway"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -30,8 +31,10 @@ type linkLoads struct {
 	picked     func(netip.Addr, share.OfferPick) // called when an address has further files but not all, or displays its first
 	countFiles func() int                        // of all items together; 0: unknown
 
-	reporting sync.Mutex   // keeps the calls of told and picked in order
-	requests  atomic.Int64 // number of requests that have begun
+	reporting  sync.Mutex   // keeps the calls of told and picked in order
+	requests   atomic.Int64 // number of requests that have begun
+	unrecorded atomic.Int64 // number of those whose result is not recorded yet
+	changed    chans.Bell   // rings after a download or an upload
 
 	mu    sync.Mutex
 	by    map[netip.Addr]*linkLoad  // guarded by mu; at most loadersMax
@@ -106,6 +109,10 @@ func newLinkLoads(items int, told func(netip.Addr)) *linkLoads {
 		by: map[netip.Addr]*linkLoad{}, conns: map[string]*confirmedConn{}}
 }
 
+func (t *linkLoads) newLoad(pick share.OfferPick) *linkLoad {
+	return &linkLoad{items: make([]loadedItem, t.items), files: fileSizes{}, parts: map[string]*loadedItem{}, pick: pick}
+}
+
 // downloadNote records a download after its connection has ended. The argument whole is true if the handler has returned
 // normally.
 type downloadNote func(g *linkLoad, sent sentRange, whole bool)
@@ -124,12 +131,15 @@ func (l *servedLink) serveDownload(w http.ResponseWriter, r *http.Request, f fun
 	if !ok {
 		return
 	}
-	l.taken.serveAndRecord(w, r, f, note, func() {
+	held := &holdingWriter{ResponseWriter: w, release: release, hold: func() (func(time.Duration), error) {
+		return l.contents.Library.AdmitGuest(l.offer, remoteHost(r))
+	}}
+	l.taken.serveAndRecord(held, r, f, note, func() {
 		keep := time.Duration(0)
 		if l.taken.hasSomeFiles(from.Addr()) {
 			keep = pickPause
 		}
-		release(keep)
+		held.release(keep)
 	})
 }
 
@@ -146,16 +156,22 @@ func (t *linkLoads) serveAndRecord(w http.ResponseWriter, r *http.Request, f fun
 	w.Header().Set("Connection", "close")
 	counted, number := &loadWriter{ResponseWriter: w}, t.requests.Add(1)
 	whole := false
+	t.unrecorded.Add(1)
+	end := func() {
+		done()
+		t.unrecorded.Add(-1)
+		t.changed.Ring()
+	}
 	defer func() { // deferred because the gateway panics to abort a response
 		written, ok := counted.writtenRange()
 		if !ok {
-			done()
+			end()
 			return
 		}
 		from, _ := netip.ParseAddrPort(r.RemoteAddr)
 		t.callAfterClose(r.RemoteAddr, func(confirmed bool) {
 			t.recordDownload(from.Addr(), func(g *linkLoad) { note(g, sentRange{written, number, confirmed}, whole) })
-			done()
+			end()
 		})
 	}()
 	f(counted)
@@ -242,7 +258,7 @@ func (t *linkLoads) updateLoad(from netip.Addr, allFiles int, change func(*linkL
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.by[from] == nil && len(t.by) < loadersMax {
-		t.by[from] = &linkLoad{items: make([]loadedItem, t.items), files: fileSizes{}, parts: map[string]*loadedItem{}, pick: share.OfferPick{Of: allFiles}}
+		t.by[from] = t.newLoad(share.OfferPick{Of: allFiles})
 	}
 	g := t.by[from]
 	if g == nil || g.told {

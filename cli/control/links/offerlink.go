@@ -173,7 +173,7 @@ func (l *servedLink) reportMissingFiles(w http.ResponseWriter, r *http.Request) 
 
 // countFiles returns the number of files in all items, or 0 if a directory can't be read.
 func (l *servedLink) countFiles(ctx context.Context) (count int) {
-	for _, m := range l.items {
+	for _, m := range l.listCurrentItems() {
 		if m.Kind != share.KindDir {
 			count++
 			continue
@@ -326,7 +326,7 @@ func (s *Server) serveOfferAsLink(ctx context.Context, g *errgroup.Group, o shar
 		return "", err
 	}
 	ctx, l.stop = context.WithCancel(ctx)
-	l.isRequest = o.Receive
+	l.isRequest, l.renewDirs = o.Receive, s.newDirRenewer(ctx, l, o)
 	l.uploaded = func(name string, file *api.Received, err error) { s.reportUpload(o.ID, name, file, err) }
 	l.taken.countFiles = sync.OnceValue(func() int { return l.countFiles(ctx) })
 	l.taken.picked = func(from netip.Addr, picked share.OfferPick) {
@@ -352,8 +352,48 @@ func (s *Server) serveOfferAsLink(ctx context.Context, g *errgroup.Group, o shar
 		l.stop()
 		return nil
 	})
-	g.Go(func() error { return s.RunLink(ctx, l) })
+	l.recallGuests()
+	g.Go(func() error {
+		var saving sync.WaitGroup
+		saving.Go(func() { l.keepSavingGuests(ctx) })
+		err := s.RunLink(ctx, l)
+		saving.Wait()
+		l.saveGuestsAtEnd()
+		return err
+	})
 	return l.Url, nil
+}
+
+// newDirRenewer returns a function that lists the items of l. If the user has shared one of the directories again, its earlier listing
+// is gone. The function then takes the listing that a receiver with the code would get.
+func (s *Server) newDirRenewer(ctx context.Context, l *servedLink, o share.Offer) func() []share.Meant {
+	var mu sync.Mutex
+	var items []share.Meant // guarded by mu; callers keep it, so it is only replaced
+	isGoneDir := func(m share.Meant) bool {
+		if m.Kind != share.KindDir {
+			return false
+		}
+		isShared, err := s.Cfg.Contents.Library.Shares(m.ID)
+		return err == nil && !isShared
+	}
+	return func() []share.Meant {
+		mu.Lock()
+		defer mu.Unlock()
+		if items == nil {
+			items = l.items
+		}
+		if !slices.ContainsFunc(items, isGoneDir) {
+			return items
+		}
+		current, _ := s.awaitOfferItems(ctx, o) // after an error, the guest is told that the directory is not found
+		items = slices.Clone(items)
+		for i, m := range current {
+			if m.Kind == share.KindDir && items[i].Kind == share.KindDir {
+				items[i] = share.NewMeant(items[i].Name, m.ID, m.Kind, m.Size)
+			}
+		}
+		return items
+	}
 }
 
 // awaitOfferItems returns the files and directories of an offer. If they are still being hashed, it waits.

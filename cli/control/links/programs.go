@@ -88,7 +88,7 @@ func (l *servedLink) checkPassword(w http.ResponseWriter, r *http.Request) (isRi
 	}
 	if !isRight {
 		w.Header().Set("WWW-Authenticate", `Basic realm="p2pshare: the password is the part of the link after #"`)
-		respondWithLine(w, http.StatusUnauthorized, "use the part of the link after # as the password: "+l.describeCommand())
+		respondWithLine(w, http.StatusUnauthorized, "use the part of the link after # as the password, up to a / if it has one: "+l.describeCommand())
 	}
 	return isRight
 }

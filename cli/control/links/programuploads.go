@@ -69,15 +69,22 @@ func (l *servedLink) receiveForRequest(w http.ResponseWriter, r *http.Request, n
 		l.arrived()
 	}
 	l.uploaded(name, &api.Received{Path: file.Path, Size: file.Size, From: from}, err)
+	l.endUpload(from, pause, release)
+	return file, err
+}
+
+// endUpload counts the files of a guest as one use, unless it begins another upload within the pause.
+func (l *servedLink) endUpload(from string, pause time.Duration, release func(keep time.Duration)) {
 	hasBatch := l.uploads.end(from, pause, func() {
-		library.OfferLoaded(l.offer, from) // the request may have ended already
+		l.contents.Library.OfferLoaded(l.offer, from) // the request may have ended already
+		l.taken.changed.Ring()
 	})
+	l.taken.changed.Ring()
 	if hasBatch {
 		release(l.timeLeft())
 	} else {
 		release(0)
 	}
-	return file, err
 }
 
 // UploadWatcher is called after each upload, with the name that the guest gave. After an error, file has only the field From.
@@ -148,6 +155,32 @@ func (u *programUploads) begin(from string) {
 	c := u.findOrAdd(from)
 	c.running++
 	c.begun++
+}
+
+// resume is begin for a client whose batch has begun in an earlier process.
+func (u *programUploads) resume(from string) {
+	u.begin(from)
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.findOrAdd(from).hasNew = true
+}
+
+// listUnfinished returns the clients whose batch has a file, and is not complete.
+func (u *programUploads) listUnfinished() (addresses []string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for from, c := range u.by {
+		if c.hasNew {
+			addresses = append(addresses, from)
+		}
+	}
+	return addresses
+}
+
+func (u *programUploads) isEmpty() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return len(u.by) == 0
 }
 
 // end calls complete after a pause, if a file has arrived and the client has begun no other upload. It reports whether a file

@@ -61,8 +61,9 @@ type servedLink struct {
 	text      string
 	from      string // name of this peer on the page; may be empty
 	taken     *linkLoads
-	isRequest bool          // the offer is a request for files
-	uploaded  UploadWatcher // for a request
+	isRequest bool                 // the offer is a request for files
+	uploaded  UploadWatcher        // for a request
+	renewDirs func() []share.Meant // see newDirRenewer; may be nil
 	// hashing is true until items and expires are known, because the files of the offer are still being hashed.
 	hashing atomic.Bool
 
@@ -185,6 +186,9 @@ func (l *servedLink) restsWithShare() bool {
 
 // listCurrentItems returns l.items, with the present version of a watched share. Its earlier versions can't be served.
 func (l *servedLink) listCurrentItems() []share.Meant {
+	if l.renewDirs != nil && !l.hashing.Load() {
+		return l.renewDirs()
+	}
 	if l.ofShare && l.path != "" && l.items[0].Path == "" {
 		if _, watched := l.contents.Library.Watching(l.path); watched {
 			if own, err := l.contents.Library.Lookup(l.path); err == nil && len(own) == 1 && own[0].Path == l.path {

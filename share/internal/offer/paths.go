@@ -25,10 +25,14 @@ func (d *Desk) pathsDir(id string) string {
 
 // SavePaths stores the paths that an offer has in the directory dir. The offer need not exist yet.
 func (d *Desk) SavePaths(id, dir string, paths []byte) error {
+	return d.saveBesideOffer(id, digestForFileName(dir), paths)
+}
+
+func (d *Desk) saveBesideOffer(id, name string, data []byte) error {
 	if err := os.MkdirAll(d.pathsDir(id), 0o700); err != nil {
 		return err
 	}
-	return osfile.WriteFile(filepath.Join(d.pathsDir(id), digestForFileName(dir)), paths)
+	return osfile.WriteFile(filepath.Join(d.pathsDir(id), name), data)
 }
 
 // LoadPaths returns what SavePaths has stored, or fs.ErrNotExist.
@@ -36,7 +40,20 @@ func (d *Desk) LoadPaths(id, dir string) ([]byte, error) {
 	return os.ReadFile(filepath.Join(d.pathsDir(id), digestForFileName(dir)))
 }
 
-// RemovePaths removes what SavePaths has stored for an offer. After an error, the next Open tries again.
+// guestsFileName is a further file beside those of the directories. The link of the offer keeps the progress of its guests there.
+const guestsFileName = "guests.json"
+
+// SaveGuests stores data for as long as an offer is open.
+func (d *Desk) SaveGuests(id string, data []byte) error {
+	return d.withOpenOffer(id, func(*sentOffer) error { return d.saveBesideOffer(id, guestsFileName, data) })
+}
+
+// LoadGuests returns what SaveGuests has stored, or fs.ErrNotExist.
+func (d *Desk) LoadGuests(id string) ([]byte, error) {
+	return os.ReadFile(filepath.Join(d.pathsDir(id), guestsFileName))
+}
+
+// RemovePaths removes what SavePaths and SaveGuests have stored for an offer. After an error, the next Open tries again.
 func (d *Desk) RemovePaths(id string) { os.RemoveAll(d.pathsDir(id)) }
 
 // removeUnusedPaths removes the paths that a killed process has left behind.

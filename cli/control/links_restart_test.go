@@ -1,0 +1,111 @@
+package control
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// linkOffer serves an offer by a new link, as each process of a peer does, and returns a guest of that link.
+func linkOffer(t *testing.T, p *running, o share.Offer, address string) (_ *guest, stop func()) {
+	var g errgroup.Group
+	ctx, cancel := context.WithCancel(t.Context())
+	url := must(p.server.links.LinkOffered(ctx, &g, o, "127.0.0.1"))(t)
+	stop = func() {
+		cancel()
+		g.Wait()
+	}
+	t.Cleanup(stop)
+	return newGuest(t, url, address), stop
+}
+
+// sendFolder offers a folder with these files, each of which contains its name.
+func sendFolder(t *testing.T, p *running, files ...string) (o share.Offer, dir string) {
+	dir = t.TempDir()
+	for _, name := range files {
+		writeOwnName(t, dir, name)
+	}
+	return must(p.lib.Send(t.Context(), share.SendOptions{Paths: []string{dir}}))(t), dir
+}
+
+func writeOwnName(t *testing.T, dir, name string) {
+	if err := os.WriteFile(filepath.Join(dir, name), []byte(name), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func awaitDelivery(t *testing.T, p *running, to string) {
+	t.Helper()
+	awaitThat(t, "the offer is delivered to "+to, func() bool {
+		o := p.lib.Offers()[0]
+		return o.State == share.OfferDelivered && len(o.Takers) == 1 && o.Takers[0].Alias == to
+	})
+}
+
+func TestLinkServesItsFolderAfterThatIsSharedAgain(t *testing.T) {
+	t.Parallel()
+	p := startRunning(t)
+	o, dir := sendFolder(t, p, "one", "two")
+	bob, _ := linkOffer(t, p, o, "127.0.0.2")
+	writeOwnName(t, dir, "later")
+	must(p.lib.Send(t.Context(), share.SendOptions{Paths: []string{dir}}))(t)
+	bob.checkAsProgram(bob.password,
+		programRequest{"GET", "/one", "", nil, 200, "one"},
+		programRequest{"GET", "/later", "", nil, 404, "no such file"},
+		programRequest{"GET", "/two", "", nil, 200, "two"})
+	awaitDelivery(t, p, "127.0.0.2")
+}
+
+func TestFilesBeforeAndAfterARestartAreOneUse(t *testing.T) {
+	t.Parallel()
+	p := startRunning(t)
+	o, _ := sendFolder(t, p, "one", "two")
+	bob, stop := linkOffer(t, p, o, "127.0.0.2")
+	bob.checkAsProgram(bob.password, programRequest{"GET", "/one", "", nil, 200, "one"})
+	awaitThat(t, "the first file has arrived", func() bool { return len(p.lib.Offers()[0].Takers) == 1 })
+	stop()
+	bob, _ = linkOffer(t, p, o, "127.0.0.2")
+	bob.checkAsProgram(bob.password, programRequest{"GET", "/two", "", nil, 200, "two"})
+	awaitDelivery(t, p, "127.0.0.2")
+}
+
+func TestDownloadThatARestartHasCutIsOneUse(t *testing.T) {
+	t.Parallel()
+	p := startRunning(t)
+	path := filepath.Join(t.TempDir(), "film")
+	if err := os.WriteFile(path, make([]byte, 32<<20), 0o644); err != nil { // more than the buffers of a connection
+		t.Fatal(err)
+	}
+	o := must(p.lib.Send(t.Context(), share.SendOptions{Paths: []string{path}}))(t)
+	bob, stop := linkOffer(t, p, o, "127.0.0.2")
+	defer bob.begin("GET /", "").Close()
+	stop()
+	bob, _ = linkOffer(t, p, o, "127.0.0.2")
+	bob.awaitStatus("GET", "/", 206, "Range", "bytes=1-")
+	awaitDelivery(t, p, "127.0.0.2")
+}
+
+// The second request stands for the first one in a later process, in which no slot is reserved yet.
+func TestGuestWhoHasUploadedBeforeARestartKeepsTheUse(t *testing.T) {
+	t.Parallel()
+	p := startRunning(t)
+	before := must(p.lib.RequestFiles(share.RequestOptions{Dir: t.TempDir()}))(t)
+	bob, stop := linkOffer(t, p, before, "127.0.0.2")
+	bob.password = before.Code
+	unfinished := bob.begin("PUT /cut", "Content-Length: 3\r\nExpect: 100-continue\r\n")
+	bob.checkAsProgram(bob.password, programRequest{"PUT", "/one", "1", nil, 201, "saved"})
+	unfinished.Close()
+	stop()
+
+	after := must(p.lib.RequestFiles(share.RequestOptions{Dir: t.TempDir()}))(t)
+	if err := p.lib.SaveGuests(after.ID, must(p.lib.LoadGuests(before.ID))(t)); err != nil {
+		t.Fatal(err)
+	}
+	cat, _ := linkOffer(t, p, after, "127.0.0.3")
+	cat.checkAsProgram(after.Code, programRequest{"PUT", "/two", "2", nil, 503, "Somebody else"})
+}
