@@ -14,11 +14,10 @@ import (
 // They are 0777 if m is not shared by this peer.
 func (op *Opener) Modes(m Resolved) (of func(names.Path) fs.FileMode, end func()) {
 	unknown := func(names.Path) fs.FileMode { return fs.ModePerm }
-	records, err := op.Catalog.ByID(m.ID, 1)
-	if err != nil || len(records) == 0 {
+	r, ok := op.findOwnShare(m)
+	if !ok {
 		return unknown, func() {}
 	}
-	r := records[0]
 	if r.Kind != names.KindDir {
 		info, err := os.Stat(r.Path)
 		if err != nil {

@@ -271,11 +271,10 @@ func (e *cacheEntry) downloadUntil(ctx context.Context, stall time.Duration, isR
 // m is a file, of() returns the time of m for any path. The caller must call end() afterwards.
 func (op *Opener) Times(m Resolved) (of func(names.Path) time.Time, end func()) {
 	unknown := func(names.Path) time.Time { return time.Time{} }
-	records, err := op.Catalog.ByID(m.ID, 1)
-	if err != nil || len(records) == 0 {
+	r, ok := op.findOwnShare(m)
+	if !ok {
 		return unknown, func() {}
 	}
-	r := records[0]
 	if r.Kind != names.KindDir {
 		f, known, err := op.Catalog.File(r.Key, r.Path)
 		if err != nil || !known {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
@@ -57,13 +58,26 @@ func (op *Opener) FetchTimes(ctx context.Context, m Resolved) (of func(names.Pat
 		published = cmp.Or(m.sealed.Head.Original.Modified, m.sealed.Head.Made)
 	}
 	var recorded func(names.Path) time.Time
-	if own, err := op.Catalog.ByID(m.ID, 1); err == nil && len(own) > 0 {
-		published = cmp.Or(published, own[0].Share.Added)
+	if own, ok := op.findOwnShare(m); ok {
+		published = cmp.Or(published, own.Share.Added)
 		recorded, end = op.Times(m)
 	} else {
 		recorded, end = op.walkPublishedTimes(ctx, m)
 	}
 	return func(p names.Path) time.Time { return cmp.Or(recorded(p), published) }, end
+}
+
+// findOwnShare returns the share of this peer that has the times and modes of m. A directory may also be the part of a share that
+// an offer has.
+func (op *Opener) findOwnShare(m Resolved) (_ catalog.Record, ok bool) {
+	shares, err := op.Catalog.ByID(m.ID, 1)
+	if err == nil && len(shares) == 0 && m.Kind == names.KindDir {
+		_, shares, err = op.Catalog.Files(m.ID)
+	}
+	if err != nil || len(shares) == 0 {
+		return catalog.Record{}, false
+	}
+	return shares[0], true
 }
 
 // walkPublishedTimes downloads only those parts of the list of times that it needs.
