@@ -418,6 +418,11 @@ func (l *Library) OfferPicked(id, address string, picked OfferPick) error {
 	return callIfOpen(l, func() error { return l.offers.RecordBrowserPick(id, address, picked) })
 }
 
+// OffersWith returns the open offers that include the file or directory at path. If Remove ends its share, they share it again.
+//
+// It is for p2pshare itself, and may change.
+func (l *Library) OffersWith(path string) []report.Offer { return l.offers.ListOffersWith(path) }
+
 // AdmitGuest must be called before a browser or program at an IP address begins a transfer that may use up an offer or request.
 // After the transfer, call release with the time for which the guest keeps that use. ErrNotFound: the offer has ended. Other
 // errors mean that all uses are taken for now.

@@ -1,13 +1,19 @@
 package control
 
 import (
+	"archive/zip"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -56,9 +62,36 @@ func TestLinkServesItsFolderAfterThatIsSharedAgain(t *testing.T) {
 	must(p.lib.Send(t.Context(), share.SendOptions{Paths: []string{dir}}))(t)
 	bob.checkAsProgram(bob.password,
 		programRequest{"GET", "/one", "", nil, 200, "one"},
-		programRequest{"GET", "/later", "", nil, 404, "no such file"},
-		programRequest{"GET", "/two", "", nil, 200, "two"})
+		programRequest{"GET", "/later", "", nil, 404, "no such file"})
+	_, archive, _ := bob.do("GET", "/", "", nil, "Authorization", bob.authorization())
+	files := must(zip.NewReader(strings.NewReader(archive), int64(len(archive))))(t).File
+	if len(files) != 2 || time.Since(files[0].Modified) > 24*time.Hour {
+		t.Errorf("the archive has %d files, the first of %v; want two with their dates", len(files), files[0].Modified)
+	}
 	awaitDelivery(t, p, "127.0.0.2")
+}
+
+func TestRemoveEndsOffersOnlyIfTheShareWasForThem(t *testing.T) {
+	t.Parallel()
+	p := startRunning(t)
+	sent, dir := sendFolder(t, p, "one")
+	added := p.add(t, "film", []byte("film"))
+	also := must(p.lib.Send(t.Context(), share.SendOptions{Paths: []string{added.Path}}))(t)
+	var lines []string
+	for _, path := range []string{dir, added.Path} {
+		err := connect(t, p.home).Remove(t.Context(), RemoveRequest{What: path}, func(e api.Event) {
+			lines = append(lines, fmt.Sprint(e.(*Removed).Offers))
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want := []string{"&{[" + sent.ID + "] []}", "&{[] [" + also.ID + "]}"}; !slices.Equal(lines, want) {
+		t.Errorf("the ended and the open offers are %q, want %q", lines, want)
+	}
+	if now := p.lib.Offers(); now[0].State != share.OfferEnded || !now[1].State.Open() {
+		t.Errorf("the offers are %s and %s", now[0].State, now[1].State)
+	}
 }
 
 func TestFilesBeforeAndAfterARestartAreOneUse(t *testing.T) {

@@ -122,6 +122,14 @@ type Removed struct {
 	Name share.Name `json:"name"`
 	ID   content.ID `json:"id"`
 	Path string     `json:"path"` // absolute path of the file or directory
+
+	Offers *OffersOfRemoved `json:"offers,omitempty"` // left out: it was in no open offer
+}
+
+// OffersOfRemoved has the IDs of the offers that included a removed share.
+type OffersOfRemoved struct {
+	Ended []string `json:"ended,omitempty"` // they have ended, because it was shared only for them
+	Open  []string `json:"open,omitempty"`  // their receivers can still get it
 }
 
 func (*Added) Event() string   { return "added" }
@@ -347,13 +355,33 @@ func (s *Server) removeShare(r *http.Request, req RemoveRequest, out *api.Stream
 	for _, sh := range shares {
 		removed, err := s.cfg.Library.Remove(r.Context(), sh.Path)
 		if len(removed) > 0 {
-			out.Send(&Removed{Name: sh.Name, ID: sh.ID, Path: sh.Path})
+			out.Send(&Removed{Name: sh.Name, ID: sh.ID, Path: sh.Path, Offers: s.endOffersOfShare(r.Context(), sh)})
 		}
 		if err != nil && !errors.Is(err, share.ErrNotShared) { // another request may have removed it meanwhile
 			return nil, err
 		}
 	}
 	return nil, err
+}
+
+// endOffersOfShare ends the offers of a removed share if only their receivers could get it. A share for others is a separate
+// decision of the user, so its offers stay open.
+func (s *Server) endOffersOfShare(ctx context.Context, removed share.Share) *OffersOfRemoved {
+	var ended, open []string
+	for _, o := range s.cfg.Library.OffersWith(removed.Path) {
+		switch {
+		case o.ForLink: // a link ends with its share, and the user does not know this offer
+			s.cfg.Library.EndOffer(ctx, o.ID)
+		case s.cfg.Library.Kept(removed.Scope) && s.cfg.Library.EndOffer(ctx, o.ID) == nil:
+			ended = append(ended, o.ID)
+		default:
+			open = append(open, o.ID)
+		}
+	}
+	if ended == nil && open == nil {
+		return nil
+	}
+	return &OffersOfRemoved{Ended: ended, Open: open}
 }
 
 // stateRemote is the state of entries in a directory of another peer.
