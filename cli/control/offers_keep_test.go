@@ -77,6 +77,7 @@ func TestACodeIsReceivedInTheBackground(t *testing.T) {
 	if status, data, _ := b.do("GET", "/file/20", "", nil); status != 200 || data != "\x14" {
 		t.Errorf("the last item: %d %q", status, data)
 	}
+	awaitThat(t, "the download of the browser has ended", func() bool { return len(ann.lib.Offers()[0].Takers) == 1 })
 
 	var taken offers.Offered
 	dir := t.TempDir()

@@ -170,7 +170,7 @@ func (s *sentOffer) checkAdmission(p peer.ID, byToken bool) error {
 		return ErrCodeExpired
 	case !s.State.Open():
 		return errCodeUsed
-	case s.hasAdmitted(p) || s.hasFreeSlot() || s.findIdleReceiver() >= 0:
+	case s.hasAdmitted(p), s.hasFreeSlot(), s.findPausingGuest() != "", s.findIdleReceiver() >= 0:
 		return nil
 	case (s.hasUnfinishedReceiver() || s.countGuests() > 0) && !s.hasExpired():
 		return ErrCodeBusy

@@ -23,6 +23,17 @@ func (s *sentOffer) countGuests() int {
 	return len(s.guests)
 }
 
+// findPausingGuest returns the address of a guest who keeps a slot between two downloads, or "". A peer may take that slot, because
+// a user may save one file on a phone, and then type the code on a computer. A guest of a request has sent files, and so keeps it.
+func (s *sentOffer) findPausingGuest() string {
+	for address, r := range s.guests {
+		if r.running == 0 && !s.Receive && !s.hasExpired() {
+			return address
+		}
+	}
+	return ""
+}
+
 // AdmitGuest reserves a slot of an open offer or request for one transfer of a guest. After the transfer, call release with the
 // time for which the guest keeps the slot. It returns ErrCodeBusy if others have all slots.
 func (d *Desk) AdmitGuest(id, address string) (release func(keep time.Duration), err error) {

@@ -45,7 +45,7 @@ func TestGuestAndPeerDoNotShareASlot(t *testing.T) {
 		}
 		release := admitGuest(t, d, o, "phone", nil)
 		prove(ErrCodeBusy)
-		release(0)
+		release(time.Minute) // this keeps the slot only from other guests
 		prove(nil)
 
 		d.mu.Lock()

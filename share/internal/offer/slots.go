@@ -15,9 +15,12 @@ import (
 // formerMax is the maximum length of the list Former. Peers that are no longer in the list must prove the code again.
 const formerMax = 32
 
-// takeFreeOrIdleSlot uses a free slot of the offer, or that of a peer that transfers nothing now. It returns false if
+// takeFreeOrIdleSlot uses a free slot of the offer, or that of a guest or peer that transfers nothing now. It returns false if
 // there is none.
 func (s *sentOffer) takeFreeOrIdleSlot() (ok bool) {
+	if !s.hasFreeSlot() {
+		delete(s.guests, s.findPausingGuest())
+	}
 	if !s.hasFreeSlot() && !s.freeIdleSlot() {
 		return false
 	}
