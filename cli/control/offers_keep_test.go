@@ -77,11 +77,15 @@ func TestACodeIsReceivedInTheBackground(t *testing.T) {
 	if status, data, _ := b.do("GET", "/file/20", "", nil); status != 200 || data != "\x14" {
 		t.Errorf("the last item: %d %q", status, data)
 	}
-	awaitThat(t, "the download of the browser has ended", func() bool { return len(ann.lib.Offers()[0].Takers) == 1 })
 
 	var taken offers.Offered
 	dir := t.TempDir()
-	askFor(t, his, "POST", jobs.PathReceive, jobs.ReceiveRequest{Code: offered.Code, Dir: dir, Detached: true}, &taken)
+	for range 3 { // the code is busy until the link has noticed the end of the browser's download
+		askFor(t, his, "POST", jobs.PathReceive, jobs.ReceiveRequest{Code: offered.Code, Dir: dir, Detached: true}, &taken)
+		if taken.ID != "" {
+			break
+		}
+	}
 	if taken.From != ann.node.ID() || taken.State != share.OfferAccepted || taken.Dir != dir {
 		t.Errorf("receive = %+v", taken)
 	}

@@ -13,7 +13,7 @@ const stallMax = 2 * time.Minute
 type holdingWriter struct {
 	http.ResponseWriter
 	hold    func() (release func(keep time.Duration), err error)
-	release func(keep time.Duration) // of the present hold
+	release func(keep time.Duration) // releases the current reservation
 }
 
 // Unwrap is for http.ResponseController.

@@ -87,7 +87,7 @@ func (l *servedLink) checkPassword(w http.ResponseWriter, r *http.Request) (isRi
 		}
 	}
 	if !isRight {
-		w.Header().Set("WWW-Authenticate", `Basic realm="p2pshare: the password is the part of the link after #"`)
+		w.Header().Set("WWW-Authenticate", `Basic realm="p2pshare: the password is the part of the link after #, up to a /"`)
 		respondWithLine(w, http.StatusUnauthorized, "use the part of the link after # as the password, up to a / if it has one: "+l.describeCommand())
 	}
 	return isRight

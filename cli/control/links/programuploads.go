@@ -76,8 +76,8 @@ func (l *servedLink) receiveForRequest(w http.ResponseWriter, r *http.Request, n
 // endUpload counts the files of a guest as one use, unless it begins another upload within the pause.
 func (l *servedLink) endUpload(from string, pause time.Duration, release func(keep time.Duration)) {
 	hasBatch := l.uploads.end(from, pause, func() {
+		l.saveGuests()                                // first, or a restart could count the batch again
 		l.contents.Library.OfferLoaded(l.offer, from) // the request may have ended already
-		l.taken.changed.Ring()
 	})
 	l.taken.changed.Ring()
 	if hasBatch {

@@ -36,7 +36,7 @@ type savedItem struct {
 }
 
 const (
-	savePause = time.Second // between two saves, because a guest may download thousands of small files
+	savePause = time.Second // minimum time between two saves, because a guest may download thousands of small files
 	// cutWait is how long an ended link waits until the downloads that it has cut off are recorded.
 	cutWait = 5 * time.Second
 )
@@ -60,6 +60,8 @@ func (l *servedLink) saveGuestsAtEnd() {
 }
 
 func (l *servedLink) saveGuests() {
+	l.saving.Lock()
+	defer l.saving.Unlock()
 	guests := savedGuests{Loads: l.taken.copyLoads(), Uploaders: l.uploads.listUnfinished()}
 	if len(guests.Loads) == 0 && l.uploads.isEmpty() {
 		return

@@ -61,6 +61,7 @@ type servedLink struct {
 	text      string
 	from      string // name of this peer on the page; may be empty
 	taken     *linkLoads
+	saving    sync.Mutex           // keeps the calls of saveGuests in order
 	isRequest bool                 // the offer is a request for files
 	uploaded  UploadWatcher        // for a request
 	renewDirs func() []share.Meant // see newDirRenewer; may be nil

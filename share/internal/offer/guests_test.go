@@ -104,7 +104,7 @@ func TestSenderThatHasGoneDoesNotBlockARequest(t *testing.T) {
 			t.Fatal(err)
 		}
 		admitGuest(t, d, r, "cat", nil)
-		if state := d.Inbox()[0].State; state != report.OfferEnded {
+		if state := d.Inbox()[0].State; state != report.OfferDeclined {
 			t.Errorf("the offer of the sender that has lost its slot is %s", state)
 		}
 	})

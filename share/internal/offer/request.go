@@ -86,15 +86,15 @@ func (s *sentOffer) listOpenOffers(p peer.ID) (open []*inboxOffer) {
 	return open
 }
 
-// awaitsFilesOf reports whether p has open offers for a request. They do not count if p has gone, and their downloads have failed.
+// awaitsFilesOf reports whether p has open offers for a request. They do not count if p is offline, and their downloads have failed.
 func (s *sentOffer) awaitsFilesOf(p peer.ID) bool {
 	return slices.ContainsFunc(s.listOpenOffers(p), func(t *inboxOffer) bool { return t.Problem == "" || s.desk.cfg.Node.Connected(p) })
 }
 
-// endOffersOf ends the offers of a sender that loses its slot. Otherwise they would arrive when it returns.
-func (s *sentOffer) endOffersOf(p peer.ID) {
+// declineOffersOf is for a sender that loses its slot. Otherwise its offers would arrive when it returns.
+func (s *sentOffer) declineOffersOf(p peer.ID) {
 	for _, t := range s.listOpenOffers(p) {
-		t.State = report.OfferEnded
+		t.State = report.OfferDeclined
 	}
 }
 

@@ -37,7 +37,7 @@ func (s *sentOffer) freeIdleSlot() (ok bool) {
 	if i < 0 {
 		return false
 	}
-	s.endOffersOf(s.Takers[i].Peer)
+	s.declineOffersOf(s.Takers[i].Peer)
 	s.Former = append(s.Former, s.Takers[i])
 	s.Former = s.Former[max(0, len(s.Former)-formerMax):]
 	s.Takers = slices.Delete(s.Takers, i, i+1)
@@ -100,8 +100,8 @@ func (s *sentOffer) keepOrRegainSlot(p peer.ID) (hasSlot bool) {
 	return true
 }
 
-// Allows reports whether p may download the share at path because it was offered to p. Nobody may before the files
-// are hashed, because only then the offer knows which paths it has.
+// Allows reports whether p may download the share at path because it was offered to p. It returns false until the
+// files are hashed, because only then does the offer know which paths it has.
 func (d *Desk) Allows(path string, p peer.ID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

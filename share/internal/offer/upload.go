@@ -20,7 +20,7 @@ func (d *Desk) CheckRequestCode(id, address string, code names.Code) (isRight bo
 		if !s.Receive {
 			return errNoOffer
 		}
-		if err := s.checkAdmission(client, false); err != nil && err != ErrCodeBusy { // AdmitGuest knows whose turn it is
+		if err := s.checkAdmission(client, false); err != nil && err != ErrCodeBusy { // AdmitGuest checks the slots
 			return err
 		}
 		isRight = isFormOfCode(code, s.parseCode())
