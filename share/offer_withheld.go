@@ -19,8 +19,8 @@ import (
 
 // offeredVersion is one version of a directory in one offer.
 type offeredVersion struct {
-	offerID, path string
-	listing       content.ID
+	offerID, path  string
+	listing, attrs content.ID
 }
 
 type idSet = map[content.ID]bool
@@ -33,15 +33,15 @@ func newWithheldCache() *withheldCache {
 	return cache
 }
 
-// isOutsideOffers reports whether the shared directory dir is offered to p, but in each offer without the content id. After an
-// error it is.
+// isOutsideOffers reports whether the shared directory dir is offered to p, but in each offer without the content id. It returns
+// true after an error.
 func (l offeredFiles) isOutsideOffers(dir catalog.Record, id content.ID, p peer.ID) bool {
 	offers := l.offers.ListOffersOf(dir.Path, p)
 	includes := func(offerID string) bool {
-		withheld, err := l.findWithheld(offeredVersion{offerID, dir.Path, dir.ID})
+		withheld, err := l.findWithheld(offeredVersion{offerID, dir.Path, dir.ID, dir.Attrs})
 		if errors.Is(err, fs.ErrNotExist) { // the directory has just got a new version
 			now, _, _ := l.catalog.ByPath(dir.Path) // after an error, no listing is found
-			withheld, err = l.findWithheld(offeredVersion{offerID, dir.Path, now.ID})
+			withheld, err = l.findWithheld(offeredVersion{offerID, dir.Path, now.ID, now.Attrs})
 		}
 		return err == nil && !withheld[id]
 	}
@@ -62,8 +62,8 @@ func (l offeredFiles) findWithheld(v offeredVersion) (idSet, error) {
 	return withheld, err
 }
 
-// collectWithheld returns the contents that the directory has only at paths outside the offer. If it has such paths, its listing
-// is one of these contents.
+// collectWithheld returns the contents that the directory has only at paths outside the offer. They include its listing and
+// its attributes if those name such a path.
 func (l offeredFiles) collectWithheld(v offeredVersion) (idSet, error) {
 	listed, err := l.offers.LoadPaths(v.offerID, v.path)
 	if errors.Is(err, fs.ErrNotExist) { // an offer of an earlier version has the whole share
@@ -71,13 +71,17 @@ func (l offeredFiles) collectWithheld(v offeredVersion) (idSet, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	withheld := idSet{}
+	withheld, outside := idSet{}, map[names.Path]bool{}
 	err = l.visitEntries(v.listing, listed, func(e names.Entry, isListed bool) {
 		if !isListed {
-			withheld[e.ID], withheld[v.listing] = true, true
+			withheld[e.ID], outside[e.Path] = true, true
 		}
 	})
-	if err != nil || len(withheld) == 0 {
+	if err != nil || len(outside) == 0 {
+		return nil, err
+	}
+	withheld[v.listing] = true
+	if withheld[v.attrs], err = l.hasAttrsOfAny(v.attrs, outside); err != nil {
 		return nil, err
 	}
 	return withheld, l.visitEntries(v.listing, listed, func(e names.Entry, isListed bool) {
@@ -85,6 +89,24 @@ func (l offeredFiles) collectWithheld(v offeredVersion) (idSet, error) {
 			delete(withheld, e.ID)
 		}
 	})
+}
+
+// hasAttrsOfAny reports whether the attributes with this ID, which may be zero, have a line for one of the paths.
+func (l offeredFiles) hasAttrsOfAny(id content.ID, paths map[names.Path]bool) (bool, error) {
+	if id.IsZero() {
+		return false, nil
+	}
+	attrs, err := l.listings.Open(id)
+	if err != nil {
+		return false, err
+	}
+	defer attrs.Close()
+	for a, err := range attrs.Attrs() {
+		if err != nil || paths[a.Path] {
+			return true, err
+		}
+	}
+	return false, nil
 }
 
 func (l offeredFiles) visitEntries(id content.ID, listed listing.PathSet, visit func(e names.Entry, isListed bool)) error {

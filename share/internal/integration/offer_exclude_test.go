@@ -84,7 +84,7 @@ func TestReceiverGetsNoExcludedFileByItsID(t *testing.T) {
 	ann.Write(t, "proj/copy.c", []byte("code"))
 	whole := ann.Add(t, proj, share.AddOptions{Hidden: true, Scope: report.Scope{To: cat.ID()}})
 	secret := content.Root([]byte("secret"))
-	for _, id := range []content.ID{secret, whole.ID} {
+	for _, id := range []content.ID{secret, whole.ID, whole.Attrs} {
 		if _, err := bob.Get(t, id.String(), share.GetOptions{Peers: fromAnn}); err == nil {
 			t.Errorf("the receiver gets %s, which is not in the offer", id)
 		}
