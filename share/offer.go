@@ -418,10 +418,23 @@ func (l *Library) OfferPicked(id, address string, picked OfferPick) error {
 	return callIfOpen(l, func() error { return l.offers.RecordBrowserPick(id, address, picked) })
 }
 
-// OffersWith returns the open offers that include the file or directory at path. If Remove ends its share, they share it again.
+// OffersWith returns the open offers that include the file or directory at path. After Remove, their next receiver causes it
+// to be shared again, unless WithdrawFromOffer is called.
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) OffersWith(path string) []report.Offer { return l.offers.ListOffersWith(path) }
+
+// WithdrawFromOffer takes the file or directory at path out of an offer that is not sealed. If it was the last one, the offer ends.
+//
+// It is for p2pshare itself, and may change.
+func (l *Library) WithdrawFromOffer(ctx context.Context, id, path string) (hasEnded bool, err error) {
+	return runUntilClose(ctx, l, func(ctx context.Context) (bool, error) { return l.offers.Withdraw(ctx, id, path) })
+}
+
+// WithdrawnItems returns the numbers of the items that WithdrawFromOffer has taken out of an open offer.
+//
+// It is for p2pshare itself, and may change.
+func (l *Library) WithdrawnItems(id string) []int { return l.offers.ListWithdrawn(id) }
 
 // AdmitGuest must be called before a browser or program at an IP address begins a transfer that may use up an offer or request.
 // After the transfer, call release with the time for which the guest keeps that use. ErrNotFound: the offer has ended. Other

@@ -3,6 +3,7 @@ package control
 import (
 	"archive/zip"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -141,4 +143,38 @@ func TestGuestWhoHasUploadedBeforeARestartKeepsTheUse(t *testing.T) {
 	}
 	cat, _ := linkOffer(t, p, after, "127.0.0.3")
 	cat.checkAsProgram(after.Code, programRequest{"PUT", "/two", "2", nil, 503, "Somebody else"})
+}
+
+func TestRemoveTakesOnlyThatFileOutOfAnOffer(t *testing.T) {
+	t.Parallel()
+	ann := startRunning(t)
+	bob, dir := startRunning(t), t.TempDir()
+	writeOwnName(t, dir, "mistake")
+	writeOwnName(t, dir, "letter")
+	mistake, letter := filepath.Join(dir, "mistake"), filepath.Join(dir, "letter")
+	o := must(ann.lib.Send(t.Context(), share.SendOptions{Paths: []string{mistake, letter}}))(t)
+	remove := func(path string) {
+		if err := connect(t, ann.home).Remove(t.Context(), RemoveRequest{What: path}, func(api.Event) {}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cat, _ := linkOffer(t, ann, o, "127.0.0.2")
+	remove(mistake)
+	must(ann.lib.Add(t.Context(), mistake, share.AddOptions{Scope: share.Scope{To: ann.node.ID()}}))(t)
+
+	found := must(bob.lib.ReceiveCode(t.Context(), must(share.ParseCode(o.Code))(t), share.ReceiveOptions{Peers: []peer.AddrInfo{ann.node.AddrInfo()}}))(t)
+	taken, err := bob.lib.Take(t.Context(), found, share.TakeOptions{Dir: bob.dir})
+	if !errors.Is(err, share.ErrPartial) || len(taken) != 1 || taken[0].Name != "letter" {
+		t.Errorf("the receiver takes %+v, %v; want only the letter", taken, err)
+	}
+	if problem := ann.lib.Offers()[0].Problem; !strings.Contains(problem, "mistake, because you have stopped") {
+		t.Errorf("the sender is told %q", problem)
+	}
+	cat.awaitStatus("GET", "/mistake", 404)
+	cat.awaitStatus("GET", "/letter", 200)
+
+	remove(letter)
+	if state := ann.lib.Offers()[0].State; state != share.OfferEnded {
+		t.Errorf("without files the offer is %s", state)
+	}
 }

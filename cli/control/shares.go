@@ -123,12 +123,12 @@ type Removed struct {
 	ID   content.ID `json:"id"`
 	Path string     `json:"path"` // absolute path of the file or directory
 
-	Offers *OffersOfRemoved `json:"offers,omitempty"` // left out: it was in no open offer
+	Offers *OffersOfRemoved `json:"offers,omitempty"` // left out: no offer has ended, and none still has it
 }
 
 // OffersOfRemoved has the IDs of the offers that included a removed share.
 type OffersOfRemoved struct {
-	Ended []string `json:"ended,omitempty"` // they have ended, because it was shared only for them
+	Ended []string `json:"ended,omitempty"` // they have ended, because they have no other file
 	Open  []string `json:"open,omitempty"`  // their receivers can still get it
 }
 
@@ -355,7 +355,7 @@ func (s *Server) removeShare(r *http.Request, req RemoveRequest, out *api.Stream
 	for _, sh := range shares {
 		removed, err := s.cfg.Library.Remove(r.Context(), sh.Path)
 		if len(removed) > 0 {
-			out.Send(&Removed{Name: sh.Name, ID: sh.ID, Path: sh.Path, Offers: s.endOffersOfShare(r.Context(), sh)})
+			out.Send(&Removed{Name: sh.Name, ID: sh.ID, Path: sh.Path, Offers: s.withdrawFromOffers(r.Context(), sh)})
 		}
 		if err != nil && !errors.Is(err, share.ErrNotShared) { // another request may have removed it meanwhile
 			return nil, err
@@ -364,18 +364,20 @@ func (s *Server) removeShare(r *http.Request, req RemoveRequest, out *api.Stream
 	return nil, err
 }
 
-// endOffersOfShare ends the offers of a removed share if only their receivers could get it. A share for others is a separate
-// decision of the user, so its offers stay open.
-func (s *Server) endOffersOfShare(ctx context.Context, removed share.Share) *OffersOfRemoved {
+// withdrawFromOffers takes a removed share out of its offers if only their receivers could get it. A share for others is a separate
+// decision of the user, so its offers keep it.
+func (s *Server) withdrawFromOffers(ctx context.Context, removed share.Share) *OffersOfRemoved {
+	library := s.cfg.Library
 	var ended, open []string
-	for _, o := range s.cfg.Library.OffersWith(removed.Path) {
-		switch {
-		case o.ForLink: // a link ends with its share, and the user does not know this offer
-			s.cfg.Library.EndOffer(ctx, o.ID)
-		case s.cfg.Library.Kept(removed.Scope) && s.cfg.Library.EndOffer(ctx, o.ID) == nil:
-			ended = append(ended, o.ID)
-		default:
+	for _, o := range library.OffersWith(removed.Path) {
+		if o.ForLink { // a link ends with its share, and the user does not know this offer
+			library.EndOffer(ctx, o.ID)
+		} else if !library.Kept(removed.Scope) {
 			open = append(open, o.ID)
+		} else if hasEnded, err := library.WithdrawFromOffer(ctx, o.ID, removed.Path); err != nil {
+			open = append(open, o.ID)
+		} else if hasEnded {
+			ended = append(ended, o.ID)
 		}
 	}
 	if ended == nil && open == nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/gateway"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/net/netutil"
 	"golang.org/x/sync/errgroup"
 )
@@ -326,7 +327,7 @@ func (s *Server) serveOfferAsLink(ctx context.Context, g *errgroup.Group, o shar
 		return "", err
 	}
 	ctx, l.stop = context.WithCancel(ctx)
-	l.isRequest, l.renewDirs = o.Receive, s.newDirRenewer(ctx, l, o)
+	l.isRequest, l.listOffered = o.Receive, s.newItemLister(ctx, l, o)
 	l.uploaded = func(name string, file *api.Received, err error) { s.reportUpload(o.ID, name, file, err) }
 	l.taken.countFiles = sync.OnceValue(func() int { return l.countFiles(ctx) })
 	l.taken.picked = func(from netip.Addr, picked share.OfferPick) {
@@ -364,9 +365,10 @@ func (s *Server) serveOfferAsLink(ctx context.Context, g *errgroup.Group, o shar
 	return l.Url, nil
 }
 
-// newDirRenewer returns a function that lists the items of l. If the user has shared one of the directories again, its earlier listing
-// is gone. The function then takes the listing that a receiver with the code would get.
-func (s *Server) newDirRenewer(ctx context.Context, l *servedLink, o share.Offer) func() []share.Meant {
+// newItemLister returns a function that lists the items of l, where those that the user has withdrawn have no ID. If the user has
+// shared one of the directories again, its earlier listing no longer exists. The function then takes the listing that a receiver
+// with the code would get.
+func (s *Server) newItemLister(ctx context.Context, l *servedLink, o share.Offer) func() []share.Meant {
 	var mu sync.Mutex
 	var items []share.Meant // guarded by mu; callers keep it, so it is only replaced
 	isGoneDir := func(m share.Meant) bool {
@@ -381,6 +383,12 @@ func (s *Server) newDirRenewer(ctx context.Context, l *servedLink, o share.Offer
 		defer mu.Unlock()
 		if items == nil {
 			items = l.items
+		}
+		for _, n := range s.Cfg.Contents.Library.WithdrawnItems(o.ID) {
+			if !items[n].ID.IsZero() {
+				items = slices.Clone(items)
+				items[n] = share.NewMeant(items[n].Name, content.ID{}, share.KindFile, 0)
+			}
 		}
 		if !slices.ContainsFunc(items, isGoneDir) {
 			return items

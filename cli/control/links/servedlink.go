@@ -57,14 +57,14 @@ type servedLink struct {
 	area     share.Area  // the local networks in which the link was made
 
 	// Set only for the link of an offer; see offerlink.go.
-	offer     string // ID of the offer; empty: this is a link of POST /serve-link
-	text      string
-	from      string // name of this peer on the page; may be empty
-	taken     *linkLoads
-	saving    sync.Mutex           // keeps the calls of saveGuests in order
-	isRequest bool                 // the offer is a request for files
-	uploaded  UploadWatcher        // for a request
-	renewDirs func() []share.Meant // see newDirRenewer; may be nil
+	offer       string // ID of the offer; empty: this is a link of POST /serve-link
+	text        string
+	from        string // name of this peer on the page; may be empty
+	taken       *linkLoads
+	saving      sync.Mutex           // keeps the calls of saveGuests in order
+	isRequest   bool                 // the offer is a request for files
+	uploaded    UploadWatcher        // for a request
+	listOffered func() []share.Meant // see newItemLister; may be nil
 	// hashing is true until items and expires are known, because the files of the offer are still being hashed.
 	hashing atomic.Bool
 
@@ -187,8 +187,8 @@ func (l *servedLink) restsWithShare() bool {
 
 // listCurrentItems returns l.items, with the present version of a watched share. Its earlier versions can't be served.
 func (l *servedLink) listCurrentItems() []share.Meant {
-	if l.renewDirs != nil && !l.hashing.Load() {
-		return l.renewDirs()
+	if l.listOffered != nil && !l.hashing.Load() {
+		return l.listOffered()
 	}
 	if l.ofShare && l.path != "" && l.items[0].Path == "" {
 		if _, watched := l.contents.Library.Watching(l.path); watched {

@@ -19,7 +19,7 @@ func RmCommand(con *console.Console) *cobra.Command {
 		Use:   "rm WHAT…",
 		Short: "Stop sharing; the files stay where they are",
 		Long: `WHAT is a path or, if there is no such file, a name, a content ID or a link.
-If it is shared only because you have sent it, its offers end too.
+If only the receivers of offers could get it, they no longer can.
 
 The name is also withdrawn: devices that ask for it as published by this device learn
 that it is no longer shared. This takes effect the next time that a device with this
@@ -118,7 +118,7 @@ func printRemoved(con *console.Console, e api.Event) {
 		return
 	}
 	for _, id := range removed.Offers.Ended {
-		con.PrintNote("it was shared only for the offer %s, which has ended too", share.Escape(id))
+		con.PrintNote("the offer %s has ended, because it has no other file", share.Escape(id))
 	}
 	for _, id := range removed.Offers.Open {
 		con.PrintNote("the receiver of an offer can still get it; to end that: p2pshare inbox end %s", share.Escape(id))

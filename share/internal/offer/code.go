@@ -108,7 +108,7 @@ func (d *Desk) describeOffer(ctx context.Context, o *sentOffer, number string, c
 	}
 	h := newHead(o.Offer, d.cfg.Node.Alias())
 	h.Uses = o.Uses
-	if o.Hashing || o.Count == 0 || o.Count > report.OfferItemsShown {
+	if o.Hashing || len(o.Withdrawn) > 0 || o.Count == 0 || o.Count > report.OfferItemsShown {
 		return message{Offer: h}
 	}
 	ctx, cancel := context.WithTimeout(ctx, unchangedMax)

@@ -5,6 +5,7 @@
 //	code.go, announce.go       an offer with a code: the sender checks the words of receivers, and announces it
 //	guesses.go, slots.go       how many wrong and right codes it accepts
 //	guests.go, upload.go       browsers and programs that use its link
+//	withdraw.go                the user takes a file out of an offer
 //	direct.go, inbox.go        an offer to a peer that is chosen by name: delivery and inbox
 //	request.go                 a code with which others send files to this peer
 //	invitation.go              a code with which a device joins a synced folder

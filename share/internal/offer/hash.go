@@ -85,7 +85,7 @@ func (d *Desk) OfferedItems(ctx context.Context, id string) ([]report.OfferItem,
 	case s.Sealed: // the files at Paths are encrypted
 		return slices.Clone(s.Items), nil
 	}
-	return d.cfg.Items(ctx, id, s.Paths)
+	return s.describeItems(ctx)
 }
 
 // awaitFilesHashed locks desk.mu, and waits until the files of the offer are hashed. If the offer ends before that, it

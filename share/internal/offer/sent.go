@@ -23,7 +23,9 @@ type sentOffer struct {
 	report.Offer
 	Paths  []string `json:"paths"`            // absolute
 	Shares []string `json:"shares,omitempty"` // entries of Paths that are shared only because of offers
-	Keep   bool     `json:"keep,omitempty"`   // the offer continues after a restart
+	// Withdrawn has the indexes of the Paths that the user has taken out; see withdraw.go.
+	Withdrawn []int `json:"withdrawn,omitempty"`
+	Keep      bool  `json:"keep,omitempty"` // the offer continues after a restart
 	// Suspended is the time until which the next process of this peer can resume the offer; see Desk.Suspend.
 	Suspended time.Time `json:"suspended,omitzero"`
 	// Former has the peers that have proved the code, and have lost their slot to another one; see slots.go.
@@ -350,7 +352,7 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	}
 	d.allowed = d.store.indexOffersByPath()
 	unneeded := d.passPathsToOtherOffers(s.Shares)
-	s.Paths, s.Shares, s.items, s.Former = nil, nil, nil, nil
+	s.Paths, s.Withdrawn, s.Shares, s.items, s.Former = nil, nil, nil, nil, nil
 	err := d.saveOffers()
 	if err == nil {
 		d.RemovePaths(s.ID)

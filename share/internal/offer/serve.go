@@ -113,7 +113,7 @@ func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p pee
 		d.mu.Unlock()
 		return wire.WriteLine(stream, message{Error: refusal})
 	}
-	paths, leave := s.Paths, (func())(nil)
+	now, leave := *s, (func())(nil)
 	if s.Hashing {
 		leave = s.addStateWatcher(p)
 	}
@@ -129,7 +129,7 @@ func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p pee
 			s.recordDownloadStopped(p)
 			return err
 		}
-	} else if items, err = d.cfg.Items(ctx, s.ID, paths); err != nil {
+	} else if items, err = now.describeItems(ctx); err != nil {
 		d.cfg.Log.Warn("the offered files can't be sent", "err", err)
 		return wire.WriteLine(stream, message{Error: errorFilesGone})
 	}
@@ -155,6 +155,9 @@ func (s *sentOffer) recordMissingItems(p peer.ID, items []report.OfferItem) {
 	if i := slices.IndexFunc(items, lacksID); i >= 0 && !s.Sealed {
 		problem = names.Escape(string(items[i].Name)) + " can't be read any more, so the receiver does not get it: put it back, and the receiver can try again"
 		key = "offer.unreadable"
+		if slices.Contains(s.snapshotOffer().Withdrawn, i) {
+			problem, key = "the receiver does not get "+names.Escape(string(items[i].Name))+", because you have stopped sharing it", "offer.withdrawn"
+		}
 	}
 	s.setProblem(problem, key)
 	s.desk.mu.Lock()

@@ -167,16 +167,6 @@ func (s *sentOffer) endStateIfUsedUp() report.OfferState {
 	return report.OfferDeclined
 }
 
-// ListOffersWith returns the open offers that include the share at path.
-func (d *Desk) ListOffersWith(path string) (open []report.Offer) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, s := range d.allowed[path] {
-		open = append(open, s.asKind().offerForDisplay())
-	}
-	return open
-}
-
 // Needs reports whether an open offer includes the share at path.
 func (d *Desk) Needs(path string) bool {
 	d.mu.Lock()

@@ -140,8 +140,10 @@ func (o *offerStore) indexOffersByPath() map[string][]*sentOffer {
 	paths := map[string][]*sentOffer{}
 	for _, s := range o.Sent {
 		if s.State.Open() {
-			for _, p := range s.Paths {
-				paths[p] = append(paths[p], s)
+			for i, p := range s.Paths {
+				if !slices.Contains(s.Withdrawn, i) {
+					paths[p] = append(paths[p], s)
+				}
 			}
 		}
 	}
