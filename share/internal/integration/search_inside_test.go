@@ -101,7 +101,9 @@ func TestSearchSkipsFoldersThatAreNotServed(t *testing.T) {
 	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	addFolder(t, ann, "open", "plan open.txt", "1", share.AddOptions{})
-	addFolder(t, ann, "at home", "plan elsewhere.txt", "2", share.AddOptions{Area: report.AreaElsewhere})
+	if ann.Lib.HasLeft(report.AreaElsewhere) { // on a machine without a network, no share rests
+		addFolder(t, ann, "at home", "plan elsewhere.txt", "2", share.AddOptions{Area: report.AreaElsewhere})
+	}
 	addFolder(t, ann, "brief", "plan expired.txt", "3", share.AddOptions{Term: share.Term{Until: time.Now()}})
 	if r, err := searchAt(t, bob, "plan", ann.AddrInfo()); err != nil || !slices.Equal(found(r), []names.Name{"plan open.txt"}) {
 		t.Errorf("found %q, %v, want only the file of the open folder", found(r), err)
