@@ -33,7 +33,7 @@ type linkLoads struct {
 
 	reporting  sync.Mutex   // keeps the calls of told and picked in order
 	requests   atomic.Int64 // number of requests that have begun
-	unrecorded atomic.Int64 // number of those whose result is not recorded yet
+	unrecorded atomic.Int64 // number of responses that are not recorded yet
 	changed    chans.Bell   // rings after a download or an upload
 
 	mu    sync.Mutex

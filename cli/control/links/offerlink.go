@@ -52,7 +52,7 @@ func (s *Server) OpenOfferLink(o OfferLink) (l *servedLink, err error) {
 	return l, nil
 }
 
-// holdUse reserves a use of the offer for the guest who sends r; see Library.AdmitGuest. If there is none, it answers the request.
+// holdUse calls Library.AdmitGuest for the client of r. If the offer is busy or has ended, it responds with an error.
 func (l *servedLink) holdUse(w http.ResponseWriter, r *http.Request) (release func(keep time.Duration), ok bool) {
 	release, err := l.contents.Library.AdmitGuest(l.offer, remoteHost(r))
 	switch {

@@ -157,7 +157,7 @@ func (u *programUploads) begin(from string) {
 	c.begun++
 }
 
-// resume is begin for a client whose batch has begun in an earlier process.
+// resume is like begin, for a client that has uploaded a file before a restart.
 func (u *programUploads) resume(from string) {
 	u.begin(from)
 	u.mu.Lock()
@@ -165,7 +165,7 @@ func (u *programUploads) resume(from string) {
 	u.findOrAdd(from).hasNew = true
 }
 
-// listUnfinished returns the clients whose batch has a file, and is not complete.
+// listUnfinished returns the clients that have uploaded files which the offer has not counted yet.
 func (u *programUploads) listUnfinished() (addresses []string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

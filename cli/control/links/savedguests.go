@@ -16,7 +16,7 @@ import (
 
 type savedGuests struct {
 	Loads     map[netip.Addr]savedLoad `json:"loads,omitempty"`
-	Uploaders []string                 `json:"uploaders,omitempty"` // addresses whose batch is not complete yet
+	Uploaders []string                 `json:"uploaders,omitempty"` // the result of programUploads.listUnfinished
 }
 
 // savedLoad stores a linkLoad.

@@ -10,7 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// admitGuest checks the answer to a guest who begins a transfer.
+// admitGuest calls Desk.AdmitGuest, and checks that it returns the error want.
 func admitGuest(t *testing.T, d *Desk, o report.Offer, address string, want error) (release func(keep time.Duration)) {
 	t.Helper()
 	release, err := d.AdmitGuest(o.ID, address)
