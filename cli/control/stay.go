@@ -127,7 +127,7 @@ func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Str
 	if req.Command != "" {
 		req.Nearby = req.Nearby || !s.cfg.Library.GoesFar()
 		s.cfg.Library.BeginCommand(req.Command, !req.Nearby)
-		defer s.cfg.Library.EndCommand(req.Command)
+		defer s.endCommand(req.Command)
 	}
 	out.Begin(api.ContentTypeLines)
 	if api.WantsObject(r) { // such a client can't follow events
@@ -142,6 +142,23 @@ func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Str
 	return nil, nil
 }
 
+func (s *Server) endCommand(id string) {
+	if !s.isStopping() {
+		s.cfg.Library.EndCommand(id)
+	}
+}
+
+// isStopping reports whether the peer is about to close. Its commands may continue with the next peer, so it must not
+// answer that their shares have ended.
+func (s *Server) isStopping() bool {
+	select {
+	case <-s.stopping:
+		return true
+	default:
+		return false
+	}
+}
+
 // changeStays changes the open requests. A temporary peer then serves the shares if one of them asks for that.
 func (s *Server) changeStays(change func([]*StayRequest) []*StayRequest) {
 	s.stays.mu.Lock()
@@ -151,7 +168,7 @@ func (s *Server) changeStays(change func([]*StayRequest) []*StayRequest) {
 	if !slices.ContainsFunc(s.stays.open, isPassingOn) {
 		s.cfg.Library.EndPassingOn()
 	}
-	if !s.cfg.Temporary {
+	if !s.cfg.Temporary || s.isStopping() {
 		return
 	}
 	s.cfg.Library.ResumeStopped(slices.ContainsFunc(s.stays.open, isResuming))

@@ -66,7 +66,7 @@ type SourceSet struct {
 	askerCount    int              // number of peers that were dialled because they asked this peer for the same content
 	dialErr       error
 	failedDials   int
-	refusing      []peer.ID              // peers at whose address no program has listened
+	interrupted   closingPeers
 	corrupt       []*report.CorruptError // faults of sources in this download, one per source and content ID
 	earlierFaults []*report.CorruptError // faults in earlier downloads; this download does not use the peers that caused them
 	right         map[peer.ID]int        // number of times that correct data was used; see wrongMax

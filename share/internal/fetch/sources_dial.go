@@ -14,7 +14,6 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
@@ -116,13 +115,13 @@ func (ss *SourceSet) startDialingPeer(ctx context.Context, p peer.AddrInfo, neig
 	if neighbor {
 		d, where = &ss.lanDials, report.FoundLAN
 	}
-	// A device has no listener for a moment if one command ends, and another one takes over its peer.
-	isBack := neighbor && slices.Contains(ss.refusing, p.ID)
+	_, wasInterrupted := ss.interrupted.hasHungUp[p.ID]
+	isBack := neighbor && wasInterrupted
 	isNews := !ss.seen[p.ID] || ss.hasNewAddr(p) || isBack
 	if ss.closed || !isNews || d.tried == TriedMax {
 		return
 	}
-	ss.refusing = slices.DeleteFunc(ss.refusing, func(id peer.ID) bool { return id == p.ID })
+	delete(ss.interrupted.hasHungUp, p.ID)
 	ss.seen[p.ID] = true
 	ss.addrsOf[p.ID] = append(ss.addrsOf[p.ID], p.Addrs...)
 	ss.Trail.Found(p, where)
@@ -248,8 +247,9 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 	defer cancel()
 	ss.engine.LeaveRelay(bounded, p.ID)
 	err := ss.engine.node.Connect(bounded, p)
+	wasConnected := err == nil
 	var r *Remote
-	if err == nil {
+	if wasConnected {
 		r, err = ss.engine.openCountedRemote(ctx, p.ID, ss.Pace, &ss.Received, ss.chooseConfirmTerms())
 	}
 	if err == nil {
@@ -282,8 +282,8 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 		return nil, nil
 	}
 	if err != nil {
-		if errors.Is(err, errno.ConnRefused) && !wasUseful {
-			ss.refusing = append(ss.refusing, p.ID)
+		if !wasUseful {
+			ss.interrupted.recordFailure(p.ID, err, wasConnected && !ss.engine.node.Connected(p.ID))
 		}
 		ss.failedDials++
 		ss.dialErr = report.Worse(ss.dialErr, fmt.Errorf("%s: %w", p.ID, err))

@@ -50,6 +50,8 @@ func (ss *SourceSet) removeSource(s Source, err error) (removed bool) {
 		ss.dropped = append(ss.dropped, r)
 		if r.toRedial = ss.shouldRedial(r, err); r.toRedial {
 			ss.pending++ // until redialSource calls endAddingSources
+		} else if !r.hasAnswered() {
+			ss.interrupted.recordFailure(r.id, err, true)
 		}
 		if r.removed != nil {
 			close(r.removed)

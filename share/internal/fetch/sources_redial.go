@@ -2,7 +2,6 @@ package fetch
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -95,12 +94,7 @@ func (ss *SourceSet) shouldRedial(r *Remote, err error) bool {
 	if ss.closed || ss.Patience <= 0 || !r.wasUseful && !r.hasAnswered() {
 		return false
 	}
-	for _, said := range []error{report.ErrCorrupt, report.ErrRefused, ErrAnswered, errBusyTooLong, context.Canceled} {
-		if errors.Is(err, said) {
-			return false
-		}
-	}
-	return true
+	return !isFinal(err)
 }
 
 // redialSource dials an offline source until it is reached. It returns nil when it gives up. lastData is the

@@ -10,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -53,14 +54,22 @@ func (a Answer) CheckUsable(p peer.ID) error {
 // program is too old for its version, or if the manifest is not valid now according to this machine's clock.
 // An invalid manifest, or an error of fn, ends the request.
 //
-// A connection may close during the request, for example because both peers have dialled at the same time. Ask then
-// connects again once, unless fn was already called.
+// If p hangs up before fn was called, Ask tries again at once, because both peers may have dialled at the same time. It
+// tries a last time after wire.TakeoverPause, and then returns ErrHungUp.
 func Ask(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.MetaRequest, fn func(report.Manifest, node.Envelope, Provenance) error) (end Answer, err error) {
-	for range 2 {
-		if err := n.Connect(ctx, p); err != nil {
-			return Answer{}, err
+	for attempt := range retry.Attempts(ctx, retry.Plan{Min: wire.TakeoverPause, Tries: 3}) {
+		isFirst := attempt.Number == 1
+		if isFirst {
+			attempt.Pause = 0
 		}
-		if end, err = AskConnected(ctx, n, p, q, fn); !errors.Is(err, errBroken) {
+		err = n.Connect(ctx, p)
+		switch {
+		case err == nil:
+			end, err = AskConnected(ctx, n, p, q, fn)
+		case !isFirst || wire.IsHangUp(err):
+			err = fmt.Errorf("%w: %w", ErrHungUp, err)
+		}
+		if !errors.Is(err, ErrHungUp) {
 			break
 		}
 	}
@@ -70,14 +79,14 @@ func Ask(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.MetaRequest,
 // ErrBusy is returned if the peer is too busy to answer.
 var ErrBusy = errors.New("the device is busy")
 
-// errBroken is returned by AskConnected if the connection was closed before fn was called.
-var errBroken = errors.New("the connection was closed")
+// ErrHungUp is returned if the peer has ended the connection or the stream without an answer.
+var ErrHungUp = errors.New("the connection was closed")
 
 // AskConnected is like Ask, but for a peer that is already connected.
 func AskConnected(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.MetaRequest, fn func(report.Manifest, node.Envelope, Provenance) error) (Answer, error) {
 	s, err := n.Open(ctx, p.ID, wire.MetaProtocol, node.OpenOptions{Relay: true})
-	if err != nil && ctx.Err() == nil && !n.Connected(p.ID) {
-		err = fmt.Errorf("%w: %w", errBroken, err)
+	if err != nil && ctx.Err() == nil && (!n.Connected(p.ID) || wire.IsHangUp(err)) {
+		err = fmt.Errorf("%w: %w", ErrHungUp, err)
 	}
 	if err != nil {
 		return Answer{}, err
@@ -97,8 +106,8 @@ func AskConnected(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.Met
 	case err == nil || corrupt:
 	case ctx.Err() != nil:
 		err = ctx.Err()
-	case s.Conn().IsClosed() && len(end.read) == 0:
-		err = fmt.Errorf("%w: %w", errBroken, err)
+	case len(end.read) == 0 && (s.Conn().IsClosed() || wire.IsHangUp(err)):
+		err = fmt.Errorf("%w: %w", ErrHungUp, err)
 	}
 	return end, err
 }

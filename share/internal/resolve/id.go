@@ -168,7 +168,7 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 			switch {
 			case errors.Is(err, network.ErrReset) || errors.Is(err, manifest.ErrBusy):
 				busy = append(busy, s.Peer())
-			case errors.Is(err, context.DeadlineExceeded):
+			case errors.Is(err, context.DeadlineExceeded) || fetch.MayBeClosing(err) && !q.resolver.Node.Connected(s.Peer()):
 				silent = append(silent, s.Peer())
 			default:
 				answered = true // also if it does not know, or does not speak this protocol

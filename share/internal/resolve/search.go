@@ -18,7 +18,6 @@ import (
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
@@ -74,11 +73,11 @@ type question struct {
 	err     error         // set before done is closed
 }
 
-// wasRefused reports whether the request has failed because no program listened at the peer's address.
-func (q *question) wasRefused() bool {
+// wasInterrupted reports whether the request has failed in a way that a closing peer can cause.
+func (q *question) wasInterrupted() bool {
 	select {
 	case <-q.done:
-		return errors.Is(q.err, errno.ConnRefused)
+		return fetch.MayBeClosing(q.err)
 	default:
 		return false
 	}
@@ -144,7 +143,7 @@ func (s *search) wasAsked(p peer.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	q := s.asked[p]
-	return q != nil && q.located && !q.wasRefused()
+	return q != nil && q.located && !q.wasInterrupted()
 }
 
 func (s *search) askTwiceIfNeeded(ctx context.Context) {
@@ -292,7 +291,7 @@ func (s *search) countAndAdmitProvider(p peer.ID, a *askLimiter) (mayAsk bool) {
 // askPeer asks the peer p for manifests of the name. The argument a limits the number of concurrent requests;
 // nil: no limit. The argument found is true if the local network or a DHT reported p. If p is being asked
 // already, askPeer waits for that answer. It asks again only if the first request failed because no address of p
-// was known, and one is known now, or if p has refused the connection, and has answered on the local network since.
+// was known, and one is known now, or if p may have been closing, and has answered on the local network since.
 func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *askLimiter) error {
 	q, other := s.registerPeerRequest(p, found, nil)
 	for other != nil {
@@ -300,7 +299,7 @@ func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *as
 			return err
 		}
 		hasAddrNow := other.err != nil && !other.located && len(p.Addrs) > 0
-		isBack := a == &s.near && other.wasRefused()
+		isBack := a == &s.near && other.wasInterrupted()
 		if !hasAddrNow && !isBack {
 			return other.err
 		}

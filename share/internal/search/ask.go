@@ -3,11 +3,14 @@ package search
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -19,6 +22,11 @@ func (s *search) dialAndAsk(ctx context.Context, p peer.AddrInfo, where string, 
 	defer cancel()
 	err := s.searcher.Node.Dial(ctx, p)
 	dialled(err == nil)
+	isNeighborClosing := where == whereLAN && fetch.MayBeClosing(err) // it was heard a moment ago
+	if isNeighborClosing || wire.IsHangUp(err) {
+		chans.Await(ctx, time.After(wire.TakeoverPause))
+		err = s.searcher.Node.Dial(ctx, p)
+	}
 	if err != nil {
 		s.recordFailure(p.ID, err)
 		return
@@ -26,7 +34,7 @@ func (s *search) dialAndAsk(ctx context.Context, p peer.AddrInfo, where string, 
 	request := wire.MetaRequest{Op: wire.OpSearch, Query: &s.query, Inside: s.isNear(p.ID, where)}
 	var manifests []report.Manifest
 	var reached node.Via
-	end, err := manifest.AskConnected(ctx, s.searcher.Node, p, request, func(m report.Manifest, _ node.Envelope, how manifest.Provenance) error {
+	end, err := manifest.Ask(ctx, s.searcher.Node, p, request, func(m report.Manifest, _ node.Envelope, how manifest.Provenance) error {
 		manifests, reached = append(manifests, m), how.Via
 		return nil
 	})
