@@ -34,6 +34,8 @@ func BoundBodies(next http.Handler, timeout time.Duration) http.Handler {
 		if r.ContentLength != 0 {
 			control := http.NewResponseController(w)
 			control.SetReadDeadline(time.Now().Add(timeout))
+			// The server must still see its own body. Otherwise it waits for a refused upload before it sends the refusal.
+			r = r.WithContext(r.Context())
 			r.Body = &boundBody{r.Body, control}
 		}
 		next.ServeHTTP(w, r)
