@@ -3,12 +3,12 @@ package cli
 import (
 	"bytes"
 	"io"
-	"net"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/control/access"
 )
 
 // If the daemon stops before it answers, a change may have been made. The command must not repeat it with
@@ -20,7 +20,7 @@ func TestGroupChangeIsNotRepeated(t *testing.T) {
 		{"group remove " + somePeer, "p2pshare group status shows whether it was done"},
 	} {
 		home := t.TempDir()
-		l, err := net.Listen("unix", filepath.Join(home, "control.sock"))
+		l, err := access.ListenControl(home)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // simDisk simulates a member's disk. It can hang or be full, and a crash loses writes that no fsync has
@@ -168,11 +169,11 @@ func (f *simFile) Close() error {
 	return f.WritableFile.Close()
 }
 
-// simDir returns a directory in memory if possible. simDisk simulates the losses of a crash.
+// simDir returns a directory in memory if there is room. simDisk simulates the losses of a crash.
 func simDir(t testing.TB) string {
-	dir, err := os.MkdirTemp("/dev/shm", "p2pshare-sim-")
+	dir, err := os.MkdirTemp(testset.MemoryDir(), "p2pshare-sim-")
 	if err != nil {
-		return t.TempDir()
+		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	return dir

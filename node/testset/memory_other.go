@@ -2,4 +2,5 @@
 
 package testset
 
-func findRAMDiskDir() string { return "" }
+// MemoryDir returns "", because only Linux has a directory in memory.
+func MemoryDir() string { return "" }

@@ -129,7 +129,10 @@ const badMax = 5
 // On a machine with two processors, the quick set of a package uses only one. go test runs two packages at a time, and
 // goroutines that wake each other on different processors need up to half as much processor time again. With the
 // race detector, one processor is too slow for the timeouts of eight tests.
+//
+// Shortly before midnight, SpeedUp also changes the time zone, so that the date stays the same while the tests run.
 func SpeedUp() {
+	time.Local = zoneWithoutMidnight(time.Now())
 	flag.Set("test.parallel", "8")
 	if Quick() && os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) == 2 && patience.Factor == 1 && runsOnlyTests() {
 		runtime.GOMAXPROCS(1)
@@ -137,9 +140,18 @@ func SpeedUp() {
 	if !Soak() && os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
 	}
-	if dir := findRAMDiskDir(); Quick() && os.Getenv("TMPDIR") == "" && dir != "" {
+	if dir := MemoryDir(); Quick() && os.Getenv("TMPDIR") == "" && dir != "" {
 		os.Setenv("TMPDIR", dir)
 	}
+}
+
+// zoneWithoutMidnight returns a time zone in which the day lasts for at least an hour from now.
+func zoneWithoutMidnight(now time.Time) *time.Location {
+	if now.Hour() < 23 {
+		return now.Location()
+	}
+	name, offset := now.Zone()
+	return time.FixedZone(name, offset-int(time.Hour.Seconds()))
 }
 
 // runsOnlyTests reports whether go test has started this process, without benchmarks and fuzzing. It does not parse the

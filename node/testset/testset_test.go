@@ -82,3 +82,12 @@ func TestWithinAllowsForABusyMachine(t *testing.T) {
 		})
 	}
 }
+
+func TestDateStaysForAnHour(t *testing.T) {
+	for hour := range 24 {
+		now := time.Date(2026, 12, 31, hour, 59, 59, 0, time.FixedZone("east", 7200))
+		if later := now.Add(time.Hour).In(zoneWithoutMidnight(now)); later.Day() != now.Day() {
+			t.Errorf("an hour after %s, it is %s", now, later)
+		}
+	}
+}

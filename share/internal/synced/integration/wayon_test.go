@@ -180,7 +180,7 @@ func TestStrangerCantTellThatAFolderExists(t *testing.T) {
 func TestVeryLongPathIsRefused(t *testing.T) {
 	t.Parallel()
 	ann := newDevice(t, "ann", nil)
-	if _, err := ann.Lib.Sync(t.Context(), ann.path(strings.Repeat("d/", 30_000)), share.SyncOptions{}); !errors.Is(err, errno.NameTooLong) {
+	if _, err := ann.Lib.Sync(t.Context(), ann.path(strings.Repeat(strings.Repeat("d", 199)+"/", 300)), share.SyncOptions{}); !errors.Is(err, errno.NameTooLong) {
 		t.Errorf("Sync = %.200v, want that it is too long", err)
 	}
 }
