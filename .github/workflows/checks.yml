@@ -4,6 +4,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
 
 permissions:
   contents: read
@@ -23,13 +25,11 @@ jobs:
           go-version: "1.26" # as in the image below
       - run: go test ./...
 
-  parts:
-    strategy:
-      fail-fast: false
-      matrix:
-        part: [quick, long, race, compat, release]
+  checks:
+    env:
+      CHECK: ${{ github.event_name == 'schedule' && 'full' || '' }} # empty: the landing check
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 150
     container:
       image: golang:1.26-bookworm # .ci/install needs Debian
       options: --privileged --init # for network namespaces and mounts
@@ -43,6 +43,6 @@ jobs:
             /go/pkg/mod
             ~/.cache
             /var/tmp/p2pshare-ci-0
-          key: ${{ matrix.part }}-${{ hashFiles('go.sum', '.ci/*') }}
+          key: checks-${{ env.CHECK }}-${{ hashFiles('go.sum', '.ci/*') }}
       - run: git config --global --add safe.directory "$PWD"
-      - run: .ci/run ${{ matrix.part }}
+      - run: .ci/run ${{ env.CHECK }}
