@@ -1,6 +1,7 @@
 package access
 
 import (
+	"iter"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node"
@@ -35,6 +36,22 @@ func TestShareStaysInItsNetwork(t *testing.T) {
 		}
 		if served := (Asker{ID: "bob", Via: node.ViaLAN}).ByID().Allows(r); served != c.served {
 			t.Errorf("after %q, a share for %s is served: %v", c.route, c.scope.Who(), served)
+		}
+	}
+}
+
+func TestWithdrawalStaysInItsNetwork(t *testing.T) {
+	t.Parallel()
+	history := NetworkHistory{First: "work", Replaced: map[report.Network]report.Network{"work": "work2"}}
+	for now, isKept := range map[report.Network]bool{"work2": true, "family": false, "": false} {
+		f := newFixture(t, nil)
+		f.Catalog.Withdraw = func(catalog.Record, iter.Seq2[catalog.Record, error], []byte) ([]byte, error) {
+			return []byte("withdrawn"), nil
+		}
+		dir := f.addDir(ownShare(forAll))
+		f.must(EnterNetwork(f.Catalog, now, history))
+		if got, err := f.Catalog.Withdrawal(dir.Name.Digest()); err != nil || (got != nil) != isKept {
+			t.Errorf("in the network %q, the withdrawal is %q, %v", now, got, err)
 		}
 	}
 }
