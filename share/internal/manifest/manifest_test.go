@@ -167,6 +167,7 @@ func TestOpenManifestRefuses(t *testing.T) {
 		{"another publisher", set("publisher", sharetest.ID(t, sharetest.Key(t, 8)).String()), "publisher is not the signer"},
 		{"the publisher as a CID", set("publisher", peer.ToCid(sharetest.ID(t, sharetest.Key(t, 7))).String()), "publisher is not the signer"},
 		{"a publisher that takes long to decode", set("publisher", strings.Repeat("z", 40_000)), "publisher is not the signer"},
+		{"a shortened peer ID in the scope", set("scope", map[string]string{"to": peer.ID("\x00\x01a").String()}), "invalid peer ID in the scope"},
 		{"no seq", drop("seq"), "impossible sequence number 0"},
 		{"negative seq", set("seq", -7), "impossible sequence number -7"},
 		{"seq from the future", set("seq", manifestTime.Add(ClockSkew).UnixMilli()+1), "from the future"},

@@ -121,6 +121,10 @@ func TestValueRecordsThatAreRefused(t *testing.T) {
 			m.Note = strings.Repeat("n", NoteMax)
 			m.Media = strings.Repeat("m", RecordMax)
 		})), false},
+		{"too long, but otherwise valid", key, encode(ann.sign(t, struct {
+			report.Manifest
+			Unknown string `json:"unknown"`
+		}{good, strings.Repeat("u", RecordMax)})), false},
 		{"nothing", key, nil, false},
 		{"no envelope", key, []byte("{}"), false},
 		{"a key without a digest", "/p2pshare/" + ann.id.String(), encode(ann.sign(t, good)), false},
