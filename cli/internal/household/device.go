@@ -30,9 +30,11 @@ type device struct {
 	changed time.Time // when it last moved, joined, or started or stopped a peer
 	// hasOldSettings is true if a screen has said that the running peer does not use the saved network yet.
 	hasOldSettings bool
+	// hasLeftClosedNetwork is true if its user has removed the key, so that the files of that network are held back.
+	hasLeftClosedNetwork bool
 }
 
-// content is the bytes of a file. No two files that people make have the same.
+// content is the bytes of a file. No two files that people make have the same, unless one is a copy.
 type content string
 
 // files has contents by their paths, which have slashes.
@@ -42,6 +44,7 @@ type files map[string]content
 var usualFiles = [][]string{
 	{"tax.pdf"},
 	{"notes.txt"},
+	{"Work/annual report.pdf", "Work/cover letter.odt"},
 	{"Pictures/beach.jpg", "Pictures/cake.jpg", "Pictures/dog.jpg"},
 	{"Trip/notes.txt", "Trip/Tickets/train.pdf"},
 }
@@ -140,12 +143,15 @@ func (d *device) relativePath(name string) string {
 // writeFile creates or edits a file.
 func (w *world) writeFile(d *device, name string) {
 	w.versions++
-	text := fmt.Sprintf("%s by %s, #%d", name, d.name, w.versions)
+	w.writeContent(d, name, content(fmt.Sprintf("%s by %s, #%d", name, d.name, w.versions)))
+}
+
+func (w *world) writeContent(d *device, name string, text content) {
 	file := filepath.Join(d.dir, name)
 	w.must(os.MkdirAll(filepath.Dir(file), 0o755))
 	w.must(os.WriteFile(file, []byte(text), 0o644))
 	w.must(os.Chtimes(file, time.Now(), time.Now())) // the system uses the real clock
-	w.check.noteWritten(d, name, content(text))
+	w.check.noteWritten(d, name, text)
 }
 
 func (w *world) deleteFile(d *device, name string) {

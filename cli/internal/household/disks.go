@@ -13,16 +13,21 @@ type disk struct {
 	everHad    map[content]bool // including files that are gone
 	ownFolders map[string]bool  // the folders that the person has created
 	restricted map[string]restriction
+
+	saved          map[string]bool // the paths at which downloads have saved files
+	savedPrivately []string        // those of them whose content was ever sent, or shared with certain people
 }
 
 // A restriction says that a file was shared or downloaded with a narrow audience, as the path root or as a part of it.
 type restriction struct {
-	root  string
-	terms *terms
+	root       string
+	terms      *terms
+	isDownload bool // it only limits a folder that is for everybody
 }
 
 func newDisk() *disk {
-	return &disk{files: files{}, made: files{}, everHad: map[content]bool{}, ownFolders: map[string]bool{}, restricted: map[string]restriction{}}
+	return &disk{files: files{}, made: files{}, everHad: map[content]bool{}, ownFolders: map[string]bool{}, restricted: map[string]restriction{},
+		saved: map[string]bool{}}
 }
 
 func (d *disk) hasEverHad(c content) bool { return d.everHad[c] }
@@ -116,6 +121,10 @@ func (k *checker) checkArrival(c *command, name string) {
 	asker, disk := c.device, k.disks[c.device]
 	arrived := disk.files[name]
 	delete(disk.restricted, name)
+	disk.saved[name] = true
+	if slices.ContainsFunc(k.promises, func(p *promise) bool { return p.covers(arrived) && p.terms.people != nil }) {
+		disk.savedPrivately = append(disk.savedPrivately, name)
+	}
 	isMadeByPerson := slices.ContainsFunc(k.devices, func(d *device) bool { return k.disks[d].hasEverHad(arrived) })
 	if !isMadeByPerson || disk.hasEverHad(arrived) {
 		return
@@ -140,9 +149,9 @@ func (k *checker) checkArrival(c *command, name string) {
 		k.story.fail(kind, c, "%s gets %q at %s", c, arrived, asker.describePlace())
 		return
 	}
-	isPrivate := !slices.ContainsFunc(allowing, func(p *promise) bool { return p.kind == offer || !p.terms.isRestricted() })
+	isPrivate := !slices.ContainsFunc(allowing, func(p *promise) bool { return p.terms.people == nil })
 	if isPrivate && len(allowing) == 1 {
-		disk.restricted[name] = restriction{allowing[0].findRoot(name, arrived), allowing[0].terms.clone()}
+		disk.restricted[name] = restriction{allowing[0].findRoot(name, arrived), allowing[0].terms.clone(), true}
 	}
 }
 

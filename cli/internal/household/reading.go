@@ -2,7 +2,6 @@ package household
 
 import (
 	"cmp"
-	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -36,9 +35,6 @@ func (k *checker) readResult(c *command) {
 // readLine records what a line of any command says, also long after the command's result.
 func (k *checker) readLine(c *command, line string) {
 	d := c.device
-	if m := shrunkPattern.FindStringSubmatch(line); m != nil {
-		k.takeOutOfFolder(c.device, m[1], m[2])
-	}
 	if m := narrowedPattern.FindStringSubmatch(line); m != nil {
 		k.withdraw(d, d.relativePath(m[1]))
 	}
@@ -68,6 +64,7 @@ func (k *checker) recordShare(c *command, a added) {
 	if a.link != "" {
 		p.words = append(p.words, a.link)
 	}
+	k.checkLeftOut(p, a.leftOut)
 	for _, left := range a.leftOut {
 		p.leaveOut(path.Join(root, left))
 	}
@@ -84,11 +81,13 @@ func (k *checker) applyRestrictions(p *promise) {
 	restricted := k.disks[p.holder].restricted
 	for name, c := range p.files {
 		earlier, isRestricted := restricted[name]
+		isInner := isRestricted && earlier.root != p.path && isWithin(earlier.root, p.path)
 		switch {
-		case isRestricted && earlier.root != p.path && isWithin(earlier.root, p.path):
+		case isInner && earlier.isDownload && p.terms.people != nil: // the person forwards it
+		case isInner:
 			p.limits[c] = earlier.terms
 		case p.terms.limitsFolders():
-			restricted[name] = restriction{p.path, p.terms}
+			restricted[name] = restriction{root: p.path, terms: p.terms}
 		default:
 			delete(restricted, name)
 		}
@@ -138,7 +137,9 @@ func (k *checker) recordOffer(c *command, code string) {
 	root := d.relativePath(c.operands()[1])
 	p := &promise{kind: offer, holder: d, command: c, madeAt: time.Now(), path: root, root: root, name: path.Base(root), words: []string{code},
 		files: k.disks[d].files.below(root), terms: &terms{people: []*device{}, anywhere: true}}
-	for _, left := range findAll(leftOutPattern, c.screen.String()) {
+	leftOut := findAll(leftOutPattern, c.screen.String())
+	k.checkLeftOut(p, leftOut)
+	for _, left := range leftOut {
 		p.leaveOut(path.Join(root, left))
 	}
 	k.promises = append(k.promises, p)
@@ -181,6 +182,7 @@ func (k *checker) recordJoin(d *device, screen string) {
 	}
 	if strings.Contains(screen, "removed  network_key") {
 		d.network = noNetwork // its bootstrap peer no longer admits it
+		d.hasLeftClosedNetwork = true
 		d.hasOldSettings = len(d.listRunning()) > 0
 	}
 	if findLabeled(screen, "applied") != "" {
@@ -201,16 +203,6 @@ func (k *checker) extendShares(d *device, names []string, all, beyond bool) {
 		}
 	}
 	d.changed = time.Now()
-}
-
-// takeOutOfFolder notes that a shared folder has lost an entry, and has a new link. Both paths are absolute.
-func (k *checker) takeOutOfFolder(d *device, folder, entry string) {
-	for _, p := range k.listShares(d) {
-		if p.path == d.relativePath(folder) {
-			p.files, p.isDisturbed = maps.Clone(p.files), true
-			p.leaveOut(d.relativePath(entry))
-		}
-	}
 }
 
 // noteContentIDs records the IDs that ls has listed.

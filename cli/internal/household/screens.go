@@ -22,7 +22,6 @@ var (
 	clockPattern     = regexp.MustCompile(`(?m)^(?:reach .*, )?until +(\d\d:\d\d)`)
 	leftOutPattern   = regexp.MustCompile(`(?m)^warning: left out (.+?): `)
 	takenOutPattern  = regexp.MustCompile(`(?m)^warning: (.+) is now shared without it`)
-	shrunkPattern    = regexp.MustCompile(`^warning: (.+) is now shared without the download (.+), and has`)
 	narrowedPattern  = regexp.MustCompile(`warning: (.+) was shared with .+, and has changed since: it is for the receiver only`)
 	removedPattern   = regexp.MustCompile(`(?m)^removed .*\(the file stays at (.*)\)$`)
 	extendedPattern  = regexp.MustCompile(`^shared +(.*?)( and \d+ more)?, also (on|beyond) this network`)

@@ -34,12 +34,16 @@ const (
 	downloadListed    FaultKind = "leak: a download is listed"
 	widerThanTyped    FaultKind = "leak: a flag is ignored"
 
-	notFoundUntrue FaultKind = "untrue: not found"
-	sentUntrue     FaultKind = "untrue: sent"
-	promiseBroken  FaultKind = "blocked: a promised file does not arrive"
-	newestMissing  FaultKind = "blocked: a name does not bring its newest safe version"
-	commandFails   FaultKind = "blocked: a printed command fails"
-	hangs          FaultKind = "blocked: a command hangs"
+	notFoundUntrue  FaultKind = "untrue: not found"
+	sentUntrue      FaultKind = "untrue: sent"
+	promiseBroken   FaultKind = "blocked: a promised file does not arrive"
+	newestMissing   FaultKind = "blocked: a name does not bring its newest safe version"
+	commandFails    FaultKind = "blocked: a printed command fails"
+	leftOutHarmless FaultKind = "refused: a harmless file is left out"
+	wordsRefused    FaultKind = "refused: ordinary words"
+	copyRefused     FaultKind = "refused: a download that would lose nothing"
+	scriptRefused   FaultKind = "refused: the second run of a script"
+	hangs           FaultKind = "blocked: a command hangs"
 )
 
 // Story is what has happened in one history.
