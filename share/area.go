@@ -130,8 +130,7 @@ func (l *Library) ReachQuestionAbout(to Extension, withDeclined bool) (ReachQues
 }
 
 // AnswerReachQuestion extends the areas of a question's shares, or records that the user has declined that. It returns
-// ErrOutdatedQuestion, and changes nothing, if the question would be another one now. A directory that goes farther loses
-// the downloads in it that must not, and these are returned.
+// ErrOutdatedQuestion, and changes nothing, if the question would be another one now. The first result is always empty.
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) AnswerReachQuestion(ctx context.Context, q ReachQuestion, agrees bool) ([]TakenOut, error) {
@@ -146,7 +145,7 @@ func (l *Library) AnswerReachQuestion(ctx context.Context, q ReachQuestion, agre
 				continue
 			}
 			if agrees {
-				return l.extendAreas(ctx, now, q.To, concerns)
+				return nil, l.extendAreas(now, q.To, concerns)
 			}
 			return nil, l.declineExtension(now, q.To, concerns)
 		}
@@ -164,31 +163,24 @@ func (l *Library) declineExtension(now access.Situation, to Extension, concerns 
 	})
 }
 
-func (l *Library) extendAreas(ctx context.Context, now access.Situation, to Extension, concerns func(catalog.Record, Extension) bool) ([]TakenOut, error) {
-	extend := func(r catalog.Record) Area {
-		if concerns(r, to) {
-			return now.Extend(r.Area, to)
-		}
-		return r.Area
-	}
-	takenOut, err := l.adder.TakeOutBoundDownloads(ctx, extend)
-	if err != nil {
-		return takenOut, err
-	}
+func (l *Library) extendAreas(now access.Situation, to Extension, concerns func(catalog.Record, Extension) bool) error {
 	defer l.reconsiderShares()
 	var commands []string // of the shares that may go anywhere now
-	err = l.catalog.ChangeAreas(func(r catalog.Record) Area {
-		if to == ExtendAnywhere && concerns(r, to) {
+	err := l.catalog.ChangeAreas(func(r catalog.Record) Area {
+		if !concerns(r, to) {
+			return r.Area
+		}
+		if to == ExtendAnywhere {
 			commands = append(commands, r.Term.Commands...)
 		}
-		return extend(r)
+		return now.Extend(r.Area, to)
 	})
 	for _, command := range commands {
 		if err == nil {
 			err = l.RecordFarReach(command)
 		}
 	}
-	return takenOut, err
+	return err
 }
 
 // reconsiderShares must be called when the standing of any share may have changed.

@@ -181,7 +181,7 @@ func (l leftFiles) sealAndShareItem(ctx context.Context, path, target string, o 
 		head.Name = old.Name // as in offers without Leave
 	}
 	head.Made = time.Now().UTC().Truncate(time.Second)
-	offeredFiles(l).warnIfRestricted(path, report.OfferItem{ID: head.ID}, o)
+	offeredFiles(l).warnIfRestricted(path, o)
 	item, _, err = offeredFiles(l).shareItem(ctx, target, SendOptions{})
 	return head, item, err
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/activity"
 	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -250,16 +249,15 @@ func (l offeredFiles) warnOfUnsharedFiles(s report.Share, missing int64, o SendO
 }
 
 // warnIfRestricted warns if a sent file came from a peer that shares it with some peers only.
-func (l offeredFiles) warnIfRestricted(path string, item report.OfferItem, o SendOptions) {
-	if scope := l.findRestriction(path, item.ID); scope != nil {
+func (l offeredFiles) warnIfRestricted(path string, o SendOptions) {
+	if scope := l.findRestriction(path); scope != nil {
 		o.warn("send.private", fmt.Sprintf("%s is for %s, and the receiver of this offer also gets it", names.Escape(path), l.access.DescribeScope(*scope)))
 	}
 }
 
-// findRestriction returns the scope with which another peer has shared the file, or nil if it is not restricted. The
-// ID may be zero if it is unknown.
-func (l offeredFiles) findRestriction(path string, id content.ID) *report.Scope {
-	told, err := l.catalog.RestrictedFile(path, id)
+// findRestriction returns the scope with which another peer has shared the file, or nil if it is not restricted.
+func (l offeredFiles) findRestriction(path string) *report.Scope {
+	told, err := l.catalog.RestrictedAt(path)
 	if r, ok, byPath := l.catalog.ByPath(path); told == nil && byPath == nil && ok && !r.Own && l.Kept(r.Scope) {
 		told = &r.Scope
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
@@ -85,7 +84,7 @@ func (n *newOffer) hashAndShareItems(ctx context.Context) (items []report.OfferI
 		}
 		items = append(items, item)
 		done += item.Size
-		n.warnIfRestricted(path, item, o)
+		n.warnIfRestricted(path, o)
 		n.warnOfEarlierExclusions(path, o)
 	}
 	return items, nil
@@ -139,7 +138,7 @@ func (n *newOffer) openIfHashingIsSlow(ctx context.Context, stop func()) {
 // context soon ends, it opens the offer without sizes, and adds them later.
 func (n *newOffer) openEarlyAndAwaitEnd(ctx, soon context.Context, stop func()) {
 	for _, path := range n.options.Paths {
-		if n.findRestriction(path, content.ID{}) != nil { // the user must see the warning before the code
+		if n.findRestriction(path) != nil { // the user must see the warning before the code
 			return
 		}
 	}

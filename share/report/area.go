@@ -97,6 +97,7 @@ type ReachQuestion struct {
 }
 
 // TakenOut is a download that a shared directory has lost, because the directory goes farther than the download may.
+// Only a daemon of release 0.3.0 reports one.
 type TakenOut struct {
 	Dir      string `json:"dir"`      // absolute path of the directory
 	Download string `json:"download"` // absolute path of the download

@@ -13,8 +13,9 @@
 //   - A share with an area rests in other local networks (area.go), until its user agrees to more (extension.go).
 //   - Pinned content is served by its ID alone, as replicas are. Only the index of its group has its name.
 //   - The shares of a closed network are held back in any other: EnterNetwork.
-//   - A restriction outlives its share. The catalog remembers it by path and by content, until the
+//   - A restriction outlives its share. The catalog remembers it by its path, until the
 //     owner adds the file again: Rules.KeepRestriction.
+//   - A directory goes whole, with two exceptions: Folder.LeavesOut.
 //   - A download or a pin withholds the entries that the user has restricted: Rules.DropWithheld in inner.go.
 //   - A share can be paused, can expire, and can end with the command that has added it: Situation.Judge.
 //   - A peer behind a port proxy is not on the local network. In a closed network, an outsider gets only the shares

@@ -136,20 +136,11 @@ func (ru *Rules) KnownScope(id content.ID, told *report.Scope) (*report.Scope, e
 	return scope, err
 }
 
-// RememberRead is called when the user reads content without saving it. If the content is only for this peer,
-// RememberRead records this restriction, so that it also applies if the user writes the content to a file.
-func (ru *Rules) RememberRead(id content.ID, told report.Scope) {
-	if scope := ru.ScopeOfCopy(&told); ru.IsPrivate(scope) {
-		if err := ru.Catalog.Restrict("", scope, id); err != nil {
-			ru.Log.Warn("saving the access restriction of a file failed", "id", id, "err", err)
-		}
-	}
-}
-
-// KeepRestriction stores the restriction of a share that is about to be removed, so that it still applies to the same
-// files in other shares. The end of the user's own share is a restriction too.
+// KeepRestriction stores the restriction of a share that is about to be removed, so that it still applies to its
+// path in other shares. The end of the user's own share is a restriction too.
 func (ru *Rules) KeepRestriction(r catalog.Record) error {
 	isForOffer := r.Own && ru.IsPrivate(r.Scope)
+	cause := ru.RestrictionOfShare(r).Cause
 	r.Scope = ru.PresentScope(r.Share)
 	isClosed := ru.Node.InClosedNetwork() && !r.WasOpen && r.Scope.To == ""
 	if r.Own {
@@ -170,8 +161,25 @@ func (ru *Rules) KeepRestriction(r catalog.Record) error {
 	if err != nil || r.Scope.IsUnlimited() {
 		return err
 	}
-	if !ru.IsPrivate(r.Scope) { // other directories may well have some of its files, such as a licence
-		ids = ids[:1]
+	if !ru.IsPrivate(r.Scope) { // a replica has no path, so isRestrictedInPin needs the IDs
+		ids = slices.DeleteFunc(ids, func(id content.ID) bool { return id != r.ID && !ru.mayBeReplica(id) })
 	}
-	return ru.Catalog.Restrict(r.Path, r.Scope, ids...)
+	return ru.RestrictPath(r.Path, catalog.Restriction{Scope: r.Scope, Cause: cause}, ids)
+}
+
+func (ru *Rules) mayBeReplica(id content.ID) bool {
+	_, isStored, err := ru.Catalog.Replicas.GetStored(id)
+	return isStored || err != nil
+}
+
+// RestrictPath records a restriction for a path and its contents. A download never loosens what the user has restricted.
+func (ru *Rules) RestrictPath(path string, r catalog.Restriction, ids []content.ID) error {
+	earlier, err := ru.RecordedRestriction(path)
+	if err != nil {
+		return err
+	}
+	if earlier != nil && earlier.Cause == catalog.CauseUser && r.Cause != catalog.CauseUser {
+		r = catalog.Restriction{Scope: *report.Both(&earlier.Scope, &r.Scope), Cause: catalog.CauseUser}
+	}
+	return ru.Catalog.RestrictPaths(r, []string{path}, ids)
 }

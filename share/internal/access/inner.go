@@ -73,24 +73,16 @@ func (ru *Rules) isWithheld(found catalog.Holders, i int) bool {
 	if f.ID == dir.ID {
 		return ru.HasRestrictedShare(dir)
 	}
-	return ru.isRestrictedEntry(dir, f.Path, found.Shares)
+	return ru.isRestrictedEntry(dir, f.Path)
 }
 
 // WithholdsEntry reports whether the directory dir gives one of its entries to no asker, except for the members of a group.
 func (ru *Rules) WithholdsEntry(dir catalog.Record, e names.Entry) bool {
-	if !HasFixedListing(dir) {
-		return false
-	}
-	_, copies, err := ru.Catalog.Files(e.ID)
-	return err != nil || ru.isRestrictedEntry(dir, filepath.Join(dir.Path, filepath.FromSlash(string(e.Path))), copies)
+	return HasFixedListing(dir) && ru.isRestrictedEntry(dir, filepath.Join(dir.Path, filepath.FromSlash(string(e.Path))))
 }
 
-// isRestrictedEntry decides by the path of an entry, and by the shares that have its content.
-func (ru *Rules) isRestrictedEntry(dir catalog.Record, path string, copies []catalog.Record) bool {
-	isRestrictedCopy := func(r catalog.Record) bool { return r.Kind == names.KindFile && r.Size > 0 && ru.restricts(r, dir) }
-	if slices.ContainsFunc(copies, isRestrictedCopy) {
-		return true
-	}
+// isRestrictedEntry is isRestrictedInside, but true after an error.
+func (ru *Rules) isRestrictedEntry(dir catalog.Record, path string) bool {
 	isRestricted, err := ru.isRestrictedInside(dir, path)
 	return isRestricted || err != nil
 }

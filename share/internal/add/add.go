@@ -177,7 +177,6 @@ type addJob struct {
 	options  Options
 	progress *report.Meter
 	isForPin bool
-	isSealed bool // the job only checks the entries of a sealed pin
 	isDir    bool
 	// lifted is the restriction of the directory itself, which the user replaces by naming it; nil: there is none.
 	lifted *report.Scope
@@ -251,8 +250,7 @@ const warnedMax = 1000
 // readAndShare reads the file or directory at a.path, and shares it in place of the previous share of this path.
 func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	if a.options.Watch {
-		a.watch = &catalog.WatchRecord{Scanned: time.Now().UnixNano(),
-			HowAdded: catalog.HowAdded{Hidden: a.options.Hidden, Exclude: a.options.Exclude}}
+		a.watch = &catalog.WatchRecord{Scanned: time.Now().UnixNano(), HowAdded: a.describeOptions()}
 	}
 	s, info, err := a.checkAndDescribeShare()
 	if err != nil {
@@ -453,13 +451,17 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 	old := a.previous
 	a.problemsChanged = !slices.Equal(old.Problems, s.Problems) || old.ProblemCount != s.ProblemCount
 	watched := a.watch != nil && old.Watch != nil // false if this is the refresh of a share that is not watched
-	if !a.problemsChanged && (!watched || old.Watch.Disk == a.watch.Disk && slices.Equal(old.Watch.Mounts, a.watch.Mounts) &&
+	isRecordCurrent := !a.problemsChanged && !a.isFirstRefreshAfterUpgrade()
+	if isRecordCurrent && (!watched || old.Watch.Disk == a.watch.Disk && slices.Equal(old.Watch.Mounts, a.watch.Mounts) &&
 		maps.Equal(old.Watch.MountIDs, a.watch.MountIDs) && maps.Equal(old.Watch.Ignores, a.watch.Ignores)) {
 		return old.Share, nil
 	}
 	var now report.Share // returned instead of old.Share, because the scope may have changed during the scan
 	err := a.adder.Catalog.Amend(old.Key, func(r *catalog.Record) {
 		r.Problems, r.ProblemCount = s.Problems, s.ProblemCount
+		if how := howAdded(*r); how != nil {
+			how.ByPlace = true
+		}
 		if watched && r.Watch != nil {
 			r.Watch.Disk, r.Watch.Mounts, r.Watch.MountIDs = a.watch.Disk, a.watch.Mounts, a.watch.MountIDs
 			r.Watch.Ignores = a.watch.Ignores

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -87,39 +86,6 @@ func (a *addJob) takeOutOfWiderDirs(ctx context.Context, s report.Share) {
 			ad.Log.Warn("taking a restricted path out of its shared folder failed", "path", s.Path, "err", err)
 		}
 	}
-}
-
-// TakeOutBoundDownloads must be called before the user's directories get wider areas, which areaOf returns. It takes each
-// download out of the directories that would then carry it beyond the area of its original.
-func (ad *Adder) TakeOutBoundDownloads(ctx context.Context, areaOf func(catalog.Record) report.Area) (all []report.TakenOut, _ error) {
-	ad.takingOut.Lock()
-	defer ad.takingOut.Unlock()
-	for download, err := range ad.Catalog.Shares() {
-		if err != nil {
-			return all, err
-		}
-		if download.Own || download.Area.IsZero() {
-			continue
-		}
-		for dir := range parentDirs(download.Path) {
-			err := ad.retryWithShare(dir, func(r catalog.Record) error {
-				area := areaOf(r)
-				goesTooFar := area != r.Area && access.Exceeds(report.Bounds{Area: area}, report.Bounds{Area: download.Area})
-				if !goesTooFar || !ad.hasPath(r.Key, download.Path) {
-					return nil
-				}
-				err := ad.publishWithout(ctx, r, download.Share)
-				if err == nil {
-					all = append(all, report.TakenOut{Dir: r.Path, Download: download.Path})
-				}
-				return err
-			})
-			if err != nil && !errors.Is(err, report.ErrNotShared) {
-				return all, err
-			}
-		}
-	}
-	return all, nil
 }
 
 // publishWithout publishes a new version of the directory old, which lacks the share inner.

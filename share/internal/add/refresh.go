@@ -36,7 +36,19 @@ func (a *addJob) optionsToRecord(s report.Share) *catalog.HowAdded {
 	if s.Kind != names.KindDir || a.watch != nil {
 		return nil
 	}
-	return &catalog.HowAdded{Hidden: a.options.Hidden, Exclude: a.options.Exclude}
+	return new(a.describeOptions())
+}
+
+func (a *addJob) describeOptions() catalog.HowAdded {
+	return catalog.HowAdded{Hidden: a.options.Hidden, Exclude: a.options.Exclude, ByPlace: true}
+}
+
+// howAdded returns the recorded options of r, or nil.
+func howAdded(r catalog.Record) *catalog.HowAdded {
+	if r.Watch != nil {
+		return &r.Watch.HowAdded
+	}
+	return r.How
 }
 
 // Refresh updates the share at path; see Library.Refresh of package share. With unlist, a new version is unlisted unless
@@ -103,10 +115,7 @@ func (ad *Adder) Unchanged(ctx context.Context, path string) (_ bool, err error)
 // OptionsOf returns the options of r. known is false if they were not recorded.
 func OptionsOf(r catalog.Record) (o Options, known bool) {
 	o = Options{Name: string(r.Name), Scope: r.Scope, Term: r.Term, Area: r.Area, HeldBack: r.HeldBack, Mirrors: r.Mirrors, Note: r.Note, Watch: r.Watch != nil}
-	how := r.How
-	if r.Watch != nil {
-		how = &r.Watch.HowAdded
-	}
+	how := howAdded(r)
 	if how != nil {
 		o.Hidden, o.Exclude = how.Hidden, how.Exclude
 	}
@@ -238,8 +247,7 @@ func (a *addJob) warnOptionsDropped() {
 // because s replaces it. It warns if other people can get the files.
 func (a *addJob) liftEarlierRestriction(s report.Share) {
 	ad := a.adder
-	known, err := ad.Catalog.RestrictedFile(s.Path, s.ID)
-	known = report.Both(known, a.liftRestoreRestriction(s))
+	known, err := ad.Catalog.RestrictedAt(s.Path)
 	isWider := known != nil && s.Scope.Wider(*known)
 	endsLater := known != nil && !s.Scope.ByID && access.EndsLater(s.Term.Until, *known)
 	if err == nil && !isWider && !endsLater {

@@ -1,9 +1,11 @@
 package add
 
 import (
+	"path/filepath"
+	"strings"
+
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // A restricted entry that a directory has left out keeps its restriction under a new name, also if its content changes. That
@@ -30,8 +32,9 @@ func (ad *Adder) rememberLeftOut(path string) {
 }
 
 // carryOverRestriction gives path the restriction of the path at which its entry was last left out, and returns it. It returns
-// nil if there is none.
-func (ad *Adder) carryOverRestriction(path string) (*report.Scope, error) {
+// nil if there is none. A download that has left its place stays out only of the watched directory in which it was renamed.
+func (a *addJob) carryOverRestriction(path string) (*catalog.Restriction, error) {
+	ad := a.adder
 	mark, ok := markFile(path)
 	if !ok {
 		return nil, nil
@@ -40,9 +43,14 @@ func (ad *Adder) carryOverRestriction(path string) (*report.Scope, error) {
 	if err != nil || earlier == "" || earlier == path {
 		return nil, err
 	}
-	scope, err := ad.restrictionOfEntry(earlier, false)
-	if err != nil || scope == nil || !isForFewerOrEnds(*scope) {
+	r, err := a.restrictionOfEntry(earlier)
+	switch {
+	case err != nil || r == nil || !a.leavesOut(path, *r):
 		return nil, err
+	case r.Cause == catalog.CauseUser:
+		return r, ad.Catalog.Restrict(path, r.Scope)
+	case a.describeFolder().IsAutomatic && strings.HasPrefix(earlier, a.path+string(filepath.Separator)):
+		return a.keepLeftOut(path, r.Scope)
 	}
-	return scope, ad.Catalog.Restrict(path, *scope)
+	return nil, nil
 }

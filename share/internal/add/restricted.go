@@ -7,6 +7,7 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -19,18 +20,22 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// A directory may contain files and directories that are restricted to fewer people than the directory itself, for example a
-// download that another peer shares only with this peer. The directory always leaves them out, and reports them as problems.
-// The same goes for those that must stay in fewer networks, and for those that must end sooner.
-// Only adding their own path lifts their restriction. A watched single file keeps its previous version.
+// This file finds the restrictions of a directory's entries, and access.Folder decides which entries are left out. These are
+// reported as problems. Only adding its own path lifts the restriction of an entry. A watched single file keeps its previous
+// version.
 
 // KeyRestricted is the key of the problem of a restricted entry.
 const KeyRestricted = "entry.restricted"
 
 // restrictedError is the reason why a restricted file is left out.
-type restrictedError struct{ who string }
+type restrictedError struct {
+	who string // empty: an earlier release has left the file out
+}
 
 func (e *restrictedError) Error() string {
+	if e.who == "" {
+		return "an earlier release has left it out; to share it, add the folder again"
+	}
 	return fmt.Sprintf("it is for %s; to pass it on, add or send it separately", e.who)
 }
 
@@ -79,14 +84,21 @@ func (e widerError) Is(target error) bool { return target == report.ErrRefused }
 // isTypedByUser reports whether the user has named the path of the job, and so may lift its restriction.
 func (a *addJob) isTypedByUser() bool { return a.updatedKey == 0 && !a.options.Narrow }
 
-// audience returns the people who can get the files of the job.
-func (a *addJob) audience() report.Scope {
-	scope := a.options.Scope
-	scope.Unlisted = scope.Unlisted || a.editedUnlisted
-	if a.isDir {
-		return a.adder.Access.AudienceOfDir(scope)
+// describeFolder returns who can get the files of the job, and who has asked for it.
+func (a *addJob) describeFolder() access.Folder {
+	o := a.options
+	f := access.Folder{
+		Audience:    o.Scope,
+		Bounds:      report.Bounds{Area: o.Area, Until: o.Term.Until},
+		IsTransfer:  a.isForPin || o.Scope.ByID || a.adder.Access.IsPrivate(o.Scope),
+		IsRefresh:   a.updatedKey != 0,
+		IsAutomatic: a.updatedKey != 0 && o.Watch,
 	}
-	return scope
+	f.Audience.Unlisted = f.Audience.Unlisted || a.editedUnlisted
+	if a.isDir {
+		f.Audience = a.adder.Access.AudienceOfDir(f.Audience)
+	}
+	return f
 }
 
 // isMadeForTransfer reports whether r is of the kind that an offer, a link or a pin makes.
@@ -97,9 +109,6 @@ func (ad *Adder) isMadeForTransfer(r catalog.Record) bool {
 // restrictsOtherShares reports whether the scope of r also applies to its files in other shares. A single file for this peer
 // alone may be the user's choice, unless an offer has it.
 func (ad *Adder) restrictsOtherShares(r catalog.Record) bool {
-	if r.CopiesOwn {
-		return false
-	}
 	isPrivateFile := r.Kind == names.KindFile && ad.Access.IsPrivate(r.Scope)
 	return !ad.isMadeForTransfer(r) || isPrivateFile && !ad.IsOffered(r.Path)
 }
@@ -109,26 +118,18 @@ func isForFewerOrEnds(scope report.Scope) bool {
 	return !scope.Public() || !scope.Bounds.Until.IsZero()
 }
 
-// exceeds reports whether the job would give content with this restriction to more people. Bounds do not count for a file, an
-// offer or a pin, with which the user chooses content or receivers one by one.
-func (a *addJob) exceeds(restriction report.Scope) bool {
-	o := a.options
-	isTransfer := a.isForPin || o.Scope.ByID || a.adder.Access.IsPrivate(o.Scope)
-	isShared := a.isDir && !isTransfer
-	return a.audience().Wider(restriction) || isShared && access.Exceeds(report.Bounds{Area: o.Area, Until: o.Term.Until}, restriction.Bounds)
+// leavesOut reports whether the job must not have the file or directory at path, which has a restriction.
+func (a *addJob) leavesOut(path string, r catalog.Restriction) bool {
+	folder := a.describeFolder()
+	if path == a.path { // the user has chosen this very file, so only its people count
+		return folder.Audience.Wider(r.Scope)
+	}
+	return folder.LeavesOut(r, a.adder.Access.IsPrivate(r.Scope))
 }
 
-// exceedsAt is exceeds for the restriction of a path. The end of an entry also counts for an offer or a pin, because the user has
-// chosen only the directory.
-func (a *addJob) exceedsAt(path string, restriction report.Scope) bool {
-	return a.exceeds(restriction) || path != a.path && access.EndsLater(a.options.Term.Until, restriction)
-}
-
-// isWidened reports whether the job would give content with this restriction to more people, although the restriction is not
-// the one that the user has lifted.
-func (a *addJob) isWidened(restriction report.Scope) bool {
-	isLifted := a.lifted != nil && !a.lifted.Wider(restriction) && !access.EndsLater(a.lifted.Bounds.Until, restriction)
-	return a.exceeds(restriction) && !isLifted
+// isLifted reports whether the user has replaced a restriction by naming the directory of the job.
+func (a *addJob) isLifted(restriction report.Scope) bool {
+	return a.lifted != nil && !a.lifted.Wider(restriction) && !access.EndsLater(a.lifted.Bounds.Until, restriction)
 }
 
 // loadRestrictions reads what the job needs to judge the entries of a directory.
@@ -227,7 +228,7 @@ func (a *addJob) checkUnchangedFile(path string, now disk.Identity, h *catalog.H
 		return err
 	}
 	lastsLonger := a.isDir && access.EndsLater(a.options.Term.Until, *a.previous.ScopeOfCopies())
-	if lastsLonger || a.audience().Wider(a.adder.Access.PresentScope(a.previous.Share)) {
+	if lastsLonger || a.describeFolder().Audience.Wider(a.adder.Access.PresentScope(a.previous.Share)) {
 		return a.checkRestriction(path, now, h)
 	}
 	return nil
@@ -261,113 +262,133 @@ func (a *addJob) checkRestriction(path string, now disk.Identity, h *catalog.Has
 		}
 		h = &catalog.HashedFile{Record: catalog.FileRecord{ID: id}}
 	}
-	at := path
-	if known {
-		at = ""
-	}
-	restriction, err := a.findContentRestriction(at, now, h.Record.ID)
+	restriction, err := a.findFileRestriction(path, now, h.Record.ID)
 	if restriction == nil || err != nil {
 		return err
 	}
 	ad.omitted.put(path, now, h.Record.ID)
-	return a.refuseRestrictedEntry(path, &restrictedError{ad.describeAudience(*restriction)})
+	return a.refuseRestrictedEntry(path, &restrictedError{ad.describeAudience(restriction.Scope)})
 }
 
-// findContentRestriction returns the scope of another share that offers the same file to fewer people than the new share would,
-// or a recorded restriction of the file or of its path. It returns nil if the new share offers the file to no more people than
-// before.
-func (a *addJob) findContentRestriction(path string, now disk.Identity, id content.ID) (narrower *report.Scope, err error) {
-	if now.Size == 0 { // all empty files have the same content
+// findFileRestriction returns the restriction for which a hashed file is left out although its path has passed, or nil. A share
+// may have this very file under another path, for example through a symbolic link. Or a download has just replaced it.
+func (a *addJob) findFileRestriction(path string, now disk.Identity, id content.ID) (*catalog.Restriction, error) {
+	if now.Size == 0 { // all empty files have the same ID
 		return nil, nil
 	}
 	ad := a.adder
-	if a.options.Scope.ByID {
-		if _, isPinned, err := ad.Catalog.Replicas.GetStored(id); isPinned || err != nil {
-			return nil, err // a replica serves the file to the same people
-		}
-	}
 	files, shares, err := ad.Catalog.Files(id)
 	if err != nil {
 		return nil, err
 	}
+	var found []catalog.Restriction
 	for i, r := range shares {
-		restricts := ad.restrictsOtherShares(r)
-		if r.HeldBack != a.options.HeldBack {
-			r.Scope = ad.Access.PresentScope(r.Share)
-		}
-		r.Scope = *r.ScopeOfCopies()
-		if !a.exceeds(r.Scope) {
-			return nil, nil // through the share r, the same people can already download the file
-		}
-		if !restricts || !a.isWidened(r.Scope) {
+		if !files[i].Identity.SameFile(now) || !ad.restrictsOtherShares(r) {
 			continue
 		}
-		// Many directories may have a copy of the same file, such as a licence. So the restriction of a
-		// directory only counts if the directory contains this very file, or if the directory's scope
-		// includes only this peer.
-		if r.Kind == names.KindFile || ad.Access.IsPrivate(r.Scope) || files[i].Identity.SameFile(now) {
-			narrower = &r.Scope
+		restriction := a.restrictionOfShare(r)
+		switch {
+		case r.Own && !a.leavesOut(path, restriction):
+			return nil, nil // the user gives this file to the same people already
+		case r.Own || files[i].Path == path:
+			found = append(found, restriction)
 		}
 	}
-	if narrower != nil {
-		return narrower, nil
+	download, err := a.findSavedDownload(path, id)
+	if download != nil {
+		found = append(found, *download)
 	}
-	restored, err := a.findRestoreRestriction(now, id)
-	if err != nil {
-		return nil, err
+	if a.options.HeldBack == "" && ad.Catalog.IsHeldBack(id) { // it belongs to a closed network that this device has left
+		found = append(found, catalog.Restriction{Scope: ad.privateScope(), Cause: catalog.CauseDownload})
 	}
-	if a.mayResealAt(path) {
-		path = ""
+	for _, r := range found {
+		if a.leavesOut(path, r) && !a.isLifted(r.Scope) {
+			return &r, err
+		}
 	}
-	known, err := ad.Catalog.RestrictedFile(path, id)
-	known = report.Both(restored, known)
-	if a.options.HeldBack == "" && ad.Catalog.IsHeldBack(id) {
-		known = &report.Scope{To: ad.Access.Node.ID()}
-	}
-	if err != nil || known == nil || !a.isWidened(*known) {
-		return nil, err
-	}
-	return known, nil
+	return nil, err
 }
 
-// findPathRestriction returns a *restrictedError if the file or directory at path is restricted to fewer people than the
-// new share, otherwise nil.
+func (ad *Adder) privateScope() report.Scope { return report.Scope{To: ad.Access.Node.ID()} }
+
+func (a *addJob) restrictionOfShare(r catalog.Record) catalog.Restriction {
+	if r.HeldBack == a.options.HeldBack { // both belong to the same network
+		r.HeldBack = ""
+	}
+	return a.adder.Access.RestrictionOfShare(r)
+}
+
+// findSavedDownload returns a restriction if a download has saved the content id at path, alone or in a directory.
+func (a *addJob) findSavedDownload(path string, id content.ID) (*catalog.Restriction, error) {
+	scope, err := a.adder.Catalog.Restricted(id)
+	if scope == nil || err != nil {
+		return nil, err
+	}
+	if a.isFirstRefreshAfterUpgrade() && a.describeFolder().Audience.Wider(*scope) {
+		return a.keepLeftOut(path, *scope)
+	}
+	target, _ := filepath.EvalSymlinks(path) // after an error, only path counts
+	for _, spelling := range []string{path, target} {
+		for _, place := range slices.AppendSeq([]string{spelling}, parentDirs(spelling)) {
+			r, err := a.adder.Access.RecordedRestriction(place)
+			if err != nil || r != nil && r.Cause != catalog.CauseUser {
+				return r, err
+			}
+		}
+	}
+	return nil, nil
+}
+
+// findPathRestriction returns a *restrictedError if the job must not have the file or directory at path, otherwise nil.
 func (a *addJob) findPathRestriction(path string) (*restrictedError, error) {
-	known, err := a.adder.restrictionOfEntry(path, a.mayResealAt(path))
+	known, err := a.restrictionOfEntry(path)
 	if err == nil && known == nil && a.mayMeetRenamed {
-		known, err = a.adder.carryOverRestriction(path)
+		known, err = a.carryOverRestriction(path)
+	}
+	isLeftOut := known != nil && a.leavesOut(path, *known)
+	if err == nil && !isLeftOut && a.wasLeftOutBeforeUpgrade(path) {
+		isLeftOut = true
+		known, err = a.keepLeftOut(path, report.Scope{})
 	}
 	if err != nil {
 		return nil, err
 	}
-	if known == nil || !a.exceedsAt(path, *known) {
+	if !isLeftOut {
 		return a.findDownloadRestriction(path)
 	}
-	if a.isDir && isForFewerOrEnds(*known) {
+	if a.isDir {
 		a.adder.rememberLeftOut(path)
 	}
-	return &restrictedError{a.adder.describeAudience(*known)}, nil
+	return &restrictedError{a.adder.describeAudience(known.Scope)}, nil
 }
 
-// restrictionOfEntry returns the restriction that path has inside a shared directory, or nil. With ignoresRecord, only
-// a share of path counts.
-func (ad *Adder) restrictionOfEntry(path string, ignoresRecord bool) (*report.Scope, error) {
-	r, ok, err := ad.Catalog.ByPath(path)
+// restrictionOfEntry returns the restriction that path has inside a shared directory, or nil.
+func (a *addJob) restrictionOfEntry(path string) (*catalog.Restriction, error) {
+	ad := a.adder
+	r, isShared, err := ad.Catalog.ByPath(path)
 	if err != nil {
 		return nil, err
 	}
-	if ok && ad.restrictsOtherShares(r) {
-		return r.ScopeOfCopies(), nil
+	recorded, err := ad.Access.RecordedRestriction(path)
+	if !isShared || !ad.restrictsOtherShares(r) {
+		return recorded, err
 	}
-	if ignoresRecord {
-		return nil, nil
+	shared := a.restrictionOfShare(r)
+	if recorded == nil || a.leavesOut(path, shared) {
+		return &shared, err
 	}
-	return ad.Catalog.RestrictedAt(path)
+	if shared.Cause == catalog.CauseUser && recorded.Cause != catalog.CauseLeftOut { // the user's latest word counts
+		return &shared, err
+	}
+	return recorded, err
 }
 
 // findDownloadRestriction is like findPathRestriction, but considers only downloads that are being saved at path.
 func (a *addJob) findDownloadRestriction(path string) (*restrictedError, error) {
-	if scope, comes := a.adder.Access.FindArrival(path, a.exceeds); comes {
+	staysOut := func(scope report.Scope) bool {
+		return a.leavesOut(path, catalog.Restriction{Scope: scope, Cause: catalog.CauseDownload})
+	}
+	if scope, comes := a.adder.Access.FindArrival(path, staysOut); comes {
 		return &restrictedError{a.adder.describeAudience(scope)}, nil
 	}
 	return nil, nil
@@ -397,7 +418,7 @@ func (a *addJob) checkEntry(path string, isDir bool) error {
 // limitedTime describes a restriction that only has an end.
 const limitedTime = "a limited time"
 
-// describeAudience returns the people of a scope, with the names of contacts.
+// describeAudience returns the people of a scope, with the names of contacts, or "" if it has no limit.
 func (ad *Adder) describeAudience(scope report.Scope) string {
 	if ad.Access.IsPrivate(scope) {
 		return ad.Access.DescribeScope(scope)
@@ -406,7 +427,7 @@ func (ad *Adder) describeAudience(scope report.Scope) string {
 		return limitedTime
 	}
 	if scope.Public() {
-		return "the local network in which it was shared"
+		return ""
 	}
 	if !scope.Bounds.Until.IsZero() {
 		return scope.WhoNamed(ad.NamePeer) + ", for a limited time"
@@ -417,12 +438,18 @@ func (ad *Adder) describeAudience(scope report.Scope) string {
 // NewEntryCheck returns a function that returns an error for each entry of the directory dir that an offer must leave out
 // because it is restricted. It is for a directory that is not entered into the catalog.
 func (ad *Adder) NewEntryCheck(ctx context.Context, dir string) (func(local string, isDir bool) error, error) {
-	a := &addJob{adder: ad, path: dir, isDir: true, options: Options{Scope: report.Scope{To: ad.Access.Node.ID()}}, progress: report.NewMeter(nil, report.PhaseHashing)}
+	a := &addJob{adder: ad, path: dir, isDir: true, options: Options{Scope: ad.privateScope()}, progress: report.NewMeter(nil, report.PhaseHashing)}
+	return a.newEntryCheck(ctx)
+}
+
+// NewReaderCheck is like NewEntryCheck, for a sealed pin that the people of the scope readers can open.
+func (ad *Adder) NewReaderCheck(ctx context.Context, dir string, readers report.Scope) (func(local string, isDir bool) error, error) {
+	a := &addJob{adder: ad, path: dir, isDir: true, isForPin: true, options: Options{Scope: readers}, progress: report.NewMeter(nil, report.PhaseHashing)}
 	return a.newEntryCheck(ctx)
 }
 
 func (a *addJob) newEntryCheck(ctx context.Context) (func(local string, isDir bool) error, error) {
-	needsHashes, err := a.adder.hasRestrictedContent()
+	needsHashes, err := a.adder.hasRestrictedShare()
 	return func(local string, isDir bool) error {
 		path := filepath.Join(a.path, filepath.FromSlash(local))
 		if err := a.checkEntry(path, isDir); err != nil || isDir || !needsHashes {
@@ -436,13 +463,10 @@ func (a *addJob) newEntryCheck(ctx context.Context) (func(local string, isDir bo
 	}, cmp.Or(err, a.loadRestrictions())
 }
 
-// hasRestrictedContent reports whether any content is restricted, by a share or by a record that has outlived one.
-func (ad *Adder) hasRestrictedContent() (bool, error) {
-	if has, err := ad.Catalog.HasRestrictions(); has || err != nil {
-		return has, err
-	}
+// hasRestrictedShare reports whether the user shares anything with fewer people than everybody.
+func (ad *Adder) hasRestrictedShare() (bool, error) {
 	for r, err := range ad.Catalog.Shares() {
-		if err != nil || !r.Scope.Public() && ad.restrictsOtherShares(r) {
+		if err != nil || r.Own && !r.Scope.Public() && !ad.isMadeForTransfer(r) {
 			return true, err
 		}
 	}

@@ -35,6 +35,9 @@ func (a *addJob) limitScanToFiles(files []string) error {
 	if newest, err := a.adder.Catalog.NewestOf(old.Name.Digest()); err != nil || newest != old.Key || old.ProblemCount > int64(len(old.Problems)) {
 		return errors.Join(err, watch.ErrWhole) // the new version must become the newest share of its name
 	}
+	if a.isFirstRefreshAfterUpgrade() {
+		return watch.ErrWhole
+	}
 	l.paths = slices.Clone(files)
 	for i := 0; i < len(l.paths); i++ {
 		file := l.paths[i]

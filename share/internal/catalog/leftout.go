@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// A restriction belongs to a path and to a content, so a file that is edited and then renamed has neither. The catalog
+// A restriction belongs to a path, so an entry that is renamed would lose it. The catalog
 // therefore remembers where a directory has last left out each restricted entry. The bucket is created when it is first written:
 //
 //	left_out  SHA-256 of the inode number and the time of creation(32) → path

@@ -49,8 +49,6 @@ type Record struct {
 	PassedOn bool `json:"passed_on,omitempty"`
 	// Served is true for a download that the user has asked to pass on, so that it is listed like a share.
 	Served bool `json:"served,omitempty"`
-	// CopiesOwn is true for a download of content that the user was sharing or sending. It restricts no other copy.
-	CopiesOwn bool `json:"copies_own,omitempty"`
 	// WasOpen is true if this version was shared before this peer entered a closed network, so that it belongs to none.
 	WasOpen bool `json:"was_open,omitempty"`
 
@@ -93,6 +91,8 @@ func (r Record) Reach() node.Reach {
 type HowAdded struct {
 	Hidden  bool     `json:"hidden,omitempty"`
 	Exclude []string `json:"exclude,omitempty"`
+	// ByPlace is false in the records of release 0.3.0 and earlier, which also left out files because of their bytes.
+	ByPlace bool `json:"by_place,omitempty"`
 }
 
 // WatchRecord is the part of the record that only a watched share has.

@@ -14,9 +14,9 @@ import (
 // scope is in a bucket that is created when it is first written:
 //
 //	restricted  "path" SHA-256(path)(32)  → Scope, JSON   a file or directory, with its files
-//	            "id" content ID(32)       → Scope, JSON   a file, wherever it is moved or copied
-//	            "file" inode size mtime   → Scope, JSON   a restored file, wherever it is moved; see restored.go
-//	            "copy" content ID(32)     → Scope, JSON   files with its content that are newer than it
+//	            "id" content ID(32)       → Scope, JSON   limits the seeding of a content, and recognizes a download at its path
+//
+// Release 0.3.0 also wrote keys that begin with "file" and "copy". They are ignored.
 var bucketRestricted = []byte("restricted")
 
 const (
@@ -29,9 +29,24 @@ const (
 // storedScope is a scope with its bounds, which its own JSON lacks.
 type storedScope struct {
 	report.Scope
-	Bounds       report.Bounds `json:"bounds,omitzero"`
-	RestoredFrom *SealedPin    `json:"restored_from,omitempty"`
-	Since        int64         `json:"since,omitempty"` // see RestrictLaterCopies
+	Bounds report.Bounds `json:"bounds,omitzero"`
+	Cause  Cause         `json:"cause,omitempty"`
+}
+
+// Cause is the reason why a path is restricted.
+type Cause string
+
+const (
+	CauseUnknown  Cause = ""         // the record is from release 0.3.0 or earlier
+	CauseUser     Cause = "user"     // this device's user has shared the path with limits
+	CauseDownload Cause = "download" // a download with limits was saved there
+	CauseLeftOut  Cause = "left_out" // a share has left the entry out, and only a command may add it
+)
+
+// Restriction is the scope of a path, with its cause.
+type Restriction struct {
+	report.Scope
+	Cause Cause
 }
 
 func restrictionKeyOfPath(path string) []byte {
@@ -41,27 +56,31 @@ func restrictionKeyOfPath(path string) []byte {
 
 func restrictionKeyOfID(id content.ID) []byte { return append([]byte("id"), id[:]...) }
 
-// Restrict records a scope for the file or directory at path, and for the files with these content IDs. If
-// path is empty, it records the scope only for the content IDs.
+// Restrict records a scope that the user has chosen for the file or directory at path, and for the files with these content
+// IDs. If path is empty, it records the scope only for the content IDs.
 func (c *Catalog) Restrict(path string, scope report.Scope, ids ...content.ID) error {
-	if path == "" && len(ids) == 1 { // reading a file calls Restrict each time, so write only if the scope changes
-		if old, err := c.Restricted(ids[0]); err != nil || old != nil && *report.Both(old, &scope) == *old {
-			return err
-		}
-	}
+	return c.RestrictPaths(Restriction{scope, CauseUser}, []string{path}, ids)
+}
+
+// RestrictPaths is like Restrict, for any cause and several paths.
+func (c *Catalog) RestrictPaths(r Restriction, paths []string, ids []content.ID) error {
+	scope := r.Scope
 	return c.db.Update(func(tx *bbolt.Tx) error {
 		b, err := tx.CreateBucketIfNotExists(bucketRestricted)
 		if err != nil {
 			return err
 		}
 		put := func(key []byte, scope *report.Scope) error {
-			data, err := json.Marshal(storedScope{Scope: *scope, Bounds: scope.Bounds})
+			data, err := json.Marshal(storedScope{Scope: *scope, Bounds: scope.Bounds, Cause: r.Cause})
 			if err != nil {
 				return err
 			}
 			return putEvictingRandom(b, key, data, restrictedMax)
 		}
-		if path != "" {
+		for _, path := range paths {
+			if path == "" {
+				continue
+			}
 			if err := put(restrictionKeyOfPath(path), &scope); err != nil {
 				return err
 			}
@@ -82,9 +101,11 @@ func (c *Catalog) Restrict(path string, scope report.Scope, ids ...content.ID) e
 	})
 }
 
-// HasRestrictions reports whether Restrict has ever recorded a scope.
-func (c *Catalog) HasRestrictions() (bool, error) {
-	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) { return tx.Bucket(bucketRestricted) != nil, nil })
+// RestrictionAt returns the recorded restriction of path, or nil if there is none.
+func (c *Catalog) RestrictionAt(path string) (*Restriction, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (*Restriction, error) {
+		return decodeRestriction(getOptional(tx, bucketRestricted, restrictionKeyOfPath(path)))
+	})
 }
 
 // RestrictedAt returns the recorded scope of path, or nil if there is none.
@@ -95,12 +116,6 @@ func (c *Catalog) RestrictedAt(path string) (*report.Scope, error) {
 // Restricted returns the recorded scope of a content ID, or nil if there is none.
 func (c *Catalog) Restricted(id content.ID) (*report.Scope, error) {
 	return c.recordedRestriction(func() [][]byte { return [][]byte{restrictionKeyOfID(id)} })
-}
-
-// RestrictedFile returns the scope recorded for the path or the content ID of a file, or nil if there is
-// none. If both have a scope, the restrictions of both apply.
-func (c *Catalog) RestrictedFile(path string, id content.ID) (*report.Scope, error) {
-	return c.recordedRestriction(func() [][]byte { return [][]byte{restrictionKeyOfPath(path), restrictionKeyOfID(id)} })
 }
 
 // recordedRestriction combines the scopes that are recorded for the keys into one that satisfies all of them. It
@@ -125,13 +140,21 @@ func (c *Catalog) recordedRestriction(keys func() [][]byte) (scope *report.Scope
 }
 
 func decodeScope(data []byte) (*report.Scope, error) {
+	r, err := decodeRestriction(data)
+	if r == nil {
+		return nil, err
+	}
+	return &r.Scope, err
+}
+
+func decodeRestriction(data []byte) (*Restriction, error) {
 	if data == nil {
 		return nil, nil
 	}
 	var stored storedScope
 	err := json.Unmarshal(data, &stored)
 	stored.Scope.Bounds = stored.Bounds
-	return &stored.Scope, err
+	return &Restriction{stored.Scope, stored.Cause}, err
 }
 
 // Unrestrict deletes the recorded scopes of path and of these content IDs.

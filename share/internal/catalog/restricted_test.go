@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"errors"
 	"path/filepath"
 	"testing"
 
@@ -47,7 +48,9 @@ func TestRestrictionsAreRemembered(t *testing.T) {
 		{"/other", b, &both},
 		{"/new", content.Root(nil), nil}, // every empty file is the same
 	} {
-		got, err := c.RestrictedFile(x.path, x.id)
+		ofPath, errPath := c.RestrictedAt(x.path)
+		ofID, errID := c.Restricted(x.id)
+		got, err := report.Both(ofPath, ofID), errors.Join(errPath, errID)
 		if err != nil || (got == nil) != (x.want == nil) || got != nil && *got != *x.want {
 			t.Errorf("%s with %s is for %+v, %v, want %+v", x.path, x.id.Short(), got, err, x.want)
 		}

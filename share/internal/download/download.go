@@ -128,7 +128,7 @@ type Download struct {
 	// keepsReplaced is true if the user has named a version, or gets one that is not the newest. The files that the download
 	// replaces may be the last copies of later work.
 	keepsReplaced bool
-	restore       *restore // nil unless the content is the user's own sealed pin
+	isRestore     bool // the content is the user's own sealed pin
 
 	readsThroughCache bool // sealed data comes from package reader, whose traffic is not counted for one download
 }

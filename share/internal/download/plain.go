@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -36,10 +35,7 @@ func (p PlainKind) FindContent(ctx context.Context) (resolve.Candidate, error) {
 	}
 	if replica := c.Sealed(); err == nil && replica != nil {
 		p.Kind = &sealedKind{Kind: p.Kind, d: p.Download, head: replica.Head}
-		if replica.Own {
-			readers := report.Scope{}.LimitTo(append(slices.Clone(replica.Head.Readers), p.Node.ID())...)
-			p.restore = &restore{from: catalog.SealedPin{Name: replica.Head.Name, Readers: readers}}
-		}
+		p.isRestore = replica.Own
 	}
 	return c, err
 }
@@ -91,7 +87,6 @@ func (p PlainKind) expectedSize(c resolve.Candidate) int64 {
 }
 
 func (p PlainKind) StreamFile(ctx context.Context, c resolve.Candidate) (int64, error) {
-	p.Access.RememberRead(c.ID, p.Scope)
 	f := &fetch.Fetch{Sources: p.sources, Meter: p.Meter, ID: c.ID, Size: p.expectedSize(c), Hint: max(c.Size, c.Hint), Sink: &fetch.OrderedSink{Out: p.options.Output}, Window: fetch.OrderedWindow}
 	if fetch.IsNullWriter(p.options.Output) {
 		f.Sink, f.Window = fetch.Discard{}, 0
@@ -166,7 +161,7 @@ func (d *Download) saveFileAt(ctx context.Context, f *saving.File, at target) er
 	if errors.Is(err, report.ErrExists) {
 		return cmp.Or(shared, err)
 	}
-	if err != nil || d.restore != nil { // the file may be the original of the pin
+	if err != nil || d.isRestore { // the file may be the original of the pin
 		return err
 	}
 	return d.RememberScope(at.path, f.ID, nil)

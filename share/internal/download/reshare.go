@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
@@ -30,8 +29,8 @@ func (d *Download) WillReshare() bool {
 
 // RememberScope stores who may download the copy, before it is saved at path. This is necessary because path
 // may be in a watched directory, whose new files are shared automatically. listFiles returns the IDs of the
-// files of a directory. If the copy is for this peer alone, these IDs are also stored, so that the
-// restriction still applies after the files were moved.
+// files of a directory. If the copy is for this peer alone, these IDs are also stored, so that a scan can
+// tell the download from the user's own files.
 //
 // If something exists at path, its restriction stays, because the download may fail, or only add files to a
 // directory.
@@ -39,17 +38,13 @@ func (d *Download) RememberScope(path string, id content.ID, listFiles func() ([
 	if err := d.rememberNetwork(id, listFiles); err != nil {
 		return err
 	}
-	if d.Scope.IsUnlimited() {
-		if _, err := os.Lstat(path); err == nil {
-			return nil
+	if _, err := os.Lstat(path); err != nil { // an earlier file at path may have been restricted
+		if err := d.excuseFullDisk(d.Catalog.Unrestrict(path)); err != nil {
+			return err
 		}
-		return d.Catalog.Unrestrict(path) // an earlier file at path may have been restricted
 	}
-	if d.restore != nil {
-		return d.rememberRestore(path, id, listFiles)
-	}
-	if d.isUsersOwnContent(id) { // its share says who may get the content, so only the path of the copy is restricted
-		return d.excuseFullDisk(d.Catalog.Restrict(path, d.Scope))
+	if d.Scope.IsUnlimited() {
+		return nil
 	}
 	kept := !d.isDownloadableByOthers()
 	var ids []content.ID
@@ -63,13 +58,11 @@ func (d *Download) RememberScope(path string, id content.ID, listFiles func() ([
 		}
 		ids = append(ids, files...)
 	}
-	return d.excuseFullDisk(d.Catalog.Restrict(path, d.Scope, ids...))
+	return d.excuseFullDisk(d.Access.RestrictPath(path, d.restriction(), ids))
 }
 
-// isUsersOwnContent reports whether the user shares or offers the content.
-func (d *Download) isUsersOwnContent(id content.ID) bool {
-	_, shares, _ := d.Catalog.Files(id) // after an error, the content is restricted, which is the safe side
-	return slices.ContainsFunc(shares, func(r catalog.Record) bool { return r.Own })
+func (d *Download) restriction() catalog.Restriction {
+	return catalog.Restriction{Scope: d.Scope, Cause: catalog.CauseDownload}
 }
 
 func (d *Download) excuseFullDisk(err error) error {
@@ -98,7 +91,6 @@ func (d *Download) rememberNetwork(id content.ID, listFiles func() ([]content.ID
 func (d *Download) NewRecord(c resolve.Candidate, got Got) catalog.Record {
 	r := catalog.Record{Kept: !d.isDownloadableByOthers(), Share: report.Share{Name: got.Name, ID: got.ID, Kind: got.Kind, Size: got.Size,
 		Files: got.Files, Path: got.Path, Added: time.Now().UTC().Truncate(time.Second)}.InheritScope(d.Scope)}
-	r.CopiesOwn = !d.Scope.IsUnlimited() && d.isUsersOwnContent(got.ID)
 	if m := OpenManifest(c); !m.ID.IsZero() {
 		r.Envelope, r.Name, r.Seq, r.Expires = &c.Envelope, m.Name, m.Seq, m.Expires
 	}

@@ -44,9 +44,6 @@ func (s *sealedKind) SaveContent(ctx context.Context, c resolve.Candidate) (got 
 		got, err = s.downloadDir(ctx, c)
 	}
 	got.Kept = err == nil && got.Path != ""
-	if failed := d.restrictRestoredFiles(); err == nil { // a download that fails may have saved files too
-		err = failed
-	}
 	return got, err
 }
 
