@@ -36,8 +36,7 @@ type InterpretOptions struct {
 	Strict bool
 	// KeepsLink does not ask for the newest version of a link. Set it for Get and Follow, which do that while they connect.
 	KeepsLink bool
-	// MayBeCode says that the text and one that was typed beside it may be words of a code. It then counts as a name only if a
-	// list has it.
+	// MayBeCode is ignored, because two words are never taken for a code.
 	MayBeCode bool
 }
 
@@ -46,6 +45,7 @@ var (
 	ErrIsCode       = report.ErrIsCode
 	ErrMayBeCode    = report.ErrMayBeCode // the text may as well be a name, but no list has it
 	ErrIsSecret     = report.ErrIsSecret  // a key or a recovery phrase
+	ErrIsLink       = report.ErrIsLink
 	ErrIsInvitation = report.ErrIsInvitation
 	ErrIsGroupLink  = report.ErrIsGroupLink
 )

@@ -29,8 +29,8 @@ func TestPageCorrectsACode(t *testing.T) {
 	openWeb(t, b, here)
 	b.Await("Ann", `document.getElementById('neighbors').textContent === '1'`)
 
-	// Two code words that no list has are searched for only after a click.
-	searchOnWeb(b, "guitar river")
+	// Three code words that no list has are searched for only after a click.
+	searchOnWeb(b, "guitar river lamp")
 	b.Await("the offer to search", `document.querySelector('#find-state button')?.textContent === 'It is no code: search'`)
 	b.Run(`document.querySelector('#find-state button').click()`)
 	b.Await("the end of the search", `document.getElementById('find-state').textContent.startsWith('Nothing was found.')`)

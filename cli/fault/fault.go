@@ -205,6 +205,7 @@ var causes = []struct {
 	{share.ErrIsCode, Usage, "bad_what", "p2pshare get CODE takes it, and POST /api/v1/receive; a name that looks like one is got with --literal"},
 	{share.ErrMayBeCode, Usage, "bad_what", "a code is a number and three words, with nothing around it; if this is no code, get --literal and find --literal search for it"},
 	{share.ErrIsSecret, Usage, "bad_what", "only the command that has asked for it takes it; p2pshare get --literal searches for such a name anyway"},
+	{share.ErrIsLink, Usage, "bad_what", "p2pshare get takes a link that begins with p2pshare:, and a browser opens a web address"},
 	{share.ErrIsInvitation, Usage, "bad_what", "give it to p2pshare group join"},
 	{share.ErrIsGroupLink, Usage, "bad_what", "give it to p2pshare group follow"},
 	{share.ErrBadWho, Usage, KindNoSuchPeer, "p2pshare lan shows devices and files with their IDs, and p2pshare trust your contacts"},

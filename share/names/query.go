@@ -72,9 +72,6 @@ func ParseQuery(parts ...string) (Query, error) {
 		*list = slices.Compact(*list)
 	}
 	q.Secret = findSecretInQuery(strings.Join(parts, " "))
-	if q.Secret == SecretCodePair && len(q.Not) > 0 { // a query with an excluded word, such as "report -draft", is not a code
-		q.Secret = ""
-	}
 	return q, q.Check()
 }
 

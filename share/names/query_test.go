@@ -17,7 +17,7 @@ func TestParseQuery(t *testing.T) {
 		{[]string{"Report"}, Query{Words: []string{"report"}}},
 		{[]string{"report.pdf", "report"}, Query{Words: []string{"pdf", "report"}}},
 		{[]string{`"Final Report" 2024`}, Query{Words: []string{"2024", "final", "report"}, Texts: []string{"final report"}}},
-		{[]string{`"open quote`}, Query{Words: []string{"open", "quote"}, Texts: []string{"open quote"}, Secret: SecretCodePair}},
+		{[]string{`"open quote`}, Query{Words: []string{"open", "quote"}, Texts: []string{"open quote"}}},
 		{[]string{`"ext:pdf"`}, Query{Words: []string{"ext", "pdf"}, Texts: []string{"ext:pdf"}}},
 		{[]string{"report", "-draft", "-v1.2", `-"old one"`}, Query{Words: []string{"report"}, Not: []string{"draft"}, NotTexts: []string{"old one", "v1.2"}}},
 		{[]string{"ext:.PDF ext:tar.gz -ext:tmp"}, Query{Ext: []string{"pdf", "tar.gz"}, NotExt: []string{"tmp"}}},

@@ -1,8 +1,10 @@
 package names
 
 import (
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 )
 
@@ -13,19 +15,22 @@ type Secret string
 // The kinds of secrets.
 const (
 	SecretCode Secret = "code" // see LooksLikeCode
-	// SecretCodePart may be a part of a code, or a code with slips or other words. It may as well be a name, such as
-	// "summer beach party".
+	// SecretCodePart is the number of a code with most of its words, or a code with slips or other words. It may as well be a
+	// name, such as "1040 income report".
 	SecretCodePart Secret = "code_part"
-	// SecretCodePair is two code words and nothing else. More often than not, it is a name such as "annual report".
-	SecretCodePair   Secret = "code_pair"
-	SecretPhrase     Secret = "phrase" // all or most words of a recovery phrase
-	SecretKey        Secret = "key"    // the key of a closed network, or the recovery key of a group with its prefix or label
+	// SecretCodeWords may be the words of a code without its number, or a name such as "summer beach party". In a query,
+	// they are ordinary words.
+	SecretCodeWords  Secret = "code_words"
+	SecretCodePair   Secret = "code_pair" // not used any more, because two words are a name
+	SecretLink       Secret = "link"      // a link of p2pshare or a web address, which may give access to files
+	SecretPhrase     Secret = "phrase"    // all or most words of a recovery phrase
+	SecretKey        Secret = "key"       // the key of a closed network, or the recovery key of a group with its prefix or label
 	SecretInvitation Secret = "invitation"
 	SecretGroupLink  Secret = "group_link"
 )
 
 // MayBeName reports whether texts of this kind are also ordinary names and queries.
-func (s Secret) MayBeName() bool { return s == SecretCodePart || s == SecretCodePair }
+func (s Secret) MayBeName() bool { return s == SecretCodePart || s == SecretCodeWords }
 
 // The beginnings of the secrets that p2pshare prints as one word. "eyJ" is the base64 of {" and tells them from names.
 const (
@@ -54,23 +59,24 @@ func FindSecret(text string) Secret {
 		return SecretKey
 	case hasPhrase(tokens):
 		return SecretPhrase
+	case linkPattern().MatchString(text):
+		return SecretLink
 	case hasExtension(text):
 		if isValidCode(text[:strings.LastIndexByte(text, '.')]) {
 			return SecretCodePart
 		}
 	case hasCodePart(tokens):
 		return SecretCodePart
-	case isCodePair(text, tokens):
-		return SecretCodePair
+	case areCodeWords(tokens):
+		return SecretCodeWords
 	}
 	return ""
 }
 
-// isCodePair is false for words with a dot between them, such as "user.key", and for the beginnings of code words.
-func isCodePair(text string, tokens []string) bool {
-	hasTwoWords := len(tokens) == 2 && isCodeWord(tokens[0]) && isCodeWord(tokens[1])
-	return hasTwoWords && !strings.Contains(strings.Trim(text, "."), ".")
-}
+// linkPattern also matches a damaged link, and a link for browsers without "http://", because they still have their secret.
+var linkPattern = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`p2pshare(:|%3a)\S|https?://|[.:]\S*/#\S`)
+})
 
 func hasPastedWord(text, prefix string) bool {
 	return strings.HasPrefix(PastedWord(text, prefix), prefix)
@@ -151,25 +157,26 @@ func countCodeWords(tokens []string, n int) (count int) {
 	return count
 }
 
-// hasCodePart reports whether the tokens are three or more code words, or a number with a code word. Among other words, a
-// number needs two code words soon after it.
+// hasCodePart reports whether the tokens have the number of a code together with its words.
 func hasCodePart(tokens []string) bool {
-	if areCodeWords(tokens) {
-		return true
-	}
 	for start := 0; start < len(tokens); start++ {
 		number, rest := cutTypedNumber(tokens[start:])
-		if mayBeCodeNumber(number) {
-			others := slices.Concat(tokens[:start], rest)
-			hasOnlyCodeWords := len(others) > 0 && !slices.ContainsFunc(others, isNoCodeWord)
-			isIncomplete := hasOnlyCodeWords && (start == 0 || len(others) >= codeWordCount)
-			if isIncomplete || countCodeWords(rest, codeWordCount) >= 2 {
-				return true
-			}
+		if mayBeCodeNumber(number) && hasWordsOfCode(tokens[:start], number, rest) {
+			return true
 		}
 		start = max(start, len(tokens)-len(rest)-1)
 	}
 	return false
+}
+
+// hasWordsOfCode reports whether two code words soon follow a number, or only code words surround it. A number that is too short
+// for a code is common in names, so all words must follow it.
+func hasWordsOfCode(before []string, number string, after []string) bool {
+	following := countCodeWords(after, codeWordCount)
+	if len([]rune(number)) < codeDigitsMin {
+		return following >= codeWordCount
+	}
+	return following >= 2 || areCodeWords(slices.Concat(before, after))
 }
 
 // areCodeWords reports whether the tokens are three or more code words, and nothing else. They may lack their separators, or
@@ -196,7 +203,7 @@ const keyPartMin = 24
 
 // findSecretInQuery is FindSecret for words that are sent as they are. A part of a key is then a secret too.
 func findSecretInQuery(text string) Secret {
-	if secret := FindSecret(text); secret != "" {
+	if secret := FindSecret(text); secret != "" && secret != SecretCodeWords {
 		return secret
 	}
 	digits := withoutRunes(lookupForm(text), isTokenSeparator)

@@ -34,6 +34,7 @@ var (
 	ErrIsCode       = WithKey(errors.New("that looks like a code of p2pshare send, which is not searched for as a name"), "error.is_code", nil)
 	ErrMayBeCode    = WithKey(errors.New("that may be a part of a code or a key, so it is not searched for, and no device here lists such a name"), "error.may_be_code", nil)
 	ErrIsSecret     = WithKey(errors.New("that looks like a key or a recovery phrase, which is not searched for"), "error.is_secret", nil)
+	ErrIsLink       = WithKey(errors.New("that is a link, which is not searched for"), "error.is_link", nil)
 	ErrIsInvitation = WithKey(errors.New("that is an invitation to a group, and not a file"), "error.is_invitation", nil)
 	ErrIsGroupLink  = WithKey(errors.New("that is the link of a group, and not a file"), "error.is_group_link", nil)
 )

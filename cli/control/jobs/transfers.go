@@ -53,7 +53,7 @@ type GetRequest struct {
 	Strict   bool     `json:"strict,omitempty"`   // true: do not download content if only unknown publishers use the name for it
 	NoServe  bool     `json:"no_serve,omitempty"` // true: do not share the download with other peers, neither while it runs nor afterwards
 	Detached bool     `json:"detached,omitempty"` // true: answer immediately, and download in the background, even if the peer restarts
-	// true: the requested text and one that was typed beside it may be words of a code, so it is searched for only if a list has it
+	// ignored
 	MayBeCode bool `json:"may_be_code,omitempty" older:"omit"`
 	// true: nobody waits for the download, so it leaves most of a busy line to others
 	Unhurried bool `json:"unhurried,omitempty" older:"omit"`
@@ -172,7 +172,7 @@ func (s *Server) serveDownloadRequest(
 		return nil, err
 	}
 	m, err := s.cfg.Library.Interpret(r.Context(), req.What, share.InterpretOptions{
-		Literal: req.Literal, Inside: req.Path, Peers: options.Peers, Strict: req.Strict, KeepsLink: true, MayBeCode: req.MayBeCode,
+		Literal: req.Literal, Inside: req.Path, Peers: options.Peers, Strict: req.Strict, KeepsLink: true,
 	})
 	if err != nil {
 		return nil, err

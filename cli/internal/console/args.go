@@ -50,7 +50,7 @@ func IsTypedCode(args []string) bool {
 const secretArgsMax = 24
 
 // CheckNoSecretAmong refuses several arguments if some of them together may be a code or a recovery phrase. Each would
-// otherwise be searched for as a name. Two code words are left to IsInCodePair, because they are often two names.
+// otherwise be searched for as a name.
 func CheckNoSecretAmong(cmd *cobra.Command, args []string) error {
 	if len(args) >= 4 && names.LooksLikeID(strings.Join(args, "")) { // people write the 64 digits of a recovery key in groups
 		return UsageError(cmd, "these digits may be a recovery key, so they are not searched for").
@@ -62,21 +62,13 @@ func CheckNoSecretAmong(cmd *cobra.Command, args []string) error {
 			if slices.ContainsFunc(run, isWholeName) {
 				break
 			}
-			if secret := names.FindSecret(strings.Join(run, " ")); secret != "" && secret != names.SecretCodePair {
+			if secret := names.FindSecret(strings.Join(run, " ")); secret != "" && secret != names.SecretLink {
 				return UsageError(cmd, "some of these words may be a code or a recovery phrase, so none is searched for").
 					WithHint("type a code alone, with -o DIR for its folder; for files with such names, use --literal")
 			}
 		}
 	}
 	return nil
-}
-
-// IsInCodePair reports whether the argument at index i and one beside it are two code words.
-func IsInCodePair(args []string, i int) bool {
-	isPairAt := func(first int) bool {
-		return first >= 0 && first+1 < len(args) && names.FindSecret(args[first]+" "+args[first+1]) == names.SecretCodePair
-	}
-	return isPairAt(i-1) || isPairAt(i)
 }
 
 // isWholeName reports whether an argument is a path, a link, or a name with an extension.

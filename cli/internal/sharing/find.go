@@ -53,7 +53,7 @@ says what. Without a result, the exit code is then 7 if a device was left out.`,
 	flags := cmd.Flags()
 	console.AddListFlag(cmd, &without, "without", "leave out names with this `WORD`, like -WORD (repeatable)")
 	flags.BoolVar(&explain, "explain", false, "print one line for each source that was tried")
-	flags.BoolVar(&literal, "literal", false, "search even for words that may be a part of a code")
+	flags.BoolVar(&literal, "literal", false, "search even for a number and words that resemble a code")
 	config.AddNetworkFlags(cmd)
 	return cmd
 }

@@ -33,8 +33,7 @@ func getSeveral(con *console.Console, cmd *cobra.Command, all []string, f getFla
 		return console.UsageError(cmd, "with --force, get one ID at a time, because two may have the same name")
 	}
 	failed, err := getEach(con, cmd, all, f, "download")
-	mayBeOneName := con.ExitCode == fault.NotFound || console.IsInCodePair(all, 0)
-	if failed == len(all) && mayBeOneName {
+	if failed == len(all) && con.ExitCode == fault.NotFound {
 		con.PrintNote("a name with spaces needs quotes: p2pshare get %s", fault.QuoteForShell(strings.Join(all, " ")))
 	}
 	return err
@@ -82,8 +81,7 @@ func getEach(con *console.Console, cmd *cobra.Command, all []string, f getFlags,
 	}
 	f.output, f.isOneOfMany = "", true
 	defer con.SumUpVerified()()
-	for i, what := range all {
-		f.MayBeCode = console.IsInCodePair(all, i)
+	for _, what := range all {
 		err := runGet(con, cmd, what, f)
 		if cmd.Context().Err() != nil {
 			return failed, cmd.Context().Err()

@@ -35,9 +35,7 @@ export async function searchFor(words, literal = false) {
   const draw = () => pages($('found'), [...hits.values()], keyOf, makeHit, '', draw, 50)
   const later = soon(draw)
   draw()
-  makeRoom()
-  $('find').hidden = false
-  $('find-h').focus()
+  openResults()
   setText($('find-state'), t.searching)
   let ended
   const gaps = [] // what a search without a result could not search
@@ -59,11 +57,7 @@ export async function searchFor(words, literal = false) {
       : t.nothingFound + (why ? t.maybeThere(why) : ' ' + t.searchAdvice))
   } catch (error) {
     if (mine.signal.aborted) return
-    if (error.key === 'error.may_be_code') {
-      setText($('find-state'), said(error))
-      $('find-state').append(' ', button(t.searchAnyway, '', () => searchFor(words, true)))
-      return
-    }
+    if (error.key === 'error.may_be_code') return offerToSearch(words, error)
     if (error.reason !== 'not_found' && error.kind !== 'unasked') {
       closeResults()
       throw error
@@ -72,6 +66,20 @@ export async function searchFor(words, literal = false) {
     setText($('find-state'), hasOwnText ? said(error) : [t.nothingFound, ...gaps, t.searchAdvice].join(' '))
     if (error.similar) suggest(error.similar)
   }
+}
+
+// offerToSearch shows why the words were refused, with a button that searches for them.
+export function offerToSearch(words, refusal) {
+  pages($('found'), [], keyOf, makeHit, '', () => {}, 50)
+  openResults()
+  setText($('find-state'), said(refusal))
+  $('find-state').append(' ', button(t.searchAnyway, '', () => searchFor(words, true)))
+}
+
+function openResults() {
+  makeRoom()
+  $('find').hidden = false
+  $('find-h').focus()
 }
 
 /** @type {(hit: { id: string, inside?: { what: string } }) => string} */

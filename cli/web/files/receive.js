@@ -4,7 +4,7 @@
 import { post } from './api.js'
 import { codeSearch } from './codes.js'
 import { $, act, alarm, remember } from './dom.js'
-import { closeResults, searchFor } from './find.js'
+import { closeResults, offerToSearch, searchFor } from './find.js'
 import { here } from './here.js'
 import { offerToJoinGroup } from './invitations.js'
 import { t } from './lang.js'
@@ -39,7 +39,7 @@ export function start() {
       }
       const mayBeCode = error.key === 'error.is_code' || error.reason === 'usage' && /^(\S+#)?\d{4,6}(\D|$)/.test(what)
       const isWebAddress = error.kind === 'bad_what' && /^https?:\/\//i.test(what)
-      if (!mayBeCode && error.key === 'error.may_be_code') return searchFor(what) // which looks in the lists of devices first
+      if (!mayBeCode && error.key === 'error.may_be_code') return offerToSearch(what, error)
       if (!mayBeCode) throw isWebAddress ? new Error(t.isWebAddress) : error
       closeResults()
       take().catch(alarm) // not awaited, because the next click may cancel it

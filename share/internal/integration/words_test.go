@@ -113,9 +113,6 @@ func TestSecretsAreNotSearchedFor(t *testing.T) {
 	for text, want := range map[string]error{
 		"4821-guitar-river-lamp": share.ErrIsCode,
 		"4821 guitar river":      share.ErrMayBeCode,
-		"guitar river lamp":      share.ErrMayBeCode,
-		"guitar-river":           share.ErrMayBeCode,
-		"guitar river":           share.ErrMayBeCode,
 		"red car":                nil,
 		names.RecoveryKeyPrefix + strings.Repeat("9f3c", 16): share.ErrIsSecret,
 		"summer beach party":                     nil, // a name, because Ann lists it
@@ -132,7 +129,7 @@ func TestSecretsAreNotSearchedFor(t *testing.T) {
 			t.Errorf("Search(%q) = %v, want %v", text, err, want)
 		}
 	}
-	for _, text := range []string{ann.ID().String() + "/guitar-river", "guitar-river#9f3c21ab"} {
+	for _, text := range []string{"guitar river", ann.ID().String() + "/guitar-river", "guitar-river#9f3c21ab"} {
 		if _, err := bob.Lib.Interpret(t.Context(), text, share.InterpretOptions{}); err != nil {
 			t.Errorf("Interpret(%q) = %v, want a name", text, err)
 		}

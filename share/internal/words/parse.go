@@ -48,7 +48,7 @@ func findLocalPath(path string) string {
 func parseUnlessSecret(text string) (w names.What, inside string, err error) {
 	w, inside, err = splitOffPath(text)
 	switch secret := names.FindSecret(text); {
-	case secret == "":
+	case secret == "", secret == names.SecretLink:
 	case secret.MayBeName(): // Interpret looks whether it is a name
 	case secret == names.SecretPhrase && !w.ID.IsZero(): // the words are a message around a link, and are not searched for
 	default:

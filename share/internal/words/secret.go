@@ -16,7 +16,8 @@ import (
 var refusals = map[names.Secret]error{
 	names.SecretCode:       report.ErrIsCode,
 	names.SecretCodePart:   report.ErrMayBeCode,
-	names.SecretCodePair:   report.ErrMayBeCode,
+	names.SecretCodeWords:  report.ErrMayBeCode,
+	names.SecretLink:       report.ErrIsLink,
 	names.SecretPhrase:     report.ErrIsSecret,
 	names.SecretKey:        report.ErrIsSecret,
 	names.SecretInvitation: report.ErrIsInvitation,
@@ -43,7 +44,7 @@ func (in *Interpreter) hasOwnName(text string) bool {
 // checkSearchable refuses a name that may be secret, unless it is known as a name. Reading the lists of other peers tells
 // them nothing about the text.
 func (q *inquiry) checkSearchable(ctx context.Context, m report.Meaning) error {
-	w, refusal := m.What, refusals[findSecret(m, q.options)]
+	w, refusal := m.What, refusals[names.FindSecret(string(m.What.Name))]
 	if refusal == nil || w.Group != "" { // only the group is asked for its names
 		return nil
 	}
@@ -61,20 +62,6 @@ func (q *inquiry) checkSearchable(ctx context.Context, m report.Meaning) error {
 		return nil
 	}
 	return refusal
-}
-
-// findSecret returns which secret the name in a meaning may be. Two code words are common in names, so they count only if
-// nothing else shows that a name is meant.
-func findSecret(m report.Meaning, o Options) names.Secret {
-	secret := names.FindSecret(string(m.What.Name))
-	isBare := !hasOwner(m.What) && m.What.Prefix == "" && m.Inside == ""
-	switch {
-	case secret == names.SecretCodePair && !isBare:
-		return ""
-	case secret == "" && o.MayBeCode:
-		return names.SecretCodePair
-	}
-	return secret
 }
 
 // CheckQuery refuses a search whose words may be secret, unless a known name has all of them.
