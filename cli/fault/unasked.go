@@ -84,6 +84,8 @@ func gapRemedy(key string) string {
 		return "if that contact may have it, try again when p2pshare runs there"
 	case "search.earlier":
 		return "update p2pshare there, or look into its folders yourself: p2pshare lan lists them, and p2pshare ls FOLDER their files"
+	case "search.pins":
+		return "p2pshare pins lists the pins, and p2pshare ls @GROUP/NAME the files in one"
 	case "search.not_asked":
 		return "if you know which device has it, name it with --peer"
 	}

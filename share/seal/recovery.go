@@ -107,10 +107,18 @@ func (r Recovery) deriveKey(purpose string) []byte {
 // PinPrefix is the beginning of every PinName.
 const PinPrefix = "sealed-"
 
+// IsPinName reports whether a name begins with a PinName. It is for p2pshare itself, and may change.
+func IsPinName(name string) bool {
+	rest, ok := strings.CutPrefix(name, PinPrefix)
+	return ok && len(rest) >= pinNameLen && strings.Trim(rest[:pinNameLen], "abcdefghijklmnopqrstuvwxyz234567") == ""
+}
+
+const pinNameLen = 26 // without PinPrefix
+
 // PinName returns the name of a sealed content in its group: PinPrefix and 26 characters that reveal nothing.
 // All versions of a content have the same name, which does not depend on upper and lower case.
 func PinName(nameKey Key, kind names.Kind, name names.Name) names.Name {
 	mac := hmac.New(sha256.New, nameKey[:])
 	io.WriteString(mac, string(kind)+"\x00"+name.Lookup())
-	return names.Name(PinPrefix + strings.ToLower(base32.StdEncoding.EncodeToString(mac.Sum(nil)))[:26])
+	return names.Name(PinPrefix + strings.ToLower(base32.StdEncoding.EncodeToString(mac.Sum(nil)))[:pinNameLen])
 }

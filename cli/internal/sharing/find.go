@@ -27,8 +27,8 @@ func FindCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "find WORD…",
 		Short: "Search for shared files by words of their names",
-		Long: `It searches the shares of this device, of its neighbors and of its contacts, also
-inside folders, and the pins of its groups. Of other devices it finds only the names
+		Long: `It searches the shares of this device, of its neighbors and of its contacts, and
+the pins of its groups, also inside folders. Of other devices it finds only the names
 of shares, through the DHT. A name must contain all words, or one if its folders
 have the others; case and accents do not matter. The best results come first, each
 with the word that get takes.
@@ -39,7 +39,7 @@ with the word that get takes.
   size:>10M       larger files; also <, >=, <= and 1M..10M
 
 If something could not be searched, the error or a line that begins with "partial"
-says what. Without a result, the exit code is then 7 if a device was left out.`,
+says what. Without a result, the exit code is 7 if a device or pin was left out.`,
 		Example: "  p2pshare find report 2024\n  p2pshare find report -draft ext:pdf 'size:>1M'\n  p2pshare find '\"final report\"'",
 		Args:    console.ExpectArgs("a WORD", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {

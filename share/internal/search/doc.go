@@ -2,13 +2,16 @@
 // shares of one peer ([Searcher.SharesOf]). It does not decide which content a whole name means: package
 // resolve does.
 //
-// A search asks this peer's catalog, the indexes of groups, the local network, and the peers that the DHTs
+// A search asks this peer's catalog, the pins of groups (pins.go), the local network, and the peers that the DHTs
 // name for the rarest words (dht.go). The number of messages is limited (budget.go). Neighbors and contacts
 // (near.go) are also asked to scan the insides of their directories (scan.go). What several peers
 // report about one content becomes one [report.Hit]; hit.go ranks them. Begin with search.go.
 package search
 
 import (
+	"os"
+
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -20,6 +23,8 @@ type Searcher struct {
 	Groups GroupsFunc
 	// Listings is the directory with the listings of this peer's shares.
 	Listings string
+	// OpenReplica opens a file or a listing that this peer stores for a group.
+	OpenReplica func(content.ID) (*os.File, error)
 	// WordFor is Interpreter.WordFor of package words.
 	WordFor func(at report.HitPlace, isNameEnough bool, trust report.Trust) string
 }

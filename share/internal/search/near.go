@@ -27,7 +27,7 @@ const (
 	nearMax = 64
 	// listedMax is how many shares of a peer that can't scan are compared here, newest first.
 	listedMax = 500
-	// namedMax is how many peers a message names.
+	// namedMax is how many peers or pins a message names.
 	namedMax = 3
 )
 
@@ -179,7 +179,12 @@ func (s *search) addEntries(holder peer.ID, where string, publisher peer.ID, dir
 		if e.Kind == names.KindDir {
 			h.Size = -1
 		}
-		h.Inside.What = s.searcher.WordFor(*h.Inside, publisher == holder && !dir.HasNamesake, s.trust)
+		if group, isPinned := strings.CutPrefix(where, whereGroup); isPinned {
+			h.Tier, h.Publishers = report.TierGroups, []peer.ID{}
+			h.Inside.What = wordForPin(group, h.Inside.Folder) + "/" + string(e.Path)
+		} else {
+			h.Inside.What = s.searcher.WordFor(*h.Inside, publisher == holder && !dir.HasNamesake, s.trust)
+		}
 		i := slices.IndexFunc(s.entries, h.IsSameEntry)
 		switch {
 		case i >= 0:
@@ -201,7 +206,7 @@ func (s *search) addEntries(holder peer.ID, where string, publisher peer.ID, dir
 
 // mergeEntries adds the only holder of later to h. It copies the lists of h, because options.Found may have kept them.
 func (s *search) mergeEntries(h, later report.Hit) report.Hit {
-	if len(h.Publishers) < hitPublishersMax {
+	if len(later.Publishers) > 0 && len(h.Publishers) < hitPublishersMax {
 		h.Publishers = appendIfNew(slices.Clone(h.Publishers), later.Publishers[0])
 	}
 	h.Where = appendIfNew(slices.Clone(h.Where), later.Where[0])
@@ -267,8 +272,12 @@ func (s *search) describeGaps() (described []report.Gap) {
 			}
 		}
 		if len(who) > 0 {
-			described = append(described, report.Gap{Key: kind.key, Text: kind.front + joinNames(who) + kind.back})
+			described = append(described, report.Gap{Key: kind.key, Text: kind.front + joinNames(who, "other device") + kind.back})
 		}
+	}
+	if len(s.unsearchedPins) > 0 {
+		pins := joinNames(slices.Collect(maps.Keys(s.unsearchedPins)), "other pin")
+		described = append(described, report.Gap{Key: "search.pins", Text: "this device could not look inside " + pins})
 	}
 	if s.left > 0 {
 		text := report.Count(s.left, "device") + " or more with possible matches were not asked"
@@ -289,10 +298,10 @@ func (s *search) namePeer(p peer.ID) string {
 	return `"` + names.Escape(n.Alias) + `"`
 }
 
-func joinNames(who []string) string {
+func joinNames(who []string, other string) string {
 	slices.Sort(who)
 	if len(who) <= namedMax {
 		return strings.Join(who, ", ")
 	}
-	return strings.Join(who[:namedMax], ", ") + " and " + report.Count(len(who)-namedMax, "other device")
+	return strings.Join(who[:namedMax], ", ") + " and " + report.Count(len(who)-namedMax, other)
 }

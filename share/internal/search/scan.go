@@ -6,11 +6,13 @@ import (
 	"context"
 	"io"
 	"iter"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -88,12 +90,20 @@ func (sc *scanner) addNamed(r catalog.Record) {
 }
 
 func (sc *scanner) scanDir(ctx context.Context, dir catalog.Record) error {
-	file, err := osfile.Open(filepath.Join(sc.Listings, dir.ID.Hex()))
+	file, err := openListing(sc.Listings, dir.ID)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	for e, err := range sc.matchListing(ctx, dir.Name, file) {
+	return sc.scanListing(ctx, dir, file)
+}
+
+func openListing(listings string, id content.ID) (*os.File, error) {
+	return osfile.Open(filepath.Join(listings, id.Hex()))
+}
+
+func (sc *scanner) scanListing(ctx context.Context, dir catalog.Record, listing io.Reader) error {
+	for e, err := range sc.matchListing(ctx, dir.Name, listing) {
 		if err != nil {
 			return err
 		}

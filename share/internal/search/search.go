@@ -19,7 +19,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
-	"github.com/p2pshare/p2pshare/share/internal/resolve"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -77,7 +76,7 @@ func (r *Searcher) searchOnce(ctx context.Context, q names.Query, o Options, tru
 	s := &search{searcher: r, query: q, options: o, trust: trust, trail: trail, meter: round.Meter,
 		budget: newBudget(), slots: make(chan struct{}, manifest.AskParallel),
 		hits: map[content.ID]*hit{}, newest: map[publishedName]int64{}, asked: map[peer.ID]bool{r.Node.ID(): true}, networks: map[netip.Prefix]int{},
-		providers: map[peer.ID]bool{}, gaps: map[peer.ID]gap{}, missed: map[peer.ID]gap{}, matcher: names.NewMatcher(q)}
+		providers: map[peer.ID]bool{}, gaps: map[peer.ID]gap{}, missed: map[peer.ID]gap{}, unsearchedPins: map[string]bool{}, matcher: names.NewMatcher(q)}
 	whole := ctx
 	ctx, cancel := patience.WithTimeout(ctx, round.Max)
 	defer cancel()
@@ -175,9 +174,12 @@ type search struct {
 	entries   []report.Hit    // results inside directories
 	gaps      map[peer.ID]gap // see recordGap
 	missed    map[peer.ID]gap // see recordMissed
-	cut       int             // number of peers that have more matches than they sent
+	cut       int             // number of other peers that have more matches than they sent
 	full      bool            // more than hitsMax contents were found
 	report    report.SearchReport
+
+	isOwnCut       bool            // this peer has more matches than it has reported
+	unsearchedPins map[string]bool // as a message names them
 }
 
 func (s *search) searchOwnShares(ctx context.Context) error {
@@ -190,9 +192,7 @@ func (s *search) searchOwnShares(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if more || scanned.HasMore {
-		s.cut++
-	}
+	s.isOwnCut = more || scanned.HasMore
 	for _, r := range scanned.Named {
 		if !s.query.Match(r.Name, r.Size) { // otherwise the index has it
 			found = append(found, r)
@@ -223,8 +223,7 @@ func (s *search) scanOwnShares(ctx context.Context) (Scanned, error) {
 		}
 	}
 	self := s.searcher.Node.ID()
-	scanned, err := Scan{Query: s.query, Listings: s.searcher.Listings, Shares: listed, MayOpen: s.searcher.Servable,
-		MayGet: func(catalog.Record, names.Entry) bool { return true }}.Run(ctx)
+	scanned, err := Scan{Query: s.query, Listings: s.searcher.Listings, Shares: listed, MayOpen: s.searcher.Servable, MayGet: mayGetAll}.Run(ctx)
 	if scanned.IsUnfinished {
 		s.recordGap(self, gapUnfinished)
 	}
@@ -234,6 +233,8 @@ func (s *search) scanOwnShares(ctx context.Context) (Scanned, error) {
 	}
 	return scanned, err
 }
+
+func mayGetAll(catalog.Record, names.Entry) bool { return true }
 
 // askAllSourcesAndCallRoll is like askAllSources. Without a result, it also waits for late neighbors, and returns who
 // can't be asked.
@@ -273,18 +274,6 @@ func (s *search) askNamedPeer(ctx context.Context, p peer.AddrInfo) {
 		return
 	}
 	s.askReservedPeer(ctx, p, wherePeer)
-}
-
-func (s *search) askGroups(ctx context.Context) {
-	if s.searcher.Groups == nil {
-		return
-	}
-	ctx, cancel := patience.WithTimeout(ctx, resolve.GroupsMax)
-	defer cancel()
-	err := s.searcher.Groups(ctx, s.matcher.Match, s.addGroupHit)
-	if err != nil {
-		s.trail.Note("groups", func(e *report.Tried) { e.Error = report.ErrorText(err) })
-	}
 }
 
 func (s *search) addGroupHit(e report.Indexed) {
@@ -513,8 +502,12 @@ func (s *search) whyIncomplete() (why, keys []string) {
 		why = append(why, report.Count(n, "device")+" did not respond")
 		keys = append(keys, "search.no_answer")
 	}
-	if n := s.cut; n > 0 {
-		why = append(why, report.Count(n, "device")+" had more matches than fit in one response: add a word")
+	cut := s.cut
+	if s.isOwnCut {
+		cut++
+	}
+	if cut > 0 {
+		why = append(why, report.Count(cut, "device")+" had more matches than fit in one response: add a word")
 		keys = append(keys, "search.many")
 	}
 	if s.full {
