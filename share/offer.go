@@ -576,8 +576,9 @@ func (l *Library) OfferedItems(ctx context.Context, id string) ([]report.OfferIt
 }
 
 // ResolveReceiver returns the peer that a user means by a petname of the trust book, a peer ID, or the name
-// or short ID of a device. It looks for the device on the local network, and then among the peers of earlier offers. The
-// error matches ErrBadWho if several devices have the name, and ErrNotFound if there is none.
+// or short ID of a device. It looks for the device on the local network and among the peers that MeetPeers has reached, and then
+// among the peers of earlier offers. The error matches ErrBadWho if several devices have the name, and ErrNotFound
+// if there is none.
 func (l *Library) ResolveReceiver(text string) (peer.ID, error) {
 	if err := l.life.Err(); err != nil {
 		return "", err
@@ -592,7 +593,7 @@ func (l *Library) ResolveReceiver(text string) (peer.ID, error) {
 		}
 	}
 	var found []peer.ID
-	for _, n := range l.node.Neighbors() {
+	for _, n := range l.words.ListDevices() {
 		isNamed := names.IsTypedAlias(text, n.Alias) || names.IsTypedAlias(text, names.Escape(n.Alias))
 		if isNamed || names.IsShortPeer(text, n.ID) {
 			found = append(found, n.ID)

@@ -2,8 +2,10 @@ package share
 
 import (
 	"context"
+	"net/netip"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/words"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -80,11 +82,27 @@ func CheckSearchable(text string) error { return words.CheckSearchable(text) }
 // It is for p2pshare itself, and may change.
 func IsShortID(text string) bool { return names.IsShortID(text) }
 
+// MeetPeers asks peers for their names, and describes those that answer within three seconds. ResolveReceiver knows them while
+// they are connected. It is for p2pshare itself, and may change.
+func (l *Library) MeetPeers(ctx context.Context, peers []peer.AddrInfo) []node.Neighbor {
+	return l.words.MeetPeers(ctx, peers)
+}
+
+// CallDevice makes a device known to ResolveReceiver without multicast. It meets the peers, and greets the addresses at which a
+// probe has found the name. It is for p2pshare itself, and may change.
+func (l *Library) CallDevice(ctx context.Context, name string, peers []peer.AddrInfo) {
+	l.words.CallDevice(ctx, name, peers)
+}
+
 func openInterpreter(l *Library) *words.Interpreter {
 	isKey := l.cfg.IsKey
 	if isKey == nil {
 		isKey = func([32]byte) bool { return false }
 	}
+	probedAddrs := l.cfg.ProbedAddrs
+	if probedAddrs == nil {
+		probedAddrs = func(string) []netip.Addr { return nil }
+	}
 	return words.New(words.Config{Dir: l.dir, Node: l.node, Catalog: l.catalog, Book: l.book, Resolver: l.resolver, Searcher: &l.searcher,
-		Opener: l.opener, FindDevice: l.ResolveReceiver, IsKey: isKey, KeepsNoHistory: l.cfg.NoActivity, Log: l.log})
+		Opener: l.opener, FindDevice: l.ResolveReceiver, ProbedAddrs: probedAddrs, IsKey: isKey, KeepsNoHistory: l.cfg.NoActivity, Log: l.log})
 }

@@ -174,7 +174,8 @@ func (c *Client) Neighbors(ctx context.Context, req ProbeRequest) iter.Seq2[Neig
 	if req.Range != "" {
 		return api.ListOf[Neighbor](ctx, c.Client, http.MethodPost, pathNeighbors+"/probe", req)
 	}
-	return api.List[Neighbor](ctx, c.Client, pathNeighbors+"?watch="+strconv.FormatBool(req.Watch))
+	query := url.Values{"watch": {strconv.FormatBool(req.Watch)}, "peer": req.Peers}
+	return api.List[Neighbor](ctx, c.Client, pathNeighbors+"?"+query.Encode())
 }
 
 // Examine returns the findings of p2pshare doctor.

@@ -97,6 +97,6 @@ func (s *Server) streamNeighbors(ctx context.Context, out *api.EventStream) erro
 			cancel(err)
 		}
 	}}
-	b.watchNeighbors(ctx, ctx)
+	b.watchNeighbors(ctx, ctx, s.cfg.Peers)
 	return context.Cause(ctx)
 }

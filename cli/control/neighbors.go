@@ -28,6 +28,8 @@ import (
 type ProbeRequest struct {
 	Range string `json:"range"`           // range of IP addresses to search for peers, such as 192.168.1.0/24
 	Watch bool   `json:"watch,omitempty"` // true: report each change until the connection closes, instead of one list
+	// further devices to list, for example in another subnet: IP:PORT or multiaddrs
+	Peers []string `json:"peers,omitempty" older:"omit"`
 }
 
 // Neighbor is one line of GET /neighbors. With watch=true, it is an event, and State is set.
@@ -90,7 +92,7 @@ func (s *Server) listNeighbors(r *http.Request, out *api.Stream) error {
 	if watch {
 		api.DescribeTask(r.Context(), "watching the network", true)
 	}
-	return s.sendNeighbors(r, out, watch, netip.Prefix{})
+	return s.sendNeighbors(r, out, watch, netip.Prefix{}, r.URL.Query()["peer"])
 }
 
 // probeNeighbors is like listNeighbors, but first sends a discovery message to each address in a range. It is
@@ -103,12 +105,16 @@ func (s *Server) probeNeighbors(r *http.Request, req ProbeRequest, out *api.Stre
 	if err != nil {
 		return nil, fault.Errorf(fault.Usage, "%s", fault.OneLine(err.Error()))
 	}
-	return nil, s.sendNeighbors(r, out, req.Watch, probe)
+	return nil, s.sendNeighbors(r, out, req.Watch, probe, req.Peers)
 }
 
-// sendNeighbors answers with the neighbors. If probe is valid, it first sends a discovery message to each
-// address in that range.
-func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, watch bool, probe netip.Prefix) error {
+// sendNeighbors answers with the neighbors, and with the peers that the request or the settings name. If probe is valid, it
+// first sends a discovery message to each address in that range.
+func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, watch bool, probe netip.Prefix, peers []string) error {
+	named, err := share.ParsePeers(peers)
+	if err != nil {
+		return err
+	}
 	if err := s.cfg.Node.LANStatus().Err; err != nil {
 		return lanError(err)
 	}
@@ -130,8 +136,8 @@ func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, watch bool, pro
 			out.Send(n)
 		}
 	}}
-	b.watchNeighbors(ctx, listening)
-	err := g.Wait()
+	b.watchNeighbors(ctx, listening, slices.Concat(named, s.cfg.Peers))
+	err = g.Wait()
 	out.AbortIfCutOff()
 	if err != nil {
 		return err
@@ -156,6 +162,7 @@ func (s *Server) discoverNeighbors(ctx context.Context, probe netip.Prefix) erro
 		s.cfg.Node.Greet()
 	}
 	if probe.IsValid() {
+		defer s.cfg.Aliases.RecordProbe(probe)
 		return s.cfg.Node.Probe(ctx, probe)
 	}
 	listen := lanListen
@@ -180,7 +187,7 @@ type neighborBrowser struct {
 
 // watchNeighbors asks new and changed neighbors for their shares, until the context listening ends. It then finishes asking the
 // neighbors that it knows, and returns. When ctx ends, it returns immediately.
-func (b *neighborBrowser) watchNeighbors(ctx, listening context.Context) {
+func (b *neighborBrowser) watchNeighbors(ctx, listening context.Context, named []peer.AddrInfo) {
 	g := new(errgroup.Group)
 	g.SetLimit(browseParallel)
 	var blocks sync.WaitGroup
@@ -202,12 +209,53 @@ func (b *neighborBrowser) watchNeighbors(ctx, listening context.Context) {
 			}
 		}
 	}
-	for now := range b.server.cfg.Node.WatchNeighbors(listening) {
-		take(now)
-	}
-	take(b.server.cfg.Node.Neighbors())
+	b.server.watchDevices(ctx, listening, named, take)
 	blocks.Wait()
 	g.Wait()
+}
+
+// watchDevices calls take with the neighbors and the named peers that answer, after each change and when listening has ended.
+// The calls do not overlap.
+func (s *Server) watchDevices(ctx, listening context.Context, named []peer.AddrInfo, take func([]node.Neighbor)) {
+	heard, answered := make(chan struct{}, 1), make(chan []node.Neighbor)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() {
+		for range s.cfg.Node.WatchNeighbors(listening) {
+			chans.TrySend(heard, struct{}{})
+		}
+	})
+	wg.Go(func() {
+		defer close(answered)
+		answered <- s.cfg.Library.MeetPeers(ctx, named)
+		for tick := time.Tick(browseAgain); chans.Await(listening, tick) == nil; {
+			answered <- s.cfg.Library.MeetPeers(ctx, named)
+		}
+	})
+	var met []node.Neighbor
+	for {
+		select {
+		case <-heard:
+		case now, isListening := <-answered:
+			if !isListening {
+				take(s.addNeighbors(met))
+				return
+			}
+			met = now
+		}
+		take(s.addNeighbors(met))
+	}
+}
+
+// addNeighbors returns the neighbors and the other devices, each once.
+func (s *Server) addNeighbors(others []node.Neighbor) []node.Neighbor {
+	all := s.cfg.Node.Neighbors()
+	for _, other := range others {
+		if !slices.ContainsFunc(all, func(n node.Neighbor) bool { return n.ID == other.ID }) {
+			all = append(all, other)
+		}
+	}
+	return all
 }
 
 // keepRelistingShares asks neighbors for their shares again, until the context listening ends. It asks all neighbors
@@ -316,8 +364,9 @@ func (b *neighborBrowser) sortedNeighbors() []*Neighbor {
 
 // listDeviceOrFail answers GET /entries for a name that no share has. If a device has that name, it lists the device's shares.
 // A share comes first, because any device can choose its name.
-func (s *Server) listDeviceOrFail(ctx context.Context, out *api.Stream, what share.What, notFound error) error {
+func (s *Server) listDeviceOrFail(ctx context.Context, out *api.Stream, what share.What, peers []peer.AddrInfo, notFound error) error {
 	name := share.Escape(string(what.Name))
+	s.cfg.Library.CallDevice(ctx, name, peers)
 	device, err := s.cfg.Library.ResolveReceiver(name)
 	if errors.Is(err, share.ErrNotFound) {
 		return s.explainDownloadError(ctx, what, notFound)

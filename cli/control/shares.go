@@ -424,7 +424,7 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 	isFound := inside == ""
 	for e, err := range s.cfg.Library.Entries(r.Context(), what, share.FindOptions{Peers: peers, Note: func(text string) { version = text }}) {
 		if errors.Is(err, share.ErrNotFound) && isBareName(what) && inside == "" && !api.QueryFlag(r, "literal") {
-			return s.listDeviceOrFail(r.Context(), out, what, err)
+			return s.listDeviceOrFail(r.Context(), out, what, peers, err)
 		}
 		if err != nil {
 			return s.explainDownloadError(r.Context(), what, err)

@@ -259,6 +259,33 @@ func TestBlockedMulticastIsDiagnosed(t *testing.T) {
 	}
 }
 
+func TestProbedDeviceIsKnownToLaterCommands(t *testing.T) {
+	t.Parallel()
+	lab.NeedNFT(t)
+	l := lab.NewNetwork(t)
+	hosts := l.LAN(2)
+	for _, host := range hosts {
+		l.RunIn(host, "nft", `table inet block {
+			chain block { type filter hook output priority 0
+				ip daddr 239.192.42.42 drop
+				ip6 daddr ff02::4242 drop
+			}
+		}`)
+	}
+	ann, bob := lab.NewLANPeer(t, hosts[0]), lab.NewLANPeer(t, hosts[1])
+	a := ann.Serve(t, "daemon", "--alias", "ann")
+	ann.AddFile(t, "talk.mp4")
+	listNeighbors(t, bob, "--probe", "10.77.0.0/28")
+	bob.Must(t, "get", "ann/talk.mp4", "-o", filepath.Join(bob.Dir, "talk.mp4"))
+	bob.Must(t, "trust", a.ID(), "--as", "sister")
+	bob.Must(t, "get", "sister/talk.mp4", "-o", filepath.Join(bob.Dir, "again.mp4"))
+	for _, to := range []string{"ann", "sister", "10.77.0.1"} {
+		receiving := ann.Start(t, "receive", "--yes")
+		bob.Must(t, "send", "--text", "for "+to, "--to", to)
+		receiving.AwaitEvents(t)
+	}
+}
+
 // findTCPPort returns the TCP port of a process that is ready, as text.
 func findTCPPort(t testing.TB, p *lab.Process) string {
 	t.Helper()

@@ -74,6 +74,8 @@ type Shared struct {
 	First []Listed `json:"first"` // newest first, each combination of name and ID once
 	Total int      `json:"total"` // number of shares as reported by the peer, at least as many as in First; 10,000 means 10,000 or more
 	More  bool     `json:"more"`  // true: the peer has more shares than those in First
+	// name that the peer gives itself, which it tells only in private networks; untrusted text: escape it before showing
+	Alias string `json:"alias,omitempty"`
 }
 
 // Listed is a share of another peer, as a signed manifest describes it.

@@ -1,5 +1,6 @@
 // Package aliases remembers the names that other devices give themselves, so that a device has a name while it is offline.
-// A [Book] learns them from the local network, and asks the members of groups (members.go).
+// A [Book] learns them from the local network, and asks the members of groups (members.go). It also remembers where a
+// probe has found a device (probed.go).
 //
 // Any device can choose any alias. So an alias is untrusted text, and proves nothing.
 //
@@ -10,6 +11,7 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -33,8 +35,9 @@ const (
 )
 
 type entry struct {
-	Peer  peer.ID `json:"peer"`
-	Alias string  `json:"alias"`
+	Peer   peer.ID    `json:"peer"`
+	Alias  string     `json:"alias"`
+	Probed netip.Addr `json:"probed,omitzero"` // where a probe has last found the device
 }
 
 // Config has what a Book needs of its peer.
@@ -126,10 +129,11 @@ func (b *Book) recordNeighbors(neighbors []node.Neighbor) {
 func (b *Book) recordAlias(p peer.ID, alias string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if alias == "" || len(alias) > aliasBytesMax || !utf8.ValidString(alias) || slices.Contains(b.entries, entry{p, alias}) {
+	isKnown := slices.ContainsFunc(b.entries, func(e entry) bool { return e.Peer == p && e.Alias == alias })
+	if alias == "" || len(alias) > aliasBytesMax || !utf8.ValidString(alias) || isKnown {
 		return
 	}
-	b.entries = append(slices.DeleteFunc(b.entries, func(e entry) bool { return e.Peer == p }), entry{p, alias})
+	b.entries = append(slices.DeleteFunc(b.entries, func(e entry) bool { return e.Peer == p }), entry{Peer: p, Alias: alias})
 	oldest := slices.IndexFunc(b.entries, func(e entry) bool { return !slices.Contains(b.members, e.Peer) })
 	if len(b.entries) > entriesMax && oldest >= 0 {
 		b.entries = slices.Delete(b.entries, oldest, oldest+1)

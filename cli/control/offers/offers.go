@@ -37,6 +37,7 @@ const (
 )
 
 type Config struct {
+	Node    *node.Node
 	Library *share.Library
 	Folder  *folder.Folder // where accepted files are saved, unless the request names another directory
 	Links   *links.Server  // serves offers to browsers

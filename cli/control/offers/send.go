@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -27,7 +26,7 @@ type SendRequest struct {
 	Text  string   `json:"text,omitempty"`  // message to send, at most 16 KiB
 	// for some of the paths: patterns of entries to leave out, in the format of .p2pignore files
 	Exclude map[string][]string `json:"exclude,omitempty"`
-	// receiver: a petname, the name of a device on the local network, a peer ID, or the code of a request for
+	// receiver: a petname, the name of a device, its IP or IP:PORT, a peer ID, or the code of a request for
 	// files; empty: anybody with the code of this offer
 	To        string  `json:"to,omitempty"`
 	Receivers int     `json:"receivers,omitempty"` // number of peers that may use the code, at most 10,000; 0: 1
@@ -340,17 +339,17 @@ func (s *Server) parseSendAndFindPeers(ctx context.Context, req SendRequest, not
 	case req.To != "":
 		o.To, err = s.findReceiver(ctx, req.To, named, note)
 	case req.Leave:
-		o.LeaveAt, err = s.findPossibleHolders(ctx, req.At)
+		o.LeaveAt, err = s.findPossibleHolders(ctx, req.At, named)
 	}
 	return o, err
 }
 
 // findPossibleHolders returns the peers that may store a sealed offer, in the order in which they are asked: the one
 // that the user has named, or else the peers with a petname, and then the members of this peer's groups.
-func (s *Server) findPossibleHolders(ctx context.Context, at string) ([]peer.ID, error) {
+func (s *Server) findPossibleHolders(ctx context.Context, at string, named []peer.AddrInfo) ([]peer.ID, error) {
 	s.awaitNetworkEntry(ctx)
 	if at != "" {
-		p, err := s.FindDevice(ctx, at)
+		p, err := s.findDeviceAmong(ctx, at, named)
 		return []peer.ID{p}, err
 	}
 	trust, err := s.cfg.Library.Trust()
@@ -389,36 +388,5 @@ func (s *Server) findReceiver(ctx context.Context, name string, named []peer.Add
 		request, err := s.Find(ctx, link.Code, o, note)
 		return request.From, err
 	}
-	return s.FindDevice(ctx, name)
-}
-
-// FindDevice finds the peer that the user has named. If the name is unknown, it tries again when the peers on the
-// local network are known, because this peer may have just started.
-func (s *Server) FindDevice(ctx context.Context, name string) (peer.ID, error) {
-	p, err := s.cfg.Library.ResolveReceiver(name)
-	if errors.Is(err, share.ErrNotFound) && s.cfg.MeetNeighbors(ctx) == nil {
-		p, err = s.cfg.Library.ResolveReceiver(name)
-	}
-	if errors.Is(err, share.ErrNotFound) {
-		return "", fault.Of(err).WithHint("%s", s.adviseOnUnknownDevice(name)).OfKind("no_such_device")
-	}
-	return p, err
-}
-
-// adviseOnUnknownDevice only suggests a similar name, because a guess could give private files to a stranger.
-func (s *Server) adviseOnUnknownDevice(name string) string {
-	known := map[string]string{}      // by the name in lower case
-	trust, _ := s.cfg.Library.Trust() // without it, there are no contacts
-	for _, contact := range trust.Friends {
-		known[strings.ToLower(string(contact.Name))] = string(contact.Name)
-	}
-	if s.cfg.Neighbors != nil {
-		for _, n := range s.cfg.Neighbors() {
-			known[strings.ToLower(n.Alias)] = share.Escape(n.Alias)
-		}
-	}
-	if near := fault.Nearest(strings.ToLower(name), slices.Sorted(maps.Keys(known))); len(near) > 0 {
-		return "did you mean " + fault.QuoteForShell(known[near[0]]) + "?"
-	}
-	return "p2pshare lan shows the devices that are here; one appears only while p2pshare runs on it, for example p2pshare receive"
+	return s.findDeviceAmong(ctx, name, named)
 }

@@ -93,10 +93,11 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 	if s.ReceivesOffers && inbox == share.InboxOff {
 		inbox = share.InboxAsk
 	}
+	p.Aliases = aliases.Open(aliases.Config{Home: s.Home, Node: p.Node, Members: p.listOtherMembers, Log: log})
 	if p.Library, err = share.Open(p.Node, share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, NoCompression: s.NoCompression, NoYielding: s.NoYielding,
 		CacheMax: s.CacheMax, KeepOld: s.KeepOld,
 		Inbox: inbox, Sync: s.Sync, Networks: config.ReadNetworkHistory(s.Home), AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith,
-		PinSources: p.listPinSources, IsKey: p.isRecoveryKey, Temporary: !need.stays,
+		PinSources: p.listPinSources, IsKey: p.isRecoveryKey, ProbedAddrs: p.Aliases.ListProbedAddrs, Temporary: !need.stays,
 		NoWatch: !serving, NoActivity: s.NoActivity, Paused: !need.shares, IsMember: p.isInGroupWith, IsPinnedWith: p.isPinnedWith,
 		HasCopyElsewhere: p.hasCopyElsewhere, Log: log}); err != nil {
 		return nil, err
@@ -115,7 +116,6 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		p.Library.SetVersionIndex(p.Sealed.Versions)
 		p.Library.SetSearchIndex(p.Coord.Search)
 	}
-	p.Aliases = aliases.Open(aliases.Config{Home: s.Home, Node: p.Node, Members: p.listOtherMembers, Log: log})
 	token := ""
 	if serving {
 		if token, err = s.ReadAPIToken(); err != nil {

@@ -53,10 +53,10 @@ A folder is sent with its hidden files, such as .env and .git. --exclude, or a
 .p2pignore file in the folder, leaves files out. Both follow the rules of .gitignore.
 
 With --to it sends to a device without a code: a contact, the name of a device that
-p2pshare lan lists, or a device ID. Somebody accepts the offer there: in the web
-interface, with p2pshare receive, or with p2pshare inbox. If the device is offline,
-the offer waits. With the code that p2pshare receive --link printed there, nobody
-has to accept it.
+p2pshare lan lists, its IP or IP:PORT, or a device ID. Somebody accepts the offer there:
+in the web interface, with p2pshare receive, or with p2pshare inbox. If a contact is
+offline, the offer waits. With the code that p2pshare receive --link printed there,
+nobody has to accept it.
 
 On a terminal it also prints a QR code for phones without p2pshare. Whoever scans it
 on this network gets the files in the browser, over plain HTTP. --no-link turns this
@@ -73,7 +73,7 @@ read the files. Wrong codes do not end such an offer.`,
 		RunE:    func(cmd *cobra.Command, args []string) error { return runSend(con, cmd, args, f) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.To, "to", "", "send to `WHO`: a contact, a device on this network, a device ID, or the code of receive --link")
+	flags.StringVar(&f.To, "to", "", "send to `WHO`: a contact, a device's name, address or ID, or the code of receive --link")
 	flags.StringVar(&f.Text, "text", "", "send this `TEXT`, alone or with files")
 	flags.StringVar(&f.name, "name", "", "`NAME` for standard input (default: stdin)")
 	console.AddListFlag(cmd, &f.exclude, "exclude", "leave out this path, or what matches this `GLOB` (repeatable)")

@@ -25,6 +25,8 @@ const (
 	// pagesWithoutNewsMax is how many pages without a new share are accepted. Such pages come from a peer that has lost a disk
 	// with many shares, because it skips at most 512 missing shares for each page.
 	pagesWithoutNewsMax = 64
+	// aliasBytesMax is the length of the longest name of a device.
+	aliasBytesMax = 64
 )
 
 // SharesOf implements Library.SharesOf of package share.
@@ -110,6 +112,9 @@ func (b *shareListing) addPage(page []report.Listed, end wire.MetaAnswer) (fault
 	}
 	if len(b.seen) == known {
 		b.pagesWithoutNews++
+	}
+	if len(end.Alias) <= aliasBytesMax {
+		b.shared.Alias = end.Alias
 	}
 	b.shared.Total = max(end.Total, len(b.shared.First))
 	b.shared.More = end.Next != "" || len(b.seen) > b.limit

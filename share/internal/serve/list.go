@@ -58,6 +58,9 @@ func (s *Server) writePage(w io.Writer, before catalog.Key, from access.Asker, t
 		return err
 	}
 	end := wire.MetaAnswer{End: true}
+	if from.MayKnowAlias() && s.Node.HasLAN() {
+		end.Alias = s.Node.Alias()
+	}
 	shown := 0
 	for looked := 0; ; looked++ {
 		r, ok, err := s.Catalog.ListedBefore(to, before)

@@ -66,6 +66,7 @@ type MetaAnswer struct {
 	End      bool            `json:"end,omitempty"`
 	Error    string          `json:"error,omitempty"`
 	Total    int             `json:"total,omitempty"`   // last line of OpList
+	Alias    string          `json:"alias,omitempty"`   // last line of OpList: name of the device; untrusted
 	Next     string          `json:"next,omitempty"`    // last line of OpList: cursor for the next request; untrusted
 	Kind     names.Kind      `json:"kind,omitempty"`    // only in the last line of an answer to OpID: kind of a replica, which has no manifest; untrusted
 	Partial  bool            `json:"partial,omitempty"` // last line of OpSearch: there are more results

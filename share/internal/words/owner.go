@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
@@ -21,12 +22,17 @@ func (q *inquiry) interpretOwner(ctx context.Context, m report.Meaning) (report.
 		return report.Meaning{}, err
 	}
 	if trust.Knows(m.What) == nil {
+		contact, _ := trust.Meant(m.What) // no error, because the contact is known
+		q.CallDevice(ctx, contact.Publisher.String(), nil)
 		return q.interpretName(ctx, m)
 	}
 	parts := strings.Split(path.Join(string(m.What.Petname), string(m.What.Name), string(m.Inside)), "/")
 	device, used, err := q.cutDevice(parts)
 	if errors.Is(err, report.ErrNotFound) || device == q.Node.ID() { // a neighbor may have the same name as this device
+		var calling sync.WaitGroup
+		calling.Go(func() { q.CallDevice(ctx, parts[0], q.options.Peers) })
 		q.awaitNeighbors(ctx)
+		calling.Wait()
 		device, used, err = q.cutDevice(parts)
 	}
 	switch {

@@ -7,7 +7,7 @@
 //  1. For a command that takes local files, an existing path.                        parse.go
 //  2. A code, a key or a recovery phrase. These are never searched for.              parse.go, secret.go
 //  3. An ID or a link, which a path may follow.                                      parse.go, link.go
-//  4. FIRST/…, where FIRST is a contact, else a device, else a shared directory.     owner.go
+//  4. FIRST/…, where FIRST is a contact, else a device, else a shared directory.     owner.go, devices.go
 //  5. A name.
 //  6. A short ID, as lists print it, if nothing has that very name.                  shortid.go
 //
@@ -20,6 +20,7 @@ package words
 import (
 	"context"
 	"log/slog"
+	"net/netip"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
@@ -55,6 +56,8 @@ type Config struct {
 	Opener   *reader.Opener
 	// FindDevice implements Library.ResolveReceiver of package share.
 	FindDevice func(name string) (peer.ID, error)
+	// ProbedAddrs is that of share.Config.
+	ProbedAddrs func(name string) []netip.Addr
 	// IsKey reports whether 32 bytes, which look like a content ID, are a secret key.
 	IsKey func([32]byte) bool
 	// KeepsNoHistory is true if results of searches must not be written to the disk.
@@ -67,11 +70,12 @@ type Interpreter struct {
 	Config
 	shown     shownShares
 	listening listening
+	met       metPeers
 }
 
 // New returns an Interpreter, which needs no closing.
 func New(c Config) *Interpreter {
-	in := &Interpreter{Config: c}
+	in := &Interpreter{Config: c, met: metPeers{byID: map[peer.ID]node.Neighbor{}}}
 	in.shown.setFile(c)
 	return in
 }
