@@ -9,6 +9,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/cli/control/internal/health"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share"
 )
 
 // flagsToFindThisPeer returns the flags of p2pshare with which a peer with default settings finds this one by a code.
@@ -23,11 +24,25 @@ func (s *Server) flagsToFindThisPeer() (flags []string) {
 	if n.HasDHT() {
 		flags = append(flags, repeatFlag("--bootstrap", slices.Concat(s.cfg.Bootstrap, s.publicAddrsOfNearServers()))...)
 	}
-	if n.LANStatus().Port != node.LANPortDefault && !n.FarReach().ByCode {
-		// Unlike --lan-port, --peer also works beside a daemon.
-		flags = append(flags, repeatFlag("--peer", s.addrForNeighbors())...)
+	if !n.FarReach().ByCode {
+		flags = append(flags, s.flagsForNeighbors()...)
 	}
 	return flags
+}
+
+// flagsToFindShare is flagsToFindThisPeer for the name of a share. It names no server for a share that stays on this network.
+func (s *Server) flagsToFindShare(sh share.Share) []string {
+	if sh.Scope.LANOnly || !sh.Area.IsZero() {
+		return s.flagsForNeighbors()
+	}
+	return s.flagsToFindThisPeer()
+}
+
+func (s *Server) flagsForNeighbors() []string {
+	if s.cfg.Node.LANStatus().Port == node.LANPortDefault {
+		return nil
+	}
+	return repeatFlag("--peer", s.addrForNeighbors()) // unlike --lan-port, --peer also works beside a daemon
 }
 
 // publicAddrsOfNearServers returns HOST:PORT for the relays that this peer reaches at a private address, and others at a

@@ -61,6 +61,8 @@ type Added struct {
 	Size  int64      `json:"size"`  // bytes; for a directory, the total of its files
 	Files int64      `json:"files"` // number of files; 1 for a file
 	Link  string     `json:"link"`  // link with which other peers can download the share
+	// flags that another device has to add to p2pshare to find the share by its name, such as --bootstrap with an address
+	Flags []string `json:"flags,omitempty"`
 	// link that opens the share in any browser; left out: none
 	WebLink string `json:"web_link,omitempty"`
 	// where the link works: network (on the networks of this machine) or anywhere; left out: nowhere at the
@@ -277,7 +279,7 @@ func (s *Server) adviseIfUnreachable(added share.Share, out *api.Stream) {
 
 func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced share.Announced, link share.Link, reach share.LinkReach, webPage string) *Added {
 	mayGoFar := reach == share.LinkNetwork && !sh.Scope.LANOnly && sh.Area.IsZero()
-	return &Added{Name: sh.Name, ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Files: sh.Files,
+	return &Added{Name: sh.Name, ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Files: sh.Files, Flags: s.flagsToFindShare(sh),
 		Announced: announced, Link: link.String(), Reach: reach, Path: sh.Path, Scope: sh.Scope, Watched: sh.Watched,
 		Until: sh.Term.Until, HeldBack: sh.HeldBack != "",
 		GoesFar: mayGoFar, ViaBootstrap: mayGoFar && s.cfg.Node.HasNearBootstrapPeer(), AmbiguousSubnets: s.listAmbiguousSubnets(sh.Area),

@@ -56,9 +56,10 @@ func cutEmphasis(word string) string {
 	return strings.TrimSuffix(strings.TrimRight(inner, pastedAfter), word[:len(word)-len(inner)])
 }
 
-// cutGetCommand returns the argument of a pasted "p2pshare get ARGUMENT".
+// cutGetCommand returns the argument of a pasted "p2pshare get ARGUMENT". It ignores flags before "get".
 func cutGetCommand(s string) (string, bool) {
-	rest, ok := strings.CutPrefix(strings.TrimLeft(s, "$` "), "p2pshare get ")
+	program, rest, hasGet := strings.Cut(strings.TrimLeft(s, "$` "), " get ")
+	ok := hasGet && (program == "p2pshare" || strings.HasPrefix(program, "p2pshare --"))
 	rest = strings.Trim(rest, "` \r\n")
 	if inner, quoted := cutQuotes(rest); quoted {
 		return strings.ReplaceAll(inner, `'\''`, "'"), ok

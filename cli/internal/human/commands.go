@@ -23,6 +23,11 @@ func CommandWithCode(flags []string, command, code string) string {
 	return QuoteWords(slices.Concat([]string{"p2pshare"}, flags, []string{command}), fault.QuoteForShell) + " " + code
 }
 
+// GetCommand returns the command with which another device gets a share or an offer. The argument must already be quoted.
+func GetCommand(flags []string, argument string) string {
+	return CommandWithCode(flags, "get", argument)
+}
+
 // QuoteWords returns a command line with these words.
 func QuoteWords(words []string, quote func(string) string) string {
 	quoted := make([]string, len(words))

@@ -90,7 +90,7 @@ func (s *sendPrinter) printEvent(e api.Event) {
 	case *offers.Reach:
 		s.invites = s.invites && e.Reach == share.LinkNetwork && len(e.Flags) == 0
 		text := human.Reach(e.Reach, e.Obstacles)
-		if command := receiverCommandText(e.Flags, s.code); len(e.Flags) > 0 && command != s.command && (e.Reach == share.LinkAnywhere || len(e.Obstacles) == 0) {
+		if command := human.GetCommand(e.Flags, s.code); len(e.Flags) > 0 && command != s.command && (e.Reach == share.LinkAnywhere || len(e.Obstacles) == 0) {
 			text += ", with " + command
 		}
 		s.printReachLine(text, e.Obstacles...)
@@ -161,7 +161,7 @@ func (s *sendPrinter) printOffer(e *offers.Offered) {
 func (s *sendPrinter) printInitialReach(e *offers.Offered) {
 	if e.Reach != "" {
 		s.code = human.ShortCode(e.Code)
-		s.command = receiverCommandText(e.Flags, s.code)
+		s.command = human.GetCommand(e.Flags, s.code)
 		text := human.Reach(e.Reach, e.Obstacles)
 		s.invites = s.readsLines && !s.joinedIPFS && e.Reach == share.LinkNetwork
 		if s.invites {
@@ -204,12 +204,6 @@ func (s *sendPrinter) eraseLastLine(line string) {
 	}
 }
 
-// receiverCommandText returns the command with which a receiver gets the offer. flags are the flags that a receiver on
-// another network needs.
-func receiverCommandText(flags []string, code string) string {
-	return human.CommandWithCode(flags, "get", code)
-}
-
 // openOfferLines returns the lines that describe an open offer to its sender. The argument to names the receiver, or the
 // peer that stores a sealed offer. height is the number of rows of the terminal, or 0 without a terminal. The QR code is
 // left out unless it fits there together with the other lines, the typed command and a progress bar.
@@ -245,9 +239,9 @@ func openOfferLines(e *offers.Offered, to, howToEnd string, height int, now time
 		return append(lines, "to        "+to, until)
 	}
 	short := human.ShortCode(e.Code)
-	last := []string{"get it    " + receiverCommandText(e.Flags, short), until}
+	last := []string{"get it    " + human.GetCommand(e.Flags, short), until}
 	if short != e.Code {
-		last = slices.Insert(last, 1, "or        "+receiverCommandText(omitMainline(e.Flags), e.Code)+" with earlier versions")
+		last = slices.Insert(last, 1, "or        "+human.GetCommand(omitMainline(e.Flags), e.Code)+" with earlier versions")
 	}
 	if e.WebLink != "" {
 		last = slices.Insert(last, 1, "browser   "+e.WebLink)

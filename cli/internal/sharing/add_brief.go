@@ -17,7 +17,7 @@ import (
 func (p *pathAdder) printBriefly(e *control.Added, audience string, wantsWebLink bool) {
 	p.con.PrintInfo("added   %s  %s, for %s", human.Name(e.Name, e.Kind), human.ContentSize(e.Kind, e.Size, e.Files), audience)
 	if isRestricted(e) {
-		p.con.PrintRows("get it  p2pshare get " + fault.QuoteForShell(e.Link))
+		p.con.PrintRows("get it  " + human.GetCommand(nil, fault.QuoteForShell(e.Link))) // a link has its own addresses
 	} else if e.Reach == share.LinkAnywhere || e.Announced == share.AnnouncedPending {
 		p.con.PrintInfo("link    %s", share.Escape(e.Link))
 	}
@@ -59,9 +59,9 @@ func (p *pathAdder) printHowToGet(hello api.Hello) {
 	switch {
 	case isRestricted(e): // each share has its own command
 	case p.count == 1:
-		con.PrintInfo("get it  %s", "p2pshare get "+human.NameArgument(string(e.Name)))
+		con.PrintInfo("get it  %s", human.GetCommand(e.Flags, human.NameArgument(string(e.Name))))
 	default:
-		con.PrintInfo("get it  %s", "p2pshare get NAME")
+		con.PrintInfo("get it  %s", human.GetCommand(e.Flags, "NAME"))
 	}
 	until := fmt.Sprintf("process %d ends", hello.PID)
 	if !hello.Temporary {
