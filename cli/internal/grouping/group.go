@@ -246,6 +246,9 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 		fmt.Fprintln(con.Out, d.Token)
 	case d.RecoveryKey != "":
 		key := names.RecoveryKeyPrefix + d.RecoveryKey
+		if con.IsBrief() {
+			key = names.RecoveryKeyPrefix + groupDigits(d.RecoveryKey)
+		}
 		con.PrintInfo("created    %s%s", name, id)
 		if con.Quiet { // this is the only time that it is printed
 			fmt.Fprintln(con.Out, key)
@@ -393,4 +396,13 @@ func unfollowCommand(con *console.Console) *cobra.Command {
 			return runGroupOp(con, cmd, "unfollow", groups.GroupRequest{Group: args[0]})
 		},
 	}
+}
+
+// groupDigits puts hyphens into a recovery key, so that it is no content ID even if a person copies it without its prefix.
+func groupDigits(digits string) string {
+	const groupLen = 8
+	if len(digits) <= groupLen {
+		return digits
+	}
+	return digits[:groupLen] + "-" + groupDigits(digits[groupLen:])
 }

@@ -50,7 +50,7 @@ function drawGroups() {
 function makeForms() {
   const form = h('form', { class: 'row', onsubmit: act(async event => {
     const made = await post('groups/create', { group: event.target.elements.group.value.trim() })
-    const key = 'p2pshare-recovery-' + made.recovery_key // the digits alone look like a content ID, which is searched for
+    const key = 'p2pshare-recovery-' + made.recovery_key.match(/.{8}/g).join('-') // without hyphens, the digits look like a content ID, which is searched for
     show(t.groupMade(visible(made.group)), h('p', {}, t.recoveryKey),
       h('p', { class: 'mono token' }, key),
       h('p', { class: 'row' }, copier(key, t.keyCopied, t.copyKey),
