@@ -79,13 +79,14 @@ func (f *folder) findRecord(path string) (catalog.SavedDir, bool) {
 // reviewExisting implements saving.Tree.Review. After an error, nothing has changed.
 func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err error) {
 	saved, recorded := f.findRecord(f.at.path)
+	visibleExtra := ""
 	for local, err := range f.tree.ExtraFiles(ctx, f.files) {
 		if err != nil {
 			return plan, err
 		}
 		f.extra.Add(local)
-		if !recorded && !f.options.Force {
-			break // one file is reason enough to refuse
+		if !saving.IsHidden(local) {
+			visibleExtra = cmp.Or(visibleExtra, local)
 		}
 	}
 	known := catalog.MergeVersions(saved.Files, saved.Others)
@@ -100,12 +101,13 @@ func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err erro
 	}
 	kin := saving.JudgeKinship(saved.Files, f.files)
 	differs := len(found.Different)+len(found.Outdated) > 0 || found.Obstacle != nil
-	facts := saving.FolderFacts{Partial: !differs && f.extra.Count == 0, Differs: differs, Recorded: recorded, Unrelated: kin == saving.KinUnrelated,
+	isPartial := !differs && (found.IsAlike || visibleExtra == "")
+	facts := saving.FolderFacts{Partial: isPartial, Differs: differs, Recorded: recorded, Unrelated: kin == saving.KinUnrelated,
 		Offered: f.isOffered, Force: f.options.Force}
 	plan = saving.Plan{Outdated: found.Outdated, KeepOutdated: kin.KeepsOutdated(f.options.Force)}
 	switch saving.JudgeFolder(facts) {
 	case saving.FolderRefusedForeign:
-		return plan, f.refuseForeign(found)
+		return plan, f.refuseForeign(found, visibleExtra)
 	case saving.FolderRefusedUnrelated:
 		return plan, f.refuse(otherFolderError("is a copy of an earlier folder of this name, and the new one has almost nothing in common with it"))
 	case saving.FolderUpdated:
@@ -153,15 +155,15 @@ func (e otherFolderError) Error() string { return string(e) }
 
 func (e otherFolderError) Is(target error) bool { return target == report.ErrExists }
 
-func (f *folder) refuseForeign(found saving.Comparison) error {
-	examples := slices.Concat(found.Different, f.extra.Names, slices.Collect(maps.Keys(found.Outdated)))
+func (f *folder) refuseForeign(found saving.Comparison, extra string) error {
+	differing := slices.Concat(found.Different, slices.Collect(maps.Keys(found.Outdated)))
 	switch {
 	case found.Obstacle != nil:
 		return f.refuse(fmt.Errorf("exists, and is not a copy of this folder: %w", found.Obstacle))
-	case len(found.Different) > 0:
-		return f.refuse(otherFolderError("exists, and is not a copy of this folder: it has another " + names.Escape(examples[0])))
+	case len(differing) > 0:
+		return f.refuse(otherFolderError("exists, and is not a copy of this folder: it has another " + names.Escape(differing[0])))
 	}
-	return f.refuse(otherFolderError("exists, and is not a copy of this folder: it has " + names.Escape(examples[0])))
+	return f.refuse(otherFolderError("exists, and is not a copy of this folder: it has " + names.Escape(extra)))
 }
 
 func (f *folder) refuse(why error) error {

@@ -23,6 +23,7 @@ import (
 // Comparison says how an existing directory differs from the wanted files. Its paths are local ones.
 type Comparison struct {
 	Equal     int      // number of files that have the wanted content
+	IsAlike   bool     // one of them is neither hidden nor empty, and so is not there by chance
 	Missing   []string // sorted
 	Different []string // sorted; files whose content is neither the wanted one nor a known version
 	// Outdated has the files with a known version, and their identities at the time of the comparison. The identity is zero
@@ -74,6 +75,7 @@ func (t *Tree) Compare(ctx context.Context, known, found catalog.FileVersions) (
 				return err
 			case id == e.ID:
 				c.Equal++
+				c.IsAlike = c.IsAlike || e.Size > 0 && !IsHidden(local)
 				if !known.Has(relative, id) {
 					c.Found = append(c.Found, catalog.NewFileVersion(relative, id))
 				}
@@ -150,6 +152,9 @@ func (t *Tree) ExtraFiles(ctx context.Context, listed catalog.FileVersions) iter
 		}
 	}
 }
+
+// IsHidden reports whether a local path has a component that begins with a dot.
+func IsHidden(local string) bool { return strings.Contains("/"+local, "/.") }
 
 // isMadeByPrograms reports whether a name is that of a file which this program, a file manager or a disk adds to any directory.
 func isMadeByPrograms(name string) bool {

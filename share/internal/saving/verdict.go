@@ -54,7 +54,7 @@ func (k Kinship) KeepsOutdated(force bool) bool {
 
 // FolderFacts decide what a download does in an existing directory.
 type FolderFacts struct {
-	Partial   bool // everything in the directory belongs to the download
+	Partial   bool // no file differs, and the directory has files of the download, or no visible ones
 	Differs   bool // a wanted file is there with other content
 	Recorded  bool // an earlier download with the same origin has saved the directory
 	Unrelated bool // see KinUnrelated
