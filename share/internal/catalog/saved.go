@@ -14,13 +14,15 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// The catalog records the directories that downloads have saved, so that a later download can tell its own files
-// from the user's. The first bucket is created when it is first written. Only earlier versions write the second.
+// The catalog records the directories and files that downloads have saved, so that a later download can tell its own files
+// from the user's. Each bucket is created when it is first written. Only earlier releases write "targets".
 //
 //	saved     SHA-256(path)(32)  → savedHead as JSON, '\n', a FileVersion(24) for each of Files, Others and Found
+//	fetched   SHA-256(path)(32)  → content ID(32) of a single file
 //	targets   SHA-256(path)(32)  → name digest(32) content ID(32)
 var (
 	bucketSaved   = []byte("saved")
+	bucketFetched = []byte("fetched")
 	bucketTargets = []byte("targets")
 )
 
@@ -200,6 +202,28 @@ func (c *Catalog) Saved(path string) (dir SavedDir, ok bool) {
 		return nil
 	})
 	return dir, ok
+}
+
+// PutSavedFile records the content of a single file that a download has written.
+func (c *Catalog) PutSavedFile(path string, id content.ID) error {
+	key := sha256.Sum256([]byte(path))
+	return c.db.Update(func(tx *bbolt.Tx) error {
+		b, err := tx.CreateBucketIfNotExists(bucketFetched)
+		if err != nil {
+			return err
+		}
+		return putEvictingRandom(b, key[:], id[:], versionsMax)
+	})
+}
+
+// SavedFile returns the content that PutSavedFile has recorded. It is zero if there is no readable record.
+func (c *Catalog) SavedFile(path string) (id content.ID) {
+	key := sha256.Sum256([]byte(path))
+	c.db.View(func(tx *bbolt.Tx) error {
+		copy(id[:], getOptional(tx, bucketFetched, key[:]))
+		return nil
+	})
+	return id
 }
 
 // Copy is the result of comparing a saved directory with a new download.

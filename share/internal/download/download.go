@@ -111,7 +111,8 @@ type Download struct {
 	request *resolve.Request       // finds the requested content and its sources
 	serving saving.ServedTransfers // serves the saved files until they are in the catalog
 
-	renamedNote string // for the user, if the download succeeds: it has another name than its content
+	renamedNote   string // for the user, if the download succeeds: it has another name than its content
+	outdatedShare string // path of a share of the user whose files the download changes, and which is not watched
 
 	// Settings that a Kind may change.
 	private    bool                                // the file is private, or may be
@@ -172,6 +173,9 @@ func (d *Download) Run(whole context.Context, kind Kind) (Got, error) {
 	}
 	if err == nil && d.renamedNote != "" {
 		d.Meter.Note("%s", d.renamedNote)
+	}
+	if err == nil && d.outdatedShare != "" && !got.Already {
+		d.Meter.Note("your share %s has changed: add it again to share the new version", names.Escape(d.outdatedShare))
 	}
 	cancel()
 	d.request.Close()

@@ -56,7 +56,7 @@ func (f *folder) saveTree(ctx context.Context) error {
 		return plan, rememberScope()
 	}
 	if !f.at.isTaken() {
-		if err := f.checkOwnShares(f.at.path, f.origin.ID, change{written: []string{"."}}); err != nil {
+		if err := f.checkOwnShares(f.at.path, f.origin.ID, change{own: []string{"."}}); err != nil {
 			return f.offerOtherName(err, f.at.path, f.isUpdatableCopy)
 		}
 		if err := rememberScope(); err != nil {
@@ -115,7 +115,7 @@ func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err erro
 	case saving.FolderForced:
 		plan.ReplaceAll = true
 	}
-	planned := describeChange(found, facts)
+	planned := f.describeChange(found, facts)
 	if err := f.checkOwnShares(f.at.path, f.origin.ID, planned); err != nil {
 		return plan, err
 	}
@@ -130,13 +130,29 @@ func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err erro
 	return plan, nil
 }
 
-func describeChange(found saving.Comparison, facts saving.FolderFacts) change {
-	c := change{written: slices.Concat(found.Missing, slices.Collect(maps.Keys(found.Outdated))), replacesOld: len(found.Outdated) > 0,
-		touchesOwn: !facts.Recorded && !facts.Partial}
-	if facts.Force && len(found.Different) > 0 {
-		c.written, c.touchesOwn = append(c.written, found.Different...), true
+func (f *folder) describeChange(found saving.Comparison, facts saving.FolderFacts) change {
+	var forced []string
+	if facts.Force {
+		forced = found.Different
 	}
-	return c
+	written := slices.Concat(found.Missing, slices.Collect(maps.Keys(found.Outdated)), forced)
+	switch {
+	case facts.Recorded || facts.Partial:
+		return change{written: written, own: forced}
+	case f.isCopyWithoutFileList(): // edits can't be told from old versions, but all replaced files are set aside
+		return change{written: written}
+	}
+	return change{written: written, own: written}
+}
+
+// isCopyWithoutFileList reports whether the target was saved under this name from another publisher, or by an earlier release.
+func (f *folder) isCopyWithoutFileList() bool {
+	if saved, ok := f.Catalog.Saved(f.at.path); ok && saved.Born != readBirthTime(f.at.path) {
+		return false
+	}
+	r, ok, _ := f.Catalog.ByPath(f.at.path) // after an error, the directory counts as the user's
+	isSeeded := ok && !r.Own && r.Name == f.origin.Name
+	return isSeeded || f.Catalog.CompareWithSaved(f.at.path, f.origin.Name, f.origin.ID) != catalog.NoCopy
 }
 
 // announceSettingAside says in advance where replaced files go, because an interrupted download has no result that could.
@@ -177,8 +193,8 @@ func (f *folder) isUpdatableCopy(path string) bool {
 		return false
 	}
 	shares, err := f.findOwnShares(path, f.origin.ID)
-	isShared := slices.ContainsFunc(shares, func(s ownShare) bool { return s.isChangedBy(change{written: []string{"."}, replacesOld: true}) })
-	return err == nil && !isShared && saving.JudgeKinship(saved.Files, f.files) == saving.KinClose
+	isFrozen := slices.ContainsFunc(shares, func(s ownShare) bool { return s.isFrozen })
+	return err == nil && !isFrozen && saving.JudgeKinship(saved.Files, f.files) == saving.KinClose
 }
 
 // readBirthTime returns the value for catalog.SavedDir.Born.

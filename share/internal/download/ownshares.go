@@ -1,6 +1,7 @@
 package download
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/resolve"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -16,25 +18,30 @@ import (
 
 // ownShare is a share of the user that has files at the target of a download.
 type ownShare struct {
-	path    string
-	local   string // its path relative to the target, which is "." for the target itself; empty: the share is above the target
-	watched bool
+	path     string
+	local    string // its path relative to the target, which is "." for the target itself; empty: the share is above the target
+	needsAdd bool   // others get its changes only after the user has added it again
+	// isFrozen is true if no file of the share may change: a group still copies it, or it would publish a restricted download.
+	isFrozen bool
 }
 
 // change is what a download is about to do at its target.
 type change struct {
-	written     []string // paths, relative to the target, that are added or replaced; "." stands for all
-	replacesOld bool     // it replaces files that an earlier download has saved
-	touchesOwn  bool     // it replaces other files, or adds to a directory that no download has made
+	written []string // paths, relative to the target, that are added or replaced; "." stands for all
+	own     []string // those that replace the user's own files, or go into the user's own directory
 }
 
-// isChangedBy reports whether a change would replace a share or a part of it. A directory that is shared may get new downloads.
-// If it is watched, they may also be updated, because the share then continues with their new versions.
-func (s ownShare) isChangedBy(c change) bool {
+// isHarmedBy reports whether a change would replace the user's own part of a share. A share may get new downloads, and its
+// untouched earlier downloads may be updated.
+func (s ownShare) isHarmedBy(c change) bool {
+	return s.includesAny(c.own) || s.isFrozen && s.includesAny(c.written)
+}
+
+func (s ownShare) includesAny(locals []string) bool {
 	if s.local == "" {
-		return len(c.written) > 0 && (c.touchesOwn || c.replacesOld && !s.watched)
+		return len(locals) > 0
 	}
-	return slices.ContainsFunc(c.written, func(local string) bool {
+	return slices.ContainsFunc(locals, func(local string) bool {
 		_, inside := relativeTo(s.local, filepath.FromSlash(local))
 		return inside || local == "."
 	})
@@ -46,16 +53,19 @@ func relativeTo(dir, path string) (relative string, inside bool) {
 	return relative, err == nil && filepath.IsLocal(relative)
 }
 
-// checkOwnShares returns ErrInTheWay if saving the content at target would change a share of the user.
+// checkOwnShares returns ErrInTheWay if saving the content at target would harm a share of the user.
 func (d *Download) checkOwnShares(target string, id content.ID, c change) error {
 	shares, err := d.findOwnShares(target, id)
 	if err != nil {
 		return err
 	}
 	for _, s := range shares {
-		if s.isChangedBy(c) {
+		if s.isHarmedBy(c) {
 			text := fmt.Sprintf("%s can't be saved there, because that would change your share %s", names.Escape(filepath.Base(target)), names.Escape(s.path))
 			return report.WithKey(saving.InTheWay(text), "get.own_share", nil)
+		}
+		if s.needsAdd && s.includesAny(c.written) {
+			d.outdatedShare = s.path
 		}
 	}
 	return nil
@@ -69,12 +79,14 @@ func (d *Download) findOwnShares(target string, id content.ID) (shares []ownShar
 		return nil, err
 	}
 	for _, r := range records {
-		s := ownShare{path: r.Path, watched: r.Watch != nil}
+		isWatched := r.Watch != nil
+		s := ownShare{path: r.Path, needsAdd: !isWatched && !d.Access.IsPrivate(r.Scope), isFrozen: r.IsForPin()}
 		isAffected := false
 		if r.TargetInside == "" {
 			s.local = r.InsideTarget
+			s.isFrozen = s.isFrozen || isWatched && r.Scope.Wider(d.Scope) // a share above the target leaves such a download out
 			isRestored := s.local == "." && r.ID == id
-			isAffected = !isRestored && (s.watched || !disk.IsGone(r.Path))
+			isAffected = !isRestored && (isWatched || !disk.IsGone(r.Path))
 		} else if !disk.IsGone(target) {
 			if isAffected, err = d.Catalog.HasFilesAt(r.Key, filepath.Join(r.Path, r.TargetInside)); err != nil {
 				return nil, err
@@ -92,18 +104,33 @@ func (d *Download) isSpare(r catalog.Record) bool {
 	return r.IsForPin() && d.IsSpareSource != nil && d.IsSpareSource(r.ID)
 }
 
-// checkFileTarget returns ErrInTheWay if saving a single file would change a share of the user.
-func (d *Download) checkFileTarget(at target, id content.ID) error {
-	c := change{written: []string{"."}}
-	if at.isTaken() {
-		earlier, ok, err := d.Catalog.ByPath(at.path)
-		if err != nil {
-			return err
-		}
-		c.replacesOld = ok && !earlier.Own
-		c.touchesOwn = !c.replacesOld
+// checkFileTarget returns ErrInTheWay if saving a single file would harm a share of the user.
+func (d *Download) checkFileTarget(ctx context.Context, at target, c resolve.Candidate) error {
+	all := []string{"."}
+	err := d.checkOwnShares(at.path, c.ID, change{written: all, own: all})
+	if err != nil && d.isUntouchedDownload(ctx, at, c) {
+		return d.checkOwnShares(at.path, c.ID, change{written: all})
 	}
-	return d.checkOwnShares(at.path, id, c)
+	return err
+}
+
+// isUntouchedDownload reports whether the file at a target still has the content that a download has saved.
+func (d *Download) isUntouchedDownload(ctx context.Context, at target, c resolve.Candidate) bool {
+	saved := d.Catalog.SavedFile(at.path)
+	if saved.IsZero() { // earlier releases have recorded only the version of a name
+		last, _, _ := d.Catalog.LastVersion(c.Envelope.Sender, c.Name) // after an error, the file counts as the user's
+		saved = last.ID
+	}
+	if saved.IsZero() {
+		return false
+	}
+	f, info, err := disk.OpenSharedPath(at.path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	id, _, err := disk.Hash(ctx, f, info.Size(), true, func(int) {})
+	return err == nil && id == saved
 }
 
 // offerOtherName adds to an ErrExists the first numbered name beside path at which the download will succeed. That is an unused

@@ -117,7 +117,7 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 	f := &saving.File{Job: p.NewJob(), Root: at.parent, Name: at.base, ID: c.ID, Size: p.expectedSize(c), Meter: p.Meter,
 		Path: names.Path(at.base), Hint: max(c.Size, c.Hint), Given: at.path != p.options.Target, Sealed: p.sealedFile,
 		Private: p.private || mayBePrivate(c), Attrs: attrs, KeepReplaced: p.keepsReplaced}
-	if err := p.saveFileAt(ctx, f, at); err != nil {
+	if err := p.saveFileAt(ctx, f, at, c); err != nil {
 		return p.offerOtherName(err, at.path, nil)
 	}
 	if f.SetAsideIn != "" {
@@ -133,6 +133,9 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 	go func() { named <- disk.SyncRoot(at.parent, path.Dir(at.base)) }() // sync the directory in parallel with the write to the catalog
 	defer func() { err = errors.Join(err, <-named) }()
 	got.Size, got.Already = f.Size, f.Already
+	if !f.Already {
+		p.Catalog.PutSavedFile(at.path, c.ID) // after an error, the file counts as the user's, which is the safe side
+	}
 	if c.Size >= 0 && c.Name != "" && c.Size != f.Size {
 		p.Meter.Note("the manifest gives a size of %d bytes, but the content has %d", c.Size, f.Size)
 	}
@@ -142,11 +145,11 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 	return p.reshareCopy(p.NewRecord(c, *got), !got.Already, []catalog.HashedFile{f.Hashed(at.path)})
 }
 
-// saveFileAt runs f. It replaces an existing file only with Force, and never a share of the user.
-func (d *Download) saveFileAt(ctx context.Context, f *saving.File, at target) error {
-	shared := d.checkFileTarget(at, f.ID)
+// saveFileAt runs f. It replaces an existing file only with Force, and never the user's own file in a share.
+func (d *Download) saveFileAt(ctx context.Context, f *saving.File, at target, c resolve.Candidate) error {
+	shared := d.checkFileTarget(ctx, at, c)
 	f.Replace = d.options.Force && shared == nil
-	f.CheckReplace = func() error { return d.checkFileTarget(at, f.ID) } // the user may share the file meanwhile
+	f.CheckReplace = func() error { return d.checkFileTarget(ctx, at, c) } // the user may share or edit the file meanwhile
 	if f.Replace || !at.isTaken() {
 		if shared != nil {
 			return shared
