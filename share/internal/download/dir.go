@@ -24,7 +24,9 @@ import (
 // saveAndReshareTree saves the files that t selects. A new directory is built as .NAME.p2p-part and renamed when it is
 // complete. An existing directory is completed or updated in place, after all its files were checked.
 func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, list *listing.File, t *saving.Tree, at target, got *Got) (err error) {
-	d.warnIfSavedInsideCopy(at, list)
+	if d.isInsideCopy(at, list) {
+		d.Meter.Note("%s seems to be an earlier copy and stays unchanged; this download is saved inside it, as %s", names.Escape(filepath.Dir(at.path)), names.Escape(at.path))
+	}
 	got.Path, got.Size, got.Files = at.path, t.Size, t.Files
 	if _, err := at.parent.Lstat(at.base); errors.Is(err, fs.ErrNotExist) { // an existing copy may be nearly complete
 		d.sources.ExpectBytes(ctx, t.Size) // more connections open while the attributes are downloaded
@@ -74,29 +76,37 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	return d.reshareCopy(r, !got.Already, rest)
 }
 
-// warnIfSavedInsideCopy tells the user if the target is inside a directory that seems to be an earlier copy of the same
-// content. A directory counts as a copy if all its entries are also in the content's listing.
-func (d *Download) warnIfSavedInsideCopy(at target, list *listing.File) {
+// isInsideCopy reports whether the target is inside options.Target, which seems to be an earlier copy without a record. A
+// directory counts as a copy if all its entries are also in the listing, and at least one listed file is at its place.
+func (d *Download) isInsideCopy(at target, list *listing.File) bool {
 	if d.options.Target == "" || at.path == filepath.Clean(d.options.Target) || at.isTaken() {
-		return
+		return false
 	}
 	others := map[string]bool{}
 	for _, name := range disk.NamesIn(at.parent, ".") {
 		others[name] = true
 	}
+	delete(others, disk.OldDir)
 	if len(others) == 0 {
-		return
+		return false
 	}
+	hasFile := false
 	for e, err := range list.Entries() {
 		if err != nil {
-			return
+			return false
 		}
-		top, _, _ := strings.Cut(string(e.Path), "/")
-		if delete(others, top); len(others) == 0 {
-			d.Meter.Note("%s seems to be an earlier copy and stays unchanged; this download is saved inside it, as %s", names.Escape(filepath.Dir(at.path)), names.Escape(at.path))
-			return
+		local, isWanted := relativeTo(cmp.Or(string(d.options.Path), "."), string(e.Path))
+		if !isWanted {
+			continue
+		}
+		top, _, _ := strings.Cut(local, string(filepath.Separator))
+		delete(others, top)
+		if !hasFile && e.Kind == names.KindFile {
+			_, err := at.parent.Lstat(local)
+			hasFile = err == nil
 		}
 	}
+	return hasFile && len(others) == 0
 }
 
 // attrsWait is how long to wait for more bytes of the attributes. The wait is short, because it delays the

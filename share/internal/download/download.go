@@ -113,6 +113,7 @@ type Download struct {
 
 	renamedNote   string // for the user, if the download succeeds: it has another name than its content
 	outdatedShare string // path of a share of the user whose files the download changes, and which is not watched
+	isTargetCopy  bool   // options.Target is an earlier copy, although the catalog has no record of it
 
 	// Settings that a Kind may change.
 	private    bool                                // the file is private, or may be

@@ -204,6 +204,11 @@ func (p PlainKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listi
 		return err
 	}
 	at, err := p.openDirTarget(c)
+	if err == nil && p.options.Force && p.isInsideCopy(at, list) {
+		at.close()
+		p.isTargetCopy = true
+		at, err = p.openDirTarget(c)
+	}
 	if err != nil {
 		return err
 	}

@@ -106,7 +106,7 @@ func (d *Download) CheckOutsideHome(dir string) error {
 // dir contains an entry with this name that is not part of that download, because then the new download belongs inside dir.
 func (d *Download) isEarlierDownload(dir string, name names.Name, id content.ID) bool {
 	if d.Catalog.CompareWithSaved(dir, name, id) == catalog.NoCopy {
-		return false
+		return d.isTargetCopy
 	}
 	inside := filepath.Join(dir, string(name))
 	if _, err := os.Lstat(inside); err != nil {
