@@ -43,6 +43,9 @@ type GetOptions = struct {
 	Tried        func(Tried)
 }
 
+// UnconfirmedText describes Got.Unconfirmed. It is for p2pshare itself, and may change.
+const UnconfirmedText = "no other device confirms this name, so there may be a newer version"
+
 // Got is the result of a download. Its Path is empty if the content was written to GetOptions.Output. If files of a
 // directory could not be saved (ErrPartial), Problems lists them, and all other files are in place. A download that
 // is Kept can still be shared with Add.
@@ -81,6 +84,9 @@ type Got struct {
 	Extra      FileList `json:"extra,omitzero"`
 	SetAside   FileList `json:"set_aside,omitzero"`     // files that were replaced, and whose earlier content is kept
 	SetAsideIn string   `json:"set_aside_in,omitempty"` // absolute path of the directory in which they are kept
+
+	// true: no other peer has confirmed the name, so this is the version of an earlier download, and there may be a newer one
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 
 	// Text is the message of an offer that Peer.Download of package share has received by its code. It is untrusted.
 	Text string `json:"-"`

@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // PrintInfo prints a line that confirms an action.
@@ -146,6 +147,10 @@ func (c *Console) PrintSaved(d *api.Done, stream bool) {
 		c.PrintResult(d, "%s", c.outStyle.Rows(downloadLine(d, share.Escape(RelativePath(d.Path)))))
 	case !c.Quiet && !c.JSON:
 		c.PrintOnStderr("%s", c.errStyle.Rows(downloadLine(d, share.Escape(string(d.Name)))))
+	}
+	showsNoNotes := c.Quiet || c.JSON && stream
+	if d.Unconfirmed && showsNoNotes {
+		c.PrintOnStderr("warning: %s: %s", share.Escape(string(d.Name)), report.UnconfirmedText)
 	}
 	c.printDifferences(d)
 }

@@ -217,12 +217,21 @@ func (d *Download) findAndDownload(ctx context.Context) (got Got, err error) {
 	if err != nil {
 		return got, err
 	}
+	_, isPlain := d.Kind.(PlainKind) // a followed directory reports the absence of its publisher in its state
+	isUnconfirmed := isPlain && d.request.IsUnconfirmed(c)
+	if isUnconfirmed && d.options.Force {
+		return got, fmt.Errorf("%q: %s: %w", names.Escape(d.what.String()), report.UnconfirmedText, report.ErrUnreachable)
+	}
 	err = d.Book.UntilBlocked(ctx, c.ID, func(ctx context.Context) (err error) {
 		got, err = d.downloadContent(ctx, c)
 		return err
 	})
 	if err == nil || errors.Is(err, report.ErrPartial) {
 		d.request.Remember(c)
+		got.Unconfirmed = isUnconfirmed
+	}
+	if got.Unconfirmed {
+		d.Meter.Note("warning: %s", report.UnconfirmedText)
 	}
 	return got, err
 }
