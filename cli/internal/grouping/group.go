@@ -71,14 +71,13 @@ func addCapacityFlag(cmd *cobra.Command, to *int64, usage string) {
 }
 
 func addGraceFlag(cmd *cobra.Command, grace *time.Duration) {
-	const usage = "replace the copies of a member that was offline for this `SPAN`, for example 15m or 1d (default 15m)"
-	cmd.Flags().Func("grace", usage, func(text string) (err error) {
-		*grace, err = human.ParseSpan(text)
-		if err == nil && *grace == 0 { // in a request, 0 would mean the default
-			return fmt.Errorf("the grace time must be at least %s", coord.GraceMin)
-		}
-		return err
-	})
+	console.AddSpanFlag(cmd, grace, "grace", "replace the copies of a member that was offline for this `SPAN`, for example 15m or 1d (default 15m)")
+}
+
+func noteZeroGrace(con *console.Console, cmd *cobra.Command, grace time.Duration) {
+	if grace == 0 && cmd.Flags().Changed("grace") {
+		con.PrintNote("--grace 0 has no effect; the shortest grace time is %s", coord.GraceMin)
+	}
 }
 
 func createCommand(con *console.Console) *cobra.Command {
@@ -91,6 +90,7 @@ func createCommand(con *console.Console) *cobra.Command {
 away from the members' disks.`,
 		Args: console.ExpectArgs("a NAME", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			noteZeroGrace(con, cmd, grace)
 			req.Group, req.Grace = args[0], grace.Seconds()
 			return enterGroup(con, cmd, "create", req)
 		},
@@ -293,6 +293,7 @@ that it is to keep no longer are first made on other members.`,
 		Example: "  p2pshare group set --grace 1h\n  p2pshare group set --capacity 200G",
 		Args:    console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			noteZeroGrace(con, cmd, grace)
 			req.Grace, req.Member = grace.Seconds(), &groups.MemberRequest{
 				Capacity: console.ValueIfFlagSet(cmd, "capacity", &capacity),
 				Zone:     console.ValueIfFlagSet(cmd, "zone", &zone),

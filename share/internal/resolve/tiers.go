@@ -280,7 +280,8 @@ func (s *tierSearch) resolveBareName(ctx context.Context, f *Outcome, choice rep
 	if len(f.Candidates) > 0 || err != nil || ctx.Err() != nil {
 		return err
 	}
-	if lacksVersion && !s.options.Any { // a stranger could make a file whose ID begins with the same digits
+	canBeForged := len(s.what.Prefix) < StrictDigits
+	if lacksVersion && canBeForged && !s.options.Any {
 		return s.groupErr
 	}
 	if len(missing) > 0 && !s.options.Any {
