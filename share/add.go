@@ -179,5 +179,6 @@ func (l *Library) WithholdsEntry(s Share) bool {
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) FindNameHolder(path string, o AddOptions) (holder Share, found bool) {
-	return l.adder.FindNameHolder(path, add.Options(o))
+	holder, found = l.adder.FindNameHolder(path, add.Options(o))
+	return holder, found && !isAbsent(holder.Path) // a share that was moved or deleted has nothing to lose
 }

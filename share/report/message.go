@@ -45,7 +45,10 @@ func ProblemKeyOf(err error) string {
 	if errors.As(err, &keyed) {
 		return keyed.ProblemKey()
 	}
+	bad, isCorrupt := errors.AsType[*CorruptError](err)
 	switch {
+	case isCorrupt && bad.Modified:
+		return "edited"
 	case errors.Is(err, names.ErrBadName):
 		return "bad_name"
 	case errors.Is(err, ErrNotShareable):

@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -337,10 +338,17 @@ func newDownloadAttempt(con *console.Console, s *config.Settings, req jobs.GetRe
 		}
 		printDownload(con, s, req, got, use.Hello().ServesShares())
 		if got.ProblemCount > 0 {
-			con.ReportPartial(share.Escape(got.Path), got.Unsaved(), "the other files are saved; run the same command again to retry these", s.PartialOK)
+			con.ReportPartial(share.Escape(got.Path), got.Unsaved(), adviseOnUnsaved(got.Problems), s.PartialOK)
 		}
 		return got.Shared != nil, nil
 	}
+}
+
+func adviseOnUnsaved(problems []share.Problem) string {
+	if slices.ContainsFunc(problems, func(p share.Problem) bool { return p.Key != "edited" }) {
+		return "the other files are saved; run the same command again to retry these"
+	}
+	return "the other files are saved; get the folder again when its publisher has shared the new version"
 }
 
 func isRequestByID(req jobs.GetRequest) bool {

@@ -108,7 +108,7 @@ func listShares(ctx context.Context, con *console.Console, use *connect.Session,
 	defer func() {
 		con.Out.Flush() // the note belongs below the list
 		if hasMissing && con.IsBrief() {
-			con.PrintNote("a missing share was moved or deleted: add its new path, or remove its row with rm")
+			con.PrintNote("a missing share was moved or deleted: add its new path, if it has one, and rm the old path")
 		}
 		if forOthers && use.Own != nil {
 			con.PrintNote("no daemon is running, so nobody can download this now; p2pshare daemon shares it")

@@ -2,11 +2,13 @@ package sharing
 
 import (
 	"context"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/share"
@@ -69,6 +71,7 @@ const rmHints = 10
 // the daemon stops, a second call continues with the remaining arguments.
 func newRemoveAttempt(con *console.Console, whats []string) func(context.Context, *connect.Session) error {
 	few := len(whats) <= rmHints
+	dirs := map[string]bool{} // paths of the removed directories
 	return func(ctx context.Context, use *connect.Session) error {
 		remove := func(ctx context.Context, arg string) (removed []api.Event, _ error) {
 			what, err := console.AbsoluteIfPath(arg)
@@ -91,6 +94,9 @@ func newRemoveAttempt(con *console.Console, whats []string) func(context.Context
 			}
 			for _, e := range removed {
 				printRemoved(con, e)
+				if r, ok := e.(*control.Removed); ok && console.IsDir(r.Path) {
+					dirs[r.Path] = true
+				}
 			}
 			if err != nil {
 				con.ReportError(err)
@@ -104,7 +110,28 @@ func newRemoveAttempt(con *console.Console, whats []string) func(context.Context
 				return err
 			}
 		}
+		noteSharesInside(ctx, con, use, dirs)
 		return nil
+	}
+}
+
+// noteSharesInside names the user's shares that are left in directories which are no longer shared.
+func noteSharesInside(ctx context.Context, con *console.Console, use *connect.Session, dirs map[string]bool) {
+	if len(dirs) == 0 || con.Quiet || con.JSON {
+		return
+	}
+	for l, err := range use.Shares(ctx) {
+		if err != nil { // the removal has succeeded all the same
+			return
+		}
+		dir := filepath.Dir(l.Path)
+		for !dirs[dir] && dir != filepath.Dir(dir) {
+			dir = filepath.Dir(dir)
+		}
+		isAdded := !l.Kept && !l.Download && !l.Scope.ByID
+		if dirs[dir] && isAdded {
+			con.PrintNote("%s was added separately, and is still shared; to end that: p2pshare rm %s", share.Escape(l.Name), fault.QuoteForShell(l.Path))
+		}
 	}
 }
 

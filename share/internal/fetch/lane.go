@@ -289,7 +289,7 @@ func (l *lane) answerError(a wire.DataAnswer) error {
 	case wire.CodeRestricted:
 		return errRestricted
 	case wire.CodeModified:
-		return &report.CorruptError{Peer: l.stream.Peer(), Reason: "the source's file was modified since it was shared", Modified: true}
+		return &report.CorruptError{Peer: l.stream.Peer(), Reason: "the source's file was modified or deleted since it was shared", Modified: true}
 	case wire.CodeBusy:
 		l.busy.Store(true)
 		return &BusyError{After: wire.BusyAfter(a.Text)}
