@@ -270,7 +270,7 @@ func (l offeredFiles) findRestriction(path string) *report.Scope {
 func shareToOfferItem(s report.Share) report.OfferItem {
 	info, err := os.Stat(s.Path) // the mode may have changed since the file was shared
 	return report.OfferItem{Name: s.Name, Kind: s.Kind, Size: s.Size, ID: s.ID, Attrs: s.Attrs,
-		LeftOut: s.ProblemCount, Private: err == nil && disk.IsPrivateFile(info)}
+		LeftOut: s.ProblemCount, Private: err == nil && disk.IsPrivateFile(info), Executable: err == nil && disk.IsExecutableFile(info)}
 }
 
 // shareAndDescribeItems returns the items of an offer in their current versions, and shares changed files again, because they may

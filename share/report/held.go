@@ -86,6 +86,8 @@ type Manifest struct {
 	Watched *bool `json:"watched,omitempty"`
 	// Private is true for a file that not all users of the publisher's machine may read. A directory has Attrs instead.
 	Private bool `json:"private,omitempty"`
+	// Executable is true for a single file that its owner may run.
+	Executable bool `json:"executable,omitempty"`
 	// Until is when the publisher removes the share, by its own clock. Left out: never, or the manifest is from an earlier version.
 	Until time.Time `json:"until,omitzero"`
 }

@@ -81,6 +81,8 @@ type OfferItem struct {
 	Attrs content.ID `json:"attrs,omitzero"` // for a directory: ID of the list of its files' times and modes; left out: unknown
 	// for a file: true if not all users of the sender's machine may read it
 	Private bool `json:"private,omitempty"`
+	// for a file: true if its owner may run it
+	Executable bool `json:"executable,omitempty"`
 	// for a directory: number of entries that the sender could not include
 	LeftOut int64 `json:"left_out,omitempty"`
 }

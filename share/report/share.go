@@ -198,6 +198,8 @@ type Share struct {
 	Attrs content.ID `json:"attrs,omitzero"`
 	// Private is true for a single file that not all users of this machine may read. Its copies are then private as well.
 	Private bool `json:"private,omitempty"`
+	// Executable is true for a single file that its owner may run.
+	Executable bool `json:"executable,omitempty"`
 	// Watched: changes at Path are shared automatically while Run runs; see Library.Watching.
 	Watched bool `json:"watched,omitempty"`
 	// HeldBack names the closed network to which the share belongs, while this peer is not in it. Other peers then can't find

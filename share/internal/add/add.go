@@ -326,7 +326,7 @@ func (a *addJob) checkAndDescribeShare() (s report.Share, info fs.FileInfo, err 
 	if info.IsDir() {
 		s.Kind, s.Files = names.KindDir, 0
 	}
-	s.Private = disk.IsPrivateFile(info)
+	s.Private, s.Executable = disk.IsPrivateFile(info), disk.IsExecutableFile(info)
 	if err := names.CheckMirrors(s.Kind, a.options.Mirrors); err != nil {
 		return s, nil, err
 	}

@@ -72,8 +72,11 @@ func DirAttrs(p names.Path, mode fs.FileMode) Attrs {
 	return Attrs{Path: p, Mode: mode.Perm()}
 }
 
+// IsExecutableFile reports whether info describes a file that its owner may run.
+func IsExecutableFile(info fs.FileInfo) bool { return !info.IsDir() && info.Mode()&0o100 != 0 }
+
 // IsPrivateFile reports whether info describes a file that not everybody may read. A file that is shared alone has no
-// attributes, but only this mark.
+// attributes, but only these two marks.
 func IsPrivateFile(info fs.FileInfo) bool { return !info.IsDir() && info.Mode()&0o044 != 0o044 }
 
 // The valid times are from 1970 to 2200.

@@ -117,6 +117,7 @@ type Download struct {
 
 	// Settings that a Kind may change.
 	private    bool                                // the file is private, or may be
+	executable bool                                // the file is a program
 	selected   disk.Attrs                          // of the file that options.Path selects
 	attrsMax   int64                               // size of the largest attributes to download; 0: listing.SizeMax
 	sizeExact  bool                                // the content must have the size of its Candidate

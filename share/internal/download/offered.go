@@ -65,7 +65,7 @@ func (o offerKind) FindContent(ctx context.Context) (c resolve.Candidate, err er
 	if o.Book.Blocked("", o.item.ID) {
 		return c, fmt.Errorf("%s is blocked: %w", o.item.ID, report.ErrRefused)
 	}
-	o.private = o.item.Private
+	o.private, o.executable = o.item.Private, o.item.Executable
 	o.sources.Private, o.sources.Called = true, o.item.Sender
 	o.sources.ExpectBytes(ctx, o.item.Size)
 	for _, p := range o.options.Peers {

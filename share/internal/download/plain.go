@@ -116,7 +116,7 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 	got.Path, got.Size = at.path, max(0, c.Size) // the expected size, in case the download fails
 	f := &saving.File{Job: p.NewJob(), Root: at.parent, Name: at.base, ID: c.ID, Size: p.expectedSize(c), Meter: p.Meter,
 		Path: names.Path(at.base), Hint: max(c.Size, c.Hint), Given: at.path != p.options.Target, Sealed: p.sealedFile,
-		Private: p.private || mayBePrivate(c), Attrs: attrs, KeepReplaced: p.keepsReplaced}
+		Private: p.private || mayBePrivate(c), Executable: p.executable || OpenManifest(c).Executable, Attrs: attrs, KeepReplaced: p.keepsReplaced}
 	if err := p.saveFileAt(ctx, f, at, c); err != nil {
 		return p.offerOtherName(err, at.path, nil)
 	}

@@ -53,17 +53,18 @@ func ParseNote(text string) (string, error) {
 func New(s report.Share, publisher peer.ID, previous int64, now time.Time) report.Manifest {
 	return report.Manifest{
 		V: version, Name: s.Name, ID: s.ID, Kind: s.Kind, Size: s.Size,
-		Media:     names.MediaOf(s.Name, s.Kind),
-		Publisher: publisher,
-		Seq:       max(previous+1, now.UnixMilli()),
-		Issued:    now.UTC().Truncate(time.Second),
-		Expires:   now.Add(Life).UTC().Truncate(time.Second),
-		Attrs:     s.Attrs,
-		Private:   s.Private,
-		Note:      s.Note,
-		Mirrors:   s.Mirrors,
-		Scope:     s.Scope,
-		Until:     s.Term.Until,
+		Media:      names.MediaOf(s.Name, s.Kind),
+		Publisher:  publisher,
+		Seq:        max(previous+1, now.UnixMilli()),
+		Issued:     now.UTC().Truncate(time.Second),
+		Expires:    now.Add(Life).UTC().Truncate(time.Second),
+		Attrs:      s.Attrs,
+		Private:    s.Private,
+		Executable: s.Executable,
+		Note:       s.Note,
+		Mirrors:    s.Mirrors,
+		Scope:      s.Scope,
+		Until:      s.Term.Until,
 	}
 }
 

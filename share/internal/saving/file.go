@@ -37,6 +37,9 @@ type File struct {
 	Room    SpaceLimit    // additional limit on the disk space; nil: none
 	Sealed  *SealedSource // the encrypted file to download and decrypt; nil: the file is downloaded as it is, or read from Job.Plain
 
+	// Executable is the mark of the file in its listing, manifest or offer.
+	Executable bool
+
 	// CheckReplace, if set, is called just before a single file is replaced, and prevents that with an error.
 	CheckReplace func() error
 
@@ -48,7 +51,6 @@ type File struct {
 
 	tree      *Tree  // the directory to which the file belongs; nil: none
 	justRead  bool   // the file was just read from the disk, so its cached data is valid
-	exec      bool   // executable, according to the listing
 	duplicate string // path in Root of a file with the same content; empty: none is known
 
 	identity disk.Identity
@@ -155,10 +157,12 @@ func (s *File) completePartialAndRename(ctx context.Context, p *partialFile) err
 	if s.Attrs.Path != "" {
 		p.mode = s.Attrs.FileMode(s.Attrs.Mode&0o100 != 0)
 	} else if s.Private {
-		p.mode = 0o600
+		p.mode = s.Attrs.FileMode(s.Executable) & 0o700
+	} else if s.Executable {
+		p.mode = s.Attrs.FileMode(true)
 	}
 	if s.tree != nil {
-		p.mode = s.Attrs.FileMode(s.exec)
+		p.mode = s.Attrs.FileMode(s.Executable)
 		if s.tree.inPlace {
 			p.guardReplace = func(rename func() error) error { return s.tree.replaceKeepingOld(ctx, s.Name, s.ID, rename) }
 		} else {

@@ -280,7 +280,7 @@ func (t *Tree) addDirToExistsError(err error) error {
 func (t *Tree) newFile(root *os.Root, e names.Entry, local string) *File {
 	return &File{
 		Job: t.job, Root: root, Name: local, ID: e.ID, Size: e.Size,
-		tree: t, exec: e.Executable, Meter: t.job.Meter.Part(), Replace: t.plan.mayReplace(local) || !t.inPlace,
+		tree: t, Executable: e.Executable, Meter: t.job.Meter.Part(), Replace: t.plan.mayReplace(local) || !t.inPlace,
 		Path: e.Path, Hint: -1,
 	}
 }
