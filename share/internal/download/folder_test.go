@@ -223,7 +223,7 @@ func TestNameGivenToAnotherFolderLosesNothing(t *testing.T) {
 	checkNames(t, "SetAside", bob.mustGet(ann, "DCIM", share.GetOptions{}).SetAside, "1", "2", "3")
 	ann.publish("DCIM", "1=m")
 	bob.mustGet(ann, "DCIM", share.GetOptions{Force: true})
-	bob.mustHave("DCIM/.p2pshare-old", "yours/1=a yours/2=b yours/3=c yours (2)/1=j")
+	bob.mustHave("DCIM/.p2pshare-old", "previous/1=a previous/2=b previous/3=c yours/1=j")
 }
 
 func TestForceKeepsWhatItReplacesInAnotherFolder(t *testing.T) {
@@ -318,4 +318,18 @@ func TestForceSparesAFileThatIsSharedDuringTheDownload(t *testing.T) {
 	if data, _ := os.ReadFile(own); !errors.Is(err, share.ErrInTheWay) || string(data) != "of bob" {
 		t.Errorf("Get = %v, and the share has %q", err, data)
 	}
+}
+
+func TestWatchedMirrorTakesNoPrivateVersion(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPerson(t), startPerson(t)
+	ann.publish("dist", "a=1 b=1")
+	bob.mustGet(ann, "dist", share.GetOptions{})
+	bob.Add(t, bob.path("dist"), share.AddOptions{Watch: true})
+	ann.publish("dist", "a=1 b=2")
+	bob.mustGet(ann, "dist", share.GetOptions{})
+	ann.write("dist", "c=secret")
+	ann.Add(t, ann.path("dist"), share.AddOptions{Scope: share.Scope{To: bob.AddrInfo().ID}})
+	bob.mustBeOffered("dist (2)", ann, "dist", share.GetOptions{})
+	bob.mustHave("dist", "a=1 b=2")
 }

@@ -236,7 +236,7 @@ func TestNameOfAnAbsentPublisherOffersTheChoice(t *testing.T) {
 	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	ann.Add(t, ann.Write(t, "slides.pdf", []byte("of ann")), share.AddOptions{})
 	other := cat.Add(t, cat.Write(t, "slides.pdf", []byte("of cat")), share.AddOptions{})
-	if _, err := bob.Get(t, "slides.pdf", share.GetOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}}); err != nil {
+	if _, err := bob.Get(t, "slides.pdf", share.GetOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}, From: ann.AddrInfo().ID}); err != nil {
 		t.Fatal(err)
 	}
 	stopAnn()
