@@ -21,9 +21,12 @@ type Internet struct {
 // Network is a local network. Its router has the first address of the subnet. If the subnet is private, the router translates
 // addresses, and drops connections from outside.
 type Network struct {
-	subnet   netip.Prefix
-	public   netip.Addr // the router's address on the internet
-	hardware net.HardwareAddr
+	subnet netip.Prefix
+	public netip.Addr // the router's address on the internet
+
+	// These fields are guarded by Internet.mu.
+	gateway  netip.Addr       // invalid: there is no router
+	hardware net.HardwareAddr // nil: the router does not answer
 }
 
 // AddNetwork returns a new network with a subnet such as "192.168.1.0/24". Private subnets may repeat.
@@ -36,8 +39,21 @@ func (in *Internet) AddNetwork(subnet string) *Network {
 		public:   netip.AddrFrom4([4]byte{44, 100, number, 1}),
 		hardware: net.HardwareAddr{0x3c, 0xa6, 0x2f, 0, 0, number},
 	}
+	n.gateway = n.subnet.Addr().Next()
 	in.networks = append(in.networks, n)
 	return n
+}
+
+// AddCable returns a new network without a router.
+func (in *Internet) AddCable(subnet string) *Network {
+	return &Network{subnet: netip.MustParsePrefix(subnet)}
+}
+
+// SetRouter gives the router of a network another hardware address. With nil, it is off, and opens no new connections.
+func (in *Internet) SetRouter(n *Network, hardware net.HardwareAddr) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	n.hardware = hardware
 }
 
 // Machine is a computer with one network interface. It implements node.Machine.
@@ -103,7 +119,7 @@ func (m *Machine) Router() (netip.Addr, net.HardwareAddr) {
 	if m.network == nil {
 		return netip.Addr{}, nil
 	}
-	return m.network.subnet.Addr().Next(), m.network.hardware
+	return m.network.gateway, m.network.hardware
 }
 
 // route returns the machine that m reaches at an address, or nil, and the address from which the packets seem to come. The
@@ -114,7 +130,7 @@ func (m *Machine) route(to netip.Addr) (_ *Machine, from netip.Addr) {
 		case m.network == nil || other.addr != to:
 		case other.network == m.network:
 			return other, m.addr
-		case to.IsPrivate():
+		case to.IsPrivate() || m.network.hardware == nil || other.network.hardware == nil:
 		case m.addr.IsPrivate():
 			return other, m.network.public
 		default:
