@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"iter"
+	"net/netip"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
@@ -12,8 +13,11 @@ import (
 
 // LocalNetwork is the local network of one interface. This type is an alias, with these fields:
 //
-//	Router   the hardware address of its router; empty if that is unknown, or does not tell this network from others
-//	Subnets  its ranges of addresses, at least one; those of IPv4 come first
+//	Router     the hardware address of its router; empty if that is unknown, or does not tell this network from others
+//	Subnets    its ranges of addresses, at least one; those of IPv4 come first
+//	IsDirect   it is a cable between computers, or the bridge of the container in which this process runs
+//	IsSilent   its router does not answer
+//	IsPending  it has been without an answer from a router only for a moment, so it may be any network
 type LocalNetwork = localnet.Network
 
 // LocalNetworks returns the local networks that this machine is on, without those of tunnels and containers. The result is
@@ -23,6 +27,16 @@ func (n *Node) LocalNetworks() []LocalNetwork {
 		return nil
 	}
 	return n.localNetworks.Networks()
+}
+
+// Tunnels is like LocalNetworks for the subnets of tunnels, such as those of a VPN.
+//
+// It is for p2pshare itself, and may change.
+func (n *Node) Tunnels() []netip.Prefix {
+	if n.cfg.Host != nil {
+		return nil
+	}
+	return n.localNetworks.Tunnels()
 }
 
 // WatchLocalNetworks yields LocalNetworks now and within seconds after each change, until ctx ends.

@@ -5,26 +5,66 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
 
-// describeNetworks returns a network for each interface that leads to other machines nearby. The preferred router of an
-// interface comes first in routers.
-func describeNetworks(interfaces []netaddr.Interface, routers []router) (all []Network) {
-	for _, i := range interfaces {
-		n := Network{Subnets: subnetsOf(i)}
-		at := slices.IndexFunc(routers, func(r router) bool { return r.index == i.Index })
-		leadsToContainers := at < 0 && netaddr.IsContainerInterface(i.Name)
-		if !isConnectedLAN(i.Flags) || len(n.Subnets) == 0 || leadsToContainers {
-			continue
-		}
-		if at >= 0 && isDistinctive(routers[at].hardware, n.Subnets[0]) {
-			n.Router = routers[at].hardware.String()
-		}
-		all = append(all, n)
+// system is what the operating system reports beside its interfaces.
+type system struct {
+	routers      []router // the preferred router of an interface comes first
+	hidesRouters bool
+	taps         []string // the interfaces that a program provides, as a VPN does that imitates Ethernet
+	uplinks      []string // the interfaces that lead out of the container in which this process runs
+}
+
+// describeNetwork returns the network of an interface, or false if it does not lead to other machines nearby.
+func (sys system) describeNetwork(i netaddr.Interface) (Network, bool) {
+	n := Network{Subnets: subnetsOf(i)}
+	at := slices.IndexFunc(sys.routers, func(r router) bool { return r.index == i.Index })
+	leadsToContainers := at < 0 && netaddr.IsContainerInterface(i.Name)
+	if !isConnectedLAN(i.Flags) || len(n.Subnets) == 0 || leadsToContainers {
+		return n, false
 	}
-	return all
+	if at < 0 {
+		n.IsDirect = sys.isCable(i.Name, n.Subnets)
+		return n, true
+	}
+	hardware := sys.routers[at].hardware
+	n.IsSilent = hardware == nil
+	n.IsDirect = isMadeUp(hardware) && slices.Contains(sys.uplinks, i.Name)
+	if isDistinctive(hardware, n.Subnets[0]) {
+		n.Router = hardware.String()
+	}
+	return n, true
+}
+
+// tapNames are the beginnings of the names of interfaces that belong to VPNs, but imitate Ethernet.
+var tapNames = []string{"tap", "feth", "ham", "ZeroTier", "OpenVPN", "Hamachi", "Radmin VPN"}
+
+// isCable reports whether an interface for which no router is listed connects computers directly.
+func (sys system) isCable(name string, subnets []netip.Prefix) bool {
+	hasTapName := slices.ContainsFunc(tapNames, func(start string) bool { return strings.HasPrefix(name, start) })
+	switch {
+	case hasTapName || slices.Contains(sys.taps, name):
+		return false
+	case subnets[len(subnets)-1].Addr().Is6(): // a router has announced that subnet
+		return false
+	case sys.hidesRouters:
+		return subnets[0].Addr().IsLinkLocalUnicast()
+	}
+	return true
+}
+
+func listTunnels(interfaces []netaddr.Interface) (subnets []netip.Prefix) {
+	for _, i := range interfaces {
+		isUp := i.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp
+		isTunnel := i.Flags&net.FlagPointToPoint != 0 || i.Flags&net.FlagMulticast == 0 // Windows sets neither flag for one
+		if isUp && isTunnel {
+			subnets = append(subnets, subnetsOf(i)...)
+		}
+	}
+	return subnets
 }
 
 func isConnectedLAN(flags net.Flags) bool {
@@ -62,7 +102,9 @@ func isDistinctive(hardware net.HardwareAddr, subnet netip.Prefix) bool {
 	if len(hardware) == 0 || isCommon {
 		return false
 	}
-	isMadeUp := hardware[0]&2 != 0 // no manufacturer has assigned it
 	isForContainers := subnet.Bits() == 16 && slices.ContainsFunc(containerSubnets, subnet.Overlaps)
-	return !(isMadeUp && isForContainers)
+	return !(isMadeUp(hardware) && isForContainers)
 }
+
+// isMadeUp reports whether no manufacturer has assigned a hardware address.
+func isMadeUp(hardware net.HardwareAddr) bool { return len(hardware) > 0 && hardware[0]&2 != 0 }

@@ -1,8 +1,8 @@
 // Package localnet tells local networks apart, so that a home is not mistaken for a café that has the same addresses.
 //
-// A network is known by the hardware address of its router. That stays the same after a restart, with a new IP address, and
-// on both the Wi-Fi and the cable of one home. It guards against accidents only: a person who has been in the network can
-// give another router the same address.
+// A network is known by its IPv4 subnet and the hardware address of its router. These stay the same after a restart, with a
+// new IP address, and on both the Wi-Fi and the cable of one home. They guard against accidents only: a person who has been
+// in the network can give another router the same address.
 //
 // Begin with Finder.Networks. The files routers_*.go read the tables of each system.
 package localnet
@@ -21,11 +21,16 @@ import (
 type Network struct {
 	Router  string         // the hardware address of its router; empty if that is unknown or proves nothing
 	Subnets []netip.Prefix // at least one; those of IPv4 come first
+
+	IsDirect  bool // no router stands for a place, because it is a cable between computers or the bridge of a container
+	IsSilent  bool // its router does not answer
+	IsPending bool // it has been without an answer from a router only for a moment, so it may be any network
 }
 
-// Equal reports whether two networks have the same router and subnets.
+// Equal reports whether all fields of two networks are equal.
 func (n Network) Equal(other Network) bool {
-	return n.Router == other.Router && slices.Equal(n.Subnets, other.Subnets)
+	hasSameState := n.IsDirect == other.IsDirect && n.IsSilent == other.IsSilent && n.IsPending == other.IsPending
+	return hasSameState && n.Router == other.Router && slices.Equal(n.Subnets, other.Subnets)
 }
 
 // router is an IPv4 router of an interface.
@@ -42,6 +47,8 @@ const (
 	// answerWait is how long Networks waits for the first answer of a router, and answerPoll how often it looks.
 	answerWait = 200 * time.Millisecond
 	answerPoll = 5 * time.Millisecond
+	// pendingFor is how long a router may take to appear and answer. Linux asks three times, once a second.
+	pendingFor = 3 * time.Second
 	// askEvery is the time between two requests to a router that does not answer.
 	askEvery = 5 * time.Second
 )
@@ -52,6 +59,8 @@ type Finder struct {
 
 	mu       sync.Mutex
 	networks []Network // guarded by mu, like the fields below
+	tunnels  []netip.Prefix
+	links    map[linkKey]linkHistory // nil before the first look
 	foundAt  time.Time
 	asked    []netip.Addr // the routers that were asked last
 	askedAt  time.Time
@@ -62,12 +71,76 @@ type Finder struct {
 func (f *Finder) Networks() []Network {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if time.Since(f.foundAt) >= cacheFor {
-		interfaces, _ := netaddr.InterfacesOf(f.Machine) // without them, the peer finds no neighbors either
-		f.networks = describeNetworks(interfaces, f.findRouters(interfaces))
-		f.foundAt = time.Now()
-	}
+	f.refreshIfOld()
 	return f.networks
+}
+
+// Tunnels returns the subnets of the machine's tunnels, such as those of a VPN. The caller must not change the result.
+func (f *Finder) Tunnels() []netip.Prefix {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.refreshIfOld()
+	return f.tunnels
+}
+
+func (f *Finder) refreshIfOld() {
+	if time.Since(f.foundAt) < cacheFor {
+		return
+	}
+	interfaces, _ := netaddr.InterfacesOf(f.Machine) // without them, the peer finds no neighbors either
+	var sys system
+	if f.Machine == nil {
+		sys = examineSystem(interfaces)
+	}
+	sys.routers = f.findRouters(interfaces)
+	f.recordLook(interfaces, sys, time.Now())
+}
+
+// linkKey identifies an interface for as long as it stays connected to one subnet.
+type linkKey struct {
+	index  int
+	subnet netip.Prefix
+}
+
+type linkHistory struct {
+	answered   Network   // as it was when its router last answered; zero: never
+	quietSince time.Time // zero while the router answers
+}
+
+func (f *Finder) recordLook(interfaces []netaddr.Interface, sys system, now time.Time) {
+	earlier := f.links
+	f.networks, f.tunnels, f.links, f.foundAt = nil, listTunnels(interfaces), map[linkKey]linkHistory{}, now
+	for _, i := range interfaces {
+		n, ok := sys.describeNetwork(i)
+		if !ok {
+			continue
+		}
+		key := linkKey{i.Index, n.Subnets[0]}
+		history := earlier[key]
+		if earlier == nil && n.IsDirect { // it is older than this process, so no gateway is about to follow its address
+			history.quietSince = now.Add(-pendingFor)
+		}
+		f.networks = append(f.networks, history.completeNetwork(n, now))
+		f.links[key] = history
+	}
+}
+
+// completeNetwork records n, and returns it with what only its history shows. A network whose router goes off stays the
+// network that it was.
+func (h *linkHistory) completeNetwork(n Network, now time.Time) Network {
+	isQuiet := n.IsSilent || n.IsDirect && n.Router == ""
+	if !isQuiet {
+		*h = linkHistory{answered: n}
+		return n
+	}
+	if h.quietSince.IsZero() {
+		h.quietSince = now
+	}
+	n.IsPending = now.Sub(h.quietSince) < pendingFor
+	if n.IsPending || h.answered.Subnets == nil {
+		return n
+	}
+	return Network{Router: h.answered.Router, Subnets: n.Subnets, IsDirect: h.answered.IsDirect}
 }
 
 // findRouters returns the routers of the interfaces. It makes the system ask for hardware addresses that it lacks.
@@ -106,6 +179,9 @@ func addrsOf(routers []router, matches func(router) bool) (addrs []netip.Addr) {
 func listSimulatedRouters(m netaddr.Machine) []router {
 	i, _ := m.Interface()
 	addr, hardware := m.Router()
+	if !addr.IsValid() {
+		return nil
+	}
 	return []router{{index: i.Index, addr: addr, hardware: hardware}}
 }
 

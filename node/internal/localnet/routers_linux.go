@@ -13,9 +13,11 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
 
+const routeTablePath = "/proc/thread-self/net/route"
+
 // listRouters returns nothing on Android, which hides both tables.
 func listRouters(interfaces []netaddr.Interface) []router {
-	routes, _ := os.ReadFile("/proc/thread-self/net/route")
+	routes, _ := os.ReadFile(routeTablePath)
 	neighbors, _ := os.ReadFile("/proc/thread-self/net/arp")
 	return parseRouters(interfaces, string(routes), string(neighbors))
 }

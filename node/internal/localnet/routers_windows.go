@@ -2,15 +2,18 @@ package localnet
 
 import (
 	"bytes"
+	"cmp"
 	"net"
 	"net/netip"
+	"slices"
 	"unsafe"
 
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"golang.org/x/sys/windows"
 )
 
-// listRouters returns the next hops of the default routes.
+// listRouters returns the next hops of the routes, those of default routes first. The others count because a VPN may
+// replace the default route.
 func listRouters([]netaddr.Interface) (all []router) {
 	var table *windows.MibIpForwardTable2
 	if windows.GetIpForwardTable2(windows.AF_INET, &table) != nil {
@@ -18,9 +21,14 @@ func listRouters([]netaddr.Interface) (all []router) {
 	}
 	defer windows.FreeMibTable(unsafe.Pointer(table))
 	neighbors := listNeighbors()
-	for _, route := range table.Rows() {
+	routes := slices.Clone(table.Rows())
+	slices.SortStableFunc(routes, func(a, b windows.MibIpForwardRow2) int {
+		return cmp.Compare(a.DestinationPrefix.PrefixLength, b.DestinationPrefix.PrefixLength)
+	})
+	for _, route := range routes {
 		hop := netip.AddrFrom4((*windows.RawSockaddrInet4)(unsafe.Pointer(&route.NextHop)).Addr)
-		if route.DestinationPrefix.PrefixLength == 0 && !hop.IsUnspecified() {
+		isFirst := !slices.ContainsFunc(all, func(r router) bool { return r.index == int(route.InterfaceIndex) })
+		if isFirst && !hop.IsUnspecified() {
 			r := router{index: int(route.InterfaceIndex), addr: hop}
 			r.hardware, r.isSilent = findNeighbor(neighbors, r)
 			all = append(all, r)
