@@ -81,6 +81,7 @@ type AddOutcome struct {
 // errors for a path that can't be read. After an error the previous share of path remains.
 func (l *Library) Add(ctx context.Context, path string, o AddOptions) (report.Share, error) {
 	defer l.scheduleExpiry(o.Term)
+	defer l.scheduleSettling(o.Area)
 	return runUntilClose(ctx, l, func(ctx context.Context) (report.Share, error) { return l.adder.Add(ctx, path, add.Options(o)) })
 }
 
@@ -94,6 +95,7 @@ func (l *Library) AddMany(ctx context.Context, paths []string, o AddOptions) []A
 	}
 	defer end(&err)
 	defer l.scheduleExpiry(o.Term)
+	defer l.scheduleSettling(o.Area)
 	added := make([]AddOutcome, len(paths))
 	for i, a := range l.adder.AddMany(ctx, paths, add.Options(o)) {
 		if a.Err != nil && context.Cause(ctx) == ErrClosed {

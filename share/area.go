@@ -3,6 +3,7 @@ package share
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/netip"
 
 	"github.com/p2pshare/p2pshare/node"
@@ -39,10 +40,13 @@ const (
 // ErrOutdatedQuestion is returned for the answer to a ReachQuestion whose shares or networks have changed.
 var ErrOutdatedQuestion = errors.New("the shares or the network have changed since the question")
 
-// AreaHere returns the local networks that this machine is on, for AddOptions.Area.
-func (l *Library) AreaHere() Area { return l.terms.Now().AreaHere() }
+// AreaHere returns the local networks and the tunnels that this machine is on, for AddOptions.Area. Without a local network,
+// the result stands for the first one that the machine joins.
+func (l *Library) AreaHere() Area {
+	return access.AddTunnels(l.terms.Now().AreaHere(), l.node.Tunnels())
+}
 
-// HasLeft reports whether this machine is only on local networks outside an area.
+// HasLeft reports whether this machine is on a local network outside an area, and on none of the area.
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) HasLeft(a Area) bool { return l.terms.Now().HasLeft(a) }
@@ -52,6 +56,11 @@ func (l *Library) HasLeft(a Area) bool { return l.terms.Now().HasLeft(a) }
 //
 // It is for p2pshare itself, and may change.
 func AmbiguousSubnets(a Area) []netip.Prefix { return access.AmbiguousSubnets(a) }
+
+// TunnelsOf returns the subnets of the tunnels in which a share with Scope.LANOnly and this area is served.
+//
+// It is for p2pshare itself, and may change.
+func TunnelsOf(a Area) []netip.Prefix { return access.TunnelsOf(a) }
 
 // ReachesFar reports whether a new share with this term could be downloaded from other networks, now or as soon as the
 // servers that the user has chosen answer.
@@ -86,7 +95,7 @@ func (l *Library) OpenReachQuestions() (open []ReachQuestion, _ error) {
 		return nil, err
 	}
 	now := l.terms.Now()
-	state := reachState{now.AreaHere(), l.sharesGoFar(), now.Resumes, now.Changes, len(now.Commands)}
+	state := reachState{fmt.Sprint(now.Networks), l.sharesGoFar(), now.Resumes, now.Changes, len(now.Commands)}
 	if last := l.withoutQuestions.Load(); last != nil && *last == state {
 		return nil, nil
 	}
@@ -108,9 +117,38 @@ func (l *Library) OpenReachQuestions() (open []ReachQuestion, _ error) {
 	return open, nil
 }
 
+// ListReachLimits is like OpenReachQuestions, but for reports. The suspended shares come first, in an entry of their own,
+// also if the user has declined to extend them.
+//
+// It is for p2pshare itself, and may change.
+func (l *Library) ListReachLimits() ([]ReachQuestion, error) {
+	open, err := l.OpenReachQuestions()
+	if err != nil {
+		return nil, err
+	}
+	now := l.terms.Now()
+	isSuspended := func(r catalog.Record, _ Extension) bool { return now.IsSuspended(r) }
+	waitsOtherwise := func(r catalog.Record, to Extension) bool { return now.AwaitsAnswer(r, to) && !now.IsSuspended(r) }
+	suspended, err := now.Ask(ExtendHere, l.catalog.Shares(), isSuspended)
+	if err != nil || suspended.Count == 0 {
+		return open, err
+	}
+	all := []ReachQuestion{suspended}
+	for _, q := range open {
+		others, err := now.Ask(q.To, l.catalog.Shares(), waitsOtherwise)
+		if err != nil {
+			return nil, err
+		}
+		if others.Count > 0 {
+			all = append(all, others)
+		}
+	}
+	return all, nil
+}
+
 // reachState has all that can open a ReachQuestion. A new share opens none, so the catalog need not be read after each Add.
 type reachState struct {
-	here              Area
+	networks          string
 	goesFar, resumes  bool
 	changes, commands int
 }
@@ -202,7 +240,7 @@ func (l *Library) followLocalNetworks(ctx context.Context) error {
 }
 
 // keepSettlingAreas binds each share with Scope.LANOnly that has no area to the network in which it is first served. Earlier
-// versions recorded such shares, and so does a peer that serves nothing.
+// versions recorded such shares, and so does a peer that serves nothing. It also binds the shares that were added offline.
 func (l *Library) keepSettlingAreas(ctx context.Context) error {
 	for range retry.OnChange(ctx, l.terms.Widened.Next) {
 		if err := l.settleAreas(l.terms.Now()); err != nil && ctx.Err() == nil {
@@ -210,6 +248,13 @@ func (l *Library) keepSettlingAreas(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// scheduleSettling must be called after a share is stored, because its first network may have appeared while it was hashed.
+func (l *Library) scheduleSettling(a Area) {
+	if access.AwaitsFirstNetwork(a) && len(l.node.LocalNetworks()) > 0 {
+		l.terms.Widened.Ring()
+	}
 }
 
 func (l *Library) settleAreas(now access.Situation) error {
@@ -220,8 +265,9 @@ func (l *Library) settleAreas(now access.Situation) error {
 		if err != nil {
 			return err
 		}
-		if now.SettleArea(r.Share) != r.Area {
-			return l.catalog.ChangeAreas(func(r catalog.Record) Area { return now.SettleArea(r.Share) })
+		if now.SettleRecord(r) != r.Area {
+			defer l.reconsiderShares()
+			return l.catalog.ChangeAreas(now.SettleRecord)
 		}
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// Area names the local networks in which a share is served. In any other, the share rests. With the zero value, the share
+// Area names the local networks in which a share is served. In any other, it is suspended. With the zero value, the share
 // goes wherever its peer goes. Get a value from Library.AreaHere; its texts are not meant for people.
 type Area struct {
 	Networks string `json:"networks,omitempty"` // the networks in which the share is served
@@ -81,7 +81,7 @@ type ReachCause string
 
 const (
 	CauseMoved         ReachCause = "moved"          // this machine is on another local network
-	CauseUnknownRouter ReachCause = "unknown_router" // no router says which local network this machine is on
+	CauseUnknownRouter ReachCause = "unknown_router" // the router is off, and this may be a network that the user has declined
 	CauseSecondNetwork ReachCause = "second_network" // this machine is on a further local network
 	CauseJoined        ReachCause = "joined"         // this peer reaches beyond the local network
 )

@@ -23,7 +23,7 @@ type Standing string
 const (
 	StandingServed   Standing = "served"
 	StandingNearby   Standing = "nearby"    // served only on the local network, because its user was told that it reaches no farther
-	StandingResting  Standing = "resting"   // this machine is on a local network outside its area
+	StandingResting  Standing = "resting"   // suspended: this machine is on a local network outside its area
 	StandingPaused   Standing = "paused"    // this peer serves no shares now
 	StandingStopped  Standing = "stopped"   // its command has ended
 	StandingExpired  Standing = "expired"   // its time is over

@@ -6,14 +6,15 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// The texts of a report.Area are lists of labels with spaces between them. A local network is labelled by its router, or by
-// its subnet if the router is unknown. Labels are stored, so their form must stay.
+// The texts of a report.Area are lists of labels with spaces between them. Labels are stored, so their form must stay.
 const (
-	routerLabel   = "router="
-	subnetLabel   = "subnet="
+	routerLabel   = "router="  // a hardware address, a comma and a subnet; release 0.3.0 stored only the address
+	subnetLabel   = "subnet="  // a network whose router was unknown
+	tunnelLabel   = "tunnel="  // the subnet of a tunnel that was up when the share was added
 	deviceLabel   = "device"   // the machine was on no network
 	anywhereLabel = "anywhere" // only in Area.Declined
 )
@@ -22,32 +23,55 @@ const (
 const declinedMax = 32
 
 func labelOf(n node.LocalNetwork) string {
+	isAssigned := func(p netip.Prefix) bool { return p.Addr().Is4() && !p.Addr().IsLinkLocalUnicast() }
+	subnet := n.Subnets[max(0, slices.IndexFunc(n.Subnets, isAssigned))].String()
 	if n.Router != "" {
-		return routerLabel + n.Router
+		return routerLabel + n.Router + "," + subnet
 	}
-	return subnetLabel + n.Subnets[0].String()
+	return subnetLabel + subnet
+}
+
+// routersOf returns the routers of the labels whose subnet n has. That of a subnetLabel is "".
+func routersOf(labels string, n node.LocalNetwork) (routers []string) {
+	for label := range strings.FieldsSeq(labels) {
+		var router, text string
+		if rest, ok := strings.CutPrefix(label, routerLabel); ok {
+			router, text, _ = strings.Cut(rest, ",")
+		} else {
+			text = strings.TrimPrefix(label, subnetLabel)
+		}
+		subnet, _ := netip.ParsePrefix(text) // zero for other labels
+		fitsAnySubnet := router != "" && text == ""
+		if fitsAnySubnet || slices.Contains(n.Subnets, subnet) {
+			routers = append(routers, router)
+		}
+	}
+	return routers
 }
 
 // hasNetwork reports whether one of the labels stands for n.
 func hasNetwork(labels string, n node.LocalNetwork) bool {
-	for label := range strings.FieldsSeq(labels) {
-		if router, ok := strings.CutPrefix(label, routerLabel); ok && router == n.Router {
-			return true
-		}
-		if subnet, ok := subnetOf(label); ok && slices.Contains(n.Subnets, subnet) {
-			return true
-		}
-	}
-	return false
+	routers := routersOf(labels, n)
+	return slices.Contains(routers, n.Router) || slices.Contains(routers, "")
 }
 
-func subnetOf(label string) (netip.Prefix, bool) {
-	text, ok := strings.CutPrefix(label, subnetLabel)
-	if !ok {
-		return netip.Prefix{}, false
+// mayHaveNetwork is like hasNetwork, but a router that is off counts as any router.
+func mayHaveNetwork(labels string, n node.LocalNetwork) bool {
+	return hasNetwork(labels, n) || n.IsSilent && len(routersOf(labels, n)) > 0
+}
+
+// listSubnets returns the subnets of the labels of one kind.
+func listSubnets(labels, kind string) (all []netip.Prefix) {
+	for label := range strings.FieldsSeq(labels) {
+		if subnet, err := netip.ParsePrefix(strings.TrimPrefix(label, kind)); err == nil {
+			all = append(all, subnet)
+		}
 	}
-	subnet, err := netip.ParsePrefix(text)
-	return subnet, err == nil
+	return all
+}
+
+func namesNetwork(labels string) bool {
+	return strings.Contains(labels, routerLabel) || strings.Contains(labels, subnetLabel)
 }
 
 // addNetworks returns the labels with those of the networks that they lack.
@@ -70,19 +94,37 @@ func (s Situation) AreaHere() report.Area {
 
 // AmbiguousSubnets returns the subnets that stand for a network of the area, because its router was unknown. The area
 // includes every network that has one of them.
-func AmbiguousSubnets(a report.Area) (all []netip.Prefix) {
-	for label := range strings.FieldsSeq(a.Networks) {
-		if subnet, ok := subnetOf(label); ok {
-			all = append(all, subnet)
-		}
+func AmbiguousSubnets(a report.Area) []netip.Prefix { return listSubnets(a.Networks, subnetLabel) }
+
+// TunnelsOf returns the subnets of the tunnels that count as local in an area.
+func TunnelsOf(a report.Area) []netip.Prefix { return listSubnets(a.Networks, tunnelLabel) }
+
+// AddTunnels returns an area in which these tunnels count as local.
+func AddTunnels(a report.Area, tunnels []netip.Prefix) report.Area {
+	for _, subnet := range tunnels {
+		a.Networks += " " + tunnelLabel + subnet.String()
 	}
-	return all
+	return a
+}
+
+// isOutside reports whether a share with an area must not be served in a network.
+func isOutside(a report.Area, n node.LocalNetwork) bool {
+	_, isReported := a.Around()
+	switch {
+	case a.IsZero() || hasNetwork(a.Networks, n):
+		return false
+	case isReported || a == report.AreaElsewhere: // it is the area of another machine
+		return true
+	case n.IsPending || mayHaveNetwork(a.Declined, n):
+		return true
+	}
+	return !n.IsDirect && !mayHaveNetwork(a.Networks, n)
 }
 
 // networksOutside returns the local networks of the peer that do not belong to an area.
 func (s Situation) networksOutside(a report.Area) (outside []node.LocalNetwork) {
 	for _, n := range s.Networks {
-		if !a.IsZero() && !hasNetwork(a.Networks, n) {
+		if isOutside(a, n) {
 			outside = append(outside, n)
 		}
 	}
@@ -92,10 +134,12 @@ func (s Situation) networksOutside(a report.Area) (outside []node.LocalNetwork) 
 // judgeArea returns the standing of a share that only its area limits.
 func (s Situation) judgeArea(a report.Area) report.Standing {
 	outside := len(s.networksOutside(a))
+	// A cable that the area merely tolerates does not show that the machine has stayed.
+	showsStay := func(n node.LocalNetwork) bool { return mayHaveNetwork(a.Networks, n) && !isOutside(a, n) }
 	switch {
 	case a.IsZero():
 		return report.StandingServed
-	case outside > 0 && outside == len(s.Networks):
+	case outside > 0 && !slices.ContainsFunc(s.Networks, showsStay):
 		return report.StandingResting
 	case outside > 0 || s.GoesFar:
 		return report.StandingNearby
@@ -103,7 +147,7 @@ func (s Situation) judgeArea(a report.Area) report.Standing {
 	return report.StandingServed // nothing has changed, so a device that was given this peer's address may call
 }
 
-// HasLeft reports whether the peer is only on local networks outside an area.
+// HasLeft reports whether the peer is on a local network outside an area, and on none of the area.
 func (s Situation) HasLeft(a report.Area) bool { return s.judgeArea(a) == report.StandingResting }
 
 // networksAround returns the local networks of the peer that contain an address.
@@ -122,6 +166,34 @@ func (s Situation) isInArea(a report.Area, addr netip.Addr) bool {
 	return addr.IsLoopback() || len(s.Networks) > 0 && len(s.networksOutside(a)) == 0
 }
 
+// isClearOfTunnels reports whether an address can't be behind a tunnel that an area lacks. A tunnel may lead to any address,
+// so the narrowest subnet around it must be that of a local network, or of a tunnel of the area.
+func (s Situation) isClearOfTunnels(a report.Area, tunnels []netip.Prefix, addr netip.Addr) bool {
+	var local, foreign []netip.Prefix
+	for _, subnet := range tunnels {
+		if slices.Contains(TunnelsOf(a), subnet) {
+			local = append(local, subnet)
+		} else {
+			foreign = append(foreign, subnet)
+		}
+	}
+	for _, n := range s.Networks {
+		local = append(local, n.Subnets...)
+	}
+	return len(foreign) == 0 || addr.IsLoopback() || longestMatch(local, addr) > longestMatch(foreign, addr)
+}
+
+// longestMatch returns the prefix length of the narrowest subnet that contains an address, or -1.
+func longestMatch(subnets []netip.Prefix, addr netip.Addr) int {
+	bits := -1
+	for _, subnet := range subnets {
+		if subnet.Contains(addr) {
+			bits = max(bits, subnet.Bits())
+		}
+	}
+	return bits
+}
+
 // areaAround returns the area of the local network that contains an address of this machine, or else AreaHere.
 func (s Situation) areaAround(own netip.Addr) report.Area {
 	if around := s.networksAround(own); len(around) > 0 {
@@ -138,6 +210,26 @@ func (s Situation) SettleArea(share report.Share) report.Area {
 		return s.AreaHere()
 	}
 	return share.Area
+}
+
+// AwaitsFirstNetwork reports whether an area was made offline, and has neither got nor declined a network since.
+func AwaitsFirstNetwork(a report.Area) bool {
+	return strings.HasPrefix(a.Networks, deviceLabel) && !namesNetwork(a.Networks) && !namesNetwork(a.Declined)
+}
+
+// SettleRecord is SettleArea for a stored share. If the user has added it offline, it takes the first network in which it
+// would be served.
+func (s Situation) SettleRecord(r catalog.Record) report.Area {
+	unlimited := r.Share
+	unlimited.Area = report.Area{}
+	if r.Own && AwaitsFirstNetwork(r.Area) && !s.awaitsRouter() && s.Judge(unlimited).IsServed() {
+		return s.Extend(r.Area, report.ExtendHere)
+	}
+	return s.SettleArea(r.Share)
+}
+
+func (s Situation) awaitsRouter() bool {
+	return slices.ContainsFunc(s.Networks, func(n node.LocalNetwork) bool { return n.IsPending })
 }
 
 // Exceeds reports whether a share with the bounds b is served in a network, or at a time, that limit does not allow.

@@ -26,6 +26,8 @@ type Asker struct {
 
 	// addrs returns the IP addresses of the peer's connections. It is nil for a question by multicast.
 	addrs func() []netip.Addr
+	// tunnels returns the subnets of this machine's tunnels. It is nil for a question by multicast.
+	tunnels func() []netip.Prefix
 
 	terms   *Terms // may be nil
 	knowsID bool   // see ByID
@@ -39,6 +41,7 @@ func (ru *Rules) Asker(p peer.ID, via node.Via) Asker {
 	a.isMember = sync.OnceValue(func() bool { return ru.IsMember != nil && ru.IsMember(p) })
 	a.wasCalled = sync.OnceValue(func() bool { return ru.wasCalled(p) })
 	a.addrs = sync.OnceValue(func() []netip.Addr { return ru.listAddrs(p) })
+	a.tunnels = ru.Node.Tunnels
 	return a
 }
 
@@ -74,7 +77,8 @@ func (a Asker) Allows(r catalog.Record) bool {
 	return a.isInScope(r.Scope) && a.isServed(r)
 }
 
-// AllowsListed is Allows for a share that is listed for one of the asker's audiences. It needs only the term and the area.
+// AllowsListed is Allows for a share that is listed for one of the asker's audiences. It needs only the term, the area
+// and Scope.LANOnly.
 func (a Asker) AllowsListed(s report.Share) bool {
 	return a.isServed(catalog.Record{Share: s, Own: true})
 }
@@ -107,6 +111,9 @@ func (a Asker) isInScope(s report.Scope) bool {
 
 func (a Asker) isServed(r catalog.Record) bool {
 	now := a.terms.Now()
+	if r.Scope.LANOnly && a.mayUseForeignTunnel(now, r.Area) && !a.mayCopyPins() {
+		return false
+	}
 	switch now.JudgeRecord(r) {
 	case report.StandingServed:
 		return r.Area.IsZero() || a.mayHaveAddress() || a.mayCopyPins()
@@ -116,6 +123,16 @@ func (a Asker) isServed(r catalog.Record) bool {
 		return a.mayCopyPins()
 	}
 	return false
+}
+
+// mayUseForeignTunnel reports whether the asker may be behind a tunnel that an area lacks.
+func (a Asker) mayUseForeignTunnel(now Situation, area report.Area) bool {
+	if a.tunnels == nil || area.IsZero() {
+		return false
+	}
+	tunnels := a.tunnels()
+	isClear := func(addr netip.Addr) bool { return now.isClearOfTunnels(area, tunnels, addr) }
+	return len(tunnels) > 0 && !slices.ContainsFunc(a.addrs(), isClear)
 }
 
 // mayHaveAddress reports whether the asker is near, or may have been given this peer's address by its user. A far peer that this

@@ -32,6 +32,16 @@ func (s Situation) CanExtend(r catalog.Record, to report.Extension) bool {
 	return len(s.networksOutside(r.Area)) > 0
 }
 
+// IsSuspended reports whether a share of the user is not served because the machine has moved.
+func (s Situation) IsSuspended(r catalog.Record) bool {
+	return s.HasLeft(r.Area) && s.CanExtend(r, report.ExtendHere) && !s.mayResolveSoon(r.Area)
+}
+
+// mayResolveSoon reports whether the present networks may turn out to be in an area without an answer of the user.
+func (s Situation) mayResolveSoon(a report.Area) bool {
+	return s.awaitsRouter() || AwaitsFirstNetwork(a)
+}
+
 // AwaitsAnswer is like CanExtend, but false if the user has declined the extension.
 func (s Situation) AwaitsAnswer(r catalog.Record, to report.Extension) bool {
 	if !s.CanExtend(r, to) {
@@ -40,7 +50,8 @@ func (s Situation) AwaitsAnswer(r catalog.Record, to report.Extension) bool {
 	if to == report.ExtendAnywhere {
 		return !slices.Contains(strings.Fields(r.Area.Declined), anywhereLabel)
 	}
-	return slices.ContainsFunc(s.networksOutside(r.Area), func(n node.LocalNetwork) bool { return !hasNetwork(r.Area.Declined, n) })
+	isUnanswered := func(n node.LocalNetwork) bool { return !hasNetwork(r.Area.Declined, n) }
+	return !s.mayResolveSoon(r.Area) && slices.ContainsFunc(s.networksOutside(r.Area), isUnanswered)
 }
 
 // Ask returns the question about the shares that the function concerns selects.
@@ -74,7 +85,7 @@ func (s Situation) findCause(a report.Area, to report.Extension) report.ReachCau
 		return report.CauseJoined
 	case s.judgeArea(a) != report.StandingResting:
 		return report.CauseSecondNetwork
-	case slices.ContainsFunc(s.Networks, func(n node.LocalNetwork) bool { return n.Router == "" }):
+	case slices.ContainsFunc(s.Networks, func(n node.LocalNetwork) bool { return mayHaveNetwork(a.Networks, n) }):
 		return report.CauseUnknownRouter
 	}
 	return report.CauseMoved

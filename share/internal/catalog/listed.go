@@ -143,17 +143,19 @@ func (c *Catalog) ListedBefore(to []Audience, before Key) (r Record, ok bool, er
 
 // CountListed returns the number of shares that are listed for the given audiences at time now, up to max. It
 // reads only keys and expiry dates, so that counting 10,000 shares takes a quarter of a millisecond. The function
-// allow decides about shares that end with a command or have an area, and gets only these fields.
+// allow decides about shares that end with a command or have an area, and gets only these fields and Scope.LANOnly.
 func (c *Catalog) CountListed(to []Audience, allow func(report.Share) bool, now time.Time, max int) (int, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (n int, _ error) {
-		isServed := map[string]bool{"": true} // by the result of encodeLimits, which most shares have in common
 		cursor := tx.Bucket(bucketListed).Cursor()
 		for _, a := range to {
+			isServed := map[string]bool{"": true} // by the result of encodeLimits, which most shares have in common
 			prefix := a.keyPrefix()
 			for k, v := cursor.Seek(prefix); n < max && bytes.HasPrefix(k, prefix); k, v = cursor.Next() {
 				expires, limits := int64(binary.BigEndian.Uint64(v)), v[8:]
 				if _, isKnown := isServed[string(limits)]; !isKnown {
-					isServed[string(limits)] = allow(decodeLimits(string(limits)))
+					share := decodeLimits(string(limits))
+					share.Scope.LANOnly = a.LAN
+					isServed[string(limits)] = allow(share)
 				}
 				if isServed[string(limits)] && expires >= now.Unix() {
 					n++
