@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"net/http"
+	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,7 +25,7 @@ type ReachQuestions struct {
 	Questions []share.ReachQuestion `json:"questions"` // each is about at least one share
 }
 
-// ReachQuestionsNow is an event of POST /stay. It has the questions that are open.
+// ReachQuestionsNow is an event of POST /stay. It has the suspended shares, and the other questions that are open.
 type ReachQuestionsNow ReachQuestions
 
 // ExtendRequest is the body of POST /shares/reach.
@@ -43,18 +46,25 @@ func (*ReachAnswered) Event() string     { return "reach_answered" }
 // KindOutdatedQuestion is the kind of the error for an answer whose question would be another one now.
 const KindOutdatedQuestion = "outdated_question"
 
-// areaOfNewShare returns the area of a share whose user is about to be told its reach.
-func (s *Server) areaOfNewShare(term share.Term) share.Area {
-	library := s.cfg.Library
-	if !s.servesShares() || library.ReachesFar(term) {
+// chooseArea returns the area of a share whose user is about to be told its reach.
+func (t checkedTerms) chooseArea(scope share.Scope) share.Area {
+	if !scope.LANOnly && (t.reachesFar || scope.To != "") {
 		return share.Area{}
 	}
-	return library.AreaHere()
+	return t.here
 }
 
-// listAmbiguousSubnets returns Added.AmbiguousSubnets.
-func (s *Server) listAmbiguousSubnets(a share.Area) (all []string) {
-	for _, subnet := range share.AmbiguousSubnets(a) {
+// listTunnels returns Added.Tunnels.
+func (s *Server) listTunnels(sh share.Share) []string {
+	if !sh.Scope.LANOnly {
+		return nil
+	}
+	return s.formatSubnets(share.TunnelsOf(sh.Area))
+}
+
+// formatSubnets returns subnets for Added. It returns none if no other machine can call this peer.
+func (s *Server) formatSubnets(subnets []netip.Prefix) (all []string) {
+	for _, subnet := range subnets {
 		all = append(all, subnet.String())
 	}
 	if all != nil && s.listensOnlyOnLoopback() {
@@ -102,22 +112,36 @@ func (s *Server) answerReachQuestion(r *http.Request, req ExtendRequest) (api.Ev
 	return &ReachAnswered{TakenOut: takenOut}, err
 }
 
-// streamReachQuestions sends the open questions whenever the machine has moved, until ctx ends.
+// streamReachQuestions sends ReachQuestionsNow whenever the machine has moved, until ctx ends.
 func (s *Server) streamReachQuestions(ctx context.Context, out *api.Stream) {
 	hasMoved := false
-	for range s.cfg.Node.WatchLocalNetworks(ctx) {
+	for limits := range s.WatchReachLimits(ctx) {
 		if hasMoved {
-			open, _ := s.cfg.Library.OpenReachQuestions() // if the catalog can't be read, the peer stops and reports that
-			out.Send(&ReachQuestionsNow{Questions: open})
+			out.Send(&ReachQuestionsNow{Questions: limits})
 		}
 		hasMoved = true
 	}
 }
 
-// examineReach returns a finding for each open question.
+// WatchReachLimits yields Library.ListReachLimits now, and whenever other networks change it, until ctx ends.
+func (s *Server) WatchReachLimits(ctx context.Context) iter.Seq[[]share.ReachQuestion] {
+	return func(yield func([]share.ReachQuestion) bool) {
+		last := []share.ReachQuestion{{}} // unlike any result
+		for range s.cfg.Node.WatchLocalNetworks(ctx) {
+			limits, _ := s.cfg.Library.ListReachLimits() // if the catalog can't be read, the peer stops and reports that
+			isSame := slices.EqualFunc(limits, last, func(a, b share.ReachQuestion) bool { return a.Token == b.Token })
+			if !isSame && !yield(limits) {
+				return
+			}
+			last = limits
+		}
+	}
+}
+
+// examineReach returns a finding for the suspended shares, and for each other open question.
 func (s *Server) examineReach() (findings []Finding) {
-	open, _ := s.cfg.Library.OpenReachQuestions() // examineShares reports a catalog that can't be read
-	for _, q := range open {
+	limits, _ := s.cfg.Library.ListReachLimits() // examineShares reports a catalog that can't be read
+	for _, q := range limits {
 		findings = append(findings, DescribeReachQuestion(q))
 	}
 	return findings
@@ -129,8 +153,8 @@ func DescribeReachQuestion(q share.ReachQuestion) Finding {
 }
 
 var reachFindings = map[share.ReachCause]finding.Kind{
-	share.CauseMoved:         finding.SharesRestAfterMove,
-	share.CauseUnknownRouter: finding.SharesRestWithoutRouter,
+	share.CauseMoved:         finding.SharesSuspendedAfterMove,
+	share.CauseUnknownRouter: finding.SharesSuspendedWithoutRouter,
 	share.CauseSecondNetwork: finding.SharesNotOnSecondNetwork,
 	share.CauseJoined:        finding.SharesStayAfterJoin,
 }

@@ -112,7 +112,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 		files := statLeadingSmallFiles(paths, hasOwnOptions)
 		n := len(files)
 		if n > 1 {
-			s.addFilesTogether(r.Context(), req, terms.area, paths[:n], files, out, took)
+			s.addFilesTogether(r.Context(), req, terms.chooseArea(req.Scope), paths[:n], files, out, took)
 		} else {
 			added, err := s.sharePath(r.Context(), req.singlePathRequest(paths[0]), terms, out)
 			out.AbortIfCutOff()

@@ -81,6 +81,8 @@ type Added struct {
 	GoesFar bool `json:"goes_far,omitempty"`
 	// the share is for this network, but this machine can't tell that from other networks with these subnets; left out: it can
 	AmbiguousSubnets []string `json:"ambiguous_subnets,omitempty"`
+	// the share is for the local network only, which includes the tunnels with these subnets, because they are up now
+	Tunnels []string `json:"tunnels,omitempty"`
 
 	Obstacles []api.Obstacle `json:"obstacles,omitempty"` // why fewer people can reach this peer than its settings allow
 	api.Problems
@@ -282,7 +284,8 @@ func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced sh
 	return &Added{Name: sh.Name, ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Files: sh.Files, Flags: s.flagsToFindShare(sh),
 		Announced: announced, Link: link.String(), Reach: reach, Path: sh.Path, Scope: sh.Scope, Watched: sh.Watched,
 		Until: sh.Term.Until, HeldBack: sh.HeldBack != "",
-		GoesFar: mayGoFar, ViaBootstrap: mayGoFar && s.cfg.Node.HasNearBootstrapPeer(), AmbiguousSubnets: s.listAmbiguousSubnets(sh.Area),
+		GoesFar: mayGoFar, ViaBootstrap: mayGoFar && s.cfg.Node.HasNearBootstrapPeer(),
+		AmbiguousSubnets: s.formatSubnets(share.AmbiguousSubnets(sh.Area)), Tunnels: s.listTunnels(sh),
 		WebLink: s.links.ShareOnPage(sh, webPage), Problems: api.ProblemsOf(sh), Obstacles: s.findShareObstacles(ctx, sh, reach)}
 }
 

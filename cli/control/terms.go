@@ -76,21 +76,27 @@ func (t AddTerms) term() share.Term {
 // checkedTerms are the terms of one request, with what is looked up once for all of its paths.
 type checkedTerms struct {
 	AddTerms
-	area      share.Area // of the new shares
-	findMoved func(path string) (share.Share, bool)
+	here       share.Area // zero if this peer serves no shares
+	reachesFar bool
+	findMoved  func(path string) (share.Share, bool)
 }
 
 func (s *Server) checkTerms(t AddTerms) (checkedTerms, error) {
 	finder := sync.OnceValue(s.cfg.Library.FindMovedShares) // it reads all shares
 	findMoved := func(path string) (share.Share, bool) { return finder()(path) }
-	return checkedTerms{t, s.areaOfNewShare(t.term()), findMoved}, t.check()
+	checked := checkedTerms{AddTerms: t, findMoved: findMoved}
+	if s.servesShares() {
+		checked.here, checked.reachesFar = s.cfg.Library.AreaHere(), s.cfg.Library.ReachesFar(t.term())
+	}
+	return checked, t.check()
 }
 
 // applyTerms completes the options with which a path is added. It also describes the restrictions that it has kept.
 func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ share.AddOptions, kept string, _ error) {
-	o.Term, o.Area = t.term(), t.area
-	if earlier, ok := s.findShareAt(t.Continues); ok {
-		o.Term, o.Area, o.HeldBack = earlier.Term, earlier.Area, earlier.HeldBack
+	o.Term = t.term()
+	earlier, continues := s.findShareAt(t.Continues)
+	if continues {
+		o.Term, o.HeldBack = earlier.Term, earlier.HeldBack
 	}
 	old, isRestricted := s.findEarlierShare(t, path)
 	if from := cmp.Or(t.Continues, old.Path); from != path {
@@ -98,6 +104,11 @@ func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ 
 	}
 	if isRestricted && t.IfRestricted != "" {
 		o, kept = s.keepRestrictions(old, o, t.AddTerms)
+	}
+	o.Area = t.chooseArea(o.Scope)
+	neededNoArea := earlier.Scope.To != "" && earlier.Area.IsZero() // its new audience may need one
+	if continues && !neededNoArea {
+		o.Area = earlier.Area
 	}
 	if kept != "" && t.IfRestricted == RefuseIfRestricted {
 		verb := "is"

@@ -70,7 +70,7 @@ func TestSharesRestInACafeUntilTheirUserAgrees(t *testing.T) {
 	ann.typeLine(0, "p2pshare add in && p2pshare ls in | grep bobs.txt")
 
 	w.move(ann.Netns, w.cafe, "10")
-	ann.awaitScreen("p2pshare status", "4 shares rest, because they are for another local network: exit.txt, plain.txt, lan.txt, in")
+	ann.awaitScreen("p2pshare status", "4 shares are suspended, because they are for another local network: exit.txt, plain.txt, lan.txt, in")
 	ann.expect(0, "p2pshare doctor; true", "p2pshare add --extend here")
 	if screen := eve.awaitScreen("p2pshare lan", "travels.txt"); !strings.Contains(screen, "1 share\n") {
 		t.Errorf("lan shows\n%swant 1 share", screen)
@@ -82,7 +82,7 @@ func TestSharesRestInACafeUntilTheirUserAgrees(t *testing.T) {
 	ann.answerOnTerminal("Share them on this network too? [y/N]", "", "ls")
 	daemon.End(t, syscall.SIGTERM)
 	ann.Serve(t, "daemon")
-	ann.typeLine(0, "! p2pshare status | grep rest && p2pshare ls | grep -c resting | grep 5")
+	ann.typeLine(0, "p2pshare status | grep suspended && p2pshare ls | grep -c resting | grep 5")
 	eve.typeLine(3, "p2pshare get plain.txt")
 
 	ann.expect(0, "p2pshare add --extend here", "exit.txt, plain.txt, lan.txt, in, also on this network")
@@ -112,7 +112,7 @@ func TestLinkRestsWithItsShare(t *testing.T) {
 	bob.expect(0, madeAtHome, whole)
 
 	w.move(ann.Netns, w.cafe, "10")
-	ann.awaitScreen("p2pshare status", "1 share rests")
+	ann.awaitScreen("p2pshare status", "1 share is suspended")
 	eve.expect(0, madeAtHome+" && cat got", "this link is for another local network")
 	eve.expect(0, download(), whole)
 
@@ -135,7 +135,7 @@ func TestSharesDoNotRestInTheirOwnHome(t *testing.T) {
 	daemon.End(t, syscall.SIGTERM)
 	w.Run("ip", "-n", ann.Netns, "neigh", "flush", "all")
 	ann.Serve(t, "daemon")
-	ann.typeLine(0, "! p2pshare status | grep rest")
+	ann.typeLine(0, "! p2pshare status | grep suspended")
 	bob.awaitScreen("p2pshare get c", "saved")
 }
 
@@ -149,6 +149,7 @@ func TestSecondNetworkDoesNotGetTheSharesOfTheFirst(t *testing.T) {
 	hotspot, eve := w.Hub("hotspot"), newShellUser(t, w.Host("eve"))
 	w.AddInterface(eve.Netns, "eth0", "10.5.0.3/24", hotspot)
 	w.AddInterface(ann.Netns, "usb0", "10.5.0.2/24", hotspot)
+	w.Run("ip", "-n", ann.Netns, "route", "append", "default", "via", "10.5.0.1", "dev", "usb0")
 	ann.awaitScreen("p2pshare status", "1 share is not served on a second network of this device: family.jpg")
 	ann.expect(0, "echo 1 >both.txt; p2pshare add both.txt", "any network with the addresses 10.5.0.0/24")
 	eve.awaitScreen("p2pshare get both.txt", "saved")

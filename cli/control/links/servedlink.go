@@ -174,9 +174,9 @@ func (l *servedLink) isUnshared() bool {
 	return l.unshared.Load()
 }
 
-// restsWithShare reports whether the device has left the networks of both the link and its share. It may have the same
+// isSuspended reports whether the device has left the networks of both the link and its share. It may have the same
 // address in the new one.
-func (l *servedLink) restsWithShare() bool {
+func (l *servedLink) isSuspended() bool {
 	library := l.contents.Library
 	if !l.ofShare || !library.HasLeft(l.area) {
 		return false
@@ -220,7 +220,7 @@ func (l *servedLink) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		l.respondEnded(w, r)
 		return
 	}
-	if l.restsWithShare() {
+	if l.isSuspended() {
 		http.Error(w, "p2pshare: this link is for another local network", http.StatusForbidden)
 		return
 	}

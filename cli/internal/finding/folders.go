@@ -30,11 +30,11 @@ var (
 
 // Shares that wait until the user agrees that they go farther.
 var (
-	SharesRestAfterMove = declare(Kind{area: AreaReach, subject: "shares", key: "reach.moved", weight: api.Warn,
-		text:   "{n} {n|one:share rests, because it is|other:shares rest, because they are} for another local network: {names}",
+	SharesSuspendedAfterMove = declare(Kind{area: AreaReach, subject: "shares", key: "reach.moved", weight: api.Warn,
+		text:   "{n} {n|one:share is suspended, because it is|other:shares are suspended, because they are} for another local network: {names}",
 		remedy: extendRemedy})
-	SharesRestWithoutRouter = declare(Kind{area: AreaReach, subject: "shares", key: "reach.unknown_router", weight: api.Warn,
-		text:   "{n} {n|one:share rests|other:shares rest}, because no router identifies this network: {names}",
+	SharesSuspendedWithoutRouter = declare(Kind{area: AreaReach, subject: "shares", key: "reach.unknown_router", weight: api.Warn,
+		text:   "{n} {n|one:share is|other:shares are} suspended, because no router identifies this network: {names}",
 		remedy: extendRemedy})
 	SharesNotOnSecondNetwork = declare(Kind{area: AreaReach, subject: "shares", key: "reach.second_network", weight: api.Warn,
 		text:   "{n} {n|one:share is|other:shares are} not served on a second network of this device: {names}",

@@ -121,7 +121,8 @@ func TestAreaThatWasLeftIsAlwaysReported(t *testing.T) {
 		w.expect(ann, exitDone, "status", `a\.txt`, named)
 		w.awaitText(w.launch(ann, "doctor"), named)
 		w.awaitText(ann.commands[0], named)
-		w.expect(ann, exitDone, "ls", "suspended")
+		w.awaitText(w.begin(ann, nil, "ls"), "suspended")
+		w.expect(ann, exitDone, "ls", "resting")
 		w.expect(ann, exitDone, "ls --json", `"standing":"resting"`)
 
 		ann.switchOff()

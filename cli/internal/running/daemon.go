@@ -13,9 +13,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -27,6 +26,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/syncing"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
 )
 
 // DaemonCommand returns the command p2pshare daemon.
@@ -104,7 +104,7 @@ func runDaemonUntilRestart(ctx context.Context, con *console.Console, s *config.
 			con.Logger().Warn("listing the shares failed", "err", err)
 		}
 		connect.NoteLastingFolders(con, use.Own.Library, "")
-		noteNews(ctx, con, s, use.Own.Library, states)
+		noteNews(ctx, con, s, use.Own, states)
 		return nil
 	})
 	if started && err != nil && ctx.Err() != nil {
@@ -157,7 +157,18 @@ func noteExposedAPI(con *console.Console, s *config.Settings, p *connect.OwnPeer
 const syncNoteDelay = 2 * time.Second
 
 // noteNews prints the offers, synced folders and shares that need the user, until ctx ends.
-func noteNews(ctx context.Context, con *console.Console, s *config.Settings, library *share.Library, states <-chan share.Share) {
+func noteNews(ctx context.Context, con *console.Console, s *config.Settings, own *connect.OwnPeer, states <-chan share.Share) {
+	library, limits := own.Library, make(chan []share.ReachQuestion)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() {
+		for now := range own.Control.WatchReachLimits(ctx) {
+			select {
+			case limits <- now:
+			case <-ctx.Done():
+			}
+		}
+	})
 	offersChanged := library.OffersChanged()
 	offers := sending.NoteNewOffers(con, s, library, nil)
 	notes := syncing.NewNotes(con)
@@ -169,6 +180,8 @@ func noteNews(ctx context.Context, con *console.Console, s *config.Settings, lib
 			if ok && sh.State != share.StateRemoved { // the user has done that, and it needs no remedy
 				connect.NoteStateChange(con, control.NewStateChanged(sh))
 			}
+		case now := <-limits:
+			connect.NoteReachQuestions(con, now)
 		case <-offersChanged:
 			offersChanged = library.OffersChanged()
 			offers = sending.NoteNewOffers(con, s, library, offers)

@@ -48,8 +48,8 @@ With -v it always prints the link and the content ID.
 After Ctrl-C, only daemon, bootstrap and ui share the files again, and no farther
 than before. p2pshare rm removes a share permanently.
 
-A share that is "on this network" rests in any other, and stays local if the device
-joins a wider network. It goes farther only if you agree, or use --extend.
+A share that is "on this network" is suspended after a move, and stays local if the
+device joins a wider network. It goes farther only if you agree, or use --extend.
 
 Files that can't be shared, or are for fewer people, are left out and listed, and
 the exit code is 12. Files left out by --exclude or by a .p2pignore file do not count

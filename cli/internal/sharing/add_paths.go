@@ -293,8 +293,10 @@ func reachText(con *console.Console, e *control.Added) string {
 	switch {
 	case e.Reach == share.LinkAnywhere:
 		return human.QualifiedReach("anywhere", e.Reach, e.Obstacles)
-	case e.Reach == share.LinkNetwork && con.IsOffline():
+	case e.Reach == share.LinkNetwork && con.IsOffline() && e.GoesFar:
 		return "on this device, which is on no network"
+	case e.Reach == share.LinkNetwork && con.IsOffline():
+		return "on the first network that this device joins (it is on none now)"
 	case e.ViaBootstrap:
 		return human.QualifiedReach("on this network and through your bootstrap peer", e.Reach, e.Obstacles)
 	case e.GoesFar:
@@ -305,10 +307,16 @@ func reachText(con *console.Console, e *control.Added) string {
 	return ""
 }
 
-// noteAmbiguousNetwork prints a note if "this network" includes others, because this device can't identify it.
+// noteAmbiguousNetwork prints a note if "this network" includes others.
 func (p *pathAdder) noteAmbiguousNetwork() {
-	if subnets := p.last.AmbiguousSubnets; len(subnets) > 0 && len(p.pending) == 0 && !p.con.JSON {
+	if len(p.pending) > 0 || p.con.JSON {
+		return
+	}
+	if subnets := p.last.AmbiguousSubnets; len(subnets) > 0 {
 		p.con.PrintNote("no router identifies this network, so any network with the addresses %s counts as this one", strings.Join(subnets, " or "))
+	}
+	if subnets := p.last.Tunnels; len(subnets) > 0 {
+		p.con.PrintNote("a VPN or another tunnel is up (%s), and counts as part of this network", strings.Join(subnets, ", "))
 	}
 }
 

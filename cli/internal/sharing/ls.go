@@ -129,7 +129,7 @@ func listShares(ctx context.Context, con *console.Console, use *connect.Session,
 		hasMissing = hasMissing || l.State == string(share.StateMissing)
 		remarks, warning, note := listShareRemarks(l, devices), marks.Add(l.Name), human.NoteSuffix(l.Note)
 		return shareLine(l, remarks, con.OutStyle()) + warning + note, []string{human.Name(l.Name, l.Kind), human.Size(l.Size),
-			shareStateText(l, 0, con.OutStyle()), con.TildePath(l.Path), human.Remarks(append(remarks, warning, note)...)}
+			briefStateText(l, con.OutStyle()), con.TildePath(l.Path), human.Remarks(append(remarks, warning, note)...)}
 	})
 	if downloads.count > 0 {
 		con.Printf("%s in %s, which others can't list; p2pshare ls -v shows each\n", human.Size(downloads.size), human.Plural(downloads.count, "download"))
@@ -165,6 +165,11 @@ func shareLine(l control.Listed, remarks []string, style console.Style) string {
 		line += "  (" + remark + ")"
 	}
 	return line
+}
+
+// briefStateText is shareStateText for people. The lines that scripts read have the values of --json.
+func briefStateText(l control.Listed, style console.Style) string {
+	return strings.Replace(shareStateText(l, 0, style), string(share.StandingResting), "suspended", 1)
 }
 
 // shareStateText returns one word, padded to a width.

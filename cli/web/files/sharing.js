@@ -157,6 +157,7 @@ export function showNew(share) {
   const dismiss = remover(name, async () => notice.remove())
   const notice = h('div', { class: 'notice' }, h('div', { class: 'item short' }, h('p', { class: 'text title' }, t.isShared(name)), h('div', { class: 'acts' }, dismiss)),
     h('p', { class: 'quiet' }, forSome ? t.theyFindIt : t.giveLink), field(share.link, t.link),
+    !!share.tunnels && h('p', { class: 'quiet' }, t.includedTunnels(share.tunnels.join(', '))),
     !!share.ambiguous_subnets && h('p', { class: 'quiet' }, t.ambiguousNetwork(share.ambiguous_subnets.join(', '))),
     !forSome && h('p', {}, button(t.forPhones, t.forPhonesThing(name), () => showLink(share))))
   $('just-shared').replaceChildren(notice)
