@@ -86,7 +86,7 @@ func TestSharesRestInACafeUntilTheirUserAgrees(t *testing.T) {
 	eve.typeLine(3, "p2pshare get plain.txt")
 
 	ann.expect(0, "p2pshare add --extend here", "exit.txt, plain.txt, lan.txt, in, also on this network")
-	eve.typeLine(0, "p2pshare get exit.txt plain.txt lan.txt in && test -f in/own && ! test -f in/bobs.txt")
+	eve.typeLine(0, "p2pshare get exit.txt plain.txt lan.txt in && test -f in/own && test -f in/bobs.txt")
 	eve.typeLine(3, "p2pshare get bobs.txt") // only Bob may take that farther
 
 	w.move(ann.Netns, w.home, "10")

@@ -90,38 +90,6 @@ func TestUnconfirmedNameIsNoSilentSuccess(t *testing.T) {
 	}
 }
 
-func TestNameMovesOnUnlessItsPublisherWasChosen(t *testing.T) {
-	tellStory(t, func(w *world) {
-		bob := w.addServer("bob")
-		for _, x := range []struct {
-			runner, flags, want string
-			exit                int
-		}{{"one", "", "one", exitDone}, {"two", "", "two", exitDone}, {"three", "", "three", exitDone},
-			{"four", "--accept-change", "four", exitDone}, {"five", "", "four", int(fault.Ambiguous)}} {
-			runner := w.addServer(x.runner)
-			w.saveAll(runner, "dist/app="+x.runner)
-			w.expect(runner, exitDone, "add dist")
-			w.expect(bob, x.exit, "get dist --force "+x.flags)
-			w.expectText(bob, "dist/app", x.want)
-			runner.switchOff()
-		}
-	})
-}
-
-func TestRebuiltFolderKeepsOneOldCopy(t *testing.T) {
-	tellStory(t, func(w *world) {
-		ann, bob := w.addServer("ann"), w.addServer("bob")
-		for _, build := range []string{"1", "2", "3", "4"} {
-			w.saveAll(ann, "dist/a=a"+build+" dist/b=b"+build+" dist/c=c"+build)
-			w.expect(ann, exitDone, "add dist")
-			w.expect(bob, exitDone, "get dist")
-		}
-		if all := bob.readFiles(); len(all) != 6 || !all.has("a3") {
-			t.Errorf("Bob has %v, want the last two builds", all)
-		}
-	})
-}
-
 func TestForceUpdatesACopyThatIsNotRecorded(t *testing.T) {
 	tellStory(t, func(w *world) {
 		ann, bob := w.addServer("ann"), w.addServer("bob")

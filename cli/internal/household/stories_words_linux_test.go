@@ -94,7 +94,7 @@ func TestLineOfAddWorksInAnotherHome(t *testing.T) {
 		w.joinNetwork(ann, openNetwork)
 		w.launchDaemon(ann)
 		time.Sleep(settleTime)
-		line := w.awaitText(w.begin(ann, nil, "add", w.saveFile(ann, "film.mkv", "film")), `^get it +p2pshare (.*mkv)`)
+		line := w.awaitText(w.begin(ann, nil, "add", w.saveFile(ann, "film.mkv", "film")), `^get it +p2pshare (.*)\n`)
 		w.expect(cat, exitDone, line)
 		w.awaitText(w.begin(ann, nil, "add", "--lan-only", w.saveFile(ann, "near.txt", "near")), `^get it +p2pshare get near.txt`)
 	})

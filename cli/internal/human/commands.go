@@ -24,8 +24,13 @@ func CommandWithCode(flags []string, command, code string) string {
 }
 
 // GetCommand returns the command with which another device gets a share or an offer. The argument must already be quoted.
+// A code stands last, where scripts look for it.
 func GetCommand(flags []string, argument string) string {
-	return CommandWithCode(flags, "get", argument)
+	_, err := share.ParseCode(argument)
+	if err == nil || len(flags) == 0 || strings.HasPrefix(argument, "-") {
+		return CommandWithCode(flags, "get", argument)
+	}
+	return "p2pshare get " + argument + " " + QuoteWords(flags, fault.QuoteForShell)
 }
 
 // QuoteWords returns a command line with these words.

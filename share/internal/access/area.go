@@ -243,5 +243,8 @@ func isPartOf(a, whole report.Area) bool {
 		return whole.IsZero()
 	}
 	allowed := strings.Fields(whole.Networks)
-	return !slices.ContainsFunc(strings.Fields(a.Networks), func(label string) bool { return !slices.Contains(allowed, label) })
+	return !slices.ContainsFunc(strings.Fields(a.Networks), func(label string) bool {
+		withoutSubnet, _, _ := strings.Cut(label, ",")
+		return !slices.Contains(allowed, label) && !slices.Contains(allowed, withoutSubnet)
+	})
 }

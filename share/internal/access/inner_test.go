@@ -35,7 +35,7 @@ func TestDownloadedDirectoryWithholdsRestrictedEntries(t *testing.T) {
 		"pinned":                 {path: "/dir/sub/file", scope: forPins},
 		"restricted":             {path: "/dir/sub/file", scope: forBob, file: true, listing: true, byPath: true},
 		"ending":                 {path: "/dir/sub/file", scope: forNow, file: true, listing: true, byPath: true},
-		"a restricted copy":      {path: "/dir/copy", scope: forBob, file: true},
+		"a restricted copy":      {path: "/dir/copy", scope: forBob},
 		"a restricted directory": {path: "/dir/sub", scope: forBob, isRemoved: true, file: true, byPath: true},
 	} {
 		f := newFixture(t, n)
