@@ -71,8 +71,9 @@ type AddOutcome struct {
 // share replaces an earlier share of path. Files that have not changed since then are not read again. If
 // nothing has changed, Add only signs a new manifest, or keeps the old one if that is still valid.
 //
-// A directory leaves out the files and directories in it that are restricted to fewer people or end sooner, and reports them as
-// problems. For the same reason, a path that is added with a restriction is taken out of the user's wider shares that contain it.
+// A directory leaves out the files and directories in it that the user has restricted to fewer people or a shorter time, and
+// reports them as problems. A directory for everybody also leaves out the private downloads that were saved in it.
+// A path that is added with a restriction is taken out of the user's wider shares that contain it.
 //
 // Peers on the local network can find the share at once, and other peers after Announce.
 //

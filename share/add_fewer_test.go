@@ -8,12 +8,14 @@ import (
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/internal/add"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // TestAScanLeavesOutWhatIsForFewer: files that another peer shares with this one only are saved in, moved
-// into and copied into a public watched directory.
+// into and copied into a public watched directory. Only those that were saved there stay out.
 func TestAScanLeavesOutWhatIsForFewer(t *testing.T) {
 	t.Parallel()
 	net := startNetwork(t, 2)
@@ -45,10 +47,10 @@ func TestAScanLeavesOutWhatIsForFewer(t *testing.T) {
 	friend.write(t, "public/new", []byte("new"))
 	settle()
 	_, s := lookAgain(t, friend.lib, public, nil)
-	if got, want := sharedIn(t, friend.lib, public), []string{"known", "new"}; !slices.Equal(got, want) {
+	if got, want := sharedIn(t, friend.lib, public), []string{"copy", "known", "new", "other"}; !slices.Equal(got, want) {
 		t.Errorf("a scan shares %q, want %q", got, want)
 	}
-	for _, name := range []string{"saved", "album", "other", "copy"} {
+	for _, name := range []string{"saved", "album"} {
 		if !hasProblem(s, name, false) {
 			t.Errorf("problems %+v do not tell of %s", s.Problems, name)
 		}
@@ -59,10 +61,10 @@ func TestAScanLeavesOutWhatIsForFewer(t *testing.T) {
 
 	var warned []string
 	s = friend.add(t, public, AddOptions{Watch: true, Warn: func(s string) { warned = append(warned, s) }})
-	if s.ProblemCount != 4 || s.Files != 2 {
-		t.Errorf("add shares %d files, with problems %+v, want 2", s.Files, s.Problems)
+	if s.ProblemCount != 2 || s.Files != 4 {
+		t.Errorf("add shares %d files, with problems %+v, want 4", s.Files, s.Problems)
 	}
-	for _, name := range []string{"saved", "album", "other", "copy"} {
+	for _, name := range []string{"saved", "album"} {
 		if !strings.Contains(strings.Join(warned, "\n"), "left out "+name+": ") {
 			t.Errorf("add does not name %s: %q", name, warned)
 		}
@@ -101,10 +103,10 @@ func TestAScanLeavesOutWhatTookAPlace(t *testing.T) {
 	}
 	settle()
 	_, s := lookAgain(t, l, dir, nil)
-	if got, want := sharedIn(t, l, dir), []string{"edited", "known"}; !slices.Equal(got, want) {
+	if got, want := sharedIn(t, l, dir), []string{"copied", "edited", "known"}; !slices.Equal(got, want) {
 		t.Errorf("a scan shares %q, want %q", got, want)
 	}
-	for _, name := range []string{"copied", "moved", "saved"} {
+	for _, name := range []string{"moved", "saved"} {
 		if !hasProblem(s, name, false) {
 			t.Errorf("problems %+v do not tell of %s", s.Problems, name)
 		}
@@ -144,5 +146,33 @@ func TestAScanLeavesOutWhatIsArriving(t *testing.T) {
 	arrived()
 	if _, more := l.access.FindArrival(filepath.Join(dir, "album", "photo"), func(report.Scope) bool { return true }); more {
 		t.Error("what has arrived is arriving still")
+	}
+}
+
+func TestUpgradePublishesNothingThatWasLeftOut(t *testing.T) {
+	t.Parallel()
+	for name, listed := range map[string][]report.Problem{"named": {{Path: "photo", Key: add.KeyRestricted}}, "beyond the list": nil} {
+		l, dir := openLibrary(t, Config{}), t.TempDir()
+		expect := func(when string, want ...string) {
+			t.Helper()
+			settle()
+			lookAgain(t, l, dir, nil)
+			if got := sharedIn(t, l, dir); !slices.Equal(got, want) {
+				t.Errorf("%s: %s, the share has %q, want %q", name, when, got, want)
+			}
+		}
+		sharetest.MakeFiles(t, dir, "known")
+		addTo(t, l, dir, AddOptions{Watch: true})
+		sharetest.MakeFiles(t, dir, "photo")
+		r, _, _ := l.catalog.ByPath(dir) // after an error, Amend fails
+		err := l.catalog.Amend(r.Key, func(r *catalog.Record) { r.Watch.ByPlace, r.Problems, r.ProblemCount = false, listed, 1 })
+		if err != nil {
+			t.Fatal(err)
+		}
+		expect("after the upgrade", "known")
+		sharetest.MakeFiles(t, dir, "new")
+		expect("later", "known", "new")
+		addTo(t, l, dir, AddOptions{Watch: true})
+		expect("after add", "known", "new", "photo")
 	}
 }

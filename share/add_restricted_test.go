@@ -97,19 +97,21 @@ func TestSentFolderLeavesOutWhatIsRestricted(t *testing.T) {
 	}
 }
 
-func TestSealedFolderLeavesOutACopyOfARestrictedFile(t *testing.T) {
+func TestSealedFolderLeavesOutARestrictedFileButNotItsCopy(t *testing.T) {
 	t.Parallel()
 	ann, _ := startPeer(t, node.Config{NoDHT: true})
 	ann.add(t, ann.write(t, "letter.txt", []byte("dear bob")), AddOptions{Scope: Scope{To: sharetest.ID(t, sharetest.Key(t, 7))}})
 	docs := filepath.Dir(ann.write(t, "docs/copy.txt", []byte("dear bob")))
-	ann.write(t, "docs/menu.txt", []byte("soup"))
+	if err := os.Rename(filepath.Join(ann.dir, "letter.txt"), filepath.Join(docs, "moved.txt")); err != nil {
+		t.Fatal(err)
+	}
 
 	check, err := ann.lib.adder.NewEntryCheck(t.Context(), docs)
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, problems, _, err := ann.lib.sealSelection(t.Context(), docs, sealing.Selection{Check: check}, io.Discard, nil)
-	if err != nil || len(problems) != 1 || problems[0].Path != "copy.txt" {
-		t.Errorf("sealing left out %v, %v, want the copy", problems, err)
+	if err != nil || len(problems) != 1 || problems[0].Path != "moved.txt" {
+		t.Errorf("sealing left out %v, %v, want moved.txt", problems, err)
 	}
 }

@@ -156,7 +156,7 @@ func TestPrivateStaysPrivate(t *testing.T) {
 			}
 			defer r.Close()
 			data, err := io.ReadAll(r)
-			friend.write(t, "public/copied from the drive", data)
+			friend.write(t, "copied from the drive", data)
 			return err
 		},
 	}
@@ -237,7 +237,7 @@ func TestPrivateStaysPrivate(t *testing.T) {
 	}
 	var warned []string
 	friend.add(t, public, AddOptions{Watch: true, Warn: func(s string) { warned = append(warned, s) }})
-	for name, file := range map[names.Name]string{"piped.txt": "piped", "read.txt": "copied from the drive", "whole.txt": "whole.txt"} {
+	for name, file := range map[names.Name]string{"claimed.txt": "claimed.txt", "whole.txt": "whole.txt"} {
 		if want := "left out " + file + ": it is for you only; to pass it on, add or send it separately"; !slices.Contains(warned, want) {
 			t.Errorf("Add warned %q, want %q", warned, want)
 		}

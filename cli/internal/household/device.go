@@ -45,7 +45,7 @@ var usualFiles = [][]string{
 	{"tax.pdf"},
 	{"notes.txt"},
 	{"Work/annual report.pdf", "Work/cover letter.odt"},
-	{"Pictures/beach.jpg", "Pictures/cake.jpg", "Pictures/dog.jpg"},
+	{"Pictures/beach.jpg", "Pictures/family photo.jpg", "Pictures/summer holiday.jpg"},
 	{"Trip/notes.txt", "Trip/Tickets/train.pdf"},
 }
 

@@ -20,7 +20,7 @@ var steps = []struct {
 	{14, (*world).getOffer},
 	{9, (*world).changeFile},
 	{10, (*world).forwardReceivedFile},
-	{6, (*world).findByWords},
+	{12, (*world).findByWords},
 	{6, (*world).completeCopy},
 	{5, (*world).runMirrorTwice},
 	{4, (*world).removeShare},

@@ -48,8 +48,8 @@ func TestRestoringASealedPinRestrictsOnlyTheCopy(t *testing.T) {
 
 		w.saveFile(ann, "public/menu", "soup")
 		w.moveEntry(ann, "back/c", "public/moved")
-		w.expect(ann, exitDone, "add public --partial-ok", "moved: it is for you only")
-		w.expect(ann, exitDone, "add public/moved", "it was shared with you only")
+		w.expect(ann, exitDone, "add public", "2 files")
+		w.expect(ann, exitDone, "add back", "it was shared with you only")
 		screen := w.expect(ann, exitDone, "add docs --partial-ok", "a: it is for you only", "c: it is for you only")
 		w.refute(screen, "b: it is for you only")
 	})

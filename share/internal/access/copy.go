@@ -136,6 +136,16 @@ func (ru *Rules) KnownScope(id content.ID, told *report.Scope) (*report.Scope, e
 	return scope, err
 }
 
+// RememberRead is called when the user reads content without saving it. If the content is only for this peer,
+// RememberRead records this restriction, so that a later download of it is not seeded.
+func (ru *Rules) RememberRead(id content.ID, told report.Scope) {
+	if scope := ru.ScopeOfCopy(&told); ru.IsPrivate(scope) {
+		if err := ru.Catalog.Restrict("", scope, id); err != nil {
+			ru.Log.Warn("saving the access restriction of a file failed", "id", id, "err", err)
+		}
+	}
+}
+
 // KeepRestriction stores the restriction of a share that is about to be removed, so that it still applies to its
 // path in other shares. The end of the user's own share is a restriction too.
 func (ru *Rules) KeepRestriction(r catalog.Record) error {

@@ -56,7 +56,7 @@ func TestSourceCannotWidenAKnownScope(t *testing.T) {
 	t.Parallel()
 	n := offlineNode(t, node.Config{})
 	for name, prepare := range map[string]func(fixture){
-		"saved in private":    func(f fixture) { f.must(f.Catalog.Restrict("", report.Scope{To: n.ID()}, fileID)) },
+		"read in private":     func(f fixture) { f.RememberRead(fileID, report.Scope{To: n.ID()}) },
 		"of a closed network": func(f fixture) { f.addDir(catalog.Record{Share: report.Share{HeldBack: "work"}}) },
 	} {
 		f := newFixture(t, n)

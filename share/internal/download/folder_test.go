@@ -223,7 +223,7 @@ func TestNameGivenToAnotherFolderLosesNothing(t *testing.T) {
 	checkNames(t, "SetAside", bob.mustGet(ann, "DCIM", share.GetOptions{}).SetAside, "1", "2", "3")
 	ann.publish("DCIM", "1=m")
 	bob.mustGet(ann, "DCIM", share.GetOptions{Force: true})
-	bob.mustHave("DCIM/.p2pshare-old", "previous/1=a previous/2=b previous/3=c yours/1=j")
+	bob.mustHave("DCIM/.p2pshare-old", "yours/1=a yours/2=b yours/3=c yours (2)/1=j")
 }
 
 func TestForceKeepsWhatItReplacesInAnotherFolder(t *testing.T) {

@@ -87,6 +87,7 @@ func (p PlainKind) expectedSize(c resolve.Candidate) int64 {
 }
 
 func (p PlainKind) StreamFile(ctx context.Context, c resolve.Candidate) (int64, error) {
+	p.Access.RememberRead(c.ID, p.Scope)
 	f := &fetch.Fetch{Sources: p.sources, Meter: p.Meter, ID: c.ID, Size: p.expectedSize(c), Hint: max(c.Size, c.Hint), Sink: &fetch.OrderedSink{Out: p.options.Output}, Window: fetch.OrderedWindow}
 	if fetch.IsNullWriter(p.options.Output) {
 		f.Sink, f.Window = fetch.Discard{}, 0

@@ -61,7 +61,7 @@ func TestFolderKeepsTheExcludesOfAShareInside(t *testing.T) {
 	checkLeftOut(t, ann, filepath.Join(ann.Folder, "work"), share.AddOptions{}, "site/key", "site/raw")
 }
 
-func TestFolderTakesNoDownloadBeyondItsBounds(t *testing.T) {
+func TestFolderGoesWholeBeyondTheBoundsOfItsDownloads(t *testing.T) {
 	t.Parallel()
 	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
@@ -73,8 +73,8 @@ func TestFolderTakesNoDownloadBeyondItsBounds(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	checkLeftOut(t, bob, dir, share.AddOptions{}, "brief", "near", "unserved")
-	checkLeftOut(t, bob, dir, share.AddOptions{Area: bob.Lib.AreaHere()}, "brief")
+	checkLeftOut(t, bob, dir, share.AddOptions{})
+	checkLeftOut(t, bob, dir, share.AddOptions{Area: bob.Lib.AreaHere()})
 	checkLeftOut(t, bob, dir, share.AddOptions{Area: bob.Lib.AreaHere(), Term: inAMinute})
 }
 

@@ -143,6 +143,7 @@ func (e *cacheEntry) restrictTo(scope *report.Scope) {
 	if !news {
 		return
 	}
+	e.cache.opener.Access.RememberRead(e.id, *scope)
 	if live == nil {
 		return // Prepare will write the file "about"
 	}
