@@ -114,7 +114,7 @@ func TestPrivateStaysPrivate(t *testing.T) {
 		"inside-one.txt":      get(GetOptions{Path: "inside-one.txt"}),
 		"inside-included.txt": get(GetOptions{Include: []string{"*.txt"}}),
 		"piped.txt": func(t *testing.T, s report.Share) error {
-			f, err := os.Create(filepath.Join(public, "piped"))
+			f, err := os.Create(filepath.Join(friend.dir, "piped"))
 			if err != nil {
 				return err
 			}

@@ -121,6 +121,19 @@ func isOutside(a report.Area, n node.LocalNetwork) bool {
 	return !n.IsDirect && !mayHaveNetwork(a.Networks, n)
 }
 
+// forRecord returns the situation in which r is judged. Only the user's own shares follow a cable or a new bridge, because a
+// download is seeded within the networks of its original.
+func (s Situation) forRecord(r catalog.Record) Situation {
+	if r.Own || r.Area.IsZero() {
+		return s
+	}
+	s.Networks = slices.Clone(s.Networks)
+	for i := range s.Networks {
+		s.Networks[i].IsDirect = false
+	}
+	return s
+}
+
 // networksOutside returns the local networks of the peer that do not belong to an area.
 func (s Situation) networksOutside(a report.Area) (outside []node.LocalNetwork) {
 	for _, n := range s.Networks {

@@ -265,3 +265,14 @@ func TestQuestionChangesWithItsNetworkAndItsShares(t *testing.T) {
 		t.Error("the token must depend on the network and the shares, and not on their order")
 	}
 }
+
+func TestOnlyOwnSharesFollowACable(t *testing.T) {
+	cable := node.LocalNetwork{Subnets: []netip.Prefix{netip.MustParsePrefix("172.20.0.0/24")}, IsDirect: true}
+	now := Situation{Networks: []node.LocalNetwork{cable}}
+	for _, isOwn := range []bool{true, false} {
+		r := catalog.Record{Own: isOwn, Share: report.Share{Area: report.Area{Networks: "router=home,192.168.1.0/24"}}}
+		if standing := now.JudgeRecord(r); standing.IsServed() != isOwn {
+			t.Errorf("a record with Own = %v is %q", isOwn, standing)
+		}
+	}
+}

@@ -92,7 +92,7 @@ func (a Asker) ScopeToTell(r catalog.Record) *report.Scope {
 	switch {
 	case r.Area.IsZero():
 	case a.isLocal():
-		scope.Bounds.Area = report.AreaAround(a.addrIn(r.Area))
+		scope.Bounds.Area = report.AreaAround(a.addrIn(a.terms.Now(), r.Area))
 	default:
 		scope.Bounds.Area = report.AreaElsewhere
 	}
@@ -110,7 +110,7 @@ func (a Asker) isInScope(s report.Scope) bool {
 }
 
 func (a Asker) isServed(r catalog.Record) bool {
-	now := a.terms.Now()
+	now := a.terms.Now().forRecord(r)
 	if r.Scope.LANOnly && a.mayUseForeignTunnel(now, r.Area) && !a.mayCopyPins() {
 		return false
 	}
@@ -141,15 +141,14 @@ func (a Asker) mayHaveAddress() bool { return a.Via == node.ViaLAN || !isTrue(a.
 
 // isIn reports whether the asker is in an area. That is in doubt only while this peer is also on a network outside it.
 func (a Asker) isIn(now Situation, area report.Area) bool {
-	return a.addrs == nil || len(now.networksOutside(area)) == 0 || a.addrIn(area).IsValid()
+	return a.addrs == nil || len(now.networksOutside(area)) == 0 || a.addrIn(now, area).IsValid()
 }
 
 // addrIn returns the asker's address in an area, or the zero address.
-func (a Asker) addrIn(area report.Area) netip.Addr {
+func (a Asker) addrIn(now Situation, area report.Area) netip.Addr {
 	if a.addrs == nil {
 		return netip.Addr{}
 	}
-	now := a.terms.Now()
 	for _, addr := range a.addrs() {
 		if now.isInArea(area, addr) {
 			return addr

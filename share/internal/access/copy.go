@@ -50,6 +50,9 @@ func (ru *Rules) ScopeForDownload(ctx context.Context, id content.ID, told *repo
 		return report.Scope{}, err
 	}
 	told = ru.completeFromManifest(ctx, told, signed)
+	if signed.Sender != "" && signed.Sender != ru.Node.ID() { // equal bytes in the user's own shares don't make it private
+		shares = slices.DeleteFunc(shares, func(r catalog.Record) bool { return r.Own && (IsPublic(r) || r.ID != id) })
+	}
 	open := slices.DeleteFunc(slices.Clone(shares), not(mayBeCopiedOpenly))
 	switch { // if the user downloads one of this peer's restricted or ending shares, the copy must not be open to all peers
 	case told == nil:

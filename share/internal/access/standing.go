@@ -54,6 +54,7 @@ func (s Situation) Judge(share report.Share) report.Standing {
 
 // JudgeRecord is Judge for a share, a saved download, or a running one.
 func (s Situation) JudgeRecord(r catalog.Record) report.Standing {
+	s = s.forRecord(r)
 	standing := s.Judge(r.Share)
 	if r.Stage == stageDownloading && standing == report.StandingPaused {
 		standing = s.judgeArea(r.Area)

@@ -32,7 +32,7 @@ func (ad *Adder) rememberLeftOut(path string) {
 }
 
 // carryOverRestriction gives path the restriction of the path at which its entry was last left out, and returns it. It returns
-// nil if there is none. A download that has left its place stays out only of the watched directory in which it was renamed.
+// nil if there is none. A download keeps its restriction only if it was renamed inside the directory of the job.
 func (a *addJob) carryOverRestriction(path string) (*catalog.Restriction, error) {
 	ad := a.adder
 	mark, ok := markFile(path)
@@ -44,13 +44,12 @@ func (a *addJob) carryOverRestriction(path string) (*catalog.Restriction, error)
 		return nil, err
 	}
 	r, err := a.restrictionOfEntry(earlier)
-	switch {
-	case err != nil || r == nil || !a.leavesOut(path, *r):
+	if err != nil || r == nil || !a.leavesOut(path, *r) {
 		return nil, err
-	case r.Cause == catalog.CauseUser:
-		return r, ad.Catalog.Restrict(path, r.Scope)
-	case a.describeFolder().IsAutomatic && strings.HasPrefix(earlier, a.path+string(filepath.Separator)):
-		return a.keepLeftOut(path, r.Scope)
 	}
-	return nil, nil
+	wasInside := strings.HasPrefix(earlier, a.path+string(filepath.Separator))
+	if r.Cause != catalog.CauseUser && !wasInside {
+		return nil, nil
+	}
+	return r, ad.Access.RestrictPath(path, *r, nil)
 }

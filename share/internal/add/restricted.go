@@ -7,12 +7,9 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
-	"sync"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -270,75 +267,6 @@ func (a *addJob) checkRestriction(path string, now disk.Identity, h *catalog.Has
 	return a.refuseRestrictedEntry(path, &restrictedError{ad.describeAudience(restriction.Scope)})
 }
 
-// findFileRestriction returns the restriction for which a hashed file is left out although its path has passed, or nil. A share
-// may have this very file under another path, for example through a symbolic link. Or a download has just replaced it.
-func (a *addJob) findFileRestriction(path string, now disk.Identity, id content.ID) (*catalog.Restriction, error) {
-	if now.Size == 0 { // all empty files have the same ID
-		return nil, nil
-	}
-	ad := a.adder
-	files, shares, err := ad.Catalog.Files(id)
-	if err != nil {
-		return nil, err
-	}
-	var found []catalog.Restriction
-	for i, r := range shares {
-		if !files[i].Identity.SameFile(now) || !ad.restrictsOtherShares(r) {
-			continue
-		}
-		restriction := a.restrictionOfShare(r)
-		switch {
-		case r.Own && !a.leavesOut(path, restriction):
-			return nil, nil // the user gives this file to the same people already
-		case r.Own || files[i].Path == path:
-			found = append(found, restriction)
-		}
-	}
-	download, err := a.findSavedDownload(path, id)
-	if download != nil {
-		found = append(found, *download)
-	}
-	if a.options.HeldBack == "" && ad.Catalog.IsHeldBack(id) { // it belongs to a closed network that this device has left
-		found = append(found, catalog.Restriction{Scope: ad.privateScope(), Cause: catalog.CauseDownload})
-	}
-	for _, r := range found {
-		if a.leavesOut(path, r) && !a.isLifted(r.Scope) {
-			return &r, err
-		}
-	}
-	return nil, err
-}
-
-func (ad *Adder) privateScope() report.Scope { return report.Scope{To: ad.Access.Node.ID()} }
-
-func (a *addJob) restrictionOfShare(r catalog.Record) catalog.Restriction {
-	if r.HeldBack == a.options.HeldBack { // both belong to the same network
-		r.HeldBack = ""
-	}
-	return a.adder.Access.RestrictionOfShare(r)
-}
-
-// findSavedDownload returns a restriction if a download has saved the content id at path, alone or in a directory.
-func (a *addJob) findSavedDownload(path string, id content.ID) (*catalog.Restriction, error) {
-	scope, err := a.adder.Catalog.Restricted(id)
-	if scope == nil || err != nil {
-		return nil, err
-	}
-	if a.isFirstRefreshAfterUpgrade() && a.describeFolder().Audience.Wider(*scope) {
-		return a.keepLeftOut(path, *scope)
-	}
-	target, _ := filepath.EvalSymlinks(path) // after an error, only path counts
-	for _, spelling := range []string{path, target} {
-		for _, place := range slices.AppendSeq([]string{spelling}, parentDirs(spelling)) {
-			r, err := a.adder.Access.RecordedRestriction(place)
-			if err != nil || r != nil && r.Cause != catalog.CauseUser {
-				return r, err
-			}
-		}
-	}
-	return nil, nil
-}
-
 // findPathRestriction returns a *restrictedError if the job must not have the file or directory at path, otherwise nil.
 func (a *addJob) findPathRestriction(path string) (*restrictedError, error) {
 	known, err := a.restrictionOfEntry(path)
@@ -471,31 +399,4 @@ func (ad *Adder) hasRestrictedShare() (bool, error) {
 		}
 	}
 	return false, nil
-}
-
-// omittedMax limits how many of the files that scans have left out are remembered. If there are more, some
-// are read again at each scan.
-const omittedMax = 10_000
-
-// omittedIDs remembers the content IDs of files that scans have left out, so that these files are not read
-// again.
-type omittedIDs struct {
-	mu sync.Mutex
-	of map[string]catalog.FileRecord // guarded by mu: left-out files by path
-}
-
-func (d *omittedIDs) get(path string, now disk.Identity) (id [32]byte, ok bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	r, ok := d.of[path]
-	return r.ID, ok && r.Identity == now
-}
-
-func (d *omittedIDs) put(path string, now disk.Identity, id [32]byte) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.of == nil || len(d.of) >= omittedMax {
-		d.of = map[string]catalog.FileRecord{}
-	}
-	d.of[path] = catalog.FileRecord{ID: id, Identity: now}
 }
