@@ -56,11 +56,14 @@ func cutEmphasis(word string) string {
 	return strings.TrimSuffix(strings.TrimRight(inner, pastedAfter), word[:len(word)-len(inner)])
 }
 
-// cutGetCommand returns the argument of a pasted "p2pshare get ARGUMENT". It ignores flags before "get".
+// cutGetCommand returns the argument of a pasted "p2pshare get ARGUMENT". It ignores flags.
 func cutGetCommand(s string) (string, bool) {
 	program, rest, hasGet := strings.Cut(strings.TrimLeft(s, "$` "), " get ")
 	ok := hasGet && (program == "p2pshare" || strings.HasPrefix(program, "p2pshare --"))
 	rest = strings.Trim(rest, "` \r\n")
+	if _, quoted := cutQuotes(rest); !quoted {
+		rest, _, _ = strings.Cut(rest, " --")
+	}
 	if inner, quoted := cutQuotes(rest); quoted {
 		return strings.ReplaceAll(inner, `'\''`, "'"), ok
 	}

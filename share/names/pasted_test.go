@@ -108,6 +108,7 @@ func TestEverythingIsFoundInTheSameWrappers(t *testing.T) {
 func TestNamesAreReadAsTheyArePrinted(t *testing.T) {
 	for text, want := range map[string]What{
 		"photos/": {Name: "photos"}, "ann/photos/": {Name: "photos", Petname: "ann"}, Escape("کتاب\u200cها"): {Name: "کتاب\u200cها"},
+		"p2pshare get talk.mp4 --bootstrap 192.0.2.7:4001": {Name: "talk.mp4"},
 		"p2pshare --bootstrap 192.0.2.7:4001 get talk.mp4": {Name: "talk.mp4"},
 		"p2pshare get talk.mp4":                            {Name: "talk.mp4"}, `p2pshare get 'ann'\''s talk'`: {Name: "ann's talk"}, "\u200fשלום\u200e.txt": {Name: "שלום.txt"},
 	} {
