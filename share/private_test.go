@@ -237,7 +237,8 @@ func TestPrivateStaysPrivate(t *testing.T) {
 	}
 	var warned []string
 	friend.add(t, public, AddOptions{Watch: true, Warn: func(s string) { warned = append(warned, s) }})
-	for name, file := range map[names.Name]string{"claimed.txt": "claimed.txt", "whole.txt": "whole.txt"} {
+	for _, name := range []names.Name{"whole.txt", "claimed.txt"} {
+		file := string(name)
 		if want := "left out " + file + ": it is for you only; to pass it on, add or send it separately"; !slices.Contains(warned, want) {
 			t.Errorf("Add warned %q, want %q", warned, want)
 		}

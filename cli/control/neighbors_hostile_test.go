@@ -73,7 +73,7 @@ func TestSilentNeighborIsAskedAgain(t *testing.T) {
 	var asked atomic.Int32
 	runLANNode(t, node.Config{LANPort: port}, func(n *node.Node) {
 		n.Handle("/p2pshare/meta/1", node.HandlerConfig{}, func(_ context.Context, s network.Stream) error {
-			if asked.Add(1) == 1 {
+			if asked.Add(1) <= 3 { // one question has three attempts
 				return errors.New("busy")
 			}
 			for lines := bufio.NewScanner(s); lines.Scan(); {

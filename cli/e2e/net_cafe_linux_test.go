@@ -175,7 +175,7 @@ func TestJoinTakesNoShareOrDownloadFarUnasked(t *testing.T) {
 	ann.AddFile(t, "letter.pdf")
 	cat.typeLine(0, "p2pshare get letter.pdf")
 	ann.typeLine(0, "p2pshare rm letter.pdf; echo 1 >lan.txt; p2pshare add --lan-only lan.txt")
-	cat.typeLine(0, "mkdir public && p2pshare add --watch public && p2pshare get payslip.pdf -o public/ && echo 1 >public/later.txt")
+	cat.typeLine(0, "mkdir public && p2pshare add --watch public && p2pshare get payslip.pdf && p2pshare get lan.txt -o public/ && echo 1 >public/later.txt")
 
 	ann.expect(0, "p2pshare config set bootstrap "+server, "1 share is for this network only: payslip.pdf; p2pshare add --extend anywhere")
 	ann.AddFile(t, "ann.pdf")
@@ -183,7 +183,7 @@ func TestJoinTakesNoShareOrDownloadFarUnasked(t *testing.T) {
 	eve.awaitScreen("p2pshare get ann.pdf", "saved")
 	eve.awaitScreen("p2pshare get cat.pdf", "saved")
 	eve.awaitScreen("p2pshare ls public", "later.txt")
-	eve.typeLine(0, "! (p2pshare find payslip; p2pshare ls public) | grep payslip.pdf")
+	eve.typeLine(0, "! (p2pshare find payslip; p2pshare ls public) | grep -e payslip.pdf -e lan.txt")
 	eve.typeLine(3, "p2pshare get payslip.pdf")
 	eve.typeLine(3, "p2pshare get "+id)
 	eve.typeLine(3, "p2pshare get letter.pdf")

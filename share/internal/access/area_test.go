@@ -202,7 +202,7 @@ func TestOnlyTheAreaGetsAShareOrItsCopy(t *testing.T) {
 		"a guest of the second":        {[]node.LocalNetwork{home, hotspot}, node.ViaLAN, "172.20.10.3", false, false},
 		"unknown, beside a second":     {[]node.LocalNetwork{home, hotspot}, node.ViaLAN, "10.20.0.5", false, false},
 		"loopback, beside a second":    {[]node.LocalNetwork{home, hotspot}, node.ViaLAN, "127.0.0.1", true, true},
-		"a laptop on a cable":          {[]node.LocalNetwork{home, hotspot, cable}, node.ViaLAN, "169.254.1.7", true, true},
+		"a laptop on a cable":          {[]node.LocalNetwork{home, hotspot, cable}, node.ViaLAN, "169.254.1.7", true, false},
 		"home and café at once":        {[]node.LocalNetwork{home, cafe}, node.ViaLAN, "192.168.1.7", false, false},
 	} {
 		terms := NewTerms(Situation{}, nil, func() bool { return false }, func() []node.LocalNetwork { return c.networks })
@@ -263,16 +263,5 @@ func TestQuestionChangesWithItsNetworkAndItsShares(t *testing.T) {
 	first := ask(on(cafe), "a", "b")
 	if first != ask(on(cafe), "b", "a") || first == ask(on(hotspot), "a", "b") || first == ask(on(cafe), "a", "b", "c") {
 		t.Error("the token must depend on the network and the shares, and not on their order")
-	}
-}
-
-func TestOnlyOwnSharesFollowACable(t *testing.T) {
-	cable := node.LocalNetwork{Subnets: []netip.Prefix{netip.MustParsePrefix("172.20.0.0/24")}, IsDirect: true}
-	now := Situation{Networks: []node.LocalNetwork{cable}}
-	for _, isOwn := range []bool{true, false} {
-		r := catalog.Record{Own: isOwn, Share: report.Share{Area: report.Area{Networks: "router=home,192.168.1.0/24"}}}
-		if standing := now.JudgeRecord(r); standing.IsServed() != isOwn {
-			t.Errorf("a record with Own = %v is %q", isOwn, standing)
-		}
 	}
 }

@@ -14,13 +14,13 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-func TestAskConnectsAgainOnce(t *testing.T) {
+func TestAskConnectsAgainTwice(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name            string
 		closed, request int64 // how many connections the peer closes, and how many requests it gets
 		ok              bool
-	}{{"one connection closes", 1, 2, true}, {"every connection closes", 9, 2, false}} {
+	}{{"one connection closes", 1, 2, true}, {"every connection closes", 9, 3, false}} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			var requests atomic.Int64

@@ -156,7 +156,7 @@ func BenchmarkList(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	s := New(Config{Catalog: c, Files: local.New(local.Config{Catalog: c, Silence: &disk.StallTracker{}})})
+	s := New(Config{Node: offlineNode(b), Catalog: c, Files: local.New(local.Config{Catalog: c, Silence: &disk.StallTracker{}})})
 	someone := sharetest.ID(b, sharetest.Key(b, 101))
 	direct, onLAN := access.Asker{ID: someone, Via: node.ViaDirect}, access.Asker{ID: someone, Via: node.ViaLAN}
 	for _, bm := range []struct {

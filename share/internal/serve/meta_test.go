@@ -101,7 +101,17 @@ func emptyServer(t testing.TB) *Server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return New(Config{Catalog: c, Store: store, Book: book, Log: log,
+	return New(Config{Node: offlineNode(t), Catalog: c, Store: store, Book: book, Log: log,
 		Access: access.New(access.Config{Catalog: c, Transfers: &fetch.Transfers{}, Log: log}),
 		Files:  local.New(local.Config{Catalog: c, Book: book, Silence: &disk.StallTracker{}, Replica: store.Open, Log: log})})
+}
+
+func offlineNode(t testing.TB) *node.Node {
+	t.Helper()
+	n, err := node.New(t.Context(), node.Config{Offline: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { n.Close() })
+	return n
 }
