@@ -28,8 +28,8 @@ import (
 type ProbeRequest struct {
 	Range string `json:"range"`           // range of IP addresses to search for peers, such as 192.168.1.0/24
 	Watch bool   `json:"watch,omitempty"` // true: report each change until the connection closes, instead of one list
-	// further devices to list, for example in another subnet: IP:PORT or multiaddrs
-	Peers []string `json:"peers,omitempty" older:"omit"`
+	// further devices to list, for example in another subnet: IP:PORT or multiaddrs, with spaces between them
+	Peers string `json:"peers,omitempty" older:"omit"`
 }
 
 // Neighbor is one line of GET /neighbors. With watch=true, it is an event, and State is set.
@@ -105,7 +105,7 @@ func (s *Server) probeNeighbors(r *http.Request, req ProbeRequest, out *api.Stre
 	if err != nil {
 		return nil, fault.Errorf(fault.Usage, "%s", fault.OneLine(err.Error()))
 	}
-	return nil, s.sendNeighbors(r, out, req.Watch, probe, req.Peers)
+	return nil, s.sendNeighbors(r, out, req.Watch, probe, strings.Fields(req.Peers))
 }
 
 // sendNeighbors answers with the neighbors, and with the peers that the request or the settings name. If probe is valid, it

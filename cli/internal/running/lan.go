@@ -65,7 +65,7 @@ func runLAN(con *console.Console, cmd *cobra.Command, req control.ProbeRequest) 
 	}
 	ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)
 	defer cancel()
-	req.Peers = s.TakePeersForRequest()
+	req.Peers = strings.Join(s.TakePeersForRequest(), " ")
 	if req.Watch {
 		con.PrintNote("watching until Ctrl-C")
 	}
