@@ -35,5 +35,11 @@ func TestEqualBytesMakeNoDownloadPrivate(t *testing.T) {
 		w.expect(bob, exitDone, "add Drafts --to "+ann.id)
 		w.expect(bob, exitDone, "get logo.png -o Site/")
 		w.expect(bob, exitDone, "add Site", "1 file")
+
+		w.saveFile(ann, "map.png", "map")
+		w.expect(ann, exitDone, "add map.png --lan-only")
+		w.expect(bob, exitDone, "get map.png")
+		w.expect(bob, exitDone, "get map.png -o Site/")
+		w.expect(bob, exitDone, "add Site", "2 files")
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -50,9 +51,7 @@ func (ru *Rules) ScopeForDownload(ctx context.Context, id content.ID, told *repo
 		return report.Scope{}, err
 	}
 	told = ru.completeFromManifest(ctx, told, signed)
-	if signed.Sender != "" && signed.Sender != ru.Node.ID() { // equal bytes in the user's own shares don't make it private
-		shares = slices.DeleteFunc(shares, func(r catalog.Record) bool { return r.Own && (IsPublic(r) || r.ID != id) })
-	}
+	shares = slices.DeleteFunc(shares, func(r catalog.Record) bool { return ru.hasOnlyEqualBytes(r, id, signed.Sender) })
 	open := slices.DeleteFunc(slices.Clone(shares), not(mayBeCopiedOpenly))
 	switch { // if the user downloads one of this peer's restricted or ending shares, the copy must not be open to all peers
 	case told == nil:
@@ -64,6 +63,19 @@ func (ru *Rules) ScopeForDownload(ctx context.Context, id content.ID, told *repo
 		told = report.Both(told, new(known.WithoutBounds()))
 	}
 	return ru.ScopeOfCopy(told), ctx.Err()
+}
+
+// hasOnlyEqualBytes reports whether the share r says nothing about a download of its content id from another publisher.
+func (ru *Rules) hasOnlyEqualBytes(r catalog.Record, id content.ID, publisher peer.ID) bool {
+	switch {
+	case publisher == "" || publisher == ru.Node.ID() || r.HeldBack != "":
+		return false
+	case r.Own:
+		isForCertainPeople := r.Scope.To != "" && ru.isAddedByUser(r)
+		return !isForCertainPeople || r.ID != id
+	}
+	// Without the publisher, the download may need the bytes of r, which only a private copy can have.
+	return r.Scope.To == "" && r.Scope.LANOnly && ru.Node.Connected(publisher)
 }
 
 // mayBeCopiedOpenly reports whether a second copy of r on this machine may be passed on, within the bounds of r.
