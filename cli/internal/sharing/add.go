@@ -163,7 +163,7 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 			return connect.PrintServingNotice(ctx, con, use)
 		},
 		Watch: func(_ context.Context, _ *connect.Session, events <-chan api.Event) error {
-			return show.printEvents(events, f.Until)
+			return show.printEvents(events, adder.until)
 		},
 		Leave: func(_ *connect.Session, last control.Staying) {
 			switch {

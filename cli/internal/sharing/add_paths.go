@@ -34,6 +34,7 @@ type pathAdder struct {
 	count       int           // number of shares that were printed
 	unannounced int           // number of added shares that are still being announced
 	staysNear   bool          // other networks can't reach them, even by a link
+	until       time.Time     // when the last of the shares expires; zero if one of them never does
 	notes       []*api.Note   // see printOrHold
 
 	command    string           // see control.AddTerms; empty with --exit
@@ -220,6 +221,7 @@ func (p *pathAdder) reportAdded(ctx context.Context, req control.AddRequest, add
 	case err == nil:
 		p.last = *added
 		p.shared[added.Path] = true
+		p.recordExpiry(added.Until)
 		p.count++
 		p.printAdded(added, req.WebPage != "")
 		if added.Count > 0 {
@@ -242,6 +244,13 @@ func (p *pathAdder) reportAdded(ctx context.Context, req control.AddRequest, add
 		p.printHeldNotes()
 	}
 	return nil
+}
+
+func (p *pathAdder) recordExpiry(until time.Time) {
+	isLater := !p.until.IsZero() && until.After(p.until)
+	if p.count == 0 || until.IsZero() || isLater {
+		p.until = until
+	}
 }
 
 // printAdded prints a new share.
