@@ -25,6 +25,8 @@ type schedule struct {
 
 	applyAt    time.Time // when the index is applied again; zero: it is applied completely
 	applyPause time.Duration
+
+	awaitsRules bool // see awaitRules
 }
 
 // wholeScansKept is the number of whole scans of which the fastest decides the pause. One scan may stall, as when a disk spins up.
@@ -95,6 +97,10 @@ func (sc *schedule) noteWalk(took time.Duration) { sc.scanTook = took }
 // planWholeScan sets the time of the next whole scan, after a scan that may have been one. reported is true if the system reports
 // all changes.
 func (sc *schedule) planWholeScan(now time.Time, whole, reported bool) {
+	if sc.awaitsRules {
+		sc.awaitsRules = false
+		defer sc.scanAllSoon(now) // in place of the time that is chosen below
+	}
 	if whole {
 		sc.wholeScans = append(sc.wholeScans[max(0, len(sc.wholeScans)+1-wholeScansKept):], sc.scanTook)
 	}
@@ -113,6 +119,12 @@ func (sc *schedule) planWholeScan(now time.Time, whole, reported bool) {
 	if whole || sc.scanAt.Sub(now) > every {
 		sc.scanAt = now.Add(every)
 	}
+}
+
+// awaitRules repeats the scan soon, because a file with rules is being saved.
+func (sc *schedule) awaitRules(now time.Time) {
+	sc.awaitsRules = true
+	sc.scanAllSoon(now)
 }
 
 func (sc *schedule) noteHeld(held bool) { sc.holdsBack = held }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
@@ -146,6 +147,10 @@ func (ld *localDisk) updateStignore(at string) ([][]string, error) {
 	if err != nil || !exists || slices.Equal(lines, stored) && maps.Equal(times, before.Times) {
 		return appendList(before.Kept, stored), err
 	}
+	if len(lines) < len(stored) && ld.isRuleFileBeingSaved(at, times) {
+		ld.schedule.awaitRules(time.Now())
+		return appendList(appendList(before.Kept, stored), lines), nil
+	}
 	now := state.Includes{Times: times}
 	if len(times) > 0 {
 		now.Kept = chooseKeptPatterns(before.Kept, stored, lines, ld.wereIncludesEdited(at, before.Times, times))
@@ -157,4 +162,16 @@ func (ld *localDisk) updateStignore(at string) ([][]string, error) {
 	ld.schedule.applyNow()
 	ld.store.saveStignore(at, lines, now)
 	return appendList(now.Kept, lines), nil
+}
+
+// savingMax is how long an empty file with rules counts as being saved, because many editors empty a file before they write it.
+const savingMax = time.Minute
+
+// isRuleFileBeingSaved reports whether the .stignore in the directory at, or a file that it includes, has just been emptied.
+func (ld *localDisk) isRuleFileBeingSaved(at string, included stignore.Included) bool {
+	files := slices.AppendSeq([]string{excludes.StignoreFile}, maps.Keys(included))
+	return slices.ContainsFunc(files, func(name string) bool {
+		info, err := os.Stat(ld.makeAbsolute(path.Join(at, name)))
+		return err == nil && info.Size() == 0 && time.Since(info.ModTime()).Abs() < savingMax
+	})
 }

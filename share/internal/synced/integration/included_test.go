@@ -96,3 +96,25 @@ func TestDeviceJoinsWithoutTheFileThatItsStignoreIncludes(t *testing.T) {
 	files = with(files, tree{"new": "from bob"})
 	awaitParts(t, ann, files, bob, with(files, private))
 }
+
+// Many editors empty a file before they write it.
+func TestRulesHoldWhileTheirFileIsSaved(t *testing.T) {
+	t.Parallel()
+	for _, file := range []string{".stignore", "rules"} {
+		ann := newDevice(t, "ann", with(filler, tree{".stignore": "#include rules\n", "rules": "*.key\n", "bank.key": "secret"}))
+		bob := newDevice(t, "bob", nil)
+		bob.join(ann, share.SyncOptions{})
+		for _, name := range []string{"first", "second"} {
+			ann.write(tree{file: ""})
+			ann.write(tree{name: "news"})
+			bob.awaitText(name, "news")
+		}
+		if readTree(bob.dir)["bank.key"] != "" {
+			t.Errorf("the ignored file was sent while %s was empty", file)
+		}
+		ann.backdate(file, time.Hour)
+		if file == ".stignore" { // an included file with an older time counts as a restored backup
+			bob.awaitText("bank.key", "secret")
+		}
+	}
+}
