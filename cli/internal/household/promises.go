@@ -80,6 +80,10 @@ func (t *terms) isFor(d *device) bool {
 // includes leaves the key aside, which no person has typed as a restriction.
 func (t *terms) includes(d *device) bool { return t.people == nil || slices.Contains(t.people, d) }
 
+func (t *terms) isOnlyFor(d *device) bool {
+	return t.people != nil && !slices.ContainsFunc(t.people, func(other *device) bool { return other != d })
+}
+
 func (t *terms) reaches(p *place) bool { return t.anywhere || slices.Contains(t.places, p) }
 
 func (t *terms) hasExpired(at time.Time) bool {

@@ -86,6 +86,7 @@ func (k *checker) applyRestrictions(p *promise) {
 		case isInner && earlier.isDownload && p.terms.people != nil: // the person forwards it
 		case isInner:
 			p.limits[c] = earlier.terms
+		case earlier.isDownload && p.terms.isOnlyFor(p.holder): // the person has kept the restriction of the download
 		case p.terms.limitsFolders():
 			restricted[name] = restriction{root: p.path, terms: p.terms}
 		default:
