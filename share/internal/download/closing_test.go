@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // The source ends all requests for a moment, as a peer does while another command takes it over.
@@ -58,4 +59,20 @@ func hangUpAtFirst(hangUp func(network.Stream) error, answer streamHandler) stre
 		}
 		return answer(ctx, s)
 	}
+}
+
+func TestExplainNamesAPeerThatNeverAnswers(t *testing.T) {
+	t.Parallel()
+	peertest.Simulate(t, func(t *testing.T) {
+		id, _ := peertest.HashOf(t, []byte("minutes"))
+		reset := func(_ context.Context, s network.Stream) error { return s.Reset() }
+		source := peertest.Start(t, nil, peertest.Handlers{wire.MetaProtocol: reset, wire.DataProtocol: peertest.Hang})
+		getter, _ := librarytest.Start(t, node.Config{NoDHT: true})
+		isNamed := false
+		o := share.GetOptions{Peers: []peer.AddrInfo{source.AddrInfo()}}
+		o.Tried = func(e report.Tried) { isNamed = isNamed || e.Peer == source.ID() && e.Error != "" }
+		if _, err := getter.Get(t, id.String(), o); err == nil || !isNamed {
+			t.Errorf("Get = %v, and the peer is named with an error: %v", err, isNamed)
+		}
+	})
 }

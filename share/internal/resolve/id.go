@@ -155,6 +155,7 @@ func (q *Request) fillMissingMetadata(c *Candidate, name names.Name, kind names.
 func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 	asked := map[peer.ID]bool{}
 	var busy, silent []peer.ID // sources that have refused to answer now, and those that have not answered
+	failures := map[peer.ID]error{}
 	answered, unsure, rounds := false, error(nil), 0
 	for {
 		live, more, change := q.sources.Current()
@@ -165,6 +166,7 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 			}
 			asked[s.Peer()] = true
 			known, kind, err := q.fillCandidateFromSource(ctx, c, s)
+			failures[s.Peer()] = err
 			switch {
 			case errors.Is(err, network.ErrReset) || errors.Is(err, manifest.ErrBusy):
 				busy = append(busy, s.Peer())
@@ -203,6 +205,9 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 				return ctx.Err()
 			}
 			if len(again) == 0 || rounds == kindRounds {
+				for _, p := range again {
+					q.trail.Failed(p, failures[p])
+				}
 				return unsure // nil: there was no source to ask
 			}
 			for _, p := range again {
