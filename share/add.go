@@ -149,7 +149,13 @@ func (l *Library) refreshShare(ctx context.Context, path string, unlist bool) (s
 // Unchanged is like Refresh, but only reports whether the file or directory is the same as when it was
 // shared.
 func (l *Library) Unchanged(ctx context.Context, path string) (bool, error) {
-	return runUntilClose(ctx, l, func(ctx context.Context) (bool, error) { return l.adder.Unchanged(ctx, path) })
+	return runUntilClose(ctx, l, func(ctx context.Context) (bool, error) {
+		r, ok, err := l.catalog.RowAt(path)
+		if err != nil || !ok {
+			return false, err
+		}
+		return l.adder.IsUnchanged(ctx, r)
+	})
 }
 
 // FindRestriction returns who may download the absolute path so far, also if its share was removed or has expired. With
@@ -173,7 +179,7 @@ func (l *Library) FindRestriction(path string, inherited bool) (scope Scope, fou
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) WithholdsEntry(s Share) bool {
-	r, _, err := l.catalog.ByPath(s.Path)
+	r, _, err := l.catalog.ByOwner(s.Owner, s.Path)
 	return err == nil && access.HasFixedListing(r) && l.access.HasRestrictedShare(r)
 }
 

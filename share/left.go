@@ -34,9 +34,13 @@ func (l leftFiles) isSealedOfferFile(path string) bool {
 	return filepath.Dir(filepath.Dir(path)) == l.sealedDir()
 }
 
-// removeFile removes an encrypted file, and its directory if it was the last one.
+// removeFile removes an encrypted file with its records, and its directory if it was the last one.
 func (l leftFiles) removeFile(path string) {
-	err := errors.Join(osfile.RemoveAll(path), l.catalog.Unrestrict(path))
+	_, err := l.Remove(context.Background(), path)
+	if errors.Is(err, report.ErrNotShared) {
+		err = nil
+	}
+	err = errors.Join(err, osfile.RemoveAll(path), l.catalog.Unrestrict(path))
 	if err != nil {
 		l.log.Warn("remove an encrypted file", "path", path, "err", err)
 	}
@@ -53,11 +57,7 @@ func (l leftFiles) removeFilesOfEndedOffers() {
 		dir := filepath.Join(l.sealedDir(), e.Name())
 		files, _ := os.ReadDir(dir)
 		for _, f := range files {
-			path := filepath.Join(dir, f.Name())
-			if _, err := l.Remove(context.Background(), path); err != nil && !errors.Is(err, report.ErrNotShared) {
-				l.log.Warn("end what was shared for an offer", "path", path, "err", err)
-			}
-			l.removeFile(path)
+			l.removeFile(filepath.Join(dir, f.Name()))
 		}
 		os.RemoveAll(dir)
 	}
@@ -99,7 +99,7 @@ func (l leftFiles) sendSealedViaHolder(ctx context.Context, o SendOptions) (_ re
 		}
 	}()
 	for i, path := range o.Paths {
-		head, item, err := l.sealAndShareItem(ctx, path, filepath.Join(l.sealedDir(), sent.Offer.ID, strconv.Itoa(i+1)), o)
+		head, item, err := l.sealAndShareItem(ctx, sent.Offer.ID, path, filepath.Join(l.sealedDir(), sent.Offer.ID, strconv.Itoa(i+1)), o)
 		if err != nil {
 			return report.Offer{}, err
 		}
@@ -147,7 +147,7 @@ func (l leftFiles) checkAnyHolderHasSpace(rooms []offer.SpaceAnswer, size int64)
 }
 
 // sealAndShareItem encrypts the file or directory at path to the file target, and shares that for the holder only.
-func (l leftFiles) sealAndShareItem(ctx context.Context, path, target string, o SendOptions) (head seal.Head, item report.OfferItem, err error) {
+func (l leftFiles) sealAndShareItem(ctx context.Context, offerID, path, target string, o SendOptions) (head seal.Head, item report.OfferItem, err error) {
 	if !filepath.IsAbs(path) {
 		return head, item, fmt.Errorf("%s: not an absolute path: %w", names.Escape(path), report.ErrNotShareable)
 	}
@@ -182,8 +182,8 @@ func (l leftFiles) sealAndShareItem(ctx context.Context, path, target string, o 
 	}
 	head.Made = time.Now().UTC().Truncate(time.Second)
 	offeredFiles(l).warnIfRestricted(path, o)
-	item, _, err = offeredFiles(l).shareItem(ctx, target, SendOptions{})
-	return head, item, err
+	s, err := l.adder.Record(ctx, SendOptions{}.requestFor(offerID, target))
+	return head, shareToOfferItem(s), err
 }
 
 // codeTries is how many codes are tried at one holder, which may have other offers with the same number.

@@ -43,6 +43,8 @@ func returnResultIfOpen[T any](l *Library, fn func() (T, error)) (result T, err 
 // List yields the shares of this peer in the order in which they were added, each with its current state on
 // the disk. List reads a shared file again if its times have changed. In a shared directory, it only compares
 // the times and sizes of the first 10,000 files. In a watched directory, it checks no files.
+//
+// A path that is not shared, but offered, linked or being pinned, is yielded once, with Share.Owner set.
 func (l *Library) List(ctx context.Context) iter.Seq2[report.Share, error] {
 	return l.ListPage(ctx, ListOptions{})
 }
@@ -62,9 +64,9 @@ type ListOptions struct {
 
 // ListPage is like List, but yields only the selected shares, and does not access the files of other shares.
 func (l *Library) ListPage(ctx context.Context, o ListOptions) iter.Seq2[report.Share, error] {
-	shares := l.catalog.Shares
+	shares := l.catalog.Rows
 	if o.Newest {
-		shares = l.catalog.Newest
+		shares = l.catalog.NewestRows
 	}
 	return func(yield func(report.Share, error) bool) {
 		selected := 0
@@ -118,7 +120,7 @@ func (l *Library) Shares(id content.ID) (bool, error) { return l.files.HasShare(
 
 // Remove stops sharing the files and directories that Lookup finds, and returns the removed shares. The files
 // remain on the disk. While Run runs, the name is withdrawn from the DHTs; provider records expire within 48
-// hours.
+// hours. Links and unfinished pins of these paths lose their files too. For offers, see OffersWith.
 func (l *Library) Remove(ctx context.Context, what string) (_ []report.Share, err error) {
 	ctx, end, err := l.life.Use(ctx)
 	if err != nil {
@@ -131,7 +133,7 @@ func (l *Library) Remove(ctx context.Context, what string) (_ []report.Share, er
 	}
 	var removed []report.Share
 	for _, r := range records {
-		done, err := l.removeShare(r, report.StateRemoved)
+		done, err := l.removeRow(r)
 		if done {
 			removed = append(removed, r.Share)
 		}
@@ -140,6 +142,24 @@ func (l *Library) Remove(ctx context.Context, what string) (_ []report.Share, er
 		}
 	}
 	return removed, ctx.Err()
+}
+
+// removeRow removes the records of a path. An offer keeps its record if the row is one for other people.
+func (l *Library) removeRow(row catalog.Record) (done bool, err error) {
+	owned, err := l.catalog.OwnedAt(row.Path)
+	if err != nil {
+		return false, err
+	}
+	for _, r := range owned {
+		stays := r.Owner.Kind == report.OwnerOffer && !row.Kept
+		if stays || r.Key == row.Key {
+			continue
+		}
+		if _, err := l.removeShare(r, report.StateRemoved); err != nil {
+			return false, err
+		}
+	}
+	return l.removeShare(row, report.StateRemoved)
 }
 
 func (l *Library) removeShare(r catalog.Record, why report.State) (done bool, err error) {

@@ -60,7 +60,7 @@ func (l *Library) moveShare(ctx context.Context, old catalog.Record, path string
 // AddOptionsOf returns the options with which an absolute path is shared. The result known is false if it is not
 // shared, or if they were not recorded.
 func (l *Library) AddOptionsOf(path string) (o AddOptions, known bool) {
-	r, shared, err := l.catalog.ByPath(path)
+	r, shared, err := l.catalog.RowAt(path)
 	if err != nil || !shared {
 		return o, false
 	}

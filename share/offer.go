@@ -3,7 +3,6 @@ package share
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,9 +13,9 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/activity"
 	"github.com/p2pshare/p2pshare/share/internal/add"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/offer"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -24,9 +23,8 @@ import (
 )
 
 // An offer is a set of files, or a text, that one peer sends to another. Package offer transmits offers and
-// finds the sender that belongs to a code. The offered files stay where they are. Files that were not shared
-// before are entered into the catalog for this peer only, and package access also allows the receivers of the
-// offer to download them.
+// finds the sender that belongs to a code. The offered files stay where they are. Each offer has its own records
+// of them (offer_files.go), which package access opens to its receivers alone.
 
 const (
 	offerLife    = time.Hour // default of SendOptions.Expire
@@ -37,8 +35,8 @@ type SendOptions struct {
 	// Paths are the absolute paths of the offered files and directories. The files are read in place and not
 	// copied.
 	Paths []string
-	// Exclude has patterns of entries to leave out, as in AddOptions, for some of the Paths. Without Leave, Send returns
-	// ErrRefused if such an entry is in a share of that path. It is for p2pshare itself, and may change.
+	// Exclude has patterns of entries to leave out, as in AddOptions, for some of the Paths. What a share of
+	// that path excludes is left out as well. It is for p2pshare itself, and may change.
 	Exclude map[string][]string
 	// Text is a message of at most OfferTextMax bytes.
 	Text string
@@ -61,6 +59,8 @@ type SendOptions struct {
 	// ForLink marks an offer that is only a second way to download the file of a link. If it ends unused, it gets no row in the
 	// activity list.
 	ForLink bool
+	// LinkedID is the content that this link serves. A directory then gets no other paths. It is for p2pshare itself, and may change.
+	LinkedID content.ID
 	// Progress, if set, is called from one goroutine at a time while files are read.
 	Progress func(report.Progress)
 	Warn     func(string)
@@ -108,9 +108,32 @@ func (o *SendOptions) applyDefaultsAndCheck(self peer.ID) error {
 	return nil
 }
 
+// readPaths spells the paths as the catalog does, drops repeated ones, and turns the texts of Exclude into patterns.
+func (o *SendOptions) readPaths(spell func(path string) string) error {
+	patterns := map[string][]string{}
+	for path, texts := range o.Exclude {
+		if !slices.Contains(o.Paths, path) {
+			return fmt.Errorf("%s has patterns to exclude, but is not sent: %w", names.Escape(path), report.ErrRefused)
+		}
+		patterns[spell(path)] = disk.ReadProgramExclusions(texts, path)
+	}
+	var paths []string
+	seen := map[string]bool{}
+	for _, path := range o.Paths {
+		path = spell(path)
+		if !seen[path] {
+			paths = append(paths, path)
+		}
+		seen[path] = true
+	}
+	o.Paths = paths
+	o.Exclude = patterns
+	return nil
+}
+
 // Send offers files, directories and a text to one peer, or to any peer that has the code of the offer. It
-// returns when all files are hashed; Run notifies the receiver. Files that were not shared before are neither
-// announced nor listed, and no other peer can download them. The receiver gets the files as they are when it asks for them, but
+// returns when all files are hashed; Run notifies the receiver. Send changes no share, and gives the files to no
+// other peer. The receiver gets the files as they are when it asks for them, but
 // no path that is new in a directory since Send. A directory leaves out restricted files, as in Add.
 //
 // If Send fails after it has called SendOptions.Opened, it ends the offer. If the offer ends for another reason
@@ -132,13 +155,7 @@ func (l *Library) Send(ctx context.Context, o SendOptions) (_ report.Offer, err 
 	if o.To != "" && l.book.Blocked(o.To, zeroID) {
 		return report.Offer{}, fmt.Errorf("%s: %w", o.To, report.ErrBlocked)
 	}
-	seen := map[string]bool{}
-	o.Paths = slices.DeleteFunc(slices.Clone(o.Paths), func(path string) bool {
-		again := seen[path]
-		seen[path] = true
-		return again
-	})
-	if o.Exclude, err = (offeredFiles{l}).completeExclusions(ctx, o); err != nil {
+	if err := o.readPaths(l.spellPath); err != nil {
 		return report.Offer{}, err
 	}
 	if o.Leave {
@@ -151,188 +168,14 @@ func (l *Library) Send(ctx context.Context, o SendOptions) (_ report.Offer, err 
 	return (&newOffer{offeredFiles: offeredFiles{l}, options: o, offer: made}).makeOffer(ctx)
 }
 
-// offeredFiles shares the files of offers, for their receivers only.
-type offeredFiles struct{ *Library }
-
-// shareItem describes the file or directory at path as an item of an offer. It enters path into the catalog if path is not
-// shared, or has changed. The result newlyShared is true if this call has shared path for the first time. A share that is made
-// for an offer includes hidden files, because only the receivers can download it.
-func (l offeredFiles) shareItem(ctx context.Context, path string, o SendOptions) (item report.OfferItem, newlyShared bool, err error) {
-	if !filepath.IsAbs(path) {
-		return item, false, fmt.Errorf("%s: not an absolute path: %w", names.Escape(path), report.ErrNotShareable)
-	}
-	old, known, err := l.catalog.ByPath(path)
-	if err != nil {
-		return item, false, err
-	}
-	if known {
-		same, err := l.Unchanged(ctx, path)
-		if same && old.IsDownload() { // it is no share of the user, who expects that new files in it are sent too
-			added, _ := l.countNewFiles(ctx, old) // after an error, the download is sent as it is
-			same = added == 0
-		}
-		if missing := int64(0); err == nil && same {
-			if missing, err = l.countUnsharedFiles(ctx, old); err == nil && (missing == 0 || !l.isSharedOnlyForOffers(old)) {
-				l.warnOfUnsharedFiles(old.Share, missing, o)
-				for _, p := range old.Problems {
-					add.SendWarning(p.Warning(), o.WarnMessage, o.Warn)
-				}
-				return shareToOfferItem(old.Share), false, nil
-			}
-		}
-	}
-	if known && old.Watch != nil {
-		s, _, err := l.Refresh(ctx, path)
-		if err == nil {
-			old.Share = s
-			missing, _ := l.countUnsharedFiles(ctx, old) // after an error, the share is sent as it is
-			l.warnOfUnsharedFiles(s, missing, o)
-		}
-		return shareToOfferItem(s), false, err
-	}
-	was, _ := add.OptionsOf(old) // use the same name and excluded files as the earlier share
-	add := AddOptions{Name: was.Name, Hidden: true, Exclude: o.choosePatterns(path, was.Exclude),
-		Scope: report.Scope{To: l.node.ID()}, Progress: o.Progress, Warn: o.Warn, WarnMessage: o.WarnMessage}
-	s, err := l.Add(ctx, path, add)
-	if err == nil && known && !l.Kept(old.Scope) {
-		o.warn("send.changed", fmt.Sprintf("%s was shared with %s, and has changed since: it is for the receiver only until you add it again", names.Escape(path), old.Scope.Who()))
-	}
-	return shareToOfferItem(s), err == nil && !known, err
-}
-
-// isSharedOnlyForOffers reports whether only the receivers of offers can download the share r. A directory that is shared in this
-// way may be shared again with all of its files.
-func (l offeredFiles) isSharedOnlyForOffers(r catalog.Record) bool {
-	return r.Own && r.Watch == nil && l.Kept(r.Scope)
-}
-
-// countUnsharedFiles returns how many files of a directory its share r does not have, although the user has not
-// excluded them. These are hidden files, and files that were created after a download.
-func (l offeredFiles) countUnsharedFiles(ctx context.Context, r catalog.Record) (int64, error) {
-	how, _ := add.OptionsOf(r)
-	if r.Kind != names.KindDir || how.Hidden {
-		return 0, nil
-	}
-	how.Hidden = true
-	return l.countFilesOutside(ctx, r, how)
-}
-
-// countNewFiles returns how many files a directory has that its share r would get if it was added again.
-func (l offeredFiles) countNewFiles(ctx context.Context, r catalog.Record) (int64, error) {
-	if r.Kind != names.KindDir {
-		return 0, nil
-	}
-	how, _ := add.OptionsOf(r)
-	return l.countFilesOutside(ctx, r, how)
-}
-
-// countFilesOutside returns how many more files than r has a share of its directory would have with these options.
-func (l offeredFiles) countFilesOutside(ctx context.Context, r catalog.Record, how add.Options) (int64, error) {
-	missing := -r.Files - (r.ProblemCount - int64(len(r.Problems)))
-	_, err := l.adder.Measure(ctx, r.Path, how, func(e disk.WalkEntry) {
-		if !e.Dir && !add.WasLeftOut(r.Share, e.Local) {
-			missing++
-		}
-	})
-	return max(0, missing), err
-}
-
 func (o SendOptions) warn(key, text string) {
 	add.SendWarning(report.Message{Text: text, Key: key}, o.WarnMessage, o.Warn)
-}
-
-func (l offeredFiles) warnOfUnsharedFiles(s report.Share, missing int64, o SendOptions) {
-	if missing > 0 {
-		o.warn("send.without_hidden", fmt.Sprintf("%s is already shared without %s, such as hidden ones, so they are not sent; to send everything, stop sharing it first: p2pshare rm \"%[1]s\"",
-			names.Escape(s.Path), report.Count(int(missing), "file")))
-	}
-}
-
-// warnIfRestricted warns if a sent file came from a peer that shares it with some peers only.
-func (l offeredFiles) warnIfRestricted(path string, o SendOptions) {
-	if scope := l.findRestriction(path); scope != nil {
-		o.warn("send.private", fmt.Sprintf("%s is for %s, and the receiver of this offer also gets it", names.Escape(path), l.access.DescribeScope(*scope)))
-	}
-}
-
-// findRestriction returns the scope with which another peer has shared the file, or nil if it is not restricted.
-func (l offeredFiles) findRestriction(path string) *report.Scope {
-	told, err := l.catalog.RestrictedAt(path)
-	if r, ok, byPath := l.catalog.ByPath(path); told == nil && byPath == nil && ok && !r.Own && l.Kept(r.Scope) {
-		told = &r.Scope
-	}
-	if err != nil || told == nil || told.Public() {
-		return nil
-	}
-	return told
 }
 
 func shareToOfferItem(s report.Share) report.OfferItem {
 	info, err := os.Stat(s.Path) // the mode may have changed since the file was shared
 	return report.OfferItem{Name: s.Name, Kind: s.Kind, Size: s.Size, ID: s.ID, Attrs: s.Attrs,
 		LeftOut: s.ProblemCount, Private: err == nil && disk.IsPrivateFile(info), Executable: err == nil && disk.IsExecutableFile(info)}
-}
-
-// shareAndDescribeItems returns the items of an offer in their current versions, and shares changed files again, because they may
-// have been edited after Send. Directories lack the paths that are new since then. An item that can't be sent any more has no ID.
-func (l offeredFiles) shareAndDescribeItems(ctx context.Context, offerID string, paths []string) (items []report.OfferItem, err error) {
-	var laterFiles, missingPaths int64
-	for _, path := range paths {
-		item, later, err := l.shareListedPaths(ctx, offerID, path)
-		laterFiles += later
-		missingPaths += l.countMissingPaths(offerID, item, path)
-		if ctx.Err() != nil {
-			return nil, ctx.Err()
-		}
-		if err != nil {
-			l.log.Warn("the offered files can't be sent", "path", path, "err", err)
-			item = report.OfferItem{Kind: names.KindFile}
-			if item.Name, err = names.ParseName(filepath.Base(path)); err != nil {
-				return nil, err
-			}
-		}
-		items = append(items, item)
-	}
-	l.offers.RecordChangedPaths(offerID, laterFiles, missingPaths)
-	return items, nil
-}
-
-// describeItemsIfUnchanged returns the same as shareAndDescribeItems if the paths are files that have not changed since
-// they were hashed. Otherwise it returns nil at once.
-func (l offeredFiles) describeItemsIfUnchanged(ctx context.Context, paths []string) (items []report.OfferItem) {
-	for _, path := range paths {
-		r, ok, err := l.catalog.ByPath(path)
-		if err != nil || !ok || r.Kind != names.KindFile {
-			return nil
-		}
-		if same, err := l.Unchanged(ctx, path); err != nil || !same {
-			return nil
-		}
-		items = append(items, shareToOfferItem(r.Share))
-	}
-	return items
-}
-
-// unshareOfferPaths stops sharing the paths that were shared for an offer only. It skips paths that the user has
-// added since.
-func (l offeredFiles) unshareOfferPaths(paths []string) {
-	l.publisher.NotifyChange() // makes the server check again whether the running uploads are allowed
-	for _, path := range paths {
-		r, ok, err := l.catalog.ByPath(path)
-		if err == nil && (!ok || !l.Kept(r.Scope)) {
-			continue
-		}
-		if err == nil {
-			_, err = l.Remove(context.Background(), path)
-		}
-		if err != nil && !errors.Is(err, report.ErrNotShared) {
-			l.log.Warn("end what was shared for an offer", "path", path, "err", err)
-		}
-		if left := leftFiles(l); left.isSealedOfferFile(path) {
-			left.removeFile(path)
-		}
-	}
-	leftFiles(l).removeFilesOfEndedOffers() // also removes the files of a sealed offer that has ended before all of them were here
 }
 
 // Offers returns the offers that this peer has sent: all open ones, and the last ones that have ended.
@@ -398,9 +241,12 @@ func openOfferDesk(l *Library) (err error) {
 		TextArrived: func(o report.Offer) { l.recordActivity(activity.DescribeReceived(o, nil, nil)) },
 		Room:        leftFiles{l}.measureSpaceForOffers, Store: leftFiles{l}.downloadSealedOffer,
 		Blocked: func(p peer.ID) bool { return l.book.Blocked(p, zeroID) },
-		Items:   offeredFiles{l}.shareAndDescribeItems, Unchanged: offeredFiles{l}.describeItemsIfUnchanged, Release: offeredFiles{l}.unshareOfferPaths, Giving: func(p peer.ID) bool { return l.server.UploadsTo(p) },
+		Items:   offeredFiles{l}.renewItems, Unchanged: offeredFiles{l}.describeItemsIfUnchanged, Release: offeredFiles{l}.release, Giving: func(p peer.ID) bool { return l.server.UploadsTo(p) },
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	return offeredFiles{l}.matchRecordsToOffers()
 }
 
 // AllowOfferUses lets the code and the links of an open offer or request work at least this often from now on.
@@ -416,8 +262,8 @@ func (l *Library) OfferPicked(id, address string, picked OfferPick) error {
 	return callIfOpen(l, func() error { return l.offers.RecordBrowserPick(id, address, picked) })
 }
 
-// OffersWith returns the open offers that include the file or directory at path. After Remove, their next receiver causes it
-// to be shared again, unless WithdrawFromOffer is called.
+// OffersWith returns the open offers that include the file or directory at path. They keep it after Remove,
+// unless WithdrawFromOffer is called.
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) OffersWith(path string) []report.Offer { return l.offers.ListOffersWith(path) }
@@ -560,7 +406,7 @@ func (l *Library) RequestFiles(o RequestOptions) (report.Offer, error) {
 	case o.Expire < time.Second || o.Expire > offerLifeMax:
 		return report.Offer{}, errOfferLife
 	}
-	return l.offers.Create(report.Offer{Receive: true, Dir: o.Dir, Max: o.Max, Left: o.Senders, Expires: time.Now().Add(o.Expire)}, nil, nil, o.Keep)
+	return l.offers.Create(report.Offer{Receive: true, Dir: o.Dir, Max: o.Max, Left: o.Senders, Expires: time.Now().Add(o.Expire)}, nil, o.Keep)
 }
 
 // KeepOffer puts an offer from ReceiveCode into the inbox, as an accepted offer. Take can then download it to

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -63,10 +62,7 @@ func (l offeredFiles) findHiddenInItems(items []report.OfferItem) (found hiddenN
 // findHiddenOnDisk returns the hidden entries that an offer with Leave has.
 func (l offeredFiles) findHiddenOnDisk(ctx context.Context, o SendOptions) (found hiddenNames) {
 	for _, path := range o.Paths {
-		old, _, _ := l.catalog.ByPath(path) // the sealing reports all errors
-		was, _ := add.OptionsOf(old)
-		how := add.Options{Hidden: true, Exclude: o.choosePatterns(path, was.Exclude)}
-		l.adder.Measure(ctx, path, how, func(e disk.WalkEntry) { found.add(e.Path, e.Dir) })
+		l.adder.Measure(ctx, o.requestFor("", path), func(e disk.WalkEntry) { found.add(e.Path, e.Dir) }) // the sealing reports all errors
 	}
 	return found
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
-	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/internal/offer"
@@ -25,7 +24,6 @@ type newOffer struct {
 	offeredFiles
 	options SendOptions
 	offer   report.Offer // without items
-	fresh   []string     // paths that were shared only for this offer
 	opened  report.Offer // the offer if it was opened early; otherwise its ID is empty
 	// measured has the paths that each directory had when the offer was opened early; nil if they are unknown.
 	measured map[string]listing.PathSet
@@ -56,10 +54,10 @@ func (n *newOffer) makeOffer(ctx context.Context) (report.Offer, error) {
 	}
 	if err == nil {
 		n.offer.Items, n.offer.Expires = items, time.Now().Add(n.options.Expire)
-		n.offer, err = n.offers.Create(n.offer, n.options.Paths, n.fresh, n.options.Keep)
+		n.offer, err = n.offers.Create(n.offer, n.options.Paths, n.options.Keep)
 	}
 	if err != nil {
-		n.offers.StopSharing(n.fresh)
+		n.release(id, n.options.Paths)
 		n.offers.RemovePaths(id)
 		return report.Offer{}, err
 	}
@@ -75,17 +73,18 @@ func (n *newOffer) hashAndShareItems(ctx context.Context) (items []report.OfferI
 		}
 	}
 	for _, path := range o.Paths {
-		item, shared, err := n.shareItem(ctx, path, o)
+		q := o.requestFor(n.offer.ID, path)
+		if !o.LinkedID.IsZero() {
+			linked, _ := n.collectPaths(o.LinkedID) // a file has no listing, and needs none
+			q.Only = &linked
+		}
+		s, err := n.adder.Record(ctx, q)
 		if err != nil {
 			return nil, err
 		}
-		if shared {
-			n.fresh = append(n.fresh, path)
-		}
-		items = append(items, item)
-		done += item.Size
+		items = append(items, shareToOfferItem(s))
+		done += s.Size
 		n.warnIfRestricted(path, o)
-		n.warnOfEarlierExclusions(path, o)
 	}
 	return items, nil
 }
@@ -98,29 +97,34 @@ func (n *newOffer) fixPaths(ctx context.Context, items []report.OfferItem) (err 
 		if items[i].Kind != names.KindDir {
 			continue
 		}
-		listed, wasMeasured := n.measured[path]
-		if !wasMeasured && n.options.Exclude[path] != nil { // a watched share may have got an excluded file by now
-			if _, listed, err = n.measureItem(ctx, path); err != nil {
+		if measured, ok := n.measured[path]; ok {
+			var later int64
+			if items[i], later, err = n.limitItem(ctx, path, items[i], measured); err != nil {
 				return err
 			}
-			wasMeasured = true
+			laterFiles += later
 		}
-		later := int64(0)
-		if wasMeasured {
-			items[i], later, err = n.limitItem(ctx, path, items[i], listed)
-		} else {
-			listed, err = n.collectPaths(items[i].ID)
-		}
-		if err != nil {
-			return err
-		}
-		laterFiles += later
-		if err := n.offers.SavePaths(n.offer.ID, path, listed); err != nil {
+		if err := n.savePaths(n.offer.ID, path, items[i].ID); err != nil {
 			return err
 		}
 	}
 	n.offers.RecordChangedPaths(n.offer.ID, laterFiles, 0)
 	return nil
+}
+
+// limitItem returns a directory without the paths that were not measured, and the number of files that it loses.
+func (n *newOffer) limitItem(ctx context.Context, path string, item report.OfferItem, measured listing.PathSet) (_ report.OfferItem, later int64, _ error) {
+	hasLater := false
+	err := n.visitListing(item.ID, func(e names.Entry) { hasLater = hasLater || !measured.Has(e.Path, e.Kind == names.KindDir) })
+	if err != nil || !hasLater {
+		return item, 0, err
+	}
+	whole, err := RecordsOf(n.Library).load(ownerOfOffer(n.offer.ID), path)
+	if err != nil {
+		return item, 0, err
+	}
+	part, err := n.adder.CopyRecord(ctx, whole, whole.Owner, &measured)
+	return shareToOfferItem(part), whole.Files - part.Files, errors.Join(err, n.publisher.DropListing(whole.Share))
 }
 
 // openIfHashingIsSlow opens the offer if its files are not hashed within openAfter. ctx ends when the files are hashed. If the
@@ -148,7 +152,7 @@ func (n *newOffer) openEarlyAndAwaitEnd(ctx, soon context.Context, stop func()) 
 	if early.Items, err = n.measureItems(soon); err != nil || ctx.Err() != nil { // the hashing finds the same error, and Send returns it
 		return
 	}
-	early, err = n.offers.Create(early, n.options.Paths, nil, false)
+	early, err = n.offers.Create(early, n.options.Paths, false)
 	if err != nil { // Send tries again after the hashing, and returns the error
 		return
 	}
@@ -191,26 +195,13 @@ func (n *newOffer) measureItems(ctx context.Context) (items []report.OfferItem, 
 	return items, nil
 }
 
-// measureItem returns the share that path will have, and the paths that it can have. These include hidden ones, because a shared
-// directory that turns out to have changed is sent with them.
+// measureItem returns the record that path will have, and the paths in it.
 func (n *newOffer) measureItem(ctx context.Context, path string) (report.Share, listing.PathSet, error) {
-	old, _, err := n.catalog.ByPath(path)
-	if err != nil {
-		return report.Share{}, nil, err
-	}
 	var paths listing.PathCollector
-	collect := func(e disk.WalkEntry) { paths.Add(e.Path, e.Dir) }
-	how, _ := add.OptionsOf(old)
-	how.Hidden = how.Hidden || old.Key == 0 || n.isSharedOnlyForOffers(old)
-	how.Exclude = n.options.choosePatterns(path, how.Exclude)
-	s, err := n.adder.Measure(ctx, path, how, func(e disk.WalkEntry) {
-		collect(e)
+	s, err := n.adder.Measure(ctx, n.options.requestFor(n.offer.ID, path), func(e disk.WalkEntry) {
+		paths.Add(e.Path, e.Dir)
 		n.hidden.add(e.Path, e.Dir)
 	})
-	if err == nil && !how.Hidden {
-		how.Hidden = true
-		_, err = n.adder.Measure(ctx, path, how, collect)
-	}
 	return s, paths.Set(), err
 }
 
@@ -218,12 +209,12 @@ func (n *newOffer) measureItem(ctx context.Context, path string) (report.Share, 
 // the offer.
 func (n *newOffer) completeOffer(ctx context.Context, items []report.OfferItem, err error) (made report.Offer, _ error) {
 	if err == nil {
-		made, err = n.offers.SetItems(n.opened.ID, items, n.fresh, n.options.Expire, n.options.Keep)
+		made, err = n.offers.SetItems(n.opened.ID, items, n.options.Expire, n.options.Keep)
 	}
 	if err == nil {
 		return made, nil
 	}
-	defer n.offers.StopSharing(n.fresh)
+	defer n.release(n.opened.ID, n.options.Paths)
 	defer n.offers.RemovePaths(n.opened.ID)
 	for _, o := range n.offers.Sent() {
 		if o.ID == n.opened.ID && !o.State.Open() && ctx.Err() == nil {

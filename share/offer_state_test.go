@@ -120,7 +120,7 @@ func TestOffersThatCantBeRecorded(t *testing.T) {
 	if made, err := l.Send(t.Context(), SendOptions{Paths: []string{path}, To: friend}); err == nil {
 		t.Errorf("Send = %+v, want an error", made)
 	}
-	if l.offers.Allows(path, friend) {
+	if l.offers.Allows(l.Offers()[0].ID, path, friend) {
 		t.Error("what was not sent can be had")
 	}
 }

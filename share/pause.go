@@ -1,6 +1,6 @@
 package share
 
-import "context"
+import "github.com/p2pshare/p2pshare/share/report"
 
 // PauseShares hides all shares from other peers until ResumeShares: they are not announced, listed or served. The shares
 // stay in the catalog, and Add records further ones. Offers, synced folders, replicas and running downloads are still
@@ -18,7 +18,7 @@ func (l *Library) EndPassingOn() { l.endPassingOn(func(string) bool { return tru
 func (l *Library) endPassingOn(matches func(command string) bool) {
 	for _, path := range l.terms.EndPassingOn(matches) {
 		if r, _, err := l.catalog.ByPath(path); err == nil && r.PassedOn {
-			l.Remove(context.Background(), path) // after an error, the next Open removes it
+			l.removeShare(r, report.StateRemoved) // after an error, the next Open removes it
 		}
 	}
 }

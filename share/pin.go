@@ -1,15 +1,17 @@
 package share
 
 import (
-	"cmp"
 	"context"
 	"os"
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/add"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // ShareForPin shares the file or directory at path, which is absolute, so that the members of a group can copy it. Like a
@@ -26,49 +28,48 @@ func (l *Library) ShareForPin(ctx context.Context, path string, hidden bool) (Sh
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) ShareForPinExcept(ctx context.Context, path string, hidden bool, exclude []string) (Share, error) {
-	return runUntilClose(ctx, l, func(ctx context.Context) (Share, error) {
-		old, _, err := l.catalog.ByPath(path)
-		if err != nil {
-			return Share{}, err
-		}
-		return l.adder.AddForPin(ctx, path, add.Options{Name: string(old.Name), Hidden: hidden, Exclude: exclude})
-	})
+	return RecordsOf(l).Make(ctx, report.Owner{Kind: report.OwnerPin}, path, hidden, exclude)
 }
 
-// PinShares returns the shares that ShareForPin has made. It does not look at their files.
+// findDownloadToPin returns the downloaded directory that a pin means, if the user has changed nothing in it. It is pinned under
+// the ID that it came with, although it may have hidden files, and its modes may differ on this disk.
+func (l *Library) findDownloadToPin(ctx context.Context, q add.Request) (r catalog.Record, ok bool) {
+	r, _, _ = l.catalog.ByPath(q.Path) // after any error, the directory is read like others
+	isOpenDownload := !r.Own && r.Kind == KindDir && access.IsPublic(r)
+	if q.Owner.Kind != report.OwnerPin || !isOpenDownload || len(q.Exclude) > 0 {
+		return r, false
+	}
+	isUnchanged, _ := l.adder.IsUnchanged(ctx, r)
+	newFile, err := l.adder.FindNewFile(ctx, r, add.Options{Hidden: q.Hidden})
+	return r, isUnchanged && newFile == "" && err == nil
+}
+
+// PinShares returns the records of pins. It does not look at their files.
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) PinShares(ctx context.Context) ([]Share, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) (list []Share, _ error) {
-		for r, err := range l.catalog.Shares() {
-			if err != nil || ctx.Err() != nil {
-				return nil, cmp.Or(err, ctx.Err())
-			}
+		all, err := l.catalog.AllOwned()
+		for _, r := range all {
 			if r.IsForPin() {
 				list = append(list, r.Share)
 			}
 		}
-		return list, nil
+		return list, err
 	})
 }
 
-// EndPinShare ends the share that ShareForPin has made of path, if the user has not replaced it. It returns false if the share
-// has to stay for now, because an offer includes it or it serves as a replica.
+// EndPinShare ends the record that ShareForPin has made of path. It returns false if the record has to stay for now, because it
+// serves as a replica.
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) EndPinShare(ctx context.Context, path string) (gone bool, _ error) {
-	return runUntilClose(ctx, l, func(ctx context.Context) (bool, error) {
-		r, _, err := l.catalog.ByPath(path)
-		if err != nil || !r.IsForPin() {
-			return err == nil, err
-		}
-		replica, _, err := l.store.Get(r.ID)
-		if err != nil || replica.Adopted || l.offers.Needs(r.Path) {
-			return false, err
-		}
-		_, err = l.Remove(ctx, r.Path)
-		return err == nil, err
-	})
+	records, owner := RecordsOf(l), report.Owner{Kind: report.OwnerPin}
+	if s, err := records.Find(owner, path); err == nil && records.IsReplica(s) {
+		return false, nil
+	}
+	err := records.End(owner, path)
+	return err == nil, err
 }
 
 // Original has the modes and times of a pinned file or directory. This type is an alias; see package share/names.
@@ -79,8 +80,7 @@ type Original = names.Original
 // It is for p2pshare itself, and may change.
 func (l *Library) OriginalOf(s Share) Original {
 	if s.Kind == KindDir {
-		how, _ := l.AddOptionsOf(s.Path) // a download has none
-		return Original{Attrs: s.Attrs, Hidden: how.Hidden}
+		return Original{Attrs: s.Attrs, Hidden: RecordsOf(l).OptionsOf(s).Hidden}
 	}
 	info, err := os.Stat(s.Path)
 	if err != nil {
@@ -95,14 +95,12 @@ func (l *Library) OriginalOf(s Share) Original {
 // It is for p2pshare itself, and may change.
 func (l *Library) OmittedFromShare(ctx context.Context, path string) ([]string, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) ([]string, error) {
-		r, _, err := l.catalog.ByPath(path)
+		r, _, err := l.catalog.RowAt(path)
 		if err != nil {
 			return nil, err
 		}
-		if how, known := add.OptionsOf(r); known {
-			return l.adder.ListOmitted(ctx, path, how, 0)
-		}
-		return l.adder.ListOmitted(ctx, path, add.Options{Hidden: true}, r.Key)
+		r.Path = path // it may have no record
+		return l.adder.ListOmitted(ctx, r)
 	})
 }
 
@@ -116,7 +114,8 @@ func (l *Library) OmittedFromSeal(ctx context.Context, path string, includeHidde
 			return nil, err
 		}
 		how, _ := add.OptionsOf(r)
-		return l.adder.ListOmitted(ctx, path, add.Options{Hidden: how.Hidden || includeHidden, Exclude: how.Exclude}, 0)
+		sealed := catalog.HowAdded{Hidden: how.Hidden || includeHidden, Exclude: how.Exclude}
+		return l.adder.ListOmitted(ctx, catalog.Record{Share: Share{Path: path}, How: &sealed})
 	})
 }
 

@@ -80,9 +80,7 @@ func (l *Library) completeSelection(path string, chosen sealing.Selection) (seal
 	old, _, err := l.catalog.ByPath(path)
 	how, _ := add.OptionsOf(old)
 	chosen.Hidden = chosen.Hidden || how.Hidden
-	if chosen.Exclude == nil { // those of an offer include them already
-		chosen.Exclude = how.Exclude
-	}
+	chosen.ExcludedByShare = how.Exclude
 	return chosen, err
 }
 

@@ -137,7 +137,7 @@ func (l *Library) expire(r catalog.Record) error {
 	defer l.publisher.NotifyChange() // stops running uploads, even if the record stays
 	now, ok, err := l.catalog.Share(r.Key)
 	wasAddedAgain := !ok || !now.Term.Until.Equal(r.Term.Until)
-	if err != nil || wasAddedAgain || l.offers.Needs(r.Path) {
+	if err != nil || wasAddedAgain {
 		return err
 	}
 	_, err = l.removeShare(now, report.StateExpired)

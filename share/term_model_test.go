@@ -158,6 +158,8 @@ func (d *modelDevice) add() {
 	p := d.newFile()
 	if old := chooseOne(d.rng, d.promises...); !slices.Contains(d.running, old.command) && old.offerEnds.IsZero() && d.rng.IntN(3) == 0 {
 		p.isOver = true
+		_, err := d.lib.EndPinShare(d.Context(), old.path) // a path has one promise here; the household has several
+		d.must(err)
 		p, *old = old, promise{name: old.name, path: old.path, id: old.id, network: d.network}
 	}
 	p.scope = chooseOne(d.rng, Scope{}, Scope{}, Scope{}, Scope{LANOnly: true}, Scope{Unlisted: true}, Scope{To: d.contact})

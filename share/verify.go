@@ -63,7 +63,7 @@ func (l *Library) Verify(ctx context.Context, what string, o VerifyOptions, foun
 		return found(v)
 	}
 	followed, followedShares := l.Following(), map[string]content.ID{}
-	shares := l.catalog.Shares()
+	shares := l.catalog.SharesAndPins()
 	if what != "" {
 		shares = l.findSharesOrNone(what)
 	}
@@ -76,6 +76,9 @@ func (l *Library) Verify(ctx context.Context, what string, o VerifyOptions, foun
 			continue
 		}
 		if what == "" && l.isChangedDownload(ctx, r) {
+			continue
+		}
+		if !l.catalog.IsRow(r) && !RecordsOf(l).IsReplica(r.Share) {
 			continue
 		}
 		v := Verified{ID: r.ID, Kind: r.Kind, Name: r.Name, Path: r.Path}

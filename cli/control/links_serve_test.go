@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"mime/multipart"
 	"net/http"
@@ -212,7 +213,7 @@ func TestLinkReceivesUnderItsLimits(t *testing.T) {
 	}
 }
 
-// TestWhatWasSharedForALinkEndsAfterACrash checks that shares that were created for links end after a crash.
+// TestWhatWasSharedForALinkEndsAfterACrash checks that the shares that an earlier release has created for links end after a crash.
 // Shares that the user has created since then stay.
 func TestWhatWasSharedForALinkEndsAfterACrash(t *testing.T) {
 	p := startRunning(t)
@@ -221,7 +222,12 @@ func TestWhatWasSharedForALinkEndsAfterACrash(t *testing.T) {
 		if err := os.WriteFile(path, []byte(path), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		startLink(t, p, links.ServeLinkRequest{What: path, Path: path})
+		if _, err := p.lib.Add(t.Context(), path, share.AddOptions{Scope: share.Scope{To: p.node.ID()}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.WriteFile(filepath.Join(p.home, links.LinkSharesName), fmt.Appendf(nil, "[%q,%q]", forLink, since), 0o600); err != nil {
+		t.Fatal(err)
 	}
 	if _, err := p.lib.Add(t.Context(), since, share.AddOptions{}); err != nil {
 		t.Fatal(err)

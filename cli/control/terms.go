@@ -132,7 +132,7 @@ func (s *Server) findShareAt(path string) (share.Share, bool) {
 		return share.Share{}, false
 	}
 	found, err := s.cfg.Library.Lookup(path)
-	if err != nil || len(found) == 0 {
+	if err != nil || len(found) == 0 || !found[0].Owner.IsZero() {
 		return share.Share{}, false
 	}
 	return found[0], true
@@ -142,8 +142,8 @@ func (s *Server) findShareAt(path string) (share.Share, bool) {
 func (s *Server) findEarlierShare(t checkedTerms, path string) (share.Share, bool) {
 	library := s.cfg.Library
 	isInForce := func(old share.Share) bool {
-		isForUsersPurpose := !library.Kept(old.Scope) && !old.Scope.ByID // send and pin make shares for their own use
-		return isForUsersPurpose && !old.Term.HasExpired(time.Now())
+		isForOthers := !library.Kept(old.Scope)
+		return isForOthers && !old.Term.HasExpired(time.Now())
 	}
 	looksAround := t.IfRestricted != "" && !t.OnlyUnnamed
 	old, ok := s.findShareAt(path)

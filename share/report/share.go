@@ -205,6 +205,8 @@ type Share struct {
 	// HeldBack names the closed network to which the share belongs, while this peer is not in it. Other peers then can't find
 	// or download it. Left out: it is served.
 	HeldBack Network `json:"held_back,omitempty"`
+	// Owner is set if this is no share, but the record that an offer, a link or a pin has made for itself.
+	Owner Owner `json:"owner,omitzero"`
 	// Term says what ends the share.
 	Term Term `json:"term,omitzero"`
 	// Problems lists the files of a directory that are not shared, or only in an earlier version: the first

@@ -88,17 +88,26 @@ func requestProofs(ctx context.Context, cl *coord.Client, p coord.Pin) *coord.Pr
 	return &proved
 }
 
-// compareWithShare records in d if its path has changed during the wait. A watched share may have a new version by then.
-func (s *Server) compareWithShare(ctx context.Context, d *Pinned) {
-	isUnchanged, err := s.cfg.Library.Unchanged(ctx, d.Path)
-	now, _ := s.cfg.Library.Lookup(d.Path) // empty after an error
-	isSameVersion := len(now) == 1 && now[0].ID == d.ID
+// compareWithRecord records in d if its path has changed during the wait.
+func (s *Server) compareWithRecord(ctx context.Context, d *Pinned) {
+	record := s.findPinnedVersion(d)
+	isUnchanged, err := s.records.IsUnchanged(ctx, record)
 	switch {
 	case err != nil || isMissing(d.Path):
 		d.checks.isUncompared = true
-	case !isUnchanged || !isSameVersion:
+	case !isUnchanged:
 		d.Edited = d.Path
 	}
+}
+
+// findPinnedVersion returns the record of the version that d describes, or the zero value.
+func (s *Server) findPinnedVersion(d *Pinned) share.Share {
+	for _, r := range slices.Backward(s.listRecords(d.here.group, d.here.path)) {
+		if r.ID == d.ID {
+			return r
+		}
+	}
+	return share.Share{}
 }
 
 // compareWithSeal records in d if its path differs from what was sealed.

@@ -22,7 +22,7 @@ import (
 )
 
 // This device owns its pins until they have copies. A request that waits looks after its own pin, and Run after all others.
-// Nothing is stored for that: after a restart, the shares that exist for pins show which ones are left.
+// Nothing is stored for that: after a restart, the records of pins show which ones are left.
 
 const (
 	idsPerRequest = 500 // the most that members accept
@@ -85,7 +85,7 @@ func (ps *ownedPins) list() []*ownedPin {
 	return slices.Collect(maps.Values(ps.byName))
 }
 
-// listPaths returns the paths whose shares must stay.
+// listPaths returns the paths whose records must stay.
 func (ps *ownedPins) listPaths() map[string]bool {
 	paths := map[string]bool{}
 	for _, o := range ps.list() {
@@ -110,17 +110,17 @@ func (s *Server) ownPin(ctx context.Context, o ownedPin, hasCopies bool) {
 	if owned := s.owned.get(o.key()); hasCopies && owned != nil {
 		s.tendPins(ctx, o.group, []*ownedPin{owned})
 	}
-	chans.TrySend(s.shares.added, struct{}{})
+	chans.TrySend(s.wake, struct{}{})
 }
 
-// resumeOwnedPin owns the pins of a share from an earlier run. The first check drops those that do not exist.
+// resumeOwnedPin owns the pins of a record from an earlier run. The first check drops those that do not exist.
 func (s *Server) resumeOwnedPin(sh share.Share) {
-	how, _ := s.cfg.Library.AddOptionsOf(sh.Path)
+	how := s.records.OptionsOf(sh)
 	for _, g := range s.cfg.Coord.Known() {
 		o := newOwnedPin(g.ID, sh.Name, sh.ID, sh.Path)
 		o.renewals = pinning.ResumeRenewals(how.Exclude)
 		o.leftOut = o.renewals.ListRestless()
-		if s.owned.get(o.key()) == nil {
+		if mayBeFor(sh, g.ID) && s.owned.get(o.key()) == nil {
 			s.owned.put(o)
 		}
 	}
@@ -129,7 +129,7 @@ func (s *Server) resumeOwnedPin(sh share.Share) {
 func (s *Server) tendOwnedPins(ctx context.Context) {
 	byGroup := map[coord.GroupID][]*ownedPin{}
 	for _, o := range s.owned.list() {
-		if !s.shares.isInUse(o.path) {
+		if !s.running.hasPath(o.path) {
 			byGroup[o.group] = append(byGroup[o.group], o)
 		}
 	}
@@ -158,7 +158,7 @@ func (s *Server) tendPins(ctx context.Context, group coord.GroupID, batch []*own
 	for _, o := range batch {
 		i := slices.IndexFunc(pins, func(p coord.Pin) bool { return p.ID == o.id && s.findBoundName(p, o.name) != "" })
 		if i < 0 {
-			s.owned.swap(o, s.followShare(*o))
+			s.owned.swap(o, s.followRecord(*o))
 			continue
 		}
 		s.owned.swap(o, s.tendPin(ctx, cl, *o, pins[i], holdings[o.id]))
@@ -184,26 +184,15 @@ func (s *Server) findBoundName(p coord.Pin, name share.Name) (bound share.Name) 
 	return bound
 }
 
-// followShare is called if the name no longer has the content of o. A pin with an unknown result may have given it the present
-// content of the share, so that is checked next. Otherwise the result is nil.
-func (s *Server) followShare(o ownedPin) *ownedPin {
-	sh, isShared := s.findShareAt(o.path)
-	if !isShared || sh.ID == o.id {
+// followRecord is called if the name no longer has the content of o. A pin with an unknown result may have given it the present
+// content of the record, so that is checked next. Otherwise the result is nil.
+func (s *Server) followRecord(o ownedPin) *ownedPin {
+	sh, ok := s.findRecord(o)
+	if !ok || sh.ID == o.id {
 		return nil
 	}
 	o.id = sh.ID
 	return &o
-}
-
-func (s *Server) findShareAt(path string) (_ share.Share, isShared bool) {
-	if path == "" {
-		return share.Share{}, false
-	}
-	found, _ := s.cfg.Library.Lookup(path) // empty after an error
-	if len(found) != 1 {
-		return share.Share{}, false
-	}
-	return found[0], true
 }
 
 func (s *Server) judgeDuty(p coord.Pin, holdings map[coord.Peer]coord.Holding) pinning.Duty {
@@ -240,7 +229,7 @@ func (s *Server) retryLeftOut(ctx context.Context, o *ownedPin, p coord.Pin) {
 		info, err := os.Stat(filepath.Join(o.path, filepath.FromSlash(string(path))))
 		return !errors.Is(err, fs.ErrNotExist) && (err != nil || time.Since(info.ModTime()).Abs() < restedAfter)
 	}
-	if _, isShared := s.findShareAt(o.path); isShared && !slices.ContainsFunc(o.leftOut, isRestless) {
+	if _, ok := s.findRecord(*o); ok && !slices.ContainsFunc(o.leftOut, isRestless) {
 		o.renewals = o.renewals.Forgive()
 		s.renewPin(ctx, o, p)
 	}

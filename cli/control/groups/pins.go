@@ -77,10 +77,10 @@ type Pinned struct {
 	InPlace  bool   `json:"in_place,omitempty"`  // true: a file that this peer shares counts as one of the replicas, so it must not be deleted
 	OnlyHere bool   `json:"only_here,omitempty"` // true: the only proved replica is on this device
 	Path     string `json:"path,omitempty"`      // absolute path of the local file or directory that was hashed; left out: none
-	// absolute path of the local file or directory that was shared for this pin, or shared again because it
-	// had been edited
+	// absolute path of the local file or directory that is served by its ID for this pin; left out: a share has this
+	// version already
 	Shared string     `json:"shared,omitempty"`
-	Again  bool       `json:"again,omitempty"` // true: it was shared before, and the same people can download its new version
+	Again  bool       `json:"again,omitempty"` // true: a daemon of release 0.3.0 or earlier has also updated the share of that path
 	Kind   share.Kind `json:"kind,omitempty"`
 	// Absolute path of the shared file or directory if it was edited while the replicas were created. The
 	// replicas have the earlier version.
@@ -161,10 +161,10 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 		}
 	}
 	if req.Wait && done.Path != "" {
-		s.compareWithShare(r.Context(), done)
+		s.compareWithRecord(r.Context(), done)
 	}
 	if done.Kind == share.KindDir && done.Path != "" {
-		done.recordOmitted(s.cfg.Library.OmittedFromShare(r.Context(), done.Path))
+		done.recordOmitted(s.records.ListOmitted(r.Context(), s.findPinnedVersion(done)))
 	}
 	if req.Wait || !req.Brief {
 		done.recordVerdict()
@@ -176,7 +176,7 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 func (s *Server) finishPin(ctx context.Context, d *Pinned) {
 	hasCopies := d.checks.proved != nil && d.checks.proved.Copies > 0
 	s.ownPin(ctx, d.owned, hasCopies)
-	s.finishPinShare(ctx, d.here, hasCopies, nil)
+	s.finishRecord(ctx, d.here, hasCopies, nil)
 }
 
 // clockOffsetFromClient returns how far this peer's clock is ahead of the client's clock. Clients may send their time
@@ -193,7 +193,7 @@ func clockOffsetFromClient(r *http.Request, now time.Time) time.Duration {
 	return 0
 }
 
-// shareAndPin pins what choosePinTarget finds. After a success, the caller must call finishPin or finishPinShare.
+// shareAndPin pins what choosePinTarget finds. After a success, the caller must call finishPin or finishRecord.
 func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req pinOrder) (*Pinned, *coord.Client, error) {
 	g, err := pickKnownGroup(c, cmp.Or(req.Group, req.parseName().Group))
 	if err != nil {
@@ -211,7 +211,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req pinOrder) 
 	cl := c.Client(g.ID)
 	o, here, err := s.choosePinTarget(ctx, g, cl, req)
 	if err != nil {
-		s.finishPinShare(ctx, here, false, err)
+		s.finishRecord(ctx, here, false, err)
 		return nil, nil, err
 	}
 	o.Name = cmp.Or(req.renewedName, o.Name)
@@ -241,7 +241,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req pinOrder) 
 		if !isCertainFailure(ctx, err) && s.owned.get(owned.key()) == nil {
 			s.ownPin(ctx, owned, false)
 		}
-		s.finishPinShare(ctx, here, false, err)
+		s.finishRecord(ctx, here, false, err)
 		return nil, nil, s.explainPinConflict(err, o.PinOptions)
 	}
 	var earlier *EarlierSealed
@@ -254,9 +254,9 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req pinOrder) 
 		Path: here.path, Assumed: o.assumed, Earlier: earlier, here: here, owned: owned}
 	done.owned.tookName = len(replacer.result.Kept) > 0
 	if here.anew {
-		done.Shared, done.Again = here.path, here.release == nil
+		done.Shared = here.path
 	}
-	done.Listed = o.unlisted && !here.anew && previous != o.ID
+	done.Listed = o.unlisted && previous != o.ID
 	if previous != o.ID {
 		done.Replaced = previous
 	}
@@ -265,7 +265,7 @@ func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req pinOrder) 
 	}
 	if req.Adopt {
 		if err := c.Adopt(ctx, g.ID, o.ID, o.Kind); err != nil {
-			s.finishPinShare(ctx, here, false, nil)
+			s.finishRecord(ctx, here, false, nil)
 			return nil, nil, err
 		}
 	}

@@ -1,9 +1,10 @@
 package groups
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 type toPin struct {
@@ -42,12 +44,11 @@ func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.C
 			return toPin{PinOptions: o}, pinnedHere{}, err
 		}
 	}
-	here, err := s.shareForPin(ctx, g, &req)
-	if err != nil {
-		return toPin{}, here, err
+	if path := s.findPathToPin(req.PinRequest); path != "" {
+		return s.recordForPin(ctx, g, req, path)
 	}
 	o, err := s.resolvePinTarget(ctx, req.PinRequest)
-	return o, here, err
+	return o, pinnedHere{}, err
 }
 
 // replacesOwnHidden reports whether o takes the place of a version that this device has pinned with its hidden files. That choice
@@ -79,7 +80,7 @@ func (r PinRequest) findLocalPath() string {
 // findAddedShares returns the matching shares that the user has added.
 func (s *Server) findAddedShares(what string) []share.Share {
 	here, _ := s.lookUpShares(what) // empty after an error
-	return slices.DeleteFunc(here, func(sh share.Share) bool { return sh.Scope.ByID || !s.cfg.Library.IsPublisherOf(sh) })
+	return slices.DeleteFunc(here, func(sh share.Share) bool { return !s.cfg.Library.IsPublisherOf(sh) })
 }
 
 // lookUpShares finds none for DEVICE/NAME, because that means what the device shares now.
@@ -88,7 +89,9 @@ func (s *Server) lookUpShares(text string) ([]share.Share, error) {
 	if what.Petname != "" || what.Publisher != "" && what.Publisher != s.cfg.Node.ID() {
 		return nil, share.ErrNotShared
 	}
-	return s.cfg.Library.Lookup(text)
+	found, err := s.cfg.Library.Lookup(text)
+	isOfOtherCommand := func(sh share.Share) bool { return !sh.Owner.IsZero() && sh.Owner.Kind != report.OwnerPin }
+	return slices.DeleteFunc(found, isOfOtherCommand), err
 }
 
 func isNameOf(sh share.Share, text string) bool {
@@ -150,12 +153,18 @@ func (s *Server) findOwnPinTarget(what string) (o toPin, found bool, _ error) {
 	case err != nil || len(here) == 0:
 		return o, false, nil // another peer may have it
 	}
-	o.PinOptions = coord.PinOptions{Name: here[0].Name, ID: here[0].ID, Kind: pinKinds[here[0].Kind], Size: here[0].Size}
+	return toPin{PinOptions: s.describeForPin(here[0]), unlisted: isUnlisted(here[0].Scope)}, true, s.checkPinnable(here[0])
+}
+
+// isUnlisted reports whether peers find something by its exact name, but not in lists.
+func isUnlisted(scope share.Scope) bool { return scope.Unlisted && !scope.ByID }
+
+func (s *Server) describeForPin(sh share.Share) coord.PinOptions {
+	o := coord.PinOptions{Name: sh.Name, ID: sh.ID, Kind: pinKinds[sh.Kind], Size: sh.Size}
 	if !sealed.IsSealed(string(o.Name)) { // its head has the times and modes
-		o.Original = s.cfg.Library.OriginalOf(here[0])
+		o.Original = s.cfg.Library.OriginalOf(sh)
 	}
-	o.unlisted = here[0].Scope.Unlisted && !here[0].Scope.ByID
-	return o, true, s.checkPinnable(here[0])
+	return o
 }
 
 // localSharesForPin finds the matching shares of this peer. If they all have the same content, it returns only one,
@@ -192,19 +201,19 @@ func restrictedShareError(why, path string) error {
 	return fault.Errorf(fault.Refused, "%s, but group members serve pinned files to everybody who has the ID", why).WithHint("%s", hint).OfKind("pin_for_few")
 }
 
-// pinnedHere is the share of this peer that a pin request refers to. The zero value means that there is none.
+// pinnedHere is the record that a pin request has made. The zero value means that there is none.
 type pinnedHere struct {
+	owner   report.Owner
+	group   coord.GroupID
 	path    string
-	anew    bool         // true if the path was shared for the pin, or shared again because the file was edited
-	added   bool         // the path was not shared before
-	leftOut api.Problems // files in a directory that could not be shared
-	release func()       // see pinShares.keepShared; nil if the share is not only for pins
+	anew    bool         // no share of the path has this version
+	leftOut api.Problems // files in a directory that could not be recorded
 
 	restless   []share.Path // the files among leftOut that kept changing
 	downloaded content.ID   // content that was downloaded to the path; zero: none, or unknown
 }
 
-// leaveOutRestless records files that the share excludes.
+// leaveOutRestless records files that the record excludes.
 func (h *pinnedHere) leaveOutRestless(paths []share.Path) {
 	h.restless = paths
 	h.leftOut.Count += int64(len(paths))
@@ -214,51 +223,59 @@ func (h *pinnedHere) leaveOutRestless(paths []share.Path) {
 	h.leftOut.First = h.leftOut.First[:min(len(h.leftOut.First), share.ProblemsMax)]
 }
 
-// shareForPin shares the path of a pin request as it is now. A share that the user has added keeps its audience. The caller
-// must pass the result to finishPinShare, also after an error.
-func (s *Server) shareForPin(ctx context.Context, g coord.Known, req *pinOrder) (pinnedHere, error) {
-	path := req.findLocalPath()
-	isLocal := path != ""
-	if isLocal {
-		req.What = path
+// findPathToPin returns the existing path whose present state a request means, or "". A path or the name of a share refers to
+// the current version, and an ID always to the same one. If the path is gone, other peers may still have the files.
+func (s *Server) findPathToPin(req PinRequest) string {
+	if path := req.findLocalPath(); path != "" {
+		return path
 	}
-	old, _ := s.lookUpShares(req.What) // empty after an error
-	var downloaded content.ID
-	if len(old) == 1 && !s.cfg.Library.IsPublisherOf(old[0]) {
-		downloaded = old[0].ID
+	found, _ := s.lookUpShares(req.What) // empty after an error
+	namesOneShare := len(found) == 1 && found[0].Owner.IsZero() && req.parseName().ID.IsZero()
+	if !namesOneShare || isMissing(found[0].Path) {
+		return ""
 	}
-	if len(old) > 0 && !old[0].Scope.ByID {
-		here, err := s.reshareEditedForPin(ctx, req.PinRequest, old)
-		here.downloaded = downloaded
-		return here, err
+	return found[0].Path
+}
+
+// recordForPin records path as it is now. The caller must pass the result to finishRecord, also after an error.
+func (s *Server) recordForPin(ctx context.Context, g coord.Known, req pinOrder, path string) (toPin, pinnedHere, error) {
+	var shared share.Share
+	if found, _ := s.lookUpShares(path); len(found) == 1 && found[0].Owner.IsZero() { // Make reports an error
+		shared = found[0]
+		path = shared.Path
 	}
-	if !isLocal {
-		return pinnedHere{}, nil
+	if err := s.checkPinnable(shared); err != nil {
+		return toPin{}, pinnedHere{}, err
 	}
-	here := pinnedHere{path: path, anew: true, added: len(old) == 0, release: s.shares.keepShared(path), downloaded: downloaded}
-	hidden := req.Hidden || req.renewedName == "" && s.pinHasHiddenFiles(ctx, g, path, old)
-	now, err := s.cfg.Library.ShareForPinExcept(ctx, path, hidden, pinning.Exclude(req.leftOut))
+	here := pinnedHere{owner: report.Owner{Kind: report.OwnerPin, ID: rand.Text(), Group: g.ID.String()}, group: g.ID, path: filepath.Clean(path)}
+	if !s.cfg.Library.IsPublisherOf(shared) {
+		here.downloaded = shared.ID
+	}
+	s.running.paths.Store(here.owner, here.path)
+	hidden := req.Hidden || req.renewedName == "" && s.pinHasHiddenFiles(ctx, g, path, shared)
+	now, err := s.records.Make(ctx, here.owner, path, hidden, pinning.Exclude(req.leftOut))
 	if errors.Is(err, share.ErrRefused) {
 		err = restrictedShareError(err.Error(), path)
 	}
 	if err != nil {
-		return here, err
+		return toPin{}, here, err
 	}
-	s.shares.add(pinShare{path, now.ID, g.ID})
+	here.anew = now.ID != shared.ID
 	here.leftOut = api.ProblemsOf(now)
 	here.leaveOutRestless(req.leftOut)
-	return here, nil
+	return toPin{PinOptions: s.describeForPin(now), unlisted: isUnlisted(shared.Scope)}, here, nil
 }
 
 // pinHasHiddenFiles reports whether the version of a directory that the group has includes hidden files. If one is kept
-// for this device, that one counts.
-func (s *Server) pinHasHiddenFiles(ctx context.Context, g coord.Known, path string, shared []share.Share) bool {
+// for this device, that one counts. It is also true if the user shares them with everybody.
+func (s *Server) pinHasHiddenFiles(ctx context.Context, g coord.Known, path string, shared share.Share) bool {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return false
 	}
 	name, _ := share.ParseName(filepath.Base(path)) // an invalid name is refused later
-	if len(shared) > 0 {
-		name = shared[0].Name
+	name = cmp.Or(shared.Name, name)
+	if s.records.OptionsOf(shared).Hidden {
+		return true
 	}
 	cl := s.cfg.Coord.Client(g.ID)
 	if history := cl.History(string(name)); len(history) > 0 && !s.isSelf(history[0].By) {
@@ -267,46 +284,4 @@ func (s *Server) pinHasHiddenFiles(ctx context.Context, g coord.Known, path stri
 		}
 	}
 	return cl.OriginalOf(ctx, name).Hidden
-}
-
-// reshareEditedForPin shares a file or directory again if it was edited, because a path or local name refers to the
-// current version. An ID always refers to the same version. A path that no longer exists is not an error,
-// because other peers may have the file.
-func (s *Server) reshareEditedForPin(ctx context.Context, req PinRequest, here []share.Share) (pinnedHere, error) {
-	if len(here) != 1 {
-		return pinnedHere{}, nil // several shares match, so refresh none; if their contents differ, the request is refused later
-	}
-	if what, err := api.ParseWhat(req.What, req.Literal); !filepath.IsAbs(req.What) && err == nil && !what.ID.IsZero() {
-		return pinnedHere{}, nil
-	}
-	if err := s.checkPinPublishesNoMore(ctx, here[0], req.Hidden); err != nil {
-		return pinnedHere{}, err
-	}
-	now, changed, err := s.cfg.Library.ShareAgain(ctx, here[0].Path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return pinnedHere{}, nil
-	}
-	return pinnedHere{path: here[0].Path, anew: changed, leftOut: api.ProblemsOf(now)}, err
-}
-
-// checkPinPublishesNoMore refuses a pin that would add files to one of the user's shares.
-func (s *Server) checkPinPublishesNoMore(ctx context.Context, sh share.Share, hidden bool) error {
-	if err := s.checkPinnable(sh); err != nil {
-		return err
-	}
-	shared := share.Escape(sh.Path) + " is shared with " + api.ScopeText(s.cfg.Library, sh.Scope)
-	path := fault.QuoteForShell(sh.Path)
-	if hidden && sh.Kind == share.KindDir && !s.cfg.Library.OriginalOf(sh).Hidden {
-		return fault.Errorf(fault.Refused, "%s, without its hidden files", shared).
-			WithHint("stop sharing it first with p2pshare rm %s, or pin it with --sealed", path)
-	}
-	unadded, err := s.cfg.Library.FindUnaddedFile(ctx, sh.Path)
-	if unadded != "" {
-		return fault.Errorf(fault.Refused, "%s, without new files such as %s", shared, share.Escape(unadded)).
-			WithHint("to keep them for the group, first run p2pshare rm %s; or pin it with --sealed", path)
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
 }

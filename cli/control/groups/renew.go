@@ -15,20 +15,17 @@ import (
 
 // renewIfChanged updates o. It returns nil if the files are not the reason why the members fail.
 func (s *Server) renewIfChanged(ctx context.Context, o *ownedPin, p coord.Pin) (*Pinned, error) {
-	sh, isShared := s.findShareAt(o.path)
-	if !isShared {
+	sh, ok := s.findRecord(*o)
+	if !ok {
 		return nil, nil
 	}
 	path := share.Escape(o.path)
 	if isMissing(o.path) {
 		return nil, fault.Errorf(fault.NotFound, "%s was moved or deleted before the members could copy it", path).WithHint("bring it back, or pin it from its new place")
 	}
-	isUnchanged, err := s.cfg.Library.Unchanged(ctx, o.path)
+	isUnchanged, err := s.records.IsUnchanged(ctx, sh)
 	if err != nil || isUnchanged && sh.ID == o.id {
 		return nil, nil // after an error, the next check tries again
-	}
-	if !sh.Scope.ByID && !sh.Watched { // only the user may publish an edit
-		return nil, fault.Errorf(fault.Failed, "%s was changed before the members could copy it", path).WithHint("pin it again with --replace, which also updates your share of it")
 	}
 	return s.renewPin(ctx, o, p)
 }
@@ -55,7 +52,7 @@ func (s *Server) renewPin(ctx context.Context, o *ownedPin, p coord.Pin) (*Pinne
 	if err != nil {
 		return nil, err
 	}
-	s.finishPinShare(ctx, done.here, false, nil)
+	s.finishRecord(ctx, done.here, false, nil)
 	isNew := done.ID != o.id
 	o.id, o.leftOut = done.ID, done.here.restless
 	if isNew {

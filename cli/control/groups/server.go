@@ -129,7 +129,7 @@ type Config struct {
 	Expand api.ExpandFunc
 	// Aliases has the names of the members. It may be nil.
 	Aliases *aliases.Book
-	// IsLinked reports whether a link for browsers serves a content. It may be nil.
+	// IsLinked has no effect any more, because a link has its own record of its files.
 	IsLinked func(content.ID) bool
 	// OriginsDir is where the paths of this peer's pins are stored. Empty: they are not.
 	OriginsDir string
@@ -140,7 +140,9 @@ type Config struct {
 // Server answers the operations on groups and their pins.
 type Server struct {
 	cfg     Config
-	shares  *pinShares
+	records share.Records
+	running runningPins
+	wake    chan struct{} // wakes Run; capacity 1
 	owned   ownedPins
 	origins originStore
 	weak    sync.Map // the last weakPins, by coord.GroupID
@@ -149,7 +151,8 @@ type Server struct {
 }
 
 func New(cfg Config) *Server {
-	return &Server{cfg: cfg, shares: newPinShares(), origins: originStore{dir: cfg.OriginsDir}, owned: ownedPins{byName: map[ownedKey]*ownedPin{}}}
+	return &Server{cfg: cfg, records: share.RecordsOf(cfg.Library), wake: make(chan struct{}, 1),
+		origins: originStore{dir: cfg.OriginsDir}, owned: ownedPins{byName: map[ownedKey]*ownedPin{}}}
 }
 
 func (s *Server) requireCoord() (*coord.Coord, error) {

@@ -365,8 +365,8 @@ func (s *Server) serveOfferAsLink(ctx context.Context, g *errgroup.Group, o shar
 	return l.Url, nil
 }
 
-// newItemLister returns a function that lists the items of l, where those that the user has withdrawn have no ID. If the user has
-// shared one of the directories again, its earlier listing no longer exists. The function then takes the listing that a receiver
+// newItemLister returns a function that lists the items of l, where those that the user has withdrawn have no ID. If the offer has
+// recorded one of the directories again, its earlier listing no longer exists. The function then takes the listing that a receiver
 // with the code would get.
 func (s *Server) newItemLister(ctx context.Context, l *servedLink, o share.Offer) func() []share.Meant {
 	var mu sync.Mutex

@@ -143,7 +143,8 @@ func (s *Server) offerFileOnWebPage(ctx context.Context, l *servedLink, out *api
 		return
 	}
 	library := s.Cfg.Contents.Library
-	o, err := library.Send(ctx, share.SendOptions{Paths: []string{l.path}, Receivers: linkReceivers, ForLink: true, Expire: max(time.Second, time.Until(l.expires))})
+	o, err := library.Send(ctx, share.SendOptions{Paths: []string{l.path}, Receivers: linkReceivers, ForLink: true, LinkedID: l.items[0].ID,
+		Expire: max(time.Second, time.Until(l.expires))})
 	if err != nil {
 		out.Warn("link.none", "no link for the web page: "+err.Error())
 		return

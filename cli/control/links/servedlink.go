@@ -46,13 +46,14 @@ type servedLink struct {
 	arrived  func()                       // the same, also for a detached link
 	noSpace  func(from string, err error) // called for each file that does not fit on the disk
 	stop     func()                       // ends the link early
-	end      func()                       // ends a share that was created for the link
+	end      func()                       // removes the link's own record
 	path     string                       // absolute path of the served file or directory; empty: it is on another peer, or there is none
 	mux      http.ServeMux
 	tree     func() *gateway.Tree // lists the items for programs
 	uploads  programUploads
 
-	ofShare  bool        // the link serves a share of this peer, and ends with it
+	local    *linkedPath // set together with path
+	ofShare  bool        // the link serves a record of this peer, and ends with it
 	unshared atomic.Bool // that share was removed
 	area     share.Area  // the local networks in which the link was made
 
@@ -165,13 +166,21 @@ func (l *servedLink) awaitEnd(ctx context.Context) {
 func (l *servedLink) isUnshared() bool {
 	if l.ofShare && !l.unshared.Load() {
 		library := l.contents.Library
-		shares, err := library.Lookup(cmp.Or(l.path, l.items[0].ID.String()))
+		shares, err := l.findServedRecords()
 		isWithheld := l.items[0].Kind == share.KindDir && slices.ContainsFunc(shares, library.WithholdsEntry)
 		if isWithheld || errors.Is(err, share.ErrNotShared) {
 			l.unshared.Store(true)
 		}
 	}
 	return l.unshared.Load()
+}
+
+func (l *servedLink) findServedRecords() ([]share.Share, error) {
+	if l.local == nil {
+		return findShares(l.contents.Library, l.items[0].ID.String())
+	}
+	own, err := l.local.find()
+	return []share.Share{own}, err
 }
 
 // isSuspended reports whether the device has left the networks of both the link and its share. It may have the same
@@ -185,16 +194,14 @@ func (l *servedLink) isSuspended() bool {
 	return err != nil || slices.ContainsFunc(shares, func(s share.Share) bool { return library.HasLeft(s.Area) })
 }
 
-// listCurrentItems returns l.items, with the present version of a watched share. Its earlier versions can't be served.
+// listCurrentItems returns l.items, with the present version of a local path. Its earlier versions can't be served.
 func (l *servedLink) listCurrentItems() []share.Meant {
 	if l.listOffered != nil && !l.hashing.Load() {
 		return l.listOffered()
 	}
-	if l.ofShare && l.path != "" && l.items[0].Path == "" {
-		if _, watched := l.contents.Library.Watching(l.path); watched {
-			if own, err := l.contents.Library.Lookup(l.path); err == nil && len(own) == 1 && own[0].Path == l.path {
-				return []share.Meant{share.NewMeant(l.items[0].Name, own[0].ID, own[0].Kind, own[0].Size)}
-			}
+	if l.local != nil && l.items[0].Path == "" {
+		if now, ok := l.local.findCurrent(); ok {
+			return []share.Meant{share.NewMeant(l.items[0].Name, now.ID, now.Kind, now.Size)}
 		}
 	}
 	return l.items

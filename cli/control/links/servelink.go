@@ -62,17 +62,14 @@ type Server struct {
 	served         servedLinks
 	arrivals       chans.Bell       // rings when a browser has sent a file
 	ended          chan *servedLink // links whose offer or share has ended
-	forLinks       linkShares
-	keeping        sync.Mutex // held while the file OfferLinksName is changed
-	uploadWatchers sync.Map   // the functions of WatchUploads, by the IDs of their requests
-	forPages       sync.Map   // IDs of the offers that were made for the web page of a link; see offerFileOnWebPage
+	keeping        sync.Mutex       // held while the file OfferLinksName is changed
+	uploadWatchers sync.Map         // the functions of WatchUploads, by the IDs of their requests
+	forPages       sync.Map         // IDs of the offers that were made for the web page of a link; see offerFileOnWebPage
 }
 
-// New returns a server. If an earlier run was killed, New ends the shares that were created for the links of
-// that run.
+// New returns a server.
 func New(cfg Config) *Server {
-	s := &Server{Cfg: cfg, ended: make(chan *servedLink, LinksMax),
-		forLinks: linkShares{file: filepath.Join(cfg.Home, LinkSharesName), links: map[string]int{}}}
+	s := &Server{Cfg: cfg, ended: make(chan *servedLink, LinksMax)}
 	s.endOldLinkShares()
 	return s
 }
@@ -201,16 +198,7 @@ func (s *Server) serveLink(
 		out.Note(l.assumed)
 	}
 	s.offerFileOnWebPage(r.Context(), l, out)
-	for _, m := range l.items {
-		if scope, err := s.Cfg.Contents.Library.WhoMayHave(m); err == nil && scope != nil && !s.forLinks.isOnlyForLink(req) && (scope.To != "" || scope.LANOnly) {
-			out.Warn("link.private", "it is for "+api.ScopeText(s.Cfg.Contents.Library, *scope)+", and whoever has this link gets it, too")
-		}
-	}
-	if own, err := s.Cfg.Contents.Library.Lookup(l.path); l.path != "" && err == nil && len(own) == 1 {
-		for _, p := range own[0].Problems {
-			out.WarnMessage(p.Warning())
-		}
-	}
+	s.warnOfRestrictions(l, out)
 	if req.Detached { // report no events, because the request ends now; GET /serve-link lists the received files
 		g.Go(func() error { return s.RunLink(ctx, l) })
 		return l.servingEvent(), nil
@@ -311,10 +299,11 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 			opened.Close()
 		}
 	}
-	if own, err := s.Cfg.Contents.Library.Lookup(req.What); err == nil && len(own) == 1 && own[0].ID == meant.ID {
+	if own, err := findShares(s.Cfg.Contents.Library, req.What); err == nil && len(own) == 1 && own[0].ID == meant.ID {
 		l.path = own[0].Path
+		l.local = &linkedPath{records: share.RecordsOf(s.Cfg.Contents.Library), path: l.path}
 	}
-	_, err = s.Cfg.Contents.Library.Lookup(meant.ID.String())
+	_, err = findShares(s.Cfg.Contents.Library, meant.ID.String())
 	l.ofShare = err == nil
 	meant.Name = cmp.Or(meant.Name, share.Name(meant.ID.Hex()))
 	l.items = []share.Meant{meant}
@@ -322,13 +311,17 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 }
 
 func (s *Server) openLocalLink(ctx context.Context, l *servedLink, path string) error {
-	meant, end, err := s.shareForLink(ctx, path)
+	local, made, err := s.recordPath(ctx, path)
 	if err != nil {
 		return err
 	}
-	l.items, l.end, l.ofShare, l.path = []share.Meant{meant}, end, true, path
+	l.items = []share.Meant{share.NewMeant(made.Name, made.ID, made.Kind, made.Size)}
+	l.path = made.Path
+	l.local = local
+	l.end = local.end
+	l.ofShare = true
 	if err := l.listenAndAddRoutes(l.req.Address, l.req.Port); err != nil {
-		end()
+		l.end()
 		return err
 	}
 	return nil

@@ -2,117 +2,129 @@ package links
 
 import (
 	"context"
-	"encoding/json"
+	"crypto/rand"
 	"errors"
-	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// LinkSharesName is the file in the data directory that lists the paths that are shared only because a link
-// serves them, as a JSON array. If the peer is killed, the next run reads it to end these shares.
+// LinkSharesName is the file in the data directory in which release 0.3.0 and earlier ones have listed the paths that they
+// shared only for links, as a JSON array.
 const LinkSharesName = "links.json"
 
-// linkShares has the paths that are shared only for links, with the number of links to each path.
-type linkShares struct {
-	file  string // absolute path of the file LinkSharesName
-	mu    sync.Mutex
-	links map[string]int // guarded by mu: number of links by path
-}
-
-// savePaths saves the paths in p.links. It ignores errors, because the file is needed only if the peer is killed.
-// The caller holds p.mu.
-func (p *linkShares) savePaths() {
-	if len(p.links) == 0 {
-		os.Remove(p.file)
-		return
-	}
-	if text, err := json.Marshal(slices.Sorted(maps.Keys(p.links))); err == nil {
-		osfile.WriteFile(p.file, text)
-	}
-}
-
-// endOldLinkShares ends the shares that this peer created for links before it was killed.
+// endOldLinkShares ends the shares that such a release has left behind when it was killed.
 func (s *Server) endOldLinkShares() {
-	paths, err := osfile.LoadJSON[[]string](s.forLinks.file, api.BodyMax)
+	file := filepath.Join(s.Cfg.Home, LinkSharesName)
+	paths, err := osfile.LoadJSON[[]string](file, api.BodyMax)
 	if err != nil {
-		return // the shares that an earlier run made for links remain, but only this peer has access to them
+		return // the shares remain, but only this peer has access to them
 	}
-	defer os.Remove(s.forLinks.file)
 	for _, path := range paths {
-		s.unshareIfOnlyForSelf(path)
+		share.RecordsOf(s.Cfg.Contents.Library).EndEarlierShare(path)
 	}
+	os.Remove(file)
 }
 
-// shareForLink returns the local file or directory at a path. If it is not shared yet, shareForLink shares it with this peer
-// only. Others can then download it through the link, until the function end is called.
-func (s *Server) shareForLink(ctx context.Context, path string) (m share.Meant, end func(), err error) {
-	end = func() {}
-	known, err := s.Cfg.Contents.Library.Lookup(path)
-	if err != nil && !errors.Is(err, share.ErrNotShared) {
-		return m, end, err
-	}
-	var now share.Share
-	if s.forLinks.addLinkReference(path, len(known) > 0) {
-		end = sync.OnceFunc(func() { s.releaseLinkShare(path) })
-		now, err = s.Cfg.Contents.Library.Add(ctx, path, share.AddOptions{Scope: share.Scope{To: s.Cfg.Contents.Node.ID()}})
-	} else {
-		now, _, err = s.Cfg.Contents.Library.Refresh(ctx, path)
-	}
-	if err != nil {
-		end()
-		return m, nil, err
-	}
-	return share.NewMeant(now.Name, now.ID, now.Kind, now.Size), end, nil
+// linkedPath is the local file or directory of a link. It is the link's own record if the user has named a path, and otherwise
+// the share that the user has named.
+type linkedPath struct {
+	records share.Records
+	owner   report.Owner // zero for a share
+	path    string
+
+	mu sync.Mutex // held while the record is renewed or ended
+	// watchedID is the last version of a watched share of the path, whose changes the link follows. It is zero if there was none
+	// when the link was made. Guarded by mu.
+	watchedID content.ID
 }
 
-// addLinkReference records that one more link serves a path. isShared is true if the path is shared already. If it is
-// shared for another reason than a link, addLinkReference counts nothing.
-func (p *linkShares) addLinkReference(path string, isShared bool) (counted bool) {
+// recordPath gives a link its own record of path.
+func (s *Server) recordPath(ctx context.Context, path string) (*linkedPath, share.Share, error) {
+	p := &linkedPath{records: share.RecordsOf(s.Cfg.Contents.Library), owner: report.Owner{Kind: report.OwnerLink, ID: rand.Text()}, path: path}
+	p.watchedID = p.findWatchedID()
+	made, err := p.records.Make(ctx, p.owner, path, false, nil)
+	p.path = made.Path
+	return p, made, err
+}
+
+func (p *linkedPath) find() (share.Share, error) { return p.records.Find(p.owner, p.path) }
+
+// findWatchedID returns the zero ID unless the path is a watched share.
+func (p *linkedPath) findWatchedID() content.ID {
+	if shared, err := p.records.Find(report.Owner{}, p.path); err == nil && shared.Watched {
+		return shared.ID
+	}
+	return content.ID{}
+}
+
+// findCurrent returns the version to serve now. ok is false if that is the one with which the link began.
+func (p *linkedPath) findCurrent() (_ share.Share, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if isShared && p.links[path] == 0 {
-		return false
+	now, err := p.find()
+	if err != nil || p.owner.IsZero() {
+		return now, now.Watched
 	}
-	if p.links[path]++; p.links[path] == 1 {
-		p.savePaths()
+	if p.watchedID.IsZero() {
+		return now, true
 	}
-	return true
+	latest := p.findWatchedID()
+	if latest.IsZero() || latest == p.watchedID {
+		return now, true
+	}
+	renewed, err := p.records.Make(context.Background(), p.owner, p.path, false, nil)                       // the share has the hashes already
+	if _, errOfShare := p.records.Find(report.Owner{}, p.path); errors.Is(errOfShare, share.ErrNotShared) { // rm has come in between
+		p.records.End(p.owner, p.path)
+	}
+	if err != nil { // the next request tries again
+		return now, true
+	}
+	p.watchedID = latest
+	return renewed, true
 }
 
-// releaseLinkShare records that a link to a path has ended. After the last link to the path, it stops sharing the
-// path, unless the user has shared it in the meantime.
-func (s *Server) releaseLinkShare(path string) {
-	p := &s.forLinks
+// end removes the link's own record. After an error, the next start does.
+func (p *linkedPath) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.links[path]--; p.links[path] > 0 {
-		return
-	}
-	s.unshareIfOnlyForSelf(path)
-	delete(p.links, path)
-	p.savePaths()
+	p.records.End(p.owner, p.path)
 }
 
-// unshareIfOnlyForSelf ends the share of a path if only this peer has access to it.
-func (s *Server) unshareIfOnlyForSelf(path string) {
-	here, err := s.Cfg.Contents.Library.Lookup(path)
-	if err != nil || len(here) != 1 || !s.Cfg.Contents.Library.Kept(here[0].Scope) {
-		return
+// warnOfRestrictions names what a new link passes on although it is restricted, and what it leaves out.
+func (s *Server) warnOfRestrictions(l *servedLink, out *api.Stream) {
+	library := s.Cfg.Contents.Library
+	var scope *share.Scope
+	var problems []share.Problem
+	if l.local != nil {
+		restriction, _ := library.FindRestriction(l.path, true)
+		scope = &restriction
+		recorded, _ := l.local.find() // only warnings depend on the errors here
+		problems = recorded.Problems
+	} else if len(l.items) > 0 {
+		scope, _ = library.WhoMayHave(l.items[0])
 	}
-	if _, err := s.Cfg.Contents.Library.Remove(context.Background(), path); err != nil {
-		s.Cfg.Log.Warn("end what was shared for a link", "path", path, "err", err)
+	if scope != nil && (scope.To != "" || scope.LANOnly) {
+		out.Warn("link.private", "it is for "+api.ScopeText(library, *scope)+", and whoever has this link gets it, too")
+	}
+	for _, p := range problems {
+		out.WarnMessage(p.Warning())
 	}
 }
 
-// isOnlyForLink reports whether the requested path is shared only because a link serves it.
-func (p *linkShares) isOnlyForLink(req ServeLinkRequest) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.links[req.Path] > 0 || p.links[req.What] > 0
+// findShares returns the shares and downloads that a text means, without the records of other commands.
+func findShares(library *share.Library, what string) ([]share.Share, error) {
+	found, err := library.Lookup(what)
+	found = slices.DeleteFunc(found, func(s share.Share) bool { return !s.Owner.IsZero() })
+	if err == nil && len(found) == 0 {
+		err = share.ErrNotShared
+	}
+	return found, err
 }

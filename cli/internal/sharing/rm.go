@@ -128,8 +128,8 @@ func noteSharesInside(ctx context.Context, con *console.Console, use *connect.Se
 		for !dirs[dir] && dir != filepath.Dir(dir) {
 			dir = filepath.Dir(dir)
 		}
-		isAdded := !l.Kept && !l.Download && !l.Scope.ByID
-		if dirs[dir] && isAdded {
+		canBeFound := !l.Kept && !l.Download && !l.Scope.ByID
+		if dirs[dir] && canBeFound {
 			con.PrintNote("%s was added separately, and is still shared; to end that: p2pshare rm %s", share.Escape(l.Name), fault.QuoteForShell(l.Path))
 		}
 	}

@@ -3,7 +3,7 @@
 // The owner of a share sets its report.Scope: all peers, only the local network, only one peer, or unlisted,
 // which means all peers that know the name or the ID. In addition:
 //
-//   - The receiver of an offer may download the offered files, but does not learn of other shares:
+//   - The receiver of an offer may download what the record of that offer lists, but does not learn of other shares:
 //     Rules.MayDownload. The same goes for the devices of a synced folder.
 //   - While a download runs, its data is served to the peers that may download the finished copy:
 //     Rules.FindTransfer.
@@ -65,10 +65,8 @@ type Config struct {
 	Node      *node.Node
 	Catalog   *catalog.Catalog
 	Transfers *fetch.Transfers // running downloads
-	// Offered reports whether an offer to a peer includes the file or directory at path.
-	Offered func(path string, to peer.ID) bool
-	// IsOutsideOffers, which may be nil, reports whether the directory dir is offered to a peer, but without one of its contents.
-	IsOutsideOffers func(dir catalog.Record, id content.ID, to peer.ID) bool
+	// Offered reports whether a peer may get the file or directory at path from the offer with this ID.
+	Offered func(id, path string, to peer.ID) bool
 	// Synced reports whether a peer is one of the devices of the synced folder at dir.
 	Synced func(dir string, with peer.ID) bool
 	Terms  *Terms
@@ -94,13 +92,16 @@ func New(c Config) *Rules {
 }
 
 // MayDownload returns a function that reports whether the asker may download a share whose ID it knows. It
-// returns true if Allows accepts the share, or if the share was offered to the asker.
+// returns true if Allows accepts the share, or if it is the record of an offer to the asker.
 func (ru *Rules) MayDownload(to Asker) func(catalog.Record) bool {
 	return func(r catalog.Record) bool {
-		if r.Stage == catalog.StageSynced {
+		switch {
+		case r.Stage == catalog.StageSynced:
 			return ru.Synced(r.Path, to.ID)
+		case r.Owner.Kind == report.OwnerOffer:
+			return ru.Offered(r.Owner.ID, r.Path, to.ID)
 		}
-		return to.ByID().Allows(r) || ru.Offered(r.Path, to.ID)
+		return to.ByID().Allows(r)
 	}
 }
 

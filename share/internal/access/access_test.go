@@ -72,7 +72,11 @@ func hashedFile(path string, id content.ID) catalog.HashedFile {
 }
 
 func ownShare(scope report.Scope) catalog.Record {
-	return catalog.Record{Own: true, Share: report.Share{}.InheritScope(scope)}
+	r := catalog.Record{Own: true, Share: report.Share{}.InheritScope(scope)}
+	if scope == forPins {
+		r.Owner.Kind = report.OwnerPin
+	}
+	return r
 }
 
 // addFile shares a file with the content fileID.
@@ -108,12 +112,20 @@ func TestRestrictedShareIsNoSourceOfAPublicDownload(t *testing.T) {
 func TestOffersAndSyncedFoldersAreForTheirPeers(t *testing.T) {
 	t.Parallel()
 	ru := New(Config{
-		Offered: func(_ string, p peer.ID) bool { return p == "receiver" },
+		Offered: func(id, _ string, p peer.ID) bool { return id == "first" && p == "receiver" },
 		Synced:  func(_ string, p peer.ID) bool { return p == "laptop" },
 	})
 	for _, p := range []peer.ID{"receiver", "laptop", "stranger"} {
 		may := ru.MayDownload(Asker{ID: p})
-		offered, synced := may(ownShare(forBob)), may(catalog.Record{Stage: catalog.StageSynced})
+		ownedBy := func(kind report.OwnerKind, id string) catalog.Record {
+			r := ownShare(forBob)
+			r.Owner = report.Owner{Kind: kind, ID: id}
+			return r
+		}
+		if may(ownShare(forBob)) || may(ownedBy(report.OwnerOffer, "second")) || may(ownedBy(report.OwnerLink, "first")) {
+			t.Errorf("the %s gets another record of the offered path", string(p))
+		}
+		offered, synced := may(ownedBy(report.OwnerOffer, "first")), may(catalog.Record{Stage: catalog.StageSynced})
 		if offered != (p == "receiver") || synced != (p == "laptop") {
 			t.Errorf("the %s gets the offer: %v, the synced folder: %v", string(p), offered, synced)
 		}

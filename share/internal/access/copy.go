@@ -71,7 +71,7 @@ func (ru *Rules) hasOnlyEqualBytes(r catalog.Record, id content.ID, publisher pe
 	case publisher == "" || publisher == ru.Node.ID() || r.HeldBack != "":
 		return false
 	case r.Own:
-		isForCertainPeople := r.Scope.To != "" && ru.isAddedByUser(r)
+		isForCertainPeople := r.Scope.To != "" && ru.isAddedForOthers(r)
 		return !isForCertainPeople || r.ID != id
 	}
 	// Without the publisher, the download may need the bytes of r, which only a private copy can have.
@@ -164,14 +164,13 @@ func (ru *Rules) RememberRead(id content.ID, told report.Scope) {
 // KeepRestriction stores the restriction of a share that is about to be removed, so that it still applies to its
 // path in other shares. The end of the user's own share is a restriction too.
 func (ru *Rules) KeepRestriction(r catalog.Record) error {
-	isForOffer := r.Own && ru.IsPrivate(r.Scope)
 	cause := ru.RestrictionOfShare(r).Cause
 	r.Scope = ru.PresentScope(r.Share)
 	isClosed := ru.Node.InClosedNetwork() && !r.WasOpen && r.Scope.To == ""
 	if r.Own {
 		r.Scope.Bounds.Until = r.Term.Until
 	}
-	if r.IsForPin() || isForOffer || r.Scope.IsUnlimited() && !isClosed {
+	if !r.Owner.IsZero() || r.Scope.IsUnlimited() && !isClosed {
 		return nil
 	}
 	ids := []content.ID{r.ID}

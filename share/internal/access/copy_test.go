@@ -77,7 +77,8 @@ func TestRestrictionOutlivesItsShare(t *testing.T) {
 	}{
 		"public":              {ownShare(forAll), nil, nil},
 		"for a pin":           {ownShare(forPins), nil, nil},
-		"for an offer":        {ownShare(private), nil, nil},
+		"for an offer":        {catalog.Record{Own: true, Share: report.Share{Scope: private, Owner: report.Owner{Kind: report.OwnerOffer}}}, nil, nil},
+		"for the user alone":  {ownShare(private), &private, &private},
 		"restricted":          {ownShare(forLAN), &forLAN, nil},
 		"ending":              {ownShare(forNow), &forNow, nil},
 		"a private download":  {catalog.Record{Share: report.Share{Scope: private}}, &private, &private},

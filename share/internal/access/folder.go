@@ -7,7 +7,7 @@ import (
 
 // Folder describes a directory that is about to be shared, sent or pinned.
 type Folder struct {
-	Audience report.Scope // see Rules.AudienceOfDir
+	Audience report.Scope // unlisted for an offer or a link
 	Bounds   report.Bounds
 	// IsTransfer is true for an offer, a link or a pin. The user chooses its receivers, wherever they are.
 	IsTransfer bool
@@ -43,7 +43,7 @@ func (f Folder) Widens(restriction report.Scope) bool {
 // RestrictionOfShare returns the restriction that a share puts on its path.
 func (ru *Rules) RestrictionOfShare(r catalog.Record) catalog.Restriction {
 	cause := catalog.CauseDownload
-	if ru.isAddedByUser(r) {
+	if ru.isAddedForOthers(r) {
 		cause = catalog.CauseUser
 	}
 	r.Scope = ru.PresentScope(r.Share)

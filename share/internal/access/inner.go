@@ -22,7 +22,8 @@ func EndsLater(until time.Time, restriction report.Scope) bool {
 
 // HasFixedListing reports whether r is a directory of which this peer can't publish another version.
 func HasFixedListing(r catalog.Record) bool {
-	return r.Kind == names.KindDir && r.Stage == catalog.StageLive && (!r.Own || r.IsForPin())
+	isDownload := r.Stage == catalog.StageLive && !r.Own
+	return r.Kind == names.KindDir && (isDownload || r.IsForPin())
 }
 
 // AudienceOfDir returns the people who can get a directory that this peer has with the given scope. A directory for this peer
@@ -34,8 +35,8 @@ func (ru *Rules) AudienceOfDir(scope report.Scope) report.Scope {
 	return scope
 }
 
-// Widens reports whether the directory dir would give an entry with this restriction to more people, or for longer. What is for
-// this peer alone does not count, because offers and links have that scope.
+// Widens reports whether the directory dir would give an entry with this restriction to more people, or for longer. The limits of a
+// private or pinned download do not count, because this device's user has not stated them.
 func (ru *Rules) Widens(dir report.Share, restriction report.Scope) bool {
 	if ru.IsPrivate(restriction) || restriction.ByID {
 		return false
@@ -46,9 +47,6 @@ func (ru *Rules) Widens(dir report.Share, restriction report.Scope) bool {
 // DropWithheld returns found without the files that their directories must not give to the asker.
 func (ru *Rules) DropWithheld(found catalog.Holders, from Asker) (rest catalog.Holders) {
 	for i, r := range found.Shares {
-		if ru.isLeftOutOfOffer(r, found.Files[i].ID, from) {
-			continue
-		}
 		if !ru.isWithheld(found, i) || ru.copiesPin(r, from) {
 			rest.Files, rest.Shares = append(rest.Files, found.Files[i]), append(rest.Shares, r)
 		}
@@ -56,17 +54,12 @@ func (ru *Rules) DropWithheld(found catalog.Holders, from Asker) (rest catalog.H
 	return rest
 }
 
-// isLeftOutOfOffer reports whether the asker may download the directory dir only because of offers, and these lack the content id.
-func (ru *Rules) isLeftOutOfOffer(dir catalog.Record, id content.ID, from Asker) bool {
-	if dir.Kind != names.KindDir || dir.Stage == catalog.StageSynced || ru.IsOutsideOffers == nil {
-		return false
-	}
-	return !from.ByID().Allows(dir) && ru.IsOutsideOffers(dir, id, from.ID)
-}
-
 // isWithheld reports whether the file with index i is restricted beyond its directory. After an error it is.
 func (ru *Rules) isWithheld(found catalog.Holders, i int) bool {
 	dir, f := found.Shares[i], found.Files[i]
+	if dir.IsForPin() && ru.isRestrictedSincePin(dir) {
+		return true
+	}
 	if !HasFixedListing(dir) {
 		return false
 	}
@@ -74,6 +67,12 @@ func (ru *Rules) isWithheld(found catalog.Holders, i int) bool {
 		return ru.HasRestrictedShare(dir)
 	}
 	return ru.isRestrictedEntry(dir, f.Path)
+}
+
+// isRestrictedSincePin reports whether the user has added the path of a pin for fewer people. After an error it is true.
+func (ru *Rules) isRestrictedSincePin(pin catalog.Record) bool {
+	restriction, err := ru.restrictionAt(pin.Path)
+	return err != nil || restriction != nil && ru.Widens(pin.Share, *restriction)
 }
 
 // WithholdsEntry reports whether the directory dir gives one of its entries to no asker, except for the members of a group.
@@ -126,14 +125,15 @@ func (ru *Rules) restrictionAt(path string) (*report.Scope, error) {
 	if err != nil {
 		return nil, err
 	}
-	if ru.isAddedByUser(r) {
+	if ru.isAddedForOthers(r) {
 		return r.ScopeOfCopies(), nil
 	}
 	return ru.Catalog.RestrictedAt(path)
 }
 
-func (ru *Rules) isAddedByUser(r catalog.Record) bool {
-	return r.Own && !r.IsForPin() && !ru.IsPrivate(r.Scope)
+// isAddedForOthers reports whether the user has chosen other people for r.
+func (ru *Rules) isAddedForOthers(r catalog.Record) bool {
+	return r.Own && r.Owner.IsZero() && !ru.IsPrivate(r.Scope)
 }
 
 // FindWithheldFile returns the path of a file that the directory r withholds, or "" if there is none.

@@ -83,16 +83,24 @@ func TestOnlyTheGroupOfAPinGetsAWithheldEntry(t *testing.T) {
 	}
 }
 
-func TestOfferedDirectoryServesOnlyTheOfferedFiles(t *testing.T) {
+func TestOfferIsWiderThanAShareForTwo(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, offlineNode(t, node.Config{}))
-	f.IsOutsideOffers = func(_ catalog.Record, id content.ID, _ peer.ID) bool { return id == fileID }
-	f.addDir(ownShare(forLAN))
-	if f.dirServes(fileID, farPeer) || !f.dirServes(dirID, farPeer) || !f.dirServes(fileID, nearPeer) {
-		t.Error("a file outside the offer must be served only to the peers in the directory's scope")
-	}
 	me := f.Node.ID()
 	if !f.Widens(report.Share{Scope: report.Scope{To: me}}, forAll.LimitTo(me, forBob.To)) {
 		t.Error("an offer, which any peer with the code can download, does not widen a share for two peers")
+	}
+}
+
+func TestPinOfAPathThatWasRestrictedLaterIsOnlyForItsGroup(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, offlineNode(t, node.Config{}))
+	f.addDir(ownShare(forPins))
+	if !f.dirServes(fileID, farPeer) {
+		t.Error("an unrestricted pin is not served by its ID")
+	}
+	f.must(f.Catalog.Restrict(filepath.FromSlash("/dir"), forBob))
+	if f.dirServes(fileID, farPeer) || !f.dirServes(fileID, groupMember) {
+		t.Error("only a member must get the restricted pin")
 	}
 }

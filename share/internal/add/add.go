@@ -61,13 +61,6 @@ func (o Options) readExclusionsFor(path string) Options {
 	return o
 }
 
-// AddForPin shares path with the scope of pins; see Library.ShareForPin of package share.
-func (ad *Adder) AddForPin(ctx context.Context, path string, o Options) (report.Share, error) {
-	o.Scope, o.Narrow = report.ScopeOfPins(), true
-	s, _, err := (&addJob{adder: ad, path: path, options: o, isForPin: true}).addPathForUser(ctx)
-	return s, err
-}
-
 // addPathForUser runs the job for the user. If the files are unchanged, the share keeps its record, and unchangedKey is the key
 // of that record. Otherwise unchangedKey is 0.
 func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedKey catalog.Key, err error) {
@@ -104,7 +97,7 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 
 // checkRequest returns an error if the user must not share a.path, which is absolute, or not with this scope.
 func (a *addJob) checkRequest() error {
-	if a.options.Scope.ByID && !a.isForPin {
+	if a.options.Scope.ByID && a.owner.Kind != report.OwnerPin {
 		return fmt.Errorf("only pinned content is shared by its ID alone: %w", report.ErrRefused)
 	}
 	people := a.options.Scope.People()
@@ -140,12 +133,12 @@ func (a *addJob) runWithRetries(ctx context.Context) (*addJob, report.Share, err
 // republishOrRehash first compares a.path with its previous share, if there is one. If the files are unchanged, their
 // records are kept. Otherwise a second run hashes the changed files. It returns the job of the last run, and its result.
 func (a *addJob) republishOrRehash(ctx context.Context) (*addJob, report.Share, error) {
-	known, err := a.adder.Catalog.ReadPath(a.path)
+	known, err := a.readPathRecords()
 	if err != nil {
 		return a, report.Share{}, err
 	}
 	begin := func(compare bool) (report.Share, error) {
-		a = &addJob{adder: a.adder, path: a.path, options: a.options, updatedKey: a.updatedKey, seq: a.seq, editedUnlisted: a.editedUnlisted, enter: a.enter, movedID: a.movedID,
+		a = &addJob{adder: a.adder, path: a.path, options: a.options, ownership: a.ownership, updatedKey: a.updatedKey, seq: a.seq, editedUnlisted: a.editedUnlisted, enter: a.enter, movedID: a.movedID,
 			compare: compare, reading: a.reading, warned: a.warned, progress: report.NewMeter(a.options.Progress, report.PhaseHashing)}
 		if compare {
 			a.known, a.previous = &known, known.Share
@@ -176,8 +169,8 @@ type addJob struct {
 	path     string
 	options  Options
 	progress *report.Meter
-	isForPin bool
-	isDir    bool
+	ownership
+	isDir bool
 	// lifted is the restriction of the directory itself, which the user replaces by naming it; nil: there is none.
 	lifted *report.Scope
 	// innerExcludes has the patterns of the shares inside the directory.
@@ -189,7 +182,8 @@ type addJob struct {
 	key      catalog.Key
 	previous catalog.Record // the share to replace; its Key is 0 if there is none
 	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
-	known *catalog.PathRecords
+	known  *catalog.PathRecords
+	others otherRecords
 	// reading limits the files that concurrent jobs read, by their total size; nil: no limit.
 	reading *semaphore.Weighted
 
@@ -263,9 +257,6 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	if err := a.loadRestrictions(); err != nil {
 		return report.Share{}, err
 	}
-	if err := a.keepReplacedRestriction(); err != nil {
-		return report.Share{}, err
-	}
 	s.Term = a.adder.Access.Terms.Now().KeepRunningCommands(a.previous.Term, s.Term)
 	if a.options.Narrow {
 		if why, err := a.findPathRestriction(a.path); err != nil {
@@ -298,7 +289,7 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 // shared.
 func (a *addJob) checkAndDescribeShare() (s report.Share, info fs.FileInfo, err error) {
 	s = report.Share{
-		Path: a.path, Kind: names.KindFile, Files: 1,
+		Path: a.path, Owner: a.owner, Kind: names.KindFile, Files: 1,
 		State: report.StateShared, Scope: a.options.Scope, Added: time.Now().UTC().Truncate(time.Second),
 		Mirrors: a.options.Mirrors, Watched: a.options.Watch, HeldBack: a.options.HeldBack, Term: a.options.Term, Area: a.options.Area,
 	}
@@ -335,7 +326,7 @@ func (a *addJob) checkAndDescribeShare() (s report.Share, info fs.FileInfo, err 
 
 func (a *addJob) loadAndCheckPreviousShare(info fs.FileInfo) (err error) {
 	if !a.compare { // otherwise republishOrRehash has just read the previous share
-		a.previous, _, err = a.adder.Catalog.ByPath(a.path)
+		a.previous, _, err = a.adder.Catalog.ByOwner(a.owner, a.path)
 	}
 	if !a.movedID.IsZero() && a.previous.Key != 0 {
 		return catalog.ErrReplaced
@@ -347,14 +338,6 @@ func (a *addJob) loadAndCheckPreviousShare(info fs.FileInfo) (err error) {
 		return catalog.ErrReplaced
 	}
 	return a.adder.Catalog.CheckAway(a.previous, info)
-}
-
-// keepReplacedRestriction records the restriction of the previous share if a share for an offer replaces it.
-func (a *addJob) keepReplacedRestriction() error {
-	if a.previous.Key == 0 || a.updatedKey != 0 || !a.adder.Access.IsPrivate(a.options.Scope) {
-		return nil
-	}
-	return a.adder.Access.KeepRestriction(a.previous)
 }
 
 // hashAndPublish hashes the files that the catalog does not know, and publishes the share.
@@ -400,6 +383,8 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 // hashContent hashes the file or directory at a.path, and sets the content ID and the size of s.
 func (a *addJob) hashContent(ctx context.Context, s *report.Share, info fs.FileInfo) (err error) {
 	if s.Kind == names.KindDir {
+		a.problems.First = slices.Clone(a.leftOut.First)
+		a.problems.Count = a.leftOut.Count
 		err = a.hashDir(ctx, s)
 		s.Problems, s.ProblemCount = a.problems.First, a.problems.Count
 	} else {
@@ -452,8 +437,7 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 	a.problemsChanged = !slices.Equal(old.Problems, s.Problems) || old.ProblemCount != s.ProblemCount
 	watched := a.watch != nil && old.Watch != nil // false if this is the refresh of a share that is not watched
 	isRecordCurrent := !a.problemsChanged && !a.isFirstRefreshAfterUpgrade()
-	if isRecordCurrent && (!watched || old.Watch.Disk == a.watch.Disk && slices.Equal(old.Watch.Mounts, a.watch.Mounts) &&
-		maps.Equal(old.Watch.MountIDs, a.watch.MountIDs) && maps.Equal(old.Watch.Ignores, a.watch.Ignores)) {
+	if isRecordCurrent && (!watched || hasSameSurroundings(old.Watch, a.watch)) {
 		return old.Share, nil
 	}
 	var now report.Share // returned instead of old.Share, because the scope may have changed during the scan
@@ -473,4 +457,10 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 	}
 	a.adder.Publisher.NotifyChange()
 	return now, nil
+}
+
+// hasSameSurroundings reports whether two scans have found the same disks and ignore files.
+func hasSameSurroundings(a, b *catalog.WatchRecord) bool {
+	hasSameDisks := a.Disk == b.Disk && slices.Equal(a.Mounts, b.Mounts) && maps.Equal(a.MountIDs, b.MountIDs)
+	return hasSameDisks && maps.Equal(a.Ignores, b.Ignores)
 }

@@ -28,7 +28,7 @@ func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs
 		return report.Share{}, catalog.ErrChanged
 	}
 	// If another share with this name is newer, this share must be recorded anew to become the newest.
-	if a.updatedKey == 0 && !a.hadNoRelatedShares() {
+	if a.updatedKey == 0 && a.owner.IsZero() && !a.hadNoRelatedShares() {
 		if newest, err := ad.Catalog.NewestOf(s.Name.Digest()); err != nil || newest != old.Key {
 			return report.Share{}, cmp.Or(err, catalog.ErrChanged)
 		}
@@ -43,7 +43,7 @@ func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs
 	if err := ctx.Err(); err != nil {
 		return report.Share{}, err
 	}
-	if a.updatedKey != 0 {
+	if a.updatedKey != 0 || !a.owner.IsZero() {
 		return a.keepPreviousShare(s)
 	}
 	r := catalog.Record{Share: s, Stage: catalog.StageLive, Watch: a.watch, How: a.optionsToRecord(s), Key: old.Key}

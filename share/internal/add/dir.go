@@ -230,7 +230,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 			return ctx.Err()
 		}
 	}
-	if a.updatedKey != 0 && !a.previous.IsForPin() { // a comparison must walk as AddForPin has, which keeps nothing
+	if a.updatedKey != 0 && a.owner.IsZero() { // a comparison must walk as Record has, which keeps nothing
 		w.Keep = func(l disk.UnreadableEntry) (bool, error) { return a.keepPreviousEntries(ctx, ordered, l) }
 	}
 	if a.limits != nil {

@@ -34,7 +34,7 @@ func (a *addJob) loadInnerExcludes() error {
 	for _, r := range inside {
 		o, _ := OptionsOf(r)
 		patterns, _ := disk.ReadPatterns(o.Exclude) // they were valid when the share was added
-		if len(patterns) > 0 && !a.adder.isMadeForTransfer(r) {
+		if len(patterns) > 0 {
 			a.innerExcludes = append(a.innerExcludes, innerExcludes{r.Path, patterns})
 		}
 	}

@@ -85,8 +85,17 @@ func (a *addJob) findUnchangedRecord(path string, identity disk.Identity) (h cat
 // notifications, and other jobs usually read a part of the file.
 func (a *addJob) findAndVerifyRecord(ctx context.Context, path string, now disk.Identity) (catalog.HashedFile, bool, error) {
 	h, ok, err := a.findUnchangedRecord(path, now)
-	if !ok || err != nil || !now.Settable() {
+	if !ok || err != nil {
 		return h, ok, err
+	}
+	return a.verifyRecord(ctx, a.previous.Key, h)
+}
+
+// verifyRecord does that for the file h of the record with this key.
+func (a *addJob) verifyRecord(ctx context.Context, key catalog.Key, h catalog.HashedFile) (catalog.HashedFile, bool, error) {
+	path, now := h.Path, h.Record.Identity
+	if !now.Settable() {
+		return h, true, nil
 	}
 	groups := local.SampleGroups(now.Size)
 	switch {
@@ -102,7 +111,7 @@ func (a *addJob) findAndVerifyRecord(ctx context.Context, path string, now disk.
 		return h, false, nil // the caller then tries to hash the file and returns the error
 	}
 	defer file.Close()
-	f := catalog.File{FileRecord: h.Record, Path: path, Share: a.previous.Key}
+	f := catalog.File{FileRecord: h.Record, Path: path, Share: key}
 	err = a.adder.Files.Compare(ctx, &f, file, now, groups)
 	return h, err == nil, ctx.Err()
 }
@@ -167,6 +176,10 @@ func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool
 	}
 	if a.compare {
 		return a.reuseRecordIfSameData(ctx, path, f, before)
+	}
+	if h, ok, err := a.findHashInOtherRecords(ctx, path, before); ok || err != nil {
+		a.progress.Add(before.Size)
+		return h, err
 	}
 	start, written := time.Now(), disk.HasWriter(f)
 	if written && a.isStillBeingWritten(ctx, path, before) {

@@ -12,11 +12,13 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// Measure returns the share that Add would make of path, but without content IDs, because it reads no files.
-// It uses only the fields Name, Hidden and Exclude of the options. The size is approximate if files change, and includes
-// restricted files. Measure calls visit for each entry of a directory.
-func (ad *Adder) Measure(ctx context.Context, path string, o Options, visit func(disk.WalkEntry)) (report.Share, error) {
-	a := &addJob{adder: ad, path: path, options: o}
+// Measure returns what Record would make, but without content IDs, because it reads no files. The size is approximate if
+// files change, and includes restricted files. Measure calls visit for each entry of a directory.
+func (ad *Adder) Measure(ctx context.Context, q Request, visit func(disk.WalkEntry)) (report.Share, error) {
+	a, err := ad.newOwnedJob(q)
+	if err != nil {
+		return report.Share{}, err
+	}
 	s, info, err := a.checkAndDescribeShare()
 	if err != nil || s.Kind == names.KindFile {
 		if err == nil {
@@ -24,7 +26,7 @@ func (ad *Adder) Measure(ctx context.Context, path string, o Options, visit func
 		}
 		return s, err
 	}
-	root, err := os.OpenRoot(path)
+	root, err := os.OpenRoot(q.Path)
 	if err != nil {
 		return s, err
 	}
@@ -54,6 +56,10 @@ func (a *addJob) newWalker(root *os.Root) (*disk.Walker, error) {
 		Skip: func(local string, id disk.Identity, dir bool) bool {
 			return a.isInDataDir(id) || dir && node.IsHome(filepath.Join(a.path, filepath.FromSlash(local)))
 		},
+	}
+	w.AlsoExclude, _ = disk.ReadPatterns(a.excludedByShare) // they were valid when the share was added
+	if a.only != nil {
+		w.Includes = a.only.Has
 	}
 	if a.options.Watch {
 		w.IsTransient = func(local string, problem func(report.Problem)) bool {

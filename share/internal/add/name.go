@@ -17,14 +17,14 @@ const namesakesMax = 32
 // FindNameHolder implements Library.FindNameHolder of package share.
 func (ad *Adder) FindNameHolder(path string, o Options) (holder report.Share, found bool) {
 	name, err := names.ParseName(cmp.Or(o.Name, filepath.Base(path)))
-	if err != nil || o.Scope.ByID || ad.Access.IsPrivate(o.Scope) {
+	if err != nil || ad.Access.IsPrivate(o.Scope) {
 		return holder, false
 	}
 	namesakes, _ := ad.Catalog.ByName(name.Digest(), namesakesMax) // adding fails as well if the catalog can't be read
 	newest := slices.IndexFunc(namesakes, func(r catalog.Record) bool {
 		isServed := r.HeldBack == o.HeldBack && !r.Term.HasExpired(time.Now())
-		isUsersShare := r.Own && !ad.isMadeForTransfer(r)
-		return isServed && isUsersShare && haveCommonPeople(r.Scope, o.Scope)
+		isForOthers := r.Own && !r.Kept
+		return isServed && isForOthers && haveCommonPeople(r.Scope, o.Scope)
 	})
 	if newest < 0 {
 		return holder, false

@@ -14,15 +14,18 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// ListOmitted returns the first entries of the directory at path that the options and ignore files leave out. If downloaded
-// is not 0, it also returns the files that this share lacks.
-func (ad *Adder) ListOmitted(ctx context.Context, path string, o Options, downloaded catalog.Key) ([]string, error) {
+// ListOmitted returns the first entries of the directory of r that its options and ignore files leave out. For a download,
+// which has no options, it also returns the files that r lacks.
+func (ad *Adder) ListOmitted(ctx context.Context, r catalog.Record) ([]string, error) {
+	path := r.Path
+	o, hasOptions := OptionsOf(r)
+	o.Hidden = o.Hidden || !hasOptions
 	root, err := os.OpenRoot(path)
 	if err != nil {
 		return nil, err
 	}
 	defer root.Close()
-	w, err := (&addJob{adder: ad, path: path, options: o}).newWalker(root)
+	w, err := (&addJob{adder: ad, path: path, options: o, ownership: ownershipOf(r)}).newWalker(root)
 	if err != nil {
 		return nil, err
 	}
@@ -33,15 +36,15 @@ func (ad *Adder) ListOmitted(ctx context.Context, path string, o Options, downlo
 		}
 	}
 	w.Problem = func(p report.Problem) {
-		if downloaded != 0 { // other shares have their own list of problems
+		if !hasOptions { // other shares have their own list of problems
 			w.Omitted(p.Path)
 		}
 	}
 	w.Visit = func(e disk.WalkEntry) error {
-		if downloaded == 0 || e.Dir {
+		if hasOptions || e.Dir {
 			return nil
 		}
-		_, has, err := ad.Catalog.File(downloaded, filepath.Join(path, filepath.FromSlash(e.Local)))
+		_, has, err := ad.Catalog.File(r.Key, filepath.Join(path, filepath.FromSlash(e.Local)))
 		if !has {
 			w.Omitted(e.Local)
 		}

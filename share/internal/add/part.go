@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -30,29 +31,17 @@ type selection struct {
 // replacedTries is how often a part is made if its directory gets a new version meanwhile.
 const replacedTries = 3
 
-// SharePart returns the part of the shared directory at path whose paths are in kept, and the number of files that it
-// lacks. The part is served by its ID to the same peers as the directory, until the directory is added again or removed.
-func (ad *Adder) SharePart(ctx context.Context, path string, kept listing.PathSet) (part report.Share, lacking int64, err error) {
-	chosen := selection{drops: func(p names.Path, isDir bool) bool { return !kept.Has(p, isDir) }, keepsEmptied: true}
-	err = ad.retryWithShare(path, func(r catalog.Record) error {
-		part, lacking = r.Share, 0
-		return ad.makePart(ctx, r.Share, chosen, func(made report.Share, lists []catalog.HashedFile) error {
-			part, lacking = made, r.Files-made.Files
-			return ad.Catalog.Attach(r.Key, lists)
-		})
-	})
-	return part, lacking, err
-}
-
-// retryWithShare calls work with the share of path, and again if work finds that the share was replaced.
-func (ad *Adder) retryWithShare(path string, work func(catalog.Record) error) error {
+// retryWithRecord calls work with the owner's record of path, if there is one, and again if work finds that the record was replaced.
+func (ad *Adder) retryWithRecord(ctx context.Context, owner report.Owner, path string, work func(catalog.Record) error) error {
+	done, err := ad.recording.takeTurn(ctx, owner, path)
+	if err != nil {
+		return err
+	}
+	defer done()
 	for try := 1; ; try++ {
-		r, ok, err := ad.Catalog.ByPath(path)
-		if err != nil {
+		r, ok, err := ad.Catalog.ByOwner(owner, path)
+		if err != nil || !ok {
 			return err
-		}
-		if !ok {
-			return report.ErrNotShared
 		}
 		err = work(r)
 		mayBeReplaced := errors.Is(err, catalog.ErrReplaced) || errors.Is(err, fs.ErrNotExist)
@@ -62,30 +51,42 @@ func (ad *Adder) retryWithShare(path string, work func(catalog.Record) error) er
 	}
 }
 
-// takeOutOfWiderDirs takes the restricted share s out of the user's directories that give it to more people, or for longer.
+// takeOutOfWiderDirs takes the restricted share s out of the user's shared, offered and linked directories that give it to more
+// people, or for longer.
 func (a *addJob) takeOutOfWiderDirs(ctx context.Context, s report.Share) {
 	ad := a.adder
-	if !isForFewerOrEnds(*s.ScopeOfCopies()) || s.Scope.ByID || ad.Access.IsPrivate(s.Scope) {
+	if !isForFewerOrEnds(*s.ScopeOfCopies()) || ad.Access.IsPrivate(s.Scope) {
 		return
 	}
-	ad.takingOut.Lock()
-	defer ad.takingOut.Unlock()
 	for dir := range parentDirs(s.Path) {
-		err := ad.retryWithShare(dir, func(r catalog.Record) error {
-			isUsersDir := r.Own && !r.IsForPin() && r.HeldBack == s.HeldBack
-			if !isUsersDir || !ad.Access.Widens(r.Share, *s.ScopeOfCopies()) || !ad.hasPath(r.Key, s.Path) {
-				return nil
-			}
-			err := ad.publishWithout(ctx, r, s)
-			if err == nil {
-				a.warnf("add.taken_out", "%s is now shared without it, and has a new link", names.Escape(r.Path))
-			}
-			return err
-		})
-		if err != nil && !errors.Is(err, report.ErrNotShared) { // the caller warns that the directory still has it
+		owned, err := ad.Catalog.OwnedAt(dir)
+		err = errors.Join(err, a.takeOutIfWider(ctx, report.Owner{}, dir, s))
+		for _, r := range owned {
+			err = errors.Join(err, a.takeOutIfWider(ctx, r.Owner, dir, s))
+		}
+		if err != nil { // the caller warns that the directory still has it
 			ad.Log.Warn("taking a restricted path out of its shared folder failed", "path", s.Path, "err", err)
 		}
 	}
+}
+
+func (a *addJob) takeOutIfWider(ctx context.Context, owner report.Owner, dir string, s report.Share) error {
+	ad := a.adder
+	return ad.retryWithRecord(ctx, owner, dir, func(r catalog.Record) error {
+		canChange := !access.HasFixedListing(r) && r.HeldBack == s.HeldBack
+		if !canChange || !ad.Access.Widens(r.Share, *s.ScopeOfCopies()) || !ad.hasPath(r.Key, s.Path) {
+			return nil
+		}
+		if err := ad.publishWithout(ctx, r, s); err != nil {
+			return err
+		}
+		if owner.IsZero() {
+			a.warnf("add.taken_out", "%s is now shared without it, and has a new link", names.Escape(dir))
+		} else {
+			a.warnf("", "the %s of %s no longer has it", owner.Kind, names.Escape(dir))
+		}
+		return nil
+	})
 }
 
 // publishWithout publishes a new version of the directory old, which lacks the share inner.

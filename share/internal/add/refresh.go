@@ -1,7 +1,7 @@
 // Package add enters files and directories into the catalog: it walks and hashes them, leaves out ignored and
 // restricted files, and publishes the result.
 //
-// An addition by the user, a scan of a watched share, and the refresh of an offered file all run as an addJob
+// An addition by the user, a scan of a watched share, and the record of an offer, a link or a pin (owned.go) all run as an addJob
 // (add.go). The job first compares path with its previous share, without reading unchanged files (again.go).
 // If something has changed, it hashes the new files (hashAndPublish in add.go, dir.go, file.go). restricted.go handles files
 // that are restricted to fewer people than their directory, and part.go makes versions of a directory without some entries.
@@ -14,7 +14,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -36,7 +35,13 @@ func (a *addJob) optionsToRecord(s report.Share) *catalog.HowAdded {
 	if s.Kind != names.KindDir || a.watch != nil {
 		return nil
 	}
-	return new(a.describeOptions())
+	how := a.describeOptions()
+	how.ExcludedByShare = a.excludedByShare
+	how.LeftOut = a.leftOut
+	if a.owner.Kind == report.OwnerOffer && a.only == nil {
+		how.LeftOut = catalog.LeftOut{First: s.Problems, Count: s.ProblemCount}
+	}
+	return &how
 }
 
 func (a *addJob) describeOptions() catalog.HowAdded {
@@ -91,12 +96,8 @@ func (ad *Adder) checkNothingWithheld(r catalog.Record) error {
 	return widerError(fmt.Sprintf("%s is for fewer people or a shorter time than its folder; move it out of the folder first", names.Escape(path)))
 }
 
-// Unchanged checks the share at path; see Library.Unchanged of package share.
-func (ad *Adder) Unchanged(ctx context.Context, path string) (_ bool, err error) {
-	r, ok, err := ad.Catalog.ByPath(path)
-	if err != nil || !ok {
-		return false, err
-	}
+// IsUnchanged reports whether the files of r are as they were recorded; see Library.Unchanged of package share.
+func (ad *Adder) IsUnchanged(ctx context.Context, r catalog.Record) (_ bool, err error) {
 	o, known := OptionsOf(r)
 	if !known {
 		if withheld, err := ad.Access.FindWithheldFile(r); withheld != "" || err != nil {
@@ -104,7 +105,7 @@ func (ad *Adder) Unchanged(ctx context.Context, path string) (_ bool, err error)
 		}
 		return ad.Files.IsUnchanged(ctx, r)
 	}
-	a := &addJob{adder: ad, path: path, previous: r, updatedKey: r.Key, seq: r.Seq, options: o, compare: true, progress: report.NewMeter(nil, report.PhaseHashing)}
+	a := &addJob{adder: ad, path: r.Path, ownership: ownershipOf(r), previous: r, updatedKey: r.Key, seq: r.Seq, options: o, compare: true, progress: report.NewMeter(nil, report.PhaseHashing)}
 	_, err = a.readAndShare(ctx)
 	if errors.Is(err, catalog.ErrChanged) || errors.Is(err, catalog.ErrReplaced) || errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -135,8 +136,6 @@ type Config struct {
 	Watcher   *watch.Watcher
 	// Remove removes an unfinished share from the catalog.
 	Remove func(catalog.Key) error
-	// IsOffered reports whether an open offer has the file or directory at path.
-	IsOffered func(path string) bool
 	// NamePeer returns the name by which the user knows a peer.
 	NamePeer func(peer.ID) string
 	Log      *slog.Logger
@@ -147,7 +146,7 @@ type Adder struct {
 	Config
 	own       atomic.Pointer[ownFiles]
 	omitted   omittedIDs
-	takingOut sync.Mutex // held while a path is taken out of a directory
+	recording turns
 }
 
 func New(c Config) *Adder { return &Adder{Config: c} }
@@ -165,11 +164,7 @@ func (a *addJob) warnAndLiftRestriction(ctx context.Context, s report.Share) {
 	ad := a.adder
 	who := ad.Access.DescribeScope
 	if old := a.previous; old.Key != 0 && old.Scope != s.Scope && s.Scope.Wider(old.Scope) {
-		before := who(old.Scope)
-		if ad.Access.IsPrivate(old.Scope) && ad.IsOffered(old.Path) {
-			before = "the receivers of an offer only"
-		}
-		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", before, who(s.Scope))
+		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", who(old.Scope), who(s.Scope))
 	}
 	if a.options.MovedFrom != "" && a.lifted != nil && s.Scope.Wider(*a.lifted) {
 		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", who(*a.lifted), who(s.Scope))
@@ -195,7 +190,6 @@ func (a *addJob) warnAndLiftRestriction(ctx context.Context, s report.Share) {
 		isPartOfOther := s.Kind == names.KindFile || len(r.Path) < len(s.Path)
 		isWithheld := isPartOfOther && access.HasFixedListing(r) && ad.Access.Widens(r.Share, *s.ScopeOfCopies())
 		switch {
-		case isWithheld && r.IsForPin(): // the warning above has named the pin
 		case isWithheld:
 			a.warnf("add.in_download", "this device no longer passes it on with the download %s, but other devices may still share it", names.Escape(r.Path))
 		case s.Scope.Wider(r.Scope):
@@ -211,11 +205,14 @@ func (ad *Adder) isPinned(s report.Share) bool {
 	if _, isPinned, _ := ad.Catalog.Replicas.Get(s.ID); isPinned {
 		return true
 	}
-	for dir := range parentDirs(s.Path) {
-		r, _, _ := ad.Catalog.ByPath(dir) // only a warning depends on the errors here
-		_, isReplica, _ := ad.Catalog.Replicas.Get(r.ID)
-		if (isReplica || r.IsForPin()) && ad.hasPath(r.Key, s.Path) {
-			return true
+	for _, path := range slices.AppendSeq([]string{s.Path}, parentDirs(s.Path)) {
+		shared, _, _ := ad.Catalog.ByPath(path) // only a warning depends on the errors here
+		owned, _ := ad.Catalog.OwnedAt(path)
+		for _, r := range append(owned, shared) {
+			_, isReplica, _ := ad.Catalog.Replicas.Get(r.ID)
+			if (isReplica || r.IsForPin()) && ad.hasPath(r.Key, s.Path) {
+				return true
+			}
 		}
 	}
 	r, _, _ := ad.Catalog.ByPath(s.Path)
@@ -249,7 +246,7 @@ func (a *addJob) liftEarlierRestriction(s report.Share) {
 	ad := a.adder
 	known, err := ad.Catalog.RestrictedAt(s.Path)
 	isWider := known != nil && s.Scope.Wider(*known)
-	endsLater := known != nil && !s.Scope.ByID && access.EndsLater(s.Term.Until, *known)
+	endsLater := known != nil && access.EndsLater(s.Term.Until, *known)
 	if err == nil && !isWider && !endsLater {
 		return
 	}

@@ -50,7 +50,7 @@ func (e restrictedInPinError) Unwrap() error { return e.restrictedError }
 // refuseRestrictedEntry returns why as the error for the entry at path, which the caller then leaves out. With Options.Narrow,
 // it also sets a.refused, so that the whole job fails. In a pin, the entry fails alone.
 func (a *addJob) refuseRestrictedEntry(path string, why *restrictedError) error {
-	if isPin := a.isForPin || a.options.Scope.ByID; isPin && path != a.path {
+	if a.owner.Kind == report.OwnerPin && path != a.path {
 		return restrictedInPinError{why}
 	}
 	what := "it"
@@ -87,27 +87,15 @@ func (a *addJob) describeFolder() access.Folder {
 	f := access.Folder{
 		Audience:    o.Scope,
 		Bounds:      report.Bounds{Area: o.Area, Until: o.Term.Until},
-		IsTransfer:  a.isForPin || o.Scope.ByID || a.adder.Access.IsPrivate(o.Scope),
+		IsTransfer:  !a.owner.IsZero(),
 		IsRefresh:   a.updatedKey != 0,
 		IsAutomatic: a.updatedKey != 0 && o.Watch,
 	}
 	f.Audience.Unlisted = f.Audience.Unlisted || a.editedUnlisted
-	if a.isDir {
+	if a.isDir && f.IsTransfer {
 		f.Audience = a.adder.Access.AudienceOfDir(f.Audience)
 	}
 	return f
-}
-
-// isMadeForTransfer reports whether r is of the kind that an offer, a link or a pin makes.
-func (ad *Adder) isMadeForTransfer(r catalog.Record) bool {
-	return r.IsForPin() || r.Own && ad.Access.IsPrivate(r.Scope)
-}
-
-// restrictsOtherShares reports whether the scope of r also applies to its files in other shares. A single file for this peer
-// alone may be the user's choice, unless an offer has it.
-func (ad *Adder) restrictsOtherShares(r catalog.Record) bool {
-	isPrivateFile := r.Kind == names.KindFile && ad.Access.IsPrivate(r.Scope)
-	return !ad.isMadeForTransfer(r) || isPrivateFile && !ad.IsOffered(r.Path)
 }
 
 // isForFewerOrEnds reports whether a scope has more limits than the area that most shares have.
@@ -135,9 +123,12 @@ func (a *addJob) loadRestrictions() (err error) {
 		return nil
 	}
 	if a.isTypedByUser() {
-		if a.lifted, err = a.adder.RestrictionAround(cmp.Or(a.options.MovedFrom, a.path)); err != nil {
-			return err
-		}
+		a.lifted, err = a.adder.RestrictionAround(cmp.Or(a.options.MovedFrom, a.path))
+	} else if a.owner.Kind == report.OwnerPin { // it is refused as a whole if that restriction names people
+		a.lifted, err = a.adder.RestrictionOf(a.path)
+	}
+	if err != nil {
+		return err
 	}
 	if a.mayMeetRenamed, err = a.adder.Catalog.HasLeftOut(); err != nil {
 		return err
@@ -152,12 +143,14 @@ func (ad *Adder) RestrictionOf(path string) (*report.Scope, error) {
 	if err != nil {
 		return nil, err
 	}
-	if ok && !ad.isMadeForTransfer(r) {
-		scope := ad.Access.PresentScope(r.Share)
-		scope.Bounds.Until = r.Term.Until
-		return &scope, nil
+	recorded, err := ad.Catalog.RestrictedAt(path)
+	hasLiftedNothing := r.Own && r.Kept && recorded != nil
+	if !ok || hasLiftedNothing || err != nil {
+		return recorded, err
 	}
-	return ad.Catalog.RestrictedAt(path)
+	scope := ad.Access.PresentScope(r.Share)
+	scope.Bounds.Until = r.Term.Until
+	return &scope, nil
 }
 
 // RestrictionAround is like RestrictionOf, but also considers the nearest shared directory that contains path, and a private
@@ -298,7 +291,7 @@ func (a *addJob) restrictionOfEntry(path string) (*catalog.Restriction, error) {
 		return nil, err
 	}
 	recorded, err := ad.Access.RecordedRestriction(path)
-	if !isShared || !ad.restrictsOtherShares(r) {
+	if !isShared {
 		return recorded, err
 	}
 	shared := a.restrictionOfShare(r)
@@ -367,12 +360,14 @@ func (ad *Adder) describeAudience(scope report.Scope) string {
 // because it is restricted. It is for a directory that is not entered into the catalog.
 func (ad *Adder) NewEntryCheck(ctx context.Context, dir string) (func(local string, isDir bool) error, error) {
 	a := &addJob{adder: ad, path: dir, isDir: true, options: Options{Scope: ad.privateScope()}, progress: report.NewMeter(nil, report.PhaseHashing)}
+	a.owner.Kind = report.OwnerOffer
 	return a.newEntryCheck(ctx)
 }
 
 // NewReaderCheck is like NewEntryCheck, for a sealed pin that the people of the scope readers can open.
 func (ad *Adder) NewReaderCheck(ctx context.Context, dir string, readers report.Scope) (func(local string, isDir bool) error, error) {
-	a := &addJob{adder: ad, path: dir, isDir: true, isForPin: true, options: Options{Scope: readers}, progress: report.NewMeter(nil, report.PhaseHashing)}
+	a := &addJob{adder: ad, path: dir, isDir: true, options: Options{Scope: readers}, progress: report.NewMeter(nil, report.PhaseHashing)}
+	a.owner.Kind = report.OwnerPin
 	return a.newEntryCheck(ctx)
 }
 
@@ -394,7 +389,7 @@ func (a *addJob) newEntryCheck(ctx context.Context) (func(local string, isDir bo
 // hasRestrictedShare reports whether the user shares anything with fewer people than everybody.
 func (ad *Adder) hasRestrictedShare() (bool, error) {
 	for r, err := range ad.Catalog.Shares() {
-		if err != nil || r.Own && !r.Scope.Public() && !ad.isMadeForTransfer(r) {
+		if err != nil || r.Own && !r.Scope.Public() && !r.Kept {
 			return true, err
 		}
 	}

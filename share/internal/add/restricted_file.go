@@ -24,7 +24,7 @@ func (a *addJob) findFileRestriction(path string, now disk.Identity, id content.
 	}
 	var found []catalog.Restriction
 	for i, r := range shares {
-		if !files[i].Identity.SameFile(now) || !ad.restrictsOtherShares(r) {
+		if !files[i].Identity.SameFile(now) || !r.Owner.IsZero() {
 			continue
 		}
 		restriction := a.restrictionOfShare(r)

@@ -21,8 +21,18 @@ func (c *Catalog) ChangeAreas(decide func(Record) report.Area) error {
 	})
 }
 
-// forEachLiveShare calls visit, which may change the records and the lists of shares, but not their paths.
+// forEachLiveShare calls visit, which may change the records and the lists of shares, but not their paths. It includes the
+// owned records.
 func forEachLiveShare(tx *bbolt.Tx, visit func(Record) error) error {
+	owned, err := loadOwned(tx, nil)
+	if err != nil {
+		return err
+	}
+	for _, r := range owned {
+		if err := visit(r); err != nil {
+			return err
+		}
+	}
 	// The loop reads one bucket and visit changes others, because a change invalidates a cursor.
 	return tx.Bucket(bucketPaths).ForEach(func(_, key []byte) error {
 		r, _, err := shares.getInTx(tx, key)

@@ -29,6 +29,7 @@ import (
 //
 //	shares     key(8)                 → Record, JSON
 //	paths      root path              → key            the share of a path
+//	owned      root path 0 key(8)     → ""             the records of offers, links and pins; see owned.go
 //	names      name digest(32) key(8) → ""             shares by name
 //	ids        content ID(32) key(8)  → ""             shares by ID
 //	files      key(8) path            → FileRecord     each file that is served
@@ -102,7 +103,7 @@ func Open(path string) (_ *Catalog, err error) {
 	c := &Catalog{db: shared, Replicas: Replicas{shared}, commits: commits{turn: make(chan struct{}, 1)}}
 	c.AsAnnounced = func(r Record) Record { return r }
 	err = c.db.Update(func(tx *bbolt.Tx) error {
-		for _, name := range [][]byte{bucketShares, bucketPaths, bucketNames, bucketIDs, bucketFiles, bucketContents, bucketOutboards, bucketInodes,
+		for _, name := range [][]byte{bucketShares, bucketPaths, bucketNames, bucketIDs, bucketFiles, bucketContents, bucketOutboards, bucketInodes, bucketOwned,
 			bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketOwners, bucketOwnerNotes, bucketFollowed, bucketFollowedFiles} {
 			if _, err := tx.CreateBucketIfNotExists(name); err != nil {
 				return err
@@ -191,15 +192,20 @@ func checkNotTruncated(path string) error {
 // Close closes the file. All changes are on the disk already.
 func (c *Catalog) Close() error { return c.db.Close() }
 
-// deleteUnfinishedShares deletes the shares that a crash has left partly added, partly removed or passed on. It also
-// returns the listings whose recorded path is not in the directory dir.
+// deleteUnfinishedShares deletes the shares that a crash has left partly added, partly removed or passed on, and the
+// records of links. It converts the pins of earlier releases. It also returns the listings whose recorded path is not in the directory dir.
 func (c *Catalog) deleteUnfinishedShares(dir string) (misplaced []listingAt, err error) {
 	var stale []Key
+	var earlierPins []Record
 	err = c.db.View(func(tx *bbolt.Tx) error {
 		return tx.Bucket(bucketShares).ForEach(func(k, v []byte) error {
 			r, err := decodeShare(k, v)
-			isUnfinished := r.Stage != StageLive && r.Stage != StageSynced
-			if err == nil && (isUnfinished || r.PassedOn) {
+			isUnfinished := !r.isComplete() && r.Stage != StageSynced
+			endsWithProcess := r.PassedOn || r.Owner.Kind == report.OwnerLink
+			if err == nil && isEarlierPin(r) {
+				earlierPins = append(earlierPins, r)
+			}
+			if err == nil && (isUnfinished || endsWithProcess) {
 				stale = append(stale, r.Key)
 			} else if err == nil && r.Kind == names.KindDir {
 				misplaced = append(misplaced, misplacedListings(tx, r, dir)...)
@@ -211,6 +217,9 @@ func (c *Catalog) deleteUnfinishedShares(dir string) (misplaced []listingAt, err
 		if failed := disk.NoSpace(c.Remove(key)); !errors.Is(failed, report.ErrNoSpace) { // otherwise the next start removes it
 			err = errors.Join(err, failed)
 		}
+	}
+	for _, r := range earlierPins {
+		err = errors.Join(err, c.convertEarlierPin(r))
 	}
 	return misplaced, err
 }

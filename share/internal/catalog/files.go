@@ -5,15 +5,12 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"iter"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/names"
 	"go.etcd.io/bbolt"
 )
 
@@ -147,12 +144,12 @@ const (
 	holdingSharesMax = 64
 )
 
-// Files returns the files with this content ID in all completely added shares, and the share of each file. It
-// leaves out synced folders, because they must not restrict who gets an equal file elsewhere.
+// Files returns the files with this content ID in all shares and records of pins, and the record of each file. It
+// leaves out synced folders, offers and links, because they must not restrict who gets an equal file elsewhere.
 func (c *Catalog) Files(id content.ID) (files []File, shares []Record, err error) {
 	found, err := c.FilesOf([]content.ID{id})
 	for i, r := range found[id].Shares {
-		if r.Stage == StageLive {
+		if r.Stage == StageLive || r.IsForPin() {
 			files, shares = append(files, found[id].Files[i]), append(shares, r)
 		}
 	}
@@ -285,7 +282,7 @@ func (c *Catalog) ByInode(f disk.Identity) ([]Inode, error) {
 	})
 }
 
-// Holders lists the files with one content ID in all completely added shares and synced folders. Shares[i] is the share that
+// Holders lists the files with one content ID in all shares, owned records and synced folders. Shares[i] is the share that
 // contains Files[i].
 type Holders struct {
 	Files  []File
@@ -328,7 +325,7 @@ func (s *liveShares) get(key Key) (*Record, error) {
 		return nil, err
 	}
 	s.read[key] = nil
-	if ok && (r.Stage == StageLive || r.Stage == StageSynced) {
+	if ok && (r.isComplete() || r.Stage == StageSynced) {
 		s.read[key] = &r
 	}
 	return s.read[key], nil
@@ -338,15 +335,15 @@ func (s *liveShares) locateContent(id content.ID) (l Holders, err error) {
 	cursor := s.tx.Bucket(bucketContents).Cursor()
 	files := s.tx.Bucket(bucketFiles)
 	k, _ := cursor.Seek(id[:])
-	for range holdingSharesMax {
-		if !bytes.HasPrefix(k, id[:]) {
-			break
-		}
+	for shared := 0; shared < holdingSharesMax && bytes.HasPrefix(k, id[:]); {
 		share := bytes.Clone(k[:40])
 		key := Key(binary.BigEndian.Uint64(share[32:]))
 		r, err := s.get(key)
 		if err != nil {
 			return l, err
+		}
+		if r == nil || r.Stage != StageOwned { // each receiver can read only the record of its own offer
+			shared++
 		}
 		for n := 0; r != nil && n < holdersMax && bytes.HasPrefix(k, share); n++ {
 			if v := files.Get(k[32:]); v != nil {
@@ -363,37 +360,4 @@ func (s *liveShares) locateContent(id content.ID) (l Holders, err error) {
 		k, _ = cursor.Seek(contentKey(id, key+1, ""))
 	}
 	return l, nil
-}
-
-// Lookup returns the shares with an ID, or else with a name. It ignores shares that are still being added or removed, and
-// w.Petname. The catalog has no names of groups.
-func (c *Catalog) Lookup(w names.What) ([]Record, error) {
-	switch {
-	case !w.ID.IsZero():
-		return c.ByID(w.ID, LookupMax)
-	case w.Group != "":
-		return nil, nil
-	}
-	found, err := c.ByName(w.Name.Digest(), LookupMax)
-	return slices.DeleteFunc(found, func(r Record) bool {
-		hasOtherPublisher := w.Publisher != "" && (r.Envelope == nil || r.Envelope.Sender != w.Publisher)
-		return hasOtherPublisher || !strings.HasPrefix(r.ID.Hex(), w.Prefix)
-	}), err
-}
-
-// ByShortID returns the shares whose ID begins with these hex digits, as lists print them. It returns an error if they
-// have different IDs.
-func (c *Catalog) ByShortID(prefix string) (found []Record, _ error) {
-	for r, err := range c.Shares() {
-		switch {
-		case err != nil:
-			return nil, err
-		case !strings.HasPrefix(r.ID.Hex(), prefix):
-		case len(found) > 0 && found[0].ID != r.ID:
-			return nil, fmt.Errorf("%w: %s is the beginning of both %s and %s", names.ErrBadWhat, prefix, found[0].ID, r.ID)
-		case len(found) < LookupMax:
-			found = append(found, r)
-		}
-	}
-	return found, nil
 }

@@ -7,26 +7,35 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 	"go.etcd.io/bbolt"
 )
 
 // Shares yields the live shares, which are those that were added completely, in the order they were added.
-func (c *Catalog) Shares() iter.Seq2[Record, error] { return c.iterateLiveShares(nil, false) }
+func (c *Catalog) Shares() iter.Seq2[Record, error] { return c.iterateMatches(nil, false, isLive) }
+
+// SharesAndPins is like Shares, but also yields the records of pins. These are all that may be announced.
+func (c *Catalog) SharesAndPins() iter.Seq2[Record, error] {
+	return c.iterateMatches(nil, false, func(r Record) bool { return isLive(r) || r.isComplete() && r.IsForPin() })
+}
+
+func isLive(r Record) bool { return r.Stage == StageLive }
 
 // Newest yields the shares that are completely added (live), newest first.
 func (c *Catalog) Newest() iter.Seq2[Record, error] {
-	return c.iterateLiveShares(NewestShare.Bytes(), true)
+	return c.iterateMatches(NewestShare.Bytes(), true, isLive)
 }
 
-// iterateLiveShares yields the shares that are neither being added nor being removed, beginning at the given key.
-func (c *Catalog) iterateLiveShares(at []byte, backwards bool) iter.Seq2[Record, error] {
+// iterateMatches yields the matching records, beginning at the given key.
+func (c *Catalog) iterateMatches(at []byte, backwards bool, matches func(Record) bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		for r, err := range shares.iterateRecords(c.db, nil, at, backwards) {
-			if (err != nil || r.Stage == StageLive) && !yield(r, err) {
+			if (err != nil || matches(r)) && !yield(r, err) {
 				return
 			}
 		}
@@ -79,18 +88,18 @@ func (c *Catalog) HasDigestPrefix(prefix []byte, allow func(Record) bool) (bool,
 		for _, bucket := range [][]byte{bucketNames, bucketContents, bucketWords} {
 			cursor := tx.Bucket(bucket).Cursor()
 			k, _ := cursor.Seek(prefix)
-			for range holdingSharesMax {
-				if !bytes.HasPrefix(k, prefix) {
-					break
-				}
+			for shared := 0; shared < holdingSharesMax && bytes.HasPrefix(k, prefix); {
 				share := Key(binary.BigEndian.Uint64(k[32:]))
 				r, ok, err := shares.getInTx(tx, share.Bytes())
 				if err != nil {
 					return false, err
 				}
 				hasSuchKey := !r.Scope.ByID || bytes.Equal(bucket, bucketContents)
-				if ok && r.Stage == StageLive && hasSuchKey && allow(r) {
+				if ok && r.isComplete() && hasSuchKey && allow(r) {
 					return true, nil
+				}
+				if r.Stage != StageOwned {
+					shared++
 				}
 				k, _ = cursor.Seek(append(bytes.Clone(k[:32]), (share + 1).Bytes()...))
 			}
@@ -120,24 +129,35 @@ func newestShareNamed(tx *bbolt.Tx, digest [32]byte) Key {
 	return 0
 }
 
-// ByID returns up to max live shares with this content ID, newest first. For files in shared directories see
-// Files.
+// ByID returns up to max records with this content ID: the shares, then those of pins, then those of offers and links. The
+// newest of each come first. For files in shared directories see Files.
 func (c *Catalog) ByID(id content.ID, max int) ([]Record, error) {
-	return c.findSharesInIndex(bucketIDs, id[:], max)
+	var live, ofPins, others []Record
+	err := c.db.View(func(tx *bbolt.Tx) error {
+		for key := range shareKeysNewestFirst(tx.Bucket(bucketIDs), id[:]) {
+			r, _, err := shares.getInTx(tx, key)
+			switch {
+			case err != nil || len(live) == max:
+				return err
+			case !r.isComplete():
+			case r.Owner.IsZero():
+				live = append(live, r)
+			case r.IsForPin():
+				ofPins = append(ofPins, r)
+			default:
+				others = append(others, r)
+			}
+		}
+		return nil
+	})
+	all := slices.Concat(live, ofPins, others)
+	return all[:min(len(all), max)], err
 }
 
 // ByPath returns the share of the file or directory at path. It ignores shares that are still being added or
 // removed.
 func (c *Catalog) ByPath(path string) (r Record, ok bool, err error) {
-	err = c.db.View(func(tx *bbolt.Tx) error {
-		k := tx.Bucket(bucketPaths).Get([]byte(path))
-		if k == nil {
-			return nil
-		}
-		r, ok, err = shares.getInTx(tx, k)
-		return err
-	})
-	return r, ok, err
+	return c.ByOwner(report.Owner{}, path)
 }
 
 // SpellPath returns path as the catalog spells it. On most disks of macOS and Windows, Brief.txt and brief.txt are one
@@ -152,7 +172,7 @@ func (c *Catalog) SpellPath(path string) string {
 	if err != nil || !isSameFile(path, dir+other) {
 		return path
 	}
-	if _, exact, err := c.ByPath(path); exact || err != nil {
+	if _, exact, err := c.RowAt(path); exact || err != nil {
 		return path
 	}
 	known, _ := c.ByName(name.Digest(), LookupMax) // after an error, the caller's next request to the catalog fails, too
@@ -175,7 +195,7 @@ func isSameFile(a, b string) bool {
 
 func (c *Catalog) Share(key Key) (r Record, ok bool, err error) {
 	r, ok, err = shares.get(c.db, key.Bytes())
-	return r, ok && r.Stage == StageLive, err
+	return r, ok && r.isComplete(), err
 }
 
 func (c *Catalog) Count() (int64, error) {
@@ -194,11 +214,15 @@ func (c *Catalog) NameOf(id content.ID) (names.Name, error) {
 	if len(records) > 0 {
 		return records[0].Name, nil
 	}
-	files, shares, err := c.Files(id)
+	found, err := c.FilesOf([]content.ID{id})
 	if err != nil {
 		return "", err
 	}
-	for i, r := range shares {
+	files := found[id].Files
+	for i, r := range found[id].Shares {
+		if r.Stage == StageSynced {
+			continue
+		}
 		if !strings.HasPrefix(files[i].Path, r.Path+string(filepath.Separator)) {
 			return r.Name, nil // the file is outside the shared directory, so it is the listing or the attributes of that directory
 		}

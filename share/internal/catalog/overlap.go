@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"maps"
 	"path/filepath"
 	"slices"
 
@@ -18,7 +19,7 @@ type Overlap struct {
 // aliasSearchMax is the number of shares whose paths SharesAround resolves. Each takes several system calls.
 const aliasSearchMax = 1000
 
-// SharesAround returns the shares at, above and below target. If target exists, that includes those of the user's first shares
+// SharesAround returns the shares and owned records at, above and below target. If target exists, that includes those of the user's first shares
 // whose paths lead there through symbolic links. A share may be returned twice.
 func (c *Catalog) SharesAround(target string) (found []Overlap, err error) {
 	real := target
@@ -45,7 +46,7 @@ func (c *Catalog) SharesAround(target string) (found []Overlap, err error) {
 		return found, nil
 	}
 	searched := 0
-	for r, err := range c.Shares() {
+	for r, err := range c.iterateMatches(nil, false, Record.isComplete) {
 		if err != nil || searched == aliasSearchMax {
 			return found, err
 		}
@@ -62,33 +63,53 @@ func (c *Catalog) SharesAround(target string) (found []Overlap, err error) {
 
 func (c *Catalog) findByPathsAround(target string) ([]Record, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (records []Record, _ error) {
-		paths := tx.Bucket(bucketPaths)
-		var keys [][]byte
-		for path, below := target, ""; path != below; path, below = filepath.Dir(path), path {
-			if key := paths.Get([]byte(path)); key != nil {
-				keys = append(keys, key)
-			}
-		}
-		for _, key := range entriesWithPrefix(paths, []byte(target+string(filepath.Separator))) {
-			keys = append(keys, key)
-		}
-		for _, key := range keys {
-			r, ok, err := shares.getInTx(tx, key)
-			if err != nil {
-				return nil, err
-			}
-			if ok {
-				records = append(records, r)
+		byPath := listKeysAround(tx, target)
+		for _, path := range slices.Sorted(maps.Keys(byPath)) {
+			for _, key := range byPath[path] {
+				r, ok, err := shares.getInTx(tx, key.Bytes())
+				if err != nil {
+					return nil, err
+				}
+				if ok {
+					records = append(records, r)
+				}
 			}
 		}
 		return records, nil
 	})
 }
 
+// KeysAround returns the keys of the shares and owned records at, above and below target, by their paths.
+func (c *Catalog) KeysAround(target string) (map[string][]Key, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (map[string][]Key, error) { return listKeysAround(tx, target), nil })
+}
+
+func listKeysAround(tx *bbolt.Tx, target string) map[string][]Key {
+	found := map[string][]Key{}
+	add := func(path string, key []byte) { found[path] = append(found[path], parseShareKeyPrefix(key)) }
+	paths, owned := tx.Bucket(bucketPaths), tx.Bucket(bucketOwned)
+	for path, below := target, ""; path != below; path, below = filepath.Dir(path), path {
+		if key := paths.Get([]byte(path)); key != nil {
+			add(path, key)
+		}
+		for k := range entriesWithPrefix(owned, ownedPrefix(path)) {
+			add(splitOwnedKey(k))
+		}
+	}
+	inside := []byte(target + string(filepath.Separator))
+	for path, key := range entriesWithPrefix(paths, inside) {
+		add(string(path), key)
+	}
+	for k := range entriesWithPrefix(owned, inside) {
+		add(splitOwnedKey(k))
+	}
+	return found
+}
+
 // SharesInside returns the shares below a directory.
 func (c *Catalog) SharesInside(dir string) ([]Record, error) {
 	around, err := c.findByPathsAround(dir)
-	return slices.DeleteFunc(around, func(r Record) bool { return len(r.Path) <= len(dir) }), err
+	return slices.DeleteFunc(around, func(r Record) bool { return len(r.Path) <= len(dir) || !isLive(r) }), err
 }
 
 // HasFilesAt reports whether a share has the file at path, or a file below it.

@@ -31,13 +31,14 @@ const (
 	StageLive     Stage = "live"
 	stageRemoving Stage = "removing"
 	StageSynced   Stage = "synced" // no share, but the files of a synced folder; see synced.go
+	StageOwned    Stage = "owned"  // no share, but the files of an offer, a link or a pin; see owned.go
 )
 
 type Record struct {
 	report.Share
 	Stage    Stage          `json:"stage"`
 	Envelope *node.Envelope `json:"envelope,omitempty"` // the signed manifest; nil: there is none
-	Own      bool           `json:"own,omitempty"`      // true if this peer has signed the manifest
+	Own      bool           `json:"own,omitempty"`      // true unless it is a download; this peer then signs the manifest
 	Seq      int64          `json:"seq,omitempty"`      // sequence number of the manifest
 	Expires  time.Time      `json:"expires,omitzero"`   // expiry of the manifest
 	Since    int64          `json:"since,omitempty"`    // see report.Manifest
@@ -73,8 +74,19 @@ func (r Record) Listable() bool { return r.HasOpenManifest() && !r.IsDownload() 
 // IsAnnounced reports whether any DHT learns of the share.
 func (r Record) IsAnnounced() bool { return !r.Kept && r.HeldBack == "" }
 
-// IsForPin reports whether the share exists only so that the members of a group can copy it.
-func (r Record) IsForPin() bool { return r.Own && r.Scope.ByID }
+// IsForPin reports whether the record exists so that the members of a group can copy its files.
+func (r Record) IsForPin() bool { return r.Owner.Kind == report.OwnerPin }
+
+// isComplete reports whether r is a share or an owned record, and is neither being added nor being removed.
+func (r Record) isComplete() bool { return r.Stage == StageLive || r.Stage == StageOwned }
+
+// finalStage returns the stage that r has when it is complete.
+func (r Record) finalStage() Stage {
+	if r.Owner.IsZero() {
+		return StageLive
+	}
+	return StageOwned
+}
 
 // Swept reports whether the sweep, the regular announcement in the DHT, includes a share.
 func (r Record) Swept() bool { return !r.Scope.LANOnly && r.IsAnnounced() }
@@ -93,6 +105,16 @@ type HowAdded struct {
 	Exclude []string `json:"exclude,omitempty"`
 	// ByPlace is false in the records of release 0.3.0 and earlier, which also left out files because of their bytes.
 	ByPlace bool `json:"by_place,omitempty"`
+	// ExcludedByShare has the patterns that an owned record has taken from the user's share of its directory.
+	ExcludedByShare []string `json:"excluded_by_share,omitempty"`
+	// LeftOut has the problems that the directory of an offer had when it was sent. These entries stay out of later versions.
+	LeftOut LeftOut `json:"left_out,omitzero"`
+}
+
+// LeftOut has the first problems of a directory, and the number of all.
+type LeftOut struct {
+	First []report.Problem `json:"first"`
+	Count int64            `json:"count"`
 }
 
 // WatchRecord is the part of the record that only a watched share has.
@@ -177,7 +199,7 @@ type Withdraw func(changed Record, live iter.Seq2[Record, error], recorded []byt
 // updateWithdrawal calls c.Withdraw. It runs in the transaction that changes the share, so that a crash can't leave
 // a name that is neither shared nor withdrawn.
 func (c *Catalog) updateWithdrawal(tx *bbolt.Tx, changed Record) error {
-	if c.Withdraw == nil {
+	if c.Withdraw == nil || !changed.Owner.IsZero() {
 		return nil
 	}
 	name := changed.Name.Digest()

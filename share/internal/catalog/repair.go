@@ -265,7 +265,7 @@ func (s *salvage) dropReplicasIfIncomplete() (kept bool, err error) {
 func (s *salvage) copyShares(r *report.CatalogRepaired) error {
 	found := map[Key]Record{}
 	sequence, err := s.readBucketAroundDamage(bucketShares, func(k, v []byte) error {
-		if x, err := decodeShare(k, v); err == nil && x.Stage == StageLive {
+		if x, err := decodeShare(k, v); err == nil && x.isComplete() {
 			found[x.Key] = x
 		}
 		return nil

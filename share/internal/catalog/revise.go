@@ -12,7 +12,7 @@ import (
 // returns the deleted and replaced records. It returns ErrReplaced if the share was removed or has another sequence
 // number than r.InsteadSeq.
 func (c *Catalog) Revise(r Record, changed []HashedFile, gone []string) (dropped []FileRecord, err error) {
-	r.Stage = StageLive
+	r.Stage = r.finalStage()
 	return dropped, c.updateShareUnlessRemoved(r.Key, ErrReplaced, func(tx *bbolt.Tx, now Record) error {
 		if now.Seq != r.InsteadSeq {
 			return ErrReplaced
@@ -22,12 +22,6 @@ func (c *Catalog) Revise(r Record, changed []HashedFile, gone []string) (dropped
 		}
 		return errors.Join(unindexShare(tx, now), putShare(tx, r), indexShare(tx, r), c.updateWithdrawal(tx, r), c.updateWithdrawal(tx, now))
 	})
-}
-
-// Attach records further files for a live share. They are served like its other files, and go with it. Attach returns
-// ErrReplaced if the share was removed.
-func (c *Catalog) Attach(key Key, files []HashedFile) error {
-	return c.updateShareUnlessRemoved(key, ErrReplaced, func(tx *bbolt.Tx, _ Record) error { return putFiles(tx, key, files) })
 }
 
 // changeFileRecords records the changed files of a share and deletes those in gone. It returns the deleted and

@@ -65,7 +65,7 @@ func (c *Catalog) insertRecord(r Record) (Key, error) {
 	return r.Key, nil
 }
 
-// Finish makes a share live, and removes the previous share of its path. The argument rest has the files that
+// Finish makes a share live, and removes the previous record that its owner has of the path. The argument rest has the files that
 // are not recorded yet. If r has no key, these must be all files of the share. Finish then assigns a key, and
 // records everything in one transaction.
 func (c *Catalog) Finish(r *Record, rest ...HashedFile) error {
@@ -79,7 +79,7 @@ func (c *Catalog) Finish(r *Record, rest ...HashedFile) error {
 // MakeLive is like Finish, but does not remove the previous share, because that may take long. It returns the
 // key of the previous share, or 0.
 func (c *Catalog) MakeLive(r *Record, rest ...HashedFile) (old Key, err error) {
-	r.Stage = StageLive
+	r.Stage = r.finalStage()
 	given := r.Key
 	err = c.updateBatched(func(tx *bbolt.Tx) (err error) {
 		if given == 0 {
@@ -106,25 +106,25 @@ func (c *Catalog) MakeLive(r *Record, rest ...HashedFile) (old Key, err error) {
 // markPreviousShareRemoving sets the stage of the share that r replaces to "removing", and returns its record. The key
 // of the result is 0 if r replaces no share.
 func markPreviousShareRemoving(tx *bbolt.Tx, r Record) (previous Record, err error) {
-	k := tx.Bucket(bucketPaths).Get([]byte(r.Path))
-	if r.Instead != 0 && !bytes.Equal(k, r.Instead.Bytes()) {
-		return previous, ErrReplaced
-	}
-	if k == nil {
-		return previous, nil
-	}
-	previous, ok, err := shares.getInTx(tx, k)
-	if err == nil && r.InsteadSeq != 0 && previous.Seq != r.InsteadSeq {
-		err = ErrReplaced
-	}
-	if err != nil || !ok {
+	previous, err = loadByOwner(tx, r.Owner, r.Path)
+	switch {
+	case err != nil:
 		return previous, err
+	case r.Instead != 0 && previous.Key != r.Instead:
+		return previous, ErrReplaced
+	case previous.Key == 0:
+		return previous, nil
+	case r.InsteadSeq != 0 && previous.Seq != r.InsteadSeq:
+		return previous, ErrReplaced
 	}
 	previous.Stage = stageRemoving
 	return previous, errors.Join(putShare(tx, previous), unindexShare(tx, previous))
 }
 
 func indexShare(tx *bbolt.Tx, r Record) error {
+	if !r.Owner.IsZero() {
+		return errors.Join(tx.Bucket(bucketOwned).Put(ownedKey(r), nil), tx.Bucket(bucketIDs).Put(append(r.ID[:], r.Key.Bytes()...), nil))
+	}
 	name := r.Name.Digest()
 	return errors.Join(
 		tx.Bucket(bucketPaths).Put([]byte(r.Path), r.Key.Bytes()),
@@ -163,7 +163,7 @@ func (c *Catalog) updateShareUnlessRemoved(key Key, errIfRemoved error, change f
 		if err != nil {
 			return err
 		}
-		if !ok || now.Stage != StageLive {
+		if !ok || !now.isComplete() {
 			return errIfRemoved
 		}
 		return change(tx, now)
@@ -171,6 +171,9 @@ func (c *Catalog) updateShareUnlessRemoved(key Key, errIfRemoved error, change f
 }
 
 func unindexShare(tx *bbolt.Tx, r Record) error {
+	if !r.Owner.IsZero() {
+		return errors.Join(tx.Bucket(bucketOwned).Delete(ownedKey(r)), tx.Bucket(bucketIDs).Delete(append(r.ID[:], r.Key.Bytes()...)))
+	}
 	name := r.Name.Digest()
 	err := errors.Join(
 		tx.Bucket(bucketNames).Delete(append(name[:], r.Key.Bytes()...)),
@@ -198,7 +201,7 @@ func (c *Catalog) RemoveUntil(ctx context.Context, key Key) error {
 			if err != nil || !ok {
 				return err
 			}
-			if r.Stage == StageLive {
+			if r.isComplete() {
 				if err := errors.Join(unindexShare(tx, r), c.updateWithdrawal(tx, r)); err != nil {
 					return err
 				}
@@ -433,7 +436,7 @@ func (c *Catalog) Overlapping(s report.Share) (found []Record, err error) {
 		}
 		_, all, err := c.Files(s.ID) // also the shared directories that contain the file
 		for _, r := range all {
-			if r.Path != s.Path && !slices.ContainsFunc(found, func(o Record) bool { return o.Key == r.Key }) {
+			if isLive(r) && r.Path != s.Path && !slices.ContainsFunc(found, func(o Record) bool { return o.Key == r.Key }) {
 				found = append(found, r)
 			}
 		}

@@ -40,9 +40,10 @@ func (w *Walker) loadIgnorePatterns(in *os.Root, base string, names []string, ig
 	if err != nil {
 		return nil, err
 	}
-	if (ignored != nil || w.excluded != nil) && isCaseInsensitiveDir(in, names) {
+	if (ignored != nil || w.excluded != nil || w.alsoExcluded != nil) && isCaseInsensitiveDir(in, names) {
 		// From now on, w.excluded ignores case everywhere, even in directories on other disks.
 		ignored, w.excluded = ignored.ignoringCase(), w.excluded.ignoringCase()
+		w.alsoExcluded = w.alsoExcluded.ignoringCase()
 	}
 	return ignored, nil
 }

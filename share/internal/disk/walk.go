@@ -45,6 +45,10 @@ type Walker struct {
 	Enter   func(local string) // if set, called before a directory is read
 	// IsTransient, if set, returns true for files that will soon be gone. They are left out, and are no problem unless it reports one.
 	IsTransient func(local string, problem func(report.Problem)) bool
+	// AlsoExclude is a second list like Exclude. An exception in one list does not undo the other.
+	AlsoExclude []Pattern
+	// Includes, if set, returns false for entries that are left out without being a problem.
+	Includes func(p names.Path, isDir bool) bool
 	// Only, if set, limits the walk: it returns the names to visit in a directory. An entry need not exist.
 	Only func(dir string) []string
 	// Keep, if set, is called for an entry that can't be read at the moment. It shares the entries that the
@@ -65,14 +69,15 @@ type Walker struct {
 
 	Ignores *IgnoreFiles // records the ignore files; may be nil
 
-	excluded *patterns       // patterns of Exclude
-	ctx      context.Context // context of Walk
-	linked   linkedDirs
+	excluded     *patterns       // patterns of Exclude
+	alsoExcluded *patterns       // patterns of AlsoExclude
+	ctx          context.Context // context of Walk
+	linked       linkedDirs
 }
 
 // isExcluded reports whether patterns exclude the entry at the path local, which must be a result of names.Normalize.
 func (w *Walker) isExcluded(local string, dir bool, ignored *patterns) bool {
-	return w.excluded.excludesPath(local, dir) || ignored.excludesPath(local, dir)
+	return w.excluded.excludesPath(local, dir) || w.alsoExcluded.excludesPath(local, dir) || ignored.excludesPath(local, dir)
 }
 
 const mountsMax = 100
@@ -214,6 +219,8 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 		return w.omitEntry(local)
 	case err == nil && w.isExcludedByRealPath(local, link, info.IsDir()):
 		return w.omitEntry(local)
+	case !w.includesEntry(local, info):
+		return w.omitEntry(local)
 	case link && err != nil && !mayBeTemporary(err):
 		w.Problem(report.Problem{Path: names.Escape(local), Why: "the symbolic link points outside the folder or to a missing file", Key: "entry.link"})
 		return WalkEntry{}, false
@@ -242,6 +249,21 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 	return WalkEntry{Local: local, Path: p, Dir: info.IsDir(), Link: link, Info: compactInfo(info)}, true
 }
 
+// includesEntry asks w.Includes. info is nil if the entry can't be read.
+func (w *Walker) includesEntry(local string, info fs.FileInfo) bool {
+	if w.Includes == nil {
+		return true
+	}
+	p, err := names.ParsePath(local)
+	switch {
+	case err != nil:
+		return false
+	case info == nil:
+		return w.Includes(p, false) || w.Includes(p, true)
+	}
+	return w.Includes(p, info.IsDir())
+}
+
 func (w *Walker) omitEntry(local string) (WalkEntry, bool) {
 	if w.Omitted != nil {
 		w.Omitted(local)
@@ -266,6 +288,7 @@ func mayBeTemporary(err error) bool {
 // the root itself. Other directories that can't be read are reported as problems.
 func (w *Walker) Walk(ctx context.Context) error {
 	w.ctx, w.excluded = ctx, newPatterns("", w.Exclude, nil)
+	w.alsoExcluded = newPatterns("", w.AlsoExclude, nil)
 	w.linked = linkedDirs{at: map[string]string{}, ignored: map[string]*patterns{}, deep: map[string]bool{}}
 	info, err := StatIn(w.Root, ".")
 	if err != nil {

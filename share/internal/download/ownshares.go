@@ -80,7 +80,7 @@ func (d *Download) findOwnShares(target string, id content.ID) (shares []ownShar
 	}
 	for _, r := range records {
 		isWatched := r.Watch != nil
-		s := ownShare{path: r.Path, needsAdd: !isWatched && !d.Access.IsPrivate(r.Scope), isFrozen: r.IsForPin()}
+		s := ownShare{path: r.Path, needsAdd: !isWatched && r.Owner.IsZero() && !r.Kept, isFrozen: r.IsForPin()}
 		isAffected := false
 		if r.TargetInside == "" {
 			s.local = r.InsideTarget

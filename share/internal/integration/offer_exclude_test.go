@@ -1,11 +1,9 @@
 package integration
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -98,22 +96,20 @@ func TestReceiverGetsNoExcludedFileByItsID(t *testing.T) {
 
 func TestOffersOfOneDirectoryDoNotMixTheirExclusions(t *testing.T) {
 	t.Parallel()
-	ann := startLeftNet(t, 1<<30).ann
-	proj := writeProject(t, ann)
-	send := func(patterns ...string) (warnings string, err error) {
-		_, err = ann.Lib.Send(t.Context(), share.SendOptions{Paths: []string{proj}, Exclude: map[string][]string{proj: patterns},
-			Warn: func(text string) { warnings += text }})
-		return warnings, err
-	}
-	if warnings, err := send(".env"); err != nil || warnings != "" {
-		t.Fatalf("the first offer: %q, %v", warnings, err)
-	}
-	if warnings, err := send(); err != nil || !strings.Contains(warnings, "earlier --exclude leaves out: .env") {
-		t.Errorf("an offer without patterns: %q, %v, want a warning", warnings, err)
-	}
-	for _, pattern := range []string{".git", "!.env"} {
-		if _, err := send(pattern); !errors.Is(err, share.ErrRefused) {
-			t.Errorf("an offer with the pattern %s: %v, want a refusal", pattern, err)
+	busy := startPeer(t)
+	proj := writeProject(t, busy)
+	for _, patterns := range [][]string{{".env"}, nil, {".git"}, {"!.env"}} {
+		o := share.SendOptions{Paths: []string{proj}, Exclude: map[string][]string{proj: patterns}, Warn: func(text string) { t.Error(text) }}
+		beside, err := busy.Lib.Send(t.Context(), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		alone, err := librarytest.Open(t, share.Config{}).Send(t.Context(), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if beside.Items[0].ID != alone.Items[0].ID {
+			t.Errorf("with the patterns %q, the offer has other files than alone", patterns)
 		}
 	}
 }

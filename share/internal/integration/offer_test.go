@@ -112,7 +112,7 @@ func TestSendLeavesOutWhatAddLeftOut(t *testing.T) {
 }
 
 // Only the receiver gets what is sent, so that includes hidden files. If the directory is also shared with everybody,
-// its share keeps its rules, and the sender is warned.
+// its share keeps its rules, and the offer keeps its own.
 func TestSendIncludesHiddenFiles(t *testing.T) {
 	t.Parallel()
 	l, dir := librarytest.Open(t, share.Config{}), t.TempDir()
@@ -137,8 +137,8 @@ func TestSendIncludesHiddenFiles(t *testing.T) {
 	if _, err := l.Add(t.Context(), site, share.AddOptions{Warn: func(line string) { warned += line }}); err != nil || !strings.Contains(warned, "left out: 4") {
 		t.Errorf("Add warns %q, %v, want that .env, .git, .late and css/.keep are left out", warned, err)
 	}
-	if warned := send(5); !strings.Contains(warned, "without 4 files") {
-		t.Errorf("the sender of a shared directory is warned %q, want that 4 files are missing", warned)
+	if warned := send(25); warned != "" {
+		t.Errorf("the sender of a shared directory is warned %q", warned)
 	}
 }
 

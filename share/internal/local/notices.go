@@ -59,7 +59,7 @@ func (fl *Files) ReportEnd(r catalog.Record, why report.State) {
 
 // reportIfChanged passes s, the present state of the share r, to the observers unless they know it.
 func (fl *Files) reportIfChanged(s report.Share, r catalog.Record) {
-	isUsersShare := r.Own && !r.Kept && !r.IsForPin() && !fl.IsTemporary(r.Path)
+	isUsersShare := r.Own && r.Owner.IsZero() && !fl.IsTemporary(r.Path)
 	if !isUsersShare {
 		return
 	}

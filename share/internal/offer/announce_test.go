@@ -39,7 +39,7 @@ func TestAnOpenOfferLeavesOthersTheNews(t *testing.T) {
 			d.Run(ctx)
 			return nil
 		})()
-		if _, err := d.Create(report.Offer{Text: "hello", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, nil, false); err != nil {
+		if _, err := d.Create(report.Offer{Text: "hello", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, false); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()

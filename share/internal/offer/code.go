@@ -114,7 +114,7 @@ func (d *Desk) describeOffer(ctx context.Context, o *sentOffer, number string, c
 	ctx, cancel := context.WithTimeout(ctx, unchangedMax)
 	defer cancel()
 	unchanged := make(chan []report.OfferItem, 1)
-	checking.Go(func() { unchanged <- d.cfg.Unchanged(ctx, o.Paths) })
+	checking.Go(func() { unchanged <- d.cfg.Unchanged(ctx, o.ID, o.Paths) })
 	select {
 	case items := <-unchanged:
 		if len(items) == o.Count {

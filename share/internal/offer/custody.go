@@ -215,11 +215,10 @@ func (d *Desk) AdmitStored(id string, items []report.OfferItem) error {
 // MarkStored records that all files of a sealed offer are here, so that its code works from now on.
 func (d *Desk) MarkStored(id string, paths []string) error {
 	return d.withArrivingSealedOffer(id, func(s custody) error {
-		s.Paths, s.Shares, s.Problem, s.ProblemKey = paths, slices.Clone(paths), "", ""
+		s.Paths, s.Problem, s.ProblemKey = paths, "", ""
 		err := d.saveOffers()
 		if err != nil { // the sender must keep its files until this is stored
-			s.Paths, s.Shares = nil, nil
-			d.allowed = d.store.indexOffersByPath()
+			s.Paths = nil
 		}
 		return err
 	})

@@ -344,7 +344,7 @@ func TestLeaveNeedsAnUnusedNumber(t *testing.T) {
 		nas.cfg.Room = func() (int64, int64) { return 1000, math.MaxInt64 }
 		nas.Serve()
 		defer nodetest.Run(t, nodes)()
-		own, err := nas.Create(report.Offer{Text: "hello", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, nil, false)
+		own, err := nas.Create(report.Offer{Text: "hello", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, false)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -229,7 +229,7 @@ var ErrNumberUsed = errors.New("the number of the code is in use")
 // after a restart, because the holder may already have everything. After an error there is no offer, and the
 // caller can try another code or another holder.
 func (d *Desk) LeaveWithHolder(ctx context.Context, l Handover) (report.Offer, error) {
-	s := deposit{directOffer{d.newSentOffer(l.Offer, l.Paths, l.Paths)}}
+	s := deposit{directOffer{d.newSentOffer(l.Offer, l.Paths)}}
 	s.To, s.Sealed, s.Stored = s.Holder, true, &sealedFiles{l.Note, l.Verifier, l.Items, l.Longer}
 	m := s.newDeliveryMessage() // now, because Run may deliver the offer as soon as it is in the book
 	d.mu.Lock()

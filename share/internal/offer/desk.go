@@ -28,12 +28,12 @@ type Config struct {
 	Items func(ctx context.Context, offerID string, paths []string) ([]report.OfferItem, error)
 	// Unchanged returns the files at the given paths with their IDs. It returns nil if there are directories, or
 	// files that have changed since they were hashed.
-	Unchanged func(ctx context.Context, paths []string) []report.OfferItem
+	Unchanged func(ctx context.Context, offerID string, paths []string) []report.OfferItem
 	// Giving reports whether a peer is downloading something from this peer.
 	Giving func(peer.ID) bool
-	// Release is called when an offer has ended, with the paths that were shared only for it. It must stop
-	// sharing them. It must also end downloads of other shares if only the offer allowed them.
-	Release func(paths []string)
+	// Release is called when an offer has ended, or no longer has these paths. It must remove the offer's records of them, and
+	// end their downloads. It may be called twice.
+	Release func(offerID string, paths []string)
 
 	// MayLeave reports whether a peer may leave sealed offers here. Room returns how many bytes of them this
 	// peer stores at most, and how many more fit on its disk now.
@@ -56,9 +56,8 @@ type Desk struct {
 	mu      sync.Mutex // guards the fields below, and all offers
 	store   *offerStore
 	changed chans.Bell
-	near    chans.Bell              // signals that a new neighbor has appeared
-	allowed map[string][]*sentOffer // the open offers from this peer, by the path of each offered file or directory
-	notes   map[string]*note        // the sealed offers that were opened by their codes; see makeNoteKey
+	near    chans.Bell       // signals that a new neighbor has appeared
+	notes   map[string]*note // the sealed offers that were opened by their codes; see makeNoteKey
 
 	usedCodes map[codeUse]usedCode // the last codes that this peer has proved
 }
@@ -72,7 +71,7 @@ func Open(cfg Config) (*Desk, error) {
 	if damaged != "" {
 		cfg.Log.Warn("the offers of the home can't be read, and new ones are begun", "kept", damaged)
 	}
-	d := &Desk{cfg: cfg, store: b, allowed: b.indexOffersByPath(), notes: map[string]*note{}, usedCodes: map[codeUse]usedCode{}}
+	d := &Desk{cfg: cfg, store: b, notes: map[string]*note{}, usedCodes: map[codeUse]usedCode{}}
 	for _, s := range b.Sent {
 		s.desk = d
 	}
@@ -304,7 +303,6 @@ func (d *Desk) saveOffers() error {
 			t.Note = nil // forget the note, because it contains the keys of the files
 		}
 	}
-	d.allowed = d.store.indexOffersByPath()
 	err := d.store.writeFile(d.cfg.Dir)
 	if err != nil {
 		d.cfg.Log.Warn("record the offers", "err", err)

@@ -21,8 +21,8 @@ import (
 func openDesk(t *testing.T, n *node.Node) *Desk {
 	t.Helper()
 	d, err := Open(Config{Dir: t.TempDir(), Node: n, Log: slog.New(slog.DiscardHandler), Policy: report.InboxAsk,
-		Friend: func(peer.ID) bool { return false }, Blocked: func(peer.ID) bool { return false }, Giving: func(peer.ID) bool { return false }, Release: func([]string) {},
-		Unchanged: func(context.Context, []string) []report.OfferItem { return nil }})
+		Friend: func(peer.ID) bool { return false }, Blocked: func(peer.ID) bool { return false }, Giving: func(peer.ID) bool { return false }, Release: func(string, []string) {},
+		Unchanged: func(context.Context, string, []string) []report.OfferItem { return nil }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestASenderWhoseConnectionEndsIsAskedAgain(t *testing.T) {
 		})
 		stop := nodetest.Run(t, nodes)
 		defer stop()
-		o, err := ann.Create(report.Offer{Text: "hello", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, nil, false)
+		o, err := ann.Create(report.Offer{Text: "hello", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -77,7 +77,7 @@ func TestARequestSurvivesALostConnection(t *testing.T) {
 			return ann.serveOffers(ctx, s)
 		})
 		defer nodetest.Run(t, nodes)()
-		o, err := ann.Create(report.Offer{Left: 1, Expires: time.Now().Add(time.Hour)}, []string{"/letter"}, nil, false)
+		o, err := ann.Create(report.Offer{Left: 1, Expires: time.Now().Add(time.Hour)}, []string{"/letter"}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -99,7 +99,7 @@ func TestABlockedDiskDoesNotDelayAnOffer(t *testing.T) {
 		nodes := nodetest.New(t, 2)
 		ann, bob := openDesk(t, nodes[0]), openDesk(t, nodes[1])
 		blocked := make(chan struct{})
-		ann.cfg.Unchanged = func(context.Context, []string) []report.OfferItem {
+		ann.cfg.Unchanged = func(context.Context, string, []string) []report.OfferItem {
 			<-blocked
 			return nil
 		}
@@ -107,7 +107,7 @@ func TestABlockedDiskDoesNotDelayAnOffer(t *testing.T) {
 		defer nodetest.Run(t, nodes)()
 		defer close(blocked)
 		item := report.OfferItem{Name: "letter", Kind: names.KindFile, ID: content.Root([]byte("hello")), Size: 5}
-		o, err := ann.Create(report.Offer{Items: []report.OfferItem{item}, Left: 1, Expires: time.Now().Add(time.Hour)}, []string{"/letter"}, nil, false)
+		o, err := ann.Create(report.Offer{Items: []report.OfferItem{item}, Left: 1, Expires: time.Now().Add(time.Hour)}, []string{"/letter"}, false)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,7 +18,7 @@ import (
 // makeOffer creates an offer of a text by a code.
 func makeOffer(t *testing.T, d *Desk) (report.Offer, names.Code) {
 	t.Helper()
-	o, err := d.Create(report.Offer{Text: "hello", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, nil, false)
+	o, err := d.Create(report.Offer{Text: "hello", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}

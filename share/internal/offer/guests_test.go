@@ -55,11 +55,11 @@ func TestGuestAndPeerDoNotShareASlot(t *testing.T) {
 		stop()
 
 		release = admitGuest(t, d, o, "phone", nil)
-		if d.Allows("/film", "laptop") {
+		if d.Allows(d.Sent()[0].ID, "/film", "laptop") {
 			t.Error("the peer can resume its download while the guest has its slot")
 		}
 		release(0)
-		if !d.Allows("/film", "laptop") {
+		if !d.Allows(d.Sent()[0].ID, "/film", "laptop") {
 			t.Error("the peer does not get its slot back")
 		}
 	})
@@ -88,7 +88,7 @@ func TestSenderThatHasGoneDoesNotBlockARequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.New(t, 2)
 		d, bob := openDesk(t, nodes[0]), nodes[1].ID()
-		r, err := d.Create(report.Offer{Receive: true, Dir: "/in", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, nil, false)
+		r, err := d.Create(report.Offer{Receive: true, Dir: "/in", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, false)
 		if err == nil {
 			_, err = d.findSentOffer(r.ID).admitOrCountWrongCode(bob, true, false)
 		}

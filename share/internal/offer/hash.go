@@ -52,14 +52,14 @@ func (s *sentOffer) awaitSize(ctx context.Context) {
 	s.desk.awaitState(ctx, func() bool { return !s.Hashing || s.Size > 0 })
 }
 
-// SetItems completes an offer that was made with the field Hashing. The arguments shares and keep are those of
+// SetItems completes an offer that was made with the field Hashing. The argument keep is that of
 // Create. The lifetime of the offer begins now. SetItems returns report.ErrNotFound if the offer has ended.
-func (d *Desk) SetItems(id string, items []report.OfferItem, shares []string, life time.Duration, keep bool) (o report.Offer, err error) {
+func (d *Desk) SetItems(id string, items []report.OfferItem, life time.Duration, keep bool) (o report.Offer, err error) {
 	err = d.withOpenOffer(id, func(s *sentOffer) error {
 		s.setItems(items)
 		s.clock = time.Now()
 		s.Hashing, s.Expires, s.Keep, s.items = false, s.clock.Add(life).UTC().Round(0), keep, items
-		s.Shares, o = append(s.Shares, shares...), s.offerForDisplay()
+		o = s.offerForDisplay()
 		return d.saveOffers()
 	})
 	return o, err

@@ -30,7 +30,7 @@ func TestReceiversWaitForTheHashing(t *testing.T) {
 		ann.cfg.Giving = func(peer.ID) bool { return false }
 		nodes[0].Handle(Protocol, node.HandlerConfig{}, ann.serveOffers)
 		defer nodetest.Run(t, nodes)()
-		o, err := ann.Create(report.Offer{Left: 1, Hashing: true, Expires: time.Now().Add(time.Minute), Items: []report.OfferItem{{Name: "film", Kind: names.KindFile, Size: 5}}}, []string{"/film"}, nil, false)
+		o, err := ann.Create(report.Offer{Left: 1, Hashing: true, Expires: time.Now().Add(time.Minute), Items: []report.OfferItem{{Name: "film", Kind: names.KindFile, Size: 5}}}, []string{"/film"}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -65,7 +65,7 @@ func TestReceiversWaitForTheHashing(t *testing.T) {
 		if ended, _ := ann.applyOfferDeadlines(time.Now()); len(ended) > 0 {
 			t.Error("the offer expires during the hashing")
 		}
-		if _, err := ann.SetItems(o.ID, o.Items, nil, time.Minute, false); err != nil {
+		if _, err := ann.SetItems(o.ID, o.Items, time.Minute, false); err != nil {
 			t.Fatal(err)
 		}
 		for _, want := range []string{"film", ""} {
@@ -89,7 +89,7 @@ func TestReceiversWaitBrieflyForTheSize(t *testing.T) {
 			nodes[0].Handle(CodeProtocol, node.HandlerConfig{}, ann.serveCode)
 			defer nodetest.Run(t, nodes)()
 			items := []report.OfferItem{{Name: "photos", Kind: names.KindDir}}
-			o, err := ann.Create(report.Offer{Left: 1, Hashing: true, Expires: time.Now().Add(time.Hour), Items: items}, []string{"/photos"}, nil, false)
+			o, err := ann.Create(report.Offer{Left: 1, Hashing: true, Expires: time.Now().Add(time.Hour), Items: items}, []string{"/photos"}, false)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -107,23 +107,22 @@ func TestReceiversWaitBrieflyForTheSize(t *testing.T) {
 	}
 }
 
-// TestSharedPathsAreHandedOver checks that a path stays shared while another open offer needs it.
-func TestSharedPathsAreHandedOver(t *testing.T) {
+func TestOfferReleasesOnlyItsOwnFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ann := openDesk(t, nodetest.New(t, 1)[0])
 		var released []string
-		ann.cfg.Release = func(paths []string) { released = append(released, paths...) }
-		o, err := ann.Create(report.Offer{Left: 1, Expires: time.Now().Add(time.Hour)}, []string{"/film"}, nil, false)
-		if err != nil {
-			t.Fatal(err)
+		ann.cfg.Release = func(id string, paths []string) { released = append(append(released, id), paths...) }
+		for _, id := range []string{"first", "second"} {
+			if _, err := ann.Create(report.Offer{ID: id, Left: 1, Expires: time.Now().Add(time.Hour)}, []string{"/film"}, false); err != nil {
+				t.Fatal(err)
+			}
 		}
-		ann.StopSharing([]string{"/film", "/photo"})
-		if want := []string{"/photo"}; !slices.Equal(released, want) {
+		ann.findSentOffer("first").finishOffer(report.OfferEnded)
+		if want := []string{"first", "/film"}; !slices.Equal(released, want) {
 			t.Errorf("released %q, want %q", released, want)
 		}
-		ann.findSentOffer(o.ID).finishOffer(report.OfferEnded)
-		if want := []string{"/photo", "/film"}; !slices.Equal(released, want) {
-			t.Errorf("after the offer released %q, want %q", released, want)
+		if ann.Includes("first", "/film") || !ann.Includes("second", "/film") {
+			t.Error("only the second offer must still have the film")
 		}
 	})
 }
@@ -133,7 +132,7 @@ func TestSharedPathsAreHandedOver(t *testing.T) {
 func TestDeliveredStaysDelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ann := openDesk(t, nodetest.New(t, 1)[0])
-		o, err := ann.Create(report.Offer{Left: 2, Expires: time.Now().Add(time.Hour)}, []string{"/film"}, nil, false)
+		o, err := ann.Create(report.Offer{Left: 2, Expires: time.Now().Add(time.Hour)}, []string{"/film"}, false)
 		if err != nil {
 			t.Fatal(err)
 		}

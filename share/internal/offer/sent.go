@@ -21,8 +21,9 @@ import (
 // guarded by desk.mu. Methods that lock desk.mu say so in their comments. All other methods must be called with desk.mu locked.
 type sentOffer struct {
 	report.Offer
-	Paths  []string `json:"paths"`            // absolute
-	Shares []string `json:"shares,omitempty"` // entries of Paths that are shared only because of offers
+	Paths []string `json:"paths"` // absolute
+	// Shares has the Paths that release 0.3.0 or an earlier one has shared only for offers; see Desk.ConvertRecords.
+	Shares []string `json:"shares,omitempty"`
 	// Withdrawn has the indexes of the Paths that the user has taken out; see withdraw.go.
 	Withdrawn []int `json:"withdrawn,omitempty"`
 	Keep      bool  `json:"keep,omitempty"` // the offer continues after a restart
@@ -57,6 +58,8 @@ type sentOffer struct {
 
 	hashed int64              // while Hashing is set: number of hashed bytes
 	items  []report.OfferItem // all items, for the receivers that have waited for the hashing
+
+	pathIndexes map[string]int // see includes
 
 	removeSealed func() // removes the encrypted files, or waits until they are gone; nil before finishOffer
 
@@ -183,12 +186,12 @@ func (d *Desk) Sent() (all []report.Offer) {
 func NewID() string { return strings.ToLower(rand.Text()[:16]) }
 
 // Create creates an offer of the files at paths. The caller has set the fields Text, Items, Left and Expires of
-// o, and also the field To if the offer is for one peer. The argument shares has the paths that are shared
-// only because of offers. For a request, the caller has set the fields Receive, Dir, Max, Left and Expires.
+// o, and also the field To if the offer is for one peer.
+// For a request, the caller has set the fields Receive, Dir, Max, Left and Expires.
 //
 // If the field Hashing is set, the items have no IDs yet, and receivers wait until the caller has called SetItems.
-func (d *Desk) Create(o report.Offer, paths, shares []string, keep bool) (report.Offer, error) {
-	s := d.newSentOffer(o, paths, shares)
+func (d *Desk) Create(o report.Offer, paths []string, keep bool) (report.Offer, error) {
+	s := d.newSentOffer(o, paths)
 	s.Keep, s.HideNumber = keep, !d.cfg.Node.HasIPFS()
 	s.setItems(o.Items)
 	d.mu.Lock()
@@ -203,10 +206,10 @@ func (d *Desk) Create(o report.Offer, paths, shares []string, keep bool) (report
 	return s.Offer, d.addSentOffer(s)
 }
 
-func (d *Desk) newSentOffer(o report.Offer, paths, shares []string) *sentOffer {
+func (d *Desk) newSentOffer(o report.Offer, paths []string) *sentOffer {
 	o.ID, o.From, o.State = cmp.Or(o.ID, NewID()), d.cfg.Node.ID(), report.OfferWaiting
 	o.Made, o.Expires = makeTimestamp(), o.Expires.UTC().Round(0)
-	return &sentOffer{Offer: o, Paths: paths, Shares: shares, Folder: o.Sync, OfLink: o.ForLink, desk: d, clock: time.Now()}
+	return &sentOffer{Offer: o, Paths: paths, Folder: o.Sync, OfLink: o.ForLink, desk: d, clock: time.Now()}
 }
 
 func (s *sentOffer) setItems(items []report.OfferItem) {
@@ -235,7 +238,6 @@ func (s *sentOffer) removeFromBook() {
 	b := s.desk.store
 	s.State = report.OfferEnded // ends kind.run
 	b.Sent = slices.DeleteFunc(b.Sent, func(other *sentOffer) bool { return other == s })
-	s.desk.allowed = b.indexOffersByPath()
 }
 
 // recordReceiverState locks desk.mu, and stores the state of the offer as its receiver p has reported it.
@@ -322,15 +324,16 @@ func (s *sentOffer) endEarly(ctx context.Context) error {
 	return nil
 }
 
-// finishOffer locks desk.mu, and ends the offer with the given state, or records that its holder has everything. It stops sharing
-// the paths that were shared only for this offer. It returns an error if the end can't be stored, because the offer is then
+// finishOffer locks desk.mu, and ends the offer with the given state, or records that its holder has everything. It removes
+// the offer's records of its files. It returns an error if the end can't be stored, because the offer is then
 // open again after a restart.
 func (s *sentOffer) finishOffer(state report.OfferState) error {
 	d := s.desk
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if paths := s.Shares; s.Sealed && len(paths) > 0 { // remove the encrypted files first, because the user relies on the next state, and this process may exit right after it
-		s.Shares, s.removeSealed = nil, sync.OnceFunc(func() { d.cfg.Release(paths) })
+	paths := s.Paths
+	if s.Sealed && len(paths) > 0 && s.removeSealed == nil { // remove the encrypted files first, because the user relies on the next state, and this process may exit right after it
+		s.removeSealed = sync.OnceFunc(func() { d.cfg.Release(s.ID, paths) })
 	}
 	if remove := s.removeSealed; remove != nil {
 		d.mu.Unlock()
@@ -350,14 +353,12 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	} else {
 		s.Code = s.parseCode().Number
 	}
-	d.allowed = d.store.indexOffersByPath()
-	unneeded := d.passPathsToOtherOffers(s.Shares)
 	s.Paths, s.Withdrawn, s.Shares, s.items, s.Former = nil, nil, nil, nil, nil
 	err := d.saveOffers()
 	if err == nil {
 		d.RemovePaths(s.ID)
 	}
-	d.unsharePaths(unneeded)
+	d.releaseFiles(s.ID, paths)
 	d.changed.Ring()
 	if !s.Keep { // ignore the error, because the offer ends with this process anyway
 		return nil
@@ -365,31 +366,11 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	return err
 }
 
-// unsharePaths stops sharing paths. The caller holds d.mu, which is unlocked meanwhile.
-func (d *Desk) unsharePaths(paths []string) {
+// releaseFiles calls Config.Release. The caller holds d.mu, which is unlocked meanwhile.
+func (d *Desk) releaseFiles(id string, paths []string) {
 	d.mu.Unlock()
 	defer d.mu.Lock()
-	d.cfg.Release(paths)
-}
-
-// passPathsToOtherOffers gives paths that were shared only for one offer to other open offers that need them, and
-// returns the rest. The caller holds d.mu.
-func (d *Desk) passPathsToOtherOffers(paths []string) (unneeded []string) {
-	for _, p := range paths {
-		if others := d.allowed[p]; len(others) > 0 {
-			others[0].Shares = append(others[0].Shares, p) // stops sharing the path when it ends
-		} else {
-			unneeded = append(unneeded, p)
-		}
-	}
-	return unneeded
-}
-
-// StopSharing stops sharing paths that were shared for an offer that was not made, or that has ended meanwhile.
-func (d *Desk) StopSharing(paths []string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.unsharePaths(d.passPathsToOtherOffers(paths))
+	d.cfg.Release(id, paths)
 }
 
 // suspendedMax is how long a suspended offer waits for Resume.

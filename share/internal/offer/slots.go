@@ -100,24 +100,13 @@ func (s *sentOffer) keepOrRegainSlot(p peer.ID) (hasSlot bool) {
 	return true
 }
 
-// Allows reports whether p may download the share at path because it was offered to p. It returns false until the
-// files are hashed, because only then does the offer know which paths it has.
-func (d *Desk) Allows(path string, p peer.ID) bool {
+// Allows reports whether p may download what an offer has recorded of path. It returns false until the files are hashed,
+// because only then does the offer know which paths it has.
+func (d *Desk) Allows(id, path string, p peer.ID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.ContainsFunc(d.allowed[path], func(s *sentOffer) bool { return !s.Hashing && s.keepOrRegainSlot(p) })
-}
-
-// ListOffersOf returns the IDs of the open offers by which p may get the share at path, now or when it has a slot again.
-func (d *Desk) ListOffersOf(path string, p peer.ID) (ids []string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, s := range d.allowed[path] {
-		if !s.Hashing && (s.hasReceiver(p) || findPeer(s.Former, p) != nil) {
-			ids = append(ids, s.ID)
-		}
-	}
-	return ids
+	s := d.store.findSentOffer(id)
+	return s != nil && s.includes(path) && !s.Hashing && s.keepOrRegainSlot(p)
 }
 
 // holdsSlot reports whether a receiver has a slot that is not used up. For those of guests, see guests.go.
@@ -165,11 +154,4 @@ func (s *sentOffer) endStateIfUsedUp() report.OfferState {
 		return report.OfferDelivered
 	}
 	return report.OfferDeclined
-}
-
-// Needs reports whether an open offer includes the share at path.
-func (d *Desk) Needs(path string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return len(d.allowed[path]) > 0
 }

@@ -17,7 +17,7 @@ import (
 func makeFilm(t *testing.T, d *Desk) report.Offer {
 	t.Helper()
 	o, err := d.Create(report.Offer{Items: []report.OfferItem{{Name: "film", Kind: names.KindFile, Size: 9}}, Left: 1, Expires: time.Now().Add(time.Hour)},
-		[]string{"/film"}, nil, false)
+		[]string{"/film"}, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,16 +49,16 @@ func TestOnlyADeliveryUsesUpACode(t *testing.T) {
 		stop := download("laptop")
 		prove("phone", ErrCodeBusy)
 		prove("laptop", nil)
-		if d.Allows("/film", "phone") || !d.Allows("/film", "laptop") {
+		if d.Allows(d.Sent()[0].ID, "/film", "phone") || !d.Allows(d.Sent()[0].ID, "/film", "laptop") {
 			t.Error("the wrong peer may download the file")
 		}
 		stop()
-		if d.Allows("/film", "stranger") || !d.Allows("/film", "phone") || d.Allows("/film", "stranger") {
+		if d.Allows(d.Sent()[0].ID, "/film", "stranger") || !d.Allows(d.Sent()[0].ID, "/film", "phone") || d.Allows(d.Sent()[0].ID, "/film", "stranger") {
 			t.Error("the phone does not get its place back, or a stranger gets one")
 		}
 		d.findSentOffer(o.ID).recordReceiverState("phone", "", report.OfferDelivered)
 		prove("laptop", errCodeUsed)
-		if now := d.Sent()[0]; now.State != report.OfferDelivered || d.Allows("/film", "laptop") {
+		if now := d.Sent()[0]; now.State != report.OfferDelivered || d.Allows(d.Sent()[0].ID, "/film", "laptop") {
 			t.Errorf("after the delivery the offer is %+v", now)
 		}
 	})

@@ -135,21 +135,6 @@ func findFirst[T any](list []*T, match func(*T) bool) *T {
 	return nil
 }
 
-// indexOffersByPath returns the open offers from this peer by the path of each offered file or directory.
-func (o *offerStore) indexOffersByPath() map[string][]*sentOffer {
-	paths := map[string][]*sentOffer{}
-	for _, s := range o.Sent {
-		if s.State.Open() {
-			for i, p := range s.Paths {
-				if !slices.Contains(s.Withdrawn, i) {
-					paths[p] = append(paths[p], s)
-				}
-			}
-		}
-	}
-	return paths
-}
-
 // isCodeNumberTaken reports whether an offer of this peer has a code with the same first four digits.
 func (o *offerStore) isCodeNumberTaken(c names.Code) bool {
 	return slices.ContainsFunc(o.Sent, func(s *sentOffer) bool { return s.parseCode().ShortNumber() == c.ShortNumber() })

@@ -502,7 +502,7 @@ func (pb *Publisher) shareKeys(failed *error) iter.Seq[multihash.Multihash] {
 // *failed.
 func (pb *Publisher) sweptShares(failed *error) iter.Seq[catalog.Record] {
 	return func(yield func(catalog.Record) bool) {
-		for r, err := range pb.Catalog.Shares() {
+		for r, err := range pb.Catalog.SharesAndPins() {
 			if err != nil {
 				*failed = err
 				return
@@ -516,7 +516,7 @@ func (pb *Publisher) sweptShares(failed *error) iter.Seq[catalog.Record] {
 
 func (pb *Publisher) announceNewestShares(ctx context.Context) error {
 	var keys []catalog.Key
-	for r, err := range pb.Catalog.Shares() {
+	for r, err := range pb.Catalog.SharesAndPins() {
 		if err != nil {
 			return err
 		}

@@ -84,7 +84,7 @@ func (pb *Publisher) announceOnceServing(ctx context.Context) error {
 // announceResumed queues the shares that are served now, and were not before.
 func (pb *Publisher) announceResumed(ctx context.Context, before, now access.Situation) error {
 	var all []catalog.Key
-	for r, err := range pb.Catalog.Shares() {
+	for r, err := range pb.Catalog.SharesAndPins() {
 		if err != nil || ctx.Err() != nil {
 			return err
 		}
@@ -108,7 +108,7 @@ func (pb *Publisher) forgetUnserved(ctx context.Context) error {
 		return pb.resetAnnouncedKeys(ctx)
 	}
 	var stop []multihash.Multihash
-	for r, err := range pb.Catalog.Shares() {
+	for r, err := range pb.Catalog.SharesAndPins() {
 		if err != nil || ctx.Err() != nil {
 			return err
 		}

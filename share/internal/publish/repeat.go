@@ -57,7 +57,7 @@ func (pb *Publisher) repeatRecords(ctx context.Context) error {
 		return nil
 	}
 	var shares []catalog.Key
-	for r, err := range pb.Catalog.Shares() {
+	for r, err := range pb.Catalog.SharesAndPins() {
 		if err != nil {
 			return err
 		}

@@ -37,8 +37,14 @@ func (pb *Publisher) signAndMakeLive(r catalog.Record, rest ...catalog.HashedFil
 	return nil
 }
 
-// signAndRecord signs a new manifest of this peer for r, and calls the function record to store it.
+// signAndRecord signs a new manifest of this peer for r, and calls the function record to store it. The record of an
+// offer, a link or a pin gets none.
 func (pb *Publisher) signAndRecord(r *catalog.Record, record func() error) error {
+	if !r.Owner.IsZero() {
+		r.Own = true
+		r.Kept = !r.IsForPin()
+		return record()
+	}
 	defer pb.LockName(r.Name.Digest())()
 	if err := pb.signWithNextSeq(r); err != nil {
 		return err

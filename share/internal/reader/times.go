@@ -67,13 +67,9 @@ func (op *Opener) FetchTimes(ctx context.Context, m Resolved) (of func(names.Pat
 	return func(p names.Path) time.Time { return cmp.Or(recorded(p), published) }, end
 }
 
-// findOwnShare returns the share of this peer that has the times and modes of m. A directory may also be the part of a share that
-// an offer has.
+// findOwnShare returns the record of this peer that has the times and modes of m.
 func (op *Opener) findOwnShare(m Resolved) (_ catalog.Record, ok bool) {
 	shares, err := op.Catalog.ByID(m.ID, 1)
-	if err == nil && len(shares) == 0 && m.Kind == names.KindDir {
-		_, shares, err = op.Catalog.Files(m.ID)
-	}
 	if err != nil || len(shares) == 0 {
 		return catalog.Record{}, false
 	}

@@ -27,6 +27,8 @@ import (
 type Selection struct {
 	Hidden  bool
 	Exclude []string
+	// ExcludedByShare has the patterns with which the user shares the directory.
+	ExcludedByShare []string
 	// Check, if set, returns an error for an entry that must be left out as a problem.
 	Check func(local string, isDir bool) error
 }
@@ -100,6 +102,7 @@ func (j *job) sealDir(path string, info fs.FileInfo, chosen Selection) (seal.Hea
 	if err != nil {
 		return seal.Head{}, err
 	}
+	byShare, _ := disk.ReadPatterns(chosen.ExcludedByShare) // they were valid when the share was added
 	root, err := os.OpenRoot(path)
 	if err != nil {
 		return seal.Head{}, err
@@ -113,7 +116,7 @@ func (j *job) sealDir(path string, info fs.FileInfo, chosen Selection) (seal.Hea
 		check = func(string, bool) error { return nil }
 	}
 	walked := map[names.Path]disk.WalkEntry{}
-	w := &disk.Walker{Root: root, Hidden: chosen.Hidden, Exclude: excluded, Problem: j.problems.Add,
+	w := &disk.Walker{Root: root, Hidden: chosen.Hidden, Exclude: excluded, AlsoExclude: byShare, Problem: j.problems.Add,
 		Skip: func(local string, _ disk.Identity, dir bool) bool {
 			return dir && node.IsHome(filepath.Join(path, filepath.FromSlash(local)))
 		},

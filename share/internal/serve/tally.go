@@ -32,7 +32,7 @@ func (d *dataServer) chooseTally(id content.ID, found catalog.Holders) *tally {
 	for i := range found.Shares {
 		switch r := &found.Shares[i]; {
 		case !d.mayDownload(*r):
-		case r.Stage == catalog.StageSynced || d.server.Access.Offered(r.Path, d.from.ID):
+		case r.Stage == catalog.StageSynced || r.Owner.Kind == report.OwnerOffer:
 			return nil
 		case r.Kind == names.KindDir && r.ID == id:
 			d.server.uploads.recordListing(d.from.ID, id)

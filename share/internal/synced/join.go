@@ -160,7 +160,7 @@ func (s *Syncer) Invite(dir string, life time.Duration) error {
 		if err := f.exchange.checkRoomForDevice(); err != nil {
 			return err
 		}
-		_, err = s.Offers.Create(report.Offer{Sync: &report.OfferedFolder{ID: f.id, Name: now.Name}, Left: 1, Expires: time.Now().Add(life)}, nil, nil, true)
+		_, err = s.Offers.Create(report.Offer{Sync: &report.OfferedFolder{ID: f.id, Name: now.Name}, Left: 1, Expires: time.Now().Add(life)}, nil, true)
 	}
 	s.changed.Ring()
 	return err

@@ -41,7 +41,7 @@ func (in *Interpreter) findHere(ctx context.Context, matches func(listedShare) b
 			found = append(found, s)
 		}
 	}
-	for r, err := range in.Catalog.Shares() {
+	for r, err := range in.Catalog.Rows() {
 		if err != nil {
 			break
 		}

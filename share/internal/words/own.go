@@ -86,7 +86,7 @@ func (in *Interpreter) findAtPath(path string) ([]catalog.Record, error) {
 	if !filepath.IsAbs(path) {
 		return nil, nil
 	}
-	r, ok, err := in.Catalog.ByPath(in.Catalog.SpellPath(filepath.Clean(path)))
+	r, ok, err := in.Catalog.RowAt(in.Catalog.SpellPath(filepath.Clean(path)))
 	if !ok {
 		return nil, err
 	}

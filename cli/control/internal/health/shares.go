@@ -34,7 +34,7 @@ func (s *Shares) Add(sh share.Share, standing share.Standing, watch finding.Caus
 		s.single = append(s.single, finding.DamagedListing.About(name).Because(finding.Cause{Text: sh.Problems[0].Why}).Report(atPath))
 		return
 	}
-	if sh.Scope.ByID || isHalted(standing) { // a pin has a state of its own
+	if !sh.Owner.IsZero() || isHalted(standing) { // an offer, a link or a pin has a state of its own
 		return
 	}
 	s.incomplete.add(name, sh.ProblemCount)

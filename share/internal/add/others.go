@@ -1,0 +1,59 @@
+package add
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+)
+
+// otherRecords are the records that may have hashes for the files of a job: those at, above and below its path.
+type otherRecords struct {
+	once sync.Once
+	keys map[string][]catalog.Key // by their paths
+}
+
+// listRecordsAbove returns the keys of the records that may have the file at path.
+func (a *addJob) listRecordsAbove(path string) []catalog.Key {
+	a.others.once.Do(func() {
+		a.others.keys, _ = a.adder.Catalog.KeysAround(a.path) // after an error, the files are read
+	})
+	if len(a.others.keys) == 0 {
+		return nil
+	}
+	keys := slices.Clone(a.others.keys[path])
+	for dir := range parentDirs(path) {
+		keys = append(keys, a.others.keys[dir]...)
+	}
+	return keys
+}
+
+// findHashInOtherRecords spares a second command from reading a file again. If any record doubts the file, it must be read.
+func (a *addJob) findHashInOtherRecords(ctx context.Context, path string, now disk.Identity) (_ catalog.HashedFile, ok bool, _ error) {
+	if a.updatedKey != 0 { // a scan has its own rules for files that are being written
+		return catalog.HashedFile{}, false, nil
+	}
+	h := catalog.HashedFile{Path: path, Record: catalog.FileRecord{Identity: now}, Watched: a.watch != nil}
+	var source catalog.Key
+	for _, key := range a.listRecordsAbove(path) {
+		was, has, err := a.adder.Catalog.File(key, path)
+		if err != nil {
+			return h, false, err
+		}
+		if !has || !was.Identity.SameVersion(now) {
+			continue
+		}
+		disagrees := source != 0 && was.ID != h.Record.ID
+		if was.Modified || disagrees || key == a.previous.Key { // the caller has not trusted the previous record
+			return h, false, nil
+		}
+		source = key
+		h.Record.ID = was.ID
+	}
+	if source == 0 {
+		return h, false, nil
+	}
+	return a.verifyRecord(ctx, source, h)
+}

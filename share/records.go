@@ -1,0 +1,123 @@
+package share
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/p2pshare/p2pshare/share/internal/access"
+	"github.com/p2pshare/p2pshare/share/internal/add"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// Records manages the records that links and pins make of files. Such a record belongs to its owner alone: it changes no share,
+// and only End and Library.Remove end it. Those of links also end with the process. This peer can read the files by their IDs, and
+// other peers can read those of a pin.
+//
+// It is for p2pshare itself, and may change.
+type Records struct{ library *Library }
+
+// RecordsOf returns the records of a library.
+//
+// It is for p2pshare itself, and may change.
+func RecordsOf(l *Library) Records { return Records{l} }
+
+// Make records the file or directory at the absolute path as it is now, in place of the owner's earlier record of it. hidden and
+// exclude are as in AddOptions. Restricted entries are left out as problems. For a pin, Make returns ErrRefused if path itself
+// is restricted to some peers. Otherwise it returns the errors of Library.Add.
+func (rs Records) Make(ctx context.Context, owner report.Owner, path string, hidden bool, exclude []string) (Share, error) {
+	l := rs.library
+	if owner.IsZero() {
+		return Share{}, fmt.Errorf("a record needs an owner: %w", ErrRefused)
+	}
+	return runUntilClose(ctx, l, func(ctx context.Context) (Share, error) {
+		q := add.Request{Owner: owner, Path: l.spellPath(path), Hidden: hidden, Exclude: exclude}
+		if download, ok := l.findDownloadToPin(ctx, q); ok {
+			return l.adder.CopyRecord(ctx, download, owner, nil)
+		}
+		return l.adder.Record(ctx, q)
+	})
+}
+
+// Find returns the owner's record of path, or ErrNotShared.
+func (rs Records) Find(owner report.Owner, path string) (Share, error) {
+	r, err := rs.load(owner, path)
+	return r.Share, err
+}
+
+func (rs Records) load(owner report.Owner, path string) (catalog.Record, error) {
+	return returnResultIfOpen(rs.library, func() (catalog.Record, error) {
+		r, ok, err := rs.library.catalog.ByOwner(owner, path)
+		if err == nil && !ok {
+			err = fmt.Errorf("%s: %w", names.Escape(path), ErrNotShared)
+		}
+		return r, err
+	})
+}
+
+// At returns the records of path, the oldest first.
+func (rs Records) At(path string) ([]Share, error) {
+	return returnResultIfOpen(rs.library, func() (list []Share, _ error) {
+		all, err := rs.library.catalog.OwnedAt(path)
+		for _, r := range all {
+			list = append(list, r.Share)
+		}
+		return list, err
+	})
+}
+
+// End removes the owner's record of path, if there is one.
+func (rs Records) End(owner report.Owner, path string) error {
+	r, err := rs.load(owner, path)
+	if errors.Is(err, ErrNotShared) {
+		return nil
+	}
+	if err == nil {
+		_, err = rs.library.removeShare(r, report.StateRemoved)
+	}
+	return err
+}
+
+// EndEarlierShare removes the share that an earlier release has made for a link, unless the user has added the path since.
+func (rs Records) EndEarlierShare(path string) { rs.library.endEarlierShare(path) }
+
+// OptionsOf returns the options with which s was made. They are zero if they are unknown.
+func (rs Records) OptionsOf(s Share) AddOptions {
+	r, _ := rs.load(s.Owner, s.Path) // zero after an error
+	o, _ := add.OptionsOf(r)
+	return AddOptions(o)
+}
+
+// IsUnchanged is like Library.Unchanged, for the record s.
+func (rs Records) IsUnchanged(ctx context.Context, s Share) (bool, error) {
+	r, err := rs.load(s.Owner, s.Path)
+	if err != nil {
+		return false, err
+	}
+	return runUntilClose(ctx, rs.library, func(ctx context.Context) (bool, error) { return rs.library.adder.IsUnchanged(ctx, r) })
+}
+
+// ListOmitted is like Library.OmittedFromShare, for the record s.
+func (rs Records) ListOmitted(ctx context.Context, s Share) ([]string, error) {
+	r, err := rs.load(s.Owner, s.Path)
+	if err != nil {
+		return nil, err
+	}
+	return runUntilClose(ctx, rs.library, func(ctx context.Context) ([]string, error) { return rs.library.adder.ListOmitted(ctx, r) })
+}
+
+// IsReplica reports whether this peer's replica of a pin depends on the record s. It is true after an error.
+func (rs Records) IsReplica(s Share) bool {
+	replica, _, err := rs.library.store.Get(s.ID)
+	if err != nil || !replica.Adopted {
+		return err != nil
+	}
+	shared, err := rs.load(report.Owner{}, s.Path)
+	return err != nil || shared.ID != s.ID || !access.IsPublicForGood(shared)
+}
+
+// spellPath returns an absolute path in the form under which the catalog has its records.
+func (l *Library) spellPath(path string) string { return l.catalog.SpellPath(filepath.Clean(path)) }
