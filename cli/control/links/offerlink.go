@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/netip"
 	"path"
@@ -258,7 +257,7 @@ func (s *Server) AnswerEnded(ctx context.Context) error {
 }
 
 func (l *servedLink) serveEndedNotice(ctx context.Context) error {
-	listener, err := net.Listen("tcp", l.listener.Addr().String())
+	listener, err := listenTCP(l.machine, l.listener.Addr().String())
 	if err != nil { // another program has the port now
 		return nil
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/gateway"
 	"github.com/p2pshare/p2pshare/cli/page"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/share"
@@ -35,6 +36,7 @@ type servedLink struct {
 	contents gateway.Config
 	items    []share.Meant // the file or directory to serve, or all files and directories of an offer; empty: the link only receives files
 	assumed  string        // see share.Meaning.Doubt
+	machine  node.Machine  // nil: the real computer
 	listener net.Listener
 	host     string // the only host name that is accepted in requests
 	Url      string // with the token
@@ -110,11 +112,11 @@ func contentSecurityPolicy() string {
 }
 
 func (l *servedLink) listenAndAddRoutes(address string, port int) error {
-	addr, err := chooseListenAddr(address)
+	addr, err := chooseListenAddr(l.machine, address)
 	if err != nil {
 		return err
 	}
-	if l.listener, err = net.Listen("tcp", netip.AddrPortFrom(addr, uint16(port)).String()); err != nil {
+	if l.listener, err = listenTCP(l.machine, netip.AddrPortFrom(addr, uint16(port)).String()); err != nil {
 		return explainListenError(err, addr, port)
 	}
 	l.host = strings.TrimSuffix(l.listener.Addr().String(), ":80") // browsers omit port 80

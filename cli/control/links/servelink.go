@@ -53,6 +53,8 @@ type Config struct {
 	Folder  *folder.Folder
 	// Explain returns the error for a user who asked for a file that was not found.
 	Explain func(error) *fault.Error
+	// Machine is the simulated computer of a test. Nil: the real one.
+	Machine node.Machine
 	Log     *slog.Logger
 }
 
@@ -328,13 +330,13 @@ func (s *Server) openLocalLink(ctx context.Context, l *servedLink, path string) 
 }
 
 func (s *Server) newLink(expires time.Time) *servedLink {
-	return &servedLink{contents: s.Cfg.Contents, token: rand.Text(), cookie: rand.Text(), made: time.Now(), expires: expires.Round(0),
+	return &servedLink{contents: s.Cfg.Contents, machine: s.Cfg.Machine, token: rand.Text(), cookie: rand.Text(), made: time.Now(), expires: expires.Round(0),
 		told: func(*api.Received) {}, arrived: s.arrivals.Ring, noSpace: func(string, error) {}, stop: func() {}, end: func() {}}
 }
 
 // chooseListenAddr returns the address to listen on. The default is this machine's private address on the local
 // network.
-func chooseListenAddr(given string) (netip.Addr, error) {
+func chooseListenAddr(m node.Machine, given string) (netip.Addr, error) {
 	if given != "" {
 		a, err := netip.ParseAddr(given)
 		if err != nil || a.IsUnspecified() {
@@ -342,7 +344,7 @@ func chooseListenAddr(given string) (netip.Addr, error) {
 		}
 		return a, nil
 	}
-	a := node.HomeAddr()
+	a := findHomeAddr(m)
 	if !a.IsValid() {
 		return a, fault.Errorf(fault.Failed, "this device has no private IPv4 address").WithHint("name the one to serve at: --address IP").OfKind("no_network_address")
 	}
