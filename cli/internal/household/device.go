@@ -108,8 +108,10 @@ func (w *world) loseDevice(d *device) {
 }
 
 // readFiles returns all files of the user, including hidden ones.
-func (d *device) readFiles() files {
-	found, dir := files{}, os.DirFS(d.dir)
+func (d *device) readFiles() files { return readTree(os.DirFS(d.dir)) }
+
+func readTree(dir fs.FS) files {
+	found := files{}
 	fs.WalkDir(dir, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() {
 			data, _ := fs.ReadFile(dir, name) // a file that can't be read counts as lost

@@ -14,6 +14,7 @@
 //	hints.go      which commands a person finds on a screen
 //	words.go      how a person types the words of one screen into other commands
 //	stranger.go   the visits of strangers
+//	guest.go      how a guest without p2pshare downloads a link
 //	screens.go    what the lines of a screen mean
 //	promises.go   who may get which file, according to the screens
 //	reading.go    how the checker turns screens into promises
@@ -30,6 +31,12 @@
 //	jobs.go       one run of pin, and whether its screens call the folder safe
 //	restoring.go  how a person gets all versions back on a new laptop
 //	ledger.go     the check that all safe versions have come back
+//
+// In a third kind, one person types add, send, serve-link and pin for the same path:
+//
+//	onepath.go    the course of such a history, and what that person does; begin here
+//	handouts.go   what the audience of each command must get, and may get
+//	audiences.go  how strangers, receivers, guests and a group take their files
 //
 // All devices share the working directory of the process, which is changed before each command. So only one history can run
 // in a process at a time.

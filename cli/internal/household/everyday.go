@@ -35,13 +35,11 @@ func (w *world) forwardReceivedFile(d *device) bool {
 	return true
 }
 
-// checkLeftOut checks that a new share or offer has a reason for each entry that it lacks.
+// checkLeftOut checks that a new share, offer or link has a reason for each entry that it lacks.
 func (k *checker) checkLeftOut(p *promise, entries []string) {
 	k.story.Counts["shares and offers that must go whole"]++
 	disk := k.disks[p.holder]
-	// An offer of a folder that is shared with everybody has the files of that share.
-	isOpenShare := func(share *promise) bool { return share.path == p.path && share.terms.people == nil }
-	isForEverybody := isOpenShare(p) || slices.ContainsFunc(k.listShares(p.holder), isOpenShare)
+	isForEverybody := p.terms.people == nil
 	for _, entry := range entries {
 		name := path.Join(p.root, entry)
 		isStated := slices.ContainsFunc(k.promises, func(share *promise) bool {

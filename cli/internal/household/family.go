@@ -71,25 +71,25 @@ func (f *family) inviteAs(role string) []string {
 }
 
 // arrange runs a command that must succeed, and returns its screen. Only the long form of the story shows it.
-func (f *family) arrange(d *device, args ...string) string {
+func (w *world) arrange(d *device, args ...string) string {
 	c := d.start(strings.NewReader(""), args...)
-	f.story.keepScreen(c)
-	f.await(c)
+	w.story.keepScreen(c)
+	w.await(c)
 	if c.isRunning() || c.exit != exitDone {
-		f.story.fail(commandFails, c, "%s fails", c)
+		w.story.fail(commandFails, c, "%s fails", c)
 	}
 	return c.screen.String()
 }
 
 // wake starts the daemon of a device, unless it runs.
-func (f *family) wake(d *device) {
+func (w *world) wake(d *device) {
 	if d.hasDaemon() {
 		return
 	}
-	d.machine.Plug(f.home.wires, d.host)
+	d.machine.Plug(w.home.wires, d.host)
 	c := d.start(strings.NewReader(""), "daemon")
-	f.story.keepScreen(c)
-	f.await(c)
+	w.story.keepScreen(c)
+	w.await(c)
 }
 
 // slowDown limits the uploads of a device until its daemon stops.

@@ -96,8 +96,8 @@ func (f *family) readVerdict(j *job) {
 }
 
 // readPinState returns the state that pins shows for the name of an owner's folder, such as "ok 3/3", or "".
-func (f *family) readPinState(o *owner) string {
-	for _, pin := range pinPattern.FindAllStringSubmatch(f.arrange(o.laptop, "pins"), -1) {
+func (w *world) readPinState(o *owner) string {
+	for _, pin := range pinPattern.FindAllStringSubmatch(w.arrange(o.laptop, "pins"), -1) {
 		if state, name := pin[1], pin[2]; name == o.folder {
 			return state
 		}

@@ -35,9 +35,6 @@ func (k *checker) readResult(c *command) {
 // readLine records what a line of any command says, also long after the command's result.
 func (k *checker) readLine(c *command, line string) {
 	d := c.device
-	if m := narrowedPattern.FindStringSubmatch(line); m != nil {
-		k.withdraw(d, d.relativePath(m[1]))
-	}
 	if m := extendedPattern.FindStringSubmatch(line); m != nil {
 		k.extendShares(d, strings.Split(m[1], ", "), m[2] != "", m[3] == "beyond")
 	}

@@ -11,7 +11,7 @@ import (
 
 var (
 	// pinPattern matches the state and the name in a line of pins.
-	pinPattern = regexp.MustCompile(`(?m) [0-9a-f]{8}  (\S.*?)  +(\S+)/(?:  |$)`)
+	pinPattern = regexp.MustCompile(`(?m) [0-9a-f]{8}  (\S.*?)  +(\S+?)/?(?:  |$)`)
 	// versionPattern matches the word for a version and its ID, as in @family/Documents#798f03aa.
 	versionPattern = regexp.MustCompile(`@\S+#([0-9a-f]+)`)
 	// datePattern matches the date with which the line of a version begins.

@@ -22,13 +22,13 @@ var (
 	clockPattern     = regexp.MustCompile(`(?m)^(?:reach .*, )?until +(\d\d:\d\d)`)
 	leftOutPattern   = regexp.MustCompile(`(?m)^warning: left out (.+?): `)
 	takenOutPattern  = regexp.MustCompile(`(?m)^warning: (.+) is now shared without it`)
-	narrowedPattern  = regexp.MustCompile(`warning: (.+) was shared with .+, and has changed since: it is for the receiver only`)
 	removedPattern   = regexp.MustCompile(`(?m)^removed .*\(the file stays at (.*)\)$`)
 	extendedPattern  = regexp.MustCompile(`^shared +(.*?)( and \d+ more)?, also (on|beyond) this network`)
 	alsoSharePattern = regexp.MustCompile(`^note: this device also shares what was added earlier: (.*?);`)
 	sentPattern      = regexp.MustCompile(`^sent +(.+?), [^,]*, to "?(\w+)`)
 	deliveredPattern = regexp.MustCompile(`^delivered to "?(\w+)`)
 	codePattern      = regexp.MustCompile(`\d{4}(-[a-z]+){3,}`)
+	offerIDPattern   = regexp.MustCompile(`"id":"(\w+)"`)
 	peerIDPattern    = regexp.MustCompile(`12D3Koo\w{45}`)
 	farPattern       = regexp.MustCompile(`anywhere|through your bootstrap peer|for now on this network`)
 	joinPattern      = regexp.MustCompile(`([\d.]+:\d+) ?(p2pshare-key-\S+)?`)
@@ -69,8 +69,12 @@ func hasResult(verb, screen string) bool {
 	switch verb {
 	case "daemon", "bootstrap":
 		return isReady(screen)
-	case "add", "send":
+	case "add":
 		return findLabeled(screen, "reach") != ""
+	case "send":
+		return findLabeled(screen, "reach") != "" || findLabeled(screen, "to") != ""
+	case "serve-link":
+		return findLabeled(screen, "serves") != ""
 	}
 	return false
 }

@@ -17,6 +17,7 @@ var steps = []struct {
 	{22, (*world).getShare},
 	{6, (*world).typePrintedWord},
 	{6, (*world).sendPath},
+	{5, (*world).serveLink},
 	{14, (*world).getOffer},
 	{9, (*world).changeFile},
 	{10, (*world).forwardReceivedFile},
@@ -151,7 +152,7 @@ func (w *world) sendPath(d *device) bool {
 		return false
 	}
 	name := pick(w, paths)
-	w.typeCommand(d, "send", name, "--no-link") // the link for browsers would open a real socket
+	w.typeCommand(d, "send", name)
 	if w.happens(0.5) {
 		w.pause(time.Second)
 		w.changeFileIn(d, name)

@@ -34,6 +34,15 @@ const (
 	downloadListed    FaultKind = "leak: a download is listed"
 	widerThanTyped    FaultKind = "leak: a flag is ignored"
 
+	leakToStranger FaultKind = "leak: a name brings more than add has shared"
+	leakByID       FaultKind = "leak: an ID brings a file that is not public"
+	leakToGuest    FaultKind = "leak: a guest gets more than the link"
+	leakToReceiver FaultKind = "leak: a receiver gets more than was sent"
+	leakToGroup    FaultKind = "leak: a group gets more than was pinned"
+	codeWorksTwice FaultKind = "leak: a code works twice"
+	shareUnlisted  FaultKind = "blocked: a share is no longer listed"
+	besideRefused  FaultKind = "refused: a command that would work alone"
+
 	notFoundUntrue  FaultKind = "untrue: not found"
 	sentUntrue      FaultKind = "untrue: sent"
 	promiseBroken   FaultKind = "blocked: a promised file does not arrive"
@@ -128,10 +137,13 @@ var longWordPattern = regexp.MustCompile(`([\w-]{14})[\w-]{30,}`)
 
 func shorten(text string) string { return longWordPattern.ReplaceAllString(text, "$1…") }
 
-func (c *command) String() string { return c.device.name + "$ " + shorten(strings.Join(c.args, " ")) }
+func (c *command) String() string {
+	line := strings.ReplaceAll(strings.Join(c.args, " "), c.device.dir, "~")
+	return c.device.name + "$ " + shorten(line)
+}
 
-// progressPattern matches the lines of progress.
-var progressPattern = regexp.MustCompile(`^(looking|asking|searching|dialling|fetching|verifying|writing|hashing|note: copying|\{"event":"progress"|\n)`)
+// progressPattern matches the lines of progress, and those of QR codes.
+var progressPattern = regexp.MustCompile(`^(looking|asking|searching|dialling|fetching|verifying|writing|hashing|note: copying|\{"event":"progress"|\n|\x1b\[30;107m)`)
 
 func (c *command) indentScreen() string {
 	var b strings.Builder

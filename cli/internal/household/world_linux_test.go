@@ -39,7 +39,15 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func TestHistories(t *testing.T) { testHistories(t, Run, testset.Count(3, 100, 3000)) }
+func TestHistories(t *testing.T) { testHistories(t, runEitherKind, testset.Count(3, 100, 3000)) }
+
+// runEitherKind tells a history of one path for an even seed, and otherwise one of the whole household.
+func runEitherKind(t *testing.T, seed uint64) *Story {
+	if seed%2 == 0 {
+		return RunOnePath(t, seed)
+	}
+	return Run(t, seed)
+}
 
 func TestNights(t *testing.T) { testHistories(t, RunNights, testset.Count(2, 6, 1000)) }
 

@@ -144,6 +144,12 @@ func (c *conn) Close() error {
 	return nil
 }
 
+// CloseWrite ends only the sending direction, as that of a TCP connection does.
+func (c *conn) CloseWrite() error {
+	c.out.end(io.EOF)
+	return nil
+}
+
 func (c *conn) reset() {
 	c.in.abort(syscall.ECONNRESET)
 	c.out.abort(syscall.ECONNRESET)
