@@ -131,7 +131,7 @@ func TestSharesOfPagesOnUpToItsLimit(t *testing.T) {
 		}
 		t.Cleanup(func() { lib.Close() })
 		p := peertest.NewPublisher(t)
-		lines := make([][]byte, 1100)
+		lines := make([][]byte, 10_100)
 		for i := range lines {
 			lines[i] = peertest.ManifestLine(p.Sign(t, p.Manifest(names.Name(fmt.Sprint("file ", i)), sharetest.NumberID(i), int64(i))))
 		}
@@ -151,7 +151,7 @@ func TestSharesOfPagesOnUpToItsLimit(t *testing.T) {
 			limit, want int
 			asked       int32
 		}{
-			{-1, 1, 1}, {0, 1, 1}, {1, 1, 1}, {20, 20, 1}, {64, 64, 1}, {65, 65, 2}, {200, 200, 4}, {1000, 1000, 16}, {min(1<<40, math.MaxInt), 1000, 16},
+			{-1, 1, 1}, {0, 1, 1}, {1, 1, 1}, {20, 20, 1}, {64, 64, 1}, {65, 65, 2}, {200, 200, 4}, {1000, 1000, 16}, {min(1<<40, math.MaxInt), 10_000, 157},
 		} {
 			asked.Store(0)
 			got, err := lib.SharesOf(t.Context(), endless.AddrInfo(), tt.limit)

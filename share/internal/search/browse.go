@@ -19,7 +19,7 @@ import (
 const (
 	// sharedMax is the maximum number of shares that SharesOf returns. A peer sends them in pages of up to
 	// 64.
-	sharedMax = 1000
+	sharedMax = wire.ListTotalMax
 	// browseMax is the maximum time for requesting all pages; manifest.AskMax limits each page.
 	browseMax = 4 * manifest.AskMax
 	// pagesWithoutNewsMax is how many pages without a new share are accepted. Such pages come from a peer that has lost a disk
