@@ -64,7 +64,7 @@ func TestLinkTakesItsSecretAsAPassword(t *testing.T) {
 			programRequest{"PROPFIND", "/", "", nil, 401, "Www-Authenticate: Basic"},
 			programRequest{"PUT", "/a.txt", "a", nil, 401, "password"})
 	}
-	if status, _, h := b.do("GET", "/file", "", nil, "Accept", "*/*", "User-Agent", "Mozilla/5.0"); status != 401 || h.Get("WWW-Authenticate") != "" {
+	if status, _, h := b.do("GET", "/file", "", nil, "Accept", "*/*", "Referer", b.base+"/"); status != 401 || h.Get("WWW-Authenticate") != "" {
 		t.Errorf("a browser gets %d %v, want no password dialog", status, h)
 	}
 	b.checkAsProgram(token,
@@ -80,12 +80,13 @@ func TestLinkTakesItsSecretAsAPassword(t *testing.T) {
 		programRequest{"PUT", "/a.txt", "a", []string{"Origin", "http://evil.example"}, 403, "elsewhere"},
 		programRequest{"GET", "/", "", []string{"Host", "evil.example"}, 403, "elsewhere"},
 		programRequest{"PUT", "/a.txt", "first", nil, 201, "saved as a.txt"},
-		programRequest{"PUT", "/a.txt", "new", nil, 201, "saved as a (2).txt"},
-		programRequest{"PROPFIND", "/a.txt", "", nil, 207, "getcontentlength>3<"},
+		programRequest{"PUT", "/./a.txt", "new", nil, 201, "saved as a (2).txt"},
+		programRequest{"PROPFIND", "/./a.txt", "", nil, 207, "getcontentlength>3<"},
 		programRequest{"GET", "/a.txt", "", nil, 404, ""},
 		programRequest{"PUT", "/large.txt", "123456", nil, 413, ""},
 		programRequest{"PUT", "/.profile", "a", nil, 400, ""},
-		programRequest{"PUT", "/../a.txt", "a", nil, 409, ""},
+		programRequest{"PUT", "/../a.txt", "a", nil, 400, ""},
+		programRequest{"PUT", "/day/a.txt", "a", nil, 409, "no folders"},
 		programRequest{"DELETE", "/a.txt", "", nil, 403, ""})
 	if files, err := os.ReadDir(into); len(files) != 2 || string(must(os.ReadFile(filepath.Join(into, "a.txt")))(t)) != "first" {
 		t.Errorf("the directory holds %v, %v, want two files, and the first one unchanged", files, err)

@@ -3,6 +3,7 @@ package gateway
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -70,7 +71,9 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 	files := 0
 	var missing missingFiles
 	for p, err := range g.archiveEntries(r, contents, o) {
-		if files++; err == nil && files > archiveFiles {
+		files++
+		err = cmp.Or(err, r.Context().Err())
+		if err == nil && files > archiveFiles {
 			err = fault.Errorf(fault.Refused, "more than %d files are too many for one archive: p2pshare get has no such limit", archiveFiles)
 		}
 		if err == nil && !missing.addIfMissing(g, r, p) {

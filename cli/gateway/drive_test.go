@@ -89,13 +89,13 @@ func TestDriveListsWithoutDataAndReadsThrough(t *testing.T) {
 }
 
 func TestDriveNamesAreUniqueAndFit(t *testing.T) {
-	dir := newDriveDir([]*driveNode{{name: "a.txt"}, {name: "a.txt"}, {name: "a (1).txt"}, {name: "x/y"}, {name: ".."}, {name: ""}, {name: "\x01"}})
-	if got := strings.Join(dir.names, "|"); got != "_|_ (1)|__|a (1) (1).txt|a (1).txt|a.txt|x_y" {
+	dir := newDAVDir([]*davNode{{name: "a.txt"}, {name: "a.txt"}, {name: "a (1).txt"}, {name: "x/y"}, {name: ".."}, {name: ""}, {name: "\x01"}})
+	if got := strings.Join(dir.names, "|"); got != "_|_ (1)|__|a (1).txt|a (2).txt|a.txt|x_y" {
 		t.Errorf("names = %s", got)
 	}
 }
 
-// After a shared directory has changed, the drive must not show its cached old listing.
+// After a shared directory has changed, the drive must not show its old listing.
 func TestDriveKeepsDirectoriesOfContents(t *testing.T) {
 	p := startPeer(t)
 	os.MkdirAll(filepath.Join(p.dir, "album"), 0o755)
@@ -112,15 +112,5 @@ func TestDriveKeepsDirectoriesOfContents(t *testing.T) {
 				t.Errorf("PROPFIND = %v, %d, want %s", hrefs, status, want)
 			}
 		}
-	}
-	d := newDrive(nil)
-	dir := func(names int) *driveDir { return &driveDir{names: make([]string, names)} }
-	for i := range 3 {
-		d.cacheDir(fmt.Sprint("a", i), dir(dirCacheMax/2-1))
-		d.cacheDir("large", dir(dirCacheMax+1))
-	}
-	d.last.Stop()
-	if len(d.dirs) != 1 || d.cachedDir("a2") == nil || d.cachedDir("large") != nil {
-		t.Errorf("%d directories are kept, want the last that is not too large", len(d.dirs))
 	}
 }

@@ -16,7 +16,7 @@
 // response has a sandbox policy without scripts, and file types that could contain scripts or links can only
 // be downloaded: see headers.go.
 //
-// Begin reading at Gateway.serveRequestedContent.
+// Begin reading at Gateway.serveRequestedContent. The drive and links have one WebDAV handler, in dav.go.
 //
 // It is for p2pshare itself, and may change.
 package gateway
@@ -62,6 +62,8 @@ const (
 	// Without this cache, a media player would cause a lookup every few seconds.
 	nameCacheMax  = 256
 	nameCacheTime = 15 * time.Second
+	// datesCacheTime is how long the dates of a directory are cached.
+	datesCacheTime = time.Minute
 )
 
 type Config struct {
@@ -101,6 +103,7 @@ type Gateway struct {
 	cfg   Config
 	slots chan struct{} // holds one token per response; its capacity is answersMax
 	names cache[share.Meant]
+	drive func() http.Handler
 
 	meanings cache[share.Meaning]
 	dates    cache[report.Dates] // of directories, by ID
@@ -108,10 +111,12 @@ type Gateway struct {
 
 func New(c Config) *Gateway {
 	c.PagePolicy = cmp.Or(c.PagePolicy, policyPage)
-	return &Gateway{cfg: c, slots: make(chan struct{}, answersMax),
+	g := &Gateway{cfg: c, slots: make(chan struct{}, answersMax),
 		names:    cache[share.Meant]{max: nameCacheMax, time: nameCacheTime},
-		dates:    cache[report.Dates]{max: nameCacheMax, time: dirCacheTime},
+		dates:    cache[report.Dates]{max: nameCacheMax, time: datesCacheTime},
 		meanings: cache[share.Meaning]{max: nameCacheMax, time: nameCacheTime}}
+	g.drive = sync.OnceValue(g.newDriveHandler)
+	return g
 }
 
 // ServeOn registers the handlers for shared content and the WebDAV drive on mux.
@@ -119,11 +124,9 @@ func (g *Gateway) ServeOn(mux *http.ServeMux) {
 	mux.HandleFunc("GET /b3/{hash}", g.serveByID)
 	mux.HandleFunc("GET /b3/{hash}/{path...}", g.serveByID)
 	mux.HandleFunc("GET /name/{what...}", g.serveByName)
-	d := newDrive(g)
-	mux.Handle(drivePath, d)
-	mux.Handle(drivePath+"/", d)
-	mux.Handle("OPTIONS /{$}", d)
-	mux.Handle("PROPFIND /{$}", d)
+	for _, pattern := range []string{drivePath, drivePath + "/", "OPTIONS /{$}", "PROPFIND /{$}"} {
+		mux.Handle(pattern, g.drive())
+	}
 }
 
 func (g *Gateway) serveByID(w http.ResponseWriter, r *http.Request) {
@@ -210,22 +213,29 @@ func (g *Gateway) serveWithinLimit(w http.ResponseWriter, r *http.Request, serve
 // Answer serves a result of Look. If the URL has a query parameter "path", Answer serves the file at that
 // path inside the directory.
 func (g *Gateway) Answer(w http.ResponseWriter, r *http.Request, m share.Meant) {
-	g.serveWithinLimit(w, r, func() error {
-		o := g.openOptions()
-		if inside := r.URL.Query().Get("path"); inside != "" {
-			p, err := share.ParsePath(inside)
-			if err != nil {
-				return err
-			}
-			if m, err = g.cfg.Library.LookIn(r.Context(), m, p, o); err != nil {
-				return err
-			}
-		}
-		return g.serveContent(w, r, m, o)
-	})
+	if entry, ok := g.FindRequested(w, r, m); ok {
+		g.AnswerFile(w, r, entry)
+	}
 }
 
-// AnswerFile is like Answer for a file, but ignores the parameter "path".
+// FindRequested returns the entry of m that the query parameter "path" names, or m if there is no such parameter. If it
+// fails, it answers the request.
+func (g *Gateway) FindRequested(w http.ResponseWriter, r *http.Request, m share.Meant) (entry share.Meant, ok bool) {
+	inside := r.URL.Query().Get("path")
+	if inside == "" {
+		return m, true
+	}
+	p, err := share.ParsePath(inside)
+	if err == nil {
+		entry, err = g.lookInside(r.Context(), m, p)
+	}
+	if err != nil {
+		g.serveError(w, r, err)
+	}
+	return entry, err == nil
+}
+
+// AnswerFile is like Answer, but ignores the parameter "path".
 func (g *Gateway) AnswerFile(w http.ResponseWriter, r *http.Request, m share.Meant) {
 	g.serveWithinLimit(w, r, func() error { return g.serveContent(w, r, m, g.openOptions()) })
 }
@@ -261,8 +271,9 @@ func (g *Gateway) Look(ctx context.Context, what share.What, o share.OpenOptions
 
 // cache keeps values for a limited time. It is emptied when it has max values. It is safe for concurrent use.
 type cache[T any] struct {
-	max  int
-	time time.Duration
+	max    int
+	time   time.Duration
+	timeOf func(T) time.Duration // if set, it replaces time
 
 	mu     sync.Mutex
 	values map[string]cacheEntry[T] // guarded by mu
@@ -284,13 +295,21 @@ func (c *cache[T]) getOrLoad(key string, load func() (T, error)) (T, error) {
 	if err != nil {
 		return v, err
 	}
+	c.put(key, v)
+	return v, nil
+}
+
+func (c *cache[T]) put(key string, v T) {
+	life := c.time
+	if c.timeOf != nil {
+		life = c.timeOf(v)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.values == nil || len(c.values) >= c.max {
 		c.values = map[string]cacheEntry[T]{}
 	}
-	c.values[key] = cacheEntry[T]{v, time.Now().Add(c.time)}
-	return v, nil
+	c.values[key] = cacheEntry[T]{v, time.Now().Add(life)}
 }
 
 func (g *Gateway) serveFile(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) error {

@@ -60,6 +60,15 @@ func Seal(h http.Header, policy string) {
 	h.Set("Referrer-Policy", "no-referrer")
 }
 
+// WantsPage reports whether a request asks for a page that a person will read. Some programs, such as wget2, name HTML
+// among all other types as a browser does, but name no language.
+func WantsPage(r *http.Request) bool {
+	accepted := r.Header.Get("Accept")
+	takesAnything := strings.Contains(accepted, "*/*")
+	isForReader := r.Header.Get("Accept-Language") != "" || r.Header.Get("Upgrade-Insecure-Requests") != ""
+	return strings.Contains(accepted, "text/html") && (isForReader || !takesAnything)
+}
+
 // inlineTypes lists the media types that browsers display and that can't run scripts in a page. Browsers
 // show a PDF in a viewer with an origin of its own, also under policyFile. All other files are downloaded, in
 // particular HTML, SVG, XML and scripts.

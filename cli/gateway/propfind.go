@@ -3,10 +3,10 @@ package gateway
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"encoding/xml"
 	"errors"
 	"io"
-	"io/fs"
 	"net/http"
 	"net/url"
 	"path"
@@ -17,6 +17,9 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/fault"
 )
+
+// propertiesMax limits the properties that a request may name, because the answer repeats them for each entry.
+const propertiesMax = 256
 
 // propfind is the body of a PROPFIND request. If both Names and Prop are missing, it requests all properties.
 //
@@ -33,12 +36,10 @@ type propfind struct {
 type property struct{ name, value string }
 
 // davProperties returns the WebDAV properties of an entry, without those for locks, which are not supported.
-func (d *drive) davProperties(name string, n *driveNode) []property {
+func davProperties(ctx context.Context, name string, n *davNode) []property {
 	changed := n.at
-	if n.single {
-		timeOf, end := d.gateway.cfg.Library.Times(n.meant)
-		changed = cmp.Or(timeOf(""), changed)
-		end()
+	if n.readTime != nil {
+		changed = cmp.Or(n.readTime(ctx), changed)
 	}
 	all := []property{
 		{"displayname", xmlText(name)},
@@ -50,13 +51,13 @@ func (d *drive) davProperties(name string, n *driveNode) []property {
 		all[1].value = "<D:collection/>"
 		return all
 	}
-	return append(all, property{"getcontentlength", strconv.FormatInt(n.size, 10)},
+	return append(all, property{"getcontentlength", strconv.FormatInt(max(0, n.meant.Size), 10)},
 		property{"getcontenttype", xmlText(cmp.Or(mediaTypeWithoutCharset(n.meant.Name), "application/octet-stream"))},
 		property{"getetag", `"` + n.meant.ID.Hex() + `"`})
 }
 
-// servePropfind sends the properties of an entry of the drive. With Depth 1 it also sends those of the direct children.
-func (d *drive) servePropfind(w http.ResponseWriter, r *http.Request, root *driveNode) {
+// servePropfind sends the properties of an entry. With Depth 1 it also sends those of the direct children.
+func (d *davHandler) servePropfind(w http.ResponseWriter, r *http.Request, at string) {
 	h := w.Header()
 	depth := r.Header.Get("Depth")
 	if depth != "0" && depth != "1" {
@@ -65,26 +66,18 @@ func (d *drive) servePropfind(w http.ResponseWriter, r *http.Request, root *driv
 		io.WriteString(w, xml.Header+`<D:error xmlns:D="DAV:"><D:propfind-finite-depth/></D:error>`)
 		return
 	}
-	var asked propfind
-	if err := xml.NewDecoder(r.Body).Decode(&asked); err != nil && !errors.Is(err, io.EOF) { // EOF means an empty body
-		d.gateway.serveMessage(w, r, http.StatusBadRequest, "the body is no propfind element of WebDAV: "+err.Error())
+	asked, ok := d.readPropfind(w, r)
+	if !ok {
 		return
 	}
-	at, dir := d.requestPath(r), &driveDir{}
-	n, err := d.findNode(r.Context(), root, at)
+	var children childWalk
+	n, err := d.gateway.findNode(r.Context(), d.root(at), at)
 	if err == nil && n.dir && depth == "1" {
-		dir, err = d.listDirCached(r.Context(), at, n)
-	}
-	if r.URL.Path == "/" && d.base != "/" { // the directory above the drive
-		at = ".."
-		if depth == "1" {
-			name := path.Base(drivePath)
-			dir = &driveDir{names: []string{name}, byName: map[string]*driveNode{name: n}}
-		}
+		children, err = d.gateway.openChildren(r.Context(), n)
 	}
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		d.gateway.serveMessage(w, r, http.StatusNotFound, "there is no such file in the drive")
+	case err == errNoEntry:
+		d.gateway.serveError(w, r, err)
 		return
 	case err != nil: // an empty listing instead of the error would make a synchronizing client delete its copy
 		d.gateway.serveMessage(w, r, max(errorHTTPStatus(err), http.StatusBadGateway), fault.Of(err).Message)
@@ -93,19 +86,52 @@ func (d *drive) servePropfind(w http.ResponseWriter, r *http.Request, root *driv
 	Seal(h, policyFile)
 	h.Set("Content-Type", "application/xml; charset=utf-8")
 	w.WriteHeader(http.StatusMultiStatus)
-	out := bufio.NewWriter(&patientWriter{ResponseWriter: w})
-	defer out.Flush() // ignore errors, which only mean that the connection has failed
-	out.WriteString(xml.Header + `<D:multistatus xmlns:D="DAV:">`)
-	d.writeResponseElement(out, &asked, at, n)
-	for _, name := range dir.names {
-		d.writeResponseElement(out, &asked, path.Join(at, name), dir.byName[name])
+	if err := writeMultistatus(r.Context(), &patientWriter{ResponseWriter: w}, asked, "/"+at, n, children); err != nil {
+		panic(http.ErrAbortHandler) // abort the response, so that the client does not take it for complete
 	}
-	out.WriteString("</D:multistatus>")
 }
 
-// writeResponseElement writes the response element for one entry of the drive.
-func (d *drive) writeResponseElement(out *bufio.Writer, asked *propfind, at string, n *driveNode) {
-	found, missing := d.davProperties(strings.TrimPrefix(path.Base(at), "/"), n), ""
+// readPropfind returns what a request asks for, or refuses the request.
+func (d *davHandler) readPropfind(w http.ResponseWriter, r *http.Request) (asked *propfind, ok bool) {
+	body, ok := d.readBody(w, r)
+	if !ok {
+		return nil, false
+	}
+	asked = &propfind{}
+	if err := xml.Unmarshal(body, asked); err != nil && !errors.Is(err, io.EOF) { // EOF means an empty body
+		d.gateway.serveMessage(w, r, http.StatusBadRequest, "the body is no propfind element of WebDAV: "+err.Error())
+		return nil, false
+	}
+	if asked.Prop != nil && len(asked.Prop.Names) > propertiesMax {
+		d.refuseLargeRequest(w, r)
+		return nil, false
+	}
+	return asked, true
+}
+
+// writeMultistatus writes the answer for n and its children, which may be nil. It stops when ctx ends. net/http ends the context of a
+// request when the client leaves or a write fails.
+func writeMultistatus(ctx context.Context, w io.Writer, asked *propfind, href string, n *davNode, children childWalk) error {
+	out := bufio.NewWriter(w)
+	out.WriteString(xml.Header + `<D:multistatus xmlns:D="DAV:">`)
+	writeResponseElement(ctx, out, asked, href, n)
+	if children != nil {
+		err := children(func(name string, child *davNode) bool {
+			writeResponseElement(ctx, out, asked, path.Join(href, name), child)
+			return ctx.Err() == nil
+		})
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+	}
+	out.WriteString("</D:multistatus>")
+	return out.Flush()
+}
+
+// writeResponseElement writes the response element for one entry.
+func writeResponseElement(ctx context.Context, out *bufio.Writer, asked *propfind, href string, n *davNode) {
+	found := davProperties(ctx, strings.TrimPrefix(path.Base(href), "/"), n)
+	var missing []xml.Name
 	switch {
 	case asked.Names != nil:
 		for i := range found {
@@ -119,24 +145,27 @@ func (d *drive) writeResponseElement(out *bufio.Writer, asked *propfind, at stri
 			if i >= 0 {
 				found = append(found, all[i])
 			} else {
-				missing += "<" + want.XMLName.Local + ` xmlns="` + xmlText(want.XMLName.Space) + `"/>`
+				missing = append(missing, want.XMLName)
 			}
 		}
 	}
-	href := path.Join(d.base, at)
 	if n.dir && href != "/" {
 		href += "/"
 	}
 	out.WriteString("<D:response><D:href>" + xmlText((&url.URL{Path: href}).EscapedPath()) + "</D:href>")
-	if len(found) > 0 || missing == "" {
+	if len(found) > 0 || len(missing) == 0 {
 		out.WriteString("<D:propstat><D:prop>")
 		for _, has := range found {
 			out.WriteString("<D:" + has.name + ">" + has.value + "</D:" + has.name + ">")
 		}
 		out.WriteString("</D:prop><D:status>HTTP/1.1 200 OK</D:status></D:propstat>")
 	}
-	if missing != "" {
-		out.WriteString("<D:propstat><D:prop>" + missing + "</D:prop><D:status>HTTP/1.1 404 Not Found</D:status></D:propstat>")
+	if len(missing) > 0 {
+		out.WriteString("<D:propstat><D:prop>")
+		for _, name := range missing {
+			out.WriteString("<" + name.Local + ` xmlns="` + xmlText(name.Space) + `"/>`)
+		}
+		out.WriteString("</D:prop><D:status>HTTP/1.1 404 Not Found</D:status></D:propstat>")
 	}
 	out.WriteString("</D:response>")
 }

@@ -52,8 +52,7 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		own, inSession = g.sessions.findByKeyOrPass(r, time.Now())
 	}
 	if e := g.checkRequest(r, inSession); e != nil {
-		isBrowser := strings.HasPrefix(r.UserAgent(), "Mozilla/") // it would show a dialog
-		if e.status == http.StatusUnauthorized && (gateway.IsDrive(r) || takesPassword(r) && !isBrowser) {
+		if e.status == http.StatusUnauthorized && (gateway.IsDrive(r) || takesPassword(r) && !isFromBrowser(r)) {
 			w.Header().Set("WWW-Authenticate", `Basic realm="p2pshare: the password is the API's token, as in api.token", charset="UTF-8"`)
 		}
 		api.WriteErrorStatus(w, e.status, e.Error)
@@ -68,6 +67,12 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r.Body = http.MaxBytesReader(w, r.Body, api.BodyMax)
 	}
 	g.next.ServeHTTP(w, r)
+}
+
+// isFromBrowser reports whether a request opens a page, or comes from one. A browser that is asked for a password shows a dialog.
+func isFromBrowser(r *http.Request) bool {
+	isFromPage := r.Header.Get("Sec-Fetch-Site") != "" || r.Header.Get("Cookie") != "" || r.URL.Query().Has(gateway.PassParam)
+	return isFromPage || gateway.WantsPage(r)
 }
 
 // refusal is an error with its own HTTP status, because invalid requests come from programs, whose developers

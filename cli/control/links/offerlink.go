@@ -92,14 +92,24 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	m, q := l.listCurrentItems()[n], r.URL.Query()
+	item := l.listCurrentItems()[n]
+	if entry, ok := l.newGateway(base).FindRequested(w, r, item); ok {
+		l.serveEntry(w, r, base, gateway.Found{Position: n, Item: item, Path: r.URL.Query().Get("path"), Entry: entry})
+	}
+}
+
+// serveEntry serves an item or an entry in it, and records the download. base is that of newGateway.
+func (l *servedLink) serveEntry(w http.ResponseWriter, r *http.Request, base string, found gateway.Found) {
+	n := found.Position
+	m := found.Item
+	q := r.URL.Query()
 	isFile := false // as opposed to the page of a directory
 	files, size := fileSizes{}, int64(0)
 	answer := func(w http.ResponseWriter) {
 		c := l.configureGateway(base)
 		c.Attach = !q.Has("look")
 		c.Packed = func(_ string, file share.Entry) { files[path.Join(string(m.Name), string(file.Path))] = file.Size }
-		gateway.New(c).Answer(w, r, m)
+		gateway.New(c).AnswerFile(w, r, found.Entry)
 		isFile = w.Header().Get("Accept-Ranges") == "bytes"
 		size = readWholeSize(w.Header())
 		l.reportMissingFiles(w, r)
@@ -113,7 +123,7 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case m.Kind != share.KindDir:
 			g.items[n].addRange(sent, m.Size)
-		case isComplete && isArchive && q.Get("path") == "" && !q.Has("pick"):
+		case isComplete && isArchive && found.Path == "" && !q.Has("pick"):
 			g.items[n].whole = true
 		case sent.confirmed && (isFile || isArchive):
 			g.items[n].picked += sent.end - sent.first
@@ -126,7 +136,7 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 		case isArchive && isComplete:
 			g.addFiles(files)
 		case !isArchive && isFile:
-			g.addRangeOfFile(path.Join(string(m.Name), q.Get("path")), sent, size)
+			g.addRangeOfFile(path.Join(string(m.Name), found.Path), sent, size)
 		}
 	}
 	switch {
@@ -134,27 +144,11 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 		answer(w)
 	case q.Has("look"): // the browser only displays the file, and must still be able to save it
 		l.taken.serveAndRecord(w, r, answer, noteLook, func() {})
-	case l.wantsDirPage(r, m):
+	case found.Entry.Kind == share.KindDir && q.Get("format") != "zip": // the page of a directory
 		answer(w)
 	default:
 		l.serveDownload(w, r, answer, noteDownload)
 	}
-}
-
-// wantsDirPage reports whether a request for the item m is for the page of a directory.
-func (l *servedLink) wantsDirPage(r *http.Request, m share.Meant) bool {
-	q := r.URL.Query()
-	if m.Kind != share.KindDir || q.Get("format") == "zip" {
-		return false
-	}
-	if q.Get("path") == "" {
-		return true
-	}
-	p, err := share.ParsePath(q.Get("path"))
-	if err == nil {
-		m, err = l.contents.Library.LookIn(r.Context(), m, p, share.OpenOptions{})
-	}
-	return err == nil && m.Kind == share.KindDir
 }
 
 // readWholeSize returns the size of the file of which a response has all or a range.

@@ -1,15 +1,14 @@
 package links
 
 import (
-	"errors"
 	"io"
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/gateway"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -21,21 +20,26 @@ import (
 //	PROPFIND /PATH a listing
 //	PUT /NAME      an upload; see programuploads.go
 //
-// The root has the items of the link, or the entries of its only directory.
+// The root has the items of the link, or the entries of its only directory. Package gateway has the paths, limits and lookups.
 
-const programMethods = "OPTIONS, GET, HEAD, PROPFIND, PUT"
-
-// isFromProgram reports whether a request is not from a browser. Browsers must never be asked for a password, because
-// they would show a dialog, and later send the password also for pages of other sites.
+// isFromProgram reports whether a request needs the password. The page and its requests must never be asked for one, because the
+// browser would show a dialog, and later send the password also for pages of other sites. The User-Agent does not count, because
+// KDE and PowerShell also call themselves Mozilla.
 func (l *servedLink) isFromProgram(r *http.Request) bool {
-	if _, _, hasPassword := r.BasicAuth(); hasPassword {
+	_, _, hasPassword := r.BasicAuth()
+	if hasPassword || r.Method == "PROPFIND" || r.Method == http.MethodOptions {
 		return true
 	}
-	agent := strings.ToLower(r.UserAgent())
-	wantsPage := strings.Contains(r.Header.Get("Accept"), "text/html") && !strings.HasPrefix(agent, "wget")
-	isBrowser := wantsPage || strings.HasPrefix(agent, "mozilla/")
-	isFromPage := r.Header.Get("Origin") != "" || len(r.CookiesNamed(l.cookieName())) > 0
-	return !isBrowser && !isFromPage
+	_, route := l.mux.Handler(r)
+	opensPage := route != "" && gateway.WantsPage(r)
+	return !opensPage && !l.isFromPage(r)
+}
+
+// isFromPage reports whether a request has one of the headers that a browser adds for a page that is open.
+func (l *servedLink) isFromPage(r *http.Request) bool {
+	hasOwnReferer := strings.HasPrefix(r.Referer(), "http://"+l.host+"/")
+	namesOrigin := r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != ""
+	return hasOwnReferer || namesOrigin || len(r.CookiesNamed(l.cookieName())) > 0
 }
 
 // isFromPlayer reports whether a request is from a media player. Playing does not use up a link, as in a browser, because
@@ -58,19 +62,16 @@ func (l *servedLink) serveProgram(w http.ResponseWriter, r *http.Request) {
 	if !l.checkPassword(w, r) {
 		return
 	}
-	switch r.Method {
-	case http.MethodOptions:
-		w.Header().Set("DAV", "1") // WebDAV class 1, without locks
-		w.Header().Set("Allow", programMethods)
-	case http.MethodGet, http.MethodHead:
-		l.withHashingNotice(l.withActivity(l.serveByPath))(w, r)
-	case "PROPFIND":
-		l.withHashingNotice(l.serveListing)(w, r)
-	case http.MethodPut:
-		l.receiveFromProgram(w, r)
-	default: // status 405 would tell the sender of MKCOL that the directory exists
-		respondWithLine(w, http.StatusForbidden, "a link can't make folders, and can't change or delete files")
-	}
+	l.withHashingNotice(l.serveDAV)(w, r)
+}
+
+func (l *servedLink) serveDAV(w http.ResponseWriter, r *http.Request) {
+	l.dav().AnswerDAV(w, r, gateway.Tree{
+		Items:        func(at string) []share.Meant { return l.listItemsFor(r, at) },
+		DownloadRoot: l.serveRoot,
+		Download:     l.serveFound,
+		Upload:       l.receiveFromProgram,
+	})
 }
 
 // checkPassword reports whether a request has the right password, and answers it if not. A token has too many random bits
@@ -112,59 +113,35 @@ func (e *ServingLink) CurlCommand() string {
 	return "curl -fOJ " + address
 }
 
-// serveByPath answers like the route that a browser uses for the same file, so that the download counts in the same way.
-func (l *servedLink) serveByPath(w http.ResponseWriter, r *http.Request) {
-	at, items := strings.Trim(r.URL.Path, "/"), l.listCurrentItems()
-	r = r.Clone(r.Context())
-	r.URL.RawQuery = ""
+// serveRoot answers with the only item, the text, or everything as an archive.
+func (l *servedLink) serveRoot(w http.ResponseWriter, r *http.Request) {
+	items := l.listCurrentItems()
 	switch {
-	case at == "" && len(items) == 0:
+	case len(items) == 0:
 		l.serveText(w, r)
-		return
-	case at == "" && (len(items) > 1 || l.text != "" && !isFromPlayer(r)):
-		l.serveArchive(w, r)
-		return
+	case len(items) > 1 || l.text != "" && !isFromPlayer(r):
+		l.withActivity(l.serveArchive)(w, withQuery(r, nil))
+	default:
+		l.serveFound(w, r, gateway.Found{Item: items[0], Entry: items[0]})
 	}
-	n, inside, kind, err := l.findByPath(r, items, at)
-	if err != nil {
-		respondWithError(w, err)
-		return
-	}
-	query := url.Values{"path": {inside}}
-	if kind == share.KindDir {
+}
+
+// serveFound answers like the route that a browser uses for the same file, so that the download counts in the same way.
+func (l *servedLink) serveFound(w http.ResponseWriter, r *http.Request, found gateway.Found) {
+	query := url.Values{}
+	if found.Entry.Kind == share.KindDir {
 		query.Set("format", "zip")
 	} else if isFromPlayer(r) {
 		query.Set("look", "")
 	}
-	r.URL.RawQuery = query.Encode()
-	r.SetPathValue("n", strconv.Itoa(n))
-	l.serveItem(w, r)
+	serve := func(w http.ResponseWriter, r *http.Request) { l.serveEntry(w, r, "", found) }
+	l.withActivity(serve)(w, withQuery(r, query))
 }
 
-// findByPath returns the number of the item that has a path of the root, the path inside this item, and the kind of the
-// entry there.
-func (l *servedLink) findByPath(r *http.Request, items []share.Meant, at string) (n int, inside string, kind share.Kind, err error) {
-	errNoFile := fault.Errorf(fault.NotFound, "the link has no such file")
-	inside = at
-	if isRoot := len(items) == 1 && (at == "" || items[0].Kind == share.KindDir); !isRoot {
-		var name string
-		name, inside, _ = strings.Cut(at, "/")
-		if n = slices.IndexFunc(items, func(m share.Meant) bool { return string(m.Name) == name }); n < 0 {
-			return 0, "", "", errNoFile
-		}
-	}
-	m := items[n]
-	if inside == "" {
-		return n, "", m.Kind, nil
-	}
-	p, err := share.ParsePath(strings.TrimPrefix(string(m.Path)+"/"+inside, "/"))
-	if err == nil {
-		m, err = l.contents.Library.LookIn(r.Context(), m, p, share.OpenOptions{Peers: l.contents.Peers})
-	}
-	if errors.Is(err, share.ErrNotFound) {
-		err = errNoFile
-	}
-	return n, string(p), m.Kind, err
+func withQuery(r *http.Request, query url.Values) *http.Request {
+	r = r.Clone(r.Context())
+	r.URL.RawQuery = query.Encode()
+	return r
 }
 
 // serveText answers with the text of an offer that has no files.
@@ -180,12 +157,16 @@ func (l *servedLink) serveText(w http.ResponseWriter, r *http.Request) {
 	}, recordTextDownload)
 }
 
-// serveListing answers PROPFIND. A client also finds its own uploads, because rclone checks each one, and would repeat it.
-func (l *servedLink) serveListing(w http.ResponseWriter, r *http.Request) {
+// listItemsFor returns the items in which a request looks up its path. PROPFIND also finds the client's own uploads, because rclone
+// checks each one, and would repeat it.
+func (l *servedLink) listItemsFor(r *http.Request, at string) []share.Meant {
 	items := l.listCurrentItems()
-	name := strings.Trim(r.URL.Path, "/")
-	if own := l.uploads.list(remoteHost(r), name); len(own) > 0 && (name != "" || len(items) == 0) {
-		items = own
+	listsItems := at == "" && len(items) > 0
+	if r.Method != "PROPFIND" || listsItems {
+		return items
 	}
-	l.tree().AnswerPropfind(w, r, items, l.made)
+	if own := l.uploads.list(remoteHost(r), at); len(own) > 0 {
+		return own
+	}
+	return items
 }

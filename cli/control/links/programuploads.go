@@ -21,15 +21,14 @@ const batchPause = 3 * time.Second
 const retryPause = 30 * time.Second
 
 // receiveFromProgram answers PUT /NAME with the name under which the file was saved.
-func (l *servedLink) receiveFromProgram(w http.ResponseWriter, r *http.Request) {
-	name := strings.TrimPrefix(r.URL.Path, "/")
+func (l *servedLink) receiveFromProgram(w http.ResponseWriter, r *http.Request, name string) {
 	var file ReceivedFile
 	var err error
 	switch {
 	case !l.isRequest && l.req.Receive == "":
 		respondWithLine(w, http.StatusForbidden, "this link takes no files")
 		return
-	case strings.Contains(name, "/"):
+	case strings.Contains(name, "/"), name != "" && strings.HasSuffix(r.URL.Path, "/"):
 		respondWithLine(w, http.StatusConflict, "this link takes no folders: send their files, or an archive")
 		return
 	case r.Header.Get("Content-Range") != "": // RFC 9110, section 14.5: a part must not be saved as if it were the file

@@ -51,7 +51,7 @@ type servedLink struct {
 	end      func()                       // removes the link's own record
 	path     string                       // absolute path of the served file or directory; empty: it is on another peer, or there is none
 	mux      http.ServeMux
-	tree     func() *gateway.Tree // lists the items for programs
+	dav      func() *gateway.Gateway // answers programs
 	uploads  programUploads
 
 	local    *linkedPath // set together with path
@@ -122,7 +122,7 @@ func (l *servedLink) listenAndAddRoutes(address string, port int) error {
 	l.host = strings.TrimSuffix(l.listener.Addr().String(), ":80") // browsers omit port 80
 	l.Url = "http://" + l.host + "/#" + l.token
 
-	l.tree = sync.OnceValue(func() *gateway.Tree { return l.newGateway("").NewTree() })
+	l.dav = sync.OnceValue(func() *gateway.Gateway { return l.newGateway("") })
 	l.mux.HandleFunc("GET /{$}", l.servePage)
 	l.mux.HandleFunc("POST /open", l.redeemToken)
 	l.mux.HandleFunc("GET /file", l.requireCookie(l.withHashingNotice(l.withActivity(l.serveItem))))
