@@ -99,7 +99,7 @@ func (l leftFiles) sendSealedViaHolder(ctx context.Context, o SendOptions) (_ re
 		}
 	}()
 	for i, path := range o.Paths {
-		head, item, err := l.sealAndShareItem(ctx, sent.Offer.ID, path, filepath.Join(l.sealedDir(), sent.Offer.ID, strconv.Itoa(i+1)), o)
+		head, item, err := l.sealAndShareItem(ctx, sent.Offer.ID, path, filepath.Join(l.sealedDir(), sent.Offer.ID, strconv.Itoa(i+1)), o, &sent.Offer.Tally)
 		if err != nil {
 			return report.Offer{}, err
 		}
@@ -110,6 +110,7 @@ func (l leftFiles) sendSealedViaHolder(ctx context.Context, o SendOptions) (_ re
 		sent.Offer.Size += head.Size
 	}
 	sent.Offer.Count = len(sent.Items)
+	note.Files = sent.Offer.Tally.Of
 	o.tellHidden(offeredFiles(l).findHiddenOnDisk(ctx, o))
 	return l.depositAtFirstHolder(ctx, sent, note, rooms, o.Expire)
 }
@@ -146,8 +147,9 @@ func (l leftFiles) checkAnyHolderHasSpace(rooms []offer.SpaceAnswer, size int64)
 	return fmt.Errorf("%w (%s)", ErrNoHolder, strings.Join(reasons, "; "))
 }
 
-// sealAndShareItem encrypts the file or directory at path to the file target, and shares that for the holder only.
-func (l leftFiles) sealAndShareItem(ctx context.Context, offerID, path, target string, o SendOptions) (head seal.Head, item report.OfferItem, err error) {
+// sealAndShareItem encrypts the file or directory at path to the file target, and shares that for the holder only. It adds
+// the files to tally.
+func (l leftFiles) sealAndShareItem(ctx context.Context, offerID, path, target string, o SendOptions, tally *report.Tally) (head seal.Head, item report.OfferItem, err error) {
 	if !filepath.IsAbs(path) {
 		return head, item, fmt.Errorf("%s: not an absolute path: %w", names.Escape(path), report.ErrNotShareable)
 	}
@@ -162,19 +164,12 @@ func (l leftFiles) sealAndShareItem(ctx context.Context, offerID, path, target s
 	if err != nil {
 		return head, item, err
 	}
-	head, problems, count, err := l.sealSelection(ctx, path, sealing.Selection{Hidden: true, Exclude: o.Exclude[path], Check: check}, f, o.Progress)
+	head, problems, _, err := l.sealSelection(ctx, path, sealing.Selection{Hidden: true, Exclude: o.Exclude[path], Check: check, Tally: tally}, f, o.Progress)
 	if err := disk.NoSpace(errors.Join(err, f.Close())); err != nil {
 		return head, item, fmt.Errorf("%s: %w", names.Escape(path), err)
 	}
 	for _, p := range problems {
-		if p.Key == add.KeyRestricted {
-			add.SendWarning(p.Warning(), o.WarnMessage, o.Warn)
-			count--
-		}
-	}
-	problems = slices.DeleteFunc(problems, func(p report.Problem) bool { return p.Key == add.KeyRestricted })
-	if len(problems) > 0 {
-		o.warn("send.unreadable", fmt.Sprintf("%s of %s can't be read, and are left out, such as %s", report.Count(int(count), "file"), names.Escape(path), names.Escape(string(problems[0].Path))))
+		add.SendWarning(p.Warning(), o.WarnMessage, o.Warn)
 	}
 	head.Original = Original{} // only pins use it, and the note has little room
 	if old, known, err := l.catalog.ByPath(path); err == nil && known {

@@ -175,7 +175,7 @@ func (o SendOptions) warn(key, text string) {
 func shareToOfferItem(s report.Share) report.OfferItem {
 	info, err := os.Stat(s.Path) // the mode may have changed since the file was shared
 	return report.OfferItem{Name: s.Name, Kind: s.Kind, Size: s.Size, ID: s.ID, Attrs: s.Attrs,
-		LeftOut: s.ProblemCount, Private: err == nil && disk.IsPrivateFile(info), Executable: err == nil && disk.IsExecutableFile(info)}
+		Files: s.Files, LeftOut: s.ProblemCount, Private: err == nil && disk.IsPrivateFile(info), Executable: err == nil && disk.IsExecutableFile(info)}
 }
 
 // Offers returns the offers that this peer has sent: all open ones, and the last ones that have ended.

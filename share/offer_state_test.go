@@ -72,7 +72,7 @@ func TestADeliveredOfferIsNotReportedAsStopped(t *testing.T) {
 			state = sent.State
 		}
 	}
-	if _, leave := bob.lib.offers.WatchEnd(t.Context(), got); leave(false) {
+	if _, leave := bob.lib.offers.WatchEnd(t.Context(), got); leave(false, Tally{}) {
 		t.Error("the sender reports a delivered offer as stopped")
 	}
 }

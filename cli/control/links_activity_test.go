@@ -2,6 +2,8 @@ package control
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -82,4 +84,30 @@ func TestThumbnailDoesNotUseUpALink(t *testing.T) {
 		}
 	})
 	awaitActivity(t, p, "send stopped dot.gif 0/35 ")
+}
+
+func TestIncompleteArchiveIsCounted(t *testing.T) {
+	p, dir := startRunning(t), t.TempDir()
+	for _, name := range []string{"a", "b", "c"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(name), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := share.Tally{Files: 2, Of: 3}
+	connect(t, p.home).Send(t.Context(), offers.SendRequest{Paths: []string{dir}, Link: true, Address: "127.0.0.1"}, func(e api.Event) {
+		if o, ok := e.(*offers.Offered); ok {
+			b := newBrowser(t, &links.ServingLink{URL: o.Link})
+			b.open(o.Link)
+			os.Remove(filepath.Join(dir, "b"))
+			b.do("GET", "/file/0?format=zip", "", nil)
+			awaitThat(t, "the browser has 2 of 3", func() bool {
+				takers := p.lib.Offers()[0].Takers
+				return len(takers) == 1 && takers[0].Tally == want
+			})
+			p.lib.EndOffer(t.Context(), o.ID)
+		}
+	})
+	if rows := must(p.lib.Activity(t.Context(), 0))(t); len(rows) != 1 || rows[0].Tally != want {
+		t.Errorf("the activity is %+v, want one row with %s", rows, want)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
@@ -52,7 +53,7 @@ func TestLinkPageShowsPhotos(t *testing.T) {
 		lab.CheckSame(t, filepath.Join(photos, name), filepath.Join(downloads, name))
 	}
 	send.Await(t, "the pick", func(e lab.Event) bool {
-		return strings.Contains(e.Text("message"), "has picked and saved 2 of the files")
+		return strings.Contains(e.Text("message"), "has 2 of 6 files")
 	})
 	b.Await("the end", `document.querySelector('.good') && document.querySelector('.fv').checkVisibility()`)
 	checkAllLooks(b, "link-photos")
@@ -64,6 +65,17 @@ func TestLinkPageShowsPhotos(t *testing.T) {
 	if code, events := send.AwaitEvents(t); code != 0 {
 		t.Errorf("send: exit %d: %v", code, events)
 	}
+
+	if err := syscall.Mkfifo(filepath.Join(photos, "pipe"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	send = sendAndOpen(photos)
+	awaitSender(b, "the photos", `document.querySelector('.fv-download')`)
+	b.Run(`document.querySelector('.fv-download').click()`)
+	b.Await("the outcome", `document.querySelector('[role=status].warn')?.textContent.startsWith('Only 6 of 7 files')`)
+	send.Await(t, "the same outcome", func(e lab.Event) bool {
+		return e.Text("event") == "delivered" && fmt.Sprint(e["tally"]) == "map[files:6 of:7]"
+	})
 
 	sendAndOpen(filepath.Join(photos, "0.jpg"))
 	awaitSender(b, "a single photo", `document.querySelector('.photo')?.naturalWidth === 400`)

@@ -117,7 +117,7 @@ func TestSecondStepsBetweenNeighbors(t *testing.T) {
 
 	bob.typeLine(0, "mkfifo new/pipe")
 	send, offered := bob.StartSend(t, "new")
-	ann.expect(0, "p2pshare get "+offered.Text("code"), "could not include 1 file")
+	ann.expect(0, "p2pshare get "+offered.Text("code"), "received only 2 of 3 files")
 	if code, _ := send.AwaitEvents(t); code != 12 {
 		t.Errorf("send exits with %d although it has left out a file, want 12", code)
 	}

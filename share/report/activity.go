@@ -38,6 +38,7 @@ type Activity struct {
 	Bytes   int64           `json:"bytes,omitempty"`
 	Changes ActivityChanges `json:"changes,omitzero"` // for a synced folder: what one device has changed on one day
 	Picked  OfferPick       `json:"picked,omitzero"`  // for a send: set if the receiver has chosen only a part; the outcome is about that part
+	Tally   Tally           `json:"tally,omitzero"`   // for a send or a receive: the files that have arrived; left out: not counted
 }
 
 // ActivityItem is a file or directory in an Activity.

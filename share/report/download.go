@@ -146,6 +146,8 @@ type TakeOptions struct {
 	Note func(string)
 	// Taken, if set, is called for each item that was downloaded.
 	Taken func(Got)
+	// Counted, if set, is called with the outcome at the end, unless Take fails before it has saved a file.
+	Counted func(Tally)
 }
 
 // ErrPartial means that some files of a directory could not be saved. Got.Problems lists them.
@@ -158,7 +160,7 @@ type MissingError struct {
 }
 
 func (e *MissingError) Error() string {
-	return fmt.Sprintf("%d of %d things are not here: %s", e.Missing, e.Of, e.First)
+	return fmt.Sprintf("%s: %s", ErrPartial, e.First)
 }
 
 func (e *MissingError) Is(target error) bool { return target == ErrPartial }

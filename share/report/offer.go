@@ -37,6 +37,9 @@ type Offer struct {
 	LaterFiles int64 `json:"later_files,omitempty"`
 	// only at the sender: number of files and directories that were taken out of its directories after it was sent
 	MissingPaths int64 `json:"missing_paths,omitempty"`
+	// at the receiver: the files that it has saved. At the sender: the files that receivers can get; each of Takers has its own
+	// outcome. Left out: not counted
+	Tally Tally `json:"tally,omitzero"`
 
 	Left   int          `json:"left,omitempty"`   // only at the sender: number of peers that may still accept the offer
 	Uses   int          `json:"uses,omitempty"`   // only at the sender: how often the code still works, which includes the transfers that have begun
@@ -83,7 +86,9 @@ type OfferItem struct {
 	Private bool `json:"private,omitempty"`
 	// for a file: true if its owner may run it
 	Executable bool `json:"executable,omitempty"`
-	// for a directory: number of entries that the sender could not include
+	// number of files that the item has; left out: none, or unknown
+	Files int64 `json:"file_count,omitempty"`
+	// number of entries that the sender could not include, or no longer has
 	LeftOut int64 `json:"left_out,omitempty"`
 }
 
@@ -93,6 +98,8 @@ type OfferTaker struct {
 	Alias string     `json:"alias,omitempty"` // name that the peer gives itself, or IP address of the browser; untrusted text: escape it before showing
 	State OfferState `json:"state"`           // what the receiver did with the offer
 	At    time.Time  `json:"at"`              // time of the last change of State
+
+	Tally Tally `json:"tally,omitzero"` // the files that the receiver has saved; left out: not counted
 
 	Picked   OfferPick `json:"picked,omitzero"`    // set if the receiver has chosen and saved only a part of the offer
 	Browsing bool      `json:"browsing,omitempty"` // true: the receiver waits because its user looks at the files, not because a download has stopped
@@ -129,7 +136,7 @@ type OfferState string
 const (
 	OfferWaiting   OfferState = "waiting"   // the receiver has not accepted or declined it yet
 	OfferAccepted  OfferState = "accepted"  // the download is running, or will start when both peers are online
-	OfferDelivered OfferState = "delivered" // the download is complete
+	OfferDelivered OfferState = "delivered" // the download has finished; its Tally shows whether files are missing
 	OfferDeclined  OfferState = "declined"
 	OfferExpired   OfferState = "expired"
 	OfferLocked    OfferState = "locked" // after too many wrong codes

@@ -22,6 +22,7 @@ type Note struct {
 	Alias string // name that the sender gives itself; may be empty
 	Text  string // message from the sender; may be empty
 	Heads []Head // in the order of the offered files
+	Files int64  // number of files that the sender meant to send, including those that it has left out; 0: unknown
 }
 
 // CodeKeys are the keys that belong to a long code. The package fmt prints Note as "(secret)".
@@ -75,6 +76,7 @@ type noteJSON struct {
 	Alias string            `json:"alias,omitempty"`
 	Text  string            `json:"text,omitempty"`
 	Items []json.RawMessage `json:"items,omitempty"` // heads, as in the file keys
+	Files int64             `json:"files,omitempty"`
 }
 
 // Seal returns n as a text that only k opens.
@@ -85,7 +87,7 @@ func (n Note) Seal(k Key) (string, error) {
 }
 
 func (n Note) sealWithNonce(k Key, nonce []byte) (string, error) {
-	j := noteJSON{V: noteVersion, Alias: n.Alias, Text: n.Text}
+	j := noteJSON{V: noteVersion, Alias: n.Alias, Text: n.Text, Files: n.Files}
 	for _, h := range n.Heads {
 		text, err := h.encodeJSON()
 		if err != nil {
@@ -140,7 +142,7 @@ func decodeNote(plain []byte) (Note, error) {
 	if j.V != noteVersion {
 		return Note{}, fmt.Errorf("%w: it has version %d, and this program reads version %d: update p2pshare", ErrBadNote, j.V, noteVersion)
 	}
-	n := Note{Alias: j.Alias, Text: j.Text}
+	n := Note{Alias: j.Alias, Text: j.Text, Files: j.Files}
 	for _, item := range j.Items {
 		h, err := decodeHead(item)
 		if err != nil {

@@ -47,6 +47,8 @@ type Received struct {
 	Items   int     `json:"items,omitempty"`   // number of files and directories in the offer
 	Seconds float64 `json:"seconds,omitempty"` // seconds since the offer was requested
 	Saved   []*Done `json:"saved,omitempty"`   // result for each file and directory of an offer; a stream sends separate lines instead
+
+	Tally share.Tally `json:"tally,omitzero"` // for one offer: the files that were saved
 	Told
 }
 

@@ -97,6 +97,11 @@ func (s *Server) attemptOfferDownload(ctx context.Context, t *transfer, o share.
 	if o.Output == nil && o.Target == "" {
 		o.Dir = t.req.Dir
 	}
+	o.Counted = func(tally share.Tally) {
+		s.transfers.mu.Lock()
+		defer s.transfers.mu.Unlock()
+		t.tally = tally
+	}
 	got, err := s.cfg.Library.Take(ctx, t.offer, o)
 	if len(got) > 0 {
 		last = got[len(got)-1]

@@ -89,7 +89,8 @@ func (s *Server) receiveFiles(ctx context.Context, g *errgroup.Group, r *http.Re
 		return &offers.Offered{Offer: offer}, err
 	}
 	out.Send(&offers.Offered{Offer: offer})
-	if err := s.downloadOfferForClient(ctx, out, req, offer); err != nil {
+	tally, err := s.downloadOfferForClient(ctx, out, req, offer)
+	if err != nil {
 		switch {
 		case req.Code == "":
 		case errors.Is(err, share.ErrSenderStopped):
@@ -103,7 +104,7 @@ func (s *Server) receiveFiles(ctx context.Context, g *errgroup.Group, r *http.Re
 		return nil, err
 	}
 	return &api.Received{Path: cmp.Or(req.Target, req.Dir, "-"), Size: offer.Size, From: offer.From.String(),
-		Alias: offer.Alias, Items: offer.Count, Seconds: api.Seconds(time.Since(begun))}, nil
+		Alias: offer.Alias, Items: offer.Count, Tally: tally, Seconds: api.Seconds(time.Since(begun))}, nil
 }
 
 func (s *Server) parseReceive(req ReceiveRequest) (code share.Code, o share.ReceiveOptions, err error) {
@@ -136,14 +137,14 @@ func (s *Server) parseReceive(req ReceiveRequest) (code share.Code, o share.Rece
 }
 
 // downloadOfferForClient downloads an offer for a request, and sends an event to out for each item that is complete.
-func (s *Server) downloadOfferForClient(ctx context.Context, out *api.Stream, req ReceiveRequest, offer share.Offer) error {
+func (s *Server) downloadOfferForClient(ctx context.Context, out *api.Stream, req ReceiveRequest, offer share.Offer) (share.Tally, error) {
 	if offer.Count > 1 && (req.Stream || req.Target != "") {
-		return fault.Errorf(fault.Refused, "%d things can't be saved as one file", offer.Count).WithHint("name an existing folder: -o DIR")
+		return share.Tally{}, fault.Errorf(fault.Refused, "%d things can't be saved as one file", offer.Count).WithHint("name an existing folder: -o DIR")
 	}
 	t := newOfferDownload(offer, req.Dir)
 	t.req.Stream = req.Stream
 	if err := s.transfers.add(t); err != nil {
-		return err
+		return share.Tally{}, err
 	}
 	defer s.transfers.dropTransfer(t)
 	options := share.TakeOptions{Target: req.Target, Force: req.Force, Sync: req.Sync, Progress: out.Progress, Note: out.Note,
@@ -152,5 +153,5 @@ func (s *Server) downloadOfferForClient(ctx context.Context, out *api.Stream, re
 		options.Output = out
 	}
 	_, err := s.transfers.runPausable(ctx, t, func(ctx context.Context) (share.Got, error) { return s.attemptOfferDownload(ctx, t, options) })
-	return err
+	return t.tally, err
 }

@@ -50,6 +50,7 @@ type transfer struct {
 	remove    bool                    // the user also wants the partial file deleted
 	beside    string                  // see Transfer.Beside
 	edited    int64                   // see Transfer.Edited
+	tally     share.Tally             // see Transfer.Tally
 	asideIn   string                  // see Transfer.SetAsideIn
 	saving    string                  // path at which the last attempt saved the download; empty: nothing was saved yet
 }
@@ -297,6 +298,7 @@ func (t *transfer) describeTransfer() *Transfer {
 		line.Done, line.IsDir = line.Total, t.savedDir
 		line.Edited, line.SetAsideIn = t.edited, t.asideIn
 	}
+	line.Tally = t.tally
 	return line
 }
 

@@ -159,6 +159,8 @@ type Transfer struct {
 	Edited int64 `json:"edited,omitempty"`
 	// for a directory that is done: absolute path of the directory in which the replaced files are kept
 	SetAsideIn string `json:"set_aside_in,omitempty"`
+	// for an offer: the files that were saved when the last attempt ended; left out: not counted
+	Tally share.Tally `json:"tally,omitzero"`
 }
 
 // serveDownloadRequest answers POST /transfers. A detached transfer continues after the request, in a goroutine of g,

@@ -105,6 +105,7 @@ func (l *servedLink) serveEntry(w http.ResponseWriter, r *http.Request, base str
 	q := r.URL.Query()
 	isFile := false // as opposed to the page of a directory
 	files, size := fileSizes{}, int64(0)
+	isWritten := false // also true for an archive that lacks files
 	answer := func(w http.ResponseWriter) {
 		c := l.configureGateway(base)
 		c.Attach = !q.Has("look")
@@ -112,6 +113,7 @@ func (l *servedLink) serveEntry(w http.ResponseWriter, r *http.Request, base str
 		gateway.New(c).AnswerFile(w, r, found.Entry)
 		isFile = w.Header().Get("Accept-Ranges") == "bytes"
 		size = readWholeSize(w.Header())
+		isWritten = true
 		l.reportMissingFiles(w, r)
 	}
 	noteLook := func(g *linkLoad, sent sentRange, _ bool) {
@@ -133,7 +135,7 @@ func (l *servedLink) serveEntry(w http.ResponseWriter, r *http.Request, base str
 			if g.items[n].whole {
 				g.addFiles(fileSizes{string(m.Name): m.Size})
 			}
-		case isArchive && isComplete:
+		case isArchive && isWritten && sent.confirmed:
 			g.addFiles(files)
 		case !isArchive && isFile:
 			g.addRangeOfFile(path.Join(string(m.Name), found.Path), sent, size)
@@ -190,12 +192,14 @@ func (l *servedLink) serveArchive(w http.ResponseWriter, r *http.Request) {
 	if l.isFromProgram(r) { // a browser shows the text on the page
 		c.Message = l.text
 	}
+	isWritten := false // also true for an archive that lacks files
 	answer := func(w http.ResponseWriter) {
 		gateway.New(c).AnswerAll(w, r, name, l.listCurrentItems())
+		isWritten = true
 		l.reportMissingFiles(w, r)
 	}
 	l.serveDownload(w, r, answer, func(g *linkLoad, sent sentRange, whole bool) {
-		if whole && sent.confirmed {
+		if isWritten && sent.confirmed {
 			g.addFiles(files)
 		}
 		picks, _ := gateway.ParsePicks(r) // they are valid, because the archive was sent

@@ -117,8 +117,8 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 	if now.LaterFiles > before.LaterFiles {
 		news = append(news, laterFilesNote(now.LaterFiles))
 	}
-	if now.MissingPaths > before.MissingPaths {
-		news = append(news, missingPathsNote(now.MissingPaths))
+	if now.Tally.Files < before.Tally.Files {
+		news = append(news, &api.Note{Message: "only " + now.Tally.String() + " can still be sent; the rest was taken out or can't be read"})
 	}
 	news = append(news, AskNews(before, now)...)
 	for _, t := range now.Takers {
@@ -126,8 +126,8 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 		if hasStartedDownload(t) && !hasStartedDownload(was) {
 			news = append(news, &Taking{Receiver: t.Peer, Alias: t.Alias})
 		}
-		if t.State.Open() && t.Picked != was.Picked {
-			news = append(news, &api.Note{Message: describePick(t) + "; the link still works"})
+		if t.State.Open() && t.Tally.Files > 0 && t.Tally != was.Tally {
+			news = append(news, savedFilesNote(t))
 		}
 		if hasOnlyLooked(t) && !hasOnlyLooked(was) {
 			news = append(news, &api.Note{Message: receiverDisplayName(t) + " has opened a file without saving it; the link still works"})
@@ -141,7 +141,7 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 				news = append(news, &api.Note{Message: "the other device has the offer: accept it there"})
 			}
 		case share.OfferDelivered:
-			d := &Delivered{Receiver: t.Peer, Alias: t.Alias, Picked: t.Picked}
+			d := &Delivered{Receiver: t.Peer, Alias: t.Alias, Picked: t.Picked, Tally: t.Tally}
 			if t.Peer == "" {
 				d.Browser, d.Alias = t.Alias, ""
 			}
@@ -160,15 +160,13 @@ func laterFilesNote(count int64) *api.Note {
 	return &api.Note{Message: fmt.Sprintf("files that came into a folder after you sent it, and are not sent: %d", count)}
 }
 
-func missingPathsNote(count int64) *api.Note {
-	return &api.Note{Message: fmt.Sprintf("files and folders that were taken out after you sent them, and are not sent: %d", count)}
-}
-
-func describePick(t share.OfferTaker) string {
-	if t.Picked.Of > 0 {
-		return fmt.Sprintf("%s has %d of %d files", receiverDisplayName(t), t.Picked.Count, t.Picked.Of)
+// savedFilesNote reports the outcome so far for a receiver that has not finished.
+func savedFilesNote(t share.OfferTaker) *api.Note {
+	text := receiverDisplayName(t) + " has " + t.Tally.String()
+	if t.Browsing {
+		text += "; the link still works"
 	}
-	return fmt.Sprintf("%s has picked and saved %d of the files", receiverDisplayName(t), t.Picked.Count)
+	return &api.Note{Message: text}
 }
 
 // earlierReceiverState returns the earlier state of a receiver, or an empty one if the receiver is new.

@@ -95,14 +95,15 @@ type Taking struct {
 	Alias    string  `json:"alias,omitempty"` // name that the receiver gives itself; untrusted text: escape it before showing
 }
 
-// Delivered reports that a receiver has downloaded an offer completely, or the part that it has picked.
+// Delivered reports that a receiver has finished its download. The tally shows whether it has all files.
 type Delivered struct {
 	Receiver peer.ID `json:"receiver,omitempty"` // left out: the receiver is a browser
 	Alias    string  `json:"alias,omitempty"`    // name that the receiver gives itself; untrusted text: escape it before showing
 	Browser  string  `json:"browser,omitempty"`  // IP address of the browser
 	Seconds  float64 `json:"seconds"`            // duration of the download
 
-	Picked share.OfferPick `json:"picked,omitzero"` // left out: the receiver has everything
+	Picked share.OfferPick `json:"picked,omitzero"` // set if the receiver has chosen only a part
+	Tally  share.Tally     `json:"tally,omitzero"`  // the files that the receiver has saved; left out: not counted
 }
 
 // Declined reports that a receiver has declined an offer.

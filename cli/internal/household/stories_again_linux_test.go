@@ -47,8 +47,8 @@ func TestSenderLearnsOfFilesThatWereTakenOut(t *testing.T) {
 		send := w.launch(ann, "send Trip --no-link --json")
 		code := w.awaitText(send, `"code":"([^"]+)"`)
 		w.must(os.Remove(visa))
-		w.expect(bob, exitDone, "get "+code)
-		w.awaitText(send, `taken out .* not sent: 1"`)
+		w.expect(bob, exitDone, "get "+code, "received only 1 of 2 files")
+		w.awaitText(send, `only 1 of 2 files can still be sent`)
 	})
 }
 

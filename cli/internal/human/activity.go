@@ -47,8 +47,8 @@ func ActivityRows(a share.Activity, whole bool, formatPath func(string) string, 
 
 func formatVerb(a share.Activity) string {
 	switch {
-	case a.Picked.Count > 0:
-		return "picked"
+	case a.Outcome == share.OutcomeDone && Part(a.Tally, a.Picked) != "":
+		return string(share.OutcomePartial)
 	case a.Outcome == share.OutcomeDone || a.Action == share.ActivityUpload:
 		return share.Escape(cmp.Or(activityVerbs[a.Action], string(a.Action)))
 	}
@@ -60,7 +60,7 @@ func formatDetails(a share.Activity, formatPath func(string) string) string {
 	if a.Text != "" {
 		text = `"` + Clip(share.Escape(a.Text), noteColumnsMax) + `"`
 	}
-	return joinNonEmpty("  ", formatAmount(a), formatOtherSide(a), formatPlace(a.Items, formatPath), cmp.Or(activityReasons[a.Reason], share.Escape(a.Cause)), text)
+	return joinNonEmpty("  ", cmp.Or(Part(a.Tally, a.Picked), formatAmount(a)), formatOtherSide(a), formatPlace(a.Items, formatPath), cmp.Or(activityReasons[a.Reason], share.Escape(a.Cause)), text)
 }
 
 // listContents returns the files and the complete message of a row, if whole is true.
@@ -93,18 +93,19 @@ func formatItems(a share.Activity) string {
 	return name
 }
 
-// Pick describes the part of an offer that a receiver has chosen.
-func Pick(p share.OfferPick) string {
-	if p.Count == 1 {
-		return "only 1 item, " + Size(p.Size)
+// Part describes the outcome of a partial transfer, as in "only 7 of 8 files". It returns "" for a whole one.
+func Part(t share.Tally, picked share.OfferPick) string {
+	switch {
+	case t.IsPartial():
+		return "only " + t.String()
+	case t.Of == 0 && picked.Count > 0: // an earlier release has not counted the files
+		return "only some files"
 	}
-	return fmt.Sprintf("only %d items, %s", p.Count, Size(p.Size))
+	return ""
 }
 
 func formatAmount(a share.Activity) string {
 	switch {
-	case a.Picked.Count > 0:
-		return Pick(a.Picked) + " of " + Size(a.Size)
 	case a.Action == share.ActivitySync:
 		return formatChanges(a.Changes)
 	case a.Action == share.ActivityUpload && a.Outcome == share.OutcomePartial:
@@ -160,13 +161,11 @@ func formatOtherSide(a share.Activity) string {
 	switch {
 	case a.Others > 0:
 		return fmt.Sprintf("from %s and %d more", who, a.Others)
-	case a.Picked.Count > 0:
-		return "by " + who
 	case a.Outcome == share.OutcomeLeft:
 		return "at " + who
 	case a.Action == share.ActivitySync:
 		return "on " + who
-	case a.Action == share.ActivitySend && a.Outcome != share.OutcomeDone:
+	case a.Action == share.ActivitySend && a.Outcome != share.OutcomeDone && a.Outcome != share.OutcomePartial:
 		return "offered to " + who
 	case a.Action == share.ActivitySend || a.Action == share.ActivityUpload:
 		return "to " + who

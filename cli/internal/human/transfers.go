@@ -43,6 +43,9 @@ func (d Devices) TransferRow(t jobs.Transfer) []string {
 		state = "queued"
 	}
 	var parts []string
+	if t.Tally.IsPartial() {
+		parts = append(parts, Part(t.Tally, share.OfferPick{}))
+	}
 	if t.ETA > 0 {
 		parts = append(parts, Span(math.Ceil(t.ETA))+" left")
 	}

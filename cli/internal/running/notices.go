@@ -55,6 +55,9 @@ func describeOffer(o share.Offer, trust share.Trust, texts language.Texts) notic
 	if len(o.Items) > 0 {
 		what = nameItems(string(o.Items[0].Name), o.Count, texts)
 	}
+	if !n.waits && o.Tally.IsPartial() {
+		what = texts.Say("noticePart", "{name}", what, "{n}", strconv.FormatInt(o.Tally.Files, 10), "{total}", strconv.FormatInt(o.Tally.Of, 10))
+	}
 	if !n.waits {
 		key = "noticeArrived"
 	}

@@ -100,7 +100,11 @@ func (w *offerReceiver) run(ctx context.Context, use *connect.Session) error {
 
 func (w *offerReceiver) reportDelivered(o share.Offer) {
 	w.received = true
-	w.con.PrintResult(&offers.OfferChanged{Offer: o}, "saved     %s in %s", offerText(o), share.Escape(cmp.Or(o.Dir, w.settings.Folder)))
+	what := offerText(o)
+	if o.Tally.IsPartial() {
+		what += " (only " + o.Tally.String() + ")"
+	}
+	w.con.PrintResult(&offers.OfferChanged{Offer: o}, "saved     %s in %s", what, share.Escape(cmp.Or(o.Dir, w.settings.Folder)))
 	printReceivedText(w.con, o.Text)
 }
 

@@ -202,7 +202,7 @@ func printOffers(con *console.Console, devices human.Devices, list iter.Seq2[sha
 		case con.JSON:
 			con.BufferJSON(o)
 		case con.IsBrief():
-			rows = append(rows, []string{o.ID, string(o.State), offerText(o), strings.TrimSpace(otherSide(devices, o) + offerLineSuffix(o))})
+			rows = append(rows, []string{o.ID, describeState(o), offerText(o), strings.TrimSpace(otherSide(devices, o) + offerLineSuffix(o))})
 		default:
 			fmt.Fprintln(con.Out, offerLine(o, otherSide(devices, o)))
 		}
@@ -274,17 +274,38 @@ func offerLineSuffix(o share.Offer) string {
 	if o.State.Open() || o.State == share.OfferLeft {
 		text = "  until " + offers.Clock(o.Expires, time.Now())
 	}
-	for _, t := range o.Takers[:min(len(o.Takers), takersShown)] {
-		if t.Picked.Count == 0 {
-			continue
-		}
-		text += "  picked: " + human.Pick(t.Picked)
-		if len(o.Takers) > 1 {
-			text += ", by " + cmp.Or(fault.OneLine(t.Alias), share.ShortPeer(t.Peer))
-		}
+	parts := listPartialOutcomes(o)
+	for _, part := range parts[:min(len(parts), takersShown)] {
+		text += "  " + part
 	}
 	if o.Problem != "" {
 		text += "  (" + fault.OneLine(o.Problem) + ")"
 	}
 	return text + human.NoteSuffix(o.Text)
+}
+
+// listPartialOutcomes describes each transfer of an offer that lacks files.
+func listPartialOutcomes(o share.Offer) (parts []string) {
+	if len(o.Takers) == 0 && o.Tally.IsPartial() {
+		return []string{human.Part(o.Tally, share.OfferPick{})}
+	}
+	for _, t := range o.Takers {
+		part := human.Part(t.Tally, t.Picked)
+		if part == "" {
+			continue
+		}
+		if len(o.Takers) > 1 {
+			part += " to " + cmp.Or(fault.OneLine(t.Alias), share.ShortPeer(t.Peer))
+		}
+		parts = append(parts, part)
+	}
+	return parts
+}
+
+// describeState returns the state of an offer for a person, to whom "delivered" means all of it.
+func describeState(o share.Offer) string {
+	if o.State == share.OfferDelivered && len(listPartialOutcomes(o)) > 0 {
+		return string(share.OutcomePartial)
+	}
+	return string(o.State)
 }

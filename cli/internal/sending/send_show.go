@@ -105,15 +105,7 @@ func (s *sendPrinter) printEvent(e api.Event) {
 		if con.IsBrief() && taking == s.takingLine(e.Receiver, e.Alias) {
 			s.eraseLastLine(taking)
 		}
-		if e.Browser != "" {
-			con.PrintInfo("delivered to a guest at %s", e.Browser)
-			return
-		}
-		if e.Picked.Count > 0 {
-			con.PrintInfo("%s picked and received %s", s.devices.Peer(e.Receiver, e.Alias), human.Pick(e.Picked))
-			return
-		}
-		con.PrintInfo("delivered to %s", s.devices.Peer(e.Receiver, e.Alias))
+		con.PrintInfo("%s", s.deliveredLine(e))
 	case *offers.Declined:
 		verb := "declined"
 		if e.Cancelled {
@@ -123,6 +115,17 @@ func (s *sendPrinter) printEvent(e api.Event) {
 	default:
 		s.progress.PrintEvent(e)
 	}
+}
+
+func (s *sendPrinter) deliveredLine(e *offers.Delivered) string {
+	receiver := "a guest at " + e.Browser
+	if e.Browser == "" {
+		receiver = s.devices.Peer(e.Receiver, e.Alias)
+	}
+	if part := human.Part(e.Tally, e.Picked); part != "" {
+		return "delivered " + part + " to " + receiver
+	}
+	return "delivered to " + receiver
 }
 
 func (s *sendPrinter) takingLine(receiver peer.ID, alias string) string {
@@ -176,9 +179,13 @@ func (s *sendPrinter) printInitialReach(e *offers.Offered) {
 }
 
 func (s *sendPrinter) printSent(sent *offers.Sent) {
-	if s.con.JSON {
+	switch {
+	case s.con.JSON:
 		s.con.EmitJSON(sent)
-	} else if sent.Holder != "" {
+	case sent.Holder == "":
+	case s.printed.Tally.IsPartial():
+		s.con.PrintInfo("left      only %s: you can switch this device off", s.printed.Tally)
+	default:
 		s.con.PrintInfo("left      everything is there: you can switch this device off")
 	}
 }

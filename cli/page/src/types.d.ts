@@ -13,6 +13,10 @@ interface CallOptions {
   browsing?: boolean
   /** The part of an offer that was saved. */
   picked?: { count: number, size: number }
+  /** The files of an offer that were saved. */
+  tally?: { files: number, of: number }
+  /** Is called if the receiver has saved only some of the files. */
+  onPart?: (files: number) => void
   /** A text to send. */
   text?: string
   onPrepare?: (bytes: number) => void

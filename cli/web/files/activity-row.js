@@ -7,9 +7,10 @@ import { lastName } from './here.js'
 import { locale, t } from './lang.js'
 import { makeMenu } from './menu.js'
 import { findSite, messageBox, messageCopier } from './message.js'
-import { describePick, findSentFile, title } from './offers.js'
+import { findSentFile, title } from './offers.js'
 import { findOnward, makeOnward } from './onward.js'
 import { chooseAgain, wasSentHere } from './send.js'
+import { describePart } from './tally.js'
 import { among, dayAndClock, hasName, isInvitation, petnames, shortPeer, size, visible, whoOrAnother } from './text.js'
 
 /** @import { Row } from './activity-files.js' */
@@ -105,7 +106,11 @@ const formatHour = time => new Date(time).toLocaleTimeString(locale, { hour: '2-
 const mayPoseAsContact = row => row.action === 'receive' && !!row.alias && !row.petname && petnames().length > 0
 
 /** @type {(row: Row) => string} */
-const chooseLook = ({ action, outcome }) => outcome === 'done' ? 'good' : outcome === 'left' || action === 'upload' ? '' : 'warn'
+function chooseLook(row) {
+  if (describePart(row)) return 'warn'
+  if (row.outcome === 'done') return 'good'
+  return row.outcome === 'left' || row.action === 'upload' ? '' : 'warn'
+}
 
 /**
  * makeSender returns the button that chooses the files and the message of a row, so that the next click sends them.
@@ -144,12 +149,13 @@ export function describeResult(row) {
   const who = row.others ? t.andMore(nameOtherSide(row), row.others) : nameOtherSide(row)
   if (row.outcome === 'unconfirmed' && row.items?.[0].kind === 'dir') return t.filesUploadedTo(who) // perhaps one file many times
   if (row.action === 'upload') return (row.outcome === 'partial' ? t.partlyUploadedTo : t.uploadedTo)(who)
-  if (row.outcome === 'left') return t.leftAt(who)
+  const part = describePart(row)
+  const reason = t.activityReasons[row.reason] ?? row.cause
+  if (row.outcome === 'left') return joinFacts(part, t.leftAt(who))
+  if (part) return joinFacts(who ? part + ' ' + (row.action === 'send' ? t.to : t.fromAddress)(who) : part, reason)
   if (row.outcome !== 'done') {
-    return joinFacts(t.activityOutcomes[row.outcome], row.action === 'send' ? t.offeredTo(who) : who && t.fromAddress(who),
-      t.activityReasons[row.reason] ?? row.cause)
+    return joinFacts(t.activityOutcomes[row.outcome], row.action === 'send' ? t.offeredTo(who) : who && t.fromAddress(who), reason)
   }
-  if (row.picked) return describePick(who, row.picked)
   if (row.action === 'send') return who ? t.deliveredTo(who) : t.delivered
   return t.receivedFrom(who)
 }

@@ -9,6 +9,7 @@ import { anyBrowser, field, picture } from './links.js'
 import { runningList, subjectOf } from './now.js'
 import { thumbnail } from './pictures.js'
 import { isShown } from './places.js'
+import { describePart } from './tally.js'
 import { isInvitation, rate, setAlias, size, span, visible, who, whoOrAnother } from './text.js'
 import { describeUses, hasNoLimit, makeLimitLifter } from './uses.js'
 import { saidIn } from './words.js'
@@ -49,7 +50,7 @@ export function update(now) {
       const key = o.id + ' ' + (taker.peer || taker.alias)
       const describeNews = taker.cancelled ? t.cancelledBy : news[taker.state]
       const isNew = told && !isShown('send') && states.get(key) !== taker.state
-      if (isNew && describeNews) tell(taker.picked ? title(o) + ': ' + describeTakerPick(taker) : describeNews(title(o), whoTakes(taker)))
+      if (isNew && describeNews) tell(describePart(taker) ? title(o) + ': ' + describeTakersPart(taker) : describeNews(title(o), whoTakes(taker)))
       states.set(key, taker.state)
     }
   }
@@ -97,11 +98,16 @@ function nameTakers(takers) {
   return names.length < takers.length ? t.andMore(names.join(', '), takers.length - names.length) : names.join(', ')
 }
 
-/** @type {(who: string, picked: { count: number, of?: number }) => string} */
-export const describePick = (who, { count, of }) => of ? t.hasFiles(who, count, of) : t.pickedBy(who, count)
-
 /** @type {(taker: any) => string} */
-const describeTakerPick = taker => describePick(whoTakes(taker), taker.picked)
+const describeTakersPart = taker => describePart(taker) + ' ' + t.to(whoTakes(taker))
+
+/** @type {(o: any) => string[]} listParts describes the partial transfers, or else what the offer lacks for those to come. */
+function listParts(o) {
+  const parts = (o.takers ?? []).filter(describePart).map(describeTakersPart)
+  const isAhead = isOpen(o) || o.state === 'left'
+  const hasUnknownReceivers = o.sealed && o.state === 'delivered'
+  return !parts.length && describePart(o) && (isAhead || hasUnknownReceivers) ? [describePart(o)] : parts
+}
 
 const ends = { delivered: t.delivered, declined: t.declined, expired: t.expired, locked: t.lockedOffer, ended: t.activityOutcomes.stopped, left: t.leftThere }
 
@@ -128,7 +134,7 @@ function makeRow(o) {
         open && !o.sealed && o.items?.some(item => item.kind === 'dir') && t.noLaterFiles].filter(Boolean).join(' · '))
       const taking = (o.takers ?? []).filter(taker => taker.state === 'accepted')
       setText(state, describe(o, open, taking))
-      state.className = o.state === 'locked' || o.problem ? 'warn' : o.state === 'delivered' ? 'good' : ''
+      state.className = o.state === 'locked' || o.problem || listParts(o).length ? 'warn' : o.state === 'delivered' ? 'good' : ''
       cancel.hidden = !lasts
       cross.hidden = lasts
       lifter.update(o)
@@ -151,8 +157,8 @@ function foldCode(o, icon, parts, inside) {
 }
 
 function describe(o, open, taking) {
-  const have = (o.takers ?? []).filter(taker => taker.state === 'delivered' && !taker.picked)
-  const results = [have.length && t.deliveredTo(nameTakers(have)), ...(o.takers ?? []).filter(taker => taker.picked).map(describeTakerPick)].filter(Boolean)
+  const have = (o.takers ?? []).filter(taker => (taker.state === 'delivered' || taker.tally) && !describePart(taker))
+  const results = [have.length && t.deliveredTo(nameTakers(have)), o.state === 'left' && ends.left, ...listParts(o)].filter(Boolean)
   const browsing = (o.takers ?? []).filter(taker => taker.browsing && !taker.picked)
   const isCancelled = o.state === 'declined' && o.takers?.some(taker => taker.cancelled)
   if (!open) return results.join(' · ') || (isCancelled ? ends.ended : ends[o.state])

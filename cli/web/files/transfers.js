@@ -13,6 +13,7 @@ import { title as offerTitle } from './offers.js'
 import { setDownloads } from './onward.js'
 import { go, isShown } from './places.js'
 import { drawSources, nameSource } from './sources.js'
+import { describePart } from './tally.js'
 import { among, rate, size, span, visible, who, whoOrAnother } from './text.js'
 import { said } from './words.js'
 
@@ -82,7 +83,7 @@ export function update({ transfers }) {
   for (const one of down) {
     const before = seen.get(one.id)
     const ended = before !== one.state && (before || called.has(one.id))
-    if (ended && one.state === 'done') tell(t.isHere(title(one)))
+    if (ended && one.state === 'done') tell(describeArrival(one))
     if (ended && called.has(one.id) && isShown('send') && isUnknownName(one)) searchInstead(one).catch(alarm)
     if (ended && one.state === 'failed' && !isShown('send')) tell(t.didNotCome(title(one), said(one.error)))
     seen.set(one.id, one.state)
@@ -91,6 +92,9 @@ export function update({ transfers }) {
 
 const title = one => offerOf(one) ? offerTitle(offerOf(one)) : visible(one.name || called.get(one.id) || one.what || one.content || t.unknown)
 
+/** @type {(one: any) => string} */
+const describeArrival = one => describePart(one) ? title(one) + ': ' + describePart(one) : t.isHere(title(one))
+
 function makeDown(one) {
   const name = h('bdi')
   const bar = h('progress', { max: 1 })
@@ -98,7 +102,7 @@ function makeDown(one) {
   const reveal = revealer(() => one.path, title(one))
   const icon = h('div', { class: 'icon' })
   const meta = h('p', { class: 'meta' })
-  const result = h('p', { class: 'good' }, t.receivedFrom(''))
+  const result = h('p')
   const problem = h('p', { class: 'bad', role: 'status', hidden: true })
   const choices = h('ul', { class: 'inner', hidden: true, 'aria-label': t.filesOfThatName })
   const picture = h('div')
@@ -107,7 +111,7 @@ function makeDown(one) {
   const end = async () => {
     const loses = one.state === 'running' || one.state === 'paused' || one.state === 'failed' && one.done > 0
     if (loses && !await ask(t.cancelAsk(title(one)), t.cancelMeans, t.cancelYes, undefined, t.cancelNo)) return
-    if (loses && down.find(now => now.id === one.id)?.state === 'done') return tell(t.isHere(title(one))) // it has arrived during the question
+    if (loses && down.find(now => now.id === one.id)?.state === 'done') return tell(describeArrival(one)) // it has arrived during the question
     if (one.state === 'failed') await removeFailure(subjectOf(one))
     await change('cancel', one.state !== 'done' && { remove: true })
     if (loses) tell(t.nothingLeftOf(title(one)))
@@ -132,7 +136,10 @@ function makeDown(one) {
       const live = one.state === 'running' || one.state === 'paused'
       setText(name, title(one))
       element.className = one.state
-      result.hidden = one.state !== 'done'
+      const part = describePart(one)
+      setText(result, part || t.receivedFrom(''))
+      result.className = part ? 'warn' : 'good'
+      result.hidden = one.state !== 'done' && !part
       bar.hidden = !live
       bar.setAttribute('aria-label', title(one))
       if (one.total && one.phase !== 'lan' && one.phase !== 'dht') bar.value = one.done / one.total

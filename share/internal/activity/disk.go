@@ -148,7 +148,7 @@ func mergeLines(lines []line) []line {
 	for i := range lines {
 		next := &lines[i]
 		if old := latest[next.ID]; old != nil {
-			if old.Outcome == report.OutcomeDone && next.Outcome != report.OutcomeDone {
+			if outlasts(old.Activity, next.Activity) {
 				continue
 			}
 			if next.Adds {
@@ -164,6 +164,17 @@ func mergeLines(lines []line) []line {
 		}
 	}
 	return merged
+}
+
+// outlasts reports whether the row old stays in place of a later attempt, because that does not take back files that have arrived.
+func outlasts(old, next report.Activity) bool {
+	switch {
+	case next.Outcome == report.OutcomeDone, next.Tally.Files > old.Tally.Files:
+		return false
+	case old.Outcome == report.OutcomePartial:
+		return old.Tally.Files > 0 && next.Tally.Files == 0
+	}
+	return old.Outcome == report.OutcomeDone
 }
 
 func (n *line) addEarlier(old *line) {

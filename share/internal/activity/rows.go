@@ -145,6 +145,10 @@ func DescribeReceived(o report.Offer, saved []report.Got, err error) report.Acti
 	}
 	a := newRow(report.ActivityReceive, err, string(o.From), o.ID, o.Text) // a sender that uses an ID again must not replace its earlier message
 	a.Offer = o.ID
+	a.Tally = o.Tally
+	if a.Tally.IsPartial() {
+		a.Outcome = report.OutcomePartial
+	}
 	a.Alias, a.Text, a.Count = o.Alias, o.Text, max(o.Count, len(saved))
 	if !o.Sealed { // otherwise From has only stored the files
 		a.Peer = o.From
@@ -175,12 +179,15 @@ var offerOutcomes = map[report.OfferState]report.ActivityOutcome{
 // DescribeSent returns the row for one receiver of an offer. The arguments are those of offer.Config.Settled.
 func DescribeSent(o report.Offer, paths []string, to report.OfferTaker) report.Activity {
 	a := report.Activity{Action: report.ActivitySend, Outcome: offerOutcomes[to.State], Time: to.At, Peer: to.Peer, Alias: to.Alias,
-		Offer: o.ID, Count: o.Count, Size: o.Size, Text: o.Text, Picked: to.Picked}
-	if to.Cancelled {
-		a.Outcome = report.OutcomeStopped
-	}
-	if to.Picked.Count > 0 { // these files have arrived, however the offer ends
+		Offer: o.ID, Count: o.Count, Size: o.Size, Text: o.Text, Picked: to.Picked, Tally: to.Tally}
+	switch {
+	case to.State == report.OfferLeft: // no receiver has files yet
+	case to.Picked.Count > 0: // these files have arrived, however the offer ends
 		a.Outcome = report.OutcomeDone
+	case to.Tally.IsPartial():
+		a.Outcome = report.OutcomePartial
+	case to.Cancelled, to.State.Open():
+		a.Outcome = report.OutcomeStopped
 	}
 	if to.Peer == "" {
 		a.Alias, a.Browser = "", to.Alias

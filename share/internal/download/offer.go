@@ -30,6 +30,8 @@ type offerDownload struct {
 	items   []report.OfferItem
 	sealed  map[int]*SealedItem // for a sealed offer: the encrypted file of each item, by its index
 	picked  map[int]pickedPart  // for picked items, by their index
+	// isTotalFixed is true if tally.Of does not come from items, because they are picked or sealed.
+	isTotalFixed bool
 	// requestCurrent requests the items from the sender, once. It is set only if the offer itself lists the
 	// items, because that list may be outdated.
 	requestCurrent func() ([]report.OfferItem, error)
@@ -41,26 +43,28 @@ type offerDownload struct {
 	lately  report.Window
 	begun   bool // true after the first data of any item
 	taken   []Got
+	tally   report.Tally
 	missing int   // number of items that can't be downloaded
 	failed  error // the error of the first missing item
 	partial error // the ErrPartial of a directory in which files are missing
 }
 
-// DownloadOffer downloads all items of an offer; see share.Library.Take.
-func (dl *Downloader) DownloadOffer(ctx context.Context, o report.Offer, options report.TakeOptions) ([]Got, error) {
+// DownloadOffer downloads all items of an offer; see share.Library.Take. The tally is zero if it fails before it has saved a file.
+func (dl *Downloader) DownloadOffer(ctx context.Context, o report.Offer, options report.TakeOptions) ([]Got, report.Tally, error) {
 	alias := o.Alias
 	if o.Sealed { // it is not the name of the peer that sends the files
 		alias = ""
 	}
 	options.Dir = cmp.Or(options.Dir, o.Dir)
+	o.Tally = report.Tally{} // forget an earlier attempt
 	t := &offerDownload{Downloader: dl, offer: o, options: options, sender: dl.Book.DisplayName(o.From, alias)}
 	stopMeeting := dl.Offers.KeepMeetingSender(ctx, o)
 	defer stopMeeting()
 	err := t.downloadOffer(ctx)
 	if err != nil && ctx.Err() == nil { // the offer stays accepted, and Inbox shows why the download failed
-		dl.Offers.RecordResult(o, report.OfferAccepted, failureReason(err))
+		dl.Offers.RecordResult(t.offer, report.OfferAccepted, failureReason(err))
 	}
-	return t.taken, err
+	return t.taken, t.offer.Tally, err
 }
 
 // failureReason returns the reason why an offer could not be downloaded. The text is part of the offer, and
@@ -101,13 +105,44 @@ func (t *offerDownload) downloadOffer(ctx context.Context) error {
 		err = t.markSealedOfferStored()
 	}
 	complete := err == nil // otherwise the code still works for the missing files
-	if complete && !hasSenderEndedOffer(following) {
-		t.Offers.ReportArrival(ctx, o)
+	if complete || t.tally.Files > 0 {
+		t.reportTally(complete)
 	}
-	if ended := leave(complete); !complete {
+	if complete && !hasSenderEndedOffer(following) {
+		t.Offers.ReportArrival(ctx, t.offer)
+	}
+	if ended := leave(complete, t.offer.Tally); !complete {
 		return t.explainInterruption(err, ended)
 	}
-	return t.Offers.RecordResult(o, report.OfferDelivered, "")
+	return t.Offers.RecordResult(t.offer, report.OfferDelivered, "")
+}
+
+// reportTally makes the counted files the outcome of the offer, and passes it to the caller.
+func (t *offerDownload) reportTally(complete bool) {
+	t.tally.Of = max(t.tally.Of, t.tally.Files)
+	t.offer.Tally = t.tally
+	if t.options.Counted != nil {
+		t.options.Counted(t.tally)
+	}
+	if !t.tally.IsPartial() {
+		return
+	}
+	warning := "warning: received only " + t.tally.String()
+	if complete && t.picked == nil {
+		warning += "; the sender could not include the rest"
+	}
+	t.sendNote(warning)
+}
+
+// countSaved adds the downloaded item i to the tally. The caller holds t.mu.
+func (t *offerDownload) countSaved(i int, got Got) {
+	if t.picked[i].isRepeated {
+		return
+	}
+	t.tally.Files += max(0, got.Files)
+	if !t.isTotalFixed { // the listing is exact, while the sender may not have counted the files
+		t.tally.Of += got.Files + got.ProblemCount - offer.CountFiles(t.items[i]).Files
+	}
 }
 
 // prepareItems requests t.items if the offer does not list them, and checks that the options fit them.
@@ -119,6 +154,7 @@ func (t *offerDownload) prepareItems(ctx context.Context) (err error) {
 			}
 		})
 	}
+	t.tally.Of = offer.CountFiles(t.items...).Of
 	if err == nil && t.isHolder(t.offer) {
 		err = t.Offers.AdmitStored(t.offer.ID, t.items)
 	} else if err == nil && t.offer.Sealed {
@@ -162,6 +198,8 @@ func (t *offerDownload) unsealItems() error {
 		}
 		t.items[i] = report.OfferItem{Name: h.Name, Kind: h.Kind, Size: h.Size, ID: h.ID}
 	}
+	t.tally.Of = max(note.Files, offer.CountFiles(t.items...).Of)
+	t.isTotalFixed = note.Files > 0
 	return nil
 }
 
@@ -266,6 +304,7 @@ func (t *offerDownload) downloadItems(ctx context.Context, parallel int, which f
 				return nil
 			}
 			t.setItemBytes(i, item.Size)
+			t.countSaved(i, got)
 			t.taken = append(t.taken, got)
 			if t.options.Taken != nil {
 				t.options.Taken(got)
@@ -343,9 +382,6 @@ func (t *offerDownload) downloadItem(ctx context.Context, i int) (Got, error) {
 
 // downloadToFreeName downloads item i under its name, with a number if another file has that name.
 func (t *offerDownload) downloadToFreeName(ctx context.Context, i int, item report.OfferItem) (Got, error) {
-	if item.LeftOut > 0 {
-		t.sendNote(fmt.Sprintf("warning: the sender could not include %s of %s", report.Count(int(item.LeftOut), "file"), names.Escape(string(item.Name))))
-	}
 	if item.ID.IsZero() {
 		return Got{}, errItemGone
 	}

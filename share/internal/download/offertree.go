@@ -9,6 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/offer"
 	"github.com/p2pshare/p2pshare/share/internal/reader"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -60,6 +61,26 @@ func (t *OfferTree) Entries(ctx context.Context) iter.Seq2[names.Entry, error] {
 			}
 		}
 	}
+}
+
+// countFiles returns how many files the sender meant to send. It reads only the directories that the sender has not counted.
+func (t *OfferTree) countFiles(ctx context.Context) (all int64, _ error) {
+	for _, item := range t.items {
+		if !offer.IsUncounted(item) || item.ID.IsZero() {
+			all += offer.CountFiles(item).Of
+			continue
+		}
+		all += item.LeftOut
+		for e, err := range t.dl.Opener.ReadResolved(ctx, t.resolveItem(item), reader.Options{}) {
+			if err != nil {
+				return 0, err
+			}
+			if e.Kind == names.KindFile {
+				all++
+			}
+		}
+	}
+	return all, nil
 }
 
 // Resolve returns the file or directory at a path.

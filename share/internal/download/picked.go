@@ -21,6 +21,8 @@ type pickedPart struct {
 	subdir names.Path   // for a directory; see OfferTree.Pick
 	file   names.Path   // for a file
 	attrs  *pickedAttrs // for a file
+
+	isRepeated bool // a directory above it was also picked
 }
 
 // pickedAttrs has the times and modes of the files that were picked from one directory. They are downloaded once.
@@ -36,6 +38,12 @@ type pickedAttrs struct {
 // pickItems replaces t.items by the files and directories that the user has picked from them.
 func (t *offerDownload) pickItems(ctx context.Context, only []names.Path) error {
 	tree, attrs := t.NewOfferTree(t.offer.From, t.items), map[content.ID]*pickedAttrs{}
+	all, err := tree.countFiles(ctx)
+	if err != nil {
+		return err
+	}
+	t.tally.Of = all
+	t.isTotalFixed = true
 	t.items, t.picked = make([]report.OfferItem, len(only)), map[int]pickedPart{}
 	for i, p := range only {
 		item, subdir, err := tree.Pick(ctx, p)
@@ -44,7 +52,7 @@ func (t *offerDownload) pickItems(ctx context.Context, only []names.Path) error 
 		} else if err != nil {
 			return err
 		}
-		part := pickedPart{subdir: subdir}
+		part := pickedPart{subdir: subdir, isRepeated: hasParentIn(only, p)}
 		if dir, inside := tree.splitPath(p); inside != "" && item.Kind == names.KindFile {
 			if attrs[dir.Attrs] == nil {
 				attrs[dir.Attrs] = &pickedAttrs{id: dir.Attrs}
@@ -55,6 +63,15 @@ func (t *offerDownload) pickItems(ctx context.Context, only []names.Path) error 
 		t.items[i], t.picked[i] = item, part
 	}
 	return nil
+}
+
+func hasParentIn(sorted []names.Path, p names.Path) bool {
+	for dir := path.Dir(string(p)); dir != path.Dir(dir); dir = path.Dir(dir) {
+		if _, found := slices.BinarySearch(sorted, names.Path(dir)); found {
+			return true
+		}
+	}
+	return false
 }
 
 // fetchAttrs returns the time and mode of a picked file, or the zero value if they are unknown.

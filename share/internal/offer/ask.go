@@ -127,9 +127,10 @@ func (d *Desk) notifyPeer(ctx context.Context, p peer.ID, m message) (reached bo
 	return err == nil || errors.Is(err, errRefused)
 }
 
-// ReportArrival reports to the sender that this peer has received the complete offer, or all that it has picked.
+// ReportArrival reports to the sender that this peer has finished its download, with the outcome in o.Tally.
 func (d *Desk) ReportArrival(ctx context.Context, o report.Offer) {
 	arrival := d.newStateReport(o.ID, report.OfferDelivered)
+	arrival.Tally = discloseTally(o, o.Tally)
 	d.mu.Lock()
 	arrival.Picked = d.store.findInInbox(o.ID, o.From).describePick()
 	d.mu.Unlock()

@@ -27,7 +27,7 @@ func (s codedOffer) run(ctx context.Context) {
 func (s codedOffer) opensByCode() bool { return true }
 
 func (s codedOffer) applyReceiverState(t *report.OfferTaker, state report.OfferState) report.OfferState {
-	if state == report.OfferDelivered && s.incomplete[t.Peer] { // web pages and earlier versions report this although they lack some files
+	if state == report.OfferDelivered && s.listed[t.Peer].lacksItem { // web pages and earlier versions report this although they lack some files
 		state = report.OfferWaiting
 	}
 	if t.State == report.OfferDelivered && state.Open() {
@@ -87,7 +87,7 @@ func (d *Desk) serveCode(ctx context.Context, s network.Stream) error {
 	defer checking.Wait()
 	answer := d.describeOffer(ctx, o.snapshotOffer(), code.Number, &checking)
 	if answer.Offer != nil {
-		o.recordListedSize(p, answer.Offer.Size)
+		o.recordDescription(p, answer.Offer)
 	}
 	return wire.WriteLine(s, answer)
 }
@@ -193,7 +193,7 @@ func (s *sentOffer) admitOrCountWrongCode(p peer.ID, right, byToken bool) (left 
 		d.saveOffers()
 		return s.countTriesLeft(p, byToken), nil
 	}
-	delete(s.incomplete, p)
+	delete(s.listed, p)
 	if !s.hasAdmitted(p) {
 		taker := report.OfferTaker{Peer: p, State: report.OfferAccepted, At: makeTimestamp()}
 		for _, n := range d.cfg.Node.Neighbors() {

@@ -114,6 +114,7 @@ func (d *Desk) RecordIncompleteArchive(id, address string) error {
 // putBrowser stores and reports the state of a browser, in place of its unfinished one.
 func (s *sentOffer) putBrowser(t report.OfferTaker) {
 	t.At = makeTimestamp()
+	t.Tally = s.judgeReport(t, message{State: t.State, Picked: t.Picked, Browsing: t.Browsing})
 	isEarlier := func(other report.OfferTaker) bool {
 		return other.Peer == "" && other.Alias == t.Alias && other.State.Open()
 	}

@@ -57,6 +57,7 @@ func (s *sentOffer) awaitSize(ctx context.Context) {
 func (d *Desk) SetItems(id string, items []report.OfferItem, life time.Duration, keep bool) (o report.Offer, err error) {
 	err = d.withOpenOffer(id, func(s *sentOffer) error {
 		s.setItems(items)
+		s.fixFileCounts(items)
 		s.clock = time.Now()
 		s.Hashing, s.Expires, s.Keep, s.items = false, s.clock.Add(life).UTC().Round(0), keep, items
 		o = s.offerForDisplay()
@@ -79,13 +80,14 @@ func (d *Desk) OfferedItems(ctx context.Context, id string) ([]report.OfferItem,
 		return nil, errNoOffer
 	}
 	d.awaitState(ctx, func() bool { return !s.Hashing })
-	switch s = s.snapshotOffer(); {
-	case !s.State.Open():
+	now := s.snapshotOffer()
+	switch {
+	case !now.State.Open():
 		return nil, errNoOffer
-	case s.Sealed: // the files at Paths are encrypted
-		return slices.Clone(s.Items), nil
+	case now.Sealed: // the files at Paths are encrypted
+		return slices.Clone(now.Items), nil
 	}
-	return s.describeItems(ctx)
+	return s.listItems(ctx)
 }
 
 // awaitFilesHashed locks desk.mu, and waits until the files of the offer are hashed. If the offer ends before that, it

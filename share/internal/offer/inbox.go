@@ -1,6 +1,7 @@
 package offer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,7 +44,9 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 		if t.State.Open() {
 			t.Expires, t.clock = o.Expires, time.Now()
 		}
-		if answer.State = t.State; t.State == report.OfferDelivered {
+		answer.State = t.State
+		answer.Tally = discloseTally(t.Offer, t.Tally)
+		if t.State == report.OfferDelivered {
 			answer.Picked = t.describePick()
 		}
 		d.changed.Ring() // wake downloads that wait for this sender, which is online now
@@ -244,7 +247,8 @@ func (d *Desk) PeersWithAlias(alias string) (peers []peer.ID) {
 }
 
 // RecordResult records whether an offer in the inbox was downloaded. The argument state is OfferAccepted or
-// OfferDelivered. If the download is not complete yet, the argument problem is the reason.
+// OfferDelivered. If the download is not complete yet, the argument problem is the reason. o.Tally replaces the stored outcome
+// unless it is zero.
 func (d *Desk) RecordResult(o report.Offer, state report.OfferState, problem string) error {
 	var r *sentOffer // the request for which the offer was accepted
 	var end report.OfferState
@@ -258,7 +262,11 @@ func (d *Desk) RecordResult(o report.Offer, state report.OfferState, problem str
 		delete(d.notes, makeNoteKey(o))
 	}
 	t := d.store.findInInbox(o.ID, o.From)
-	if t == nil || t.State == state && t.Problem == problem {
+	if t == nil {
+		return nil
+	}
+	tally := cmp.Or(o.Tally, t.Tally)
+	if t.State == state && t.Problem == problem && t.Tally == tally {
 		return nil
 	}
 	late := t.State == report.OfferEnded && state == report.OfferDelivered // the sender has ended it after the last byte
@@ -266,6 +274,7 @@ func (d *Desk) RecordResult(o report.Offer, state report.OfferState, problem str
 		return fmt.Errorf("no such offer: it is %s", t.State)
 	}
 	t.State, t.Problem = state, problem
+	t.Tally = tally
 	if r = d.store.findSentOffer(t.Request); r != nil && state == report.OfferDelivered {
 		end = r.recordOfferArrival(t.From)
 	}

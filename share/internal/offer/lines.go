@@ -43,6 +43,7 @@ type message struct {
 	Progress bool   `json:"progress,omitempty"` // in opTake: the receiver understands Hashed
 	Hashed   *int64 `json:"hashed,omitempty"`   // in the answer to opTake, before the items: number of bytes that the sender has hashed so far
 
+	Tally    report.Tally     `json:"tally,omitzero"`     // with the State of a receiver: the files that it has saved
 	Picked   report.OfferPick `json:"picked,omitzero"`    // with the State of a receiver that has saved only a part
 	Browsing bool             `json:"browsing,omitempty"` // in opTake and opTell: the receiver downloads nothing until its user chooses
 
@@ -153,6 +154,8 @@ func whyItemInvalid(item report.OfferItem) string {
 		return "a thing in it is neither a file nor a folder"
 	case item.Size < 0 || item.Size > content.SizeMax:
 		return fmt.Sprintf("impossible size %d", item.Size)
+	case !isFileCount(item.Files) || !isFileCount(item.LeftOut):
+		return "impossible number of files"
 	}
 	return ""
 }

@@ -21,7 +21,7 @@ func (d *Desk) serveLook(ctx context.Context, stream network.Stream, s *sentOffe
 	if s == nil || !d.evaluateUnderLock(func() bool { return s.isOpen() && s.hasReceiver(p) && !s.Hashing && !s.Sealed }) {
 		return wire.WriteLine(stream, message{Error: errorOver})
 	}
-	items, err := s.snapshotOffer().describeItems(ctx)
+	items, err := s.listItems(ctx)
 	if err != nil {
 		return wire.WriteLine(stream, message{Error: errorFilesGone})
 	}

@@ -36,6 +36,8 @@ type sentOffer struct {
 	Folder *report.OfferedFolder `json:"folder,omitempty"`  // stores Offer.Sync
 	OfLink bool                  `json:"of_link,omitempty"` // stores Offer.ForLink
 
+	FileCounts []int64 `json:"file_counts,omitempty"` // of each item when the offer was made; see tally.go
+
 	Entries int  `json:"entries,omitempty"` // of a request: number of files and directories in the directories that were sent
 	Untold  bool `json:"untold,omitempty"`  // the sender has ended the sealed offer, and its holder may not know it
 
@@ -67,8 +69,7 @@ type sentOffer struct {
 
 	arriving int // for a request: number of running downloads
 
-	incomplete  map[peer.ID]bool  // receivers whose last list of the items had some that can't be sent; see recordMissingItems
-	listedSizes map[peer.ID]int64 // total size of the last list of the items that each receiver got
+	listed map[peer.ID]listSummary // by receiver; see tally.go
 
 	watchers limit.Counter[peer.ID]  // number of open streams of each receiver that downloads the offer; see WatchEnd
 	guests   map[string]*reservation // by IP address; see guests.go
@@ -214,6 +215,9 @@ func (d *Desk) newSentOffer(o report.Offer, paths []string) *sentOffer {
 
 func (s *sentOffer) setItems(items []report.OfferItem) {
 	s.Count, s.Size, s.Items = len(items), SumSizes(items), items[:min(len(items), report.OfferItemsShown)]
+	if !s.Hashing {
+		s.fixFileCounts(items)
+	}
 }
 
 func SumSizes(items []report.OfferItem) (size int64) {
@@ -245,7 +249,7 @@ func (s *sentOffer) recordReceiverState(p peer.ID, alias string, state report.Of
 	s.recordReport(p, message{Alias: alias, State: state})
 }
 
-// recordReport is like recordReceiverState, but also stores what m says about picking.
+// recordReport is like recordReceiverState, but also stores what m says about the files that p has.
 func (s *sentOffer) recordReport(p peer.ID, m message) {
 	alias, state := m.Alias, m.State
 	s.changeAndMaybeFinish(func() (end report.OfferState) {
@@ -258,8 +262,11 @@ func (s *sentOffer) recordReport(p peer.ID, m message) {
 		t := s.findReceiver(p)
 		before := *t
 		t.Alias = cmp.Or(names.Escape(alias[:min(len(alias), aliasMax)]), t.Alias)
+		t.Tally = s.judgeReport(*t, m)
 		applyPick(t, m)
-		if end = s.asKind().applyReceiverState(t, state); t.State != before.State || t.Picked != before.Picked {
+		end = s.asKind().applyReceiverState(t, state)
+		hasFinished := t.State != before.State && !t.State.Open()
+		if hasFinished || t.Tally != before.Tally || t.Picked != before.Picked {
 			s.reportReceiver(*t)
 		}
 		if end == "" && *t != before {
@@ -345,6 +352,7 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	}
 	s.reportEnd(state)
 	s.State, s.Stored, s.Hashing = state, nil, false
+	s.FileCounts = nil
 	if s.ProblemKey != keyUnwanted {
 		s.Problem, s.ProblemKey = "", ""
 	}

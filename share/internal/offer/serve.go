@@ -113,7 +113,7 @@ func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p pee
 		d.mu.Unlock()
 		return wire.WriteLine(stream, message{Error: refusal})
 	}
-	now, leave := *s, (func())(nil)
+	var leave func()
 	if s.Hashing {
 		leave = s.addStateWatcher(p)
 	}
@@ -126,15 +126,14 @@ func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p pee
 	if leave != nil { // many receivers may wait, so don't check the files again for each of them
 		items, err = s.awaitFilesHashed(ctx, stream, q.Progress)
 		if leave(); items == nil {
-			s.recordDownloadStopped(p)
+			s.recordDownloadStopped(p, report.Tally{})
 			return err
 		}
-	} else if items, err = now.describeItems(ctx); err != nil {
+	} else if items, err = s.listItems(ctx); err != nil {
 		d.cfg.Log.Warn("the offered files can't be sent", "err", err)
 		return wire.WriteLine(stream, message{Error: errorFilesGone})
 	}
-	s.recordMissingItems(p, items)
-	s.recordListedSize(p, SumSizes(items))
+	s.recordList(p, items)
 	return sendItems(stream, items)
 }
 
@@ -148,9 +147,9 @@ func sendItems(stream network.Stream, items []report.OfferItem) error {
 	return errors.Join(wire.WriteLine(out, message{End: true}), out.Flush())
 }
 
-// recordMissingItems locks desk.mu, and records a problem if p gets a list in which some items can't be sent any more,
+// recordList locks desk.mu, and records the list that p gets. It also records a problem if some items can't be sent any more,
 // so that the sender can put them back.
-func (s *sentOffer) recordMissingItems(p peer.ID, items []report.OfferItem) {
+func (s *sentOffer) recordList(p peer.ID, items []report.OfferItem) {
 	problem, key := "", ""
 	if i := slices.IndexFunc(items, lacksID); i >= 0 && !s.Sealed {
 		problem = names.Escape(string(items[i].Name)) + " can't be read any more, so the receiver does not get it: put it back, and the receiver can try again"
@@ -160,12 +159,7 @@ func (s *sentOffer) recordMissingItems(p peer.ID, items []report.OfferItem) {
 		}
 	}
 	s.setProblem(problem, key)
-	s.desk.mu.Lock()
-	defer s.desk.mu.Unlock()
-	if s.incomplete == nil {
-		s.incomplete = map[peer.ID]bool{}
-	}
-	s.incomplete[p] = problem != ""
+	s.putList(p, listSummary{size: SumSizes(items), tally: CountFiles(items...), lacksItem: problem != ""})
 }
 
 func lacksID(item report.OfferItem) bool { return item.ID.IsZero() }
@@ -208,7 +202,7 @@ func (s *sentOffer) streamStateToWatcher(ctx context.Context, stream network.Str
 	last, err := s.sendStates(stream, in)
 	leave()
 	if last.State == report.OfferWaiting || chans.Await(ctx, time.After(returnMax)) == nil {
-		s.recordDownloadStopped(p)
+		s.recordDownloadStopped(p, last.Tally)
 	}
 	return err
 }
@@ -261,11 +255,11 @@ func (s *sentOffer) sendStates(stream network.Stream, in *bufio.Reader) (last me
 }
 
 // recordDownloadStopped locks desk.mu, and records that p no longer downloads the offer, unless p has another stream.
-func (s *sentOffer) recordDownloadStopped(p peer.ID) {
+func (s *sentOffer) recordDownloadStopped(p peer.ID, saved report.Tally) {
 	if s.desk.evaluateUnderLock(func() bool {
 		t := s.findReceiver(p)
 		return s.watchers[p] == 0 && (t == nil || t.State == report.OfferAccepted)
 	}) {
-		s.recordReceiverState(p, "", report.OfferWaiting)
+		s.recordReport(p, message{State: report.OfferWaiting, Tally: saved})
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -17,14 +16,12 @@ func (s *sentOffer) sendsOwnItems() bool {
 	return false
 }
 
-// reportReceiver calls Config.Settled if the receiver t has everything or what it has picked, or has declined the offer.
+// reportReceiver calls Config.Settled if the receiver t has saved files, or has declined the offer.
 func (s *sentOffer) reportReceiver(t report.OfferTaker) {
-	if s.sendsOwnItems() && !s.Sealed && (!t.State.Open() || t.Browsing && t.Picked.Count > 0) {
+	if s.sendsOwnItems() && !s.Sealed && (!t.State.Open() || hasSavedFiles(t)) {
 		t.At = time.Now() // with fractions of a second, for the order of the activity list
 		o := s.Offer
-		if size, ok := s.listedSizes[t.Peer]; ok {
-			o.Size = size
-		}
+		o.Size = s.summarizeListOf(t.Peer).size
 		s.desk.cfg.Settled(o, s.Paths, t)
 	}
 }
@@ -38,13 +35,15 @@ func (s *sentOffer) reportEnd(state report.OfferState) {
 	switch {
 	case state == report.OfferLeft:
 		unfinished = s.Takers // the holder
+	case s.Sealed && state == report.OfferDelivered:
+		unfinished = []report.OfferTaker{{Tally: s.Tally}} // the holder does not name the receivers
 	case s.Sealed:
-		unfinished = []report.OfferTaker{{}} // the holder does not name the receivers
+		unfinished = []report.OfferTaker{{}}
 	case state == report.OfferDelivered || state == report.OfferDeclined: // reportReceiver has reported all of them
 	case len(s.Takers) == 0 && !s.OfLink:
 		unfinished = []report.OfferTaker{{Peer: s.To}}
 	default:
-		unfinished = slices.DeleteFunc(slices.Clone(s.Takers), func(t report.OfferTaker) bool { return !t.State.Open() || t.Picked.Count > 0 })
+		unfinished = slices.DeleteFunc(slices.Clone(s.Takers), func(t report.OfferTaker) bool { return !t.State.Open() || hasSavedFiles(t) })
 	}
 	at := time.Now()
 	if s.isStaleAfterRestart() { // the offer has ended with an earlier process, at an unknown time
@@ -56,16 +55,6 @@ func (s *sentOffer) reportEnd(state report.OfferState) {
 		t.State, t.At = state, at
 		s.desk.cfg.Settled(s.Offer, s.Paths, t)
 	}
-}
-
-// recordListedSize locks desk.mu, and records the size of what p downloads, because the files may have changed since Create.
-func (s *sentOffer) recordListedSize(p peer.ID, size int64) {
-	s.desk.mu.Lock()
-	defer s.desk.mu.Unlock()
-	if s.listedSizes == nil {
-		s.listedSizes = map[peer.ID]int64{}
-	}
-	s.listedSizes[p] = size
 }
 
 // EraseEndedTexts erases the messages of ended offers. It keeps a received message unless the user has accepted or declined

@@ -88,7 +88,7 @@ func (s *sentOffer) keepOrRegainSlot(p peer.ID) (hasSlot bool) {
 	if s.hasReceiver(p) || former == nil || !s.State.Open() {
 		return s.hasReceiver(p)
 	}
-	t := report.OfferTaker{Peer: p, Alias: former.Alias, State: report.OfferAccepted, At: makeTimestamp(), Picked: former.Picked}
+	t := report.OfferTaker{Peer: p, Alias: former.Alias, State: report.OfferAccepted, At: makeTimestamp(), Picked: former.Picked, Tally: former.Tally}
 	if former.Browsing {
 		t.State, t.Browsing = report.OfferWaiting, true
 	}

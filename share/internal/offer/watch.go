@@ -32,14 +32,19 @@ const (
 // ErrEnded is the cause with which a download is cancelled because the sender ended the offer.
 var ErrEnded = errors.New("the sender ended the offer")
 
+// stoppedError is the cause with which a receiver stops watching after an incomplete download.
+type stoppedError struct{ saved report.Tally }
+
+func (stoppedError) Error() string { return "the download has stopped" }
+
 // WatchEnd watches whether the sender of o ends the offer while this peer downloads it. The returned context is
 // cancelled with the cause ErrEnded when the sender ends the offer. The caller must call the function leave
-// once after the download. If the download is incomplete, leave reports that to the sender. The result of
+// once after the download. If the download is incomplete, leave reports that to the sender, with the saved files. The result of
 // leave is true if the sender has ended the offer.
-func (d *Desk) WatchEnd(ctx context.Context, o report.Offer) (_ context.Context, leave func(complete bool) (ended bool)) {
+func (d *Desk) WatchEnd(ctx context.Context, o report.Offer) (_ context.Context, leave func(complete bool, saved report.Tally) (ended bool)) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	lasting, hangUp := context.WithCancel(context.WithoutCancel(ctx)) // not cancelled by Ctrl-C, so that this peer can still report that the download stops
-	stopped, stop := context.WithCancel(context.Background())
+	stopped, stop := context.WithCancelCause(context.Background())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -48,11 +53,11 @@ func (d *Desk) WatchEnd(ctx context.Context, o report.Offer) (_ context.Context,
 			cancel(ErrEnded)
 		}
 	}()
-	return ctx, func(complete bool) bool {
+	return ctx, func(complete bool, saved report.Tally) bool {
 		defer cancel(nil)
-		defer stop()
+		defer stop(nil)
 		if !complete {
-			stop()
+			stop(stoppedError{discloseTally(o, saved)})
 			late, end := patience.WithTimeout(context.Background(), lastWordMax)
 			chans.Await(late, done)
 			end()
@@ -90,7 +95,8 @@ func (d *Desk) awaitOfferEndAtSender(ctx, stopped context.Context, p peer.ID, id
 	}
 	defer s.end()
 	defer context.AfterFunc(stopped, func() {
-		if wire.WriteLine(s, message{State: report.OfferWaiting}) == nil {
+		cause, _ := errors.AsType[stoppedError](context.Cause(stopped))
+		if wire.WriteLine(s, message{State: report.OfferWaiting, Tally: cause.saved}) == nil {
 			s.CloseWrite()
 		}
 	})()

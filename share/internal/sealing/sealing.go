@@ -31,6 +31,8 @@ type Selection struct {
 	ExcludedByShare []string
 	// Check, if set, returns an error for an entry that must be left out as a problem.
 	Check func(local string, isDir bool) error
+	// Tally, if set, is increased by the sealed files, and by the entries that were left out.
+	Tally *report.Tally
 }
 
 // Seal encrypts the file or directory at path, and writes the sealed data to w. The name in the returned head
@@ -62,6 +64,10 @@ func Seal(ctx context.Context, path string, chosen Selection, w io.Writer, progr
 	if errors.Is(err, seal.ErrChanged) {
 		err = fmt.Errorf("%w: %w", err, report.ErrModified)
 	}
+	if chosen.Tally != nil {
+		chosen.Tally.Files += j.files
+		chosen.Tally.Of += j.files + j.problems.Count
+	}
 	head.Name, head.Original = name, j.original
 	return head, &j.problems, err
 }
@@ -70,6 +76,7 @@ type job struct {
 	ctx      context.Context
 	w        io.Writer
 	meter    *report.Meter
+	files    int64
 	problems report.Problems
 	original names.Original
 }
@@ -94,6 +101,7 @@ func (j *job) sealFile(path string, info fs.FileInfo) (seal.Head, error) {
 		return seal.Head{}, err
 	}
 	j.original = names.OriginalFile(info)
+	j.files++
 	return seal.WriteFile(j.w, info.Size(), in)
 }
 
@@ -141,6 +149,7 @@ func (j *job) sealDir(path string, info fs.FileInfo, chosen Selection) (seal.Hea
 			attrs = append(attrs, disk.AttrsOf(e.Path, e.Info, disk.IdentityOf(e.Info)))
 			entries = append(entries, names.Entry{Path: e.Path, Kind: names.KindFile, Size: e.Info.Size(), Executable: e.Info.Mode()&0o100 != 0})
 			walked[e.Path] = e
+			j.files++
 			total += e.Info.Size()
 			return nil
 		}}

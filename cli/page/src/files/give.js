@@ -12,7 +12,7 @@ const LIFE = 24 * 3600 // seconds
 const FIRST_ITEMS = 20 // in the description of an offer
 const OVER = ['delivered', 'declined', 'expired', 'ended']
 
-// The last offer: {id, to, items, contents, state, change(state), over}. `over` is a promise of the
+// The last offer: {id, to, items, contents, state, change(state, savedFiles), over}. `over` is a promise of the
 // final state.
 let current
 const isOver = offer => OVER.includes(offer.state)
@@ -30,14 +30,14 @@ export const giving = {
 }
 
 async function serveOffer (stream, offer) {
-  const { op, id, state } = await readLine(stream) ?? {}
+  const { op, id, state, tally, picked } = await readLine(stream) ?? {}
   const known = offer?.id === id
   if (op === 'follow') return known ? tellStates(stream, offer) : sendLine(stream, { state: 'ended' })
   if (!['take', 'look', 'tell'].includes(op)) return sendLine(stream, { error: 'unknown op' })
   if (!known || isOver(offer)) return sendLine(stream, { error: 'no such offer, or it is over' })
   if (op !== 'tell') for (const item of offer.items) await sendLine(stream, { item })
   await sendLine(stream, { end: true })
-  if (op !== 'look') offer.change(op === 'take' ? 'accepted' : state)
+  if (op !== 'look') offer.change(op === 'take' ? 'accepted' : state, tally?.files ?? picked?.count)
 }
 
 // Sends the state of the offer until it is over, or until the receiver stops.
@@ -83,7 +83,7 @@ function nameOf (file) {
  * declined, expired or ended. A text may also come with files, in the options. onPrepare gets the
  * number of bytes that were hashed, which comes first, and onProgress the number of bytes that were sent.
  */
-export async function giveFiles (remote, what, /** @type {CallOptions} */ { alias, text = what.text, signal, onPrepare, onProgress } = {}) {
+export async function giveFiles (remote, what, /** @type {CallOptions} */ { alias, text = what.text, signal, onPrepare, onProgress, onPart } = {}) {
   const files = Array.isArray(what) ? what : []
   const items = []
   const contents = new Map()
@@ -114,7 +114,8 @@ export async function giveFiles (remote, what, /** @type {CallOptions} */ { alia
     contents,
     over,
     state: 'waiting',
-    change (state) {
+    change (state, savedFiles) {
+      if (state === 'delivered' && savedFiles < items.length) onPart?.(savedFiles)
       offer.state = state
       if (isOver(offer)) finish(state)
     }
@@ -129,7 +130,7 @@ export async function giveFiles (remote, what, /** @type {CallOptions} */ { alia
     items: items.slice(0, FIRST_ITEMS).map(({ name, kind, size }) => ({ name, kind, size }))
   }
 
-  const announce = () => sendOffer(remote, head, signal).then(offer.change)
+  const announce = () => sendOffer(remote, head, signal).then(({ state, tally }) => offer.change(state, tally?.files))
   const again = () => announce().catch(() => {}) // the computer may have forgotten the offer meanwhile
   const abort = () => {
     offer.change('ended')
@@ -150,7 +151,7 @@ export async function giveFiles (remote, what, /** @type {CallOptions} */ { alia
 }
 
 const sendOffer = (remote, offer, signal) => ask(remote, { op: 'offer', offer }, signal, async stream => {
-  const { state, error } = await readLine(stream) ?? {}
+  const { state, tally, error } = await readLine(stream) ?? {}
   if (error || !state) throw fail('not-accepted', `the computer does not accept the files: ${error}`)
-  return state
+  return { state, tally }
 })

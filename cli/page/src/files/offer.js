@@ -81,8 +81,8 @@ export function takeOffer (remote, offer, alias, /** @type {CallOptions} */ { si
 }
 
 /** Sends the state of an offer to the other peer: waiting, delivered, declined or ended. */
-export function tellOffer (remote, id, state, /** @type {CallOptions} */ { signal, alias, browsing, picked } = {}) {
-  return ask(remote, { op: 'tell', id, state, alias, browsing, picked }, signal, async stream => { await readLine(stream) })
+export function tellOffer (remote, id, state, /** @type {CallOptions} */ { signal, alias, browsing, picked, tally } = {}) {
+  return ask(remote, { op: 'tell', id, state, alias, browsing, picked, tally }, signal, async stream => { await readLine(stream) })
 }
 
 /** Reports that everything has arrived, again if the connection breaks. Never rejects. */

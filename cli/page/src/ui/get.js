@@ -10,7 +10,7 @@ import { explain, isFinal } from './errors.js'
 import { size, t } from './lang.js'
 import { showItems } from './look.js'
 import { newProgress } from './progress.js'
-import { expand, openFile, plan } from './save.js'
+import { countMeant, expand, openFile, plan } from './save.js'
 import { deviceName } from './store.js'
 
 const saveErrors = ['no-space', 'not-saved', 'other-tab']
@@ -61,6 +61,7 @@ function downloader (remote, offer, { about, zip }) {
   let canPick = false // the view has a button, which replaces start
   let looks = 0 // pictures that are being loaded
   let files // to save
+  let meant = 0 // number of files that the sender meant to send
   let finished = false
   let problem // why some of the files are not saved
   let incomplete = false // the sender may still have one of these files
@@ -90,6 +91,7 @@ function downloader (remote, offer, { about, zip }) {
     problem = undefined
     const all = offer.id ? await list() : offer.items
     const here = await expand(remote, all)
+    meant = offer.sealed && offer.files || countMeant(all, here)
     if (here.length < all.length) problem = fail('missing', 'an item has no ID')
     if (here.length === 0) throw problem
     return here
@@ -216,18 +218,25 @@ function downloader (remote, offer, { about, zip }) {
       if (file.kind !== 'dir') savedPicks.set(file.id + (file.path ?? file.name).split('/').pop(), file.size)
     }
     const part = { count: savedPicks.size, size: [...savedPicks.values()].reduce((sum, size) => sum + size, 0) }
+    return reportWaiting({ browsing: true, picked: part })
+  }
+
+  /** @param {CallOptions} saved */
+  function reportWaiting (saved) {
     const late = new AbortController()
     setTimeout(() => late.abort(), reportMax)
-    return tellOffer(remote, offer.id, 'waiting', { browsing: true, picked: part, signal: late.signal }).catch(console.info)
+    return tellOffer(remote, offer.id, 'waiting', { ...saved, signal: late.signal }).catch(console.info)
   }
 
   async function finish () {
     finished = true
     pause.hidden = progress.element.hidden = true
     setText(note, '')
-    state.className = 'good'
+    const tally = { files: files.reduce((sum, file) => sum + file.count, 0), of: meant }
+    const part = !picked && tally.files < tally.of ? t.onlyFiles(tally.files, tally.of) + '. ' : ''
+    state.className = part ? 'warn' : 'good'
     if (problem) setText(alarm, explain(problem))
-    setText(state, t.saved(files.length) + (files[0].sink.placed ? '' : ' ' + t.savedWhere))
+    setText(state, part + t.saved(part ? 1 : files.length) + (files[0].sink.placed ? '' : ' ' + t.savedWhere))
     if (zip) zip.parentElement.hidden = zip.disabled = !picked
     state.tabIndex = -1
     state.focus()
@@ -244,6 +253,7 @@ function downloader (remote, offer, { about, zip }) {
     copies.append(...again)
     // After a delivery, the device that stores a sealed offer deletes it.
     if (offer.id && !incomplete && !(problem && offer.sealed)) await tellDelivered(remote, offer.id)
+    else if (offer.id && !offer.sealed) await reportWaiting({ tally })
     remote.close()
     stop.abort() // ends followOffer
   }

@@ -123,11 +123,13 @@ export async function sendTo (remote, computer, { files, text }) {
   if (total === 0) phase = t.waiting(name)
   draw()
   let result
+  let part = '' // the outcome if files are missing
   try {
     result = await awake(() => giveFiles(remote, files, {
       alias: deviceName(),
       text,
       signal: stop.signal,
+      onPart (saved) { part = t.onlyFiles(saved, files.length) },
       onPrepare (bytes) {
         progress.update(bytes, total)
         if (bytes < total) return
@@ -146,8 +148,8 @@ export async function sendTo (remote, computer, { files, text }) {
   cancel.hidden = progress.element.hidden = true
   const good = result === 'delivered'
   if (good) computer.sent?.()
-  state.className = good ? 'good' : ''
-  setText(state, good ? t.arrived + ' ' + t.close : result === 'cancelled' ? t.cancelled : '')
+  state.className = part ? 'warn' : good ? 'good' : ''
+  setText(state, good ? part || t.arrived + ' ' + t.close : result === 'cancelled' ? t.cancelled : '')
   if (!good && result !== 'cancelled') setText(alarm, result === 'declined' ? t.declined(name) : result instanceof Error ? explain(result) : t.stopped)
   if (!good) after.append(button(t.again, () => showGiving(remote, computer, { files, text })))
   else if (computer.sent || computer.uses > 1) after.append(button(t.sendMore, () => showGiving(remote, computer), { class: 'second' }))

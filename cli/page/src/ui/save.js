@@ -19,21 +19,30 @@ export const expand = (remote, items, signal) => Promise.all(items.filter(item =
 }))
 
 /**
- * Returns the files to save: { name, size, key, write(sink, options) }. With zip, they are one file
+ * Returns the files to save: { name, size, count, key, write(sink, options) }. With zip, they are one file
  * of this name.
  */
 export function plan (remote, items, zip) {
   if (zip) return [zipFile(remote, zip, items.flatMap(filesOf))]
   return items.map(item => item.kind === 'dir' ? zipFile(remote, item.name + '.zip', filesOf(item))
-    : { name: item.name, size: item.size, key: item.id, write: (sink, options) => download(remote, item, sink, options) })
+    : { name: item.name, size: item.size, count: 1, key: item.id, write: (sink, options) => download(remote, item, sink, options) })
 }
 
 const filesOf = item => item.files?.length ? item.files.map(file => ({ ...file, path: item.name + '/' + file.path })) : [{ ...item, path: item.name }]
 
+/** @type {(entries: {kind: string}[]) => number} */
+const countFiles = entries => entries.filter(entry => entry.kind !== 'dir').length
+
+/** @type {(listed: {id?: string, left_out?: number}[], expanded: object[]) => number} Counts the files that the sender meant to send. */
+export function countMeant (listed, expanded) {
+  const leftOut = listed.reduce((sum, item) => sum + Math.max(item.left_out || 0, item.id ? 0 : 1), 0)
+  return countFiles(expanded.flatMap(filesOf)) + leftOut
+}
+
 function zipFile (remote, name, entries) {
   const zip = zipOf(entries)
   const key = 'zip ' + entries.map(({ path, id }) => id + path).join('/')
-  return { name, size: zip.size, key, write: (sink, options) => zip.write(remote, sink, options) }
+  return { name, size: zip.size, count: countFiles(entries), key, write: (sink, options) => zip.write(remote, sink, options) }
 }
 
 // From this size on, the user chooses a place for the file, so that it needs space only once.
