@@ -104,6 +104,10 @@ func TestIncompleteArchiveIsCounted(t *testing.T) {
 				takers := p.lib.Offers()[0].Takers
 				return len(takers) == 1 && takers[0].Tally == want
 			})
+			must(p.lib.OfferedItems(t.Context(), o.ID))(t)
+			if _, page, _ := b.do("GET", "/", "", nil); !strings.Contains(page, "only 2 of 3 files") {
+				t.Errorf("the guest's page lacks the count: %s", page)
+			}
 			p.lib.EndOffer(t.Context(), o.ID)
 		}
 	})

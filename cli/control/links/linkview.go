@@ -20,6 +20,7 @@ type linkView struct {
 	Opened, Offered bool
 	From, Title     string
 	Text            string // the message of an offer, unchanged
+	Part            string // how many files the offer has; empty: all
 	Size            string // total size of the items; empty if it is unknown
 	Items           []gateway.ListedFile
 	Listing         *gateway.Listing // of several items, or of the only directory; otherwise nil
@@ -59,7 +60,12 @@ func (l *servedLink) pageView(r *http.Request) *linkView {
 	if known {
 		v.Size = in.Size(sum)
 	}
-	v.Peers, v.Once = l.listPagePeers(), l.countUses() == 1
+	v.Peers = l.listPagePeers()
+	offer := l.findOffer()
+	v.Once = offer.Uses == 1
+	if t := offer.Tally; t.IsPartial() {
+		v.Part = in.Say("onlyFilesHere", "{count}", strconv.FormatInt(t.Files, 10), "{total}", strconv.FormatInt(t.Of, 10))
+	}
 	switch {
 	case len(l.items) == 0 && l.offer != "":
 		v.Title = in.Say("message")
@@ -78,17 +84,17 @@ func (l *servedLink) pageView(r *http.Request) *linkView {
 	return v
 }
 
-// countUses returns how often the link of an offer still works, and 0 for other links.
-func (l *servedLink) countUses() int {
+// findOffer returns the offer of the link, and the zero value for other links.
+func (l *servedLink) findOffer() share.Offer {
 	if l.offer == "" || l.contents.Library == nil {
-		return 0
+		return share.Offer{}
 	}
 	for _, o := range l.contents.Library.Offers() {
 		if o.ID == l.offer {
-			return o.Uses
+			return o
 		}
 	}
-	return 0
+	return share.Offer{}
 }
 
 // listPagePeers returns the sender in the form of a page link, or "" if there is no encrypted download.

@@ -91,7 +91,7 @@ func TestAnIncompleteDeliveryCountsAsStopped(t *testing.T) {
 		if _, err := d.findSentOffer(o.ID).admitOrCountWrongCode("phone", true, false); err != nil {
 			t.Fatal(err)
 		}
-		d.findSentOffer(o.ID).recordMissingItems("phone", []report.OfferItem{{Name: "film", Kind: names.KindFile}})
+		d.findSentOffer(o.ID).recordList("phone", []report.OfferItem{{Name: "film", Kind: names.KindFile}})
 		d.findSentOffer(o.ID).recordReceiverState("phone", "", report.OfferDelivered)
 		if now := d.Sent()[0]; now.State != report.OfferWaiting || now.Takers[0].State != report.OfferWaiting || now.Problem == "" {
 			t.Errorf("the offer is %+v, want it open with a problem", now)

@@ -34,7 +34,7 @@ export function openOffer ({ id, sealed }, key) {
     const note = fromBase64(sealed)
     const plain = chacha20poly1305(key, note.subarray(0, NONCE)).decrypt(note.subarray(NONCE))
     const { alias, text, files, items = [] } = JSON.parse(new TextDecoder().decode(plain))
-    const offer = { id, alias, text, files, items, count: items.length, size: items.reduce((sum, item) => sum + item.size, 0), life_s: 1, sealed }
+    const offer = { id, alias, text, ...(files && { files }), items, count: items.length, size: items.reduce((sum, item) => sum + item.size, 0), life_s: 1, sealed }
     if (isOffer({ ...offer, items: items.map(item => ({ ...item, attrs: null })) })) return offer // attrs is a range here
   } catch {}
   throw fail('wrong-data', 'the description of the offer was changed')
