@@ -57,8 +57,11 @@ const (
 type Finder struct {
 	Machine netaddr.Machine
 
-	mu       sync.Mutex
-	networks []Network // guarded by mu, like the fields below
+	// turn is a lock. Its holder may wait for a router, and a goroutine that waits for a mutex would stop a virtual clock.
+	turn     chan struct{}
+	makeTurn sync.Once
+
+	networks []Network // guarded by turn, like the fields below
 	tunnels  []netip.Prefix
 	links    map[linkKey]linkHistory // nil before the first look
 	foundAt  time.Time
@@ -69,19 +72,26 @@ type Finder struct {
 // Networks returns the local networks that the machine is on, without those of tunnels and containers. The caller must not
 // change the result. It may wait a moment for a router that the machine has not talked to yet.
 func (f *Finder) Networks() []Network {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.lock()
+	defer f.unlock()
 	f.refreshIfOld()
 	return f.networks
 }
 
 // Tunnels returns the subnets of the machine's tunnels, such as those of a VPN. The caller must not change the result.
 func (f *Finder) Tunnels() []netip.Prefix {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.lock()
+	defer f.unlock()
 	f.refreshIfOld()
 	return f.tunnels
 }
+
+func (f *Finder) lock() {
+	f.makeTurn.Do(func() { f.turn = make(chan struct{}, 1) })
+	f.turn <- struct{}{}
+}
+
+func (f *Finder) unlock() { <-f.turn }
 
 func (f *Finder) refreshIfOld() {
 	if time.Since(f.foundAt) < cacheFor {
