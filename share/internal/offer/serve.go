@@ -198,7 +198,9 @@ func (s *sentOffer) streamStateToWatcher(ctx context.Context, stream network.Str
 	leave := s.addStateWatcher(p)
 	s.desk.mu.Unlock()
 	node.Resting(ctx) // the stream may be closed to make room for another one; then the receiver opens a new one
-	s.recordReceiverState(p, q.Alias, report.OfferAccepted)
+	if q.State != report.OfferWaiting {
+		s.recordReceiverState(p, q.Alias, report.OfferAccepted)
+	}
 	last, err := s.sendStates(stream, in)
 	leave()
 	if last.State == report.OfferWaiting || chans.Await(ctx, time.After(returnMax)) == nil {

@@ -1,8 +1,13 @@
 package offer
 
 import (
+	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/nodetest"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -24,4 +29,22 @@ func TestReportsWithoutAValidTallyAreNotCalledWhole(t *testing.T) {
 			t.Errorf("%s: %s, want %s", name, got, x.want)
 		}
 	}
+}
+
+func TestQuestionAfterAStopIsNoNewDownload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := nodetest.New(t, 2)
+		ann, bob := openDesk(t, nodes[0]), openDesk(t, nodes[1])
+		nodes[0].Handle(Protocol, node.HandlerConfig{}, ann.serveOffers)
+		defer nodetest.Run(t, nodes)()
+		o, err := ann.Create(report.Offer{To: nodes[1].ID(), Expires: time.Now().Add(time.Hour)}, []string{"/letter"}, false)
+		if err := errors.Join(err, nodes[1].Connect(t.Context(), nodes[0].AddrInfo())); err != nil {
+			t.Fatal(err)
+		}
+		bob.askAndRecordWhetherEnded(t.Context(), o)
+		synctest.Wait()
+		if takers := ann.Sent()[0].Takers; len(takers) != 1 || takers[0].Stopped {
+			t.Errorf("the receivers are %+v, want one that has not begun", takers)
+		}
+	})
 }

@@ -89,7 +89,11 @@ func (d *Desk) watchSender(ctx, stopped context.Context, o report.Offer) (ended 
 // the stream ended before the offer did. When the context stopped ends, it reports that this peer no longer
 // downloads the offer.
 func (d *Desk) awaitOfferEndAtSender(ctx, stopped context.Context, p peer.ID, id string) (report.OfferState, error) {
-	s, err := d.connectAndSendRequest(ctx, p, message{Op: opWatch, ID: id, Alias: d.cfg.Node.Alias()})
+	request := message{Op: opWatch, ID: id, Alias: d.cfg.Node.Alias()}
+	if stopped.Err() != nil { // the sender must not show a new download
+		request.State = report.OfferWaiting
+	}
+	s, err := d.connectAndSendRequest(ctx, p, request)
 	if err != nil {
 		return "", err
 	}
