@@ -5,37 +5,24 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
-// A restricted entry that a directory has left out keeps its restriction under a new name, also if its content changes. That
-// needs a disk which records when a file was created.
-
-func markFile(path string) (_ catalog.FileMark, ok bool) {
-	info, err := disk.Lstat(path)
-	if err != nil {
-		return catalog.FileMark{}, false
-	}
-	born, ok := disk.BirthTime(path, info)
-	return catalog.FileMark{Number: disk.IdentityOf(info).Ino, Born: born}, ok
-}
+// A private download, and a restricted entry that a directory has left out, keep their restriction under a new name, also if
+// their content changes. That needs a disk which records when a file was created.
 
 // rememberLeftOut records which entry is at a restricted path now.
 func (ad *Adder) rememberLeftOut(path string) {
-	mark, ok := markFile(path)
-	if !ok {
-		return
-	}
-	if err := ad.Catalog.PutLeftOut(mark, path); err != nil { // only log it, because the entry is left out all the same
+	if err := ad.Catalog.PutLeftOut(path); err != nil { // only log it, because the entry is left out all the same
 		ad.Log.Warn("recording a restricted entry failed", "path", path, "err", err)
 	}
 }
 
 // carryOverRestriction gives path the restriction of the path at which its entry was last left out, and returns it. It returns
-// nil if there is none. A download keeps its restriction only if it was renamed inside the directory of the job.
+// nil if there is none. A download keeps its restriction only if it was renamed inside the directory of the job, or if it is
+// still in the directory in which it was saved.
 func (a *addJob) carryOverRestriction(path string) (*catalog.Restriction, error) {
 	ad := a.adder
-	mark, ok := markFile(path)
+	mark, ok := catalog.MarkFile(path)
 	if !ok {
 		return nil, nil
 	}
@@ -48,8 +35,10 @@ func (a *addJob) carryOverRestriction(path string) (*catalog.Restriction, error)
 		return nil, err
 	}
 	wasInside := strings.HasPrefix(earlier, a.path+string(filepath.Separator))
-	if r.Cause != catalog.CauseUser && !wasInside {
-		return nil, nil
+	savedAt, err := ad.Catalog.LeftOutAt(mark.In(filepath.Dir(path)))
+	wasMovedIn := !wasInside && savedAt == ""
+	if err != nil || r.Cause != catalog.CauseUser && wasMovedIn {
+		return nil, err
 	}
 	return r, ad.Access.RestrictPath(path, *r, nil)
 }

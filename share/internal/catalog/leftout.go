@@ -2,34 +2,66 @@ package catalog
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"path/filepath"
 	"time"
 
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"go.etcd.io/bbolt"
 )
 
 // A restriction belongs to a path, so an entry that is renamed would lose it. The catalog
-// therefore remembers where a directory has last left out each restricted entry. The bucket is created when it is first written:
+// therefore remembers where a directory has last left out each restricted entry, and where each private download was saved.
+// The bucket is created when it is first written:
 //
-//	left_out  SHA-256 of the inode number and the time of creation(32) → path
+//	left_out  SHA-256 of a FileMark(32) → path
 var bucketLeftOut = []byte("left_out")
 
-const leftOutMax = 10_000
+const leftOutMax = restrictedMax
 
 // FileMark identifies a file or directory under any name. The time tells it from a later one with the same number.
 type FileMark struct {
 	Number uint64 // of its inode
 	Born   time.Time
+	Dir    uint64 // the inode of its directory; 0: it may be in any
+}
+
+// MarkFile returns false if the disk does not record when the file at path was created.
+func MarkFile(path string) (_ FileMark, ok bool) {
+	info, err := disk.Lstat(path)
+	if err != nil {
+		return FileMark{}, false
+	}
+	born, ok := disk.BirthTime(path, info)
+	return FileMark{Number: disk.IdentityOf(info).Ino, Born: born}, ok
+}
+
+// In returns a mark that fits the file only while it is in this directory, under any name of either.
+func (m FileMark) In(dir string) FileMark {
+	if info, err := disk.Stat(dir); err == nil {
+		m.Dir = disk.IdentityOf(info).Ino
+	}
+	return m
 }
 
 func (m FileMark) key() []byte {
-	digest := sha256.Sum256(fmt.Appendf(nil, "%d %d", m.Number, m.Born.UnixNano()))
+	text := fmt.Appendf(nil, "%d %d", m.Number, m.Born.UnixNano())
+	if m.Dir != 0 {
+		text = fmt.Appendf(text, " %d", m.Dir)
+	}
+	digest := sha256.Sum256(text)
 	return digest[:]
 }
 
-// PutLeftOut records that an entry was left out at path.
-func (c *Catalog) PutLeftOut(m FileMark, path string) error {
-	if known, err := c.LeftOutAt(m); err != nil || known == path {
+// PutLeftOut records which entry is at a restricted path now, both alone and with its directory.
+func (c *Catalog) PutLeftOut(path string) error {
+	m, ok := MarkFile(path)
+	if !ok {
+		return nil
+	}
+	inDir := m.In(filepath.Dir(path))
+	if known, err := c.LeftOutAt(inDir); err != nil || known == path {
 		return err
 	}
 	return c.updateBatched(func(tx *bbolt.Tx) error {
@@ -37,7 +69,7 @@ func (c *Catalog) PutLeftOut(m FileMark, path string) error {
 		if err != nil {
 			return err
 		}
-		return putEvictingRandom(b, m.key(), []byte(path), leftOutMax)
+		return errors.Join(putEvictingRandom(b, m.key(), []byte(path), leftOutMax), putEvictingRandom(b, inDir.key(), []byte(path), leftOutMax))
 	})
 }
 

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -86,4 +87,32 @@ func TestShareThatLosesItsNameIsNoLongerWatched(t *testing.T) {
 	if now, known := ann.Lib.AddOptionsOf(first.Path); !known || now.Watch || len(now.Exclude) != 1 {
 		t.Errorf("the first folder has the options %+v, want its patterns and no watching", now)
 	}
+}
+
+func TestPrivateDownloadStaysOutUntilItIsMovedToAnotherFolder(t *testing.T) {
+	t.Parallel()
+	net := librarytest.StartNetwork(t, 2)
+	ann, bob := net[1], net[2]
+	docs := filepath.Dir(bob.Write(t, "docs/flyer", []byte("flyer")))
+	info, _ := disk.Lstat(docs)
+	if _, known := disk.BirthTime(docs, info); !known {
+		t.Skip("needs a disk that records when a file was created")
+	}
+	for _, name := range []string{"pay", "tax", "photo"} {
+		ann.Add(t, ann.Write(t, name, []byte(name)), share.AddOptions{Scope: share.Scope{To: bob.ID()}})
+		if _, err := bob.Get(t, name, share.GetOptions{Dir: docs}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	album := filepath.Dir(bob.Write(t, "album/cover", []byte("cover")))
+	papers := docs + "-2026"
+	err := errors.Join(
+		os.Rename(filepath.Join(docs, "tax"), filepath.Join(docs, "tax-final")),
+		os.Rename(filepath.Join(docs, "photo"), filepath.Join(album, "photo")),
+		os.Rename(docs, papers))
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkLeftOut(t, bob, papers, share.AddOptions{}, "pay", "tax-final")
+	checkLeftOut(t, bob, album, share.AddOptions{})
 }
