@@ -124,7 +124,7 @@ func (n *newOffer) limitItem(ctx context.Context, path string, item report.Offer
 		return item, 0, err
 	}
 	part, err := n.adder.CopyRecord(ctx, whole, whole.Owner, &measured)
-	return shareToOfferItem(part), whole.Files - part.Files, errors.Join(err, n.publisher.DropListing(whole.Share))
+	return shareToOfferItem(part), whole.Files - part.Files, err
 }
 
 // openIfHashingIsSlow opens the offer if its files are not hashed within openAfter. ctx ends when the files are hashed. If the

@@ -198,3 +198,23 @@ func TestOffersAndPinsOfAnEarlierReleaseAreConverted(t *testing.T) {
 	}
 	checkOfferedPaths(t, ann.lib, o.ID, "plan.txt")
 }
+
+func TestLaterExclusionReachesOffersAndLinks(t *testing.T) {
+	t.Parallel()
+	ann, _ := startPeer(t, node.Config{NoDHT: true})
+	trip := filepath.Dir(ann.write(t, "Trip/plan.txt", []byte("monday")))
+	ann.write(t, "Trip/passport.jpg", []byte("face"))
+	o := ann.sendPath(t, trip, SendOptions{})
+	link := ann.record(t, report.OwnerLink, trip)
+	ann.add(t, trip, AddOptions{Exclude: []string{"*.jpg"}})
+	if ann.lib.IsLocal(t.Context(), content.Root([]byte("face"))) {
+		t.Error("a record still has the excluded file")
+	}
+	if now, err := RecordsOf(ann.lib).Find(link.Owner, trip); err != nil || now.Files != 1 {
+		t.Errorf("the link has %d files, %v, want 1", now.Files, err)
+	}
+	if _, err := ann.lib.Remove(t.Context(), trip); err != nil {
+		t.Fatal(err)
+	}
+	checkOfferedPaths(t, ann.lib, o.ID, "plan.txt")
+}

@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // TestABrowserIsAReceiver checks that a browser counts as a receiver when it has downloaded all of an offer,
@@ -71,7 +72,7 @@ func TestABrowserIsAReceiver(t *testing.T) {
 			b.do("GET", "/file/0", "", nil, "Range", "bytes=0-5")
 		}
 	})
-	if diff := cmp.Diff([]api.Event{&offers.Delivered{Browser: "127.0.0.1"}}, delivered); diff != "" || err != nil {
+	if diff := cmp.Diff([]api.Event{&offers.Delivered{Browser: "127.0.0.1", Tally: report.Tally{Files: 2, Of: 2}}}, delivered); diff != "" || err != nil {
 		t.Errorf("send: %v (-want +got):\n%s", err, diff)
 	}
 	if rows := listed(t, "activity", client.Activity(ctx, 0)); len(rows) != 1 || rows[0].Browser != "127.0.0.1" || rows[0].Outcome != share.OutcomeDone {

@@ -166,6 +166,8 @@ type Listed struct {
 
 	Scope share.Scope `json:"scope,omitzero"` // for a share: who may find and download it; left out: everybody
 	Kept  bool        `json:"kept,omitempty"` // true: no other peer can download the share, for example because its source allowed the download only for this peer
+	// "offer", "link" or "pin" if the path is not shared, but such a command passes it on
+	Owner string `json:"owner,omitempty"`
 	// true: no other peer can download the share, because it belongs to a closed network that this peer is not in
 	HeldBack bool `json:"held_back,omitempty"`
 	// true: this is a download, which other peers get only by its ID or its exact name
@@ -331,7 +333,7 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 		}
 		err = out.SendLine(&Listed{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: size, Lacking: lacking,
 			Path: sh.Path, State: string(sh.State), Files: sh.Files, Added: sh.Added, Mirrors: sh.Mirrors, Note: sh.Note,
-			Watch: s.describeWatchState(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), HeldBack: sh.HeldBack != "",
+			Owner: string(sh.Owner.Kind), Watch: s.describeWatchState(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), HeldBack: sh.HeldBack != "",
 			Download: sh.Download, Standing: s.cfg.Library.StandingOf(sh), Until: sh.Term.Until, Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
 		if out.AbortIfCutOff(); err != nil {
 			return err

@@ -57,9 +57,10 @@ func (s *Server) recordPath(ctx context.Context, path string) (*linkedPath, shar
 
 func (p *linkedPath) find() (share.Share, error) { return p.records.Find(p.owner, p.path) }
 
-// findWatchedID returns the zero ID unless the path is a watched share.
+// findWatchedID returns the zero ID unless the path is a watched share for everybody. Files that arrive for certain people
+// are not meant for the guests.
 func (p *linkedPath) findWatchedID() content.ID {
-	if shared, err := p.records.Find(report.Owner{}, p.path); err == nil && shared.Watched {
+	if shared, err := p.records.Find(report.Owner{}, p.path); err == nil && shared.Watched && shared.Scope.To == "" {
 		return shared.ID
 	}
 	return content.ID{}

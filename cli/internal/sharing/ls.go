@@ -219,6 +219,8 @@ func scopeText(l control.Listed, devices human.Devices) string {
 	switch {
 	case l.HeldBack:
 		return "held back: from another closed network"
+	case l.Kept && l.Owner != "":
+		return "only through its offers and links"
 	case l.Kept:
 		return "for you only"
 	case l.Scope.To != "":

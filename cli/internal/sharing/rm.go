@@ -128,7 +128,7 @@ func noteSharesInside(ctx context.Context, con *console.Console, use *connect.Se
 		for !dirs[dir] && dir != filepath.Dir(dir) {
 			dir = filepath.Dir(dir)
 		}
-		canBeFound := !l.Kept && !l.Download && !l.Scope.ByID
+		canBeFound := l.Owner == "" && !l.Kept && !l.Download && !l.Scope.ByID
 		if dirs[dir] && canBeFound {
 			con.PrintNote("%s was added separately, and is still shared; to end that: p2pshare rm %s", share.Escape(l.Name), fault.QuoteForShell(l.Path))
 		}

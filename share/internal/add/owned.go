@@ -138,6 +138,11 @@ func (ad *Adder) CopyRecord(ctx context.Context, from catalog.Record, owner repo
 // publishCopy records s with its new lists, and with those files of from that it needs.
 func (ad *Adder) publishCopy(from catalog.Record, s report.Share, lists []catalog.HashedFile, drops func(names.Path, bool) bool) (err error) {
 	r := catalog.Record{Share: s}
+	var replaced catalog.Record
+	if from.Owner == s.Owner {
+		replaced = from
+		r.Instead = from.Key // a record that has ended meanwhile must not come back
+	}
 	if how := howAdded(from); how != nil {
 		r.How = new(*how)
 		r.How.LeftOut = catalog.LeftOut{First: s.Problems, Count: s.ProblemCount}
@@ -159,7 +164,7 @@ func (ad *Adder) publishCopy(from catalog.Record, s report.Share, lists []catalo
 			return errors.Join(err, ad.Remove(r.Key))
 		}
 	}
-	if err := ad.Publisher.Publish(catalog.Record{}, r, a.batch...); err != nil {
+	if err := ad.Publisher.Publish(replaced, r, a.batch...); err != nil {
 		return errors.Join(err, ad.Remove(r.Key))
 	}
 	return nil

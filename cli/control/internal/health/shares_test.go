@@ -7,6 +7,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/internal/findingtest"
 	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 func TestOnlySharesThatShouldBeServedHaveProblems(t *testing.T) {
@@ -19,7 +20,7 @@ func TestOnlySharesThatShouldBeServedHaveProblems(t *testing.T) {
 	add(share.Share{Name: "edited", State: share.StateModified}, share.StandingPaused)
 	add(share.Share{Name: "album", State: share.StateShared, ProblemCount: 2}, share.StandingNearby)
 	add(share.Share{Name: "download", State: share.StateMissing, Download: true}, share.StandingServed)
-	add(share.Share{Name: "pin", State: share.StateMissing, Scope: share.Scope{ByID: true}}, share.StandingServed)
+	add(share.Share{Name: "pin", State: share.StateMissing, Owner: report.Owner{Kind: report.OwnerPin}}, share.StandingServed)
 	add(share.Share{Name: "stopped", State: share.StateMissing}, share.StandingStopped)
 	add(share.Share{Name: "held back", State: share.StateModified}, share.StandingHeldBack)
 	shares.Add(share.Share{Name: "watched", State: share.StateMissing}, share.StandingServed, finding.Cause{Key: "watch.scanning", Text: "too many folders"})
