@@ -179,6 +179,19 @@ func TestRequestDecidesWhoIsAskedForAPassword(t *testing.T) {
 	}
 }
 
+// wget2 1.99 sends no port in the header Host.
+func TestLinkAcceptsItsAddressWithoutThePort(t *testing.T) {
+	t.Parallel()
+	p := startRunning(t)
+	link := serveByDAV(t, p, writeAlbum(t, p.dir))["link"]
+	ip, port, _ := strings.Cut(strings.TrimPrefix(link.base, "http://"), ":")
+	for host, want := range map[string]int{ip: 401, ip + ":1": 403, ip + ".example": 403, "evil.example:" + port: 403} {
+		if status, _, _ := link.do("GET", "/", "", nil, "Accept", "*/*", "Host", host); status != want {
+			t.Errorf("Host %s: %d, want %d", host, status, want)
+		}
+	}
+}
+
 func TestLinkToASubfolderServesNothingBesideIt(t *testing.T) {
 	t.Parallel()
 	p := startRunning(t)

@@ -249,11 +249,18 @@ func (l *servedLink) admitRequest(w http.ResponseWriter, r *http.Request) (admit
 	origin := r.Header.Values("Origin")
 	isForeign := len(origin) > 1 || len(origin) == 1 && origin[0] != "http://"+l.host
 	needsOrigin := r.Method != http.MethodGet && r.Method != http.MethodHead && !l.isFromProgram(r)
-	if strings.TrimSuffix(r.Host, ":80") != l.host || isForeign || needsOrigin && len(origin) == 0 {
+	if !l.isOwnHost(r.Host) || isForeign || needsOrigin && len(origin) == 0 {
 		http.Error(w, "p2pshare: requests from elsewhere are refused", http.StatusForbidden)
 		return false
 	}
 	return true
+}
+
+// isOwnHost reports whether a Host header has the link's IP address. It may lack the port, which wget2 1.99 never sends.
+// That is safe, because DNS rebinding needs a name.
+func (l *servedLink) isOwnHost(host string) bool {
+	_, port, _ := net.SplitHostPort(l.host) // empty for port 80
+	return strings.TrimSuffix(host, ":80") == l.host || host+":"+port == l.host
 }
 
 func equalSecrets(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
