@@ -103,12 +103,33 @@ func TestListsRememberUnreachableSealedPins(t *testing.T) {
 	if listed := o.ann.sealed.Listed(t.Context(), "office"); len(listed) > 0 {
 		t.Fatalf("nobody has the content, but the list has %+v", listed)
 	}
+	for _, path := range []string{"/dav/group/office/", "/dav/group/office/plan.txt"} {
+		if hrefs, status := o.ann.propfind(t, path); status != 502 {
+			t.Errorf("%s: %q, %d, want 502, so that a mirror keeps its copy", path, hrefs, status)
+		}
+	}
 	must(o.eve.lib.Add(t.Context(), dir, share.AddOptions{}))(t)
 	if listed := o.ann.sealed.Listed(t.Context(), "office"); len(listed) > 0 {
 		t.Error("the next list tries again to open it")
 	}
 	if all := must(o.ann.sealed.All(t.Context(), "office"))(t); len(all) != 1 {
 		t.Errorf("other requests find %+v", all)
+	}
+}
+
+func TestDriveListsAGroupWithSealedPinsOfOthers(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
+	t.Parallel()
+	o := startOffice(t)
+	dir, _ := writeTaxes(t, o.ann.dir)
+	_, owner := newOwner(t)
+	must(o.client[o.ann].Pin(t.Context(), groups.PinRequest{What: dir, Path: dir, Sealed: &groups.SealRequest{Owner: owner}}, func(api.Event) {}))(t)
+	for p, want := range map[*running]string{o.ann: "/taxes/", o.eve: "/sealed-"} {
+		p.sealed.Forget()
+		must(p.sealed.All(t.Context(), "office"))(t) // waits longer for the keys than a list does
+		if hrefs, status := p.propfind(t, "/dav/group/office/"); len(hrefs) != 2 || !strings.Contains(hrefs[1], want) {
+			t.Errorf("the drive lists %q, %d, want %s", hrefs, status, want)
+		}
 	}
 }
 

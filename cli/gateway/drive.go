@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -84,17 +86,21 @@ func IsDrive(r *http.Request) bool {
 	return r.URL.Path == "/" && (r.Method == http.MethodOptions || r.Method == "PROPFIND") || r.URL.Path == drivePath || strings.HasPrefix(r.URL.Path, drivePath+"/")
 }
 
-func (d *drive) serveFile(w http.ResponseWriter, r *http.Request, _ string, n *davNode) error {
+func (d *drive) serveFile(w http.ResponseWriter, r *http.Request, at string, n *davNode) error {
 	if n.dir {
 		w.Header().Set("Allow", "OPTIONS, PROPFIND")
 		d.gateway.serveMessage(w, r, http.StatusMethodNotAllowed, "this is a folder: a WebDAV client lists it")
 		return nil
 	}
+	isOwnShare := path.Dir("/"+at) == drivePath+"/shares"
+	if isOwnShare && !d.gateway.cfg.Library.IsLocal(r.Context(), n.meant.ID) {
+		return fault.Errorf(fault.NotFound, "the shared file is changed, missing or unreadable: see p2pshare ls")
+	}
 	w.Header().Set("Cache-Control", "no-cache")
 	return d.gateway.serveContent(w, r, n.meant, d.gateway.openOptions())
 }
 
-// listShares examines all shares on the disk.
+// listShares also lists the shares whose files are changed or missing, so that a synchronizing client keeps its copies.
 func (d *drive) listShares(ctx context.Context) (*davDir, error) {
 	revision := d.formatRevision()
 	var nodes []*davNode
@@ -102,9 +108,7 @@ func (d *drive) listShares(ctx context.Context) (*davDir, error) {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
-		if s.State == share.StateShared {
-			nodes = append(nodes, d.newShareNode(s))
-		}
+		nodes = append(nodes, d.newShareNode(s))
 	}
 	dir := newDAVDir(nodes)
 	d.shares.put(revision, dir)
@@ -122,21 +126,12 @@ func (d *drive) newShareNode(s share.Share) *davNode {
 // findShare asks the catalog for a name, and examines no other share. If the name is not that of exactly one share, the list
 // decides, because it has numbered the equal names.
 func (d *drive) findShare(ctx context.Context, name string) (*davNode, error) {
-	library := d.gateway.cfg.Library
-	shares, _ := library.Lookup(name) // empty after an error
+	shares, _ := d.gateway.cfg.Library.Lookup(name) // empty after an error
 	shares = slices.DeleteFunc(shares, func(s share.Share) bool { return string(s.Name) != name })
 	if len(shares) != 1 {
 		return dirLister(d.listSharesCached).findEntry(ctx, name)
 	}
-	s := shares[0]
-	isOnDisk, err := library.Shares(s.ID)
-	if err != nil {
-		return nil, err
-	}
-	if !isOnDisk || s.Kind == share.KindFile && !library.IsLocal(ctx, s.ID) {
-		return nil, errNoEntry
-	}
-	return d.newShareNode(s), nil
+	return d.newShareNode(shares[0]), nil
 }
 
 func (d *drive) listSharesCached(ctx context.Context) (*davDir, error) {
@@ -169,7 +164,7 @@ func (d *drive) listPublishers(context.Context) (*davDir, error) {
 
 func (d *drive) newPeerShareLister(p peer.AddrInfo) dirLister {
 	return func(ctx context.Context) (*davDir, error) {
-		shared, err := d.gateway.cfg.Library.SharesOf(ctx, p, peerSharesMax)
+		shared, err := d.gateway.cfg.Library.SharesOf(share.WithAllShares(ctx), p, peerSharesMax)
 		if err != nil && len(shared.First) == 0 {
 			return nil, err
 		}
@@ -205,11 +200,12 @@ func (d *drive) listGroup(ctx context.Context, group string, c *coord.Client) (*
 	if err != nil {
 		nodes, err = d.listPins(ctx, c, coord.ReadOptions{Stale: true})
 	}
-	if err != nil {
+	if err != nil && len(nodes) == 0 {
 		return nil, err
 	}
-	d.unsealPins(ctx, group, nodes)
+	unopened := d.unsealPins(ctx, group, nodes)
 	dir := newDAVDir(nodes)
+	dir.incomplete = cmp.Or(err, unopened)
 	if len(nodes) > pinNamesMax {
 		dir.incomplete = fault.Errorf(fault.Failed, "the drive can't list more than %d pins of a group: pin their folder instead", pinNamesMax)
 	}
@@ -217,10 +213,11 @@ func (d *drive) listGroup(ctx context.Context, group string, c *coord.Client) (*
 }
 
 // unsealPins replaces each sealed pin in nodes by its plain file or directory, if this peer can open the pin. The pins of
-// this peer's owner move to the front, so that they keep their names if another pin has the same name.
-func (d *drive) unsealPins(ctx context.Context, group string, nodes []*davNode) {
+// this peer's owner move to the front, so that they keep their names if another pin has the same name. It returns an error
+// if a pin stays sealed although it may be for this peer, because its plain name is then missing.
+func (d *drive) unsealPins(ctx context.Context, group string, nodes []*davNode) error {
 	if d.gateway.cfg.Sealed == nil {
-		return
+		return nil
 	}
 	own := 0
 	for _, p := range d.gateway.cfg.Sealed.Listed(ctx, group) { // the others keep their sealed names
@@ -234,9 +231,17 @@ func (d *drive) unsealPins(ctx context.Context, group string, nodes []*davNode) 
 			own++
 		}
 	}
+	for _, n := range nodes {
+		isSealed := n.dir && sealed.IsSealed(n.name)
+		if isSealed && !d.gateway.cfg.Sealed.IsKnownForOthers(ctx, share.Indexed{Group: group, Name: n.meant.Name, ID: n.meant.ID}) {
+			return fault.Errorf(fault.Failed, "the drive can't list this group, because the pin %s can't be opened now: see p2pshare pins", n.name)
+		}
+	}
+	return nil
 }
 
-// listPins stops when it has more than pinNamesMax entries.
+// listPins stops when it has more than pinNamesMax entries. If this peer has only a part of the list, it returns that part
+// and an error.
 func (d *drive) listPins(ctx context.Context, c *coord.Client, o coord.ReadOptions) (nodes []*davNode, err error) {
 	ctx, cancel := context.WithTimeout(ctx, pinsTimeout)
 	defer cancel()
@@ -262,6 +267,9 @@ func (d *drive) listPins(ctx context.Context, c *coord.Client, o coord.ReadOptio
 					nodes = append(nodes, contentNode(share.NewMeant(name, p.ID, kind, p.Size, holders...).WithDates(dates), dates.Time))
 				}
 			}
+		}
+		if page.Cut {
+			return nodes, fault.Errorf(fault.Failed, "the group does not answer, and this device has only stored a part of its list")
 		}
 		if len(nodes) > pinNamesMax {
 			break

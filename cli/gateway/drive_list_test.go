@@ -2,9 +2,12 @@ package gateway
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -64,7 +67,7 @@ func TestListEndsWhenItsClientLeaves(t *testing.T) {
 	}
 }
 
-// The drive opens what it lists, also if a name could be read as something else, and nothing that has gone.
+// The drive opens what it lists, also if a name could be read as something else, and nothing that is no longer shared.
 func TestDriveFindsTheSharesThatItLists(t *testing.T) {
 	t.Parallel()
 	p := startPeer(t)
@@ -73,12 +76,49 @@ func TestDriveFindsTheSharesThatItLists(t *testing.T) {
 		if _, body, err := p.get(t, "GET", "/dav/shares/"+name); string(body) != name {
 			t.Errorf("GET %s: %q, %v", name, body, err)
 		}
-		if err := os.Remove(s.Path); err != nil {
+		if _, err := p.lib.Remove(t.Context(), s.Path); err != nil {
 			t.Fatal(err)
 		}
 		hrefs, _ := p.propfind(t, "/dav/shares/")
 		if _, status := p.propfind(t, "/dav/shares/"+name); status != http.StatusNotFound || len(hrefs) != 1 {
-			t.Errorf("%s after its deletion: %d, and the list has %q", name, status, hrefs)
+			t.Errorf("%s after its removal: %d, and the list has %q", name, status, hrefs)
 		}
+	}
+}
+
+func TestDriveListsSharesThatCannotBeRead(t *testing.T) {
+	t.Parallel()
+	ann := startPeer(t)
+	bob := startPeer(t, ann)
+	edited := ann.add(t, "edited", []byte("old"))
+	missing := ann.add(t, "missing", []byte("away"))
+	_, err := bob.lib.TrustPeer(ann.node.ID(), "ann")
+	err = errors.Join(err, bob.node.Connect(t.Context(), ann.node.AddrInfo()))
+	for i, scope := range []share.Scope{{Unlisted: true}, {To: offlinePeer}} {
+		path := filepath.Join(ann.dir, fmt.Sprint("hidden", i))
+		err = errors.Join(err, os.WriteFile(path, []byte(path), 0o644))
+		_, addErr := ann.lib.Add(t.Context(), path, share.AddOptions{Scope: scope})
+		err = errors.Join(err, addErr, os.Remove(path))
+	}
+	err = errors.Join(err, os.WriteFile(edited.Path, []byte("x"), 0o644), os.Remove(missing.Path))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if hrefs, status := ann.propfind(t, "/dav/shares/"); len(hrefs) != 5 {
+		t.Errorf("ann lists %q, %d, want the folder and her four shares", hrefs, status)
+	}
+	want := "[/dav/publishers/ann/ /dav/publishers/ann/edited /dav/publishers/ann/missing]"
+	if hrefs, status := bob.propfind(t, "/dav/publishers/ann/"); fmt.Sprint(hrefs) != want {
+		t.Errorf("bob lists %q, %d, want %s", hrefs, status, want)
+	}
+	for _, path := range []string{"/dav/shares/edited", "/dav/shares/missing"} {
+		_, status := ann.propfind(t, path)
+		resp, body, _ := ann.get(t, "GET", path)
+		if status != http.StatusMultiStatus || resp.StatusCode != http.StatusNotFound || !strings.Contains(string(body), "changed, missing") {
+			t.Errorf("%s: PROPFIND %d, GET %s %q, want that only reading fails", path, status, resp.Status, body)
+		}
+	}
+	if shared, err := bob.lib.SharesOf(t.Context(), ann.node.AddrInfo(), 10); err != nil || len(shared.First) > 0 {
+		t.Errorf("an ordinary list has %+v, %v, want no shares", shared.First, err)
 	}
 }

@@ -290,6 +290,16 @@ func (x *Index) Listed(ctx context.Context, group string) []share.Indexed {
 	return found
 }
 
+// IsKnownForOthers reports whether this peer has read the keys of a sealed directory, and found that it is not meant for
+// this peer. It asks no other peer.
+func (x *Index) IsKnownForOthers(ctx context.Context, p share.Indexed) bool {
+	if !x.hasHead(p) {
+		return false
+	}
+	_, err := x.Open(ctx, p)
+	return isForOthers(err)
+}
+
 func (x *Index) hasHead(p share.Indexed) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()

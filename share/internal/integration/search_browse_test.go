@@ -307,3 +307,25 @@ func listed(name names.Name, id content.ID, kind names.Kind, size int64, publish
 }
 
 func equalShares(a, b share.Shared) bool { return cmp.Equal(a, b, cmpopts.IgnoreTypes(report.Dates{})) }
+
+func TestAllSharesAreWholeOrAnError(t *testing.T) {
+	asker, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	p := peertest.NewPublisher(t)
+	for name, c := range map[string]struct{ years, laterVersions, want int }{
+		"expired": {-1, 0, 2}, "not valid yet": {1, 0, 2}, "of a later version": {0, 1, 1},
+	} {
+		good, odd := p.Manifest("good", sharetest.NumberID(1), 10), p.Manifest("odd", sharetest.NumberID(2), 10)
+		odd.Issued, odd.Expires = odd.Issued.AddDate(c.years, 0, 0), odd.Expires.AddDate(c.years, 0, 0)
+		odd.V += c.laterVersions
+		answer := slices.Concat(peertest.ManifestLine(p.Sign(t, odd)), peertest.ManifestLine(p.Sign(t, good)), listEnd(2, ""))
+		from := listPeer(t, func(int, wire.MetaRequest) []byte { return answer })
+		got, err := asker.Lib.SharesOf(share.WithAllShares(t.Context()), from, 64)
+		if len(got.First) != c.want || (err == nil) != (c.want == 2) {
+			t.Errorf("%s: %d shares, %v, want %d, and an error if one is missing", name, len(got.First), err, c.want)
+		}
+		got, err = asker.Lib.SharesOf(t.Context(), from, 64)
+		if len(got.First) != 1 || err != nil {
+			t.Errorf("%s: an ordinary list has %d shares, %v, want one", name, len(got.First), err)
+		}
+	}
+}

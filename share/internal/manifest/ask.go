@@ -50,6 +50,14 @@ func (a Answer) CheckUsable(p peer.ID) error {
 	return nil
 }
 
+// CheckWhole returns an error if any manifest of the answer was skipped.
+func (a Answer) CheckWhole() error {
+	for _, err := range a.passed {
+		return fmt.Errorf("a share can't be listed: %w", err)
+	}
+	return nil
+}
+
 // Ask sends a request to p, and calls fn with each valid manifest in the answer. It skips a manifest if this
 // program is too old for its version, or if the manifest is not valid now according to this machine's clock.
 // An invalid manifest, or an error of fn, ends the request.
@@ -163,7 +171,9 @@ func Read(s io.ReadWriter, q wire.MetaRequest, fn func(report.Manifest, node.Env
 			return end, &report.CorruptError{Reason: err.Error()}
 		}
 		m, err := OpenAnytime(e)
-		if err == nil && q.Op != wire.OpID { // also check the validity period, except for a request by ID: it already names the content, so an expired manifest does no harm
+		// A request by ID already names the content, and a whole list only says what the peer has, so an expired manifest does no harm.
+		isTimeless := q.Op == wire.OpID || q.All
+		if err == nil && !isTimeless {
 			m, err = Open(e, time.Now())
 		}
 		if errors.Is(err, ErrNotNow) {

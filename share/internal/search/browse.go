@@ -29,6 +29,13 @@ const (
 	aliasBytesMax = 64
 )
 
+type allSharesKey struct{}
+
+// WithAllShares implements WithAllShares of package share.
+func WithAllShares(ctx context.Context) context.Context {
+	return context.WithValue(ctx, allSharesKey{}, true)
+}
+
 // SharesOf implements Library.SharesOf of package share.
 func (r *Searcher) SharesOf(ctx context.Context, p peer.AddrInfo, limit int) (report.Shared, error) {
 	if r.Book.Blocked(p.ID, content.ID{}) {
@@ -38,6 +45,7 @@ func (r *Searcher) SharesOf(ctx context.Context, p peer.AddrInfo, limit int) (re
 	ctx, cancel := patience.WithTimeout(ctx, browseMax)
 	defer cancel()
 	b := &shareListing{limit: min(max(limit, 1), sharedMax), seen: map[shareKey]bool{}, cursors: map[string]bool{}}
+	b.wantsAll = ctx.Value(allSharesKey{}) != nil
 	for !b.done {
 		err := r.requestSharePage(ctx, p, b)
 		if bad, ok := errors.AsType[*report.CorruptError](err); ok {
@@ -46,6 +54,9 @@ func (r *Searcher) SharesOf(ctx context.Context, p peer.AddrInfo, limit int) (re
 		if err != nil {
 			return b.shared, cmp.Or(whole.Err(), fmt.Errorf("list the shares of %s: %w", p.ID, err))
 		}
+	}
+	if b.wantsAll {
+		return b.shared, b.skipped
 	}
 	if len(b.seen) == 0 && b.unread != nil {
 		return report.Shared{}, b.unread
@@ -60,7 +71,7 @@ func (r *Searcher) requestSharePage(ctx context.Context, p peer.AddrInfo, b *sha
 		return fmt.Errorf("%w: %w", report.ErrUnreachable, err)
 	}
 	var page []report.Listed
-	end, err := manifest.Ask(ctx, r.Node, p, wire.MetaRequest{Op: wire.OpList, After: b.cursor}, func(m report.Manifest, _ node.Envelope, _ manifest.Provenance) error {
+	end, err := manifest.Ask(ctx, r.Node, p, wire.MetaRequest{Op: wire.OpList, After: b.cursor, All: b.wantsAll}, func(m report.Manifest, _ node.Envelope, _ manifest.Provenance) error {
 		page = append(page, report.Listed{Name: m.Name, ID: m.ID, Kind: m.Kind, Size: m.Size, Publisher: m.Publisher, Note: m.Note, Watched: m.Watched,
 			Dates: report.DatesOf(m)})
 		return nil
@@ -69,6 +80,7 @@ func (r *Searcher) requestSharePage(ctx context.Context, p peer.AddrInfo, b *sha
 		return err
 	}
 	b.unread = cmp.Or(b.unread, end.CheckUsable(p.ID))
+	b.skipped = cmp.Or(b.skipped, end.CheckWhole())
 	if fault := b.addPage(page, end.MetaAnswer); fault != "" {
 		return &report.CorruptError{Peer: p.ID, Reason: fault}
 	}
@@ -78,13 +90,15 @@ func (r *Searcher) requestSharePage(ctx context.Context, p peer.AddrInfo, b *sha
 // shareListing is the state of one call of SharesOf. It decides what to request next.
 type shareListing struct {
 	limit            int
+	wantsAll         bool
 	shared           report.Shared
 	cursor           string // position of the next page; empty: the first page
 	done             bool
 	pagesWithoutNews int
 	seen             map[shareKey]bool
 	cursors          map[string]bool
-	unread           error // why manifests of a page were skipped
+	unread           error // why a page had no usable manifest
+	skipped          error // why any manifest was skipped
 }
 
 // shareKey identifies a share in the result. Shares with the same name and ID appear only once.

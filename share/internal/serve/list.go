@@ -38,22 +38,26 @@ const (
 	listWait = 2 * time.Second
 )
 
-func (s *Server) answerList(ctx context.Context, w io.Writer, after string, from access.Asker) error {
+func (s *Server) answerList(ctx context.Context, w io.Writer, q wire.MetaRequest, from access.Asker) error {
 	before := catalog.NewestShare
-	if after != "" {
+	if q.After != "" {
 		var ok bool
-		if before, ok = s.cursors.parseCursor(after); !ok {
+		if before, ok = s.cursors.parseCursor(q.After); !ok {
 			return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: "unknown cursor"})
 		}
 	}
 	to := from.Audiences() // before the turn, because this may wait for the asker
-	return s.lists.answerExclusively(ctx, w, func(page io.Writer) error { return s.writePage(page, before, from, to) })
+	return s.lists.answerExclusively(ctx, w, func(page io.Writer) error { return s.writePage(page, before, from, to, q.All) })
 }
 
 // writePage writes one page of the list: the shares that were added before the share with the given key, the
-// newest first.
-func (s *Server) writePage(w io.Writer, before catalog.Key, from access.Asker, to []catalog.Audience) error {
-	total, err := s.Catalog.CountListed(to, from.AllowsListed, time.Now(), wire.ListTotalMax)
+// newest first. For wantsAll, see wire.MetaRequest.All.
+func (s *Server) writePage(w io.Writer, before catalog.Key, from access.Asker, to []catalog.Audience, wantsAll bool) error {
+	validAt := time.Now()
+	if wantsAll {
+		validAt = time.Time{} // before any manifest expires
+	}
+	total, err := s.Catalog.CountListed(to, from.AllowsListed, validAt, wire.ListTotalMax)
 	if err != nil {
 		return err
 	}
@@ -75,7 +79,8 @@ func (s *Server) writePage(w io.Writer, before catalog.Key, from access.Asker, t
 			break
 		}
 		before = r.Key
-		if !isListedFor(r, from) || !s.Files.Servable(r) {
+		isShown := isListedFor(r, from, validAt) && (wantsAll || s.Files.Servable(r))
+		if !isShown {
 			continue
 		}
 		if err := writeManifest(w, r, from); err != nil {
@@ -87,8 +92,8 @@ func (s *Server) writePage(w io.Writer, before catalog.Key, from access.Asker, t
 	return wire.WriteLine(w, end)
 }
 
-func isListedFor(r catalog.Record, from access.Asker) bool {
-	return from.Allows(r) && r.Listable() && time.Until(r.Expires) >= 0
+func isListedFor(r catalog.Record, from access.Asker, validAt time.Time) bool {
+	return from.Allows(r) && r.Listable() && !r.Expires.Before(validAt)
 }
 
 func writeManifest(w io.Writer, r catalog.Record, from access.Asker) error {

@@ -173,7 +173,7 @@ func BenchmarkList(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				var answer bytes.Buffer
-				if err := s.writePage(&answer, bm.before, bm.from, bm.from.Audiences()); err != nil {
+				if err := s.writePage(&answer, bm.before, bm.from, bm.from.Audiences(), false); err != nil {
 					b.Fatal(err)
 				}
 				b.ReportMetric(float64(bytes.Count(answer.Bytes(), []byte("\n"))-1), "manifests")

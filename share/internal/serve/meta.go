@@ -57,7 +57,7 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 	case s.Visitor:
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: wire.ErrorVisitor})
 	case q.Op == wire.OpList:
-		return s.answerList(ctx, w, q.After, from)
+		return s.answerList(ctx, w, q, from)
 	case q.Op == wire.OpSearch:
 		return s.answerSearch(ctx, w, q, from)
 	case q.Op == wire.OpID || q.Op == wire.OpNewest:

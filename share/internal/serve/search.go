@@ -75,7 +75,7 @@ func (s *Server) listedShares(from access.Asker, to []catalog.Audience) iter.Seq
 				return
 			}
 			before = r.Key
-			if isListedFor(r, from) && !s.Book.Blocked("", r.ID) && !yield(r, nil) {
+			if isListedFor(r, from, time.Now()) && !s.Book.Blocked("", r.ID) && !yield(r, nil) {
 				return
 			}
 		}

@@ -48,6 +48,7 @@ type MetaRequest struct {
 	Query *names.Query `json:"query,omitempty"` // for OpSearch; untrusted
 
 	Inside bool `json:"inside,omitempty"` // for OpSearch: also search inside directories, and match as names.Matcher does
+	All    bool `json:"all,omitempty"`    // for OpList: also list shares whose files are changed or missing, or whose manifests have expired
 }
 
 // Values of MetaRequest.Op.
