@@ -38,11 +38,15 @@ func startLink(t *testing.T, p *running, req links.ServeLinkRequest) (l *links.S
 		ended <- err
 	}()
 	t.Cleanup(cancel)
-	select {
-	case e := <-events:
-		l = e.(*links.ServingLink)
-	case err := <-ended:
-		t.Fatalf("ServeLink: %v", err)
+	for l == nil {
+		select {
+		case e := <-events:
+			if w, ok := e.(*api.Warning); !ok || w.Key != "link.private" {
+				l = e.(*links.ServingLink)
+			}
+		case err := <-ended:
+			t.Fatalf("ServeLink: %v", err)
+		}
 	}
 	return l, events, func() error { cancel(); return <-ended }
 }
