@@ -30,8 +30,9 @@ func (w *holdingWriter) Write(b []byte) (int, error) {
 	if err != nil {
 		return n, err
 	}
-	if release, err = w.hold(); err == nil {
-		w.release = release
+	next, err := w.hold() // the timer may still be reading release
+	if err == nil {
+		w.release = next
 	}
 	return n, err
 }
