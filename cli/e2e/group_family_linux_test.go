@@ -121,8 +121,8 @@ func TestPinIsOnlyForItsGroup(t *testing.T) {
 	ann.expect(0, "p2pshare status", "shares   2,")
 	ann.typeLine(0, "p2pshare send tool --background")
 	nas.join(ann)
-	ann.awaitScreen("p2pshare status", "shares   1,")
-	ann.expect(0, "p2pshare pin tool --wait && p2pshare status", "shares   1,") // the offer still needs it
+	ann.awaitScreen("p2pshare status", "shares   0,")
+	ann.expect(0, "p2pshare pin tool --wait && p2pshare status", "private  1,") // the offer keeps its own record
 	ann.typeLine(0, "rm -r papers tool; ! p2pshare status | grep problem")
 	nas.expect(0, "p2pshare get @fam", "with devices that know its ID")
 	checkHidden()
@@ -160,10 +160,12 @@ func TestPinKeepsModesAndNamesWhatItLacks(t *testing.T) {
 		ann.typeLine(0, "for name in papers tool twin; do p2pshare unpin $name; done")
 	}
 
-	// A download does not know of a file that was put into it later.
-	nas.typeLine(0, "mkdir photos; echo 1 >photos/1; p2pshare add photos")
-	ann.expect(0, "p2pshare get photos; echo 2 >photos/2; p2pshare pin photos --wait", "keep your folder")
-	nas.expect(9, "p2pshare pin photos --hidden", "without its hidden files")
+	// A pin has a file that was put into a download later, and hidden files that the share of its folder lacks.
+	nas.typeLine(0, "mkdir photos notes; echo 1 >photos/1; echo n >notes/n; echo e >notes/.env; p2pshare add photos notes")
+	ann.expect(0, "p2pshare get photos; echo 2 >photos/2; p2pshare pin photos --wait", "you can delete")
+	nas.typeLine(0, "p2pshare get @fam/photos -o pinned && test -e pinned/2")
+	nas.expect(0, "p2pshare pin notes --hidden --wait", "you can delete")
+	nas.typeLine(0, `p2pshare ls --json | grep '"name":"notes".*"files":1,'`)
 }
 
 func TestNASDecidesAloneWhileLaptopsSleep(t *testing.T) {

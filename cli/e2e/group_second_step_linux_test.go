@@ -40,8 +40,9 @@ func TestPinBesideOtherShares(t *testing.T) {
 	t.Parallel()
 	ann, nas := startGroupOfTwo(t)
 	ann.typeLine(0, "for dir in open work diary; do mkdir $dir; echo $dir >$dir/text; done; p2pshare add open")
-	ann.expect(9, "echo private >open/new; p2pshare pin open", "without new files such as new")
-	nas.typeLine(0, "p2pshare get open && test ! -e open/new")
+	ann.typeLine(0, "echo private >open/new; p2pshare pin open --wait")
+	nas.typeLine(0, "p2pshare get "+ann.Must(t, "ls").Text("id")+" -o shared && test -e shared/text -a ! -e shared/new")
+	nas.typeLine(0, "p2pshare get @fam/open && test -e open/new")
 	ann.expect(0, "p2pshare rm open; p2pshare pin open --wait", "you can delete")
 
 	ann.typeLine(0, "echo license | tee work/LICENSE diary/LICENSE; p2pshare pin work --wait")
