@@ -275,7 +275,10 @@ func (s *scene) restorePin(h *handout) {
 	time.Sleep(settleTime)
 	for copylessPattern.MatchString(s.readPinState(ann)) {
 		if time.Now().After(tired) {
-			s.story.fail(hangs, h.command, "%s has no copy after %s; pins says %q", h, patience, s.readPinState(ann))
+			isEditRestricted := h.isEdited && s.isForBob // the pinned version is gone, and the new one is not for the group
+			if !isEditRestricted {
+				s.story.fail(hangs, h.command, "%s has no copy after %s; pins says %q", h, patience, s.readPinState(ann))
+			}
 			h.mayHaveEnded = true
 			return
 		}

@@ -3,6 +3,7 @@ package household
 import (
 	"cmp"
 	"maps"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -223,6 +224,7 @@ func (s *scene) restrictFile() {
 	dan := s.addNeighbor("dan")
 	dan.switchOff()
 	s.story.tell("ann adds %s for dan only", scenePrivate)
+	s.must(os.Chdir(s.ann.dir))
 	s.arrange(s.ann, "add", scenePrivate, "--to", dan.id)
 	s.hasPrivate = true
 	for _, h := range s.listOpen("add", "send", "serve-link") {
