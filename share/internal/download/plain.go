@@ -49,7 +49,8 @@ func (p PlainKind) ChooseScope(ctx context.Context, c resolve.Candidate) (report
 // also uses sources that share the content with this peer only. The copy is then for this peer alone.
 func (p PlainKind) SaveContent(ctx context.Context, c resolve.Candidate) (Got, error) {
 	got, err := p.downloadFileOrDir(ctx, c)
-	if errors.Is(err, report.ErrNotFound) && p.options.Output == nil && p.sources.AcceptScoped() {
+	lacksData := errors.Is(err, report.ErrNotFound) || errors.Is(err, report.ErrModified) || errors.Is(err, report.ErrPartial)
+	if lacksData && p.options.Output == nil && p.sources.AcceptScoped() {
 		p.Scope = p.selfOnlyScope()
 		return p.downloadFileOrDir(ctx, c)
 	}

@@ -116,3 +116,20 @@ func TestPrivateDownloadStaysOutUntilItIsMovedToAnotherFolder(t *testing.T) {
 	checkLeftOut(t, bob, papers, share.AddOptions{}, "pay", "tax-final")
 	checkLeftOut(t, bob, album, share.AddOptions{})
 }
+
+func TestRestrictedSourceCompletesAFolderWhosePublicCopyWasEdited(t *testing.T) {
+	t.Parallel()
+	net := librarytest.StartNetwork(t, 3)
+	ann, bob, cat := net[1], net[2], net[3]
+	var album share.Share
+	for p, scope := range map[*librarytest.Peer]share.Scope{ann: {To: bob.ID()}, cat: {}} {
+		p.Write(t, "album/cover", []byte("cover"))
+		album = p.Add(t, filepath.Dir(p.Write(t, "album/photo", []byte("photo"))), share.AddOptions{Scope: scope})
+	}
+	cat.Write(t, "album/photo", []byte("cut"))
+	got, err := bob.Get(t, album.ID.String(), share.GetOptions{Dir: t.TempDir(), Peers: []peer.AddrInfo{cat.AddrInfo(), ann.AddrInfo()}})
+	photo, _ := os.ReadFile(filepath.Join(got.Path, "photo"))
+	if err != nil || string(photo) != "photo" || got.Shared != nil {
+		t.Errorf("Get = %+v, %v, with the photo %q, want a whole copy that is not seeded", got, err, photo)
+	}
+}
