@@ -134,7 +134,11 @@ func (s *scene) getByName(d *device, shares []*handout) {
 	get := s.beginDownload(d, "get", path.Base(s.root), "--no-serve")
 	got := s.finishDownload(get)
 	if len(shares) == 0 {
-		s.checkAllowed(leakToStranger, get.command, got)
+		var pins []*handout
+		if strings.Contains(get.screen.String(), "using the version of") { // it knows the ID from an earlier share, and pins are served by ID
+			pins = slices.DeleteFunc(slices.Clone(s.handouts), func(h *handout) bool { return h.command.verb() != "pin" })
+		}
+		s.checkAllowed(leakToStranger, get.command, got, pins...)
 		return
 	}
 	s.compare(shares[0], leakToStranger, get.command, got)

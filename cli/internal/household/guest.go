@@ -60,6 +60,9 @@ func (w *world) serveLink(d *device) bool {
 	root := pick(w, paths)
 	c := w.runScript(d, "serve-link", "./"+root)
 	link := linkPattern.FindString(c.screen.String())
+	if strings.Contains(c.screen.String(), "closed network of network_key") { // a peer keeps its network while it runs
+		return true
+	}
 	if link == "" {
 		w.story.fail(besideRefused, c, "%s makes no link", c)
 		return true

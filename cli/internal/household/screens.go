@@ -21,7 +21,7 @@ var (
 	getLinkPattern   = regexp.MustCompile(`(?m)^get it +p2pshare get '?(p2pshare:[^'\s]+)`)
 	clockPattern     = regexp.MustCompile(`(?m)^(?:reach .*, )?until +(\d\d:\d\d)`)
 	leftOutPattern   = regexp.MustCompile(`(?m)^warning: left out (.+?): `)
-	takenOutPattern  = regexp.MustCompile(`(?m)^warning: (.+) is now shared without it`)
+	takenOutPattern  = regexp.MustCompile(`(?m)^warning: (?:the offer of )?(.+) (?:is now shared without it|no longer has it)`)
 	removedPattern   = regexp.MustCompile(`(?m)^removed .*\(the file stays at (.*)\)$`)
 	extendedPattern  = regexp.MustCompile(`^shared +(.*?)( and \d+ more)?, also (on|beyond) this network`)
 	alsoSharePattern = regexp.MustCompile(`^note: this device also shares what was added earlier: (.*?);`)
