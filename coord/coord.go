@@ -407,6 +407,9 @@ func (c *Coord) ownAddrs() []string {
 // the peer's Wait returns that error. If a disk hangs, Close and Wait also hang: see Failed.
 func Start(ctx context.Context, n node.Config, l share.Config, c Config) (*share.Peer, *Coord, error) {
 	var groups *Coord
+	if l.FindPinGroup == nil {
+		l.FindPinGroup = func(p peer.ID, id content.ID) (string, bool) { return groups.FindPinGroup(p, id) }
+	}
 	if l.IsPinnedWith == nil {
 		l.IsPinnedWith = func(p peer.ID, id content.ID) bool { return groups.IsPinnedWith(p, id) }
 	}

@@ -154,6 +154,26 @@ func (c *Coord) refreshFollower(ctx context.Context, f *follower.Follower) error
 	return nil
 }
 
+// FindPinGroup returns the ID of the first known group that has pinned a content, and has p as a member. It asks no other peer.
+//
+// It is for p2pshare itself, and may change.
+func (c *Coord) FindPinGroup(p peer.ID, id content.ID) (group string, ok bool) {
+	for _, k := range c.Known() {
+		if cl := c.Client(k.ID); cl.knowsMember(p) && cl.knowsPin(id) {
+			return k.ID.String(), true
+		}
+	}
+	return "", false
+}
+
+func (cl *Client) knowsMember(p peer.ID) (isMember bool) {
+	if cl.groupFollower() != nil {
+		return slices.ContainsFunc(cl.likelySources(""), func(member peer.AddrInfo) bool { return member.ID == p })
+	}
+	cl.viewOwnState(func(s *pinset.State) { _, isMember = s.Member(pinset.Peer(p.String())) })
+	return isMember
+}
+
 // PinSources returns the other members of this peer's groups that have pinned a content. It asks no other peer.
 //
 // It is for p2pshare itself, and may change.

@@ -99,6 +99,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		Inbox: inbox, Sync: s.Sync, Networks: config.ReadNetworkHistory(s.Home), AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith,
 		PinSources: p.listPinSources, IsKey: p.isRecoveryKey, ProbedAddrs: p.Aliases.ListProbedAddrs, Temporary: !need.stays,
 		NoWatch: !serving, NoActivity: s.NoActivity, Paused: !need.shares, IsMember: p.isInGroupWith, IsPinnedWith: p.isPinnedWith,
+		FindPinGroup:     p.findPinGroup,
 		HasCopyElsewhere: p.hasCopyElsewhere, Log: log}); err != nil {
 		return nil, err
 	}
@@ -144,6 +145,13 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 
 func (p *OwnPeer) isPinnedWith(q peer.ID, id content.ID) bool {
 	return p.Coord != nil && p.Coord.IsPinnedWith(q, id)
+}
+
+func (p *OwnPeer) findPinGroup(q peer.ID, id content.ID) (group string, ok bool) {
+	if p.Coord == nil {
+		return "", false
+	}
+	return p.Coord.FindPinGroup(q, id)
 }
 
 // copiesWait is how long the groups may take to say who has a copy.

@@ -69,14 +69,18 @@ type Config struct {
 	Offered func(id, path string, to peer.ID) bool
 	// Synced reports whether a peer is one of the devices of the synced folder at dir.
 	Synced func(dir string, with peer.ID) bool
-	Terms  *Terms
+	// FindSyncedDir returns the path of the synced folder with this ID.
+	FindSyncedDir func(id string) (dir string, ok bool)
+	Terms         *Terms
 	// IsTemporary is true if the peer runs only as long as its commands.
 	IsTemporary bool
 	// IsMember, which may be nil, reports whether a peer is in a group with this one.
 	IsMember func(peer.ID) bool
 	// StoresPin, which may be nil, reports whether a peer is a member of a known group that has pinned a content.
 	StoresPin func(peer.ID, content.ID) bool
-	Log       *slog.Logger
+	// FindPinGroup, which may be nil, returns the ID of such a group.
+	FindPinGroup func(peer.ID, content.ID) (group string, ok bool)
+	Log          *slog.Logger
 }
 
 // Rules decide who may download content from this peer. The content can belong to a share, to a download that
@@ -85,6 +89,7 @@ type Config struct {
 type Rules struct {
 	Config
 	arriving arrivingPaths
+	named    namedVersions
 }
 
 func New(c Config) *Rules {

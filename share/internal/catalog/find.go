@@ -129,6 +129,24 @@ func newestShareNamed(tx *bbolt.Tx, digest [32]byte) Key {
 	return 0
 }
 
+// ListRootIDs returns up to max content IDs of records and replicas that begin with prefix. It leaves out the files inside them.
+func (c *Catalog) ListRootIDs(prefix []byte, max int) ([]content.ID, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (ids []content.ID, _ error) {
+		for _, bucket := range [][]byte{bucketIDs, replicas.bucket} {
+			cursor := tx.Bucket(bucket).Cursor()
+			k, _ := cursor.Seek(prefix)
+			for len(ids) < max && len(k) >= len(content.ID{}) && bytes.HasPrefix(k, prefix) {
+				id := content.ID(k)
+				if !slices.Contains(ids, id) {
+					ids = append(ids, id)
+				}
+				k, _ = cursor.Seek(slices.Concat(id[:], NewestShare.Bytes(), []byte{0})) // the next ID
+			}
+		}
+		return ids, nil
+	})
+}
+
 // ByID returns up to max records with this content ID: the shares, then those of pins, then those of offers and links. The
 // newest of each come first. For files in shared directories see Files.
 func (c *Catalog) ByID(id content.ID, max int) ([]Record, error) {

@@ -253,6 +253,9 @@ func (d *Download) downloadContent(ctx context.Context, c resolve.Candidate) (go
 	if d.options.Resolved != nil {
 		d.options.Resolved(c.Name, c.ID)
 	}
+	if d.willSeed() {
+		d.sources.JoinSwarm(ctx, d.nameShare(c))
+	}
 	return d.Kind.SaveContent(ctx, c)
 }
 

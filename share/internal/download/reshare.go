@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
+	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -21,6 +22,20 @@ func (d *Download) selfOnlyScope() report.Scope { return report.Scope{To: d.Node
 // isDownloadableByOthers reports whether other peers may download the copy. If so, the copy must not contain data that
 // was shared with some peers only.
 func (d *Download) isDownloadableByOthers() bool { return !d.Access.IsPrivate(d.Scope) }
+
+// willSeed reports whether other peers may get the data from this one while it arrives.
+func (d *Download) willSeed() bool {
+	isSaved := d.options.Output == nil && !isDevice(d.options.Target)
+	return isSaved && !d.options.NoServe && d.isDownloadableByOthers()
+}
+
+// nameShare returns the reference by which the sources recognize the share or pin of c.
+func (d *Download) nameShare(c resolve.Candidate) wire.ShareRef {
+	if c.Group != "" {
+		return wire.NewPinRef(d.Node.ID(), c.ID)
+	}
+	return wire.NewShareRef(d.Node.ID(), c.ID, OpenManifest(c).Name)
+}
 
 // WillReshare reports whether the finished download is entered into the catalog and re-shared.
 func (d *Download) WillReshare() bool {

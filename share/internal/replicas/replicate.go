@@ -18,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
@@ -162,6 +163,7 @@ func (h *replicaDownload) run(ctx context.Context) (err error) {
 	if !h.attrs.IsZero() {
 		return h.downloadAttrs(ctx)
 	}
+	h.job.Sources.JoinSwarm(ctx, wire.NewPinRef(h.store.Node.ID(), h.id))
 	if h.options.Kind == names.KindDir {
 		return h.downloadDir(ctx)
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
+	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -221,6 +222,7 @@ func (up *updater) stageTargets(ctx context.Context, dir *os.Root, how *saving.J
 	defer offering.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	crowd.JoinSwarm(ctx, wire.ShareRef{Folder: up.id})
 	offered := map[peer.ID]bool{}
 	up.exchange.offerDevices(ctx, crowd, offered)
 	offering.Go(func() {

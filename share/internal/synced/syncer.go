@@ -239,6 +239,15 @@ func (s *Syncer) Describe(dir string) (report.Synced, error) {
 // Changed returns a channel that is closed when the result of List may have changed.
 func (s *Syncer) Changed() <-chan struct{} { return s.changed.Next() }
 
+// FindDir returns the path of the folder with this ID.
+func (s *Syncer) FindDir(id string) (dir string, ok bool) {
+	f := s.findFolder(func(f *folder) bool { return f.id == id })
+	if f == nil {
+		return "", false
+	}
+	return f.dir, true
+}
+
 // HasMember reports whether p is one of the devices of the folder at dir, and the folder is not paused.
 func (s *Syncer) HasMember(dir string, p peer.ID) bool {
 	f, err := s.findByDir(dir)
