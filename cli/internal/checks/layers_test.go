@@ -31,7 +31,7 @@ var layers = []struct{ in, packages string }{
 	{"share/internal", "local placing replicas saving reader recipe inuse"},
 	{"share/internal", "publish search resolve listing watch access"},
 	{"share/internal", "catalog fetch offer sealing activity thumbnail"},
-	{"share/internal", "manifest trust wire jsonlog disk cpace compression yielding bitfield losses gitdir"},
+	{"share/internal", "manifest trust wire jsonlog disk cpace compression yielding swarm bitfield losses gitdir"},
 	{"share", "report seal names content"},
 
 	{".", "node"},

@@ -46,13 +46,7 @@ func (f *Fetch) shouldAskAvailability() bool {
 func (p *participant) pollGroupsAndPeers(ctx context.Context) {
 	ask := &havesStream{engine: p.fetch.Sources.engine, peer: p.remote.id}
 	defer ask.close()
-	var reserve []peer.AddrInfo // peers that were not dialled because the source is fast
-	defer func() {
-		if done, _, _, _ := p.fetch.sourceStatus(); !done && p.fetch.Dials.Err() == nil { // the source is lost, and these peers may have the rest
-			p.fetch.Sources.dialReportedPeers(p.fetch.Dials, reserve, p.remote)
-		}
-	}()
-	for asked, empty := 0, 0; ; asked++ {
+	for asked, empty := 0, 0; p.awaitNeedToPoll(ctx) == nil; asked++ {
 		h, err := ask.askAvailableGroups(ctx, p.fetch.ID, p.fetch.Size)
 		var wait time.Duration
 		switch {
@@ -76,9 +70,8 @@ func (p *participant) pollGroupsAndPeers(ctx context.Context) {
 			empty = 0
 			p.recordAvailableGroups(h)
 			p.fetch.Sources.dropImplausibleAddrs(h.peers, p.remote)
-			if reserve = h.peers; !h.all || !p.remote.measureAndCheckSpeed(h.peers) {
+			if !p.isCompleteGuide() {
 				p.fetch.Sources.dialReportedPeers(p.fetch.Dials, h.peers, p.remote)
-				reserve = nil
 			}
 			if wait = havesInterval; h.all && asked > 0 {
 				wait = havesIntervalComplete
@@ -94,8 +87,31 @@ func (p *participant) pollGroupsAndPeers(ctx context.Context) {
 	}
 }
 
+// isCompleteGuide reports whether the source is a guide that has lacked nothing, and whose holders can all be reached. Then
+// its chunk groups and the addresses of other peers are not needed.
+func (p *participant) isCompleteGuide() bool {
+	g := p.fetch.findGuide(p.source)
+	return g != nil && !g.source.isIncomplete.Load() && !g.lacksHolder.Load()
+}
+
+// awaitNeedToPoll waits while a guide decides what the source is asked for.
+func (p *participant) awaitNeedToPoll(ctx context.Context) error {
+	for ctx.Err() == nil {
+		if p.isCompleteGuide() {
+			p.recordAvailableGroups(havesAnswer{all: true, size: p.fetch.Size})
+		} else if !p.fetch.Sources.isLeftToGuide(p.source) {
+			return nil
+		}
+		chans.Await(ctx, time.After(havesInterval))
+	}
+	return ctx.Err()
+}
+
 func (p *participant) recordAvailableGroups(h havesAnswer) {
 	f := p.fetch
+	if !h.all {
+		f.Sources.markIncomplete(p.source)
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	p.answered = true

@@ -11,7 +11,7 @@
 //	drive.go         sends these requests until the content is complete
 //	width.go         decides how many connections to open to a peer
 //	remote_stuck.go  replaces QUIC connections that stall when the path's MTU shrinks
-//	remote_fast.go   decides whether other downloading peers are needed as sources
+//	swarm*.go        gets data from other downloading peers, as a source advises
 //	transfer.go      a [Transfer] is content that is partly on this machine; other peers
 //	                 can already download it
 //	copy.go          lets other downloads of this peer copy from a Transfer

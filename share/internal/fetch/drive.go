@@ -3,12 +3,10 @@ package fetch
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"sync"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/fetch/picker"
@@ -123,12 +121,12 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 	f.participants[s] = p
 	join := f.download.JoinPartial
 	switch {
-	case p.remote == nil:
+	case p.remote == nil, p.isCompleteGuide():
 		join = f.download.Join
 	case provedSize:
 		join = f.download.JoinGuessed
 	}
-	join(p.number, peerHashNumber(s.Peer()))
+	join(p.number)
 	if p.remote != nil && p.remote.wasUseful { // the peer has reconnected and will report its chunk groups soon, so restart newsTimeout
 		f.lastNews = f.elapsedTime()
 	}
@@ -164,13 +162,6 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 	})
 }
 
-// peerHashNumber returns a number for a peer. Downloading peers use these numbers to divide the content among
-// themselves.
-func peerHashNumber(p peer.ID) uint64 {
-	id := content.Root([]byte(p))
-	return binary.BigEndian.Uint64(id[:])
-}
-
 type participant struct {
 	fetch        *Fetch
 	source       Source
@@ -202,8 +193,9 @@ const refusedMax = 64
 func (p *participant) runRequests(ctx context.Context) error {
 	f := p.fetch
 	for {
+		isLeftToGuide := f.Sources.isLeftToGuide(p.source)
 		f.mu.Lock()
-		span, ok := f.download.Next(p.number, f.elapsedTime())
+		span, ok := p.pickSpan(isLeftToGuide)
 		done, progress, sinkErr := f.download.Done(), f.progress.Next(), f.sinkErr
 		f.mu.Unlock()
 		switch {
@@ -219,6 +211,16 @@ func (p *participant) runRequests(ctx context.Context) error {
 	}
 }
 
+// pickSpan returns the next request to the source. The caller holds p.fetch.mu.
+func (p *participant) pickSpan(isLeftToGuide bool) (_ content.Span, ok bool) {
+	if isLeftToGuide {
+		return content.Span{}, false
+	}
+	f := p.fetch
+	f.download.SetGuided(p.number, f.countGuidedGroups(p.source))
+	return f.download.Next(p.number, f.elapsedTime())
+}
+
 // requestSpan requests one range of chunk groups and reports whether to continue with this source.
 func (p *participant) requestSpan(ctx context.Context, span content.Span) (again bool, fatal error) {
 	f, r := p.fetch, picker.Request{Source: p.number, Span: span}
@@ -227,11 +229,11 @@ func (p *participant) requestSpan(ctx context.Context, span content.Span) (again
 	f.mu.Lock()
 	f.cancels[r] = cancel
 	f.mu.Unlock()
-	err := p.source.Span(asking, f.ID, f.Size, span, func(index int64, data []byte) error {
-		if err := f.Verify(f.Outboard, p.source, index, data); err != nil {
+	err := f.getSpan(asking, p.source, f.Size, span, func(from Source, index int64, data []byte) error {
+		if err := f.Verify(f.Outboard, from, index, data); err != nil {
 			return err
 		}
-		if err := f.writeGroupIfNew(p.source, p.number, index, data); err != nil {
+		if err := f.writeGroupIfNew(from, p.number, index, data); err != nil {
 			return err
 		}
 		f.mu.Lock()
@@ -263,10 +265,13 @@ func (p *participant) finishRequest(ctx context.Context, r picker.Request, err e
 	f.progress.Ring()
 	sinkErr := f.sinkErr
 	f.mu.Unlock()
+	if matchesAny(err, ErrNotHeld, report.ErrCorrupt) {
+		f.Sources.markIncomplete(p.source)
+	}
 	switch {
 	case sinkErr != nil:
 		return false, sinkErr
-	case err == nil:
+	case err == nil, errors.Is(err, errRecalled) && ctx.Err() == nil:
 		return true, nil
 	case errors.Is(err, ErrBusy):
 		return p.waitForBusySource(ctx, err), nil

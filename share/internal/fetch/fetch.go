@@ -118,13 +118,18 @@ func (f *Fetch) Run(ctx context.Context) (int64, error) {
 func (f *Fetch) downloadFromSources(ctx context.Context) error {
 	f.participants = map[Source]*participant{}
 	f.cancels = map[picker.Request]context.CancelFunc{}
+	if f.seeds() {
+		fetches := &f.Sources.seeding.Load().fetches
+		fetches.Add(1)
+		defer fetches.Add(-1)
+	}
 	if f.Have != nil { // keep the chunk groups copied from another download
 		if err := f.startPicker(); err != nil {
 			return err
 		}
 		return f.downloadMissingGroups(ctx, nil)
 	}
-	opener, first, err := f.openWithProof(ctx)
+	opener, proved, err := f.openWithProof(ctx)
 	if err != nil {
 		return err
 	}
@@ -142,7 +147,7 @@ func (f *Fetch) downloadFromSources(ctx context.Context) error {
 	// Write the chunk group that proved the size, so that it is not requested again.
 	last := f.Have.Len() - 1
 	if !f.Have.Has(last) && (f.Window == 0 || last == 0) {
-		if err := f.writeGroupIfNew(opener, 0, last, first); err != nil {
+		if err := f.writeGroupIfNew(proved.sender, 0, last, proved.last); err != nil {
 			return err
 		}
 	}
@@ -166,20 +171,23 @@ func (f *Fetch) prepareSink() (err error) {
 // startPicker creates the picker and lets other downloads copy the chunk groups.
 func (f *Fetch) startPicker() error {
 	c := picker.Config{Window: f.Window, OnDemand: f.OnDemand, Seed: rand.Uint64()}
-	if f.Sources.engine != nil {
-		c.Self = peerHashNumber(f.Sources.engine.node.ID())
-	}
 	f.download = picker.New(f.Have, c)
 	f.lastNews = f.elapsedTime() // sources have not reported their chunk groups yet, so newsTimeout starts now
 	if f.Opened != nil {
 		f.Opened()
 	}
-	return f.offerGroupsToDownloads()
+	if err := f.offerGroupsToDownloads(); err != nil || !f.seeds() {
+		return err
+	}
+	for i := f.Have.NextSet(0); i < f.Have.Len(); i = f.Have.NextSet(i + 1) {
+		f.Sources.announceGroup(f.ID, i)
+	}
+	return nil
 }
 
 // cancelUnneededRequests cancels requests that are no longer needed. The caller holds f.mu.
 func (f *Fetch) cancelUnneededRequests() {
-	for _, r := range f.download.TakeObsolete(f.elapsedTime()) {
+	for _, r := range f.download.TakeObsolete() {
 		if cancel := f.cancels[r]; cancel != nil {
 			cancel()
 		}
@@ -225,6 +233,9 @@ func (f *Fetch) writeGroupIfNew(s Source, number picker.Source, index int64, dat
 		return err
 	}
 	f.live.MarkWritten(index)
+	if f.seeds() {
+		f.Sources.announceGroup(f.ID, index)
+	}
 	f.Sources.CountReceived(s, int64(len(data)))
 	f.Meter.Add(int64(len(data)))
 	return nil
@@ -307,6 +318,9 @@ func maxRequestsPerSource(s Source) int {
 	case *mirror:
 		return 1 // a mirror has one connection; further requests would only reserve chunk groups that other sources could send
 	case *Remote:
+		if guideOf(s) != nil {
+			return picker.GuidedParts
+		}
 		return max(requestsPerSource, s.maxPendingRequests())
 	}
 	return requestsPerSource

@@ -66,6 +66,8 @@ type request struct {
 	onData func(wire.DataAnswer) error
 	result chan error  // capacity 1
 	ended  func(error) // if set, gets the result instead of the channel; mu is held during the call, so the function must not wait for the request
+
+	isRecalled atomic.Bool // the peer was asked to end it, but the caller still waits
 }
 
 // newLane starts reading from s. gauge is nil if the peer must not compress, and confirm if it gets no
@@ -224,7 +226,7 @@ func (l *lane) deliverFrame(tag uint32, a wire.DataAnswer) error {
 		return nil
 	}
 	if a.Kind == wire.FrameError {
-		l.finishRequest(q, l.answerError(a))
+		l.finishRequest(q, l.answerError(q, a))
 		return nil
 	}
 	err := q.onData(a)
@@ -278,11 +280,14 @@ func (l *lane) releasePendingBytes(q *request) {
 	q.bytes = 0
 }
 
-func (l *lane) answerError(a wire.DataAnswer) error {
+func (l *lane) answerError(q *request, a wire.DataAnswer) error {
 	switch a.Code {
-	case wire.CodeCancelled: // only drainAndClose cancels requests whose callers still wait
+	case wire.CodeCancelled:
 		if l.isRetired() {
 			return errRetired
+		}
+		if q.isRecalled.Load() {
+			return errRecalled
 		}
 	case wire.CodeNotHeld:
 		return ErrNotHeld
@@ -326,9 +331,13 @@ func (l *lane) resetAndFailRequests(err error) {
 // askAndWait sends a request and waits until it is answered, onData fails, the stream fails, or ctx ends. onData is
 // not called after askAndWait has returned.
 func (l *lane) askAndWait(ctx context.Context, q wire.DataRequest, onData func(wire.DataAnswer) error) error {
-	err := l.exchangeFrames(ctx, q, onData)
-	if bad, ok := errors.AsType[*report.CorruptError](err); ok && bad.ID.IsZero() { // an error of the stream, not of this answer: add the content ID
-		return &report.CorruptError{ID: q.ID, Peer: bad.Peer, Reason: bad.Reason, Modified: bad.Modified}
+	return withContentID(q.ID, l.exchangeFrames(ctx, q, onData))
+}
+
+// withContentID adds id to a *report.CorruptError of the stream, which has none.
+func withContentID(id content.ID, err error) error {
+	if bad, ok := errors.AsType[*report.CorruptError](err); ok && bad.ID.IsZero() {
+		return &report.CorruptError{ID: id, Peer: bad.Peer, Reason: bad.Reason, Modified: bad.Modified}
 	}
 	return err
 }
@@ -458,14 +467,16 @@ func (l *lane) newSmallFileRequest(f *SmallFile, answer smallAnswer) *request {
 			if err == nil {
 				return // onData has already called answer()
 			}
-			if bad := new(report.CorruptError); errors.As(err, &bad) && bad.Modified {
-				err = ErrNotHeld // only this file was modified, so the peer may still have other files
-			} else if bad.ID.IsZero() && bad.Peer != "" {
-				err = &report.CorruptError{ID: f.Entry.ID, Peer: bad.Peer, Reason: bad.Reason}
-			}
-			answer(f, nil, err)
+			answer(f, nil, errorOfSmallFile(f, err))
 		},
 	}
+}
+
+func errorOfSmallFile(f *SmallFile, err error) error {
+	if bad, ok := errors.AsType[*report.CorruptError](err); ok && bad.Modified {
+		return ErrNotHeld // only this file was modified, so the peer may still have other files
+	}
+	return withContentID(f.Entry.ID, err)
 }
 
 // rateMin is the minimum rate of one connection to a source, in bytes per second. Below it, the source is

@@ -20,6 +20,7 @@ type proof struct {
 	size     int64
 	outboard *content.Outboard // nil for one group
 	last     []byte
+	sender   Source // of the last chunk group
 }
 
 const (
@@ -42,9 +43,9 @@ func (f *Fetch) Open(ctx context.Context) error {
 	return err
 }
 
-// openWithProof does the work of Open. It has two more results: the source that has proved the size, and the last
-// chunk group. It asks one source after another, and several at a time if one is slow.
-func (f *Fetch) openWithProof(ctx context.Context) (prover Source, lastGroup []byte, _ error) {
+// openWithProof does the work of Open. It has two more results: the source that has proved the size, and its
+// proof. It asks one source after another, and several at a time if one is slow.
+func (f *Fetch) openWithProof(ctx context.Context) (prover Source, _ *proof, _ error) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	within, cancel := context.WithCancel(ctx)
@@ -86,13 +87,15 @@ func (f *Fetch) openWithProof(ctx context.Context) (prover Source, lastGroup []b
 				cancel()
 				asking.Wait() // do not set f.Size while the other goroutines read it
 				f.Size, f.Outboard = r.proof.size, r.proof.outboard
-				return r.source, r.proof.last, nil
+				return r.source, r.proof, nil
 			}
 			if errors.As(r.err, new(sizeError)) {
 				if refused = r.err; f.Size >= 0 {
 					return nil, nil, r.err // the listing determines the size, so all other sources would lead to the same error
 				}
-			} else if !errors.Is(r.err, ErrNotHeld) && ctx.Err() == nil {
+			} else if errors.Is(r.err, ErrNotHeld) {
+				f.Sources.markIncomplete(r.source)
+			} else if ctx.Err() == nil {
 				f.Sources.penalizeSource(r.source, r.err)
 			}
 		case <-hedge.C:
@@ -201,6 +204,7 @@ func (f *Fetch) proveSize(ctx context.Context, s Source, size int64) (*proof, er
 	groups := content.GroupCount(size)
 	var o *content.Outboard
 	var last []byte
+	sender := s
 	var err error
 	if groups > 1 {
 		if o, err = f.FetchOutboard(ctx, s, size); err != nil {
@@ -212,20 +216,22 @@ func (f *Fetch) proveSize(ctx context.Context, s Source, size int64) (*proof, er
 			return nil, sizeError{err}
 		}
 		if last != nil {
-			return &proof{size, o, last}, nil
+			return &proof{size, o, last, sender}, nil
 		}
 	}
-	err = s.Span(ctx, f.ID, size, content.Span{First: groups - 1, Count: 1}, func(index int64, data []byte) error {
-		last = slices.Clone(data)
-		return f.Verify(o, s, index, data)
-	})
+	for err = errRecalled; errors.Is(err, errRecalled); {
+		err = f.getSpan(ctx, s, size, content.Span{First: groups - 1, Count: 1}, func(from Source, index int64, data []byte) error {
+			last, sender = slices.Clone(data), from
+			return f.Verify(o, from, index, data)
+		})
+	}
 	if err != nil {
 		return nil, err
 	}
 	if groups == 1 && int64(len(last)) != size {
 		return nil, f.CorruptError(s, "its size differs from the given one")
 	}
-	return &proof{size, o, last}, nil
+	return &proof{size, o, last, sender}, nil
 }
 
 // CorruptError returns the error for a source that sent data that does not match the ID.

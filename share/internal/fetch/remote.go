@@ -34,6 +34,9 @@ type Remote struct {
 
 	overQUIC atomic.Bool // the newest bulk connection runs over QUIC
 
+	guide        atomic.Pointer[guide] // nil: there is no swarm stream
+	isIncomplete atomic.Bool           // the peer has lacked something that the download needs
+
 	wasUseful bool          // the peer was a useful source before, over another connection
 	removed   chan struct{} // closed when the SourceSet drops the source; nil: the source is not monitored
 	toRedial  bool          // whether to redial the peer; set before close(removed)
@@ -57,7 +60,6 @@ type Remote struct {
 	bulkOpening       int            // guarded by mu: number of bulk connections that are being opened, and will be used
 	replaced          int            // guarded by mu: how often replaceMainConn has ended all other connections
 	flow              flowMeter      // guarded by mu
-	speed             speedCheck     // guarded by mu
 	adjusting         bool           // guarded by mu: adjustLaneCount is running
 	requestMin        int            // guarded by mu: minimum number of chunk groups to request so that no connection is idle; 0: no minimum
 }
@@ -177,17 +179,26 @@ func (r *Remote) Values(ctx context.Context, id content.ID, level byte, first, c
 }
 
 func (r *Remote) Span(ctx context.Context, id content.ID, size int64, span content.Span, fn func(int64, []byte) error) error {
-	next := span.First
+	for {
+		if err := r.spanUntilRecalled(ctx, id, &span, fn); !errors.Is(err, errRecalled) {
+			return err
+		}
+	}
+}
+
+// spanUntilRecalled is like Span, but may return errRecalled. It removes the chunk groups that arrive from rest.
+func (r *Remote) spanUntilRecalled(ctx context.Context, id content.ID, rest *content.Span, fn func(int64, []byte) error) error {
 	return r.requestWithFailover(ctx, r.spanLane, func(l *lane) error {
-		q := wire.DataRequest{Kind: wire.FrameSpan, ID: id, First: next, Count: span.End() - next, PassedOn: r.willBeReshared()}
+		q := wire.DataRequest{Kind: wire.FrameSpan, ID: id, First: rest.First, Count: rest.Count, PassedOn: r.willBeReshared()}
 		return l.askAndWait(ctx, q, func(a wire.DataAnswer) error {
 			switch {
-			case a.Kind == wire.FrameSize || a.Index != next || next >= span.End():
+			case a.Kind == wire.FrameSize || a.Index != rest.First || rest.Count == 0:
 				return r.corruptError(id, "received unrequested chunk groups")
-			case a.Kind == wire.FrameLast && next != span.End()-1:
+			case a.Kind == wire.FrameLast && rest.Count > 1:
 				return r.corruptError(id, "chunk groups are missing")
 			}
-			next++
+			rest.First++
+			rest.Count--
 			r.countBytesAndAddLanes(ctx, id, int64(len(a.Data)))
 			return fn(a.Index, a.Data)
 		})
@@ -262,11 +273,8 @@ func (r *Remote) hasAnswered() bool {
 
 // timeWaitingForData returns how long r has waited for data. It is 0 if no request is pending.
 func (r *Remote) timeWaitingForData() time.Duration {
-	r.mu.Lock()
-	lanes := append([]*lane{r.main}, r.bulk...)
-	r.mu.Unlock()
 	silent := time.Duration(math.MaxInt64)
-	for _, l := range lanes {
+	for _, l := range r.listLanes() {
 		if ofLane, isWaiting := l.measureSilence(); isWaiting {
 			silent = min(silent, ofLane)
 		}

@@ -13,12 +13,23 @@ import (
 
 // maxPendingFiles returns how many small files may be requested at a time. On a long path, each connection needs its own.
 func (r *Remote) maxPendingFiles() int {
+	if guideOf(r) != nil {
+		return max(guidedFiles, r.maxRequestsOnLanes())
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.minRoundTrip() < farRTT {
 		return smallWindowMax
 	}
 	return smallWindowMax * max(len(r.bulk), 1)
+}
+
+// maxRequestsOnLanes returns how many requests a guide may advise for r at a time. It is more than smallWindowMax for each
+// connection, because the guide also counts those whose advice or report is on its way.
+func (r *Remote) maxRequestsOnLanes() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return smallWindowMax * 3 / 2 * max(len(r.bulk), 1)
 }
 
 // lacksRequests reports whether the limit of maxPendingFiles holds back a download with this rate. It does if most of what was
@@ -77,6 +88,21 @@ func (r *Remote) requestSmallFiles(ctx context.Context, files []*SmallFile, answ
 // the same amount of pending data. None gets more than its limit of requests, because a peer stops reading when its
 // queue is full, and then misses the confirmations too.
 func (r *Remote) spreadOverLanes(files []*SmallFile) map[*lane][]*SmallFile {
+	loads := r.measureLoads()
+	assigned := map[*lane][]*SmallFile{}
+	for _, f := range files {
+		least := slices.MinFunc(loads, compareLoads)
+		least.requests++
+		least.bytes += f.Entry.Size
+		assigned[least.lane] = append(assigned[least.lane], f)
+	}
+	return assigned
+}
+
+// emptiestLane returns the connection that spreadOverLanes would choose for one file.
+func (r *Remote) emptiestLane() *lane { return slices.MinFunc(r.measureLoads(), compareLoads).lane }
+
+func (r *Remote) measureLoads() []*laneLoad {
 	r.mu.Lock()
 	lanes := slices.Clone(r.bulk)
 	if len(lanes) == 0 {
@@ -87,14 +113,7 @@ func (r *Remote) spreadOverLanes(files []*SmallFile) map[*lane][]*SmallFile {
 	for i, l := range lanes {
 		loads[i] = &laneLoad{lane: l, requests: l.countRequests(), bytes: l.pendingBytes.Load()}
 	}
-	assigned := map[*lane][]*SmallFile{}
-	for _, f := range files {
-		least := slices.MinFunc(loads, compareLoads)
-		least.requests++
-		least.bytes += f.Entry.Size
-		assigned[least.lane] = append(assigned[least.lane], f)
-	}
-	return assigned
+	return loads
 }
 
 // laneLoad is what is pending on a connection.

@@ -215,21 +215,15 @@ func (r *Remote) claimMainConnRenewal(lost *lane) bool {
 // drainAndClose asks the peer to end all pending answers early, and then closes the connection. The missing chunk
 // groups are requested on another connection.
 func (l *lane) drainAndClose() {
-	var frames []byte
 	l.mu.Lock()
 	l.retired = true
 	over := len(l.pending) == 0
-	for tag, q := range l.pending {
-		if q.span {
-			frames = wire.DataRequest{Kind: wire.FrameCancel}.Append(frames, tag)
-		}
-	}
 	l.mu.Unlock()
 	if over {
 		l.stream.Reset()
-	} else if len(frames) > 0 {
-		l.writeFrames(frames)
+		return
 	}
+	l.recallRequests()
 }
 
 func (l *lane) isRetired() bool {

@@ -64,6 +64,7 @@ func newSmallSource() *smallSource { return &smallSource{wake: make(chan struct{
 type smallArrival struct {
 	file   *SmallFile
 	source pipeline
+	sender Source                   // source, or a holder that it has named
 	buf    *[content.GroupSize]byte // from disk.GroupBuffers
 	size   int
 }
@@ -172,6 +173,9 @@ func (s *SmallFetch) runSources(ctx context.Context) error {
 		}
 		select {
 		case <-change:
+			s.mu.Lock()
+			s.wakeAll() // a guide may have begun or ended
+			s.mu.Unlock()
 		case <-wake:
 		case <-ctx.Done():
 			return ctx.Err()
@@ -208,12 +212,13 @@ func (s *SmallFetch) keepRequestingFiles(ctx context.Context, p pipeline, src *s
 	}()
 	for window := smallWindowMin; ; {
 		var files []*SmallFile
-		lost := p.isDisconnected()
+		lost, isLeftToGuide := p.isDisconnected(), s.sources.isLeftToGuide(p)
 		window = min(window, p.maxPendingFiles())
 		s.mu.Lock()
 		src.refillAt = window - min(window, smallWindowMax)/2
 		owed, gone, rest := src.pending, src.useless, time.Until(src.pausedUntil)
-		if owed <= src.refillAt && !gone && rest <= 0 {
+		mayBeAsked := !gone && rest <= 0 && !isLeftToGuide
+		if owed <= src.refillAt && mayBeAsked {
 			n := min(window-owed, smallWindowMax)
 			if lost {
 				n = 1 // other sources can send the rest while p is connected again
@@ -255,16 +260,19 @@ func (s *SmallFetch) requestFiles(ctx context.Context, p pipeline, files []*Smal
 	s.sources.Meter.Asks()
 	b := &smallBatch{}
 	b.pending.Store(int64(len(files)))
+	if g := guideOf(p); g != nil && s.wantFiles(ctx, g, files, b) {
+		return b
+	}
 	b.cancel = p.requestSmallFiles(ctx, files, func(f *SmallFile, data []byte, err error) {
 		defer b.pending.Add(-1)
-		s.forwardOrRequeueFile(ctx, p, f, data, err)
+		s.forwardOrRequeueFile(ctx, p, p, f, data, err)
 	})
 	return b
 }
 
 // forwardOrRequeueFile passes the data of f from the stream's reader to a worker. After an error, it puts f
 // back into the queue instead.
-func (s *SmallFetch) forwardOrRequeueFile(ctx context.Context, p pipeline, f *SmallFile, data []byte, err error) {
+func (s *SmallFetch) forwardOrRequeueFile(ctx context.Context, p pipeline, sender Source, f *SmallFile, data []byte, err error) {
 	if err == nil && len(data) > content.GroupSize {
 		err = &report.CorruptError{ID: f.Entry.ID, Peer: p.Peer(), Reason: "chunk group 0 is too large", Stale: true}
 	}
@@ -273,14 +281,14 @@ func (s *SmallFetch) forwardOrRequeueFile(ctx context.Context, p pipeline, f *Sm
 	}
 	s.countAnswer(p)
 	if err == nil {
-		s.passDataToWorker(ctx, p, f, data)
+		s.passDataToWorker(ctx, p, sender, f, data)
 	}
 }
 
 // passDataToWorker copies data, so the caller may use it again.
-func (s *SmallFetch) passDataToWorker(ctx context.Context, p pipeline, f *SmallFile, data []byte) {
+func (s *SmallFetch) passDataToWorker(ctx context.Context, p pipeline, sender Source, f *SmallFile, data []byte) {
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
-	if chans.Send(ctx, s.arrivals, smallArrival{f, p, buf, copy(buf[:], data)}) != nil {
+	if chans.Send(ctx, s.arrivals, smallArrival{f, p, sender, buf, copy(buf[:], data)}) != nil {
 		disk.GroupBuffers.Put(buf)
 	}
 }
@@ -305,7 +313,10 @@ func (s *SmallFetch) penalizeSourceAndRequeue(p pipeline, f *SmallFile, err erro
 		}
 		return
 	}
-	lost := errors.Is(err, errRetired) // only one connection to p was lost, so ask p again
+	if errors.Is(err, ErrNotHeld) {
+		s.sources.markIncomplete(p)
+	}
+	lost := matchesAny(err, errRetired, errRecalled) // only the request was lost, so ask p again
 	useless := !lost && !errors.Is(err, ErrNotHeld) && !s.sources.penalizeSource(p, err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -366,8 +377,12 @@ func (s *SmallFetch) saveVerifiedFile(ctx context.Context, worker int, a smallAr
 		return nil
 	}
 	<-s.room
-	s.sources.CountReceived(a.source, int64(len(data)))
-	return s.Save(ctx, worker, a.file, data)
+	s.sources.CountReceived(a.sender, int64(len(data)))
+	if err := s.Save(ctx, worker, a.file, data); err != nil {
+		return err
+	}
+	s.sources.announceGroup(a.file.Entry.ID, 0)
+	return nil
 }
 
 // blameSourceOrListing finds out whether p or the size in the listing is wrong, after data from p failed verification.
@@ -384,7 +399,7 @@ func (s *SmallFetch) blameSourceOrListing(ctx context.Context, p pipeline, file 
 	case err != nil:
 		s.penalizeSourceAndRequeue(p, file, err)
 	default:
-		s.passDataToWorker(ctx, p, file, proved.last)
+		s.passDataToWorker(ctx, p, p, file, proved.last)
 	}
 	return nil
 }

@@ -49,6 +49,8 @@ type SourceSet struct {
 	engine   *Engine     // nil in tests that use only the initial sources
 	unscoped atomic.Bool // see LeaveOutScoped
 
+	seeding atomic.Pointer[seeding] // nil before JoinSwarm
+
 	restricted atomic.Bool // see Restricted
 	limitNoted sync.Once   // the user was told of a relay's daily limit
 
@@ -154,11 +156,12 @@ func (ss *SourceSet) AcceptScoped() bool { return ss.Restricted() && !ss.Scoped.
 func (ss *SourceSet) mayShareWithAll() bool { return ss.unscoped.Load() && !ss.Scoped.Load() }
 
 // Current returns the current sources, whether more may be added, and a channel that is closed when either
-// changes.
+// changes. It leaves out the sources that are only asked on the advice of a guide.
 func (ss *SourceSet) Current() (live []Source, more bool, changed <-chan struct{}) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	return slices.Clone(ss.live), ss.pending > 0, ss.changed.Next()
+	changed = ss.changed.Next()
+	return slices.DeleteFunc(slices.Clone(ss.live), ss.isLeftToGuideLocked), ss.pending > 0, changed
 }
 
 // startAddingSources starts fn, which searches for sources or dials them. The download expects more sources until fn

@@ -92,7 +92,7 @@ func (ss *SourceSet) identifyAndDialPeer(ctx context.Context, named peer.AddrInf
 // the number of such peers is limited.
 func (ss *SourceSet) dialRequestingPeer(ctx context.Context, p peer.ID) {
 	ss.mu.Lock()
-	admit := !ss.seen[p] && ss.askerCount < askersMax && !slices.ContainsFunc(ss.live, isFastSource)
+	admit := !ss.seen[p] && ss.askerCount < askersMax
 	if admit {
 		ss.askerCount++
 	}
@@ -269,7 +269,7 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 	defer func() {
 		if count > 0 {
 			r.openBulkConnsIfLarge(ctx, expected) // ss.mu must be unlocked, because bulkConnsPerSource locks it
-			ss.Meter.Sources(count)               // ss.mu must be unlocked, because this call may wait for the function that receives progress reports
+			ss.Meter.Sources(ss.countSources())   // ss.mu must be unlocked, because this call may wait for the function that receives progress reports
 		}
 	}()
 	ss.mu.Lock()
@@ -300,6 +300,9 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 	ss.live = append(ss.live, r) // if Close was called meanwhile, it waits for this dial and then also closes r
 	if ss.stats[p.ID] == nil {   // the peer may already have stats from an earlier connection
 		ss.stats[p.ID] = &report.SourceStat{Peer: p.ID, Via: r.Via()}
+	}
+	if s := ss.seeding.Load(); s != nil {
+		s.startGuide(r)
 	}
 	count = len(ss.live) - 1
 	ss.changed.Ring()

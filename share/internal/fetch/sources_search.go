@@ -35,7 +35,7 @@ const (
 
 // SeekMoreSources starts a search for more sources of id. It returns false if nothing is left to try.
 func (ss *SourceSet) SeekMoreSources(ctx context.Context, id content.ID) (started bool) {
-	if ss.dialSparePeers(ctx) || ss.tryFallbackPeers(ctx) || ss.redialPeersThatHungUp(ctx) {
+	if ss.askHoldersDirectly(ctx) || ss.dialSparePeers(ctx) || ss.tryFallbackPeers(ctx) || ss.redialPeersThatHungUp(ctx) {
 		return true
 	}
 	ss.mu.Lock()

@@ -4,7 +4,7 @@
 //
 // It does not decide which peers may download a share: package access does. Begin with Server.Handle. data.go
 // reads and writes a data stream, and content.go answers one request. recipes.go answers peers that have an old version
-// of a file, and thumbnail.go those that only look at a picture.
+// of a file, thumbnail.go those that only look at a picture, and swarm.go those that download a share at the same time.
 package serve
 
 import (
@@ -69,6 +69,7 @@ type Server struct {
 	searches throttle      // runs searches one at a time
 	scans    *fairThrottle // runs the searches inside directories one at a time
 	asking   recentAskers
+	swarms   swarms
 	recipes  recipeCache
 	decoding thumbnail.Budget     // for the thumbnails that other peers request
 	gate     atomic.Pointer[Gate] // nil, except in tests
@@ -76,7 +77,7 @@ type Server struct {
 
 // New returns a Server. It answers no requests before Handle is called.
 func New(c Config) *Server {
-	return &Server{Config: c, encoders: compression.NewEncoders(), decoding: thumbnail.NewBudget(),
+	return &Server{Config: c, encoders: compression.NewEncoders(), decoding: thumbnail.NewBudget(), swarms: swarms{began: time.Now()},
 		uploads: uploads{servingReports: newServingReports(c.Serving), byPeer: map[peer.ID]*upload{}},
 		cursors: newCursorMaker(), lists: newThrottle(), searches: newThrottle(), scans: newFairThrottle(), asking: recentAskers{byID: map[content.ID][]askedAt{}}}
 }
@@ -121,6 +122,7 @@ func (s *Server) Handle() {
 	s.handleThumbnails()
 	s.Node.Handle(wire.MetaProtocol, node.HandlerConfig{PerPeer: MetaStreamsMax, Busy: answerMetaBusy}, s.serveMeta)
 	s.Node.HandleBulk(wire.DataProtocol, node.HandlerConfig{PerPeer: DataStreamsMax, Busy: answerDataBusy}, node.HandlerConfig{PerPeer: BulkConnsMax, Sure: bulkConnsSure, Total: bulkConnsInAll}, s.ServeData)
+	s.Node.Handle(wire.SwarmProtocol, node.HandlerConfig{PerPeer: DataStreamsMax}, s.serveSwarm)
 	refuse := func(context.Context, network.Stream) error { return report.ErrRefused }
 	s.Node.Handle(wire.PassedOnProtocol, node.HandlerConfig{}, refuse)
 	if !s.NoYielding {

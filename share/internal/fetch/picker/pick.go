@@ -22,23 +22,15 @@ const (
 	// many round trips on any path. The groups are divided into at least spanParts requests.
 	pendingTime = time.Second
 	spanParts   = 4
-	// Partial sources (peers that are still downloading) should send the chunk groups that they have or will
-	// soon have. A complete source is asked for these groups only while its pending groups are fewer than 1/othersPart
-	// of the usual number. So a slow partial source causes no long delay, and only few groups are sent twice.
-	othersPart = 8
-	// The blocks of the content are divided among the downloading peers; see isBlockAssignedToSelf. If a complete
-	// source would take longer than surplusAfter to answer a request in another peer's block, the request is
-	// cancelled. The peer to which the block is assigned will have the chunk groups sooner, and can then send
-	// them.
-	surplusAfter = time.Second
+	// GuidedParts is into how many requests the chunk groups for a guide are divided.
+	GuidedParts = 16
 	// A source with pending requests may be silent for silenceMin plus silenceGroups times its usual time
 	// between two chunk groups, but at most for silenceMax. Before its first delivery the limit is
 	// silenceMin, because the first answer should not take longer on any path.
 	silenceMin    = 2 * time.Second
 	silenceGroups = 4
 	silenceMax    = 10 * time.Second
-	// blocksMin is the minimum number of blocks into which the content is divided among the downloading
-	// peers.
+	// blocksMin is the minimum number of blocks into which the content is divided while there are partial sources.
 	blocksMin = 64
 	// lookMax is how many blocks are examined to find a rare chunk group.
 	lookMax = 256
@@ -49,6 +41,9 @@ func estimatedSourceRate(src *source) float64 { return cmp.Or(src.rate.perSecond
 
 // requestAllowance returns how many chunk groups may be requested from a source at a time.
 func (d *Download) requestAllowance(src *source) int64 {
+	if src.guided > 0 {
+		return src.guided
+	}
 	if src.guessed {
 		return guessedPendingMax
 	}
@@ -62,6 +57,9 @@ func (d *Download) requestAllowance(src *source) int64 {
 // spanLength returns the number of chunk groups in the next request to a source. It is smaller for a slow
 // source, and if few groups are missing, so that all sources get a part of them.
 func (d *Download) spanLength(src *source) int64 {
+	if src.guided > 0 {
+		return max(d.config.SpanMax, src.guided/GuidedParts)
+	}
 	share := d.Missing() / int64(4*max(1, len(d.sources)))
 	parts := max(spanParts, src.lanes)
 	part := (d.requestAllowance(src) + parts - 1) / parts
@@ -117,6 +115,8 @@ func (d *Download) pickSpan(s Source, src *source, maxGroups int64) (content.Spa
 	}
 	var first int64
 	switch {
+	case src.guided > 0:
+		return d.pickFirstRun(s, src, d.firstMissing, end, maxGroups)
 	case d.config.Window > 0:
 		first = d.nextRequestable(src, d.firstMissing, end, s)
 	case d.partial == 0:
@@ -129,15 +129,18 @@ func (d *Download) pickSpan(s Source, src *source, maxGroups int64) (content.Spa
 	if first >= end {
 		return content.Span{}, false
 	}
-	if src.have == nil && d.partial > 0 && (d.partialCount[first] > 0 || !d.isBlockAssignedToSelf(first)) {
-		maxGroups = min(maxGroups, max(1, d.requestAllowance(src)/othersPart)-src.pending)
-	}
-	if maxGroups < 1 {
-		return content.Span{}, false
-	}
 	span := d.extendSpan(s, src, first, end, maxGroups)
 	d.cursor = span.End()
 	return span, true
+}
+
+// pickFirstRun returns the first consecutive groups in [from, end) that can be requested from s, at most maxGroups of them.
+func (d *Download) pickFirstRun(s Source, src *source, from, end, maxGroups int64) (content.Span, bool) {
+	span := content.Span{First: d.nextRequestable(src, from, end, s)}
+	for span.Count < maxGroups && span.End() < end && d.nextRequestable(src, span.End(), end, s) == span.End() {
+		span.Count++
+	}
+	return span, span.Count > 0
 }
 
 // nextRequestable returns the first group in [i, end) that can be requested from s, or end.
@@ -155,18 +158,15 @@ func (d *Download) nextRequestable(src *source, i, end int64, s Source) int64 {
 // rarer. Otherwise it examines several blocks, starting at a random place, and returns the first of the
 // rarest groups.
 func (d *Download) rarestGroup(s Source, src *source, end int64) int64 {
-	best, least := end, 2*256
+	best, least := end, 256
 	perfect := 0
 	if src.have != nil {
-		perfect = 2 // the lowest possible value of bad (see below): partialCount includes src itself, and is doubled
+		perfect = 1 // partialCount includes src itself
 	}
 	consider := func(i int64) bool {
-		bad := 2 * int(d.partialCount[i])
-		if src.have == nil && !d.isBlockAssignedToSelf(i) {
-			bad++
-		}
-		if bad < least && !d.prefersPartialSource(src, i) {
-			best, least = i, bad
+		copies := int(d.partialCount[i])
+		if copies < least && !d.prefersPartialSource(src, i) {
+			best, least = i, copies
 		}
 		return least <= perfect
 	}
@@ -195,37 +195,13 @@ func (d *Download) rarestGroup(s Source, src *source, end int64) int64 {
 	return best
 }
 
-// blockLength returns the length of the aligned blocks that are divided among the downloading peers. A block has
+// blockLength returns the length of the aligned blocks in which rare chunk groups are looked for. A block has
 // the maximum length of a request, or less if the content is small.
 func (d *Download) blockLength() int64 {
 	if d.partial == 0 {
 		return d.config.SpanMax
 	}
 	return max(1, min(d.config.SpanMax, d.have.Len()/blocksMin))
-}
-
-// isBlockAssignedToSelf reports whether the block of chunk group i is assigned to this peer. Each downloading peer
-// hashes its tag with the block's number, and the peer with the highest hash gets the block. So all peers
-// that know each other agree. Peers that know only some of the other peers mostly agree as well.
-//
-// Source: Thaler and Ravishankar 1998, rendezvous hashing.
-func (d *Download) isBlockAssignedToSelf(i int64) bool {
-	block := uint64(i / d.blockLength())
-	mine := mixBits(d.config.Self, block)
-	for _, s := range d.order {
-		if p := d.sources[s]; p.have != nil && mixBits(p.tag, block) > mine {
-			return false
-		}
-	}
-	return true
-}
-
-// mixBits returns a hash of two numbers. Source: Steele et al. 2014, SplitMix64's finalizer.
-func mixBits(a, b uint64) uint64 {
-	x := a + (b+1)*0x9e3779b97f4a7c15
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
 }
 
 // prefersPartialSource reports whether to request chunk group i from another source than src. It returns true if
@@ -392,16 +368,10 @@ func (d *Download) MarkLost(group int64) {
 func (d *Download) pickWantedSpan(s Source, src *source, maxGroups int64) (content.Span, bool) {
 	for _, f := range d.focus {
 		end := min(f.End(), d.have.Len())
-		first := d.nextRequestable(src, max(0, f.First), end, s)
-		if first >= end {
-			continue
+		groups := min(maxGroups, max(1, f.Count/spansPerFocus))
+		if span, ok := d.pickFirstRun(s, src, max(0, f.First), end, groups); ok {
+			return span, true
 		}
-		maxGroups = min(maxGroups, max(1, f.Count/spansPerFocus))
-		span := content.Span{First: first, Count: 1}
-		for span.Count < maxGroups && span.End() < end && d.nextRequestable(src, span.End(), end, s) == span.End() {
-			span.Count++
-		}
-		return span, true
 	}
 	return content.Span{}, false
 }

@@ -13,9 +13,8 @@
 //   - A complete source is asked for groups that no partial source can deliver soon, the
 //     rarest first. So it sends most groups only once. A partial source is asked for the
 //     rarest groups it has.
-//   - The content is divided into blocks, and each block is assigned to one downloading
-//     peer. A peer requests its own blocks first. It requests only few groups of other
-//     blocks at a time, because the other peers will soon have them.
+//   - A guide is asked for many groups, in order, so that all peers of its swarm want the same
+//     ones. The guide then decides who sends each group; see package swarm.
 //   - Among equally rare groups the choice is random, so that peers that start at the same
 //     time request different ones. Without partial sources the groups are requested in
 //     order from a random start. With a Window they are requested in order from the first
@@ -63,10 +62,6 @@ type Config struct {
 
 	// Seed initializes random decisions. Peers that download the same content should use different seeds.
 	Seed uint64
-
-	// Self is the number of this peer in the division of the blocks among the downloading peers, like the
-	// argument tag of Join.
-	Self uint64
 }
 
 // Download decides on the requests for one file or listing.
@@ -87,7 +82,7 @@ type Download struct {
 }
 
 type source struct {
-	tag     uint64
+	guided  int64              // see SetGuided
 	guessed bool               // the source is assumed to have all chunk groups until it reports which it has
 	have    *bitfield.Bitfield // chunk groups that this source has; nil: all
 	pending int64              // number of chunk groups in pending requests, including groups that have already arrived
@@ -131,18 +126,17 @@ func (d *Download) Done() bool { return d.have.Count() == d.have.Len() }
 func (d *Download) Missing() int64 { return d.have.Len() - d.have.Count() }
 
 // Join adds a source that has all chunk groups. It has no effect if the source was already added or was
-// expelled. tag is a number that identifies the source on all downloading peers. They use it to agree on
-// which peer requests which block first; see isBlockAssignedToSelf.
-func (d *Download) Join(s Source, tag uint64) { d.addSource(s, tag, nil) }
+// expelled.
+func (d *Download) Join(s Source) { d.addSource(s, nil) }
 
 // JoinPartial adds a source whose chunk groups are not known yet; see Join.
-func (d *Download) JoinPartial(s Source, tag uint64) { d.addSource(s, tag, bitfield.New(d.have.Len())) }
+func (d *Download) JoinPartial(s Source) { d.addSource(s, bitfield.New(d.have.Len())) }
 
-func (d *Download) addSource(s Source, tag uint64, holds *bitfield.Bitfield) {
+func (d *Download) addSource(s Source, holds *bitfield.Bitfield) {
 	if d.sources[s] != nil || d.expelled[s] {
 		return
 	}
-	d.sources[s] = &source{tag: tag, have: holds, at: -1}
+	d.sources[s] = &source{have: holds, at: -1}
 	i, _ := slices.BinarySearch(d.order, s)
 	d.order = slices.Insert(d.order, i, s)
 	if holds != nil {
@@ -152,8 +146,8 @@ func (d *Download) addSource(s Source, tag uint64, holds *bitfield.Bitfield) {
 
 // JoinGuessed adds a source that probably has all chunk groups and will soon report its chunk groups through
 // RecordHave, RecordHaveAll or RecordLack. Until then, it is asked for few groups.
-func (d *Download) JoinGuessed(s Source, tag uint64) {
-	d.addSource(s, tag, nil)
+func (d *Download) JoinGuessed(s Source) {
+	d.addSource(s, nil)
 	if src := d.sources[s]; src != nil {
 		src.guessed = true
 	}
@@ -229,6 +223,13 @@ func (d *Download) RecordLack(s Source, span content.Span) {
 func (d *Download) SetParallel(s Source, requests int64) {
 	if src := d.sources[s]; src != nil {
 		src.lanes = requests
+	}
+}
+
+// SetGuided sets how many chunk groups are requested at a time from a source that guides a swarm; 0: it is no guide.
+func (d *Download) SetGuided(s Source, groups int64) {
+	if src := d.sources[s]; src != nil {
+		src.guided = groups
 	}
 }
 
@@ -335,25 +336,18 @@ type Request struct {
 // TakeObsolete returns the requests that are no longer needed, each one once. The caller must cancel them and
 // call Settled. These are requests
 //   - for groups that have all arrived from other sources,
-//   - to a complete source that would answer late, if another downloading peer will soon have the same
-//     chunk groups and can send them,
 //   - for groups that are no longer wanted, if OnDemand is set.
-func (d *Download) TakeObsolete(now time.Duration) (requests []Request) {
+func (d *Download) TakeObsolete() (requests []Request) {
 	for _, o := range d.pending {
-		if o.returned || bitfield.Next(o.span.First, o.span.End(), nil, d.have) < o.span.End() && !d.isBetterLeftToPeer(o, now) &&
-			(!d.config.OnDemand || d.overlapsWantedSpan(o.span)) {
+		isMissing := bitfield.Next(o.span.First, o.span.End(), nil, d.have) < o.span.End()
+		isWanted := !d.config.OnDemand || d.overlapsWantedSpan(o.span)
+		if o.returned || isMissing && isWanted {
 			continue
 		}
 		o.returned = true
 		requests = append(requests, Request{o.source, o.span})
 	}
 	return requests
-}
-
-func (d *Download) isBetterLeftToPeer(o *pendingRequest, now time.Duration) bool {
-	src := d.sources[o.source]
-	return d.partial > 0 && d.config.Window == 0 && !d.config.OnDemand && src != nil && src.have == nil && src.pending > 1 &&
-		!d.isBlockAssignedToSelf(o.span.First) && d.secondsUntilDone(o, now) > surplusAfter.Seconds() && d.countReceivedIn(o.span) == 0
 }
 
 // rateMemory is the time over which a rate is averaged. It is short enough to follow changes of the network

@@ -10,7 +10,7 @@ import (
 
 func TestOnDemandRequestsOnlyWantedGroups(t *testing.T) {
 	d := New(bitfield.New(1000), Config{OnDemand: true})
-	d.Join(1, 1)
+	d.Join(1)
 	if span, ok := d.Next(1, 0); ok {
 		t.Fatalf("Next before Focus = %v, want none", span)
 	}
@@ -40,7 +40,7 @@ func TestOnDemandRequestsOnlyWantedGroups(t *testing.T) {
 		d.MarkArrived(1, g, time.Millisecond)
 	}
 	d.Focus([]content.Span{{First: 3, Count: 2}})
-	if got := d.TakeObsolete(time.Second); len(got) == 0 {
+	if got := d.TakeObsolete(); len(got) == 0 {
 		t.Error("requests for what is not wanted any more are not pointless")
 	} else {
 		for _, r := range got {
@@ -55,7 +55,7 @@ func TestOnDemandRequestsOnlyWantedGroups(t *testing.T) {
 
 func TestOnDemandUsefulSources(t *testing.T) {
 	d := New(bitfield.New(100), Config{OnDemand: true})
-	d.JoinPartial(1, 1)
+	d.JoinPartial(1)
 	d.RecordHave(1, content.Span{First: 0, Count: 50})
 	for _, c := range []struct {
 		focus  []content.Span
@@ -79,7 +79,7 @@ func TestLostGroupsAreMissingAgain(t *testing.T) {
 		have.Set(i)
 	}
 	d := New(have, Config{OnDemand: true})
-	d.Join(1, 1)
+	d.Join(1)
 	d.Focus([]content.Span{{First: 4, Count: 2}})
 	if !d.Done() {
 		t.Fatal("all is held, and it is not done")

@@ -60,7 +60,7 @@ const simStep = 20 * time.Millisecond
 
 func newNetwork(t *testing.T, seed uint64) *network {
 	r := rand.New(rand.NewPCG(seed, 1))
-	config := Config{SpanMax: r.Int64N(20), Window: r.Int64N(2) * (20 + r.Int64N(60)), Seed: seed, Self: r.Uint64()}
+	config := Config{SpanMax: r.Int64N(20), Window: r.Int64N(2) * (20 + r.Int64N(60)), Seed: seed}
 	n := &network{t: t, rand: r, d: New(bitfield.New(1+r.Int64N(600)), config)}
 	kinds := []simKind{honest, partial, lying, stalling}
 	for i := range 2 + r.IntN(7) {
@@ -96,7 +96,7 @@ func (n *network) run() {
 		for _, s := range n.all {
 			n.step(s)
 		}
-		for _, r := range n.d.TakeObsolete(n.now) {
+		for _, r := range n.d.TakeObsolete() {
 			n.cancel(r)
 		}
 	}
@@ -108,9 +108,9 @@ func (n *network) step(s *simulated) {
 	case !s.joined && !s.gone && n.rand.IntN(20) == 0 || s.number == 0 && n.now == 0:
 		s.joined = true
 		if s.kind == partial {
-			n.d.JoinPartial(s.number, uint64(s.number))
+			n.d.JoinPartial(s.number)
 		} else {
-			n.d.Join(s.number, uint64(s.number))
+			n.d.Join(s.number)
 		}
 		n.logf("%d joins", s.number)
 	case s.joined && s.leaves > 0 && n.now > s.leaves:
@@ -222,7 +222,7 @@ func (n *network) drop(s *simulated, out func(Source)) {
 	out(s.number)
 	s.joined, s.gone = false, true
 	if s.kind == lying { // it joins again
-		n.d.Join(s.number, uint64(s.number))
+		n.d.Join(s.number)
 		if span, ok := n.d.Next(s.number, n.now); ok && n.d.expelled[s.number] {
 			n.t.Fatalf("%v: the liar %d is asked for %v", n.now, s.number, span)
 		}
@@ -264,7 +264,7 @@ func BenchmarkNext(b *testing.B) {
 	for b.Loop() {
 		d := New(bitfield.New(groups), Config{})
 		for s := range Source(8) {
-			d.Join(s, uint64(s))
+			d.Join(s)
 		}
 		now := time.Duration(0)
 		for s := Source(0); !d.Done(); s = (s + 1) % 8 {

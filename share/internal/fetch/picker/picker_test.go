@@ -55,7 +55,7 @@ func TestHeldGroupsAreNeverAsked(t *testing.T) {
 		have.Set(i)
 	}
 	d := New(have.Clone(), Config{})
-	d.Join(0, 0)
+	d.Join(0)
 	asked := map[int64]bool{}
 	for _, i := range serve(t, d, map[Source]float64{0: 100})[0] {
 		if have.Has(i) || asked[i] {
@@ -70,7 +70,7 @@ func TestHeldGroupsAreNeverAsked(t *testing.T) {
 
 func TestWindowLimitsRequestsAndKeepsOrder(t *testing.T) {
 	d := New(bitfield.New(100), Config{Window: 6, SpanMax: 4})
-	d.Join(0, 0)
+	d.Join(0)
 	next := int64(0)
 	for {
 		span, ok := d.Next(0, 0)
@@ -94,8 +94,8 @@ func TestWindowLimitsRequestsAndKeepsOrder(t *testing.T) {
 
 func TestSlowSourcesAreGivenLess(t *testing.T) {
 	d := New(bitfield.New(2000), Config{})
-	d.Join(0, 0)
-	d.Join(1, 1)
+	d.Join(0)
+	d.Join(1)
 	got := serve(t, d, map[Source]float64{0: 100, 1: 10})
 	if part := float64(len(got[1])) / 2000; part < 0.05 || part > 0.13 {
 		t.Errorf("a source a tenth as fast brings %.2f of it", part)
@@ -106,7 +106,7 @@ func TestEqualSourcesBringEqualParts(t *testing.T) {
 	d := New(bitfield.New(4096), Config{})
 	rates := map[Source]float64{}
 	for s := range Source(4) {
-		d.Join(s, uint64(s))
+		d.Join(s)
 		rates[s] = 200
 	}
 	for s, groups := range serve(t, d, rates) {
@@ -118,7 +118,7 @@ func TestEqualSourcesBringEqualParts(t *testing.T) {
 
 func TestGroupsOfStalledSourceAreRequestedFromOthers(t *testing.T) {
 	d := New(bitfield.New(8), Config{})
-	d.Join(0, 0)
+	d.Join(0)
 	owed := int64(0)
 	for span, ok := d.Next(0, 0); ok; span, ok = d.Next(0, 0) {
 		owed += span.Count
@@ -126,7 +126,7 @@ func TestGroupsOfStalledSourceAreRequestedFromOthers(t *testing.T) {
 	if owed != 8 {
 		t.Fatalf("the only source owes %d groups, want all 8", owed)
 	}
-	d.Join(1, 1)
+	d.Join(1)
 	again := int64(0)
 	for span, ok := d.Next(1, silenceMin); ok; span, ok = d.Next(1, silenceMin) {
 		again += span.Count
@@ -141,10 +141,10 @@ func TestGroupsOfStalledSourceAreRequestedFromOthers(t *testing.T) {
 
 func TestAnExpelledSourceIsNeverAskedAgain(t *testing.T) {
 	d := New(bitfield.New(8), Config{})
-	d.Join(0, 0)
+	d.Join(0)
 	d.Expel(0)
-	d.Join(0, 0)
-	d.JoinPartial(0, 0)
+	d.Join(0)
+	d.JoinPartial(0)
 	d.RecordHave(0, content.Span{Count: 8})
 	if span, ok := d.Next(0, 0); ok {
 		t.Errorf("an expelled source is asked for %v", span)
@@ -155,7 +155,7 @@ func TestTheRarestGroupsAreAskedFirst(t *testing.T) {
 	for seed := range uint64(20) {
 		d := New(bitfield.New(64), Config{SpanMax: 1, Seed: seed})
 		for s := range Source(3) {
-			d.JoinPartial(s, uint64(s))
+			d.JoinPartial(s)
 			d.RecordHave(s, content.Span{Count: 64})
 		}
 		for s := range Source(2) {
@@ -167,53 +167,38 @@ func TestTheRarestGroupsAreAskedFirst(t *testing.T) {
 	}
 }
 
-// A complete source is not asked for groups that partial sources can deliver, and only for few groups that
-// other downloading peers will soon have.
+// A complete source is not asked for groups that partial sources can deliver.
 func TestCompleteSourceIsAskedForRareGroups(t *testing.T) {
-	d := New(bitfield.New(256), Config{Self: 1})
-	d.Join(0, 100)
-	d.JoinPartial(1, 2)
+	d := New(bitfield.New(256), Config{})
+	d.Join(0)
+	d.JoinPartial(1)
 	d.RecordHave(1, content.Span{Count: 128})
-	others := int64(0)
 	for span, ok := d.Next(0, 0); ok; span, ok = d.Next(0, 0) {
 		for i := span.First; i < span.End(); i++ {
 			if i < 128 {
 				t.Errorf("group %d is requested from a complete source while a partial one is idle", i)
 			}
-			if !d.isBlockAssignedToSelf(i) {
-				others++
-			}
 		}
-	}
-	if others > 1 {
-		t.Errorf("%d groups of another peer's share are requested from a complete source, want one at a time", others)
 	}
 }
 
-func TestDownloadingPeersShareTheBlocks(t *testing.T) {
-	const groups, getters = 4096, 8
-	owners := make([]int, groups/16)
-	for self := range uint64(getters) {
-		d := New(bitfield.New(groups), Config{Self: self * 77})
-		for other := range uint64(getters) {
-			if other != self {
-				d.JoinPartial(Source(other), other*77)
+// Peers can only help each other if they want the same groups, whatever their seeds are.
+func TestGuideIsAskedForManyGroupsInOrder(t *testing.T) {
+	for seed := range uint64(5) {
+		d := New(bitfield.New(4096), Config{Seed: seed})
+		d.Join(0)
+		d.JoinPartial(1)
+		d.RecordHave(1, content.Span{Count: 7})
+		d.SetGuided(0, 200)
+		next := int64(0)
+		for span, ok := d.Next(0, 0); ok; span, ok = d.Next(0, 0) {
+			if span.First != next {
+				t.Fatalf("seed %d: %v is requested, want group %d next", seed, span, next)
 			}
+			next = span.End()
 		}
-		share := 0
-		for i := range owners {
-			if d.isBlockAssignedToSelf(int64(i) * 16) {
-				owners[i]++
-				share++
-			}
-		}
-		if share < len(owners)/getters/2 || share > 2*len(owners)/getters {
-			t.Errorf("getter %d has a share of %d of %d blocks", self, share, len(owners))
-		}
-	}
-	for i, n := range owners {
-		if n != 1 {
-			t.Errorf("block %d is the share of %d getters", i, n)
+		if next != 200 {
+			t.Errorf("seed %d: %d groups are requested, want 200", seed, next)
 		}
 	}
 }

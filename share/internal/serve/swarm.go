@@ -1,0 +1,167 @@
+package serve
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/access"
+	"github.com/p2pshare/p2pshare/share/internal/swarm"
+	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"golang.org/x/sync/errgroup"
+)
+
+// swarmAccessEvery is how often the access of a swarm's member is checked again.
+const swarmAccessEvery = time.Second
+
+// swarms gives the dispatcher a lock and a clock.
+type swarms struct {
+	began   time.Time
+	changed chans.Bell // a download has joined or left
+
+	mu         sync.Mutex
+	dispatcher swarm.Dispatcher // guarded by mu, as are its members
+}
+
+// swarmServer answers the swarm stream of one download.
+type swarmServer struct {
+	*Server
+	stream network.Stream
+	from   access.Asker
+	share  wire.ShareRef
+	member *swarm.Member
+}
+
+// serveSwarm closes the stream without an answer if the peer may not join, as it does for an unknown share.
+func (s *Server) serveSwarm(ctx context.Context, stream network.Stream) error {
+	if err := stream.SetReadDeadline(time.Now().Add(metaIdle)); err != nil {
+		return err
+	}
+	in := bufio.NewReader(stream)
+	share, err := wire.ReadShareRef(in)
+	if err != nil {
+		return err
+	}
+	from := s.Access.Asker(stream.Conn().RemotePeer(), node.ViaStream(stream))
+	w := &swarmServer{Server: s, stream: stream, from: from, share: share}
+	if !w.joinSwarm() {
+		return nil
+	}
+	defer w.leaveSwarm()
+
+	batches := make(chan []wire.SwarmMessage)
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return w.readReports(ctx, in, batches) })
+	g.Go(func() error {
+		defer stream.Reset() // ends readReports
+		return w.sendAdvice(ctx, batches)
+	})
+	if err := g.Wait(); !errors.Is(err, io.EOF) {
+		return err
+	}
+	return nil
+}
+
+func (w *swarmServer) findSwarm() (key string, isAllowed bool) {
+	id, _ := content.Parse(w.share.ID) // zero for a synced folder
+	if w.Visitor || w.Book.Blocked(w.from.ID, id) {
+		return "", false
+	}
+	return w.Access.FindSwarm(w.share, w.from)
+}
+
+func (w *swarmServer) joinSwarm() (hasJoined bool) {
+	key, isAllowed := w.findSwarm()
+	if !isAllowed {
+		return false
+	}
+	site, _ := node.IPOf(w.stream.Conn().RemoteMultiaddr())
+	w.swarms.mu.Lock()
+	defer w.swarms.mu.Unlock()
+	w.member = w.swarms.dispatcher.Join(key, w.from.ID, site.String())
+	w.swarms.changed.Ring()
+	return w.member != nil
+}
+
+func (w *swarmServer) leaveSwarm() {
+	_, isAllowed := w.findSwarm()
+	w.swarms.mu.Lock()
+	defer w.swarms.mu.Unlock()
+	w.member.Leave(time.Since(w.swarms.began), isAllowed)
+	w.swarms.changed.Ring()
+}
+
+func (w *swarmServer) readReports(ctx context.Context, in *bufio.Reader, batches chan<- []wire.SwarmMessage) error {
+	for {
+		if err := w.stream.SetReadDeadline(time.Now().Add(wire.SwarmIdle)); err != nil {
+			return err
+		}
+		batch, err := wire.ReadSwarmMessages(in)
+		if err != nil {
+			return err
+		}
+		if err := chans.Send(ctx, batches, batch); err != nil {
+			return err
+		}
+	}
+}
+
+func (w *swarmServer) sendAdvice(ctx context.Context, batches <-chan []wire.SwarmMessage) error {
+	check := time.Tick(swarmAccessEvery)
+	var reports []wire.SwarmMessage
+	for {
+		changed := w.swarms.changed.Next()
+		advice, isWaiting := w.recordAndAdvise(reports)
+		if err := w.writeAdvice(advice); err != nil {
+			return err
+		}
+		var review <-chan time.Time
+		if isWaiting {
+			review = time.After(swarm.ReviewEvery)
+		}
+		reports = nil
+		select {
+		case reports = <-batches:
+		case <-changed:
+		case <-review:
+		case <-check:
+			if _, isAllowed := w.findSwarm(); !isAllowed {
+				return errBlocked
+			}
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func (w *swarmServer) recordAndAdvise(reports []wire.SwarmMessage) (advice []wire.SwarmMessage, isWaiting bool) {
+	w.swarms.mu.Lock()
+	defer w.swarms.mu.Unlock()
+	now := time.Since(w.swarms.began)
+	for _, m := range reports {
+		w.member.Record(m, now)
+	}
+	return w.member.Advise(now), w.member.IsWaiting()
+}
+
+func (w *swarmServer) writeAdvice(advice []wire.SwarmMessage) error {
+	if len(advice) == 0 {
+		return nil
+	}
+	var b []byte
+	for _, m := range advice {
+		b = m.Append(b)
+	}
+	if err := w.stream.SetWriteDeadline(time.Now().Add(writeStall)); err != nil {
+		return err
+	}
+	_, err := w.stream.Write(b)
+	return err
+}
