@@ -79,7 +79,7 @@ func TestAFollowerOfAnEditedFileGoesOn(t *testing.T) {
 			other := &fetch.Transfer{ID: g.Content}
 			transfers.Offer(other)
 			transfers.End(done)
-			if !slices.Contains(transfers.List(), other) {
+			if !slices.Contains(transfers.ListByPrefix(g.Content[:]), other) {
 				t.Error("the end of one transfer made another one be forgotten")
 			}
 		})

@@ -68,7 +68,7 @@ func (l *Library) waysOut(t *testing.T, name names.Name, id content.ID, from acc
 	if err := l.opens(t, id, from); err == nil {
 		ways = append(ways, "the bytes")
 	}
-	if live := l.access.FindTransfer(id, from.Allows); live != nil {
+	if live := l.access.FindTransfer(id, from, from.Allows); live != nil {
 		live.Release()
 		ways = append(ways, "the bytes while they come")
 	}

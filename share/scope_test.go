@@ -109,7 +109,8 @@ func TestWhatReadersHaveIsForNobodyElse(t *testing.T) {
 		if _, err := io.Copy(io.Discard, r); err != nil {
 			t.Fatal(err)
 		}
-		served := friend.lib.access.FindTransfer(s.ID, access.Asker{ID: stranger.ID(), Via: node.ViaLAN}.Allows)
+		from := access.Asker{ID: stranger.ID(), Via: node.ViaLAN}
+		served := friend.lib.access.FindTransfer(s.ID, from, from.Allows)
 		if served != nil {
 			served.Release()
 		}

@@ -6,7 +6,7 @@
 //   - The receiver of an offer may download what the record of that offer lists, but does not learn of other shares:
 //     Rules.MayDownload. The same goes for the devices of a synced folder.
 //   - While a download runs, its data is served to the peers that may download the finished copy:
-//     Rules.FindTransfer.
+//     Rules.FindTransfer in unfinished.go.
 //   - A downloaded copy has the restrictions of its source: Rules.ScopeOfCopy and ScopeForDownload in copy.go. A file that
 //     another peer shares only with this peer is not re-shared until the user adds it.
 //   - A copy also inherits the area and the end of its original, and is in no list: Asker.ScopeToTell.
@@ -27,7 +27,6 @@
 package access
 
 import (
-	"bytes"
 	"cmp"
 	"log/slog"
 	"path/filepath"
@@ -132,10 +131,10 @@ func (ru *Rules) ScopeFor(id content.ID, from Asker) (*report.Scope, error) {
 	if _, stored, err := ru.Catalog.Replicas.GetStored(id); stored && ru.MayReadReplica(id, from) || err != nil {
 		return &report.Scope{Unlisted: true}, err // this is a replica for a group; report it as unlisted, because the members know its ID
 	}
-	if t := ru.FindTransfer(id, from.Allows); t != nil {
+	if t := ru.FindTransfer(id, from, from.Allows); t != nil {
 		defer t.Release()
-		if scope := t.Scope(); scope != nil {
-			return from.ScopeToTell(recordOfTransfer(*scope)), nil
+		if r, isSeeded := recordOfTransfer(t); isSeeded {
+			return from.ScopeToTell(r), nil
 		}
 	}
 	return nil, nil
@@ -180,58 +179,6 @@ func (ru *Rules) DescribeScope(s report.Scope) string {
 		return "you only"
 	}
 	return s.Who()
-}
-
-// FindTransfer returns this peer's running download of the content with this ID, or nil if there is none or the
-// requesting peer may not read from it. The function allow reports whether the requesting peer may download a
-// share. The caller must release the result. If this peer already shares the content, allow must also accept
-// one of those shares, because downloading a share again must not make it available to more peers.
-func (ru *Rules) FindTransfer(id content.ID, allow func(catalog.Record) bool) *fetch.Transfer {
-	t := ru.Transfers.Find(id)
-	if t == nil || AllowsTransfer(t, allow) && ru.isUnsharedOrAllowed(id, allow) && !(t.OnDemand && ru.hasCompleteContent(id)) {
-		return t
-	}
-	t.Release()
-	return nil
-}
-
-// hasCompleteContent reports whether this peer has the complete content, as a share or a replica. In this case, other
-// peers get the content from the share or replica, and not from the cache of an on-demand download.
-func (ru *Rules) hasCompleteContent(id content.ID) bool {
-	files, _, err := ru.Catalog.Files(id)
-	if err != nil || len(files) > 0 {
-		return true
-	}
-	_, stored, err := ru.Catalog.Replicas.GetStored(id)
-	return stored || err != nil
-}
-
-// isUnsharedOrAllowed returns true if allow accepts one of the shares with this content, or if there is no such share.
-func (ru *Rules) isUnsharedOrAllowed(id content.ID, allow func(catalog.Record) bool) bool {
-	_, shares, err := ru.Catalog.Files(id)
-	return err == nil && (len(shares) == 0 || slices.ContainsFunc(shares, allow))
-}
-
-// HasTransfer reports whether there is a running download that may be served and whose content ID begins
-// with prefix.
-func (ru *Rules) HasTransfer(prefix []byte, allow func(catalog.Record) bool) bool {
-	return slices.ContainsFunc(ru.Transfers.List(), func(t *fetch.Transfer) bool {
-		return bytes.HasPrefix(t.ID[:], prefix) && AllowsTransfer(t, allow) && ru.isUnsharedOrAllowed(t.ID, allow)
-	})
-}
-
-// stageDownloading marks a record that stands for a running download, and is not in the catalog.
-const stageDownloading catalog.Stage = "downloading"
-
-// AllowsTransfer reports whether a running download may be served to a peer. The function allow reports
-// whether that peer may download a share.
-func AllowsTransfer(t *fetch.Transfer, allow func(catalog.Record) bool) bool {
-	scope := t.Scope()
-	return scope != nil && allow(recordOfTransfer(*scope))
-}
-
-func recordOfTransfer(scope report.Scope) catalog.Record {
-	return catalog.Record{Share: report.Share{}.InheritScope(scope), Stage: stageDownloading}
 }
 
 // arrivingPaths has the paths to which restricted downloads are being saved. Scans of watched directories use it,

@@ -181,7 +181,7 @@ func TestReadersOfARunningDownload(t *testing.T) {
 		download.Begin(4, nil, struct{ fetch.GroupFile }{}, nil)
 		download.ServeTo(c.scope)
 		f.Transfers.Offer(download)
-		has, gets := f.HasTransfer(fileID[:8], farPeer.Allows), f.FindTransfer(fileID, farPeer.Allows) != nil
+		has, gets := f.HasTransfer(fileID[:8], farPeer.Allows), f.FindTransfer(fileID, farPeer, farPeer.Allows) != nil
 		if has != c.has || gets != c.gets {
 			t.Errorf("%s: a stranger finds it: %v, and gets it: %v", name, has, gets)
 		}

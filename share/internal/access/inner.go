@@ -168,6 +168,11 @@ func (ru *Rules) isRestrictedInPin(id content.ID) bool {
 	if !isStored || stored.Size == 0 {
 		return err != nil
 	}
+	return ru.isRestrictedPart(id)
+}
+
+// isRestrictedPart is isRestrictedInPin for a file that is stored, or about to be.
+func (ru *Rules) isRestrictedPart(id content.ID) bool {
 	if _, isPin, err := ru.Catalog.Replicas.Get(id); isPin || err != nil {
 		return err != nil
 	}

@@ -105,11 +105,15 @@ type Download struct {
 	Seeds *saving.Seeds // local files from which data is copied; may be replaced before Run
 	Scope report.Scope  // who may download the copy; set before any data is requested
 
+	// A Kind that saves a directory itself sets these before NewJob.
+	Folder     string // see fetch.Seeding.Folder
+	IsUnserved bool   // the user has stopped sharing the directory
+
 	what    names.What
 	options Options
-	sources *fetch.SourceSet       // the sources
-	request *resolve.Request       // finds the requested content and its sources
-	serving saving.ServedTransfers // serves the saved files until they are in the catalog
+	sources *fetch.SourceSet // the sources
+	request *resolve.Request // finds the requested content and its sources
+	seeding *fetch.Seeding   // of the latest job; serves the saved files until they are in the catalog
 
 	renamedNote   string // for the user, if the download succeeds: it has another name than its content
 	outdatedShare string // path of a share of the user whose files the download changes, and which is not watched
@@ -169,7 +173,7 @@ func (d *Download) Run(whole context.Context, kind Kind) (Got, error) {
 	var ticking sync.WaitGroup
 	ticking.Go(func() { d.Meter.TickUntil(ctx) })
 	got, err := d.findAndDownload(ctx)
-	d.serving.End(&d.Engine.Transfers)
+	d.seeding.End()
 	if err == nil {
 		d.request.NoteDissent(ctx)
 	}
@@ -318,14 +322,16 @@ func (d *Download) streamOrSaveFile(ctx context.Context, c resolve.Candidate) (g
 	return got, err
 }
 
-// NewJob returns the settings with which package saving writes the files.
+// NewJob returns the settings with which package saving writes the files. An earlier job must have ended.
 func (d *Download) NewJob() *saving.Job {
+	d.seeding.End()
+	d.seeding = d.Engine.Transfers.BeginSeeding(fetch.ForCopy, nil, d.Folder)
 	j := &saving.Job{
 		Sources: d.sources, Meter: d.Meter, Note: d.Meter.Note, Seeds: d.Seeds, Here: d.Files.Copies(d.isDownloadableByOthers()), System: d.System,
-		Kept: d.serving.Keep, Plain: d.openPlain, Foreign: true,
+		Seeding: d.seeding, Plain: d.openPlain, Foreign: true,
 	}
-	if !d.options.NoServe { // even a node with node.RoleVisitor shares data while it arrives, so that many such nodes can supply each other
-		j.Shared = new(d.Scope)
+	if !d.options.NoServe && !d.IsUnserved { // even a node with node.RoleVisitor shares data while it arrives, so that many such nodes can supply each other
+		j.Seeding.Scope = new(d.Scope)
 	}
 	if d.WillReshare() {
 		j.Catalog = d.Catalog

@@ -28,19 +28,42 @@ func (f *Fetch) joinOrRegisterTransfer(ctx context.Context) (follow *Transfer) {
 	ts := &f.Sources.engine.Transfers
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	if t := ts.byID[f.ID]; t != nil && t != f.abandoned {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		if (!t.OnDemand || f.Have == nil) && !(f.Sources.unscoped.Load() && t.isRestricted()) {
-			t.users++
+	for _, t := range append(ts.listSaved(f.ID), ts.byID[f.ID]) {
+		if t != nil && t != f.abandoned && f.joinTransfer(t) {
 			return t
-		} // otherwise the transfer t has no data that f still needs, or f is not allowed to use it
+		}
 	}
-	if _, ok := f.Sink.(ReadableSink); ok {
-		f.live = &Transfer{ID: f.ID, sources: f.Sources, get: ctx, scope: f.Share}
-		ts.byID[f.ID] = f.live
+	if _, ok := f.Sink.(ReadableSink); !ok {
+		return nil
+	}
+	f.live = &Transfer{ID: f.ID, Seeding: f.Seeding, Entry: f.Entry, sources: f.Sources, get: ctx}
+	ts.byID[f.ID] = f.live
+	if f.Seeding != nil {
+		f.live.scope = f.Seeding.Scope
+		f.Seeding.running[f.ID] = f.live
 	}
 	return nil
+}
+
+// joinTransfer makes f a user of t, unless t has no data that f still needs, or f must not use it.
+func (f *Fetch) joinTransfer(t *Transfer) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	isExhausted := t.OnDemand && f.Have != nil
+	if isExhausted || t.isRestricted() && !f.mayCopyRestricted(t) {
+		return false
+	}
+	t.users++
+	return true
+}
+
+// mayCopyRestricted reports whether the copy of f stays within the audience of t. A device of a synced folder must not get a
+// private download by adding its ID to the folder.
+func (f *Fetch) mayCopyRestricted(t *Transfer) bool {
+	if f.Seeding != nil && f.Seeding.Purpose == ForSync {
+		return t.Seeding != nil && t.Seeding.Purpose == ForSync && t.Seeding.Folder == f.Seeding.Folder
+	}
+	return !f.Sources.unscoped.Load()
 }
 
 // isRestricted reports whether access to the content of t is restricted. The caller holds t.mu.
@@ -64,14 +87,20 @@ func (f *Fetch) offerGroupsToDownloads() error {
 	return nil
 }
 
-// endTransfer ends f.live, the Transfer from which other downloads copy. The Transfer stays open if the
-// download has succeeded and f.Kept returns true. The code that has set f.Kept then ends the Transfer, once the
-// content is in the catalog.
+// endTransfer ends f.live, the Transfer from which others read. After a successful download with a Seeding, it leaves that
+// to StopServing.
 func (f *Fetch) endTransfer(err error) {
-	if f.live == nil || err == nil && f.Kept != nil && f.Kept(f.live) {
-		return
+	if err != nil || f.Seeding == nil {
+		f.StopServing()
 	}
-	f.Sources.engine.Transfers.End(f.live)
+}
+
+// StopServing must follow Run if f has a Seeding. Add the file to that first, so that it is served without a gap.
+func (f *Fetch) StopServing() {
+	if f.live != nil {
+		f.Sources.engine.Transfers.End(f.live)
+		f.live = nil
+	}
 }
 
 // copyFromDownload copies the content from t, another download of this peer. It returns false if the missing chunk

@@ -72,8 +72,8 @@ type Fetch struct {
 	Outboard *content.Outboard
 	Have     *bitfield.Bitfield
 
-	Share *report.Scope        // which peers may download the chunk groups in the sink during the download; nil: none
-	Kept  func(*Transfer) bool // called after a successful download; may be nil. Result true: the code that has set Kept ends the Transfer, not Fetch
+	Seeding *Seeding // lets other peers download the chunk groups in the sink; nil: none may
+	Entry   string   // see SavedFile.Entry
 
 	begun     time.Time
 	live      *Transfer // makes the data of f available to other downloads; may be nil

@@ -1,13 +1,17 @@
 package fetch
 
 import (
+	"bytes"
+	"container/list"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/chans"
@@ -17,11 +21,15 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// Transfers has the Transfers that other downloads and other peers can find, one for each content ID. Its
-// methods are safe for concurrent use.
+// Transfers has the Transfers that other downloads and other peers can find. Its methods are safe for concurrent use.
 type Transfers struct {
-	mu   sync.Mutex
-	byID map[content.ID]*Transfer // guarded by mu
+	forgotten atomic.Int64
+
+	mu          sync.Mutex               // guards all below
+	byID        map[content.ID]*Transfer // the one from which other downloads copy
+	seedings    []*Seeding
+	byAge       list.List // each *seededFile of the seedings, the oldest first
+	seededBytes int64     // the memory that they take
 }
 
 // Transfer is content that is partly on this machine, in the file of a running download or, if OnDemand is
@@ -31,7 +39,10 @@ type Transfer struct {
 	ID content.ID
 	// OnDemand means that more data is only downloaded when a reader needs it.
 	OnDemand bool
+	Seeding  *Seeding // of its download; may be nil
+	Entry    string   // see SavedFile.Entry
 
+	saved   *seededFile     // nil unless the Transfer stands for a SavedFile
 	sources *SourceSet      // sources of the download; nil if OnDemand is set
 	get     context.Context // context of the download, for dialling peers that OfferAsker adds
 
@@ -68,29 +79,75 @@ func (ts *Transfers) Offer(t *Transfer) {
 	}
 }
 
-// Find returns the Transfer of id, or nil if there is none or it has not begun. The caller must release it.
+// Find returns a Transfer of id that has begun, or nil. The caller must release it.
 func (ts *Transfers) Find(id content.ID) *Transfer {
-	ts.mu.Lock()
-	defer ts.mu.Unlock()
-	t := ts.byID[id]
-	if t == nil {
-		return nil
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.file == nil {
-		return nil
-	}
-	t.users++
-	return t
+	return ts.FindAccepted(id, func(*Transfer) bool { return true })
 }
 
-// List returns all Transfers. The caller must not read or release them.
-func (ts *Transfers) List() []*Transfer {
+// FindAccepted is like Find, for the Transfers that accept returns true for. It prefers a complete one.
+func (ts *Transfers) FindAccepted(id content.ID, accept func(*Transfer) bool) (found *Transfer) {
+	for _, t := range ts.acquireAll(id) {
+		if found == nil && accept(t) {
+			found = t
+		} else {
+			t.Release()
+		}
+	}
+	return found
+}
+
+// acquireAll returns the Transfers of id that have begun, the saved files first. The caller must release them.
+func (ts *Transfers) acquireAll(id content.ID) []*Transfer {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	return slices.Collect(maps.Values(ts.byID))
+	all, first := ts.listSaved(id), ts.byID[id]
+	for _, s := range ts.seedings {
+		if t := s.running[id]; t != nil && t != first {
+			all = append(all, t)
+		}
+	}
+	if first != nil {
+		all = append(all, first)
+	}
+	return slices.DeleteFunc(all, func(t *Transfer) bool { return !t.acquireIfBegun() })
 }
+
+// The caller holds ts.mu.
+func (ts *Transfers) listSaved(id content.ID) (all []*Transfer) {
+	for _, s := range ts.seedings {
+		if f := s.findSaved(id); f != nil {
+			all = append(all, f.newTransfer())
+		}
+	}
+	return all
+}
+
+func (t *Transfer) acquireIfBegun() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.file != nil {
+		t.users++
+	}
+	return t.file != nil
+}
+
+// ListByPrefix returns the Transfers whose IDs begin with prefix. The caller must not read or release them.
+func (ts *Transfers) ListByPrefix(prefix []byte) []*Transfer {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	all := slices.Collect(maps.Values(ts.byID))
+	var key idPrefix
+	copy(key[:], prefix)
+	for _, s := range ts.seedings {
+		if f := s.saved[key]; f != nil {
+			all = append(all, f.newTransfer())
+		}
+	}
+	return slices.DeleteFunc(all, func(t *Transfer) bool { return !bytes.HasPrefix(t.ID[:], prefix) })
+}
+
+// CountForgotten returns how many saved files were forgotten so far. Each of them may be in the catalog now.
+func (ts *Transfers) CountForgotten() int64 { return ts.forgotten.Load() }
 
 // End removes t, which may be nil. Downloads that copy from t then use other sources. The creator of t calls
 // End once.
@@ -111,6 +168,12 @@ func (ts *Transfers) forgetTransfer(t *Transfer) {
 	defer ts.mu.Unlock()
 	if ts.byID[t.ID] == t { // otherwise another Transfer has replaced t
 		delete(ts.byID, t.ID)
+	}
+	if t.Seeding != nil && t.Seeding.running[t.ID] == t {
+		delete(t.Seeding.running, t.ID)
+	}
+	if t.saved != nil {
+		t.saved.forget()
 	}
 }
 
@@ -232,14 +295,27 @@ func (t *Transfer) nextGroupNotIn(i int64, have *bitfield.Bitfield) int64 {
 
 // Ended reports whether no more chunk groups will be added. The complete content may then be in the catalog.
 func (t *Transfer) Ended() bool {
+	if t.saved != nil {
+		return t.saved.isForgotten()
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.ended
 }
 
 // Read reads a chunk group from the file into buf. It verifies the group again, because the user can access
-// the file and may have changed it. If the group was changed, Read returns ErrModified.
+// the file and may have changed it. If the group was changed, Read returns ErrModified. A saved file that
+// can't be read is forgotten, so that it hides no other copy.
 func (t *Transfer) Read(index int64, buf *[content.GroupSize]byte) ([]byte, error) {
+	data, err := t.readAndVerify(index, buf)
+	isLost := err != nil && !errors.Is(err, disk.ErrSilent)
+	if isLost && t.saved != nil {
+		t.Seeding.all.forgetTransfer(t)
+	}
+	return data, err
+}
+
+func (t *Transfer) readAndVerify(index int64, buf *[content.GroupSize]byte) ([]byte, error) {
 	if err := disk.ReadGroup(t.file, t.size, index, buf); err != nil {
 		return nil, err
 	}

@@ -124,7 +124,15 @@ func (fo *Follower) prepareDownload(f catalog.Followed, progress func(report.Pro
 		fo.Log.Debug("following a directory", "dir", f.Dir, "note", text)
 	}})
 	d.Seeds = saving.SeedsForUpdate(f.Dir)
+	share, _, err := d.Catalog.ByPath(f.Dir)
+	d.Folder = f.Dir
+	d.IsUnserved = err != nil || d.WillReshare() && isUnserved(&f, share)
 	return d
+}
+
+// isUnserved reports whether the user has stopped sharing a followed directory, or publishes it as a share of their own.
+func isUnserved(f *catalog.Followed, share catalog.Record) bool {
+	return share.Own || !f.Version.IsZero() && share.Key == 0
 }
 
 // linkSlowDownloads prepares an update to the version f.Tried. The slow downloads that it starts run at most until ctx ends.
@@ -277,9 +285,7 @@ func (k *followKind) updateAll(ctx context.Context) (u *Update, err error) {
 	if isFirstUpdate(f) && !k.share.Own {
 		u.Earlier = k.share.Key
 	}
-	// Do not serve the directory if the user has stopped sharing it, or if this peer publishes it as its own
-	// share.
-	if !k.WillReshare() || k.share.Own || !f.Version.IsZero() && k.share.Key == 0 {
+	if !k.WillReshare() || isUnserved(f, k.share) {
 		return u, k.runUpdate(ctx, u, k.now)
 	}
 	if u.Key, err = k.Catalog.Begin(f.Dir); err != nil {

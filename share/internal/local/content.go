@@ -152,10 +152,14 @@ func (d Download) ReadGroup(index int64, buf *[content.GroupSize]byte) error {
 	if !d.HasGroup(index) {
 		return fetch.ErrNotHeld
 	}
-	if _, err := d.Read(index, buf); err != nil {
-		return errors.Join(fetch.ErrNotHeld, err)
+	_, err := d.Read(index, buf)
+	switch {
+	case err == nil:
+		return nil
+	case d.Ended(): // the caller may find another copy
+		return errors.Join(report.ErrModified, err)
 	}
-	return nil
+	return errors.Join(fetch.ErrNotHeld, err)
 }
 
 func (d Download) Values(level byte, first, count int64) ([]byte, error) {

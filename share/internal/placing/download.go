@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -67,6 +69,7 @@ func (b *Batch) OpenStaging(targets []*Target) (*os.Root, error) {
 type Staged struct {
 	Target   *Target
 	outboard *content.Outboard
+	seeding  *fetch.Seeding // serves the file; may be nil
 }
 
 // Path returns where the file is.
@@ -79,7 +82,10 @@ func (b *Batch) PlaceStaged(ctx context.Context, f Staged, to *Target) error {
 	if s := b.Leaving[to.Local]; s != nil && b.mayBeLastIntact(s, to) && !b.beginsWith(ctx, f.Path(), s) {
 		s.keepForEver()
 	}
-	return b.placeFile(ctx, f.Path(), to, f.outboard, catalog.Written)
+	dir := b.Root.Name()
+	return f.seeding.MoveFile(to.Entry.ID, filepath.Join(dir, f.Path()), dir, to.Local, func() error {
+		return b.placeFile(ctx, f.Path(), to, f.outboard, catalog.Written)
+	})
 }
 
 // CleanStaging deletes what was downloaded for other targets than these.
@@ -172,6 +178,7 @@ func Stage(ctx context.Context, dir *os.Root, tree *saving.Tree, targets []*Targ
 	defer synced.Close()
 	filling, stop := context.WithCancel(ctx)
 	s := newStaging(filling, dir, synced, targets, handOver)
+	s.seeding = tree.Seeding()
 	var timer sync.WaitGroup
 	var failure error
 	timer.Go(func() {
@@ -196,6 +203,7 @@ type staging struct {
 	ctx      context.Context // context of the download, because the methods of saving.Store have no parameter for it
 	root     *os.Root        // the staging directory
 	synced   *disk.TreeSync
+	seeding  *fetch.Seeding
 	handOver func([]Staged) error
 
 	wanted  []*Target             // the files to download, each content once
@@ -250,11 +258,11 @@ func (s *staging) Saved(name string, f catalog.HashedFile) error {
 		if err := s.stageCopy(name, twin); err != nil {
 			return err
 		}
-		if err := s.addWhole(Staged{twin, f.Outboard}); err != nil {
+		if err := s.addWhole(Staged{twin, f.Outboard, s.seeding}); err != nil {
 			return err
 		}
 	}
-	return s.addWhole(Staged{t, f.Outboard})
+	return s.addWhole(Staged{t, f.Outboard, s.seeding})
 }
 
 // copyStep is how many bytes are copied before the next check whether the download has ended.

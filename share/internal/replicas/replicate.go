@@ -17,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -113,10 +114,9 @@ func (s *Store) fetchReplica(ctx context.Context, id, attrs content.ID, o Option
 	sources.Pace = &s.rate
 	sources.InBackground = o.InBackground
 	sources.LeaveOutScoped() // exclude restricted files, because every peer that knows the ID can download the replica
-	var serving saving.ServedTransfers
 	h := &replicaDownload{store: s, id: id, attrs: attrs, options: o, dir: s.incompleteDir(id), job: &saving.Job{
 		Sources: sources, Meter: m, Note: func(string, ...any) {}, Here: s.Here, System: disk.SystemOf(runtime.GOOS),
-		Shared: &report.Scope{Unlisted: true}, Kept: serving.Keep,
+		Seeding: s.Engine.Transfers.BeginSeeding(fetch.ForReplica, &report.Scope{Unlisted: true}, ""),
 	}}
 	if !o.Previous.IsZero() {
 		h.job.Previous = map[content.ID]content.ID{id: o.Previous}
@@ -125,7 +125,7 @@ func (s *Store) fetchReplica(ctx context.Context, id, attrs content.ID, o Option
 	ticking.Go(func() { m.TickUntil(ctx) })
 	s.forgetIncompleteSize(id)
 	err = h.run(ctx)
-	serving.End(&s.Engine.Transfers)
+	h.job.Seeding.End()
 	cancel()
 	sources.Close()
 	ticking.Wait()
@@ -293,7 +293,7 @@ func (h *replicaDownload) commitFiles(files []catalog.HashedFile, change func(*c
 	h.job.Meter.Phase(report.PhaseWriting)
 	h.store.changing.Lock()
 	defer h.store.changing.Unlock()
-	if err := h.store.moveIntoStore(files); err != nil {
+	if err := h.store.moveIntoStore(files, h.job.Seeding); err != nil {
 		return disk.NoSpace(err)
 	}
 	return h.recordFiles(files, change)
@@ -307,6 +307,7 @@ func (h *replicaDownload) recordFiles(files []catalog.HashedFile, change func(*c
 	}
 	var came catalog.Charge
 	for _, f := range files {
+		h.job.Seeding.Forget(f.Record.ID)
 		came = came.Plus(catalog.ChargeOf(f.Record.Identity.Size))
 	}
 	h.mu.Lock()
@@ -319,7 +320,7 @@ func (h *replicaDownload) recordFiles(files []catalog.HashedFile, change func(*c
 
 // moveIntoStore moves files to their final places in the store. It deletes a file instead if the store already has
 // its content. The caller holds s.changing.
-func (s *Store) moveIntoStore(files []catalog.HashedFile) error {
+func (s *Store) moveIntoStore(files []catalog.HashedFile, seeding *fetch.Seeding) error {
 	if err := s.checkMounted(); err != nil {
 		return err
 	}
@@ -346,7 +347,8 @@ func (s *Store) moveIntoStore(files []catalog.HashedFile) error {
 				return err
 			}
 		}
-		if err := osfile.Rename(f.Path, to); err != nil {
+		rename := func() error { return osfile.Rename(f.Path, to) }
+		if err := seeding.MoveFile(f.Record.ID, f.Path, "", to, rename); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"math"
 	"os"
+	"path/filepath"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -22,6 +23,9 @@ const filesParallel = 32
 // Save saves the directory as parent/base. The parameter target is the full path of the result.
 func (t *Tree) Save(ctx context.Context, parent *os.Root, base, target string) error {
 	t.parent, t.base, t.Target = parent, base, target
+	if s := t.job.Seeding; s != nil {
+		s.Folder = target
+	}
 	return t.run(ctx)
 }
 
@@ -133,7 +137,8 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 	t.disk.Close()
 	root.Close()
 	disk.SetHidden(t.parent, temp, false)
-	if err := t.reading.renameDir(t.parent, temp, t.base); err != nil {
+	rename := func() error { return t.reading.renameDir(t.parent, temp, t.base) }
+	if err := t.job.Seeding.MoveDir(filepath.Join(t.parent.Name(), t.base), rename); err != nil {
 		return err
 	}
 	return disk.SyncRoot(t.parent, ".")

@@ -147,6 +147,9 @@ func (s *File) adoptTargetIfEqual(ctx context.Context, info fs.FileInfo) (bool, 
 		}
 	}
 	s.Already, s.Size, s.identity, s.outboard = true, info.Size(), disk.IdentityOf(info).Settled(start), o
+	if s.tree != nil && !s.tree.inPlace { // an earlier download has saved the file, and not the user
+		s.serveSaved()
+	}
 	return true, nil
 }
 
@@ -182,7 +185,8 @@ func (s *File) completePartialAndRename(ctx context.Context, p *partialFile) err
 		err = s.copyDecryptedFile(ctx, p)
 	default:
 		f := &fetch.Fetch{Sources: s.Job.Sources, Meter: s.Meter, ID: s.ID, Size: s.Size, Hint: s.Hint, Sink: p,
-			Share: s.Job.Shared, Kept: s.Job.Kept}
+			Seeding: s.Job.Seeding, Entry: s.tree.pathInFolder(s.Path, s.Name)}
+		defer f.StopServing()
 		s.Size, err = f.Run(ctx)
 		s.outboard = f.Outboard
 	}
@@ -190,6 +194,9 @@ func (s *File) completePartialAndRename(ctx context.Context, p *partialFile) err
 	if err == nil {
 		s.Meter.Phase(report.PhaseWriting)
 		err = s.moveToTarget(ctx, p)
+	}
+	if err == nil {
+		s.serveSaved()
 	}
 	if err == nil && s.Already {
 		p.removeAndClose()

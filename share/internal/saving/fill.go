@@ -127,7 +127,7 @@ func newFiller(t *Tree, root *os.Root, secondPass bool) *filler {
 		individual: make(chan struct{}, filesParallel),
 		checking:   make(chan struct{}, fetch.SmallWorkers()),
 	}
-	f.names = nameQueue{disk: t.disk, renamed: f.recordSmallFileResult}
+	f.names = nameQueue{disk: t.disk, seeding: t.job.Seeding, renamed: f.recordSmallFileResult}
 	f.small.Save = f.saveSmallFile
 	f.small.Lost = func(file *fetch.SmallFile) error { return f.startLarge(file) }
 	return f
@@ -390,6 +390,7 @@ func (f *filler) saveSmallFileInDir(ctx context.Context, dir *disk.OpenDir, file
 	}
 	identity, err := createSmallFile(in, base, file, data, f.tree.job.Foreign, f.tree.disk)
 	if err == nil {
+		f.serveSmallFile(file, file.Local)
 		f.tree.job.Meter.Add(int64(len(data)))
 	}
 	return f.recordSmallFileResult(ctx, file, identity, err)

@@ -6,7 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"sync"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -26,8 +25,7 @@ type Job struct {
 	System  disk.System // rules for file names
 	Foreign bool        // the files come from other people; see disk.MarkForeign
 
-	Shared *report.Scope              // which peers may download finished parts while the download is running; nil: none
-	Kept   func(*fetch.Transfer) bool // see fetch.Fetch.Kept
+	Seeding *fetch.Seeding // serves what has arrived; may be nil
 
 	// Plain returns the bytes of a file that is in a sealed directory, and is therefore not downloaded
 	// itself. Nil: all files are downloaded.
@@ -91,37 +89,4 @@ func Abandon(root *os.Root, name string) error {
 		return root.Remove(lock) // another download has finished before the call of OpenFile, so this call has created an empty file
 	}
 	return errors.Join(root.RemoveAll(temp), root.RemoveAll(lock))
-}
-
-// servingMax is how many complete files a ServedTransfers keeps open. Other peers can download the remaining files
-// once they are in the catalog.
-const servingMax = 64
-
-// ServedTransfers keeps complete transfers open, so that other peers can download from them until the new files are
-// in the catalog. The zero value is empty. Its methods are safe for concurrent use.
-type ServedTransfers struct {
-	mu        sync.Mutex
-	transfers []*fetch.Transfer // guarded by mu
-}
-
-// Keep stores t and returns true. In this case the caller must not end t, because s.End does it. Keep returns
-// false if there are too many transfers or if the file is small.
-func (s *ServedTransfers) Keep(t *fetch.Transfer) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.transfers) == servingMax || content.GroupCount(t.Size()) < fetch.HavesMin {
-		return false
-	}
-	s.transfers = append(s.transfers, t)
-	return true
-}
-
-// End ends the stored transfers, so that other peers no longer find them.
-func (s *ServedTransfers) End(all *fetch.Transfers) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, t := range s.transfers {
-		all.End(t)
-	}
-	s.transfers = nil
 }

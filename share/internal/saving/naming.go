@@ -18,6 +18,7 @@ import (
 // time.
 type nameQueue struct {
 	disk    *disk.TreeSync
+	seeding *fetch.Seeding
 	renamed func(ctx context.Context, file *fetch.SmallFile, now disk.Identity, err error) error // called for each file after renaming it, with its new identity, or with an error
 
 	modes    modeCache
@@ -110,7 +111,7 @@ func (n *nameQueue) syncAndRenameWaiting(ctx context.Context) error {
 	for len(all) > 0 {
 		u := all[0]
 		all = all[1:]
-		now, err := u.renameToTarget()
+		now, err := u.renameToTarget(n.seeding)
 		if err := n.renamed(ctx, u.file, now, err); err != nil {
 			return err
 		}
@@ -119,8 +120,8 @@ func (n *nameQueue) syncAndRenameWaiting(ctx context.Context) error {
 }
 
 // If a file was created at the target in the meantime, renameToTarget returns fs.ErrExist.
-func (u stagedFile) renameToTarget() (now disk.Identity, err error) {
-	if err := u.moveToTarget(u.replace); err != nil {
+func (u stagedFile) renameToTarget(s *fetch.Seeding) (now disk.Identity, err error) {
+	if err := u.moveWhileServing(s); err != nil {
 		u.removeAndClose()
 		if errors.Is(err, fs.ErrNotExist) { // without file locks, another download may have removed the partial file, so compare the target later
 			err = fs.ErrExist
@@ -157,6 +158,7 @@ func (f *filler) stageInExistingDir(ctx context.Context, file *fetch.SmallFile, 
 	p.guardReplace = func(rename func() error) error {
 		return f.tree.replaceKeepingOld(ctx, file.Local, file.Entry.ID, rename)
 	}
+	f.serveSmallFile(file, p.temp)
 	f.tree.job.Meter.Add(int64(len(data)))
 	return f.names.add(ctx, stagedFile{p, file, replace})
 }

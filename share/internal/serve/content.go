@@ -90,7 +90,7 @@ func (d *dataServer) openIfAllowed(ctx context.Context, id content.ID) (size int
 	if d.revision != now {
 		d.revision, d.found = now, nil
 	}
-	if t := d.server.Access.FindTransfer(id, d.mayDownload); t != nil {
+	if t := d.server.Access.FindTransfer(id, d.from, d.mayDownload); t != nil {
 		d.content, d.id, d.isFile = local.Download{Transfer: t}, id, true
 		return t.Size(), nil
 	}
@@ -122,9 +122,12 @@ func (d *dataServer) openIfAllowed(ctx context.Context, id content.ID) (size int
 }
 
 // locateContent returns the files and shares that have the content with this ID. The first call looks up all
-// contents of the batch.
+// contents of the batch. That is repeated if a download may have left the content to the catalog since.
 func (d *dataServer) locateContent(id content.ID) (catalog.Holders, error) {
-	if d.found == nil {
+	forgotten := d.server.Access.Transfers.CountForgotten()
+	mayHaveArrived := len(d.found[id].Files) == 0 && forgotten != d.forgotten
+	if d.found == nil || mayHaveArrived {
+		d.forgotten = forgotten
 		ids := make([]content.ID, len(d.batch))
 		for i, q := range d.batch {
 			ids[i] = q.ID

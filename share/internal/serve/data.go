@@ -51,6 +51,8 @@ type dataServer struct {
 	batch []taggedRequest
 	found map[content.ID]catalog.Holders // the files and shares that have the requested contents; nil: not looked up yet; see locateContent
 
+	forgotten int64 // result of fetch.Transfers.CountForgotten before found was looked up
+
 	out   *[serveBatch]byte // buffer for the frames of the next write; nil while there are none
 	used  int               // number of bytes in the buffer out
 	saved int               // number of bytes by which compression has shortened the frames in out

@@ -73,7 +73,7 @@ func (s *Server) Askers(id content.ID) (peers []peer.ID) {
 // openIfAllowed opens content if the requesting peer may download it. The caller then reports which parts
 // this peer has.
 func (s *Server) openIfAllowed(ctx context.Context, id content.ID, from access.Asker) (local.Content, error) {
-	if t := s.Access.FindTransfer(id, from.Allows); t != nil {
+	if t := s.Access.FindTransfer(id, from, from.Allows); t != nil {
 		return local.Download{Transfer: t}, nil
 	}
 	if s.Visitor {

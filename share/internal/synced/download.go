@@ -166,8 +166,9 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 		j.paths[t], d.byPath[u.paths[t]], size = u.paths[t], claim{job: j, target: t}, size+t.Entry.Size
 	}
 	ctx, j.cancel = context.WithCancel(ctx)
+	j.seeding = u.syncer.Engine.Transfers.BeginSeeding(fetch.ForSync, &report.Scope{To: u.syncer.Node.ID()}, u.dir)
 	d.jobs[j] = true
-	up, how := u.updater, saving.Job{System: u.disk.system, Previous: u.pairWithRivals(targets)}
+	up, how := u.updater, saving.Job{System: u.disk.system, Previous: u.pairWithRivals(targets), Seeding: j.seeding}
 	meter, end := up.board.meters.begin(report.PhaseFetching, size, up.syncer.changed.Ring)
 	d.running.Go(func() {
 		send := func(r jobResult) {
@@ -268,6 +269,7 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 	defer func() {
 		for _, file := range r.staged {
 			d.release(r.job, file.Target)
+			r.job.seeding.Forget(file.Target.Entry.ID)
 		}
 	}()
 	if err := u.Open(); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
@@ -46,6 +47,7 @@ type claim struct {
 type job struct {
 	paths map[*placing.Target]names.Path // of the files that it has not handed over; only the loop uses it
 	jobKind
+	seeding   *fetch.Seeding // serves its files to the other devices, until the loop has placed and recorded them
 	cancel    context.CancelFunc
 	cancelled bool
 	retry     bool // a device has had news since the start, so a failure proves nothing
@@ -95,6 +97,7 @@ func (l *jobList) release(j *job, t *placing.Target) {
 func (l *jobList) stop() {
 	for j := range l.jobs {
 		j.cancel()
+		j.seeding.End()
 	}
 	for len(l.jobs) > 0 {
 		var r jobResult
@@ -122,6 +125,7 @@ func (l *jobList) scheduleRetry() {
 func (l *jobList) noteEnd(r jobResult, wanted *index.Index) {
 	j := r.job
 	j.cancel()
+	j.seeding.End()
 	delete(l.jobs, j)
 	err := disk.NoSpace(r.err)
 	if errors.Is(err, report.ErrNoSpace) {
