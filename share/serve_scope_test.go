@@ -42,6 +42,11 @@ func TestARestrictionHoldsAtOnce(t *testing.T) {
 	if n := len(l.server.Askers(s.ID)); n != 1 {
 		t.Errorf("those who get it can't be told of each other: %d", n)
 	}
+	addTo(t, l, sharetest.WriteFile(t, t.TempDir(), "copy", "dear all"), AddOptions{Scope: report.Scope{To: bob.ID}})
+	ask(bob)
+	if slices.Contains(l.server.Askers(s.ID), bob.ID) {
+		t.Error("the audience of an equal file would be told that bob has it")
+	}
 	addTo(t, l, path, AddOptions{Scope: report.Scope{To: bob.ID}})
 	if _, err := contentDownload.Size(t.Context(), s.ID); err == nil {
 		t.Error("who was getting it goes on")

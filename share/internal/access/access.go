@@ -17,6 +17,7 @@
 //     owner adds the file again: Rules.KeepRestriction.
 //   - A directory goes whole, with two exceptions: Folder.LeavesOut.
 //   - A download or a pin withholds the entries that the user has restricted: Rules.DropWithheld in inner.go.
+//   - The peers that download one share may learn of each other, but not of those of another: Rules.FindSwarm.
 //   - A share can be paused, can expire, and can end with the command that has added it: Situation.Judge.
 //   - A peer behind a port proxy is not on the local network. In a closed network, an outsider gets only the shares
 //     for itself: Asker.Allows.

@@ -7,6 +7,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // The peers of a swarm learn of each other. So a swarm belongs to one share, one group's pin or one synced folder, and never to
@@ -30,6 +31,62 @@ func (ru *Rules) FindSwarm(share wire.ShareRef, from Asker) (key string, ok bool
 		}
 	}
 	return "", false
+}
+
+// FindAudience is FindSwarm for an asker that names only a content. It refuses if the asker may have come for shares with
+// different audiences, or for a file inside an unlisted share, which it may know from elsewhere.
+func (ru *Rules) FindAudience(id content.ID, from Asker) (key string, ok bool) {
+	scope, err := ru.ScopeFor(id, from)
+	if err != nil || scope == nil || scope.To != "" || from.IsOutsider {
+		return "", false
+	}
+	keys, err := ru.listAudiences(id, from)
+	if len(keys) == 0 && !scope.Unlisted { // this peer is still downloading it
+		keys = []string{nameListedAudience(*scope)}
+	}
+	if err != nil || len(slices.Compact(keys)) != 1 {
+		return "", false
+	}
+	return keys[0], keys[0] != ""
+}
+
+// listAudiences returns a key for each record or replica from which the asker may get a content. The key is empty if its peers
+// must not meet.
+func (ru *Rules) listAudiences(id content.ID, from Asker) (keys []string, _ error) {
+	found, err := ru.Catalog.FilesOf([]content.ID{id})
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range slices.DeleteFunc(found[id].Shares, not(ru.MayDownload(from))) {
+		keys = append(keys, ru.nameAudience(id, r, from))
+	}
+	_, isStored, err := ru.Catalog.Replicas.GetStored(id)
+	if isStored {
+		key, _ := ru.findPinSwarm(id, from)
+		keys = append(keys, key)
+	}
+	return keys, err
+}
+
+func (ru *Rules) nameAudience(id content.ID, r catalog.Record, from Asker) (key string) {
+	switch {
+	case r.Scope.ByID:
+		key, _ = ru.findPinSwarm(r.ID, from)
+	case r.Stage != catalog.StageLive || r.Scope.To != "":
+	case !r.Scope.Unlisted:
+		key = nameListedAudience(r.Scope)
+	case r.ID == id:
+		key, _ = ru.findShareSwarm(r, from)
+	}
+	return key
+}
+
+// nameListedAudience returns the key of the listed shares with this scope, which are all for the same people.
+func nameListedAudience(scope report.Scope) string {
+	if scope.LANOnly {
+		return "local network"
+	}
+	return "everybody"
 }
 
 func (ru *Rules) findFolderSwarm(folder string, from Asker) (key string, ok bool) {

@@ -18,8 +18,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// answerAvailabilityRequest reports which parts of some content this peer has, and which other peers want the
-// same content.
+// answerAvailabilityRequest reports which parts of some content this peer has, and which other peers of the
+// same audience want it.
 func (s *Server) answerAvailabilityRequest(ctx context.Context, w io.Writer, q wire.MetaRequest, from access.Asker) error {
 	id, err := content.Parse(q.ID)
 	if err != nil || q.First < 0 {
@@ -40,10 +40,11 @@ func (s *Server) answerAvailabilityRequest(ctx context.Context, w io.Writer, q w
 	if t, ok := c.(local.Download); ok {
 		t.OfferAsker(from.ID)
 	}
-	if scope, err := s.Access.ScopeFor(id, from); err != nil || scope == nil || scope.To != "" || from.IsOutsider {
-		return errors.Join(err, wire.WriteLine(w, a)) // do not reveal which other peers may have the content
+	audience, mayMeet := s.Access.FindAudience(id, from)
+	if !mayMeet {
+		return wire.WriteLine(w, a)
 	}
-	for _, p := range s.asking.recordAsker(id, from.ID, time.Now()) {
+	for _, p := range s.asking.recordAsker(id, audience, from.ID, time.Now()) {
 		addrs := s.Node.AddrsFor(from.ID, p)
 		if len(addrs) == 0 {
 			continue
@@ -60,7 +61,7 @@ func (s *Server) answerAvailabilityRequest(ctx context.Context, w io.Writer, q w
 }
 
 // Askers returns the peers that have recently asked which parts of some content this peer has. Each of them
-// gets the addresses of the others.
+// gets the addresses of the others in its audience.
 func (s *Server) Askers(id content.ID) (peers []peer.ID) {
 	s.asking.mu.Lock()
 	defer s.asking.mu.Unlock()
@@ -104,17 +105,20 @@ type recentAskers struct {
 }
 
 type askedAt struct {
-	peer peer.ID
-	at   time.Time
+	peer     peer.ID
+	audience string // see access.Rules.FindAudience
+	at       time.Time
 }
 
-// recordAsker records p, and returns the other peers that have recently asked for id, the latest first.
-func (r *recentAskers) recordAsker(id content.ID, p peer.ID, now time.Time) (others []peer.ID) {
+// recordAsker records p, and returns the other peers of its audience that have recently asked for id, the latest first.
+func (r *recentAskers) recordAsker(id content.ID, audience string, p peer.ID, now time.Time) (others []peer.ID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	list := slices.DeleteFunc(r.byID[id], func(a askedAt) bool { return a.peer == p || now.Sub(a.at) > recentFor })
 	for _, a := range slices.Backward(list) {
-		others = append(others, a.peer)
+		if a.audience == audience {
+			others = append(others, a.peer)
+		}
 	}
 	if len(list) == recentAskersMax {
 		list = list[1:]
@@ -122,7 +126,7 @@ func (r *recentAskers) recordAsker(id content.ID, p peer.ID, now time.Time) (oth
 	if len(r.byID) == recentContentsMax && r.byID[id] == nil {
 		r.forgetOldest()
 	}
-	r.byID[id] = append(list, askedAt{p, now})
+	r.byID[id] = append(list, askedAt{p, audience, now})
 	return others
 }
 
