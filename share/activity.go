@@ -120,12 +120,13 @@ func (l *Library) recordActivity(a Activity) {
 }
 
 // recordUpload implements serve.Config.Uploaded. It leaves out encrypted data and replicas.
-func (l *Library) recordUpload(to peer.ID, s report.Share, bytes int64) {
+func (l *Library) recordUpload(to peer.ID, s report.Share, bytes, fromOthers int64) {
 	if strings.HasPrefix(s.Path, filepath.Join(l.dir, "sealed")) || l.cfg.IsPinnedWith != nil && l.cfg.IsPinnedWith(to, s.ID) {
 		return
 	}
 	a := activity.DescribeUpload(to, "", s, bytes)
 	a.Alias = l.findNeighborAlias(to)
+	a.FromOthers = fromOthers
 	l.activity.Add(a)
 }
 

@@ -66,6 +66,8 @@ type PeerUpload struct {
 	Bytes    int64      `json:"bytes"`            // bytes that were sent
 	Rate     int64      `json:"rate"`             // current bytes per second
 	Looked   bool       `json:"looked,omitempty"` // true: only the list of a directory was sent
+	// bytes that the peer reports to have got from the other peers that download the same share
+	FromOthers int64 `json:"from_others,omitempty"`
 }
 
 // StayEnded is the last event of POST /stay. If neither field is true, the command should start a peer of its own.
@@ -319,7 +321,7 @@ func (s *Server) uploadsEndedAfter(skip int) (ended []share.Upload, count int) {
 func (s *Server) describeUploads(list []share.Upload) (all []PeerUpload) {
 	for _, u := range list {
 		one := PeerUpload{Peer: u.Peer, Alias: s.findNeighborAlias(u.Peer), ID: u.ID, Name: u.Name, Contents: u.Contents, Bytes: u.Bytes, Rate: u.Rate,
-			Looked: u.OnlyLooked}
+			Looked: u.OnlyLooked, FromOthers: u.FromOthers}
 		if whole, err := s.cfg.Library.Lookup(u.ID.String()); err == nil && len(whole) > 0 {
 			one.Size = whole[0].Size
 		}

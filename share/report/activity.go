@@ -39,6 +39,8 @@ type Activity struct {
 	Changes ActivityChanges `json:"changes,omitzero"` // for a synced folder: what one device has changed on one day
 	Picked  OfferPick       `json:"picked,omitzero"`  // for a send: set if the receiver has chosen only a part; the outcome is about that part
 	Tally   Tally           `json:"tally,omitzero"`   // for a send or a receive: the files that have arrived; left out: not counted
+	// for an upload: bytes that the device reports to have got from the other devices that downloaded the share
+	FromOthers int64 `json:"from_others,omitempty"`
 }
 
 // ActivityItem is a file or directory in an Activity.

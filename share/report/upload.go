@@ -23,6 +23,8 @@ type Upload struct {
 	OnlyLooked bool
 	// Yielding reports that the upload has slowed down for other traffic on the line.
 	Yielding bool
+	// FromOthers is how many bytes the peer reports to have got from the other peers that download the same share.
+	FromOthers int64
 }
 
 // Serving is the same type as share.Serving, which documents it. Both are aliases for a struct literal, because go doc

@@ -108,6 +108,8 @@ func formatAmount(a share.Activity) string {
 	switch {
 	case a.Action == share.ActivitySync:
 		return formatChanges(a.Changes)
+	case a.FromOthers > 0 && a.Bytes == 0:
+		return "none of its " + Size(a.Size)
 	case a.Action == share.ActivityUpload && a.Outcome == share.OutcomePartial:
 		return "a part, " + Size(a.Bytes) + " of " + Size(a.Size)
 	case a.Action == share.ActivityUpload && len(a.Items) > 0 && a.Items[0].Kind == share.KindDir: // one file may have been sent many times
@@ -168,7 +170,7 @@ func formatOtherSide(a share.Activity) string {
 	case a.Action == share.ActivitySend && a.Outcome != share.OutcomeDone && a.Outcome != share.OutcomePartial:
 		return "offered to " + who
 	case a.Action == share.ActivitySend || a.Action == share.ActivityUpload:
-		return "to " + who
+		return "to " + who + FromOthers(a.FromOthers)
 	}
 	return "from " + who
 }

@@ -118,3 +118,11 @@ func countRelayed(sources []share.SourceProgress) (n int) {
 	}
 	return n
 }
+
+// FromOthers returns the end of the line of an upload whose receiver reports bytes from other devices, or "".
+func FromOthers(bytes int64) string {
+	if bytes <= 0 {
+		return ""
+	}
+	return "; it reports " + Size(bytes) + " from other devices"
+}

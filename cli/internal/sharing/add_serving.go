@@ -96,12 +96,12 @@ func (p *servingPrinter) printReach(now share.LinkReach) {
 
 func (p *servingPrinter) printUploads(e *control.Uploads) {
 	for _, u := range e.Ended {
-		if u.Looked {
+		if u.Looked && u.FromOthers == 0 {
 			continue
 		}
 		p.devices = p.con.Devices() // the device may be new
 		p.progress.EraseBar()
-		p.con.PrintOnStderr("sent     %s", p.describeUpload(u))
+		p.con.PrintOnStderr("sent     %s%s", p.describeUpload(u), human.FromOthers(u.FromOthers))
 	}
 	if p.progress.Width == nil {
 		return
@@ -123,7 +123,9 @@ func (p *servingPrinter) printUploads(e *control.Uploads) {
 
 func (p *servingPrinter) describeUpload(u control.PeerUpload) string {
 	what, much := cmp.Or(share.Escape(string(u.Name)), u.ID.Short()), human.Size(u.Bytes)
-	if u.Contents > 1 {
+	if u.Looked && u.FromOthers > 0 {
+		much = "none of its data"
+	} else if u.Contents > 1 {
 		what = "several files" // the peer downloads a directory, or several shares
 	} else if u.Bytes < u.Size {
 		much += " of " + human.Size(u.Size)

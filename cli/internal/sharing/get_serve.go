@@ -75,7 +75,7 @@ func (p *servingPrinter) printUploadsUntilIdle(events <-chan api.Event, idle tim
 	defer p.progress.EraseBar()
 	quiet := time.NewTimer(idle)
 	defer quiet.Stop()
-	sent := map[peer.ID]int64{}
+	arrived := map[peer.ID]int64{}
 	for {
 		select {
 		case <-quiet.C:
@@ -89,13 +89,13 @@ func (p *servingPrinter) printUploadsUntilIdle(events <-chan api.Event, idle tim
 				continue
 			}
 			for _, u := range append(uploads.Ended, uploads.Running...) {
-				if sent[u.Peer] != u.Bytes {
+				if arrived[u.Peer] != u.Bytes+u.FromOthers {
 					quiet.Reset(idle)
 				}
 			}
-			clear(sent)
+			clear(arrived)
 			for _, u := range uploads.Running {
-				sent[u.Peer] = u.Bytes
+				arrived[u.Peer] = u.Bytes + u.FromOthers
 			}
 			if !p.con.JSON && !p.con.Quiet {
 				p.printUploads(uploads)

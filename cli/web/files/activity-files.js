@@ -14,6 +14,7 @@ import { among, visible } from './text.js'
  * @typedef {{name: string, kind: string, path?: string, gone?: boolean, changed?: boolean, target?: string}} Item
  * @typedef {{id: string, time: string, action: string, outcome: string, reason?: string, cause?: string, offer?: string,
  *   peer?: string, petname?: string, alias?: string, browser?: string, mirror?: string, others?: number, here?: boolean,
+ *   from_others?: number,
  *   items?: Item[], count: number, size: number, bytes?: number, text?: string, picked?: {count: number, of?: number, size: number},
  *   tally?: import('./tally.js').Tally}} Row
  */

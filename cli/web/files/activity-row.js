@@ -147,6 +147,7 @@ export function describeAddress({ browser, peer }) {
 /** @type {(row: Row) => string} */
 export function describeResult(row) {
   const who = row.others ? t.andMore(nameOtherSide(row), row.others) : nameOtherSide(row)
+  if (row.from_others) return t.reportsFromOthers(who, size(row.from_others))
   if (row.outcome === 'unconfirmed' && row.items?.[0].kind === 'dir') return t.filesUploadedTo(who) // perhaps one file many times
   if (row.action === 'upload') return (row.outcome === 'partial' ? t.partlyUploadedTo : t.uploadedTo)(who)
   const part = describePart(row)
@@ -161,7 +162,7 @@ export function describeResult(row) {
 }
 
 /** @type {(row: Row) => string} */
-export function describeAmount({ action, outcome, bytes, size: total, picked }) {
+export function describeAmount({ action, outcome, bytes = 0, size: total, picked }) {
   if (picked) return t.ofTotal(size(picked.size), size(total))
   if (action === 'upload') return outcome === 'partial' ? t.ofTotal(size(bytes), size(total)) : size(bytes)
   return total ? size(total) : ''

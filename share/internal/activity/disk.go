@@ -180,6 +180,7 @@ func outlasts(old, next report.Activity) bool {
 func (n *line) addEarlier(old *line) {
 	if n.Action == report.ActivityUpload {
 		n.Bytes += old.Bytes
+		n.FromOthers += old.FromOthers
 		n.Outcome = judgeUpload(n.Bytes, n.Size)
 		return
 	}

@@ -54,7 +54,8 @@ type Config struct {
 	// Serving, if set, receives reports about the downloads of other peers; see share.Config.
 	Serving func(report.Serving)
 	// Uploaded, if set, is called at the end of a stream, for each share of whose files the stream has sent bytes.
-	Uploaded func(to peer.ID, s report.Share, bytes int64)
+	// At the end of a swarm's stream, it gets the bytes that the peer reports to have got from other peers.
+	Uploaded func(to peer.ID, s report.Share, bytes, fromOthers int64)
 	Log      *slog.Logger
 }
 

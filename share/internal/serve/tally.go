@@ -73,7 +73,7 @@ func (d *dataServer) countWritten() {
 func (d *dataServer) reportTallies() {
 	for _, t := range d.tallies {
 		if t.sent > 0 {
-			d.server.Uploaded(d.from.ID, t.share, t.sent)
+			d.server.Uploaded(d.from.ID, t.share, t.sent, 0)
 		}
 	}
 	if d.tallies = nil; d.tally != nil {

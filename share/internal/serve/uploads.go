@@ -37,6 +37,8 @@ type upload struct {
 	listing content.ID // the last directory whose listing the peer has requested
 }
 
+func (u *upload) hasProgress() bool { return u.Bytes > 0 || u.FromOthers > 0 }
+
 // beginStream records that a stream to p was opened, and endStream records that it was closed.
 func (u *uploads) beginStream(p peer.ID, via node.Via) {
 	u.mu.Lock()
@@ -57,7 +59,7 @@ func (u *uploads) endStream(p peer.ID) {
 	}
 	delete(u.byPeer, p)
 	u.servingReports.markPeerGone(p)
-	if to.Bytes > 0 {
+	if to.hasProgress() {
 		u.ended = append(u.ended, to.Upload)
 		u.ended = u.ended[max(0, len(u.ended)-endedMax):]
 	}
@@ -90,6 +92,15 @@ func (u *uploads) countSent(p peer.ID, id content.ID, bytes int, isFile bool) {
 	if n := len(to.askers); n == 0 || now.Sub(to.askers[n-1].At) >= report.ProgressEvery {
 		to.askers.Rate(now, to.Bytes)
 	}
+}
+
+// countFromOthers counts bytes of a share that p, which has a stream open, has got from other peers.
+func (u *uploads) countFromOthers(p peer.ID, share content.ID, bytes int64) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	to := u.byPeer[p]
+	to.ID = cmp.Or(to.ID, share)
+	to.FromOthers += bytes
 }
 
 // Uploads returns the running uploads, the largest first.
@@ -135,7 +146,7 @@ func (u *uploads) listRunning(now time.Time) []report.Upload {
 	defer u.mu.Unlock()
 	var list []report.Upload
 	for _, to := range u.byPeer {
-		if to.Bytes > 0 {
+		if to.hasProgress() {
 			running := to.Upload
 			running.Rate = to.askers.Rate(now, to.Bytes)
 			list = append(list, running)
