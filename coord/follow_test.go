@@ -84,6 +84,15 @@ func TestFollowerServesCachedAnswersWithAge(t *testing.T) {
 		if pinned, other := follower.PinSources(pinOf("listed").ID), follower.PinSources(pinOf("x").ID); len(pinned) != 3 || len(other) != 0 {
 			t.Errorf("a follower knows %d sources of a pin and %d of another content, want 3 and 0", len(pinned), len(other))
 		}
+		member := groups[1].c.node.ID()
+		for _, c := range []*Coord{follower.Coord, groups[0].c} {
+			group, _ := c.FindPinGroup(member, pinOf("listed").ID)
+			_, hasFollower := c.FindPinGroup(follower.Coord.node.ID(), pinOf("listed").ID)
+			_, hasOtherPin := c.FindPinGroup(member, pinOf("x").ID)
+			if group != id.String() || hasFollower || hasOtherPin {
+				t.Errorf("FindPinGroup = %q; for a follower: %v; for another content: %v", group, hasFollower, hasOtherPin)
+			}
+		}
 
 		w.eventually("the follower has heard of both pins", func() bool {
 			st, _, err := follower.Client(id).Status(ctx)

@@ -18,3 +18,13 @@ func TestActivityEscapesTheTextsOfStrangers(t *testing.T) {
 		}
 	}
 }
+
+func TestUploadKeepsSentAndReportedBytesApart(t *testing.T) {
+	for sent, want := range map[int64]string{0: "none of its 100 B", 8: "a part, 8 B of 100 B"} {
+		a := share.Activity{Action: share.ActivityUpload, Outcome: share.OutcomePartial, Petname: "bob", Size: 100, Bytes: sent, FromOthers: 92}
+		want += "  to bob; it reports 92 B from other devices"
+		if got := Activity(a, false, share.Escape); !strings.HasSuffix(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

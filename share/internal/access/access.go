@@ -78,6 +78,8 @@ type Config struct {
 	IsMember func(peer.ID) bool
 	// StoresPin, which may be nil, reports whether a peer is a member of a known group that has pinned a content.
 	StoresPin func(peer.ID, content.ID) bool
+	// IsBlocked reports whether a content is blocked. It is only for swarms, because the callers of FindSwarm have no ID.
+	IsBlocked func(content.ID) bool
 	// FindPinGroup, which may be nil, returns the ID of such a group.
 	FindPinGroup func(peer.ID, content.ID) (group string, ok bool)
 	Log          *slog.Logger

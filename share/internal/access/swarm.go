@@ -101,14 +101,14 @@ func (ru *Rules) findFolderSwarm(folder string, from Asker) (key string, ok bool
 func (ru *Rules) findShareSwarm(r catalog.Record, from Asker) (key string, ok bool) {
 	isOutsideArea := !r.Area.IsZero() && !from.isLocal()
 	maySeed := r.Scope.To == "" && !isOutsideArea
-	if !maySeed || ru.WithholdsListing(r, from) {
+	if !maySeed || ru.IsBlocked(r.ID) || ru.WithholdsListing(r, from) {
 		return "", false
 	}
 	return fmt.Sprintf("share %s %q %q", r.ID, r.Name, r.Path), true
 }
 
 func (ru *Rules) findPinSwarm(id content.ID, from Asker) (key string, ok bool) {
-	if ru.FindPinGroup == nil {
+	if ru.FindPinGroup == nil || ru.IsBlocked(id) {
 		return "", false
 	}
 	group, ok := ru.FindPinGroup(from.ID, id)

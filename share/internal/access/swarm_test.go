@@ -22,6 +22,7 @@ func newSwarmFixture(t *testing.T, n *node.Node) fixture {
 	f.FindPinGroup = func(p peer.ID, _ content.ID) (string, bool) { return "team", p == groupMember.ID }
 	f.FindSyncedDir = func(id string) (string, bool) { return "synced", id == "f" }
 	f.Synced = func(_ string, p peer.ID) bool { return p == groupMember.ID }
+	f.IsBlocked = func(content.ID) bool { return false }
 	f.Offered = func(string, string, peer.ID) bool { return true }
 	return f
 }
@@ -52,6 +53,10 @@ func TestWhoMayMeetInASwarm(t *testing.T) {
 		r.Kind = names.KindDir
 		return func(f fixture) { f.must(f.Catalog.Replicas.Put(dirID, r)) }
 	}
+	blocked := func(f fixture) {
+		f.addDir(ownShare(forAll))
+		f.IsBlocked = func(id content.ID) bool { return id == dirID }
+	}
 	withheld := func(f fixture) {
 		f.addDir(catalog.Record{})
 		f.addFile("/dir/sub/file", forBob)
@@ -75,6 +80,8 @@ func TestWhoMayMeetInASwarm(t *testing.T) {
 		"unlisted":               {shared(unlisted), byName, farPeer, true},
 		"a download":             {record(catalog.Record{}), byName, farPeer, true},
 		"a withheld listing":     {withheld, byName, farPeer, false},
+		"blocked":                {blocked, byName, farPeer, false},
+		"a blocked pin":          {blocked, asPin, groupMember, false},
 		"another name":           {public, ref(dirID, "other"), farPeer, false},
 		"only a file of it":      {public, ref(fileID, "dir"), farPeer, false},
 		"another peer's proof":   {public, fixed(byName(nearPeer.ID)), farPeer, false},

@@ -36,7 +36,9 @@ type swarmServer struct {
 	stream network.Stream
 	from   access.Asker
 	share  wire.ShareRef
+	key    string // of the swarm
 	member *swarm.Member
+	tally  *swarmTally
 }
 
 // serveSwarm closes the stream without an answer if the peer may not join, as it does for an unknown share.
@@ -54,6 +56,8 @@ func (s *Server) serveSwarm(ctx context.Context, stream network.Stream) error {
 	if !w.joinSwarm() {
 		return nil
 	}
+	w.tally = s.beginSwarmTally(share, from)
+	defer w.tally.end()
 	defer w.leaveSwarm()
 
 	batches := make(chan []wire.SwarmMessage)
@@ -70,11 +74,16 @@ func (s *Server) serveSwarm(ctx context.Context, stream network.Stream) error {
 }
 
 func (w *swarmServer) findSwarm() (key string, isAllowed bool) {
-	id, _ := content.Parse(w.share.ID) // zero for a synced folder
-	if w.Visitor || w.Book.Blocked(w.from.ID, id) {
+	if w.Visitor || w.Book.Blocked(w.from.ID, content.ID{}) {
 		return "", false
 	}
 	return w.Access.FindSwarm(w.share, w.from)
+}
+
+// mayStay reports whether the peer still belongs to the swarm that it has joined.
+func (w *swarmServer) mayStay() bool {
+	key, isAllowed := w.findSwarm()
+	return isAllowed && key == w.key
 }
 
 func (w *swarmServer) joinSwarm() (hasJoined bool) {
@@ -82,6 +91,7 @@ func (w *swarmServer) joinSwarm() (hasJoined bool) {
 	if !isAllowed {
 		return false
 	}
+	w.key = key
 	site, _ := node.IPOf(w.stream.Conn().RemoteMultiaddr())
 	w.swarms.mu.Lock()
 	defer w.swarms.mu.Unlock()
@@ -91,7 +101,7 @@ func (w *swarmServer) joinSwarm() (hasJoined bool) {
 }
 
 func (w *swarmServer) leaveSwarm() {
-	_, isAllowed := w.findSwarm()
+	isAllowed := w.mayStay()
 	w.swarms.mu.Lock()
 	defer w.swarms.mu.Unlock()
 	w.member.Leave(time.Since(w.swarms.began), isAllowed)
@@ -119,6 +129,7 @@ func (w *swarmServer) sendAdvice(ctx context.Context, batches <-chan []wire.Swar
 	for {
 		changed := w.swarms.changed.Next()
 		advice, isWaiting := w.recordAndAdvise(reports)
+		w.tally.countFromHolders(w.takeBytesFromHolders())
 		if err := w.writeAdvice(advice); err != nil {
 			return err
 		}
@@ -132,7 +143,7 @@ func (w *swarmServer) sendAdvice(ctx context.Context, batches <-chan []wire.Swar
 		case <-changed:
 		case <-review:
 		case <-check:
-			if _, isAllowed := w.findSwarm(); !isAllowed {
+			if !w.mayStay() {
 				return errBlocked
 			}
 		case <-ctx.Done():
@@ -149,6 +160,12 @@ func (w *swarmServer) recordAndAdvise(reports []wire.SwarmMessage) (advice []wir
 		w.member.Record(m, now)
 	}
 	return w.member.Advise(now), w.member.IsWaiting()
+}
+
+func (w *swarmServer) takeBytesFromHolders() int64 {
+	w.swarms.mu.Lock()
+	defer w.swarms.mu.Unlock()
+	return w.member.TakeBytesFromHolders()
 }
 
 func (w *swarmServer) writeAdvice(advice []wire.SwarmMessage) error {
