@@ -70,7 +70,7 @@ func (p *participant) pollGroupsAndPeers(ctx context.Context) {
 			empty = 0
 			p.recordAvailableGroups(h)
 			p.fetch.Sources.dropImplausibleAddrs(h.peers, p.remote)
-			if !p.isCompleteGuide() {
+			if !p.introducesPeers() {
 				p.fetch.Sources.dialReportedPeers(p.fetch.Dials, h.peers, p.remote)
 			}
 			if wait = havesInterval; h.all && asked > 0 {
@@ -87,12 +87,18 @@ func (p *participant) pollGroupsAndPeers(ctx context.Context) {
 	}
 }
 
-// isCompleteGuide reports whether the source is a guide that has lacked nothing, and whose holders can all be reached. Then
-// its chunk groups and the addresses of other peers are not needed.
-func (p *participant) isCompleteGuide() bool {
-	g := p.fetch.findGuide(p.source)
-	return g != nil && !g.source.isIncomplete.Load() && !g.lacksHolder.Load()
+// introducesPeers reports whether the source has lacked nothing, and its swarm stream names peers that can all be reached.
+// Then the addresses that it reports are not needed.
+func (p *participant) introducesPeers() bool {
+	g := p.remote.guide.Load()
+	if g == nil || !p.fetch.seeds() {
+		return false
+	}
+	return !g.source.isIncomplete.Load() && !g.lacksHolder.Load()
 }
+
+// isCompleteGuide reports whether the source need not be asked for its chunk groups or for peers.
+func (p *participant) isCompleteGuide() bool { return guideOf(p.source) != nil && p.introducesPeers() }
 
 // awaitNeedToPoll waits while a guide decides what the source is asked for.
 func (p *participant) awaitNeedToPoll(ctx context.Context) error {

@@ -139,7 +139,7 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 	}
 	workers := 0              // guarded by f.mu
 	p.startWorkers = func() { // the caller holds f.mu; must not be called after all workers have ended
-		for ; workers < maxRequestsPerSource(s); workers++ {
+		for ; workers < f.countWorkers(s); workers++ {
 			left.Add(1)
 			g.Go(func() error {
 				defer left.Done()
@@ -160,6 +160,14 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 		f.progress.Ring()
 		return nil
 	})
+}
+
+// countWorkers returns how many requests for this file may be pending at s.
+func (f *Fetch) countWorkers(s Source) int {
+	if f.findGuide(s) != nil {
+		return int(min(f.Size/spanBytes+2, picker.GuidedParts))
+	}
+	return int(min(content.GroupCount(f.Size), int64(maxRequestsPerSource(s))))
 }
 
 type participant struct {
@@ -265,7 +273,7 @@ func (p *participant) finishRequest(ctx context.Context, r picker.Request, err e
 	f.progress.Ring()
 	sinkErr := f.sinkErr
 	f.mu.Unlock()
-	if matchesAny(err, ErrNotHeld, report.ErrCorrupt) {
+	if errors.Is(err, ErrNotHeld) {
 		f.Sources.markIncomplete(p.source)
 	}
 	switch {

@@ -318,9 +318,6 @@ func maxRequestsPerSource(s Source) int {
 	case *mirror:
 		return 1 // a mirror has one connection; further requests would only reserve chunk groups that other sources could send
 	case *Remote:
-		if guideOf(s) != nil {
-			return picker.GuidedParts
-		}
 		return max(requestsPerSource, s.maxPendingRequests())
 	}
 	return requestsPerSource

@@ -65,6 +65,7 @@ func (ss *SourceSet) removeSource(s Source, err error) (removed bool) {
 // source stays, because its other files may be correct. A source with too many wrong files is dropped anyway;
 // see wrongMax.
 func (ss *SourceSet) penalizeSource(s Source, err error) (stillUsed bool) {
+	ss.markIncomplete(s)
 	bad := asSingleFileFault(err)
 	if bad == nil {
 		ss.Drop(s, err)
@@ -120,6 +121,7 @@ func (ss *SourceSet) checkAndNoteDistrust(s Source, id content.ID) bool {
 	if bad == nil {
 		return false
 	}
+	ss.markIncomplete(s)
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	if !slices.Contains(ss.earlierFaults, bad) && !slices.Contains(ss.corrupt, bad) {

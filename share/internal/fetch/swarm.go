@@ -121,18 +121,18 @@ func (ss *SourceSet) markIncomplete(s Source) {
 	}
 }
 
-// askHoldersDirectly makes ordinary sources of the holders of all guides, because the guides' sources lack something. It
-// reports whether that has changed anything.
+// askHoldersDirectly makes ordinary sources of the holders of each guide that lacks something. It reports whether there
+// was a new such guide.
 func (ss *SourceSet) askHoldersDirectly(ctx context.Context) (isChanged bool) {
 	live, _, _ := ss.Current()
 	for _, s := range live {
 		g := guideOf(s)
-		if g == nil || g.wasBypassed.Swap(true) {
-			continue
+		if g != nil && g.source.isIncomplete.Load() {
+			g.bypassing.Do(func() {
+				g.addHoldersToSources(ctx)
+				isChanged = true
+			})
 		}
-		ss.markIncomplete(s)
-		g.addHoldersToSources(ctx)
-		isChanged = true
 	}
 	return isChanged
 }

@@ -23,10 +23,11 @@ import (
 )
 
 const (
-	// Reports are collected for reportEvery, unless they concern urgentBytes. A packet for each small file would take a
-	// tenth of the source's line.
-	reportEvery = 25 * time.Millisecond
+	// Reports are collected for reportEvery, unless they concern urgentBytes or urgentFiles. A packet for each small file
+	// would take a tenth of the source's line.
+	reportEvery = 60 * time.Millisecond
 	urgentBytes = content.GroupSize
+	urgentFiles = 32
 	// farewellMax is how long an ending download waits until the guide has read its last reports.
 	farewellMax = 250 * time.Millisecond
 )
@@ -45,7 +46,7 @@ type guide struct {
 
 	isLeading   atomic.Bool // a holder is connected, or is being dialled for the first time
 	lacksHolder atomic.Bool // a holder can't be reached
-	wasBypassed atomic.Bool // see askHoldersDirectly
+	bypassing   sync.Once   // see askHoldersDirectly
 
 	wake chan struct{} // capacity 1; there is something to report
 	urge chan struct{} // the same, and it should not wait
@@ -236,7 +237,7 @@ func (g *guide) wakeWriter() { chans.TrySend(g.wake, struct{}{}) }
 // queueReport adds a message that concerns so many bytes. The caller holds g.mu.
 func (g *guide) queueReport(m wire.SwarmMessage, bytes int64) {
 	g.reports = m.Append(g.reports)
-	g.reportBytes += bytes
+	g.reportBytes += max(bytes, urgentBytes/urgentFiles)
 	g.wakeWriter()
 	if g.reportBytes >= urgentBytes {
 		chans.TrySend(g.urge, struct{}{})

@@ -9,7 +9,7 @@ import (
 
 const (
 	// ReviewEvery is how often Advise must be called while a download is waiting.
-	ReviewEvery = 40 * time.Millisecond
+	ReviewEvery = 80 * time.Millisecond
 
 	// A download waits for another device patienceFactor times as long as the source would need for the group, and at most
 	// for patienceMax. Before the source's first answer it waits for patienceFirst.
