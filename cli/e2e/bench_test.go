@@ -40,6 +40,23 @@ var rows = []struct {
 	{"crowd", rowCrowd},
 	{"crowd-limited", rowCrowdLimited},
 	{"fleet", rowFleet},
+	{"swarm-1", rowSwarm(equalFiles(1), 1.25)},
+	{"swarm-40", rowSwarm(equalFiles(40), 1.5)},
+	{"swarm-400", rowSwarm(equalFiles(400), 1.5)},
+	{"swarm-4000", rowSwarm(equalFiles(4000), 1.25)},
+	{"swarm-mixed", rowSwarm(mixedFiles, 1.5)},
+	{"swarm-far", rowSwarmFar},
+	{"swarm-homes", rowSwarmHomes},
+	{"swarm-office-get", rowSwarmOffice((*swarm).prepareGetWithDaemons)},
+	{"swarm-office-follow", rowSwarmOffice((*swarm).prepareFollow)},
+	{"swarm-office-pin", rowSwarmOffice((*swarm).preparePin)},
+	{"swarm-office-sync", rowSwarmOffice((*swarm).prepareSync)},
+	{"swarm-alone-1", rowSwarmAlone(equalFiles(1))},
+	{"swarm-alone-4000", rowSwarmAlone(equalFiles(4000))},
+	{"swarm-fast-1", rowSwarmFast(equalFiles(1))},
+	{"swarm-fast-4000", rowSwarmFast(equalFiles(4000))},
+	{"swarm-apart-1", rowSwarmApart(equalFiles(1))},
+	{"swarm-apart-1000", rowSwarmApart(equalFiles(1000))},
 	{"thousand", rowThousand},
 	{"many", rowMany},
 	{"tiny", rowTiny},
@@ -120,7 +137,9 @@ func TestTransfer(t *testing.T) {
 	for _, row := range rows {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
-			if slices.Contains(variants, row.name) || strings.HasPrefix(row.name, "house") {
+			family, _, _ := strings.Cut(row.name, "-")
+			onlyMeasures := slices.Contains(variants, row.name) || family == "house" || family == "swarm"
+			if onlyMeasures {
 				testset.SoakOnly(t, "only measures")
 			}
 			x := &trial{TB: t, row: row.name, more: func() bool { return false }}

@@ -8,6 +8,7 @@
 //	send_     codes, and files that wait at a third peer
 //	follow_   followed directories
 //	sync_     synced folders
+//	swarm_    many devices that download the same share at once
 //	group_    groups, pins and replicas
 //	net_      local networks, routers, relays and IPFS
 //	daemon_   running a daemon: its start, logs, metrics and API, containers and power cuts

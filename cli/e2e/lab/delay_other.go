@@ -16,3 +16,8 @@ func (nw *Network) FarWithLoss(rtt time.Duration, _ float64, _ string) (here, th
 }
 
 func (nw *Network) connectRouters(l Line) (here, there string) { return nw.Far(l.RoundTrip) }
+
+func (nw *Network) FarApart(_ int, rtt time.Duration, _ float64) []string {
+	nw.Far(rtt)
+	return nil
+}
