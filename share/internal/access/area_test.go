@@ -188,7 +188,7 @@ func TestOnlyTheAreaGetsAShareOrItsCopy(t *testing.T) {
 	t.Parallel()
 	own := addedIn(on(home))
 	saved := catalog.Record{Share: own.Share}
-	running := recordOfTransfer(*own.ScopeOfCopies())
+	running := recordOfScope(*own.ScopeOfCopies())
 	for name, c := range map[string]struct {
 		networks        []node.LocalNetwork
 		via             node.Via

@@ -38,7 +38,7 @@ func TestSeedingIgnoresAPauseButNotTheArea(t *testing.T) {
 	t.Parallel()
 	lan := node.LocalNetwork{Router: "aa", Subnets: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")}}
 	now := Situation{IsPaused: true, Networks: []node.LocalNetwork{lan}, PassedOn: map[string][]string{"file": {"get"}}}
-	for _, r := range []catalog.Record{recordOfTransfer(forAll), {Share: report.Share{Path: "file"}}} {
+	for _, r := range []catalog.Record{recordOfScope(forAll), {Share: report.Share{Path: "file"}}} {
 		unlimited := now.JudgeRecord(r)
 		r.Area = report.AreaElsewhere
 		if outside := now.JudgeRecord(r); unlimited != report.StandingServed || outside != report.StandingResting {

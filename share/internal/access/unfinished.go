@@ -18,6 +18,12 @@ func (ru *Rules) FindTransfer(id content.ID, from Asker, allow func(catalog.Reco
 	})
 }
 
+// FindTransferWithGroup is like FindTransfer, for a download that has a certain chunk group. Downloads with different audiences
+// get an equal file independently.
+func (ru *Rules) FindTransferWithGroup(id content.ID, index int64, from Asker, allow func(catalog.Record) bool) *fetch.Transfer {
+	return ru.Transfers.FindAccepted(id, func(t *fetch.Transfer) bool { return t.HasGroup(index) && ru.mayReadTransfer(t, from, allow) })
+}
+
 // HasTransfer reports whether a neighbor may know of a running download whose content ID begins with prefix.
 func (ru *Rules) HasTransfer(prefix []byte, allow func(catalog.Record) bool) bool {
 	return slices.ContainsFunc(ru.Transfers.ListByPrefix(prefix), func(t *fetch.Transfer) bool {
@@ -71,7 +77,7 @@ func recordOfTransfer(t *fetch.Transfer) (r catalog.Record, isSeeded bool) {
 	if scope == nil {
 		return r, false
 	}
-	r = catalog.Record{Share: report.Share{}.InheritScope(*scope), Stage: stageDownloading}
+	r = recordOfScope(*scope)
 	if t.Seeding == nil {
 		return r, true
 	}
@@ -80,6 +86,10 @@ func recordOfTransfer(t *fetch.Transfer) (r catalog.Record, isSeeded bool) {
 		r.Stage = catalog.StageSynced
 	}
 	return r, true
+}
+
+func recordOfScope(scope report.Scope) catalog.Record {
+	return catalog.Record{Share: report.Share{}.InheritScope(scope), Stage: stageDownloading}
 }
 
 // hasCompleteContent reports whether this peer has the complete content, as a share or a replica. In this case, other

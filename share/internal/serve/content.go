@@ -223,6 +223,7 @@ const reopens = 3
 // not changed.
 func (d *dataServer) readGroup(ctx context.Context, index int64, buf *[content.GroupSize]byte) error {
 	for try := 1; ; try++ {
+		d.switchToDownloadWithGroup(index)
 		err := d.content.ReadGroup(index, buf)
 		switch {
 		case errors.Is(err, fetch.ErrNotHeld):
@@ -239,5 +240,17 @@ func (d *dataServer) readGroup(ctx context.Context, index int64, buf *[content.G
 		if _, err := d.openIfAllowed(ctx, d.id); err != nil {
 			return err
 		}
+	}
+}
+
+// switchToDownloadWithGroup replaces an open download that lacks a chunk group by one that has it, if there is one.
+func (d *dataServer) switchToDownloadWithGroup(index int64) {
+	open, isDownload := d.content.(local.Download)
+	if !isDownload || open.HasGroup(index) {
+		return
+	}
+	if t := d.server.Access.FindTransferWithGroup(d.id, index, d.from, d.mayDownload); t != nil {
+		open.Close()
+		d.content = local.Download{Transfer: t}
 	}
 }
