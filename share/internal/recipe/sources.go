@@ -21,6 +21,8 @@ const (
 	slowAfter = 20 * time.Second
 	// sizeAnswerMax is how long another peer may take to say that it has the content.
 	sizeAnswerMax = 5 * time.Second
+	// dialWaitMax is how long to wait for another device of a synced folder, if those asked are still downloading the file.
+	dialWaitMax = 5 * time.Second
 )
 
 var (
@@ -33,6 +35,7 @@ var (
 // with recipes fail, the ordinary download gets the missing groups.
 func (s *search) searchWithAnyPeer(ctx context.Context, first fetch.Source) {
 	var failed []fetch.Source
+	wasRefused := false
 	for attempts := 0; attempts < attemptsMax && ctx.Err() == nil; {
 		live, more, changed := s.Sources.Current()
 		peers := slices.DeleteFunc(append([]fetch.Source{first}, live...), func(source fetch.Source) bool {
@@ -41,6 +44,16 @@ func (s *search) searchWithAnyPeer(ctx context.Context, first fetch.Source) {
 		if len(peers) == 0 && more && !slices.ContainsFunc(live, isOnNetwork) { // the last peer is being dialled again
 			chans.Await(ctx, changed)
 			continue
+		}
+		expectsDevice := len(peers) == 0 && more && wasRefused && s.Sources.Private
+		if expectsDevice {
+			select {
+			case <-changed:
+				attempts++
+				continue
+			case <-time.After(dialWaitMax):
+			case <-ctx.Done():
+			}
 		}
 		if len(peers) == 0 {
 			return
@@ -51,6 +64,7 @@ func (s *search) searchWithAnyPeer(ctx context.Context, first fetch.Source) {
 		if err == nil || s.saveErr != nil || ctx.Err() != nil {
 			return
 		}
+		wasRefused = wasRefused || errors.Is(err, fetch.ErrAnswered)
 		switch err = s.explainFailure(ctx, peer, err); {
 		case errors.Is(err, fetch.ErrBusy) && !slices.ContainsFunc(peers, func(other fetch.Source) bool { return other != peers[0] }):
 			s.Sources.AwaitBusy(ctx, peer, err)
