@@ -26,7 +26,7 @@ func (d *Download) isDownloadableByOthers() bool { return !d.Access.IsPrivate(d.
 // willSeed reports whether other peers may get the data from this one while it arrives.
 func (d *Download) willSeed() bool {
 	isSaved := d.options.Output == nil && !isDevice(d.options.Target)
-	return isSaved && !d.options.NoServe && d.isDownloadableByOthers()
+	return isSaved && !d.options.NoServe && !d.IsUnserved && d.isDownloadableByOthers()
 }
 
 // nameShare returns the reference by which the sources recognize the share or pin of c.
