@@ -196,6 +196,8 @@ type Node struct {
 	excluded exclusions
 	meetings meetings
 
+	visitorSlots visitorSlots
+
 	joining    sync.Mutex           // held by UseIPFS and UseMainline
 	joinedIPFS chan struct{}        // closed when ipfs is set
 	autoRelay  *autorelay.AutoRelay // nil while this peer looks for no relays; set by New, or under joining

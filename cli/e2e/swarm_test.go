@@ -88,6 +88,13 @@ func TestSwarmOfHomesSparesTheSharerAndTheRelay(t *testing.T) {
 	}
 }
 
+func TestSwarmOfHomesNeedsNoDaemons(t *testing.T) {
+	t.Parallel()
+	s := newSwarm(t, planSmallSwarm((*lab.Network).SeparateHomes, 1))
+	s.addData()
+	s.checkTransfer(s.downloadWith(s.startGet), helpedCopiesMax+1)
+}
+
 func TestSwarmSurvivesALostReceiver(t *testing.T) {
 	t.Parallel()
 	for name, signal := range map[string]os.Signal{"killed": os.Kill, "frozen": lab.SigHalt} {

@@ -25,6 +25,7 @@ var holderRedials = retry.Plan{Min: 500 * time.Millisecond, Max: time.Minute}
 // holder is another downloading peer. A guide names only its ID, so that no guide can direct dials to an address.
 type holder struct {
 	id        peer.ID
+	namedBy   peer.ID                // the source of its first guide
 	remote    atomic.Pointer[Remote] // nil: not connected
 	hasFailed atomic.Bool            // a dial has failed, or a connection was lost
 	stop      context.CancelFunc
@@ -42,7 +43,7 @@ func (g *guide) meetHolder(ctx context.Context, id peer.ID) *holder {
 			return nil
 		}
 		ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
-		h := &holder{id: id, stop: stop, guides: map[*guide]bool{}}
+		h := &holder{id: id, namedBy: g.source.id, stop: stop, guides: map[*guide]bool{}}
 		s.holders[id] = h
 		s.dials++
 		g.sources.group.Go(func() { g.sources.keepHolderConnected(ctx, h) })
@@ -65,7 +66,7 @@ func (g *guide) partFromHolder(h *holder) {
 func (ss *SourceSet) keepHolderConnected(ctx context.Context, h *holder) {
 	defer ss.setHolderConn(h, nil)
 	for range retry.Attempts(ctx, holderRedials) {
-		r, err := ss.dialHolder(ctx, h.id)
+		r, err := ss.dialHolder(ctx, h.id, h.namedBy)
 		if err != nil {
 			ss.setHolderConn(h, nil)
 			continue
@@ -96,7 +97,7 @@ func (ss *SourceSet) mayUseHolder(id peer.ID) bool {
 }
 
 // dialHolder finds the peer on the local network or in the DHT. A relay only helps to punch a hole.
-func (ss *SourceSet) dialHolder(ctx context.Context, id peer.ID) (*Remote, error) {
+func (ss *SourceSet) dialHolder(ctx context.Context, id, namedBy peer.ID) (*Remote, error) {
 	if !ss.mayUseHolder(id) {
 		return nil, report.ErrBlocked
 	}
@@ -104,7 +105,7 @@ func (ss *SourceSet) dialHolder(ctx context.Context, id peer.ID) (*Remote, error
 	bounded, cancel := patience.WithTimeout(ctx, DialMax)
 	defer cancel()
 	e.LeaveRelay(bounded, id)
-	if err := e.node.Connect(bounded, peer.AddrInfo{ID: id}); err != nil {
+	if err := e.node.ConnectIntroduced(bounded, id, namedBy); err != nil {
 		return nil, err
 	}
 	r, err := e.openCountedRemote(ctx, id, ss.Pace, &ss.Received, ss.chooseConfirmTerms())
