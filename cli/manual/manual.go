@@ -28,7 +28,7 @@ func Parts() []Part {
 		{"Groups", strings.Fields("groups replicas recovery")},
 		{"Look up", strings.Fields("reference speed names activity first-steps-fr")},
 		{"For developers", strings.Fields(`developing testing embedding
-			protocols protocols-discovery protocols-offers protocols-sync protocols-recipes`)},
+			protocols protocols-discovery protocols-offers protocols-sync protocols-recipes protocols-swarm`)},
 	}
 }
 

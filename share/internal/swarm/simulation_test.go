@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 )
@@ -201,18 +202,21 @@ func TestCopiesThatTheSourceSends(t *testing.T) {
 	}{
 		{"12 devices, large files", 12, 400, large, nil, 1.25},
 		{"12 devices, small files", 12, 4000, small, nil, 1.25},
-		{"200 devices, 100 MiB", 200, 400, large, nil, 2},
-		{"200 devices, 500 MiB", 200, 2000, large, nil, 1.5},
+		{"200 devices, 100 MiB", 200, 400, large, nil, 1.75},
+		{"200 devices, 500 MiB", 200, 2000, large, nil, 1.25},
 		{"200 devices, small files", 200, 4000, small, nil, 1.5},
 		{"an office", 4, 400, large, forAll(func(m *machine) { m.rate = 100e6 }), 1.1},
-		{"one is slow", 12, 400, large, func(n *network) { n.devices[0].rate = homeRate / 20 }, 1.6},
-		{"one freezes", 12, 400, large, func(n *network) { n.devices[0].freezeAt = 8 * time.Second }, 1.4},
-		{"one lies", 12, 400, large, func(n *network) { n.devices[0].lies = true }, 1.4},
-		{"one is late", 12, 400, large, func(n *network) { n.devices[0].joinsAt = 17 * time.Second }, 1.4},
+		{"one is slow", 12, 400, large, func(n *network) { n.devices[0].rate = homeRate / 20 }, 1.3},
+		{"one freezes", 12, 400, large, func(n *network) { n.devices[0].freezeAt = 8 * time.Second }, 1.25},
+		{"one lies", 12, 400, large, func(n *network) { n.devices[0].lies = true }, 1.25},
+		{"one is late", 12, 400, large, func(n *network) { n.devices[0].joinsAt = 17 * time.Second }, 1.25},
 		{"all are apart", 4, 400, large, forAll(func(m *machine) { m.isApart = true }), 4.1},
 		{"the source is much faster", 4, 400, large, forAll(func(m *machine) { m.rate = homeRate / 40 }), 4.1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.devices*c.groups > 100_000 {
+				testset.Long(t, "computes for seconds")
+			}
 			n := newNetwork(t, 1, c.devices, c.groups, c.groupBytes)
 			if c.prepare != nil {
 				c.prepare(n)
