@@ -29,6 +29,9 @@ const (
 	// Wi-Fi saves power. Once found, it has up to lanAnswerMax for its manifests, because it may be busy.
 	lanAfterFirst = 150 * time.Millisecond
 	lanAnswerMax  = time.Second
+	// neighborAskMax is how long a neighbor may take while no peer has answered. It has just said that it has the name,
+	// and each round trip may wait behind its uploads.
+	neighborAskMax = 12 * time.Second
 )
 
 // FindOptions has the same fields as share.FindOptions, which documents them.

@@ -325,6 +325,12 @@ func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *as
 		}
 	}
 	s.resolver.Engine.LeaveRelay(ctx, p.ID)
+	within := manifest.AskMax
+	if a == &s.near {
+		within = neighborAskMax
+	}
+	ctx, cancel := patience.WithTimeout(ctx, within)
+	defer cancel()
 	q.err = s.requestManifests(ctx, p, found)
 	return q.err
 }
@@ -345,8 +351,6 @@ func (s *search) registerPeerRequest(p peer.AddrInfo, found bool, failed *questi
 
 // requestManifests asks p, and records the manifests in its answer.
 func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bool) error {
-	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
-	defer cancel()
 	request := wire.MetaRequest{Op: wire.OpName, Key: hex.EncodeToString(s.name.Key())}
 	var claims []claim
 	var reached node.Via
