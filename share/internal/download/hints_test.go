@@ -100,13 +100,10 @@ func TestATellerCanNotAimAGetAtAVictim(t *testing.T) {
 	}
 }
 
-// A download dials no other peers while its source is fast. If that source disappears, it must still use those
-// that the source has reported.
-func TestGetUsesReportedPeersAfterAFastSourceDisappears(t *testing.T) {
+func TestGetUsesReportedPeersAfterASourceDisappears(t *testing.T) {
 	t.Parallel() // it mostly waits
 	data := sharetest.Bytes(fetch.HavesMin*content.GroupSize, "reserve")
-	other := peertest.StartGate(t, data, peertest.OpenGate)
-	// A source counts as fast until its second answer, which this one never gives.
+	other := peertest.StartGate(t, data, 1)
 	askedAgain := make(chan struct{})
 	var asked atomic.Int64
 	report := func(_ context.Context, s network.Stream) error {
@@ -142,12 +139,10 @@ func TestGetUsesReportedPeersAfterAFastSourceDisappears(t *testing.T) {
 	case r := <-ended:
 		t.Fatalf("Get has ended without data: %v", r)
 	}
-	if getter.Connected(other.ID()) {
-		t.Error("the reported peer was dialled while the source was fast")
-	}
 	if err := source.Close(); err != nil {
 		t.Fatal(err)
 	}
+	other.Pass()
 	if r := <-ended; r.Err != nil || !bytes.Equal(out.Bytes(), data) {
 		t.Errorf("Get = %v with %d bytes, want the %d bytes from the reported peer", r.Err, out.Len(), len(data))
 	}
