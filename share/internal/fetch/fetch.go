@@ -119,7 +119,7 @@ func (f *Fetch) downloadFromSources(ctx context.Context) error {
 	f.participants = map[Source]*participant{}
 	f.cancels = map[picker.Request]context.CancelFunc{}
 	if f.seeds() {
-		fetches := &f.Sources.seeding.Load().fetches
+		fetches := &f.Sources.membership.Load().fetches
 		fetches.Add(1)
 		defer fetches.Add(-1)
 	}

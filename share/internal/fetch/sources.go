@@ -49,7 +49,7 @@ type SourceSet struct {
 	engine   *Engine     // nil in tests that use only the initial sources
 	unscoped atomic.Bool // see LeaveOutScoped
 
-	seeding atomic.Pointer[seeding] // nil before JoinSwarm
+	membership atomic.Pointer[membership] // nil before JoinSwarm
 
 	restricted atomic.Bool // see Restricted
 	limitNoted sync.Once   // the user was told of a relay's daily limit

@@ -265,9 +265,9 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 	if wasUseful && errors.Is(err, node.ErrRelayDailyLimit) {
 		ss.limitNoted.Do(func() { ss.Meter.Note("%s; the download can resume within 24 hours", node.ErrRelayDailyLimit) })
 	}
-	count, expected := 0, int64(0)
+	isAdded, expected := false, int64(0)
 	defer func() {
-		if count > 0 {
+		if isAdded {
 			r.openBulkConnsIfLarge(ctx, expected) // ss.mu must be unlocked, because bulkConnsPerSource locks it
 			ss.Meter.Sources(ss.countSources())   // ss.mu must be unlocked, because this call may wait for the function that receives progress reports
 		}
@@ -301,12 +301,11 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 	if ss.stats[p.ID] == nil {   // the peer may already have stats from an earlier connection
 		ss.stats[p.ID] = &report.SourceStat{Peer: p.ID, Via: r.Via()}
 	}
-	if s := ss.seeding.Load(); s != nil {
+	if s := ss.membership.Load(); s != nil {
 		s.startGuide(r)
 	}
-	count = len(ss.live) - 1
 	ss.changed.Ring()
-	expected = ss.expected
+	isAdded, expected = true, ss.expected
 	return r, nil
 }
 

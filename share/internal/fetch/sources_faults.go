@@ -48,6 +48,9 @@ func (ss *SourceSet) removeSource(s Source, err error) (removed bool) {
 	}
 	if r, ok := s.(*Remote); ok {
 		ss.dropped = append(ss.dropped, r)
+		if g := r.guide.Load(); g != nil { // the download must not give up before the guide has handed them over
+			ss.fallbacks = append(ss.fallbacks, g.listConnectedHolders()...)
+		}
 		if r.toRedial = ss.shouldRedial(r, err); r.toRedial {
 			ss.pending++ // until redialSource calls endAddingSources
 		} else if !r.hasAnswered() {

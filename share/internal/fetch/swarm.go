@@ -16,8 +16,8 @@ import (
 // introduces another download of the share, that source becomes a guide: it says from which peer each chunk group should be
 // requested. For the picker and for SmallFetch, a guide and its holders together are one source.
 
-// seeding is the state of a download in the swarms of its sources.
-type seeding struct {
+// membership is the state of a download in the swarms of its sources.
+type membership struct {
 	// startGuide asks a source to guide the download. The caller holds SourceSet.mu.
 	startGuide func(*Remote)
 	fetches    atomic.Int64 // number of running Fetches that may use a guide
@@ -32,7 +32,7 @@ type seeding struct {
 // JoinSwarm lets the download exchange data with other peers that download this share from the same sources. The caller
 // must serve them what it saves. ctx is the context of the download. Only the first call has an effect.
 func (ss *SourceSet) JoinSwarm(ctx context.Context, share wire.ShareRef) {
-	s := &seeding{holders: map[peer.ID]*holder{}}
+	s := &membership{holders: map[peer.ID]*holder{}}
 	s.startGuide = func(r *Remote) {
 		if !ss.closed && ss.engine.node.Speaks(r.id, wire.SwarmProtocol) {
 			ss.group.Go(func() { ss.followGuide(ctx, r, share) })
@@ -40,7 +40,7 @@ func (ss *SourceSet) JoinSwarm(ctx context.Context, share wire.ShareRef) {
 	}
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	if !ss.seeding.CompareAndSwap(nil, s) {
+	if !ss.membership.CompareAndSwap(nil, s) {
 		return
 	}
 	for _, source := range ss.live {
@@ -52,7 +52,7 @@ func (ss *SourceSet) JoinSwarm(ctx context.Context, share wire.ShareRef) {
 
 // announceGroup tells the guides that other peers can download a chunk group from this one.
 func (ss *SourceSet) announceGroup(id content.ID, index int64) {
-	s := ss.seeding.Load()
+	s := ss.membership.Load()
 	if s == nil {
 		return
 	}
@@ -74,13 +74,13 @@ func (ss *SourceSet) announceGroup(id content.ID, index int64) {
 }
 
 // appendHaves appends a message for each announced group after the first told ones, and returns the number of all.
-func (s *seeding) appendHaves(b []byte, told int) (_ []byte, all int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, key := range s.held[max(0, told-s.forgotten):] {
+func (m *membership) appendHaves(b []byte, told int) (_ []byte, all int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, key := range m.held[max(0, told-m.forgotten):] {
 		b = wire.SwarmMessage{Kind: wire.SwarmHave, Key: key}.Append(b)
 	}
-	return b, s.forgotten + len(s.held)
+	return b, m.forgotten + len(m.held)
 }
 
 // guideOf returns the guide through which data should be requested from s, or nil.

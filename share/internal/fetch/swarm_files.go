@@ -15,7 +15,7 @@ const (
 )
 
 // seeds reports whether the file takes part in the swarms of its download.
-func (f *Fetch) seeds() bool { return f.live != nil && f.Sources.seeding.Load() != nil }
+func (f *Fetch) seeds() bool { return f.live != nil && f.Sources.membership.Load() != nil }
 
 // findGuide returns the guide for requests to s, or nil.
 func (f *Fetch) findGuide(s Source) *guide {
@@ -31,7 +31,7 @@ func (f *Fetch) countGuidedGroups(s Source) int64 {
 	if g == nil {
 		return 0
 	}
-	return guidedGroups / max(1, g.seeding.fetches.Load())
+	return guidedGroups / max(1, g.membership.fetches.Load())
 }
 
 // getSpan is Source.Span for a source that may be a guide. Then use is called in any order, also concurrently. After
@@ -50,7 +50,9 @@ func (f *Fetch) getSpan(ctx context.Context, s Source, size int64, span content.
 	var wants []*want
 	for i := span.First; i < span.End(); i++ {
 		bytes := int64(content.GroupLen(size, i))
-		wants = append(wants, &want{id: f.ID, index: i, bytes: bytes, use: use, ended: func(err error) { results <- err }})
+		w := &want{id: f.ID, index: i, bytes: bytes, use: use, isSizeProven: f.Outboard != nil}
+		w.ended = func(err error) { results <- err }
+		wants = append(wants, w)
 	}
 	if !g.addWants(wants) {
 		return r.spanUntilRecalled(ctx, f.ID, &span, direct)

@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,8 @@ const (
 	reportEvery = 60 * time.Millisecond
 	urgentBytes = content.GroupSize
 	urgentFiles = 32
+	// linkRateMin is the rate, in bytes per second, at which a chunk group arrives before a guide loses patience.
+	linkRateMin = content.GroupSize / 4
 	// farewellMax is how long an ending download waits until the guide has read its last reports.
 	farewellMax = 250 * time.Millisecond
 )
@@ -39,10 +42,10 @@ var errMisled = errors.New("the guide's advice brings no data")
 // guide is the swarm stream to one source. Its advice is never trusted: all data is verified, and without progress the
 // download goes back to ordinary requests.
 type guide struct {
-	sources *SourceSet
-	seeding *seeding
-	source  *Remote
-	stream  network.Stream
+	sources    *SourceSet
+	membership *membership
+	source     *Remote
+	stream     network.Stream
 
 	isLeading   atomic.Bool // a holder is connected, or is being dialled for the first time
 	lacksHolder atomic.Bool // a holder can't be reached
@@ -51,15 +54,16 @@ type guide struct {
 	wake chan struct{} // capacity 1; there is something to report
 	urge chan struct{} // the same, and it should not wait
 
-	told int // number of announced groups that were reported; only the writer uses it
+	told      int          // number of announced groups that were reported; only the writer uses it
+	skipsLeft atomic.Int64 // each reported group allows one wire.SwarmSkip
 
 	mu          sync.Mutex // guards all below
 	holders     map[wire.Holder]*holder
 	reach       map[wire.Holder]wire.SwarmMessage // the last report about each link
 	wants       map[wire.GroupKey]*want           // nil after the end
 	reports     []byte
-	reportBytes int64     // size of the chunk groups that the reports concern
-	progressAt  time.Time // when data last arrived, or nothing was wanted
+	reportBytes int64         // size of the chunk groups that the reports concern
+	waited      time.Duration // since correct data last arrived, or nothing was wanted
 }
 
 // followGuide keeps a swarm stream to r until r is dropped or the download ends. It opens none through a relay.
@@ -81,7 +85,6 @@ func (ss *SourceSet) followGuide(download context.Context, r *Remote, share wire
 		}
 		r.guide.Store(g)
 		err = g.run(ctx)
-		r.guide.Store(nil)
 		g.endAdvice(download)
 		if matchesAny(err, errMisled, wire.ErrMalformed) {
 			return
@@ -105,10 +108,9 @@ func (ss *SourceSet) openGuide(ctx context.Context, r *Remote, share wire.ShareR
 		return nil, err
 	}
 	return &guide{
-		sources: ss, seeding: ss.seeding.Load(), source: r, stream: stream,
+		sources: ss, membership: ss.membership.Load(), source: r, stream: stream,
 		wake: make(chan struct{}, 1), urge: make(chan struct{}, 1),
 		holders: map[wire.Holder]*holder{}, reach: map[wire.Holder]wire.SwarmMessage{}, wants: map[wire.GroupKey]*want{},
-		progressAt: time.Now(),
 	}, nil
 }
 
@@ -143,6 +145,7 @@ func (g *guide) endAdvice(download context.Context) {
 	if download.Err() == nil {
 		g.addHoldersToSources(download)
 	}
+	g.source.guide.Store(nil)
 	g.mu.Lock()
 	wants, holders := g.wants, g.holders
 	g.wants, g.holders = nil, nil
@@ -166,15 +169,22 @@ func (g *guide) hasHolder(id peer.ID) bool {
 	return slices.ContainsFunc(g.listHolders(), func(h *holder) bool { return h.id == id })
 }
 
-func (g *guide) addHoldersToSources(ctx context.Context) {
+func (g *guide) listConnectedHolders() (peers []peer.AddrInfo) {
 	for _, h := range g.listHolders() {
 		if h.remote.Load() != nil {
-			g.sources.TryPeer(ctx, peer.AddrInfo{ID: h.id})
+			peers = append(peers, peer.AddrInfo{ID: h.id})
 		}
+	}
+	return peers
+}
+
+func (g *guide) addHoldersToSources(ctx context.Context) {
+	for _, p := range g.listConnectedHolders() {
+		g.sources.TryPeer(ctx, p)
 	}
 }
 
-// readAdvice has no deadline, because a guide is silent while the download is alone; see isMisleading.
+// readAdvice has no deadline, because a guide is silent while the download is alone; see countWait.
 func (g *guide) readAdvice(ctx context.Context) error {
 	in := bufio.NewReader(g.stream)
 	for {
@@ -186,13 +196,13 @@ func (g *guide) readAdvice(ctx context.Context) error {
 		for _, m := range batch {
 			switch m.Kind {
 			case wire.SwarmMeet:
-				err = errors.Join(err, g.addHolder(ctx, m.Holder, m.Peer))
+				err = cmp.Or(err, g.addHolder(ctx, m.Holder, m.Peer))
 			case wire.SwarmPart:
 				g.removeHolder(m.Holder)
 			case wire.SwarmAsk:
 				g.requestGroup(ctx, m, frames)
 			case wire.SwarmSkip:
-				g.giveBack(g.findWant(m.Key))
+				err = cmp.Or(err, g.skipWant(m.Key))
 			}
 		}
 		for l, requests := range frames {
@@ -202,6 +212,14 @@ func (g *guide) readAdvice(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+func (g *guide) skipWant(key wire.GroupKey) error {
+	if g.skipsLeft.Add(-1) < 0 {
+		return errMisled
+	}
+	g.giveBack(g.findWant(key))
+	return nil
 }
 
 func (g *guide) addHolder(ctx context.Context, number wire.Holder, id peer.ID) error {
@@ -263,7 +281,7 @@ func (g *guide) writeReports(ctx context.Context) error {
 			delete(g.reach, wire.TheSource) // so that it is reported again
 			g.mu.Unlock()
 		case <-check:
-			if g.isMisleading() {
+			if g.countWait(checkInterval) > answerStall {
 				return errMisled
 			}
 		case <-ctx.Done():
@@ -285,7 +303,7 @@ func (g *guide) reviewLinks() {
 			g.reportReach(number, r)
 		}
 	}
-	leads := failed < len(g.holders)
+	leads := failed < len(g.holders) && !g.isLimitTooLow(1+len(g.holders)-failed)
 	g.mu.Unlock()
 
 	g.lacksHolder.Store(failed > 0)
@@ -296,6 +314,13 @@ func (g *guide) reviewLinks() {
 		g.source.recallRequests()
 	}
 	g.sources.changed.Ring()
+}
+
+// isLimitTooLow reports whether the download's own rate limit would make so many links look slow. The guide would then have
+// groups requested again that are already on their way.
+func (g *guide) isLimitTooLow(links int) bool {
+	limit := lowestRateLimit(g.source.controlLane().stream)
+	return limit > 0 && limit < int64(links)*linkRateMin
 }
 
 // reportReach is called with nil for a holder that can't be reached. The caller holds g.mu.
@@ -315,7 +340,9 @@ func (g *guide) reportReach(number wire.Holder, r *Remote) {
 func (g *guide) flushReports(within time.Duration) error {
 	var haves []byte // collected first, so that none comes before the report of its arrival
 	if g.isLeading.Load() && !g.sources.isLeftToGuide(g.source) {
-		haves, g.told = g.seeding.appendHaves(nil, g.told)
+		before := g.told
+		haves, g.told = g.membership.appendHaves(nil, before)
+		g.skipsLeft.Add(int64(g.told - before))
 	}
 	g.mu.Lock()
 	b := append(g.reports, haves...)
@@ -331,13 +358,16 @@ func (g *guide) flushReports(within time.Duration) error {
 	return err
 }
 
-// isMisleading reports whether the download has waited too long. Requests to the source itself have their own deadline.
-func (g *guide) isMisleading() bool {
+// countWait returns how long the download has waited for useful advice. It counts in steps, so that a pause of this machine
+// is not held against the guide. Requests to the source itself have their own deadline.
+func (g *guide) countWait(step time.Duration) time.Duration {
+	isAsked := slices.ContainsFunc(g.source.listLanes(), func(l *lane) bool { return l.pendingBytes.Load() > 0 })
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	isAsked := slices.ContainsFunc(g.source.listLanes(), func(l *lane) bool { return l.pendingBytes.Load() > 0 })
-	if len(g.wants) == 0 || isAsked {
-		g.progressAt = time.Now()
+	if len(g.wants) == 0 {
+		g.waited = 0
+	} else if !isAsked {
+		g.waited += step
 	}
-	return time.Since(g.progressAt) > answerStall
+	return g.waited
 }

@@ -29,13 +29,13 @@ type holder struct {
 	remote    atomic.Pointer[Remote] // nil: not connected
 	hasFailed atomic.Bool            // a dial has failed, or a connection was lost
 	stop      context.CancelFunc
-	guides    map[*guide]bool // guarded by seeding.mu
+	guides    map[*guide]bool // guarded by membership.mu
 }
 
 // meetHolder returns the holder with this ID, and connects to it until all guides have parted from it. The result is nil
 // if there are too many.
 func (g *guide) meetHolder(ctx context.Context, id peer.ID) *holder {
-	s := g.seeding
+	s := g.membership
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.holders[id] == nil {
@@ -53,7 +53,7 @@ func (g *guide) meetHolder(ctx context.Context, id peer.ID) *holder {
 }
 
 func (g *guide) partFromHolder(h *holder) {
-	s := g.seeding
+	s := g.membership
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(h.guides, g)
@@ -65,7 +65,7 @@ func (g *guide) partFromHolder(h *holder) {
 
 func (ss *SourceSet) keepHolderConnected(ctx context.Context, h *holder) {
 	defer ss.setHolderConn(h, nil)
-	for range retry.Attempts(ctx, holderRedials) {
+	for redial := range retry.Attempts(ctx, holderRedials) {
 		r, err := ss.dialHolder(ctx, h.id, h.namedBy)
 		if err != nil {
 			ss.setHolderConn(h, nil)
@@ -82,6 +82,9 @@ func (ss *SourceSet) keepHolderConnected(ctx context.Context, h *holder) {
 		}
 		ss.setHolderConn(h, nil)
 		r.Close()
+		if r.hasAnswered() {
+			redial.Pause, redial.Next = holderRedials.Min, holderRedials.Min
+		}
 	}
 }
 
@@ -116,6 +119,8 @@ func (ss *SourceSet) dialHolder(ctx context.Context, id, namedBy peer.ID) (*Remo
 		r.Close()
 		return nil, node.ErrRelayOnly
 	}
+	r.mu.Lock() // its connection is already being watched
+	defer r.mu.Unlock()
 	r.passedOn = ss.mayShareWithAll
 	r.openBulk = nil // the many holders keep the line and the processors busy without them
 	return r, nil
@@ -124,7 +129,7 @@ func (ss *SourceSet) dialHolder(ctx context.Context, id, namedBy peer.ID) (*Remo
 func (ss *SourceSet) setHolderConn(h *holder, r *Remote) {
 	h.remote.Store(r)
 	h.hasFailed.Store(r == nil)
-	s := ss.seeding.Load()
+	s := ss.membership.Load()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for g := range h.guides {
@@ -137,7 +142,7 @@ func (ss *SourceSet) countSources() int {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	count := len(ss.live) - 1
-	s := ss.seeding.Load()
+	s := ss.membership.Load()
 	if s == nil {
 		return count
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
@@ -20,6 +19,8 @@ type want struct {
 	index int64
 	bytes int64
 	use   groupFunc
+	// Unless the size of the content is proven, even the data of an honest holder may fail in use.
+	isSizeProven bool
 	// ended is called once, unless the want is withdrawn. It gets the result of use, the source's error, or errRecalled.
 	// The failure of a holder does not end a want.
 	ended func(error)
@@ -81,7 +82,7 @@ func (g *guide) closeWant(w *want, hasArrived bool) {
 	defer g.mu.Unlock()
 	delete(g.wants, w.key())
 	if hasArrived {
-		g.progressAt = time.Now()
+		g.waited = 0
 	}
 }
 
@@ -192,17 +193,19 @@ func (a *attempt) useAnswer(ctx context.Context, answer wire.DataAnswer) error {
 	g.reportOnWant(wire.SwarmGot, w, a.holder) // first, so that the next advice does not wait for the disk
 	err := w.use(a.remote, w.index, answer.Data)
 	if a.holder != wire.TheSource && errors.Is(err, report.ErrCorrupt) {
-		g.expelHolder(a.remote, err)
+		if w.isSizeProven {
+			g.sources.penalizeSource(a.remote, err)
+		}
+		g.expelHolder(a.remote)
 		err = errRecalled
 	}
-	g.closeWant(w, true)
+	g.closeWant(w, err == nil)
 	w.ended(err)
 	return nil
 }
 
-// expelHolder stops using a holder that has sent wrong data.
-func (g *guide) expelHolder(r *Remote, fault error) {
-	g.sources.penalizeSource(r, fault)
+// expelHolder stops using a holder that has sent useless data.
+func (g *guide) expelHolder(r *Remote) {
 	for _, h := range g.listHolders() {
 		if h.id == r.id {
 			g.sources.setHolderConn(h, nil)
