@@ -332,6 +332,7 @@ func (d *Download) NewJob() *saving.Job {
 	}
 	if !d.options.NoServe && !d.IsUnserved { // even a node with node.RoleVisitor shares data while it arrives, so that many such nodes can supply each other
 		j.Seeding.Scope = new(d.Scope)
+		j.Seeding.IsRevoked = d.sources.Restricted // the publisher may restrict the share during the download
 	}
 	if d.WillReshare() {
 		j.Catalog = d.Catalog

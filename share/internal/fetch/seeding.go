@@ -22,6 +22,8 @@ type Seeding struct {
 	Scope   *report.Scope // of the finished copy; nil: no other peer may read
 	Purpose Purpose
 	Folder  string // path of the finished directory; empty for a single file and for a replica
+	// IsRevoked, if set, reports whether Scope may have become too wide. No other peer may read then.
+	IsRevoked func() bool
 
 	all      *Transfers
 	running  map[content.ID]*Transfer // guarded by all.mu

@@ -211,7 +211,11 @@ func (t *Transfer) ServeTo(scope *report.Scope) {
 	t.scope = scope
 }
 
+// Scope returns which other peers may download from t; nil: none.
 func (t *Transfer) Scope() *report.Scope {
+	if s := t.Seeding; s != nil && s.IsRevoked != nil && s.IsRevoked() {
+		return nil
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.scope

@@ -23,6 +23,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/recipe"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -184,4 +185,32 @@ func TestUnfinishedDeviceDoesNotSpoilRecipes(t *testing.T) {
 	}
 	release()
 	must(t, <-ended)
+}
+
+// A second source that never answers keeps the download waiting after the publisher has refused it.
+func TestDownloadStopsSeedingWhenItsShareIsRestricted(t *testing.T) {
+	t.Parallel()
+	peertest.Simulate(t, func(t *testing.T) {
+		ann, bob := startPeer(t), startPeer(t)
+		ignore := func(*peertest.Liar, uint32, wire.DataRequest) []byte { return []byte{} }
+		silent := peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: peertest.NewLiar(t, nil, ignore).Serve})
+		path := ann.Write(t, "film", sharetest.Bytes(4*mib, "film"))
+		s := ann.Add(t, path, share.AddOptions{})
+		release := ann.HoldUploads(mib)
+		options := share.GetOptions{Dir: bob.Folder, Peers: []peer.AddrInfo{ann.AddrInfo(), silent.AddrInfo()}}
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		ended := bob.StartGet(ctx, names.What{ID: s.ID}, options)
+		stranger := newGroupAsker(t, startPeer(t), bob, []content.ID{s.ID}, 4*mib)
+		stranger.awaitServed(t, 1)
+
+		ann.Add(t, path, share.AddOptions{Scope: share.Scope{To: bob.ID()}})
+		release()
+		time.Sleep(time.Second) // virtual time
+		if groups := stranger.countServed(t.Context()); groups > 0 {
+			t.Errorf("a stranger still gets %d chunk groups", groups)
+		}
+		cancel()
+		<-ended
+	})
 }
