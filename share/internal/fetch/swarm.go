@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/swarm"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // A download that seeds names its share to each source. While it is alone there, it requests data as usual. Once the source
@@ -22,6 +23,8 @@ type membership struct {
 	startGuide func(*Remote)
 	fetches    atomic.Int64 // number of running Fetches that may use a guide
 
+	toldFromOthers map[peer.ID]int64 // guarded by SourceSet.mu; see takeBytesFromOthers
+
 	mu        sync.Mutex // guards all below
 	holders   map[peer.ID]*holder
 	dials     int             // number of holders so far
@@ -32,7 +35,7 @@ type membership struct {
 // JoinSwarm lets the download exchange data with other peers that download this share from the same sources. The caller
 // must serve them what it saves. ctx is the context of the download. Only the first call has an effect.
 func (ss *SourceSet) JoinSwarm(ctx context.Context, share wire.ShareRef) {
-	s := &membership{holders: map[peer.ID]*holder{}}
+	s := &membership{holders: map[peer.ID]*holder{}, toldFromOthers: map[peer.ID]int64{}}
 	s.startGuide = func(r *Remote) {
 		if !ss.closed && ss.engine.node.Speaks(r.id, wire.SwarmProtocol) {
 			ss.group.Go(func() { ss.followGuide(ctx, r, share) })
@@ -81,6 +84,21 @@ func (m *membership) appendHaves(b []byte, told int) (_ []byte, all int) {
 		b = wire.SwarmMessage{Kind: wire.SwarmHave, Key: key}.Append(b)
 	}
 	return b, m.forgotten + len(m.held)
+}
+
+// takeBytesFromOthers returns how many bytes other peers than source have sent since the last call for that source.
+func (ss *SourceSet) takeBytesFromOthers(source peer.ID) (bytes int64) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	for p, stat := range ss.stats {
+		if p != source && stat.Via != report.ViaLocal {
+			bytes += stat.Bytes
+		}
+	}
+	told := ss.membership.Load().toldFromOthers
+	bytes -= told[source]
+	told[source] += bytes
+	return bytes
 }
 
 // guideOf returns the guide through which data should be requested from s, or nil.

@@ -29,8 +29,6 @@ const (
 	reportEvery = 60 * time.Millisecond
 	urgentBytes = content.GroupSize
 	urgentFiles = 32
-	// linkRateMin is the rate, in bytes per second, at which a chunk group arrives before a guide loses patience.
-	linkRateMin = content.GroupSize / 4
 	// farewellMax is how long an ending download waits until the guide has read its last reports.
 	farewellMax = 250 * time.Millisecond
 )
@@ -122,7 +120,7 @@ func (g *guide) run(ctx context.Context) error {
 		return g.readAdvice(running)
 	})
 	err := g.writeReports(running)
-	if ctx.Err() != nil && g.isLeading.Load() {
+	if ctx.Err() != nil && len(g.listHolders()) > 0 {
 		g.sendLastReports(hungUp)
 	}
 	g.stream.Reset() // ends readAdvice
@@ -303,7 +301,7 @@ func (g *guide) reviewLinks() {
 			g.reportReach(number, r)
 		}
 	}
-	leads := failed < len(g.holders) && !g.isLimitTooLow(1+len(g.holders)-failed)
+	leads := failed < len(g.holders)
 	g.mu.Unlock()
 
 	g.lacksHolder.Store(failed > 0)
@@ -314,13 +312,6 @@ func (g *guide) reviewLinks() {
 		g.source.recallRequests()
 	}
 	g.sources.changed.Ring()
-}
-
-// isLimitTooLow reports whether the download's own rate limit would make so many links look slow. The guide would then have
-// groups requested again that are already on their way.
-func (g *guide) isLimitTooLow(links int) bool {
-	limit := lowestRateLimit(g.source.controlLane().stream)
-	return limit > 0 && limit < int64(links)*linkRateMin
 }
 
 // reportReach is called with nil for a holder that can't be reached. The caller holds g.mu.
@@ -344,6 +335,9 @@ func (g *guide) flushReports(within time.Duration) error {
 		haves, g.told = g.membership.appendHaves(nil, before)
 		g.skipsLeft.Add(int64(g.told - before))
 	}
+	if len(g.listHolders()) > 0 {
+		haves = g.appendBytesFromOthers(haves)
+	}
 	g.mu.Lock()
 	b := append(g.reports, haves...)
 	g.reports, g.reportBytes = nil, 0
@@ -356,6 +350,14 @@ func (g *guide) flushReports(within time.Duration) error {
 	}
 	_, err := g.stream.Write(b)
 	return err
+}
+
+// appendBytesFromOthers lets the source's screens show how much the download has, although the source has sent only a part.
+func (g *guide) appendBytesFromOthers(b []byte) []byte {
+	for bytes := g.sources.takeBytesFromOthers(g.source.id); bytes > 0; bytes -= content.GroupSize {
+		b = wire.SwarmMessage{Kind: wire.SwarmOthers, Count: uint32(min(bytes, content.GroupSize))}.Append(b)
+	}
+	return b
 }
 
 // countWait returns how long the download has waited for useful advice. It counts in steps, so that a pause of this machine

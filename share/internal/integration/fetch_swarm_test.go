@@ -66,8 +66,8 @@ func TestSwarmSparesTheSharer(t *testing.T) {
 		must(t, err)
 		copies := float64(stats.Sent) / size
 		t.Logf("the sharer has sent %.2f copies", copies)
-		if copies > 2 {
-			t.Error("want at most 2")
+		if copies > 1.25 {
+			t.Error("want at most 1.25")
 		}
 	})
 }

@@ -129,7 +129,7 @@ func (w *swarmServer) sendAdvice(ctx context.Context, batches <-chan []wire.Swar
 	for {
 		changed := w.swarms.changed.Next()
 		advice, isWaiting := w.recordAndAdvise(reports)
-		w.tally.countFromHolders(w.takeBytesFromHolders())
+		w.tally.countFromHolders(countBytesFromOthers(reports))
 		if err := w.writeAdvice(advice); err != nil {
 			return err
 		}
@@ -162,10 +162,13 @@ func (w *swarmServer) recordAndAdvise(reports []wire.SwarmMessage) (advice []wir
 	return w.member.Advise(now), w.member.IsWaiting()
 }
 
-func (w *swarmServer) takeBytesFromHolders() int64 {
-	w.swarms.mu.Lock()
-	defer w.swarms.mu.Unlock()
-	return w.member.TakeBytesFromHolders()
+func countBytesFromOthers(reports []wire.SwarmMessage) (bytes int64) {
+	for _, m := range reports {
+		if m.Kind == wire.SwarmOthers {
+			bytes += int64(m.Count)
+		}
+	}
+	return bytes
 }
 
 func (w *swarmServer) writeAdvice(advice []wire.SwarmMessage) error {

@@ -11,11 +11,12 @@ const (
 	// ReviewEvery is how often Advise must be called while a download is waiting.
 	ReviewEvery = 80 * time.Millisecond
 
-	// A download waits for another device patienceFactor times as long as the source would need for the group, and at most
-	// for patienceMax. Before the source's first answer it waits for patienceFirst.
+	// A download waits for another device patienceFactor times as long as the source would need for the group. Before the
+	// source's first answer it waits for patienceFirst.
 	patienceFactor = 3
 	patienceFirst  = 2 * time.Second
-	patienceMax    = 5 * time.Second
+	// holdBackMax is how long an idle source can hold a group back because it is on its way to another device.
+	holdBackMax = 5 * time.Second
 	// A request has failed after twice that patience, and at the earliest after overdueMin.
 	overdueMin = 2 * time.Second
 
@@ -46,8 +47,8 @@ func (m *Member) patience(w *want) time.Duration {
 	if m.source.rate == 0 {
 		return patienceFirst
 	}
-	seconds := min(patienceFactor*float64(w.bytes)/m.source.rate, patienceMax.Seconds())
-	return min(m.source.queueTime()+time.Duration(seconds*float64(time.Second)), patienceMax)
+	seconds := patienceFactor * float64(w.bytes) / m.source.rate
+	return m.source.queueTime() + time.Duration(seconds*float64(time.Second))
 }
 
 func (m *Member) isOverdue(w *want, waited time.Duration) bool {
@@ -56,12 +57,21 @@ func (m *Member) isOverdue(w *want, waited time.Duration) bool {
 
 func (m *Member) isAskedOfHolder(w *want) bool { return w.request != nil && w.request.link != m.source }
 
+// failOverdueRequests blames no holder while the source is as late, because the download's own line may be slow.
 func (m *Member) failOverdueRequests(now time.Duration) {
+	var sourceWait time.Duration
+	for _, w := range m.byAge {
+		if w.request != nil && w.request.link == m.source {
+			sourceWait = max(sourceWait, now-w.request.askedAt)
+		}
+	}
 	for _, w := range m.byAge {
 		if !m.isAskedOfHolder(w) {
 			continue
 		}
-		if w.request.link.isUnreachable || m.isOverdue(w, now-w.request.askedAt) {
+		waited := now - w.request.askedAt
+		isLate := waited > patienceFactor*sourceWait && m.isOverdue(w, waited)
+		if isLate || w.request.link.isUnreachable {
 			m.failRequest(w, now)
 		}
 	}
@@ -173,8 +183,14 @@ func (r *round) askSource(waiting []*want) {
 		if !r.source.hasRoom() {
 			return
 		}
+		if w.request != nil {
+			continue
+		}
 		isUnderWay := !w.group.held.overlaps(&r.usable) && r.isSoonAt(w, &r.usable)
-		if w.request == nil && !isUnderWay {
+		if isUnderWay && w.heldBackUntil == 0 {
+			w.heldBackUntil = r.now + holdBackMax
+		}
+		if !isUnderWay || r.now > w.heldBackUntil {
 			r.beginRequest(w, r.source, r.now)
 		}
 	}

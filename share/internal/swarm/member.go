@@ -24,8 +24,6 @@ type Member struct {
 	wants  map[wire.GroupKey]*want
 	byAge  []*want // the oldest first; may include ended ones
 	advice []wire.SwarmMessage
-
-	fromHolders int64
 }
 
 type want struct {
@@ -33,6 +31,8 @@ type want struct {
 	request  *request // nil: it waits for a link
 	bytes    int32
 	failures uint8 // of holders
+
+	heldBackUntil time.Duration // see holdBackMax; 0: it was not held back yet
 }
 
 type request struct {
@@ -43,12 +43,6 @@ type request struct {
 
 // IsWaiting reports whether the download wants any chunk group.
 func (m *Member) IsWaiting() bool { return len(m.wants) > 0 }
-
-// TakeBytesFromHolders returns how many bytes the download has reported from holders since the last call.
-func (m *Member) TakeBytesFromHolders() (bytes int64) {
-	bytes, m.fromHolders = m.fromHolders, 0
-	return bytes
-}
 
 // Record notes a message of the download. Call Advise after each batch of messages.
 func (m *Member) Record(msg wire.SwarmMessage, now time.Duration) {
@@ -128,9 +122,6 @@ func (m *Member) recordOutcome(w *want, msg wire.SwarmMessage, now time.Duration
 	case wire.SwarmGot:
 		if isCurrent {
 			w.request.link.recordDelivery(w.request, int64(w.bytes), now)
-		}
-		if msg.Holder != wire.TheSource {
-			m.fromHolders += int64(w.bytes)
 		}
 		m.endRequest(w)
 		w.group.arriving.add(m.device.number) // until it is on the disk

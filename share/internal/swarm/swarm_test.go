@@ -107,3 +107,23 @@ func TestMemoryIsLimitedWhateverPeersReport(t *testing.T) {
 		t.Error("want less than 32 MiB")
 	}
 }
+
+func TestPeerCannotKeepAGroupFromOthersByAskingAgain(t *testing.T) {
+	var d Dispatcher
+	ann, liar := d.Join("", "ann", ""), d.Join("", "liar", "")
+	for _, m := range []*Member{ann, liar} {
+		m.Advise(0)
+		m.Record(wire.SwarmMessage{Kind: wire.SwarmFar, Holder: wire.TheSource, Count: 1}, 0)
+	}
+	ann.Record(wire.SwarmMessage{Kind: wire.SwarmFar, Holder: liar.device.number, Count: 1}, 0)
+	ann.Record(wire.SwarmMessage{Kind: wire.SwarmWant, Key: 7}, 0)
+	for now := ReviewEvery; now < 2*holdBackMax; now += ReviewEvery {
+		liar.Record(wire.SwarmMessage{Kind: wire.SwarmUnwant, Key: 7}, now)
+		liar.Record(wire.SwarmMessage{Kind: wire.SwarmWant, Key: 7}, now)
+		liar.Advise(now)
+		if len(ann.Advise(now)) > 0 {
+			return
+		}
+	}
+	t.Error("ann still waits")
+}

@@ -50,6 +50,7 @@ const (
 	SwarmHave   SwarmKind = 0x05 // it serves Key
 	SwarmFar    SwarmKind = 0x06 // Holder takes Count requests at a time; 0: it can't be reached
 	SwarmNear   SwarmKind = 0x07 // the same for a holder on the local network
+	SwarmOthers SwarmKind = 0x08 // it has got another Count bytes from other peers than the source
 )
 
 // Messages of a source.
