@@ -200,7 +200,11 @@ func TestDownloadStopsSeedingWhenItsShareIsRestricted(t *testing.T) {
 		options := share.GetOptions{Dir: bob.Folder, Peers: []peer.AddrInfo{ann.AddrInfo(), silent.AddrInfo()}}
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		ended := bob.StartGet(ctx, names.What{ID: s.ID}, options)
+		ended := make(chan error, 1)
+		go func() {
+			_, err := bob.Lib.Get(ctx, names.What{Name: s.Name, Publisher: ann.ID()}, options)
+			ended <- err
+		}()
 		stranger := newGroupAsker(t, startPeer(t), bob, []content.ID{s.ID}, 4*mib)
 		stranger.awaitServed(t, 1)
 
