@@ -61,9 +61,9 @@ type seededFile struct {
 }
 
 const (
-	// seededBytesMax limits the memory for the saved files of all downloads. It is enough for about 40,000 small files, or
-	// for 90 GiB of large ones. The oldest are forgotten first.
-	seededBytesMax = 12 << 20
+	// seededBytesMax limits the memory for the saved files of all downloads. It is enough for about 14,000 small files, or
+	// for 30 GiB of large ones. The oldest are forgotten first. Garbage collection makes the process grow by twice as much.
+	seededBytesMax = 4 << 20
 	// seededFileBytes is the memory for one file, without its names and its outboard.
 	seededFileBytes = 224
 )
