@@ -88,11 +88,6 @@ func (cl *Client) challengeMember(ctx context.Context, name Peer, p Pin) (proved
 	return err == nil
 }
 
-// Proved is the number of replicas of a pin that were just proved by their members. InPlace is 1 if one of
-// them is this peer's replica and consists of the user's own files: see MemberOptions.Adopt. Elsewhere is how many of
-// them are on other devices.
-type Proved struct{ Copies, InPlace, Elsewhere int }
-
 // Prove asks all members with a replica of a pin to prove that they have it. It reports failures to the
 // group, which repairs the replicas.
 func (cl *Client) Prove(ctx context.Context, p Pin) (proved Proved, err error) {

@@ -19,15 +19,10 @@
 //	g, recovery, err := groups.Create(ctx, "office", coord.MemberOptions{})
 //	group := groups.Client(g.ID())
 //	token, err := group.Invite(ctx, coord.AsVoter, time.Hour) // for another peer's Join
-//	s, err := peer.Add(ctx, "report.pdf", share.AddOptions{})
-//	pin := groups.PinOf(s)
-//	pin.Replicas = 1 // the default is 3, which needs three members
-//	_, err = group.Pin(ctx, pin)
+//	pinned, err := group.PinPath(ctx, "report.pdf", coord.PinPathOptions{Replicas: 1, Wait: true})
 //
-// Replicas are made in the background. When all exist, HealthOf returns HealthOK:
-//
-//	pins, _, err := group.PinsOf(ctx, []content.ID{s.ID}, coord.ReadOptions{}, false)
-//	ok := coord.HealthOf(pins[0], group.Holdings(ctx, pins)[s.ID]).Health == coord.HealthOK
+// The default is 3 replicas, which needs three members. Client.Pin only writes a pin to the list, and protects no version that it
+// replaces.
 //
 // If there already is a node and a library, open the groups before the node runs. Without a Store, this peer
 // stores no replicas:
@@ -42,7 +37,8 @@
 // # The path of a pin
 //
 //	cli/internal/grouping/pin.go the command sends the pin to this peer's daemon
-//	cli/control/groups/pins.go   the daemon sends it to the group
+//	cli/control/groups/pins.go   the daemon finds what the text means
+//	pinner_job.go                Pinner.BeginPin records the files, and protects the version that they replace
 //	client_write.go              Client.Pin creates the request
 //	client.go                    Client.sendWithRetries finds the leader
 //	internal/ask/links.go        sends the request to a member
@@ -63,6 +59,8 @@
 //	group_     one membership: its states, damage and connections
 //	serve_     admitting other peers, and answering their requests
 //	client_    sending requests to a group
+//	pinner_    the life of a pin on the device that makes it
+//	start.go   connecting the groups with a library
 //	join.go    becoming a member
 //	follow.go  reading a group without being a member
 //	epoch_     recovery without a quorum, which begins a new epoch of the group
@@ -79,6 +77,7 @@
 //	record    group.json, the group's ID, and the records that begin epochs
 //	wire      requests, answers and errors between members and clients
 //	replica   this peer's replicas
+//	pinning   the decisions of the device that pins
 //	lead      the work of the leader
 //	answer    permissions and answers that only need the state
 //	ask       streams of requests to members
@@ -123,7 +122,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/ask"
 	"github.com/p2pshare/p2pshare/coord/internal/follower"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
@@ -134,8 +132,6 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -188,6 +184,7 @@ type Coord struct {
 	log      *slog.Logger
 	links    *ask.Links
 	sim      simSettings
+	pinner   *Pinner
 	copies   *replica.Inventory // nil: this peer stores no replicas
 	followed *follower.Set      // groups that this peer follows; a group that it has just joined may still be in the set
 	// streams is a context. Close cancels it to reset the streams that other peers have opened.
@@ -233,6 +230,7 @@ func Open(n *node.Node, config Config) (*Coord, error) {
 			g.processMemberRefusal(e)
 		}
 	})
+	c.pinner = newPinner(c)
 	c.streams, c.closeStreams = context.WithCancel(context.Background())
 	c.copies = replica.NewInventory(config.Store, n.ID(), config.FetchMax, c.log)
 	var err error
@@ -397,40 +395,4 @@ func (c *Coord) ownAddrs() []string {
 		}
 	}
 	return list
-}
-
-// Start is like share.Start, for a peer that also takes part in groups. The node, the library and the groups
-// are running when it returns. The library also looks up names in the groups, and stores their replicas
-// unless c.Store is set. n.Dir or c.Dir must be set, because groups are stored on disk.
-//
-// The peer's Close also closes the Coord. If the peer stops because of an error, for example a failing disk,
-// the peer's Wait returns that error. If a disk hangs, Close and Wait also hang: see Failed.
-func Start(ctx context.Context, n node.Config, l share.Config, c Config) (*share.Peer, *Coord, error) {
-	var groups *Coord
-	if l.FindPinGroup == nil {
-		l.FindPinGroup = func(p peer.ID, id content.ID) (string, bool) { return groups.FindPinGroup(p, id) }
-	}
-	if l.IsPinnedWith == nil {
-		l.IsPinnedWith = func(p peer.ID, id content.ID) bool { return groups.IsPinnedWith(p, id) }
-	}
-	if l.IsKey == nil {
-		l.IsKey = func(seed [32]byte) bool { return groups.IsRecoveryKey(seed) }
-	}
-	p, err := share.Start(ctx, n, l, func(n *node.Node, library *share.Library) (share.Part, error) {
-		if c.Store == nil {
-			c.Store = library
-		}
-		var err error
-		if groups, err = Open(n, c); err != nil {
-			return nil, err
-		}
-		library.SetIndex(groups.Resolve, func() bool { return len(groups.Known()) > 0 })
-		library.SetVersionIndex(groups.ResolveVersions)
-		library.SetSearchIndex(groups.Search)
-		return groups, nil
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	return p, groups, nil
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // Create a group with one peer, and pin a file. Other peers can join with an invitation, and then store
@@ -44,28 +43,11 @@ func Example() {
 	if err := os.WriteFile(path, []byte("all is well\n"), 0o644); err != nil {
 		log.Fatal(err)
 	}
-	s, err := peer.Add(ctx, path, share.AddOptions{})
+	pinned, err := groups.Client(office.ID()).PinPath(ctx, path, coord.PinPathOptions{Replicas: 1, Wait: true}) // the default is 3
 	if err != nil {
 		log.Fatal(err)
 	}
-	group := groups.Client(office.ID())
-	pin := groups.PinOf(s)
-	pin.Replicas = 1 // the default is 3
-	if _, err := group.Pin(ctx, pin); err != nil {
-		log.Fatal(err)
-	}
-
-	for { // the replica is made in the background
-		pins, _, err := group.PinsOf(ctx, []content.ID{s.ID}, coord.ReadOptions{}, false)
-		if err != nil {
-			log.Fatal(err)
-		}
-		if len(pins) == 1 && len(pins[0].Copies) == pins[0].Wanted {
-			fmt.Println(pins[0].Names, pins[0].Size, "bytes,", len(pins[0].Copies), "copy")
-			return
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	fmt.Println(pinned.Name+":", pinned.Verdict.Message)
 	// Output:
-	// [report.txt] 12 bytes, 1 copy
+	// report.txt: 1 of 1 are verified, but none on another device: keep your file
 }

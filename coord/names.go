@@ -29,8 +29,10 @@ type (
 	Peer      = report.Peer      // a peer ID as text
 	Pin       = report.Pin       // a file or directory that the group keeps, with its replicas
 	PinHealth = report.PinHealth // the state of a pin's replicas, with their progress
+	Pinned    = report.Pinned    // the result of Client.PinPath
 	Plan      = report.Plan      // the effect of a Proposal
 	Problem   = report.Problem   // the reason why a member has no replica
+	Proved    = report.Proved    // the replicas of a pin that were just proved
 	Quorum    = report.Quorum    // the number of voters, and how many of them are online
 	Roles     = report.Roles     // a peer's permissions
 	Source    = report.Source    // a peer that has the content when it is pinned

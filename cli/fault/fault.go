@@ -299,6 +299,9 @@ func Of(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
 	}
+	if e, ok := errors.AsType[*coord.PinError](err); ok {
+		return convertPinError(e)
+	}
 	if route, ok := errors.AsType[*node.NoRouteError](err); ok && !errors.Is(err, context.Canceled) {
 		return explainNoRoute(route)
 	}
@@ -377,6 +380,15 @@ func Of(err error) *Error {
 	}
 	e.Reason = e.Code.Reason()
 	return e
+}
+
+// convertPinError takes only the exit code from the table of causes.
+func convertPinError(e *coord.PinError) *Error {
+	code := Failed
+	if e.Cause != nil {
+		code = Of(e.Cause).Code
+	}
+	return &Error{Code: code, Reason: code.Reason(), Message: e.Message, Hint: e.Hint, Kind: e.Kind, Key: e.Key, Values: e.Values}
 }
 
 // markOutcomeUnknown adds to e that a change to a group may or may not have been made. It replaces the code NoQuorum by

@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -162,3 +163,22 @@ func (h PinHealth) percentDownloaded() int64 {
 	}
 	return min(99, int64(float64(h.Done)/float64(h.Total)*100))
 }
+
+// Expiry returns the time at which the pin ends. The zero time means never.
+func (p Pin) Expiry() time.Time {
+	if p.Expires == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(p.Expires)
+}
+
+// HasPlannedReplicas reports whether all planned members have their replicas, and at least one does.
+func (p Pin) HasPlannedReplicas() bool {
+	lacksReplica := func(holder Peer) bool { return !slices.Contains(p.Copies, holder) }
+	return len(p.Copies) > 0 && !slices.ContainsFunc(p.Holders, lacksReplica)
+}
+
+// Proved is the number of replicas of a pin that were just proved by their members. InPlace is 1 if one of
+// them is this peer's replica and consists of the user's own files: see coord.MemberOptions.Adopt. Elsewhere is how many of
+// them are on other devices.
+type Proved struct{ Copies, InPlace, Elsewhere int }

@@ -28,12 +28,12 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -88,10 +88,7 @@ func New(c Config) *Index {
 }
 
 // IsSealed reports whether a name in a group is that of a sealed content, or a second name of one.
-func IsSealed(name string) bool {
-	main, _ := cutSuffix(share.Name(name))
-	return len(main) == len(seal.PinPrefix)+26 && strings.HasPrefix(name, seal.PinPrefix)
-}
+func IsSealed(name string) bool { return pinning.IsSealed(name) }
 
 // nameKey returns the name key of the owner for whom this peer seals or restores contents, or nil if there is
 // none.

@@ -22,8 +22,11 @@ func cutSuffix(name share.Name) (main, suffix share.Name) {
 	return name[:len(name)-len(suffix)], suffix
 }
 
-func isSecondName(p share.Indexed) bool {
-	_, suffix := cutSuffix(p.Name)
+func isSecondName(p share.Indexed) bool { return HasSuffix(p.Name) }
+
+// HasSuffix reports whether name has the form of a second name.
+func HasSuffix(name share.Name) bool {
+	_, suffix := cutSuffix(name)
 	return suffix != ""
 }
 

@@ -132,14 +132,14 @@ func (s *Server) findWeakPins(ctx context.Context, g coord.Known, state *GroupSt
 	if err != nil {
 		return weakPins{isUnknown: true}
 	}
-	holdings, idle := cl.Holdings(ctx, withoutOfflineHolders(pins, state)), anyMemberStoresNothing(ctx, cl)
+	holdings, idle := cl.Holdings(ctx, withoutOfflineHolders(pins, state)), cl.AnyMemberStoresNothing(ctx)
 	for _, p := range pins {
 		h := coord.HealthOf(p, holdings[p.ID])
 		one := weakPin{name: p.ID.Short()}
 		if len(p.Names) > 0 {
 			one.name = share.Escape(p.Names[0])
 		}
-		one.remedy, _ = suggestRemedy(p, h, idle)
+		one.remedy, _ = coord.SuggestRemedy(p, h, idle)
 		switch h.Health {
 		case coord.HealthLost:
 			weak.lost = append(weak.lost, one)

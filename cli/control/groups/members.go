@@ -223,28 +223,9 @@ func (s *Server) drainAndLeave(ctx context.Context, c *coord.Coord, req GroupReq
 
 // OtherMembers returns the other members of the groups that this peer is a member of, as far as it knows. c is
 // nil if this peer can't take part in groups.
-func OtherMembers(ctx context.Context, self peer.ID, c *coord.Coord) (all []peer.ID) {
+func OtherMembers(ctx context.Context, _ peer.ID, c *coord.Coord) []peer.ID {
 	if c == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, membersWait)
-	defer cancel()
-	for _, k := range c.Known() {
-		if k.Follows {
-			continue
-		}
-		members, _, err := c.Client(k.ID).Members(ctx, coord.ReadOptions{Stale: true})
-		if err != nil { // the group has stopped, or this peer has left it
-			continue
-		}
-		for _, m := range members {
-			if p, err := peer.Decode(string(m.Peer)); err == nil && p != self && !slices.Contains(all, p) {
-				all = append(all, p)
-			}
-		}
-	}
-	return all
+	return c.OtherMembers(ctx)
 }
-
-// membersWait limits the time for reading the members of all groups. A running member answers from its own state.
-const membersWait = 2 * time.Second

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/report"
 )
 
 func TestVerdictForAnswersOfEarlierDaemons(t *testing.T) {
@@ -12,22 +12,22 @@ func TestVerdictForAnswersOfEarlierDaemons(t *testing.T) {
 	for _, x := range []struct {
 		fields string
 		waited bool
-		want   pinning.Reason
+		want   report.Reason
 	}{
-		{complete + `,"may_go":true`, false, pinning.Safe},
-		{short + `,"may_go":true`, true, pinning.Safe},
-		{complete, false, pinning.Unexplained},
-		{short, true, pinning.Unexplained},
-		{short, false, pinning.Copying},
-		{complete + `,"edited":"/a"`, true, pinning.Edited},
-		{complete + `,"in_place":true`, true, pinning.InPlace},
-		{short + `,"only_here":true`, true, pinning.OnlyHere},
-		{complete + `,"omitted":[".git"]`, true, pinning.LacksFiles},
-		{complete + `,"left_out":1,"may_go":true`, true, pinning.LacksFiles},
-		{complete + `,"sealed":{"ungranted":"12D3KooWFjzS6epMbrroYwsvcZKy4DqbKzmmDqBogU8h4D35tQuW"}`, true, pinning.Unrestorable},
-		{complete + `,"expires":"2030-05-01T12:00:00Z"`, true, pinning.Expires},
-		{`"state":"degraded","wanted":3`, false, pinning.NoHolder},
-		{`"wanted":0`, false, pinning.Copying},
+		{complete + `,"may_go":true`, false, report.ReasonSafe},
+		{short + `,"may_go":true`, true, report.ReasonSafe},
+		{complete, false, report.ReasonUnexplained},
+		{short, true, report.ReasonUnexplained},
+		{short, false, report.ReasonCopying},
+		{complete + `,"edited":"/a"`, true, report.ReasonEdited},
+		{complete + `,"in_place":true`, true, report.ReasonInPlace},
+		{short + `,"only_here":true`, true, report.ReasonOnlyHere},
+		{complete + `,"omitted":[".git"]`, true, report.ReasonLacksFiles},
+		{complete + `,"left_out":1,"may_go":true`, true, report.ReasonLacksFiles},
+		{complete + `,"sealed":{"ungranted":"12D3KooWFjzS6epMbrroYwsvcZKy4DqbKzmmDqBogU8h4D35tQuW"}`, true, report.ReasonUnrestorable},
+		{complete + `,"expires":"2030-05-01T12:00:00Z"`, true, report.ReasonExpires},
+		{`"state":"degraded","wanted":3`, false, report.ReasonNoHolder},
+		{`"wanted":0`, false, report.ReasonCopying},
 		{complete + `,"verdict":{"reason":"of a later version"}`, true, "of a later version"},
 	} {
 		var d Pinned

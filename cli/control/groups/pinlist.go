@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
@@ -127,7 +126,7 @@ func sendPins(ctx context.Context, cl *coord.Client, o pinListing, out *api.Stre
 	defer cancel(nil)
 	first := time.AfterFunc(pinsWait, func() { cancel(context.DeadlineExceeded) })
 	defer first.Stop()
-	o.idle = anyMemberStoresNothing(ctx, cl)
+	o.idle = cl.AnyMemberStoresNothing(ctx)
 	for page, err := range cl.PinPages(ctx, o.ReadOptions) {
 		first.Stop()
 		if err != nil {
@@ -185,7 +184,7 @@ func pinLines(p coord.Pin, holdings map[coord.Peer]coord.Holding, page coord.Pin
 	h := coord.HealthOf(p, holdings)
 	line := PinLine{ID: p.ID, Kind: share.Kind(p.Kind.String()), Size: p.Size, Replicas: p.Replicas, PinState: pinState(h),
 		Copies: []PinCopy{}, Doubted: p.Unproven, Absent: p.Absent, Unknown: p.Unknown, Lack: p.Lack, By: p.By, Index: p.Index, Stale: how.Stale, Cut: page.Cut}
-	line.Remedy, line.RemedyKey = suggestRemedy(p, h, how.idle)
+	line.Remedy, line.RemedyKey = coord.SuggestRemedy(p, h, how.idle)
 	if p.Replicas == coord.ReplicasAll {
 		line.Replicas, line.All = p.Wanted, true
 	}
@@ -202,7 +201,7 @@ func pinLines(p coord.Pin, holdings map[coord.Peer]coord.Holding, page coord.Pin
 	if how.Stale {
 		line.Age = page.Age.Seconds()
 	}
-	line.Expires = pinning.ExpiryOf(p).UTC()
+	line.Expires = p.Expiry().UTC()
 	if len(p.Names) == 0 {
 		p.Names = []string{""}
 	}
@@ -322,7 +321,7 @@ func (f *pinsFollowed) sendIfChanged(ctx context.Context, g coord.Known, told *p
 	pins := page.Pins[:min(len(page.Pins), pinsShown)]
 	cl := f.server.cfg.Coord.Client(g.ID)
 	has := cl.Holdings(ctx, pins)
-	how := pinListing{idle: anyMemberStoresNothing(ctx, cl), sealed: f.server.listOpenableSealedPins(ctx, g)}
+	how := pinListing{idle: cl.AnyMemberStoresNothing(ctx), sealed: f.server.listOpenableSealedPins(ctx, g)}
 	now := &PinsNow{Group: g.Name, ID: g.ID.String(), Pins: []PinLine{}, More: max(0, st.Pins-len(pins))}
 	told.index, told.looked, told.copying = st.Applied, time.Now(), false
 	for _, p := range pins {

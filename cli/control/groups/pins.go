@@ -3,16 +3,13 @@ package groups
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
-	"path/filepath"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -47,16 +44,6 @@ type PinRequest struct {
 	// kind pin_other_device, and one that would replace the version from another path with pin_other_path
 	Ask        bool `json:"ask,omitempty" older:"omit"`
 	AllowEmpty bool `json:"allow_empty,omitempty" older:"omit"` // true: a directory without files may replace one with files
-}
-
-// pinOrder is a request with what this peer adds to it.
-type pinOrder struct {
-	PinRequest
-	seen       coord.Expect // see pinName
-	sealedPath string       // the user's file or directory, if the request is for its sealed form
-	leftOut    []share.Path // files of the directory that keep changing
-
-	renewedName share.Name // the name to pin under, if this peer pins the new state of changed files; otherwise empty
 }
 
 // Pinned is the answer of POST /pins, or the last event of its stream.
@@ -112,17 +99,29 @@ type Pinned struct {
 	Renewed bool `json:"renewed,omitempty"`
 
 	// Whether the local file can be deleted, and why. Left out: the request is brief, or this is the event "sealed".
-	Verdict pinning.Verdict `json:"verdict,omitzero"`
+	Verdict report.Verdict `json:"verdict,omitzero"`
 
 	Sealed *SealedPin `json:"sealed,omitempty"` // the file or directory, if the pin is sealed; the other fields then describe what the members see
 	// the file or directory, if a sealed name went back to an earlier version that this peer can open
 	Earlier *EarlierSealed `json:"earlier,omitempty"`
 	api.Told
-
-	here   pinnedHere
-	checks originalChecks
-	owned  ownedPin
 }
+
+// These types are parts of Pinned.
+type (
+	Replacement = report.Replacement
+	KeptVersion = report.KeptVersion
+)
+
+// The kinds of the errors that a client can turn into a question.
+const (
+	// KindOtherDevice has the values device, with the name for users, and peer. To agree, repeat the request without Ask.
+	KindOtherDevice = "pin_other_device"
+	// KindOtherPath is for a name that this device has pinned from another path. To agree, repeat the request without Ask.
+	KindOtherPath = "pin_other_path"
+	// KindEmpty is for an empty directory that would replace a full one. To agree, repeat the request with AllowEmpty.
+	KindEmpty = "pin_empty"
+)
 
 // Copied reports the state of a pin's replicas to a client that waits for them.
 type Copied struct {
@@ -149,34 +148,7 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 	if req.Sealed != nil {
 		return s.sealAndPin(r.Context(), c, req, out)
 	}
-	done, pinned, err := s.shareAndPin(r.Context(), c, pinOrder{PinRequest: req, seen: coord.ExpectAny})
-	if err != nil {
-		return nil, err
-	}
-	defer s.finishPin(r.Context(), done)
-	if req.Wait {
-		out.Begin(api.ContentTypeLines)
-		if err := s.awaitProvenReplicas(r.Context(), pinned, req, done, out); err != nil {
-			return nil, err
-		}
-	}
-	if req.Wait && done.Path != "" {
-		s.compareWithRecord(r.Context(), done)
-	}
-	if done.Kind == share.KindDir && done.Path != "" {
-		done.recordOmitted(s.records.ListOmitted(r.Context(), s.findPinnedVersion(done)))
-	}
-	if req.Wait || !req.Brief {
-		done.recordVerdict()
-	}
-	return done, nil
-}
-
-// finishPin is called at the end of a request that has pinned something, also if the client has stopped waiting.
-func (s *Server) finishPin(ctx context.Context, d *Pinned) {
-	hasCopies := d.checks.proved != nil && d.checks.proved.Copies > 0
-	s.ownPin(ctx, d.owned, hasCopies)
-	s.finishRecord(ctx, d.here, hasCopies, nil)
+	return s.findAndPin(r.Context(), c, req, out)
 }
 
 // clockOffsetFromClient returns how far this peer's clock is ahead of the client's clock. Clients may send their time
@@ -193,172 +165,78 @@ func clockOffsetFromClient(r *http.Request, now time.Time) time.Duration {
 	return 0
 }
 
-// shareAndPin pins what choosePinTarget finds. After a success, the caller must call finishPin or finishRecord.
-func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req pinOrder) (*Pinned, *coord.Client, error) {
+// findAndPin pins what choosePinTarget finds.
+func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest, out *api.Stream) (api.Event, error) {
 	g, err := pickKnownGroup(c, cmp.Or(req.Group, req.parseName().Group))
 	if err != nil {
-		return nil, nil, err
-	}
-	if req.Adopt && g.Follows {
-		return nil, nil, fault.Errorf(fault.Usage, "this device is not a member of %q, so its copy can't count as a replica", share.Escape(g.Name))
+		return nil, err
 	}
 	if pin, ok := s.findSealedSecondName(ctx, g, req.parseName()); ok {
 		req.What = string(pin)
 	}
-	if err := s.refuseIfNameSealed(ctx, g, req.What); err != nil {
-		return nil, nil, err
+	if err := s.pinner.RefuseIfNameSealed(ctx, g, req.What); err != nil {
+		return nil, err
 	}
-	cl := c.Client(g.ID)
-	o, here, err := s.choosePinTarget(ctx, g, cl, req)
+	target, err := s.choosePinTarget(ctx, g, c.Client(g.ID), req)
 	if err != nil {
-		s.finishRecord(ctx, here, false, err)
-		return nil, nil, err
+		return nil, err
 	}
-	o.Name = cmp.Or(req.renewedName, o.Name)
-	o.Replicas, o.Expires = req.Replicas, req.Expires
-	o.Source = c.PinOf(share.Share{}).Source
-	if req.Adopt {
-		c.WillAdopt(o.ID)
-	}
-	var expiry string
-	if !req.Brief || !req.Expires.IsZero() {
-		if pins, _, err := cl.PinsOf(ctx, []content.ID{o.ID}, coord.ReadOptions{}, false); err == nil && len(pins) == 1 {
-			expiry = pinning.ExplainExpiry(o.PinOptions, pins[0])
-		}
-	}
-	isSharedHere, _ := s.cfg.Library.Shares(o.ID) // false after an error
-	replacer := &replacer{server: s, group: g.ID, client: cl, order: req, here: here, new: version{PinOptions: o.PinOptions}}
-	if isSharedHere {
-		replacer.new.sources = []coord.Peer{s.self()}
-	}
-	defer replacer.polls.Wait()
-	index, previous, err := pinName(ctx, cl, o.PinOptions, req.seen, isSharedHere, req.Replace, replacer.protect)
-	if !isCertainFailure(ctx, err) {
-		replacer.recordOrigin()
-	}
-	owned := newOwnedPin(g.ID, o.Name, o.ID, here.path)
+	job, err := s.pinner.BeginPin(ctx, g, req.makeOrder(target.PinTarget, out))
 	if err != nil {
-		if !isCertainFailure(ctx, err) && s.owned.get(owned.key()) == nil {
-			s.ownPin(ctx, owned, false)
-		}
-		s.finishRecord(ctx, here, false, err)
-		return nil, nil, s.explainPinConflict(err, o.PinOptions)
+		return nil, err
 	}
+	defer job.Close(ctx)
 	var earlier *EarlierSealed
-	if goesBack := req.Replace && here.path == ""; goesBack && sealed.IsSealed(string(o.Name)) && s.cfg.Sealed != nil {
-		if earlier, err = s.acceptEarlierSealed(ctx, g, o.Name, o.ID); err != nil {
-			return nil, nil, err
+	goesBack := req.Replace && job.Path == ""
+	if goesBack && sealed.IsSealed(job.Name) && s.cfg.Sealed != nil {
+		if earlier, err = s.acceptEarlierSealed(ctx, g, share.Name(job.Name), job.ID); err != nil {
+			return nil, err
 		}
 	}
-	done := &Pinned{Group: g.Name, Name: string(o.Name), ID: o.ID, Index: index, Holders: []coord.Peer{}, Unverified: o.unverified, Kind: share.KindFile, Expiry: expiry, LeftOut: here.leftOut.Count, Problems: here.leftOut.First,
-		Path: here.path, Assumed: o.assumed, Earlier: earlier, here: here, owned: owned}
-	done.owned.tookName = len(replacer.result.Kept) > 0
-	if here.anew {
-		done.Shared = here.path
+	if req.Wait {
+		out.Begin(api.ContentTypeLines)
 	}
-	done.Listed = o.unlisted && previous != o.ID
-	if previous != o.ID {
-		done.Replaced = previous
+	if err := job.Complete(ctx); err != nil {
+		return nil, err
 	}
-	if o.Kind == coord.KindDir {
-		done.Kind = share.KindDir
-	}
-	if req.Adopt {
-		if err := c.Adopt(ctx, g.ID, o.ID, o.Kind); err != nil {
-			s.finishRecord(ctx, here, false, nil)
-			return nil, nil, err
-		}
-	}
-	if !req.Brief || req.Wait {
-		done.readHealth(ctx, cl, req.Wait)
-	}
-	done.Replacement = replacer.describe(ctx)
-	return done, cl, nil
+	done := encodePinned(g, job.Pinned, nil)
+	done.Unverified, done.Assumed, done.Earlier = target.unverified, target.assumed, earlier
+	return done, nil
 }
 
-// readHealth records the state of a pin that was just made. It records nothing if the group does not answer.
-func (d *Pinned) readHealth(ctx context.Context, cl *coord.Client, willWait bool) {
-	pins, _, err := cl.PinsOf(ctx, []content.ID{d.ID}, coord.ReadOptions{}, false)
-	if err != nil || len(pins) != 1 {
-		return
+func (r PinRequest) makeOrder(target coord.PinTarget, out *api.Stream) coord.PinOrder {
+	o := coord.PinPathOptions{Replicas: r.Replicas, Expires: r.Expires, Replace: r.Replace, AllowEmpty: r.AllowEmpty,
+		Hidden: r.Hidden, Adopt: r.Adopt, Wait: r.Wait, Copies: r.Copies}
+	o.Progress = func(p report.PinProgress) {
+		out.Send(&Copied{ID: p.ID, PinState: pinState(p.PinHealth), Silent: p.Silent})
 	}
-	p := pins[0]
-	health, volunteers := pollExpectedHealth(ctx, cl, p)
-	d.setHealth(p, health, p.Lack != "" && anyMemberStoresNothing(ctx, cl))
-	d.Holders = append(d.Holders, volunteers...)
-	if !willWait && d.Verified >= d.Wanted && !askIfAttrsAwaited(ctx, cl, p) {
-		d.checks.proved = requestProofs(ctx, cl, p)
+	return coord.PinOrder{PinPathOptions: o, Target: target, Ask: r.Ask, Brief: r.Brief}
+}
+
+func encodePinned(g coord.Known, p coord.Pinned, plain *SealedPin) *Pinned {
+	return &Pinned{
+		Group: g.Name, Sealed: plain, MayGo: p.Verdict.Reason == report.ReasonSafe,
+		Name: p.Name, ID: p.ID, Kind: p.Kind, Index: p.Index, Expires: p.Expires, Expiry: p.Expiry, Listed: p.Listed,
+		Holders: p.Holders, State: p.State, Verified: p.Verified, Wanted: p.Wanted, Remedy: p.Remedy, InPlace: p.InPlace, OnlyHere: p.OnlyHere,
+		Path: p.Path, Shared: p.Shared, Edited: p.Edited, Renewed: p.Renewed, LeftOut: p.LeftOut, Problems: p.Problems, Omitted: p.Omitted,
+		Replaced: p.Replaced, Replacement: p.Replacement, Verdict: p.Verdict,
 	}
 }
 
-// roomWait is how long the holders of a new pin may take to report whether their disks have room for it.
-const roomWait = 500 * time.Millisecond
-
-// pollExpectedHealth returns the expected state of a new pin. The group plans with the capacity that each member has
-// promised, but a member's disk may have less space or be broken. So pollExpectedHealth asks the members about
-// their disks. It also returns the members that try to store the pin although the plan has no room.
-func pollExpectedHealth(ctx context.Context, cl *coord.Client, p coord.Pin) (_ coord.PinHealth, volunteers []coord.Peer) {
-	ctx, cancel := context.WithTimeout(ctx, roomWait)
-	defer cancel()
-	holdings := cl.Holdings(ctx, []coord.Pin{p})[p.ID]
-	h, volunteers := coord.HealthOf(p, holdings), coord.ListVolunteers(p, holdings)
-	if h.DiskFull != "" || h.DiskBroken != "" || len(volunteers) > 0 {
-		return h, volunteers
+// ReadVerdict returns d.Verdict. A daemon of an earlier version sends none, so it is then judged from the other fields. waited
+// is true if the request has waited for the replicas. ReadVerdict is for the commands of p2pshare itself.
+func (d *Pinned) ReadVerdict(waited bool) report.Verdict {
+	if d.Verdict.Reason != "" {
+		return d.Verdict
 	}
-	return coord.HealthOf(p, nil), nil
-}
-
-func (d *Pinned) setHealth(p coord.Pin, h coord.PinHealth, anyStoresNothing bool) {
-	d.Holders = append([]coord.Peer{}, p.Holders...)
-	d.State, d.Verified, d.Wanted = h.String(), h.Verified, h.Wanted
-	d.Expires = pinning.ExpiryOf(p).UTC()
-	d.Remedy, _ = suggestRemedy(p, h, anyStoresNothing)
+	p := coord.Pinned{Holders: d.Holders, State: d.State, Verified: d.Verified, Wanted: d.Wanted, Remedy: d.Remedy, Expires: d.Expires,
+		InPlace: d.InPlace, OnlyHere: d.OnlyHere, Path: d.Path, Edited: d.Edited, LeftOut: d.LeftOut, Omitted: d.Omitted}
+	var order *coord.SealedOrder
+	if d.Sealed != nil {
+		order = &coord.SealedOrder{LeftOut: d.Sealed.Count, CannotRestore: d.Sealed.Ungranted != ""}
+	}
+	return coord.JudgeOldAnswer(p, order, d.MayGo, waited)
 }
 
 // kindPinConflict is the kind of the error for a name that already refers to another content.
 const kindPinConflict = "pin_conflict"
-
-func (s *Server) explainPinConflict(err error, o coord.PinOptions) error {
-	var conflict *coord.AnswerError
-	if !errors.Is(err, coord.ErrConflict) || !errors.As(err, &conflict) || conflict.Binding == nil {
-		return err
-	}
-	b, hint := conflict.Binding, "pin the new version with --replace; to keep both pinned, rename this one"
-	var owner share.Values
-	if !s.isSelf(b.By) {
-		hint = "to keep both, rename yours and pin it again; --replace takes the name, and the other one stays pinned under a second name"
-		owner = s.ownerValues(b.By)
-	}
-	return fault.Errorf(fault.Refused, "%q already refers to %s in the group (since log index %d): %s pinned it on %s", share.Escape(string(o.Name)),
-		b.ID.Short(), b.Index, s.peerDisplayName(b.By), time.UnixMilli(b.At).Local().Format("2006-01-02 15:04")).WithHint("%s", hint).OfKind(kindPinConflict).WithKey("", owner)
-}
-
-func (s *Server) self() coord.Peer { return coord.Peer(s.cfg.Node.ID().String()) }
-
-func (s *Server) isSelf(p coord.Peer) bool { return p == s.self() }
-
-// peerDisplayName returns the name of a peer for messages: its ID, after the petname if the user has given it one.
-func (s *Server) peerDisplayName(p coord.Peer) string {
-	if s.isSelf(p) {
-		return "this device"
-	}
-	text := share.Escape(string(p))
-	if id, err := peer.Decode(string(p)); err == nil {
-		if trust, err := s.cfg.Library.Trust(); err == nil && trust.Petname(id) != "" {
-			text = share.Escape(string(trust.Petname(id))) + " (" + text + ")"
-		}
-	}
-	return text
-}
-
-// refuseIfNameSealed returns an error if the owner has a sealed pin with the same base name as what. This check keeps members
-// from reading the next version if the user forgets the flag --sealed.
-func (s *Server) refuseIfNameSealed(ctx context.Context, g coord.Known, what string) error {
-	name, err := share.ParseName(filepath.Base(what))
-	if err != nil || s.cfg.Sealed == nil || !s.cfg.Sealed.HasOwn(ctx, g.Name, name) {
-		return nil
-	}
-	text := share.Escape(string(name))
-	return fault.Errorf(fault.Refused, "%s is sealed in %s, and members could read it if it is pinned without --sealed", text, share.Escape(g.Name)).WithKey("error.is_sealed", nil).
-		WithHint("add --sealed; if members may read it, run p2pshare unpin %s first", fault.QuoteForShell(string(name)))
-}

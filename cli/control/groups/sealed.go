@@ -8,13 +8,11 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/seal"
 )
 
 // SealRequest has the options of a sealed pin, which the members store without being able to read it.
@@ -86,29 +84,24 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 		return nil, explainSealingError(err, req.Path)
 	}
 	defer staged.Release()
-	done, cl, err := s.pinSealedDir(ctx, c, g, req, staged)
+	order := req.makeSealedOrder(staged, out)
+	job, err := s.pinner.BeginPin(ctx, g, order)
 	if err != nil {
 		return nil, explainSealedConflict(err, req.Path)
 	}
-	defer s.finishPin(ctx, done)
-	done.Path = req.Path
-	done.Shared = "" // the path of the encrypted files, which does not help the user
-	begun, err := s.completeSealedPin(ctx, cl, staged, owner, done)
+	defer job.Close(ctx)
+	cl := c.Client(g.ID)
+	begun, err := s.completeSealedPin(ctx, cl, staged, owner, encodePinned(g, job.Pinned, nil))
 	if err != nil {
 		return nil, err
 	}
+	order.Sealed.CannotRestore = begun.Sealed.Ungranted != ""
 	out.Send(begun)
 	s.warnOfOutsideReaders(cl, req.Sealed.Readers, out)
-	if err := s.awaitProvenReplicas(ctx, cl, req, done, out); err != nil {
+	if err := job.Complete(ctx); err != nil {
 		return nil, err
 	}
-	s.compareWithSeal(ctx, done, staged.Head, out)
-	if ctx.Err() != nil {
-		return nil, ctx.Err()
-	}
-	s.findOmittedFromSeal(ctx, done, staged.Head) // files may have been created during the wait
-	done.recordVerdict()
-	return done, s.cfg.Sealed.Unstage(ctx, staged.Dir)
+	return encodePinned(g, job.Pinned, begun.Sealed), s.cfg.Sealed.Unstage(ctx, staged.Dir)
 }
 
 // warnOfOutsideReaders names the readers that could open a sealed pin, but can't download it. Only a member knows them.
@@ -162,7 +155,6 @@ func (s *Server) completeSealedPin(ctx context.Context, cl *coord.Client, staged
 	if err != nil {
 		return nil, err
 	}
-	s.findOmittedFromSeal(ctx, done, h)
 	return &Sealed{*done, link.String(), isFirst}, nil
 }
 
@@ -180,19 +172,11 @@ func (s *Server) acceptEarlierSealed(ctx context.Context, g coord.Known, pin sha
 
 // findSealedSecondName returns the name in the group for a second name as readers see it, such as Photos.before-loss.
 func (s *Server) findSealedSecondName(ctx context.Context, g coord.Known, what share.What) (pin share.Name, ok bool) {
-	_, isSecond := pinning.ParseSecondName(string(what.Name))
-	if !isSecond || !isInGroup(what, g) || what.Prefix != "" {
+	if !sealed.HasSuffix(what.Name) || !isInGroup(what, g) || what.Prefix != "" {
 		return "", false
 	}
 	pin, _ = s.findPinName(ctx, g, what.Name) // after an error, it is the name itself
-	_, isSecond = pinning.ParseSecondName(string(pin))
-	return pin, isSecond && pin != what.Name
-}
-
-func (s *Server) findOmittedFromSeal(ctx context.Context, d *Pinned, h seal.Head) {
-	if h.Kind == share.KindDir {
-		d.recordOmitted(s.cfg.Library.OmittedFromSeal(ctx, d.Path, h.Original.Hidden))
-	}
+	return pin, sealed.HasSuffix(pin) && pin != what.Name
 }
 
 func explainSealedConflict(err error, path string) error {
@@ -219,21 +203,16 @@ func explainSealingError(err error, path string) error {
 	return err
 }
 
-// pinSealedDir pins a sealed directory, but only if the group's pin of that name has not changed since Stage began.
-func (s *Server) pinSealedDir(ctx context.Context, c *coord.Coord, g coord.Known, req PinRequest, staged sealed.Staged) (*Pinned, *coord.Client, error) {
-	cl := c.Client(g.ID)
-	seen := coord.Expect(staged.Pinned.LogIndex)
-	if old := staged.Pinned; staged.Ready {
-		o := coord.PinOptions{Name: old.Name, ID: old.ID, Kind: coord.KindDir, Size: old.Size, Replicas: req.Replicas, Expires: req.Expires}
-		index, _, err := pinName(ctx, cl, o, seen, false, req.Replace, func(context.Context, coord.Binding) error { return coord.ErrConflict })
-		done := &Pinned{Group: g.Name, Name: string(old.Name), ID: old.ID, Index: index, Holders: []coord.Peer{}, Kind: share.KindDir}
-		done.owned = newOwnedPin(g.ID, old.Name, old.ID, "")
-		done.Kept, _ = listHeld(ctx, cl, old.Name) // after an error, the next version reports them
-		return done, cl, err
+func (r PinRequest) makeSealedOrder(staged sealed.Staged, out *api.Stream) coord.PinOrder {
+	old := staged.Pinned
+	target := coord.PinTarget{Path: staged.Dir}
+	if staged.Ready {
+		target = coord.PinTarget{Content: coord.PinOptions{Name: old.Name, ID: old.ID, Kind: coord.KindDir, Size: old.Size}, IsInGroup: true}
 	}
-	order := pinOrder{PinRequest: req, seen: seen, sealedPath: req.Path}
-	order.What, order.Path, order.Sealed, order.Hidden = staged.Dir, staged.Dir, nil, false
-	return s.shareAndPin(ctx, c, order)
+	order := r.makeOrder(target, out)
+	order.Hidden, order.Wait = false, true
+	order.Sealed = &coord.SealedOrder{Path: r.Path, Head: staged.Head, Seen: coord.Expect(old.LogIndex), LeftOut: staged.LeftOut, Progress: out.Progress}
+	return order
 }
 
 // ensureReaderRole grants the role reader to p, the peer that restores sealed files, unless p may read the group already. It
@@ -283,5 +262,5 @@ func (s *Server) mayDeleteSealedDir(ctx context.Context, dir string) bool {
 	if err != nil {
 		return errors.Is(err, coord.ErrRemoved)
 	}
-	return len(pins) == 0 || pinning.HasPlannedReplicas(pins[0])
+	return len(pins) == 0 || pins[0].HasPlannedReplicas()
 }

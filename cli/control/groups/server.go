@@ -1,10 +1,10 @@
 // Package groups implements the control API's operations on groups and on the files that they pin. It
 // converts the results of package coord into JSON for programs and messages for users. Package coord checks
-// the permissions of a request and plans which members store a file. Packages pinning and groupsafety make the other decisions.
+// the permissions of a request, and looks after pins. Package groupsafety decides which changes need --force.
 //
 // Begin reading at Server.Routes. ops.go changes groups, plan.go asks for the effects of a change,
-// recover.go handles backups and lost majorities, and pins.go handles pin requests. replace.go protects the
-// versions that they replace, and owned.go looks after a pin until it has copies.
+// recover.go handles backups and lost majorities, and pins.go handles pin requests. pintarget.go finds
+// what their text means.
 //
 // It is for p2pshare itself, and may change.
 package groups
@@ -131,7 +131,7 @@ type Config struct {
 	Aliases *aliases.Book
 	// IsLinked has no effect any more, because a link has its own record of its files.
 	IsLinked func(content.ID) bool
-	// OriginsDir is where the paths of this peer's pins are stored. Empty: they are not.
+	// OriginsDir has no effect any more, because Coord stores the paths of pins.
 	OriginsDir string
 	// RestoreSealed restores sealed files with their recovery phrase. It is nil if this program can't start a second peer.
 	RestoreSealed RestoreFunc
@@ -139,21 +139,34 @@ type Config struct {
 
 // Server answers the operations on groups and their pins.
 type Server struct {
-	cfg     Config
-	records share.Records
-	running runningPins
-	wake    chan struct{} // wakes Run; capacity 1
-	owned   ownedPins
-	origins originStore
-	weak    sync.Map // the last weakPins, by coord.GroupID
+	cfg    Config
+	pinner *coord.Pinner // nil if Config.Coord is nil
+	weak   sync.Map      // the last weakPins, by coord.GroupID
 
 	restoring sync.Mutex // held during a restore with a recovery phrase, because two peers must not have one identity
 }
 
 func New(cfg Config) *Server {
-	return &Server{cfg: cfg, records: share.RecordsOf(cfg.Library), wake: make(chan struct{}, 1),
-		origins: originStore{dir: cfg.OriginsDir}, owned: ownedPins{byName: map[ownedKey]*ownedPin{}}}
+	s := &Server{cfg: cfg}
+	if cfg.Coord == nil {
+		return s
+	}
+	with := coord.PinnerConfig{Library: cfg.Library, Aliases: cfg.Aliases.All, Quote: fault.QuoteForShell}
+	if cfg.Sealed != nil {
+		with.Sealed = cfg.Sealed
+	}
+	s.pinner = cfg.Coord.ConfigurePinner(with)
+	return s
 }
+
+// Run looks after the pins of this peer until ctx ends.
+func (s *Server) Run(ctx context.Context) {
+	if s.pinner != nil {
+		s.pinner.Run(ctx)
+	}
+}
+
+func (s *Server) isSelf(p coord.Peer) bool { return string(p) == s.cfg.Node.ID().String() }
 
 func (s *Server) requireCoord() (*coord.Coord, error) {
 	if s.cfg.Coord == nil || !s.cfg.Serves {

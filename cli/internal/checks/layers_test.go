@@ -20,7 +20,7 @@ var layers = []struct{ in, packages string }{
 	{"cli", "fault language manual page web"},
 
 	{".", "coord"},
-	{"coord/internal", "answer ask follower lead"},
+	{"coord/internal", "answer ask follower lead pinning"},
 	{"coord/internal", "backup invite replica"},
 	{"coord/internal", "wire"},
 	{"coord/internal", "raftnode raftlog record"},

@@ -6,13 +6,9 @@ import (
 	"errors"
 	"net/netip"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/sync/errgroup"
-
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -24,7 +20,8 @@ import (
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
 )
 
 // OwnPeer is a peer in this process: a node, its library, its groups, and the control API, which this command
@@ -94,28 +91,26 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		inbox = share.InboxAsk
 	}
 	p.Aliases = aliases.Open(aliases.Config{Home: s.Home, Node: p.Node, Members: p.listOtherMembers, Log: log})
-	if p.Library, err = share.Open(p.Node, share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, NoCompression: s.NoCompression, NoYielding: s.NoYielding,
+	libraryConfig := share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, NoCompression: s.NoCompression, NoYielding: s.NoYielding,
 		CacheMax: s.CacheMax, KeepOld: s.KeepOld,
-		Inbox: inbox, Sync: s.Sync, Networks: config.ReadNetworkHistory(s.Home), AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith,
-		PinSources: p.listPinSources, IsKey: p.isRecoveryKey, ProbedAddrs: p.Aliases.ListProbedAddrs, Temporary: !need.stays,
-		NoWatch: !serving, NoActivity: s.NoActivity, Paused: !need.shares, IsMember: p.isInGroupWith, IsPinnedWith: p.isPinnedWith,
-		FindPinGroup:     p.findPinGroup,
-		HasCopyElsewhere: p.hasCopyElsewhere, Log: log}); err != nil {
+		Inbox: inbox, Sync: s.Sync, Networks: config.ReadNetworkHistory(s.Home), AcceptLeft: acceptLeft,
+		ProbedAddrs: p.Aliases.ListProbedAddrs, Temporary: !need.stays,
+		NoWatch: !serving, NoActivity: s.NoActivity, Paused: !need.shares, Log: log}
+	openGroups := coord.Connect(&libraryConfig, coord.Config{Scrub: s.Scrub, FetchMax: s.MaxRepair, Capacity: s.Capacity, Log: log}, offline)
+	if p.Library, err = share.Open(p.Node, libraryConfig); err != nil {
 		return nil, err
 	}
 	if !offline || need.groups {
-		if p.Coord, err = coord.Open(p.Node, coord.Config{Store: p.Library, Scrub: s.Scrub, FetchMax: s.MaxRepair,
-			Capacity: s.Capacity, Log: log}); err != nil {
+		if p.Coord, err = openGroups(p.Node, p.Library); err != nil {
 			return nil, err
 		}
 		p.Sealed = sealed.New(sealed.Config{Node: p.Node, Library: p.Library, Coord: p.Coord, Dir: filepath.Join(s.Home, "sealed"), Recovery: s.Recovery})
 		p.runsGroups = !offline && p.Node.Role() != node.RoleVisitor
 	}
-	if !offline {
+	if !offline { // these indexes add the sealed pins to those of the groups
 		p.Library.SetIndex(p.Sealed.Resolve, func() bool { return len(p.Coord.Known()) > 0 })
 		p.Library.SetSealed(p.Sealed.ByID)
 		p.Library.SetVersionIndex(p.Sealed.Versions)
-		p.Library.SetSearchIndex(p.Coord.Search)
 	}
 	token := ""
 	if serving {
@@ -143,62 +138,12 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 	return p, err
 }
 
-func (p *OwnPeer) isPinnedWith(q peer.ID, id content.ID) bool {
-	return p.Coord != nil && p.Coord.IsPinnedWith(q, id)
-}
-
-func (p *OwnPeer) findPinGroup(q peer.ID, id content.ID) (group string, ok bool) {
-	if p.Coord == nil {
-		return "", false
-	}
-	return p.Coord.FindPinGroup(q, id)
-}
-
-// copiesWait is how long the groups may take to say who has a copy.
-const copiesWait = 2 * time.Second
-
-// hasCopyElsewhere reports whether a content is pinned, and has a replica on another device in each of its groups.
-func (p *OwnPeer) hasCopyElsewhere(id content.ID) (isCopied bool) {
-	if p.Coord == nil {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), copiesWait)
-	defer cancel()
-	isOther := func(member coord.Peer) bool { return string(member) != p.Node.ID().String() }
-	for _, g := range p.Coord.Known() {
-		pins, _, _ := p.Coord.Client(g.ID).PinsOf(ctx, []content.ID{id}, coord.ReadOptions{}, false) // empty after an error
-		for _, pin := range pins {
-			isCopied = slices.ContainsFunc(pin.Copies, isOther)
-			if !isCopied {
-				return false
-			}
-		}
-	}
-	return isCopied
-}
-
-func (p *OwnPeer) isRecoveryKey(seed [32]byte) bool {
-	return p.Coord != nil && p.Coord.IsRecoveryKey(seed)
-}
-
-func (p *OwnPeer) listPinSources(id content.ID) []peer.AddrInfo {
-	if p.Coord == nil {
-		return nil
-	}
-	return p.Coord.PinSources(id)
-}
-
 // listOtherMembers returns nothing for a peer that does not run its groups, because it would have to ask other peers.
 func (p *OwnPeer) listOtherMembers(ctx context.Context) []peer.ID {
 	if !p.runsGroups {
 		return nil
 	}
 	return groups.OtherMembers(ctx, p.Node.ID(), p.Coord)
-}
-
-// isInGroupWith reports whether q is in a group that this peer is a member of.
-func (p *OwnPeer) isInGroupWith(q peer.ID) bool {
-	return slices.Contains(groups.OtherMembers(context.Background(), p.Node.ID(), p.Coord), q)
 }
 
 // run runs the peer, and closes it at the end. When the peer is listening, run calls fn and then finish. The contexts of

@@ -2,6 +2,7 @@ package finding
 
 import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/coord"
 )
 
 // Texts that package groups also uses outside findings.
@@ -9,7 +10,7 @@ const (
 	LedElsewhereText   = "the other members have a leader, but this device has no contact with it: another device may run with the same identity"
 	NoAdminRemedy      = "start an admin's device; if all admins are permanently lost, run on the leader: p2pshare group recover --key FILE, with the recovery key that group create printed"
 	NewAddressesRemedy = "if they are running, their addresses may have changed: run p2pshare daemon --peer ADDRESS (p2pshare id prints the address there)"
-	RepairDiskRemedy   = "repair the disk with its replicas, mount it, or make it writable; replication then continues automatically"
+	RepairDiskRemedy   = coord.RepairDiskRemedy
 )
 
 const checkMembersRemedy = "check that the members are running and reachable: p2pshare group status"

@@ -1,39 +1,42 @@
 package pinning
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/share"
 )
 
-type holdings = map[coord.Peer]coord.Holding
+type holdings = map[report.Peer]report.Holding
 
 // newPin returns a pin that wants three replicas. Each letter of holders and copies is a member.
-func newPin(holders, copies, lack string) coord.Pin {
-	p := coord.Pin{Size: 100, Replicas: 3, Wanted: 3, Lack: lack}
+func newPin(holders, copies, lack string) report.Pin {
+	p := report.Pin{Size: 100, Replicas: 3, Wanted: 3, Lack: lack}
 	for _, m := range holders {
-		p.Holders = append(p.Holders, coord.Peer(m))
+		p.Holders = append(p.Holders, report.Peer(m))
 	}
 	for _, m := range copies {
-		p.Copies = append(p.Copies, coord.Peer(m))
+		p.Copies = append(p.Copies, report.Peer(m))
 	}
 	return p
 }
 
 func TestDecide(t *testing.T) {
-	proved := func(copies, elsewhere int) *coord.Proved { return &coord.Proved{Copies: copies, Elsewhere: elsewhere} }
+	proved := func(copies, elsewhere int) *report.Proved {
+		return &report.Proved{Copies: copies, Elsewhere: elsewhere}
+	}
 	complete, short := newPin("abc", "abc", ""), newPin("ab", "ab", "members")
 	groupOfTwo := short
 	groupOfTwo.Storing = 2
 	for _, x := range []struct {
 		name     string
 		wait     Wait
-		pin      coord.Pin
+		pin      report.Pin
 		holdings holdings
-		proved   *coord.Proved // nil: no proofs may be requested
+		proved   *report.Proved // nil: no proofs may be requested
 		want     Step
 	}{
 		{"complete", Wait{}, complete, nil, proved(3, 2), Finish},
@@ -73,11 +76,11 @@ func TestDecide(t *testing.T) {
 
 func TestDamagedReplicaMayBeRepairedBeforeTheWaitFails(t *testing.T) {
 	stuck, copying := newPin("ab", "ab", "room"), newPin("abc", "ab", "")
-	stuck.Unproven = []coord.Peer{"c"}
+	stuck.Unproven = []report.Peer{"c"}
 	var w Wait
 	for _, x := range []struct {
 		second int64
-		pin    coord.Pin
+		pin    report.Pin
 		want   Step
 	}{{1, stuck, Continue}, {20, copying, Continue}, {30, stuck, Continue}, {50, stuck, Continue}, {51, stuck, FailFew}} {
 		if got := w.Decide(w.NewRound(x.pin, nil, time.Unix(x.second, 0))); got != x.want {
@@ -90,26 +93,26 @@ func TestExplainTooFew(t *testing.T) {
 	for _, x := range []struct {
 		wait      Wait
 		lack      string
-		holding   coord.Holding // of member c
-		code      fault.Code
+		holding   report.Holding // of member c
+		cause     error
 		why, hint string
 	}{
-		{Wait{}, "room", coord.Holding{}, fault.NoSpace, "no other member has room", "repair; or ask for fewer replicas with --replace --replicas 2"},
-		{Wait{Replicas: 2}, "members", coord.Holding{}, fault.NoSpace, "that store replicas", "the existing pin asks for 3 replicas: use --replace to change that to 2; or repair"},
-		{Wait{}, "members", coord.Holding{Problem: "no_room"}, fault.NoSpace, "no other member has room", "repair; or ask for fewer replicas with --replace --replicas 2"},
-		{Wait{}, "", coord.Holding{Problem: "no_room", DiskFull: true}, fault.NoSpace, "the disk of c has not enough free space", "repair"},
-		{Wait{}, "", coord.Holding{Problem: "disk"}, fault.Failed, "is not mounted", "repair; or ask for fewer replicas with --replace --replicas 2"},
+		{Wait{}, "room", report.Holding{}, share.ErrNoSpace, "no other member has room", "repair; or ask for fewer replicas with --replace --replicas 2"},
+		{Wait{Replicas: 2}, "members", report.Holding{}, share.ErrNoSpace, "that store replicas", "the existing pin asks for 3 replicas: use --replace to change that to 2; or repair"},
+		{Wait{}, "members", report.Holding{Problem: "no_room"}, share.ErrNoSpace, "no other member has room", "repair; or ask for fewer replicas with --replace --replicas 2"},
+		{Wait{}, "", report.Holding{Problem: "no_room", DiskFull: true}, share.ErrNoSpace, "the disk of c has not enough free space", "repair"},
+		{Wait{}, "", report.Holding{Problem: "disk"}, nil, "is not mounted", "repair; or ask for fewer replicas with --replace --replicas 2"},
 	} {
 		r := x.wait.NewRound(newPin("abc", "ab", x.lack), holdings{"c": x.holding}, time.Time{})
-		e := fault.Of(x.wait.ExplainTooFew(r, "repair"))
-		if e.Code != x.code || !strings.HasSuffix(e.Message, x.why) || e.Hint != x.hint {
-			t.Errorf("ExplainTooFew = %+v; want code %d, the end %q and the hint %q", e, x.code, x.why, x.hint)
+		e, _ := errors.AsType[*Error](x.wait.ExplainTooFew(r, "repair"))
+		if e.Cause != x.cause || !strings.HasSuffix(e.Message, x.why) || e.Hint != x.hint {
+			t.Errorf("ExplainTooFew = %+v; want the cause %v, the end %q and the hint %q", e, x.cause, x.why, x.hint)
 		}
 	}
 }
 
 func TestWaitEndsIfNoMissingHolderHasRoom(t *testing.T) {
-	full := coord.Holding{Problem: "no_room"}
+	full := report.Holding{Problem: "no_room"}
 	both, one := holdings{"b": full, "c": full}, holdings{"b": full}
 	var w Wait
 	for _, x := range []struct {

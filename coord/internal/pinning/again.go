@@ -6,22 +6,35 @@ import (
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
+// Options has the fields of PinOptions in package coord, which documents them.
+type Options struct {
+	Name     share.Name
+	ID       content.ID
+	Kind     report.Kind
+	Size     int64
+	Replicas int
+	Expires  time.Time
+	Source   *report.Source
+	Expect   report.Expect
+	Original share.Original
+}
+
 // Existing is a pin whose name already refers to the content that a request pins.
 type Existing struct {
-	Pin     coord.Pin
-	Binding coord.Binding   // of the name
-	History []coord.Binding // of the name, newest first
+	Pin     report.Pin
+	Binding report.Binding   // of the name
+	History []report.Binding // of the name, newest first
 }
 
 // PinAgain returns the options that update an existing pin. isNeeded is false if the pin is as requested and this peer has
 // pinned it before. If only other peers have pinned it, the pin is repeated, so that the history of the name shows that this
 // peer also needs the content.
-func PinAgain(o coord.PinOptions, old Existing, isSharedHere, replace bool) (_ coord.PinOptions, isNeeded bool) {
+func PinAgain(o Options, old Existing, isSharedHere, replace bool) (_ Options, isNeeded bool) {
 	pinners := append(ListPinners(old.History, o.ID), old.Binding.By)
 	isNewPinner := o.Source != nil && !slices.Contains(pinners, o.Source.Peer)
 	stored := old.Pin.Source.OriginalOf(o.Name)
@@ -30,14 +43,14 @@ func PinAgain(o coord.PinOptions, old Existing, isSharedHere, replace bool) (_ c
 	if !isSharedHere {
 		o.Source = nil // nil keeps the existing source
 	}
-	o.Expect = coord.Expect(old.Binding.Index)
+	o.Expect = report.Expect(old.Binding.Index)
 	return o, pinChanges || isNewPinner || o.Original != stored
 }
 
 // ListPinners returns the peers that have pinned a content under a name, and have not unpinned it since. It reads the
 // history of the name only back to the last time when the name referred to another content.
-func ListPinners(history []coord.Binding, id content.ID) (list []coord.Peer) {
-	unpinned := map[coord.Peer]bool{}
+func ListPinners(history []report.Binding, id content.ID) (list []report.Peer) {
+	unpinned := map[report.Peer]bool{}
 	for _, b := range history {
 		switch {
 		case b.ID.IsZero():
@@ -53,8 +66,8 @@ func ListPinners(history []coord.Binding, id content.ID) (list []coord.Peer) {
 
 // adaptToOldPin adapts o to an existing pin, and reports whether that pin would change. Unless replace is true, a pin
 // never gets fewer replicas or an earlier expiry.
-func adaptToOldPin(o *coord.PinOptions, old coord.Pin, replace bool) (pinChanges bool) {
-	expires := ExpiryOf(old)
+func adaptToOldPin(o *Options, old report.Pin, replace bool) (pinChanges bool) {
+	expires := old.Expiry()
 	if o.Replicas == 0 || !replace {
 		o.Replicas = max(o.Replicas, old.Replicas)
 	}
@@ -64,20 +77,12 @@ func adaptToOldPin(o *coord.PinOptions, old coord.Pin, replace bool) (pinChanges
 	return o.Replicas != old.Replicas || !o.Expires.Equal(expires)
 }
 
-// ExpiryOf returns the time at which a pin ends. The zero time means never.
-func ExpiryOf(p coord.Pin) time.Time {
-	if p.Expires == 0 {
-		return time.Time{}
-	}
-	return time.UnixMilli(p.Expires)
-}
-
 // expiresLater reports whether the expiry a comes after b. The zero time means never.
 func expiresLater(a, b time.Time) bool { return !b.IsZero() && (a.IsZero() || a.After(b)) }
 
 // ExplainExpiry returns a note for the user if a pin lasts longer than its user has requested. This happens if a
 // content is pinned under several names, because all of them end at the latest expiry time.
-func ExplainExpiry(o coord.PinOptions, old coord.Pin) string {
+func ExplainExpiry(o Options, old report.Pin) string {
 	others := slices.DeleteFunc(slices.Clone(old.Names), func(name string) bool {
 		form, err := share.LookupForm(name)
 		return err == nil && form == o.Name.Lookup()
@@ -95,7 +100,7 @@ func ExplainExpiry(o coord.PinOptions, old coord.Pin) string {
 		}
 		return "until " + at.Local().Format("2006-01-02 15:04:05")
 	}
-	switch before := ExpiryOf(old); {
+	switch before := old.Expiry(); {
 	case expiresLater(before, o.Expires):
 		return fmt.Sprintf("the same content is also pinned as %s, %s, so this name does not expire earlier; to remove it: p2pshare unpin", other, until(before))
 	case expiresLater(o.Expires, before):

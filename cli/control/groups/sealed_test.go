@@ -2,7 +2,6 @@ package groups
 
 import (
 	"context"
-	"errors"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -13,7 +12,6 @@ import (
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/seal"
 )
 
@@ -43,38 +41,6 @@ func startGroup(t *testing.T) *coord.Client {
 	return c.Client(g.ID())
 }
 
-// What another client pins after a sealed pin has looked is not replaced without a question.
-func TestBindReplacesOnlyTheVersionThatWasSeen(t *testing.T) {
-	cl := startGroup(t)
-	bindText := func(text string, seen coord.Expect, replace bool) (coord.Expect, error) {
-		o := coord.PinOptions{Name: "taxes", ID: content.Root([]byte(text)), Kind: coord.KindFile, Size: int64(len(text))}
-		index, _, err := pinName(t.Context(), cl, o, seen, true, replace, func(context.Context, coord.Binding) error { return nil })
-		return coord.Expect(index), err
-	}
-	first, err := bindText("1", coord.ExpectNone, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	second, err := bindText("2", first, false)
-	if err != nil {
-		t.Errorf("replace the version that was seen: %v", err)
-	}
-	for _, seen := range []coord.Expect{coord.ExpectNone, first} {
-		if _, err := bindText("3", seen, true); !errors.Is(err, coord.ErrConflict) {
-			t.Errorf("replace another version than the one at log index %d: %v", seen, err)
-		}
-	}
-	if _, err := bindText("3", second, false); err != nil {
-		t.Error(err)
-	}
-	if _, err := bindText("4", coord.ExpectAny, false); !errors.Is(err, coord.ErrConflict) {
-		t.Errorf("replace any version without being asked: %v", err)
-	}
-	if _, err := bindText("4", coord.ExpectAny, true); err != nil {
-		t.Error(err)
-	}
-}
-
 // After an error other than ErrExists, the recovery key may have no permission.
 func TestFailedGrantIsReported(t *testing.T) {
 	cl := startGroup(t)
@@ -96,7 +62,7 @@ func TestFailedGrantIsReported(t *testing.T) {
 
 func TestRemedyForLostSealedPin(t *testing.T) {
 	for name, sealed := range map[string]bool{"taxes": false, seal.PinPrefix + strings.Repeat("a", 26): true} {
-		text, _ := suggestRemedy(coord.Pin{Names: []string{name}}, coord.PinHealth{Health: coord.HealthLost}, false)
+		text, _ := coord.SuggestRemedy(coord.Pin{Names: []string{name}}, coord.PinHealth{Health: coord.HealthLost}, false)
 		if strings.Contains(text, "--sealed") != sealed {
 			t.Errorf("%s: %s", name, text)
 		}

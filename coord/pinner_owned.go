@@ -1,4 +1,4 @@
-package groups
+package coord
 
 import (
 	"context"
@@ -11,11 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
-	"github.com/p2pshare/p2pshare/cli/internal/finding"
-	"github.com/p2pshare/p2pshare/coord"
-	"github.com/p2pshare/p2pshare/coord/sealed"
+	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -31,13 +27,13 @@ const (
 )
 
 type ownedKey struct {
-	group  coord.GroupID
+	group  GroupID
 	lookup string
 }
 
 // ownedPin is not modified while it is in ownedPins.
 type ownedPin struct {
-	group    coord.GroupID
+	group    GroupID
 	name     share.Name
 	id       content.ID
 	path     string // of the user's files; empty: they can't change, or are not here
@@ -94,90 +90,90 @@ func (ps *ownedPins) listPaths() map[string]bool {
 	return paths
 }
 
-func newOwnedPin(group coord.GroupID, name share.Name, id content.ID, path string) ownedPin {
-	if sealed.IsSealed(string(name)) {
+func newOwnedPin(group GroupID, name share.Name, id content.ID, path string) ownedPin {
+	if pinning.IsSealed(string(name)) {
 		path = ""
 	}
 	return ownedPin{group: group, name: name, id: id, path: path}
 }
 
 // ownPin hands a pin over to Run. If the request has seen its copies, little is left to do, so that is done at once.
-func (s *Server) ownPin(ctx context.Context, o ownedPin, hasCopies bool) {
+func (pn *Pinner) ownPin(ctx context.Context, o ownedPin, hasCopies bool) {
 	if hasCopies {
 		o.path, o.leftOut = "", nil // the answer has named what is missing
 	}
-	s.owned.put(o)
-	if owned := s.owned.get(o.key()); hasCopies && owned != nil {
-		s.tendPins(ctx, o.group, []*ownedPin{owned})
+	pn.owned.put(o)
+	if owned := pn.owned.get(o.key()); hasCopies && owned != nil {
+		pn.tendPins(ctx, o.group, []*ownedPin{owned})
 	}
-	chans.TrySend(s.wake, struct{}{})
+	chans.TrySend(pn.wake, struct{}{})
 }
 
 // resumeOwnedPin owns the pins of a record from an earlier run. The first check drops those that do not exist.
-func (s *Server) resumeOwnedPin(sh share.Share) {
-	how := s.records.OptionsOf(sh)
-	for _, g := range s.cfg.Coord.Known() {
+func (pn *Pinner) resumeOwnedPin(sh share.Share) {
+	how := pn.records.OptionsOf(sh)
+	for _, g := range pn.c.Known() {
 		o := newOwnedPin(g.ID, sh.Name, sh.ID, sh.Path)
 		o.renewals = pinning.ResumeRenewals(how.Exclude)
 		o.leftOut = o.renewals.ListRestless()
-		if mayBeFor(sh, g.ID) && s.owned.get(o.key()) == nil {
-			s.owned.put(o)
+		if mayBeFor(sh, g.ID) && pn.owned.get(o.key()) == nil {
+			pn.owned.put(o)
 		}
 	}
 }
 
-func (s *Server) tendOwnedPins(ctx context.Context) {
-	byGroup := map[coord.GroupID][]*ownedPin{}
-	for _, o := range s.owned.list() {
-		if !s.running.hasPath(o.path) {
+func (pn *Pinner) tendOwnedPins(ctx context.Context) {
+	byGroup := map[GroupID][]*ownedPin{}
+	for _, o := range pn.owned.list() {
+		if !pn.running.hasPath(o.path) {
 			byGroup[o.group] = append(byGroup[o.group], o)
 		}
 	}
 	for group, all := range byGroup {
 		for batch := range slices.Chunk(all, idsPerRequest) {
-			s.tendPins(ctx, group, batch)
+			pn.tendPins(ctx, group, batch)
 		}
 	}
 }
 
 // tendPins does what is due for some pins of one group. If the group does not answer, the next call tries again.
-func (s *Server) tendPins(ctx context.Context, group coord.GroupID, batch []*ownedPin) {
-	cl := s.cfg.Coord.Client(group)
+func (pn *Pinner) tendPins(ctx context.Context, group GroupID, batch []*ownedPin) {
+	cl := pn.c.Client(group)
 	var ids []content.ID
 	for _, o := range batch {
 		ids = append(ids, o.id)
 	}
 	fresh, cancel := context.WithTimeout(ctx, pinsWait)
 	defer cancel()
-	pins, _, err := cl.PinsOf(fresh, ids, coord.ReadOptions{}, false)
-	if err != nil && !s.hasLeftGroup(group, err) {
+	pins, _, err := cl.PinsOf(fresh, ids, ReadOptions{}, false)
+	if err != nil && !pn.hasLeftGroup(group, err) {
 		return
 	}
-	uncopied := slices.DeleteFunc(slices.Clone(pins), func(p coord.Pin) bool { return s.judgeDuty(p, nil) == pinning.LetGo })
+	uncopied := slices.DeleteFunc(slices.Clone(pins), func(p Pin) bool { return pn.judgeDuty(p, nil) == pinning.LetGo })
 	holdings := cl.Holdings(ctx, uncopied)
 	for _, o := range batch {
-		i := slices.IndexFunc(pins, func(p coord.Pin) bool { return p.ID == o.id && s.findBoundName(p, o.name) != "" })
+		i := slices.IndexFunc(pins, func(p Pin) bool { return p.ID == o.id && pn.findBoundName(p, o.name) != "" })
 		if i < 0 {
-			s.owned.swap(o, s.followRecord(*o))
+			pn.owned.swap(o, pn.followRecord(*o))
 			continue
 		}
-		s.owned.swap(o, s.tendPin(ctx, cl, *o, pins[i], holdings[o.id]))
+		pn.owned.swap(o, pn.tendPin(ctx, cl, *o, pins[i], holdings[o.id]))
 	}
 }
 
-func (s *Server) hasLeftGroup(group coord.GroupID, err error) bool {
-	isKnown := slices.ContainsFunc(s.cfg.Coord.Known(), func(g coord.Known) bool { return g.ID == group })
-	return !isKnown || errors.Is(err, coord.ErrRemoved) || errors.Is(err, coord.ErrDenied)
+func (pn *Pinner) hasLeftGroup(group GroupID, err error) bool {
+	isKnown := slices.ContainsFunc(pn.c.Known(), func(g Known) bool { return g.ID == group })
+	return !isKnown || errors.Is(err, ErrRemoved) || errors.Is(err, ErrDenied)
 }
 
 // findBoundName returns name if p has it. If another device has taken it, the result is the second name under which p is kept
 // for this device. Otherwise it is "".
-func (s *Server) findBoundName(p coord.Pin, name share.Name) (bound share.Name) {
+func (pn *Pinner) findBoundName(p Pin, name share.Name) (bound share.Name) {
 	for _, text := range p.Names {
 		if share.Name(text).Lookup() == name.Lookup() {
 			return name
 		}
-		if s.isKeptForSelf(text, name) {
+		if pn.isKeptForSelf(text, name) {
 			bound = share.Name(text)
 		}
 	}
@@ -186,8 +182,8 @@ func (s *Server) findBoundName(p coord.Pin, name share.Name) (bound share.Name) 
 
 // followRecord is called if the name no longer has the content of o. A pin with an unknown result may have given it the present
 // content of the record, so that is checked next. Otherwise the result is nil.
-func (s *Server) followRecord(o ownedPin) *ownedPin {
-	sh, ok := s.findRecord(o)
+func (pn *Pinner) followRecord(o ownedPin) *ownedPin {
+	sh, ok := pn.findRecord(o)
 	if !ok || sh.ID == o.id {
 		return nil
 	}
@@ -195,57 +191,58 @@ func (s *Server) followRecord(o ownedPin) *ownedPin {
 	return &o
 }
 
-func (s *Server) judgeDuty(p coord.Pin, holdings map[coord.Peer]coord.Holding) pinning.Duty {
-	return pinning.JudgeDuty(p, holdings, s.self(), s.isAdopted(p.ID))
+func (pn *Pinner) judgeDuty(p Pin, holdings map[Peer]Holding) pinning.Duty {
+	return pinning.JudgeDuty(p, holdings, pn.self(), pn.isAdopted(p.ID))
 }
 
-func (s *Server) isAdopted(id content.ID) bool {
-	replica, _, _ := s.cfg.Library.Held(id) // zero after an error
+func (pn *Pinner) isAdopted(id content.ID) bool {
+	replica, _, _ := pn.cfg.Library.Held(id) // zero after an error
 	return replica.Adopted
 }
 
 // tendPin returns what to own afterwards, or nil. After an error, the findings of the group show a pin without copies, and
 // the next check tries again.
-func (s *Server) tendPin(ctx context.Context, cl *coord.Client, o ownedPin, p coord.Pin, holdings map[coord.Peer]coord.Holding) *ownedPin {
-	switch duty := s.judgeDuty(p, holdings); {
+func (pn *Pinner) tendPin(ctx context.Context, cl *Client, o ownedPin, p Pin, holdings map[Peer]Holding) *ownedPin {
+	switch duty := pn.judgeDuty(p, holdings); {
 	case duty == pinning.CheckFiles:
-		s.renewIfChanged(ctx, &o, p)
+		pn.renewIfChanged(ctx, &o, p)
 	case duty == pinning.Watch:
 	case len(o.leftOut) > 0:
-		s.retryLeftOut(ctx, &o, p)
-	case !o.tookName && !s.hasHadOtherPinner(cl, o.name):
+		pn.retryLeftOut(ctx, &o, p)
+	case !o.tookName && !pn.hasHadOtherPinner(cl, o.name):
 		return nil
-	case !pinning.HasCopyElsewhere(p, s.self()):
+	case !pinning.HasCopyElsewhere(p, pn.self()):
 		o.path = "" // only the second name is left to remove
-	case !coord.Unavailable(s.releaseOwnKept(ctx, cl, o.name, p)):
+	case !Unavailable(pn.releaseOwnKept(ctx, cl, o.name, p)):
 		return nil
 	}
 	return &o
 }
 
 // retryLeftOut pins the directory with the files that were left out, if they have come to rest.
-func (s *Server) retryLeftOut(ctx context.Context, o *ownedPin, p coord.Pin) {
+func (pn *Pinner) retryLeftOut(ctx context.Context, o *ownedPin, p Pin) {
 	isRestless := func(path share.Path) bool {
 		info, err := os.Stat(filepath.Join(o.path, filepath.FromSlash(string(path))))
 		return !errors.Is(err, fs.ErrNotExist) && (err != nil || time.Since(info.ModTime()).Abs() < restedAfter)
 	}
-	if _, ok := s.findRecord(*o); ok && !slices.ContainsFunc(o.leftOut, isRestless) {
+	if _, ok := pn.findRecord(*o); ok && !slices.ContainsFunc(o.leftOut, isRestless) {
 		o.renewals = o.renewals.Forgive()
-		s.renewPin(ctx, o, p)
+		pn.renewPin(ctx, o, p)
 	}
 }
 
-// reportLeftOut reports the files that were left out of pins, because a pin without --wait has already returned.
-func (s *Server) reportLeftOut() (findings []api.Finding) {
-	for _, o := range s.owned.list() {
-		g, err := s.cfg.Coord.FindKnown(o.group.String())
+// ListLeftOut yields the local name of a group and an absolute path for the first files that were left out of each pin, because
+// they kept changing.
+func (pn *Pinner) ListLeftOut(yield func(group, path string) bool) {
+	for _, o := range pn.owned.list() {
+		g, err := pn.c.FindKnown(o.group.String())
 		if err != nil {
 			continue
 		}
 		for _, path := range o.leftOut[:min(len(o.leftOut), share.ProblemsMax)] {
-			values := share.Values{"path": filepath.Join(o.path, filepath.FromSlash(string(path)))}
-			findings = append(findings, finding.PinLacksFile.About(share.Escape(g.Name)).Report(values))
+			if !yield(g.Name, filepath.Join(o.path, filepath.FromSlash(string(path)))) {
+				return
+			}
 		}
 	}
-	return findings
 }

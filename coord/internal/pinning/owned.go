@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -24,26 +24,26 @@ const (
 
 // JudgeDuty decides for a pin of the device self. A change alone is no reason for a new version, because the members may have
 // that file already. isAdopted is true if the replica of self consists of the user's files.
-func JudgeDuty(p coord.Pin, holdings map[coord.Peer]coord.Holding, self coord.Peer, isAdopted bool) Duty {
-	isOther := func(member coord.Peer) bool { return member != self }
-	hasFailed := func(member coord.Peer) bool {
+func JudgeDuty(p report.Pin, holdings map[report.Peer]report.Holding, self report.Peer, isAdopted bool) Duty {
+	isOther := func(member report.Peer) bool { return member != self }
+	hasFailed := func(member report.Peer) bool {
 		problem := holdings[member].Problem
 		return problem == report.ProblemSource || problem == report.ProblemFailed
 	}
 	owners := listReplicaOwners(p)
 	hasStableCopy := slices.ContainsFunc(owners, isOther) || len(owners) > 0 && !isAdopted
 	switch {
-	case hasStableCopy || HasPlannedReplicas(p):
+	case hasStableCopy || p.HasPlannedReplicas():
 		return LetGo
-	case slices.ContainsFunc(slices.Concat(p.Holders, coord.ListVolunteers(p, holdings)), hasFailed):
+	case slices.ContainsFunc(slices.Concat(p.Holders, replica.ListVolunteers(p, holdings)), hasFailed):
 		return CheckFiles
 	}
 	return Watch
 }
 
 // HasCopyElsewhere reports whether a device other than self is online and has a replica.
-func HasCopyElsewhere(p coord.Pin, self coord.Peer) bool {
-	return slices.ContainsFunc(p.Copies, func(member coord.Peer) bool { return member != self })
+func HasCopyElsewhere(p report.Pin, self report.Peer) bool {
+	return slices.ContainsFunc(p.Copies, func(member report.Peer) bool { return member != self })
 }
 
 const (

@@ -3,15 +3,15 @@ package pinning
 import (
 	"slices"
 
-	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // Replacement has the facts about a request that gives a name to a new version.
 type Replacement struct {
-	Others           []coord.Peer // see ListOtherPinners
-	IsEditedDownload bool         // the new version is at the path to which this device has downloaded the current one
-	IsOtherFolder    bool         // the last version of this device is from another path, and has not moved from there
+	Others           []report.Peer // see ListOtherPinners
+	IsEditedDownload bool          // the new version is at the path to which this device has downloaded the current one
+	IsOtherFolder    bool          // the last version of this device is from another path, and has not moved from there
 	IsEmptyDir       bool
 	CurrentSize      int64
 
@@ -40,8 +40,8 @@ const (
 // Precautions are taken before a name moves.
 type Precautions struct {
 	Objection Objection
-	KeepFor   []coord.Peer // devices for which the current version gets a second name
-	HoldsBase bool         // the base gets a second name, because most of its files are gone
+	KeepFor   []report.Peer // devices for which the current version gets a second name
+	HoldsBase bool          // the base gets a second name, because most of its files are gone
 }
 
 // JudgeReplacement decides what must happen before a name moves, so that nobody's last copy goes by a routine.
@@ -64,13 +64,13 @@ func JudgeReplacement(r Replacement) Precautions {
 
 // ListOtherPinners returns the other devices that rely on the binding b. history is that of its name, and may be empty.
 // isOwn is true if self has pinned it as well.
-func ListOtherPinners(b coord.Binding, history []coord.Binding, self coord.Peer) (others []coord.Peer, isOwn bool) {
+func ListOtherPinners(b report.Binding, history []report.Binding, self report.Peer) (others []report.Peer, isOwn bool) {
 	pinners := ListPinners(history, b.ID)
 	if !slices.Contains(pinners, b.By) {
 		pinners = slices.Insert(pinners, 0, b.By)
 	}
 	isOwn = slices.Contains(pinners, self)
-	return slices.DeleteFunc(pinners, func(p coord.Peer) bool { return p == self }), isOwn
+	return slices.DeleteFunc(pinners, func(p report.Peer) bool { return p == self }), isOwn
 }
 
 // Removal has the facts about a request that unpins a name.
@@ -95,28 +95,30 @@ func JudgeRemoval(r Removal) Objection {
 }
 
 // HasAnyCopy reports whether a member has a replica, even if that member is offline now.
-func HasAnyCopy(p coord.Pin) bool { return len(listReplicaOwners(p)) > 0 }
+func HasAnyCopy(p report.Pin) bool { return len(listReplicaOwners(p)) > 0 }
 
-func listReplicaOwners(p coord.Pin) []coord.Peer { return slices.Concat(p.Copies, p.Unknown, p.Absent) }
+func listReplicaOwners(p report.Pin) []report.Peer {
+	return slices.Concat(p.Copies, p.Unknown, p.Absent)
+}
 
 // MayPromiseVersions reports whether the user may be told that members keep the earlier versions of a name.
-func MayPromiseVersions(v coord.Versions) bool {
-	hasCopy := func(one coord.Version) bool { return len(one.Copies) > 0 }
+func MayPromiseVersions(v report.Versions) bool {
+	hasCopy := func(one report.Version) bool { return len(one.Copies) > 0 }
 	return len(v.Outdated) == 0 && slices.ContainsFunc(v.List, hasCopy)
 }
 
 // FindLastComplete returns the newest version of a device of which a member has a copy.
-func FindLastComplete(v coord.Versions, device coord.Peer) (_ coord.Version, found bool) {
+func FindLastComplete(v report.Versions, device report.Peer) (_ report.Version, found bool) {
 	for _, one := range v.List {
 		if one.By == device && len(one.Copies) > 0 && !one.IsRemoved {
 			return one, true
 		}
 	}
-	return coord.Version{}, false
+	return report.Version{}, false
 }
 
 // ListCopies returns the members that have a version with this content.
-func ListCopies(v coord.Versions, id content.ID) []coord.Peer {
+func ListCopies(v report.Versions, id content.ID) []report.Peer {
 	for _, one := range v.List {
 		if one.ID == id {
 			return one.Copies
@@ -126,7 +128,7 @@ func ListCopies(v coord.Versions, id content.ID) []coord.Peer {
 }
 
 // HasNewestComplete reports whether one of these contents is the version that readers of a pinned name get.
-func HasNewestComplete(v coord.Versions, ids []content.ID) bool {
-	i := slices.IndexFunc(v.List, func(one coord.Version) bool { return len(one.Copies) > 0 })
+func HasNewestComplete(v report.Versions, ids []content.ID) bool {
+	i := slices.IndexFunc(v.List, func(one report.Version) bool { return len(one.Copies) > 0 })
 	return i >= 0 && !v.List[i].IsRemoved && slices.Contains(ids, v.List[i].ID)
 }

@@ -6,8 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -32,10 +31,10 @@ type Wait struct {
 
 // Round is the state of a pin at one moment of a wait.
 type Round struct {
-	Pin      coord.Pin
-	Health   coord.PinHealth
-	Holdings map[coord.Peer]coord.Holding // the answers of the members
-	Proved   *coord.Proved                // nil: the members were not asked for proofs in this round
+	Pin      report.Pin
+	Health   report.PinHealth
+	Holdings map[report.Peer]report.Holding // the answers of the members
+	Proved   *report.Proved                 // nil: the members were not asked for proofs in this round
 	At       time.Time
 }
 
@@ -52,11 +51,11 @@ const (
 )
 
 // NewRound returns the round for the answers of the group.
-func (w *Wait) NewRound(p coord.Pin, holdings map[coord.Peer]coord.Holding, now time.Time) Round {
+func (w *Wait) NewRound(p report.Pin, holdings map[report.Peer]report.Holding, now time.Time) Round {
 	if max(w.Replicas, w.Copies) > p.Storing {
 		p.Storing = 0 // a number that the user has typed is not lowered to fit the group
 	}
-	return Round{Pin: p, Health: coord.HealthOf(p, holdings), Holdings: holdings, At: now}
+	return Round{Pin: p, Health: replica.HealthOf(p, holdings), Holdings: holdings, At: now}
 }
 
 // Decide returns the next step. It returns Prove only for a round without proofs.
@@ -68,7 +67,7 @@ func (w *Wait) Decide(r Round) Step {
 		return Prove
 	case isReady && w.hasEnoughProved(r):
 		return Finish
-	case r.Health.Health == coord.HealthLost && w.IsSealed && !w.HasSource:
+	case r.Health.Health == report.HealthLost && w.IsSealed && !w.HasSource:
 		return FailLost
 	case !hasNoRoom && !w.isStuck(r.Pin, r.Health):
 		w.stuckSince = time.Time{}
@@ -91,7 +90,7 @@ func (w *Wait) Decide(r Round) Step {
 
 // trackLackOfRoom reports whether all planned members that lack their replicas have had no room for roomWait.
 func (w *Wait) trackLackOfRoom(r Round) bool {
-	mayGetReplica := func(x coord.Peer) bool {
+	mayGetReplica := func(x report.Peer) bool {
 		return !slices.Contains(r.Pin.Copies, x) && r.Holdings[x].Problem != report.ProblemRoom
 	}
 	if areHoldersComplete(r.Pin) || slices.ContainsFunc(r.Pin.Holders, mayGetReplica) {
@@ -99,14 +98,14 @@ func (w *Wait) trackLackOfRoom(r Round) bool {
 		return false
 	}
 	w.fullSince = cmp.Or(w.fullSince, r.At)
-	return r.At.Sub(w.fullSince) >= roomWait && r.Health.Health != coord.HealthCopying
+	return r.At.Sub(w.fullSince) >= roomWait && r.Health.Health != report.HealthCopying
 }
 
-func (w *Wait) hasEnoughVerified(h coord.PinHealth) bool {
+func (w *Wait) hasEnoughVerified(h report.PinHealth) bool {
 	if w.Copies > 0 {
 		return h.Verified >= w.Copies
 	}
-	return h.Verified > 0 && h.Health == coord.HealthOK
+	return h.Verified > 0 && h.Health == report.HealthOK
 }
 
 func (w *Wait) hasEnoughProved(r Round) bool {
@@ -116,15 +115,15 @@ func (w *Wait) hasEnoughProved(r Round) bool {
 
 // isStuck reports whether waiting for more replicas is useless. This is so if a planned member's disk is full or broken, or if
 // all planned members have their replicas and no other member can store one.
-func (w *Wait) isStuck(p coord.Pin, h coord.PinHealth) bool {
+func (w *Wait) isStuck(p report.Pin, h report.PinHealth) bool {
 	switch {
-	case h.Health == coord.HealthCopying || h.Health == coord.HealthUnknown:
+	case h.Health == report.HealthCopying || h.Health == report.HealthUnknown:
 		return false
 	case h.DiskBroken != "":
 		return true
-	case h.Health == coord.HealthNoRoom && h.DiskFull != "":
+	case h.Health == report.HealthNoRoom && h.DiskFull != "":
 		return true
-	case h.Health == coord.HealthOK || p.Lack == "":
+	case h.Health == report.HealthOK || p.Lack == "":
 		return false
 	case w.Copies > 0 && w.Copies <= len(p.Holders): // the planned members are enough
 		return false
@@ -133,9 +132,9 @@ func (w *Wait) isStuck(p coord.Pin, h coord.PinHealth) bool {
 }
 
 // countSufficient returns how many replicas are enough for a pin that is stuck. The result 0 means that none are.
-func (w *Wait) countSufficient(p coord.Pin) int {
+func (w *Wait) countSufficient(p report.Pin) int {
 	switch {
-	case w.Copies > 0 || !HasPlannedReplicas(p):
+	case w.Copies > 0 || !p.HasPlannedReplicas():
 		return 0
 	case w.IsSealed: // the sealed files on this machine are then not needed any more
 		return 1
@@ -148,13 +147,13 @@ func (w *Wait) countSufficient(p coord.Pin) int {
 // ExplainTooFew returns the error for the step FailFew. remedy is what the user can do to get more replicas.
 func (w *Wait) ExplainTooFew(r Round, remedy string) error {
 	h := r.Health
-	code, why := fault.NoSpace, "no other member has room"
+	cause, why := share.ErrNoSpace, "no other member has room"
 	switch {
 	case h.DiskFull != "":
 		why = "the disk of " + share.Escape(string(h.DiskFull)) + " has not enough free space"
 	case h.DiskBroken != "":
-		code, why = fault.Failed, "the disk of "+share.Escape(string(h.DiskBroken))+" fails, is read-only or is not mounted"
-	case r.Pin.Lack == "members" && h.Health != coord.HealthNoRoom:
+		cause, why = nil, "the disk of "+share.Escape(string(h.DiskBroken))+" fails, is read-only or is not mounted"
+	case r.Pin.Lack == "members" && h.Health != report.HealthNoRoom:
 		why = "the group has too few members that store replicas"
 	}
 	switch {
@@ -163,18 +162,15 @@ func (w *Wait) ExplainTooFew(r Round, remedy string) error {
 	case h.Verified > 0 && h.DiskFull == "":
 		remedy += fmt.Sprintf("; or ask for fewer replicas with --replace --replicas %d", h.Verified)
 	}
-	return fault.Errorf(code, "pinned, but only %d of %d replicas exist: %s", h.Verified, h.Wanted, why).WithHint("%s", remedy)
+	return Errorf(cause, "pinned, but only %d of %d replicas exist: %s", h.Verified, h.Wanted, why).WithHint("%s", remedy)
 }
 
-// HasPlannedReplicas reports whether all planned members have their replicas, and at least one does.
-func HasPlannedReplicas(p coord.Pin) bool { return len(p.Copies) > 0 && areHoldersComplete(p) }
-
 // areHoldersComplete reports whether each planned member has a verified replica of p.
-func areHoldersComplete(p coord.Pin) bool {
-	return !slices.ContainsFunc(p.Holders, func(x coord.Peer) bool { return !slices.Contains(p.Copies, x) })
+func areHoldersComplete(p report.Pin) bool {
+	return !slices.ContainsFunc(p.Holders, func(x report.Peer) bool { return !slices.Contains(p.Copies, x) })
 }
 
 // AwaitsAttrs reports whether a member that keeps a directory has it, but not yet the times and modes of its files.
-func AwaitsAttrs(p coord.Pin, answers map[coord.Peer]coord.Holding) bool {
-	return slices.ContainsFunc(slices.Concat(p.Holders, coord.ListVolunteers(p, answers)), func(x coord.Peer) bool { return answers[x].AwaitsAttrs })
+func AwaitsAttrs(p report.Pin, answers map[report.Peer]report.Holding) bool {
+	return slices.ContainsFunc(slices.Concat(p.Holders, replica.ListVolunteers(p, answers)), func(x report.Peer) bool { return answers[x].AwaitsAttrs })
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -12,7 +12,7 @@ func TestJudgeDuty(t *testing.T) {
 	fails := holdings{"b": {Problem: "no_source"}}
 	for _, x := range []struct {
 		name      string
-		pin       coord.Pin
+		pin       report.Pin
 		holdings  holdings
 		isAdopted bool
 		want      Duty

@@ -1,5 +1,5 @@
-// Package pinning has the decisions about a pin, as functions of plain values. Package groups collects the facts, and acts on
-// the results. Package coord plans which members store a replica.
+// Package pinning has the decisions about a pin, as functions of plain values. The Pinner of package coord collects the facts,
+// and acts on the results. Package pinset plans which members store a replica.
 //
 //	original.go   may the user delete the file that was pinned? Begin here
 //	wait.go       when does the wait for the replicas end?
@@ -15,7 +15,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -25,12 +25,12 @@ type Facts struct {
 	Path     string // of the original; empty: the request has named none
 	IsSealed bool
 
-	Verified, Wanted int           // numbers of replicas, according to the group
-	Proved           *coord.Proved // nil: the members were not asked for proofs, because they are still copying
-	HasNoHolder      bool          // the group has planned no member for a replica
-	HasSettled       bool          // the wait has ended with fewer replicas than wanted, because no member can store more
-	Remedy           string        // what the user can do about missing replicas; may be empty
-	Expires          time.Time     // zero: never
+	Verified, Wanted int            // numbers of replicas, according to the group
+	Proved           *report.Proved // nil: the members were not asked for proofs, because they are still copying
+	HasNoHolder      bool           // the group has planned no member for a replica
+	HasSettled       bool           // the wait has ended with fewer replicas than wanted, because no member can store more
+	Remedy           string         // what the user can do about missing replicas; may be empty
+	Expires          time.Time      // zero: never
 
 	WasEdited      bool // the original has changed since it was pinned
 	IsUncompared   bool // the original could not be read again, so it may have changed or have further files
@@ -39,38 +39,10 @@ type Facts struct {
 	HasOtherReason bool // a daemon of an earlier version has said no, for a reason that it does not report
 }
 
-// Reason is why the user can or can't delete the original.
-type Reason string
-
-const (
-	Safe         Reason = "safe"
-	Edited       Reason = "edited"
-	InPlace      Reason = "in_place"
-	OnlyHere     Reason = "only_here"
-	LacksFiles   Reason = "lacks_files"
-	Unrestorable Reason = "unrestorable"
-	Expires      Reason = "expires"
-	NoHolder     Reason = "no_holder"
-	Copying      Reason = "copying"
-	Unproved     Reason = "unproved"
-	Uncompared   Reason = "uncompared"
-	TooFew       Reason = "too_few"
-	Unexplained  Reason = "unexplained"
-)
-
-// Verdict says whether the user can delete the file or directory that was pinned.
-type Verdict struct {
-	Reason Reason `json:"reason"` // why the user still needs it, unless the word is "safe"
-	// state of the replicas, and what that means for the user; control characters are escaped; left out: members have not been
-	// asked to prove replicas yet
-	Message string   `json:"message,omitempty"`
-	Advice  []string `json:"advice,omitempty"` // what the user should do; control characters are escaped
-}
-
 // JudgeOriginal decides whether the user can delete the original of a pin.
-func JudgeOriginal(f Facts) Verdict {
-	v := Verdict{Reason: f.findReason()}
-	if f.Verified < f.Wanted && f.Remedy != "" && v.Reason != NoHolder {
+func JudgeOriginal(f Facts) report.Verdict {
+	v := report.Verdict{Reason: f.findReason()}
+	if f.Verified < f.Wanted && f.Remedy != "" && v.Reason != report.ReasonNoHolder {
 		v.Advice = append(v.Advice, "fewer copies than wanted: "+f.Remedy)
 	}
 	if f.Proved == nil {
@@ -91,85 +63,85 @@ func (f Facts) IsInPlace() bool { return f.Proved != nil && f.Proved.InPlace > 0
 // IsOnlyHere reports whether this device has the only proved replica.
 func (f Facts) IsOnlyHere() bool { return f.Proved != nil && isOnlyHere(*f.Proved) }
 
-func isOnlyHere(p coord.Proved) bool { return p.Copies > 0 && p.Elsewhere == 0 }
+func isOnlyHere(p report.Proved) bool { return p.Copies > 0 && p.Elsewhere == 0 }
 
 // findReason returns the first reason that applies. Reasons that last come before those that end with time, so that no advice
 // to wait promises too much.
-func (f Facts) findReason() Reason {
+func (f Facts) findReason() report.Reason {
 	switch {
 	case f.WasEdited:
-		return Edited
+		return report.ReasonEdited
 	case f.IsInPlace():
-		return InPlace
+		return report.ReasonInPlace
 	case f.IsOnlyHere():
-		return OnlyHere
+		return report.ReasonOnlyHere
 	case f.HasNoHolder && f.Proved == nil:
-		return NoHolder
+		return report.ReasonNoHolder
 	case f.LacksFiles:
-		return LacksFiles
+		return report.ReasonLacksFiles
 	case f.CannotRestore:
-		return Unrestorable
+		return report.ReasonUnrestorable
 	case !f.Expires.IsZero():
-		return Expires
+		return report.ReasonExpires
 	case f.Proved == nil:
-		return Copying
+		return report.ReasonCopying
 	case f.Proved.Elsewhere == 0 || f.Proved.Copies < min(f.Verified, f.Wanted):
-		return Unproved
+		return report.ReasonUnproved
 	case f.IsUncompared:
-		return Uncompared
+		return report.ReasonUncompared
 	case f.HasSettled:
-		return TooFew
+		return report.ReasonTooFew
 	case f.HasOtherReason:
-		return Unexplained
+		return report.ReasonUnexplained
 	}
-	return Safe
+	return report.ReasonSafe
 }
 
 // explain returns the text that follows "2 of 3", and what the user should do.
-func (f Facts) explain(r Reason) (meaning, advice string) {
+func (f Facts) explain(r report.Reason) (meaning, advice string) {
 	path := share.Escape(f.Path)
 	switch r {
-	case Safe:
+	case report.ReasonSafe:
 		if path == "" {
 			return " are verified", ""
 		}
 		return " are verified: you can delete " + path, ""
-	case Edited:
+	case report.ReasonEdited:
 		flags := "--replace"
 		if f.IsSealed { // without the flag, members could read the new version
 			flags = "--sealed --replace"
 		}
 		return " are verified, of the earlier version", path + " was changed meanwhile: keep it, and pin it again with " + flags
-	case InPlace:
+	case report.ReasonInPlace:
 		return " are verified; one of them is your own file: keep it", ""
-	case OnlyHere:
+	case report.ReasonOnlyHere:
 		return " are verified, but none on another device: keep your file", ""
-	case LacksFiles:
+	case report.ReasonLacksFiles:
 		return " are verified, but they lack some files: keep your folder", ""
-	case Unrestorable:
+	case report.ReasonUnrestorable:
 		return " are verified, but your recovery phrase can't restore them yet: keep the original", ""
-	case Expires:
+	case report.ReasonExpires:
 		return " are verified, but they expire on " + f.formatExpiry(), ""
-	case Unproved:
+	case report.ReasonUnproved:
 		return ", but not all members could prove theirs: keep your file; p2pshare pin --wait waits for them", ""
-	case Uncompared:
+	case report.ReasonUncompared:
 		return " are verified, but " + path + " could not be compared with them: keep it, if you still have it", ""
-	case TooFew:
+	case report.ReasonTooFew:
 		return " are verified: keep your file, unless so few are enough for you", ""
 	}
 	return ", but the daemon has not confirmed that they can replace your file: keep it", ""
 }
 
 // explainBeforeProofs returns the advice for a user who has not waited for the replicas.
-func (f Facts) explainBeforeProofs(r Reason) string {
+func (f Facts) explainBeforeProofs(r report.Reason) string {
 	switch r {
-	case NoHolder:
+	case report.ReasonNoHolder:
 		return "no member can keep a copy: " + cmp.Or(f.Remedy, "p2pshare pins shows why")
-	case LacksFiles:
+	case report.ReasonLacksFiles:
 		return "the copies will lack some files: keep your folder"
-	case Expires:
+	case report.ReasonExpires:
 		return "the copies expire on " + f.formatExpiry() + "; p2pshare pins shows their progress"
-	case Copying:
+	case report.ReasonCopying:
 		return "keep your file until they have it: p2pshare pins shows the progress, and p2pshare pin --wait waits for it"
 	}
 	return "keep your file"

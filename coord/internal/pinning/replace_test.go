@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -21,12 +21,12 @@ func newInventory(text string) Inventory {
 }
 
 func newDifference(earlier, now string) Difference {
-	return Difference{Changes: Compare(newInventory(earlier), newInventory(now))}
+	return Compare(newInventory(earlier), newInventory(now))
 }
 
 func TestCompareCountsFilesAndBytes(t *testing.T) {
 	c := newDifference("a=1 b=22 c=333", "a=1 b=4444 d=55555 e=6").Changes
-	if c.Added != (Amount{2, 6}) || c.Changed != (Amount{1, 4}) || c.Removed != (Amount{1, 3}) {
+	if c.Added != (report.Amount{Files: 2, Bytes: 6}) || c.Changed != (report.Amount{Files: 1, Bytes: 4}) || c.Removed != (report.Amount{Files: 1, Bytes: 3}) {
 		t.Errorf("Compare = %+v", c)
 	}
 }
@@ -53,7 +53,7 @@ func TestIsMostGone(t *testing.T) {
 }
 
 func TestJudgeReplacement(t *testing.T) {
-	ann := []coord.Peer{"ann"}
+	ann := []report.Peer{"ann"}
 	ofAnn := func(r *Replacement) { r.Others, r.IsBaseOwn = ann, false }
 	asks := func(r *Replacement) { r.MayAsk = true }
 	downloaded := func(r *Replacement) { r.IsEditedDownload, r.IsBaseOwn = true, true }
@@ -107,14 +107,14 @@ func TestJudgeRemoval(t *testing.T) {
 }
 
 func TestVersionsArePromisedOnlyIfMembersKeepThem(t *testing.T) {
-	stored := []coord.Version{{Copies: []coord.Peer{"nas"}}}
+	stored := []report.Version{{Copies: []report.Peer{"nas"}}}
 	for name, x := range map[string]struct {
-		v    coord.Versions
+		v    report.Versions
 		want bool
 	}{
-		"all are new":  {coord.Versions{List: stored}, true},
-		"one is old":   {coord.Versions{List: stored, Outdated: []coord.Peer{"nas"}}, false},
-		"none answers": {coord.Versions{List: []coord.Version{{}}, Silent: []coord.Peer{"nas"}}, false},
+		"all are new":  {report.Versions{List: stored}, true},
+		"one is old":   {report.Versions{List: stored, Outdated: []report.Peer{"nas"}}, false},
+		"none answers": {report.Versions{List: []report.Version{{}}, Silent: []report.Peer{"nas"}}, false},
 	} {
 		if got := MayPromiseVersions(x.v); got != x.want {
 			t.Errorf("%s: MayPromiseVersions = %t, want %t", name, got, x.want)

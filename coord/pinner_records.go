@@ -1,4 +1,4 @@
-package groups
+package coord
 
 import (
 	"context"
@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
-	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -46,20 +44,20 @@ func (r *runningPins) hasPath(path string) bool {
 }
 
 // mayBeFor reports whether a record is that of a pin in a group. Those of earlier releases may be for any group.
-func mayBeFor(record share.Share, group coord.GroupID) bool {
+func mayBeFor(record share.Share, group GroupID) bool {
 	o := record.Owner
 	return o.Kind == report.OwnerPin && (o.Group == "" || o.Group == group.String())
 }
 
 // listRecords returns the records of a path for a group, the oldest first.
-func (s *Server) listRecords(group coord.GroupID, path string) []share.Share {
-	all, _ := s.records.At(path) // empty after an error
+func (pn *Pinner) listRecords(group GroupID, path string) []share.Share {
+	all, _ := pn.records.At(path) // empty after an error
 	return slices.DeleteFunc(all, func(r share.Share) bool { return !mayBeFor(r, group) })
 }
 
 // findRecord returns the newest record of a pin's path.
-func (s *Server) findRecord(o ownedPin) (_ share.Share, ok bool) {
-	all := s.listRecords(o.group, o.path)
+func (pn *Pinner) findRecord(o ownedPin) (_ share.Share, ok bool) {
+	all := pn.listRecords(o.group, o.path)
 	if len(all) == 0 {
 		return share.Share{}, false
 	}
@@ -68,20 +66,17 @@ func (s *Server) findRecord(o ownedPin) (_ share.Share, ok bool) {
 
 // Run looks after the pins that have no copies yet, and ends the records that pins no longer need, until ctx ends. This includes
 // those of earlier runs.
-func (s *Server) Run(ctx context.Context) {
-	if s.cfg.Coord == nil {
-		return
-	}
-	for _, r := range slices.Backward(s.listUntendedRecords(ctx)) {
-		s.resumeOwnedPin(r)
+func (pn *Pinner) Run(ctx context.Context) {
+	for _, r := range slices.Backward(pn.listUntendedRecords(ctx)) {
+		pn.resumeOwnedPin(r)
 	}
 	for pause := time.Duration(0); chans.Await(ctx, time.After(recordsSoon)) == nil; {
-		s.tendOwnedPins(ctx)
-		for batch := range slices.Chunk(s.listUntendedRecords(ctx), recordsBatch) {
-			s.endUnneededRecords(ctx, batch)
+		pn.tendOwnedPins(ctx)
+		for batch := range slices.Chunk(pn.listUntendedRecords(ctx), recordsBatch) {
+			pn.endUnneededRecords(ctx, batch)
 		}
 		select {
-		case <-s.wake:
+		case <-pn.wake:
 			pause = 0
 		case <-time.After(pause):
 			pause = min(pause+recordsSoon, recordsAgain)
@@ -91,53 +86,53 @@ func (s *Server) Run(ctx context.Context) {
 }
 
 // listUntendedRecords returns the records of the paths that neither a request nor an owned pin looks after.
-func (s *Server) listUntendedRecords(ctx context.Context) []share.Share {
-	all, _ := s.cfg.Library.PinShares(ctx) // a damaged catalog stops the peer anyway
-	all = slices.DeleteFunc(all, func(r share.Share) bool { return s.running.has(r.Owner) || s.running.hasPath(r.Path) })
-	ownedPaths := s.owned.listPaths() // only now, because a request owns its pin before it ends
+func (pn *Pinner) listUntendedRecords(ctx context.Context) []share.Share {
+	all, _ := pn.cfg.Library.PinShares(ctx) // a damaged catalog stops the peer anyway
+	all = slices.DeleteFunc(all, func(r share.Share) bool { return pn.running.has(r.Owner) || pn.running.hasPath(r.Path) })
+	ownedPaths := pn.owned.listPaths() // only now, because a request owns its pin before it ends
 	return slices.DeleteFunc(all, func(r share.Share) bool { return ownedPaths[r.Path] })
 }
 
 // finishRecord is called at the end of a pin request, which has failed if err is not nil. hasCopies is true if it has waited for
 // them. If a record can't be removed here, Run tries again.
-func (s *Server) finishRecord(ctx context.Context, here pinnedHere, hasCopies bool, err error) {
+func (pn *Pinner) finishRecord(ctx context.Context, here pinnedHere, hasCopies bool, err error) {
 	if here.owner.IsZero() {
 		return
 	}
-	defer chans.TrySend(s.wake, struct{}{})
+	defer chans.TrySend(pn.wake, struct{}{})
 	if isCertainFailure(ctx, err) {
-		s.records.End(here.owner, here.path)
+		pn.records.End(here.owner, here.path)
 	}
-	s.running.paths.Delete(here.owner)
-	finished := slices.DeleteFunc(s.listRecords(here.group, here.path), func(r share.Share) bool {
-		return s.running.has(r.Owner) || r.Owner.Group == ""
+	pn.running.paths.Delete(here.owner)
+	finished := slices.DeleteFunc(pn.listRecords(here.group, here.path), func(r share.Share) bool {
+		return pn.running.has(r.Owner) || r.Owner.Group == ""
 	})
 	for ; len(finished) > 1; finished = finished[1:] { // the newest version has replaced them
-		s.records.End(finished[0].Owner, here.path)
+		pn.records.End(finished[0].Owner, here.path)
 	}
-	if hasCopies && !s.running.hasPath(here.path) {
-		s.endUnneededRecords(ctx, finished)
+	if hasCopies && !pn.running.hasPath(here.path) {
+		pn.endUnneededRecords(ctx, finished)
 	}
 }
 
 // isCertainFailure reports whether a change has failed, and can't take effect later either.
 func isCertainFailure(ctx context.Context, err error) bool {
-	return err != nil && ctx.Err() == nil && !errors.Is(err, coord.ErrUnsure)
+	return err != nil && ctx.Err() == nil && !errors.Is(err, ErrUnsure)
 }
 
-func (s *Server) endUnneededRecords(ctx context.Context, records []share.Share) {
-	records = slices.DeleteFunc(records, s.records.IsReplica)
-	for _, g := range s.cfg.Coord.Known() {
-		records = s.leaveOutNeeded(ctx, g.ID, records)
+func (pn *Pinner) endUnneededRecords(ctx context.Context, records []share.Share) {
+	records = slices.DeleteFunc(records, pn.records.IsReplica)
+	for _, g := range pn.c.Known() {
+		records = pn.leaveOutNeeded(ctx, g.ID, records)
 	}
 	for _, r := range records {
-		s.records.End(r.Owner, r.Path) // after an error, the next check tries again
+		pn.records.End(r.Owner, r.Path) // after an error, the next check tries again
 	}
 }
 
 // leaveOutNeeded returns the records that a group does not need. A group that does not answer needs all that were made for it,
 // because their pins may still take effect.
-func (s *Server) leaveOutNeeded(ctx context.Context, group coord.GroupID, records []share.Share) []share.Share {
+func (pn *Pinner) leaveOutNeeded(ctx context.Context, group GroupID, records []share.Share) []share.Share {
 	if len(records) == 0 {
 		return nil
 	}
@@ -145,13 +140,13 @@ func (s *Server) leaveOutNeeded(ctx context.Context, group coord.GroupID, record
 	for _, sh := range records {
 		ids = append(ids, sh.ID)
 	}
-	cl := s.cfg.Coord.Client(group)
+	cl := pn.c.Client(group)
 	fresh, cancel := context.WithTimeout(ctx, pinsWait)
 	defer cancel()
-	pins, _, err := cl.PinsOf(fresh, ids, coord.ReadOptions{}, false)
-	if err != nil && !errors.Is(err, coord.ErrRemoved) && !errors.Is(err, coord.ErrDenied) {
+	pins, _, err := cl.PinsOf(fresh, ids, ReadOptions{}, false)
+	if err != nil && !errors.Is(err, ErrRemoved) && !errors.Is(err, ErrDenied) {
 		records = slices.DeleteFunc(records, func(sh share.Share) bool { return mayBeFor(sh, group) })
-		pins, _, _ = cl.PinsOf(ctx, ids, coord.ReadOptions{Stale: true}, false) // empty after an error
+		pins, _, _ = cl.PinsOf(ctx, ids, ReadOptions{Stale: true}, false) // empty after an error
 	}
 	for _, p := range pins {
 		records = slices.DeleteFunc(records, func(sh share.Share) bool { return sh.ID == p.ID && needsSource(ctx, cl, p, sh.Path) })
@@ -160,12 +155,12 @@ func (s *Server) leaveOutNeeded(ctx context.Context, group coord.GroupID, record
 }
 
 // needsSource reports whether members may still copy a pin from path.
-func needsSource(ctx context.Context, cl *coord.Client, p coord.Pin, path string) bool {
+func needsSource(ctx context.Context, cl *Client, p Pin, path string) bool {
 	if len(p.Copies) == 0 {
 		return true
 	}
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return false
 	}
-	return !pinning.HasPlannedReplicas(p) || askIfAttrsAwaited(ctx, cl, p)
+	return !p.HasPlannedReplicas() || askIfAttrsAwaited(ctx, cl, p)
 }

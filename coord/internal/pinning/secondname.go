@@ -7,8 +7,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/seal"
 )
 
 // A version that must outlast its name gets a second name. For the group, that is an ordinary pin, so members of all versions
@@ -38,7 +39,7 @@ type SecondName struct {
 }
 
 // NameKept returns the second name for the last version of a device. alias is what the device calls itself, or "".
-func NameKept(name share.Name, device coord.Peer, alias string) share.Name {
+func NameKept(name share.Name, device report.Peer, alias string) share.Name {
 	label := notInLabel().ReplaceAllString(strings.ToLower(alias), "")
 	if label != "" {
 		label = label[:min(len(label), labelMax)] + "-"
@@ -86,9 +87,20 @@ func (n SecondName) MainName() (_ share.Name, ok bool) {
 func (n SecondName) IsKept() bool { return n.tag != "" }
 
 // IsKeptFor reports whether it is the name of this device's last version.
-func (n SecondName) IsKeptFor(device coord.Peer) bool { return n.tag == makeTag(string(device)) }
+func (n SecondName) IsKeptFor(device report.Peer) bool { return n.tag == makeTag(string(device)) }
 
 // BelongsTo reports whether it is a second name of name.
 func (n SecondName) BelongsTo(name share.Name) bool {
 	return n.base.Lookup() == shortenBase(name).Lookup()
+}
+
+// IsSealed reports whether a name in a group is that of a sealed content, or a second name of one.
+func IsSealed(name string) bool {
+	if !strings.HasPrefix(name, seal.PinPrefix) {
+		return false
+	}
+	if second, ok := ParseSecondName(name); ok {
+		name = string(second.base)
+	}
+	return len(name) == len(seal.PinPrefix)+26
 }

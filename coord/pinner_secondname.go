@@ -1,4 +1,4 @@
-package groups
+package coord
 
 import (
 	"context"
@@ -6,23 +6,13 @@ import (
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
-	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // This file gives versions their second names, and removes those that are not needed any more. Package pinning explains them.
-
-// KeptVersion is an earlier version that stays pinned under a second name.
-type KeptVersion struct {
-	Name string     `json:"name"` // the second name
-	ID   content.ID `json:"id"`
-	// Device that pinned this version before another device took the name. If both device and path are left out, the version
-	// is kept because a later one lacks most of its files.
-	Device coord.Peer `json:"device,omitempty"`
-	Path   string     `json:"path,omitempty"` // path on this device from which the version was pinned, if the name now has another path
-}
 
 // keptPin is the last version of a device under its second name.
 type keptPin struct {
@@ -32,8 +22,8 @@ type keptPin struct {
 
 // findKept returns false if no version of name is kept for a device. It looks at all pins, because the second name has the alias
 // of the device, which may have changed.
-func findKept(ctx context.Context, cl *coord.Client, name share.Name, device coord.Peer) (_ keptPin, found bool, _ error) {
-	for p, err := range cl.Pins(ctx, coord.ReadOptions{}) {
+func findKept(ctx context.Context, cl *Client, name share.Name, device Peer) (_ keptPin, found bool, _ error) {
+	for p, err := range cl.Pins(ctx, ReadOptions{}) {
 		if err != nil {
 			return keptPin{}, false, err
 		}
@@ -48,51 +38,54 @@ func findKept(ctx context.Context, cl *coord.Client, name share.Name, device coo
 }
 
 // isKeptForSelf reports whether text is the second name of this device's last version of name.
-func (s *Server) isKeptForSelf(text string, name share.Name) bool {
+func (pn *Pinner) isKeptForSelf(text string, name share.Name) bool {
 	second, _ := pinning.ParseSecondName(text)
-	return second.IsKeptFor(s.self()) && second.BelongsTo(name)
+	return second.IsKeptFor(pn.self()) && second.BelongsTo(name)
 }
 
 // listOtherPinners is pinning.ListOtherPinners, except that a kept version is never that of the device that has bound it.
-func (s *Server) listOtherPinners(cl *coord.Client, b coord.Binding) (others []coord.Peer, isOwn bool) {
+func (pn *Pinner) listOtherPinners(cl *Client, b Binding) (others []Peer, isOwn bool) {
 	if second, _ := pinning.ParseSecondName(b.Name); second.IsKept() {
-		return nil, second.IsKeptFor(s.self())
+		return nil, second.IsKeptFor(pn.self())
 	}
-	return pinning.ListOtherPinners(b, cl.History(b.Name), s.self())
+	return pinning.ListOtherPinners(b, cl.History(b.Name), pn.self())
 }
 
 // keepForDevice pins v as the last version of a device, in place of an earlier such version.
-func (s *Server) keepForDevice(ctx context.Context, cl *coord.Client, v version, device coord.Peer) (KeptVersion, error) {
+func (pn *Pinner) keepForDevice(ctx context.Context, cl *Client, v version, device Peer) (report.KeptVersion, error) {
 	kept, found, err := findKept(ctx, cl, v.Name, device)
 	if err != nil {
-		return KeptVersion{}, err
+		return report.KeptVersion{}, err
 	}
 	if !found {
-		kept.name = pinning.NameKept(v.Name, device, s.aliasOf(device))
+		kept.name = pinning.NameKept(v.Name, device, pn.aliasOf(device))
 	}
-	return KeptVersion{Name: string(kept.name), ID: v.ID, Device: device}, pinUnderSecondName(ctx, cl, v, kept.name)
+	return report.KeptVersion{Name: string(kept.name), ID: v.ID, Device: device}, pinUnderSecondName(ctx, cl, v, kept.name)
 }
 
-func (s *Server) aliasOf(device coord.Peer) string {
+func (pn *Pinner) aliasOf(device Peer) string {
+	if pn.cfg.Aliases == nil {
+		return ""
+	}
 	id, _ := peer.Decode(string(device)) // an invalid ID has no alias
-	return s.cfg.Aliases.All()[id]
+	return pn.cfg.Aliases()[id]
 }
 
-func pinUnderSecondName(ctx context.Context, cl *coord.Client, v version, second share.Name) error {
+func pinUnderSecondName(ctx context.Context, cl *Client, v version, second share.Name) error {
 	o := v.PinOptions
-	o.Name, o.Expect = second, coord.ExpectAny
+	o.Name, o.Expect = second, ExpectAny
 	_, err := cl.Pin(ctx, o)
 	return err
 }
 
 // listHeld returns the versions of a name that stay pinned because of a loss of files.
-func listHeld(ctx context.Context, cl *coord.Client, name share.Name) (held []KeptVersion, _ error) {
+func listHeld(ctx context.Context, cl *Client, name share.Name) (held []report.KeptVersion, _ error) {
 	for _, second := range pinning.ListLossNames(name) {
-		b, _, err := cl.Resolve(ctx, string(second), coord.ReadOptions{Stale: true})
+		b, _, err := cl.Resolve(ctx, string(second), ReadOptions{Stale: true})
 		switch {
 		case err == nil:
-			held = append(held, KeptVersion{Name: string(second), ID: b.ID})
-		case !errors.Is(err, coord.ErrNotFound):
+			held = append(held, report.KeptVersion{Name: string(second), ID: b.ID})
+		case !errors.Is(err, ErrNotFound):
 			return nil, err
 		}
 	}
@@ -100,26 +93,26 @@ func listHeld(ctx context.Context, cl *coord.Client, name share.Name) (held []Ke
 }
 
 // holdBeforeLoss pins v under a free name for versions before a loss. If none is free, v replaces the last one.
-func holdBeforeLoss(ctx context.Context, cl *coord.Client, v version) error {
+func holdBeforeLoss(ctx context.Context, cl *Client, v version) error {
 	held, err := listHeld(ctx, cl, v.Name)
 	if err != nil || hasVersion(held, v.ID) {
 		return err
 	}
 	var second share.Name
 	for _, second = range pinning.ListLossNames(v.Name) {
-		if !slices.ContainsFunc(held, func(k KeptVersion) bool { return k.Name == string(second) }) {
+		if !slices.ContainsFunc(held, func(k report.KeptVersion) bool { return k.Name == string(second) }) {
 			break
 		}
 	}
 	return pinUnderSecondName(ctx, cl, v, second)
 }
 
-func hasVersion(list []KeptVersion, id content.ID) bool {
-	return slices.ContainsFunc(list, func(k KeptVersion) bool { return k.ID == id })
+func hasVersion(list []report.KeptVersion, id content.ID) bool {
+	return slices.ContainsFunc(list, func(k report.KeptVersion) bool { return k.ID == id })
 }
 
 // releaseIfCurrent removes the name for a loss that the version id has undone. It returns the versions that are still held.
-func releaseIfCurrent(ctx context.Context, cl *coord.Client, name share.Name, id content.ID) (rest []KeptVersion) {
+func releaseIfCurrent(ctx context.Context, cl *Client, name share.Name, id content.ID) (rest []report.KeptVersion) {
 	held, _ := listHeld(ctx, cl, name) // after an error, the next version reports them
 	for _, k := range held {
 		if k.ID != id || unpinIfBoundTo(ctx, cl, k.Name, id) != nil {
@@ -129,27 +122,27 @@ func releaseIfCurrent(ctx context.Context, cl *coord.Client, name share.Name, id
 	return rest
 }
 
-func unpinIfBoundTo(ctx context.Context, cl *coord.Client, name string, id content.ID) error {
-	b, _, err := cl.Resolve(ctx, name, coord.ReadOptions{})
+func unpinIfBoundTo(ctx context.Context, cl *Client, name string, id content.ID) error {
+	b, _, err := cl.Resolve(ctx, name, ReadOptions{})
 	if err == nil && b.ID == id {
-		_, err = cl.Unpin(ctx, name, coord.Expect(b.Index))
+		_, err = cl.Unpin(ctx, name, Expect(b.Index))
 	}
 	return err
 }
 
 // hasHadOtherPinner reports whether a version of this device may be kept under a second name, as far as this member knows.
-func (s *Server) hasHadOtherPinner(cl *coord.Client, name share.Name) bool {
-	return slices.ContainsFunc(cl.History(string(name)), func(b coord.Binding) bool { return !s.isSelf(b.By) })
+func (pn *Pinner) hasHadOtherPinner(cl *Client, name share.Name) bool {
+	return slices.ContainsFunc(cl.History(string(name)), func(b Binding) bool { return !pn.isSelf(b.By) })
 }
 
 // releaseOwnKept removes this device's second name, because its new version p has copies. The second name stays if it is all that
 // keeps most of its files.
-func (s *Server) releaseOwnKept(ctx context.Context, cl *coord.Client, name share.Name, p coord.Pin) error {
-	kept, found, err := findKept(ctx, cl, name, s.self())
+func (pn *Pinner) releaseOwnKept(ctx context.Context, cl *Client, name share.Name, p Pin) error {
+	kept, found, err := findKept(ctx, cl, name, pn.self())
 	if !found {
 		return err
 	}
-	current, _, err := cl.Resolve(ctx, string(name), coord.ReadOptions{}) // after findKept, because another device first keeps and then replaces
+	current, _, err := cl.Resolve(ctx, string(name), ReadOptions{}) // after findKept, because another device first keeps and then replaces
 	isBeingReplaced := kept.ID == p.ID && isBoundAfter(ctx, cl, kept.name, current.Index)
 	if err != nil || current.ID != p.ID || isBeingReplaced {
 		return err
@@ -158,7 +151,7 @@ func (s *Server) releaseOwnKept(ctx context.Context, cl *coord.Client, name shar
 	if err != nil {
 		return err
 	}
-	difference, _ := s.compareVersions(ctx, kept.version, describePinned(name, name, p))
+	difference, _ := pn.compareVersions(ctx, kept.version, describePinned(name, name, p))
 	if difference.IsMostGone() && !hasVersion(held, kept.ID) {
 		return nil
 	}
@@ -166,13 +159,13 @@ func (s *Server) releaseOwnKept(ctx context.Context, cl *coord.Client, name shar
 }
 
 // isBoundAfter reports whether a name was bound after a log index. After an error it was.
-func isBoundAfter(ctx context.Context, cl *coord.Client, name share.Name, index uint64) bool {
-	b, _, err := cl.Resolve(ctx, string(name), coord.ReadOptions{})
+func isBoundAfter(ctx context.Context, cl *Client, name share.Name, index uint64) bool {
+	b, _, err := cl.Resolve(ctx, string(name), ReadOptions{})
 	return err != nil || b.Index > index
 }
 
 // underMainName turns the options of a pin with a second name into those that give the main name back to that version.
-func underMainName(ctx context.Context, cl *coord.Client, o coord.PinOptions) coord.PinOptions {
+func underMainName(ctx context.Context, cl *Client, o PinOptions) PinOptions {
 	second, _ := pinning.ParseSecondName(string(o.Name))
 	if main, ok := second.MainName(); ok {
 		o.Name, o.Original = main, cl.OriginalOf(ctx, o.Name)

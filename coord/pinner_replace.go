@@ -1,4 +1,4 @@
-package groups
+package coord
 
 import (
 	"cmp"
@@ -8,56 +8,33 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/control/internal/pinning"
-	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 )
 
 // This file collects the facts from which package pinning judges a new version of a name, and takes the precautions.
 
-// The kinds of the errors that a client can turn into a question.
-const (
-	// KindOtherDevice has the values device, with the name for users, and peer. To agree, repeat the request without Ask.
-	KindOtherDevice = "pin_other_device"
-	// KindOtherPath is for a name that this device has pinned from another path. To agree, repeat the request without Ask.
-	KindOtherPath = "pin_other_path"
-	// KindEmpty is for an empty directory that would replace a full one. To agree, repeat the request with AllowEmpty.
-	KindEmpty = "pin_empty"
-)
-
-// Replacement is the part of the answer that describes a new version of a name.
-type Replacement struct {
-	// difference from the last version of this peer that has copies, or else from the replaced one; left out: unknown
-	Changes *pinning.Changes `json:"changes,omitempty"`
-	// earlier versions that stay pinned under second names
-	Kept []KeptVersion `json:"kept,omitempty"`
-	// true: members keep earlier versions while they have space, one a day for a week and one a week for a month
-	KeepsVersions bool `json:"keeps_versions,omitempty"`
-	// members that run an older program, and may delete a replaced version at once
-	Outdated []coord.Peer `json:"outdated,omitempty"`
-}
-
-// versionsWait is how long a sleeping member may delay a new version.
-const versionsWait = 1500 * time.Millisecond
+// replaceWait is how long a sleeping member may delay a new version.
+const replaceWait = 1500 * time.Millisecond
 
 // replacer protects the versions that one request replaces.
 type replacer struct {
-	server *Server
-	group  coord.GroupID
-	client *coord.Client
-	order  pinOrder
+	pinner *Pinner
+	group  GroupID
+	client *Client
+	order  PinOrder
 	here   pinnedHere
 	new    version
 
 	polls    sync.WaitGroup
-	versions func() coord.Versions // waits for the members' answers; nil until protect is called
-	other    *otherFolder          // set by collectFacts; nil: there is none
-	result   Replacement
+	versions func() Versions // waits for the members' answers; nil until protect is called
+	other    *otherFolder    // set by collectFacts; nil: there is none
+	result   report.Replacement
 }
 
 // protect is called before the name moves away from the binding b.
-func (r *replacer) protect(ctx context.Context, b coord.Binding) error {
+func (r *replacer) protect(ctx context.Context, b Binding) error {
 	r.askForVersions(ctx)
 	current, err := readBoundVersion(ctx, r.client, r.new.Name, b)
 	if err != nil {
@@ -72,18 +49,18 @@ func (r *replacer) protect(ctx context.Context, b coord.Binding) error {
 	case pinning.EmptyDir:
 		return r.explainEmpty()
 	case pinning.OtherDevice:
-		return r.server.explainOtherDevice(r.nameForUser(), facts.Others[0])
+		return r.pinner.explainOtherDevice(r.nameForUser(), facts.Others[0])
 	case pinning.OtherPath:
 		return r.explainOtherPath()
 	}
-	r.result = Replacement{Changes: facts.Changes}
+	r.result = report.Replacement{Changes: facts.Changes}
 	if precautions.HoldsBase {
 		if err := holdBeforeLoss(ctx, r.client, base); err != nil {
 			return err
 		}
 	}
 	for _, device := range precautions.KeepFor {
-		kept, err := r.server.keepForDevice(ctx, r.client, current, device)
+		kept, err := r.pinner.keepForDevice(ctx, r.client, current, device)
 		if err != nil {
 			return err
 		}
@@ -92,14 +69,14 @@ func (r *replacer) protect(ctx context.Context, b coord.Binding) error {
 	if r.other == nil {
 		return nil
 	}
-	r.result.Kept = append(r.result.Kept, KeptVersion{Name: string(r.other.second), ID: r.other.ID, Path: r.other.path})
+	r.result.Kept = append(r.result.Kept, report.KeptVersion{Name: string(r.other.second), ID: r.other.ID, Path: r.other.path})
 	return pinUnderSecondName(ctx, r.client, r.other.version, r.other.second)
 }
 
 // askForVersions asks the members while the request goes on. A brief request asks only if it needs the answer.
 func (r *replacer) askForVersions(ctx context.Context) {
-	ask := sync.OnceValue(func() coord.Versions {
-		ctx, cancel := context.WithTimeout(ctx, versionsWait)
+	ask := sync.OnceValue(func() Versions {
+		ctx, cancel := context.WithTimeout(ctx, replaceWait)
 		defer cancel()
 		versions, _ := r.client.Versions(ctx, r.new.Name) // without an answer, nothing is promised
 		return versions
@@ -107,26 +84,26 @@ func (r *replacer) askForVersions(ctx context.Context) {
 	if !r.order.Brief {
 		r.polls.Go(func() { ask() })
 	}
-	r.versions = func() coord.Versions {
+	r.versions = func() Versions {
 		r.polls.Wait() // waiting inside ask would stop the virtual time of tests
 		return ask()
 	}
 }
 
-func (r *replacer) collectFacts(ctx context.Context, b coord.Binding, current version) (f pinning.Replacement, base version, err error) {
-	s := r.server
-	if second, _ := pinning.ParseSecondName(b.Name); second.IsKept() && !second.IsKeptFor(s.self()) {
-		return f, base, fault.Errorf(fault.Refused, "%q is the last version of another device", share.Escape(b.Name)).WithHint("rename yours and pin it again")
+func (r *replacer) collectFacts(ctx context.Context, b Binding, current version) (f pinning.Replacement, base version, err error) {
+	pn := r.pinner
+	if second, _ := pinning.ParseSecondName(b.Name); second.IsKept() && !second.IsKeptFor(pn.self()) {
+		return f, base, pinning.Errorf(share.ErrRefused, "%q is the last version of another device", share.Escape(b.Name)).WithHint("rename yours and pin it again")
 	}
 	f = pinning.Replacement{CurrentSize: current.Size, MayAsk: r.order.Ask, AllowsEmpty: r.order.AllowEmpty}
-	f.Others, f.IsBaseOwn = s.listOtherPinners(r.client, b)
+	f.Others, f.IsBaseOwn = pn.listOtherPinners(r.client, b)
 	f.IsEditedDownload = len(f.Others) > 0 && r.isEditedDownload(ctx, b, current)
 	base = current
 	switch {
 	case f.IsEditedDownload:
 		f.IsBaseOwn = true
 	case !f.IsBaseOwn:
-		kept, found, err := findKept(ctx, r.client, current.Name, s.self())
+		kept, found, err := findKept(ctx, r.client, current.Name, pn.self())
 		if err != nil {
 			return f, base, err
 		}
@@ -151,12 +128,12 @@ func (r *replacer) collectFacts(ctx context.Context, b coord.Binding, current ve
 	case f.IsOtherFolder:
 		base, f.IsBaseOwn = current, false
 	case f.IsBaseOwn && !base.hasCopies:
-		if complete, found := pinning.FindLastComplete(r.versions(), s.self()); found {
+		if complete, found := pinning.FindLastComplete(r.versions(), pn.self()); found {
 			base = describeEarlier(complete, current)
 		}
 	}
 	var files pinning.Inventory
-	f.Difference, files = s.compareVersions(ctx, base, r.new)
+	f.Difference, files = pn.compareVersions(ctx, base, r.new)
 	f.IsEmptyDir = files != nil && len(files) == 0
 	f.IsBaseCurrent, f.BaseHasCopies = base.ID == current.ID, base.hasCopies
 	return f, base, ctx.Err()
@@ -164,7 +141,7 @@ func (r *replacer) collectFacts(ctx context.Context, b coord.Binding, current ve
 
 // isEditedDownload reports whether the current version was downloaded to the path of the request. The share of a download
 // shows that until it is replaced. The activity list shows it for longer, but has no content IDs.
-func (r *replacer) isEditedDownload(ctx context.Context, b coord.Binding, current version) bool {
+func (r *replacer) isEditedDownload(ctx context.Context, b Binding, current version) bool {
 	path := r.pathForUser()
 	if path == "" {
 		return false
@@ -172,11 +149,11 @@ func (r *replacer) isEditedDownload(ctx context.Context, b coord.Binding, curren
 	if r.here.downloaded == current.ID {
 		return true
 	}
-	files, err := r.server.openVersion(ctx, current)
+	files, err := r.pinner.openVersion(ctx, current)
 	if err != nil {
 		return false
 	}
-	rows, _ := r.server.cfg.Library.Activity(ctx, 0) // without them, the version is kept
+	rows, _ := r.pinner.cfg.Library.Activity(ctx, 0) // without them, the version is kept
 	return slices.ContainsFunc(rows, func(row share.Activity) bool {
 		isDownload := row.Action == share.ActivityDownload && row.Outcome == share.OutcomeDone && len(row.Items) == 1
 		isOfVersion := row.Size == files.Size && row.Time.UnixMilli() >= b.At
@@ -185,39 +162,44 @@ func (r *replacer) isEditedDownload(ctx context.Context, b coord.Binding, curren
 }
 
 // pathForUser is empty if the request has no file on this device.
-func (r *replacer) pathForUser() string { return cmp.Or(r.order.sealedPath, r.here.path) }
+func (r *replacer) pathForUser() string {
+	if r.order.Sealed != nil {
+		return r.order.Sealed.Path
+	}
+	return r.here.path
+}
 
 func (r *replacer) nameForUser() string {
-	if r.order.sealedPath != "" {
-		return filepath.Base(r.order.sealedPath)
+	if r.order.Sealed != nil {
+		return filepath.Base(r.order.Sealed.Path)
 	}
 	return string(r.new.Name)
 }
 
 func (r *replacer) explainEmpty() error {
-	return fault.Errorf(fault.Refused, "%s has no files to pin, but the group's version has some", share.Escape(cmp.Or(r.pathForUser(), r.nameForUser()))).
-		WithHint("check that its disk is mounted; if it is meant to be empty, add --allow-empty").OfKind(KindEmpty)
+	return pinning.Errorf(share.ErrRefused, "%s has no files to pin, but the group's version has some", share.Escape(cmp.Or(r.pathForUser(), r.nameForUser()))).
+		WithHint("check that its disk is mounted; if it is meant to be empty, add --allow-empty").OfKind(kindEmpty)
 }
 
 // explainOtherDevice returns the error that makes a client ask. owner is empty if it is unknown.
-func (s *Server) explainOtherDevice(name string, owner coord.Peer) error {
-	return fault.Errorf(fault.Refused, "%q belongs to %s", share.Escape(name), s.describeOwner(owner)).
-		OfKind(KindOtherDevice).WithKey("", s.ownerValues(owner))
+func (pn *Pinner) explainOtherDevice(name string, owner Peer) error {
+	return pinning.Errorf(share.ErrRefused, "%q belongs to %s", share.Escape(name), pn.describeOwner(owner)).
+		OfKind(kindOtherDevice).WithKey("", pn.ownerValues(owner))
 }
 
-func (s *Server) describeOwner(owner coord.Peer) string {
+func (pn *Pinner) describeOwner(owner Peer) string {
 	if owner == "" {
 		return "a device that is no member"
 	}
-	return s.peerDisplayName(owner)
+	return pn.peerDisplayName(owner)
 }
 
-func (s *Server) ownerValues(owner coord.Peer) share.Values {
-	return share.Values{"peer": string(owner), "device": cmp.Or(share.Escape(s.aliasOf(owner)), s.describeOwner(owner))}
+func (pn *Pinner) ownerValues(owner Peer) share.Values {
+	return share.Values{"peer": string(owner), "device": cmp.Or(share.Escape(pn.aliasOf(owner)), pn.describeOwner(owner))}
 }
 
 // describe is called when the name has the content of the request. It returns the second names even if the content is not new.
-func (r *replacer) describe(ctx context.Context) Replacement {
+func (r *replacer) describe(ctx context.Context) report.Replacement {
 	result := r.result
 	if r.new.Name == "" || r.order.Brief && r.versions == nil {
 		return result

@@ -1,0 +1,106 @@
+package coord
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// This file describes the replicas of a pin for its user.
+
+// readHealth records the state of a pin that was just made. It records nothing if the group does not answer.
+func (job *PinJob) readHealth(ctx context.Context, cl *Client, willWait bool) {
+	pins, _, err := cl.PinsOf(ctx, []content.ID{job.ID}, ReadOptions{}, false)
+	if err != nil || len(pins) != 1 {
+		return
+	}
+	p := pins[0]
+	health, volunteers := pollExpectedHealth(ctx, cl, p)
+	job.setHealth(p, health, p.Lack != "" && cl.AnyMemberStoresNothing(ctx))
+	job.Holders = append(job.Holders, volunteers...)
+	if !willWait && job.Verified >= job.Wanted && !askIfAttrsAwaited(ctx, cl, p) {
+		job.checks.proved = requestProofs(ctx, cl, p)
+	}
+}
+
+// roomWait is how long the holders of a new pin may take to report whether their disks have room for it.
+const roomWait = 500 * time.Millisecond
+
+// pollExpectedHealth returns the expected state of a new pin. The group plans with the capacity that each member has
+// promised, but a member's disk may have less space or be broken. So pollExpectedHealth asks the members about
+// their disks. It also returns the members that try to store the pin although the plan has no room.
+func pollExpectedHealth(ctx context.Context, cl *Client, p Pin) (_ PinHealth, volunteers []Peer) {
+	ctx, cancel := context.WithTimeout(ctx, roomWait)
+	defer cancel()
+	holdings := cl.Holdings(ctx, []Pin{p})[p.ID]
+	h, volunteers := HealthOf(p, holdings), ListVolunteers(p, holdings)
+	if h.DiskFull != "" || h.DiskBroken != "" || len(volunteers) > 0 {
+		return h, volunteers
+	}
+	return HealthOf(p, nil), nil
+}
+
+func (job *PinJob) setHealth(p Pin, h PinHealth, anyStoresNothing bool) {
+	job.Holders = append([]Peer{}, p.Holders...)
+	job.State, job.Verified, job.Wanted = h.String(), h.Verified, h.Wanted
+	job.Expires = p.Expiry().UTC()
+	job.Remedy, _ = SuggestRemedy(p, h, anyStoresNothing)
+}
+
+// SuggestRemedy returns what the user can do for a pin that does not get its replicas automatically. anyStoresNothing is true if
+// some member is set to store no replicas.
+//
+// It is for p2pshare itself, and may change.
+func SuggestRemedy(p Pin, h PinHealth, anyStoresNothing bool) (text, key string) {
+	if h.DiskFull != "" {
+		return "free space on the disk of " + share.Escape(string(h.DiskFull)) + " (replication then continues automatically), or invite another member", "group.disk_full"
+	}
+	if h.DiskBroken != "" {
+		return "on " + share.Escape(string(h.DiskBroken)) + ", " + RepairDiskRemedy, "group.disk_broken"
+	}
+	switch h.Health {
+	case HealthOK:
+		if h.Verified < p.Wanted { // a group of two; only JSON shows this
+			return "for a third copy, invite another member: p2pshare group invite --role storage", "pin.members"
+		}
+	case HealthLost:
+		again := "pin it again"
+		if slices.ContainsFunc(p.Names, pinning.IsSealed) {
+			again = "pin it again with --sealed"
+		}
+		return "start a member that has a replica, or " + again + " on a device that has the file", "pin.lost"
+	case HealthDegraded:
+		if len(p.Holders) >= h.Wanted && len(p.Absent) == 0 { // the missing copies are planned
+			return "", ""
+		}
+		if p.Lack == "members" && p.Storing >= h.Wanted {
+			return "start the members that are offline, or invite another member: p2pshare group invite --role storage", "pin.members"
+		}
+		if p.Lack == "members" && anyStoresNothing {
+			return "on a member that stores no replicas, run p2pshare group set --no-store=false; or invite another member: p2pshare group invite --role storage", "pin.members"
+		}
+		if p.Lack == "members" {
+			return "invite another member: p2pshare group invite --role storage", "pin.members"
+		}
+	case HealthNoRoom:
+		return "raise a member's capacity: p2pshare group set --capacity SIZE; or remove pins, or invite another member", "pin.room"
+	}
+	return "", ""
+}
+
+// RepairDiskRemedy is the remedy on a member whose disk fails, is read-only or is not mounted.
+//
+// It is for p2pshare itself, and may change.
+const RepairDiskRemedy = "repair the disk with its replicas, mount it, or make it writable; replication then continues automatically"
+
+// AnyMemberStoresNothing reports whether any member stores no replicas, as far as this peer knows.
+//
+// It is for p2pshare itself, and may change.
+func (cl *Client) AnyMemberStoresNothing(ctx context.Context) bool {
+	members, _, err := cl.Members(ctx, ReadOptions{Stale: true})
+	return err == nil && slices.ContainsFunc(members, func(m Member) bool { return m.NoStore })
+}

@@ -1,0 +1,145 @@
+package coord
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+
+	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// This file collects the facts from which package pinning judges whether the user can delete the original of a pin.
+
+// originalChecks are the facts about an original that the answer has no fields for.
+type originalChecks struct {
+	proved       *Proved // nil: the members were not asked
+	hasSettled   bool
+	isUncompared bool
+}
+
+// recordVerdict completes the answer after all checks.
+func (job *PinJob) recordVerdict() {
+	f := job.listFacts()
+	job.Verdict = pinning.JudgeOriginal(f)
+	job.InPlace, job.OnlyHere = f.IsInPlace(), f.IsOnlyHere()
+}
+
+// JudgeOldAnswer returns the verdict for the answer of a daemon that sends none. mayGo is that daemon's own opinion, and waited
+// is true if the request has waited for the replicas.
+//
+// It is for p2pshare itself, and may change.
+func JudgeOldAnswer(p Pinned, sealed *SealedOrder, mayGo, waited bool) report.Verdict {
+	job := PinJob{Pinned: p, order: PinOrder{Sealed: sealed}}
+	hasProofs := mayGo || job.InPlace || job.OnlyHere
+	if hasProofs || waited || job.Verified >= max(1, job.Wanted) {
+		job.checks.proved = &Proved{Copies: job.Verified, Elsewhere: job.Verified}
+	}
+	if job.InPlace {
+		job.checks.proved.InPlace = 1
+	}
+	if job.OnlyHere {
+		job.checks.proved.Elsewhere = 0
+	}
+	f := job.listFacts()
+	f.HasOtherReason = !mayGo
+	return pinning.JudgeOriginal(f)
+}
+
+func (job *PinJob) listFacts() pinning.Facts {
+	f := pinning.Facts{
+		Path:         job.Path,
+		Verified:     job.Verified,
+		Wanted:       job.Wanted,
+		Proved:       job.checks.proved,
+		HasNoHolder:  job.State != "" && len(job.Holders) == 0, // without a state, the group has not answered
+		HasSettled:   job.checks.hasSettled,
+		Remedy:       job.Remedy,
+		Expires:      job.Expires,
+		WasEdited:    job.Edited != "",
+		IsUncompared: job.checks.isUncompared,
+		LacksFiles:   len(job.Omitted) > 0 || job.LeftOut > 0,
+	}
+	if job.Edited != "" {
+		f.Path = job.Edited // the earliest daemons send no other path
+	}
+	if job.order.Sealed != nil {
+		f.IsSealed = true
+		f.LacksFiles = f.LacksFiles || job.order.Sealed.LeftOut > 0
+		f.CannotRestore = job.order.Sealed.CannotRestore
+	}
+	return f
+}
+
+// requestProofs asks the members to prove their replicas. After an error, no replica counts as proved.
+func requestProofs(ctx context.Context, cl *Client, p Pin) *Proved {
+	proved, err := cl.Prove(ctx, p)
+	if err != nil {
+		return &Proved{}
+	}
+	return &proved
+}
+
+// compareWithRecord records in job if its path has changed during the wait.
+func (pn *Pinner) compareWithRecord(ctx context.Context, job *PinJob) {
+	record := pn.findPinnedVersion(job)
+	isUnchanged, err := pn.records.IsUnchanged(ctx, record)
+	switch {
+	case err != nil || isMissing(job.Path):
+		job.checks.isUncompared = true
+	case !isUnchanged:
+		job.Edited = job.Path
+	}
+}
+
+// findPinnedVersion returns the record of the version that job describes, or the zero value.
+func (pn *Pinner) findPinnedVersion(job *PinJob) share.Share {
+	for _, r := range slices.Backward(pn.listRecords(job.here.group, job.here.path)) {
+		if r.ID == job.ID {
+			return r
+		}
+	}
+	return share.Share{}
+}
+
+// compareWithSeal records in job if its path differs from what was sealed.
+func (pn *Pinner) compareWithSeal(ctx context.Context, job *PinJob) {
+	h := job.order.Sealed.Head
+	now, _, _, err := pn.cfg.Library.SealForPin(ctx, job.Path, h.Original.Hidden, h.Readers, io.Discard, job.order.Sealed.Progress)
+	hasLostEntry := errors.Is(err, fs.ErrNotExist) && !isMissing(job.Path)
+	switch {
+	case hasLostEntry || errors.Is(err, share.ErrModified):
+		job.Edited = job.Path
+	case err != nil:
+		job.checks.isUncompared = true
+	case now.ID != h.ID:
+		job.Edited = job.Path
+	}
+}
+
+func isMissing(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// findOmitted records the entries of the user's directory that the replicas lack.
+func (pn *Pinner) findOmitted(ctx context.Context, job *PinJob) {
+	switch sealed := job.order.Sealed; {
+	case sealed != nil && sealed.Head.Kind == share.KindDir:
+		job.recordOmitted(pn.cfg.Library.OmittedFromSeal(ctx, job.Path, sealed.Head.Original.Hidden))
+	case sealed == nil && job.Kind == share.KindDir && job.Path != "":
+		job.recordOmitted(pn.records.ListOmitted(ctx, pn.findPinnedVersion(job)))
+	}
+}
+
+// recordOmitted takes the result of a search for the entries that the replicas of a directory lack.
+func (job *PinJob) recordOmitted(omitted []string, err error) {
+	job.Omitted = slices.DeleteFunc(omitted, func(path string) bool { return slices.Contains(job.here.restless, share.Path(path)) })
+	if err != nil {
+		job.checks.isUncompared = true
+	}
+}

@@ -1,0 +1,177 @@
+package coord
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// This file turns the target of a request into the content that the group is to keep.
+
+// PinTarget is a path, or else a content.
+//
+// It is for p2pshare itself, and may change.
+type PinTarget struct {
+	Path       string // absolute
+	Content    PinOptions
+	IsInGroup  bool // the content is a pin of the group, or an earlier version
+	IsUnlisted bool // peers find the content only by its exact name or ID
+}
+
+// prepareTarget returns a target with a content. The caller must pass the record to finishRecord, also after an error.
+func (pn *Pinner) prepareTarget(ctx context.Context, g Known, req PinOrder) (PinTarget, pinnedHere, error) {
+	t := req.Target
+	if t.Path != "" {
+		return pn.recordForPin(ctx, g, req, t.Path)
+	}
+	if t.IsInGroup && req.Replace {
+		cl := pn.c.Client(g.ID)
+		t.Content = underMainName(ctx, cl, t.Content)
+		t.Content.Original.Hidden = t.Content.Original.Hidden || pn.replacesOwnHidden(ctx, cl, t.Content)
+	}
+	return t, pinnedHere{}, nil
+}
+
+// TargetOf returns the content of a share as a target, or an error if only some peers may download it.
+func (pn *Pinner) TargetOf(sh share.Share) (PinTarget, error) {
+	return PinTarget{Content: pn.describeForPin(sh), IsUnlisted: isUnlisted(sh.Scope)}, pn.checkPinnable(sh)
+}
+
+func (pn *Pinner) describeForPin(sh share.Share) PinOptions {
+	o := pn.c.PinOf(sh)
+	if !pinning.IsSealed(string(o.Name)) { // its head has the times and modes
+		o.Original = pn.cfg.Library.OriginalOf(sh)
+	}
+	return o
+}
+
+// isUnlisted reports whether peers find something by its exact name, but not in lists.
+func isUnlisted(scope share.Scope) bool { return scope.Unlisted && !scope.ByID }
+
+// replacesOwnHidden reports whether o takes the place of a version that this device has pinned with its hidden files. That choice
+// holds for later versions. If another device has made it, that device's kept version records it.
+func (pn *Pinner) replacesOwnHidden(ctx context.Context, cl *Client, o PinOptions) bool {
+	if o.Kind != KindDir || o.Name == "" {
+		return false
+	}
+	current, _, err := cl.Resolve(ctx, string(o.Name), ReadOptions{})
+	replacesOwn := err == nil && current.ID != o.ID && pn.isSelf(current.By)
+	return replacesOwn && cl.OriginalOf(ctx, o.Name).Hidden
+}
+
+// checkPinnable returns an error if only some peers may download a share. Members might not be among them, and would
+// serve the share to everybody who knows its ID.
+func (pn *Pinner) checkPinnable(sh share.Share) error {
+	if sh.HeldBack != "" {
+		return pn.restrictedShareError(share.Escape(string(sh.Name))+" belongs to another closed network", sh.Path)
+	}
+	if sh.Scope.To == "" && !sh.Scope.LANOnly {
+		return nil
+	}
+	who := sh.Scope.Who()
+	if pn.cfg.Library.Kept(sh.Scope) {
+		who = "you only"
+	}
+	return pn.restrictedShareError(share.Escape(string(sh.Name))+" is shared with "+who, sh.Path)
+}
+
+// restrictedShareError offers to publish only a single file, because the user may not know all that a directory contains.
+func (pn *Pinner) restrictedShareError(why, path string) error {
+	hint := "--sealed keeps it private"
+	if info, err := os.Stat(path); err == nil && !info.IsDir() {
+		hint += "; to pin it anyway, share it with everybody first: p2pshare add " + pn.cfg.Quote(path) + " --drop-restrictions"
+	}
+	return pinning.Errorf(share.ErrRefused, "%s, but group members serve pinned files to everybody who has the ID", why).WithHint("%s", hint).OfKind("pin_for_few")
+}
+
+// pinnedHere is the record that a pin request has made. The zero value means that there is none.
+type pinnedHere struct {
+	owner    report.Owner
+	group    GroupID
+	path     string
+	anew     bool            // no share of the path has this version
+	leftOut  int64           // number of files in a directory that could not be recorded
+	problems []share.Problem // the first of them
+
+	restless   []share.Path // the files among leftOut that kept changing
+	downloaded content.ID   // content that was downloaded to the path; zero: none, or unknown
+}
+
+// leaveOutRestless records files that the record excludes.
+func (h *pinnedHere) leaveOutRestless(paths []share.Path) {
+	h.restless = paths
+	h.leftOut += int64(len(paths))
+	for _, path := range paths {
+		h.problems = append(h.problems, share.Problem{Path: share.Escape(string(path)), Why: "it keeps changing"})
+	}
+	h.problems = h.problems[:min(len(h.problems), share.ProblemsMax)]
+}
+
+// recordForPin records path as it is now. The caller must pass the result to finishRecord, also after an error.
+func (pn *Pinner) recordForPin(ctx context.Context, g Known, req PinOrder, path string) (PinTarget, pinnedHere, error) {
+	var shared share.Share
+	if found, _ := pn.cfg.Library.Lookup(path); len(found) == 1 && found[0].Owner.IsZero() { // Make reports an error
+		shared = found[0]
+		path = shared.Path
+	}
+	if err := pn.checkPinnable(shared); err != nil {
+		return PinTarget{}, pinnedHere{}, err
+	}
+	here := pinnedHere{owner: report.Owner{Kind: report.OwnerPin, ID: rand.Text(), Group: g.ID.String()}, group: g.ID, path: filepath.Clean(path)}
+	if !pn.cfg.Library.IsPublisherOf(shared) {
+		here.downloaded = shared.ID
+	}
+	pn.running.paths.Store(here.owner, here.path)
+	hidden := req.Hidden || req.renewedName == "" && pn.pinHasHiddenFiles(ctx, g, path, shared)
+	now, err := pn.records.Make(ctx, here.owner, path, hidden, pinning.Exclude(req.leftOut))
+	if errors.Is(err, share.ErrRefused) {
+		err = pn.restrictedShareError(err.Error(), path)
+	}
+	if err != nil {
+		return PinTarget{}, here, err
+	}
+	here.anew = now.ID != shared.ID
+	here.leftOut, here.problems = now.ProblemCount, now.Problems
+	here.leaveOutRestless(req.leftOut)
+	return PinTarget{Content: pn.describeForPin(now), IsUnlisted: isUnlisted(shared.Scope)}, here, nil
+}
+
+// pinHasHiddenFiles reports whether the version of a directory that the group has includes hidden files. If one is kept
+// for this device, that one counts. It is also true if the user shares them with everybody.
+func (pn *Pinner) pinHasHiddenFiles(ctx context.Context, g Known, path string, shared share.Share) bool {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		return false
+	}
+	name, _ := share.ParseName(filepath.Base(path)) // an invalid name is refused later
+	name = cmp.Or(shared.Name, name)
+	if pn.records.OptionsOf(shared).Hidden {
+		return true
+	}
+	cl := pn.c.Client(g.ID)
+	if history := cl.History(string(name)); len(history) > 0 && !pn.isSelf(history[0].By) {
+		if kept, found, _ := findKept(ctx, cl, name, pn.self()); found { // after an error, the pin fails anyway
+			return kept.Original.Hidden
+		}
+	}
+	return cl.OriginalOf(ctx, name).Hidden
+}
+
+// RefuseIfNameSealed returns an error if the owner has a sealed pin with the same base name as what. This check keeps members
+// from reading the next version if the user forgets the flag --sealed.
+func (pn *Pinner) RefuseIfNameSealed(ctx context.Context, g Known, what string) error {
+	name, err := share.ParseName(filepath.Base(what))
+	if err != nil || pn.cfg.Sealed == nil || !pn.cfg.Sealed.HasOwn(ctx, g.Name, name) {
+		return nil
+	}
+	text := share.Escape(string(name))
+	return pinning.Errorf(share.ErrRefused, "%s is sealed in %s, and members could read it if it is pinned without --sealed", text, share.Escape(g.Name)).WithKey("error.is_sealed", nil).
+		WithHint("add --sealed; if members may read it, run p2pshare unpin %s first", pn.cfg.Quote(string(name)))
+}

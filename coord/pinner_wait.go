@@ -1,0 +1,116 @@
+package coord
+
+import (
+	"context"
+	"time"
+
+	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+const (
+	copiesPoll = 250 * time.Millisecond // interval between checks while a client waits for replicas
+	copiesWait = 10 * time.Second       // time limit for one check
+
+	filesCheckAgain = 2 * time.Second // shortest pause between two searches for changed files
+)
+
+// awaitProvenReplicas waits for the replicas of a pin, until a pinning.Wait ends. It records their state in job.
+func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *PinJob) error {
+	cl, req := job.client, job.order
+	wait := pinning.Wait{Copies: req.Copies, Replicas: req.Replicas, Replaces: req.Replace, IsSealed: req.Sealed != nil, HasSource: job.here.path != ""}
+	tick := time.Tick(copiesPoll)
+	var last report.PinProgress
+	var nextCheck time.Time
+	for {
+		p, holdings, err := readPinStatus(ctx, cl, job.ID)
+		if err != nil && (!Unavailable(err) || ctx.Err() != nil) {
+			return err
+		}
+		if err == nil {
+			round := wait.NewRound(p, holdings, time.Now())
+			now := report.PinProgress{ID: job.ID, PinHealth: round.Health, Silent: findSilentHolder(p, holdings)}
+			if now != last && req.Progress != nil {
+				req.Progress(now)
+				last = now
+			}
+			hasEnded, err := job.takeStep(ctx, cl, &wait, round)
+			if hasEnded {
+				return err
+			}
+			if !round.At.Before(nextCheck) && pn.judgeDuty(p, holdings) == pinning.CheckFiles {
+				if err := pn.renewAwaitedPin(ctx, job, p); err != nil {
+					return err
+				}
+				nextCheck = time.Now().Add(max(filesCheckAgain, 2*time.Since(round.At)))
+			}
+		}
+		if err := chans.Await(ctx, tick); err != nil {
+			return err
+		}
+	}
+}
+
+// renewAwaitedPin lets the wait go on with the new state of the files, if they have changed.
+func (pn *Pinner) renewAwaitedPin(ctx context.Context, job *PinJob, p Pin) error {
+	renewed, err := pn.renewIfChanged(ctx, &job.owned, p)
+	if renewed != nil {
+		job.continueWith(renewed)
+	}
+	if Unavailable(err) && ctx.Err() == nil {
+		return nil // the next check tries again
+	}
+	return err
+}
+
+// takeStep does what wait decides for one round.
+func (job *PinJob) takeStep(ctx context.Context, cl *Client, wait *pinning.Wait, r pinning.Round) (hasEnded bool, _ error) {
+	step := wait.Decide(r)
+	if step == pinning.Prove {
+		r.Proved = requestProofs(ctx, cl, r.Pin)
+		step = wait.Decide(r)
+	}
+	if step == pinning.Continue {
+		return false, nil
+	}
+	job.setHealth(r.Pin, r.Health, step != pinning.Finish && cl.AnyMemberStoresNothing(ctx))
+	job.checks.proved, job.checks.hasSettled = r.Proved, step == pinning.Settle
+	switch step {
+	case pinning.FailLost:
+		return true, pinning.Errorf(share.ErrNotFound, "the members have lost the copies of %s", share.Escape(string(job.order.Sealed.Head.Name))).
+			WithHint("run the same command again: it makes new ones")
+	case pinning.FailFew:
+		return true, wait.ExplainTooFew(r, job.Remedy)
+	}
+	return true, nil
+}
+
+func readPinStatus(ctx context.Context, cl *Client, id content.ID) (p Pin, h map[Peer]Holding, err error) {
+	ctx, cancel := context.WithTimeout(ctx, copiesWait)
+	defer cancel()
+	pins, _, err := cl.PinsOf(ctx, []content.ID{id}, ReadOptions{}, false)
+	if err != nil {
+		return p, h, err
+	}
+	if len(pins) == 0 {
+		return p, h, pinning.Errorf(share.ErrNotFound, "%s is no longer pinned", id.Short())
+	}
+	return pins[0], cl.Holdings(ctx, pins)[id], nil
+}
+
+// findSilentHolder returns a member that should store a replica of p and has not answered, or "".
+func findSilentHolder(p Pin, answers map[Peer]Holding) Peer {
+	for _, holder := range p.Holders {
+		if _, answered := answers[holder]; !answered {
+			return holder
+		}
+	}
+	return ""
+}
+
+func askIfAttrsAwaited(ctx context.Context, cl *Client, p Pin) bool {
+	return p.Kind == KindDir && pinning.AwaitsAttrs(p, cl.Holdings(ctx, []Pin{p})[p.ID])
+}

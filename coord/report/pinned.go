@@ -1,0 +1,110 @@
+package report
+
+import (
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/names"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
+)
+
+// Pinned is the result of pinning a file or directory. In its texts for users, control characters are escaped.
+type Pinned struct {
+	Name    string // name in the group; empty: the content was pinned without a name
+	ID      content.ID
+	Kind    names.Kind
+	Index   uint64    // log index of the pin
+	Expires time.Time // zero: never
+	Expiry  string    // explains why the pin lasts longer than requested; empty: it does not
+	Listed  bool      // the content was unlisted, and the group now lists it
+
+	Holders          []Peer // members that are planned to store a replica
+	State            string // state of the replicas for users, such as "copying 62 %"; empty: unknown
+	Verified, Wanted int    // numbers of replicas
+	Remedy           string // what the user can do about missing replicas
+	InPlace          bool   // the user's own files are one of the proved replicas
+	OnlyHere         bool   // the only proved replica is on this device
+
+	Path     string                // absolute path of the user's file or directory; empty: none
+	Shared   string                // Path, if it is served only for this pin
+	Edited   string                // Path, if it has changed during the wait; the replicas have the earlier state
+	Renewed  bool                  // files changed before the members could copy them, so their new state is pinned
+	LeftOut  int64                 // number of files that could not be pinned
+	Problems []sharereport.Problem // the first 20 of them
+	Omitted  []string              // the first 20 hidden or ignored entries, which are not pinned either
+
+	Replaced content.ID // content that the name had before; zero: none, or the same
+	Replacement
+	Verdict Verdict
+}
+
+// PinProgress is the state of a pin's replicas during the wait for them.
+type PinProgress struct {
+	ID content.ID
+	PinHealth
+	Silent Peer // member that should store a replica, and does not answer; empty: none
+}
+
+// Replacement is the part of the answer that describes a new version of a name.
+type Replacement struct {
+	// difference from the last version of this peer that has copies, or else from the replaced one; left out: unknown
+	Changes *Changes `json:"changes,omitempty"`
+	// earlier versions that stay pinned under second names
+	Kept []KeptVersion `json:"kept,omitempty"`
+	// true: members keep earlier versions while they have space, one a day for a week and one a week for a month
+	KeepsVersions bool `json:"keeps_versions,omitempty"`
+	// members that run an older program, and may delete a replaced version at once
+	Outdated []Peer `json:"outdated,omitempty"`
+}
+
+// KeptVersion is an earlier version that stays pinned under a second name.
+type KeptVersion struct {
+	Name string     `json:"name"` // the second name
+	ID   content.ID `json:"id"`
+	// Device that pinned this version before another device took the name. If both device and path are left out, the version
+	// is kept because a later one lacks most of its files.
+	Device Peer   `json:"device,omitempty"`
+	Path   string `json:"path,omitempty"` // path on this device from which the version was pinned, if the name now has another path
+}
+
+// Changes says how a version differs from an earlier one.
+type Changes struct {
+	Added   Amount `json:"added"`   // files at new paths
+	Changed Amount `json:"changed"` // files with other content, with their new sizes
+	Removed Amount `json:"removed"` // files whose paths no longer exist
+}
+
+// Amount is a number of files and their size.
+type Amount struct {
+	Files int64 `json:"files"` // number of files
+	Bytes int64 `json:"bytes"` // their total size
+}
+
+// Reason is why the user can or can't delete the original.
+type Reason string
+
+// The values of Reason.
+const (
+	ReasonSafe         Reason = "safe"
+	ReasonEdited       Reason = "edited"
+	ReasonInPlace      Reason = "in_place"
+	ReasonOnlyHere     Reason = "only_here"
+	ReasonLacksFiles   Reason = "lacks_files"
+	ReasonUnrestorable Reason = "unrestorable"
+	ReasonExpires      Reason = "expires"
+	ReasonNoHolder     Reason = "no_holder"
+	ReasonCopying      Reason = "copying"
+	ReasonUnproved     Reason = "unproved"
+	ReasonUncompared   Reason = "uncompared"
+	ReasonTooFew       Reason = "too_few"
+	ReasonUnexplained  Reason = "unexplained"
+)
+
+// Verdict says whether the user can delete the file or directory that was pinned.
+type Verdict struct {
+	Reason Reason `json:"reason"` // why the user still needs it, unless the word is "safe"
+	// state of the replicas, and what that means for the user; control characters are escaped; left out: members have not been
+	// asked to prove replicas yet
+	Message string   `json:"message,omitempty"`
+	Advice  []string `json:"advice,omitempty"` // what the user should do; control characters are escaped
+}
