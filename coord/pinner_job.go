@@ -71,6 +71,8 @@ type PinOrder struct {
 	Ask    bool         // fail instead of taking the name from another device or path, so that the user can be asked
 	Brief  bool         // without Wait: leave the replicas and the verdict out of the result, which is then faster
 
+	MayMeanPath bool // the target is a content, but the user's text may be that of a path that is gone
+
 	// These fields are set if this peer pins the new state of changed files.
 	renewedName  share.Name
 	renewedIndex Expect       // log index of the version that is renewed
@@ -101,7 +103,8 @@ func (o PinOrder) seenIndex() Expect {
 //
 // It is for p2pshare itself, and may change.
 type PinJob struct {
-	Pinned // as far as it is known
+	Pinned         // as far as it is known
+	Assumed string // a note for the user about how the order was understood; may be empty
 
 	client *Client
 	order  PinOrder
@@ -166,6 +169,11 @@ func (pn *Pinner) recordAndPin(ctx context.Context, g Known, job *PinJob) error 
 	o.Name = cmp.Or(req.renewedName, o.Name)
 	o.Replicas, o.Expires = req.Replicas, req.Expires
 	o.Source = pn.c.PinOf(share.Share{}).Source
+	if req.Replace && req.MayMeanPath {
+		if err := job.checkWithoutPath(ctx, o); err != nil {
+			return err
+		}
+	}
 	if req.Adopt {
 		pn.c.WillAdopt(o.ID)
 	}

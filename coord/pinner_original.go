@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinning"
@@ -53,6 +54,7 @@ func JudgeOldAnswer(p Pinned, sealed *SealedOrder, mayGo, waited bool) report.Ve
 func (job *PinJob) listFacts() pinning.Facts {
 	f := pinning.Facts{
 		Path:         job.Path,
+		Replaces:     job.order.Replace,
 		Verified:     job.Verified,
 		Wanted:       job.Wanted,
 		Proved:       job.checks.proved,
@@ -136,9 +138,15 @@ func (pn *Pinner) findOmitted(ctx context.Context, job *PinJob) {
 	}
 }
 
+// oldVersionsDir has the files that a restore has replaced. They matter only for the advice to delete the directory.
+const oldVersionsDir = ".p2pshare-old"
+
 // recordOmitted takes the result of a search for the entries that the replicas of a directory lack.
 func (job *PinJob) recordOmitted(omitted []string, err error) {
-	job.Omitted = slices.DeleteFunc(omitted, func(path string) bool { return slices.Contains(job.here.restless, share.Path(path)) })
+	job.Omitted = slices.DeleteFunc(omitted, func(entry string) bool {
+		isLeftByRestore := job.order.Replace && path.Base(entry) == oldVersionsDir
+		return isLeftByRestore || slices.Contains(job.here.restless, share.Path(entry))
+	})
 	if err != nil {
 		job.checks.isUncompared = true
 	}

@@ -5,8 +5,10 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/share"
@@ -20,7 +22,8 @@ import (
 //
 // It is for p2pshare itself, and may change.
 type PinTarget struct {
-	Path       string // absolute
+	Path       string     // absolute
+	Name       share.Name // for Path; empty: the name that the user has given it with add, or else its last component
 	Content    PinOptions
 	IsInGroup  bool // the content is a pin of the group, or an earlier version
 	IsUnlisted bool // peers find the content only by its exact name or ID
@@ -38,6 +41,22 @@ func (pn *Pinner) prepareTarget(ctx context.Context, g Known, req PinOrder) (Pin
 		t.Content.Original.Hidden = t.Content.Original.Hidden || pn.replacesOwnHidden(ctx, cl, t.Content)
 	}
 	return t, pinnedHere{}, nil
+}
+
+// checkWithoutPath is for a request that replaces a name, and has found no path of that name. A nightly job whose folder is gone
+// must not look like a success, so the request has to change the pin.
+func (job *PinJob) checkWithoutPath(ctx context.Context, o PinOptions) error {
+	pins, _, err := job.client.PinsOf(ctx, []content.ID{o.ID}, ReadOptions{}, false)
+	if err != nil || len(pins) == 0 || !slices.Contains(pins[0].Names, string(o.Name)) {
+		return err
+	}
+	missing := fmt.Sprintf("there is no file or folder %q here", share.Escape(string(o.Name)))
+	if job.order.Adopt || pinning.ChangesTerms(pinning.Options(o), pins[0]) {
+		job.Assumed = missing + ", so the group keeps the version that it has"
+		return nil
+	}
+	return pinning.Errorf(share.ErrNotFound, "%s, so nothing new was pinned", missing).
+		WithHint("check its path, and that its disk is mounted; for the version that the group has, leave out --replace")
 }
 
 // TargetOf returns the content of a share as a target, or an error if only some peers may download it.
@@ -128,6 +147,7 @@ func (pn *Pinner) recordForPin(ctx context.Context, g Known, req PinOrder, path 
 	here := pinnedHere{owner: report.Owner{Kind: report.OwnerPin, ID: rand.Text(), Group: g.ID.String()}, group: g.ID, path: filepath.Clean(path)}
 	if !pn.cfg.Library.IsPublisherOf(shared) {
 		here.downloaded = shared.ID
+		shared.Name = req.Target.Name // a download does not name the pin of its path
 	}
 	pn.running.paths.Store(here.owner, here.path)
 	hidden := req.Hidden || req.renewedName == "" && pn.pinHasHiddenFiles(ctx, g, path, shared)
@@ -138,6 +158,7 @@ func (pn *Pinner) recordForPin(ctx context.Context, g Known, req PinOrder, path 
 	if err != nil {
 		return PinTarget{}, here, err
 	}
+	now.Name = cmp.Or(req.Target.Name, now.Name)
 	here.anew = now.ID != shared.ID
 	here.leftOut, here.problems = now.ProblemCount, now.Problems
 	here.leaveOutRestless(req.leftOut)

@@ -1,6 +1,7 @@
 package coord
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -26,7 +27,7 @@ func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *PinJob) error {
 	var last report.PinProgress
 	var nextCheck time.Time
 	for {
-		p, holdings, err := readPinStatus(ctx, cl, job.ID)
+		p, holdings, err := job.readPinStatus(ctx)
 		if err != nil && (!Unavailable(err) || ctx.Err() != nil) {
 			return err
 		}
@@ -88,7 +89,8 @@ func (job *PinJob) takeStep(ctx context.Context, cl *Client, wait *pinning.Wait,
 	return true, nil
 }
 
-func readPinStatus(ctx context.Context, cl *Client, id content.ID) (p Pin, h map[Peer]Holding, err error) {
+func (job *PinJob) readPinStatus(ctx context.Context) (p Pin, h map[Peer]Holding, err error) {
+	cl, id := job.client, job.ID
 	ctx, cancel := context.WithTimeout(ctx, copiesWait)
 	defer cancel()
 	pins, _, err := cl.PinsOf(ctx, []content.ID{id}, ReadOptions{}, false)
@@ -96,9 +98,21 @@ func readPinStatus(ctx context.Context, cl *Client, id content.ID) (p Pin, h map
 		return p, h, err
 	}
 	if len(pins) == 0 {
-		return p, h, pinning.Errorf(share.ErrNotFound, "%s is no longer pinned", id.Short())
+		return p, h, job.explainEndOfPin(ctx)
 	}
 	return pins[0], cl.Holdings(ctx, pins)[id], nil
+}
+
+// explainEndOfPin returns the error for a content that was replaced or unpinned during the wait.
+func (job *PinJob) explainEndOfPin(ctx context.Context) error {
+	what := share.Escape(cmp.Or(job.Path, job.Name, job.ID.Short()))
+	b, _, err := job.client.Resolve(ctx, job.Name, ReadOptions{})
+	if err != nil {
+		return pinning.Errorf(share.ErrNotFound, "%s is no longer pinned", what)
+	}
+	by := job.client.c.pinner.peerDisplayName(b.By)
+	return pinning.Errorf(share.ErrNotFound, "%s has pinned a newer version of %s before this one had its copies", by, what).
+		WithHint("p2pshare pins shows the copies of the newer version")
 }
 
 // findSilentHolder returns a member that should store a replica of p and has not answered, or "".

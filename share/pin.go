@@ -3,6 +3,7 @@ package share
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -32,13 +33,18 @@ func (l *Library) ShareForPinExcept(ctx context.Context, path string, hidden boo
 }
 
 // findDownloadToPin returns the downloaded directory that a pin means, if the user has changed nothing in it. It is pinned under
-// the ID that it came with, although it may have hidden files, and its modes may differ on this disk.
+// the ID that it came with, although it may have hidden files, and its modes may differ on this disk. It gets the name of its path.
 func (l *Library) findDownloadToPin(ctx context.Context, q add.Request) (r catalog.Record, ok bool) {
 	r, _, _ = l.catalog.ByPath(q.Path) // after any error, the directory is read like others
 	isOpenDownload := !r.Own && r.Kind == KindDir && access.IsPublic(r)
 	if q.Owner.Kind != report.OwnerPin || !isOpenDownload || len(q.Exclude) > 0 {
 		return r, false
 	}
+	name, err := names.ParseName(filepath.Base(q.Path))
+	if err != nil {
+		return r, false
+	}
+	r.Name = name
 	isUnchanged, _ := l.adder.IsUnchanged(ctx, r)
 	newFile, err := l.adder.FindNewFile(ctx, r, add.Options{Hidden: q.Hidden})
 	return r, isUnchanged && newFile == "" && err == nil

@@ -143,8 +143,8 @@ func TestPinKeepsModesAndNamesWhatItLacks(t *testing.T) {
 		}
 		ann.typeLine(0, "rm -rf papers; "+makePapers+"; cp tool twin; chmod 600 twin")
 		ann.expect(0, pin+"papers", "keep your folder")
-		ann.expect(0, pin+"papers --replace --hidden", "2 of 2 are verified: you can delete")
-		ann.expect(0, "echo e >papers/.more; "+pin+"papers --replace", "you can delete")
+		ann.expect(0, pin+"papers --replace --hidden", "2 of 2 are verified: they match")
+		ann.expect(0, "echo e >papers/.more; "+pin+"papers --replace", "they match")
 		ann.expect(0, pin+"tool --expire 30d", "but they expire")
 		ann.typeLine(0, pin+"twin")
 
@@ -244,7 +244,7 @@ func TestWhatATypedWordMeans(t *testing.T) {
 	ann.typeLine(0, "p2pshare group create fam; p2pshare trust --as eve "+daemons[1].ID())
 
 	const addShare = "p2pshare add share/taxes >/dev/null 2>&1; "
-	commands := []string{"pin --replace", "get --force --no-serve -o " + ann.Dir + "/out", "unpin", "serve-link --expire 1s", "send --background", "add"}
+	commands := []string{"pin --replace --replicas 2", "get --force --no-serve -o " + ann.Dir + "/out", "unpin", "serve-link --expire 1s", "send --background", "add"}
 	for _, c := range []struct {
 		before, word string
 		means        []string // for each command; the others take only paths

@@ -97,6 +97,7 @@ const (
 	ReasonUnproved     Reason = "unproved"
 	ReasonUncompared   Reason = "uncompared"
 	ReasonTooFew       Reason = "too_few"
+	ReasonReplaceable  Reason = "replaceable" // the replicas are complete, but a later version may take their place
 	ReasonUnexplained  Reason = "unexplained"
 )
 

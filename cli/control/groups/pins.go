@@ -59,7 +59,7 @@ type Pinned struct {
 	Remedy   string       `json:"remedy,omitempty"` // what the user can do if replicas are missing and can't be created automatically
 	// true: the local file can be deleted, because members have just proved that they have enough replicas,
 	// at least one is on another device, no file that this peer shares is one of these replicas, no file was
-	// left out, and the pin does not expire
+	// left out, the pin does not expire, and the request is without "replace"
 	MayGo    bool   `json:"may_go,omitempty"`
 	InPlace  bool   `json:"in_place,omitempty"`  // true: a file that this peer shares counts as one of the replicas, so it must not be deleted
 	OnlyHere bool   `json:"only_here,omitempty"` // true: the only proved replica is on this device
@@ -181,7 +181,9 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	if err != nil {
 		return nil, err
 	}
-	job, err := s.pinner.BeginPin(ctx, g, req.makeOrder(target.PinTarget, out))
+	order := req.makeOrder(target.PinTarget, out)
+	order.MayMeanPath = target.Path == "" && req.isBareName(target.Content.Name)
+	job, err := s.pinner.BeginPin(ctx, g, order)
 	if err != nil {
 		return nil, err
 	}
@@ -200,7 +202,7 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 		return nil, err
 	}
 	done := encodePinned(g, job.Pinned, nil)
-	done.Unverified, done.Assumed, done.Earlier = target.unverified, target.assumed, earlier
+	done.Unverified, done.Assumed, done.Earlier = target.unverified, cmp.Or(target.assumed, job.Assumed), earlier
 	return done, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -35,8 +36,8 @@ func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.C
 			return toPin{PinTarget: coord.PinTarget{Content: o, IsInGroup: true}}, err
 		}
 	}
-	if path := s.findPathToPin(req); path != "" {
-		return toPin{PinTarget: coord.PinTarget{Path: path}}, nil
+	if target := s.findPathToPin(req); target.Path != "" {
+		return toPin{PinTarget: target}, nil
 	}
 	return s.resolvePinTarget(ctx, req)
 }
@@ -48,6 +49,12 @@ func (r PinRequest) parseName() share.What {
 	}
 	what, _ := api.ParseWhat(r.What, r.Literal) // choosePinTarget reports the error
 	return what
+}
+
+// isBareName reports whether the text of the request is this name, without a group, a device or an ID.
+func (r PinRequest) isBareName(name share.Name) bool {
+	form, err := share.LookupForm(strings.TrimSuffix(r.What, "/"))
+	return err == nil && form == name.Lookup()
 }
 
 // findLocalPath returns the existing file or directory that the request means, or "".
@@ -152,18 +159,18 @@ func (s *Server) localSharesForPin(what string) ([]share.Share, error) {
 	return here[:min(1, len(here))], nil
 }
 
-// findPathToPin returns the existing path whose present state a request means, or "". A path or the name of a share refers to
+// findPathToPin returns the existing path whose present state a request means, if any. A path or the name of a share refers to
 // the current version, and an ID always to the same one. If the path is gone, other peers may still have the files.
-func (s *Server) findPathToPin(req PinRequest) string {
+func (s *Server) findPathToPin(req PinRequest) coord.PinTarget {
 	if path := req.findLocalPath(); path != "" {
-		return path
+		return coord.PinTarget{Path: path}
 	}
 	found, _ := s.lookUpShares(req.What) // empty after an error
 	namesOneShare := len(found) == 1 && found[0].Owner.IsZero() && req.parseName().ID.IsZero()
 	if !namesOneShare || isMissing(found[0].Path) {
-		return ""
+		return coord.PinTarget{}
 	}
-	return found[0].Path
+	return coord.PinTarget{Path: found[0].Path, Name: found[0].Name}
 }
 
 func isMissing(path string) bool {

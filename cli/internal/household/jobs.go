@@ -77,7 +77,7 @@ func (f *family) finishJob(j *job) {
 	}
 }
 
-// readVerdict takes a version for safe if a screen says that the folder can be deleted, or counts a copy on another device.
+// readVerdict takes a version for safe if a screen says that the copies match the folder, or counts a copy on another device.
 func (f *family) readVerdict(j *job) {
 	screen := j.command.screen.String()
 	verdict := findLabeled(screen, "copies")
@@ -89,7 +89,7 @@ func (f *family) readVerdict(j *job) {
 	}
 	hasCopyElsewhere := j.copies > 1 || j.copies == 1 && !j.owner.storesCopies
 	j.isSafe = hasCopyElsewhere && j.command.exit == exitDone
-	if strings.Contains(verdict, "you can delete") {
+	if strings.Contains(verdict, "they match") {
 		j.isSafe, j.states = true, j.states[len(j.states)-1:]
 	}
 	f.story.tell("    copies: %s", strings.ReplaceAll(verdict, f.dir+"/", ""))

@@ -247,6 +247,6 @@ func TestSealedPinGivesNoRestrictedFileToAReader(t *testing.T) {
 		if got := eve.listPaths(); !slices.Contains(got, "papers/menu.txt") || slices.Contains(got, "papers/letter.txt") {
 			w.t.Errorf("eve has %q, want the menu without the letter", got)
 		}
-		w.expect(ann, exitDone, pin+bob.id+" --replace", "you can delete")
+		w.expect(ann, exitDone, pin+bob.id+" --replace", "they match")
 	})
 }

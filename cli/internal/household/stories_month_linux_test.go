@@ -53,7 +53,7 @@ func TestThirtyNights(t *testing.T) {
 				copies = 2
 			}
 			saveDocument(w.random.IntN(fileCount))
-			w.expect(ann.laptop, exitDone, fmt.Sprint("pin Documents --replace --copies ", copies), "you can delete")
+			w.expect(ann.laptop, exitDone, fmt.Sprint("pin Documents --replace --copies ", copies), "they match")
 			switch night {
 			case 1:
 				storeOfOne, dataOfOne = w.measureDisk(store), w.measureDisk(data)

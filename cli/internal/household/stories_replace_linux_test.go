@@ -235,3 +235,51 @@ func TestSealedPinGivesNoAdviceToUnpinAnotherPersonsFolder(t *testing.T) {
 		w.refute(w.expect(ann, exitDone, pinDocs+"--sealed --recovery-file words"), "unpin")
 	})
 }
+
+func TestResultOfAJobIsTrue(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.createGroup(ann, bob)
+		w.saveFile(ann, "docs/a", "measured")
+		w.saveFile(ann, "docs/.p2pshare-old/yours/a", "edited")
+		w.refute(w.expect(ann, exitDone, pinDocs, "they match"), "delete")
+		w.expect(ann, exitDone, "pin docs --wait", "keep your folder")
+		date := w.capture(ann, "pins --json", `"date":"([^"]+)"`)
+
+		w.moveEntry(ann, "docs", "papers")
+		w.expect(ann, int(fault.NotFound), pinDocs, "nothing new was pinned")
+		w.expect(ann, exitDone, "pin @office/docs --replace")
+		time.Sleep(time.Minute)
+		w.saveFile(bob, "docs/b", "of Bob")
+		w.expect(bob, exitDone, pinDocs)
+		w.expect(bob, exitDone, "pins --json", `docs.kept-.*"date":"`+date)
+		w.expect(ann, exitDone, pinDocs+"--replicas 2", "keeps the version that it has")
+	})
+}
+
+func TestPathIsPinnedUnderItsOwnName(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.createGroup(ann, bob)
+		w.saveFile(ann, "raw/a", "measured")
+		w.expect(ann, exitDone, "add raw --name data")
+		w.expect(ann, exitDone, "pin raw --wait", "^pinned  data ")
+		w.expect(bob, exitDone, "get @office/data -o mine")
+		w.expect(bob, exitDone, "pin mine --wait", "^pinned  mine ")
+		w.saveFile(bob, "mine/a", "invented")
+		w.expect(bob, exitDone, "pin mine --replace --wait", "^pinned  mine ")
+	})
+}
+
+func TestOvertakenRunNamesTheNewerVersion(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	tellStory(t, func(w *world) {
+		_, ann := w.addSlowWriter()
+		c := w.launch(ann, pinDocs)
+		w.awaitText(c, "copying")
+		w.saveFile(ann, "docs/new", "new")
+		w.expect(ann, exitDone, "pin docs --replace")
+		w.awaitText(c, "this device has pinned a newer version of .*docs before")
+		w.awaitEnd(c)
+	})
+}

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/p2pshare/p2pshare/coord/internal/lead"
+	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
@@ -193,9 +194,24 @@ func AddChanges(a *wire.Answer, s *pinset.State, after uint64, limit int) {
 func NewPin(s *pinset.State, p pinset.Pin) report.Pin {
 	w := report.Pin{ID: p.ID, Kind: p.Kind, Size: p.Size, Replicas: p.Replicas, Expires: p.Expires, By: p.By, Index: p.Index, Source: p.Source}
 	for _, b := range s.NamesOf(p.ID) {
-		w.Names, w.Dates = append(w.Names, b.Name), append(w.Dates, b.At)
+		w.Names, w.Dates = append(w.Names, b.Name), append(w.Dates, findDate(s, b))
 	}
 	return w
+}
+
+// findDate returns when a version was pinned. For a second name, that is when it got its main name, if the history still has that.
+func findDate(s *pinset.State, b report.Binding) int64 {
+	second, _ := pinning.ParseSecondName(b.Name)
+	main, ok := second.MainName()
+	if !ok {
+		return b.At
+	}
+	for _, earlier := range s.History(main.Lookup()) {
+		if earlier.ID == b.ID && earlier.Index < b.Index {
+			return earlier.At
+		}
+	}
+	return b.At
 }
 
 func newMember(s *pinset.State, m pinset.Member) report.Member {

@@ -64,6 +64,9 @@ func ListPinners(history []report.Binding, id content.ID) (list []report.Peer) {
 	return list
 }
 
+// ChangesTerms reports whether a request that replaces a pin gives it another number of replicas or another end.
+func ChangesTerms(o Options, old report.Pin) bool { return adaptToOldPin(&o, old, true) }
+
 // adaptToOldPin adapts o to an existing pin, and reports whether that pin would change. Unless replace is true, a pin
 // never gets fewer replicas or an earlier expiry.
 func adaptToOldPin(o *Options, old report.Pin, replace bool) (pinChanges bool) {

@@ -24,6 +24,7 @@ import (
 type Facts struct {
 	Path     string // of the original; empty: the request has named none
 	IsSealed bool
+	Replaces bool // the request may replace a version, so its next run may replace this one
 
 	Verified, Wanted int            // numbers of replicas, according to the group
 	Proved           *report.Proved // nil: the members were not asked for proofs, because they are still copying
@@ -91,6 +92,8 @@ func (f Facts) findReason() report.Reason {
 		return report.ReasonUncompared
 	case f.HasSettled:
 		return report.ReasonTooFew
+	case f.Replaces:
+		return report.ReasonReplaceable
 	case f.HasOtherReason:
 		return report.ReasonUnexplained
 	}
@@ -106,6 +109,11 @@ func (f Facts) explain(r report.Reason) (meaning, advice string) {
 			return " are verified", ""
 		}
 		return " are verified: you can delete " + path, ""
+	case report.ReasonReplaceable:
+		if path == "" {
+			return " are verified", ""
+		}
+		return " are verified: they match " + path, ""
 	case report.ReasonEdited:
 		flags := "--replace"
 		if f.IsSealed { // without the flag, members could read the new version
@@ -127,6 +135,9 @@ func (f Facts) explain(r report.Reason) (meaning, advice string) {
 	case report.ReasonUncompared:
 		return " are verified, but " + path + " could not be compared with them: keep it, if you still have it", ""
 	case report.ReasonTooFew:
+		if f.Replaces {
+			return " are verified: keep your file", ""
+		}
 		return " are verified: keep your file, unless so few are enough for you", ""
 	}
 	return ", but the daemon has not confirmed that they can replace your file: keep it", ""
@@ -142,7 +153,11 @@ func (f Facts) explainBeforeProofs(r report.Reason) string {
 	case report.ReasonExpires:
 		return "the copies expire on " + f.formatExpiry() + "; p2pshare pins shows their progress"
 	case report.ReasonCopying:
-		return "keep your file until they have it: p2pshare pins shows the progress, and p2pshare pin --wait waits for it"
+		const progress = "p2pshare pins shows the progress, and p2pshare pin --wait waits for it"
+		if f.Replaces {
+			return "the members are copying this version: " + progress
+		}
+		return "keep your file until they have it: " + progress
 	}
 	return "keep your file"
 }

@@ -40,6 +40,8 @@ func TestJudgeOriginal(t *testing.T) {
 		{"unreadable now", func(f *Facts) { f.IsUncompared = true }, report.ReasonUncompared, "/taxes could not be compared with them: keep it, if you still have it"},
 		{"too few members", func(f *Facts) { haveTwo(f); f.HasSettled, f.Remedy = true, "invite" }, report.ReasonTooFew,
 			"unless so few are enough for you / fewer copies than wanted: invite"},
+		{"replaces", func(f *Facts) { f.Replaces = true }, report.ReasonReplaceable, "they match /taxes"},
+		{"replaces, too few members", func(f *Facts) { f.Replaces, f.HasSettled = true, true }, report.ReasonTooFew, "keep your file"},
 		{"an older daemon says no", func(f *Facts) { f.HasOtherReason = true }, report.ReasonUnexplained, "keep it"},
 
 		{"copying", beginCopying, report.ReasonCopying, "pin --wait waits for it"},

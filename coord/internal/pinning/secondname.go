@@ -71,6 +71,10 @@ func makeTag(text string) string {
 
 // ParseSecondName returns false for an ordinary name.
 func ParseSecondName(name string) (_ SecondName, ok bool) {
+	mayMatch := strings.Contains(name, ".kept-") || strings.Contains(name, ".path-") || strings.Contains(name, ".before-loss")
+	if !mayMatch { // the pattern is too slow for each name of a long list
+		return SecondName{}, false
+	}
 	match := secondNamePattern().FindStringSubmatch(name)
 	if match == nil {
 		return SecondName{}, false

@@ -85,6 +85,9 @@ func (ad *Adder) newOwnedJob(q Request) (*addJob, error) {
 	if q.Only != nil && previous.How != nil {
 		a.leftOut = previous.How.LeftOut
 	}
+	if q.Owner.Kind == report.OwnerPin && !shared.Own {
+		shared.Name = "" // under the name of a download, the pin could replace what was downloaded
+	}
 	a.options = Options{
 		Name:        string(cmp.Or(previous.Name, shared.Name)),
 		Hidden:      q.Hidden,
