@@ -81,7 +81,8 @@ func updateExistingPin(ctx context.Context, cl *Client, o PinOptions, old Bindin
 	return cl.Pin(ctx, PinOptions(again))
 }
 
-func (pn *Pinner) explainPinConflict(err error, o PinOptions) error {
+func (r *replacer) explainConflict(err error) error {
+	pn, o := r.pinner, r.new
 	var conflict *AnswerError
 	if !errors.Is(err, ErrConflict) || !errors.As(err, &conflict) || conflict.Binding == nil {
 		return err
@@ -89,7 +90,10 @@ func (pn *Pinner) explainPinConflict(err error, o PinOptions) error {
 	b, hint := conflict.Binding, "pin the new version with --replace; to keep both pinned, rename this one"
 	var owner share.Values
 	if !pn.isSelf(b.By) {
-		hint = "to keep both, rename yours and pin it again; --replace takes the name, and the other one stays pinned under a second name"
+		hint = "to keep both, rename yours and pin it again; --replace takes the name"
+		if !r.client.hasLeft(b.By) && r.here.downloaded != b.ID {
+			hint += ", and the other one stays pinned under a second name"
+		}
 		owner = pn.ownerValues(b.By)
 	}
 	return pinning.Errorf(ErrConflict, "%q already refers to %s in the group (since log index %d): %s pinned it on %s", share.Escape(string(o.Name)),

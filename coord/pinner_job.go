@@ -185,10 +185,13 @@ func (pn *Pinner) recordAndPin(ctx context.Context, g Known, job *PinJob) error 
 	previous, err := pn.bindName(ctx, job, r)
 	if err != nil {
 		pn.finishRecord(ctx, here, false, err)
-		return pn.explainPinConflict(err, o)
+		return r.explainConflict(err)
 	}
 	if previous != o.ID {
 		job.Replaced, job.Listed = previous, target.IsUnlisted
+	}
+	if !job.Replaced.IsZero() {
+		releaseKeptOfLeavers(ctx, job.client, o.Name)
 	}
 	if req.Adopt {
 		if err := pn.c.Adopt(ctx, g.ID, o.ID, o.Kind); err != nil {

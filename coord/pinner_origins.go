@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -23,7 +24,9 @@ const originsBytesMax = 1 << 20
 // originStore has a file with the pinning.Origins of each name.
 type originStore struct {
 	dir string
-	mu  sync.Mutex // held while a file is updated
+
+	mu    sync.Mutex // held while a file is updated
+	added int        // guarded by mu: number of calls of add
 }
 
 func (st *originStore) fileOf(key ownedKey) string {
@@ -41,6 +44,7 @@ func (st *originStore) read(key ownedKey) (origins pinning.Origins) {
 func (st *originStore) add(key ownedKey, id content.ID, path string) error {
 	st.mu.Lock()
 	defer st.mu.Unlock()
+	st.added++
 	origins := st.read(key)
 	if path == "" || origins.PathOf(id) == path {
 		return nil
@@ -53,6 +57,65 @@ func (st *originStore) add(key ownedKey, id content.ID, path string) error {
 		return err
 	}
 	return osfile.WriteFile(st.fileOf(key), text)
+}
+
+// remove is called when this device has unpinned a name.
+func (st *originStore) remove(key ownedKey) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	os.Remove(st.fileOf(key)) // most names have no file
+}
+
+// listFiles also returns the argument added of removeFiles.
+func (st *originStore) listFiles() (files map[string]bool, added int) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	files = map[string]bool{}
+	entries, _ := os.ReadDir(st.dir) // it is missing before the first pin
+	for _, e := range entries {
+		files[filepath.Join(st.dir, e.Name())] = true
+	}
+	return files, st.added
+}
+
+// removeFiles does nothing if a name was pinned since listFiles, because it may need one of the files.
+func (st *originStore) removeFiles(files map[string]bool, added int) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.added != added {
+		return
+	}
+	for file := range files {
+		os.Remove(file) // after an error, the next sweep tries again
+	}
+}
+
+const (
+	sweepFirst = 10 * time.Minute // after the start, so that the groups have their leaders
+	sweepAgain = 23 * time.Hour   // not a day, so that it does not always meet a nightly job
+	sweepWait  = 30 * time.Second
+)
+
+// sweepOrigins removes the origins of names that have expired, or that other devices have unpinned. It removes none unless all
+// groups answer.
+func (pn *Pinner) sweepOrigins(ctx context.Context) {
+	unneeded, added := pn.origins.listFiles()
+	if len(unneeded) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, sweepWait)
+	defer cancel()
+	for _, g := range pn.c.Known() {
+		for p, err := range pn.c.Client(g.ID).Pins(ctx, ReadOptions{}) {
+			if err != nil && !pn.hasLeftGroup(g.ID, err) {
+				return
+			}
+			for _, name := range p.Names {
+				delete(unneeded, pn.origins.fileOf(ownedKey{g.ID, share.Name(name).Lookup()}))
+			}
+		}
+	}
+	pn.origins.removeFiles(unneeded, added)
 }
 
 // otherFolder is the last version of this device, if it is from another path than the new one.

@@ -70,6 +70,7 @@ func (pn *Pinner) Run(ctx context.Context) {
 	for _, r := range slices.Backward(pn.listUntendedRecords(ctx)) {
 		pn.resumeOwnedPin(r)
 	}
+	sweep := time.After(sweepFirst)
 	for pause := time.Duration(0); chans.Await(ctx, time.After(recordsSoon)) == nil; {
 		pn.tendOwnedPins(ctx)
 		for batch := range slices.Chunk(pn.listUntendedRecords(ctx), recordsBatch) {
@@ -80,6 +81,9 @@ func (pn *Pinner) Run(ctx context.Context) {
 			pause = 0
 		case <-time.After(pause):
 			pause = min(pause+recordsSoon, recordsAgain)
+		case <-sweep:
+			pn.sweepOrigins(ctx)
+			sweep = time.After(sweepAgain)
 		case <-ctx.Done():
 		}
 	}

@@ -40,7 +40,7 @@ func (r *replacer) protect(ctx context.Context, b Binding) error {
 	if err != nil {
 		return err
 	}
-	facts, base, err := r.collectFacts(ctx, b, current)
+	facts, err := r.collectFacts(ctx, b, current)
 	if err != nil {
 		return err
 	}
@@ -54,11 +54,6 @@ func (r *replacer) protect(ctx context.Context, b Binding) error {
 		return r.explainOtherPath()
 	}
 	r.result = report.Replacement{Changes: facts.Changes}
-	if precautions.HoldsBase {
-		if err := holdBeforeLoss(ctx, r.client, base); err != nil {
-			return err
-		}
-	}
 	for _, device := range precautions.KeepFor {
 		kept, err := r.pinner.keepForDevice(ctx, r.client, current, device)
 		if err != nil {
@@ -90,25 +85,26 @@ func (r *replacer) askForVersions(ctx context.Context) {
 	}
 }
 
-func (r *replacer) collectFacts(ctx context.Context, b Binding, current version) (f pinning.Replacement, base version, err error) {
+func (r *replacer) collectFacts(ctx context.Context, b Binding, current version) (f pinning.Replacement, err error) {
 	pn := r.pinner
 	if second, _ := pinning.ParseSecondName(b.Name); second.IsKept() && !second.IsKeptFor(pn.self()) {
-		return f, base, pinning.Errorf(share.ErrRefused, "%q is the last version of another device", share.Escape(b.Name)).WithHint("rename yours and pin it again")
+		return f, pinning.Errorf(share.ErrRefused, "%q is the last version of another device", share.Escape(b.Name)).WithHint("rename yours and pin it again")
 	}
 	f = pinning.Replacement{CurrentSize: current.Size, MayAsk: r.order.Ask, AllowsEmpty: r.order.AllowEmpty}
-	f.Others, f.IsBaseOwn = pn.listOtherPinners(r.client, b)
+	others, isBaseOwn := pn.listOtherPinners(r.client, b)
+	f.Others = slices.DeleteFunc(others, r.client.hasLeft)
 	f.IsEditedDownload = len(f.Others) > 0 && r.isEditedDownload(ctx, b, current)
-	base = current
+	base := current
 	switch {
 	case f.IsEditedDownload:
-		f.IsBaseOwn = true
-	case !f.IsBaseOwn:
+		isBaseOwn = true
+	case !isBaseOwn:
 		kept, found, err := findKept(ctx, r.client, current.Name, pn.self())
 		if err != nil {
-			return f, base, err
+			return f, err
 		}
 		if found {
-			base, f.IsBaseOwn = kept.version, true
+			base, isBaseOwn = kept.version, true
 		}
 	}
 	if len(r.new.sources) == 0 { // the name may go back to an earlier version
@@ -116,9 +112,9 @@ func (r *replacer) collectFacts(ctx context.Context, b Binding, current version)
 	}
 	r.other = nil
 	var ofSamePath version
-	if f.IsBaseOwn && !f.IsEditedDownload {
+	if isBaseOwn && !f.IsEditedDownload {
 		if r.other, ofSamePath, err = r.findOtherFolder(ctx, base); err != nil {
-			return f, base, err
+			return f, err
 		}
 	}
 	f.IsOtherFolder = r.other != nil
@@ -126,8 +122,8 @@ func (r *replacer) collectFacts(ctx context.Context, b Binding, current version)
 	case !ofSamePath.ID.IsZero():
 		base = ofSamePath
 	case f.IsOtherFolder:
-		base, f.IsBaseOwn = current, false
-	case f.IsBaseOwn && !base.hasCopies:
+		base = current
+	case isBaseOwn && !base.hasCopies:
 		if complete, found := pinning.FindLastComplete(r.versions(), pn.self()); found {
 			base = describeEarlier(complete, current)
 		}
@@ -135,8 +131,8 @@ func (r *replacer) collectFacts(ctx context.Context, b Binding, current version)
 	var files pinning.Inventory
 	f.Difference, files = pn.compareVersions(ctx, base, r.new)
 	f.IsEmptyDir = files != nil && len(files) == 0
-	f.IsBaseCurrent, f.BaseHasCopies = base.ID == current.ID, base.hasCopies
-	return f, base, ctx.Err()
+	f.IsBaseCurrent = base.ID == current.ID
+	return f, ctx.Err()
 }
 
 // isEditedDownload reports whether the current version was downloaded to the path of the request. The share of a download

@@ -7,6 +7,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -78,7 +79,7 @@ func pinUnderSecondName(ctx context.Context, cl *Client, v version, second share
 	return err
 }
 
-// listHeld returns the versions of a name that stay pinned because of a loss of files.
+// listHeld returns the versions of a name that release 0.3.0 has kept pinned because of a loss of files.
 func listHeld(ctx context.Context, cl *Client, name share.Name) (held []report.KeptVersion, _ error) {
 	for _, second := range pinning.ListLossNames(name) {
 		b, _, err := cl.Resolve(ctx, string(second), ReadOptions{Stale: true})
@@ -90,25 +91,6 @@ func listHeld(ctx context.Context, cl *Client, name share.Name) (held []report.K
 		}
 	}
 	return held, nil
-}
-
-// holdBeforeLoss pins v under a free name for versions before a loss. If none is free, v replaces the last one.
-func holdBeforeLoss(ctx context.Context, cl *Client, v version) error {
-	held, err := listHeld(ctx, cl, v.Name)
-	if err != nil || hasVersion(held, v.ID) {
-		return err
-	}
-	var second share.Name
-	for _, second = range pinning.ListLossNames(v.Name) {
-		if !slices.ContainsFunc(held, func(k report.KeptVersion) bool { return k.Name == string(second) }) {
-			break
-		}
-	}
-	return pinUnderSecondName(ctx, cl, v, second)
-}
-
-func hasVersion(list []report.KeptVersion, id content.ID) bool {
-	return slices.ContainsFunc(list, func(k report.KeptVersion) bool { return k.ID == id })
 }
 
 // releaseIfCurrent removes the name for a loss that the version id has undone. It returns the versions that are still held.
@@ -135,8 +117,7 @@ func (pn *Pinner) hasHadOtherPinner(cl *Client, name share.Name) bool {
 	return slices.ContainsFunc(cl.History(string(name)), func(b Binding) bool { return !pn.isSelf(b.By) })
 }
 
-// releaseOwnKept removes this device's second name, because its new version p has copies. The second name stays if it is all that
-// keeps most of its files.
+// releaseOwnKept removes this device's second name, because its new version p has copies.
 func (pn *Pinner) releaseOwnKept(ctx context.Context, cl *Client, name share.Name, p Pin) error {
 	kept, found, err := findKept(ctx, cl, name, pn.self())
 	if !found {
@@ -147,15 +128,41 @@ func (pn *Pinner) releaseOwnKept(ctx context.Context, cl *Client, name share.Nam
 	if err != nil || current.ID != p.ID || isBeingReplaced {
 		return err
 	}
-	held, err := listHeld(ctx, cl, name)
-	if err != nil {
-		return err
-	}
-	difference, _ := pn.compareVersions(ctx, kept.version, describePinned(name, name, p))
-	if difference.IsMostGone() && !hasVersion(held, kept.ID) {
-		return nil
-	}
 	return unpinIfBoundTo(ctx, cl, string(kept.name), kept.ID)
+}
+
+// hasLeft reports whether a device has left the group by its own request, and can pin no more. Only a member knows that.
+func (cl *Client) hasLeft(device Peer) (hasLeft bool) {
+	cl.viewOwnState(func(s *pinset.State) {
+		removal, isRemoved := s.Tombstone(device)
+		hasLeft = isRemoved && removal.By == device && !s.Roles(device).Has(RoleWriter)
+	})
+	return hasLeft
+}
+
+// releaseKeptOfLeavers removes the second names of name that are kept for devices that have left. After an error, the next
+// version tries again.
+func releaseKeptOfLeavers(ctx context.Context, cl *Client, name share.Name) {
+	var leavers []Peer
+	for _, b := range cl.History(string(name)) {
+		if cl.hasLeft(b.By) {
+			leavers = append(leavers, b.By)
+		}
+	}
+	if len(leavers) == 0 {
+		return
+	}
+	for p, err := range cl.Pins(ctx, ReadOptions{}) {
+		if err != nil {
+			return
+		}
+		for _, text := range p.Names {
+			second, _ := pinning.ParseSecondName(text)
+			if second.IsKept() && second.BelongsTo(name) && slices.ContainsFunc(leavers, second.IsKeptFor) {
+				unpinIfBoundTo(ctx, cl, text, p.ID)
+			}
+		}
+	}
 }
 
 // isBoundAfter reports whether a name was bound after a log index. After an error it was.

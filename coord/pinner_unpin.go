@@ -121,6 +121,9 @@ func (pn *Pinner) isAdmin(ctx context.Context, cl *Client) bool {
 // completeUnpin is called after names of a content were removed. If the content is not pinned any more, it records the ID in
 // done. With deleteNow, it makes the members delete their replicas, and for an admin also the earlier versions of the names.
 func (pn *Pinner) completeUnpin(ctx context.Context, cl *Client, id content.ID, names []string, deleteNow bool, done *Unpinned) error {
+	for _, name := range names {
+		pn.origins.remove(ownedKey{cl.group, share.Name(name).Lookup()})
+	}
 	var unneeded []content.ID
 	pins, _, err := cl.PinsOf(ctx, []content.ID{id}, ReadOptions{Stale: true}, false)
 	if err == nil && len(pins) == 0 { // after an error, the names are removed anyway

@@ -62,7 +62,7 @@ type KeptVersion struct {
 	Name string     `json:"name"` // the second name
 	ID   content.ID `json:"id"`
 	// Device that pinned this version before another device took the name. If both device and path are left out, the version
-	// is kept because a later one lacks most of its files.
+	// was kept by release 0.3.0, because a later one lacked most of its files.
 	Device Peer   `json:"device,omitempty"`
 	Path   string `json:"path,omitempty"` // path on this device from which the version was pinned, if the name now has another path
 }

@@ -320,7 +320,10 @@ func leaveCommand(con *console.Console) *cobra.Command {
 		Short: "Leave the group",
 		Long: `With --drain other members first copy what this device keeps, and the command shows
 what remains. After Ctrl-C, run the same command to continue, or
-p2pshare group set --no-store=false to stay.`,
+p2pshare group set --no-store=false to stay.
+
+Your pins stay. But when another device replaces one, your version no longer
+stays pinned under a second name.`,
 		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !req.Drain {

@@ -133,7 +133,7 @@ func noteKept(con *console.Console, d *groups.Pinned) {
 			continue
 		}
 		if k.Device != "" {
-			con.PrintNote("%s belonged to %s, whose version stays pinned as %s until that device or an admin unpins it",
+			con.PrintNote("%s belonged to %s, whose version stays pinned as %s until that device or an admin unpins it, or the device leaves",
 				share.Escape(nameForUser(d)), readMemberNames(con).nameMember(k.Device), share.Escape(second))
 			continue
 		}

@@ -73,7 +73,60 @@ func TestTwoDevicesPinTheSameNameEveryNight(t *testing.T) {
 	})
 }
 
-func TestVersionBeforeALossStaysPinned(t *testing.T) {
+// pinAsBeforeLoss gives the only pin the second name that release 0.3.0 made. d must be no reader of a sealed one.
+func (w *world) pinAsBeforeLoss(d *device) {
+	name := w.capture(d, "pins --json", `"name":"([^"]+)"`)
+	w.expect(d, exitDone, "get @office/"+name+" -o "+name+".before-loss")
+	w.expect(d, exitDone, "pin --wait "+name+".before-loss")
+}
+
+func TestOnlyADeviceThatLeavesGivesUpItsSecondName(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	tellStory(t, func(w *world) {
+		nas := w.addServer("nas")
+		w.createGroup(nas)
+		publish := func(name string) *device {
+			d := w.addServer(name)
+			w.expect(d, exitDone, "group join "+w.invite(nas, "--role writer"))
+			w.saveFile(d, "docs/build", name)
+			w.expect(d, exitDone, pinDocs+"--replicas 1")
+			return d
+		}
+		ann, bob := publish("ann"), publish("bob")
+		w.expectSecondNames(nas, 1)
+		w.expect(ann, exitDone, "group leave")
+		w.expect(bob, exitDone, "group leave")
+		cat := publish("cat")
+		w.expectSecondNames(nas, 0)
+		w.expect(nas, exitDone, "group remove "+cat.id)
+		publish("dan")
+		w.expectSecondNames(nas, 1)
+	})
+}
+
+func TestOriginsEndWithTheirNames(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	tellStory(t, func(w *world) {
+		ann := w.addServer("ann")
+		w.createGroup(ann)
+		expectOrigins := func(want int) {
+			files, err := os.ReadDir(filepath.Join(ann.getenv("P2PSHARE_HOME"), "pin-origins"))
+			if len(files) != want {
+				w.t.Fatalf("%d names have origins, %v; want %d", len(files), err, want)
+			}
+		}
+		for name, flags := range map[string]string{"stays": "", "unpinned": "", "expires": " --expire 1m"} {
+			w.saveFile(ann, name, name)
+			w.expect(ann, exitDone, "pin "+name+flags)
+		}
+		w.expect(ann, exitDone, "unpin unpinned")
+		expectOrigins(2)
+		time.Sleep(11 * time.Minute)
+		expectOrigins(1)
+	})
+}
+
+func TestLossMakesNoSecondNameButAnOldOneWorks(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	for _, flags := range []string{"", "--sealed --recovery-file words "} {
 		tellStory(t, func(w *world) {
@@ -84,6 +137,7 @@ func TestVersionBeforeALossStaysPinned(t *testing.T) {
 				w.saveFile(ann, "docs/"+name, name)
 			}
 			w.expect(ann, exitDone, pin)
+			w.pinAsBeforeLoss(bob)
 			w.must(os.Rename(filepath.Join(ann.dir, "docs"), filepath.Join(ann.dir, "away")))
 			w.must(os.Mkdir(filepath.Join(ann.dir, "docs"), 0o755))
 			w.expect(ann, exitRefused, pin, "docs has no files", "--allow-empty")
@@ -103,6 +157,8 @@ func TestVersionBeforeALossStaysPinned(t *testing.T) {
 			if got := ann.readFiles()["back/c"]; got != "c" {
 				w.t.Errorf("after going back, the file c has %q", got)
 			}
+			w.expectSecondNames(bob, 0)
+			w.expect(ann, exitDone, pin, "removes 2 files")
 			w.expectSecondNames(bob, 0)
 		})
 	}

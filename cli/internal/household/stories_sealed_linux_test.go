@@ -126,6 +126,7 @@ func TestSealedSecondNamesAreOpened(t *testing.T) {
 		w.saveFile(ann, "docs/b.txt", "lost")
 		w.saveFile(ann, "docs/c.txt", "lost")
 		w.pinNight(ann, "whole", sealDocs)
+		w.pinAsBeforeLoss(nas)
 		w.must(os.RemoveAll(filepath.Join(ann.dir, "docs")))
 		w.saveFile(ann, "docs/a.txt", "of Ann")
 		w.expect(ann, exitDone, sealDocs, "to agree: p2pshare unpin docs.before-loss ")

@@ -79,7 +79,7 @@ export async function unpin(request, name) {
 export async function pin(request, name) {
   const made = await sendPinAndAsk({ ...request, ask: true }, name)
   if (!made) return
-  const held = made.kept?.filter(version => !version.device) ?? []
+  const held = made.kept?.filter(version => !version.device && !version.path) ?? []
   const leftOut = made.sealed?.problem_count ?? made.left_out
   const warnings = [leftOut && t.leftOutOfCopies(leftOut), made.omitted && t.omittedFromCopies(made.omitted.map(visible).join(', ')),
     made.outdated && t.keepsNoVersions(whoAll(made.outdated)),

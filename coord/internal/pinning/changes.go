@@ -62,13 +62,8 @@ func Compare(earlier, now Inventory) Difference {
 		}
 	}
 	for path, was := range earlier {
-		f, exists := now[path]
-		if !exists {
+		if _, exists := now[path]; !exists {
 			countFile(&c.Removed, was.size)
-		}
-		isRemovedOrEmpty := !exists || f.size == 0
-		if isRemovedOrEmpty && !contents[was.content] {
-			d.gone++
 		}
 		if was.size > 0 && contents[was.content] {
 			d.same++
@@ -83,16 +78,7 @@ type Difference struct {
 	EarlierSize, Size int64
 
 	earlier int64 // number of files in the earlier version
-	gone    int64 // number of files that were emptied, or removed and not only moved
 	same    int64 // number of non-empty files whose content is also in the later version
-}
-
-// IsMostGone reports whether more than half of the earlier version is missing.
-func (d Difference) IsMostGone() bool {
-	if d.Changes == nil {
-		return 2*d.Size < d.EarlierSize
-	}
-	return 2*d.gone > d.earlier
 }
 
 // IsMostSame reports whether more than half of the earlier files are known to be in the later version.

@@ -9,7 +9,7 @@ import (
 
 // Replacement has the facts about a request that gives a name to a new version.
 type Replacement struct {
-	Others           []report.Peer // see ListOtherPinners
+	Others           []report.Peer // see ListOtherPinners; without the devices that have left
 	IsEditedDownload bool          // the new version is at the path to which this device has downloaded the current one
 	IsOtherFolder    bool          // the last version of this device is from another path, and has not moved from there
 	IsEmptyDir       bool
@@ -18,9 +18,7 @@ type Replacement struct {
 	// The base is the version that the new one continues: the last one of this device and path, or the one that it has
 	// downloaded. If there is none, it is the current one.
 	Difference    // from the base
-	IsBaseOwn     bool
 	IsBaseCurrent bool
-	BaseHasCopies bool
 
 	MayAsk      bool // a person can answer a question
 	AllowsEmpty bool
@@ -41,12 +39,11 @@ const (
 type Precautions struct {
 	Objection Objection
 	KeepFor   []report.Peer // devices for which the current version gets a second name
-	HoldsBase bool          // the base gets a second name, because most of its files are gone
 }
 
 // JudgeReplacement decides what must happen before a name moves, so that nobody's last copy goes by a routine.
 func JudgeReplacement(r Replacement) Precautions {
-	p := Precautions{HoldsBase: r.IsBaseOwn && r.BaseHasCopies && r.IsMostGone()}
+	var p Precautions
 	if !r.IsEditedDownload {
 		p.KeepFor = r.Others
 	}

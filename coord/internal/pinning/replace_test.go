@@ -31,38 +31,16 @@ func TestCompareCountsFilesAndBytes(t *testing.T) {
 	}
 }
 
-func TestIsMostGone(t *testing.T) {
-	for name, x := range map[string]struct {
-		d    Difference
-		want bool
-	}{
-		"half":                    {newDifference("a=1 b=2", "a=1"), false},
-		"two of three":            {newDifference("a=1 b=2 c=3", "a=1"), true},
-		"replaced by other files": {newDifference("a=1 b=2", "c=3 d=4"), true},
-		"moved":                   {newDifference("a=1 b=2", "x/a=1 x/b=2"), false},
-		"edited":                  {newDifference("=12345", "=1"), false},
-		"emptied":                 {newDifference("=1", "="), true},
-		"empty as before":         {newDifference("a= b=", "a= b="), false},
-		"unknown, much smaller":   {Difference{EarlierSize: 9, Size: 4}, true},
-		"unknown, a bit smaller":  {Difference{EarlierSize: 9, Size: 5}, false},
-	} {
-		if got := x.d.IsMostGone(); got != x.want {
-			t.Errorf("%s: IsMostGone = %t, want %t", name, got, x.want)
-		}
-	}
-}
-
 func TestJudgeReplacement(t *testing.T) {
 	ann := []report.Peer{"ann"}
-	ofAnn := func(r *Replacement) { r.Others, r.IsBaseOwn = ann, false }
+	ofAnn := func(r *Replacement) { r.Others = ann }
 	asks := func(r *Replacement) { r.MayAsk = true }
-	downloaded := func(r *Replacement) { r.IsEditedDownload, r.IsBaseOwn = true, true }
+	downloaded := func(r *Replacement) { r.IsEditedDownload = true }
 	shrunk := func(r *Replacement) { r.Difference = newDifference("a=1 b=2 c=3", "a=1") }
 	empty := func(r *Replacement) { r.Difference, r.IsEmptyDir = newDifference("a=1", ""), true }
 	emptyAgain := func(r *Replacement) { r.Difference, r.IsEmptyDir = newDifference("", ""), true }
 	allowed := func(r *Replacement) { r.AllowsEmpty = true }
 	alternates := func(r *Replacement) { r.Others, r.IsBaseCurrent, r.CurrentSize = ann, false, 10 }
-	uncopied := func(r *Replacement) { r.BaseHasCopies = false }
 	type facts = []func(*Replacement)
 	for name, x := range map[string]struct {
 		facts facts
@@ -72,20 +50,19 @@ func TestJudgeReplacement(t *testing.T) {
 		"another's name in a script":       {facts{ofAnn, shrunk}, Precautions{KeepFor: ann}},
 		"another's name in a terminal":     {facts{ofAnn, asks}, Precautions{Objection: OtherDevice}},
 		"an edited download":               {facts{ofAnn, downloaded, asks}, Precautions{}},
-		"most is gone":                     {facts{shrunk}, Precautions{HoldsBase: true}},
-		"most is gone, and had no copy":    {facts{shrunk, uncopied}, Precautions{}},
-		"most of the kept version is gone": {facts{alternates, shrunk}, Precautions{KeepFor: ann, HoldsBase: true}},
+		"most is gone":                     {facts{shrunk}, Precautions{}},
+		"most of the kept version is gone": {facts{alternates, shrunk}, Precautions{KeepFor: ann}},
 		"empty":                            {facts{empty}, Precautions{Objection: EmptyDir}},
-		"empty, and allowed":               {facts{empty, allowed}, Precautions{HoldsBase: true}},
+		"empty, and allowed":               {facts{empty, allowed}, Precautions{}},
 		"empty as before":                  {facts{emptyAgain}, Precautions{}},
 		"empty, after another's full one":  {facts{alternates, emptyAgain}, Precautions{Objection: EmptyDir}},
 	} {
-		r := Replacement{Difference: newDifference("a=1", "a=2"), IsBaseOwn: true, IsBaseCurrent: true, BaseHasCopies: true}
+		r := Replacement{Difference: newDifference("a=1", "a=2"), IsBaseCurrent: true}
 		for _, apply := range x.facts {
 			apply(&r)
 		}
 		got := JudgeReplacement(r)
-		if got.Objection != x.want.Objection || got.HoldsBase != x.want.HoldsBase || !slices.Equal(got.KeepFor, x.want.KeepFor) {
+		if got.Objection != x.want.Objection || !slices.Equal(got.KeepFor, x.want.KeepFor) {
 			t.Errorf("%s: JudgeReplacement = %+v, want %+v", name, got, x.want)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 //
 //	Documents.kept-ann-3f9a1c   the last version of a device; the digits are from a hash of its peer ID
 //	Documents.path-7be204       the last version from one path of a device; see Origins
-//	Documents.before-loss       the version before most files were gone; a further loss adds -2 or -3
+//	Documents.before-loss       made only by release 0.3.0, when most files were gone; also with -2 or -3
 
 const (
 	lossNamesMax = 3
@@ -47,7 +47,7 @@ func NameKept(name share.Name, device report.Peer, alias string) share.Name {
 	return shortenBase(name) + share.Name(".kept-"+label+makeTag(string(device)))
 }
 
-// ListLossNames returns the second names for the versions before a loss, in the order in which they are used.
+// ListLossNames returns the second names that release 0.3.0 has given to the versions before a loss.
 func ListLossNames(name share.Name) []share.Name {
 	names := []share.Name{shortenBase(name) + ".before-loss"}
 	for n := 2; n <= lossNamesMax; n++ {
