@@ -40,7 +40,11 @@ type PinnerConfig struct {
 	Quote   func(string) string       // quotes a word of a command in a hint
 }
 
-// PinError is an error of a Pinner, with a hint for the commands.
+// PinError is an error of a Pinner. Its fields are:
+//
+//	Cause              the error that it matches; may be nil
+//	Message, Hint      what has failed, and what a user of the commands can do
+//	Kind, Key, Values  as in the errors of the HTTP API
 //
 // It is for p2pshare itself, and may change.
 type PinError = pinning.Error
