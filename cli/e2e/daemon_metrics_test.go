@@ -74,6 +74,12 @@ func TestMetricsOfADaemon(t *testing.T) {
 	if !strings.Contains(metrics, "libp2p_swarm_connections_opened_total") {
 		t.Error("metrics have nothing of libp2p's own")
 	}
+	for range 20 { // each scrape waits some seconds for the first findings
+		_, metrics = lab.HTTPGet(t, open, nil)
+	}
+	if !strings.Contains(metrics, `p2pshare_findings{check="group",group="office",`) {
+		t.Error("metrics have no finding about the group")
+	}
 	if code := daemon.End(t, syscall.SIGTERM); code != 0 {
 		t.Errorf("exit %d", code)
 	}

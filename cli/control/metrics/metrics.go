@@ -29,6 +29,8 @@ type Config struct {
 	Jobs    *jobs.Server
 	Libp2p  prometheus.Gatherer // may be nil
 	Version string
+
+	Findings *Findings // may be nil
 }
 
 // collector collects the metrics of this peer when Prometheus requests them.
@@ -67,6 +69,9 @@ func (m collector) Collect(out chan<- prometheus.Metric) {
 	m.collectLibrary(count, gauge)
 	m.collectNetwork(gauge)
 	m.Groups.Measure(gauge)
+	if m.Findings != nil {
+		m.Findings.collect(gauge)
+	}
 }
 
 func (m collector) collectLibrary(count func(string, string, int64, ...string), gauge func(string, string, float64, ...string)) {
