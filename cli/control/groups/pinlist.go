@@ -127,6 +127,7 @@ func sendPins(ctx context.Context, cl *coord.Client, o pinListing, out *api.Stre
 	first := time.AfterFunc(pinsWait, func() { cancel(context.DeadlineExceeded) })
 	defer first.Stop()
 	o.idle = cl.AnyMemberStoresNothing(ctx)
+	var unsent []PinLine
 	for page, err := range cl.PinPages(ctx, o.ReadOptions) {
 		first.Stop()
 		if err != nil {
@@ -150,14 +151,26 @@ func sendPins(ctx context.Context, cl *coord.Client, o pinListing, out *api.Stre
 		if o.addEarlier != nil {
 			o.addEarlier(lines)
 		}
-		for _, line := range lines {
-			if err := out.SendLine(line); err != nil {
-				return anySent, err
-			}
-			anySent = true
+		unsent = append(unsent, lines...)
+		if len(unsent) < sortedLinesMax {
+			continue
+		}
+		if err := o.sendSorted(unsent, out); err != nil {
+			return true, err
+		}
+		unsent, anySent = unsent[:0], true
+	}
+	return anySent || len(unsent) > 0, o.sendSorted(unsent, out)
+}
+
+func (o pinListing) sendSorted(lines []PinLine, out *api.Stream) error {
+	o.sortLines(lines)
+	for _, line := range lines {
+		if err := out.SendLine(line); err != nil {
+			return err
 		}
 	}
-	return anySent, nil
+	return nil
 }
 
 // withReplacementOrder adds to each pin the order in which other members would replace a member that stores a replica.
@@ -250,7 +263,7 @@ const (
 	pinsFollowing = 5 * time.Second  // interval between requests to a group that this peer only follows
 )
 
-// PinsNow is the event "pins". It has the pins of one group, sorted by content ID, and the state of their
+// PinsNow is the event "pins". It has the pins of one group, sorted by name, and the state of their
 // replicas.
 type PinsNow struct {
 	Group string    `json:"group"` // local name of the group
@@ -300,28 +313,28 @@ func (f *pinsFollowed) sendChangedGroupPins(ctx context.Context, g coord.Known, 
 		return nil
 	}
 	told.asked = time.Now()
-	ctx, cancel := context.WithTimeout(ctx, groupWait)
+	reading, cancel := context.WithTimeout(ctx, groupWait)
 	defer cancel()
 	cl := f.server.cfg.Coord.Client(g.ID)
-	st, _, err := cl.Status(ctx)
+	st, _, err := cl.Status(reading)
 	if err != nil || st.Applied == told.index && !told.copying && time.Since(told.looked) < pinsAgain {
 		return nil
 	}
-	for page, err := range cl.PinPages(ctx, coord.ReadOptions{Stale: true}) {
-		if err != nil {
-			return nil
-		}
-		return f.sendIfChanged(ctx, g, told, st, page)
+	page, err := readPinsToShow(reading, g, cl)
+	if err != nil {
+		return nil
 	}
-	return nil
+	how := pinListing{idle: cl.AnyMemberStoresNothing(reading), sealed: f.server.listOpenableSealedPins(reading, g)}
+	return f.sendIfChanged(ctx, g, told, st, page, how)
 }
 
 // sendIfChanged sends the first pins of a group if the pins or their state have changed.
-func (f *pinsFollowed) sendIfChanged(ctx context.Context, g coord.Known, told *pinsTold, st coord.Status, page coord.PinPage) error {
-	pins := page.Pins[:min(len(page.Pins), pinsShown)]
+func (f *pinsFollowed) sendIfChanged(ctx context.Context, g coord.Known, told *pinsTold, st coord.Status, page coord.PinPage, how pinListing) error {
 	cl := f.server.cfg.Coord.Client(g.ID)
-	has := cl.Holdings(ctx, pins)
-	how := pinListing{idle: cl.AnyMemberStoresNothing(ctx), sealed: f.server.listOpenableSealedPins(ctx, g)}
+	pins := how.pickShownPins(page.Pins)
+	asking, cancel := context.WithTimeout(ctx, groupWait)
+	defer cancel()
+	has := cl.Holdings(asking, pins)
 	now := &PinsNow{Group: g.Name, ID: g.ID.String(), Pins: []PinLine{}, More: max(0, st.Pins-len(pins))}
 	told.index, told.looked, told.copying = st.Applied, time.Now(), false
 	for _, p := range pins {
@@ -330,6 +343,7 @@ func (f *pinsFollowed) sendIfChanged(ctx context.Context, g coord.Known, told *p
 			told.copying = told.copying || line.Health == string(coord.HealthCopying)
 		}
 	}
+	how.sortLines(now.Pins)
 	data, err := api.Encode(now)
 	if err != nil || bytes.Equal(data, told.last) {
 		return err
