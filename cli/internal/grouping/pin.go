@@ -2,6 +2,7 @@ package grouping
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -41,8 +42,9 @@ download it with p2pshare get @GROUP/NAME.
 To keep something longer or in more copies, pin it again. A shorter time or fewer
 copies need --replace.
 
-With - as WHAT, each line of standard input is pinned. What can't be pinned is
-reported, everything else is pinned, and the exit code is that of the first error.
+With - as WHAT, each line of standard input is a WHAT; to pin a program's
+output, save it as a file first. What can't be pinned is reported, everything
+else is pinned, and the exit code is that of the first error.
 
 With --sealed, members store the file without being able to read it or its name. Only
 this device, devices named with --reader and the owner of the recovery phrase can open it.`,
@@ -232,12 +234,23 @@ func reportUnreadable(con *console.Console, use *connect.Session, d *groups.Pinn
 
 const pinLineMax = 64 << 10 // maximum length of a line in bytes
 
+const pinListAdvice = "pin - reads one path or name from each line; to pin a program's output, save it as a file first"
+
+// scanTextLines is bufio.ScanLines, but refuses data with a zero byte, which no list of names has.
+func scanTextLines(data []byte, atEOF bool) (int, []byte, error) {
+	if bytes.IndexByte(data, 0) >= 0 {
+		return 0, nil, fault.Errorf(fault.Usage, "standard input is binary data, not a list").WithHint(pinListAdvice)
+	}
+	return bufio.ScanLines(data, atEOF)
+}
+
 // pinFromStdin pins each line of standard input. It reports errors and continues, unless the error affects all
 // remaining lines.
 func pinFromStdin(con *console.Console, cmd *cobra.Command, req groups.PinRequest) error {
 	req.Brief = !req.Wait
 	lines := bufio.NewScanner(con.IO.In)
 	lines.Buffer(nil, pinLineMax)
+	lines.Split(scanTextLines)
 	t := pinTally{con: con, printed: time.Now()}
 	var list []string // lines without a result yet; if the daemon stops, connect.RunCommand repeats the function below, which then pins them
 	err := connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
@@ -306,6 +319,10 @@ func (t *pinTally) reportResult(what string, done *groups.Pinned, err error) (fa
 			named := *e
 			named.Message = name + ": " + e.Message
 			e = &named
+		}
+		isFirstLine := t.pinned+t.failed == 1
+		if isFirstLine && e.Code != fault.Refused {
+			e = e.AddHint(pinListAdvice)
 		}
 		t.con.ReportError(e)
 	}
