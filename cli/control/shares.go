@@ -18,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // AddRequest is the body of POST /shares.
@@ -449,7 +450,7 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 		}
 	}
 	if !isFound {
-		return fmt.Errorf("it does not contain %q: %w", share.Escape(inside), share.ErrNotInside)
+		return s.explainDownloadError(r.Context(), what, &report.NotInsideError{Path: m.Inside})
 	}
 	return nil
 }

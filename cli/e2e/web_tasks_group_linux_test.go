@@ -67,7 +67,7 @@ func (w *household) keepCopies(t *testing.T) {
 // restoreCopies gets a file back from an earlier version, and then all files with the recovery phrase on another computer.
 func (w *household) restoreCopies(t *testing.T, recoveryFiles []string) {
 	ann, bob := w.ann, w.bob
-	bob.at("Encrypted files of {}").sees("safe") // Bob does not lead the group
+	bob.at("Encrypted files of {}").sees("copies verified") // Bob does not lead the group
 	bob.misses("not up to date")
 	first := filepath.Join(t.TempDir(), "2026.txt")
 	w.lab.Run("cp", "--preserve=timestamps", ann.path("Documents", "Taxes", "2026.txt"), first)
@@ -93,6 +93,17 @@ func (w *household) restoreCopies(t *testing.T, recoveryFiles []string) {
 	bob.turn().Await("the words", `document.querySelector('dialog[open] textarea').value`)
 	bob.press("Restore")
 	checkRestored(t, ann.path("Documents", "Taxes", "2027.txt"), bob.readSavedPath("Taxes"), "2027.txt")
+	bob.press("Close")
+
+	bob.at("Encrypted files of {}").press("Restore…")
+	bob.at("current").sees("Restore with a recovery phrase…")
+	earlier = *bob.user
+	earlier.within = `^(?![^]*` + bob.translate("current") + `)`
+	earlier.press("Restore with a recovery phrase…")
+	bob.chooseFiles("The file with your recovery phrase", recoveryFiles...)
+	bob.turn().Await("the words", `document.querySelector('dialog[open] textarea').value`)
+	bob.press("Restore")
+	checkRestored(t, first, bob.readSavedPath("Taxes"), "2026.txt")
 	bob.press("Close")
 }
 

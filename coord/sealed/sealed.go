@@ -133,7 +133,7 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 		case len(all) > 0:
 			return nil, replacedError(name)
 		case err == nil:
-			err = fmt.Errorf("%s was sealed last by another device, and this one can't open that version; its recovery phrase can: %w", share.Escape(string(name)), share.ErrRefused)
+			err = fmt.Errorf("%s was sealed last by another device, and this one can't open that version; its recovery phrase can: %w", share.Escape(string(name)), ErrLocked)
 		}
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package sealed
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -11,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Versions is like Resolve, but returns all versions of the name, for each group the newest first. Of a sealed name, it
-// returns those that this peer can open.
+// Versions is like Resolve, but returns all versions of the name, for each group the newest first. Sealed versions that
+// this peer can't open have Indexed.Unopened.
 func (x *Index) Versions(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
 	pins, isOwn, err := x.findSealedPins(ctx, group, name)
 	if err != nil {
@@ -53,18 +54,50 @@ func (x *Index) openVersionsOf(ctx context.Context, pins []share.Indexed, name s
 	var errs []error
 	for _, p := range pins {
 		versions, err := x.cfg.Coord.ResolveVersions(ctx, p.Group, p.Name)
-		opened, unopened := x.OpenVersions(ctx, versions)
-		errs = append(errs, err, unopened)
-		for _, v := range opened {
-			if v.Name.Lookup() == name.Lookup() && (v.Sealed.Own || !isOwn) {
+		opened, failures := x.openEachVersion(ctx, versions)
+		for i, v := range versions {
+			plain := opened[i]
+			isOfName := plain.Sealed != nil && plain.Name.Lookup() == name.Lookup() && (plain.Sealed.Own || !isOwn)
+			v.Unopened = x.explainUnopened(v, failures[i])
+			switch {
+			case isOfName:
+				found = append(found, plain)
+			case v.Unopened != nil:
 				found = append(found, v)
 			}
 		}
+		errs = append(errs, err)
+		errs = append(errs, slices.DeleteFunc(failures, isForOthers)...)
 	}
 	if len(found) > 0 {
 		return found, nil
 	}
 	return nil, errors.Join(errs...)
+}
+
+// ErrLocked: a version is sealed for other devices, so this one needs the recovery phrase. It matches share.ErrRefused.
+var ErrLocked = fmt.Errorf("%w", share.ErrRefused)
+
+// explainUnopened converts an error of Open to Indexed.Unopened. It returns nil for a version that does not count, because it is
+// forged or has no copy.
+func (x *Index) explainUnopened(v share.Indexed, err error) error {
+	switch {
+	case err == nil, len(v.Copies) == 0:
+		return nil
+	case errors.Is(err, seal.ErrNotReader) && x.cfg.Recovery == nil: // the phrase opens all versions of its owner
+		return ErrLocked
+	case errors.Is(err, seal.ErrNewVersion):
+		return err
+	case isForOthers(err), errors.Is(err, share.ErrRefused):
+		return nil
+	}
+	return share.ErrUnreachable
+}
+
+// HasLocked reports whether this peer has found a pin of a group to be sealed for other devices. "" means all groups.
+func (x *Index) HasLocked(ctx context.Context, group string) bool {
+	pins, _ := x.sealedPins(ctx, group) // an incomplete list may still have one
+	return slices.ContainsFunc(pins, func(p share.Indexed) bool { return x.IsKnownForOthers(ctx, p) })
 }
 
 // findSealedPins returns the sealed directories, unopened, that Resolve would consider for a name.
@@ -84,6 +117,12 @@ func (x *Index) findSealedPins(ctx context.Context, group string, name share.Nam
 // OpenVersions opens the versions of one sealed directory, and keeps their order. It leaves out those that this peer can't
 // open, and those without a copy unless it has opened them before.
 func (x *Index) OpenVersions(ctx context.Context, versions []share.Indexed) ([]share.Indexed, error) {
+	opened, errs := x.openEachVersion(ctx, versions)
+	return slices.DeleteFunc(opened, func(p share.Indexed) bool { return p.Sealed == nil }), errors.Join(slices.DeleteFunc(errs, isForOthers)...)
+}
+
+// openEachVersion returns the results of Open for each version.
+func (x *Index) openEachVersion(ctx context.Context, versions []share.Indexed) ([]share.Indexed, []error) {
 	opened, errs := make([]share.Indexed, len(versions)), make([]error, len(versions))
 	var g errgroup.Group
 	g.SetLimit(openParallel)
@@ -100,7 +139,7 @@ func (x *Index) OpenVersions(ctx context.Context, versions []share.Indexed) ([]s
 		})
 	}
 	g.Wait()
-	return slices.DeleteFunc(opened, func(p share.Indexed) bool { return p.Sealed == nil }), errors.Join(slices.DeleteFunc(errs, isForOthers)...)
+	return opened, errs
 }
 
 // withCompleteVersions replaces each sealed directory by its newest version that has a complete copy.

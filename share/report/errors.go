@@ -174,3 +174,12 @@ func (l *Problems) Add(p Problem) {
 
 // ErrNotInside: a share was found, and lacks the requested path. It matches ErrNotFound.
 var ErrNotInside = fmt.Errorf("%w", ErrNotFound)
+
+// NotInsideError is ErrNotInside for a directory. It is for p2pshare itself, and may change.
+type NotInsideError struct{ Path names.Path }
+
+func (e *NotInsideError) Error() string {
+	return fmt.Sprintf("it does not contain %q: %v", names.Escape(string(e.Path)), ErrNotInside)
+}
+
+func (e *NotInsideError) Unwrap() error { return ErrNotInside }

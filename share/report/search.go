@@ -116,6 +116,9 @@ type Indexed struct {
 	// Only in a list of versions:
 	Copies []peer.ID // members that are online, and have a complete replica
 	Silent []peer.ID // members that did not answer, and may have further versions
+	// Unopened is why this peer can't open a sealed version. Name, ID, Kind and Size then describe what the members see. It is for
+	// p2pshare itself, and may change.
+	Unopened error
 }
 
 // Sealed is the sealed replica of a content; see package seal.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"path/filepath"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -22,6 +23,9 @@ type RestoreRequest struct {
 	// asked. The text is neither stored nor logged.
 	Text string `json:"text"`
 	Dir  string `json:"dir"` // absolute path of the directory to save in; no file in it is replaced
+
+	At  time.Time `json:"at,omitzero"`   // restore the versions of this time; left out: the newest ones
+	Pin string    `json:"pin,omitempty"` // restore only the pin with this name in GET /pins; left out: all
 }
 
 // NotRestored reports a file, a directory or a group that could not be restored. The restore continues.
@@ -42,6 +46,8 @@ type SealedRestore struct {
 	Phrase seal.Recovery
 	Links  []coord.Link
 	Dir    string
+	At     time.Time
+	Pin    share.Name
 }
 
 // RestoreFunc saves all sealed files of a phrase. It sends the progress, and an api.Done for each saved file or directory.
@@ -73,7 +79,7 @@ func (s *Server) restoreWithPhrase(r *http.Request, req RestoreRequest, out *api
 	}
 	defer s.restoring.Unlock()
 	out.Begin(api.ContentTypeLines)
-	failed, err := s.cfg.RestoreSealed(r.Context(), SealedRestore{phrase, links, req.Dir}, out.Send)
+	failed, err := s.cfg.RestoreSealed(r.Context(), SealedRestore{phrase, links, req.Dir, req.At, share.Name(req.Pin)}, out.Send)
 	return &Restored{Failed: failed}, err
 }
 

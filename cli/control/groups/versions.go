@@ -72,6 +72,7 @@ func (s *Server) listPinVersions(r *http.Request) (PinVersions, error) {
 	}
 	if errors.Is(err, coord.ErrNotFound) {
 		err = fault.Errorf(fault.NotFound, "%q is not pinned in %s", share.Escape(string(name)), share.Escape(g.Name)).WithHint("p2pshare pins lists what is pinned")
+		err = s.AddLockedHint(ctx, g.Name, fault.Of(err))
 	}
 	return versions, err
 }

@@ -3,13 +3,14 @@ package connect
 import (
 	"context"
 	"io"
-	"time"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/share"
 )
 
 // restoreSealed implements control.Config.RestoreSealed. The temporary peer has a console of its own, which prints and logs
@@ -20,18 +21,23 @@ func (st settingsStore) restoreSealed(ctx context.Context, req groups.SealedRest
 	silent := console.New(streams)
 	silent.Version = st.con.Version
 
+	foundAny := false
 	restore := Recovery{Phrase: req.Phrase, Links: req.Links, Dir: req.Dir, Scratch: st.Home}
 	restore.Report = func(err error) { failed = append(failed, groups.NotRestored{Error: fault.Of(err)}) }
 	restore.FromGroup = func(ctx context.Context, use *Session, k coord.Known, dir string) error {
 		all, unopened := use.ListSealed(ctx, k)
+		if req.Pin != "" {
+			all = slices.DeleteFunc(all, func(p share.Indexed) bool { return p.Sealed.Pin != req.Pin })
+		}
 		if len(all) == 0 {
 			return unopened
 		}
-		if unopened != nil {
+		foundAny = true
+		if unopened != nil && req.Pin == "" {
 			restore.Report(unopened)
 		}
 		for _, p := range all {
-			done, err := use.Get(ctx, RequestSealed(p, dir, time.Time{}), nil, send)
+			done, err := use.Get(ctx, RequestSealed(p, dir, req.At), nil, send)
 			switch {
 			case ctx.Err() != nil:
 				return ctx.Err()
@@ -44,5 +50,9 @@ func (st settingsStore) restoreSealed(ctx context.Context, req groups.SealedRest
 		return nil
 	}
 	err = restore.Run(ctx, silent, st.Settings)
+	isOfOtherPhrase := err == nil && !foundAny && len(failed) == 0
+	if isOfOtherPhrase {
+		err = fault.Errorf(fault.NotFound, "this recovery phrase opens no pin of that name").WithKey("restore.other_phrase", nil)
+	}
 	return failed, err
 }

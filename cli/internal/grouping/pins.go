@@ -39,6 +39,7 @@ func PinsCommand(con *console.Console) *cobra.Command {
   at least 1/3  a new leader waits for reports from members that had copies;
                 in a pipe and with -v, this is called unknown
 
+The list is sorted by name, a very long one in parts of about 10,000 lines.
 With NAME it lists the versions of that pin, and the members that have each.
 
 Without a quorum it prints a note and the last known state. --fresh refuses that,
@@ -54,14 +55,19 @@ and --stale does not ask the other members.`,
 			}
 			note, cut := newStaleNotePrinter(con, query), false
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
-				names := readMemberNames(con)
+				names, hasUnopened := readMemberNames(con), false
 				err := printPins(con, use.Pins(ctx, query), names, explain, func(p groups.PinLine) {
 					note(p.Stale, p.Age)
+					hasUnopened = hasUnopened || p.IsUnopened()
 					if p.Cut && !cut {
 						cut = true
 						con.PrintNote("the list is not complete: a follower keeps only the beginning")
 					}
 				})
+				if hasUnopened {
+					con.Out.Flush() // the note belongs below the list
+					con.PrintNote("this device can't open some sealed pins; %s", groups.AdviseRestore(time.Time{}))
+				}
 				if err == nil && con.IsBrief() && !query.Has("stale") {
 					noteOfflineMembers(ctx, con, use, group)
 				}

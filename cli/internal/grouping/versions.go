@@ -71,6 +71,11 @@ func printVersions(con *console.Console, all groups.PinVersions) {
 	if len(all.Outdated) > 0 {
 		con.PrintNote("no earlier versions are kept on %s, until p2pshare is upgraded there", names.nameMembers(all.Outdated))
 	}
+	isUnopened := func(v groups.PinVersion) bool { return v.What == "" && !v.Incomplete }
+	if i := slices.IndexFunc(all.Versions, isUnopened); i >= 0 && !con.JSON {
+		date := all.Versions[i].Date
+		con.PrintNote("this device can't open the version of %s; %s", formatVersionDate(date), groups.AdviseRestore(date))
+	}
 	isEarlier := func(v groups.PinVersion) bool { return !v.Current && v.What != "" }
 	if i := slices.IndexFunc(all.Versions, isEarlier); i >= 0 && con.IsBrief() {
 		con.PrintNote("to download one: p2pshare get %s", fault.QuoteForShell(all.Versions[i].What))

@@ -6,13 +6,13 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
-	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
 )
@@ -56,7 +56,7 @@ func listPinRequests(con *console.Console, cmd *cobra.Command, group string) (al
 			switch {
 			case err != nil:
 				return err
-			case isUnopened(p):
+			case p.IsUnopened():
 				unopened++
 			default:
 				all = append(all, formatPinRequest(group, p))
@@ -69,18 +69,13 @@ func listPinRequests(con *console.Console, cmd *cobra.Command, group string) (al
 		con.PrintNote(unconfirmedPinsWarning)
 	}
 	if unopened > 0 {
-		con.PrintNote("left out: %s that this device can't open now; with your recovery phrase, p2pshare group restore --sealed gets yours", human.Plural(unopened, "sealed pin"))
+		con.PrintNote("left out: %s that this device can't open now; %s", human.Plural(unopened, "sealed pin"), groups.AdviseRestore(time.Time{}))
 	}
 	if err == nil && len(all) == 0 {
 		err = fault.Errorf(fault.NotFound, "this device knows no pin of %q that it can open", share.Escape(group)).WithHint("p2pshare pins lists them")
 	}
 	slices.Sort(all)
 	return slices.Compact(all), err
-}
-
-func isUnopened(p groups.PinLine) bool {
-	mainName, _, _ := strings.Cut(p.Name, ".") // an earlier version may have a second name
-	return p.Sealed == nil && sealed.IsSealed(mainName)
 }
 
 // formatPinRequest returns the argument with which get downloads a pin.
@@ -102,16 +97,21 @@ func listWholeGroup(con *console.Console, cmd *cobra.Command, group string) erro
 	if err := connect.OfferDaemon(con, cmd, "A group needs a running daemon."); err != nil {
 		return err
 	}
-	isUnconfirmed := false
+	isUnconfirmed, hasUnopened := false, false
 	err := connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
 		columns := []human.Column{{Header: "NAME"}, {Header: "SIZE", IsNumber: true}, {Header: "NOTE", IsProse: true}}
 		return console.PrintListing(con, use.Pins(ctx, url.Values{"group": {group}}), "nothing is pinned", columns, func(p groups.PinLine) (string, []string) {
 			isUnconfirmed = isUnconfirmed || p.Stale || p.Cut
+			hasUnopened = hasUnopened || p.IsUnopened()
 			return formatPinEntry(group, p, con.OutStyle())
 		})
 	})
 	if isUnconfirmed {
 		con.PrintNote(unconfirmedPinsWarning)
+	}
+	if hasUnopened {
+		con.Out.Flush() // the note belongs below the list
+		con.PrintNote("%s", groups.AdviseRestore(time.Time{}))
 	}
 	return err
 }
@@ -122,7 +122,7 @@ func formatPinEntry(group string, p groups.PinLine, style console.Style) (line s
 	}
 	name, size := human.Name(formatPinRequest(group, p), p.Kind), human.Size(p.Size)
 	line = fmt.Sprintf("%9s  %s  %s", size, style.Dim(p.ID.Short()), name)
-	if isUnopened(p) {
+	if p.IsUnopened() {
 		const note = "this device can't open it now"
 		return line + "  (" + note + ")", []string{name, size, note}
 	}

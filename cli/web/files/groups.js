@@ -65,7 +65,7 @@ function makeForms() {
     h('button', {}, t.join))
   const forms = groups.length ? h('details', {}, h('summary', {}, t.anotherGroup), h('div', { class: 'card' }, form, join))
     : h('div', { class: 'card' }, h('p', {}, t.noGroupYet), form, join)
-  return { element: h('div', {}, forms, Object.assign(button(t.restoreWithPhraseDots, '', askToRestore), { className: 'plain' })) }
+  return { element: h('div', {}, forms, Object.assign(button(t.restoreWithPhraseDots, '', () => askToRestore()), { className: 'plain' })) }
 }
 
 function makeGroup(g) {
@@ -160,8 +160,7 @@ function makePin(group, p) {
   const inviting = button(t.invite, t.inviteForCopy(title), () => invite(g))
   const stop = button(t.stopCopies, t.stopCopiesOf(title), () => unpin({ what: p.name || p.id, literal: !!p.name, group: g.group }, title))
   stop.className = 'plain'
-  const isReadable = !secret || p.sealed
-  const restore = p.name && isReadable && button(t.restoreDots, t.onThing(t.restoreVersion, title), () => showVersions(g.group, p.name, title))
+  const restore = p.name && button(t.restoreDots, t.onThing(t.restoreVersion, title), () => showVersions(g.group, p.name, title))
   return {
     element: h('li', {}, h('div', { class: 'item' }, thumbnail({ name: title, kind: p.sealed?.kind ?? p.kind }),
       h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, title), health), bar, meta, copies),

@@ -5,6 +5,7 @@ import { $, button, h, show } from './dom.js'
 import { here, pathIn } from './here.js'
 import { t } from './lang.js'
 import { showChoice } from './pictures.js'
+import { askToRestore } from './recovery.js'
 import { dayAndClock, size, who, whoAll } from './text.js'
 import { get } from './transfers.js'
 
@@ -29,20 +30,23 @@ import { get } from './transfers.js'
  */
 export async function showVersions(group, name, title) {
   const found = await one('pins/versions', { group, name })
-  show(t.versionsOfPin(title), h('ul', { class: 'inner', 'aria-label': t.versions }, found.versions.map(v => makeVersion(found.name, v))),
+  show(t.versionsOfPin(title), h('ul', { class: 'inner', 'aria-label': t.versions }, found.versions.map(v => makeVersion(name, found.name, v))),
     found.silent && h('p', { class: 'warn' }, t.mayHaveVersions(whoAll(found.silent))),
     found.outdated && h('p', { class: 'warn' }, t.keepsNoVersions(whoAll(found.outdated))),
     h('p', { class: 'quiet' }, t.restoresBeside))
 }
 
-/** @type {(name: string, v: Version) => HTMLElement} */
-function makeVersion(name, v) {
+/** @type {(pin: string, name: string, v: Version) => HTMLElement} pin is the name that the members see. */
+function makeVersion(pin, name, v) {
   const date = dayAndClock(v.date)
   const content = v.sealed ?? v
   const meta = [v.current && t.currentVersion, size(content.size), who(v.by), t.completeCopies(v.copies.length)]
   const choose = () => showChoice(`${name} · ${date}`, v.what, part => restore(v, { name, ...part }))
+  const needsPhrase = !v.what && v.copies.length > 0
+  const unlock = () => askToRestore({ pin, at: v.date, dir: pathIn(here.folder, nameFolder(v.date)) })
   return h('li', { class: 'item' },
     h('div', { class: 'text' }, h('p', {}, date), h('p', { class: 'meta' }, meta.filter(Boolean).join(' · '))),
+    needsPhrase && h('div', { class: 'acts' }, button(t.restoreWithPhraseDots, t.onThing(t.restoreWithPhrase, date), unlock)),
     v.what && h('div', { class: 'acts' },
       content.kind === 'dir' && Object.assign(button(t.lookInside, t.onThing(t.lookInside, date), choose), { className: 'plain' }),
       button(t.restoreVersion, t.onThing(t.restoreVersion, date), () => restore(v, { name }))))

@@ -9,11 +9,14 @@ import { said } from './words.js'
 
 /** @typedef {{ event: string, name: string, path: string, size: number, done?: number, total?: number, problem_count?: number, error?: object }} Line */
 
+/** @typedef {{ dir: string, pin?: string, at?: string }} Selection where to save, and which version of which pin; default: the newest of all */
+
 /**
  * askToRestore shows the form. Closing the dialog stops the restore.
+ * @param {Selection} selection
  * @returns {Promise<void>}
  */
-export async function askToRestore() {
+export async function askToRestore(selection = { dir: here.folder }) {
   if (!here.folder) throw new Error(t.noFolderToSave)
   const stop = new AbortController()
   const text = h('textarea', { name: 'words', rows: 3, required: true, autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false' })
@@ -22,9 +25,9 @@ export async function askToRestore() {
   const form = h('form', { onsubmit: act(async () => {
     bar.hidden = false
     bar.removeAttribute('value')
-    const outcomes = await restore(text.value, bar, stop.signal).finally(() => { bar.hidden = true })
+    const outcomes = await restore({ text: text.value, ...selection }, bar, stop.signal).finally(() => { bar.hidden = true })
     show(t.restoreWithPhrase, h('ul', { class: 'inner' }, outcomes.map(makeOutcome)))
-  }) }, h('p', {}, t.restoreWithPhraseMeans(among(here.folder))), h('label', {}, t.yourRecoveryFile, file), h('label', {}, t.orWordsAndLink, text), bar,
+  }) }, h('p', {}, t.restoreWithPhraseMeans(among(selection.dir))), h('label', {}, t.yourRecoveryFile, file), h('label', {}, t.orWordsAndLink, text), bar,
   h('p', { class: 'row end' }, h('button', { class: 'main' }, t.restoreVersion), button(t.cancel, '', () => $('dialog').close())))
   openDialog(t.restoreWithPhrase, form).then(() => {
     stop.abort()
@@ -34,14 +37,14 @@ export async function askToRestore() {
 
 /**
  * restore returns a line for each file or folder that was saved, and for each failure.
- * @param {string} text
+ * @param {Selection & { text: string }} request
  * @param {HTMLProgressElement} bar
  * @param {AbortSignal} signal
  * @returns {Promise<Line[]>}
  */
-async function restore(text, bar, signal) {
+async function restore(request, bar, signal) {
   const outcomes = []
-  const { failed = [] } = await post('recovery-phrase/restore', { text, dir: here.folder }, line => {
+  const { failed = [] } = await post('recovery-phrase/restore', request, line => {
     if (line.event === 'progress' && line.total) bar.value = (line.done ?? 0) / line.total
     if (line.event === 'done') outcomes.push(line)
   }, signal)

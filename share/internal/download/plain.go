@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"path"
 	"path/filepath"
 	"time"
@@ -193,7 +192,7 @@ func (d *Download) findSelectedFile(ctx context.Context, find func(context.Conte
 	case err != nil:
 		return nil, err
 	case !found:
-		return nil, fmt.Errorf("it does not contain %q: %w", names.Escape(string(p)), report.ErrNotInside)
+		return nil, &report.NotInsideError{Path: p}
 	case e.Path == p && e.Kind == names.KindFile:
 		return &e, nil
 	}

@@ -157,7 +157,7 @@ func (op *Opener) ResolveIn(ctx context.Context, m Resolved, p names.Path, o Opt
 	}
 	defer end(&err)
 	if m.Kind != names.KindDir {
-		return m, fmt.Errorf("%s is a file, so it does not contain %q: %w", m, names.Escape(string(p)), report.ErrNotFound)
+		return m, fmt.Errorf("%s is a file, so it does not contain %q: %w", m, names.Escape(string(p)), report.ErrNotInside)
 	}
 	r, err := op.openListing(ctx, m, o)
 	if err != nil {
@@ -169,7 +169,7 @@ func (op *Opener) ResolveIn(ctx context.Context, m Resolved, p names.Path, o Opt
 	case err != nil:
 		return m, err
 	case !found:
-		return m, fmt.Errorf("%q not found in %s: %w", names.Escape(string(p)), m, report.ErrNotFound)
+		return m, fmt.Errorf("%q not found in %s: %w", names.Escape(string(p)), m, report.ErrNotInside)
 	case e.Path == p && e.Kind == names.KindFile:
 		return m.Within(e), nil
 	}

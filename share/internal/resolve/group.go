@@ -44,7 +44,7 @@ func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Met
 	found, err := r.findPinned(ctx, version, m)
 	mayBeName := errors.Is(err, report.ErrNotFound)
 	if missing, ok := errors.AsType[*noVersionError](err); ok {
-		mayBeName = missing.oldest.Sealed == nil // the members must not learn a sealed name
+		mayBeName = missing.oldest.Sealed == nil && missing.oldest.Unopened == nil // the members must not learn a sealed name
 	}
 	if len(found) > 0 || err != nil && !mayBeName {
 		return found, err

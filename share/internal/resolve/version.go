@@ -35,6 +35,9 @@ func (r *Resolver) FindIndexed(ctx context.Context, w names.What) ([]report.Inde
 	}
 	all, listErr := askIndex(ctx, r.Versions, w, versionsMax)
 	picked := pickVersions(w, newest, all)
+	if err := checkOpened(w, picked, all); err != nil {
+		return nil, err
+	}
 	switch {
 	case len(picked) > 0:
 		return picked, nil
@@ -89,6 +92,36 @@ func pickVersions(w names.What, newest, all []report.Indexed) (picked []report.I
 	}
 	return picked
 }
+
+// checkOpened returns an error if w selects a sealed version that this peer can't open. The ID of such a version is unknown, so a
+// prefix that matches no other version may mean it.
+func checkOpened(w names.What, picked, all []report.Indexed) error {
+	isUnopened := func(v report.Indexed) bool { return v.Unopened != nil }
+	if i := slices.IndexFunc(picked, isUnopened); i >= 0 {
+		return &UnopenedError{Version: picked[i], IsSelected: true}
+	}
+	isUnknownID := len(picked) == 0 && w.Prefix != ""
+	if i := slices.IndexFunc(all, isUnopened); i >= 0 && isUnknownID {
+		return &UnopenedError{Version: all[i]}
+	}
+	return nil
+}
+
+// UnopenedError is documented in package share.
+type UnopenedError struct {
+	Version    report.Indexed
+	IsSelected bool // false: Version is the newest of those that the request may mean
+}
+
+func (e *UnopenedError) Error() string {
+	date := formatVersionDate(e.Version.At)
+	if e.IsSelected {
+		return fmt.Sprintf("the version of %s is sealed, and this device can't open it: %v", date, e.Version.Unopened)
+	}
+	return fmt.Sprintf("it may be a sealed version that this device can't open, such as that of %s: %v", date, e.Version.Unopened)
+}
+
+func (e *UnopenedError) Unwrap() []error { return []error{ErrNoVersion, e.Version.Unopened} }
 
 // ErrNoVersion is documented in package share.
 var ErrNoVersion = errors.New("no such version")

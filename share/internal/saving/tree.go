@@ -112,7 +112,7 @@ func Survey(j *Job, list *listing.File, part names.Path, includes []string) (*Tr
 		return nil, fmt.Errorf("no file in it matches the patterns: %w", report.ErrNotFound)
 	}
 	if !found {
-		return nil, fmt.Errorf("it does not contain %q: %w", names.Escape(string(t.sub)), report.ErrNotInside)
+		return nil, &report.NotInsideError{Path: t.sub}
 	}
 	t.duplicates.indexRepeatedContent()
 	return t, nil
