@@ -73,7 +73,7 @@ func numberedFile(n int, size int64) SavedFile {
 
 func TestOldestSavedFilesAreForgotten(t *testing.T) {
 	t.Parallel()
-	for count, size := range map[int]int64{100_000: 1, 3: 40 << 30} {
+	for count, size := range map[int]int64{100_000: 1, 3: 12 << 30} {
 		var all Transfers
 		seedings := []*Seeding{all.BeginSeeding(ForCopy, nil, ""), all.BeginSeeding(ForSync, nil, "")}
 		for n := range count {
