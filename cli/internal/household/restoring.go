@@ -30,6 +30,9 @@ func (f *family) restoreAfterLoss(unlucky *owner) (newest string) {
 	}
 	f.replaceLaptop(unlucky)
 	time.Sleep(settleTime)
+	if f.happens(0.4) && !f.backups.isRoomScarce {
+		f.replaceServer(f.nas, "--force") // a family has fewer than the three copies that its pins ask for
+	}
 	folders := f.restoreAll(unlucky.laptop, unlucky)
 	for _, o := range f.owners {
 		if !o.sharesNameWith(unlucky) {
