@@ -18,6 +18,8 @@ type Draining struct {
 	Bytes    int64 // total size of these replicas
 	// Short is the number of replicas in Contents for which no other member has space.
 	Short int
+	// Versions is the number of replicas in Contents that are earlier versions of names. Only the holders of a name take them.
+	Versions int
 }
 
 // Drain moves this peer's replicas to other members, before it leaves the group. The group assigns no new
@@ -42,12 +44,16 @@ func (cl *Client) Drain(ctx context.Context, progress func(Draining)) (_ Drainin
 	tick := time.Tick(drainEvery)
 	var last Draining
 	var stuck time.Time // time at which other members first had no space for the remaining replicas
+	versions := versionDrain{group: g}
 	for first := true; ; first = false {
 		n, err := g.activeNode()
 		if err != nil {
 			return last, err
 		}
 		if d, settled := g.measureDrainProgress(n); settled {
+			if err := versions.addTo(ctx, &d); err != nil {
+				return last, err
+			}
 			if progress != nil && (first || d != last) {
 				progress(d)
 			}
@@ -101,4 +107,43 @@ func (g *Group) measureDrainProgress(n *raftnode.Node) (d Draining, noStoreAppli
 		}
 	}
 	return d, true
+}
+
+// versionDrainEvery is the time between two counts of earlier versions while something remains, because each count asks the members.
+const versionDrainEvery = 2 * time.Second
+
+// versionDrain counts the earlier versions that other members still have to copy.
+type versionDrain struct {
+	group   *Group
+	copies  []replica.EarlierCopy
+	counted time.Time
+}
+
+func (v *versionDrain) addTo(ctx context.Context, d *Draining) error {
+	mayBeDone := d.Contents == 0 && !slices.ContainsFunc(v.copies, replica.EarlierCopy.IsNeeded)
+	if mayBeDone || time.Since(v.counted) >= versionDrainEvery {
+		if err := v.count(ctx); err != nil {
+			return err
+		}
+	}
+	for _, c := range v.copies {
+		if !c.IsNeeded() {
+			continue
+		}
+		d.Contents++
+		d.Versions++
+		d.Bytes += c.Size
+		if !c.IsAwaited {
+			d.Short++
+		}
+	}
+	return nil
+}
+
+func (v *versionDrain) count(ctx context.Context) (err error) {
+	if r := v.group.awaitReplicator(ctx); r != nil {
+		v.copies, err = r.OfferEarlierCopies(ctx)
+		v.counted = time.Now()
+	}
+	return err
 }

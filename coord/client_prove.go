@@ -12,12 +12,16 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// LastCopies describes the pinned content that a group would lose if a certain member left, because no other
+// LastCopies describes the pins and earlier versions that a group would lose if a certain member left, because no other
 // member could prove a complete replica.
 type LastCopies struct {
 	Contents int
 	Bytes    int64
 	Names    []string // some names of the content, for people; untrusted
+
+	// Versions is the number of Contents that are earlier versions of names, and StoredVersions that of all earlier versions
+	// on the member. They are known only to a member, and only of a member that is online.
+	Versions, StoredVersions int
 }
 
 const (
@@ -28,6 +32,43 @@ const (
 // LastCopies returns the content that only the given member has. It does not rely on the members' reports:
 // each other member has to prove a random part of its replica. Partial replicas do not count.
 func (cl *Client) LastCopies(ctx context.Context, of peer.ID) (LastCopies, error) {
+	last, err := cl.findLastPinned(ctx, of)
+	if err == nil {
+		err = cl.addLastVersions(ctx, of, &last)
+	}
+	slices.Sort(last.Names)
+	return last, err
+}
+
+func (cl *Client) addLastVersions(ctx context.Context, of peer.ID, last *LastCopies) error {
+	g, err := cl.c.groupByID(cl.group)
+	if err != nil {
+		return nil // this peer only follows the group
+	}
+	r := g.awaitReplicator(ctx)
+	if r == nil {
+		return nil
+	}
+	copies, err := r.ListEarlierCopies(ctx, Peer(of.String()))
+	if err != nil {
+		return err
+	}
+	last.StoredVersions = len(copies)
+	for _, c := range copies {
+		if !c.IsLast {
+			continue
+		}
+		last.Contents++
+		last.Versions++
+		last.Bytes += c.Size
+		if len(last.Names) < lastNamesMax && !slices.Contains(last.Names, c.Name) {
+			last.Names = append(last.Names, c.Name)
+		}
+	}
+	return nil
+}
+
+func (cl *Client) findLastPinned(ctx context.Context, of peer.ID) (LastCopies, error) {
 	var last LastCopies
 	var mu sync.Mutex
 	tasks, ctx := errgroup.WithContext(ctx)
@@ -54,7 +95,6 @@ func (cl *Client) LastCopies(ctx context.Context, of peer.ID) (LastCopies, error
 		})
 	}
 	err := tasks.Wait()
-	slices.Sort(last.Names)
 	return last, err
 }
 

@@ -54,12 +54,24 @@ func (cl *Client) readCurrent(ctx context.Context, name share.Name) (currentVers
 // Versions asks the members which versions of a name they have. It needs no quorum. It also finds the versions of a name that
 // was just unpinned. Error: ErrNotFound if there are none.
 func (cl *Client) Versions(ctx context.Context, name share.Name) (Versions, error) {
+	return cl.pollVersions(ctx, name, wire.PollWait)
+}
+
+// glanceWait is how long the members have to answer GlanceAtVersions.
+const glanceWait = 500 * time.Millisecond
+
+// GlanceAtVersions is like Versions, but waits less long for members that are offline. It is for p2pshare itself, and may change.
+func (cl *Client) GlanceAtVersions(ctx context.Context, name share.Name) (Versions, error) {
+	return cl.pollVersions(ctx, name, glanceWait)
+}
+
+func (cl *Client) pollVersions(ctx context.Context, name share.Name, wait time.Duration) (Versions, error) {
 	now, err := cl.readCurrent(ctx, name)
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return Versions{}, err
 	}
 	poll := cl.newVersionPoll(name, now)
-	poll.askMembers(ctx, wire.PollWait)
+	poll.askMembers(ctx, wait)
 	versions := poll.listVersions()
 	if len(versions.List) == 0 {
 		return versions, err
@@ -208,6 +220,12 @@ func (p *versionPoll) addAnswer(member Peer, a wire.Answer, isValid bool) (found
 	if !a.KeepsVersions {
 		p.result.Outdated = append(p.result.Outdated, member)
 	}
+	if a.CopiesVersions {
+		p.result.Copying = append(p.result.Copying, member)
+	}
+	if a.Cramped {
+		p.result.Cramped = append(p.result.Cramped, member)
+	}
 	for _, v := range a.Versions[:min(len(a.Versions), wire.PageMax)] {
 		if name, err := share.ParseName(v.Name); err == nil && name.Lookup() == p.lookup {
 			p.addCopy(v, member)
@@ -252,6 +270,8 @@ func (p *versionPoll) listVersions() Versions {
 	}
 	slices.Sort(result.Silent)
 	slices.Sort(result.Outdated)
+	slices.Sort(result.Copying)
+	slices.Sort(result.Cramped)
 	return result
 }
 

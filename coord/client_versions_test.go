@@ -214,3 +214,50 @@ func TestPartialDownloadStaysForTheNextVersion(t *testing.T) {
 		w.eventually("only the second version is there", func() bool { return store.has(second) && !hasPartial() })
 	})
 }
+
+func TestMemberCopiesTheVersionsThatItHasMissed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2)
+		g := w.createGroup(1)[0].ID()
+		const size = 400 << 20
+		first, second := w.storeVersion(g, "first", size, 2, 1), w.storeVersion(g, "second", size, 2, 1)
+		w.stores.offer(first, false)
+		w.join(1, AsStorage)
+		w.eventually("the new member has both versions", func() bool { return len(w.holders(first))+len(w.holders(second)) == 4 })
+
+		w.storeVersion(g, "third", size, 2, 2)
+		w.eventually("the oldest version has made room", func() bool { return len(w.holders(first)) == 0 })
+		store := w.stores.store(w.peers[1].n.ID())
+		attempts := store.attemptCount()
+		time.Sleep(time.Minute)
+		if store.attemptCount() != attempts || !store.has(second) {
+			t.Errorf("%d more downloads, want none, and the second version", store.attemptCount()-attempts)
+		}
+	})
+}
+
+func TestVersionLeavesAMemberOnlyAfterAProof(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2)
+		g := w.createGroup(1)[0].ID()
+		first := w.storeVersion(g, "first", 10, ReplicasAll, 1)
+		w.storeVersion(g, "second", 10, ReplicasAll, 1)
+		old, next := w.stores.store(w.peers[0].n.ID()), w.stores.store(w.peers[1].n.ID())
+		setRotten := func(isRotten bool) {
+			next.mu.Lock()
+			defer next.mu.Unlock()
+			next.rotten = map[content.ID]bool{first: isRotten}
+		}
+		setRotten(true)
+		w.join(1, AsStorage)
+		if err := w.peers[0].Client(g).ChangeMember(t.Context(), MemberChange{NoStore: new(true)}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * replica.RegretSoon)
+		if !old.has(first) {
+			t.Fatal("the only intact copy was deleted")
+		}
+		setRotten(false)
+		w.eventually("the version has moved", func() bool { return next.has(first) && !old.has(first) })
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinning"
@@ -264,9 +265,24 @@ func (job *PinJob) Complete(ctx context.Context) error {
 	}
 	pn.findOmitted(ctx, job) // files may have been created during the wait
 	if job.order.Wait || !job.order.Brief {
+		job.readRetention(ctx)
 		job.recordVerdict()
 	}
 	return nil
+}
+
+// readRetention asks which earlier versions stay. Only after the wait for replicas, the members know how much a directory adds.
+func (job *PinJob) readRetention(ctx context.Context) {
+	if job.Replaced.IsZero() {
+		return
+	}
+	versions, err := job.client.GlanceAtVersions(ctx, share.Name(job.Name))
+	if err != nil {
+		return // nothing is promised then
+	}
+	mayBeOld := func(holder Peer) bool { return !slices.Contains(versions.Copying, holder) }
+	job.KeepsYear = len(job.Holders) > 0 && !slices.ContainsFunc(job.Holders, mayBeOld)
+	job.Cramped = versions.LacksRoom()
 }
 
 // Close hands the pin over to Pinner.Run. It must be called even if ctx has ended.

@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
@@ -34,6 +35,18 @@ func (g *Group) runReplicatorAndJudge(ctx context.Context, n *raftnode.Node) err
 	return tasks.Wait()
 }
 
+// awaitReplicator waits a moment while the store is read after a start. It returns nil if there is no readable store.
+func (g *Group) awaitReplicator(ctx context.Context) *replica.Replicator {
+	ctx, cancel := context.WithTimeout(ctx, startWait)
+	defer cancel()
+	for range retry.Attempts(ctx, retry.Plan{Min: retryWait}) {
+		if g.c.copies == nil || g.replicator.Load() != nil {
+			break
+		}
+	}
+	return g.replicator.Load()
+}
+
 // replicaMember implements replica.Member.
 type replicaMember struct{ *Group }
 
@@ -46,12 +59,15 @@ func (g replicaMember) WantedElsewhere(id content.ID) bool {
 func (g replicaMember) SettleQuota() { g.c.updateQuota() }
 
 func (g replicaMember) Report(ctx context.Context, leader peer.ID, p wire.Report) error {
-	r := wire.Request{Op: wire.OpReport, Report: &p}
-	if leader == g.c.node.ID() {
-		return server(g).serveRequest(ctx, g.c.selfPeer(), wire.Nonce{}, r).Err()
-	}
-	a, err := g.askMember(ctx, pinset.Peer(leader.String()), r)
+	a, err := g.Ask(ctx, pinset.Peer(leader.String()), wire.Request{Op: wire.OpReport, Report: &p})
 	return cmp.Or(err, a.Err())
+}
+
+func (g replicaMember) Ask(ctx context.Context, member pinset.Peer, r wire.Request) (wire.Answer, error) {
+	if member == g.c.selfPeer() {
+		return server(g).serveRequest(ctx, member, wire.Nonce{}, r), nil
+	}
+	return g.askMember(ctx, member, r)
 }
 
 // leadMember implements lead.Member.

@@ -289,6 +289,7 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 		DiskFull: g.c.isDiskFull(), DiskAway: g.c.copies != nil && g.c.copies.IsUnmounted()}
 	if r := g.replicator.Load(); r != nil {
 		st.DiskBroken = !st.DiskAway && r.HasProblem(report.ProblemDisk)
+		st.Cramped = r.ListCramped(n.FSM.Clone())
 	}
 	if l := n.Leader(); l != "" {
 		st.Leader = pinset.Peer(l.String())

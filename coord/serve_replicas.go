@@ -28,6 +28,7 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 	if g.c.copies == nil {
 		return a, nil
 	}
+	a.CopiesVersions = a.KeepsVersions
 	q := replicaQuery{Request: r, c: g.c, replicator: g.replicator.Load(), usage: g.c.copies.Store.Usage(), isBehind: applied < r.After}
 	q.state, q.plan = n.Plan()
 	if q.usage.Free >= 0 {
@@ -38,6 +39,11 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 	}
 	if q.replicator != nil && r.Lookup != "" {
 		a.Versions = q.replicator.ListVersions(q.state, r.Lookup)
+		a.Declined = q.replicator.ListDeclined(r.Lookup)
+		a.Cramped = q.replicator.IsCramped(q.plan, r.Lookup, g.c.Capacity())
+	}
+	if _, isMember := q.state.Member(origin.peer); q.replicator != nil && r.Offers && isMember {
+		q.replicator.ReviewSoon(r.Lookup)
 	}
 	return a, nil
 }

@@ -83,6 +83,8 @@ type Status struct {
 	DiskAway bool   `json:"disk_away,omitempty"` // the disk with this member's replicas is not mounted
 	// DiskBroken means that the disk with this member's replicas is mounted, but fails or is read-only.
 	DiskBroken bool `json:"disk_broken,omitempty"`
+	// Cramped has the lookup forms of some names whose last earlier version this member has deleted for room.
+	Cramped []string `json:"cramped,omitempty"`
 }
 
 // Freshness describes how current an answer is.

@@ -53,6 +53,10 @@ type Replacement struct {
 	Kept []KeptVersion `json:"kept,omitempty"`
 	// true: members keep earlier versions while they have space, one a day for a week and one a week for a month
 	KeepsVersions bool `json:"keeps_versions,omitempty"`
+	// true: all holders also keep a version a month for a year, while they have space
+	KeepsYear bool `json:"keeps_year,omitempty"`
+	// true: no holder that is online has space for an earlier version beside this one
+	Cramped bool `json:"cramped,omitempty"`
 	// members that run an older program, and may delete a replaced version at once
 	Outdated []Peer `json:"outdated,omitempty"`
 }

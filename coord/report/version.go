@@ -1,6 +1,10 @@
 package report
 
-import "github.com/p2pshare/p2pshare/share/names"
+import (
+	"slices"
+
+	"github.com/p2pshare/p2pshare/share/names"
+)
 
 // Version is a content that a name has or had, as the members store it.
 type Version struct {
@@ -23,5 +27,15 @@ type Versions struct {
 	// Outdated are members that run a program from before 0.3.0. They delete a version a day after it was replaced, or even
 	// at once.
 	Outdated []Peer
+	// Copying are members that are newer than 0.3.0. Only they copy and repair earlier versions, and keep one a month for a year.
+	Copying []Peer
+	Cramped []Peer // members that have room for the current version, but for no earlier one
 	Freshness
+}
+
+// LacksRoom reports whether the members that have answered keep no earlier version for lack of room, now or in a moment.
+func (vs Versions) LacksRoom() bool {
+	hasRoom := func(member Peer) bool { return !slices.Contains(vs.Cramped, member) }
+	stays := func(v Version) bool { return v.ID != vs.List[0].ID && slices.ContainsFunc(v.Copies, hasRoom) }
+	return len(vs.Cramped) > 0 && !slices.ContainsFunc(vs.List, stays)
 }

@@ -31,6 +31,9 @@ func judgeGroup(g *GroupStatus, pins weakPins) (findings []api.Finding) {
 	if len(pins.short) > 0 {
 		add(finding.PinsShort.Because(namePins(pins.short)), nil)
 	}
+	if len(pins.cramped) > 0 {
+		add(finding.PinsCramped.Because(namePins(pins.cramped)), nil)
+	}
 	if pins.isUnknown {
 		add(finding.PinsUnknown, nil)
 	}
@@ -95,7 +98,8 @@ func (m GroupMember) DiskProblem() (problem, remedy, key string) {
 // weakPins are some of the pins that lack replicas, and are not getting them.
 type weakPins struct {
 	lost, short []weakPin
-	isUnknown   bool // the leader has not answered
+	cramped     []weakPin // these lack only their earlier versions
+	isUnknown   bool      // the leader has not answered
 	found       time.Time
 }
 
@@ -147,6 +151,7 @@ func (s *Server) findWeakPins(ctx context.Context, g coord.Known, state *GroupSt
 			weak.short = append(weak.short, one)
 		}
 	}
+	weak.cramped = s.findCramped(ctx, g, state.cramped)
 	weak.found = time.Now()
 	s.weak.Store(g.ID, weak)
 	return weak
@@ -161,4 +166,20 @@ func withoutOfflineHolders(pins []coord.Pin, state *GroupStatus) (asked []coord.
 		asked = append(asked, coord.Pin{ID: p.ID, Index: p.Index, Holders: slices.DeleteFunc(slices.Clone(p.Holders), isOffline)})
 	}
 	return asked
+}
+
+// crampedAskedMax limits for how many names a status asks whether another member has an earlier version.
+const crampedAskedMax = 4
+
+// findCramped returns those of the names that members have reported for which no member keeps an earlier version.
+func (s *Server) findCramped(ctx context.Context, g coord.Known, lookups []string) (cramped []weakPin) {
+	slices.Sort(lookups)
+	lookups = slices.Compact(lookups)
+	for _, lookup := range lookups[:min(len(lookups), crampedAskedMax)] {
+		versions, err := s.cfg.Coord.Client(g.ID).GlanceAtVersions(ctx, share.Name(lookup))
+		if err == nil && versions.LacksRoom() {
+			cramped = append(cramped, weakPin{name: share.Escape(versions.List[0].Name)})
+		}
+	}
+	return cramped
 }

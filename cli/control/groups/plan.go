@@ -34,7 +34,8 @@ type PlanDone struct {
 	NewLeader bool       `json:"new_leader"`            // true: the present leader would leave, and the group would elect another one
 	Pins      int        `json:"pins"`                  // number of pins that were checked
 	Moves     int        `json:"moves"`                 // number of pins with replicas that would move to other members
-	Last      int        `json:"last_copies,omitempty"` // number of pinned files and directories that would have no proven replica any more
+	Last      int        `json:"last_copies,omitempty"` // number of pins and earlier versions that would have no proven replica any more
+	Versions  int        `json:"versions,omitempty"`    // number of earlier versions on the member that leaves or is removed, if it is online
 	Counted   bool       `json:"counted"`               // false: not all pins could be checked, so Pins and Moves are too low
 	Warnings  []string   `json:"warnings,omitempty"`    // warnings for the user; control characters are escaped
 	Unsafe    string     `json:"unsafe,omitempty"`      // reason why the change is refused unless the request has force; left out: the change is safe
@@ -81,7 +82,9 @@ func (s *Server) planGroupChange(r *http.Request, req PlanRequest) (api.Event, e
 	done.Counted = err == nil
 	if id, bad := peer.Decode(string(proposal.Peer)); bad == nil && (req.Op == "leave" || req.Op == "remove") {
 		last, err := cl.LastCopies(bounded, id)
-		if err == nil && last.Contents > 0 {
+		done.Versions = last.StoredVersions
+		done.Counted = done.Counted && !errors.Is(err, context.DeadlineExceeded)
+		if last.Contents > 0 {
 			done.Last = last.Contents
 			done.Unsafe = cmp.Or(done.Unsafe, groupsafety.DescribeLastCopies(last))
 		}

@@ -103,6 +103,8 @@ type Drained struct {
 	Contents int   `json:"contents"` // number of replicas that still have to be moved
 	Bytes    int64 `json:"bytes"`    // total size of the replicas that still have to be moved
 	Short    int   `json:"short"`    // number of replicas that can't be moved, because no other member has space for them
+
+	Versions int `json:"versions,omitempty"` // number of the replicas to be moved that are earlier versions of names
 }
 
 func (*GroupDone) Event() string { return "group" }

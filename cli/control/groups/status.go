@@ -46,6 +46,8 @@ type GroupStatus struct {
 	Findings []api.Finding `json:"findings,omitempty"` // what GET /doctor reports about the group
 
 	LedElsewhere bool `json:"-"` // true: other members have a leader, but this peer has none
+
+	cramped []string // see coord.Status.Cramped
 }
 
 // GroupMember is one member of a group, as in GroupStatus.
@@ -152,6 +154,9 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 	defer cancel()
 	answered := cl.Poll(polled, members)
 	line.addMembers(members, answered, coord.Peer(s.cfg.Node.ID().String()), stopped)
+	for _, own := range answered {
+		line.cramped = append(line.cramped, own.Cramped...)
+	}
 	line.addAliases(s.cfg.Aliases.All())
 	line.LedElsewhere = !stopped && !g.Follows && line.Leader == "" && anyVoterHasLeader(members, answered)
 	if g.Follows && !slices.ContainsFunc(line.Members, func(m GroupMember) bool { return m.Up }) {

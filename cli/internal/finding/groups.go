@@ -49,6 +49,9 @@ var (
 	PinsShort = declare(Kind{area: AreaGroup, key: "group.pins_short", weight: api.Warn,
 		text:   "too few copies of {cause}",
 		remedy: "start the members that are offline"})
+	PinsCramped = declare(Kind{area: AreaGroup, key: "group.pins_cramped", weight: api.Warn,
+		text:   "there is no room for an earlier version of {cause}",
+		remedy: "on a member that stores it, free the disk or raise the capacity: p2pshare group set --capacity SIZE"})
 	PinLacksFile = declare(Kind{area: AreaGroup, key: "group.pin_lacks_file", weight: api.Warn,
 		text:   "{path} is in no copy of its folder, because it keeps changing",
 		remedy: "close the program that writes it; it is pinned when it has not changed for a minute"})

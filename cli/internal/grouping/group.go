@@ -349,6 +349,8 @@ func printDraining(con *console.Console, d *groups.Drained) {
 	switch {
 	case d.Contents == 0:
 		con.PrintEventAsNote(d, "other members have all copies that are here")
+	case d.Versions == d.Contents:
+		con.PrintEventAsNote(d, human.Plural(d.Versions, "earlier version")+" still to be copied to other members")
 	case d.Short == d.Contents:
 		con.PrintEventAsNote(d, fmt.Sprintf("no other member has room for %s, %s", human.Plural(d.Contents, "content"), human.Size(d.Bytes)))
 	default:

@@ -79,6 +79,9 @@ func printPlan(con *console.Console, p *groups.PlanDone) {
 		moves += ", of those that were looked at"
 	}
 	con.Printf("copies     %s\n", moves)
+	if p.Versions > 0 {
+		con.Printf("versions   the member has %s\n", human.Plural(p.Versions, "earlier version"))
+	}
 	for _, w := range p.Warnings {
 		con.Printf("warning    %s\n", readMemberNames(con).nameIDs(w))
 	}

@@ -64,10 +64,7 @@ func noteReplacement(con *console.Console, d *groups.Pinned) {
 	if d.Replaced.IsZero() {
 		return
 	}
-	if d.KeepsVersions {
-		con.PrintNote("while they have room, members keep one version a day for a week, and one a week for a month: p2pshare pins %s --group %s",
-			fault.QuoteForShell(nameForUser(d)), fault.QuoteForShell(d.Group))
-	}
+	noteRetention(con, d)
 	if d.KeepsVersions && d.Sealed != nil {
 		con.PrintNote("sealed versions share no files, so each one takes its full size, now %s, on each member with a copy", human.Size(d.Sealed.Size))
 	}
@@ -75,7 +72,7 @@ func noteReplacement(con *console.Console, d *groups.Pinned) {
 		con.PrintNote("%s runs an older p2pshare, which may delete the previous version at once; update it to keep versions", readMemberNames(con).nameMember(member))
 	}
 	removesReader := d.Sealed != nil && len(d.Sealed.Removed) > 0 // the reader can still open the previous version
-	if !removesReader {
+	if !removesReader && !d.Cramped {
 		con.PrintNote("while a member has the previous version, to go back: p2pshare pin %s --replace --group %s",
 			fault.QuoteForShell(namePreviousVersion(d)), fault.QuoteForShell(d.Group))
 	}

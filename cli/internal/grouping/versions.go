@@ -126,3 +126,18 @@ func earlierVersionText(v groups.PinVersion) string {
 	}
 	return text
 }
+
+// noteRetention says which earlier versions of a replaced name stay.
+func noteRetention(con *console.Console, d *groups.Pinned) {
+	rule := "one version a day for a week, and one a week for a month"
+	if d.KeepsYear {
+		rule = "one version a day for a week, one a week for five weeks, and one a month for a year"
+	}
+	switch {
+	case d.Cramped:
+		con.PrintOnStderr("warning: there is no room for an earlier version of %s on the members that are online, so they keep only this one; raise the capacity of those that store it: p2pshare group set --capacity SIZE",
+			share.Escape(nameForUser(d)))
+	case d.KeepsVersions:
+		con.PrintNote("while they have room, members keep %s: p2pshare pins %s --group %s", rule, fault.QuoteForShell(nameForUser(d)), fault.QuoteForShell(d.Group))
+	}
+}

@@ -144,7 +144,7 @@ func TestLossMakesNoSecondNameButAnOldOneWorks(t *testing.T) {
 			w.answerOnce(ann, pin, `Pin the empty folder`, "n", exitRefused)
 
 			w.saveFile(ann, "docs/a", "a")
-			w.expect(ann, exitDone, pin, `removes 2 files \(2 B\)`, "one a week for a month: p2pshare pins docs", "most of docs was deleted")
+			w.expect(ann, exitDone, pin, `removes 2 files \(2 B\)`, "one a month for a year: p2pshare pins docs", "most of docs was deleted")
 			w.saveFile(ann, "docs/d", "d")
 			held := w.capture(ann, pin, `to agree: p2pshare unpin (\S+)`)
 			w.expectSecondNames(bob, 1)

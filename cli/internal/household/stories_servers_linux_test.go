@@ -108,6 +108,7 @@ func TestThirtyNightsOnChangingServers(t *testing.T) {
 		}
 		var promised []string // the plain versions of the Sundays and of the last week
 		var doomed *device
+		common := a.ann.readFiles()["Documents/0.pdf"]
 		for night := 1; night <= 30; night++ {
 			a.spendNight()
 			if time.Now().Weekday() == time.Sunday || night > 23 {
@@ -119,7 +120,11 @@ func TestThirtyNightsOnChangingServers(t *testing.T) {
 				a.servers[i] = a.replaceServer(a.servers[i])
 			case 14:
 				doomed = a.rotOneCopy(a.pinned[promised[0]]["diary.txt"].content)
+				a.rotOneCopy(common)
 			case 22:
+				if copies := len(a.findStored(common)); copies < 2 {
+					t.Errorf("a file of all versions has %d intact copies a week after one has rotted", copies)
+				}
 				w.loseDevice(doomed)
 				w.arrange(a.nas, "group", "remove", doomed.id, "--force")
 				a.servers[slices.Index(a.servers, doomed)] = a.addServer("storage")

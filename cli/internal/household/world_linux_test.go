@@ -12,6 +12,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -116,20 +117,48 @@ func tellHistories(t *testing.T, run teller, first uint64, count int) {
 	}
 }
 
-// stallMax is the real time after which a history counts as stalled. Virtual time stops while a goroutine waits for a mutex.
+// stallMax is the real time that a virtual hour may take. Virtual time stops while a goroutine waits for a mutex.
 const stallMax = 2 * time.Minute
 
 // simulate runs fn in virtual time.
 func simulate(t *testing.T, fn func(*testing.T)) {
-	watchdog := time.AfterFunc(stallMax, func() {
-		debug.SetTraceback("all")
-		panic(t.Name() + ": the virtual time has stopped")
-	})
-	defer watchdog.Stop()
+	var hours atomic.Int64 // virtual ones since the last check
+	ended := make(chan struct{})
+	defer close(ended)
+	go watchForStall(t.Name(), &hours, ended)
 	year, month, day := time.Now().Date()
 	noon := time.Date(year, month, day+2, 12, 0, 0, 0, time.Local) // after the times of all real files
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(noon))
+		ended := make(chan struct{})
+		defer close(ended)
+		go countHours(&hours, ended)
 		fn(t)
 	})
+}
+
+func countHours(hours *atomic.Int64, ended <-chan struct{}) {
+	for {
+		select {
+		case <-time.After(time.Hour):
+			hours.Add(1)
+		case <-ended:
+			return
+		}
+	}
+}
+
+// watchForStall runs on the real clock. A story of many nights may take long on a busy machine, as long as it advances.
+func watchForStall(test string, hours *atomic.Int64, ended <-chan struct{}) {
+	for {
+		select {
+		case <-time.After(stallMax):
+		case <-ended:
+			return
+		}
+		if hours.Swap(0) == 0 {
+			debug.SetTraceback("all")
+			panic(test + ": the virtual time has stopped")
+		}
+	}
 }

@@ -230,6 +230,9 @@ func (s *State) Roles(p Peer) Roles {
 	return r
 }
 
+// MayStore reports whether a member has the role storage, or would have it without NoStore.
+func (s *State) MayStore(p Peer) bool { return s.isVoter(p) || s.grantedRoles(p).Has(RoleStorage) }
+
 // MayRead reports whether a peer may read the group: it has a role, or all peers may read. Removed members
 // are refused even if all peers may read, because this tells them that they were removed.
 func (s *State) MayRead(p Peer) bool {
@@ -296,6 +299,18 @@ func (s *State) History(lookup string) []Binding {
 		}
 	}
 	return history
+}
+
+// ReplacedNames yields the lookup form and the binding of each pinned name that has had another binding.
+func (s *State) ReplacedNames() iter.Seq2[string, Binding] {
+	return func(yield func(string, Binding) bool) {
+		for p := range s.pasts.all() {
+			b, bound := s.Resolve(p.lookup)
+			if bound && !yield(p.lookup, b) {
+				return
+			}
+		}
+	}
 }
 
 func (v *version) toBinding() Binding {

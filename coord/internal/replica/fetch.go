@@ -61,11 +61,20 @@ func (r *Replicator) findPreviousVersion(state *pinset.State, id content.ID) con
 }
 
 func (r *Replicator) fetchReplica(ctx context.Context, pin pinset.Pin, o share.HoldOptions, m *share.Progress) {
-	id := pin.ID
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := r.watchProgress(ctx, &o, m)
 	defer cancel()
+	err := r.holdContent(ctx, pin.ID, o)
+	if err == nil && pin.Kind == pinset.KindDir {
+		err = r.fetchAttrs(ctx, pin, o)
+	}
+	r.Copies.Refresh(pin.ID)
+	r.results <- fetchResult{pin.ID, err}
+}
+
+// watchProgress makes a download record its progress in m. The returned context ends when the download stalls.
+func (r *Replicator) watchProgress(ctx context.Context, o *share.HoldOptions, m *share.Progress) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
 	stall := time.AfterFunc(fetchStall, cancel)
-	defer stall.Stop()
 	var done, checked int64
 	o.Progress = func(p share.Progress) {
 		if p.Done != done || p.Checked != checked { // this needs no lock, because Progress is not called concurrently
@@ -74,18 +83,27 @@ func (r *Replicator) fetchReplica(ctx context.Context, pin pinset.Pin, o share.H
 		}
 		r.Copies.setProgress(m, p)
 	}
-	var err error
-	if !r.Copies.Has(id) {
-		start := time.Now()
-		_, err = r.Copies.Store.Hold(ctx, id, o)
-		r.Log.Debug("a replica was downloaded", "id", id, "bytes", o.Size, "took", time.Since(start), "err", err)
-		r.Copies.setPartlyDownloaded(id, err != nil)
+	return ctx, func() {
+		stall.Stop()
+		cancel()
 	}
-	if err == nil && pin.Kind == pinset.KindDir {
-		err = r.fetchAttrs(ctx, pin, o)
+}
+
+// holdContent downloads a replica, unless the store has it.
+func (r *Replicator) holdContent(ctx context.Context, id content.ID, o share.HoldOptions) error {
+	if r.Copies.Has(id) {
+		return nil
 	}
-	r.Copies.Refresh(id)
-	r.results <- fetchResult{id, err}
+	start := time.Now()
+	_, err := r.Copies.Store.Hold(ctx, id, o)
+	r.Log.Debug("a replica was downloaded", "id", id, "bytes", o.Size, "took", time.Since(start), "err", err)
+	r.Copies.setPartlyDownloaded(id, err != nil)
+	return err
+}
+
+// isAnyUntried reports whether one of the missing replicas is being downloaded, or is about to be, and has not failed before.
+func (r *Replicator) isAnyUntried(missing []content.ID) bool {
+	return slices.ContainsFunc(missing, func(id content.ID) bool { return r.Problem(id) == "" })
 }
 
 type fetchResult struct {
@@ -124,6 +142,8 @@ func (r *Replicator) recordFetchResult(f fetchResult) {
 func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
 	pin, _ := r.State.Pin(f.id)
 	switch {
+	case r.Problem(f.id) == "" && r.copying.giveWay():
+		return ""
 	case r.volunteered[f.id]:
 		r.decline(pin)
 	case r.Copies.requestRoom(f.err, pin.Size, time.Now()):

@@ -34,6 +34,10 @@ type Purpose struct {
 type purposeNote struct {
 	PinIndex uint64  `json:"pin_index"`        // log index of the pin when the labels were written
 	Labels   []label `json:"labels,omitempty"` // newest first; not modified
+
+	// The name whose last earlier version was deleted for room while this one was current, and the member's capacity then.
+	Cramped         string `json:"cramped,omitempty"`
+	CrampedCapacity int64  `json:"cramped_capacity,omitempty"`
 }
 
 // EpochOfState returns an identifier of the state's epoch, zero for the first one. It does not use
@@ -107,6 +111,8 @@ func (cs *Inventory) IsForOthers(id content.ID, group record.GroupID) bool {
 
 // recordPurposes records that replicas are kept or planned for this group, and labels them.
 func (r *Replicator) recordPurposes(useful []pinRef) {
+	r.labeling.Lock()
+	defer r.labeling.Unlock()
 	changed := map[content.ID]Purpose{}
 	for _, ref := range useful {
 		p, found := r.Copies.findPurpose(ref.id, r.Group)
@@ -118,7 +124,7 @@ func (r *Replicator) recordPurposes(useful []pinRef) {
 		}
 		pin, _ := r.State.Pin(ref.id)
 		p.Epoch, p.Name = r.epoch, r.Member.Name()+"/"
-		p.note = purposeNote{pin.Index, addLabels(p.note.Labels, r.State, pin)}
+		p.note.PinIndex, p.note.Labels = pin.Index, addLabels(p.note.Labels, r.State, pin)
 		for _, b := range r.State.NamesOf(ref.id) {
 			p.Name += b.Name
 			break
@@ -126,6 +132,18 @@ func (r *Replicator) recordPurposes(useful []pinRef) {
 		changed[ref.id] = p
 	}
 	r.savePurposes(changed)
+}
+
+// addLabel records that a replica is kept for this group as an earlier version.
+func (r *Replicator) addLabel(state *pinset.State, id content.ID, l label) {
+	r.labeling.Lock()
+	defer r.labeling.Unlock()
+	p, found := r.Copies.findPurpose(id, r.Group)
+	if !found {
+		p = Purpose{Group: r.Group, Epoch: EpochOfState(state), Since: time.Now(), Name: r.Member.Name() + "/" + l.Name}
+	}
+	p.note.Labels = mergeLabels(r.findLabels(state, id), l)
+	r.savePurposes(map[content.ID]Purpose{id: p})
 }
 
 func (r *Replicator) savePurposes(changed map[content.ID]Purpose) {

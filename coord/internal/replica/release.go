@@ -17,7 +17,7 @@ import (
 // nothing gets lost:
 //
 //	pinned, but planned elsewhere   all planned holders have proved their replicas to this member
-//	an earlier version of a name    as judgeVersions decides
+//	an earlier version of a name    as judgeVersions decides, or the holders of the name have proved theirs
 //	unpinned                        it was pinned in this epoch, and was unpinned a while ago (RegretFor)
 //	otherwise                       the replica stays: see Purpose
 const (
@@ -53,8 +53,7 @@ type ending struct {
 // because the member may have missed the command that pins the content. It keeps content that another group of this
 // peer may want.
 func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.ID, now time.Time) {
-	age := r.Raft.Age()
-	if !r.Raft.CaughtUp() || age < 0 || age > leaderContactMax {
+	if !r.isUpToDate() {
 		return
 	}
 	defer func() { r.regretted = true }()
@@ -73,7 +72,7 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 		if ctx.Err() != nil {
 			return
 		}
-		if r.active[id] != nil {
+		if r.Copies.HoldingOf(id).Fetching {
 			continue
 		}
 		switch v := r.judgeReplica(id, fates[id], now); {
@@ -87,6 +86,11 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 	r.forgetDiscardRequests()
 	r.Member.SettleQuota() // a last complete version does not count against the capacity
 	r.makeRoom(ctx, spare, now)
+}
+
+func (r *Replicator) isUpToDate() bool {
+	age := r.Raft.Age()
+	return r.Raft.CaughtUp() && age >= 0 && age <= leaderContactMax
 }
 
 // judgeReplica applies the rules at the beginning of this file. It also requests missing proofs, and records since when the
@@ -105,16 +109,20 @@ func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) v
 		end = ending{r.estimateUnpinTime(f.endedAt, now), f.removal}
 		r.unpinned[id] = end
 	}
-	r.Copies.setSuperseded(id, f.fate == lastComplete)
+	r.Copies.setSuperseded(id, f.fate == lastComplete || f.move == entrusted)
+	hasExpired := f.fate == ended && now.Sub(end.at) >= r.Regret
 	switch {
 	case f.fate == lastComplete:
 		return stays
 	case r.isDiscarded(id, f):
+		r.copying.decline(id, declinedVersion{f.lookup, noRoomSuffices})
 		return goesNow
-	case f.fate != ended || now.Sub(end.at) < r.Regret:
-		return staysIfRoom
+	case hasExpired || f.move == moved:
+		return goesNow
+	case f.move == entrusted:
+		return stays
 	}
-	return goesNow
+	return staysIfRoom
 }
 
 // judgePartialDownload keeps the files of a directory that was replaced during its download, because the new version needs most of
@@ -229,10 +237,10 @@ type expendable struct {
 }
 
 // makeRoom deletes as many replicas as the store's space requires: first those that would go soon anyway, and of each kind
-// the oldest first.
+// the oldest first. The newest earlier version of each name goes last of its kind.
 func (r *Replicator) makeRoom(ctx context.Context, spare []expendable, now time.Time) {
 	slices.SortFunc(spare, func(a, b expendable) int {
-		return cmp.Or(cmp.Compare(a.fate, b.fate), cmp.Compare(a.index, b.index))
+		return cmp.Or(cmp.Compare(a.rankForRoom(), b.rankForRoom()), cmp.Compare(a.index, b.index))
 	})
 	var left []content.ID
 	space := r.Copies.measureSpace(now)
@@ -241,8 +249,27 @@ func (r *Replicator) makeRoom(ctx context.Context, spare []expendable, now time.
 			left = append(left, x.id)
 			continue
 		}
-		r.releaseReplica(ctx, x.id)
+		r.evictReplica(ctx, x)
 		space = r.Copies.measureSpace(now)
 	}
 	r.Copies.setExpendable(r.Group, left)
+}
+
+func (x expendable) rankForRoom() int {
+	if x.isNewest && x.removal == 0 {
+		return 2*int(x.fate) + 1
+	}
+	return 2 * int(x.fate)
+}
+
+// evictReplica deletes a replica for room. An earlier version is not copied again until the room has grown further.
+func (r *Replicator) evictReplica(ctx context.Context, x expendable) {
+	before := r.measureRoom()
+	r.releaseReplica(ctx, x.id)
+	if x.lookup == "" || x.removal > 0 {
+		return
+	}
+	after := r.measureRoom()
+	r.copying.decline(x.id, declinedVersion{x.lookup, max(after+1, after-before)})
+	r.markIfCramped(x.lookup)
 }

@@ -8,6 +8,7 @@
 // Start reading with Replicator and its method reconcileStore in this file. Each group has one Replicator. report.go
 // finds the differences between the plan and the disk, and informs the leader. fetch.go, scrub.go, prove.go
 // and release.go act on them. versions.go knows the earlier versions of names, and thinning.go decides which of them stay.
+// review.go moves them with their names.
 // Inventory in store.go is shared by all groups: it has the store and its content.
 package replica
 
@@ -18,6 +19,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -65,6 +67,8 @@ type Member interface {
 	NextPulse() <-chan struct{}
 	// Report sends a report to the leader, which may be this member.
 	Report(ctx context.Context, leader peer.ID, r wire.Report) error
+	// Ask sends a request to a member, which may be this one.
+	Ask(context.Context, pinset.Peer, wire.Request) (wire.Answer, error)
 	// WantedElsewhere reports whether another group may need this peer's replica of a content.
 	WantedElsewhere(content.ID) bool
 	// SettleQuota updates the store's quota after this peer's capacity has changed.
@@ -104,6 +108,11 @@ type Replicator struct {
 
 	attrs knownAttrs
 
+	reviews    reviews
+	copying    versionCopies
+	awaitsPins atomic.Bool // a pin is to be downloaded, so earlier versions wait
+	labeling   sync.Mutex  // held while a purpose is read, changed and saved
+
 	mu         sync.Mutex
 	lastReport time.Time                     // guarded by mu: time of the last successful report
 	problems   map[content.ID]report.Problem // guarded by mu: why the last download failed
@@ -136,7 +145,9 @@ func Open(ctx context.Context, c Config) *Replicator {
 	return &Replicator{Config: c, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), results: make(chan fetchResult, FetchesMax), retries: retries{tries: map[content.ID]retryState{}}, reported: map[content.ID]time.Time{},
 		active: map[content.ID]context.CancelFunc{}, problems: map[content.ID]report.Problem{}, attrs: knownAttrs{stored: map[content.ID][]content.ID{}},
 		unpinned: map[content.ID]ending{}, discards: map[content.ID]discardRequest{}, declined: map[content.ID]uint64{}, diskFull: map[content.ID]bool{},
-		proofs: map[content.ID]proofState{}, toProve: make(chan content.ID, proofsPending)}
+		proofs: map[content.ID]proofState{}, toProve: make(chan content.ID, proofsPending),
+		reviews: reviews{wake: make(chan struct{}, 1), offered: map[string]bool{}},
+		copying: versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}}}
 }
 
 func (r *Replicator) Run(ctx context.Context) error {
@@ -148,6 +159,7 @@ func (r *Replicator) Run(ctx context.Context) error {
 	tasks.Go(func() error { return r.watchForDamagedReplicas(ctx) })
 	tasks.Go(func() error { return r.keepRequestingProofs(ctx) })
 	tasks.Go(func() error { return r.requestQueuedProofs(ctx) })
+	tasks.Go(func() error { return r.keepReviewing(ctx) })
 	return tasks.Wait()
 }
 
@@ -231,7 +243,11 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	r.startFetches(ctx)
 	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.checkOrRequestProofs(id, now) })
 	r.reportChangesToLeader(ctx, d, now)
-	r.setRepairQueue(d.repair)
+	r.setRepairQueue(append(d.repair, r.listDamagedVersions(have)...))
+	r.awaitsPins.Store(r.isAnyUntried(d.missing))
+	if !r.awaitsPins.Load() {
+		chans.TrySend(r.reviews.wake, struct{}{})
+	}
 	r.leader = r.Raft.Leader()
 	return len(d.missing)+len(d.gone)+len(d.stored)+len(d.spare)+len(d.repair) == 0 && len(d.drop) <= len(r.unpinned), took
 }

@@ -37,11 +37,23 @@ type space struct {
 func (s space) displaces(x expendable, now time.Time) bool {
 	reserve := int64(regretFree)
 	if x.fate != ended {
-		reserve = min(reserve, max(DiskLeast, s.Quota/4))
+		reserve = chooseDiskReserve(s.Quota)
 	}
 	isDiskTight := s.Free >= 0 && s.Free < reserve
-	isOverQuota := s.Quota > 0 && s.Used > s.Quota
+	isOverQuota := s.Quota > 0 && s.Used > s.Quota && x.move != moving
 	return s.isRequested || (isDiskTight || isOverQuota) && now.Sub(x.since) >= RegretSoon
+}
+
+// chooseDiskReserve returns the bytes of the disk that kept versions leave free.
+func chooseDiskReserve(quota int64) int64 { return min(regretFree, max(DiskLeast, quota/4)) }
+
+// measureRoom returns how many more bytes earlier versions may take. It is negative if they take too many.
+func (r *Replicator) measureRoom() int64 {
+	u := r.Copies.Store.Usage()
+	if u.Free < 0 {
+		return u.Quota - u.Used
+	}
+	return min(u.Quota-u.Used, u.Free-chooseDiskReserve(u.Quota))
 }
 
 // measureSpace also ends a request for room that is fulfilled.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
@@ -67,6 +68,7 @@ func (r *Replicator) watchForDamagedReplicas(ctx context.Context) error {
 func (r *Replicator) keepScrubbing(ctx context.Context) error {
 	tick := time.Tick(min(time.Minute, max(r.Scrub/100, 200*time.Millisecond)))
 	again := map[content.ID]time.Time{} // replicas that could not be repaired, with the time of the next attempt
+	failures := map[content.ID]int{}
 	for {
 		id, urgent, wait := r.nextReplicaToScrub(again, time.Now())
 		if wait {
@@ -80,14 +82,34 @@ func (r *Replicator) keepScrubbing(ctx context.Context) error {
 		}
 		if err := r.scrubReplica(ctx, id, urgent); err != nil && ctx.Err() == nil {
 			r.Log.Warn("verifying a replica failed", "id", id, "err", err)
-			again[id] = time.Now().Add(scrubRetry)
+			again[id] = time.Now().Add(r.chooseScrubRetry(id, failures[id]))
+			failures[id]++
 		} else {
+			delete(failures, id)
 			delete(again, id)
 		}
 		if ctx.Err() != nil {
 			return nil
 		}
 	}
+}
+
+// chooseScrubRetry lets unpinned content wait longer each time, because a damaged version may stay for a year.
+func (r *Replicator) chooseScrubRetry(id content.ID, failures int) time.Duration {
+	if _, pinned := r.Raft.FSM.Clone().Pin(id); pinned {
+		return scrubRetry
+	}
+	return doubleDelay(scrubRetry, failures, r.Scrub)
+}
+
+// listDamagedVersions returns the damaged replicas that are kept for this group without a pin.
+func (r *Replicator) listDamagedVersions(have map[content.ID]share.Held) (ids []content.ID) {
+	for id := range r.unpinned {
+		if have[id].Damaged {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // nextReplicaToScrub returns the next replica to verify. The result wait is true if nothing is due.
@@ -111,9 +133,16 @@ func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent boo
 		o.Rate = max(scrubRateMin, int64(4*float64(r.Copies.storedBytes())/r.Scrub.Seconds()))
 	}
 	state := r.Raft.FSM.Clone()
-	if pin, pinned := state.Pin(id); pinned {
-		o.Sources = r.listDownloadSources(state, nil, pin)
+	pin, pinned := state.Pin(id)
+	if _, isOfGroup := r.Copies.findPurpose(id, r.Group); isOfGroup && !pinned {
+		pin.Copies = r.guessVersionCopies(id)
 	}
+	r.Copies.Refresh(id) // the scrub of another version may have repaired it
+	if x, _ := r.Copies.Replica(id); !pinned && !x.Damaged {
+		// Each file is read only with the oldest version that has it. The newest may be replaced before it is ever due.
+		o.Except = r.Copies.findVersionBefore(id)
+	}
+	o.Sources = r.listDownloadSources(state, nil, pin)
 	s, err := r.Copies.Store.Scrub(ctx, id, o)
 	r.Copies.Refresh(id)
 	if s.Damaged > 0 {
@@ -126,6 +155,22 @@ func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent boo
 	r.setProblem(id, problem)
 	r.Wake()
 	return err
+}
+
+// guessVersionCopies returns the members that may have an earlier version, beginning with the holders of its name.
+func (r *Replicator) guessVersionCopies(id content.ID) (members []pinset.Peer) {
+	state, plan := r.Raft.Plan()
+	for _, l := range r.findLabels(state, id) {
+		current, _ := state.Resolve(l.Lookup)
+		place, _ := plan.Place(current.ID)
+		members = append(members, place.Holders...)
+	}
+	for _, m := range state.Members() {
+		if state.MayStore(m.Peer) {
+			members = append(members, m.Peer)
+		}
+	}
+	return members
 }
 
 func (r *Replicator) setRepairQueue(ids []content.ID) {

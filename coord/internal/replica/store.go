@@ -116,13 +116,12 @@ func (cs *Inventory) Snapshot() map[content.ID]share.Held {
 }
 
 // leastRecentlyVerified returns the replica whose last verification was longest ago, and the zero ID if there is none.
-// It skips replicas whose time in retryAt is in the future. It also skips expendable ones, because a dozen versions of a
-// directory would have their common files read a dozen times.
+// It skips replicas whose time in retryAt is in the future.
 func (cs *Inventory) leastRecentlyVerified(retryAt map[content.ID]time.Time, now time.Time) (id content.ID, at time.Time) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for i, x := range cs.have {
-		if (id.IsZero() || x.Verified.Before(at)) && now.After(retryAt[i]) && !cs.isExpendable(i) {
+		if (id.IsZero() || x.Verified.Before(at)) && now.After(retryAt[i]) {
 			id, at = i, x.Verified
 		}
 	}

@@ -1,16 +1,18 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 )
 
-// Besides the newest version of a name, a member keeps the last one of each of daysKept days and of weeksKept weeks. Only days and
-// weeks with a complete version count. So no version goes because time passes, a clock jumps, or a nightly job has stopped.
+// Besides the newest version of a name, a member keeps the last one of each of some days, weeks and months. Only those with a
+// complete version count. So no version goes because time passes, a clock jumps, or a nightly job has stopped.
 const (
-	daysKept  = 7
-	weeksKept = 5
+	daysKept   = 7
+	weeksKept  = 5
+	monthsKept = 12
 )
 
 // fate is what happens to an earlier version of a name. A greater value keeps it longer.
@@ -26,7 +28,8 @@ const (
 // storedVersion is a version of which this member has a replica.
 type storedVersion struct {
 	pinset.Binding
-	isSolid bool // the replica is intact, and does not consist of the user's own files
+	isSolid   bool // the replica is intact, and does not consist of the user's own files
+	isHearsay bool // see label
 }
 
 // nameStatus is what the group's state says about a name.
@@ -38,7 +41,22 @@ type nameStatus struct {
 
 // judgeVersions returns the fate of each earlier version of a name. They must be sorted newest first. Days are those of zone.
 // Each device's versions are thinned by its own, so that one person's nightly job does not push out another person's folder.
+// Hearsay pushes out only other hearsay, so that a stolen member can't delete versions by inventing newer ones.
 func judgeVersions(name nameStatus, earlier []storedVersion, zone *time.Location) []fate {
+	certain := slices.Clone(earlier)
+	for i, v := range certain {
+		certain[i].isSolid = v.isSolid && !v.isHearsay
+	}
+	fates := thinVersions(name, earlier, zone)
+	for i, f := range thinVersions(name, certain, zone) {
+		if !earlier[i].isHearsay {
+			fates[i] = f
+		}
+	}
+	return fates
+}
+
+func thinVersions(name nameStatus, earlier []storedVersion, zone *time.Location) []fate {
 	fates := make([]fate, len(earlier))
 	if name.current.ID.IsZero() {
 		return fates
@@ -46,7 +64,7 @@ func judgeVersions(name nameStatus, earlier []storedVersion, zone *time.Location
 	calendars := map[pinset.Peer]*calendar{}
 	calendarOf := func(device pinset.Peer) *calendar {
 		if calendars[device] == nil {
-			calendars[device] = &calendar{zone: zone, days: map[period]bool{}, weeks: map[period]bool{}}
+			calendars[device] = &calendar{zone: zone, days: map[period]bool{}, weeks: map[period]bool{}, months: map[period]bool{}}
 		}
 		return calendars[device]
 	}
@@ -72,30 +90,31 @@ func judgeVersions(name nameStatus, earlier []storedVersion, zone *time.Location
 	return fates
 }
 
-// calendar has the days and weeks in which a newer version was pinned.
+// calendar has the days, weeks and months in which a newer version was pinned.
 type calendar struct {
-	zone        *time.Location
-	days, weeks map[period]bool
+	zone                *time.Location
+	days, weeks, months map[period]bool
 }
 
-// period is a day or a week of a year.
+// period is a day, a week or a month of a year.
 type period struct{ year, number int }
 
-func (c *calendar) findPeriods(unixMilli int64) (day, week period) {
+func (c *calendar) findPeriods(unixMilli int64) (day, week, month period) {
 	at := time.UnixMilli(unixMilli).In(c.zone)
 	day = period{at.Year(), at.YearDay()}
 	week.year, week.number = at.ISOWeek()
-	return day, week
+	return day, week, period{at.Year(), int(at.Month())}
 }
 
 func (c *calendar) hasPlaceFor(unixMilli int64) bool {
-	day, week := c.findPeriods(unixMilli)
+	day, week, month := c.findPeriods(unixMilli)
 	isLastOfDay := !c.days[day] && len(c.days) <= daysKept
 	isLastOfWeek := !c.weeks[week] && len(c.weeks) <= weeksKept
-	return isLastOfDay || isLastOfWeek
+	isLastOfMonth := !c.months[month] && len(c.months) <= monthsKept
+	return isLastOfDay || isLastOfWeek || isLastOfMonth
 }
 
 func (c *calendar) enter(unixMilli int64) {
-	day, week := c.findPeriods(unixMilli)
-	c.days[day], c.weeks[week] = true, true
+	day, week, month := c.findPeriods(unixMilli)
+	c.days[day], c.weeks[week], c.months[month] = true, true, true
 }

@@ -15,12 +15,12 @@ var monday = time.Date(2026, 1, 5, 2, 0, 0, 0, time.UTC)
 // versionAt returns the version that a device has pinned some hours after monday.
 func versionAt(by pinset.Peer, hours int) storedVersion {
 	at := monday.Add(time.Duration(hours) * time.Hour)
-	return storedVersion{pinset.Binding{ID: content.ID{1, byte(hours), byte(hours >> 8)}, By: by, At: at.UnixMilli(), Index: uint64(hours + 1)}, true}
+	return storedVersion{pinset.Binding{ID: content.ID{1, byte(hours), byte(hours >> 8)}, By: by, At: at.UnixMilli(), Index: uint64(hours + 1)}, true, false}
 }
 
-func TestNightlyVersionsAreThinnedToDaysAndWeeks(t *testing.T) {
+func TestNightlyVersionsAreThinnedToDaysWeeksAndMonths(t *testing.T) {
 	var stored []storedVersion
-	for night := range 60 {
+	for night := range 424 {
 		newest := versionAt("ann", 24*night)
 		var next []storedVersion
 		for i, f := range judgeVersions(nameStatus{current: newest.Binding, isSafe: true}, stored, time.UTC) {
@@ -34,7 +34,11 @@ func TestNightlyVersionsAreThinnedToDaysAndWeeks(t *testing.T) {
 	for _, v := range stored {
 		nights = append(nights, int(v.Index)/24)
 	}
-	want := []int{59, 58, 57, 56, 55, 54, 53, 52, 48, 41, 34, 27} // a week of days, then Sundays
+	want := []int{
+		423, 422, 421, 420, 419, 418, 417, 416, // a week of days
+		412, 405, 398, 391, // Sundays
+		360, 329, 299, 268, 238, 207, 176, 146, 115, 85, // the last days of months, as are 419 and 391
+	}
 	if !slices.Equal(nights, want) {
 		t.Errorf("the versions of the nights %v stay, want %v", nights, want)
 	}
@@ -43,6 +47,8 @@ func TestNightlyVersionsAreThinnedToDaysAndWeeks(t *testing.T) {
 func TestJudgeVersions(t *testing.T) {
 	damaged := versionAt("ann", 3)
 	damaged.isSolid = false
+	hearsay := versionAt("ann", 3)
+	hearsay.isHearsay = true
 	safe := func(v storedVersion) nameStatus { return nameStatus{current: v.Binding, isSafe: true} }
 	for _, c := range []struct {
 		name    string
@@ -53,6 +59,7 @@ func TestJudgeVersions(t *testing.T) {
 		{"only the last one of a day stays", safe(versionAt("ann", 26)), []storedVersion{versionAt("ann", 25), versionAt("ann", 2), versionAt("ann", 1)}, []fate{ended, kept, ended}},
 		{"years without a pin end nothing", safe(versionAt("ann", 50_000)), []storedVersion{versionAt("ann", 24), versionAt("ann", 0)}, []fate{kept, kept}},
 		{"an incomplete version thins nothing", nameStatus{current: versionAt("ann", 26).Binding}, []storedVersion{versionAt("ann", 25), versionAt("ann", 1)}, []fate{lastComplete, kept}},
+		{"hearsay thins nothing certain", safe(versionAt("ann", 24)), []storedVersion{hearsay, versionAt("ann", 2)}, []fate{kept, kept}},
 		{"a damaged version thins nothing", safe(versionAt("ann", 24)), []storedVersion{damaged, versionAt("ann", 2)}, []fate{kept, kept}},
 		{"a damaged version is not the last complete one", nameStatus{current: versionAt("ann", 24).Binding}, []storedVersion{damaged, versionAt("ann", 2)}, []fate{kept, lastComplete}},
 		{"another device's versions thin nothing", safe(versionAt("bob", 3)), []storedVersion{versionAt("ann", 2), versionAt("bob", 1)}, []fate{lastOfDevice, ended}},

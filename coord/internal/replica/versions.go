@@ -24,13 +24,16 @@ type label struct {
 	At       int64       `json:"at"`    // Unix milliseconds
 	Index    uint64      `json:"index"` // log index of the binding
 	Original string      `json:"original,omitempty"`
+
+	// IsHearsay is true if the label comes from another member, and the group's state could not confirm it.
+	IsHearsay bool `json:"is_hearsay,omitempty"`
 }
 
 // labelsMax limits the labels of one replica. Each name of a content, and each repeated pin, adds one.
 const labelsMax = 16
 
 func newLabel(lookup string, b pinset.Binding, source *pinset.Source) label {
-	return label{lookup, b.Name, b.By, b.At, b.Index, source.OriginalOf(share.Name(b.Name)).String()}
+	return label{Lookup: lookup, Name: b.Name, By: b.By, At: b.At, Index: b.Index, Original: source.OriginalOf(share.Name(b.Name)).String()}
 }
 
 func (l label) describe(x share.Held) pinset.Binding {
@@ -41,14 +44,19 @@ func (l label) describe(x share.Held) pinset.Binding {
 	return pinset.Binding{Name: l.Name, ID: x.ID, Kind: kind, Size: x.Size, By: l.By, At: l.At, Index: l.Index}
 }
 
-// addLabels returns the labels of pinned content, newest first. If there are too many, the oldest stays, because it says since
-// when the name has had the content.
+// addLabels returns the labels of pinned content, newest first.
 func addLabels(earlier []label, state *pinset.State, pin pinset.Pin) []label {
 	var all []label
 	for lookup, b := range state.NamesOf(pin.ID) {
 		all = append(all, newLabel(lookup, b, pin.Source))
 	}
-	all = sortLabels(append(all, earlier...))
+	return mergeLabels(all, earlier...)
+}
+
+// mergeLabels returns a new list, newest first. If there are too many labels, the oldest stays, because it says since when the
+// name has had the content.
+func mergeLabels(preferred []label, others ...label) []label {
+	all := sortLabels(slices.Concat(preferred, others))
 	if len(all) > labelsMax {
 		all = slices.Delete(all, labelsMax-1, len(all)-1)
 	}
@@ -95,18 +103,26 @@ func (r *Replicator) fillShelf(unplanned []content.ID) shelf {
 			continue
 		}
 		for _, l := range r.findLabels(r.State, id) {
-			s[l.Lookup] = append(s[l.Lookup], storedVersion{l.describe(x), !x.Damaged && !x.Adopted})
+			s[l.Lookup] = append(s[l.Lookup], storedVersion{l.describe(x), !x.Damaged && !x.Adopted, l.IsHearsay})
 		}
 	}
 	for _, versions := range s {
-		slices.SortFunc(versions, func(a, b storedVersion) int { return cmp.Or(cmp.Compare(b.Index, a.Index), cmp.Compare(b.At, a.At)) })
+		sortVersions(versions)
 	}
 	return s
+}
+
+// sortVersions puts the newest version first.
+func sortVersions(versions []storedVersion) {
+	slices.SortFunc(versions, func(a, b storedVersion) int { return cmp.Or(cmp.Compare(b.Index, a.Index), cmp.Compare(b.At, a.At)) })
 }
 
 // replicaFate is the fate of a replica, which may be a version of several names. The zero value is that of a replica without one.
 type replicaFate struct {
 	fate      fate
+	move      move
+	lookup    string    // the name that keeps it longest
+	isNewest  bool      // of the earlier versions of that name
 	index     uint64    // log index at which it was last pinned
 	removal   uint64    // log index at which its name was unpinned; 0: it was only replaced
 	endedAt   time.Time // when it was replaced or unpinned, by the leader's clock; zero: unknown
@@ -126,13 +142,26 @@ func (r *Replicator) judgeUnpinned(unplanned []content.ID, now time.Time) map[co
 		for i, f := range judgeVersions(name, versions, time.Local) {
 			v := versions[i]
 			one := describeEnd(v, history, removal)
-			one.fate = f
-			if other, known := fates[v.ID]; !known || cmp.Or(cmp.Compare(one.fate, other.fate), cmp.Compare(one.index, other.index)) > 0 {
-				fates[v.ID] = one
+			one.fate, one.lookup, one.isNewest = f, lookup, i == 0
+			if one.removal == 0 {
+				one.move = r.judgeMove(lookup, name.current, v.ID, now)
 			}
+			if other, known := fates[v.ID]; known {
+				one = chooseLongerFate(one, other)
+			}
+			fates[v.ID] = one
 		}
 	}
 	return fates
+}
+
+func chooseLongerFate(a, b replicaFate) replicaFate {
+	longer := b
+	if cmp.Or(cmp.Compare(a.fate, b.fate), cmp.Compare(a.index, b.index)) > 0 {
+		longer = a
+	}
+	longer.move = max(a.move, b.move)
+	return longer
 }
 
 // findRemoval returns the last entry of a history at which the name was unpinned, or the zero value. A removal that was
@@ -187,6 +216,8 @@ func (r *Replicator) keepVersionsInNewEpoch(history []pinset.Binding, versions [
 	if i < 0 || history[i].ID.IsZero() {
 		return
 	}
+	r.labeling.Lock()
+	defer r.labeling.Unlock()
 	for _, v := range versions {
 		isKnown := v.Index > 0 && v.Index <= history[i].Index
 		if p, found := r.Copies.findPurpose(v.ID, r.Group); found && isKnown && p.Epoch != r.epoch {
@@ -242,6 +273,50 @@ func (cs *Inventory) findLabeled(group record.GroupID, lookup string) (ids []con
 		}
 	}
 	return ids
+}
+
+// listLabeledNames returns the lookup forms of all names under which a group has pinned a replica.
+func (cs *Inventory) listLabeledNames(group record.GroupID) map[string]bool {
+	lookups := map[string]bool{}
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for _, purposes := range cs.purposes {
+		for _, p := range purposes {
+			if p.Group != group {
+				continue
+			}
+			for _, l := range p.note.Labels {
+				lookups[l.Lookup] = true
+			}
+			if len(p.note.Labels) == 0 { // see findLabels
+				_, name, _ := strings.Cut(p.Name, "/")
+				lookups[share.Name(name).Lookup()] = true
+			}
+		}
+	}
+	return lookups
+}
+
+// findVersionBefore returns the replica that was pinned last before another one, under the same name. It returns the zero ID if
+// there is none.
+func (cs *Inventory) findVersionBefore(id content.ID) (before content.ID) {
+	purposes := cs.PurposesOf(id)
+	if len(purposes) != 1 || len(purposes[0].note.Labels) == 0 { // two groups may disagree about the order
+		return before
+	}
+	group, own := purposes[0].Group, purposes[0].note.Labels[0]
+	var latest uint64
+	for _, other := range cs.findLabeled(group, own.Lookup) {
+		p, _ := cs.findPurpose(other, group)
+		if len(p.note.Labels) == 0 || !cs.Has(other) {
+			continue
+		}
+		index := p.note.Labels[0].Index
+		if latest < index && index < own.Index {
+			before, latest = other, index
+		}
+	}
+	return before
 }
 
 // LastSource returns a source with the modes and times with which a replica was last pinned, or nil. So an undo can restore them.

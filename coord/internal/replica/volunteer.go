@@ -35,7 +35,7 @@ func (r *Replicator) Volunteers(plan *pinset.Plan, id content.ID) bool {
 // addVolunteered adds to d the directories that this member volunteers for. Their downloads wait until the planned ones were
 // tried, so that they take no room from these.
 func (r *Replicator) addVolunteered(d *storeDiff, plan *pinset.Plan) {
-	isBusy := slices.ContainsFunc(d.missing, func(id content.ID) bool { return r.Problem(id) == "" })
+	isBusy := r.isAnyUntried(d.missing)
 	r.volunteered = map[content.ID]bool{}
 	for id := range plan.ShortDirs() {
 		if !r.Volunteers(plan, id) {

@@ -150,6 +150,7 @@ type Request struct {
 	IDs     []content.ID `json:"ids,omitempty"`     // for "pins": return only these pins; for "holding" and "discard": the content
 	Explain bool         `json:"explain,omitempty"` // for "pins": include Pin.Reserve
 	Weakest bool         `json:"weakest,omitempty"` // for "pins": return those with the fewest replicas
+	Offers  bool         `json:"offers,omitempty"`  // for "holding" with a name: the sender has earlier versions that the member should copy
 	Report  *Report      `json:"report,omitempty"`
 	// Change is for the operation update. If it is nil, Addrs has the member's new addresses.
 	Change *MemberChange `json:"change,omitempty"`
@@ -236,6 +237,10 @@ type Answer struct {
 	// For "holding" with a name: the versions of which the member has a complete replica. Members before 0.3.0 set neither.
 	Versions      []report.Version `json:"versions,omitempty"`
 	KeepsVersions bool             `json:"keeps_versions,omitempty"`
+	// Members up to 0.3.0 set none of these.
+	CopiesVersions bool         `json:"copies_versions,omitempty"` // as a holder, it copies earlier versions, and keeps them for a year
+	Declined       []content.ID `json:"declined,omitempty"`        // versions that it does not copy, usually for lack of room
+	Cramped        bool         `json:"cramped,omitempty"`         // it has room for the current version, but for no earlier one
 
 	Record *node.Envelope      `json:"record,omitempty"` // for joins: the founding record
 	Epochs []record.KnownEpoch `json:"epochs,omitempty"` // for joins: the records of later epochs

@@ -55,7 +55,7 @@ func (s *scrubRun) scrubReplica(ctx context.Context, id content.ID) error {
 	begun := time.Now()
 	var unrepaired []content.ID
 	var errs []error
-	for p, err := range s.store.Catalog.Replicas.Parts(id) {
+	for p, err := range s.store.listPartsBeyond(id, s.options.Except) {
 		if err != nil {
 			return err
 		}
@@ -98,6 +98,10 @@ func (s *scrubRun) scrubContent(ctx context.Context, p catalog.Part) error {
 			return fmt.Errorf("repair %s: %w", p.ID, disk.NoSpace(err))
 		}
 		s.found.Repaired += wrong
+	}
+	recorded, err := s.store.Catalog.Replicas.DamageOf(p.ID)
+	if err != nil || len(recorded) == 0 {
+		return err // an intact file causes no write
 	}
 	return s.store.Catalog.Replicas.ClearDamage(p.ID)
 }

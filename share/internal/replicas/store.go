@@ -60,6 +60,7 @@ type ScrubOptions struct {
 	Sources  []peer.AddrInfo
 	Rate     int64
 	Progress func(report.Progress)
+	Except   content.ID
 }
 
 // Store is the store of replicas. Its files are named after their content IDs, and are not shares.

@@ -77,7 +77,7 @@ func CheckLastCopies(last coord.LastCopies, isSelf bool) error {
 
 // DescribeLastCopies returns the reason for the error of CheckLastCopies.
 func DescribeLastCopies(last coord.LastCopies) string {
-	text := "no other member has a proven replica of " + countPinned(last.Contents)
+	text := "no other member has a proven replica of " + countContents(last.Contents, last.Versions)
 	if len(last.Names) == 0 {
 		return text
 	}
@@ -96,8 +96,27 @@ func CheckDrained(group string, left coord.Draining) error {
 	if left.Contents == 0 {
 		return nil
 	}
-	return fault.Errorf(fault.NoSpace, "this device has not left the group: no other member has room for %s", countPinned(left.Contents)).
+	if left.Contents == left.Versions {
+		return fault.Errorf(fault.NoSpace, "this device has not left the group: %s would be lost, because the members with the current version lack room or run an older p2pshare", countContents(left.Contents, left.Versions)).
+			WithHint("update them, or raise their capacity: p2pshare group set --capacity SIZE; to leave %q anyway: p2pshare group leave --drain --force; to stay: p2pshare group set --no-store=false", share.Escape(group))
+	}
+	return fault.Errorf(fault.NoSpace, "this device has not left the group: no other member has room for %s", countContents(left.Contents, left.Versions)).
 		WithHint("invite another member, or raise a member's capacity: p2pshare group set --capacity SIZE; to leave %q anyway: p2pshare group leave --drain --force; to stay: p2pshare group set --no-store=false", share.Escape(group))
+}
+
+// countContents describes some replicas, of which some are earlier versions.
+func countContents(all, versions int) string {
+	earlier := strconv.Itoa(versions) + " earlier versions"
+	switch versions {
+	case 0:
+		return countPinned(all)
+	case 1:
+		earlier = "1 earlier version"
+	}
+	if all == versions {
+		return earlier
+	}
+	return countPinned(all-versions) + " and " + earlier
 }
 
 func countPinned(n int) string {

@@ -1,0 +1,179 @@
+package replica
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/p2pshare/p2pshare/coord/internal/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+	"golang.org/x/sync/errgroup"
+)
+
+// A survey has the answers of the members about the versions of one pinned name.
+type survey struct {
+	state   *pinset.State
+	lookup  string
+	history []pinset.Binding            // begins with the current version
+	place   pinset.Placement            // of the current version
+	answers map[pinset.Peer]wire.Answer // lacks the members that are offline
+}
+
+// A surveyor asks about several names. It waits only once for a member that is offline.
+type surveyor struct {
+	member Member
+	plan   *pinset.Plan
+	online []pinset.Peer // members that may have replicas, and have answered so far
+
+	hasMissedMember bool
+}
+
+func (r *Replicator) newSurveyor(plan *pinset.Plan) *surveyor {
+	s := &surveyor{member: r.Member, plan: plan}
+	for _, m := range plan.State().Members() {
+		if m.Peer == r.Self || m.Capacity > 0 && !m.Away {
+			s.online = append(s.online, m.Peer)
+		}
+	}
+	return s
+}
+
+// surveyName needs a name that is pinned.
+func (o *surveyor) surveyName(ctx context.Context, lookup string) *survey {
+	state := o.plan.State()
+	s := &survey{state: state, lookup: lookup, history: state.History(lookup)}
+	s.place, _ = o.plan.Place(s.history[0].ID)
+	s.answers = askMembers(ctx, o.member, o.online, wire.Request{Op: wire.OpHolding, Lookup: lookup})
+	o.hasMissedMember = o.hasMissedMember || len(s.answers) < len(o.online)
+	o.online = slices.Collect(maps.Keys(s.answers))
+	return s
+}
+
+func askMembers(ctx context.Context, self Member, members []pinset.Peer, request wire.Request) map[pinset.Peer]wire.Answer {
+	ctx, cancel := context.WithTimeout(ctx, wire.PollWait)
+	defer cancel()
+	answers := map[pinset.Peer]wire.Answer{}
+	var mu sync.Mutex
+	var tasks errgroup.Group
+	tasks.SetLimit(wire.PollsMax)
+	for _, member := range members {
+		tasks.Go(func() error {
+			a, err := self.Ask(ctx, member, request)
+			if err != nil || a.Err() != nil {
+				return nil
+			}
+			a.Versions = a.Versions[:min(len(a.Versions), versionsListedMax)]
+			mu.Lock()
+			defer mu.Unlock()
+			answers[member] = a
+			return nil
+		})
+	}
+	tasks.Wait()
+	return answers
+}
+
+// listEarlierAt returns the earlier versions that a member has, each content once. It leaves out those that are pinned, because
+// the plan places them.
+func (s *survey) listEarlierAt(member pinset.Peer) (list []report.Version) {
+	seen := map[content.ID]bool{}
+	for _, v := range s.answers[member].Versions {
+		_, pinned := s.state.Pin(v.ID)
+		if !pinned && !seen[v.ID] && s.isEarlier(v) {
+			list, seen[v.ID] = append(list, v), true
+		}
+	}
+	return list
+}
+
+// isEarlier is false for a version whose name was unpinned afterwards.
+func (s *survey) isEarlier(v report.Version) bool {
+	name, err := share.ParseName(v.Name)
+	isOfName := err == nil && name.Lookup() == s.lookup
+	return isOfName && !v.IsRemoved && v.Index < s.history[0].Index
+}
+
+// isLogged reports whether the group's state confirms a version. It has only the latest ones.
+func (s *survey) isLogged(v report.Version) bool { return slices.Contains(s.history, v.Binding) }
+
+// originalMax limits the bytes of the modes and times in a label that comes from another member.
+const originalMax = 256
+
+// isCredible reports whether others copy a version that a member lists. So a reader can't fill their disks.
+func (s *survey) isCredible(v report.Version, member pinset.Peer) bool {
+	isWellFormed := v.Size >= 0 && len(v.Original)+len(v.By) <= originalMax
+	return isWellFormed && (s.isLogged(v) || s.state.MayStore(member))
+}
+
+func (s *survey) hasCopy(member pinset.Peer, id content.ID) bool {
+	return slices.ContainsFunc(s.answers[member].Versions, func(v report.Version) bool { return v.ID == id })
+}
+
+func (s *survey) listCopies(id content.ID) []pinset.Peer {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.answers)), func(member pinset.Peer) bool { return !s.hasCopy(member, id) })
+}
+
+// listTakers returns the holders of the name that lack a version, and are able to copy it from a member.
+func (s *survey) listTakers(v report.Version, from pinset.Peer) (takers []pinset.Peer) {
+	for _, holder := range s.place.Holders {
+		a := s.answers[holder]
+		isAble := a.CopiesVersions && !slices.Contains(a.Declined, v.ID)
+		if isAble && !s.hasCopy(holder, v.ID) && s.isCredible(v, from) {
+			takers = append(takers, holder)
+		}
+	}
+	return takers
+}
+
+func (s *survey) isAnyHolderOffline() bool {
+	return slices.ContainsFunc(s.place.Holders, func(holder pinset.Peer) bool {
+		_, answered := s.answers[holder]
+		return !answered
+	})
+}
+
+func (s *survey) isLeaving(member pinset.Peer) bool {
+	m, _ := s.state.Member(member)
+	return m.NoStore
+}
+
+// listWanted returns the earlier versions that each holder of the name should have, newest first. These are the ones that a member
+// with all versions would keep, and all of a member that is leaving, because its days may begin at another hour.
+func (s *survey) listWanted(regret time.Duration, now time.Time) (wanted []report.Version) {
+	versions := map[pinset.Binding]report.Version{}
+	for member, a := range s.answers {
+		for _, v := range a.Versions {
+			if s.isEarlier(v) && s.isCredible(v, member) && versions[v.Binding].Original == "" {
+				versions[v.Binding] = v
+			}
+		}
+	}
+	var all []storedVersion
+	for b := range versions {
+		_, pinned := s.state.Pin(b.ID)
+		all = append(all, storedVersion{Binding: b, isSolid: !pinned})
+	}
+	sortVersions(all)
+	next := s.history[0]
+	name := nameStatus{current: next, isSafe: len(s.listCopies(next.ID)) > 0}
+	stays := map[content.ID]bool{}
+	for i, f := range judgeVersions(name, all, time.Local) {
+		v := all[i]
+		isRecent := now.Sub(time.UnixMilli(next.At)) < regret
+		if f != ended || isRecent || !v.isSolid || slices.ContainsFunc(s.listCopies(v.ID), s.isLeaving) {
+			stays[v.ID] = true
+		}
+		next = v.Binding
+	}
+	for _, v := range all {
+		if stays[v.ID] {
+			wanted = append(wanted, versions[v.Binding])
+		}
+	}
+	return wanted
+}
