@@ -131,7 +131,11 @@ func TestThirtyNightsOnChangingServers(t *testing.T) {
 				time.Sleep(time.Minute)
 			}
 		}
+		time.Sleep(cleaningTime)
 		listed := a.listWords()
+		if len(listed) > 2*(len(promised)+2) { // also an eighth day, and the last one of a month
+			t.Errorf("thinned versions have come back: %v", listed)
+		}
 		for _, word := range promised {
 			copies := len(a.findStored(a.pinned[word]["diary.txt"].content))
 			if !slices.Contains(listed, word) || copies < 2 {
