@@ -155,7 +155,7 @@ func TestEachKeyOfTheAPIHasAText(t *testing.T) {
 	key := regexp.MustCompile(`"((?:error|code|offer|send|link|add|entry|watch|followed|sync|neighbor|search|group|pin|restore|doctor)\.[a-z_]+)"`)
 	fileName := regexp.MustCompile(`\.(json|html|go|txt|db|key|js)$`)
 	used := map[string]bool{}
-	for _, dir := range []string{"../control", "../fault", "../internal/connect", "../internal/finding", "../../share"} {
+	for _, dir := range []string{"../control", "../fault", "../internal/connect", "../internal/finding", "../../coord", "../../share"} {
 		if err := filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
 				return err
