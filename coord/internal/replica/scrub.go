@@ -139,7 +139,7 @@ func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent boo
 	}
 	r.Copies.Refresh(id) // the scrub of another version may have repaired it
 	if x, _ := r.Copies.Replica(id); !pinned && !x.Damaged {
-		// Each file is read only with the oldest version that has it. The newest may be replaced before it is ever due.
+		// Of the earlier versions that have a file, only the oldest reads it.
 		o.Except = r.Copies.findVersionBefore(id)
 	}
 	o.Sources = r.listDownloadSources(state, nil, pin)

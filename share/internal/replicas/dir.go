@@ -59,8 +59,9 @@ func (h *replicaDownload) downloadDir(ctx context.Context) error {
 		return err
 	}
 	h.batch = append(h.batch, found...)
+	verified := h.findVerifiedSince()
 	return h.flushBatch(func(r *catalog.ReplicaRecord) {
-		r.Stage, r.Kind, r.Size, r.Files, r.Verified = catalog.ReplicaComplete, names.KindDir, t.Size, t.Files, time.Now().UnixNano()
+		r.Stage, r.Kind, r.Size, r.Files, r.Verified = catalog.ReplicaComplete, names.KindDir, t.Size, t.Files, verified.UnixNano()
 	})
 }
 
@@ -194,4 +195,14 @@ func checkFreeSpaceInDir(dir string, need int64) error {
 	}
 	defer d.Close()
 	return disk.CheckSpace(d, need)
+}
+
+// findVerifiedSince returns the time since which all files of a new directory were read. Those that it shares with the previous
+// version were not read again. Without this, a directory that is replaced each night would never be due for a scrub.
+func (h *replicaDownload) findVerifiedSince() time.Time {
+	previous, found, err := h.store.Get(h.options.Previous)
+	if err != nil || !found || previous.Adopted || previous.Verified.IsZero() {
+		return time.Now()
+	}
+	return previous.Verified
 }
