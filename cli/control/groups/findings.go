@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -152,9 +154,27 @@ func (s *Server) findWeakPins(ctx context.Context, g coord.Known, state *GroupSt
 		}
 	}
 	weak.cramped = s.findCramped(ctx, g, state.cramped)
+	s.revealSealedNames(ctx, g, weak.lost, weak.short, weak.cramped)
 	weak.found = time.Now()
 	s.weak.Store(g.ID, weak)
 	return weak
+}
+
+// revealSealedNames gives the sealed pins that this device can open the names that p2pshare pins shows.
+func (s *Server) revealSealedNames(ctx context.Context, g coord.Known, lists ...[]weakPin) {
+	isSealed := func(p weakPin) bool { return sealed.IsSealed(p.name) }
+	if s.cfg.Sealed == nil || !slices.ContainsFunc(slices.Concat(lists...), isSealed) {
+		return
+	}
+	plain := map[string]string{}
+	for _, p := range s.cfg.Sealed.Listed(ctx, g.Name) {
+		plain[string(p.Sealed.Pin)] = share.Escape(string(p.Name))
+	}
+	for _, pins := range lists {
+		for i, p := range pins {
+			pins[i].name = cmp.Or(plain[p.name], p.name)
+		}
+	}
 }
 
 // withoutOfflineHolders saves a second wait for the members that have just not answered.
