@@ -23,7 +23,7 @@ func (g *Group) runReplicatorAndJudge(ctx context.Context, n *raftnode.Node) err
 	if g.c.copies == nil {
 		return nil
 	}
-	r := replica.Open(ctx, replica.Config{Group: g.id, Self: g.c.selfPeer(), Raft: n, Copies: g.c.copies, Scrub: g.c.scrubPeriod(), Regret: g.c.regret, Member: replicaMember{g}, Log: g.log})
+	r := replica.Open(ctx, replica.Config{Group: g.id, Dir: g.dir, Self: g.c.selfPeer(), Raft: n, Copies: g.c.copies, Scrub: g.c.scrubPeriod(), Regret: g.c.regret, Member: replicaMember{g}, Log: g.log})
 	if r == nil {
 		return nil
 	}

@@ -348,7 +348,7 @@ stays pinned under a second name.`,
 func printDraining(con *console.Console, d *groups.Drained) {
 	switch {
 	case d.Contents == 0:
-		con.PrintEventAsNote(d, "other members have all copies that are here")
+		con.PrintEventAsNote(d, "other members have all copies of what is pinned here")
 	case d.Versions == d.Contents:
 		con.PrintEventAsNote(d, human.Plural(d.Versions, "earlier version")+" still to be copied to other members")
 	case d.Short == d.Contents:

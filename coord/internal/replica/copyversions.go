@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"sync"
 
@@ -19,8 +18,6 @@ const (
 	attrsTriesMax = 3
 	// declinedMax limits the versions that a member remembers not to copy. Beyond that, it may try one again.
 	declinedMax = 1 << 16
-	// noRoomSuffices marks a version that an admin has deleted.
-	noRoomSuffices = math.MaxInt64
 )
 
 var errPinsFirst = errors.New("pins are being downloaded")
@@ -34,7 +31,7 @@ type versionCopies struct {
 	declined map[content.ID]declinedVersion // guarded by mu
 }
 
-// declinedVersion is a version that this member has no room for, or has deleted on request.
+// declinedVersion is a version that this member has no room for.
 type declinedVersion struct {
 	lookup     string
 	roomNeeded int64 // bytes of room at which the member tries again
@@ -66,7 +63,8 @@ func (c *versionCopies) giveWay() bool {
 }
 
 // ListDeclined returns the versions of a name that this member does not copy.
-func (r *Replicator) ListDeclined(lookup string) (ids []content.ID) {
+func (r *Replicator) ListDeclined(lookup string) []content.ID {
+	ids := r.listDeleted(lookup)
 	r.copying.mu.Lock()
 	defer r.copying.mu.Unlock()
 	for id, d := range r.copying.declined {
@@ -102,8 +100,7 @@ func (r *Replicator) copyVersions(ctx context.Context, s *survey, wanted []repor
 	skipped := r.ListDeclined(s.lookup)
 	newer := s.history[0].ID
 	for _, v := range wanted {
-		_, pinned := s.state.Pin(v.ID)
-		isUnwelcome := pinned || slices.Contains(skipped, v.ID)
+		isUnwelcome := s.isCurrent(v) || slices.Contains(skipped, v.ID)
 		if isUnwelcome && !r.Copies.Has(v.ID) {
 			continue
 		}

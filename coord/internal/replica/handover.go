@@ -17,8 +17,7 @@ import (
 func (r *Replicator) offerVersions(ctx context.Context, s *survey, versions []report.Version) bool {
 	var takers []pinset.Peer
 	for _, v := range versions {
-		_, pinned := s.state.Pin(v.ID)
-		if !pinned && s.hasCopy(r.Self, v.ID) {
+		if !s.isCurrent(v) && s.hasCopy(r.Self, v.ID) {
 			takers = append(takers, s.listTakers(v, r.Self)...)
 		}
 	}
@@ -72,19 +71,25 @@ func (r *Replicator) judgeMove(lookup string, current pinset.Binding, id content
 	slices.Sort(place.Holders)
 	x, _ := r.reviews.get(lookup)
 	isReviewed := x.index == current.Index && slices.Equal(x.holders, place.Holders)
-	self, _ := r.State.Member(r.Self)
+	_, hasOwnPin := r.State.Pin(id)
+	isFinished := isReviewed && x.due.IsZero()
 	switch {
-	case isReviewed && now.Sub(x.handedOver[id]) < proofValidFor:
+	case isReviewed && now.Sub(x.handedOver[id]) < proofValidFor, isFinished && hasOwnPin:
 		return moved
-	case self.NoStore:
+	case r.storesNothing(r.State):
 		return entrusted
-	case isReviewed && x.due.IsZero():
+	case isFinished:
 		return notMoving
 	}
 	return moving
 }
 
-// EarlierCopy is a member's replica of an earlier version.
+func (r *Replicator) storesNothing(state *pinset.State) bool {
+	self, _ := state.Member(r.Self)
+	return self.NoStore
+}
+
+// EarlierCopy is a member's replica of an earlier version. One that is pinned under another name counts as that pin instead.
 type EarlierCopy struct {
 	report.Version
 	IsLast    bool // no other member keeps it
@@ -98,7 +103,7 @@ func (c EarlierCopy) IsNeeded() bool { return c.IsLast || c.IsAwaited }
 // with a proof.
 func (r *Replicator) ListEarlierCopies(ctx context.Context, member pinset.Peer) (list []EarlierCopy, _ error) {
 	for s := range r.surveyNamesAt(ctx, member) {
-		for _, v := range s.listEarlierAt(member) {
+		for _, v := range slices.DeleteFunc(s.listEarlierAt(member), s.isPinned) {
 			proves := func(other pinset.Peer) bool { return other != member && r.requestVersionProof(ctx, other, v) }
 			list = append(list, EarlierCopy{Version: v, IsLast: !slices.ContainsFunc(s.listCopies(v.ID), proves)})
 		}
@@ -111,7 +116,7 @@ func (r *Replicator) OfferEarlierCopies(ctx context.Context) (list []EarlierCopy
 	for s := range r.surveyNamesAt(ctx, r.Self) {
 		own := s.listEarlierAt(r.Self)
 		r.offerVersions(ctx, s, own)
-		for _, v := range own {
+		for _, v := range slices.DeleteFunc(own, s.isPinned) {
 			isLast := len(slices.DeleteFunc(s.listCopies(v.ID), s.isLeaving)) == 0
 			isAwaited := len(s.listTakers(v, r.Self)) > 0 || isLast && s.isAnyHolderOffline()
 			list = append(list, EarlierCopy{v, isLast, isAwaited})

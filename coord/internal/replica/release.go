@@ -16,7 +16,7 @@ import (
 // Rules for deleting a replica. The group's state must allow it, and this member must have checked that
 // nothing gets lost:
 //
-//	pinned, but planned elsewhere   all planned holders have proved their replicas to this member
+//	pinned, but planned elsewhere   all planned holders have proved their replicas to this member; but see pinnedversions.go
 //	an earlier version of a name    as judgeVersions decides, or the holders of the name have proved theirs
 //	unpinned                        it was pinned in this epoch, and was unpinned a while ago (RegretFor)
 //	otherwise                       the replica stays: see Purpose
@@ -59,14 +59,18 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 	defer func() { r.regretted = true }()
 	if len(ids) == 0 || r.Copies.IsUnmounted() {
 		r.Copies.setExpendable(r.Group, nil)
+		r.pinnedVersions = 0
 		return
 	}
-	hasNews := len(r.queue) > 0 || len(ids) > len(r.unpinned) || r.hasDiscardRequests()
+	hasNews := len(r.queue) > 0 || len(ids) > len(r.unpinned)+r.pinnedVersions || r.hasDiscardRequests()
 	if !hasNews && now.Sub(r.released) < releaseAgain && !r.Copies.isRoomRequested(now) {
 		return // all of them stay for a while, so do not check the disk in each step
 	}
 	r.released = now
 	fates := r.judgeUnpinned(ids, now)
+	pinnedFates := r.judgePinnedVersions(ids, now)
+	maps.Copy(fates, pinnedFates)
+	r.pinnedVersions = len(pinnedFates)
 	var spare []expendable
 	for _, id := range ids {
 		if ctx.Err() != nil {
@@ -100,7 +104,7 @@ func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) v
 	case !r.Copies.Has(id):
 		return r.judgePartialDownload(id)
 	case pinned:
-		return r.judgeMovedReplica(id, now)
+		return r.judgeMovedReplica(id, f, now)
 	case !r.Copies.isKeptForGroup(id, r.Group, r.epoch):
 		return stays
 	}
@@ -115,7 +119,7 @@ func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) v
 	case f.fate == lastComplete:
 		return stays
 	case r.isDiscarded(id, f):
-		r.copying.decline(id, declinedVersion{f.lookup, noRoomSuffices})
+		r.recordDeletion(id, f)
 		return goesNow
 	case hasExpired || f.move == moved:
 		return goesNow
@@ -141,10 +145,13 @@ func (r *Replicator) judgePartialDownload(id content.ID) verdict {
 	return goesNow
 }
 
-func (r *Replicator) judgeMovedReplica(id content.ID, now time.Time) verdict {
+func (r *Replicator) judgeMovedReplica(id content.ID, f replicaFate, now time.Time) verdict {
 	place, _ := r.plan.Place(id)
-	if slices.Contains(place.Holders, r.Self) || !r.checkOrRequestProofs(id, now) {
+	switch {
+	case slices.Contains(place.Holders, r.Self), f.move == entrusted, !r.checkOrRequestProofs(id, now):
 		return stays
+	case f.lookup != "":
+		return staysIfRoom
 	}
 	return goesNow
 }
@@ -245,7 +252,7 @@ func (r *Replicator) makeRoom(ctx context.Context, spare []expendable, now time.
 	var left []content.ID
 	space := r.Copies.measureSpace(now)
 	for _, x := range spare {
-		if ctx.Err() != nil || !space.displaces(x, now) {
+		if ctx.Err() != nil || !space.displaces(x, now) || r.hasJustStoppedStoring() {
 			left = append(left, x.id)
 			continue
 		}
@@ -255,8 +262,17 @@ func (r *Replicator) makeRoom(ctx context.Context, spare []expendable, now time.
 	r.Copies.setExpendable(r.Group, left)
 }
 
+// hasJustStoppedStoring reports whether NoStore was set during this step. The quota may then be gone already, while the fates do not
+// say yet that the versions are entrusted.
+func (r *Replicator) hasJustStoppedStoring() bool {
+	return !r.storesNothing(r.State) && r.storesNothing(r.Raft.FSM.Clone())
+}
+
 func (x expendable) rankForRoom() int {
-	if x.isNewest && x.removal == 0 {
+	switch {
+	case x.isPinned: // others have it
+		return 0
+	case x.isNewest && x.removal == 0:
 		return 2*int(x.fate) + 1
 	}
 	return 2 * int(x.fate)

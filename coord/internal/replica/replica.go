@@ -46,6 +46,7 @@ const (
 
 type Config struct {
 	Group  record.GroupID
+	Dir    string // has this member's files of the group
 	Self   pinset.Peer
 	Raft   *raftnode.Node
 	Copies *Inventory
@@ -104,7 +105,8 @@ type Replicator struct {
 	plan      *pinset.Plan
 	queue     []content.ID // content to download now
 
-	volunteered map[content.ID]bool // see volunteer.go
+	volunteered    map[content.ID]bool // see volunteer.go
+	pinnedVersions int                 // number of replicas that stay as pinnedversions.go describes
 
 	attrs knownAttrs
 
@@ -120,6 +122,7 @@ type Replicator struct {
 	repairs    []content.ID                  // guarded by mu: replicas to verify after those in the field suspected, but before all others
 	suspected  []content.ID                  // guarded by mu: replicas to verify first
 	discards   map[content.ID]discardRequest // guarded by mu
+	deletions  []deletion                    // guarded by mu: newest first
 	declined   map[content.ID]uint64         // guarded by mu: pins, with their log indices, for which this member has volunteered in vain
 	diskFull   map[content.ID]bool           // guarded by mu: downloads that the disk had no room for, as opposed to the quota
 	proofs     map[content.ID]proofState     // for each content, the last proof that the members chosen to store it have their replicas
@@ -146,8 +149,9 @@ func Open(ctx context.Context, c Config) *Replicator {
 		active: map[content.ID]context.CancelFunc{}, problems: map[content.ID]report.Problem{}, attrs: knownAttrs{stored: map[content.ID][]content.ID{}},
 		unpinned: map[content.ID]ending{}, discards: map[content.ID]discardRequest{}, declined: map[content.ID]uint64{}, diskFull: map[content.ID]bool{},
 		proofs: map[content.ID]proofState{}, toProve: make(chan content.ID, proofsPending),
-		reviews: reviews{wake: make(chan struct{}, 1), offered: map[string]bool{}},
-		copying: versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}}}
+		deletions: readDeletions(c),
+		reviews:   reviews{wake: make(chan struct{}, 1), offered: map[string]bool{}},
+		copying:   versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}}}
 }
 
 func (r *Replicator) Run(ctx context.Context) error {
@@ -249,7 +253,7 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 		chans.TrySend(r.reviews.wake, struct{}{})
 	}
 	r.leader = r.Raft.Leader()
-	return len(d.missing)+len(d.gone)+len(d.stored)+len(d.spare)+len(d.repair) == 0 && len(d.drop) <= len(r.unpinned), took
+	return len(d.missing)+len(d.gone)+len(d.stored)+len(d.spare)+len(d.repair) == 0 && len(d.drop) <= len(r.unpinned)+r.pinnedVersions, took
 }
 
 func (r *Replicator) cancelUnplannedDownloads(d storeDiff) {

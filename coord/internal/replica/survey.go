@@ -78,17 +78,22 @@ func askMembers(ctx context.Context, self Member, members []pinset.Peer, request
 	return answers
 }
 
-// listEarlierAt returns the earlier versions that a member has, each content once. It leaves out those that are pinned, because
-// the plan places them.
+// listEarlierAt returns the earlier versions that a member has, each content once.
 func (s *survey) listEarlierAt(member pinset.Peer) (list []report.Version) {
 	seen := map[content.ID]bool{}
 	for _, v := range s.answers[member].Versions {
-		_, pinned := s.state.Pin(v.ID)
-		if !pinned && !seen[v.ID] && s.isEarlier(v) {
+		if !s.isCurrent(v) && !seen[v.ID] && s.isEarlier(v) {
 			list, seen[v.ID] = append(list, v), true
 		}
 	}
 	return list
+}
+
+func (s *survey) isCurrent(v report.Version) bool { return v.ID == s.history[0].ID }
+
+func (s *survey) isPinned(v report.Version) bool {
+	_, pinned := s.state.Pin(v.ID)
+	return pinned
 }
 
 // isEarlier is false for a version whose name was unpinned afterwards.
@@ -161,11 +166,15 @@ func (s *survey) listWanted(regret time.Duration, now time.Time) (wanted []repor
 	sortVersions(all)
 	next := s.history[0]
 	name := nameStatus{current: next, isSafe: len(s.listCopies(next.ID)) > 0}
-	stays := map[content.ID]bool{}
+	stays := map[content.ID]bool{next.ID: true}
+	fatesIfPinned := thinWithPinned(name, all)
 	for i, f := range judgeVersions(name, all, time.Local) {
 		v := all[i]
+		if !v.isSolid {
+			f = fatesIfPinned[i]
+		}
 		isRecent := now.Sub(time.UnixMilli(next.At)) < regret
-		if f != ended || isRecent || !v.isSolid || slices.ContainsFunc(s.listCopies(v.ID), s.isLeaving) {
+		if f != ended || isRecent || slices.ContainsFunc(s.listCopies(v.ID), s.isLeaving) {
 			stays[v.ID] = true
 		}
 		next = v.Binding

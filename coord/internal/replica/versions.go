@@ -92,14 +92,14 @@ func (r *Replicator) findLabels(state *pinset.State, id content.ID) (labels []la
 	return labels
 }
 
-// shelf has this member's unpinned replicas by the lookup forms of their names, newest first.
+// shelf has replicas of this member by the lookup forms of their names, newest first.
 type shelf map[string][]storedVersion
 
 func (r *Replicator) fillShelf(unplanned []content.ID) shelf {
 	s := shelf{}
 	for _, id := range unplanned {
 		x, here := r.Copies.Replica(id)
-		if _, pinned := r.State.Pin(id); pinned || !here {
+		if !here {
 			continue
 		}
 		for _, l := range r.findLabels(r.State, id) {
@@ -126,13 +126,14 @@ type replicaFate struct {
 	index     uint64    // log index at which it was last pinned
 	removal   uint64    // log index at which its name was unpinned; 0: it was only replaced
 	endedAt   time.Time // when it was replaced or unpinned, by the leader's clock; zero: unknown
+	isPinned  bool      // under another name
 	isEarlier bool      // another version has replaced it
 }
 
 // judgeUnpinned returns the fates of those of the given replicas that are not pinned, and had a name.
 func (r *Replicator) judgeUnpinned(unplanned []content.ID, now time.Time) map[content.ID]replicaFate {
 	fates := map[content.ID]replicaFate{}
-	for lookup, versions := range r.fillShelf(unplanned) {
+	for lookup, versions := range r.fillShelf(slices.DeleteFunc(slices.Clone(unplanned), r.isPinned)) {
 		history := r.State.History(lookup)
 		removal := findRemoval(history)
 		name := nameStatus{removal: removal.Index}
@@ -143,8 +144,11 @@ func (r *Replicator) judgeUnpinned(unplanned []content.ID, now time.Time) map[co
 			v := versions[i]
 			one := describeEnd(v, history, removal)
 			one.fate, one.lookup, one.isNewest = f, lookup, i == 0
-			if one.removal == 0 {
+			switch {
+			case one.removal == 0:
 				one.move = r.judgeMove(lookup, name.current, v.ID, now)
+			case r.storesNothing(r.State):
+				one.move = entrusted // nobody takes it, so it stays for its last day
 			}
 			if other, known := fates[v.ID]; known {
 				one = chooseLongerFate(one, other)

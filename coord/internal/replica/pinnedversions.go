@@ -1,0 +1,57 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// An earlier version of one name may be pinned under another name, whose holders know nothing of the first. So the holders of the
+// first name keep it like any version, wherever the plan puts that pin.
+
+func (r *Replicator) isPinned(id content.ID) bool {
+	_, pinned := r.State.Pin(id)
+	return pinned
+}
+
+// thinWithPinned is judgeVersions for the versions that are pinned. Its fates do not apply to the others, which they never push out.
+func thinWithPinned(name nameStatus, earlier []storedVersion) []fate {
+	all := slices.Clone(earlier)
+	for i := range all {
+		all[i].isSolid = true
+	}
+	name.isSafe = true // their pins protect them
+	return judgeVersions(name, all, time.Local)
+}
+
+// judgePinnedVersions returns the fates of those of the given replicas that are pinned, and stay here only as earlier versions.
+func (r *Replicator) judgePinnedVersions(unplanned []content.ID, now time.Time) map[content.ID]replicaFate {
+	if !slices.ContainsFunc(unplanned, r.isPinned) {
+		return nil
+	}
+	fates := map[content.ID]replicaFate{}
+	for lookup, versions := range r.fillShelf(unplanned) {
+		current, isBound := r.State.Resolve(lookup)
+		history := r.State.History(lookup)
+		if !isBound || len(history) == 1 {
+			continue
+		}
+		removal := findRemoval(history)
+		for i, f := range thinWithPinned(nameStatus{current: current, removal: removal.Index}, versions) {
+			v := versions[i]
+			one := describeEnd(v, history, removal)
+			if !r.isPinned(v.ID) || v.ID == current.ID || one.removal > 0 {
+				continue
+			}
+			p, _ := r.Copies.findPurpose(v.ID, r.Group)
+			hasExpired := f == ended && now.Sub(laterTime(one.endedAt, p.Since)) >= r.Regret
+			one.lookup, one.move = lookup, r.judgeMove(lookup, current, v.ID, now)
+			one.fate, one.isPinned = f, true
+			if !hasExpired && one.move != moved {
+				fates[v.ID] = chooseLongerFate(fates[v.ID], one)
+			}
+		}
+	}
+	return fates
+}
