@@ -50,6 +50,13 @@ func (job *PinJob) checkWithoutPath(ctx context.Context, o PinOptions) error {
 	if err != nil || len(pins) == 0 || !slices.Contains(pins[0].Names, string(o.Name)) {
 		return err
 	}
+	origin := job.client.c.pinner.origins.read(ownedKey{job.client.group, o.Name.Lookup()}).LastPath()
+	isOriginGone := origin != "" && isMissing(origin)
+	end := pins[0].Expiry()
+	postponesEnd := !end.IsZero() && o.Expires.After(end)
+	if isOriginGone && postponesEnd {
+		o.Expires = end // a job with --expire asks for a later end each night, so that is no change
+	}
 	missing := fmt.Sprintf("there is no file or folder %q here", share.Escape(string(o.Name)))
 	if job.order.Adopt || pinning.ChangesTerms(pinning.Options(o), pins[0]) {
 		job.Assumed = missing + ", so the group keeps the version that it has"

@@ -182,7 +182,7 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 		return nil, err
 	}
 	order := req.makeOrder(target.PinTarget, out)
-	order.MayMeanPath = target.Path == "" && req.isBareName(target.Content.Name)
+	order.MayMeanPath = target.Path == "" && req.mayMeanPath(target.Content.Name)
 	job, err := s.pinner.BeginPin(ctx, g, order)
 	if err != nil {
 		return nil, err

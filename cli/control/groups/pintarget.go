@@ -51,6 +51,11 @@ func (r PinRequest) parseName() share.What {
 	return what
 }
 
+// mayMeanPath reports whether the text of the request may be the path of something with this name.
+func (r PinRequest) mayMeanPath(name share.Name) bool {
+	return filepath.IsAbs(r.What) || r.isBareName(name)
+}
+
 // isBareName reports whether the text of the request is this name, without a group, a device or an ID.
 func (r PinRequest) isBareName(name share.Name) bool {
 	form, err := share.LookupForm(strings.TrimSuffix(r.What, "/"))
@@ -95,7 +100,8 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, e
 		return o, err
 	}
 	if filepath.IsAbs(req.What) {
-		return toPin{}, notHere
+		return toPin{}, fault.Errorf(fault.NotFound, `there is no file or folder "%s" here, so nothing new was pinned`, share.Escape(req.What)).
+			WithHint("check its path, and that its disk is mounted").OfKind(fault.KindNotShared)
 	}
 	m, err := s.cfg.Library.Interpret(ctx, req.What, share.InterpretOptions{Literal: req.Literal, Peers: s.cfg.Peers})
 	switch {

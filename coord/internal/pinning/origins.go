@@ -32,6 +32,14 @@ func (o Origins) PathOf(id content.ID) string {
 	return string(o.Versions[i].Path)
 }
 
+// LastPath returns the path from which this device has last pinned the name, or "".
+func (o Origins) LastPath() string {
+	if len(o.Versions) == 0 {
+		return ""
+	}
+	return string(o.Versions[0].Path)
+}
+
 // With returns the origins after a further version.
 func (o Origins) With(id content.ID, path string) Origins {
 	if o.Salt == "" {
