@@ -91,7 +91,8 @@ func (cl *Client) findNewestComplete(ctx context.Context, now currentVersion) Ve
 		return now.Version
 	}
 	for _, v := range poll.listVersions().List {
-		if v.Index < now.Version.Index && !v.IsCurrent {
+		isEarlier := v.Index < now.Version.Index && !v.IsCurrent
+		if isEarlier && !v.IsDamaged() {
 			return v
 		}
 	}
@@ -226,9 +227,13 @@ func (p *versionPoll) addAnswer(member Peer, a wire.Answer, isValid bool) (found
 	if a.Cramped {
 		p.result.Cramped = append(p.result.Cramped, member)
 	}
-	for _, v := range a.Versions[:min(len(a.Versions), wire.PageMax)] {
-		if name, err := share.ParseName(v.Name); err == nil && name.Lookup() == p.lookup {
-			p.addCopy(v, member)
+	for _, v := range p.selectOfName(a.Versions) {
+		p.addCopy(v, member)
+	}
+	for _, v := range p.selectOfName(a.DamagedVersions) {
+		if v.ID != p.now.ID { // the health of its pin describes the current content
+			known := p.addVersion(v)
+			known.Damaged = addMemberOnce(known.Damaged, member)
 		}
 	}
 	for i, x := range a.Holding {
@@ -242,17 +247,35 @@ func (p *versionPoll) addAnswer(member Peer, a wire.Answer, isValid bool) (found
 	return p.foundCurrent
 }
 
+func (p *versionPoll) selectOfName(answered []Version) []Version {
+	return slices.DeleteFunc(answered[:min(len(answered), wire.PageMax)], func(v Version) bool {
+		name, err := share.ParseName(v.Name)
+		return err != nil || name.Lookup() != p.lookup
+	})
+}
+
 // addCopy records that a member has a version. The caller holds p.mu.
 func (p *versionPoll) addCopy(v Version, member Peer) {
+	known := p.addVersion(v)
+	known.Copies = addMemberOnce(known.Copies, member)
+}
+
+// addVersion returns the entry of a version, which may be new. The caller holds p.mu.
+func (p *versionPoll) addVersion(v Version) *Version {
 	key := versionKey{v.ID, v.Index}
 	if p.found[key] == nil {
 		p.found[key] = &Version{Binding: v.Binding, IsRemoved: v.IsRemoved || !p.now.IsCurrent}
 	}
 	known := p.found[key]
 	known.Original = cmp.Or(known.Original, v.Original)
-	if !slices.Contains(known.Copies, member) {
-		known.Copies = append(known.Copies, member)
+	return known
+}
+
+func addMemberOnce(members []Peer, member Peer) []Peer {
+	if slices.Contains(members, member) {
+		return members
 	}
+	return append(members, member)
 }
 
 // listVersions must be called after askMembers. A content that was pinned again unchanged counts once, with its first date.
@@ -262,6 +285,7 @@ func (p *versionPoll) listVersions() Versions {
 	newestFirst := func(a, b *Version) int { return cmp.Or(cmp.Compare(b.Index, a.Index), cmp.Compare(b.At, a.At)) }
 	for _, v := range slices.SortedFunc(maps.Values(p.found), newestFirst) {
 		slices.Sort(v.Copies)
+		slices.Sort(v.Damaged)
 		if n := len(result.List); n > 0 && isRepeatedBy(*v, result.List[n-1]) {
 			result.List[n-1].At = v.At
 			continue
@@ -277,7 +301,7 @@ func (p *versionPoll) listVersions() Versions {
 
 func isRepeatedBy(v, newer Version) bool {
 	isSame := v.ID == newer.ID && v.Original == newer.Original && v.By == newer.By
-	return isSame && !v.IsCurrent
+	return isSame && !v.IsCurrent && v.IsDamaged() == newer.IsDamaged()
 }
 
 // PlaceBeside returns the Source with which the members that store the previous version of a name also get the new one. They

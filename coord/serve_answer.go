@@ -289,7 +289,8 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 		DiskFull: g.c.isDiskFull(), DiskAway: g.c.copies != nil && g.c.copies.IsUnmounted()}
 	if r := g.replicator.Load(); r != nil {
 		st.DiskBroken = !st.DiskAway && r.HasProblem(report.ProblemDisk)
-		st.Cramped = r.ListCramped(n.FSM.Clone())
+		state := n.FSM.Clone()
+		st.Cramped, st.Damaged = r.ListCramped(state), r.ListDamagedNames(state)
 	}
 	if l := n.Leader(); l != "" {
 		st.Leader = pinset.Peer(l.String())

@@ -38,7 +38,7 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 		a.Holding[i] = q.describeHolding(id)
 	}
 	if q.replicator != nil && r.Lookup != "" {
-		a.Versions = q.replicator.ListVersions(q.state, r.Lookup)
+		a.Versions, a.DamagedVersions = q.replicator.ListVersionsByHealth(q.state, r.Lookup)
 		a.Declined = q.replicator.ListDeclined(r.Lookup)
 		a.Cramped = q.replicator.IsCramped(q.plan, r.Lookup, g.c.Capacity())
 	}

@@ -92,7 +92,7 @@ type pathSearch struct {
 
 func (s *Server) searchVersions(ctx context.Context, versions []share.Indexed, p share.Path) (found pathSearch) {
 	for _, v := range versions {
-		if len(v.Copies) == 0 {
+		if len(v.Copies) == 0 && !v.IsEarlier { // an earlier one is damaged, and has intact files
 			continue
 		}
 		err := v.Unopened

@@ -85,6 +85,8 @@ type Status struct {
 	DiskBroken bool `json:"disk_broken,omitempty"`
 	// Cramped has the lookup forms of some names whose last earlier version this member has deleted for room.
 	Cramped []string `json:"cramped,omitempty"`
+	// Damaged has the lookup forms of some names of which this member has a damaged earlier version.
+	Damaged []string `json:"damaged,omitempty"`
 }
 
 // Freshness describes how current an answer is.

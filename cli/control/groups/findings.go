@@ -36,6 +36,9 @@ func judgeGroup(g *GroupStatus, pins weakPins) (findings []api.Finding) {
 	if len(pins.cramped) > 0 {
 		add(finding.PinsCramped.Because(namePins(pins.cramped)), nil)
 	}
+	if len(pins.damaged) > 0 {
+		add(finding.VersionsDamaged.Because(namePins(pins.damaged)), nil)
+	}
 	if pins.isUnknown {
 		add(finding.PinsUnknown, nil)
 	}
@@ -101,6 +104,7 @@ func (m GroupMember) DiskProblem() (problem, remedy, key string) {
 type weakPins struct {
 	lost, short []weakPin
 	cramped     []weakPin // these lack only their earlier versions
+	damaged     []weakPin // these have an earlier version with only damaged replicas
 	isUnknown   bool      // the leader has not answered
 	found       time.Time
 }
@@ -153,8 +157,9 @@ func (s *Server) findWeakPins(ctx context.Context, g coord.Known, state *GroupSt
 			weak.short = append(weak.short, one)
 		}
 	}
-	weak.cramped = s.findCramped(ctx, g, state.cramped)
-	s.revealSealedNames(ctx, g, weak.lost, weak.short, weak.cramped)
+	weak.cramped = s.confirmReported(ctx, g, state.cramped, coord.Versions.LacksRoom)
+	weak.damaged = s.confirmReported(ctx, g, state.damaged, hasDamagedVersion)
+	s.revealSealedNames(ctx, g, weak.lost, weak.short, weak.cramped, weak.damaged)
 	weak.found = time.Now()
 	s.weak.Store(g.ID, weak)
 	return weak
@@ -188,18 +193,22 @@ func withoutOfflineHolders(pins []coord.Pin, state *GroupStatus) (asked []coord.
 	return asked
 }
 
-// crampedAskedMax limits for how many names a status asks whether another member has an earlier version.
-const crampedAskedMax = 4
+// reportedAskedMax limits for how many names a status asks whether another member has an earlier version.
+const reportedAskedMax = 4
 
-// findCramped returns those of the names that members have reported for which no member keeps an earlier version.
-func (s *Server) findCramped(ctx context.Context, g coord.Known, lookups []string) (cramped []weakPin) {
+// confirmReported returns those of the names that members have reported whose problem no other member makes up for.
+func (s *Server) confirmReported(ctx context.Context, g coord.Known, lookups []string, hasProblem func(coord.Versions) bool) (pins []weakPin) {
 	slices.Sort(lookups)
 	lookups = slices.Compact(lookups)
-	for _, lookup := range lookups[:min(len(lookups), crampedAskedMax)] {
+	for _, lookup := range lookups[:min(len(lookups), reportedAskedMax)] {
 		versions, err := s.cfg.Coord.Client(g.ID).GlanceAtVersions(ctx, share.Name(lookup))
-		if err == nil && versions.LacksRoom() {
-			cramped = append(cramped, weakPin{name: share.Escape(versions.List[0].Name)})
+		if err == nil && hasProblem(versions) {
+			pins = append(pins, weakPin{name: share.Escape(versions.List[0].Name)})
 		}
 	}
-	return cramped
+	return pins
+}
+
+func hasDamagedVersion(all coord.Versions) bool {
+	return slices.ContainsFunc(all.List, func(v coord.Version) bool { return v.IsDamaged() && !v.IsRemoved })
 }

@@ -73,6 +73,10 @@ func (s *Server) findVersionToPin(ctx context.Context, g coord.Known, cl *coord.
 		if !isOpenedMatch && !strings.HasPrefix(v.ID.Hex(), what.Prefix) {
 			continue
 		}
+		if v.IsDamaged() {
+			return o, false, fault.Errorf(fault.NotFound, "that version is damaged, and no member that is online has all of it").
+				WithHint("download its intact files with p2pshare get, and pin those")
+		}
 		name, err := share.ParseName(v.Name)
 		o = coord.PinOptions{Name: name, ID: v.ID, Kind: v.Kind, Size: v.Size}
 		if !v.IsCurrent {

@@ -48,6 +48,7 @@ type GroupStatus struct {
 	LedElsewhere bool `json:"-"` // true: other members have a leader, but this peer has none
 
 	cramped []string // see coord.Status.Cramped
+	damaged []string // see coord.Status.Damaged
 }
 
 // GroupMember is one member of a group, as in GroupStatus.
@@ -156,6 +157,7 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 	line.addMembers(members, answered, coord.Peer(s.cfg.Node.ID().String()), stopped)
 	for _, own := range answered {
 		line.cramped = append(line.cramped, own.Cramped...)
+		line.damaged = append(line.damaged, own.Damaged...)
 	}
 	line.addAliases(s.cfg.Aliases.All())
 	line.LedElsewhere = !stopped && !g.Follows && line.Leader == "" && anyVoterHasLeader(members, answered)

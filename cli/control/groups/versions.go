@@ -41,6 +41,8 @@ type PinVersion struct {
 	Kind   share.Kind   `json:"kind"`
 	Size   int64        `json:"size"`   // bytes; a sealed version takes that much space on each member that has a copy
 	Copies []coord.Peer `json:"copies"` // members that are online, and have a complete replica
+	// members that are online, and have a damaged replica of this earlier version; they serve its intact files
+	Damaged []coord.Peer `json:"damaged,omitempty"`
 
 	Current    bool `json:"current,omitempty"`    // true: the name was pinned last with this version
 	Incomplete bool `json:"incomplete,omitempty"` // true: no member that is online has a complete replica
@@ -97,7 +99,7 @@ func (s *Server) readPinVersions(ctx context.Context, g coord.Known, cl *coord.C
 	result := PinVersions{Group: g.Name, Name: all.List[0].Name, Silent: all.Silent, Outdated: all.Outdated, Stale: all.Stale}
 	opened := s.openSealedVersions(ctx, g, pin, all.List)
 	for _, v := range all.List {
-		line := PinVersion{Date: time.UnixMilli(v.At).UTC(), By: v.By, ID: v.ID, Kind: share.Kind(v.Kind.String()), Size: v.Size,
+		line := PinVersion{Date: time.UnixMilli(v.At).UTC(), By: v.By, ID: v.ID, Kind: share.Kind(v.Kind.String()), Size: v.Size, Damaged: v.Damaged,
 			Copies: append([]coord.Peer{}, v.Copies...), Current: v.IsCurrent, Incomplete: len(v.Copies) == 0, Leaving: v.IsRemoved, Sealed: opened[v.ID]}
 		if line.Sealed != nil {
 			result.Name = string(line.Sealed.Name)
@@ -120,7 +122,7 @@ func (s *Server) openSealedVersions(ctx context.Context, g coord.Known, pin shar
 	var entries []share.Indexed
 	for _, v := range versions {
 		e := share.Indexed{Group: g.Name, Name: pin, ID: v.ID, IsEarlier: !v.IsCurrent}
-		for _, member := range v.Copies {
+		for _, member := range slices.Concat(v.Copies, v.Damaged) {
 			if id, err := peer.Decode(string(member)); err == nil {
 				e.Copies, e.Holders = append(e.Copies, id), append(e.Holders, peer.AddrInfo{ID: id})
 			}

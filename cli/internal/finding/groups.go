@@ -52,6 +52,9 @@ var (
 	PinsCramped = declare(Kind{area: AreaGroup, key: "group.pins_cramped", weight: api.Warn,
 		text:   "there is no room for an earlier version of {cause}",
 		remedy: "on a member that stores it, free the disk or raise the capacity: p2pshare group set --capacity SIZE"})
+	VersionsDamaged = declare(Kind{area: AreaGroup, key: "group.versions_damaged", weight: api.Warn,
+		text:   "an earlier version of {cause} is damaged, and no member that is online has all of it",
+		remedy: "p2pshare pins NAME shows which; start a member that has it, or get the files that you need and then run p2pshare unpin NAME#ID"})
 	PinLacksFile = declare(Kind{area: AreaGroup, key: "group.pin_lacks_file", weight: api.Warn,
 		text:   "{path} is in no copy of its folder, because it keeps changing",
 		remedy: "close the program that writes it; it is pinned when it has not changed for a minute"})

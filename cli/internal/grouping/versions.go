@@ -76,7 +76,7 @@ func printVersions(con *console.Console, all groups.PinVersions) {
 		date := all.Versions[i].Date
 		con.PrintNote("this device can't open the version of %s; %s", formatVersionDate(date), groups.AdviseRestore(date))
 	}
-	isEarlier := func(v groups.PinVersion) bool { return !v.Current && v.What != "" }
+	isEarlier := func(v groups.PinVersion) bool { return !v.Current && !v.Incomplete && v.What != "" }
 	if i := slices.IndexFunc(all.Versions, isEarlier); i >= 0 && con.IsBrief() {
 		con.PrintNote("to download one: p2pshare get %s", fault.QuoteForShell(all.Versions[i].What))
 	}
@@ -98,6 +98,9 @@ func versionRow(v groups.PinVersion, names memberNames) []string {
 		facts = append(facts, names.style.Red("incomplete")+": no member that is online has all of it")
 	} else {
 		facts = append(facts, "on "+names.nameMembers(v.Copies))
+	}
+	if len(v.Damaged) > 0 {
+		facts = append(facts, names.style.Red("damaged")+" on "+names.nameMembers(v.Damaged))
 	}
 	if v.Sealed != nil {
 		facts = append(facts, "sealed, "+human.Size(v.Size)+" on each member")

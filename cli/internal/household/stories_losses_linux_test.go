@@ -3,6 +3,7 @@ package household
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
@@ -23,4 +24,49 @@ func TestLossOfTheFolderFailsAnExpiringJob(t *testing.T) {
 			w.expect(ann, exitDone, "pin Mail "+change)
 		}
 	})
+}
+
+func TestLossOfOneFileLeavesItsVersionListed(t *testing.T) {
+	const problem = "an earlier version of Docs is damaged"
+	for _, ending := range []string{"unpin", "drain"} {
+		t.Run(ending, func(t *testing.T) {
+			tellStory(t, func(w *world) {
+				f := w.foundFamily("--no-store")
+				server := f.addServer("storage")
+				a := &archive{family: f, servers: []*device{server}}
+				for _, name := range []string{"thesis", "rotten"} {
+					w.writeDocument(filepath.Join(f.nas.dir, "Docs", name), documentSize)
+				}
+				files := f.nas.readFiles()
+				w.expect(f.nas, exitDone, "pin Docs --replicas 1 --wait")
+				first := versionPattern.FindString(w.expect(f.nas, exitDone, "pins Docs"))
+				name, _, _ := strings.Cut(first, "#")
+				w.must(os.RemoveAll(filepath.Join(f.nas.dir, "Docs")))
+				w.writeDocument(filepath.Join(f.nas.dir, "Docs", "new"), documentSize)
+				w.expect(f.nas, exitDone, "pin Docs --replace --wait")
+				server.switchOff()
+				w.must(os.Remove(a.findStored(files["Docs/rotten"])[server]))
+				f.wake(server)
+				time.Sleep(time.Minute)
+
+				w.expect(f.nas, exitDone, "pins Docs", first, `damaged\s+on`)
+				w.expect(f.nas, exitDone, "status", problem)
+				w.expect(f.nas, exitNotFound, "get "+name+"/thesis", first+"/thesis")
+				w.expect(f.nas, exitNotFound, "pin "+first+" --replace", "is damaged")
+				for _, d := range []*device{server, f.nas} {
+					w.expect(d, exitDone, "get "+first+"/thesis --no-serve")
+					if d.readFiles()["thesis"] != files["Docs/thesis"] {
+						t.Error("the intact file has not come back")
+					}
+				}
+				if ending == "drain" {
+					f.replaceServer(server)
+					return
+				}
+				w.expect(f.nas, exitDone, "unpin "+first)
+				time.Sleep(time.Minute)
+				w.refute(w.expect(f.nas, exitDone, "status"), problem)
+			})
+		})
+	}
 }

@@ -235,7 +235,13 @@ func (r *Replicator) keepVersionsInNewEpoch(history []pinset.Binding, versions [
 const versionsListedMax = 200
 
 // ListVersions returns the versions of a name of which this member has an intact replica, newest first.
-func (r *Replicator) ListVersions(state *pinset.State, lookup string) (list []report.Version) {
+func (r *Replicator) ListVersions(state *pinset.State, lookup string) []report.Version {
+	intact, _ := r.ListVersionsByHealth(state, lookup)
+	return intact
+}
+
+// ListVersionsByHealth is like ListVersions, and also returns those with a damaged replica.
+func (r *Replicator) ListVersionsByHealth(state *pinset.State, lookup string) (intact, damaged []report.Version) {
 	history := state.History(lookup)
 	ids := map[content.ID]bool{}
 	for _, b := range history {
@@ -247,15 +253,23 @@ func (r *Replicator) ListVersions(state *pinset.State, lookup string) (list []re
 	removal := findRemoval(history)
 	for id := range ids {
 		x, here := r.Copies.Replica(id)
-		if !here || x.Damaged {
+		if !here {
 			continue
+		}
+		list := &intact
+		if x.Damaged {
+			list = &damaged
 		}
 		for _, l := range r.findLabels(state, id) {
 			if l.Lookup == lookup {
-				list = append(list, report.Version{Binding: l.describe(x), Original: l.Original, IsRemoved: l.Index < removal.Index})
+				*list = append(*list, report.Version{Binding: l.describe(x), Original: l.Original, IsRemoved: l.Index < removal.Index})
 			}
 		}
 	}
+	return sortAndLimit(intact), sortAndLimit(damaged)
+}
+
+func sortAndLimit(list []report.Version) []report.Version {
 	slices.SortFunc(list, func(a, b report.Version) int { return cmp.Compare(b.Index, a.Index) })
 	if len(list) > versionsListedMax {
 		list = slices.Delete(list, versionsListedMax/2, len(list)-versionsListedMax/2)

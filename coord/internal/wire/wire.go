@@ -241,6 +241,8 @@ type Answer struct {
 	CopiesVersions bool         `json:"copies_versions,omitempty"` // as a holder, it copies earlier versions, and keeps them for a year
 	Declined       []content.ID `json:"declined,omitempty"`        // versions that it does not copy, usually for lack of room
 	Cramped        bool         `json:"cramped,omitempty"`         // it has room for the current version, but for no earlier one
+	// DamagedVersions are apart from Versions, so that no peer takes them for copies.
+	DamagedVersions []report.Version `json:"damaged_versions,omitempty"`
 
 	Record *node.Envelope      `json:"record,omitempty"` // for joins: the founding record
 	Epochs []record.KnownEpoch `json:"epochs,omitempty"` // for joins: the records of later epochs
