@@ -137,6 +137,7 @@ type versionKey struct {
 
 func (cl *Client) newVersionPoll(name share.Name, now currentVersion) *versionPoll {
 	p := &versionPoll{cl: cl, now: now, lookup: name.Lookup(), found: map[versionKey]*Version{}}
+	p.result.Declined = map[Peer][]content.ID{}
 	if now.IsCurrent {
 		p.history = []Binding{now.Binding}
 		p.found[versionKey{now.ID, now.Version.Index}] = new(now.Version)
@@ -224,6 +225,7 @@ func (p *versionPoll) addAnswer(member Peer, a wire.Answer, isValid bool) (found
 	if a.CopiesVersions {
 		p.result.Copying = append(p.result.Copying, member)
 	}
+	p.result.Declined[member] = a.Declined
 	if a.Cramped {
 		p.result.Cramped = append(p.result.Cramped, member)
 	}

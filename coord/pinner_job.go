@@ -112,6 +112,7 @@ type PinJob struct {
 	here   pinnedHere
 	checks originalChecks
 	owned  ownedPin
+	before Versions // what the members had when the name was replaced
 }
 
 func (pn *Pinner) beginPinOfPath(ctx context.Context, group GroupID, req PinOrder) (*PinJob, error) {
@@ -204,6 +205,9 @@ func (pn *Pinner) recordAndPin(ctx context.Context, g Known, job *PinJob) error 
 		job.readHealth(ctx, job.client, req.Wait)
 	}
 	job.Replacement = r.describe(ctx)
+	if r.versions != nil && !req.Brief {
+		job.before = r.versions()
+	}
 	return nil
 }
 
@@ -283,6 +287,7 @@ func (job *PinJob) readRetention(ctx context.Context) {
 	mayBeOld := func(holder Peer) bool { return !slices.Contains(versions.Copying, holder) }
 	job.KeepsYear = len(job.Holders) > 0 && !slices.ContainsFunc(job.Holders, mayBeOld)
 	job.Cramped = versions.LacksRoom()
+	job.Evicted = pinning.ListEvicted(job.before, versions)
 }
 
 // Close hands the pin over to Pinner.Run. It must be called even if ctx has ended.

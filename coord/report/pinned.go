@@ -57,6 +57,8 @@ type Replacement struct {
 	KeepsYear bool `json:"keeps_year,omitempty"`
 	// true: no holder that is online has space for an earlier version beside this one
 	Cramped bool `json:"cramped,omitempty"`
+	// dates of the earlier versions that the members that are online have deleted for room during the request
+	Evicted []time.Time `json:"evicted,omitempty"`
 	// members that run an older program, and may delete a replaced version at once
 	Outdated []Peer `json:"outdated,omitempty"`
 }

@@ -3,6 +3,7 @@ package report
 import (
 	"slices"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -34,6 +35,8 @@ type Versions struct {
 	// Copying are members that are newer than 0.3.0. Only they copy and repair earlier versions, and keep one a month for a year.
 	Copying []Peer
 	Cramped []Peer // members that have room for the current version, but for no earlier one
+	// Declined has for each member the versions that it has deleted or does not copy, usually for lack of room.
+	Declined map[Peer][]content.ID
 	Freshness
 }
 

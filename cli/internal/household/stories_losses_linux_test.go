@@ -70,3 +70,18 @@ func TestLossOfOneFileLeavesItsVersionListed(t *testing.T) {
 		})
 	}
 }
+
+func TestLossOfAVersionForRoomIsNamed(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann := w.foundFamily("--capacity", "1M").addLaptop("ann", "")
+		pin := func(size int, patterns ...string) string {
+			time.Sleep(time.Minute)
+			w.writeDocument(filepath.Join(ann.dir, "Photos", "album"), size)
+			return w.expect(ann, exitDone, "pin Photos --replace --replicas 1 --wait", patterns...)
+		}
+		pin(600 << 10)
+		date := w.capture(ann, "pins Photos", `(\w+ [-\d]+ \d+:\d+)`)
+		w.refute(pin(1<<10)+pin(1<<10), "lack of room")
+		pin(600<<10, "deleted the version of "+date+" for lack of room")
+	})
+}
