@@ -75,6 +75,7 @@ func (r *Replicator) keepScrubbing(ctx context.Context) error {
 			select {
 			case <-tick:
 			case <-r.urgent:
+			case <-awaitNextRetry(again):
 			case <-ctx.Done():
 				return nil
 			}
@@ -92,6 +93,21 @@ func (r *Replicator) keepScrubbing(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// awaitNextRetry returns nil if no attempt lies ahead. The first repair after a start often fails, because the other members are not
+// connected yet, and a member that runs only briefly would not live to see the next tick.
+func awaitNextRetry(retryAt map[content.ID]time.Time) <-chan time.Time {
+	var next time.Duration
+	for _, at := range retryAt {
+		if wait := time.Until(at); wait >= 0 && (next == 0 || wait < next) {
+			next = wait + time.Millisecond
+		}
+	}
+	if next == 0 {
+		return nil
+	}
+	return time.After(next)
 }
 
 // chooseScrubRetry lets unpinned content wait longer each time, because a damaged version may stay for a year.
