@@ -85,6 +85,39 @@ func (a *archive) findStored(wanted content) map[*device]string {
 	return paths
 }
 
+func (a *archive) countPlainVersions(server *device) (count int) {
+	for word, files := range a.pinned {
+		if strings.Contains(word, "Documents") && a.findStored(files["diary.txt"].content)[server] != "" {
+			count++
+		}
+	}
+	return count
+}
+
+// With more servers than copies, each new version may get other holders.
+func TestHistoryDoesNotFollowEachNewVersion(t *testing.T) {
+	tellStory(t, func(w *world) {
+		a := w.foundArchive()
+		a.spendNight()
+		first := a.ann.readFiles()["Documents/diary.txt"]
+		pinAgain := func(folder string) map[*device]string {
+			a.editAndPin(folder, "")
+			time.Sleep(settleTime)
+			return a.findStored(first)
+		}
+		before := pinAgain("Documents")
+		for range 4 {
+			for _, folder := range []string{"Letters", "Documents"} {
+				for server := range pinAgain(folder) {
+					if before[server] == "" {
+						t.Fatal("the first version was copied, although it had enough copies")
+					}
+				}
+			}
+		}
+	})
+}
+
 func TestVersionsSurviveNewServers(t *testing.T) {
 	tellStory(t, func(w *world) {
 		a := w.foundArchive()
@@ -121,6 +154,8 @@ func TestThirtyNightsOnChangingServers(t *testing.T) {
 			case 14:
 				doomed = a.rotOneCopy(a.pinned[promised[0]]["diary.txt"].content)
 				a.rotOneCopy(common)
+			case 21:
+				time.Sleep(2 * time.Minute) // on other nights the servers run for seconds, which may not suffice for a repair
 			case 22:
 				if copies := len(a.findStored(common)); copies < 2 {
 					t.Errorf("a file of all versions has %d intact copies a week after one has rotted", copies)
@@ -133,8 +168,10 @@ func TestThirtyNightsOnChangingServers(t *testing.T) {
 		}
 		time.Sleep(cleaningTime)
 		listed := a.listWords()
-		if len(listed) > 2*(len(promised)+2) { // also an eighth day, and the last one of a month
-			t.Errorf("thinned versions have come back: %v", listed)
+		for _, server := range a.servers { // each thins its own versions, so together they may list more
+			if stored := a.countPlainVersions(server); stored > 8+5+2 { // days, weeks and months
+				t.Errorf("a server stores %d versions, so thinned ones have come back", stored)
+			}
 		}
 		for _, word := range promised {
 			copies := len(a.findStored(a.pinned[word]["diary.txt"].content))

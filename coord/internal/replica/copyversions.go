@@ -100,7 +100,7 @@ func (r *Replicator) copyVersions(ctx context.Context, s *survey, wanted []repor
 	skipped := r.ListDeclined(s.lookup)
 	newer := s.history[0].ID
 	for _, v := range wanted {
-		isUnwelcome := s.isCurrent(v) || slices.Contains(skipped, v.ID)
+		isUnwelcome := s.isCurrent(v) || slices.Contains(skipped, v.ID) || !s.needsHolders(v)
 		if isUnwelcome && !r.Copies.Has(v.ID) {
 			continue
 		}

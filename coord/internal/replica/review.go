@@ -11,11 +11,11 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// The earlier versions of a name belong on the holders of its current version. The log says nothing about that, because a member
+// The holders of a name's current version look after its earlier ones. The log says nothing about that, because a member
 // of an earlier release stops at a command that it does not know. Instead, each member reviews a name when it starts, and when the
 // name, its holders or the members change. It asks the others which versions they have (survey.go), and then
 //
-//	as a holder    copies those that it lacks, after the pins and while it has room (copyversions.go)
+//	as a holder    copies those with too few copies, after the pins and while it has room (copyversions.go)
 //	otherwise      lets its own go when the holders have proved theirs (handover.go)
 //
 // A review that leaves nothing to do is not repeated, so an idle group is silent.

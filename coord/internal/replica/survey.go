@@ -123,8 +123,25 @@ func (s *survey) listCopies(id content.ID) []pinset.Peer {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.answers)), func(member pinset.Peer) bool { return !s.hasCopy(member, id) })
 }
 
-// listTakers returns the holders of the name that lack a version, and are able to copy it from a member.
+// needsHolders reports whether the holders of the name should copy a version. One with enough lasting copies stays where it is,
+// because each new version may get other holders, and the whole history would follow it every night.
+func (s *survey) needsHolders(v report.Version) bool {
+	copies := s.listCopies(v.ID)
+	if s.isPinned(v) || slices.ContainsFunc(copies, s.isLeaving) {
+		return true
+	}
+	lasting := slices.DeleteFunc(copies, func(member pinset.Peer) bool {
+		isPlanned := slices.Contains(s.place.Holders, member) || slices.Contains(s.place.Reserve, member)
+		return !isPlanned || !s.answers[member].CopiesVersions
+	})
+	return len(lasting) < s.place.Wanted
+}
+
+// listTakers returns the holders of the name that should copy a version from a member, and are able to.
 func (s *survey) listTakers(v report.Version, from pinset.Peer) (takers []pinset.Peer) {
+	if !s.needsHolders(v) {
+		return nil
+	}
 	for _, holder := range s.place.Holders {
 		a := s.answers[holder]
 		isAble := a.CopiesVersions && !slices.Contains(a.Declined, v.ID)
