@@ -46,10 +46,18 @@ func (x *Index) enterWinner(p names.Path, winner, loser Version) {
 }
 
 // winsConflict reports whether a stays in place in a conflict with b. A directory beats a file, and a file a deletion. Of two
-// files, the later one wins.
+// files, an empty one loses, and otherwise the earlier one.
+//
+// Release 0.3.0 only compares the times. If it has decided the same conflict the other way, each result names the other in Was. Its
+// rule then applies, so that the devices do not overrule each other for ever.
 func winsConflict(a, b Version) bool {
 	if !IsFile(a.ID) || !IsFile(b.ID) {
 		return a.ID == Dir || b.ID.IsZero()
+	}
+	isDisputed := a.Was == b.ID && b.Was == a.ID
+	isOneEmpty := (a.Size == 0) != (b.Size == 0)
+	if isOneEmpty && !isDisputed {
+		return b.Size == 0
 	}
 	return cmp.Or(cmp.Compare(a.Time, b.Time), bytes.Compare(a.ID[:], b.ID[:])) > 0
 }

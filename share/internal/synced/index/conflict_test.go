@@ -113,3 +113,41 @@ func TestDevicesWithTheSameStampsAgree(t *testing.T) {
 		t.Errorf("files = %q, want the photo, which nobody has deleted on the phone", files)
 	}
 }
+
+var (
+	writtenNote = Version{ID: content.Root([]byte("text")), Size: 4, Time: 1}
+	emptyNote   = Version{ID: content.Root(nil), Time: 2}
+)
+
+func TestEmptyFileDoesNotTakeTheName(t *testing.T) {
+	for _, knowsOther := range []bool{false, true} {
+		ann, bob := New(1), New(2)
+		ann.Edit("note", writtenNote)
+		if knowsOther { // but has not saved it yet
+			learnFrom(bob, ann)
+		}
+		bob.Edit("note", emptyNote)
+		if files := meetAll(t, ann, bob); len(files) != 2 || ann.Get("note").ID != writtenNote.ID {
+			t.Errorf("files = %q, and the note is %+v; want the written one, and a copy", files, ann.Get("note"))
+		}
+	}
+}
+
+func TestDecisionOfAnEarlierReleaseIsNotOverruled(t *testing.T) {
+	ann, earlier := New(1), New(2)
+	ann.Edit("note", writtenNote)
+	earlier.Edit("note", emptyNote)
+	written := ann.Get("note")
+	learnFrom(ann, earlier)
+
+	// What 0.3.0 does at the same time.
+	earlier.Known.Add(written.Stamp)
+	earlier.enterConflictCopy("note", written)
+	earlier.enterWinner("note", earlier.Get("note"), written)
+
+	learnFrom(ann, earlier)
+	hasText := func(p names.Path) bool { return ann.Get(p).ID == writtenNote.ID }
+	if ann.Get("note").ID != emptyNote.ID || !slices.ContainsFunc(ann.Copies(), hasText) {
+		t.Errorf("ann has %v, want the other device's choice, and a copy with the text", maps.Collect(ann.All()))
+	}
+}
