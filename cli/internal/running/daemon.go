@@ -23,6 +23,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/sending"
 	"github.com/p2pshare/p2pshare/cli/internal/service"
+	"github.com/p2pshare/p2pshare/cli/internal/sharing"
 	"github.com/p2pshare/p2pshare/cli/internal/syncing"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
@@ -171,6 +172,8 @@ func noteNews(ctx context.Context, con *console.Console, s *config.Settings, own
 	})
 	offersChanged := library.OffersChanged()
 	offers := sending.NoteNewOffers(con, s, library, nil)
+	followedChanged := library.FollowingChanged()
+	questions := sharing.NoteFollowQuestions(con, library.Following(), nil)
 	notes := syncing.NewNotes(con)
 	var foldersChanged <-chan struct{} // nil while a look is due
 	look := time.After(syncNoteDelay)
@@ -185,6 +188,9 @@ func noteNews(ctx context.Context, con *console.Console, s *config.Settings, own
 		case <-offersChanged:
 			offersChanged = library.OffersChanged()
 			offers = sending.NoteNewOffers(con, s, library, offers)
+		case <-followedChanged:
+			followedChanged = library.FollowingChanged()
+			questions = sharing.NoteFollowQuestions(con, library.Following(), questions)
 		case <-foldersChanged:
 			foldersChanged, look = nil, time.After(syncNoteDelay)
 		case <-look:

@@ -51,6 +51,9 @@ func (n *Notes) printState(d *control.SyncedDir, noted *notedFolder, now time.Ti
 		noted.blockedSince, noted.cause = time.Time{}, ""
 	}
 	cause := fmt.Sprint(d.State, d.ProblemKey, d.ProblemValues["why_key"])
+	if d.State == share.FollowAsking { // a busy folder is not up to date between two questions
+		cause += fmt.Sprint(d.ProblemValues["of"])
+	}
 	if !d.IsBlocked() || cause == noted.cause {
 		return false
 	}
