@@ -20,9 +20,9 @@ import (
 func TestFollowAsksBeforeItRemovesMuch(t *testing.T) {
 	t.Parallel()
 	f := startFollowing(t)
-	f.write(f.from, tree{"a": "1", "b": "2", "c": "3", "d": "4", "e": "5"})
+	f.write(f.from, tree{"a": "1", "b": "2", "c": "3", "d": "4", "e": "5", "f": "7"})
 	f.update(t.Context())
-	for _, name := range []string{"a", "b", "d", "e"} {
+	for _, name := range []string{"a", "b", "d", "e", "f"} {
 		os.Remove(filepath.Join(f.from, name))
 	}
 	f.write(f.from, tree{"c": "3, changed", "new": "6"})
@@ -30,10 +30,10 @@ func TestFollowAsksBeforeItRemovesMuch(t *testing.T) {
 	if err := f.update(t.Context()); !errors.As(err, &question) {
 		t.Fatalf("the update returns %v, want a question", err)
 	}
-	f.holds(tree{"a": "1", "b": "2", "c": "3, changed", "old/c": "3", "d": "4", "e": "5", "new": "6"}) // only the removal waits
+	f.holds(tree{"a": "1", "b": "2", "c": "3, changed", "old/c": "3", "d": "4", "e": "5", "f": "7", "new": "6"}) // only the removal waits
 	question.Accept(&f.record)
 	f.update(t.Context())
-	want := tree{"old/a": "1", "old/b": "2", "c": "3, changed", "old/c": "3", "old/d": "4", "old/e": "5", "new": "6"}
+	want := tree{"old/a": "1", "old/b": "2", "c": "3, changed", "old/c": "3", "old/d": "4", "old/e": "5", "old/f": "7", "new": "6"}
 	f.holds(want)
 
 	for _, name := range []string{"c", "new"} { // files that are replaced by as many others are no loss
@@ -45,7 +45,7 @@ func TestFollowAsksBeforeItRemovesMuch(t *testing.T) {
 	if err := f.update(t.Context()); err != nil {
 		t.Errorf("after all files were replaced: %v", err)
 	}
-	f.holds(tree{"old/a": "1", "old/b": "2", "old/c": "33, changed", "old/d": "4", "old/e": "5", "old/new": "6", "c2": "c", "new2": "new"})
+	f.holds(tree{"old/a": "1", "old/b": "2", "old/c": "33, changed", "old/d": "4", "old/e": "5", "old/f": "7", "old/new": "6", "c2": "c", "new2": "new"})
 }
 
 // numberFiles returns files in dir whose contents differ from each other, and from those of other directories.
@@ -126,11 +126,11 @@ func (f *following) updateWithoutQuestion() {
 func TestFollowKeepsAskingUntilTheFilesReturn(t *testing.T) {
 	t.Parallel()
 	f := startFollowing(t)
-	november, december := numberFiles("november", 4), numberFiles("december", 9)
+	november, december := numberFiles("november", 5), numberFiles("december", 9)
 	f.write(f.from, joinTrees(november, tree{"note": "note"}))
 	f.updateWithoutQuestion()
 	f.withdraw("november")
-	f.asks("has removed more than half of 5 files")
+	f.asks("has removed more than half of 6 files")
 
 	f.write(f.from, december)
 	f.withdraw("note")
@@ -138,14 +138,35 @@ func TestFollowKeepsAskingUntilTheFilesReturn(t *testing.T) {
 	if err := f.bob.lib.catalog.PutFollowed(&f.record); err != nil {
 		t.Fatal(err)
 	}
-	f.asks("has removed more than half of 5 files")
+	f.asks("has removed more than half of 6 files")
 	f.holds(joinTrees(november, december, tree{"old/note": "note"}))
 
-	f.write(f.from, tree{"november/0": november["november/0"], "november/1": november["november/1"]})
-	f.asks("has removed 2 of 5 files")
+	f.write(f.from, tree{"november/0": november["november/0"], "november/1": november["november/1"], "november/4": november["november/4"]})
+	f.asks("has removed 2 of 6 files")
 	f.write(f.from, tree{"november/2": november["november/2"], "moved": november["november/3"]})
 	f.updateWithoutQuestion()
 	f.withdraw("november/0") // the question has forgotten it
+	f.updateWithoutQuestion()
+}
+
+// forgetArrivals makes the records like those of release 0.3.0, whose files count as having been there for long.
+func (f *following) forgetArrivals() {
+	var records []catalog.FollowedFile
+	for record, err := range f.bob.lib.catalog.FollowedFiles(f.record.Key) {
+		f.must(err)
+		record.Arrived = 0
+		records = append(records, record)
+	}
+	f.must(f.bob.lib.catalog.ChangeFollowedFiles(f.record.Key, records, nil))
+}
+
+func TestFollowDoesNotAskAboutAsManyNewFiles(t *testing.T) {
+	t.Parallel()
+	f := startFollowing(t)
+	f.write(f.from, numberFiles("monday", 6))
+	f.updateWithoutQuestion()
+	f.withdraw("monday")
+	f.write(f.from, numberFiles("tuesday", 6))
 	f.updateWithoutQuestion()
 }
 
@@ -155,6 +176,7 @@ func TestFollowAcceptsOnlyWhatItHasAskedAbout(t *testing.T) {
 	photos, letters := numberFiles("photos", 6), numberFiles("letters", 3)
 	f.write(f.from, joinTrees(photos, letters))
 	f.updateWithoutQuestion()
+	f.forgetArrivals()
 	f.withdraw("photos")
 	f.asks("has removed more than half of 9 files")
 	f.withdraw("letters")
@@ -172,13 +194,13 @@ func TestFollowAcceptsOnlyWhatItHasAskedAbout(t *testing.T) {
 func TestFollowAsksBeforeItEmptiesMuch(t *testing.T) {
 	t.Parallel()
 	f := startFollowing(t)
-	first, second := numberFiles("first", 2), numberFiles("second", 2)
+	first, second := numberFiles("first", 3), numberFiles("second", 3)
 	f.write(f.from, joinTrees(first, second, tree{"note": "note"}))
 	f.updateWithoutQuestion()
 	f.write(f.from, emptyFiles(first))
 	f.updateWithoutQuestion()
 	f.write(f.from, joinTrees(emptyFiles(second), tree{"note": "edited"}))
-	question := f.asks("has emptied more than half of 5 files")
+	question := f.asks("has emptied more than half of 7 files")
 	others := joinTrees(emptyFiles(first), markAsOld(first), tree{"note": "edited", "old/note": "note"})
 	f.holds(joinTrees(others, second))
 
@@ -204,17 +226,17 @@ func TestFollowTakesOverTheQuestionOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	for _, accepted := range []bool{false, true} {
 		f := startFollowing(t)
-		photos := numberFiles("photos", 3)
+		photos := numberFiles("photos", 5)
 		f.write(f.from, joinTrees(photos, tree{"note": "note"}))
 		f.updateWithoutQuestion()
 		f.withdraw("photos")
-		f.write(f.from, numberFiles("new", 3))
-		f.record.Losses, f.record.Unfinished, f.record.Most, f.record.MostAt = catalog.Losses{}, true, 4, time.Now()
+		f.write(f.from, numberFiles("new", 5))
+		f.record.Losses, f.record.Unfinished, f.record.Most, f.record.MostAt = catalog.Losses{}, true, 6, time.Now()
 		if err := f.bob.lib.catalog.PutFollowed(&f.record); err != nil {
 			t.Fatal(err)
 		}
 		if !accepted {
-			f.asks("has removed more than half of 4 files")
+			f.asks("has removed more than half of 6 files")
 			continue
 		}
 		version, err := f.ann.lib.Add(t.Context(), f.from, AddOptions{})

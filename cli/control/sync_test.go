@@ -48,14 +48,14 @@ func (l *live) syncing(t *testing.T) {
 		t.Fatalf("the joined folder is %+v", joined)
 	}
 	events, _ := follow(t, ctx, l.client)
-	if err := os.Remove(filepath.Join(joined.Dir, "a.txt")); err != nil {
+	if err := errors.Join(os.RemoveAll(filepath.Join(joined.Dir, ".p2pshare-old")), os.Remove(filepath.Join(joined.Dir, "a.txt"))); err != nil {
 		t.Fatal(err)
 	}
 	var now Syncing
-	for len(now.Dirs) == 0 || now.Dirs[0].State != share.FollowAsking {
+	for len(now.Dirs) == 0 || now.Dirs[0].ProblemKey != "sync.disk_missing" {
 		events.next("sync", &now)
 	}
-	if d := listed(t, "synced", l.client.Synced(ctx))[0]; d.ProblemKey != "sync.most_vanished" || d.ProblemValues["of"] != 1.0 {
+	if d := listed(t, "synced", l.client.Synced(ctx))[0]; d.State != share.FollowAsking || d.ProblemValues["of"] != 1.0 {
 		t.Errorf("the folder that asks is %+v", d)
 	}
 	if st := must(l.client.Status(ctx))(t); st.Synced != 1 || st.SyncedWaiting != 1 || len(st.SyncedProblems) != 1 || !st.SyncedProblems[0].IsSyncQuestion() {

@@ -18,7 +18,7 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	flags, _ := lab.LANFlags(t)
 	here, ann := lab.NewPeer(t, flags...), lab.NewPeer(t, flags...)
 	photos, mine := filepath.Join(ann.Dir, "photos"), filepath.Join(here.Dir, "p2pshare", "photos", "mine.jpg")
-	for _, name := range []string{"a.jpg", "b.jpg", "c.jpg"} {
+	for _, name := range []string{"a.jpg", "b.jpg", "c.jpg", "e.jpg", "f.jpg"} {
 		lab.WriteRandom(t, filepath.Join(photos, name), 1000, name)
 	}
 	lab.WriteRandom(t, mine, 1000, "mine")
@@ -44,14 +44,14 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 		t.Error("the user could follow his own folder")
 	}
 	b.Enter(`#people-list [aria-label="Keep up to date: photos"]`)
-	shows("up to date", "shared by Ann's laptop · 3 files · 2.9 KiB")
+	shows("up to date", "shared by Ann's laptop · 5 files · 4.9 KiB")
 	followed := filepath.Join(here.Dir, "p2pshare", "photos (2)")
 	lab.CheckSameFile(t, filepath.Join(photos, "a.jpg"), filepath.Join(followed, "a.jpg"))
 	checkAllLooks(b, "followed")
 
 	lab.WriteRandom(t, filepath.Join(photos, "a.jpg"), 2000, "another")
 	lab.WriteRandom(t, filepath.Join(photos, "d.jpg"), 1000, "d.jpg")
-	shows("up to date", " · 4 files · 4.9 KiB")
+	shows("up to date", " · 6 files · 6.8 KiB")
 	lab.CheckSameFile(t, filepath.Join(photos, "a.jpg"), filepath.Join(followed, "a.jpg"))
 
 	if err := os.Remove(filepath.Join(followed, "b.jpg")); err != nil {
@@ -59,14 +59,14 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	}
 	shows("incomplete", "b.jpg is missing here.")
 	b.Enter(`#followed [aria-label="Get the missing files: photos"]`)
-	shows("up to date", " · 4 files · 4.9 KiB")
+	shows("up to date", " · 6 files · 6.8 KiB")
 	lab.CheckSameFile(t, filepath.Join(photos, "b.jpg"), filepath.Join(followed, "b.jpg"))
 
 	searchOnWeb(b, `"photos"`)
 	b.Enter(`#found [aria-label="Keep up to date: photos"]`)
 	b.Await("the same row", `!document.getElementById('followed').hidden && document.querySelectorAll('#followed-list > li').length === 1`)
 
-	for _, name := range []string{"a.jpg", "b.jpg", "c.jpg"} {
+	for _, name := range []string{"a.jpg", "b.jpg", "c.jpg", "e.jpg", "f.jpg"} {
 		if err := os.Remove(filepath.Join(photos, name)); err != nil {
 			t.Fatal(err)
 		}

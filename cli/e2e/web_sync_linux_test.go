@@ -18,7 +18,7 @@ func TestPageSyncsFolder(t *testing.T) {
 	flags, _ := lab.LANFlags(t)
 	ann := newOwner(t, b, habit{"en", appearances[0]}, lab.NewPeer(t, flags...), "ann-laptop")
 	bob := newOwner(t, b, habit{"fr", appearances[1]}, lab.NewPeer(t, flags...), "bob-pc")
-	lost := []string{"a.txt", "b.txt", "c.txt", "d.txt"}
+	lost := []string{"a.txt", "b.txt", "c.txt", "d.txt", "e.txt"}
 	for _, name := range append(lost, hostileName) {
 		ann.write(t, 1000, "notes", name)
 	}
@@ -72,7 +72,7 @@ func TestPageSyncsFolder(t *testing.T) {
 		}
 	}
 	bob.at("The folder {} needs your decision").press("Show")
-	bob.seesMatch(`^4 fichiers sur 6 ont disparu`)
+	bob.seesMatch(`^5 fichiers sur 7 ont disparu`)
 	bob.check("sync-question")
 	bob.press("Restore the files")
 	bob.seesMatch(`^` + bob.translate("up to date") + `$`)

@@ -174,6 +174,7 @@ func (w *World) answer(m *machine, answer string) {
 			}
 		}
 	}
+	m.accepted = m.accepted || answer == "accept"
 	if m.Answer(answer) {
 		w.count["answers "+answer]++
 	}

@@ -50,7 +50,7 @@ func (w *World) damageFile(m *machine, local, kind string, damage func(f *os.Fil
 	after, err := os.Stat(m.path(local))
 	must(m.t, err)
 	if !after.ModTime().Equal(before.ModTime()) {
-		m.setTime(local, before.ModTime())
+		must(m.t, os.Chtimes(m.path(local), before.ModTime(), before.ModTime())) // the system would report one time alone as a write
 	}
 }
 

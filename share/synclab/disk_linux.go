@@ -121,6 +121,9 @@ func (w *World) emptyFolder(m *machine) {
 	w.breakDisks(m, func() func() {
 		w.forgetDevice(m)
 		how := pickOne(w.Rand, []string{"folders", "folders with their old versions", "files"})
+		if m.accepted || w.countAgreedFiles(m) < handful {
+			how = "folders with their old versions" // only that is sure to raise the question
+		}
 		if how == "files" && !m.Earlier {
 			m.emptyAllFiles()
 		} else {
@@ -140,6 +143,20 @@ func (w *World) emptyFolder(m *machine) {
 			w.answer(m, "restore")
 		}
 	})
+}
+
+// handful is the number of vanished files from which the manual promises a question.
+const handful = 5
+
+// countAgreedFiles returns the number of texts that a folder has had since the last quiet phase.
+func (w *World) countAgreedFiles(m *machine) int {
+	agreed := map[text]bool{}
+	for _, it := range m.look() {
+		if it.text != 0 && w.agreed[it.text] > 0 {
+			agreed[it.text] = true
+		}
+	}
+	return len(agreed)
 }
 
 func (m *machine) deleteAllFiles(withOld bool) {

@@ -24,6 +24,7 @@ func (w *followWorld) awaitFollowers() {
 			if s.State == share.FollowAsking && m.held == nil {
 				w.record(m.machine, "accepts %q", s.Problem)
 				m.simulated().Accept()
+				m.accepted = true
 			}
 			return cmp.Or(
 				m.describeFalseState(s, published, folder),

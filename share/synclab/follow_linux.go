@@ -159,7 +159,8 @@ func (w *followWorld) loseMostFiles() {
 		return
 	}
 	for _, m := range w.followers {
-		if maps.Equal(m.readFolder(), before) { // otherwise people can't tell what is most of its files
+		expectsQuestion := !m.accepted && len(listTexts(m.path(photosDir))) >= handful
+		if expectsQuestion && maps.Equal(m.readFolder(), before) { // otherwise people can't tell what is most of its files
 			m.held = maps.Clone(before)
 			maps.DeleteFunc(m.held, func(local string, sum digest) bool { return sum == noFile || !isWithin(local, photosDir) })
 		}

@@ -161,13 +161,16 @@ func (w *requestWorld) checkVerifyRepairs(m *machine) {
 	}
 }
 
-// cutPhoto shortens a photo, often while the daemon is off.
+// cutPhoto shortens a photo while the daemon is off, as it is during the check of a disk.
 func (w *requestWorld) cutPhoto(m *machine, local string) {
 	before, n := w.noteMoment(m), readText(m.path(local))
 	if w.IntN(2) == 0 {
 		m.Kill()
+	} else {
+		m.TurnOff()
 	}
 	w.cutFile(m, local)
+	w.Pause(time.Second)
 	w.checkDamageIsHarmless(n, local, before)
 }
 

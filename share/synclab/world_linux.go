@@ -71,6 +71,7 @@ type machine struct {
 	left     bool   // it has stopped syncing the folder
 	outdated bool   // its data directory was restored, and it has not caught up with another device since
 	joins    bool   // it has joined, and has not been up to date since
+	accepted bool   // its person has accepted a loss, and no longer expects a question about recent files
 	forgot   bool   // its person has deleted or set back its journal since the last quiet phase
 }
 

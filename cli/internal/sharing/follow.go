@@ -32,8 +32,9 @@ missing, edited or damaged here. The same command again gets the missing files.
 
 Your own changes are safe. A file that you edited stays, and the new version is saved
 beside it. Files that the publisher replaces or deletes are kept for 30 days in
-DIR/.p2pshare-old. If more than half of them vanish or become empty, they stay until
-you run follow --accept DIR.
+DIR/.p2pshare-old. If most files, and at least five, vanish or become empty,
+they stay until you run follow --accept DIR. After that, only files that have
+been there for 30 days count.
 
 The daemon does this, also after a restart. Without a daemon the command runs until
 Ctrl-C.`,

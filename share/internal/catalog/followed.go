@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/losses"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"go.etcd.io/bbolt"
@@ -91,6 +92,7 @@ type Losses struct {
 	Accepted string       `json:"accepted,omitempty"` // the ID of the last question that the user has accepted
 	AskedAt  time.Time    `json:"asked_at,omitzero"`  // when files were last held back
 	Emptied  int64        `json:"emptied,omitempty"`  // number of files that were emptied here since Followed.MostAt
+	Settled  losses.Tally `json:"settled,omitzero"`
 }
 
 // LossQuestion is a question about removed or emptied files. The zero value means that there is none.
@@ -137,6 +139,8 @@ type FollowedFile struct {
 	Damaged content.ID `json:"damaged,omitzero"`
 	// Orphaned is true if the publisher has removed the file, and the record stays only because the file may be damaged here.
 	Orphaned bool `json:"orphaned,omitempty"`
+	// Arrived is when the file came into the directory.
+	Arrived losses.Arrival `json:"arrived,omitempty"`
 
 	Path string `json:"-"` // local path in the followed directory, with '/'
 }

@@ -160,7 +160,7 @@ func (u *Update) makeUncertainRecords(records map[string]*catalog.FollowedFile, 
 			continue
 		}
 		if w.Beside == "" {
-			w = &catalog.FollowedFile{Path: path, Next: cmp.Or(w.Next, w.ID), Origin: max(w.Origin, origin), Asked: w.Asked}
+			w = &catalog.FollowedFile{Path: path, Next: cmp.Or(w.Next, w.ID), Origin: max(w.Origin, origin), Asked: w.Asked, Arrived: w.Arrived}
 		}
 		doubted[path] = w
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/losses"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 )
 
@@ -23,6 +24,7 @@ func (u *Update) recordPlannedWrites(ctx context.Context) error {
 			next.ID, next.Identity, next.Origin = s.ID, s.Found, s.Origin
 		}
 		next.Next, next.Beside, next.Dir = t.Entry.ID, t.Beside, false
+		next.Arrived = u.findArrival(t)
 		u.batch.put = append(u.batch.put, next)
 		if err := u.flushIfFull(ctx); err != nil {
 			return err
@@ -33,6 +35,14 @@ func (u *Update) recordPlannedWrites(ctx context.Context) error {
 	return err
 }
 
+// findArrival returns since when the directory has had the file of a target.
+func (u *Update) findArrival(t *placing.Target) losses.Arrival {
+	if w := u.written[t.Local]; w != nil && !w.Dir {
+		return w.Arrived
+	}
+	return u.arrivals.DateNewPath(t.Entry.ID, u.Now)
+}
+
 func (u *Update) absolutePath(local string) string {
 	return filepath.Join(u.Record.Dir, filepath.FromSlash(local))
 }
@@ -40,7 +50,7 @@ func (u *Update) absolutePath(local string) string {
 // recordSaved records that a local file now has the publisher's version.
 func (u *Update) recordSaved(t *placing.Target, outboard *content.Outboard, origin catalog.Origin) {
 	w := catalog.FollowedFile{Path: t.Local, ID: t.Entry.ID, Identity: t.Identity, Beside: t.Beside, Origin: origin,
-		Executable: t.Entry.Executable, Time: t.Attrs.Mtime}
+		Executable: t.Entry.Executable, Time: t.Attrs.Mtime, Arrived: u.findArrival(t)}
 	if old := u.written[t.Local]; old == nil || *old != w {
 		u.batch.put = append(u.batch.put, w)
 	}

@@ -44,7 +44,8 @@ func (u *Update) holdBackLosses(ctx context.Context) (asked, err error) {
 		return nil, err
 	}
 	f := u.Record
-	guard := &losses.Guard{MostFor: mostFor, BurstFor: burstFor, Most: int64(f.Most), MostAt: f.MostAt, Asked: losses.Doubts{}, AskedAt: f.Losses.AskedAt}
+	guard := &losses.Guard{MostFor: mostFor, BurstFor: burstFor, Most: int64(f.Most), MostAt: f.MostAt, Asked: losses.Doubts{}, AskedAt: f.Losses.AskedAt,
+		Settled: f.Losses.Settled}
 	stored := f.Losses
 	if guard.IsMostOutdated(u.Now) {
 		stored.Emptied = 0
@@ -63,16 +64,26 @@ func (u *Update) holdBackLosses(ctx context.Context) (asked, err error) {
 	if u.mayHaveUnstoredQuestion() { // files that the publisher has added since must not answer it
 		after = min(after, before-losses.Count(r.doubts))
 	}
+	isWorkingFolder := stored.Accepted != ""
+	var settled losses.Doubts
+	if isWorkingFolder {
+		settled = losses.SelectSettled(r.doubts, func(p names.Path) losses.Arrival { return u.written[string(p)].Arrived }, u.Now)
+		guard.EndUnlessHoldsAny(settled)
+	}
 	loss := guard.Weigh(r.doubts, before, after, u.Now)
+	isAccident := loss.IsOfMost() && !loss.IsOfFew()
+	if u.Changed != nil && (isAccident || guard.IsAsking()) {
+		return nil, errWhole // the unchanged files may have the same contents
+	}
+	if isAccident && isWorkingFolder {
+		isAccident = guard.TakesMostSettled(settled, func() int64 { return u.countSettledLeft(r.doubts) }, u.Now)
+	}
 	next := catalog.LossQuestion{Of: before}
-	if loss.IsOfMost() || loss.Continues() {
+	if isAccident || loss.Continues() {
 		if !guard.IsAsking() {
 			next = catalog.LossQuestion{Of: loss.Most, Earlier: loss.CountEarlier()}
 		}
 		guard.Ask(r.doubts, loss.Left, u.Now)
-	}
-	if guard.IsAsking() && u.Changed != nil {
-		return nil, errWhole // the unchanged files may have the same contents
 	}
 	if stored.Open, err = u.storeHeldFiles(ctx, guard, r.returned, next); err != nil {
 		return nil, err
@@ -82,7 +93,12 @@ func (u *Update) holdBackLosses(ctx context.Context) (asked, err error) {
 			stored.Emptied++
 		}
 	}
-	stored.AskedAt, stored.Known = guard.AskedAt, true
+	for p := range settled {
+		if !guard.Holds(p) && u.written[string(p)].Next.IsZero() {
+			guard.NoteSettledLoss(u.Now)
+		}
+	}
+	stored.AskedAt, stored.Settled, stored.Known = guard.AskedAt, guard.Settled, true
 	f.Most, f.MostAt, f.Losses = int(guard.Most), guard.MostAt, stored
 	changedHere := u.settleLeftovers(stored.Open.ID)
 	if !guard.IsAsking() {
@@ -127,6 +143,18 @@ func (u *Update) findRemovals(ctx context.Context) (removals, error) {
 		}
 	}
 	return r, nil
+}
+
+// countSettledLeft returns the number of settled files that keep some content. It needs all records.
+func (u *Update) countSettledLeft(doubts losses.Doubts) (left int64) {
+	for local, w := range u.written {
+		isPublished := u.isFile[local] || u.ids[w.ID]
+		stays := isPublished && w.Beside == "" && !doubts[names.Path(local)]
+		if stays && w.Identity.Size > 0 && w.Arrived.IsSettled(u.Now) {
+			left++
+		}
+	}
+	return left
 }
 
 func isEmptyFile(w *catalog.FollowedFile) bool {

@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
+	"github.com/p2pshare/p2pshare/share/internal/losses"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -55,6 +56,7 @@ type Update struct {
 	// beside has the publisher's versions that were saved beside edited files, by the paths of these.
 	beside map[string][]*catalog.FollowedFile
 
+	arrivals   losses.Arrivals // of the files in gone
 	departures placing.Departures
 	leftovers  []leftover
 
@@ -84,6 +86,10 @@ func (u *Update) Run(ctx context.Context) error {
 		return err
 	}
 	removed := slices.Clone(u.gone)
+	u.arrivals = losses.Arrivals{}
+	for _, s := range removed {
+		u.arrivals[s.ID] = u.written[s.Path].Arrived
+	}
 	asked, err := u.holdBackLosses(ctx)
 	if err != nil {
 		return err

@@ -4,6 +4,8 @@
 // Before each change of a folder, the caller passes the files that would be lost to [Guard.Weigh]. If the result is an accident,
 // the caller calls [Guard.Ask], and leaves these files as they are while [Guard.Holds] reports them. Only an answer, or the
 // return of a file, takes the file out of the question. New files and the passing of time do not.
+//
+// The question protects a collection, not a folder that files pass through. collection.go tells them apart.
 package losses
 
 import (
@@ -36,6 +38,7 @@ type Guard struct {
 	MostAt  time.Time
 	Asked   Doubts    // the files that wait for an answer
 	AskedAt time.Time // when Asked has last grown
+	Settled Tally
 }
 
 // Loss is the size of a change.
@@ -49,6 +52,9 @@ type Loss struct {
 
 // IsOfMost reports whether more than half of the files are gone.
 func (l Loss) IsOfMost() bool { return l.Lost > 0 && 2*l.Left < l.Most }
+
+// IsOfFew reports whether too few files are gone for a question, even with those of earlier steps.
+func (l Loss) IsOfFew() bool { return l.Lost+l.CountEarlier() < FilesMin }
 
 // Continues reports whether the loss that the user is asked about goes on. A single file is no sign of that.
 func (l Loss) Continues() bool { return l.AskedJustNow && l.Lost > 1 }
@@ -85,6 +91,7 @@ func isWithin(since, now time.Time, span time.Duration) bool {
 // Ask holds back the doubts of the last call of Weigh, and keeps the map. Later losses are compared with the files that are left.
 func (g *Guard) Ask(doubts Doubts, left int64, now time.Time) {
 	g.Asked, g.AskedAt, g.Most = doubts, now, left
+	g.Settled = Tally{}
 }
 
 // IsAsking reports whether any file waits for an answer.

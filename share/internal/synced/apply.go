@@ -17,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/losses"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
@@ -74,6 +75,8 @@ type update struct {
 	done    int64                // number of changes that were made
 	fetches bool                 // the files are downloaded, and not renamed
 	again   bool                 // an ignore file has changed, so that other files may be wanted now
+
+	arrivals losses.Arrivals // of the files that the update removes
 }
 
 func (up *updater) newUpdate(root *os.Root) *update {
@@ -176,6 +179,7 @@ func (u *update) carryOut(ctx context.Context, gone, wanted []names.Path) (_, _ 
 	for _, p := range gone {
 		u.carryTakenRights(move{from: p, to: u.state.Get(p).Next})
 	}
+	u.rememberArrivals(gone)
 	renamed, err := u.renameDirs(ctx, gone, wanted)
 	if renamed {
 		u.rules = u.disk.newRules(u.Root, func(report.Problem) {})
@@ -412,6 +416,7 @@ func (u *update) countDone(local string) {
 func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, origin catalog.Origin) {
 	p, absolute := u.paths[t], u.makeAbsolute(t.Local)
 	now := state.LocalFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.Here.Get(p).Name, Own: origin != catalog.Written}
+	now.Arrived = u.findArrival(p, now.ID)
 	u.store.setLocalFile(p, state.WithModes(now, u.state.Get(p), t.Mode))
 	u.shared = append(u.shared, catalog.HashedFile{Path: absolute, Record: catalog.FileRecord{ID: t.Entry.ID, Identity: t.Identity}, Outboard: outboard})
 	delete(u.dropped, absolute)

@@ -11,7 +11,7 @@
 //
 //  1. The system reports the path. When the folder is quiet, the scanner adds it to the schedule (scan.go, schedule.go).
 //  2. A scan finds that the file differs from its record (walk.go), and hashes it (read.go). The catalog now serves it.
-//  3. The lossGuard holds the change back if it looks like part of an accident (question.go, guard.go).
+//  3. The lossGuard holds the change back if it looks like part of an accident (question.go, guard.go, arrivals.go).
 //  4. scan.enterFound puts a new version into the index (enter.go), and the store writes the journals (store.go).
 //  5. The board rings (board.go), so Ann's exchange tells Bob's that there are news (serve.go). Bob's asks for them (pull.go).
 //  6. Bob's loop scans first, so that it knows his own changes. Then it merges the news into its index.

@@ -42,6 +42,7 @@ func (s *scan) enterChanges(whole bool) error {
 	s.markRenamedCopiesGone()
 	s.findSuccessors()
 	s.findDoubtfulChanges()
+	s.dateArrivals()
 	ignored := s.findIgnoredInGoneDirs()
 	carried := s.findAbsentInRenamedDirs(ignored)
 	var dropped []string
@@ -76,6 +77,7 @@ func (s *scan) enterChanges(whole bool) error {
 		return err
 	}
 	s.guard.forgetEnteredAnswers(s.isLeftForLater)
+	s.forgetEnteredWrites()
 	if entered {
 		s.board.announceChanges()
 	}
@@ -283,7 +285,8 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	case isEdit:
 		v := index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Mode: mode, By: s.syncer.readName(),
 			Time: disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info)).Mtime}
-		v.Intact, v.Redated = e.intact, index.IsFile(was.ID) && mayPassForUnchanged(was.Identity, now.Identity)
+		v.Intact = e.intact
+		v.Redated = e.keptTimeInEdit || index.IsFile(was.ID) && mayPassForUnchanged(was.Identity, now.Identity)
 		if wanted.ID == was.ID && index.IsFile(was.ID) && now.Identity.Mtime == was.Identity.Mtime {
 			v.Time = wanted.Time // this disk may have rounded it, and earlier releases must see that it has stayed
 		}

@@ -37,10 +37,12 @@ type vanishings struct {
 	since   map[names.Path]time.Time // the deleted and emptied files that are not entered yet
 	last    time.Time                // when the last of them was noticed
 	emptied map[names.Path]bool      // since losses.MostAt, and entered
+	settled losses.Doubts            // in a working folder: the settled files among the doubts of the last scan
 
 	losses     losses.Guard // has the files of the open question
 	before, of int64        // for its text: the losses that were entered before it, and the number of files that these have left
 	ofBackup   bool
+	ofFault    bool                  // see loss.mayBeFault
 	answered   map[names.Path]Answer // the changes that are not entered yet, of those that it was about
 
 	added map[names.Path]bool // the files that were downloaded since a scan has last known all changes
@@ -93,7 +95,12 @@ type scanFacts struct {
 func (lg *lossGuard) reviewScan(root *os.Root, facts scanFacts) error {
 	askedBeforeRestart := !lg.losses.IsAsking() && len(lg.answered) == 0 && lg.store.getRecord().Asked
 	lg.dropAnsweredDoubts(facts)
+	lacksJournal := len(facts.doubts) > 0 && (lg.store.lacksJournal() || lg.store.hasOtherJournal(root)) // it may have gone during the walk
+	if lg.store.getRecord().LossAccepted {
+		lg.reviewSettledFiles(facts, lacksJournal)
+	}
 	l := lg.weighLoss(facts)
+	l.lacksJournal = lacksJournal
 	l.askedBeforeRestart = askedBeforeRestart
 	if verdict := judgeLoss(l); verdict != lossIsOrdinary {
 		if !facts.whole { // more may have vanished, which the answer must cover as well
@@ -134,6 +141,7 @@ func (lg *lossGuard) weighLoss(facts scanFacts) loss {
 	before := lg.store.state.Counted - lg.countEmptied(now)
 	size := lg.losses.Weigh(facts.doubts, before, before-facts.doubts.countLost(), now)
 	return loss{
+		isRoutine:         lg.isRoutine(size, facts, now),
 		lost:              size.Lost,
 		left:              size.Left - facts.outdated,
 		most:              size.Most - facts.outdated,
@@ -142,6 +150,36 @@ func (lg *lossGuard) weighLoss(facts scanFacts) loss {
 		emptiedByCrash:    size.Lost > 0 && facts.hasLostItsData(),
 		onlyDownloadsLeft: size.Lost > 0 && lg.wasEmptiedDuringDownload(facts),
 	}
+}
+
+// reviewSettledFiles finds the settled files that a working folder lacks, and ends the question if its own are back.
+func (lg *lossGuard) reviewSettledFiles(facts scanFacts, lacksJournal bool) {
+	findArrival := func(p names.Path) losses.Arrival { return lg.store.state.Here.Get(p).Arrived }
+	lg.settled = losses.SelectSettled(facts.doubts, findArrival, time.Now())
+	if !lg.ofFault && !lacksJournal && lg.answering == "" {
+		lg.losses.EndUnlessHoldsAny(lg.settled)
+	}
+}
+
+// isRoutine reports whether a loss needs no question, even if it takes most files.
+func (lg *lossGuard) isRoutine(size losses.Loss, facts scanFacts, now time.Time) bool {
+	if lg.store.getRecord().LossAccepted {
+		return !lg.losses.TakesMostSettled(lg.settled, func() int64 { return lg.countSettledLeft(facts, now) }, now)
+	}
+	size.Lost += facts.outdated // they have vanished as well
+	size.Left -= facts.outdated
+	return size.IsOfFew()
+}
+
+// countSettledLeft returns the number of settled files that keep some content. It leaves out those that wait for a newer version.
+func (lg *lossGuard) countSettledLeft(facts scanFacts, now time.Time) (left int64) {
+	for p, file := range lg.store.state.Here.All() {
+		counts := state.CountsAsLossIfGone(p, file) && file.Identity.Size > 0 && file.Arrived.IsSettled(now)
+		if counts && !facts.doubts[p] && lg.store.state.Get(p).ID == file.ID {
+			left++
+		}
+	}
+	return left
 }
 
 // countEmptied returns the number of files that were emptied lately, and are still empty.
@@ -185,11 +223,17 @@ func (lg *lossGuard) askAbout(facts scanFacts, l loss) {
 		lg.of = l.left + l.lost + facts.outdated
 		lg.before = l.measure().CountEarlier()
 		lg.ofBackup = l.fromBackup && !l.measure().IsOfMost()
+		lg.ofFault = false
 	}
+	lg.ofFault = lg.ofFault || l.mayBeFault()
 	lg.losses.Ask(facts.doubts, l.left, time.Now())
 }
 
 func (lg *lossGuard) applyAnswer(root *os.Root) {
+	accepts := lg.answering == Accept || lg.answering == acceptVanished
+	if accepts && lg.losses.IsAsking() && !lg.ofBackup {
+		lg.store.saveLossAccepted()
+	}
 	for p := range lg.losses.Asked {
 		lg.answered[p] = lg.answering
 		lg.since[p] = time.Time{} // due at once
@@ -250,7 +294,12 @@ func (lg *lossGuard) trackPendingDeletions(vanished map[names.Path]bool, delay t
 func (lg *lossGuard) noteDelay() { lg.delayed = true }
 
 // noteEntered records that a scan has entered what is at a path.
-func (lg *lossGuard) noteEntered(p names.Path) { delete(lg.since, p) }
+func (lg *lossGuard) noteEntered(p names.Path) {
+	delete(lg.since, p)
+	if lg.settled[p] && !lg.isAnswered(p) {
+		lg.losses.NoteSettledLoss(time.Now())
+	}
+}
 
 // noteEmptied records that a scan has entered the loss of all bytes of a file.
 func (lg *lossGuard) noteEmptied(p names.Path) { lg.emptied[p] = true }

@@ -1,6 +1,7 @@
 package synced
 
 import (
+	"maps"
 	"path"
 	"time"
 
@@ -8,30 +9,67 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // Other bytes with the same time may be damage; see placing/doubt.go. Only the device that sees a file change knows whether its time has
 // stayed, because disks round times, and git's files get other ones. So it says that in the version, and the others keep what they have.
+// The system reports no write for damage. So a change with such a report is an edit, for example that of a tag editor.
 
-// findDoubtfulChanges sets foundFile.intact. It follows findSuccessors.
+func (sn *scanner) noteWrite(local string) {
+	if sn.written == nil {
+		sn.written = map[string]bool{}
+	}
+	sn.written[local] = true
+}
+
+// forgetEnteredWrites keeps only the reports about the files that a later scan enters.
+func (s *scan) forgetEnteredWrites() {
+	maps.DeleteFunc(s.written, func(local string, _ bool) bool { return !s.isLeftForLater(s.state.ParseLocalPath(local)) })
+}
+
+// isEditedByProgram reports whether a program has written to a file since its record was made. The system also reports a write when
+// an update sets the time of a file, so the report proves nothing for such a file.
+func (s *scan) isEditedByProgram(local string, was state.LocalFile) bool {
+	return s.written[local] && was.Touched == 0
+}
+
+// findDoubtfulChanges sets foundFile.intact and keptTimeInEdit. It follows findSuccessors.
 func (s *scan) findDoubtfulChanges() {
 	s.findDamagedSuccessors()
 	for _, e := range s.found {
 		was := s.state.Here.Get(e.path)
-		e.noteIfDoubtful(was.ID, was.Identity)
+		e.noteIfTimeStayed(was, s.isEditedByProgram(e.local, was))
 	}
 	for _, g := range s.gone {
 		if g.next != nil {
-			g.next.noteIfDoubtful(g.was.ID, g.was.Identity)
+			g.next.noteIfTimeStayed(g.was, s.isMovedAndEdited(g))
 		}
 	}
 }
 
-func (e *foundFile) noteIfDoubtful(id content.ID, was disk.Identity) {
-	hasOtherBytes := index.IsFile(id) && index.IsFile(e.now.ID) && e.now.ID != id
-	if hasOtherBytes && placing.HasTimeStayed(was, e.now.Identity) {
-		e.intact = id
+// isMovedAndEdited reports whether a program has written to a file under its old or new name. Making a copy is no edit, because the
+// original may be damaged.
+func (s *scan) isMovedAndEdited(g goneFile) bool {
+	if s.isEditedByProgram(g.local, g.was) {
+		return true
+	}
+	if !s.isEditedByProgram(g.next.local, g.was) {
+		return false
+	}
+	same, certain := s.isSameFile(g.was.Identity, g.next.place)
+	return same && certain
+}
+
+func (e *foundFile) noteIfTimeStayed(was state.LocalFile, isEdit bool) {
+	hasOtherBytes := index.IsFile(was.ID) && index.IsFile(e.now.ID) && e.now.ID != was.ID
+	switch {
+	case !hasOtherBytes || was.Identity.Mtime != e.now.Identity.Mtime:
+	case isEdit:
+		e.keptTimeInEdit = true
+	case placing.HasTimeStayed(was.Identity, e.now.Identity):
+		e.intact = was.ID
 	}
 }
 

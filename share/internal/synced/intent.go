@@ -89,6 +89,7 @@ func (u *update) completePlacing(ctx context.Context, p names.Path, from string)
 	now := state.WithModes(state.LocalFile{ID: v.ID, Name: was.Name, Own: placing.IsOwn(from)}, v, v.Mode)
 	now.Identity = disk.Identity{Size: v.Size, Mtime: v.Time, Ctime: disk.CtimeUnknown}
 	now.DiskMode = 0 // the umask may have limited it
+	now.Arrived = u.findArrival(p, now.ID)
 	u.store.setLocalFile(p, now)
 	if was.ID.IsZero() {
 		u.guard.noteDownloadedBeforeCrash(p)

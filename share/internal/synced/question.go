@@ -15,7 +15,7 @@ import (
 // If more than half of the files vanish, are emptied or become older, a disk may be missing, or the user may have made a
 // mistake. These changes are then held back until they are undone, or the user has answered. All other changes go on, unless the
 // journal has vanished as well, because the folder may then be the empty place of a disk. The scan collects the facts in this file,
-// and the lossGuard (guard.go) does the rest.
+// and the lossGuard (guard.go) does the rest. Package losses has the exceptions for few files and for working folders.
 
 // holdBackDoubtfulChanges takes the changes that the user is asked about out of the scan, and applies the user's answer.
 func (s *scan) holdBackDoubtfulChanges(whole bool) error {
@@ -44,7 +44,7 @@ func (s *scan) hasLostItsData() bool {
 	return slices.ContainsFunc(s.found, func(e *foundFile) bool {
 		was := s.state.Here.Get(e.path)
 		isDoubtful := isEmptied(e.path, e.info, was) && placing.HasTimeStayed(was.Identity, disk.IdentityOf(e.info))
-		return isDoubtful && !s.guard.holds(e.path) && !s.isBeingSaved(e)
+		return isDoubtful && !s.guard.holds(e.path) && !s.isEditedByProgram(e.local, was) && !s.isBeingSaved(e)
 	})
 }
 

@@ -237,3 +237,11 @@ func (st *store) saveQuestionPending(asked bool) {
 		st.saveRecord()
 	}
 }
+
+// saveLossAccepted records that the user has accepted a loss in this folder.
+func (st *store) saveLossAccepted() {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.record.LossAccepted = true
+	st.saveRecord()
+}

@@ -48,6 +48,7 @@ type scanner struct {
 	offSince         time.Time       // the changes that the first scan finds may be as old as this
 	compared         bool            // a scan has ended since the state was loaded, so a joining device has only the files in late left
 	late             map[string]bool // local paths that the scan of a joining device had to skip
+	written          map[string]bool // local paths for which the system has reported a write that is not entered yet; may be nil
 }
 
 // unreadFiles are the entries whose changes the scans could not enter yet. Updates leave them alone.
@@ -97,6 +98,8 @@ type foundFile struct {
 	unread    error           // why it was not read
 	inherited state.LocalFile // if it was moved here: its record at the old path, for the modes
 	intact    content.ID      // see index.Version
+
+	keptTimeInEdit bool // a program has written to it, and has set its time back
 }
 
 // goneFile is a file or directory that is no longer on the disk.
@@ -118,6 +121,9 @@ func (sn *scanner) takeNotifications() {
 	}
 	for local, written := range sn.tree.Take() {
 		sn.schedule.scanPath(local, written)
+		if written {
+			sn.noteWrite(local)
+		}
 	}
 }
 

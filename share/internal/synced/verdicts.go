@@ -49,6 +49,8 @@ type loss struct {
 	left int64 // the files that stay
 	most int64 // the largest number of files lately
 
+	isRoutine          bool // few files are gone, or a working folder keeps its settled ones
+	lacksJournal       bool
 	askedBeforeRestart bool
 	askedJustNow       bool
 	fromBackup         bool
@@ -71,10 +73,11 @@ const (
 
 // judgeLoss decides whether a loss may reach the other devices without a question.
 func judgeLoss(l loss) lossVerdict {
+	matters := !l.isRoutine || l.lacksJournal
 	switch {
 	case l.lost <= 0:
 		return lossIsOrdinary
-	case l.measure().IsOfMost():
+	case l.measure().IsOfMost() && matters:
 		return lossOfMost
 	case l.askedBeforeRestart:
 		return lossUnanswered
@@ -82,12 +85,17 @@ func judgeLoss(l loss) lossVerdict {
 		return lossByBackup
 	case l.emptiedByCrash:
 		return lossByCrash
-	case l.onlyDownloadsLeft:
+	case l.onlyDownloadsLeft && matters:
 		return lossOfEarlier
 	case l.measure().Continues():
 		return lossContinues
 	}
 	return lossIsOrdinary
+}
+
+// mayBeFault reports whether a disk, a backup or a crash may have caused the loss. A restart has forgotten the cause.
+func (l loss) mayBeFault() bool {
+	return l.lacksJournal || l.fromBackup || l.emptiedByCrash || l.askedBeforeRestart
 }
 
 func (l loss) measure() losses.Loss {

@@ -39,6 +39,10 @@ func TestJudgeLoss(t *testing.T) {
 		{lost: 1, left: 9, most: 10, onlyDownloadsLeft: true}:  lossOfEarlier,
 		{lost: 1, left: 9, most: 10, askedJustNow: true}:       lossIsOrdinary,
 		{lost: 2, left: 8, most: 10, askedJustNow: true}:       lossContinues,
+
+		{lost: 1, most: 1, isRoutine: true, onlyDownloadsLeft: true}: lossIsOrdinary,
+		{lost: 1, most: 1, isRoutine: true, lacksJournal: true}:      lossOfMost,
+		{lost: 1, most: 1, isRoutine: true, fromBackup: true}:        lossByBackup,
 	})
 }
 

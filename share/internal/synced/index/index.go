@@ -61,7 +61,7 @@ type Version struct {
 	// Intact is the content that the file had before it got other bytes and kept its time, which may be damage. If the file was also
 	// moved, the deletion of its old path has it too.
 	Intact content.ID `json:"intact,omitzero"`
-	// Redated is true if the file has got a new time on its disk, although Time may look like that of the version before.
+	// Redated is true if the file has got a new time on its disk, if only for a moment, although Time may look like that of the version before.
 	Redated bool `json:"redated,omitempty"`
 
 	// Staged is a digest of what an index of git stages; 0: it is another file, or that is unknown.

@@ -131,3 +131,26 @@ func TestDamagedFileLeavesTheIntactOneKept(t *testing.T) {
 		}
 	}
 }
+
+func TestReportedWriteIsAnEditAlthoughTheTimeStays(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs a report of each write, and that open files wait")
+	}
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"song": "old title", "track": "no name"}))
+	retag := func(local, text, renamed string) {
+		before := bob.stat(local).ModTime()
+		file, err := os.OpenFile(bob.path(local), os.O_WRONLY, 0)
+		must(t, err)
+		defer file.Close()
+		_, err = file.WriteString(text)
+		must(t, errors.Join(err, os.Chtimes(bob.path(local), before, before)))
+		bob.rename(local, renamed)
+	}
+	retag("song", "new title", "song")
+	retag("track", "a waltz", "waltz")
+	awaitFiles(t, with(filler, tree{"song": "new title", "waltz": "a waltz"}), ann, bob)
+	if old := ann.listOld(); strings.Contains(old, "yours") {
+		t.Errorf("ann's old versions are %s, want only those that expire", old)
+	}
+}

@@ -65,12 +65,40 @@ func TestNothingSpreadsWhenMostFilesVanish(t *testing.T) {
 	ann.remove("1", "2", "3")
 	files = with(files, tree{"1": "", "2": "", "3": ""})
 	awaitFiles(t, files, ann, bob)
-	ann.remove("4")
+	ann.remove("4", "5")
 	ann.awaitState(share.FollowAsking)
 	bob.awaitStatus("the question of ann", func(s share.Synced) bool { return s.Devices[0].Asks })
 	awaitFiles(t, files, bob)
 	ann.answer(share.SyncAccept)
-	awaitFiles(t, with(files, tree{"4": ""}), ann, bob)
+	awaitFiles(t, tree{"news": "meanwhile"}, ann, bob)
+
+	// From now on recent files do not count, unless the journal vanishes with them.
+	for _, withJournal := range []bool{false, true} {
+		ann.write(filler)
+		awaitFiles(t, with(filler, tree{"news": "meanwhile"}), ann, bob)
+		ann.stop()
+		ann.remove("1", "2", "3", "4", "5")
+		if withJournal {
+			ann.remove(".p2pshare-old")
+		}
+		ann.start()
+		if withJournal {
+			ann.answer(share.SyncAccept)
+		}
+		awaitFiles(t, tree{"news": "meanwhile"}, ann, bob)
+	}
+}
+
+func TestFewFilesOnlyAskIfTheirDiskMayBeMissing(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	ann.remove("1", "2", "3", "4")
+	awaitFiles(t, tree{"5": "five"}, ann, bob)
+	ann.stop()
+	ann.remove("5", ".p2pshare-old")
+	ann.start()
+	ann.answer(share.SyncRestore)
+	awaitFiles(t, tree{"5": "five"}, ann, bob)
 }
 
 // syncthing#10216.
@@ -124,9 +152,10 @@ func TestRestoredBackupCatchesUpAfterTheAnswer(t *testing.T) {
 
 func TestOlderFilesLeadToTheQuestion(t *testing.T) {
 	t.Parallel()
-	ann, bob := startPair(t, filler)
+	files := with(filler, tree{"6": "six"})
+	ann, bob := startPair(t, files)
 	ann.stop()
-	for _, name := range []string{"1", "2", "3"} {
+	for _, name := range []string{"1", "2", "3", "5", "6"} {
 		ann.write(tree{name: "an old version of " + name})
 		must(t, os.Chtimes(ann.path(name), time.Now(), time.Now().Add(-time.Hour)))
 	}
@@ -134,7 +163,7 @@ func TestOlderFilesLeadToTheQuestion(t *testing.T) {
 	must(t, os.Chtimes(ann.path("4"), time.Now(), time.Now().Add(-time.Hour)))
 	ann.start()
 	ann.answer(share.SyncRestore)
-	awaitFiles(t, filler, ann, bob)
+	awaitFiles(t, files, ann, bob)
 	if old := ann.listOld(); !strings.Contains(old, "yours/2=an old version of 2") {
 		t.Errorf("old versions: %s; want the older files in yours", old)
 	}
@@ -260,7 +289,7 @@ func TestQuestionHoldsBackOnlyItsFiles(t *testing.T) {
 func TestEmptiedFilesCountAsVanished(t *testing.T) {
 	t.Parallel()
 	ann, bob := startPair(t, filler)
-	emptied := tree{"1": "", "2": "", "3": "", "4": "four", "5": "five"}
+	emptied := tree{"1": "", "2": "", "3": "", "4": "", "5": ""}
 	for _, answer := range []share.SyncAnswer{share.SyncRestore, share.SyncAccept} {
 		ann.stop()
 		ann.write(emptied)
@@ -354,7 +383,7 @@ func TestFileThatWaitsToBeRestoredIsAskedAboutAgain(t *testing.T) {
 	t.Parallel()
 	ann, bob := startPair(t, filler)
 	ann.stop()
-	ann.write(tree{"1": "", "2": "", "3": ""})
+	ann.write(tree{"1": "", "2": "", "3": "", "4": "", "5": ""})
 	open, err := os.OpenFile(ann.path("1"), os.O_WRONLY, 0)
 	must(t, err)
 	defer open.Close()

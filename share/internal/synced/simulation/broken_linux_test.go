@@ -37,6 +37,12 @@ var brokenRules = []brokenRule{
 		faults, "does not ask about its empty folder|of the 4 files in archive"},
 	{"follow asks no question", "losses/losses.go", "return l.Lost > 0 && ", "return !isBroken && l.Lost > 0 && ",
 		follow, "nobody has answered its question"},
+	{"few files raise the question", "losses/losses.go", "< FilesMin }", "< FilesMin && !isBroken }",
+		routines, "needs answer number 1"},
+	{"new files count", "losses/collection.go", ">= settledAfter", ">= settledAfter || isBroken",
+		routines, "needs answer number 2"},
+	{"an answer ends the protection", "losses/collection.go", "return lost > 0 && ", "return !isBroken && lost > 0 && ",
+		routines, "does not ask about the album"},
 	{"a device verifies what it frees", "synced/holdings.go", "h.disclaimed[p] > 0", "h.disclaimed[p] > 0 && !isBroken",
 		requests, "loses its last copy|is on no disk"},
 }

@@ -44,12 +44,13 @@ var (
 	requests    = kind{"requests", (*synclab.World).RunRequests, 1, 12}
 	mishaps     = kind{"mishaps", (*synclab.World).RunMishaps, 1, 3}
 	follow      = kind{"follow", (*synclab.World).RunFollow, 1, 5}
+	routines    = kind{"routines", (*synclab.World).RunRoutine, 1, 4}
 )
 
 // kinds are chosen by the remainder of the seed.
 var kinds = [16]kind{
 	faults, tightDisks, kills, follow,
-	faults, tightDisks, mishaps, requests,
+	faults, routines, mishaps, requests,
 	faults, tightDisks, mishaps, follow,
 	faultsApart, tightDisks, mishaps, follow,
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/losses"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/pathtree"
@@ -24,6 +25,7 @@ type LocalFiles struct {
 type usualFields struct {
 	id                              content.ID
 	identity                        disk.Identity
+	arrived                         losses.Arrival
 	mode, diskMode                  fs.FileMode
 	executable, seemExecutable, own bool
 	rare                            bool // LocalFiles.rare has the record
@@ -44,11 +46,13 @@ func (l *LocalFiles) unpack(p names.Path, u usualFields) LocalFile {
 }
 
 func (u usualFields) unpack() LocalFile {
-	return LocalFile{ID: u.id, Identity: u.identity, Mode: u.mode, DiskMode: u.diskMode, Executable: u.executable, SeemExecutable: u.seemExecutable, Own: u.own}
+	return LocalFile{ID: u.id, Identity: u.identity, Mode: u.mode, DiskMode: u.diskMode, Executable: u.executable, SeemExecutable: u.seemExecutable, Own: u.own,
+		Arrived: u.arrived}
 }
 
 func packLocalFile(f LocalFile) usualFields {
-	return usualFields{id: f.ID, identity: f.Identity, mode: f.Mode, diskMode: f.DiskMode, executable: f.Executable, seemExecutable: f.SeemExecutable, own: f.Own}
+	return usualFields{id: f.ID, identity: f.Identity, mode: f.Mode, diskMode: f.DiskMode, executable: f.Executable, seemExecutable: f.SeemExecutable, own: f.Own,
+		arrived: f.Arrived}
 }
 
 func (l *LocalFiles) set(p names.Path, f LocalFile) {

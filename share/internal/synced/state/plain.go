@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/losses"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/plainjson"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -30,7 +31,8 @@ func appendPlainLine(b []byte, p names.Path, v index.Version, f LocalFile) (line
 	}
 	b = plainjson.AppendBool(plainjson.AppendBool(b, "x", f.Executable), "disk_x", f.SeemExecutable)
 	b = plainjson.AppendInt(plainjson.AppendInt(b, "mode", int64(f.Mode)), "disk_mode", int64(f.DiskMode))
-	return append(plainjson.AppendBool(b, "own", f.Own), '}', '}', '\n'), true
+	b = plainjson.AppendInt(plainjson.AppendBool(b, "own", f.Own), "arrived", int64(f.Arrived))
+	return append(b, '}', '}', '\n'), true
 }
 
 // decodePlainLine decodes a line that appendPlainLine may have written. ok is false for other lines.
@@ -47,6 +49,7 @@ func decodePlainLine(text []byte) (l JournalLine, ok bool) {
 		}
 		f.Executable, f.SeemExecutable = r.ReadBool("x"), r.ReadBool("disk_x")
 		f.Mode, f.DiskMode, f.Own = r.ReadMode("mode"), r.ReadMode("disk_mode"), r.ReadBool("own")
+		f.Arrived = losses.Arrival(r.ReadInt("arrived"))
 		r.Expect("}")
 	}
 	r.Expect("}")

@@ -9,7 +9,7 @@ import (
 
 var plainLine = `{"path":"dir/a","version":{"stamp":"a1.2","id":"b3:` + strings.Repeat("1a", 32) + `","was":"b3:` + strings.Repeat("f", 64) +
 	`","size":3,"mode":420,"time":1,"by":"ann"},"here":{"id":"b3:` + strings.Repeat("2b", 32) +
-	`","identity":{"Dev":0,"Ino":18446744073709551615,"Size":3,"Mtime":-5,"Ctime":-9223372036854775808},"x":true,"disk_x":true,"mode":420,"disk_mode":384,"own":true}}`
+	`","identity":{"Dev":0,"Ino":18446744073709551615,"Size":3,"Mtime":-5,"Ctime":-9223372036854775808},"x":true,"disk_x":true,"mode":420,"disk_mode":384,"own":true,"arrived":1798761600}}`
 
 // checkPlainLine compares both directions with encoding/json.
 func checkPlainLine(t *testing.T, text string) {

@@ -95,6 +95,8 @@ type Record struct {
 	PausedUntil time.Time `json:"paused_until,omitzero"`
 	// Asked is true from the question about vanished files until all are back, or the user has answered.
 	Asked bool `json:"asked,omitempty"`
+	// LossAccepted is true once the user has accepted a loss. It makes this a working folder; see package losses.
+	LossAccepted bool `json:"loss_accepted,omitempty"`
 	// AddedSince is the ctime of the first file that was downloaded since a scan has last known all changes;
 	// 0: there is none, or the system has no ctimes.
 	AddedSince int64 `json:"added_since,omitempty"`

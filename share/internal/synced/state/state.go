@@ -15,6 +15,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/losses"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/pathtree"
@@ -39,6 +40,8 @@ type LocalFile struct {
 	Touched int64 `json:"touched,omitempty"` // the time of the last version with index.Version.Touched that the file has got
 
 	Own bool `json:"own,omitempty"` // no other device may ever have had the content, so its old version is kept for ever
+
+	Arrived losses.Arrival `json:"arrived,omitempty"` // only for a file
 
 	Excluded bool    `json:"excluded,omitempty"` // see markExcluded in ../ignore.go
 	Git      GitWork `json:"git,omitzero"`
