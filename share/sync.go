@@ -196,8 +196,8 @@ func (l *Library) awaitUpdateEnd(ctx context.Context, dir string, phase report.P
 	}
 }
 
-// SettleSync scans the synced folder dir, and waits until it is the same here and on the devices that are online, or until they can
-// get no further. The state of the result and its devices say which of the two it is. A device counts as online if it has answered
+// SettleSync exchanges the changes that the synced folder dir has now, here and on the devices that are online. The state of the
+// result and its devices say whether these have arrived, and ignore later ones. A device counts as online if it has answered
 // after since, even if it has gone again; zero: during this call. Only the field Progress of o is used. It needs Run.
 //
 // It is for p2pshare itself, and may change.

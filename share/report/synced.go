@@ -37,6 +37,8 @@ type Synced struct {
 	NowhereSize int64 `json:"nowhere_size,omitempty"`
 	// number of files on this device that no other one keeps, because they all have freed or excluded them
 	OnlyHere int64 `json:"only_here,omitempty"`
+	// only after settling: the first 20 of those, as paths in the folder
+	OnlyHerePaths []names.Path `json:"only_here_paths,omitempty"`
 	// this device leaves files to the others, or will do so with new files at the top of the folder; known only while it syncs
 	Partial bool `json:"partial,omitempty"`
 
@@ -108,6 +110,9 @@ type SyncedDevice struct {
 
 	Waits bool `json:"waits,omitempty"` // it is online, and has changes that it can't send yet
 	Asks  bool `json:"asks,omitempty"`  // it is online, and its user has to answer a question
+
+	// only after settling: it was online, but has not confirmed a scan of its folder, so its newest changes may be missing
+	Unchecked bool `json:"unchecked,omitempty"`
 
 	Reading bool `json:"reading,omitempty"` // it sends the files of a new folder when it has read them all
 

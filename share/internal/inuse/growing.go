@@ -22,7 +22,8 @@ const (
 	purgeEvery = time.Minute
 )
 
-var errGrowing = newInUseError("entry.growing", "a program may still be writing it; it is sent when it has not changed for %d seconds", restFor/time.Second)
+// ErrGrowing is the problem of a file that is not at rest yet. It matches ErrInUse.
+var ErrGrowing = newInUseError("entry.growing", "a program may still be writing it; it is sent when it has not changed for %d seconds", restFor/time.Second)
 
 // Look is what one look at a file shows.
 type Look struct {
@@ -62,7 +63,7 @@ type growth struct {
 	baseAt time.Time
 }
 
-// CheckAtRest returns errGrowing if a file may be incomplete.
+// CheckAtRest returns ErrGrowing if a file may be incomplete.
 func (g *GrowingFiles) CheckAtRest(local string, l Look, now time.Time) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -74,7 +75,7 @@ func (g *GrowingFiles) CheckAtRest(local string, l Look, now time.Time) error {
 	is := was.advance(l, now)
 	g.files[local] = is
 	if is.waits && now.Sub(is.changed) < restFor {
-		return errGrowing
+		return ErrGrowing
 	}
 	return nil
 }

@@ -25,14 +25,15 @@ type board struct {
 
 	// store.mu guards the fields below.
 	status    report.Synced
-	answer    Answer          // the user's answer that the next update applies
-	announced progress        // as the other devices know it
-	watched   *watch.Tree     // nil while the folder does not run
-	ignorable map[string]bool // local paths whose notifications are no changes of the user
-	settled   bool            // the last update has read the disk, and has tried all that the index wants
-	working   bool            // an update runs, or files are read or downloaded; not only a deletion waits
-	reads     bool            // files are read beside the loop, so this device does not know yet what it has
-	lostAt    int64           // the time of the newest version that was given up
+	answer    Answer              // the user's answer that the next update applies
+	announced progress            // as the other devices know it
+	watched   *watch.Tree         // nil while the folder does not run
+	ignorable map[string]bool     // local paths whose notifications are no changes of the user
+	hidden    map[names.Path]bool // see hideExcluded; the map never changes
+	settled   bool                // the last update has read the disk, and has tried all that the index wants
+	working   bool                // an update runs, or files are read or downloaded; not only a deletion waits
+	reads     bool                // files are read beside the loop, so this device does not know yet what it has
+	lostAt    int64               // the time of the newest version that was given up
 }
 
 // noteStart is called when the loop begins, with the tree that gets its notifications.
@@ -207,7 +208,7 @@ func (b *board) listLost() {
 	renamedTo := sync.OnceValue(b.store.state.CollectNewPaths)
 	for p, v := range b.store.state.GivenUp() {
 		switch {
-		case !v.GivenUp || v.Time <= b.store.record.LostSeen:
+		case !v.GivenUp || v.Time <= b.store.record.LostSeen || b.isHidden(p):
 		case v.Cause == index.ByUndo: // an undo has lost no newest version
 		case v.Cause == index.ByCarrying && !renamedTo()[p]: // a user has changed the file at its old path meanwhile
 		default:

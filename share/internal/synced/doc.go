@@ -27,7 +27,8 @@
 //	syncer.go, join.go       the list of folders; how a device begins and joins
 //	leave.go                 how a device stops syncing a folder
 //	moved.go, damage.go      how a folder continues at another path, or after a damage of its stored data
-//	pause.go, settle.go      pauses a folder; waits until it is the same on all devices that are online
+//	pause.go, settle.go      pauses a folder; syncs it once, with the steps in settle_here.go
+//	hidden.go                keeps excluded entries off the screens
 //	readings.go              hashes large files beside the loop
 //	doubts.go, backup.go     which changes are doubtful, and the user's answers; restored backups
 //	jobs.go, progress.go     the running downloads

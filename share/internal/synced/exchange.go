@@ -60,11 +60,12 @@ type device struct {
 	merged     chan struct{} // of its last delivery
 	runsPaid   time.Time     // see admitRuns
 
-	isAdded  bool      // it has become a member while this process had the folder
-	listedAt time.Time // when this process has learned of the device
-	pulledAt time.Time // when it has last answered a pull; zero: not since this peer was started
-	told     progress  // of this device, in the last answer to a pull
-	learned  progress  // the same for the answer before, which has arrived for certain
+	isAdded   bool      // it has become a member while this process had the folder
+	listedAt  time.Time // when this process has learned of the device
+	pulledAt  time.Time // when it has last answered a pull; zero: not since this peer was started
+	scannedAt time.Time // when it has last sent messages.OpSettle, which it does after a scan
+	told      progress  // of this device, in the last answer to a pull
+	learned   progress  // the same for the answer before, which has arrived for certain
 }
 
 // isConnecting reports whether the device may be about to come online.

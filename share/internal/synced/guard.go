@@ -274,6 +274,9 @@ func (lg *lossGuard) dropAskedChanges(found []*foundFile, gone []goneFile) ([]*f
 	return found, gone
 }
 
+// deletionDelaysMax is the number of delays that a deletion waits while more files vanish.
+const deletionDelaysMax = 6
+
 // trackPendingDeletions records when files have vanished, and forgets those that are back. It returns a function that reports
 // whether a deletion is due. A deletion is due after the given delay, because programs remove a file for a moment while they save
 // it. While more files vanish, a deletion waits up to six times as long. So if everything is removed slowly, the user is asked
@@ -287,7 +290,9 @@ func (lg *lossGuard) trackPendingDeletions(vanished map[names.Path]bool, delay t
 			lg.since[p], lg.last = now, now
 		}
 	}
-	return func(p names.Path) bool { return now.Sub(lg.last) >= delay || now.Sub(lg.since[p]) >= 6*delay }
+	return func(p names.Path) bool {
+		return now.Sub(lg.last) >= delay || now.Sub(lg.since[p]) >= deletionDelaysMax*delay
+	}
 }
 
 // noteDelay records that the scan leaves a deleted or emptied file to a later one.

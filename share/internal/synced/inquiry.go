@@ -44,7 +44,7 @@ func (x *exchange) isAble(device peer.ID, ability string) (able bool) {
 }
 
 func isInquiry(op string) bool {
-	return slices.Contains([]string{messages.OpVerify, messages.OpLeftOut, messages.OpVersions, messages.OpSettle}, op)
+	return slices.Contains([]string{messages.OpVerify, messages.OpLeftOut, messages.OpVersions, messages.OpSettle, messages.OpApply}, op)
 }
 
 // answerInquiry keeps the stream alive until the answer is ready.
@@ -54,8 +54,8 @@ func (x *exchange) answerInquiry(ctx context.Context, c *messages.Conn, request 
 	var answer messages.Message
 	ready := make(chan error)
 	go func() {
-		if request.Op == messages.OpSettle {
-			ready <- x.settleForDevice(ctx, c.Conn().RemotePeer(), request.IndexNews.Known, &answer)
+		if request.Op == messages.OpSettle || request.Op == messages.OpApply {
+			ready <- x.settleForDevice(ctx, c.Conn().RemotePeer(), request, &answer)
 		} else {
 			ready <- x.holdings.prepareAnswer(ctx, request, &answer)
 		}

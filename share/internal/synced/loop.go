@@ -147,6 +147,10 @@ func (l *loop) updateOnce(ctx context.Context) (err error) {
 	if err := l.updater.completeIntents(ctx, root); err != nil {
 		return err
 	}
+	if !l.scanner.compared { // the first scan may take long
+		l.hideExcluded(root)
+	}
+	defer l.hideExcluded(root)
 	l.expireOld(root)
 	l.store.readUnknownGitIndexes(root)
 	if l.store.getRecord().Joining && !l.mergeReceivedNews() {

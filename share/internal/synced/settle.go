@@ -2,9 +2,9 @@ package synced
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -12,24 +12,21 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
-	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
+	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// A folder is at rest if it has done all that it can do: it is up to date, waits or asks. To settle a folder, a device comes to
-// rest itself, and then asks each device that is online to do the same (messages.OpSettle).
+// A settlement covers the changes that exist when it begins. This device scans once, and asks each device that is online to do
+// the same (messages.OpSettle). It then applies their changes, and waits until they have each other's (messages.OpApply).
+// settle_here.go has the steps on one device.
 
 const (
 	settleEvery = 100 * time.Millisecond // how often a folder that settles is checked
 	// meetMax is how long a device waits for the first other one, which may be started at about the same time.
 	meetMax = 10 * time.Second
-	// restMax is how long a folder without work waits for a dial, or for the news that a device has announced.
+	// restMax is how long a folder waits for a dial, or for the news that a device has announced.
 	restMax = dialMax + catchUpMax
-	// quietMax is how long it waits for files that have just been written; see package inuse.
-	quietMax = 15 * time.Second
-	// settleRoundsMax limits how often the devices are asked, because files may keep changing.
-	settleRoundsMax = 5
-	// stallMax is how long a device of a release without messages.OpSettle may lack changes while nothing is uploaded.
+	// stallMax is how long a device without members.CanApply may take while it downloads nothing that it lacks.
 	stallMax = time.Minute
 	// farewellMax is how long the other devices get to learn the result.
 	farewellMax = 2 * time.Second
@@ -41,9 +38,14 @@ type standing struct {
 	behind, waits, asks bool
 }
 
-// isSameAs reports whether the device has the same changes as one with these stamps.
-func (s standing) isSameAs(own index.Known) bool {
-	return !s.behind && s.known.Covers(own) && own.Covers(s.known)
+// hasAll reports whether the device has the changes with these stamps on its disk.
+func (s standing) hasAll(stamps index.Known) bool { return !s.behind && s.known.Covers(stamps) }
+
+// reply is the result of asking a device. Its stamps are nil if the device has said nothing.
+type reply struct {
+	standing
+	answered bool        // false: the standing comes from a pull
+	scanned  index.Known // the stamps in its first answer, which this device must get
 }
 
 // settlement is one call of Syncer.Settle.
@@ -51,12 +53,10 @@ type settlement struct {
 	*folder
 	since     time.Time
 	countSent func() int64
-
-	askedWith map[peer.ID]index.Known // the stamps that this device had when it last asked each one
-	answers   map[peer.ID]standing
+	replies   map[peer.ID]reply
 }
 
-// Settle brings the folder at dir and the devices that are online to the same state, as far as they can get. In the result, the
+// Settle exchanges the changes that the folder at dir has now, here and on the devices that are online. In the result, the
 // devices count as online that have answered after since, even if they have gone again. countSent returns the bytes that this peer
 // has uploaded.
 func (s *Syncer) Settle(ctx context.Context, dir string, since time.Time, countSent func() int64) (report.Synced, error) {
@@ -67,92 +67,221 @@ func (s *Syncer) Settle(ctx context.Context, dir string, since time.Time, countS
 	if f.checkRunning() != nil {
 		return f.describeFolder(), nil
 	}
-	st := &settlement{folder: f, since: since, countSent: countSent, askedWith: map[peer.ID]index.Known{}, answers: map[peer.ID]standing{}}
+	st := &settlement{folder: f, since: since, countSent: countSent, replies: map[peer.ID]reply{}}
 	return st.run(ctx)
 }
 
-func (st *settlement) run(ctx context.Context) (report.Synced, error) {
-	if err := st.rescan(ctx); err != nil {
-		return report.Synced{}, err
+func (st *settlement) run(ctx context.Context) (s report.Synced, err error) {
+	if err := st.meetDevices(ctx); err != nil {
+		return s, err
+	}
+	held, err := st.applyAndScan(ctx, st.collectStamps())
+	if err != nil {
+		return s, err
+	}
+	st.askAllToScan(ctx)
+	applied, err := st.applyChanges(ctx, st.collectStamps())
+	if err != nil {
+		return s, err
+	}
+	st.askAllToApply(ctx, applied.known)
+	s = st.describeSettled(held, applied)
+	st.addSoleFiles(ctx, &s)
+	st.addStandings(&s, applied.known)
+	st.awaitFarewell(ctx)
+	return s, ctx.Err()
+}
+
+// applyAndScan applies the changes of other devices before it enters its own, which may wait for an ignore file among those.
+func (f *folder) applyAndScan(ctx context.Context, stamps index.Known) (held report.Problems, err error) {
+	if _, err := f.applyChanges(ctx, stamps); err != nil {
+		return held, err
+	}
+	return f.enterPresentChanges(ctx)
+}
+
+// meetDevices waits until it is known which devices are online.
+func (st *settlement) meetDevices(ctx context.Context) error {
+	if err := st.inspectLoop(ctx, "", nil); err != nil { // no device is asked before the state is loaded
+		return err
 	}
 	for p := range st.exchange.getMembers().ByPeer {
 		st.exchange.signalDeviceSeen(p, "") // dials it now, or tests its connection
 	}
 	meetUntil := time.Now().Add(meetMax)
-	for round := 0; ; round++ {
-		rested, err := st.awaitRest(ctx, func() bool { return st.hasHeardAll(meetUntil) })
-		if err != nil {
-			return rested, err
-		}
-		own := st.cloneKnown()
-		devices := st.selectUnsettled(own)
-		if len(devices) == 0 || round == settleRoundsMax {
-			result := st.addStandings(rested, own)
-			st.awaitFarewell(ctx)
-			return result, nil
-		}
-		for _, p := range devices {
-			st.askToSettle(ctx, p, own)
-		}
-	}
+	return st.awaitDevices(ctx, func() bool { return st.hasDialledAll(meetUntil) })
 }
 
-// rescan enters all changes on the disk, and tries again what has failed.
-func (f *folder) rescan(ctx context.Context) error {
-	return f.awaitUpdate(ctx, &task{scan: ".", run: func(e Editor) error {
-		e.u.schedule.applyAfresh()
-		e.u.downloads.forgetFailures()
-		return nil
-	}})
-}
-
-// awaitUpdate returns when an update with this task has ended. The state of the folder shows if that has failed.
-func (f *folder) awaitUpdate(ctx context.Context, t *task) error {
-	err := Handle{Syncer: f.syncer, Dir: f.dir, f: f}.runInLoop(ctx, t)
-	if errors.Is(err, report.ErrNotSynced) {
-		return err
+// awaitDevices waits until isReady holds, but at most for restMax. isReady is called with mu held.
+func (f *folder) awaitDevices(ctx context.Context, isReady func() bool) error {
+	for began := time.Now(); time.Since(began) < restMax; {
+		var ready bool
+		f.store.withLock(func() { ready = isReady() })
+		if ready || chans.Await(ctx, time.After(settleEvery)) != nil {
+			break
+		}
 	}
 	return ctx.Err()
 }
 
-// awaitRest waits until the folder is at rest, and isReady holds or has not done so for restMax. isReady is called with mu held.
-func (f *folder) awaitRest(ctx context.Context, isReady func() bool) (report.Synced, error) {
-	began := time.Now()
-	workedAt, confirmed := began, false
+// hasDialledAll reports whether no further device is expected. The caller holds mu.
+func (st *settlement) hasDialledAll(meetUntil time.Time) bool {
+	metAny := len(st.exchange.devices) == 0
+	for _, d := range st.exchange.devices {
+		met := d.pulledAt.After(st.since)
+		if !met && d.isConnecting() {
+			return false
+		}
+		metAny = metAny || met || d.online || d.paused
+	}
+	return metAny || time.Now().After(meetUntil)
+}
+
+// collectStamps returns the stamps that the online devices have reported.
+func (st *settlement) collectStamps() index.Known {
+	st.store.mu.Lock()
+	defer st.store.mu.Unlock()
+	all := index.Known{}
+	for p, d := range st.exchange.devices {
+		if d.online {
+			all.Add(d.known.Beyond(all)...)
+			all.Add(st.replies[p].known.Beyond(all)...)
+		}
+	}
+	return all
+}
+
+// askAllToScan asks each device once, including those that come online meanwhile.
+func (st *settlement) askAllToScan(ctx context.Context) {
+	wasAsked := func(d peer.AddrInfo) bool {
+		_, asked := st.replies[d.ID]
+		return asked
+	}
 	for {
-		var ready bool
-		f.store.withLock(func() { ready = isReady() })
-		s := f.describeWithUnscanned()
-		isAboutToSend := time.Since(began) < quietMax && slices.ContainsFunc(s.Problems, isBeingWritten)
-		switch {
-		case s.State == report.FollowUpdating || isAboutToSend:
-			workedAt, confirmed = time.Now(), false
-		case !ready && time.Since(workedAt) < restMax:
-			confirmed = false
-		case confirmed:
-			return s, nil
-		default: // a folder that waits says so until its next update has ended, even if that has new work
-			if err := f.awaitUpdate(ctx, &task{run: func(Editor) error { return nil }}); err != nil {
-				return s, err
-			}
-			confirmed = true
-			continue
+		devices := slices.DeleteFunc(st.exchange.listOnline(), wasAsked)
+		if len(devices) == 0 {
+			return
 		}
-		if _, err := f.syncer.findByDir(f.dir); err != nil {
-			return s, err
-		}
-		if err := chans.Await(ctx, time.After(settleEvery)); err != nil {
-			return s, err
+		for i, r := range st.askEach(ctx, devices, messages.OpSettle, st.cloneKnown()) {
+			st.replies[devices[i].ID] = r
 		}
 	}
 }
 
-func isBeingWritten(p report.Problem) bool { return problems.HasCause(p, report.ErrModified) }
+// askAllToApply waits for the devices that lacked some of these stamps in their replies.
+func (st *settlement) askAllToApply(ctx context.Context, stamps index.Known) {
+	devices := slices.DeleteFunc(st.exchange.listOnline(), func(d peer.AddrInfo) bool { return st.replies[d.ID].hasAll(stamps) })
+	for i, later := range st.askEach(ctx, devices, messages.OpApply, stamps) {
+		if later.known == nil {
+			continue
+		}
+		r := st.replies[devices[i].ID]
+		r.known, r.behind, r.asks = later.known, later.behind, later.asks
+		r.waits = r.waits || later.waits && !r.answered
+		st.replies[devices[i].ID] = r
+	}
+}
 
-// hasMerged reports whether the index has these stamps, or can't get them because updates fail. The caller holds mu.
-func (f *folder) hasMerged(known index.Known) bool {
-	isFailing := !f.board.settled && f.board.status.Err != nil && f.board.status.Err != errNoAnswer
-	return isFailing || f.store.state != nil && f.store.state.Known.Covers(known)
+// askEach asks the devices at the same time.
+func (st *settlement) askEach(ctx context.Context, devices []peer.AddrInfo, op string, stamps index.Known) []reply {
+	replies := make([]reply, len(devices))
+	var asking sync.WaitGroup
+	for i, d := range devices {
+		asking.Go(func() {
+			switch {
+			case st.exchange.isAble(d.ID, members.CanApply):
+				replies[i] = st.sendRequest(ctx, d.ID, op, stamps)
+			case op == messages.OpSettle && st.exchange.isAble(d.ID, members.CanSettle):
+				replies[i] = st.askEarlierRelease(ctx, d.ID, stamps)
+			default:
+				replies[i].standing = st.watchPulls(ctx, d.ID, stamps)
+			}
+		})
+	}
+	asking.Wait()
+	return replies
+}
+
+func (st *settlement) sendRequest(ctx context.Context, p peer.ID, op string, stamps index.Known) reply {
+	answer, err := st.exchange.inquire(ctx, p, members.CanSettle, messages.Summary{Op: op}, index.News{Known: stamps}, 0)
+	if err != nil {
+		return reply{} // the result names the device
+	}
+	return reply{standing{answer.IndexNews.Known, answer.Behind, answer.Waits, answer.Asks}, true, answer.IndexNews.Known}
+}
+
+// askEarlierRelease limits the wait for a device that answers messages.OpSettle only when its folder has stopped changing.
+func (st *settlement) askEarlierRelease(ctx context.Context, p peer.ID, stamps index.Known) reply {
+	ctx, cancel := context.WithCancel(ctx)
+	var pulled standing
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		defer cancel()
+		pulled = st.watchPulls(ctx, p, stamps)
+		chans.Await(ctx, time.After(stallMax)) // the answer ends the wait
+	})
+	r := st.sendRequest(ctx, p, messages.OpSettle, stamps)
+	cancel()
+	watching.Wait()
+	if !r.answered {
+		r.standing = pulled
+	}
+	return r
+}
+
+// watchPulls waits for a device that only says whether it is behind, and not whether it still works. Uploads prolong the wait,
+// until each device could have got the whole folder.
+func (st *settlement) watchPulls(ctx context.Context, p peer.ID, stamps index.Known) (last standing) {
+	s, sent, sentAt := st.describeFolder(), st.countSent(), time.Now()
+	sentMax := sent + s.Size*int64(len(s.Devices))
+	for time.Since(sentAt) < stallMax {
+		var online bool
+		st.store.withLock(func() {
+			if d := st.exchange.devices[p]; d != nil {
+				last, online = d.getStanding(), d.online
+			}
+		})
+		if !online {
+			return standing{}
+		}
+		if last.hasAll(stamps) || last.asks || chans.Await(ctx, time.After(settleEvery)) != nil {
+			break
+		}
+		if now := min(st.countSent(), sentMax); now != sent {
+			sent, sentAt = now, time.Now()
+		}
+	}
+	return last
+}
+
+// addSoleFiles asks the devices what they leave out. If one does not answer, s keeps the last count.
+func (st *settlement) addSoleFiles(ctx context.Context, s *report.Synced) {
+	count, known := st.exchange.countSoleFiles(ctx, map[peer.ID]map[names.Path]bool{})
+	if known {
+		st.exchange.storeSoleFiles(count.onlyHere)
+		s.OnlyHere, s.OnlyHerePaths = count.onlyHere, count.onlyHerePaths
+	}
+}
+
+// addStandings adds what the devices have said during this settlement about the changes with these stamps.
+func (st *settlement) addStandings(s *report.Synced, stamps index.Known) {
+	st.store.mu.Lock()
+	defer st.store.mu.Unlock()
+	for i := range s.Devices {
+		shown := &s.Devices[i]
+		r, d := st.replies[shown.Peer], st.exchange.devices[shown.Peer]
+		if d == nil {
+			continue // it was removed a moment ago
+		}
+		met := r.answered || r.known != nil
+		if d.pulledAt.After(st.since) && !(met && r.hasAll(stamps)) {
+			r.standing, met = d.getStanding(), true
+		}
+		hasScanned := r.answered || d.scannedAt.After(st.since)
+		shown.Online, shown.Connecting, shown.Unchecked = met, false, met && !hasScanned
+		shown.Current = met && r.hasAll(stamps) && stamps.Covers(r.scanned)
+		shown.Waits, shown.Asks = r.waits, r.asks
+	}
 }
 
 func (f *folder) cloneKnown() (known index.Known) {
@@ -164,90 +293,8 @@ func (f *folder) cloneKnown() (known index.Known) {
 	return known
 }
 
-// hasHeardAll reports whether each device was dialled, and the news of those that are online are merged. The caller holds mu.
-func (st *settlement) hasHeardAll(meetUntil time.Time) bool {
-	metAny := len(st.exchange.devices) == 0
-	for p, d := range st.exchange.devices {
-		met := d.pulledAt.After(st.since)
-		metAny = metAny || met || d.online || d.paused
-		switch {
-		case d.online && !(st.hasMerged(d.known) && st.hasMerged(st.answers[p].known)):
-			return false
-		case !met && d.isConnecting():
-			return false
-		}
-	}
-	return metAny || time.Now().After(meetUntil)
-}
-
-// selectUnsettled returns the online devices that were not asked yet, or may lack changes that have arrived since.
-func (st *settlement) selectUnsettled(own index.Known) (devices []peer.ID) {
-	for _, d := range st.exchange.listOnline() {
-		before, asked := st.askedWith[d.ID]
-		if !asked || !before.Covers(own) && !st.answers[d.ID].isSameAs(own) {
-			devices = append(devices, d.ID)
-		}
-	}
-	return devices
-}
-
-// askToSettle waits until a device is at rest, and records its answer if it gives one.
-func (st *settlement) askToSettle(ctx context.Context, p peer.ID, own index.Known) {
-	st.askedWith[p] = own
-	answer, err := st.exchange.inquire(ctx, p, members.CanSettle, messages.Summary{Op: messages.OpSettle}, index.News{Known: own}, 0)
-	switch {
-	case err == nil:
-		st.answers[p] = standing{answer.IndexNews.Known, answer.Behind, answer.Waits, answer.Asks}
-	case errors.Is(err, messages.ErrOutdated):
-		st.watchEarlierRelease(ctx, p, own)
-	}
-}
-
-// watchEarlierRelease is askToSettle for a device that only says whether it is behind, and not whether it still works.
-func (st *settlement) watchEarlierRelease(ctx context.Context, p peer.ID, own index.Known) {
-	sent, sentAt := st.countSent(), time.Now()
-	for time.Since(sentAt) < stallMax {
-		var last standing
-		var online bool
-		st.store.withLock(func() {
-			if d := st.exchange.devices[p]; d != nil {
-				last, online = d.getStanding(), d.online
-			}
-		})
-		st.answers[p] = last
-		hasAll := !last.behind && last.known.Covers(own)
-		if hasAll || last.asks || !online {
-			return
-		}
-		if chans.Await(ctx, time.After(settleEvery)) != nil {
-			return
-		}
-		if now := st.countSent(); now != sent {
-			sent, sentAt = now, time.Now()
-		}
-	}
-}
-
 // getStanding returns what the device has said in its answer to the last pull.
 func (d *device) getStanding() standing { return standing{d.known, d.behind, d.waits, d.asks} }
-
-// addStandings returns s with what the devices have said during this settlement.
-func (st *settlement) addStandings(s report.Synced, own index.Known) report.Synced {
-	st.store.mu.Lock()
-	defer st.store.mu.Unlock()
-	for i := range s.Devices {
-		shown := &s.Devices[i]
-		last, met := st.answers[shown.Peer]
-		d := st.exchange.devices[shown.Peer]
-		hasPulled := d != nil && d.pulledAt.After(st.since)
-		if hasPulled && (!met || !last.isSameAs(own)) {
-			last, met = d.getStanding(), true
-		}
-		shown.Online, shown.Current, shown.Connecting = met, met && last.isSameAs(own), false
-		shown.Waits, shown.Asks = last.waits, last.asks
-	}
-	return s
-}
 
 // awaitFarewell waits until the online devices have learned the progress of this one, which may stop afterwards. They may be
 // settling too, and could not tell otherwise that all is the same.
@@ -274,21 +321,36 @@ func (x *exchange) haveAllLearnedProgress() bool {
 	return true
 }
 
-// settleForDevice answers messages.OpSettle of a device that has these stamps.
-func (x *exchange) settleForDevice(ctx context.Context, p peer.ID, known index.Known, answer *messages.Message) error {
+// settleForDevice answers messages.OpSettle and messages.OpApply.
+func (x *exchange) settleForDevice(ctx context.Context, p peer.ID, request messages.Message, answer *messages.Message) error {
 	f, err := x.syncer.findByDir(x.dir)
 	if err != nil || f.checkRunning() != nil {
 		return messages.ErrBusy
 	}
-	if err := f.rescan(ctx); err != nil {
+	isOnline := func() bool { return x.devices[p] == nil || x.devices[p].online }
+	if err := f.awaitDevices(ctx, isOnline); err != nil { // files are only downloaded from devices that are online
 		return err
 	}
-	s, err := f.awaitRest(ctx, func() bool {
-		d := x.devices[p]
-		return d == nil || d.online && f.hasMerged(known) // files are only downloaded from devices that are online
-	})
-	answer.IndexNews.Known = f.cloneKnown()
+	var held report.Problems
+	if request.Op == messages.OpSettle {
+		x.noteScanOf(p)
+		held, err = f.applyAndScan(ctx, request.IndexNews.Known)
+		if err != nil {
+			return err
+		}
+	}
+	applied, err := f.applyChanges(ctx, request.IndexNews.Known)
+	s := f.describeSettled(held, applied)
+	answer.IndexNews.Known = applied.known
 	answer.Waits, answer.Asks = s.Held > 0, s.State == report.FollowAsking
-	answer.Behind = s.Missing > 0 || s.State == report.FollowWaiting && !answer.Waits
+	answer.Behind = applied.reason != nil || s.State == report.FollowWaiting && !answer.Waits
 	return err
+}
+
+func (x *exchange) noteScanOf(p peer.ID) {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	if d := x.devices[p]; d != nil {
+		d.scannedAt = time.Now()
+	}
 }

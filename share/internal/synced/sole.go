@@ -70,7 +70,14 @@ func (x *exchange) keepCountingSoleFiles(ctx context.Context) {
 // soleCount counts the files that all other devices leave out.
 type soleCount struct {
 	onlyHere             int64
-	nowhere, nowhereSize int64 // this device has freed them
+	onlyHerePaths        []names.Path // the first of those, sorted
+	nowhere, nowhereSize int64        // this device has freed them
+}
+
+func (c *soleCount) addOnlyHere(p names.Path) {
+	c.onlyHere++
+	i, _ := slices.BinarySearch(c.onlyHerePaths, p)
+	c.onlyHerePaths = slices.Insert(c.onlyHerePaths, i, p)[:min(c.onlyHere, pathsShown)]
 }
 
 // countSoleFiles updates leftOut. The count is not known while a device has not answered since the start.
@@ -136,7 +143,7 @@ func findLeftOutByAll(s *state.Folder, lists []map[names.Path]bool) (count soleC
 			switch {
 			case !index.IsFile(v.ID) || slices.ContainsFunc(lists[1:], isKeptBy):
 			case s.HasCurrent(p, v.ID):
-				count.onlyHere++
+				count.addOnlyHere(p)
 			case s.IsAway(p) && v.Cause != "":
 				orphans = append(orphans, p)
 			case s.IsAway(p):

@@ -29,7 +29,11 @@ const pathsShown = 20
 func (up *updater) collectProblems() (all, held *report.Problems) {
 	all, held = new(report.Problems), new(report.Problems)
 	for _, p := range up.unread.problems {
-		if all.Add(p); problems.HoldsBackChange(p) {
+		if problems.IsRunningDownload(p) {
+			continue
+		}
+		all.Add(p)
+		if problems.HoldsBackChange(p) {
 			held.Add(p)
 		}
 	}
@@ -78,7 +82,7 @@ func (l *loop) reportUpdateResult(err error) {
 	case held.Count > 0:
 		o.state, o.reason = report.FollowWaiting, problems.ExplainWait(report.KeySyncHeld, "sent", held.Count, held.First[0])
 	case l.updater.missing > 0:
-		o.state, o.reason = report.FollowWaiting, l.updater.explainMissing()
+		o.state, o.reason = report.FollowWaiting, l.updater.explainMissing(l.updater.missing)
 	case l.guard.delayed:
 		o.state, o.reason = report.FollowUpdating, nil
 	default:
@@ -88,7 +92,7 @@ func (l *loop) reportUpdateResult(err error) {
 }
 
 // explainMissing returns the reason why some changes are not on the disk yet. The caller holds mu.
-func (up *updater) explainMissing() error {
+func (up *updater) explainMissing(missing int64) error {
 	if up.unapplied.Count > 0 {
 		return problems.ExplainWait(report.KeySyncNotSaved, "saved", up.unapplied.Count, up.unapplied.First[0])
 	}
@@ -99,19 +103,19 @@ func (up *updater) explainMissing() error {
 		}
 	}
 	slices.Sort(offline)
-	count, devices := report.Count(int(up.missing), "file"), strings.Join(offline, ", ")
+	count, devices := report.Count(int(missing), "file"), strings.Join(offline, ", ")
 	file, text := names.Escape(string(up.firstUnavailable)), count+" can't be updated yet"
 	switch {
 	case file == "":
 	case len(offline) == 0:
 		text += ": no device can send " + file + " now"
 	default:
-		if text = fmt.Sprintf("%s must come from %s, such as %s", count, devices, file); up.missing == 1 {
+		if text = fmt.Sprintf("%s must come from %s, such as %s", count, devices, file); missing == 1 {
 			text = fmt.Sprintf("%s must come from %s: %s", count, devices, file)
 		}
-		return report.WithKey(problems.WaitReason{Text: text}, report.KeySyncWaitsFor, report.Values{"n": up.missing, "devices": devices, "file": file})
+		return report.WithKey(problems.WaitReason{Text: text}, report.KeySyncWaitsFor, report.Values{"n": missing, "devices": devices, "file": file})
 	}
-	return report.WithKey(problems.WaitReason{Text: text}, report.KeySyncNotUpdated, report.Values{"n": up.missing})
+	return report.WithKey(problems.WaitReason{Text: text}, report.KeySyncNotUpdated, report.Values{"n": missing})
 }
 
 // describeFolder returns the folder as the user sees it.
@@ -136,7 +140,8 @@ func (f *folder) describeFolder() report.Synced {
 		s.Nowhere, s.NowhereSize = min(s.Nowhere, s.Elsewhere), min(s.NowhereSize, s.ElsewhereSize) // they were counted a moment ago
 		s.Elsewhere, s.ElsewhereSize = s.Elsewhere-s.Nowhere, s.ElsewhereSize-s.NowhereSize
 		s.RenamedTwice = selectDoubleRenames(f.store.state, f.store.record.RenamedTwice)
-		copies := f.store.state.Copies()
+		s.RenamedTwice = slices.DeleteFunc(s.RenamedTwice, func(r report.DoubleRename) bool { return slices.ContainsFunc(r.To[:], f.board.isHidden) })
+		copies := slices.DeleteFunc(f.store.state.Copies(), f.board.isHidden)
 		s.Files, s.Size, s.Copies, s.CopyPaths = f.store.state.Files, f.store.state.Size, int64(len(copies)), copies[:min(len(copies), pathsShown)]
 	}
 	if len(invitations) > 0 {
@@ -175,12 +180,19 @@ func (f *folder) describeFolder() report.Synced {
 		s.State = report.FollowUpdating
 	}
 	f.exchange.explainRefusals(&s)
-	if reason, ok := errors.AsType[problems.WaitReason](s.Err); ok {
-		s.Problem = reason.Text // it is escaped already, and its end has the remedy
-	} else if s.Err != nil {
-		s.Problem = names.Escape(report.ShortError(s.Err))
-	}
+	s.Problem = describeReason(s.Err)
 	return s
+}
+
+// describeReason returns the text for report.Synced.Problem. err may be nil.
+func describeReason(err error) string {
+	if err == nil {
+		return ""
+	}
+	if reason, ok := errors.AsType[problems.WaitReason](err); ok {
+		return reason.Text // it is escaped already, and its end has the remedy
+	}
+	return names.Escape(report.ShortError(err))
 }
 
 // describeWithUnscanned is like describeFolder, but also counts the changes that the user has made a moment ago.

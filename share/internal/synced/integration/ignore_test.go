@@ -382,3 +382,25 @@ func TestFilesThatSyncthingMayDeleteAreNotKeptForEver(t *testing.T) {
 		t.Errorf("ann's old versions are %s, want node_modules among those that expire, and the key kept", old)
 	}
 }
+
+func TestIgnoredConflictIsNotShown(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"workspace": "first"}))
+	bob.stop()
+	ann.write(tree{"workspace": "by ann", "1": "by ann"})
+	bob.write(tree{"workspace": "by bob", "1": "by bob"})
+	bob.start()
+	awaitConflicts := func(want int) {
+		for _, d := range []*device{ann, bob} {
+			d.awaitStatus("the conflicts", func(s share.Synced) bool { return s.Copies == int64(want) && s.State == share.FollowCurrent })
+			if list, err := d.Lib.SyncConflicts(d.dir); len(list) != want {
+				t.Errorf("SyncConflicts of %s = %v, %v; want %d", d.name, list, err, want)
+			}
+		}
+	}
+	awaitConflicts(2)
+	ann.write(tree{".p2pignore": "workspace\n"})
+	awaitConflicts(1)
+	ann.write(tree{".p2pignore": "something else\n"})
+	awaitConflicts(2)
+}

@@ -1,7 +1,13 @@
 package integration
 
 import (
+	"context"
+	"fmt"
 	"maps"
+	"os"
+	"runtime"
+	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -59,4 +65,83 @@ func TestSettlingEndsIfAFolderIsPaused(t *testing.T) {
 	if s := ann.settle(time.Time{}); s.Devices[0].Online || s.Devices[0].Current {
 		t.Errorf("SettleSync = %+v, want that bob does not count", s)
 	}
+}
+
+func TestSettlingEndsInAFolderThatKeepsChanging(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	ctx, stop := context.WithCancel(t.Context())
+	var camera sync.WaitGroup
+	defer camera.Wait()
+	defer stop()
+	camera.Go(func() {
+		for i, tick := 0, time.Tick(50*time.Millisecond); ctx.Err() == nil; i++ {
+			if err := os.WriteFile(ann.path(fmt.Sprint("picture", i)), fmt.Append(nil, i), 0o666); err != nil {
+				t.Error(err)
+			}
+			<-tick
+		}
+	})
+	for _, d := range []*device{ann, bob} {
+		ann.write(tree{"1": "before the run of " + d.name})
+		bob.write(tree{"2": "before the run of " + d.name})
+		if s := d.settle(time.Time{}); s.State != share.FollowCurrent || !s.Devices[0].Current || s.Devices[0].Unchecked {
+			t.Errorf("SettleSync of %s = %+v, want both devices up to date", d.name, s)
+		}
+		if hers, his := readTree(ann.dir), readTree(bob.dir); hers["1"] != his["1"] || hers["2"] != his["2"] {
+			t.Errorf("after the run of %s, ann has %v, and bob %v", d.name, hers, his)
+		}
+	}
+}
+
+func TestSettlingBringsAllDevicesTheChangesOfEachOther(t *testing.T) {
+	t.Parallel()
+	all := startFolder(t, filler, "ann", "bob", "nas")
+	film := newNoise(9 << 20) // it is read beside the loop
+	all[1].write(tree{"film": film})
+	all[2].remove("2")
+	s := all[0].settle(time.Time{})
+	for _, d := range all {
+		if !maps.Equal(readTree(d.dir), with(filler, tree{"film": film, "2": ""})) {
+			t.Errorf("%s lacks a change after SettleSync = %+v", d.name, s)
+		}
+	}
+}
+
+func TestSettlingNamesTheFilesThatNoOtherDeviceTakes(t *testing.T) {
+	t.Parallel()
+	ann, bob := newDevice(t, "ann", filler), newDevice(t, "bob", nil)
+	bob.join(ann, share.SyncOptions{Exclude: []string{"*.raw"}})
+	ann.write(tree{"wedding.raw": "picture"})
+	if s := ann.settle(time.Time{}); s.OnlyHere != 1 || !slices.Equal(s.OnlyHerePaths, []share.Path{"wedding.raw"}) {
+		t.Errorf("SettleSync = %+v, want wedding.raw only here", s)
+	}
+}
+
+func TestSettlingNamesADeviceThatLeftWithoutAScan(t *testing.T) {
+	t.Parallel()
+	began := time.Now()
+	ann, bob := startPair(t, filler)
+	bob.stop()
+	if s := ann.settle(began); !s.Devices[0].Unchecked {
+		t.Errorf("SettleSync = %+v, want that bob was not checked", s)
+	}
+}
+
+func TestDownloadOfABrowserIsNoProblem(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("other systems may not reveal the writer")
+	}
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	for _, name := range []string{"film.crdownload", "mailbox"} {
+		file, err := os.Create(ann.path(name))
+		must(t, err)
+		defer file.Close()
+	}
+	ann.write(tree{"gear.part": "a drawing"})
+	if s := ann.settle(time.Time{}); s.Held != 1 || len(s.Problems) != 1 || s.Problems[0].Path != "mailbox" {
+		t.Errorf("SettleSync = %+v, want only a problem of mailbox", s)
+	}
+	bob.awaitText("gear.part", "a drawing")
 }

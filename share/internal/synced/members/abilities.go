@@ -14,10 +14,11 @@ const (
 	CanLeftOut     = "left_out"       // answers messages.OpLeftOut
 	CanVersions    = "versions"       // answers messages.OpVersions
 	CanSettle      = "settle"         // answers messages.OpSettle
+	CanApply       = "apply"          // answers messages.OpApply, and answers messages.OpSettle even if files keep changing
 )
 
 // Abilities lists all that this release can do.
-var Abilities = []string{canPassFields, CanReadNeeds, CanManyChanges, CanManyRuns, CanParts, CanVerify, CanMarks, CanLeftOut, CanVersions, CanSettle}
+var Abilities = []string{canPassFields, CanReadNeeds, CanManyChanges, CanManyRuns, CanParts, CanVerify, CanMarks, CanLeftOut, CanVersions, CanSettle, CanApply}
 
 const (
 	// FirstChangesMax and FirstRunsMax are the limits of the first release.

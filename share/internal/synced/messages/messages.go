@@ -52,6 +52,7 @@ const (
 	OpLeftOut  = "left_out" // asks which entries the device does not keep
 	OpVersions = "versions" // asks which versions of one file the device has
 	OpSettle   = "settle"   // asks the device to scan, and to answer when it has done all that it can
+	OpApply    = "apply"    // like OpSettle, but without a scan
 )
 
 // Line is one line of a message. It has only one of the fields, except that Path and Version come together. Its content is

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
+	"slices"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/share/internal/inuse"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -97,4 +100,20 @@ func ExplainWait(key, verb string, count int64, first report.Problem) error {
 // MayBecomeReadable reports whether a later scan may be able to send an entry that has this problem.
 func MayBecomeReadable(p report.Problem) bool {
 	return HoldsBackChange(p) && !HasCause(p, names.ErrBadName, ErrSameName)
+}
+
+// MayPassSoon reports whether a problem of a scan usually ends within seconds.
+func MayPassSoon(p report.Problem) bool {
+	return HasCause(p, report.ErrModified, inuse.ErrGrowing, ErrNoRules)
+}
+
+// downloadExtensions are those that browsers give a file until it is complete.
+var downloadExtensions = []string{".crdownload", ".part", ".partial", ".opdownload", ".download"}
+
+// IsRunningDownload reports whether p only says that a browser is writing a file. The user has nothing to do about that. The name
+// alone excludes no file, because a user may have chosen it.
+func IsRunningDownload(p report.Problem) bool {
+	isOfSafari := path.Ext(path.Dir(p.Path)) == ".download"
+	hasDownloadName := isOfSafari || slices.Contains(downloadExtensions, path.Ext(p.Path))
+	return hasDownloadName && HasCause(p, inuse.ErrInUse, inuse.ErrGrowing, report.ErrModified)
 }

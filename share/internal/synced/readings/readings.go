@@ -31,6 +31,7 @@ type Queue struct {
 	waiting []*File         // no reader has them; some may have left byLocal
 	done    []*File         // in the order in which they were read; some may have left byLocal
 	readers int
+	added   int64
 }
 
 // File is one file of a Queue.
@@ -41,6 +42,7 @@ type File struct {
 	Hashed *catalog.HashedFile
 	Err    error
 
+	number        int64 // of the files that were added before
 	started, done bool
 }
 
@@ -49,6 +51,21 @@ func (q *Queue) Has(local string) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.byLocal[local] != nil
+}
+
+// CountAdded returns the number of calls of Add so far.
+func (q *Queue) CountAdded() int64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.added
+}
+
+// HasAmongFirst is like Has, but looks only at the files of the first count calls of Add.
+func (q *Queue) HasAmongFirst(local string, count int64) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	f := q.byLocal[local]
+	return f != nil && f.number < count
 }
 
 // IsEmpty reports whether Has is false for all files.
@@ -65,6 +82,8 @@ func (q *Queue) Add(f *File) {
 	if q.byLocal == nil {
 		q.byLocal, q.dirs = map[string]*File{}, map[string]bool{}
 	}
+	f.number = q.added
+	q.added++
 	q.byLocal[f.Local], q.waiting = f, append(q.waiting, f)
 	for dir := path.Dir(f.Local); !q.dirs[dir]; dir = path.Dir(dir) {
 		q.dirs[dir] = true

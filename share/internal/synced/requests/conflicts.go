@@ -77,7 +77,7 @@ func ListConflicts(h synced.Handle) (list []report.SyncConflict, err error) {
 			c.Versions[i].By = h.NameAuthor(v.By)
 		}
 	}
-	return list, err
+	return h.SelectShown(list), err
 }
 
 func findConflicts(s *state.Folder, dir string, scope names.Path) []report.SyncConflict {

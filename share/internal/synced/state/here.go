@@ -162,6 +162,9 @@ func mayDiffer(v index.Version, here LocalFile) bool {
 // It leaves out the entries that are Away. The caller may change the state meanwhile.
 func (s *Folder) Differing() iter.Seq[names.Path] { return s.differing.Paths() }
 
+// MayDiffer reports whether Differing yields p.
+func (s *Folder) MayDiffer(p names.Path) bool { return s.differing.Get(p) }
+
 // Lacking yields the paths at which the index has a content that this disk does not have there, including those that are Away.
 func (s *Folder) Lacking(yield func(names.Path) bool) {
 	for _, paths := range []iter.Seq[names.Path]{s.differing.Paths(), s.choices.Paths()} {
