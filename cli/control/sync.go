@@ -36,7 +36,7 @@ type SyncRequest struct {
 	// true: a request for a folder that has other devices makes no code
 	NoCodeIfJoined bool `json:"no_code_if_joined,omitempty"`
 
-	// true: scan the folder, and answer when it is the same on the devices that are online, or when they can get no further
+	// true: scan the folder here and on the devices that are online, and answer when those changes have arrived, or can't
 	Settle bool `json:"settle,omitempty"`
 	// with settle: a device counts as online if it has answered after this time; left out: during the request
 	Since time.Time `json:"since,omitzero"`

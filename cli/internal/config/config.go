@@ -90,6 +90,7 @@ type CommandOptions struct {
 	ReceivesOffers bool // the command waits for offers, even if the setting inbox turns them off
 
 	OwnFolder string // the folder that the command syncs or follows
+	SyncsAll  bool   // the command is about all synced folders
 
 	PrepareStop func(again bool, port uint16) (stop func(), err error) // see control.Config; set by connect.RunWithRestarts
 

@@ -56,7 +56,7 @@ func Run(ctx context.Context, con *console.Console, s *config.Settings, need Nee
 		}
 		began, replaced := time.Now(), false
 		if s = use.Settings; use.Own != nil {
-			if need.service == api.ServiceServing {
+			if need.service == api.ServiceServing && !s.SyncsAll {
 				NoteLastingFolders(con, use.Own.Library, s.OwnFolder)
 			}
 			err = RunOwnPeer(ctx, con, s, use.Own, fn)

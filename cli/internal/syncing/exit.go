@@ -1,8 +1,10 @@
 package syncing
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -20,53 +22,106 @@ import (
 type singleSync struct {
 	con     *console.Console
 	req     control.SyncRequest
+	all     bool // no folder was named
+	invites bool // the run waits for a new device, because of --expire or because it has begun the folder
 	began   time.Time
 	watcher *folderWatcher
 }
 
-// run begins or joins the folder, and brings it up to date. It may be repeated with another peer.
+// run syncs the folders once. It may be repeated with another peer.
 func (o *singleSync) run(ctx context.Context, use *connect.Session) error {
-	err := o.beginOrJoin(ctx, use)
+	folders, err := readSynced(ctx, use)
+	switch {
+	case err != nil:
+	case o.all:
+		err = o.settleAll(ctx, use, folders)
+	default:
+		err = o.settleNamed(ctx, use, folders)
+	}
 	if errors.Is(err, api.ErrNotOffered) {
 		return fault.Errorf(fault.Failed, "the running daemon is older and does not support --exit").WithHint("%s", fault.Of(err).Hint)
 	}
-	if err != nil {
-		return err
-	}
-	progress := o.con.NewProgress()
-	d, err := use.Sync(ctx, control.SyncRequest{Dir: o.req.Dir, Settle: true, Since: o.began}, progress.PrintEvent)
-	progress.EraseBar()
-	if err != nil {
-		return console.WithHint(err, "the same command continues it", fault.Interrupted, fault.Timeout)
-	}
-	printSynced(o.con, d, stateLine(o.con, d, true))
-	failure := judgeSettled(d)
-	if failure != nil && (failure.Code != fault.Partial || !use.Settings.PartialOK) {
-		return failure
-	}
-	return connect.ErrNothingToStayFor
+	return cmp.Or(err, connect.ErrNothingToStayFor)
 }
 
-// beginOrJoin returns when the folder has another device, or its code has ended.
+// settleAll continues after a folder has failed. The first failure decides the exit code.
+func (o *singleSync) settleAll(ctx context.Context, use *connect.Session, folders []*control.SyncedDir) error {
+	if len(folders) == 0 {
+		return fault.Errorf(fault.NotFound, "no folder is synced").WithHint("p2pshare sync DIR begins")
+	}
+	var first *fault.Error
+	var reasons []string
+	for _, d := range folders {
+		err := o.settleFolder(ctx, use, d.Dir)
+		switch {
+		case err == nil:
+		case ctx.Err() != nil, connect.IsDaemonStopped(err), errors.Is(err, api.ErrNotOffered):
+			return err
+		default:
+			first = cmp.Or(first, fault.Of(err))
+			reasons = append(reasons, o.con.TildePath(d.Dir)+": "+fault.Of(err).Message)
+		}
+	}
+	if first == nil {
+		return nil
+	}
+	return fault.Errorf(first.Code, "%s", strings.Join(reasons, "; ")).WithHint("%s", first.Hint)
+}
+
+func (o *singleSync) settleNamed(ctx context.Context, use *connect.Session, folders []*control.SyncedDir) error {
+	if o.req.Code != "" || o.invites || !slices.ContainsFunc(folders, o.isAsRequested) {
+		if err := o.beginOrJoin(ctx, use); err != nil {
+			return err
+		}
+	}
+	return o.settleFolder(ctx, use, o.req.Dir)
+}
+
+// isAsRequested reports whether d is the named folder, and has the named patterns already.
+func (o *singleSync) isAsRequested(d *control.SyncedDir) bool {
+	resolved, _ := filepath.EvalSymlinks(o.req.Dir) // a folder that has vanished is known by its path
+	isNamed := d.Dir == o.req.Dir || d.Dir == resolved
+	patterns := slices.DeleteFunc(slices.Clone(o.req.Exclude), func(pattern string) bool { return pattern == "" })
+	return isNamed && (len(o.req.Exclude) == 0 || slices.Equal(patterns, d.Exclude))
+}
+
+// beginOrJoin sends the request. If that makes a code, it returns when a device has joined, or the code has ended.
 func (o *singleSync) beginOrJoin(ctx context.Context, use *connect.Session) error {
 	d, err := requestSync(ctx, o.con, use, o.req)
 	if err != nil {
 		return err
 	}
 	joined, only := o.req.Code != "", o.req.Only
-	o.req = control.SyncRequest{Dir: d.Dir, Expire: o.req.Expire, NoCodeIfJoined: true} // a code works once
+	o.req = control.SyncRequest{Dir: d.Dir, Expire: o.req.Expire, NoCodeIfJoined: o.req.NoCodeIfJoined} // a code works once
 	w := o.watcher
 	switch {
 	case joined:
 		printJoinedDevices(o.con, d)
 		warnOfUnknownChoices(ctx, o.con, use, d.Dir, only)
-	case len(d.Devices) == 0 && d.Code != "":
+	case d.Code != "":
 		printInvitation(o.con, d)
 		w.use, w.shown[d.Dir], w.invited = use, d, d
 		w.presentReach(ctx)
-		return w.watchFoldersAndInput(ctx, use, nil)
+		err = w.watchFoldersAndInput(ctx, use, nil)
+		o.invites = err != nil // the next peer makes another code
 	}
-	return nil
+	return err
+}
+
+// settleFolder syncs one folder, and prints the result.
+func (o *singleSync) settleFolder(ctx context.Context, use *connect.Session, dir string) error {
+	progress := o.con.NewProgress()
+	d, err := use.Sync(ctx, control.SyncRequest{Dir: dir, Settle: true, Since: o.began}, progress.PrintEvent)
+	progress.EraseBar()
+	if err != nil {
+		return console.WithHint(err, "the same command continues it", fault.Interrupted, fault.Timeout)
+	}
+	printSynced(o.con, d, stateLine(o.con, d, true))
+	failure := judgeSettled(d)
+	if failure == nil || failure.Code == fault.Partial && use.Settings.PartialOK {
+		return nil
+	}
+	return failure
 }
 
 // judgeSettled returns why a folder that has settled is not the same as on the devices that are online, or nil.
@@ -90,7 +145,8 @@ func judgeSettled(d *control.SyncedDir) *fault.Error {
 	case refusing != "":
 		return fault.Errorf(fault.Refused, "the folder was not synced with %s", refusing)
 	case len(d.Devices) == 0:
-		return fault.Errorf(fault.Unreachable, "nothing was synced, because no other device has joined")
+		return fault.Errorf(fault.Unreachable, "nothing was synced, because the folder has no other device").
+			WithHint("p2pshare sync --expire 1h DIR prints a code for one")
 	case metNone && paused != "":
 		return fault.Errorf(fault.Refused, "nothing was synced, because the folder is paused on %s", paused).
 			WithHint("run p2pshare sync --resume with that folder there")

@@ -36,7 +36,7 @@ func (f *syncFlags) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	console.AddListFlag(cmd, &f.exclude, "exclude", "on this device, leave out this path, or what matches this `PATTERN` (repeatable; replaces earlier ones)")
 	console.AddSpanFlag(cmd, &f.expire, "expire", "end the code after this `SPAN`, for example 10m or 3d (default 1h)")
-	flags.BoolVar(&f.exit, "exit", false, "end when DIR is the same on all devices that are online; otherwise the exit code is not 0")
+	flags.BoolVar(&f.exit, "exit", false, "sync DIR, or all folders, once with the devices that are online; if a change is left, the exit code is not 0")
 	flags.BoolVar(&f.stop, "stop", false, "stop syncing DIR on this device, and keep its files")
 	flags.StringVar(&f.remove, "remove", "", "remove this `DEVICE` from DIR: its name or device ID")
 	flags.BoolVar(&f.restore, "restore", false, "if DIR asks: get the files back from the other devices")
@@ -76,8 +76,8 @@ func (f *syncFlags) checkArgs(cmd *cobra.Command, args []string) error {
 		return console.UsageError(cmd, "--exclude and --expire go with sync DIR, and --exclude also with sync CODE")
 	case changed("only") && (len(actions) > 0 || len(args) == 0):
 		return console.UsageError(cmd, "--only goes with sync DIR or sync CODE").WithHint("p2pshare sync --only 2026 ~/photos")
-	case f.exit && (len(actions) > 0 || len(args) == 0):
-		return console.UsageError(cmd, "--exit goes with sync DIR or sync CODE").WithHint("p2pshare sync --exit ~/notes")
+	case f.exit && len(actions) > 0:
+		return console.UsageError(cmd, "--exit and --%s exclude each other", f.action).WithHint("p2pshare sync --exit ~/notes")
 	case changed("older") && (!f.free || f.older < time.Second):
 		return console.UsageError(cmd, "--older goes with --free, and needs at least a second").WithHint("p2pshare sync --free --older 30d ~/photos")
 	case f.dryRun && !f.undo:

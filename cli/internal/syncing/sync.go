@@ -58,6 +58,9 @@ it syncs once. For a one-way copy, use follow. See also p2pshare help syncing.`,
 }
 
 func runSync(con *console.Console, cmd *cobra.Command, args []string, f syncFlags) (err error) {
+	if len(args) == 0 && f.exit {
+		return startSyncing(con, cmd, control.SyncRequest{}, true)
+	}
 	if len(args) == 0 {
 		return connect.RunCommand(con, cmd, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
 			return listSynced(ctx, con, use)
@@ -109,10 +112,10 @@ func runSync(con *console.Console, cmd *cobra.Command, args []string, f syncFlag
 			return err
 		}
 		req.Exclude = patterns[req.Dir]
-		req.NoCodeForPatterns = req.Code == "" && !cmd.Flags().Changed("expire") && !f.exit
+		req.NoCodeForPatterns = req.Code == "" && !cmd.Flags().Changed("expire")
 	}
 	req.Expire, req.Only = f.expire.Seconds(), relativeTo(req.Dir, f.only)
-	req.NoCodeIfJoined = f.exit
+	req.NoCodeIfJoined = f.exit && !cmd.Flags().Changed("expire")
 	return startSyncing(con, cmd, req, f.exit)
 }
 
@@ -164,7 +167,8 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 	w := &folderWatcher{con: con, exits: exit, shown: map[string]*control.SyncedDir{}, printed: map[string]string{}}
 	stay := control.StayRequest{Activity: "syncing a folder"}
 	if exit {
-		once := &singleSync{con: con, req: req, began: time.Now(), watcher: w}
+		s.SyncsAll = req.Dir == "" && req.Code == ""
+		once := &singleSync{con: con, req: req, all: s.SyncsAll, invites: cmd.Flags().Changed("expire"), began: time.Now(), watcher: w}
 		return connect.RunAndStay(ctx, con, s, &connect.StayingCommand{Need: connect.NeedServing, Request: stay, Begin: once.run})
 	}
 	asksForCode := cmd.Flags().Changed("expire") || con.Quiet || con.JSON // scripts read the code from these two
