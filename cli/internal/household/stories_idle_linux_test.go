@@ -1,0 +1,68 @@
+package household
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/share/synclab"
+)
+
+// Ann has a group with a pin. Bob follows her watched folder, and they sync another one. The group has no second member, because
+// the heartbeats of a day would take minutes.
+func TestIdleDay(t *testing.T) {
+	const (
+		settling = 15 * time.Minute
+		step     = 10 * time.Minute
+		// Clocks are stored twice a day, and manifests are signed again once.
+		quietMin, wakeUpsMax = 10 * time.Hour, 3
+	)
+	length := time.Duration(testset.Count(1, 24, 24)) * time.Hour
+	synclab.SilenceNotifications(t)
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.createGroup(ann)
+		for _, name := range []string{"plan.txt", "Site/index.html", "Notes/list.txt"} {
+			w.saveFile(ann, name, name)
+		}
+		w.expect(ann, exitDone, "pin plan.txt --copies 1 --expire 30d")
+		w.expect(ann, exitDone, "add --watch Site")
+		w.expect(bob, exitDone, "follow "+ann.id+"/Site Site")
+		code := w.awaitText(w.launch(ann, "sync Notes"), `p2pshare sync (\d\S+)`)
+		w.expect(bob, exitDone, "sync "+code+" Notes")
+		time.Sleep(settling)
+		if got := bob.readFiles(); !got.has("Site/index.html") || !got.has("Notes/list.txt") {
+			w.t.Fatalf("Bob has only %q", got.sortedPaths())
+		}
+
+		readLogs := func() string { return ann.commands[0].screen.String() + bob.commands[0].screen.String() }
+		logged, writes := readLogs(), w.beginWriteLog()
+		wakeUps := map[*device]int{}
+		for idle := step; idle <= length; idle += step {
+			time.Sleep(step)
+			paths := writes.takePaths()
+			if len(paths) == 0 {
+				continue
+			}
+			w.t.Logf("after %s: %q", idle, paths)
+			if idle < quietMin {
+				w.t.Errorf("%d files are written after %s, want none for %s", len(paths), idle, quietMin)
+			}
+			for _, d := range w.devices {
+				if slices.ContainsFunc(paths, func(path string) bool { return strings.HasPrefix(path, d.name) }) {
+					wakeUps[d]++
+				}
+			}
+		}
+		for d, count := range wakeUps {
+			if count > wakeUpsMax {
+				w.t.Errorf("%s has woken the disk %d times, want at most %d", d.name, count, wakeUpsMax)
+			}
+		}
+		if now := readLogs(); now != logged {
+			w.t.Errorf("the logs have grown by %d bytes:\n%s", len(now)-len(logged), now)
+		}
+	})
+}
