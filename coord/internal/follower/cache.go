@@ -10,7 +10,7 @@ import (
 )
 
 // updateCache updates the cached answers, and writes them to disk. If only the age of an answer has changed, it
-// writes at most once a minute. So after a restart, an answer may seem up to a minute older than it is, but
+// rarely writes, so that the disk can sleep. So after a crash, an answer may seem up to cacheSaveWait older than it is, but
 // never newer.
 func (f *Follower) updateCache(changed bool, update func(*cachedAnswers)) {
 	f.mu.Lock()
@@ -51,6 +51,7 @@ func (f *Follower) CachePins(list PinList, index uint64) error {
 	f.mu.Lock()
 	f.pins = list.cached
 	f.pins.Index, f.pins.At = index, time.Now().UnixMilli()
+	f.pinsSaved = time.Now()
 	pins := f.pins
 	f.mu.Unlock()
 	return f.writeFileIfFollowed(pinsFileName, pins)
@@ -64,7 +65,10 @@ func (f *Follower) ConfirmPins(index uint64) (current bool, err error) {
 		f.mu.Unlock()
 		return false, nil
 	}
-	old := time.Since(time.UnixMilli(f.pins.At)) > cacheSaveWait
+	old := time.Since(f.pinsSaved) >= cacheSaveWait
+	if old {
+		f.pinsSaved = time.Now()
+	}
 	f.pins.At = time.Now().UnixMilli()
 	pins := f.pins
 	f.mu.Unlock()
@@ -72,6 +76,19 @@ func (f *Follower) ConfirmPins(index uint64) (current bool, err error) {
 		return true, nil
 	}
 	return true, f.writeFileIfFollowed(pinsFileName, pins)
+}
+
+// saveAges writes the answers that have arrived in this run, with their present ages.
+func (f *Follower) saveAges() {
+	f.mu.Lock()
+	hasAnswers, hasPins, pins := !f.saved.IsZero(), !f.pinsSaved.IsZero(), f.pins
+	f.mu.Unlock()
+	if hasAnswers {
+		f.updateCache(true, func(*cachedAnswers) {})
+	}
+	if hasPins {
+		f.writeFileIfFollowed(pinsFileName, pins) // after an error, the list only seems older
+	}
 }
 
 // Resolve returns the cached binding of a name, given its lookup form (see names.LookupForm). Errors:

@@ -35,10 +35,10 @@ const (
 
 // Limits of the cache of one group.
 const (
-	cachedNamesMax = 4096        // the oldest answers are removed first
-	cachedPinsMax  = 20_000      // only the beginning of a longer list is cached
-	cachedPinBytes = 16 << 20    // maximum total length of the names in a cached list
-	cacheSaveWait  = time.Minute // time between two writes that only update the age of answers
+	cachedNamesMax = 4096           // the oldest answers are removed first
+	cachedPinsMax  = 20_000         // only the beginning of a longer list is cached
+	cachedPinBytes = 16 << 20       // maximum total length of the names in a cached list
+	cacheSaveWait  = 12 * time.Hour // time between two writes that only update the age of answers
 )
 
 type sealedFile struct {

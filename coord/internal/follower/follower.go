@@ -65,11 +65,14 @@ type Follower struct {
 
 	writing sync.Mutex // held while files are written or removed
 
-	mu    sync.Mutex
-	file  followFile    // guarded by mu, except ID and Name, which do not change
-	names cachedAnswers // guarded by mu; the map Names is replaced, not modified
-	pins  cachedPins    // guarded by mu; the slice Pins is not modified
-	saved time.Time     // guarded by mu: when the cached answers were last written to disk
+	mu        sync.Mutex
+	file      followFile    // guarded by mu, except ID and Name, which do not change
+	names     cachedAnswers // guarded by mu; the map Names is replaced, not modified
+	pins      cachedPins    // guarded by mu; the slice Pins is not modified
+	saved     time.Time     // guarded by mu: when the cached answers were last written to disk
+	pinsSaved time.Time     // guarded by mu: when the pins were last written in this run
+
+	isSilent bool // the last refresh has failed; only Set.Run uses it
 }
 
 // Open reads the followed groups from config.Dir. It sets the record of a group aside if it is damaged.
@@ -121,9 +124,11 @@ func (s *Set) Run(ctx context.Context, again <-chan struct{}) error {
 			tasks.Go(func() error {
 				wait, cancel := context.WithTimeout(ctx, refreshWait)
 				defer cancel()
-				if err := s.config.Refresh(wait, f); err != nil && ctx.Err() == nil {
+				err := s.config.Refresh(wait, f)
+				if err != nil && ctx.Err() == nil && !f.isSilent {
 					s.config.Log.Info("a followed group does not answer", "group", f.file.Name, "err", err)
 				}
+				f.isSilent = err != nil
 				return nil
 			})
 		}
@@ -132,6 +137,9 @@ func (s *Set) Run(ctx context.Context, again <-chan struct{}) error {
 		case <-tick:
 		case <-again:
 		case <-ctx.Done():
+			for _, f := range s.All() {
+				f.saveAges()
+			}
 			return nil
 		}
 	}
@@ -169,7 +177,7 @@ func (s *Set) Add(f *Follower) error {
 		return err
 	}
 	f.mu.Lock()
-	f.saved = time.Time{} // write the next answer to disk, because nothing was written before f was in the set
+	f.saved, f.pinsSaved = time.Time{}, time.Time{} // write the next answer to disk, because nothing was written before f was in the set
 	f.mu.Unlock()
 	s.mu.Lock()
 	s.groups[f.file.ID] = f

@@ -28,12 +28,18 @@ import (
 // If the clock jumps, later entries get a new mark, and older entries keep theirs. The time during which a
 // member is off or asleep is missing in lived. It is added after the clock has run normally for a tenth of
 // that time, but never if it is more than a month. So entries can expire late, but not early.
+//
+// After a crash, the time since the last write counts like time during which the member was off. So an idle member rarely has to
+// write; see isSaveDue.
 type entryAges struct {
 	path string
 
 	mu    sync.Mutex
 	at    time.Time // guarded by mu: time up to which agesRecord.Lived was updated
 	saved time.Time // guarded by mu: time of the last write to disk
+	began time.Time // guarded by mu: time of the first measurement in this run
+	// changed is true if more than the passing of time is unsaved. It is guarded by mu.
+	changed bool
 	agesRecord
 }
 
@@ -55,12 +61,13 @@ type ageMark struct {
 }
 
 const (
-	agesName    = "ages.json"
-	agesMax     = 1 << 20 // bytes
-	ageMarksMax = 1000
-	agesEvery   = 10 * time.Minute // time between two writes of the file, unless there is a new mark
-	clockSlack  = 2 * time.Second  // normal deviation of a synchronized clock
-	markSlack   = 10 * time.Second // two clocks are considered the same if they differ by less than this
+	agesName      = "ages.json"
+	agesMax       = 1 << 20 // bytes
+	ageMarksMax   = 1000
+	agesEvery     = 10 * time.Minute // shortest time between two writes of the file, unless there is a new mark
+	agesIdleEvery = 12 * time.Hour   // time between two writes while nothing changes
+	clockSlack    = 2 * time.Second  // normal deviation of a synchronized clock
+	markSlack     = 10 * time.Second // two clocks are considered the same if they differ by less than this
 	// If the times of changes that arrive together differ by less than markSpread, they are assumed to come
 	// from the same clock.
 	markSpread = time.Hour
@@ -102,7 +109,7 @@ func (a *entryAges) addElapsedTime(now, wall time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.at.IsZero() {
-		a.at = now
+		a.at, a.began = now, now
 	}
 	passed := now.Sub(a.at).Milliseconds()
 	a.at = a.at.Add(time.Duration(passed) * time.Millisecond)
@@ -130,9 +137,11 @@ func (a *entryAges) addElapsedTime(now, wall time.Time) {
 			}
 		}
 		a.Ahead = 0
+		a.saved = time.Time{}
 	default: // the clock was set to another time, and has run normally since then
 		a.Base += a.Ahead
 		a.Ahead = 0
+		a.saved = time.Time{}
 	}
 }
 
@@ -164,7 +173,7 @@ func (a *entryAges) recordClockOffsets(s *pinset.State, wall time.Time) {
 	if a.Seen == 0 { // use the first mark for all earlier entries too, because it is unknown which clock has set their times
 		first, least = 0, min(latest, wall.UnixMilli())
 	}
-	a.Seen = last
+	a.Seen, a.changed = last, true
 	mark := ageMark{first, least - a.Lived}
 	if n := len(a.Marks); n > 0 && abs(mark.Offset-a.Marks[n-1].Offset) <= markSlack.Milliseconds() {
 		return
@@ -205,12 +214,26 @@ func (a *entryAges) estimateLeaderClock(index uint64, wall int64, includeOffTime
 	return wall
 }
 
-// saveIfDue writes the file if force is true, or if the last write was at least agesEvery ago. If writing
-// fails, a restart loses the time measured since the last write.
+// isSaveDue reports whether the file must be written now. The caller holds mu.
+func (a *entryAges) isSaveDue(now time.Time) bool {
+	pause := agesIdleEvery
+	switch {
+	case a.saved.IsZero():
+		return true
+	case a.changed:
+		pause = agesEvery
+	case a.Ahead != 0: // the pauses double, so that a member that is always killed keeps half of its wait for the missing time
+		pause = min(max(agesEvery, a.saved.Sub(a.began)), agesIdleEvery)
+	}
+	return now.Sub(a.saved) >= pause
+}
+
+// saveIfDue writes the file if that is due, or if force is true. If writing fails, a restart loses the time measured since the
+// last write.
 func (a *entryAges) saveIfDue(force bool) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.Seen == 0 || !force && !a.saved.IsZero() && time.Since(a.saved) < agesEvery {
+	if a.Seen == 0 || !force && !a.isSaveDue(time.Now()) {
 		return nil
 	}
 	a.saved = time.Now()
@@ -218,6 +241,7 @@ func (a *entryAges) saveIfDue(force bool) error {
 	if err == nil {
 		err = osfile.WriteFile(a.path, b)
 	}
+	a.changed = err != nil
 	if errors.Is(err, fs.ErrNotExist) { // the group's directory was deleted
 		return nil
 	}

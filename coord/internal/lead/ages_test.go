@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -45,5 +46,32 @@ func TestOnlyDamagedAgesAreSetAside(t *testing.T) {
 		if kept, _ := filepath.Glob(path + osfile.DamagedMark + "*"); len(kept) != want {
 			t.Errorf("%q is kept as %q, want %d files", text, kept, want)
 		}
+	}
+}
+
+func TestAgesAdvanceOnMemberThatIsAlwaysKilled(t *testing.T) {
+	const day, days = 24 * time.Hour, 10
+	for run, least := range map[time.Duration]time.Duration{8 * time.Hour: (days - 1) * day, time.Hour: 2 * day} {
+		synctest.Test(t, func(t *testing.T) {
+			dir, start := t.TempDir(), time.Now()
+			for range days {
+				a := openEntryAges(dir)
+				a.Seen, a.Marks = 1, []ageMark{{}}
+				for range run / time.Minute {
+					a.addElapsedTime(time.Now(), time.Now())
+					if err := a.saveIfDue(false); err != nil {
+						t.Fatal(err)
+					}
+					if passed := time.Since(start).Milliseconds(); a.Lived > passed {
+						t.Fatalf("%d ms count after %d ms", a.Lived, passed)
+					}
+					time.Sleep(time.Minute)
+				}
+				time.Sleep(day - run)
+			}
+			if got := time.Duration(openEntryAges(dir).Lived) * time.Millisecond; got < least {
+				t.Errorf("with %v a day, %v count, want at least %v", run, got, least)
+			}
+		})
 	}
 }
