@@ -58,26 +58,38 @@ func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs
 // hadNoRelatedShares reports whether the job compares a share that was alone in the catalog; see catalog.PathRecords.
 func (a *addJob) hadNoRelatedShares() bool { return a.known != nil && a.known.Alone }
 
-// checkSameListing returns the ID of list. It returns catalog.ErrChanged if the previous share has another
-// listing, or if the stored file with that listing is damaged or missing. It accepts a stored file whose
-// inode or times have changed, for example because it was restored from a backup.
-func (a *addJob) checkSameListing(ctx context.Context, list *listing.File) (content.ID, error) {
-	id, _, err := list.Hash(ctx)
-	if err != nil {
-		return id, err
+// compareDir is hashDir for a run that only compares. It writes nothing, so that the scans of an idle share let the disk sleep.
+func (a *addJob) compareDir(ctx context.Context, s *report.Share, root *os.Root) error {
+	list, attrs := a.adder.Listings.Compare(a.previous.ID), a.adder.Listings.Compare(a.previous.Attrs)
+	defer list.Close()
+	defer attrs.Close()
+	if err := a.hashTreeIntoListing(ctx, s, root, list.Lines, attrs.Lines); err != nil {
+		return err
 	}
+	s.ID = a.previous.ID
+	if err := a.checkSameListing(ctx, list, s.ID); err != nil || attrs.Lines.Size() == 0 {
+		return err
+	}
+	s.Attrs = a.previous.Attrs
+	return a.checkSameListing(ctx, attrs, s.Attrs)
+}
+
+// checkSameListing returns catalog.ErrChanged if list differs from the previous share's listing with this ID, or if the stored
+// file with that listing is damaged or missing. It accepts a stored file whose inode or times have changed, for example because
+// it was restored from a backup.
+func (a *addJob) checkSameListing(ctx context.Context, list *listing.Comparison, id content.ID) error {
 	path := a.adder.Listings.Path(id)
 	f, ok, err := a.adder.Catalog.File(a.previous.Key, path)
 	if err != nil {
-		return id, err
+		return err
 	}
-	if !ok || f.ID != id {
-		return id, catalog.ErrChanged
+	if !ok || f.ID != id || !list.IsSame() {
+		return catalog.ErrChanged
 	}
 	if err := a.adder.Files.CheckUnchanged(ctx, catalog.File{FileRecord: f, Path: path, Share: a.previous.Key}); err != nil {
-		return id, cmp.Or(ctx.Err(), catalog.ErrChanged)
+		return cmp.Or(ctx.Err(), catalog.ErrChanged)
 	}
-	return id, nil
+	return nil
 }
 
 // A growing log file has changed at each scan. If each scan published the new version of a large file, no

@@ -50,6 +50,9 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 		return err
 	}
 	defer root.Close()
+	if a.compare {
+		return a.compareDir(ctx, s, root)
+	}
 	list, err := a.adder.Listings.Create()
 	if err != nil {
 		return err
@@ -64,12 +67,8 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 	if err := a.hashTreeIntoListing(ctx, s, root, list, attrs); err != nil {
 		return err
 	}
-	finish := a.storeListing
-	if a.compare {
-		finish = a.checkSameListing
-	}
-	if s.ID, err = finish(ctx, list); err == nil && attrs.Size() > 0 {
-		s.Attrs, err = finish(ctx, attrs)
+	if s.ID, err = a.storeListing(ctx, list); err == nil && attrs.Size() > 0 {
+		s.Attrs, err = a.storeListing(ctx, attrs)
 	}
 	// The listing and the attributes must be recorded before Discard, because after that, listings without a
 	// record may be removed.
