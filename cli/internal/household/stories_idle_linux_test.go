@@ -10,8 +10,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/synclab"
 )
 
-// Ann has a group with a pin. Bob follows her watched folder, and they sync another one. The group has no second member, because
-// the heartbeats of a day would take minutes.
+// Ann has a group with a pin. Bob follows it and her watched folder, and they sync another one. The group has no second member,
+// because the heartbeats of a day would take minutes.
 func TestIdleDay(t *testing.T) {
 	const (
 		settling = 15 * time.Minute
@@ -24,6 +24,8 @@ func TestIdleDay(t *testing.T) {
 	tellStory(t, func(w *world) {
 		ann, bob := w.addServer("ann"), w.addServer("bob")
 		w.createGroup(ann)
+		w.expect(ann, exitDone, "group grant "+bob.id+" reader")
+		w.expect(bob, exitDone, "group follow "+w.capture(ann, "group link", `^p2pshare-group-\S+`))
 		for _, name := range []string{"plan.txt", "Site/index.html", "Notes/list.txt"} {
 			w.saveFile(ann, name, name)
 		}

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -111,6 +112,21 @@ type OldVersions struct {
 	Clock time.Time            `json:"clock,omitzero"`
 }
 
+const (
+	// clockUnstoredMax is how far OldVersions.Clock may advance without being stored.
+	clockUnstoredMax = 12 * time.Hour
+	// clockLagMin is how far that clock must be behind to count as catching up.
+	clockLagMin = time.Hour
+)
+
+// IsClockDue reports whether the clock alone is a reason to replace the stored record. A crash sets the clock back, which only
+// delays expiry. It is always stored while it catches up, so that it advances even if each run is short and ends in a crash.
+func (o OldVersions) IsClockDue(stored OldVersions, now time.Time) bool {
+	unstored := o.Clock.Sub(stored.Clock)
+	isCatchingUp := unstored > 0 && now.Sub(o.Clock) > clockLagMin
+	return isCatchingUp || unstored >= clockUnstoredMax
+}
+
 // JournalMark identifies a state of the journal in a followed directory. The zero value means that there is no
 // journal.
 type JournalMark struct {
@@ -193,6 +209,25 @@ func (c *Catalog) PutFollowed(f *Followed) error {
 		}
 		return b.Put(f.Key.Bytes(), v)
 	})
+}
+
+// PutFollowedIfChanged is like PutFollowed, but does not wake the disk if only time has passed. isHeard says that the publisher
+// still answers, so that f.Heard advances like a clock.
+func (c *Catalog) PutFollowedIfChanged(f *Followed, isHeard bool) error {
+	stored, ok, err := followed.get(c.db, f.Key.Bytes())
+	if err != nil || !ok || f.IsClockDue(stored.OldVersions, time.Now()) {
+		return c.PutFollowed(f)
+	}
+	stored.Clock = f.Clock
+	if isHeard && !stored.Heard.IsZero() {
+		stored.Heard = f.Heard
+	}
+	was, _ := marshalFollowed(&stored) // after an error, it differs
+	now, err := marshalFollowed(f)
+	if err != nil || bytes.Equal(was, now) {
+		return err
+	}
+	return c.PutFollowed(f)
 }
 
 // RemoveFollowed removes a followed directory and the records of its files.

@@ -317,6 +317,7 @@ func (fo *Follower) runJob(ctx context.Context, j *job) {
 	j.slow.wakeUp = j.wakeUp
 	j.slow.isAsked = func() bool { return fo.hasRequest(j) }
 	j.slow.progress = func(p report.Progress) { fo.reportProgress(j, p) }
+	defer fo.storeClocks(j)
 	defer j.slow.stopAll()
 	retry, began := retryMin, time.Now()
 	for ctx.Err() == nil {
@@ -332,6 +333,14 @@ func (fo *Follower) runJob(ctx context.Context, j *job) {
 			retry = retryMin
 		}
 		fo.awaitNewVersion(ctx, j, next)
+	}
+}
+
+// storeClocks stores the times that updates without a change have left in memory.
+func (fo *Follower) storeClocks(j *job) {
+	f := fo.readRecord(j)
+	if err := fo.Catalog.PutFollowed(&f); err != nil {
+		fo.Log.Debug("storing a followed directory failed", "dir", f.Dir, "err", err)
 	}
 }
 
@@ -372,7 +381,8 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 	if isUnfinished {
 		err = nil
 	}
-	err = cmp.Or(err, fo.Catalog.PutFollowed(&f))
+	isHeard := !f.Heard.Before(start)
+	err = cmp.Or(err, fo.Catalog.PutFollowedIfChanged(&f, isHeard))
 	j.kept.files.NoteAdded()
 	fo.countKept(j, f.Dir)
 	if begun && requested != (requests{}) { // the user waits for the result
@@ -390,7 +400,7 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 	if begun && requested == (requests{}) && !reflect.ValueOf(j.surveys.result).IsZero() { // the update may have changed the counts
 		j.surveys.forgetAge()
 	}
-	if !f.Heard.Before(start) {
+	if isHeard {
 		j.status.Checked = f.Heard
 	}
 	j.question = nil

@@ -113,11 +113,8 @@ func (x *exchange) takeNews() (inbox []delivery, retry bool) {
 
 // saveDevices stores the record with what is known about the devices. The caller holds mu.
 func (x *exchange) saveDevices() error {
-	contacts := map[string]state.Contact{}
-	for p, d := range x.devices {
-		contacts[p.String()] = d.Contact
-	}
-	return x.store.saveContacts(contacts)
+	x.store.noteContacts(x.devices)
+	return x.store.saveRecord()
 }
 
 // storeDevices is saveDevices for a caller that does not hold mu.

@@ -53,6 +53,7 @@ type loop struct {
 	updater  *updater
 	task     *task     // that this update runs; may be nil
 	tidied   time.Time // when expireOld last ran
+	recorded time.Time // when storeRecordIfChanged last ran
 }
 
 // newLoop gives each part of the loop the others that it needs.
@@ -152,6 +153,9 @@ func (l *loop) updateOnce(ctx context.Context) (err error) {
 	}
 	defer l.hideExcluded(root)
 	l.expireOld(root)
+	if time.Since(l.recorded) >= recordEvery {
+		l.storeRecordIfChanged()
+	}
 	l.store.readUnknownGitIndexes(root)
 	if l.store.getRecord().Joining && !l.mergeReceivedNews() {
 		return errNoAnswer // the files here must be compared with those of the others, and not be taken for new ones
@@ -290,6 +294,5 @@ func (l *loop) expireOld(root *os.Root) {
 	}
 	l.store.changeState(func() { l.store.state.ForgetOldDeletions(time.Now()) })
 	l.store.noteOtherSyncProgram(excludes.FindOtherSyncProgram(l.dir))
-	l.store.noteOldVersions(l.old.record)
-	l.exchange.storeDevices()
+	l.storeRecordIfChanged()
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -25,18 +26,14 @@ func (st *store) getRecord() (r state.Record) {
 	return r
 }
 
-// saveRecord stores the record. It logs an error, because most callers can continue: the record is stored again every hour, and
+// saveRecord stores the record. It logs an error, because most callers can continue: the loop tries again, and
 // other devices have the members as well. The caller holds mu.
 func (st *store) saveRecord() error {
-	r := &st.record
-	r.V = state.RecordVersion
-	if st.state != nil {
-		r.Files, r.Size, r.AwayFiles, r.AwaySize = st.state.Files, st.state.Size, st.state.AwayFiles, st.state.AwaySize
-	}
+	st.noteCounts()
 	if st.stopped {
 		return nil
 	}
-	data, err := json.Marshal(r)
+	data, err := json.Marshal(&st.record)
 	if err == nil {
 		path := filepath.Join(st.syncer.Dir, st.id+recordSuffix)
 		err = disk.NoSpace(disk.Change(disk.StepWrite, "", path, func() error { return osfile.WriteFile(path, data) }))
@@ -47,6 +44,15 @@ func (st *store) saveRecord() error {
 		st.storeCopyOfRecord(data)
 	}
 	return err
+}
+
+// noteCounts completes the record for the disk. The caller holds mu.
+func (st *store) noteCounts() {
+	r := &st.record
+	r.V = state.RecordVersion
+	if st.state != nil {
+		r.Files, r.Size, r.AwayFiles, r.AwaySize = st.state.Files, st.state.Size, st.state.AwayFiles, st.state.AwaySize
+	}
 }
 
 // storeCopyOfRecord is called when the record is on the disk. So a crash can't damage both, and the copy need not be synced.
@@ -112,10 +118,12 @@ func (st *store) savePause(paused bool, until time.Time) error {
 // noteMembers records the signed changes of the set of devices. The caller holds mu.
 func (st *store) noteMembers(changes []node.Envelope) { st.record.Members = changes }
 
-// saveContacts stores what is known about the devices. The caller holds mu.
-func (st *store) saveContacts(contacts map[string]state.Contact) error {
-	st.record.Contacts = contacts
-	return st.saveRecord()
+// noteContacts records what is known about the devices. The caller holds mu.
+func (st *store) noteContacts(devices map[peer.ID]*device) {
+	st.record.Contacts = map[string]state.Contact{}
+	for p, d := range devices {
+		st.record.Contacts[p.String()] = d.Contact
+	}
 }
 
 // saveRejoining makes the device compare its files with those of the others, as in a join. The caller holds mu.
