@@ -79,9 +79,7 @@ func (l *Library) FindMovedShares() func(path string) (Share, bool) {
 	}
 	var all []lost
 	for r, err := range l.catalog.Shares() {
-		how, _ := add.OptionsOf(r)
-		isOpen := r.Scope.Public() && r.HeldBack == "" && r.Term.Until.IsZero() && len(how.Exclude) == 0
-		if err != nil || isOpen || l.Kept(r.Scope) || l.files.StateForPeer(r) != StateMissing {
+		if err != nil || !l.restrictsMovedFiles(r) || l.files.StateForPeer(r) != StateMissing {
 			continue
 		}
 		for f, err := range l.catalog.FilesFrom(r.Key, r.Path) {
@@ -100,4 +98,11 @@ func (l *Library) FindMovedShares() func(path string) (Share, bool) {
 		}
 		return Share{}, false
 	}
+}
+
+// restrictsMovedFiles reports whether r has limits that still apply if its files are added at another path.
+func (l *Library) restrictsMovedFiles(r catalog.Record) bool {
+	how, _ := add.OptionsOf(r)
+	isOpen := r.Scope.Public() && r.HeldBack == "" && r.Term.Until.IsZero() && len(how.Exclude) == 0
+	return !isOpen && !l.Kept(r.Scope)
 }

@@ -22,7 +22,7 @@ func GCCommand(con *console.Console) *cobra.Command {
 		Short: "Delete unused copies, and empty the cache",
 		Long: `It deletes unfinished copies of what no group has pinned any more. It also empties the
 cache of the gateway and the drive, except for what is being read. Shared files are never
-touched.
+touched. Downloads that you have deleted are taken off the list.
 
 Copies that no group of this device needs stay, because they may be the last ones: those
 for groups that it has left, and those on a disk that comes from another device. They

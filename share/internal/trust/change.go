@@ -50,6 +50,15 @@ func (b *Book) Forget(n names.Name) error {
 	return b.removeEntries(matchChoice(n), fmt.Sprintf("there is no choice for %q", names.Escape(string(n))))
 }
 
+// ForgetChoices removes those of the choices that have not changed since the caller has read them.
+func (b *Book) ForgetChoices(choices map[report.Choice]bool) error {
+	_, err := b.editAndSaveEntries(func(entry any) bool {
+		c, ok := entry.(report.Choice)
+		return ok && choices[c]
+	})
+	return err
+}
+
 // Block blocks either the peer p or the content id. The other argument must be empty.
 func (b *Book) Block(p peer.ID, id content.ID) error {
 	_, err := b.editAndSaveEntries(matchBlock(p, id), report.Blocked{Peer: p, ID: id, Since: nowInSeconds()})
