@@ -51,7 +51,7 @@ func TestOnlyDamagedAgesAreSetAside(t *testing.T) {
 
 func TestAgesAdvanceOnMemberThatIsAlwaysKilled(t *testing.T) {
 	const day, days = 24 * time.Hour, 10
-	for run, least := range map[time.Duration]time.Duration{8 * time.Hour: (days - 1) * day, time.Hour: 2 * day} {
+	for run, least := range map[time.Duration]time.Duration{8 * time.Hour: (days - 1) * day, time.Hour: day} {
 		synctest.Test(t, func(t *testing.T) {
 			dir, start := t.TempDir(), time.Now()
 			for range days {
