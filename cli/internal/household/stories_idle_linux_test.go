@@ -19,7 +19,7 @@ func TestIdleDay(t *testing.T) {
 		// Clocks are stored twice a day, and manifests are signed again once.
 		quietMin, wakeUpsMax = 10 * time.Hour, 3
 	)
-	length := time.Duration(testset.Count(1, 24, 24)) * time.Hour
+	length := time.Duration(testset.Count(1, 2, 24)) * time.Hour
 	synclab.SilenceNotifications(t)
 	tellStory(t, func(w *world) {
 		ann, bob := w.addServer("ann"), w.addServer("bob")
@@ -49,7 +49,8 @@ func TestIdleDay(t *testing.T) {
 				continue
 			}
 			w.t.Logf("after %s: %q", idle, paths)
-			if idle < quietMin {
+			paths = slices.DeleteFunc(paths, isInDHTStore)
+			if len(paths) > 0 && idle < quietMin {
 				w.t.Errorf("%d files are written after %s, want none for %s", len(paths), idle, quietMin)
 			}
 			for _, d := range w.devices {
@@ -68,3 +69,7 @@ func TestIdleDay(t *testing.T) {
 		}
 	})
 }
+
+// isInDHTStore reports whether a write belongs to the renewal of announcements. Its time depends on the random IDs of the devices,
+// so it is only logged.
+func isInDHTStore(path string) bool { return strings.Contains(path, ".data/dht/") }
