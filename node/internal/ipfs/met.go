@@ -21,9 +21,10 @@ import (
 
 const (
 	metFile  = "ipfs-peers.json"
-	metMax   = 16               // number of stored peers; all are dialled at the next start
-	metAddrs = 4                // stored addresses of each peer
-	metEvery = 10 * time.Minute // time between two writes of the file
+	metMax   = 16             // number of stored peers; all are dialled at the next start
+	metAddrs = 4              // stored addresses of each peer
+	metDelay = time.Minute    // time until the first write of the file
+	metEvery = 12 * time.Hour // time between two writes; long, so that the disk can sleep
 	metBytes = 64 << 10
 )
 
@@ -92,7 +93,7 @@ func (p *Client) keepSavingPeers(ctx context.Context) {
 	if p.Dir == "" || chans.Await(ctx, p.entered) != nil {
 		return
 	}
-	for wait := metEvery / 10; ctx.Err() == nil; wait = metEvery {
+	for wait := metDelay; ctx.Err() == nil; wait = metEvery {
 		lifecycle.Sleep(ctx, wait)
 		if err := p.savePeers(); err != nil {
 			p.Log.Warn("keep the peers that were met", "err", err)

@@ -30,8 +30,10 @@ const (
 	answerMax = 2 * time.Second
 	// refreshEvery is the interval of lookups. Nodes come and go, and keep an item for about two hours.
 	refreshEvery = 20 * time.Minute
-	retryMin     = 2 * time.Second
-	retryMax     = 5 * time.Minute
+	// saveEvery is the time between two writes of nodesFile. It is long, so that the disk can sleep.
+	saveEvery = 12 * time.Hour
+	retryMin  = 2 * time.Second
+	retryMax  = 5 * time.Minute
 )
 
 // wire is Sockets, or a simulated network.
@@ -104,10 +106,14 @@ func randomBytes(n int) string {
 
 // Run keeps the status and the remembered nodes fresh, until ctx ends.
 func (c *Client) Run(ctx context.Context) {
+	var saved time.Time
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: retryMin, Max: retryMax}, c.cfg.Moved, c.lost.Next) {
 		if len(c.lookUp(ctx, randomBytes(idLen)).holders) > 0 {
 			attempt.Pause, attempt.Next = refreshEvery, retryMin
-			c.saveNodes()
+			if time.Since(saved) >= saveEvery {
+				saved = time.Now()
+				c.saveNodes()
+			}
 		}
 	}
 }
