@@ -93,7 +93,7 @@ func (st *settlement) run(ctx context.Context) (s report.Synced, err error) {
 }
 
 // applyAndScan applies the changes of other devices before it enters its own, which may wait for an ignore file among those.
-func (f *folder) applyAndScan(ctx context.Context, stamps index.Known) (held report.Problems, err error) {
+func (f *folder) applyAndScan(ctx context.Context, stamps index.Known) (held *report.Problems, err error) {
 	if _, err := f.applyChanges(ctx, stamps); err != nil {
 		return held, err
 	}
@@ -331,7 +331,7 @@ func (x *exchange) settleForDevice(ctx context.Context, p peer.ID, request messa
 	if err := f.awaitDevices(ctx, isOnline); err != nil { // files are only downloaded from devices that are online
 		return err
 	}
-	var held report.Problems
+	held := new(report.Problems)
 	if request.Op == messages.OpSettle {
 		x.noteScanOf(p)
 		held, err = f.applyAndScan(ctx, request.IndexNews.Known)

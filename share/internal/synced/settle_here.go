@@ -55,7 +55,7 @@ func (f *folder) awaitLoop(ctx context.Context, isDone func(*loop) bool) error {
 
 // enterPresentChanges scans the folder, and waits until the index has the changes that this scan finds. It returns those that
 // can't be sent. It also lets failed downloads try again.
-func (f *folder) enterPresentChanges(ctx context.Context) (held report.Problems, err error) {
+func (f *folder) enterPresentChanges(ctx context.Context) (held *report.Problems, err error) {
 	var unsent unsentChanges
 	err = f.inspectLoop(ctx, ".", func(l *loop) {
 		unsent = listUnsent(l)
@@ -99,7 +99,8 @@ func (c *unsentChanges) areRead(l *loop) bool {
 }
 
 // review forgets the changes that were entered. It returns the others, and how long they are worth waiting for.
-func (c *unsentChanges) review(l *loop) (held report.Problems, waitMax time.Duration) {
+func (c *unsentChanges) review(l *loop) (held *report.Problems, waitMax time.Duration) {
+	held = new(report.Problems)
 	delayMax := deletionDelaysMax*l.syncer.DeleteAfter + quietMax
 	var left []string
 	for _, local := range c.locals {
@@ -230,7 +231,7 @@ func (c *unsavedChanges) beginRound(downloads *jobList) {
 }
 
 // describeSettled returns the folder with the state that the steps have reached. Later changes do not count.
-func (f *folder) describeSettled(held report.Problems, applied application) report.Synced {
+func (f *folder) describeSettled(held *report.Problems, applied application) report.Synced {
 	s := f.describeFolder()
 	_, waitsForFiles := errors.AsType[problems.WaitReason](s.Err)
 	if s.Err != nil && !waitsForFiles {
