@@ -40,6 +40,7 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 	if q.replicator != nil && r.Lookup != "" {
 		a.Versions, a.DamagedVersions = q.replicator.ListVersionsByHealth(q.state, r.Lookup)
 		a.Declined = q.replicator.ListDeclined(r.Lookup)
+		a.Deleted = q.replicator.ListDeleted(r.Lookup)
 		a.Cramped = q.replicator.IsCramped(q.plan, r.Lookup, g.c.Capacity())
 	}
 	if _, isMember := q.state.Member(origin.peer); q.replicator != nil && r.Offers && isMember {

@@ -62,6 +62,8 @@ func TestHistoryDoesNotRegainADeletedVersion(t *testing.T) {
 		f.nas.switchOff()
 		f.wake(f.nas)
 		f.wake(sleeper)
+		f.addServer("storage")
+		f.pinNewFilm("3")
 		time.Sleep(time.Minute)
 		sleeper.switchOff()
 		w.refute(w.expect(f.nas, exitDone, "pins film.mp4"), secret)

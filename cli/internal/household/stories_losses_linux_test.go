@@ -60,7 +60,12 @@ func TestLossOfOneFileLeavesItsVersionListed(t *testing.T) {
 					}
 				}
 				if ending == "drain" {
-					f.replaceServer(server)
+					f.addServer("storage")
+					screen := w.awaitEnd(w.launch(server, "group leave --drain"))
+					if !strings.Contains(screen, "has not left the group: 1 earlier version") {
+						t.Errorf("the drain has printed:\n%s", screen)
+					}
+					w.expect(server, exitDone, "group leave --drain --force")
 					return
 				}
 				w.expect(f.nas, exitDone, "unpin "+first)

@@ -37,7 +37,7 @@ func readDeletions(c Config) (list []deletion) {
 
 // recordDeletion is called before a replica is deleted on request.
 func (r *Replicator) recordDeletion(id content.ID, f replicaFate) {
-	if !f.isEarlier || slices.Contains(r.listDeleted(f.lookup), id) {
+	if !f.isEarlier || slices.Contains(r.ListDeleted(f.lookup), id) {
 		return
 	}
 	r.mu.Lock()
@@ -50,8 +50,8 @@ func (r *Replicator) recordDeletion(id content.ID, f replicaFate) {
 	}
 }
 
-// listDeleted returns the deleted versions of a name, except those that it has had again since.
-func (r *Replicator) listDeleted(lookup string) (ids []content.ID) {
+// ListDeleted returns the deleted versions of a name, except those that it has had again since.
+func (r *Replicator) ListDeleted(lookup string) (ids []content.ID) {
 	var history []pinset.Binding
 	r.Raft.FSM.View(func(s *pinset.State) { history = s.History(lookup) })
 	r.mu.Lock()

@@ -103,6 +103,7 @@ func (c EarlierCopy) IsNeeded() bool { return c.IsLast || c.IsAwaited }
 // with a proof.
 func (r *Replicator) ListEarlierCopies(ctx context.Context, member pinset.Peer) (list []EarlierCopy, _ error) {
 	for s := range r.surveyNamesAt(ctx, member) {
+		list = append(list, s.listLastRemains(member)...)
 		for _, v := range slices.DeleteFunc(s.listEarlierAt(member), s.isPinned) {
 			proves := func(other pinset.Peer) bool { return other != member && r.requestVersionProof(ctx, other, v) }
 			list = append(list, EarlierCopy{Version: v, IsLast: !slices.ContainsFunc(s.listCopies(v.ID), proves)})
@@ -114,6 +115,7 @@ func (r *Replicator) ListEarlierCopies(ctx context.Context, member pinset.Peer) 
 // OfferEarlierCopies asks the holders to copy the earlier versions of this member, which is leaving. It returns these versions.
 func (r *Replicator) OfferEarlierCopies(ctx context.Context) (list []EarlierCopy, _ error) {
 	for s := range r.surveyNamesAt(ctx, r.Self) {
+		list = append(list, s.listLastRemains(r.Self)...)
 		own := s.listEarlierAt(r.Self)
 		r.offerVersions(ctx, s, own)
 		for _, v := range slices.DeleteFunc(own, s.isPinned) {
@@ -123,6 +125,17 @@ func (r *Replicator) OfferEarlierCopies(ctx context.Context) (list []EarlierCopy
 		}
 	}
 	return list, ctx.Err()
+}
+
+// listLastRemains returns a member's damaged versions of which no member has a whole copy. They can't be copied, and their intact
+// files may exist nowhere else.
+func (s *survey) listLastRemains(member pinset.Peer) (list []EarlierCopy) {
+	for _, v := range s.answers[member].DamagedVersions {
+		if s.isEarlier(v) && !s.isPinned(v) && len(s.listCopies(v.ID)) == 0 {
+			list = append(list, EarlierCopy{Version: v, IsLast: true})
+		}
+	}
+	return list
 }
 
 // surveyNamesAt yields the names of which a member may have earlier versions.

@@ -126,6 +126,11 @@ func (s *survey) listCopies(id content.ID) []pinset.Peer {
 // needsHolders reports whether the holders of the name should copy a version. One with enough lasting copies stays where it is,
 // because each new version may get other holders, and the whole history would follow it every night.
 func (s *survey) needsHolders(v report.Version) bool {
+	for _, a := range s.answers {
+		if slices.Contains(a.Deleted, v.ID) {
+			return false // only members that have missed the deletion still have it
+		}
+	}
 	copies := s.listCopies(v.ID)
 	if s.isPinned(v) || slices.ContainsFunc(copies, s.isLeaving) {
 		return true

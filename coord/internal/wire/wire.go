@@ -240,6 +240,7 @@ type Answer struct {
 	// Members up to 0.3.0 set none of these.
 	CopiesVersions bool         `json:"copies_versions,omitempty"` // as a holder, it copies earlier versions, and keeps them for a year
 	Declined       []content.ID `json:"declined,omitempty"`        // versions that it does not copy, usually for lack of room
+	Deleted        []content.ID `json:"deleted,omitempty"`         // those of them that it has deleted on request
 	Cramped        bool         `json:"cramped,omitempty"`         // it has room for the current version, but for no earlier one
 	// DamagedVersions are apart from Versions, so that no peer takes them for copies.
 	DamagedVersions []report.Version `json:"damaged_versions,omitempty"`

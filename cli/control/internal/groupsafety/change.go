@@ -97,8 +97,8 @@ func CheckDrained(group string, left coord.Draining) error {
 		return nil
 	}
 	if left.Contents == left.Versions {
-		return fault.Errorf(fault.NoSpace, "this device has not left the group: %s would be lost, because the members with the current version lack room or run an older p2pshare", countContents(left.Contents, left.Versions)).
-			WithHint("update them, or raise their capacity: p2pshare group set --capacity SIZE; to leave %q anyway: p2pshare group leave --drain --force; to stay: p2pshare group set --no-store=false", share.Escape(group))
+		return fault.Errorf(fault.NoSpace, "this device has not left the group: %s would be lost, because other members lack room or run an older p2pshare, or a version is damaged or partly deleted", countContents(left.Contents, left.Versions)).
+			WithHint("see p2pshare pins NAME; update the members, or raise their capacity: p2pshare group set --capacity SIZE; to leave %q anyway: p2pshare group leave --drain --force; to stay: p2pshare group set --no-store=false", share.Escape(group))
 	}
 	return fault.Errorf(fault.NoSpace, "this device has not left the group: no other member has room for %s", countContents(left.Contents, left.Versions)).
 		WithHint("invite another member, or raise a member's capacity: p2pshare group set --capacity SIZE; to leave %q anyway: p2pshare group leave --drain --force; to stay: p2pshare group set --no-store=false", share.Escape(group))
