@@ -87,6 +87,9 @@ func (f *family) restoreSealed(pins *command, o *owner) []string {
 	d.switchOff() // a restore runs a peer of its own, and a simulated machine has only one port for peers
 	d.machine.Plug(f.home.wires, d.host)
 	restore := []string{"group", "restore", "--sealed", "--key", o.paper}
+	if f.story.Counts["replaced servers"] > 0 { // the paper may name only servers that are gone, so follow the hint for that case
+		restore = append(restore, "--peer", fmt.Sprint("192.168.1.", f.nas.host, ":4001"))
+	}
 	c, folders := f.download(d, restore...)
 	f.backups.checkNewest(c, o, folders)
 	slices.Sort(dates)
