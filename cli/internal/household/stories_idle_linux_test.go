@@ -1,6 +1,7 @@
 package household
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,26 +11,38 @@ import (
 	"github.com/p2pshare/p2pshare/share/synclab"
 )
 
-// Ann has a group with a pin. Bob follows it and her watched folder, and they sync another one. The group has no second member,
-// because the heartbeats of a day would take minutes.
+// The group has no second member, because the heartbeats of a day would take minutes.
 func TestIdleDay(t *testing.T) {
+	countIdleWrites(t, time.Duration(testset.Count(1, 2, 24))*time.Hour)
+}
+
+func TestIdleHourOfThreeMembers(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	countIdleWrites(t, time.Hour, "eve", "nas")
+}
+
+// countIdleWrites gives Ann and the other members a group with a pin. Bob follows it and her watched folder, and they sync another one.
+func countIdleWrites(t *testing.T, length time.Duration, members ...string) {
 	const (
 		settling = 15 * time.Minute
 		step     = 10 * time.Minute
 		// Clocks are stored twice a day, and manifests are signed again once.
 		quietMin, wakeUpsMax = 10 * time.Hour, 3
 	)
-	length := time.Duration(testset.Count(1, 2, 24)) * time.Hour
 	synclab.SilenceNotifications(t)
 	tellStory(t, func(w *world) {
 		ann, bob := w.addServer("ann"), w.addServer("bob")
-		w.createGroup(ann)
+		var others []*device
+		for _, name := range members {
+			others = append(others, w.addServer(name))
+		}
+		w.createGroup(ann, others...)
 		w.expect(ann, exitDone, "group grant "+bob.id+" reader")
 		w.expect(bob, exitDone, "group follow "+w.capture(ann, "group link", `^p2pshare-group-\S+`))
 		for _, name := range []string{"plan.txt", "Site/index.html", "Notes/list.txt"} {
 			w.saveFile(ann, name, name)
 		}
-		w.expect(ann, exitDone, "pin plan.txt --copies 1 --expire 30d")
+		w.expect(ann, exitDone, fmt.Sprintf("pin plan.txt --copies %d --expire 30d", 1+len(others)))
 		w.expect(ann, exitDone, "add --watch Site")
 		w.expect(bob, exitDone, "follow "+ann.id+"/Site Site")
 		code := w.awaitText(w.launch(ann, "sync Notes"), `p2pshare sync (\d\S+)`)
