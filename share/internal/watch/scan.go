@@ -46,6 +46,7 @@ func (w *Watcher) scanShare(ctx context.Context, r *root) {
 		return
 	}
 	start := time.Now()
+	defer w.forgetScannedWrites(r, start)
 	if files != nil && w.scanFiles(ctx, r, files) {
 		return
 	}

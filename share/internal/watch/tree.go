@@ -65,15 +65,17 @@ func (t *Tree) Run(ctx context.Context) {
 }
 
 func (t *Tree) collectEvents(ctx context.Context, events <-chan fsnotify.Event, failures <-chan error) {
+	var saved saves
 	var rest, late <-chan time.Time
 	for {
 		select {
 		case e := <-events:
+			isWrite := saved.noteEvent(e, time.Now())
 			local, err := filepath.Rel(t.root, e.Name)
 			if local = filepath.ToSlash(local); err != nil || disk.HasPartialName(local) {
 				continue
 			}
-			t.markChanged(local, e.Has(fsnotify.Write))
+			t.markChanged(local, isWrite)
 		case <-failures: // some notifications were lost
 			t.markChanged(".", false)
 		case <-rest:
@@ -106,7 +108,7 @@ func (t *Tree) markChanged(local string, written bool) {
 func (t *Tree) Quiet() <-chan struct{} { return t.quiet }
 
 // Take returns the paths that have changed since the last call, relative to the root and with '/'. Anything below them may
-// have changed as well. The value is true if a program has written to the path.
+// have changed as well. The value is true if a program has written to the path, perhaps through a temporary file.
 func (t *Tree) Take() map[string]bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -4,6 +4,7 @@
 // It decides when a share is scanned. Package add scans it, through Config.Scan. Begin with Watcher.Run in
 // this file. scan.go scans one share, edited.go finds out whether a moved file was also edited, and dirs.go
 // requests the system's notifications, on Windows through notifier_windows.go. tree.go reports the changes in a synced folder.
+// written.go and lineage.go tell edits from damage.
 package watch
 
 import (
@@ -74,6 +75,8 @@ type Config struct {
 // RecordChange.
 type Watcher struct {
 	Config
+	Lineage Lineage // filled by the scans
+
 	wake  chan struct{} // has a value when the loop has something to do; capacity 1
 	dirs  dirEvents
 	edits edits
@@ -109,6 +112,8 @@ type root struct {
 	problem     string
 	err         error // of the last update
 	away        bool  // the share, or a part of it, is missing
+
+	written map[string]time.Time // see IsWritten
 }
 
 // New returns a watcher that does nothing before Run.
@@ -256,7 +261,7 @@ func (w *Watcher) reloadWatchedShares(ctx context.Context, collecting *sync.Wait
 	for path, record := range now {
 		r := w.roots[path]
 		if r == nil {
-			r = &root{path: path, files: record.Files, in: map[string]bool{}}
+			r = &root{path: path, files: record.Files, in: map[string]bool{}, written: map[string]time.Time{}}
 			w.roots[path] = r
 		}
 		r.hidden, r.now = record.Watch.Hidden, true
@@ -284,6 +289,7 @@ func (w *Watcher) startNotifications(ctx context.Context, collecting *sync.WaitG
 }
 
 func (w *Watcher) collectEvents(ctx context.Context, notify *notifier) {
+	var saved saves
 	for {
 		select {
 		case e, ok := <-notify.Events:
@@ -291,6 +297,9 @@ func (w *Watcher) collectEvents(ctx context.Context, notify *notifier) {
 				return
 			}
 			w.edits.recordEvent(e, time.Now())
+			if saved.noteEvent(e, time.Now()) {
+				e.Op |= fsnotify.Write
+			}
 			w.RecordChange(e.Name, e.Op)
 		case err, ok := <-notify.Errors:
 			if !ok {
@@ -323,6 +332,9 @@ func (w *Watcher) RecordChange(path string, what fsnotify.Op) {
 			r.changed.add(path)
 			r.came = r.came || what.Has(fsnotify.Create)
 			r.left = r.left || what.Has(fsnotify.Rename)
+			if what.Has(fsnotify.Write) && len(r.written) < writesMax {
+				r.written[path] = now
+			}
 		}
 		if dir == filepath.Dir(dir) {
 			return

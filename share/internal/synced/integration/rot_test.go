@@ -137,7 +137,7 @@ func TestReportedWriteIsAnEditAlthoughTheTimeStays(t *testing.T) {
 		t.Skip("needs a report of each write, and that open files wait")
 	}
 	t.Parallel()
-	ann, bob := startPair(t, with(filler, tree{"song": "old title", "track": "no name"}))
+	ann, bob := startPair(t, with(filler, tree{"song": "old title", "track": "no name", "tune": "untitled"}))
 	retag := func(local, text, renamed string) {
 		before := bob.stat(local).ModTime()
 		file, err := os.OpenFile(bob.path(local), os.O_WRONLY, 0)
@@ -149,7 +149,11 @@ func TestReportedWriteIsAnEditAlthoughTheTimeStays(t *testing.T) {
 	}
 	retag("song", "new title", "song")
 	retag("track", "a waltz", "waltz")
-	awaitFiles(t, with(filler, tree{"song": "new title", "waltz": "a waltz"}), ann, bob)
+	before := bob.stat("tune").ModTime()
+	must(t, os.WriteFile(bob.path("tune.new"), []byte("a polka"), 0o644))
+	must(t, os.Chtimes(bob.path("tune.new"), before, before))
+	bob.rename("tune.new", "tune")
+	awaitFiles(t, with(filler, tree{"song": "new title", "tune": "a polka", "waltz": "a waltz"}), ann, bob)
 	if old := ann.listOld(); strings.Contains(old, "yours") {
 		t.Errorf("ann's old versions are %s, want only those that expire", old)
 	}
