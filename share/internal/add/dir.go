@@ -166,6 +166,7 @@ func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.WalkEn
 		}
 		return catalog.HashedFile{}, err
 	}
+	a.recordEditIfTimeStayed(h, e.Info)
 	return h, nil
 }
 

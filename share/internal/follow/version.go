@@ -354,7 +354,21 @@ func (k *followKind) runUpdate(ctx context.Context, u *Update, v Version) error 
 	}
 	t.ID, t.SkipBad, t.Attrs = k.content.ID, true, v.Attrs
 	u.Tree, u.Listing = t, v.List
+	u.IsEdit = k.askAboutEdits(ctx)
 	return u.Run(ctx)
+}
+
+// askAboutEdits returns placing.Batch.IsEdit. It gives up after a failure, so that a silent publisher delays an update only once.
+func (k *followKind) askAboutEdits(ctx context.Context) func(was, now content.ID) bool {
+	mayAnswer := k.record.Group == ""
+	return func(was, now content.ID) bool {
+		if !mayAnswer {
+			return false
+		}
+		isEdit, err := k.Resolver.ConfirmEdit(ctx, k.record.Publisher, was, now)
+		mayAnswer = err == nil
+		return isEdit
+	}
 }
 
 // replaceShare shares the files that u has recorded under a new key.

@@ -47,6 +47,8 @@ type Batch struct {
 	Intend func(context.Context, []Move) error
 	// Prepare is called right before a file is saved, replaced or moved away. After an error the file counts as busy. It may be nil.
 	Prepare func(local string) error
+	// IsEdit is asked before a file is kept for ever because its successor may be damaged; see doubt.go. It may be nil.
+	IsEdit func(was, now content.ID) bool
 
 	Targets  []*Target          // the files to save
 	Later    []*Target          // files of other downloads, whose data DownloadMissing leaves in the staging directory

@@ -79,7 +79,7 @@ func (b *Batch) mayBeLastIntact(s *Source, next *Target) bool {
 			return false
 		}
 	}
-	return true
+	return b.IsEdit == nil || !b.IsEdit(s.ID, next.Entry.ID)
 }
 
 // KeepIfLastIntact is called before a file is set aside because it was moved to next on another device.

@@ -11,6 +11,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -208,4 +209,18 @@ func (r *Resolver) Newest(ctx context.Context, publisher peer.ID, name names.Nam
 		err = report.ErrNotFound
 	}
 	return newest, err
+}
+
+// ConfirmEdit asks a publisher, over an open connection, whether it has seen programs turn one content into another. An earlier release
+// answers with an error.
+func (r *Resolver) ConfirmEdit(ctx context.Context, publisher peer.ID, was, now content.ID) (bool, error) {
+	if !r.Node.Connected(publisher) {
+		return false, report.ErrUnreachable
+	}
+	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
+	defer cancel()
+	request := wire.MetaRequest{Op: wire.OpEdit, ID: now.String(), Was: was.String()}
+	ignore := func(report.Manifest, node.Envelope, manifest.Provenance) error { return nil }
+	end, err := manifest.AskConnected(ctx, r.Node, peer.AddrInfo{ID: publisher}, request, ignore)
+	return err == nil && end.Edited, err
 }

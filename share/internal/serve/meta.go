@@ -58,6 +58,8 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: wire.ErrorVisitor})
 	case q.Op == wire.OpList:
 		return s.answerList(ctx, w, q, from)
+	case q.Op == wire.OpEdit:
+		return wire.WriteLine(w, wire.MetaAnswer{End: true, Edited: s.confirmsEdit(q, from.ByID())})
 	case q.Op == wire.OpSearch:
 		return s.answerSearch(ctx, w, q, from)
 	case q.Op == wire.OpID || q.Op == wire.OpNewest:
@@ -100,6 +102,17 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 		}
 	}
 	return wire.WriteLine(w, end)
+}
+
+// confirmsEdit answers wire.OpEdit. Only a peer that may download the new content learns of the edit.
+func (s *Server) confirmsEdit(q wire.MetaRequest, from access.Asker) bool {
+	was, wasErr := content.Parse(q.Was)
+	now, nowErr := content.Parse(q.ID)
+	if wasErr != nil || nowErr != nil || s.Book.Blocked("", now) {
+		return false
+	}
+	scope, err := s.Access.ScopeFor(now, from)
+	return err == nil && scope != nil && s.Files.Watcher.Lineage.IsEdit(was, now)
 }
 
 // lendOrExamine returns the state of a share for a peer that is about to download it. With mayAdvance, it returns the next

@@ -42,7 +42,8 @@ const (
 type MetaRequest struct {
 	Op    string       `json:"op"`
 	Key   string       `json:"key,omitempty"`   // for OpName
-	ID    string       `json:"id,omitempty"`    // for OpID, OpNewest and OpHaves
+	ID    string       `json:"id,omitempty"`    // for OpID, OpNewest, OpHaves and OpEdit
+	Was   string       `json:"was,omitempty"`   // for OpEdit
 	After string       `json:"after,omitempty"` // for OpList: value of Next in the previous answer; untrusted
 	First int64        `json:"first,omitempty"` // for OpHaves: the first chunk group to report; untrusted
 	Query *names.Query `json:"query,omitempty"` // for OpSearch; untrusted
@@ -59,6 +60,7 @@ const (
 	OpHaves  = "haves"
 	OpSearch = "search"
 	OpNewest = "newest" // the present version of the watched share whose link has the ID
+	OpEdit   = "edit"   // whether programs have turned the content Was into ID
 )
 
 // MetaAnswer is one line of an answer. It has either a manifest or, in the last line, End and a summary.
@@ -71,7 +73,7 @@ type MetaAnswer struct {
 	Next     string          `json:"next,omitempty"`    // last line of OpList: cursor for the next request; untrusted
 	Kind     names.Kind      `json:"kind,omitempty"`    // only in the last line of an answer to OpID: kind of a replica, which has no manifest; untrusted
 	Partial  bool            `json:"partial,omitempty"` // last line of OpSearch: there are more results
-	Edited   bool            `json:"edited,omitempty"`  // last line of OpName or OpID: the peer has shared such a file, and changed it since
+	Edited   bool            `json:"edited,omitempty"`  // last line of OpName or OpID: the peer has shared such a file, and changed it since; of OpEdit: yes
 	Scope    *Scope          `json:"scope,omitempty"`   // restrictions of a manifest or, in the last line of OpID, of the content; nil: unknown
 
 	// The following fields answer MetaRequest.Inside and are untrusted.
