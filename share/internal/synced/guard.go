@@ -42,6 +42,7 @@ type vanishings struct {
 	losses     losses.Guard // has the files of the open question
 	before, of int64        // for its text: the losses that were entered before it, and the number of files that these have left
 	ofBackup   bool
+	ofCrash    bool
 	ofFault    bool                  // see loss.mayBeFault
 	answered   map[names.Path]Answer // the changes that are not entered yet, of those that it was about
 
@@ -223,6 +224,7 @@ func (lg *lossGuard) askAbout(facts scanFacts, l loss) {
 		lg.of = l.left + l.lost + facts.outdated
 		lg.before = l.measure().CountEarlier()
 		lg.ofBackup = l.fromBackup && !l.measure().IsOfMost()
+		lg.ofCrash = l.emptiedByCrash
 		lg.ofFault = false
 	}
 	lg.ofFault = lg.ofFault || l.mayBeFault()
@@ -231,7 +233,8 @@ func (lg *lossGuard) askAbout(facts scanFacts, l loss) {
 
 func (lg *lossGuard) applyAnswer(root *os.Root) {
 	accepts := lg.answering == Accept || lg.answering == acceptVanished
-	if accepts && lg.losses.IsAsking() && !lg.ofBackup {
+	isOfWork := lg.losses.IsAsking() && !lg.ofBackup && !lg.ofCrash
+	if accepts && isOfWork {
 		lg.store.saveLossAccepted()
 	}
 	for p := range lg.losses.Asked {

@@ -463,3 +463,20 @@ func TestAcceptingVanishedFilesDoesNotAcceptABackup(t *testing.T) {
 	ann.answer(share.SyncRestore)
 	awaitFiles(t, with(filler, tree{"1": "edited", "new": "since the backup"}), ann, bob)
 }
+
+func TestAcceptedCrashMakesNoWorkingFolder(t *testing.T) {
+	t.Parallel()
+	files := with(filler, tree{"log": "text"})
+	ann, bob := startPair(t, files)
+	bob.stop()
+	info, err := os.Stat(bob.path("log"))
+	must(t, errors.Join(err, os.Truncate(bob.path("log"), 0)))
+	must(t, os.Chtimes(bob.path("log"), time.Now(), info.ModTime()))
+	bob.start()
+	bob.answer(share.SyncAccept)
+	ann.awaitText("log", "")
+	bob.stop()
+	bob.remove("1", "2", "3", "4", "5")
+	bob.start()
+	bob.awaitState(share.FollowAsking)
+}
