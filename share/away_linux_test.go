@@ -2,10 +2,12 @@ package share
 
 import (
 	"errors"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -60,4 +62,29 @@ func TestReplicasCountWhileTheirDiskIsMounted(t *testing.T) {
 		t.Errorf("Scrub = %+v, %v", found, err)
 	}
 	holder.mustBeInOrder(t)
+}
+
+// Such a mount has the device number and the ID of the disk below it.
+func TestWatchedFolderWaitsForItsBindMount(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct{ ontoItself, away bool }{
+		"from another folder":          {away: true},
+		"onto itself, as in sandboxes": {ontoItself: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := openLibrary(t, Config{})
+			disk := sharetest.MakeFiles(t, sharetest.MountSmall(t, "8"), "files/a", "files/b")
+			files, dir := filepath.Join(disk, "files"), filepath.Join(disk, "shared")
+			if row.ontoItself {
+				dir = files
+			}
+			unmount := sharetest.MountAt(t, files, dir)
+			settle()
+			addTo(t, l, dir, AddOptions{Watch: true})
+			unmount()
+			if _, err := rescanned(t, l, dir); errors.Is(err, catalog.ErrAway) != row.away {
+				t.Errorf("scan: %v; want away: %v", err, row.away)
+			}
+		})
+	}
 }

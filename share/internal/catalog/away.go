@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,11 +22,14 @@ import (
 // ErrAway is returned if the disk of a watched file or directory is not mounted.
 var ErrAway = errors.New("it is not mounted")
 
+var errNothingMounted = fmt.Errorf("%w: no disk is mounted there; to share the current files instead: p2pshare add --watch", ErrAway)
+
 // DiskMark identifies the disk that a directory is on.
 type DiskMark struct {
 	Dev   uint64 `json:"dev"`             // device number; after a restart it may belong to another disk
 	ID    string `json:"id,omitempty"`    // ID of the file system, if it has one
 	Mount bool   `json:"mount,omitempty"` // the directory is the mount point of the disk
+	Bound bool   `json:"bound,omitempty"` // the directory is a bind mount from the same disk
 }
 
 // MarkDisk returns the DiskMark of the disk that contains path. info is the file information of path.
@@ -34,6 +38,7 @@ func MarkDisk(path string, info fs.FileInfo) DiskMark {
 	m.ID = disk.VolumeID(path, m.Dev)
 	if real, err := filepath.EvalSymlinks(path); err == nil && info.IsDir() {
 		m.Mount = disk.IsMountPoint(real)
+		m.Bound = !m.Mount && disk.IsListedMount(real)
 	}
 	return m
 }
@@ -50,7 +55,12 @@ func (c *Catalog) CheckAway(r Record, info fs.FileInfo) error {
 		return nil // without disk IDs, a file on another disk looks like an edited one, so let the scan update the share
 	}
 	if was.Mount && !now.Mount {
-		return fmt.Errorf("%w: no disk is mounted there; to share the current files instead: p2pshare add --watch", ErrAway)
+		return errNothingMounted
+	}
+	if was.Bound && !now.Bound { // its files stay if a sandbox had mounted the directory onto itself
+		if there, err := c.AnyFileExists(r); !there {
+			return cmp.Or(err, errNothingMounted)
+		}
 	}
 	if known && was.ID != "" && was.ID == now.ID {
 		return nil // this is the same disk, so if the directory is empty, its files were deleted

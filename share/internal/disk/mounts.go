@@ -136,6 +136,9 @@ func IsMountPoint(dir string) bool {
 	return err != nil || above.Dev != here.Dev
 }
 
+// IsListedMount reports whether the system lists dir as a mount point. Unlike IsMountPoint, it finds all bind mounts.
+func IsListedMount(dir string) bool { return slices.Contains(readMountPoints(mountInfo, 4), dir) }
+
 // findMountPoint returns the mount point of the disk that contains path, or "" for the system's disk. path need not exist.
 // mounted has all mount points, if the system lists them. Without this list, a subvolume of btrfs would look like a mount
 // point, because it has its own device number.
