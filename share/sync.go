@@ -183,10 +183,7 @@ func (l *Library) awaitUpdateEnd(ctx context.Context, dir string, phase report.P
 		if err != nil || s.State != report.FollowUpdating || o.Detached || !working && !l.syncer.IsWorking(dir) {
 			return s, err
 		}
-		if i := slices.IndexFunc(s.Devices, func(d SyncedDevice) bool { return d.Reading }); i >= 0 && o.Note != nil {
-			o.Note(s.Devices[i].Name + " is still reading its files, and sends them afterwards")
-			o.Note = nil
-		}
+		o.noteReadingDevice(s)
 		if o.Progress != nil && s.Total > 0 {
 			o.Progress(report.Progress{Phase: phase, Done: s.Done, Total: s.Total})
 		}
@@ -196,9 +193,18 @@ func (l *Library) awaitUpdateEnd(ctx context.Context, dir string, phase report.P
 	}
 }
 
+// noteReadingDevice says once that the folder waits for a device that is reading its files.
+func (o *SyncOptions) noteReadingDevice(s Synced) {
+	i := slices.IndexFunc(s.Devices, func(d SyncedDevice) bool { return d.Reading })
+	if i >= 0 && o.Note != nil {
+		o.Note(s.Devices[i].Name + " is still reading its files, and sends them afterwards")
+		o.Note = nil
+	}
+}
+
 // SettleSync exchanges the changes that the synced folder dir has now, here and on the devices that are online. The state of the
 // result and its devices say whether these have arrived, and ignore later ones. A device counts as online if it has answered
-// after since, even if it has gone again; zero: during this call. Only the field Progress of o is used. It needs Run.
+// after since, even if it has gone again; zero: during this call. Of o, only Progress and Note are used. It needs Run.
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) SettleSync(ctx context.Context, dir string, since time.Time, o SyncOptions) (Synced, error) {
@@ -215,7 +221,9 @@ func (l *Library) SettleSync(ctx context.Context, dir string, since time.Time, o
 				return s, err
 			case <-l.syncer.Changed():
 			}
-			if now, _ := l.syncer.Describe(dir); o.Progress != nil && now.Total > 0 { // Settle returns the error
+			now, _ := l.syncer.Describe(dir) // Settle returns the error
+			o.noteReadingDevice(now)
+			if o.Progress != nil && now.Total > 0 {
 				o.Progress(report.Progress{Phase: report.PhaseFetching, Done: now.Done, Total: now.Total})
 			}
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 // The index keeps the entries that were synced before a rule excluded them. Screens describe only what this device syncs, so they
-// leave these out of the conflicts, the double renames and the lost files.
+// leave these out of the counts, the conflicts, the double renames and the lost files.
 
 // hideExcluded applies the rules to the paths that screens would list.
 func (l *loop) hideExcluded(root *os.Root) {
@@ -32,6 +32,17 @@ func (l *loop) hideExcluded(root *os.Root) {
 		}
 	}
 	l.board.hidePaths(hidden)
+}
+
+// hideIfExcluded decides whether the file at p counts on screens. A file that the walk has seen is not excluded.
+func (s *scan) hideIfExcluded(p names.Path, isSeen bool) {
+	excluded := false
+	if !isSeen {
+		excluded, _ = s.rules.Excludes(s.state.FindLocalPath(p), false) // the walk reports the error
+	}
+	if excluded != s.state.IsHidden(p) {
+		s.store.withLock(func() { s.state.SetHidden(p, excluded) })
+	}
 }
 
 // hidePaths replaces the hidden paths. Only the loop calls it.
@@ -55,8 +66,9 @@ func (h Handle) SelectShown(conflicts []report.SyncConflict) []report.SyncConfli
 	var patterns []disk.Pattern
 	var hidden map[names.Path]bool
 	h.f.store.withLock(func() { patterns, hidden = h.f.store.exclude, h.f.board.hidden })
-	rules := disk.NewRules(root, h.Syncer.System.On(root), patterns, func(report.Problem) {})
-	rules.Original = findOriginal
+	ld := &localDisk{site: h.f.site, store: h.f.store, system: h.Syncer.System.On(root), stignores: map[string]parsedStignore{}}
+	rules := disk.NewRules(root, ld.system, patterns, func(report.Problem) {})
+	rules.Original, rules.Foreign = findOriginal, ld.peekStignores
 	return slices.DeleteFunc(conflicts, func(c report.SyncConflict) bool {
 		isShownCopy := func(v report.SyncVersion) bool {
 			excluded, _ := rules.Excludes(string(v.Path), false) // the scan reports the error

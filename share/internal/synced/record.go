@@ -51,7 +51,8 @@ func (st *store) noteCounts() {
 	r := &st.record
 	r.V = state.RecordVersion
 	if st.state != nil {
-		r.Files, r.Size, r.AwayFiles, r.AwaySize = st.state.Files, st.state.Size, st.state.AwayFiles, st.state.AwaySize
+		r.Files, r.Size = st.state.CountShown()
+		r.AwayFiles, r.AwaySize = st.state.AwayFiles, st.state.AwaySize
 	}
 }
 

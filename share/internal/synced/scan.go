@@ -243,7 +243,11 @@ func (s *scan) findChanges(whole bool) error {
 	}
 	s.guard.detectRestoredBackup(s.rewrites, s.joining)
 	for p, was := range s.state.ListInScope(s.scope) {
-		if s.seen.Has(p) || was.ID.IsZero() {
+		isSeen := s.seen.Has(p)
+		if index.IsFile(was.ID) {
+			s.hideIfExcluded(p, isSeen)
+		}
+		if isSeen || was.ID.IsZero() {
 			continue
 		}
 		if local := s.state.FindLocalPath(p); !index.IsAtOrBelowAny(p, s.kept) {

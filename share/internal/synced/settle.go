@@ -102,7 +102,7 @@ func (f *folder) applyAndScan(ctx context.Context, stamps index.Known) (held *re
 
 // meetDevices waits until it is known which devices are online.
 func (st *settlement) meetDevices(ctx context.Context) error {
-	if err := st.inspectLoop(ctx, "", nil); err != nil { // no device is asked before the state is loaded
+	if err := st.awaitIndex(ctx); err != nil { // no device is asked before the state is loaded
 		return err
 	}
 	for p := range st.exchange.getMembers().ByPeer {
@@ -110,6 +110,24 @@ func (st *settlement) meetDevices(ctx context.Context) error {
 	}
 	meetUntil := time.Now().Add(meetMax)
 	return st.awaitDevices(ctx, func() bool { return st.hasDialledAll(meetUntil) })
+}
+
+// awaitIndex waits until the state is loaded. A device that joins also waits for the first index, as long as another device
+// answers. That one may have to read all of its files first.
+func (f *folder) awaitIndex(ctx context.Context) error {
+	for {
+		if err := f.inspectLoop(ctx, "", nil); err != nil {
+			return err
+		}
+		var lacksIndex bool
+		f.store.withLock(func() { lacksIndex = f.store.record.Joining && !f.exchange.heard && f.exchange.mayDeviceAnswerSoon() })
+		if !lacksIndex || f.describeFolder().State != report.FollowUpdating {
+			return nil
+		}
+		if err := chans.Await(ctx, time.After(settleEvery)); err != nil {
+			return err
+		}
+	}
 }
 
 // awaitDevices waits until isReady holds, but at most for restMax. isReady is called with mu held.

@@ -142,7 +142,8 @@ func (f *folder) describeFolder() report.Synced {
 		s.RenamedTwice = selectDoubleRenames(f.store.state, f.store.record.RenamedTwice)
 		s.RenamedTwice = slices.DeleteFunc(s.RenamedTwice, func(r report.DoubleRename) bool { return slices.ContainsFunc(r.To[:], f.board.isHidden) })
 		copies := slices.DeleteFunc(f.store.state.Copies(), f.board.isHidden)
-		s.Files, s.Size, s.Copies, s.CopyPaths = f.store.state.Files, f.store.state.Size, int64(len(copies)), copies[:min(len(copies), pathsShown)]
+		s.Files, s.Size = f.store.state.CountShown()
+		s.Copies, s.CopyPaths = int64(len(copies)), copies[:min(len(copies), pathsShown)]
 	}
 	if len(invitations) > 0 {
 		s.Code, s.Expires = invitations[0].Code, invitations[0].Expires

@@ -30,6 +30,25 @@ func (ld *localDisk) loadStignores(dir string) (filters []disk.Filter, err error
 	return filters, err
 }
 
+// peekStignores is loadStignores for screens. It stores nothing and needs no state, so it works outside the loop.
+func (ld *localDisk) peekStignores(dir string) (filters []disk.Filter, _ error) {
+	record := ld.store.getRecord()
+	for _, at := range excludes.ListStignoreDirs(ld.dir, dir) {
+		lines, _, exists, err := excludes.ReadStignore(ld.dir, at, record.Includes[at].Times)
+		if err != nil || !exists {
+			lines = record.Stignores[at]
+		}
+		all, err := ld.parseStignore(at, appendList(record.Includes[at].Kept, lines))
+		if err != nil {
+			return nil, err
+		}
+		for _, rules := range all {
+			filters = append(filters, ld.newStignoreFilter(at, rules).excludesWholly)
+		}
+	}
+	return filters, nil
+}
+
 // listStignoreFilters returns the rules that begin to apply at dir.
 func (ld *localDisk) listStignoreFilters(dir string) (filters []*stignoreFilter, err error) {
 	for _, at := range excludes.ListStignoreDirs(ld.dir, dir) {
@@ -100,6 +119,12 @@ func (f *stignoreFilter) excludes(local string, isDir bool) bool {
 		f.searched[local] = f.hasException(local)
 	}
 	return !f.searched[local]
+}
+
+// excludesWholly is like excludes, but keeps each directory that may have exceptions.
+func (f *stignoreFilter) excludesWholly(local string, isDir bool) bool {
+	ignored, mayHaveExceptions := f.rules.Match(f.makeRelative(local))
+	return ignored && !(isDir && mayHaveExceptions)
 }
 
 // hasException reports whether an ignored directory has an entry that is not ignored, in the state or on the disk.

@@ -114,7 +114,7 @@ func TestJoinSendsNoEditOfAnIgnoredFile(t *testing.T) {
 	ann := newDevice(t, "ann", with(filler, tree{".env": "example"}))
 	ann.invite()
 	ann.write(tree{".p2pignore": ".env\n"})
-	ann.awaitStatus("the rule", func(s share.Synced) bool { return s.Files == int64(len(filler))+2 })
+	ann.settle(time.Time{})
 	bob := newDevice(t, "bob", tree{".env": "secret"})
 	bob.join(ann, share.SyncOptions{})
 	bob.awaitShared(with(filler, tree{".p2pignore": ".env\n"}))
@@ -403,4 +403,21 @@ func TestIgnoredConflictIsNotShown(t *testing.T) {
 	awaitConflicts(1)
 	ann.write(tree{".p2pignore": "something else\n"})
 	awaitConflicts(2)
+}
+
+func TestFilesThatAreExcludedLaterDoNotCount(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"b": "22", "c/d": "4444"}))
+	awaitCount := func(files, size int64) {
+		for _, d := range []*device{ann, bob} {
+			d.awaitStatus("the count", func(s share.Synced) bool { return s.Files == files && s.Size == size })
+		}
+	}
+	ann.write(tree{".p2pignore": "b\nc\n"})
+	awaitCount(6, 23)
+	ann.remove("b")
+	ann.settle(time.Time{})
+	awaitCount(6, 23)
+	ann.remove(".p2pignore")
+	awaitCount(7, 25)
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -70,6 +71,7 @@ func TestSettlingEndsIfAFolderIsPaused(t *testing.T) {
 func TestSettlingEndsInAFolderThatKeepsChanging(t *testing.T) {
 	t.Parallel()
 	ann, bob := startPair(t, filler)
+	code := bob.invite()
 	ctx, stop := context.WithCancel(t.Context())
 	var camera sync.WaitGroup
 	defer camera.Wait()
@@ -91,6 +93,13 @@ func TestSettlingEndsInAFolderThatKeepsChanging(t *testing.T) {
 		if hers, his := readTree(ann.dir), readTree(bob.dir); hers["1"] != his["1"] || hers["2"] != his["2"] {
 			t.Errorf("after the run of %s, ann has %v, and bob %v", d.name, hers, his)
 		}
+	}
+	nas := newDevice(t, "nas", tree{"own": "by nas"})
+	_, err := nas.Lib.JoinSync(ctx, code, nas.dir, share.SyncOptions{Detached: true, Peers: []peer.AddrInfo{bob.AddrInfo()}})
+	must(t, err)
+	s := nas.settle(time.Time{})
+	if s.State != share.FollowCurrent || readTree(nas.dir)["3"] != "three" || readTree(bob.dir)["own"] != "by nas" {
+		t.Errorf("after joining, SettleSync = %+v, want that the files were exchanged", s)
 	}
 }
 

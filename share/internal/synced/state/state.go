@@ -68,6 +68,7 @@ type Folder struct {
 
 	Files, Size int64 // of the files in here
 	Counted     int64 // number of those that count for the question; see ../question.go
+	hidden      hiddenFiles
 }
 
 // New returns the state of a folder without files, with a new run.
@@ -75,6 +76,7 @@ func New() *Folder {
 	s := &Folder{Index: index.New(NewRandomRunID()), specialPaths: newSpecialPaths(), Renamed: map[names.Path]names.Path{}, byLocalName: map[names.Path][]names.Path{}}
 	s.Here, s.Unsaved, s.differing = newLocalFiles(s.Tree()), pathtree.NewMap[bool](s.Tree()), pathtree.NewMap[bool](s.Tree())
 	s.selection = selection{choices: pathtree.NewMap[Choice](s.Tree()), UndoneAway: map[names.Path]bool{}}
+	s.hidden.paths = map[names.Path]bool{}
 	s.Changed = s.noteVersion
 	return s
 }
@@ -86,6 +88,9 @@ func (s *Folder) SetLocalFile(p names.Path, now LocalFile) {
 		return
 	}
 	s.countFile(p, was, -1)
+	if !index.IsFile(now.ID) {
+		delete(s.hidden.paths, p)
+	}
 	s.countFile(p, now, 1)
 	if was.Name != "" {
 		delete(s.Renamed, index.JoinPath(index.Parent(p), names.Normalize(was.Name)))
@@ -114,6 +119,9 @@ func (s *Folder) HasCurrent(p names.Path, id content.ID) bool {
 func (s *Folder) countFile(p names.Path, f LocalFile, sign int64) {
 	if index.IsFile(f.ID) {
 		s.Files, s.Size = s.Files+sign, s.Size+sign*f.Identity.Size
+	}
+	if s.IsHidden(p) {
+		s.hidden.files, s.hidden.size = s.hidden.files+sign, s.hidden.size+sign*f.Identity.Size
 	}
 	if CountsAsLossIfGone(p, f) {
 		s.Counted += sign
