@@ -22,8 +22,9 @@ import (
 type singleSync struct {
 	con     *console.Console
 	req     control.SyncRequest
-	all     bool // no folder was named
-	invites bool // the run waits for a new device, because of --expire or because it has begun the folder
+	all     bool     // no folder was named
+	invites bool     // the run waits for a new device, because of --expire or because it has begun the folder
+	chosen  []string // the paths of --only, once this device has joined
 	began   time.Time
 	watcher *folderWatcher
 }
@@ -87,6 +88,7 @@ func (o *singleSync) isAsRequested(d *control.SyncedDir) bool {
 
 // beginOrJoin sends the request. If that makes a code, it returns when a device has joined, or the code has ended.
 func (o *singleSync) beginOrJoin(ctx context.Context, use *connect.Session) error {
+	o.req.Detached = true // a folder that keeps changing is never up to date, so only settleFolder waits for files
 	d, err := requestSync(ctx, o.con, use, o.req)
 	if err != nil {
 		return err
@@ -97,7 +99,7 @@ func (o *singleSync) beginOrJoin(ctx context.Context, use *connect.Session) erro
 	switch {
 	case joined:
 		printJoinedDevices(o.con, d)
-		warnOfUnknownChoices(ctx, o.con, use, d.Dir, only)
+		o.chosen = only
 	case d.Code != "":
 		printInvitation(o.con, d)
 		w.use, w.shown[d.Dir], w.invited = use, d, d
@@ -114,14 +116,34 @@ func (o *singleSync) settleFolder(ctx context.Context, use *connect.Session, dir
 	d, err := use.Sync(ctx, control.SyncRequest{Dir: dir, Settle: true, Since: o.began}, progress.PrintEvent)
 	progress.EraseBar()
 	if err != nil {
-		return console.WithHint(err, "the same command continues it", fault.Interrupted, fault.Timeout)
+		return console.WithHint(err, o.describeContinuation(), fault.Interrupted, fault.Timeout)
 	}
+	warnOfUnknownChoices(ctx, o.con, use, dir, o.chosen)
 	printSynced(o.con, d, stateLine(o.con, d, true))
+	warnOfGapsIfQuiet(o.con, d)
 	failure := judgeSettled(d)
 	if failure == nil || failure.Code == fault.Partial && use.Settings.PartialOK {
 		return nil
 	}
 	return failure
+}
+
+// describeContinuation says how to continue an interrupted run. A code would not work again.
+func (o *singleSync) describeContinuation() string {
+	if o.all {
+		return "the same command continues it"
+	}
+	return "p2pshare sync --exit " + o.con.FolderArgument(o.req.Dir) + " continues it"
+}
+
+// warnOfGapsIfQuiet prints gapLines on stderr if -q hides the result, because the exit code does not report them.
+func warnOfGapsIfQuiet(con *console.Console, d *control.SyncedDir) {
+	if !con.Quiet || con.JSON {
+		return
+	}
+	for _, line := range gapLines(d) {
+		con.PrintOnStderr("warning: %s: %s", con.TildePath(d.Dir), line)
+	}
 }
 
 // judgeSettled returns why a folder that has settled is not the same as on the devices that are online, or nil.

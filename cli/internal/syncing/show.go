@@ -228,12 +228,7 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 		lines = append(lines, "do: compare the two and delete one, or keep both with p2pshare sync --dismiss "+dir)
 	}
 	lines = append(lines, human.FileListLines("not synced", "not synced", problems, d.ProblemCount)...)
-	if len(d.OnlyHerePaths) > 0 {
-		lines = append(lines, human.FileListLines("only on this device", "only on this device", escapePaths(d.OnlyHerePaths), d.OnlyHere)...)
-	}
-	if unchecked := nameDevices(d, func(device share.SyncedDevice) bool { return device.Unchecked }); unchecked != "" {
-		lines = append(lines, "not checked: the newest changes on "+unchecked+" may be missing; keep p2pshare running there, and upgrade it if it is older")
-	}
+	lines = append(lines, gapLines(d)...)
 	if d.Kept > 0 {
 		lines = append(append(lines, human.FileListLines("kept", "kept", d.KeptPaths, d.Kept)...), "do: "+control.KeptRemedy)
 	}
@@ -254,6 +249,17 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 	}
 	for i := range lines {
 		lines[i] = "    " + lines[i]
+	}
+	return lines
+}
+
+// gapLines names the files that no other device takes, and the devices that could not be checked.
+func gapLines(d *control.SyncedDir) (lines []string) {
+	if len(d.OnlyHerePaths) > 0 {
+		lines = append(lines, human.FileListLines("only on this device", "only on this device", escapePaths(d.OnlyHerePaths), d.OnlyHere)...)
+	}
+	if unchecked := nameDevices(d, func(device share.SyncedDevice) bool { return device.Unchecked }); unchecked != "" {
+		lines = append(lines, "not checked: the newest changes on "+unchecked+" may be missing; keep p2pshare running there, and upgrade it if it is older")
 	}
 	return lines
 }

@@ -224,7 +224,7 @@ func requestSync(ctx context.Context, con *console.Console, use *connect.Session
 	progress := con.NewProgress()
 	defer progress.EraseBar()
 	if req.Code == "" {
-		req.Detached = req.Answer == "" && !con.JSON // the result in JSON has the number of all files
+		req.Detached = req.Detached || req.Answer == "" && !con.JSON // the result in JSON has the number of all files
 		d, err = use.Sync(ctx, req, progress.PrintEvent)
 		if err == nil && req.Detached {
 			return awaitQuickScan(ctx, use, d)
