@@ -207,13 +207,15 @@ func (w *followWorld) awaitFollowersWithoutQuestion() {
 	}
 }
 
-// cutAtPublisher shortens a file of which a follower has the whole version.
+// cutAtPublisher shortens a file of which a follower has the whole version. The daemon is off, as during the check of a disk.
 func (w *followWorld) cutAtPublisher(m *follower, local string) {
 	n := w.saved[hashFile(w.publisher.path(local))]
 	if n == 0 || w.saved[hashFile(m.path(local))] != n {
 		return
 	}
+	w.publisher.TurnOff()
 	w.cutFile(w.publisher, local)
+	w.Pause(time.Second)
 	w.noteDamaged(n)
 	w.awaitFollowers()
 	listKept := func(m *machine) []string { return m.simulated().ReadFollowed().KeptPaths }

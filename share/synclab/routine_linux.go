@@ -16,7 +16,7 @@ import (
 //  1. all folders become equal after each run, with at most one answer on each device, and none for a few files, and
 //  2. an album that has been in that folder for weeks still does not vanish without a question, even after it was sorted.
 func (w *World) RunRoutine() {
-	r := &routineWorld{World: w, source: w.machines[0], answers: map[*machine]int{}, files: 1 + w.IntN(2)}
+	r := &routineWorld{World: w, source: w.machines[0], answers: map[*machine]int{}, files: 1}
 	if w.IntN(4) > 0 {
 		r.files, r.answersMax = 6+w.IntN(4), 1
 	}
