@@ -77,11 +77,15 @@ func TestSettlingEndsInAFolderThatKeepsChanging(t *testing.T) {
 	defer camera.Wait()
 	defer stop()
 	camera.Go(func() {
-		for i, tick := 0, time.Tick(50*time.Millisecond); ctx.Err() == nil; i++ {
+		const aheadMax = 20 // otherwise a slow machine would fall ever further behind
+		for i, tick := 0, time.Tick(50*time.Millisecond); ctx.Err() == nil; <-tick {
+			if _, err := os.Stat(bob.path(fmt.Sprint("picture", i-aheadMax))); i >= aheadMax && err != nil {
+				continue
+			}
 			if err := os.WriteFile(ann.path(fmt.Sprint("picture", i)), fmt.Append(nil, i), 0o666); err != nil {
 				t.Error(err)
 			}
-			<-tick
+			i++
 		}
 	})
 	for _, d := range []*device{ann, bob} {
