@@ -62,7 +62,7 @@ type example struct {
 
 // notRunnable maps parts of commands that can't run here to the reason.
 var notRunnable = map[string]string{
-	"--ipfs": "needs the public IPFS network",
+	"--internet": "needs the public networks",
 }
 
 var (
