@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node/retry"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -150,7 +151,7 @@ func (cl *Client) askEachMember(ctx context.Context, r wire.Request, maybeDone *
 		if _, refused := errors.AsType[*RefusedError](err); refused {
 			leaderNamed = false // do not wait for a new leader, because it would refuse this peer too
 		}
-		errs = append(errs, fmt.Errorf("%s: %w", to.ID, err))
+		errs = append(errs, sharereport.Errorf("%s: %w", to.ID, err))
 	}
 	if leaderNamed && ctx.Err() == nil {
 		return wire.Answer{}, ErrNoLeader // the leader does not answer: Client.sendWithRetries retries until a new one is elected

@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 type RecoverOptions struct {
@@ -79,9 +80,9 @@ func (c *Coord) Recover(ctx context.Context, id GroupID, o RecoverOptions) (epoc
 		case leader != "" && (!survey.NoAdmin || o.Key == nil):
 			return 0, ErrHasLeader
 		case leader != "" && leader != self.Peer:
-			return 0, fmt.Errorf("%w: that of %s, which leads", ErrAhead, leader)
+			return 0, sharereport.Errorf("%w: that of %s, which leads", ErrAhead, sharereport.MentionMember(string(leader)))
 		case survey.Ahead() != "" && !o.Behind:
-			return 0, fmt.Errorf("%w: that of %s", ErrAhead, survey.Ahead())
+			return 0, sharereport.Errorf("%w: that of %s", ErrAhead, sharereport.MentionMember(string(survey.Ahead())))
 		case self.Last != o.Seen.Last || self.LastTerm != o.Seen.LastTerm:
 			return 0, ErrMoved
 		}

@@ -26,6 +26,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/node/retry"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // MemberOptions are this peer's settings in a group.
@@ -348,7 +349,7 @@ func (c *Coord) askEachToJoin(ctx context.Context, t Token, r wire.Request, mayb
 		if errors.Is(err, ErrToken) || errors.Is(err, ErrExists) || errors.Is(err, ErrDenied) {
 			return wire.Answer{}, err
 		}
-		errs = append(errs, fmt.Errorf("%s: %w", to.ID, err))
+		errs = append(errs, sharereport.Errorf("%s: %w", to.ID, err))
 	}
 	return wire.Answer{}, errors.Join(errs...)
 }

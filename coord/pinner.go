@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/share"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // Pinner looks after the pins of this peer: it records a path, protects the versions that it replaces, waits for the replicas,
@@ -82,15 +83,15 @@ func (pn *Pinner) self() Peer { return pn.c.me }
 func (pn *Pinner) isSelf(p Peer) bool { return p == pn.self() }
 
 // peerDisplayName returns the name of a peer for messages: its ID, after the petname if the user has given it one.
-func (pn *Pinner) peerDisplayName(p Peer) string {
+func (pn *Pinner) peerDisplayName(p Peer) sharereport.Sentence {
 	if pn.isSelf(p) {
-		return "this device"
+		return sharereport.Sentencef("this device")
 	}
-	text := share.Escape(string(p))
+	member := sharereport.MentionMember(string(p))
 	if id, err := peer.Decode(string(p)); err == nil {
 		if trust, err := pn.cfg.Library.Trust(); err == nil && trust.Petname(id) != "" {
-			text = share.Escape(string(trust.Petname(id))) + " (" + text + ")"
+			return sharereport.Sentencef("%s (%s)", trust.Who(id), member).Briefly(member)
 		}
 	}
-	return text
+	return member
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // This file collects the facts from which package pinning judges a new version of a name, and takes the precautions.
@@ -183,15 +184,15 @@ func (pn *Pinner) explainOtherDevice(name string, owner Peer) error {
 		OfKind(kindOtherDevice).WithKey("", pn.ownerValues(owner))
 }
 
-func (pn *Pinner) describeOwner(owner Peer) string {
+func (pn *Pinner) describeOwner(owner Peer) sharereport.Sentence {
 	if owner == "" {
-		return "a device that is no member"
+		return sharereport.Sentencef("a device that is no member")
 	}
 	return pn.peerDisplayName(owner)
 }
 
 func (pn *Pinner) ownerValues(owner Peer) share.Values {
-	return share.Values{"peer": string(owner), "device": cmp.Or(share.Escape(pn.aliasOf(owner)), pn.describeOwner(owner))}
+	return share.Values{"peer": string(owner), "device": cmp.Or(share.Escape(pn.aliasOf(owner)), pn.describeOwner(owner).String())}
 }
 
 // describe is called when the name has the content of the request. It returns the second names even if the content is not new.

@@ -214,7 +214,7 @@ func (pn *Pinner) otherPinnersText(cl *Client, names []string, id content.ID) st
 			continue // the device that has given this name does not rely on it
 		}
 		for _, p := range pinning.ListPinners(cl.History(name), id) {
-			if text := pn.peerDisplayName(p); !pn.isSelf(p) && !slices.Contains(list, text) {
+			if text := pn.peerDisplayName(p).String(); !pn.isSelf(p) && !slices.Contains(list, text) {
 				list = append(list, text)
 			}
 		}

@@ -136,5 +136,5 @@ func (n *Node) checkProtocolAllowed(p peer.ID, proto protocol.ID) error {
 	if err == nil || n.gate != nil && n.gate.AdmitsOutsiders(proto) || n.gate == nil && n.Speaks(p, proto) {
 		return nil
 	}
-	return fmt.Errorf("the device %s %w", p, err)
+	return Errorf("the device %s %w", p, err)
 }

@@ -3,8 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
-	"github.com/p2pshare/p2pshare/node/internal/relay"
 	"slices"
 	"time"
 
@@ -13,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/relay"
 )
 
 // Connect dials p at the given and all known addresses, including those on the local network. If no address
@@ -41,7 +40,7 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 		return err
 	}
 	if p.ID == n.ID() {
-		return fmt.Errorf("connect to %s: it is this device itself", p.ID)
+		return Errorf("connect to %s: it is this device itself", p.ID)
 	}
 	p.Addrs = slices.Concat(p.Addrs, n.lan.Load().Addrs(p.ID), n.lan.Load().OutsiderAddrs(p.ID))
 	defer n.recordExclusion(ctx, p.ID)

@@ -43,7 +43,7 @@ func dialFailureCause(dial *swarm.DialError) string {
 		return "connection refused"
 	case errors.As(dial, new(*net.DNSError)):
 		return "its host name does not resolve"
-	case errors.Is(dial, swarm.ErrNoAddresses), errors.Is(dial, swarm.ErrNoGoodAddresses):
+	case LacksAddress(dial):
 		return "no usable address of it is known"
 	case errors.Is(dial, errno.HostUnreach), errors.Is(dial, errno.NetUnreach):
 		return "no route leads to it"
@@ -51,6 +51,12 @@ func dialFailureCause(dial *swarm.DialError) string {
 		return "no answer in time"
 	}
 	return "no connection could be made"
+}
+
+// LacksAddress reports whether a dial has failed because no usable address of the peer is known.
+// It is for p2pshare itself, and may change.
+func LacksAddress(err error) bool {
+	return errors.Is(err, swarm.ErrNoAddresses) || errors.Is(err, swarm.ErrNoGoodAddresses)
 }
 
 // pauseAfterCrossedDials waits for a random time, so that the next dials do not cross again.

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -57,7 +56,7 @@ func (n *Node) checkListedPeers() (unlisted []dialled) {
 		switch {
 		case err == KeyUnwanted || n.bootstrapper.isBootstrapPeer(d.peer):
 		case err != nil && !d.at.Before(e.at):
-			e.last, e.at = fmt.Errorf("the device %s %w", d.peer, err), d.at
+			e.last, e.at = Errorf("the device %s %w", d.peer, err), d.at
 		case !isListed:
 			unlisted = append(unlisted, d)
 		}

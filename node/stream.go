@@ -75,7 +75,7 @@ func (n *Node) Open(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOpt
 		if err := n.punch.AwaitDirect(ctx, p); errors.Is(err, ErrRelayOnly) {
 			return nil, fmt.Errorf("no connection between the two networks: %w", err)
 		} else if err != nil {
-			return nil, fmt.Errorf("open %s to %s: %w", proto, p, err)
+			return nil, Errorf("open %s to %s: %w", proto, p, err)
 		}
 	}
 	return n.markConnUsed(n.host.NewStream(ctx, p, proto))

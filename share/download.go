@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Download is like Get, but takes a text as a person has typed or pasted it: a link, a content ID, a name or the code of an
@@ -25,8 +26,9 @@ func (p *Peer) Download(ctx context.Context, what string, o GetOptions) (Got, er
 	if m.IsCode() {
 		return p.downloadByCode(ctx, m.Code, o)
 	}
-	if m.Doubt != "" && o.Note != nil {
-		o.Note(m.Doubt)
+	send := report.NoteReceiver(o.NoteMessage, o.Note)
+	if m.Doubt != "" && send != nil {
+		send(m.DescribeDoubt().AsMessage())
 	}
 	o.Path = m.Inside
 	return p.Get(ctx, m.What, o)
@@ -57,7 +59,7 @@ func (p *Peer) downloadByCode(ctx context.Context, code names.CodeLink, o GetOpt
 
 // chooseTakeOptions checks the directory before a code is used up.
 func chooseTakeOptions(o GetOptions) (take TakeOptions, err error) {
-	take = TakeOptions{Dir: o.Dir, Target: o.Target, Force: o.Force, Output: o.Output, Progress: o.Progress, Note: o.Note}
+	take = TakeOptions{Dir: o.Dir, Target: o.Target, Force: o.Force, Output: o.Output, Progress: o.Progress, Note: o.Note, NoteMessage: o.NoteMessage}
 	if info, err := os.Stat(o.Target); err == nil && info.IsDir() {
 		take.Dir, take.Target = o.Target, ""
 	}

@@ -79,7 +79,12 @@ type SendOptions struct {
 
 // ErrNoHolder is returned by Send if no peer in SendOptions.LeaveAt can store the offer. It matches
 // report.ErrRefused.
-var ErrNoHolder = fmt.Errorf("no device can store it until it is received: %w", report.ErrRefused)
+var ErrNoHolder error = noHolderError{}
+
+type noHolderError struct{}
+
+func (noHolderError) Error() string { return "no device can store it until it is received" }
+func (noHolderError) Unwrap() error { return report.ErrRefused }
 
 var errOfferLife = fmt.Errorf("an offer stands for a second to a year: %w", report.ErrRefused)
 
@@ -153,7 +158,7 @@ func (l *Library) Send(ctx context.Context, o SendOptions) (_ report.Offer, err 
 		return report.Offer{}, err
 	}
 	if o.To != "" && l.book.Blocked(o.To, zeroID) {
-		return report.Offer{}, fmt.Errorf("%s: %w", o.To, report.ErrBlocked)
+		return report.Offer{}, report.Errorf("%s: %w", o.To, report.ErrBlocked)
 	}
 	if err := o.readPaths(l.spellPath); err != nil {
 		return report.Offer{}, err

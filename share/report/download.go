@@ -40,6 +40,7 @@ type GetOptions = struct {
 	Progress     func(Progress)
 	Resolved     func(names.Name, content.ID)
 	Note         func(string)
+	NoteMessage  func(Message) // It is for p2pshare itself, and may change.
 	Tried        func(Tried)
 }
 
@@ -144,6 +145,8 @@ type TakeOptions struct {
 	Progress func(Progress)
 	// Note, if set, receives messages for the user, safe for a terminal.
 	Note func(string)
+	// NoteMessage, if set, is called instead of Note. It is for p2pshare itself, and may change.
+	NoteMessage func(Message)
 	// Taken, if set, is called for each item that was downloaded.
 	Taken func(Got)
 	// Counted, if set, is called with the outcome at the end, unless Take fails before it has saved a file.

@@ -64,16 +64,19 @@ type CorruptError struct {
 	NotNow   bool // the manifest may be genuine, but its format is too new, or it is not valid now according to this machine's clock
 }
 
-func (e *CorruptError) Error() string {
-	what := e.Reason
+func (e *CorruptError) Error() string { return e.Sentence().String() }
+
+// Sentence returns the text of e with its values. It is for p2pshare itself, and may change.
+func (e *CorruptError) Sentence() Sentence {
+	what := plainWords(e.Reason)
 	if e.Peer != "" {
-		what = fmt.Sprintf("from %s: %s", e.Peer, what)
+		what = Sentencef("from %s: %s", e.Peer, what)
 	}
 	if e.Mirror != "" {
-		what = fmt.Sprintf("from mirror %s: %s", names.Escape(e.Mirror), what)
+		what = Sentencef("from mirror %s: %s", names.Escape(e.Mirror), what)
 	}
 	if !e.ID.IsZero() {
-		what = fmt.Sprintf("%s %s", e.ID, what)
+		what = Sentencef("%s %s", e.ID, what)
 	}
 	return what
 }
@@ -143,8 +146,8 @@ func ProblemOf(local string, err error) Problem {
 	if errors.As(err, &named) && errors.Is(err, named.Err) && !errors.Is(err, ErrNotShareable) {
 		why = named.Err.Error()
 	}
-	if _, rest, ok := strings.Cut(why, "\": "); ok && errors.Is(err, names.ErrBadName) {
-		return Problem{Path: names.Escape(local), Why: "bad name: " + rest, Key: ProblemKeyOf(err)} // ParseName has already escaped the name in its error
+	if bad, ok := errors.AsType[*names.NameError](err); ok {
+		return Problem{Path: names.Escape(local), Why: "bad name: it " + bad.Reason, Key: ProblemKeyOf(err)} // the reason is escaped already
 	}
 	return Problem{Path: names.Escape(local), Why: names.Escape(why), Key: ProblemKeyOf(err)}
 }
@@ -171,6 +174,14 @@ func (l *Problems) Add(p Problem) {
 	l.First = slices.Insert(l.First, at, p)
 	l.First = l.First[:min(len(l.First), ProblemsMax)]
 }
+
+// ErrOnlyLocal: a search has found nothing on the local network, and no other is configured. It matches ErrNotFound.
+// It is for p2pshare itself, and may change.
+var ErrOnlyLocal = fmt.Errorf("%w", ErrNotFound)
+
+// ErrPublisherAbsent: the one publisher that a request names can't be reached. It matches ErrUnreachable.
+// It is for p2pshare itself, and may change.
+var ErrPublisherAbsent = fmt.Errorf("%w", ErrUnreachable)
 
 // ErrNotInside: a share was found, and lacks the requested path. It matches ErrNotFound.
 var ErrNotInside = fmt.Errorf("%w", ErrNotFound)

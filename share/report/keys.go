@@ -26,6 +26,8 @@ const (
 	KeySyncAnswerFirst    = "sync.answer_first"
 	KeySyncResumeFirst    = "sync.resume_first"
 
+	KeyPublisherAbsent = "get.publisher_absent" // of a note whose first part is that publisher
+
 	KeyChangedLater = "entry.changed_later"
 	KeyLeftOut      = "add.left_out"
 )

@@ -24,6 +24,16 @@ type Meaning struct {
 	HasLostName bool
 	// Doubt tells the user what was assumed, and is safe for a terminal. It is empty if the text proves its meaning.
 	Doubt string
+	// DoubtParts is Doubt with its values; nil: it has none. It is for p2pshare itself, and may change.
+	DoubtParts Sentence
+}
+
+// DescribeDoubt returns Doubt with its values. It is for p2pshare itself, and may change.
+func (m Meaning) DescribeDoubt() Sentence {
+	if m.DoubtParts == nil {
+		return plainWords(m.Doubt)
+	}
+	return m.DoubtParts
 }
 
 // IsCode reports whether the text is the code of an offer.
@@ -61,3 +71,6 @@ type DoubtError struct {
 
 func (e *DoubtError) Error() string { return e.Meaning.Doubt }
 func (e *DoubtError) Unwrap() error { return ErrRefused }
+
+// Sentence returns the text of e with its values. It is for p2pshare itself, and may change.
+func (e *DoubtError) Sentence() Sentence { return e.Meaning.DescribeDoubt() }

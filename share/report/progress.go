@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -36,6 +35,7 @@ type Meter struct {
 	recent     Window          // recent values of current.Done
 	bySource   sourceTotals    // bytes from each source
 	Notes      func(string)    // receives the lines of Note and NoteOnce; may be nil
+	Messages   func(Message)   // if set, it is called instead of Notes. It is for p2pshare itself, and may change.
 	notesShown map[string]bool // lines already passed to Notes
 
 	// lastActivity is the time when bytes were last added or a phase began. It is not guarded by mu, because
@@ -216,24 +216,34 @@ func (m *Meter) Exclusive(fn func()) {
 
 // Note formats a line for Notes. The line must be safe for a terminal.
 func (m *Meter) Note(format string, args ...any) {
+	m.NoteMessage(Sentencef(format, args...).AsMessage())
+}
+
+// NoteMessage is like Note, for a line that may have a key. It is for p2pshare itself, and may change.
+func (m *Meter) NoteMessage(note Message) {
 	m.Exclusive(func() {
-		if m.Notes != nil {
-			m.Notes(fmt.Sprintf(format, args...))
+		if send := NoteReceiver(m.Messages, m.Notes); send != nil {
+			send(note)
 		}
 	})
 }
 
 // NoteOnce passes a line for the user to Notes, unless it was passed before.
-func (m *Meter) NoteOnce(line string) {
+func (m *Meter) NoteOnce(line string) { m.NoteOncef("%s", line) }
+
+// NoteOncef is like NoteOnce, with the arguments of Note. It is for p2pshare itself, and may change.
+func (m *Meter) NoteOncef(format string, args ...any) {
+	note := Sentencef(format, args...).AsMessage()
 	m.Exclusive(func() {
-		if m.Notes == nil || m.notesShown[line] {
+		send := NoteReceiver(m.Messages, m.Notes)
+		if send == nil || m.notesShown[note.Text] {
 			return
 		}
 		if m.notesShown == nil {
 			m.notesShown = map[string]bool{}
 		}
-		m.notesShown[line] = true
-		m.Notes(line)
+		m.notesShown[note.Text] = true
+		send(note)
 	})
 }
 

@@ -235,12 +235,10 @@ type SearchReport struct {
 
 // Searched describes where an unsuccessful search has looked.
 func Searched(n *node.Node, r SearchReport) string {
-	if r.LAN && r.Announced == 0 && n.BootstrapPeers() == 0 && !n.HasIPFS() && n.Role() != node.RoleHelper {
-		r.DHT = false // the neighbors that happen to be connected form a DHT, but it adds nothing to the local network
-	}
+	r.DHT = hasSearchedFar(n, r)
 	switch {
 	case !r.DHT && r.Asked == 0 && r.LAN:
-		return "no device on the local network has it, and " + whyNoDHT(n)
+		return notOnLAN + ", and " + whyNoDHT(n)
 	case !r.DHT && r.Asked == 0:
 		return "no devices to ask, " + whyNoDHT(n)
 	case !r.DHT:
@@ -256,6 +254,16 @@ func Searched(n *node.Node, r SearchReport) string {
 	}
 	return fmt.Sprintf("asked %s (%s connected), and no device offers it to this one%s", where, Count(r.DHTPeers, "device"), partial)
 }
+
+const notOnLAN = "no device on the local network has it"
+
+// hasSearchedFar does not count a DHT of the neighbors that happen to be connected, because it adds nothing to the local network.
+func hasSearchedFar(n *node.Node, r SearchReport) bool {
+	isDHTOfNeighbors := r.LAN && r.Announced == 0 && !hasWayOut(n) && n.Role() != node.RoleHelper
+	return r.DHT && !isDHTOfNeighbors
+}
+
+func hasWayOut(n *node.Node) bool { return n.BootstrapPeers() > 0 || n.HasIPFS() }
 
 func whyNoDHT(n *node.Node) string {
 	if !n.HasDHT() && n.BootstrapPeers() > 0 {

@@ -29,19 +29,32 @@ type Gap struct {
 	Text string // safe for a terminal
 }
 
-func (e *UnaskedError) Error() string {
-	who := DescribeAbsent(e.Absent)
+func (e *UnaskedError) Error() string { return e.Sentence().String() }
+
+// Sentence returns the text of e with its values. It is for p2pshare itself, and may change.
+func (e *UnaskedError) Sentence() Sentence {
+	who := listAbsences(e.Absent)
 	if len(e.Peers) > 0 {
-		who = append(who, node.PlainText(e.Peers[0])+andMore(len(e.Peers)-1, "peer"))
+		who = append(who, Sentencef("%v%s", e.Peers[0], andMore(len(e.Peers)-1, "peer")))
 	}
 	what := ErrUnasked.Error()
 	if len(who) == 0 && len(e.Gaps) > 0 {
 		what = "not everything could be searched"
 	}
 	for _, gap := range e.Gaps {
-		who = append(who, gap.Text)
+		who = append(who, plainWords(gap.Text))
 	}
-	return what + ": " + strings.Join(who, "; ")
+	return Sentencef("%s: %s", what, joinClauses(who))
+}
+
+func joinClauses(clauses []Sentence) (s Sentence) {
+	for i, clause := range clauses {
+		if i > 0 {
+			s = append(s, plainWords("; ")...)
+		}
+		s = append(s, clause...)
+	}
+	return s
 }
 
 func (e *UnaskedError) Is(target error) bool { return target == ErrUnasked || target == ErrNotFound }
@@ -55,12 +68,23 @@ func NotFound(where string, absent node.Absent, unanswered []error) error {
 	return fmt.Errorf("%s: %w", where, ErrNotFound)
 }
 
+// NotFoundBy is NotFound for a search with this report. It is for p2pshare itself, and may change.
+func NotFoundBy(n *node.Node, r SearchReport, absent node.Absent, unanswered []error) error {
+	where := Searched(n, r)
+	err := NotFound(where, absent, unanswered)
+	isOnlyLocal := r.LAN && r.Asked == 0 && !hasSearchedFar(n, r) && !hasWayOut(n)
+	if !isOnlyLocal || errors.Is(err, ErrUnasked) {
+		return err
+	}
+	return WithBrief(fmt.Errorf("%s: %w", where, ErrOnlyLocal), plainWords(notOnLAN))
+}
+
 // WithAbsent adds to the error for an unreachable peer who else could not be asked, because that may be the cause.
 func WithAbsent(err error, absent node.Absent) error {
 	if !absent.Any() {
 		return err
 	}
-	return fmt.Errorf("%w; %s", err, strings.Join(DescribeAbsent(absent), "; "))
+	return Errorf("%w; %s", err, joinClauses(listAbsences(absent)))
 }
 
 // Unanswered returns the error for UnaskedError.Peers. p is empty if only its address is known, which err then names.
@@ -68,11 +92,18 @@ func Unanswered(p peer.ID, err error) error {
 	if p == "" {
 		return err
 	}
-	return fmt.Errorf("the device %s does not answer (%s)", p, ErrorText(err))
+	return Errorf("the device %s does not answer (%s)", p, DescribeCause(err))
 }
 
 // DescribeAbsent returns a sentence for each kind of absence, safe for a terminal.
 func DescribeAbsent(a node.Absent) (who []string) {
+	for _, absence := range listAbsences(a) {
+		who = append(who, absence.String())
+	}
+	return who
+}
+
+func listAbsences(a node.Absent) (who []Sentence) {
 	if len(a.Bootstrap) > 0 {
 		name, why := names.Escape(BootstrapName(a.Bootstrap[0])), "does not answer"
 		if mismatch, ok := errors.AsType[node.KeyMismatch](a.Cause); ok {
@@ -82,26 +113,26 @@ func DescribeAbsent(a node.Absent) (who []string) {
 		} else if a.NotInDNS {
 			why = "is not in the DNS"
 		}
-		who = append(who, "the bootstrap peer "+name+" "+why+andMore(len(a.Bootstrap)-1, "bootstrap peer"))
+		who = append(who, plainWords("the bootstrap peer "+name+" "+why+andMore(len(a.Bootstrap)-1, "bootstrap peer")))
 	}
 	if a.Excluded != nil {
-		who = append(who, a.Excluded.Error())
+		who = append(who, SentenceOf(a.Excluded))
 	}
 	if a.NoDHT {
-		who = append(who, "the IPFS network is not used, because the DHT is switched off")
+		who = append(who, plainWords("the IPFS network is not used, because the DHT is switched off"))
 	} else if a.IPFS {
-		who = append(who, "no server of the IPFS network answers")
+		who = append(who, plainWords("no server of the IPFS network answers"))
 	}
 	if a.Mainline {
-		who = append(who, "no node of BitTorrent's network answers")
+		who = append(who, plainWords("no node of BitTorrent's network answers"))
 	}
 	if a.LAN {
-		who = append(who, "this device is cut off from the local network")
+		who = append(who, plainWords("this device is cut off from the local network"))
 	}
 	if len(a.Neighbors) > 0 {
 		n := a.Neighbors[0]
 		name := strings.TrimSpace(names.Escape(n.Alias) + " (" + names.ShortPeer(n.ID) + ")")
-		who = append(who, "the neighbor "+name+" does not answer"+andMore(len(a.Neighbors)-1, "neighbor"))
+		who = append(who, plainWords("the neighbor "+name+" does not answer"+andMore(len(a.Neighbors)-1, "neighbor")))
 	}
 	return who
 }

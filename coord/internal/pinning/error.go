@@ -4,13 +4,15 @@ import (
 	"fmt"
 
 	"github.com/p2pshare/p2pshare/share"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // Error explains to a user why a pin was not made or removed.
 type Error struct {
 	Cause   error // for errors.Is; may be nil
 	Message string
-	Hint    string // what a user of the commands can do
+	Parts   sharereport.Sentence // Message with its values; may be nil
+	Hint    string               // what a user of the commands can do
 
 	Kind, Key string // as in the errors of the HTTP API
 	Values    share.Values
@@ -18,7 +20,7 @@ type Error struct {
 
 // Errorf returns an Error without a hint. Text from other peers in args must be escaped.
 func Errorf(cause error, format string, args ...any) *Error {
-	return &Error{Cause: cause, Message: fmt.Sprintf(format, args...)}
+	return &Error{Cause: cause, Message: fmt.Sprintf(format, args...), Parts: sharereport.Sentencef(format, args...)}
 }
 
 func (e *Error) Error() string { return e.Message }

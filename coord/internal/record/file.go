@@ -25,6 +25,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // Each group has a directory in the data directory:
@@ -114,9 +115,9 @@ func (f File) WhyInactive() error {
 	case r == nil:
 		return nil
 	case r.Epoch > 0:
-		return fmt.Errorf("%w: %s began epoch %d of it, after a recovery, without this device", ErrRemoved, r.By, r.Epoch)
+		return sharereport.Errorf("%w: %s began epoch %d of it, after a recovery, without this device", ErrRemoved, sharereport.MentionMember(string(r.By)), r.Epoch)
 	default:
-		return fmt.Errorf("%w: by %s, at log index %d", ErrRemoved, r.By, r.Index)
+		return sharereport.Errorf("%w: by %s, at log index %d", ErrRemoved, sharereport.MentionMember(string(r.By)), r.Index)
 	}
 }
 

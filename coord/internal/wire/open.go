@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/strictjson"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // Limits and timeouts for opening a stream.
@@ -114,7 +115,12 @@ type RefusedError struct {
 }
 
 func (e *RefusedError) Error() string {
-	return fmt.Sprintf("%s refuses this peer (%.20q): %.200q", e.Peer, string(e.Why), e.Message)
+	return e.Sentence().String()
+}
+
+// Sentence returns the text of e with its values.
+func (e *RefusedError) Sentence() sharereport.Sentence {
+	return sharereport.Sentencef("%s refuses this peer (%.20q): %.200q", e.Peer, string(e.Why), e.Message)
 }
 
 // Is makes errors.Is(err, ErrDenied) true if asking another member would not help.
@@ -150,7 +156,7 @@ func DialGroup(ctx context.Context, n Opener, to peer.AddrInfo, proto protocol.I
 	}
 	if err != nil {
 		s.Reset()
-		return nil, a, fmt.Errorf("open %s to %s: %w", proto, to.ID, err)
+		return nil, a, sharereport.Errorf("open %s to %s: %w", proto, to.ID, err)
 	}
 	return s, a, nil
 }

@@ -147,7 +147,7 @@ const patienceDefault = 5 * time.Minute
 // NewDownload prepares a download. The caller must call its method Run, once.
 func (dl *Downloader) NewDownload(w names.What, o Options) *Download {
 	m := report.NewMeter(o.Progress, report.PhaseLocal)
-	m.Notes = o.Note
+	m.Messages = report.NoteReceiver(o.NoteMessage, o.Note)
 	sourceSet := dl.Engine.NewSourceSet(m)
 	sourceSet.InBackground = o.InBackground
 	sourceSet.Patience = cmp.Or(o.Patience, patienceDefault)
@@ -290,10 +290,10 @@ func baseName(p names.Path) names.Name { return names.Name(path.Base(string(p)))
 // downloadFile downloads a content that is a file. It refuses options that need a directory.
 func (d *Download) downloadFile(ctx context.Context, c resolve.Candidate) (Got, error) {
 	if d.options.Path != "" {
-		return Got{}, fmt.Errorf("%s is a file, so it does not contain %q: %w", names.Escape(d.what.String()), names.Escape(string(d.options.Path)), report.ErrNotInside)
+		return Got{}, report.Errorf("%s is a file, so it does not contain %q: %w", report.MentionRequest(d.what), names.Escape(string(d.options.Path)), report.ErrNotInside)
 	}
 	if len(d.options.Include) > 0 {
-		return Got{}, fmt.Errorf("%s is a file, but patterns need a folder: %w", names.Escape(d.what.String()), report.ErrNotFound)
+		return Got{}, report.Errorf("%s is a file, but patterns need a folder: %w", report.MentionRequest(d.what), report.ErrNotFound)
 	}
 	return d.streamOrSaveFile(ctx, c)
 }

@@ -131,7 +131,7 @@ func (t *offerDownload) reportTally(complete bool) {
 	if complete && t.picked == nil {
 		warning += "; the sender could not include the rest"
 	}
-	t.sendNote(warning)
+	t.sendNote(report.Message{Text: warning})
 }
 
 // countSaved adds the downloaded item i to the tally. The caller holds t.mu.
@@ -350,11 +350,11 @@ func (t *offerDownload) reportProgress(i int, p report.Progress) {
 	t.options.Progress(p)
 }
 
-func (t *offerDownload) sendNote(text string) {
-	if t.options.Note != nil {
+func (t *offerDownload) sendNote(note report.Message) {
+	if send := report.NoteReceiver(t.options.NoteMessage, t.options.Note); send != nil {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.options.Note(text)
+		send(note)
 	}
 }
 
@@ -386,7 +386,7 @@ func (t *offerDownload) downloadToFreeName(ctx context.Context, i int, item repo
 		return Got{}, errItemGone
 	}
 	o := Options{Dir: t.options.Dir, Target: t.options.Target, Output: t.options.Output, Force: t.options.Force, Peers: []peer.AddrInfo{{ID: t.offer.From}},
-		Path: t.picked[i].subdir, Progress: func(p report.Progress) { t.reportProgress(i, p) }, Note: t.sendNote}
+		Path: t.picked[i].subdir, Progress: func(p report.Progress) { t.reportProgress(i, p) }, NoteMessage: t.sendNote}
 	mayNumber := !o.Force && o.Target == "" && o.Output == nil
 	for number := 1; number <= copiesMax; number++ {
 		if mayNumber && isTakenByOtherSize(o.Dir, item, number) {

@@ -63,7 +63,7 @@ func (o offerKind) FindContent(ctx context.Context) (c resolve.Candidate, err er
 		return c, err
 	}
 	if o.Book.Blocked("", o.item.ID) {
-		return c, fmt.Errorf("%s is blocked: %w", o.item.ID, report.ErrRefused)
+		return c, report.Errorf("%s is blocked: %w", o.item.ID, report.ErrRefused)
 	}
 	o.private, o.executable = o.item.Private, o.item.Executable
 	o.sources.Private, o.sources.Called = true, o.item.Sender

@@ -274,7 +274,7 @@ func (e *Engine) Learn(ctx context.Context, p peer.AddrInfo, m *report.Meter) (p
 		return known, err
 	}
 	if _, at, err := manet.DialArgs(known.Addrs[0]); err == nil {
-		m.NoteOnce(fmt.Sprintf("device %s is %s", names.Escape(at), known.ID))
+		m.NoteOncef("device %s is %s", names.Escape(at), known.ID)
 	}
 	return known, nil
 }

@@ -299,7 +299,7 @@ func (l *lane) answerError(q *request, a wire.DataAnswer) error {
 		l.busy.Store(true)
 		return &BusyError{After: wire.BusyAfter(a.Text)}
 	case wire.CodeRefused:
-		return fmt.Errorf("%s: %w", l.stream.Peer(), report.ErrRefused)
+		return report.Errorf("%s: %w", l.stream.Peer(), report.ErrRefused)
 	}
 	return fmt.Errorf("%w: error %d \"%s\"", ErrAnswered, a.Code, names.Escape(a.Text))
 }

@@ -2,7 +2,6 @@ package fetch
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -38,7 +37,7 @@ func (ss *SourceSet) ReportFalseRecipe(r *Remote, id content.ID, reason string) 
 	if known {
 		return
 	}
-	ss.Meter.NoteOnce(fmt.Sprintf("%s described the changes in a file wrongly, so more of the file is downloaded: %s", r.id, names.Escape(reason)))
+	ss.Meter.NoteOncef("%s described the changes in a file wrongly, so more of the file is downloaded: %s", r.id, names.Escape(reason))
 	if log := ss.engine.Log; log != nil {
 		log.Warn("a peer sent a false recipe", "peer", r.id, "id", id, "err", reason)
 	}

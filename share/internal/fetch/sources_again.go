@@ -70,6 +70,6 @@ func (ss *SourceSet) redialAbsentPeers(ctx context.Context) {
 func (ss *SourceSet) notFoundError() error {
 	n := ss.engine.node
 	asked, servers := len(ss.seen)-1, n.DHTPeers()+n.IPFSPeers() // ss.seen also has this peer itself
-	where := report.Searched(n, report.SearchReport{LAN: n.HasLAN(), DHT: servers > 0, DHTPeers: servers, Announced: asked, Asked: asked})
-	return report.NotFound(where, ss.absent, nil)
+	searched := report.SearchReport{LAN: n.HasLAN(), DHT: servers > 0, DHTPeers: servers, Announced: asked, Asked: asked}
+	return report.NotFoundBy(n, searched, ss.absent, nil)
 }

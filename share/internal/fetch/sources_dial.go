@@ -286,7 +286,7 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 			ss.interrupted.recordFailure(p.ID, err, wasConnected && !ss.engine.node.Connected(p.ID))
 		}
 		ss.failedDials++
-		ss.dialErr = report.Worse(ss.dialErr, fmt.Errorf("%s: %w", p.ID, err))
+		ss.dialErr = report.Worse(ss.dialErr, report.Errorf("%s: %w", p.ID, err))
 		switch {
 		case ss.hinted[p.ID]: // the source that reported p may have had a wrong address, so accept p again from another source
 			delete(ss.hinted, p.ID)

@@ -16,7 +16,7 @@ import (
 func (ss *SourceSet) Drop(s Source, err error) {
 	if bad := report.Lie(err); bad != nil && ss.engine != nil && s.Via() != report.ViaLocal {
 		ss.engine.Distrusted.addFault(bad)
-		ss.Meter.NoteOnce(fmt.Sprintf("%s is no longer used as a source: %s", bad.Peer, names.Escape(bad.Reason)))
+		ss.Meter.NoteOncef("%s is no longer used as a source: %s", bad.Peer, names.Escape(bad.Reason))
 	}
 	if ss.removeSource(s, err) {
 		if r, ok := s.(*Remote); ok {
@@ -43,7 +43,7 @@ func (ss *SourceSet) removeSource(s Source, err error) (removed bool) {
 	ss.live = slices.Delete(ss.live, i, i+1)
 	if bad == nil && s.Via() != report.ViaLocal && s.Via() != report.ViaMirror {
 		ss.failedDials++
-		ss.dialErr = fmt.Errorf("%s: %w", s.Peer(), err)
+		ss.dialErr = report.Errorf("%s: %w", s.Peer(), err)
 		ss.Trail.Failed(s.Peer(), err)
 	}
 	if r, ok := s.(*Remote); ok {
@@ -76,7 +76,7 @@ func (ss *SourceSet) penalizeSource(s Source, err error) (stillUsed bool) {
 	}
 	if bad.Stale && ss.engine != nil {
 		ss.engine.Distrusted.addFault(bad)
-		ss.Meter.NoteOnce(fmt.Sprintf("%s is no longer used as a source for this file: %s", bad.Peer, names.Escape(bad.Reason)))
+		ss.Meter.NoteOncef("%s is no longer used as a source for this file: %s", bad.Peer, names.Escape(bad.Reason))
 	}
 	ss.mu.Lock()
 	ss.recordFault(bad)
@@ -155,9 +155,9 @@ func (ss *SourceSet) exhaustedSourcesError(ctx context.Context, id content.ID) e
 	case ss.tooMuchWrong != nil:
 		return ss.tooMuchWrong
 	case ss.hasMirrorWithoutOutboard(id):
-		return fmt.Errorf("%s: %w", id, errOnlyMirrors)
+		return report.Errorf("%s: %w", id, errOnlyMirrors)
 	case ss.failedDials > 0:
-		return report.WithAbsent(fmt.Errorf("%s: %w: %w", id, report.ErrUnreachable, ss.dialErr), ss.absent)
+		return report.WithAbsent(report.Errorf("%s: %w: %w", id, report.ErrUnreachable, ss.dialErr), ss.absent)
 	}
-	return fmt.Errorf("%s: %w", id, ss.notFoundError())
+	return report.Errorf("%s: %w", id, ss.notFoundError())
 }

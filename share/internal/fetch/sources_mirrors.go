@@ -87,7 +87,7 @@ func (ss *SourceSet) closeAndReportMirror(m *mirror, err error) {
 		ss.dialErr = fmt.Errorf("mirror %s: %w", m.DisplayURL(), err)
 		ss.mu.Unlock()
 	}
-	ss.Meter.NoteOnce(fmt.Sprintf("mirror %s is no longer used: %s", m.DisplayURL(), names.Escape(reason)))
+	ss.Meter.NoteOncef("mirror %s is no longer used: %s", m.DisplayURL(), names.Escape(reason))
 }
 
 // hasMirrorWithoutOutboard reports whether there is a mirror of id that can't be used because the outboard is missing.

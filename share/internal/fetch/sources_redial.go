@@ -155,10 +155,10 @@ func (ss *SourceSet) reportWaiting(p peer.ID, r *Remote) {
 		long = fmt.Sprintf(" up to %.0f minutes", ss.Patience.Minutes())
 	}
 	if ss.Called != "" {
-		ss.Meter.NoteOnce(fmt.Sprintf("%s does not respond: waiting%s", ss.Called, long))
+		ss.Meter.NoteOncef("%s does not respond: waiting%s", ss.Called, long)
 		return
 	}
-	ss.Meter.NoteOnce(fmt.Sprintf("%s does not respond: waiting%s for it or for another source; downloaded data is kept", p, long))
+	ss.Meter.NoteOncef("%s does not respond: waiting%s for it or for another source; downloaded data is kept", p, long)
 }
 
 // retrySources dials the unreachable peers again and searches the DHTs again, but at most once in each

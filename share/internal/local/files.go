@@ -99,7 +99,7 @@ func (fl *Files) OpenForPeer(ctx context.Context, id content.ID, found catalog.H
 func (fl *Files) openFirstAllowedCopy(ctx context.Context, id content.ID, found catalog.Holders, allow func(catalog.Record) bool, patient bool) (file, error) {
 	reason := report.ErrNotShared
 	if fl.Book.Blocked("", id) {
-		return nil, fmt.Errorf("%s: %w", id, reason)
+		return nil, report.Errorf("%s: %w", id, reason)
 	}
 	for i, f := range found.Files {
 		if !allow(found.Shares[i]) {
@@ -127,7 +127,7 @@ func (fl *Files) openFirstAllowedCopy(ctx context.Context, id content.ID, found 
 	}
 	f, err := fl.Replica(id)
 	if errors.Is(err, report.ErrNotShared) {
-		err = fmt.Errorf("%s: %w", id, reason)
+		err = report.Errorf("%s: %w", id, reason)
 	}
 	if err != nil {
 		return nil, err
@@ -260,7 +260,7 @@ func (a AdoptableShares) Verify(ctx context.Context, id content.ID, held catalog
 		}
 		damaged++
 	}
-	return 0, damaged, fmt.Errorf("%s: reading the shared file: %w", id, report.ErrModified)
+	return 0, damaged, report.Errorf("%s: reading the shared file: %w", id, report.ErrModified)
 }
 
 // CheckGroups reads the given chunk groups from r, and returns ErrModified at the first one that does not

@@ -326,8 +326,8 @@ func TestRoomNamesTheProblem(t *testing.T) {
 	for want, r := range map[string]SpaceAnswer{
 		"it has room for 3 bytes, and 5 are needed": {Bytes: 3},
 		"it can't be reached now":                   {Err: errors.New("all dials failed")},
-		"its version of p2pshare is too old":        {Err: fmt.Errorf("%w: unknown op", errRefused)},
-		"it stores nothing for this peer":           {Err: fmt.Errorf("%w: it stores nothing for this peer", errRefused)},
+		"its version of p2pshare is too old":        {Err: refusalError("unknown op")},
+		"it stores nothing for this peer":           {Err: refusalError("it stores nothing for this peer")},
 	} {
 		if got := r.Problem(5); got != want {
 			t.Errorf("%+v: %q, want %q", r, got, want)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -150,14 +149,14 @@ func (a SpaceAnswer) Problem(size int64) string {
 	if a.Err == nil {
 		return fmt.Sprintf("it has room for %d bytes, and %d are needed", a.Bytes, size)
 	}
-	if !errors.Is(a.Err, errRefused) {
+	reason, hasRefused := errors.AsType[refusalError](a.Err)
+	switch {
+	case !hasRefused:
 		return "it can't be reached now"
+	case reason == errorUnknownOp:
+		return "its version of p2pshare is too old"
 	}
-	reason := strings.TrimPrefix(a.Err.Error(), errRefused.Error()+": ")
-	if reason == errorUnknownOp {
-		reason = "its version of p2pshare is too old"
-	}
-	return reason
+	return string(reason)
 }
 
 const (

@@ -171,10 +171,16 @@ func readMessage(r *bufio.Reader) (message, error) {
 
 var errRefused = errors.New("refused")
 
+// refusalError is the reason that a peer has given, safe for a terminal. It matches errRefused.
+type refusalError string
+
+func (r refusalError) Error() string { return errRefused.Error() + ": " + string(r) }
+func (r refusalError) Unwrap() error { return errRefused }
+
 func readAnswer(r *bufio.Reader) (message, error) {
 	m, err := readMessage(r)
 	if err == nil && m.Error != "" {
-		err = fmt.Errorf("%w: %s", errRefused, names.Escape(m.Error[:min(len(m.Error), errorMax)]))
+		err = refusalError(names.Escape(m.Error[:min(len(m.Error), errorMax)]))
 	}
 	return m, err
 }

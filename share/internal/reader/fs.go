@@ -241,7 +241,7 @@ func (op *Opener) ReadDir(ctx context.Context, w names.What, o Options) iter.Seq
 	return func(yield func(names.Entry, error) bool) {
 		m, err := op.Resolve(ctx, w, o)
 		if err == nil && m.Kind != names.KindDir {
-			err = fmt.Errorf("%s is a file: %w", names.Escape(w.String()), report.ErrNotFound)
+			err = report.Errorf("%s is a file: %w", report.MentionRequest(w), report.ErrNotFound)
 		}
 		if err != nil {
 			yield(names.Entry{}, err)

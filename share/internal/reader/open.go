@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"path"
 	"slices"
 	"time"
@@ -128,7 +127,14 @@ func FindHolder(r Resolved) (holder peer.ID, ok bool) {
 }
 
 // String returns the name, safe for a terminal, or the ID if there is no name.
-func (r Resolved) String() string { return cmp.Or(names.Escape(string(r.Name)), r.ID.String()) }
+func (r Resolved) String() string { return r.mention().String() }
+
+func (r Resolved) mention() report.Sentence {
+	if r.Name == "" {
+		return report.Sentencef("%s", r.ID)
+	}
+	return report.Sentencef("%s", names.Escape(string(r.Name)))
+}
 
 // Resolve finds out which content w means, and its kind, without downloading it. If o.Path is set, it may read
 // the listing of the directory to find this path. It returns the errors of Library.Get.
@@ -157,7 +163,7 @@ func (op *Opener) ResolveIn(ctx context.Context, m Resolved, p names.Path, o Opt
 	}
 	defer end(&err)
 	if m.Kind != names.KindDir {
-		return m, fmt.Errorf("%s is a file, so it does not contain %q: %w", m, names.Escape(string(p)), report.ErrNotInside)
+		return m, report.Errorf("%s is a file, so it does not contain %q: %w", m.mention(), names.Escape(string(p)), report.ErrNotInside)
 	}
 	r, err := op.openListing(ctx, m, o)
 	if err != nil {
@@ -169,7 +175,7 @@ func (op *Opener) ResolveIn(ctx context.Context, m Resolved, p names.Path, o Opt
 	case err != nil:
 		return m, err
 	case !found:
-		return m, fmt.Errorf("%q not found in %s: %w", names.Escape(string(p)), m, report.ErrNotInside)
+		return m, report.Errorf("%q not found in %s: %w", names.Escape(string(p)), m.mention(), report.ErrNotInside)
 	case e.Path == p && e.Kind == names.KindFile:
 		return m.Within(e), nil
 	}
@@ -187,7 +193,7 @@ func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookO
 		return m, err
 	}
 	if op.Book.Blocked("", w.ID) {
-		return m, fmt.Errorf("%s is blocked: %w", w.ID, report.ErrRefused)
+		return m, report.Errorf("%s is blocked: %w", w.ID, report.ErrRefused)
 	}
 	records, err := op.Catalog.ByID(w.ID, 1)
 	if err != nil {
@@ -270,7 +276,7 @@ func (op *Opener) Open(ctx context.Context, w names.What, o Options) (*Reader, e
 // OpenResolved is like Open, but for a file that Resolve has returned.
 func (op *Opener) OpenResolved(ctx context.Context, m Resolved, o Options) (*Reader, error) {
 	if m.Kind == names.KindDir {
-		return nil, fmt.Errorf("%s: %w", m, ErrIsDir)
+		return nil, report.Errorf("%s: %w", m.mention(), ErrIsDir)
 	}
 	return op.openContent(ctx, m, o)
 }
@@ -278,7 +284,7 @@ func (op *Opener) OpenResolved(ctx context.Context, m Resolved, o Options) (*Rea
 // openContent opens a file, or the listing of a directory.
 func (op *Opener) openContent(ctx context.Context, m Resolved, o Options) (*Reader, error) {
 	if op.Book.Blocked("", m.ID) {
-		return nil, fmt.Errorf("%s is blocked: %w", m.ID, report.ErrRefused)
+		return nil, report.Errorf("%s is blocked: %w", m.ID, report.ErrRefused)
 	}
 	if m.origin.sealed != nil {
 		return op.openDecrypted(ctx, m, o)

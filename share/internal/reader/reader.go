@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Reader reads the content that Library.Open has opened. Only ReadAt may be called from several goroutines at
@@ -259,7 +260,7 @@ func (e *cacheEntry) downloadUntil(ctx context.Context, stall time.Duration, isR
 				return s.err
 			}
 		case <-stalled:
-			return fmt.Errorf("%s: no data received for %s: %w", e.id, stall, ErrStalled)
+			return report.Errorf("%s: no data received for %s: %w", e.id, stall, ErrStalled)
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

@@ -215,27 +215,36 @@ func (s *search) hasEditedFile(p peer.ID) bool {
 var ErrNotPublished = errors.New("its publisher has answered, and offers no such name to this device")
 
 func (s *search) notFoundError(w names.What) error {
+	what := s.resolver.quoteRequest(w)
 	denied := s.from != "" && s.publisherInquiryResult(s.from).answered
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.report
-	what := fmt.Sprintf("%q", names.Escape(w.String()))
 	switch {
 	case len(r.Corrupt) > 0:
-		return fmt.Errorf("%s: %w", what, r.Corrupt[0])
+		return report.Errorf("%s: %w", what, r.Corrupt[0])
 	case len(s.outdated) > 0:
-		return fmt.Errorf("%s: devices offer only versions that are older than the one downloaded before: %w", what, report.ErrRefused)
+		return report.Errorf("%s: devices offer only versions that are older than the one downloaded before: %w", what, report.ErrRefused)
 	case len(s.edited) > 0:
-		return fmt.Errorf("%s: %w", what, ErrEdited)
+		return report.Errorf("%s: %w", what, ErrEdited)
 	case r.Asked == 0 && r.DialErr != nil:
-		return report.WithAbsent(fmt.Errorf("%s: %w: %w", what, report.ErrUnreachable, r.DialErr), s.absent)
+		return report.WithAbsent(report.Errorf("%s: %w: %w", what, report.ErrUnreachable, r.DialErr), s.absent)
 	case w.Prefix != "" && len(s.newest) > 0:
-		return fmt.Errorf("%s: %d publishers use this name, but no ID begins with this prefix: %w", what, len(s.newest), report.ErrNotFound)
+		return report.Errorf("%s: %d publishers use this name, but no ID begins with this prefix: %w", what, len(s.newest), report.ErrNotFound)
 	}
 	if denied && s.absent.Excluded == nil { // the silence of others does not matter
-		return fmt.Errorf("%s: %w: %w", what, ErrNotPublished, report.ErrNotFound)
+		return report.Errorf("%s: %w: %w", what, ErrNotPublished, report.ErrNotFound)
 	}
-	return fmt.Errorf("%s: %w", what, report.NotFound(report.Searched(s.resolver.Node, r), s.absent, r.Unanswered))
+	return report.Errorf("%s: %w", what, report.NotFoundBy(s.resolver.Node, r, s.absent, r.Unanswered))
+}
+
+// quoteRequest returns a request for an error. The brief form has the contact or the short ID of its publisher.
+func (r *Resolver) quoteRequest(w names.What) report.Sentence {
+	full := report.Sentencef("%q", names.Escape(w.String()))
+	if w.Publisher == "" || w.Name == "" {
+		return full
+	}
+	return full.Briefly(report.Sentencef("%q", r.Book.DisplayName(w.Publisher, "")+"/"+names.Escape(string(w.Name))))
 }
 
 // withAbsent adds the result of the roll call to the error for an unreachable publisher.
@@ -270,11 +279,11 @@ func describePublishers(c Candidate) string {
 	return s
 }
 
-func describeFirstPublisher(c Candidate) string {
+func describeFirstPublisher(c Candidate) report.Sentence {
 	if c.Group != "" || len(c.Publishers) == 0 {
-		return "group " + names.Escape(c.Group)
+		return report.Sentencef("group %s", names.Escape(c.Group))
 	}
-	return names.ShortPeer(c.Publishers[0])
+	return report.Sentence{{Text: names.ShortPeer(c.Publishers[0]), Device: c.Publishers[0]}}
 }
 
 const (
@@ -320,7 +329,7 @@ func (q *Request) Probe(ctx context.Context, found []Candidate) ([]Candidate, er
 			continue
 		}
 		if dead++; dead <= probeNotesMax {
-			q.meter.Note("%s also claims this name for %s, which can't be downloaded: %s", describeFirstPublisher(c), c.ID.Short(), report.ErrorText(errs[i]))
+			q.meter.Note("%s also claims this name for %s, which can't be downloaded: %s", describeFirstPublisher(c), c.ID.Short(), report.DescribeCause(errs[i]))
 		}
 	}
 	if dead > probeNotesMax {

@@ -3,7 +3,6 @@ package resolve
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -42,8 +41,8 @@ func (s *tierSearch) resolveByChosenPublisher(f *Outcome, choice report.Choice) 
 		return false, nil
 	}
 	if len(now) == 0 {
-		return true, fmt.Errorf("%q refers to a share of %s, whose content is unknown: %w: %s",
-			names.Escape(s.what.String()), s.trust.Who(choice.Publisher), report.ErrUnreachable, report.ErrorText(cmp.Or(q.err, errNoAddress)))
+		return true, report.Errorf("%q refers to a share of %s, whose content is unknown: %w: %s",
+			names.Escape(s.what.String()), s.trust.Mention(choice.Publisher), report.ErrUnreachable, report.DescribeCause(cmp.Or(q.err, errNoAddress)))
 	}
 	if slices.ContainsFunc(successors, func(c Candidate) bool { return c.ID != now[0].ID }) {
 		f.notes = f.notes[:noted] // the last version is not used
@@ -79,8 +78,8 @@ func (s *tierSearch) reportSuccessors(f *Outcome, choice report.Choice, last Can
 	if hasWithdrawn {
 		why = "has withdrawn it"
 	}
-	f.conflict = fmt.Sprintf("%s, chosen on %s, %s, and another publisher offers it",
-		s.trust.Who(choice.Publisher), choice.Since.Local().Format(time.DateOnly), why)
+	f.conflict = report.Sentencef("%s, chosen on %s, %s, and another publisher offers it",
+		s.trust.Mention(choice.Publisher), choice.Since.Local().Format(time.DateOnly), why)
 	return nil
 }
 
@@ -107,16 +106,16 @@ func (s *tierSearch) lastDownloadedOrChosen(f *Outcome, choice report.Choice, q 
 		return nil, nil
 	}
 	held.Tier = report.TierBook
-	why := "no longer publishes it"
+	why, key := "no longer publishes it", ""
 	switch {
 	case s.search.firstUnwithdrawnSeq(choice.Publisher) > 0:
 		why = "has withdrawn it"
 	case s.search.hasEditedFile(choice.Publisher):
 		why = "has changed or moved the file, and has not shared it again"
 	case !q.answered:
-		why = "is unreachable"
+		why, key = "is unreachable", report.KeyPublisherAbsent
 	}
-	f.notes = append(f.notes, fmt.Sprintf("%s %s: using the version of %s", s.trust.Who(choice.Publisher), why, held.knownSince.Local().Format(time.DateOnly)))
+	f.noteEarlierVersion(key, report.Sentencef("%s %s: using the version of %s", s.trust.Mention(choice.Publisher), why, held.knownSince.Local().Format(time.DateOnly)))
 	return []Candidate{*held}, nil
 }
 
@@ -127,8 +126,8 @@ func (s *tierSearch) reportChangedContentConflict(f *Outcome, choice report.Choi
 	if s.options.AcceptChange {
 		return
 	}
-	f.conflict = fmt.Sprintf("%s now publishes something else; the content chosen on %s was published by %d devices",
-		s.trust.Who(choice.Publisher), choice.Since.Local().Format(time.DateOnly), choice.Among)
+	f.conflict = report.Sentencef("%s now publishes something else; the content chosen on %s was published by %d devices",
+		s.trust.Mention(choice.Publisher), choice.Since.Local().Format(time.DateOnly), choice.Among)
 	f.addCandidate(s.chosenContent(choice))
 }
 
@@ -154,7 +153,7 @@ func (s *tierSearch) reconcileWithTrustedSources(f *Outcome, choice report.Choic
 	if made > report.TierGroups {
 		above = s.indexed
 		if s.groupErr != nil && !errors.Is(s.groupErr, ErrNoVersion) {
-			f.notes = append(f.notes, "a group is unreachable, so its meaning of this name was not checked")
+			f.addNote("a group is unreachable, so its meaning of this name was not checked")
 		}
 	}
 	if made > report.TierFriends && len(above) == 0 {
@@ -177,8 +176,8 @@ func (s *tierSearch) reconcileWithTrustedSources(f *Outcome, choice report.Choic
 	case s.options.AcceptChange:
 		f.Candidates, f.choice = above, nil
 	default:
-		f.conflict = fmt.Sprintf("the content chosen on %s from %s now differs from the one of %s",
-			choice.Since.Local().Format(time.DateOnly), s.trust.Who(choice.Publisher), s.describeSource(above[0]))
+		f.conflict = report.Sentencef("the content chosen on %s from %s now differs from the one of %s",
+			choice.Since.Local().Format(time.DateOnly), s.trust.Mention(choice.Publisher), s.describeSource(above[0]))
 		for _, c := range above {
 			f.addCandidate(c)
 		}

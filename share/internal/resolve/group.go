@@ -99,22 +99,24 @@ func groupPinToCandidate(e report.Indexed) Candidate {
 		details: details{Holders: e.Holders, Scope: new(report.ScopeOfPins())}}
 }
 
-func describeOrigin(e *report.Indexed, trust report.Trust) string {
-	s := fmt.Sprintf("named by group %s, at log index %d", names.Escape(e.Group), e.LogIndex)
+func describeOrigin(e *report.Indexed, trust report.Trust) report.Sentence {
+	origin := report.Sentencef("named by group %s", names.Escape(e.Group))
 	if e.Sealed != nil {
-		by := ""
+		var by report.Sentence
 		if !e.Sealed.Own {
-			by = " by " + trust.Who(e.By)
+			by = report.Sentencef(" by %s", trust.Mention(e.By))
 		}
-		s = fmt.Sprintf("sealed in group %s%s on %s, at log index %d", names.Escape(e.Group), by, e.Sealed.Head.Made.Local().Format(time.DateOnly), e.LogIndex)
+		origin = report.Sentencef("sealed in group %s%s on %s", names.Escape(e.Group), by, e.Sealed.Head.Made.Local().Format(time.DateOnly))
 	}
+	age := ""
 	switch {
 	case e.Stale && e.Age >= 0:
-		s += fmt.Sprintf("; the group is unreachable, so this is %s old", e.Age.Round(time.Second))
+		age = fmt.Sprintf("; the group is unreachable, so this is %s old", e.Age.Round(time.Second))
 	case e.Stale:
-		s += "; the group is unreachable, so this may be outdated"
+		age = "; the group is unreachable, so this may be outdated"
 	}
-	return s
+	index := report.Sentencef(", at log index %d", e.LogIndex).AsDetail()
+	return report.Sentencef("%s%s%s", origin, index, age)
 }
 
 // trustsPublisherMirrors reports whether to use the mirrors in the manifests of a publisher. By default, only this

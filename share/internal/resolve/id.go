@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -176,7 +175,7 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 				answered = true // also if it does not know, or does not speak this protocol
 			}
 			if !answered && err != nil {
-				unsure = fmt.Errorf("%s does not say whether this is a file or a folder: %w: %w", s.Peer(), report.ErrUnreachable, err)
+				unsure = report.Errorf("%s does not say whether this is a file or a folder: %w: %w", s.Peer(), report.ErrUnreachable, err)
 			}
 			if known && c.Kind == names.KindFile {
 				q.askOthersWhetherDir(ctx, c, asked)

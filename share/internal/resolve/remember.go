@@ -77,7 +77,7 @@ func (q *Request) recordVersionAndChoice(c Candidate) error {
 	case chosen && q.decided == nil && !replace:
 		if choice.ID != c.ID {
 			q.meter.Note("%s remains the choice for this name, made on %s; to change it: --accept-change, or p2pshare forget",
-				trust.Who(choice.Publisher), choice.Since.Local().Format(time.DateOnly))
+				trust.Mention(choice.Publisher), choice.Since.Local().Format(time.DateOnly))
 		}
 		return nil
 	case chosen && q.decided != nil && choice.ID == c.ID && choice.Publisher == publisher && !replace:
@@ -108,14 +108,14 @@ func (q *Request) tellUserOfNewVersion(c Candidate, s *search, trust report.Trus
 	case err != nil:
 		return err
 	case got && last.ID != c.ID && m.Seq > last.Seq:
-		q.meter.Note("%s published a new version on %s: %s replaces %s, which was downloaded on %s", trust.Who(publisher),
+		q.meter.Note("%s published a new version on %s: %s replaces %s, which was downloaded on %s", trust.Mention(publisher),
 			m.Issued.Local().Format(time.DateOnly), c.ID.Short(), last.ID.Short(), last.At.Local().Format(time.DateOnly))
 	case !got:
 		s.mu.Lock()
 		old, ok := s.replaced[publisher]
 		s.mu.Unlock()
 		if ok && old.ID != c.ID {
-			q.meter.Note("%s published a new version on %s: %s replaces %s of %s, which other devices still share", trust.Who(publisher),
+			q.meter.Note("%s published a new version on %s: %s replaces %s of %s, which other devices still share", trust.Mention(publisher),
 				m.Issued.Local().Format(time.DateOnly), c.ID.Short(), old.ID.Short(), old.Issued.Local().Format(time.DateOnly))
 		}
 	}

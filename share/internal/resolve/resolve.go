@@ -23,7 +23,7 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 	}
 	if !q.what.ID.IsZero() {
 		if q.resolver.Book.Blocked("", q.what.ID) {
-			return Candidate{}, fmt.Errorf("%s is blocked: %w", q.what.ID, report.ErrRefused)
+			return Candidate{}, report.Errorf("%s is blocked: %w", q.what.ID, report.ErrRefused)
 		}
 		if q.what.Newest && len(q.what.Peers) > 0 {
 			return q.resolveLink(ctx)
@@ -76,8 +76,8 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 	for _, problem := range trust.Problems {
 		q.meter.Note("trust.txt, %s: this line is ignored until it is corrected", problem)
 	}
-	for _, text := range f.notes {
-		q.meter.Note("%s", text)
+	for _, note := range f.notes {
+		q.meter.NoteMessage(note)
 	}
 	if f.Partial {
 		q.meter.Note("partial: too many devices claim this name, so not all of them were asked")
@@ -97,7 +97,7 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 		return Candidate{}, q.recordAndReportAmbiguity(f, found)
 	}
 	c := found[0]
-	if q.decided = f.choice; f.conflict != "" { // the sources contradict the user's earlier choice, so this choice did not decide the result
+	if q.decided = f.choice; f.conflict != nil { // the sources contradict the user's earlier choice, so this choice did not decide the result
 		q.decided = nil
 	}
 	return c, q.reportAndCheckPublisher(c, trust)
@@ -136,7 +136,7 @@ func (q *Request) pickOrProbeCandidates(ctx context.Context, f *Outcome) ([]Cand
 	if pick := q.options.Pick; !pick.IsZero() {
 		i := slices.IndexFunc(found, func(c Candidate) bool { return c.ID == pick })
 		if i < 0 {
-			return nil, fmt.Errorf("%q: this name does not refer to %s: %w", names.Escape(q.what.String()), pick, report.ErrNotFound)
+			return nil, report.Errorf("%q: this name does not refer to %s: %w", names.Escape(q.what.String()), pick, report.ErrNotFound)
 		}
 		return found[i : i+1], nil
 	}
@@ -144,7 +144,7 @@ func (q *Request) pickOrProbeCandidates(ctx context.Context, f *Outcome) ([]Cand
 		return found, nil
 	}
 	alive, err := q.Probe(ctx, found)
-	if strangers := found[0].Tier == report.TierStrangers && f.conflict == ""; strangers || ctx.Err() != nil {
+	if strangers := found[0].Tier == report.TierStrangers && f.conflict == nil; strangers || ctx.Err() != nil {
 		return alive, err
 	}
 	// Return trusted candidates even if they can't be downloaded now.
@@ -167,7 +167,7 @@ func (q *Request) recordAndReportAmbiguity(f *Outcome, found []Candidate) error 
 	for i := range found {
 		found[i].FirstSeen = seen[found[i].ID]
 	}
-	return &AmbiguousError{Name: q.what.Name, Candidates: found, Conflict: f.conflict, Partial: f.Partial || f.silent > 0}
+	return &AmbiguousError{Name: q.what.Name, Candidates: found, Conflict: f.conflict.String(), conflictParts: f.conflict, Partial: f.Partial || f.silent > 0}
 }
 
 // SeenMax is how many contents one search records as seen for a name. Without this limit, a flood of
@@ -205,7 +205,7 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 		return nil
 	case !strange:
 		if q.decided == nil {
-			q.meter.Note("named by %s (%s)", trust.Who(c.publisherForChoice(trust)), names.ShortPeer(c.publisherForChoice(trust)))
+			q.meter.Note("named by %s (%s)", trust.Mention(c.publisherForChoice(trust)), names.ShortPeer(c.publisherForChoice(trust)))
 		}
 		return nil
 	}
@@ -229,7 +229,11 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 	if q.decided != nil {
 		since = ", as chosen on " + q.decided.Since.Local().Format(time.DateOnly)
 	}
-	q.meter.Note("unverified name: claimed by %s (%s, %s)%s", describePublishers(c), names.ShortPeer(c.publisherForChoice(trust)), how, since)
+	claim := report.Sentencef("unverified name: claimed by %s (%s, %s)%s", describePublishers(c), names.ShortPeer(c.publisherForChoice(trust)), how, since)
+	if len(c.Publishers) == 1 { // a brief result names the device, in the quotes of a stranger
+		claim = claim.AsDetail()
+	}
+	q.meter.NoteMessage(claim.AsMessage())
 	return nil
 }
 
@@ -237,8 +241,8 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 // download, and waits at most lanAfterFirst for more answers.
 func (q *Request) NoteDissent(ctx context.Context) {
 	f := q.outcome
-	if f.work == nil || len(f.Candidates) == 0 || q.options.From != "" || f.conflict != "" ||
-		f.Candidates[0].Tier == report.TierStrangers || q.meter.Notes == nil {
+	if f.work == nil || len(f.Candidates) == 0 || q.options.From != "" || f.conflict != nil ||
+		f.Candidates[0].Tier == report.TierStrangers || q.meter.Messages == nil {
 		return
 	}
 	late := make(chan struct{})

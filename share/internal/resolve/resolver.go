@@ -3,7 +3,6 @@ package resolve
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -117,15 +116,23 @@ type AmbiguousError struct {
 	// name; empty: there is no conflict. If it is set, the error also matches ErrChanged.
 	Conflict string
 	Partial  bool // not all peers that claim to have the name have answered
+
+	conflictParts report.Sentence // Conflict with its values; may be nil
 }
 
-func (e *AmbiguousError) Error() string {
-	s := fmt.Sprintf("%q refers to %d different files or folders", names.Escape(string(e.Name)), len(e.Candidates))
-	if e.Conflict != "" {
-		s += ": " + e.Conflict
+func (e *AmbiguousError) Error() string { return e.Sentence().String() }
+
+// Sentence returns the text of e with its values. It is for p2pshare itself, and may change.
+func (e *AmbiguousError) Sentence() report.Sentence {
+	s := report.Sentencef("%q refers to %d different files or folders", names.Escape(string(e.Name)), len(e.Candidates))
+	switch {
+	case e.conflictParts != nil:
+		s = report.Sentencef("%s: %s", s, e.conflictParts)
+	case e.Conflict != "":
+		s = report.Sentencef("%s: %s", s, e.Conflict)
 	}
 	if e.Partial {
-		s += " (partial: not all devices that claim it have responded)"
+		s = report.Sentencef("%s (partial: not all devices that claim it have responded)", s)
 	}
 	return s
 }

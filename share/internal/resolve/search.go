@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"iter"
 	"net/netip"
 	"slices"
@@ -390,7 +389,7 @@ func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bo
 	case errors.As(err, &bad):
 		s.report.Corrupt = append(s.report.Corrupt, bad)
 	case err != nil:
-		s.report.DialErr = report.Worse(s.report.DialErr, fmt.Errorf("%s: %w", p.ID, err))
+		s.report.DialErr = report.Worse(s.report.DialErr, report.Errorf("%s: %w", p.ID, err))
 		if found || !slices.Contains(s.known, p.ID) { // tiers.go judges the silence of known publishers
 			s.report.Unanswered = append(s.report.Unanswered, report.Unanswered(p.ID, err))
 		}

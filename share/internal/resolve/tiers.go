@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
@@ -22,13 +22,13 @@ import (
 var zeroID content.ID
 
 type Outcome struct {
-	Candidates []Candidate    // contents named by the most trusted sources that answered; also the content that the user chose earlier, if these sources contradict this choice
-	choice     *report.Choice // the user's earlier choice, if it decided the result; else nil
-	conflict   string         // explains how more trusted sources contradict the earlier choice; empty: there is no conflict
-	notes      []string       // messages for the user
-	liars      []peer.ID      // peers that answered with invalid data
-	Partial    bool           // not all of the reported providers were asked
-	silent     int            // number of unknown peers that announce the name and did not answer in time
+	Candidates []Candidate      // contents named by the most trusted sources that answered; also the content that the user chose earlier, if these sources contradict this choice
+	choice     *report.Choice   // the user's earlier choice, if it decided the result; else nil
+	conflict   report.Sentence  // explains how more trusted sources contradict the earlier choice; nil: there is no conflict
+	notes      []report.Message // messages for the user
+	liars      []peer.ID        // peers that answered with invalid data
+	Partial    bool             // not all of the reported providers were asked
+	silent     int              // number of unknown peers that announce the name and did not answer in time
 
 	work *tierSearch // the running search; requests to less trusted sources may continue until End is called
 
@@ -41,6 +41,15 @@ func (f *Outcome) End() {
 		f.work.stop()
 		f.work.tasks.Wait()
 	}
+}
+
+func (f *Outcome) addNote(format string, args ...any) {
+	f.notes = append(f.notes, report.Sentencef(format, args...).AsMessage())
+}
+
+// noteEarlierVersion adds the note that says why a version from an earlier download is used. key may be empty.
+func (f *Outcome) noteEarlierVersion(key string, why report.Sentence) {
+	f.notes = append(f.notes, report.Message{Text: why.String(), Key: key, Parts: why})
 }
 
 // tierSearch is one running search for a name. A tier is a set of sources that are trusted equally, such as all
@@ -69,7 +78,7 @@ type tierSearch struct {
 // Every source that is asked is recorded in trail, which may be nil.
 func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *report.Meter, trail *report.Trail) (*Outcome, error) {
 	if w.Name == "" && w.ID.IsZero() {
-		return &Outcome{}, fmt.Errorf("no name given, and no content can have the ID %s: %w", zeroID, report.ErrNotFound)
+		return &Outcome{}, report.Errorf("no name given, and no content can have the ID %s: %w", zeroID, report.ErrNotFound)
 	}
 	trust, err := r.Book.View()
 	if err != nil {
@@ -79,16 +88,16 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 		return &Outcome{}, err
 	}
 	if o.From != "" && (w.Group != "" || w.Publisher != "" && w.Publisher != o.From) {
-		return &Outcome{}, fmt.Errorf("%w: %q names another publisher than %s", names.ErrBadWhat, names.Escape(w.String()), trust.Who(o.From))
+		return &Outcome{}, report.Errorf("%w: %q names another publisher than %s", names.ErrBadWhat, names.Escape(w.String()), trust.Mention(o.From))
 	}
 	if w.Publisher != "" {
 		o.From = w.Publisher
 	}
 	if o.From != "" && r.Book.Blocked(o.From, zeroID) {
-		return &Outcome{}, fmt.Errorf("%s is blocked: %w", trust.Who(o.From), report.ErrRefused)
+		return &Outcome{}, report.Errorf("%s is blocked: %w", trust.Mention(o.From), report.ErrRefused)
 	}
 	if o.From != "" && !w.At.IsZero() {
-		return &Outcome{}, fmt.Errorf("%w: only a name in a group has versions by time, but %q is one of %s", names.ErrBadWhat, names.Escape(w.String()), trust.Who(o.From))
+		return &Outcome{}, report.Errorf("%w: only a name in a group has versions by time, but %q is one of %s", names.ErrBadWhat, names.Escape(w.String()), trust.Mention(o.From))
 	}
 	if w.Group != "" || !w.At.IsZero() {
 		return r.searchGroups(ctx, w, m, trail)
@@ -121,7 +130,7 @@ func (r *Resolver) searchTiers(ctx context.Context, w names.What, o FindOptions,
 		choice, chosen := trust.Choice(w.Name)
 		if chosen && r.Book.Blocked(choice.Publisher, choice.ID) {
 			chosen = false
-			f.notes = append(f.notes, fmt.Sprintf("the content chosen for this name on %s is blocked and was ignored", choice.Since.Local().Format(time.DateOnly)))
+			f.addNote("the content chosen for this name on %s is blocked and was ignored", choice.Since.Local().Format(time.DateOnly))
 		}
 		for _, friend := range trust.Friends {
 			if !r.Book.Blocked(friend.Peer, zeroID) {
@@ -205,7 +214,7 @@ func (s *tierSearch) resolvePublisherName(ctx context.Context, f *Outcome) error
 		return nil
 	}
 	if s.search.firstUnwithdrawnSeq(p) > 0 {
-		return fmt.Errorf("%q: %w: %s: %w", names.Escape(s.what.String()), ErrWithdrawn, s.trust.Who(p), report.ErrNotFound)
+		return report.Errorf("%s: %w: %s: %w", s.resolver.quoteRequest(s.what), ErrWithdrawn, s.trust.Mention(p), report.ErrNotFound)
 	}
 	if q = s.search.publisherInquiryResult(p); q.answered {
 		return nil // the publisher is online and does not share anything under this name
@@ -217,15 +226,26 @@ func (s *tierSearch) resolvePublisherName(ctx context.Context, f *Outcome) error
 	}
 	if held != nil {
 		f.Candidates = []Candidate{*held}
-		f.notes = append(f.notes, fmt.Sprintf("%s is unreachable: using the version downloaded on %s (%s)",
-			s.trust.Who(p), held.knownSince.Local().Format(time.DateOnly), report.ErrorText(cmp.Or(q.err, errNoAddress))))
+		f.noteEarlierVersion(report.KeyPublisherAbsent, report.Sentencef("%s is unreachable: using the version downloaded on %s%s",
+			s.trust.Mention(p), held.knownSince.Local().Format(time.DateOnly), describeSilence(q.err)))
 		return nil
 	}
 	if s.foundCorrupt() {
 		return nil // Search then reports that the name was not found
 	}
-	return s.search.withAbsent(fmt.Errorf("%q: %w: %s is unreachable, and no other device has its manifest for this name: %s",
-		names.Escape(s.what.String()), report.ErrUnreachable, s.trust.Who(p), report.ErrorText(cmp.Or(q.err, errNoAddress))))
+	who := s.trust.Mention(p)
+	absence := report.WithBrief(report.Errorf("%w: %s is unreachable", report.ErrPublisherAbsent, who), report.Sentencef("%s can't be reached", who))
+	return s.search.withAbsent(report.Errorf("%s: %w%s, and no other device offers it", s.resolver.quoteRequest(s.what), absence, describeSilence(q.err)))
+}
+
+// describeSilence returns in brackets why a publisher has not answered. err is nil if it was not dialled. A missing address is a
+// detail, because every device that is off lacks one.
+func describeSilence(err error) report.Sentence {
+	why := report.Sentencef(" (%s)", report.DescribeCause(cmp.Or(err, errNoAddress)))
+	if err == nil || errors.Is(err, errNoAddress) || node.LacksAddress(err) {
+		return why.AsDetail()
+	}
+	return why
 }
 
 func (s *tierSearch) foundCorrupt() bool {
@@ -311,8 +331,8 @@ func (s *tierSearch) unreachableFriendsError(missing []report.Friend) error {
 	for i, f := range missing {
 		who[i] = names.Escape(string(f.Name))
 	}
-	return fmt.Errorf("%q: %w: %s: %w: %s", names.Escape(s.what.String()), ErrMustKnow, strings.Join(who, ", "),
-		report.ErrUnreachable, report.ErrorText(cmp.Or(s.search.publisherInquiryResult(missing[0].Peer).err, errNoAddress)))
+	return report.Errorf("%q: %w: %s: %w: %s", names.Escape(s.what.String()), ErrMustKnow, strings.Join(who, ", "),
+		report.ErrUnreachable, report.DescribeCause(cmp.Or(s.search.publisherInquiryResult(missing[0].Peer).err, errNoAddress)))
 }
 
 // addFriendAnswers adds the answers of the publishers with a petname. If such a publisher is unreachable, or offers
@@ -336,12 +356,12 @@ func (s *tierSearch) addFriendAnswers(f *Outcome) (missing []report.Friend, err 
 			}
 			continue
 		}
-		why := "is unreachable"
+		why, key := "is unreachable", report.KeyPublisherAbsent
 		if refused {
-			why = "offers an older version"
+			why, key = "offers an older version", ""
 		}
-		f.notes = append(f.notes, fmt.Sprintf("%s %s: using the version downloaded on %s",
-			names.Escape(string(friend.Name)), why, held.knownSince.Local().Format(time.DateOnly)))
+		f.noteEarlierVersion(key, report.Sentencef("%s %s: using the version downloaded on %s",
+			s.trust.Mention(friend.Peer), why, held.knownSince.Local().Format(time.DateOnly)))
 		f.addCandidate(*held)
 	}
 	if len(f.Candidates) > 0 {
@@ -352,7 +372,7 @@ func (s *tierSearch) addFriendAnswers(f *Outcome) (missing []report.Friend, err 
 
 func (f *Outcome) noteUnreachableFriends(missing []report.Friend) {
 	for _, m := range missing {
-		f.notes = append(f.notes, fmt.Sprintf("%s is unreachable, so its meaning of this name was not checked", names.Escape(string(m.Name))))
+		f.addNote("%s is unreachable, so its meaning of this name was not checked", names.Escape(string(m.Name)))
 	}
 }
 
@@ -385,7 +405,7 @@ func (s *tierSearch) fallBackToDownloadedVersions(f *Outcome) error {
 		}
 		if held != nil {
 			f.addCandidate(*held)
-			f.notes = append(f.notes, fmt.Sprintf("devices offer only older versions of %s, which were rejected", s.trust.Who(p)))
+			f.addNote("devices offer only older versions of %s, which were rejected", s.trust.Mention(p))
 		}
 	}
 	return nil

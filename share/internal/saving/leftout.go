@@ -26,12 +26,17 @@ func (e InTheWay) Error() string { return string(e) }
 func (e InTheWay) Is(target error) bool { return target == ErrInTheWay || target == report.ErrExists }
 
 type saveError struct {
-	name   string // escaped
+	name   string // escaped; empty after WithoutName
 	reason string
 	err    error
 }
 
-func (e *saveError) Error() string { return e.name + " can't be saved: " + e.reason }
+func (e *saveError) Error() string {
+	if e.name == "" {
+		return e.reason
+	}
+	return e.name + " can't be saved: " + e.reason
+}
 
 func (e *saveError) Unwrap() error { return e.err }
 
@@ -47,6 +52,14 @@ func Explain(name string, err error) error {
 	}
 	if why := disk.Reason(err); why != "" {
 		return &saveError{names.Escape(name), why, err}
+	}
+	return err
+}
+
+// WithoutName returns err without the name that Explain has put before its reason, for a line that has this name already.
+func WithoutName(name string, err error) error {
+	if e, ok := err.(*saveError); ok && e.name == names.Escape(name) {
+		return &saveError{reason: e.reason, err: e.err}
 	}
 	return err
 }

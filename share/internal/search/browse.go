@@ -39,7 +39,7 @@ func WithAllShares(ctx context.Context) context.Context {
 // SharesOf implements Library.SharesOf of package share.
 func (r *Searcher) SharesOf(ctx context.Context, p peer.AddrInfo, limit int) (report.Shared, error) {
 	if r.Book.Blocked(p.ID, content.ID{}) {
-		return report.Shared{}, fmt.Errorf("%s: %w", p.ID, report.ErrBlocked)
+		return report.Shared{}, report.Errorf("%s: %w", p.ID, report.ErrBlocked)
 	}
 	whole := ctx
 	ctx, cancel := patience.WithTimeout(ctx, browseMax)
@@ -52,7 +52,7 @@ func (r *Searcher) SharesOf(ctx context.Context, p peer.AddrInfo, limit int) (re
 			return report.Shared{}, bad
 		}
 		if err != nil {
-			return b.shared, cmp.Or(whole.Err(), fmt.Errorf("list the shares of %s: %w", p.ID, err))
+			return b.shared, cmp.Or(whole.Err(), report.Errorf("list the shares of %s: %w", p.ID, err))
 		}
 	}
 	if b.wantsAll {

@@ -122,7 +122,7 @@ func (s *search) explainNoResult(absent node.Absent) error {
 	if len(gaps) > 0 {
 		return fmt.Errorf("not found, but %w", &report.UnaskedError{Absent: absent, Peers: unanswered, Gaps: gaps})
 	}
-	return report.NotFound(report.Searched(s.searcher.Node, s.report), absent, unanswered)
+	return report.NotFoundBy(s.searcher.Node, s.report, absent, unanswered)
 }
 
 // failure is a peer that did not answer in time.

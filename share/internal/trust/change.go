@@ -27,7 +27,7 @@ func (b *Book) TrustPeer(p peer.ID, name names.Petname) (report.Friend, error) {
 		return f, err
 	}
 	if other, ok := said.Friend(name); ok && other.Peer != p {
-		return f, fmt.Errorf("%w: %q is %s", report.ErrPetnameTaken, names.Escape(string(name)), other.Peer)
+		return f, report.Errorf("%w: %q is %s", report.ErrPetnameTaken, names.Escape(string(name)), other.Peer)
 	}
 	_, err = b.editAndSaveEntries(matchFriend(p), f)
 	return f, err
@@ -35,7 +35,7 @@ func (b *Book) TrustPeer(p peer.ID, name names.Petname) (report.Friend, error) {
 
 // Untrust removes a publisher's petname, or returns ErrNotInBook.
 func (b *Book) Untrust(p peer.ID) error {
-	return b.removeEntries(matchFriend(p), fmt.Sprintf("%s is not a contact", p))
+	return b.removeEntries(matchFriend(p), report.Sentencef("%s is not a contact", p))
 }
 
 // Choose records the publisher to use for a name if the user does not say which one. It replaces an earlier
@@ -47,7 +47,7 @@ func (b *Book) Choose(c report.Choice) error {
 
 // Forget removes the choice for a name, or returns ErrNotInBook.
 func (b *Book) Forget(n names.Name) error {
-	return b.removeEntries(matchChoice(n), fmt.Sprintf("there is no choice for %q", names.Escape(string(n))))
+	return b.removeEntries(matchChoice(n), report.Sentencef("there is no choice for %q", names.Escape(string(n))))
 }
 
 // ForgetChoices removes those of the choices that have not changed since the caller has read them.
@@ -67,11 +67,11 @@ func (b *Book) Block(p peer.ID, id content.ID) error {
 
 // Unblock removes a block, or returns ErrNotInBook.
 func (b *Book) Unblock(p peer.ID, id content.ID) error {
-	what := id.String()
+	var what any = id
 	if p != "" {
-		what = p.String()
+		what = p
 	}
-	return b.removeEntries(matchBlock(p, id), what+" is not blocked")
+	return b.removeEntries(matchBlock(p, id), report.Sentencef("%s is not blocked", what))
 }
 
 func matchFriend(p peer.ID) func(any) bool {
@@ -90,10 +90,10 @@ func matchBlock(p peer.ID, id content.ID) func(any) bool {
 
 func nowInSeconds() time.Time { return time.Now().UTC().Truncate(time.Second) }
 
-func (b *Book) removeEntries(which func(any) bool, notFoundText string) error {
+func (b *Book) removeEntries(which func(any) bool, notFound report.Sentence) error {
 	dropped, err := b.editAndSaveEntries(which)
 	if err == nil && dropped == 0 {
-		err = fmt.Errorf("%s: %w", notFoundText, report.ErrNotInBook)
+		err = report.Errorf("%s: %w", notFound, report.ErrNotInBook)
 	}
 	return err
 }
@@ -158,7 +158,7 @@ func (b *Book) UntilBlocked(ctx context.Context, id content.ID, download func(co
 	looking.Go(func() {
 		for tick := time.Tick(blockLookEvery); chans.Await(ctx, tick) == nil; {
 			if b.Blocked("", id) {
-				cancel(fmt.Errorf("%s: %w", id, report.ErrBlocked))
+				cancel(report.Errorf("%s: %w", id, report.ErrBlocked))
 			}
 		}
 	})

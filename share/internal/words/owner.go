@@ -3,7 +3,6 @@ package words
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -70,12 +69,13 @@ func (q *inquiry) interpretOnDevice(ctx context.Context, m report.Meaning, alias
 	if device == q.Node.ID() {
 		return m, nil
 	}
-	m.Doubt = fmt.Sprintf(`unverified name: any device can call itself "%s"; this one is %s`, names.Escape(alias), device)
+	doubt := report.Sentencef(`unverified name: any device can call itself "%s"; this one is %s`, names.Escape(alias), device)
 	listed := slices.DeleteFunc(q.fetchLists(ctx, []peer.AddrInfo{{ID: device}}), func(s listedShare) bool { return s.Name.Lookup() != m.What.Name.Lookup() })
 	if len(listed) > 0 && !slices.ContainsFunc(listed, func(s listedShare) bool { return s.Publisher == device }) {
 		m.What.Publisher = listed[0].Publisher
-		m.Doubt += ", which has the file from " + trust.Who(m.What.Publisher)
+		doubt = report.Sentencef("%s, which has the file from %s", doubt, trust.Mention(m.What.Publisher))
 	}
+	m.Doubt, m.DoubtParts = doubt.String(), doubt
 	m.Publisher = m.What.Publisher
 	if q.options.Strict {
 		return report.Meaning{}, &report.DoubtError{Meaning: m, Device: alias}

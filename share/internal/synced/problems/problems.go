@@ -8,9 +8,9 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -29,14 +29,13 @@ var remedies = []struct {
 
 // Describe returns the problem that the user sees for an error at a local path.
 func Describe(local string, err error) report.Problem {
-	p := report.ProblemOf(local, err)
+	p := report.ProblemOf(local, saving.WithoutName(local, err))
 	if key, _ := report.KeyOf(err); key != "" {
 		p.Key = key
 	}
 	if errors.Is(err, report.ErrIgnoreFile) { // the error is about another file, whose name must stay
 		p.Why = names.Escape(err.Error())
 	}
-	p.Why = strings.TrimPrefix(p.Why, p.Path+" can't be saved: ")
 	for _, remedy := range remedies {
 		if errors.Is(err, remedy.err) {
 			p.Why += "; " + remedy.text
