@@ -6,6 +6,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // The values of TrustEntry.Accept.
@@ -44,7 +45,7 @@ func (s *Server) setAccepting(p peer.ID, req NamesRequest) (entry TrustEntry, er
 	isContact := req.Petname != "" || trust.Petname(p) != ""
 	switch _, allFriends := s.cfg.Library.Accepting(); {
 	case *req.Accept && !isContact:
-		return entry, fault.Errorf(fault.Usage, "%s is not a contact", share.ShortPeer(p)).WithHint("give it a name as well: --as NAME")
+		return entry, fault.Errorf(fault.Usage, "%s is not a contact", report.Sentence{{Text: share.ShortPeer(p), Device: p}}).WithHint("give it a name as well: --as NAME")
 	case !*req.Accept && isContact && allFriends:
 		return entry, fault.Errorf(fault.Refused, "the setting inbox accepts the files of all contacts").WithHint("p2pshare config unset inbox")
 	}

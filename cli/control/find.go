@@ -2,9 +2,11 @@ package control
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // FindRequest is the query of GET /find: q (repeated), peer (repeated), explain, literal.
@@ -89,7 +92,7 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 	found, err := s.cfg.Library.Search(r.Context(), q, o)
 	if err != nil {
 		for i, why := range found.Partial {
-			out.Send(&api.Note{Message: "partial: " + why, Key: found.PartialKeys[i]})
+			out.NoteMessage(describeGap(report.Gap{Key: found.PartialKeys[i], Text: why}, err))
 		}
 		return s.explainNoHits(r.Context(), typed, err)
 	}
@@ -99,6 +102,15 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 		found.Hits[i].Like = share.Name(told.Like(string(h.Name)))
 	}
 	return api.SendLines(out, found.Hits)
+}
+
+// describeGap returns the note about what a failed search has not covered. It is a detail if the error names the same gap.
+func describeGap(gap report.Gap, err error) share.Message {
+	note := report.Sentencef("partial: %s", gap.Text)
+	if unasked, ok := errors.AsType[*share.UnaskedError](err); ok && slices.Contains(unasked.Gaps, gap) {
+		note = note.AsDetail()
+	}
+	return share.Message{Text: note.String(), Key: gap.Key, Parts: note}
 }
 
 // explainNoHits says what may help after a search without a result. If everybody has answered, no device is to blame.

@@ -90,7 +90,7 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 	}
 	out.Begin(api.ContentTypeLines)
 	if m.Doubt != "" {
-		out.Note(m.Doubt)
+		out.NoteMessage(m.DescribeDoubt().AsMessage())
 	}
 	f, err := s.followOrExplain(r.Context(), what, cmp.Or(req.Dir, made), share.FollowOptions{Peers: peers, Detached: req.Detached, Progress: out.Progress})
 	if err == nil && f.Changed.IsZero() && errors.Is(f.Err, share.ErrNotPublished) { // probably a typo

@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // This file gives the line "reach" and the error "not found" the findings of doctor.
@@ -161,6 +162,10 @@ func (s *Server) findShareObstacles(ctx context.Context, sh share.Share, reach s
 const isolationHint = "no other device was seen on this network. If one runs there, its firewall may be in the way (run p2pshare doctor on it), " +
 	"or the network keeps devices apart (client isolation, guest Wi-Fi)"
 
+const briefIsolationHint = "no other device was seen; if one is on, p2pshare doctor looks for a cause"
+
+const otherKeyHint = "no other device with the same network key was seen on this network; p2pshare config network_key shows the fingerprint of a key"
+
 // addLANHint adds to e what doctor knows about the local network, if err says that a search has found nothing.
 func (s *Server) addLANHint(err error, e *fault.Error) *fault.Error {
 	n := s.cfg.Node
@@ -171,11 +176,17 @@ func (s *Server) addLANHint(err error, e *fault.Error) *fault.Error {
 		return e
 	}
 	isAlone := len(n.Neighbors())+n.DHTPeers()+n.IPFSPeers() == 0
-	if e.Kind == fault.KindNotFound && isAlone && len(n.LANStatus().MainLinks()) > 0 {
-		if n.InClosedNetwork() {
-			return e.AddHint("no other device with the same network key was seen on this network; p2pshare config network_key shows the fingerprint of a key")
-		}
-		return e.AddHint(isolationHint)
+	if e.Kind != fault.KindNotFound || !isAlone || len(n.LANStatus().MainLinks()) == 0 {
+		return e
 	}
-	return e
+	isOnlyLocal := errors.Is(err, report.ErrOnlyLocal) // then a terminal gets only the most likely cause
+	switch {
+	case n.InClosedNetwork() && isOnlyLocal:
+		return e.AddHint(otherKeyHint).WithBriefHint(otherKeyHint)
+	case n.InClosedNetwork():
+		return e.AddHint(otherKeyHint)
+	case isOnlyLocal:
+		return e.AddHint(isolationHint).WithBriefHint(briefIsolationHint + "; " + fault.OtherNetworksRemedy)
+	}
+	return e.AddHintForms(isolationHint, briefIsolationHint)
 }

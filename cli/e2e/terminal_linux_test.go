@@ -149,6 +149,20 @@ func TestTerminalEverydayCommandsTakeSixRows(t *testing.T) {
 	checkSixRows(t, startStyled(t, bob, "ls"), 0, `^NAME +SIZE +STATE +PATH.*\nb\.txt +50 KiB +stopped`)
 }
 
+func TestTerminalFailedGetTakesSixRows(t *testing.T) {
+	t.Parallel()
+	bob := newNamedPeer(t, lab.NewNetwork(t).LAN(1)[0], "bob")
+	checkScreen(t, startStyled(t, bob, "trust", "12D3KooWCRSitZiFJCtdyAK8SmDAavQKpxZqsp3pPp389Xbhowr2", "--as", "ann"))
+	checkSixRows(t, startStyled(t, bob, "get", "ann/film.mkv"), 7,
+		`^p2pshare: "ann/film.mkv": ann can't be reached, and no other device offers it\nhint: try again when that device is on and shares it(\nhint: for other.*)?$`)
+	checkSixRows(t, startStyled(t, bob, "get", "dan/film.mkv"), 3, `^p2pshare: "dan/film.mkv": `)
+
+	byCode := startStyled(t, bob, "get", "4821-guitar-river-lamp")
+	byCode.Await(t, 0, regexp.MustCompile(`always\]`))
+	byCode.Write(t, "n\n")
+	checkSixRows(t, byCode, 3, `number 4821.*\nhint: check the whole code`)
+}
+
 func TestTerminalSaysOnceWhatWasNotSearched(t *testing.T) {
 	t.Parallel()
 	ann := newNamedPeer(t, lab.NewNetwork(t).LAN(1)[0], "ann")

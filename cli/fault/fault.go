@@ -25,6 +25,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Code is the exit code of a command. Scripts depend on the numbers, so they never change.
@@ -108,6 +109,9 @@ type Error struct {
 	// key of Message, if it is more specific than Kind. The files in cli/language have a text for each key and kind.
 	Key    string       `json:"key,omitempty"`
 	Values share.Values `json:"values,omitempty"` // the numbers and names for the text of Key; names that end in _bytes are sizes
+
+	Parts     report.Sentence `json:"parts,omitempty"`      // Message in parts, from which a terminal makes a brief form; left out: it has only one form
+	BriefHint string          `json:"brief_hint,omitempty"` // replaces Hint in a terminal
 }
 
 func (e *Error) Error() string { return e.Message }
@@ -117,13 +121,15 @@ func (e *Error) Event() string { return "error" }
 
 // Errorf returns an Error without a hint. Text from other peers in args must be escaped with share.Escape.
 func Errorf(code Code, format string, args ...any) *Error {
-	return &Error{Code: code, Reason: code.Reason(), Message: fmt.Sprintf(format, args...)}
+	e := &Error{Code: code, Reason: code.Reason(), Message: fmt.Sprintf(format, args...)}
+	e.keepParts(report.Sentencef(format, args...))
+	return e
 }
 
 // WithHint returns a copy of e with this hint.
 func (e *Error) WithHint(format string, args ...any) *Error {
 	c := *e
-	c.Hint = fmt.Sprintf(format, args...)
+	c.Hint, c.BriefHint = fmt.Sprintf(format, args...), ""
 	return &c
 }
 
@@ -232,14 +238,16 @@ var causes = []struct {
 	{node.ErrRelayOnly, Unreachable, "relay_only", "the NATs or firewalls of both block direct connections. Use another network on one side, for example another Wi-Fi or a phone's hotspot; or run p2pshare bootstrap --relay RATE on a device that both can reach, and name it on both with --bootstrap; or use IPv6 on both; or open a port in one of the routers"},
 	{node.ErrNotPeer, Unreachable, "not_peer", "check the address and the port: p2pshare id on that device prints them"},
 	{node.ErrElsewhere, Unreachable, "elsewhere", "ask for a new link: add prints one that works from anywhere if its device has --bootstrap or --ipfs"},
-	{node.ErrNoAnswer, NoAnswer, "no_answer", "a firewall on either side may drop the packets: p2pshare doctor checks this side; or name another device that has it with --peer"},
+	{node.ErrNoAnswer, NoAnswer, "no_answer", firewallRemedy + orNameSource},
 	{share.ErrSenderStopped, Unreachable, KindUnreachable, "ask the sender to send it again: the download resumes then"},
-	{share.ErrUnreachable, Unreachable, KindUnreachable, "the devices that have it may be offline: try again later, the partial file is kept; or name another device that has it with --peer"},
+	{report.ErrPublisherAbsent, Unreachable, KindUnreachable, offlineRemedy + orNameSource},
+	{share.ErrUnreachable, Unreachable, KindUnreachable, offlineRemedy + orNameSource},
 	{share.ErrNotFollowed, NotFound, "not_followed", "p2pshare follow lists the folders that you follow"},
 	{share.ErrNotSynced, NotFound, "not_synced", "p2pshare sync lists the folders that this device syncs"},
 	{share.ErrNotShared, NotFound, KindNotShared, "p2pshare ls shows what you share"},
 	{share.ErrUnasked, Unreachable, "unasked", ""}, // explainUnasked sets the hint
-	{share.ErrNotFound, NotFound, KindNotFound, "name a bootstrap peer with --bootstrap, or a device that has it with --peer"},
+	{report.ErrOnlyLocal, NotFound, KindNotFound, searchFartherRemedy},
+	{share.ErrNotFound, NotFound, KindNotFound, searchFartherRemedy},
 	{share.ErrPartial, Partial, "partial", "the other files are saved; run the same command again to retry these"},
 	{share.ErrInTheWay, Refused, "in_the_way", "move it away, or save elsewhere with -o PATH"},
 	{share.ErrExists, Refused, KindExists, "save elsewhere with -o PATH"},
@@ -305,18 +313,15 @@ func Of(err error) *Error {
 	if route, ok := errors.AsType[*node.NoRouteError](err); ok && !errors.Is(err, context.Canceled) {
 		return explainNoRoute(route)
 	}
-	e := &Error{Message: OneLine(node.PlainText(err))}
+	e := &Error{Message: OneLine(node.PlainText(withoutStatCall(err)))}
 	e.Key, e.Values = share.KeyOf(err)
-	if op, rest, _ := strings.Cut(e.Message, " "); slices.Contains([]string{"stat", "lstat", "GetFileAttributesEx", "CreateFile"}, op) { // remove the name of the system call, which does not help the user
-		e.Message = rest
-	}
 	for _, cause := range causes {
 		if !errors.Is(err, cause.err) {
 			continue
 		}
 		e.Kind = cmp.Or(e.Kind, cause.kind)
 		if e.Code == Done {
-			e.Code, e.Hint = cause.code, cause.hint
+			e.Code, e.Hint, e.BriefHint = cause.code, cause.hint, briefHints[cause.err]
 		}
 	}
 	e.Code = cmp.Or(e.Code, Failed)
@@ -359,7 +364,7 @@ func Of(err error) *Error {
 		if unasked, ok := errors.AsType[*share.UnaskedError](err); ok {
 			e.explainUnasked(unasked, LANRemedy)
 		} else if errors.Is(err, node.KeyMissing) || errors.Is(err, node.KeyDiffers) {
-			e.Key, e.Hint = "network.other_key", outsiderRemedy
+			e.Key, e.Hint, e.BriefHint = "network.other_key", outsiderRemedy, ""
 		}
 	case Ambiguous:
 		if ambiguous, ok := errors.AsType[*share.AmbiguousError](err); ok {
@@ -379,7 +384,18 @@ func Of(err error) *Error {
 		e.markOutcomeUnknown()
 	}
 	e.Reason = e.Code.Reason()
+	e.keepParts(report.SentenceOf(err))
 	return e
+}
+
+// withoutStatCall leaves out the name of the system call that has looked at a path, because it does not help the user.
+func withoutStatCall(err error) error {
+	failed, ok := errors.AsType[*fs.PathError](err)
+	isStat := ok && slices.Contains([]string{"stat", "lstat", "GetFileAttributesEx", "CreateFile"}, failed.Op)
+	if !isStat || failed.Error() != err.Error() { // the words of a wrapping error must stay
+		return err
+	}
+	return fmt.Errorf("%s: %w", failed.Path, failed.Err)
 }
 
 // convertPinError takes only the exit code from the table of causes.
@@ -388,7 +404,9 @@ func convertPinError(e *coord.PinError) *Error {
 	if e.Cause != nil {
 		code = Of(e.Cause).Code
 	}
-	return &Error{Code: code, Reason: code.Reason(), Message: e.Message, Hint: e.Hint, Kind: e.Kind, Key: e.Key, Values: e.Values}
+	converted := &Error{Code: code, Reason: code.Reason(), Message: e.Message, Hint: e.Hint, Kind: e.Kind, Key: e.Key, Values: e.Values}
+	converted.keepParts(e.Parts)
+	return converted
 }
 
 // markOutcomeUnknown adds to e that a change to a group may or may not have been made. It replaces the code NoQuorum by
@@ -408,7 +426,7 @@ func (e *Error) markOutcomeUnknown() {
 	case e.Code == NoSpace:
 		hint = e.Hint + "\n" + hint
 	}
-	e.Hint = hint
+	e.Hint, e.BriefHint = hint, ""
 }
 
 func lockHolderText(locked *node.HomeLockedError) string {

@@ -74,7 +74,7 @@ func (e *Error) explainUnasked(u *share.UnaskedError, lanRemedy string) {
 			hints = append(hints, remedy)
 		}
 	}
-	e.Hint = strings.Join(hints, "\n")
+	e.Hint, e.BriefHint = strings.Join(hints, "\n"), ""
 }
 
 // gapRemedy returns what helps against the gap of a search that has this key.
@@ -99,11 +99,6 @@ func (e *Error) WithLANRemedy(u *share.UnaskedError, remedy string) *Error {
 		c.explainUnasked(u, remedy)
 	}
 	return &c
-}
-
-// AddHint returns a copy of e with one more line in its hint.
-func (e *Error) AddHint(line string) *Error {
-	return e.WithHint("%s", strings.Trim(e.Hint+"\n"+line, "\n"))
 }
 
 func explainNoRoute(route *node.NoRouteError) *Error {

@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Event is one line of a stream: a JSON object whose field "event" names its kind. The last line of a stream
@@ -31,6 +32,8 @@ type Progress struct {
 type Note struct {
 	Message string `json:"message"`
 	Key     string `json:"key,omitempty"` // key of Message, for programs that show their own messages
+	// Message in parts, from which a terminal makes a brief form; left out: it has only one form
+	Parts *report.Sentence `json:"parts,omitempty"`
 }
 
 // Warning tells the user that something was left out. Control characters are escaped.

@@ -142,6 +142,15 @@ func (s *Stream) Progress(p share.Progress) { s.Send(NewProgress(p)) }
 func (s *Stream) Note(text string)          { s.Send(&Note{Message: text}) }
 func (s *Stream) Tried(t share.Tried)       { s.Send(newSource(t)) }
 
+// NoteMessage sends a note with its key and its values.
+func (s *Stream) NoteMessage(m share.Message) {
+	note := &Note{Message: m.Text, Key: m.Key}
+	if !m.Parts.IsPlain() {
+		note.Parts = &m.Parts // a pointer keeps Note comparable
+	}
+	s.Send(note)
+}
+
 // Warn sends a warning whose key needs no values.
 func (s *Stream) Warn(key, text string) { s.WarnMessage(share.Message{Text: text, Key: key}) }
 

@@ -118,6 +118,8 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, e
 	}
 	found, err := s.cfg.Library.Find(ctx, what, share.FindOptions{NoGroups: true, Peers: s.cfg.Peers})
 	switch {
+	case err != nil && fault.Of(err).Kind == fault.KindNotFound: // the usual hint names flags that pin does not have
+		return toPin{}, fault.Of(err).WithHint("check the spelling, or download it with p2pshare get and pin that file")
 	case err != nil:
 		return toPin{}, err
 	case len(found) > 1:

@@ -147,7 +147,7 @@ func (s *Server) downloadOfferForClient(ctx context.Context, out *api.Stream, re
 		return share.Tally{}, err
 	}
 	defer s.transfers.dropTransfer(t)
-	options := share.TakeOptions{Target: req.Target, Force: req.Force, Sync: req.Sync, Progress: out.Progress, Note: out.Note,
+	options := share.TakeOptions{Target: req.Target, Force: req.Force, Sync: req.Sync, Progress: out.Progress, NoteMessage: out.NoteMessage,
 		Taken: func(g share.Got) { out.Send(api.NewDone(g)) }}
 	if req.Stream {
 		options.Output = out

@@ -221,8 +221,8 @@ func (r *requestReceiver) runDownload(ctx context.Context, o share.Offer) {
 	defer r.activeOffers.Delete(o.ID)
 	partial := false
 	err := r.downloadOfferWithRetries(ctx, o, share.TakeOptions{
-		Progress: func(p share.Progress) { r.reportProgress(o.ID, p) },
-		Note:     r.out.Note,
+		Progress:    func(p share.Progress) { r.reportProgress(o.ID, p) },
+		NoteMessage: r.out.NoteMessage,
 		Taken: func(g share.Got) {
 			partial = partial || g.ProblemCount > 0
 			r.out.Send(api.NewDone(g))

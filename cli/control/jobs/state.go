@@ -58,7 +58,7 @@ type transfer struct {
 var (
 	errPaused    = errors.New("paused")
 	errCancelled = fault.Errorf(fault.Interrupted, "the transfer was cancelled").
-			WithHint("the partial file is kept; run the same get again to resume")
+			WithHint("any downloaded data is kept; run the same get again to resume")
 	errGivenUp = fault.Errorf(fault.Interrupted, "the transfer was cancelled, and its partial file was removed").
 			WithHint("running the same get again starts from the beginning")
 )

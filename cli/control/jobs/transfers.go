@@ -202,9 +202,9 @@ func (s *Server) serveDownloadRequest(
 	}
 	out.Begin(contentType)
 	if m.Doubt != "" {
-		out.Note(m.Doubt)
+		out.NoteMessage(m.DescribeDoubt().AsMessage())
 	}
-	options.Progress, options.Note = out.Progress, out.Note
+	options.Progress, options.NoteMessage = out.Progress, out.NoteMessage
 	if req.Explain {
 		options.Tried = out.Tried
 	}

@@ -24,6 +24,8 @@ const (
 // checkCodeHint names the words, because the public networks find a sender only if the first word is right.
 const checkCodeHint = "check the number and the words of the code, and that the sender still waits: a code works once, and for a time"
 
+const briefCheckCodeHint = "check the whole code, and that the sender still waits: a code works once"
+
 // Find finds the peer that has made a code, and proves to it that this peer knows the code. The result is an
 // offer or, with o.Send, a request for files.
 func (s *Server) Find(ctx context.Context, code share.Code, o share.ReceiveOptions, note func(string)) (offer share.Offer, err error) {
@@ -71,7 +73,7 @@ func (s *Server) Search(ctx context.Context, code share.Code, note func(string),
 		e := s.cfg.AddLANHint(err, fault.Of(err))
 		return doubtCode(err, e, s.cfg.SearchesDHT()).OfKind(fault.KindNoSender)
 	case errors.Is(err, share.ErrNotFound):
-		e := fault.Of(err).WithHint(checkCodeHint)
+		e := fault.Of(err).WithHint(checkCodeHint).WithBriefHint(briefCheckCodeHint)
 		if !s.cfg.SearchesDHT() {
 			e = e.AddHint("on another network both need --bootstrap or --internet")
 		}
@@ -86,5 +88,5 @@ func doubtCode(err error, e *fault.Error, searchesDHT bool) *fault.Error {
 	if !searchesDHT || errors.Is(err, report.ErrSenderSeen) {
 		return e
 	}
-	return e.WithHint(checkCodeHint).AddHint(e.Hint)
+	return e.WithHint(checkCodeHint).WithBriefHint(briefCheckCodeHint).AddHint(e.Hint)
 }

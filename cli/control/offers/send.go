@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -127,6 +126,9 @@ type Sent struct {
 // NoLink is the beginning of the warning that the requested link of an offer could not be opened.
 const NoLink = "no link for browsers"
 
+// ValuePlainLink is the value that only the warning NoLink has. The warnings about a link for the web page have the same key.
+const ValuePlainLink = "plain_link"
+
 func (*Offered) Event() string   { return "offered" }
 func (*Opened) Event() string    { return "opened" }
 func (*Reach) Event() string     { return "reach" }
@@ -219,7 +221,7 @@ func (s *Server) openOfferLinks(ctx context.Context, g *errgroup.Group, o share.
 		offered.Link, err = s.cfg.Links.LinkOffered(ctx, g, o, req.Address)
 	}
 	if err != nil {
-		out.Warn("link.none", NoLink+": "+fault.Of(err).Message)
+		out.WarnMessage(share.Message{Text: NoLink + ": " + fault.Of(err).Message, Key: "link.none", Values: share.Values{ValuePlainLink: true}})
 	}
 	offered.WebLink = s.cfg.Links.NewOfferOnPage(ctx, o, req.WebPage, out)
 	if o.Code != "" && !o.Sealed {
@@ -294,7 +296,6 @@ func (s *Server) reportWrongCodes(reported *atomic.Pointer[share.Offer], out *ap
 // explainNoHolder returns the error for an offer that no peer can store. asked is the number of peers that were asked.
 func (s *Server) explainNoHolder(err error, req SendRequest, asked int) error {
 	e := fault.Of(err)
-	e.Message = strings.Replace(e.Message, ": "+share.ErrRefused.Error(), "", 1)
 	if asked == 0 {
 		e = fault.Errorf(fault.Refused, "no device is known that could store it: you have no contact and no group").OfKind(e.Kind)
 	}

@@ -156,19 +156,35 @@ func runAtPath[O any](r *http.Request, out *api.Stream, path string, run func(co
 	return &SyncOutcome{result}, nil
 }
 
-// hints has the remedies by the keys of the errors.
-var hints = map[string]string{
-	report.KeySyncNoHistory:      "p2pshare sync --history DIR lists all changes",
-	report.KeySyncNoSuchStep:     "p2pshare sync --history DIR lists the steps; each device has its own numbers",
-	report.KeySyncVersionGone:    "p2pshare sync --history FILE lists the versions of a file",
-	report.KeySyncNoConflict:     "p2pshare sync --conflicts DIR lists the conflicts",
-	report.KeySyncNoSuchVersion:  "p2pshare sync --conflicts DIR lists the versions",
-	report.KeySyncNoSuchEntry:    "p2pshare sync --list DIR shows what the devices have",
-	report.KeySyncNobodyVerifies: "a device that has the files must run p2pshare daemon, and must not be paused",
-	report.KeySyncNoAnswer:       "switch on another device of this folder, and run p2pshare daemon there",
-	report.KeySyncAnswerFirst:    "p2pshare sync --restore DIR gets the files back, and p2pshare sync explains the other answer",
-	report.KeySyncResumeFirst:    "p2pshare sync --resume DIR",
+// Remedy returns the hint for the error with this key, or "". dir is the synced folder as the argument of a command.
+func Remedy(key, dir string) string {
+	switch key {
+	case report.KeySyncNoHistory:
+		return "p2pshare sync --history " + dir + " lists all changes"
+	case report.KeySyncNoSuchStep:
+		return "p2pshare sync --history " + dir + " lists the steps; each device has its own numbers"
+	case report.KeySyncVersionGone:
+		return "p2pshare sync --history FILE lists the versions of a file"
+	case report.KeySyncNoConflict:
+		return "p2pshare sync --conflicts " + dir + " lists the conflicts"
+	case report.KeySyncNoSuchVersion:
+		return "p2pshare sync --conflicts " + dir + " lists the versions"
+	case report.KeySyncNoSuchEntry:
+		return "p2pshare sync --list " + dir + " shows what the devices have"
+	case report.KeySyncNobodyVerifies:
+		return "a device that has the files must run p2pshare daemon, and must not be paused"
+	case report.KeySyncNoAnswer:
+		return "switch on another device of this folder, and run p2pshare daemon there"
+	case report.KeySyncAnswerFirst:
+		return "p2pshare sync --restore " + dir + " gets the files back, and p2pshare sync explains the other answer"
+	case report.KeySyncResumeFirst:
+		return "p2pshare sync --resume " + dir
+	}
+	return ""
 }
+
+// AnyFolder is the argument of Remedy if the folder is not known.
+const AnyFolder = "DIR"
 
 // callAtPath checks a path from a request, and adds the remedy to an error of call.
 func callAtPath[T any](path string, call func(path string) (T, error)) (result T, err error) {
@@ -176,8 +192,8 @@ func callAtPath[T any](path string, call func(path string) (T, error)) (result T
 		return result, fault.Errorf(fault.Usage, "path must be an absolute path").OfKind("relative_path")
 	}
 	result, err = call(path)
-	if e := fault.Of(err); e != nil && hints[e.Key] != "" {
-		err = e.WithHint("%s", hints[e.Key])
+	if e := fault.Of(err); e != nil && Remedy(e.Key, AnyFolder) != "" {
+		err = e.WithHint("%s", Remedy(e.Key, AnyFolder))
 	}
 	return result, err
 }

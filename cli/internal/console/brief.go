@@ -1,10 +1,10 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // IsBrief reports whether a person reads the results, and has not asked for details with -v. Devices then have names, and
@@ -64,72 +65,31 @@ func (c *Console) ExpandDevice(text string) (string, error) {
 	return p.String(), nil
 }
 
-// shortenNote adapts a note of a download to brief output, or returns "" to leave it out.
-// The peer that writes the note does not know who reads it.
-func (c *Console) shortenNote(text string) string {
-	if !c.IsBrief() {
-		return text
+// wordNote returns the text of a note, or "" if brief output leaves it out.
+func (c *Console) wordNote(note *api.Note) string {
+	if !c.IsBrief() || note.Parts == nil {
+		return note.Message
 	}
-	if strings.HasPrefix(text, "named by group ") {
-		return logIndexPattern().ReplaceAllString(text, "")
-	}
-	if strings.HasPrefix(text, "unverified name: claimed by 1 publisher") {
-		return "" // the result names the device, in the quotes of a stranger
-	}
-	return c.shortenIDs(text)
+	return c.wordBriefly(*note.Parts)
 }
 
-// shortenIDs replaces the IDs of known devices by their names, and shortens content IDs. It leaves commands as they are.
-func (c *Console) shortenIDs(text string) string {
-	hasID := strings.Contains(text, "12D3KooW") || strings.Contains(text, "b3:")
-	if !hasID || c.Home == "" {
-		return text
+// wordError returns the texts of an error.
+func (c *Console) wordError(e *fault.Error) (message, hint string) {
+	if !c.HasBriefErrors() {
+		return e.Message, e.Hint
 	}
-	devices, words := c.Devices(), strings.Split(text, " ")
-	known := slices.Collect(maps.Keys(devices.Aliases))
-	for i, word := range words {
-		if word == "p2pshare" {
-			break
-		}
-		bare := strings.TrimRight(word, ",:;")
-		name := bare
-		if id, err := content.Parse(bare); err == nil && strings.HasPrefix(bare, "b3:") {
-			name = id.Short()
-		} else if p, err := share.ParsePeerID(bare); err == nil {
-			name = devices.PeerWithID(p, "")
-		} else if strings.HasSuffix(bare, "…") {
-			if p, _ := devices.Find(bare, known); p != "" { // an ID that fits several devices stays
-				name = devices.Peer(p, "")
-			}
-		}
-		words[i] = name + word[len(bare):]
+	message = e.Message
+	if s := e.Sentence(); !s.IsPlain() {
+		message = c.wordBriefly(s)
 	}
-	return strings.Join(words, " ")
+	return message, cmp.Or(e.BriefHint, e.Hint)
 }
 
-// shortenError adapts an error to brief output. A search of only the local network gets one cause and one remedy, in place of
-// the ways to search farther.
-func (c *Console) shortenError(e *fault.Error) *fault.Error {
-	short := *e
-	short.Message = c.shortenIDs(e.Message)
-	short.Hint = strings.Replace(e.Hint, "; or name another device that has it with --peer", "", 1)
-	cause, isOnlyLocal := strings.CutSuffix(short.Message, ", and no bootstrap peer is configured: not found")
-	if !isOnlyLocal {
-		return &short
+func (c *Console) wordBriefly(s report.Sentence) string {
+	if c.Home == "" { // the settings were not read, so no names are known
+		return human.Devices{}.WordBriefly(s)
 	}
-	remedy := "p2pshare lan lists what is shared here; for other networks, see p2pshare help networks"
-	for hint := range strings.SplitSeq(e.Hint, "\n") {
-		switch {
-		case hint == "", strings.HasPrefix(hint, "name a bootstrap peer"), strings.HasPrefix(hint, "only this network was searched"):
-		case strings.HasPrefix(hint, "no other device was seen on this network"):
-			remedy = "no other device was seen; if one is running here, p2pshare doctor looks for the cause; for other networks, see p2pshare help networks"
-		default:
-			short.Message, short.Hint = cause, hint
-			return &short
-		}
-	}
-	short.Message, short.Hint = cause, remedy
-	return &short
+	return c.Devices().WordBriefly(s)
 }
 
 // SumUpVerified leaves "every byte verified" out of the brief lines of the following downloads. The result says it once for all.
@@ -143,21 +103,11 @@ func (c *Console) SumUpVerified() (printSum func()) {
 	}
 }
 
-var (
-	logIndexPattern = compileLater(`,? at log index \d+`)
-	peersPattern    = compileLater(`^(\d+) peer`)
-)
-
 // briefDownloadLine is the line of a download for brief output.
 func (c *Console) briefDownloadLine(d *api.Done, where string) string {
-	from := human.Sources(d.Sources)
-	if devices := c.Devices(); len(d.Sources) == 1 && devices.HasName(d.Sources[0].Peer) {
-		from = strings.Replace(from, "1 peer", devices.Peer(d.Sources[0].Peer, ""), 1)
-	}
-	from = peersPattern().ReplaceAllString(from, "$1 device")
 	line := "saved     " + where + "  " + human.ContentSize(d.Kind, d.Size, d.Files)
 	if len(d.Sources) > 0 {
-		line += " from " + from
+		line += " from " + c.Devices().NameSources(d.Sources)
 	}
 	if hasSavedTraffic(d) && d.BytesReceived < d.Size/2 {
 		line += " (only " + human.Size(d.BytesReceived) + " had to be sent)"

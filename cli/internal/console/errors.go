@@ -23,10 +23,8 @@ func (c *Console) ReportError(err error) {
 	if c.JSON {
 		c.EmitJSON(e.OfKind("")) // omit the kind of the error, which only the web interface needs
 	}
-	if c.HasBriefErrors() {
-		e = c.shortenError(e)
-	}
-	c.PrintOnStderr("%s", c.errStyle.Red("p2pshare: "+e.Message))
+	message, hints := c.wordError(e)
+	c.PrintOnStderr("%s", c.errStyle.Red("p2pshare: "+message))
 	switch {
 	case len(e.Candidates) == 0:
 	case c.HasBriefErrors():
@@ -34,7 +32,7 @@ func (c *Console) ReportError(err error) {
 	default:
 		fmt.Fprint(c.IO.Err, human.CandidateTable(e.Candidates))
 	}
-	for hint := range strings.Lines(e.Hint) {
+	for hint := range strings.Lines(hints) {
 		c.printHint(strings.TrimSuffix(hint, "\n"))
 	}
 }
@@ -79,7 +77,7 @@ func WithResumeHint(err error, streamed bool) error {
 	if streamed {
 		return WithHint(err, "free some space and run the same command again", fault.NoSpace)
 	}
-	return WithHint(err, "the partial file is kept; run the same command again to resume", fault.Interrupted, fault.Timeout)
+	return WithHint(err, "any downloaded data is kept; run the same command again to resume", fault.Interrupted, fault.Timeout)
 }
 
 // UsageError returns the error for an invalid command line, with exit code 2. Its hint names the help of cmd.

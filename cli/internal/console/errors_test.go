@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 func TestReport(t *testing.T) {
@@ -32,6 +32,17 @@ func TestReportJSON(t *testing.T) {
 	want := `{"event":"error","code":9,"reason":"refused","message":"\"x\": target exists with other content","hint":"save elsewhere with -o PATH"}` + "\n"
 	if out.String() != want || !strings.HasPrefix(err.String(), "p2pshare: ") {
 		t.Errorf("stdout = %s stderr = %s, want %s and the same for people", out, err, want)
+	}
+}
+
+func TestScriptsGetOnlyTheFullForm(t *testing.T) {
+	c, out, err := newTestConsole()
+	c.JSON = true
+	long := report.WithBrief(errors.New("long"), report.Sentencef("short"))
+	c.ReportError(fault.Of(long).WithHint("this or that").WithBriefHint("this"))
+	want := `{"event":"error","code":1,"reason":"failed","message":"long","hint":"this or that"}` + "\n"
+	if out.String() != want || err.String() != "p2pshare: long\nhint: this or that\n" {
+		t.Errorf("stdout = %s stderr = %s, want %s and the same texts", out, err, want)
 	}
 }
 

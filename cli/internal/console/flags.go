@@ -123,7 +123,7 @@ func ExplainUnmountedTarget(home, target string, err error) error {
 // ExplainFlagError turns an error from parsing the flags into a usage error with a hint.
 func ExplainFlagError(cmd *cobra.Command, err error) error {
 	e := UsageError(cmd, "%s", err)
-	if text := err.Error(); strings.Contains(text, "missing unit in duration") || strings.Contains(text, human.ErrBadSpan.Error()) {
+	if errors.Is(err, human.ErrBadSpan) {
 		return e.WithHint("write a time with its unit, for example 90s, 5m or 24h")
 	}
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
 )
 
 // EmitJSON prints v as a JSON line and flushes it, because a program may be waiting for it.
@@ -30,9 +31,24 @@ func (c *Console) BufferEncodedJSON(line []byte) { c.Out.Write(append(escapeInvi
 
 func jsonLine(v any) ([]byte, error) {
 	if e, ok := v.(api.Event); ok {
-		return api.EncodeEvent(e)
+		return api.EncodeEvent(withoutBriefForm(e))
 	}
 	return api.Encode(v)
+}
+
+// withoutBriefForm leaves out the fields that only a terminal needs.
+func withoutBriefForm(e api.Event) api.Event {
+	switch e := e.(type) {
+	case *api.Note:
+		full := *e
+		full.Parts = nil
+		return &full
+	case *fault.Error:
+		full := *e
+		full.Parts, full.BriefHint = nil, ""
+		return &full
+	}
+	return e
 }
 
 // escapeInvisible writes invisible characters (C1 and bidi controls, private use) as \u escapes, so that they

@@ -54,7 +54,7 @@ func (p *Progress) PrintEvent(e api.Event) {
 	case *api.Source:
 		p.PrintLine(human.TriedSource(e, p.con.HasBriefErrors()))
 	case *api.Note:
-		if text := p.con.shortenNote(e.Message); text != "" {
+		if text := p.con.wordNote(e); text != "" {
 			p.PrintLine(p.con.errStyle.noteLine(text))
 		}
 	case *api.Warning:

@@ -78,7 +78,7 @@ this device, devices named with --reader and the owner of the recovery phrase ca
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
 				done, err := pinOrAsk(ctx, con, use, req, func(e api.Event) { printPinEvent(con, e) })
 				if err != nil {
-					return explainPinError(err)
+					return err
 				}
 				printPinned(con, done, req.Wait)
 				reportUnreadable(con, use, done)
@@ -101,14 +101,6 @@ this device, devices named with --reader and the owner of the recovery phrase ca
 	config.AddPartialOKFlag(cmd)
 	console.HideRareFlags(cmd, "partial-ok", "allow-empty")
 	return cmd
-}
-
-// explainPinError replaces the hint for a name that was not found, because it names flags that pin does not have.
-func explainPinError(err error) error {
-	if e := fault.Of(err); e.Kind == fault.KindNotFound && strings.Contains(e.Hint, "--peer") {
-		return e.WithHint("check the spelling, or download it with p2pshare get and pin that file")
-	}
-	return err
 }
 
 func makePinRequest(req groups.PinRequest, what string) (_ groups.PinRequest, err error) {
@@ -310,16 +302,12 @@ func (t *pinTally) reportResult(what string, done *groups.Pinned, err error) (fa
 			noteOmitted(t.con, done)
 		}
 	} else {
-		e := fault.Of(explainPinError(err))
+		e := fault.Of(err)
 		if e.Code == fault.NoQuorum || connect.IsDaemonStopped(err) {
 			return err
 		}
 		t.failed++
-		if name := share.Escape(what); !strings.Contains(e.Message, name) {
-			named := *e
-			named.Message = name + ": " + e.Message
-			e = &named
-		}
+		e = e.About(share.Escape(what), "")
 		isFirstLine := t.pinned+t.failed == 1
 		if isFirstLine && e.Code != fault.Refused {
 			e = e.AddHint(pinListAdvice)

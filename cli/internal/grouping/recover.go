@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
@@ -19,6 +17,8 @@ import (
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/spf13/cobra"
 )
 
 func recoverCommand(con *console.Console) *cobra.Command {
@@ -95,10 +95,10 @@ func confirmRecovery(con *console.Console, cmd *cobra.Command, s groups.GroupSur
 		return fault.Errorf(fault.Refused, "%s has a leader, but no admin answers", name).
 			WithHint("start p2pshare on an admin's device; if it is lost permanently, run this command on the leader, %s, with the recovery key that group create printed: --key FILE", share.Escape(string(s.Leader)))
 	case s.Leader != "" && s.NoAdmin && s.Leader != s.Members[0].Peer: // s.Members[0] is this peer
-		return fault.Errorf(fault.Refused, "%s leads %s, and only the leader can continue without an admin", share.Escape(string(s.Leader)), name).
+		return fault.Errorf(fault.Refused, "%s leads %s, and only the leader can continue without an admin", report.MentionMember(string(s.Leader)), name).
 			WithHint("run this command on that device")
 	case s.Leader != "" && !s.NoAdmin:
-		return fault.Errorf(fault.Refused, "%s has a leader, %s: there is nothing to recover", name, share.Escape(string(s.Leader))).
+		return fault.Errorf(fault.Refused, "%s has a leader, %s: there is nothing to recover", name, report.MentionMember(string(s.Leader))).
 			WithHint("p2pshare group remove DEVICE removes a lost member")
 	case s.Ahead != "" && !req.Force:
 		return fault.Errorf(fault.Refused, "the log of %s is longer than this device's", share.Escape(string(s.Ahead))).

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Devices names peers for the user.
@@ -82,6 +82,27 @@ func (d Devices) PetnameOrName(p peer.ID) string {
 		return d.Who(p)
 	}
 	return d.Name(p)
+}
+
+// WordBriefly returns the brief form of a sentence, with the names of its devices and with short content IDs.
+func (d Devices) WordBriefly(s report.Sentence) string {
+	var b strings.Builder
+	for _, part := range s.Brief() {
+		b.WriteString(d.wordPart(part))
+	}
+	return fault.OneLine(b.String())
+}
+
+func (d Devices) wordPart(part report.SentencePart) string {
+	switch {
+	case !part.Content.IsZero():
+		return part.Content.Short()
+	case part.Device == "" || !d.HasName(part.Device):
+		return part.Text
+	case part.Text == part.Device.String(): // the full form lets the user check which device it is
+		return d.PeerWithID(part.Device, "")
+	}
+	return d.Peer(part.Device, "")
 }
 
 // Find returns the candidate whose alias or short ID is text, or "". It returns an error if there are several.

@@ -58,7 +58,20 @@ var plainSource = map[string]string{"this machine": "this device"}
 var plainVia = map[node.Via]string{node.ViaLAN: "reached on the local network", node.ViaDirect: "reached directly", node.ViaRelay: "reached through a relay"}
 
 // Sources returns where a finished download came from, such as "2 peers and 1 mirror".
-func Sources(sources []share.SourceStat) string {
+func Sources(sources []share.SourceStat) string { return describeSources(sources, peersViaText) }
+
+// NameSources is Sources for brief output, which has the name of a single device.
+func (d Devices) NameSources(sources []share.SourceStat) string {
+	return describeSources(sources, func(peers, relayed int) string {
+		who := Plural(peers, "device")
+		if len(sources) == 1 && d.HasName(sources[0].Peer) {
+			who = d.Peer(sources[0].Peer, "")
+		}
+		return who + relaySuffix(peers, relayed)
+	})
+}
+
+func describeSources(sources []share.SourceStat, describePeers func(peers, relayed int) string) string {
 	peers, relayed, mirrors := 0, 0, 0
 	for _, s := range sources {
 		switch s.Via {
@@ -75,11 +88,11 @@ func Sources(sources []share.SourceStat) string {
 	case peers+mirrors == 0:
 		return "this device"
 	case mirrors == 0:
-		return peersViaText(peers, relayed)
+		return describePeers(peers, relayed)
 	case peers == 0:
 		return Plural(mirrors, "mirror")
 	default:
-		return peersViaText(peers, relayed) + " and " + Plural(mirrors, "mirror")
+		return describePeers(peers, relayed) + " and " + Plural(mirrors, "mirror")
 	}
 }
 
@@ -100,14 +113,17 @@ func sourcesText(sources []share.SourceProgress) string {
 }
 
 func peersViaText(peers, relayed int) string {
-	text := Plural(peers, "peer")
+	return Plural(peers, "peer") + relaySuffix(peers, relayed)
+}
+
+func relaySuffix(peers, relayed int) string {
 	switch relayed {
 	case 0:
-		return text
+		return ""
 	case peers:
-		return text + " via relay"
+		return " via relay"
 	}
-	return text + fmt.Sprintf(", %d via relay", relayed)
+	return fmt.Sprintf(", %d via relay", relayed)
 }
 
 func countRelayed(sources []share.SourceProgress) (n int) {

@@ -72,7 +72,8 @@ func (s *sendPrinter) printEvent(e api.Event) {
 	}
 	switch e := e.(type) {
 	case *api.Warning:
-		if s.link || !strings.HasPrefix(e.Message, offers.NoLink) {
+		_, lacksPlainLink := e.Values[offers.ValuePlainLink]
+		if s.link || !lacksPlainLink {
 			s.progress.PrintEvent(e)
 		}
 	case *offers.Offered, *offers.Opened:

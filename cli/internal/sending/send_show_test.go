@@ -26,8 +26,8 @@ func TestSendPrinter(t *testing.T) {
 	offered := offers.Offered{Offer: share.Offer{Code: "4821-guitar-river-lamp", Items: []share.OfferItem{photo, trip, photo, photo}, Count: 4, Size: 10 << 20, Expires: until},
 		Reach: share.LinkNetwork, Flags: []string{"--ipfs"}}
 	for _, e := range []api.Event{
-		&api.Warning{Message: offers.NoLink + ": there is no network"}, // must not be printed, because no link was requested
-		&offers.Opened{Offered: offered}, &offered,                     // must be printed once
+		&api.Warning{Message: offers.NoLink + ": there is no network", Values: share.Values{offers.ValuePlainLink: true}}, // must not be printed, because no link was requested
+		&offers.Opened{Offered: offered}, &offered, // must be printed once
 		&offers.Reach{Reach: share.LinkAnywhere},
 		&offers.WrongCode{Tries: 1, Left: 63}, &offers.WrongCode{Tries: 64},
 		&offers.Taking{Receiver: "y", Alias: "Bob"},

@@ -139,12 +139,6 @@ type searchPrinter struct {
 
 func (f *searchPrinter) printEvent(e api.Event) {
 	con := f.con
-	if note, ok := e.(*api.Note); ok && con.HasBriefErrors() {
-		if why, isGap := strings.CutPrefix(note.Message, "partial: "); isGap { // an error follows, which may say the same
-			f.gaps = append(f.gaps, why)
-			return
-		}
-	}
 	switch e := e.(type) {
 	case *control.Found:
 		f.showHit(e)
@@ -176,7 +170,6 @@ func (f *searchPrinter) printTable(results iter.Seq2[share.Hit, error]) error {
 	for h, err := range results {
 		if err != nil {
 			f.eraseAll()
-			f.gaps = slices.DeleteFunc(f.gaps, func(why string) bool { return strings.Contains(err.Error(), why) })
 			f.printGaps()
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // publisherAbsence holds back the note that a name's publisher can't be reached, in brief output. If the download then finds
@@ -15,17 +16,19 @@ type publisherAbsence struct {
 	con       *console.Console
 	progress  *console.Progress
 	note      *api.Note
-	publisher string // a contact, or a short ID
+	publisher report.Sentence
 }
 
 func (a *publisherAbsence) printEvent(e api.Event) {
-	if note, ok := e.(*api.Note); ok && a.con.HasBriefErrors() {
-		if publisher, _, found := strings.Cut(note.Message, " is unreachable: using the version "); found {
-			a.note, a.publisher = note, publisher
-			return
-		}
+	if note, ok := e.(*api.Note); ok && a.con.HasBriefErrors() && namesAbsentPublisher(note) {
+		a.note, a.publisher = note, (*note.Parts)[:1]
+		return
 	}
 	a.progress.PrintEvent(e)
+}
+
+func namesAbsentPublisher(note *api.Note) bool {
+	return note.Key == report.KeyPublisherAbsent && note.Parts != nil && len(*note.Parts) > 0
 }
 
 // explain returns the result of the download with the publisher as its cause, or else prints the note.
@@ -38,9 +41,8 @@ func (a *publisherAbsence) explain(what string, err error) error {
 		a.progress.PrintEvent(a.note)
 		return a.nameContent(what, err)
 	}
-	named := e.WithHint("try again when that device is on and shares it")
-	named.Message = `"` + share.Escape(what) + `": ` + a.publisher + " can't be reached, and no other source answers"
-	return named
+	cause := report.Sentencef(`"%s": %s can't be reached, and no other source answers`, share.Escape(what), a.publisher)
+	return e.WithSentence(cause).WithHint(fault.AbsentPublisherRemedy)
 }
 
 // nameContent replaces the content ID with which an error begins by what the user has typed.
@@ -48,13 +50,13 @@ func (a *publisherAbsence) nameContent(what string, err error) error {
 	if err == nil || !a.con.HasBriefErrors() {
 		return err
 	}
-	named := *fault.Of(err)
-	id, cause, _ := strings.Cut(named.Message, ": ")
-	if !strings.HasPrefix(id, "b3:") || strings.Contains(what, ":") { // an ID or a link is no shorter
+	e := fault.Of(err)
+	parts := e.Sentence()
+	beginsWithID := len(parts) > 0 && !parts[0].Content.IsZero()
+	if !beginsWithID || strings.Contains(what, ":") { // an ID or a link is no shorter
 		return err
 	}
-	named.Message = `"` + share.Escape(what) + `": ` + cause
-	return &named
+	return e.WithSentence(report.Sentencef(`"%s"%s`, share.Escape(what), parts[1:]))
 }
 
 // hasFoundNoSource reports whether a download has failed for no reason that is specific to the network.

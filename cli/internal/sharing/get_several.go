@@ -90,11 +90,7 @@ func getEach(con *console.Console, cmd *cobra.Command, all []string, f getFlags,
 			continue
 		}
 		failed++
-		named := *fault.Of(err)
-		if !strings.Contains(named.Message, `"`+share.Escape(what)+`"`) {
-			named.Message = share.Escape(what) + ": " + named.Message
-		}
-		con.ReportError(&named)
+		con.ReportError(fault.Of(err).About(share.Escape(what), `"`))
 	}
 	if failed > 0 {
 		con.PrintNote("%d of %s failed", failed, human.Plural(len(all), noun))

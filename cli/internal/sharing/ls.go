@@ -167,23 +167,33 @@ func shareLine(l control.Listed, remarks []string, style console.Style) string {
 	return line
 }
 
-// briefStateText is shareStateText for people. The lines that scripts read have the values of --json.
+// briefStateText is the state for people. The lines that scripts read have the values of --json.
 func briefStateText(l control.Listed, style console.Style) string {
-	return strings.Replace(shareStateText(l, 0, style), string(share.StandingResting), "suspended", 1)
+	if chooseStateWord(l) == string(share.StandingResting) {
+		return "suspended"
+	}
+	return shareStateText(l, 0, style)
 }
 
 // shareStateText returns one word, padded to a width.
 func shareStateText(l control.Listed, width int, style console.Style) string {
-	state := l.State
-	switch {
-	case state != string(share.StateShared):
-		return style.Red(fmt.Sprintf("%-*s", width, state))
-	case l.Kept:
-		state = "private"
-	case isHalted(l.Standing):
-		state = string(l.Standing)
+	text := fmt.Sprintf("%-*s", width, chooseStateWord(l))
+	if l.State != string(share.StateShared) {
+		return style.Red(text)
 	}
-	return fmt.Sprintf("%-*s", width, state)
+	return text
+}
+
+func chooseStateWord(l control.Listed) string {
+	switch {
+	case l.State != string(share.StateShared):
+		return l.State
+	case l.Kept:
+		return "private"
+	case isHalted(l.Standing):
+		return string(l.Standing)
+	}
+	return l.State
 }
 
 // listShareRemarks returns the limits and the problems of a share.

@@ -61,14 +61,21 @@ func runAction(con *console.Console, cmd *cobra.Command, name, path string, f sy
 	}
 	return connect.Run(ctx, con, s, need, func(ctx context.Context, use *connect.Session) error {
 		a := &action{f, con, use, path}
-		err := pathActions[name].run(a, ctx)
-		if e := fault.Of(err); e != nil && strings.Contains(e.Hint, " DIR") {
-			if d := a.findFolder(ctx); d != nil {
-				return e.WithHint("%s", strings.ReplaceAll(e.Hint, " DIR", " "+con.FolderArgument(d.Dir)))
-			}
-		}
-		return err
+		return a.nameFolderInHint(ctx, pathActions[name].run(a, ctx))
 	})
+}
+
+// nameFolderInHint gives err a remedy that can be typed.
+func (a *action) nameFolderInHint(ctx context.Context, err error) error {
+	e := fault.Of(err)
+	if e == nil || syncfiles.Remedy(e.Key, syncfiles.AnyFolder) == "" {
+		return err
+	}
+	d := a.findFolder(ctx)
+	if d == nil {
+		return err
+	}
+	return e.WithHint("%s", syncfiles.Remedy(e.Key, a.con.FolderArgument(d.Dir)))
 }
 
 // findFolder returns the synced folder that contains the path, or nil if that is not known.

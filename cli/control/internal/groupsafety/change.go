@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Change takes a member, or one of its roles, out of a group.
@@ -133,10 +134,10 @@ func CheckRestore(b coord.Backup, members coord.BackupMembers) error {
 	switch {
 	case len(members.Living) > 0:
 		return fault.Errorf(fault.Refused, "nothing was restored: group %s is still active; %d of its members of %s respond, for example %s",
-			share.Escape(b.Name), len(members.Living), made, share.Escape(string(members.Living[0]))).
+			share.Escape(b.Name), len(members.Living), made, report.MentionMember(string(members.Living[0]))).
 			WithHint("to test a backup without restoring it: p2pshare group verify FILE; --force ends the active group: its members are removed, and all changes since %s are lost", until)
 	case len(members.Newer) > 0:
-		return fault.Errorf(fault.Refused, "nothing was restored: %s has changes to group %s that are newer than the backup", share.Escape(string(members.Newer[0])), share.Escape(b.Name)).
+		return fault.Errorf(fault.Refused, "nothing was restored: %s has changes to group %s that are newer than the backup", report.MentionMember(string(members.Newer[0])), share.Escape(b.Name)).
 			WithHint("run p2pshare group recover --key FILE on that member, which keeps them; --force restores the backup, and all changes since %s are lost", until)
 	}
 	return nil
