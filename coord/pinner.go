@@ -45,6 +45,7 @@ type PinnerConfig struct {
 //
 //	Cause              the error that it matches; may be nil
 //	Message, Hint      what has failed, and what a user of the commands can do
+//	Parts              Message with its values; may be nil
 //	Kind, Key, Values  as in the errors of the HTTP API
 //
 // It is for p2pshare itself, and may change.

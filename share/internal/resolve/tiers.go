@@ -331,8 +331,10 @@ func (s *tierSearch) unreachableFriendsError(missing []report.Friend) error {
 	for i, f := range missing {
 		who[i] = names.Escape(string(f.Name))
 	}
-	return report.Errorf("%q: %w: %s: %w: %s", names.Escape(s.what.String()), ErrMustKnow, strings.Join(who, ", "),
-		report.ErrUnreachable, report.DescribeCause(cmp.Or(s.search.publisherInquiryResult(missing[0].Peer).err, errNoAddress)))
+	silence := s.search.publisherInquiryResult(missing[0].Peer).err
+	cause := report.Errorf(": %w: %s", report.ErrUnreachable, report.DescribeCause(cmp.Or(silence, errNoAddress)))
+	return report.Errorf("%q: %w: %s%w", names.Escape(s.what.String()), ErrMustKnow, strings.Join(who, ", "),
+		report.WithBrief(cause, describeSilence(silence)))
 }
 
 // addFriendAnswers adds the answers of the publishers with a petname. If such a publisher is unreachable, or offers
