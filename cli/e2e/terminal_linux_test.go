@@ -155,7 +155,7 @@ func TestTerminalFailedGetTakesSixRows(t *testing.T) {
 	checkScreen(t, startStyled(t, bob, "trust", "12D3KooWCRSitZiFJCtdyAK8SmDAavQKpxZqsp3pPp389Xbhowr2", "--as", "ann"))
 	checkSixRows(t, startStyled(t, bob, "get", "ann/film.mkv"), 7,
 		`^p2pshare: "ann/film.mkv": ann can't be reached, and no other device offers it\nhint: try again when that device is on and shares it(\nhint: for other.*)?$`)
-	checkSixRows(t, startStyled(t, bob, "get", "dan/film.mkv"), 3, `^p2pshare: "dan/film.mkv": `)
+	checkSixRows(t, startStyled(t, bob, "get", "dan/film.mkv"), 7, `^p2pshare: "dan/film.mkv": `) // ann may have a folder dan
 
 	byCode := startStyled(t, bob, "get", "4821-guitar-river-lamp")
 	byCode.Await(t, 0, regexp.MustCompile(`always\]`))
