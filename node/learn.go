@@ -39,7 +39,7 @@ const (
 
 // ErrNotPeer is returned by Learn if the server at the address does not behave like a p2pshare peer. The user
 // must enter another address.
-var ErrNotPeer = errors.New("something other than p2pshare listens there")
+var ErrNotPeer = errors.New("that port is not the one for p2pshare devices")
 
 // Learn returns p with the ID of the peer that listens at its first address. libp2p needs the ID before it
 // can dial a peer. The address must consist of /ip4, /ip6, /dns, /dns4 or /dns6, followed by /tcp. If p

@@ -126,7 +126,8 @@ func (l offeredFiles) release(offerID string, paths []string) {
 // warnIfRestricted warns if a sent file came from a peer that shares it with some peers only.
 func (l offeredFiles) warnIfRestricted(path string, o SendOptions) {
 	if scope := l.findRestriction(path); scope != nil {
-		o.warn("send.private", fmt.Sprintf("%s is for %s, and the receiver of this offer also gets it", names.Escape(path), l.access.DescribeScope(*scope)))
+		audience := l.access.DescribeScope(*scope)
+		o.warn("send.private", fmt.Sprintf("you are sending %s, a download that is meant for %s; the receiver gets a copy anyway", names.Escape(path), audience))
 	}
 }
 

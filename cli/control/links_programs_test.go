@@ -60,7 +60,7 @@ func TestLinkTakesItsSecretAsAPassword(t *testing.T) {
 	_, token, _ := strings.Cut(l.URL, "#")
 	for _, wrong := range []string{"", "wrong"} {
 		b.checkAsProgram(wrong,
-			programRequest{"GET", "/", "", nil, 401, "curl -fOJ http://x:SECRET@"},
+			programRequest{"GET", "/", "", nil, 401, "the text after # in the link; put it in place of SECRET: curl -fOJ http://x:SECRET@"},
 			programRequest{"PROPFIND", "/", "", nil, 401, "Www-Authenticate: Basic"},
 			programRequest{"PUT", "/a.txt", "a", nil, 401, "password"})
 	}

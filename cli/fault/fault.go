@@ -236,7 +236,7 @@ var causes = []struct {
 	{node.ErrRelayDailyLimit, Unreachable, "relay_daily", "run the same command again tomorrow: it resumes; the operator of the bootstrap peer can raise the limit with --relay-daily"},
 	{node.ErrRelayBusy, Unreachable, "relay_busy", "try again later; the operator of the bootstrap peer can allow more transfers with a higher --relay RATE"},
 	{node.ErrRelayOnly, Unreachable, "relay_only", "the NATs or firewalls of both block direct connections. Use another network on one side, for example another Wi-Fi or a phone's hotspot; or run p2pshare bootstrap --relay RATE on a device that both can reach, and name it on both with --bootstrap; or use IPv6 on both; or open a port in one of the routers"},
-	{node.ErrNotPeer, Unreachable, "not_peer", "check the address and the port: p2pshare id on that device prints them"},
+	{node.ErrNotPeer, Unreachable, "not_peer", "check the address and the port: p2pshare id on that device prints them; a link for browsers has another port"},
 	{node.ErrElsewhere, Unreachable, "elsewhere", "ask for a new link: add prints one that works from anywhere if its device has --bootstrap or --ipfs"},
 	{node.ErrNoAnswer, NoAnswer, "no_answer", firewallRemedy + orNameSource},
 	{share.ErrSenderStopped, Unreachable, KindUnreachable, "ask the sender to send it again: the download resumes then"},

@@ -163,7 +163,7 @@ func ParsePublisher(s string) (peer.ID, Petname, error) {
 	}
 	petname, err := ParsePetname(s)
 	if err != nil {
-		return "", "", fmt.Errorf("\"%s\" is neither a device ID nor a valid name for a contact", EscapeCut(s, WhatShownMax))
+		return "", "", fmt.Errorf("\"%s\" is neither a device ID nor a contact", EscapeCut(s, WhatShownMax))
 	}
 	return "", petname, nil
 }

@@ -133,9 +133,23 @@ func (p Problem) String() string {
 	return fmt.Sprintf("left out %s: %s", p.Path, p.Why)
 }
 
+// The value "effect" of a warning with KeyLeftOut, by which a translation chooses its sentence.
+const (
+	effectLeftOut = 0
+	effectKept    = 1 // others get the earlier version
+	effectOther   = 2 // the problem is not about one file
+)
+
 // Warning returns the warning with which a command names the file.
 func (p Problem) Warning() Message {
-	return Message{Text: p.String(), Key: KeyLeftOut, Values: Values{"path": p.Path}}
+	effect := effectLeftOut
+	switch {
+	case p.Pattern || p.IsDamagedListing():
+		effect = effectOther
+	case p.Kept:
+		effect = effectKept
+	}
+	return Message{Text: p.String(), Key: KeyLeftOut, Values: Values{"path": p.Path, "effect": effect, "why": p.Why, "why_key": p.Key}}
 }
 
 // ProblemOf returns the Problem for a file that can't be shared because of err. The argument local is the

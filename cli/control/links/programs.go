@@ -88,10 +88,17 @@ func (l *servedLink) checkPassword(w http.ResponseWriter, r *http.Request) (isRi
 		}
 	}
 	if !isRight {
-		w.Header().Set("WWW-Authenticate", `Basic realm="p2pshare: the password is the part of the link after #, up to a /"`)
-		respondWithLine(w, http.StatusUnauthorized, "use the part of the link after # as the password, up to a / if it has one: "+l.describeCommand())
+		w.Header().Set("WWW-Authenticate", `Basic realm="p2pshare: the password is `+l.describePassword()+`"`)
+		respondWithLine(w, http.StatusUnauthorized, "the password is "+l.describePassword()+"; put it in place of SECRET: "+l.describeCommand())
 	}
 	return isRight
+}
+
+func (l *servedLink) describePassword() string {
+	if l.isRequest {
+		return "the number and the three words after # in the link"
+	}
+	return "the text after # in the link"
 }
 
 // describeCommand returns the command for a client without the secret. It must not name the files.

@@ -173,7 +173,7 @@ func TestDangerousChangesOfAGroupNeedForce(t *testing.T) {
 		ann := w.addServer("ann")
 		w.createGroup(ann)
 		w.expect(ann, exitDone, "group plan invite voter", `^now        1 voter, 1 up; 0 more may fail$`, `^then       1 voter, 1 up; 0 more may fail$`,
-			`^warning    2 voters would be an even count: it waits as learner until another one is invited, or --force invites it$`)
+			`^warning    it gets its vote when one more voter is invited, because 2 voters survive no more failures than 1; with --force it does not wait$`)
 		w.expect(ann, exitDone, "group plan invite voter --force", `^then       2 voters, 2 up; 0 more may fail$`)
 		w.expect(ann, exitUsage, "group plan invite king")
 		w.expect(ann, exitUsage, "group plan remove nobody")
@@ -193,7 +193,7 @@ func TestDangerousChangesOfAGroupNeedForce(t *testing.T) {
 		forBob, forCat := w.invite(ann, ""), w.invite(ann, "")
 		bob := w.addServer("bob")
 		w.expect(bob, exitDone, "group join "+forBob)
-		w.expect(bob, exitDone, "group status", `^    waiting for a vote: 2 voters would be an even count`)
+		w.expect(bob, exitDone, "group status", `^    waiting for a vote: until one more voter is invited, because 2 voters`)
 		w.expect(bob, exitDone, "group members", "^"+bob.id+"  learner, waiting for a vote  ")
 		cat := w.addServer("cat")
 		w.expect(cat, exitDone, "group join "+forCat)
@@ -203,7 +203,7 @@ func TestDangerousChangesOfAGroupNeedForce(t *testing.T) {
 		w.expect(cat, exitRefused, "group leave", `^p2pshare: the group would stop if one of the 2 remaining voters failed$`,
 			`^hint: p2pshare group plan leave shows the effects; --force makes the change anyway$`)
 		w.expect(cat, exitDone, "group plan leave", `^then       2 voters, 2 up; 0 more may fail$`, `^copies     other holders for 0 of 0 pins$`,
-			`^warning    2 voters are an even count`, `^unsafe     the group would stop if one of the 2 remaining voters failed; this needs --force$`)
+			`^warning    2 voters survive no more failures than 1`, `^unsafe     the group would stop if one of the 2 remaining voters failed; this needs --force$`)
 		w.expect(ann, exitRefused, "group remove "+bob.id, "hint: p2pshare group plan remove "+bob.id+" shows the effects; --force makes the change anyway")
 		w.expect(ann, exitDone, "group plan remove --json "+bob.id,
 			`"before":\{"voters":3,"voters_up":3,"can_lose":1\},"after":\{"voters":2,"voters_up":2,"can_lose":0\}.*"unsafe":"the group would stop`)

@@ -63,11 +63,7 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 		con.Printf("addr     %s\n", addr)
 	}
 	if st.Running {
-		noun := "peer" // scripts may read the line
-		if con.IsBrief() {
-			noun = "device"
-		}
-		con.Printf("network  %s, %d of the DHT; %s\n", human.Plural(st.Peers, noun), st.DHTPeers, human.Plural(st.Neighbors, "neighbor"))
+		con.Printf("network  %s\n", describeConnections(st, con.IsBrief()))
 	}
 	if st.ClosedNetwork {
 		con.Printf("closed   only devices with the network key find this device\n")
@@ -204,4 +200,12 @@ func listPeers(ctx context.Context, con *console.Console, use *connect.Session) 
 		}
 		return line, []string{devices().Name(c.Peer), string(c.Via), direction, age, c.Mismatch}
 	})
+}
+
+// describeConnections counts the other devices, for a person or in the form that scripts know.
+func describeConnections(st control.Status, isBrief bool) string {
+	if isBrief {
+		return fmt.Sprintf("connected to %s; sees %d on the local network", human.Plural(st.Peers, "device"), st.Neighbors)
+	}
+	return fmt.Sprintf("%s, %d of the DHT; %s", human.Plural(st.Peers, "peer"), st.DHTPeers, human.Plural(st.Neighbors, "neighbor"))
 }

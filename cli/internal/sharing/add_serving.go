@@ -168,5 +168,5 @@ func noteSharesRemain(con *console.Console, last control.Staying, name share.Nam
 		con.PrintNote("p2pshare ui still shares %s; p2pshare rm %s stops that", what, rm)
 		return
 	}
-	con.PrintNote("this command has stopped sharing; daemon, bootstrap and ui would share %s again, unless you run p2pshare rm %s", what, rm)
+	con.PrintNote("this command has stopped sharing; starting the daemon or the web interface shares %s again; to prevent that, run p2pshare rm %s", what, rm)
 }

@@ -192,7 +192,7 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 				printNewPatterns(con, d)
 			case d.Code == "" && req.NoCodeIfJoined:
 				printState(con, d)
-				con.PrintNote("to add a device, run p2pshare sync --expire 1h %s", con.FolderArgument(d.Dir))
+				con.PrintNote("a new device needs a code to join; for one that lasts an hour, run in a second terminal: p2pshare sync --expire 1h %s", con.FolderArgument(d.Dir))
 			default:
 				if !use.Hello().Temporary && !w.isOnTerminal() { // otherwise the command stays, and prints each change
 					first := offers.Reach{Reach: d.Reach, Flags: d.Flags, Obstacles: d.Obstacles}

@@ -15,7 +15,8 @@ const formatSizes = values => Object.fromEntries(Object.entries(values ?? {})
 export function said(what) {
   if (what instanceof Error && !('reason' in what && what.reason)) return what.message
   const text = known(what.key) ?? known(what.kind)
-  if (text) return fill(text, translateCause(formatSizes(what.values)))
+  const describeCause = what.key === 'add.left_out' ? said : causeOf // all other causes are those of synced files
+  if (text) return fill(text, translateCause(formatSizes(what.values), describeCause))
   const sentence = known('reason.' + what.reason) ?? messages[what.reason ? 'reason.failed' : 'other.notice']
   const detail = withoutCommands(what.message ?? what.why ?? '')
   return detail ? fill(messages['other.detail'], { sentence, detail }) : sentence
@@ -31,9 +32,10 @@ export const causeOf = problem => known('synced_file.' + problem.key) ?? said(pr
 /**
  * translateCause returns the values of a message, with the cause "why" in the user's language.
  * @param {Record<string, any>} values
+ * @param {typeof causeOf} describe
  * @returns {Record<string, any>}
  */
-const translateCause = values => values.why ? { ...values, why: causeOf({ key: values.why_key, why: values.why }) } : values
+const translateCause = (values, describe) => values.why ? { ...values, why: describe({ key: values.why_key, why: values.why }) } : values
 
 // saidIn is like said for a field of an object, such as "problem", whose key is in "problem_key".
 // If the field is a list, it joins the texts. It returns '' if the field is empty.

@@ -162,7 +162,8 @@ func (plan *draftPlan) planAdmission(v View, as pinset.Admission) {
 	if n == 0 && plan.Before.Voters >= votersMax {
 		plan.addWarning("the group has %d voters, and takes no more: it waits as learner", plan.Before.Voters)
 	} else if n == 0 {
-		plan.addWarning("%d voters would be an even count: it waits as learner until another one is invited, or --force invites it", plan.Before.Voters+1)
+		plan.addWarning("it gets its vote when one more voter is invited, because %d voters survive no more failures than %d; with --force it does not wait",
+			plan.Before.Voters+1, plan.Before.Voters)
 	}
 	plan.After.Voters += n
 	plan.After.Up += n
@@ -171,7 +172,7 @@ func (plan *draftPlan) planAdmission(v View, as pinset.Admission) {
 func (plan *draftPlan) addVoterWarnings(v View) {
 	q := plan.After
 	if q.Voters%2 == 0 && q.Voters > 0 {
-		plan.addWarning("%d voters are an even count: no more of them may fail than of %d", q.Voters, q.Voters-1)
+		plan.addWarning("%d voters survive no more failures than %d, because more than half must be online", q.Voters, q.Voters-1)
 	}
 	if q.Voters < 3 {
 		plan.addWarning("with fewer than 3 voters none may fail")

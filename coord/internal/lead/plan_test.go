@@ -40,13 +40,13 @@ func TestPlanWarnsOfRisks(t *testing.T) {
 		unsafe   string // part of Plan.Unsafe
 		warnings string // parts of Plan.Warnings
 	}{
-		{"a live voter of three", "VVV", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 2, Up: 2}, 0, false, "one of the 2 remaining voters failed", "even count"},
+		{"a live voter of three", "VVV", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 2, Up: 2}, 0, false, "one of the 2 remaining voters failed", "2 voters survive no more failures than 1"},
 		{"a dead voter of three", "VVv", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 2, Up: 2}, 0, false, "", "fewer than 3"},
 		{"the last live one beside a dead one", "VVv", "ac", Proposal{Peer: "b"}, report.Quorum{Voters: 2, Up: 1}, 0, false, "1 of 2 voters would be up, and it takes 2", "voter c is down now"},
 		{"a live voter of three, whose vote another gets", "VVVW", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", ""},
 		{"a live voter of three, before the other has caught up", "VVVw", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 2, Up: 2}, 0, false, "one of the 2 remaining voters failed", ""},
 		{"a dead voter of three, whose vote another gets", "VVvW", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", ""},
-		{"a live voter of five", "VVVVV", "ab", Proposal{Peer: "e"}, report.Quorum{Voters: 4, Up: 4}, 1, false, "", "4 voters are an even count"},
+		{"a live voter of five", "VVVVV", "ab", Proposal{Peer: "e"}, report.Quorum{Voters: 4, Up: 4}, 1, false, "", "4 voters survive no more failures than 3"},
 		{"one of two", "VV", "ac", Proposal{Peer: "b"}, report.Quorum{Voters: 1, Up: 1}, 0, false, "", "fewer than 3"},
 		{"the only one", "V", "bc", Proposal{Peer: "a"}, report.Quorum{Voters: 0, Up: 0}, 0, true, "no voter would be left", ""},
 		{"the leader", "VVVVV", "bcd", Proposal{Peer: "a"}, report.Quorum{Voters: 4, Up: 4}, 1, true, "", ""},
@@ -56,8 +56,8 @@ func TestPlanWarnsOfRisks(t *testing.T) {
 		{"the role of one of two admins", "VVV", "ab", Proposal{Peer: "b", Role: pinset.RoleAdmin}, report.Quorum{Voters: 3, Up: 3}, 1, false, "one admin would be left", ""},
 		{"the role of the last admin", "VVV", "a", Proposal{Peer: "a", Role: pinset.RoleAdmin}, report.Quorum{Voters: 3, Up: 3}, 1, false, "without an admin", ""},
 		{"another role", "VVV", "ab", Proposal{Peer: "b", Role: pinset.RoleWriter}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", ""},
-		{"a second voter", "V", "a", Proposal{Admit: pinset.AsVoter}, report.Quorum{Voters: 1, Up: 1}, 0, false, "", "waits as learner until another one"},
-		{"a second voter at once", "V", "a", Proposal{Admit: pinset.AsVoterAtOnce}, report.Quorum{Voters: 2, Up: 2}, 0, false, "", "even count"},
+		{"a second voter", "V", "a", Proposal{Admit: pinset.AsVoter}, report.Quorum{Voters: 1, Up: 1}, 0, false, "", "gets its vote when one more voter is invited"},
+		{"a second voter at once", "V", "a", Proposal{Admit: pinset.AsVoterAtOnce}, report.Quorum{Voters: 2, Up: 2}, 0, false, "", "2 voters survive no more failures than 1"},
 		{"a third voter", "VW", "a", Proposal{Admit: pinset.AsVoter}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", ""},
 		{"a sixth voter", "VVVVV", "ab", Proposal{Admit: pinset.AsVoter}, report.Quorum{Voters: 5, Up: 5}, 2, false, "", "takes no more"},
 		{"a reader", "VVV", "ab", Proposal{Admit: pinset.AsReader}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", ""},
@@ -119,7 +119,7 @@ func TestNewVotesKeepTheCountOdd(t *testing.T) {
 
 func TestWaitingExplainsMissingVote(t *testing.T) {
 	for _, c := range []struct{ members, want string }{
-		{"VV", ""}, {"VL", ""}, {"VW", "2 voters would be an even count"}, {"VVW", "until it has caught up"},
+		{"VV", ""}, {"VL", ""}, {"VW", "until one more voter is invited"}, {"VVW", "until it has caught up"},
 		{"VWW", "until it has caught up"}, {"VVVVVW", "takes no more"},
 	} {
 		members, _ := membersOf(c.members)

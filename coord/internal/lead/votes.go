@@ -194,7 +194,7 @@ func ExplainWaiting(members []report.Member, m report.Member) string {
 	case m.AtOnce || n%2 == 1 || waiting > 1:
 		return "until it has caught up"
 	default:
-		return fmt.Sprintf("%d voters would be an even count, of which no more may fail than of %d: until another one is invited", n, voters)
+		return fmt.Sprintf("until one more voter is invited, because %d voters survive no more failures than %d", n, voters)
 	}
 }
 
