@@ -205,7 +205,11 @@ func (w *household) showAlbumToGuest(t *testing.T) {
 	ann.dropFiles("Link", ann.path("Album"))
 	ann.seesMatch("works once")
 	address, token, _ := strings.Cut(ann.readField("^http:"), "#")
-	w.bob.fill("Code, link or file name", address+"#A"+token[1:])
+	w.bob.fill("Code, link or file name", address+"#2345"+token[4:]) // it begins like a code
+	w.bob.press("Receive")
+	w.bob.sees("This link is for browsers.*")
+	w.bob.press("Cancel")
+	w.bob.fill("Code, link or file name", address)
 	awaitRefusal := w.bob.watch("This is the address of a web page.*")
 	w.bob.press("Receive")
 	awaitRefusal()

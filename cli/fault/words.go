@@ -2,6 +2,7 @@ package fault
 
 import (
 	"errors"
+	"runtime"
 
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -14,6 +15,9 @@ func (e *Error) explainTypedText(err error) {
 			e.Code, e.Kind = search.Code, search.Kind
 		}
 	}
+	if address, ok := errors.AsType[*report.WebAddressError](err); ok {
+		e.Hint = explainHowToOpen(address)
+	}
 	doubt, ok := errors.AsType[*report.DoubtError](err)
 	switch {
 	case !ok:
@@ -22,6 +26,17 @@ func (e *Error) explainTypedText(err error) {
 	default:
 		e.Hint = "ask its publisher for the link or the whole ID"
 	}
+}
+
+func explainHowToOpen(address *report.WebAddressError) string {
+	if address.Secret == "" {
+		return "open this address in a browser"
+	}
+	curl := "curl"
+	if runtime.GOOS == "windows" { // in PowerShell 5, curl is another command
+		curl = "curl.exe"
+	}
+	return "open it in a browser, or download its files with " + curl + " -fOJ " + QuoteForShell("http://x:"+address.Secret+"@"+address.Host+"/")
 }
 
 // HintForPath returns the hint for a request dir/inside, if dir is neither a device nor a shared folder.

@@ -49,6 +49,22 @@ var (
 	ErrIsGroupLink  = WithKey(errors.New("that is the link of a group, and not a file"), "error.is_group_link", nil)
 )
 
+// WebAddressError is returned for a web address that has neither a code nor a content ID. It matches ErrIsLink and
+// names.ErrBadWhat. Its text has no part of the address. It is for p2pshare itself, and may change.
+type WebAddressError struct {
+	// Host and Secret are set for a link http://HOST/#SECRET that a device serves to browsers. Host is an IP address, mostly with a port.
+	Host, Secret string
+}
+
+func (e *WebAddressError) Error() string {
+	if e.Secret != "" {
+		return "that is a link for browsers, which p2pshare can't open"
+	}
+	return "that is a web address, which p2pshare can't open"
+}
+
+func (e *WebAddressError) Unwrap() []error { return []error{ErrIsLink, names.ErrBadWhat} }
+
 // UnknownOwnerError is returned for a text FIRST/REST if FIRST is no contact, device or shared directory. It matches
 // names.ErrBadWhat.
 type UnknownOwnerError struct {

@@ -1,18 +1,19 @@
 package console
 
 import (
+	"errors"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/spf13/cobra"
 )
 
 // ExpectArgs returns a function that checks whether a command has between min and max arguments. A negative
@@ -67,6 +68,15 @@ func CheckNoSecretAmong(cmd *cobra.Command, args []string) error {
 					WithHint("type a code alone, with -o DIR for its folder; for files with such names, use --literal")
 			}
 		}
+	}
+	return nil
+}
+
+// RefuseWebAddress returns the error of get for a web address that only a browser opens, and nil for any other text.
+func RefuseWebAddress(text string) *fault.Error {
+	_, err := share.ParseTyped(text, share.InterpretOptions{})
+	if errors.As(err, new(*report.WebAddressError)) {
+		return fault.Of(err)
 	}
 	return nil
 }

@@ -42,8 +42,8 @@ func TestSecretsAreNotSearchedFor(t *testing.T) {
 		ann := w.addServer("ann")
 		link := w.capture(ann, "add --unlisted "+w.saveFile(ann, "a.txt", "a"), `p2pshare:\S+`)
 		for _, text := range []string{link, link[:len(link)-3], "see http://192.168.1.10:8080/#k3v9x2", "192.168.1.10:8080/#k3v9x2"} {
-			w.expect(ann, exitUsage, "find "+text, "is a link")
-			w.expect(ann, exitUsage, "find --literal "+text, "is a link")
+			w.expect(ann, exitUsage, "find "+text, "is a (link|web address)")
+			w.expect(ann, exitUsage, "find --literal "+text, "is a (link|web address)")
 		}
 		for _, line := range []string{"find 4821 guitar river lamp thanks", "find guitar river lamp 4821", "get guitar-river-lamp", "get guitar river lamp"} {
 			w.expect(ann, exitUsage, line, "code")

@@ -96,6 +96,9 @@ it replaces the other one; --force does that without asking. A text is printed.`
 
 // ReceiveCode downloads the offer that a code stands for. It runs receive CODE and get CODE.
 func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f DownloadFlags) (err error) {
+	if refusal := console.RefuseWebAddress(code); refusal != nil {
+		return refusal
+	}
 	if _, err := share.ParseCodeLink(code); err != nil {
 		return err
 	}

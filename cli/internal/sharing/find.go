@@ -43,6 +43,9 @@ says what. Without a result, the exit code is 7 if a device or pin was left out.
 		Example: "  p2pshare find report 2024\n  p2pshare find report -draft ext:pdf 'size:>1M'\n  p2pshare find '\"final report\"'",
 		Args:    console.ExpectArgs("a WORD", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if refusal := console.RefuseWebAddress(strings.Join(args, " ")); refusal != nil {
+				return refusal
+			}
 			req := control.FindRequest{Query: argsToQueryParts(args, without), Explain: explain, Literal: literal}
 			if _, err := share.ParseQuery(req.Query...); err != nil {
 				return err

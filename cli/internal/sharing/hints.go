@@ -27,8 +27,6 @@ func checkNameLinkOrID(cmd *cobra.Command, what string, literal bool) error {
 	switch word, command, refusal := api.FindGroupWord(what); {
 	case refusal != nil:
 		return refusal.WithHint("p2pshare group %s %s", command, word)
-	case strings.HasPrefix(what, "http://") || strings.HasPrefix(what, "https://"):
-		return console.WithHint(err, "open this address in a browser", fault.Usage)
 	case notHere == nil && cmd.Name() == "ls":
 		return console.WithHint(err, "that is not shared; p2pshare ls without an argument lists what is", fault.Usage)
 	case notHere == nil:

@@ -130,6 +130,12 @@ func (f *syncFlags) parseUndoTarget(cmd *cobra.Command, text string) error {
 
 // splitSyncArgs separates the code, which may be several arguments, from the directory. One of them may be missing.
 func splitSyncArgs(cmd *cobra.Command, args []string) (code, dir string, err error) {
+	if refusal := console.RefuseWebAddress(args[0]); refusal != nil && !console.IsDir(args[0]) {
+		if len(args) == 1 {
+			refusal.Code = fault.Failed // as for any other DIR that does not exist
+		}
+		return "", "", refusal
+	}
 	all, front, last := strings.Join(args, " "), strings.Join(args[:len(args)-1], " "), args[len(args)-1]
 	isCode := func(text string) bool {
 		link, err := share.ParseCodeLink(text)

@@ -3,7 +3,7 @@
 
 import { post } from './api.js'
 import { codeSearch } from './codes.js'
-import { $, act, alarm, remember } from './dom.js'
+import { $, act, alarm, ask, remember } from './dom.js'
 import { closeResults, offerToSearch, searchFor } from './find.js'
 import { here } from './here.js'
 import { offerToJoinGroup } from './invitations.js'
@@ -13,6 +13,7 @@ import { go } from './places.js'
 import { offerToJoin } from './syncing.js'
 import { setAlias, visible } from './text.js'
 import { get } from './transfers.js'
+import { said } from './words.js'
 
 const search = codeSearch($('get').what, $('received'),
   { looking: t.lookingForSender, dht: t.stillLooking, dialling: t.reachingSender, elsewhere: t.senderElsewhere, cancel: t.cancelReceiving }, receive)
@@ -37,10 +38,11 @@ export function start() {
         if (await offerToJoinGroup(what)) field.value = ''
         return
       }
+      if (error.key === 'error.is_browser_link') return offerToOpen(error)
+      if (error.key === 'error.is_web_address') throw error
       const mayBeCode = error.key === 'error.is_code' || error.reason === 'usage' && /^(\S+#)?\d{4,6}(\D|$)/.test(what)
-      const isWebAddress = error.kind === 'bad_what' && /^https?:\/\//i.test(what)
       if (!mayBeCode && error.key === 'error.may_be_code') return offerToSearch(what, error)
-      if (!mayBeCode) throw isWebAddress ? new Error(t.isWebAddress) : error
+      if (!mayBeCode) throw error
       closeResults()
       take().catch(alarm) // not awaited, because the next click may cancel it
       return
@@ -58,6 +60,16 @@ export function prefill(text) {
   go('send')
   $('get').what.value = text
   $('get').what.focus()
+}
+
+/**
+ * offerToOpen opens a link for browsers in a new tab. It asks first, because browsers open a tab only right after a click.
+ * @param {{values: {link: string}}} refusal
+ */
+async function offerToOpen(refusal) {
+  const openTab = () => window.open(refusal.values.link, '_blank', 'noopener,noreferrer')
+  const isOpened = await ask(t.browserLink, said(refusal), t.open, openTab)
+  if (isOpened) $('get').what.value = ''
 }
 
 // take searches for the sender with the code in the field.

@@ -1,6 +1,7 @@
 package words
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -48,6 +49,8 @@ func findLocalPath(path string) string {
 func parseUnlessSecret(text string) (w names.What, inside string, err error) {
 	w, inside, err = splitOffPath(text)
 	switch secret := names.FindSecret(text); {
+	case secret == names.SecretLink && w.ID.IsZero():
+		return w, inside, cmp.Or(refuseWebAddress(text), err)
 	case secret == "", secret == names.SecretLink:
 	case secret.MayBeName(): // Interpret looks whether it is a name
 	case secret == names.SecretPhrase && !w.ID.IsZero(): // the words are a message around a link, and are not searched for

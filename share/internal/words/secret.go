@@ -1,6 +1,7 @@
 package words
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -25,7 +26,13 @@ var refusals = map[names.Secret]error{
 }
 
 // CheckSearchable implements the function of that name in package share.
-func CheckSearchable(text string) error { return refusals[names.FindSecret(text)] }
+func CheckSearchable(text string) error {
+	secret := names.FindSecret(text)
+	if secret == names.SecretLink {
+		return cmp.Or(refuseWebAddress(text), refusals[secret])
+	}
+	return refusals[secret]
+}
 
 func isSecretError(err error) bool {
 	return errors.Is(err, report.ErrIsCode) || errors.Is(err, report.ErrIsSecret)
