@@ -89,6 +89,38 @@ func NoteNewOffers(con *console.Console, s *config.Settings, library *share.Libr
 	return waiting
 }
 
+const needsPeerNote = "it is downloaded while p2pshare runs: start p2pshare daemon, or p2pshare receive"
+
+// AcceptWaitingOffers accepts the offers of a sender that wait for an answer. If one can't be accepted, a note has its command.
+func AcceptWaitingOffers(ctx context.Context, con *console.Console, use *connect.Session, sender peer.ID) error {
+	var waiting []share.Offer
+	for o, err := range use.Inbox(ctx, false) {
+		if err != nil {
+			return err
+		}
+		if o.From == sender && o.State == share.OfferWaiting {
+			waiting = append(waiting, o)
+		}
+	}
+	for _, o := range waiting {
+		changed, err := use.ChangeInbox(ctx, "accept", offers.InboxRequest{ID: o.ID})
+		switch {
+		case err != nil:
+			con.PrintNote("%s was not accepted: %s; to try again, run p2pshare inbox accept %s", offerText(o), fault.Of(err).Message, o.ID)
+		case o.Count == 0:
+			con.PrintNote("accepted what was waiting: %s", offerText(o))
+		case use.Own != nil:
+			con.PrintNote("accepted what was waiting: %s; "+needsPeerNote, offerText(o))
+		default:
+			con.PrintNote("accepted what was waiting: %s, into %s", offerText(o), share.Escape(changed.Dir))
+		}
+		if err == nil {
+			printReceivedText(con, changed.Text)
+		}
+	}
+	return nil
+}
+
 func runInboxAccept(con *console.Console, cmd *cobra.Command, ids []string, req offers.InboxRequest) (err error) {
 	if req.Dir != "" {
 		if req.Dir, err = console.AbsolutePath(req.Dir); err != nil {
@@ -102,7 +134,7 @@ func runInboxAccept(con *console.Console, cmd *cobra.Command, ids []string, req 
 			return nil, err
 		}
 		if use.Own != nil {
-			con.PrintNote("it is downloaded while p2pshare runs: start p2pshare daemon, or p2pshare receive")
+			con.PrintNote(needsPeerNote)
 		}
 		printReceivedText(con, changed.Text)
 		return changed, nil

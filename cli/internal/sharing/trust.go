@@ -17,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/cli/internal/sending"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -67,8 +68,10 @@ Your contacts are in the file trust.txt in the data directory. You can edit it.`
 				req.Accept = &accept
 			}
 			switch {
-			case (named || setsAccept) == hasName:
-				return console.UsageError(cmd, "trust needs either DEVICE --as CONTACT or DEVICE/NAME")
+			case hasName && (named || setsAccept):
+				return console.UsageError(cmd, "--as and --accept go with a DEVICE, not with DEVICE/NAME")
+			case hasName && name == "":
+				return console.UsageError(cmd, "DEVICE/NAME needs a name after the slash")
 			case named && petname == "":
 				return console.UsageError(cmd, "--as needs a name")
 			}
@@ -148,49 +151,68 @@ func changeTrust(con *console.Console, cmd *cobra.Command, op string, req contro
 		}
 	}
 	trust := share.ReadTrust(s.Home)
+	var device peer.ID
 	switch op {
 	case "trust", "untrust":
-		_, err = trust.ParsePublisher(req.Who)
+		device, err = trust.ParsePublisher(req.Who)
 	case "block", "unblock":
 		_, _, err = trust.ParseBlocked(req.What)
 	}
 	if err == nil && req.Petname != "" {
 		_, err = share.ParsePetname(req.Petname)
-	} else if err == nil && (op == "trust" && req.Accept == nil || op == "forget") {
+	} else if err == nil && (req.Name != "" || op == "forget") {
 		_, err = share.ParseName(req.Name)
 	}
 	if err != nil {
 		return err
 	}
-	return connect.RunCommand(con, cmd, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
+	need := connect.NeedHome
+	takesOwnName := op == "trust" && lacksContactName(req, trust.Petname(device) != "")
+	if takesOwnName {
+		need = connect.NeedStore // for the names of the groups
+	}
+	return connect.RunCommand(con, cmd, need, func(ctx context.Context, use *connect.Session) (err error) {
+		if takesOwnName {
+			req.Petname, err = chooseContactName(ctx, con, use, device, req.Accept != nil)
+			if err != nil {
+				return err
+			}
+		}
 		done, err := use.ChangeNames(ctx, op, req)
 		if err != nil {
 			return err
 		}
-		if con.JSON {
-			con.EmitJSON(done)
-			return nil
-		}
-		if req.Accept == nil || req.Petname != "" {
-			con.PrintRows(trustChangeLine(done))
-		}
-		if req.Accept != nil {
-			con.PrintRows(acceptChangeLine(con.Devices().PetnameOrName(done.Peer), *req.Accept))
-		}
-		if req.Petname != "" {
-			con.NotePeerWords("p2pshare id on that device must show these words: %s", done.Peer)
-		}
-		if op == "untrust" {
-			noteSharesFor(ctx, con, use, done.Peer)
-		}
-		if done.Mixed != "" {
-			con.PrintNote("warning: the name mixes %s letters, and may look like another", done.Mixed)
-		}
-		if done.Like != "" {
-			con.PrintNote("warning: the name %s", human.LookalikeWarning(done.Like))
+		printTrustChange(ctx, con, use, req, done)
+		if req.Accept != nil && *req.Accept {
+			return sending.AcceptWaitingOffers(ctx, con, use, device)
 		}
 		return nil
 	})
+}
+
+func printTrustChange(ctx context.Context, con *console.Console, use *connect.Session, req control.NamesRequest, done *control.NamesChanged) {
+	if con.JSON {
+		con.EmitJSON(done)
+		return
+	}
+	if req.Accept == nil || req.Petname != "" {
+		con.PrintRows(trustChangeLine(done))
+	}
+	if req.Accept != nil {
+		con.PrintRows(acceptChangeLine(con.Devices().PetnameOrName(done.Peer), *req.Accept))
+	}
+	if req.Petname != "" {
+		con.NotePeerWords("p2pshare id on that device must show these words: %s", done.Peer)
+	}
+	if done.Op == "untrust" {
+		noteSharesFor(ctx, con, use, done.Peer)
+	}
+	if done.Mixed != "" {
+		con.PrintNote("warning: the name mixes %s letters, and may look like another", done.Mixed)
+	}
+	if done.Like != "" {
+		con.PrintNote("warning: the name %s", human.LookalikeWarning(done.Like))
+	}
 }
 
 // noteSharesFor tells the user that shares for a former contact stay open, because they are for its device ID.
