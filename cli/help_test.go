@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"regexp"
 	"slices"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/cli/internal/sharing"
 )
 
 // TestHelpListsEachCommandOnce parses the help as scripts do.
@@ -65,12 +67,10 @@ func TestFirstScreenFitsASmallTerminal(t *testing.T) {
 func TestHelpFitsEightyColumns(t *testing.T) {
 	texts := map[string]string{"": runCommand(t), "help --all": runCommand(t, "help", "--all"), "help manual": runCommand(t, "help", "manual"),
 		"help settings": runCommand(t, "help", "settings")}
-	visitCommands(newRootCommand(new(console.Console)), func(cmd *cobra.Command) {
-		if cmd.HasParent() && !cmd.Hidden {
-			words := commandWords(cmd) // help takes two of them at most, so a third one precedes it, as in "group help plan leave"
-			texts[cmd.CommandPath()] = runCommand(t, slices.Insert(words, max(0, len(words)-2), "help")...)
-		}
-	})
+	for _, cmd := range listVisibleCommands() {
+		texts["help of "+cmd.CommandPath()] = runCommandOn(t, "help", cmd)
+		texts[cmd.CommandPath()+" --help"] = runShortHelp(t, cmd)
+	}
 	for what, text := range texts {
 		for line := range strings.Lines(text) {
 			if line = strings.TrimSuffix(line, "\n"); utf8.RuneCountInString(line) > human.ScreenColumns {
@@ -80,25 +80,165 @@ func TestHelpFitsEightyColumns(t *testing.T) {
 	}
 }
 
-// COMMAND --help must show only the command's own flags, and help COMMAND all flags.
-func TestShortHelpOmitsSettings(t *testing.T) {
-	for _, command := range []string{"add", "get", "send"} {
-		short, whole := runCommand(t, command, "--help"), runCommand(t, "help", command)
-		if flags := strings.Count(short, "  --"); flags > 18 {
-			t.Errorf("%s --help shows %d flags", command, flags)
+func TestShortHelpFitsAScreenAndLeadsToTheFullHelp(t *testing.T) {
+	const linesMax, examplesMax = 30, 3
+	for _, cmd := range listVisibleCommands() {
+		text := runShortHelp(t, cmd)
+		if lines := strings.Count(text, "\n"); lines > linesMax {
+			t.Errorf("%d lines, want at most %d; shorten the first paragraph, or edit commonFlags:\n%s", lines, linesMax, text)
 		}
-		for _, f := range []string{"  --max-up RATE", "  --no-lan ", "  --json "} {
-			if strings.Contains(short, f) || !strings.Contains(whole, f) {
-				t.Errorf("%s: %q is in the short help, or not in the whole one", command, f)
+		if examples := countExamples(text); examples > examplesMax {
+			t.Errorf("%d examples, want at most %d:\n%s", examples, examplesMax, text)
+		}
+		pointer := ": p2pshare help " + strings.Join(commandWords(cmd), " ") + "\n"
+		if !strings.HasPrefix(text, cmd.Short) || !strings.HasSuffix(text, pointer) {
+			t.Errorf("want the purpose first, and %q last:\n%s", pointer, text)
+		}
+	}
+}
+
+func TestEverydayCommandsHaveExamples(t *testing.T) {
+	for want, commands := range map[int][]string{
+		3: {"send", "receive", "add", "get", "ls", "rm", "find", "lan", "sync", "pin", "pins", "trust", "block",
+			"group", "group create", "group invite", "group join", "group leave",
+			"ui", "daemon", "status", "transfers", "config", "doctor", "bootstrap"},
+		2: {"group status"},
+		1: {"stop", "uninstall"},
+	} {
+		for _, command := range commands {
+			text := runCommand(t, strings.Fields(command+" --help")...)
+			if got := countExamples(text); got != want {
+				t.Errorf("%s --help has %d examples, want %d", command, got, want)
 			}
 		}
-		if !strings.Contains(short, "p2pshare help settings") || !strings.Contains(short, "  --internet ") {
-			t.Errorf("%s --help has neither --internet nor the way to the other settings:\n%s", command, short)
+	}
+}
+
+func countExamples(help string) int {
+	_, rest, _ := strings.Cut(help, "\nExamples:")
+	examples, _, _ := strings.Cut(rest, "\n\n")
+	return strings.Count(examples, "\n")
+}
+
+func TestShortHelpHasOnlyCommonFlags(t *testing.T) {
+	for command, common := range map[string]string{"add": "--watch", "get": "--max-down", "send": "--max-up"} {
+		text := runCommand(t, command, "--help")
+		for name, want := range map[string]bool{common: true, "--internet": true, "--no-lan": false, "--json": false} {
+			if got := strings.Contains(text, "  "+name+" "); got != want {
+				t.Errorf("%s --help lists %s: %v, want %v", command, name, got, want)
+			}
 		}
 	}
 	if settings := runCommand(t, "help", "settings"); !strings.Contains(settings, "  --relay-daily SIZE") || !strings.Contains(settings, "  --log-file FILE") {
 		t.Errorf("help settings lacks settings:\n%s", settings)
 	}
+}
+
+func TestShortHelpTeachesOneWay(t *testing.T) {
+	secondWays := []string{"serve-link", "p2pshare inbox", "p2pshare limits", "p2pshare peers", "--ipfs", "--copies"}
+	for _, cmd := range listVisibleCommands() {
+		text := runShortHelp(t, cmd)
+		for _, way := range secondWays {
+			isOwnHelp := strings.Contains(cmd.CommandPath(), way)
+			if strings.Contains(text, way) && !isOwnHelp {
+				t.Errorf("%s --help mentions %s", cmd.CommandPath(), way)
+			}
+		}
+	}
+}
+
+func TestFullHelpManPageAndCompletionHaveEverything(t *testing.T) {
+	flagRow := regexp.MustCompile(`(?m)^(?:\.B)? {0,6}(?:-\w, )?--([a-z-]+)`)
+	roffToText := strings.NewReplacer(`\-`, "-", `\(aq`, "'", `\(ti`, "~", `\e`, `\`, `\&`, "", "\n.PP\n", "\n")
+	for _, cmd := range listVisibleCommands() {
+		texts := map[string]string{
+			"help": runCommandOn(t, "help", cmd),
+			"man":  roffToText.Replace(runCommandOn(t, "man", cmd)),
+		}
+		for where, text := range texts {
+			if !containsWords(text, cmd.Long) || !containsWords(text, cmd.Example) {
+				t.Errorf("%s lacks a part of the description or an example:\n%s", where, text)
+			}
+		}
+		texts["completion"] = runCommandOn(t, cobra.ShellCompRequestCmd, cmd, "--")
+		cmd.LocalFlags() // adds the flags of its parents
+		for where, text := range texts {
+			listed := map[string]bool{}
+			for _, row := range flagRow.FindAllStringSubmatch(text, -1) {
+				listed[row[1]] = true
+			}
+			cmd.Flags().VisitAll(func(f *pflag.Flag) {
+				if !f.Hidden && !listed[f.Name] {
+					t.Errorf("%s of %s lacks --%s", where, cmd.CommandPath(), f.Name)
+				}
+			})
+		}
+	}
+}
+
+func TestExamplesParse(t *testing.T) {
+	for _, cmd := range listVisibleCommands() {
+		for example := range strings.Lines(cmd.Example) {
+			if err := parseExample(example); err != nil {
+				t.Errorf("%s: %v", strings.TrimSpace(example), err)
+			}
+		}
+	}
+	for _, wrong := range []string{"send a", "p2pshare sned a", "p2pshare send a --too b", "p2pshare send a --expire soon", "p2pshare pin # a"} {
+		if parseExample(wrong) == nil {
+			t.Errorf("%s is accepted", wrong)
+		}
+	}
+}
+
+var (
+	exampleCall = regexp.MustCompile(`p2pshare ((?:'[^']*'|[^|>#)])*)`) // up to a comment or an operator of the shell
+	exampleWord = regexp.MustCompile(`'[^']*'|\S+`)
+)
+
+// parseExample checks the command, the flags and the number of arguments in a line for a shell. It does not run the command.
+func parseExample(line string) error {
+	call := exampleCall.FindStringSubmatch(line)
+	if call == nil {
+		return errors.New("the line does not call p2pshare")
+	}
+	var args []string
+	for _, word := range exampleWord.FindAllString(call[1], -1) {
+		args = append(args, strings.Trim(word, "'"))
+	}
+	root := newRootCommand(new(console.Console))
+	root.InitDefaultHelpCmd()
+	cmd, rest, err := root.Find(sharing.RewriteExcludedWords(root, args))
+	if err != nil {
+		return err
+	}
+	if err := cmd.ParseFlags(rest); err != nil {
+		return err
+	}
+	return cmd.ValidateArgs(cmd.Flags().Args())
+}
+
+// listVisibleCommands returns all commands and subcommands that help lists.
+func listVisibleCommands() (all []*cobra.Command) {
+	root := newRootCommand(new(console.Console))
+	root.InitDefaultHelpCmd()
+	visitCommands(root, func(cmd *cobra.Command) {
+		if cmd.HasParent() && !cmd.Hidden {
+			all = append(all, cmd)
+		}
+	})
+	return all
+}
+
+func runShortHelp(t *testing.T, cmd *cobra.Command) string {
+	t.Helper()
+	return runCommand(t, append(commandWords(cmd), "--help")...)
+}
+
+// runCommandOn runs a command such as man, whose arguments are the words of topic.
+func runCommandOn(t *testing.T, command string, topic *cobra.Command, more ...string) string {
+	t.Helper()
+	return runCommand(t, slices.Concat([]string{command}, commandWords(topic), more)...)
 }
 
 func TestFlagsOfEarlierProgramsAreAccepted(t *testing.T) {

@@ -27,8 +27,10 @@ func Command(con *console.Console, afterJoin AfterJoin) *cobra.Command {
 		Long: `A setting comes from its flag, otherwise from its environment variable, otherwise
 from config.toml in the data directory. Without any of them it has its default. With
 KEYs the command explains these settings; with -q it prints only their values.`,
-		Example: "  p2pshare config\n  p2pshare config max_up scrub\n  p2pshare config set max_up 10M",
-		Args:    console.ExpectArgs("KEYs of settings", 0, -1),
+		Example: `  p2pshare config                 # list the settings
+  p2pshare config max_up          # explain one
+  p2pshare config set max_up 10M  # limit the upload rate`,
+		Args: console.ExpectArgs("KEYs of settings", 0, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			isGet := len(args) > 1 && args[0] == "get"       // scripts read its lines, so they end with the origin of the value
 			if isGet || len(args) > 1 && args[0] == "show" { // accept these words, because git config has them
@@ -80,7 +82,6 @@ KEYs the command explains these settings; with -q it prints only their values.`,
 		},
 	}
 	AddDaemonAndRelayFlags(cmd)
-	HideFlags(cmd)
 	cmd.AddCommand(setCommand(con, afterJoin), unsetCommand(con), applyCommand(con))
 	return cmd
 }

@@ -8,10 +8,9 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 )
 
-// AddNetworkFlags adds the flags for running a peer. The help of cmd shows only the common ones, and those with the given keys.
-func AddNetworkFlags(cmd *cobra.Command, shown ...string) {
+// AddNetworkFlags adds the flags for running a peer to cmd.
+func AddNetworkFlags(cmd *cobra.Command) {
 	addSettingFlagsExcept(cmd, slices.Concat(DaemonKeys, RelayKeys))
-	HideFlags(cmd, append(shown, "bootstrap", "peer", "internet")...)
 }
 
 // AddDaemonFlags adds the flags for running a daemon to cmd, without the flags for a relay.
@@ -34,15 +33,6 @@ func addSettingFlagsExcept(cmd *cobra.Command, without []string) {
 	}
 }
 
-// HideFlags hides the flags of the settings from COMMAND --help, except for those with the given keys.
-func HideFlags(cmd *cobra.Command, except ...string) {
-	for _, s := range settingTable {
-		if f := cmd.Flags().Lookup(s.flagName()); f != nil && f.Usage == s.usage && !slices.Contains(except, s.key) {
-			console.HideRareFlags(cmd, f.Name)
-		}
-	}
-}
-
 // AddHiddenBoolFlags adds the flags of the boolean settings to root, as hidden flags. Otherwise cobra would treat "daemon"
 // in "p2pshare --ipfs daemon" as the value of --ipfs, not as the command.
 func AddHiddenBoolFlags(root *cobra.Command) {
@@ -59,7 +49,7 @@ func AddPartialOKFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool("partial-ok", false, "exit with 0 instead of 12 if only some files failed")
 }
 
-// AddObsoleteSyncFlag adds the flag --sync, which scripts for earlier versions may use.
+// AddObsoleteSyncFlag adds the flag --sync, which scripts for earlier releases may use.
 func AddObsoleteSyncFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool("sync", false, "no effect: downloads are always written to the disk")
 }

@@ -61,19 +61,6 @@ func ValueIfFlagSet[T any](cmd *cobra.Command, flag string, value *T) *T {
 	return nil
 }
 
-// rareFlag is the annotation of flags that p2pshare help COMMAND shows, but COMMAND --help does not.
-const rareFlag = "rare"
-
-// HideRareFlags hides flags from the output of COMMAND --help. They still work, and shells still complete them.
-func HideRareFlags(cmd *cobra.Command, names ...string) {
-	for _, name := range names {
-		cmd.Flags().Lookup(name).Annotations = map[string][]string{rareFlag: {}}
-	}
-}
-
-// IsRareFlag reports whether HideRareFlags has marked a flag.
-func IsRareFlag(f *pflag.Flag) bool { return f.Annotations[rareFlag] != nil }
-
 // ExpandHomeInPathFlags applies ExpandHome to each flag whose usage calls its value DIR, FILE or PATH.
 func (c *Console) ExpandHomeInPathFlags(cmd *cobra.Command) (err error) {
 	expand := func(text *string) {

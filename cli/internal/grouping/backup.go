@@ -20,8 +20,8 @@ func backupCommand(con *console.Console) *cobra.Command {
 		Use:   "backup FILE",
 		Short: "Save the state of a group in a file",
 		Long: `The backup contains everything that the group has agreed on, with a checksum and
-this device's signature. Without a quorum it contains what this member knows. There
-is no secret in it, but whoever can read it can read all names.`,
+this device's signature. Without a quorum it contains what this member knows.
+There is no secret in it, but it shows all names.`,
 		Args: console.ExpectArgs("a FILE", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if req.File, err = console.AbsolutePath(args[0]); err != nil {

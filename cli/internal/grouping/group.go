@@ -31,9 +31,11 @@ func GroupCommand(con *console.Console) *cobra.Command {
 		Long: `The members of a group keep copies of the files that you pin, so that these stay
 available while you are offline. Each member runs a daemon; the commands offer to
 start it.`,
-		Example: "  p2pshare group create office\n  p2pshare group invite\n  p2pshare group join TOKEN\n  p2pshare pin report.pdf",
-		Args:    console.RejectUnknownSubcommand,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Example: `  p2pshare group create office  # on the first device
+  p2pshare group invite         # print the line to type on another device
+  p2pshare pin report.pdf       # let the members keep copies`,
+		Args: console.RejectUnknownSubcommand,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
 		createCommand(con), inviteCommand(con), joinCommand(con), statusCommand(con),
@@ -88,6 +90,9 @@ func createCommand(con *console.Console) *cobra.Command {
 		Short: "Create a group with this device as its admin and first voter",
 		Long: `It prints a recovery key once, and stores it nowhere: write it down, and keep it
 away from the members' disks.`,
+		Example: `  p2pshare group create office
+  p2pshare group create office --capacity 200G  # limit the copies here
+  p2pshare group create office --no-store       # keep no copies here`,
 		Args: console.ExpectArgs("a NAME", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			noteZeroGrace(con, cmd, grace)
@@ -105,9 +110,15 @@ func joinCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "join TOKEN",
 		Short: "Join a group with an invitation",
-		Long: `The device joins without a vote. A voter gets its vote when it has caught up and the
+		Long: `TOKEN is the invitation that p2pshare group invite has printed on an admin's
+device.
+
+The device joins without a vote. A voter gets its vote when it has caught up and the
 number of votes stays odd: 1, 3 or 5. With an invitation made by invite --force it
 does not wait for that.`,
+		Example: `  p2pshare group join TOKEN
+  p2pshare group join TOKEN --capacity 200G  # limit the copies here
+  p2pshare group join TOKEN --no-store       # keep no copies here`,
 		Args: console.ExpectArgs("a TOKEN", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			args[0] = strings.TrimSpace(strings.TrimPrefix(args[0], "\ufeff")) // some editors add a byte order mark
@@ -129,7 +140,11 @@ func inviteCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "invite",
 		Short: "Create an invitation that works once",
-		Args:  console.ExpectArgs("", 0, 0),
+		Long:  `It prints the line to type on the device that joins.`,
+		Example: `  p2pshare group invite
+  p2pshare group invite --ttl 3d        # valid for three days
+  p2pshare group invite --role storage  # for a device that keeps copies`,
+		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if ttl <= 0 {
 				return console.UsageError(cmd, "--ttl must be more than 0")
@@ -287,9 +302,9 @@ func setCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set",
 		Short: "Change the grace time, or what this device contributes",
-		Long: `The grace time is the group's, and only an admin can change it. The other settings
-are this device's own: its capacity, its zone, and whether it keeps copies. Copies
-that it is to keep no longer are first made on other members.`,
+		Long: `The grace time is the group's, and only an admin can change it. The other
+settings are this device's own: its capacity, its zone, and whether it keeps
+copies. Copies that it gives up are first made on other members.`,
 		Example: "  p2pshare group set --grace 1h\n  p2pshare group set --capacity 200G",
 		Args:    console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -324,6 +339,9 @@ p2pshare group set --no-store=false to stay.
 
 Your pins stay. But when another device replaces one, your version no longer
 stays pinned under a second name.`,
+		Example: `  p2pshare group plan leave     # only show what would change
+  p2pshare group leave --drain  # first move the copies to other members
+  p2pshare group leave`,
 		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !req.Drain {

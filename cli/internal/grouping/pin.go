@@ -32,24 +32,32 @@ func PinCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "pin WHAT",
 		Short: "Let the group keep copies of a file, under its name",
-		Long: `WHAT is, in this order: a path that exists, a share that you have added, a name or ID
-from p2pshare pins, a download, or a name to search for. A file on this device is pinned
-as it is now, with its mode and time. Only the group finds it by its name, unless you
-also share it. Members that are to keep a copy download it from here and from each
-other. Keep the file until they have it: --wait waits for that. Other members
-download it with p2pshare get @GROUP/NAME.
+		Long: `WHAT is a path, a name or an ID. Keep your file until the members have their
+copies. They download it with p2pshare get @GROUP/NAME.
+
+WHAT is, in this order: a path that exists, a share that you have added, a name
+or ID from p2pshare pins, a download, or a name to search for. A file on this
+device is pinned as it is now, with its mode and time. Only the group finds it
+by its name, unless you also share it. The members that keep a copy download it
+from here and from each other.
 
 To keep something longer or in more copies, pin it again. A shorter time or fewer
 copies need --replace.
 
 With - as WHAT, each line of standard input is a WHAT; to pin a program's
-output, save it as a file first. What can't be pinned is reported, everything
-else is pinned, and the exit code is that of the first error.
+output, save it as a file first. Lines that fail are reported, the others are
+pinned, and the exit code is that of the first error.
 
-With --sealed, members store the file without being able to read it or its name. Only
-this device, devices named with --reader and the owner of the recovery phrase can open it.`,
-		Example: "  p2pshare pin report.pdf --wait\n  p2pshare pin photos --replicas all --expire 30d\n  p2pshare pin report.pdf --replace\n  p2pshare pin taxes --sealed --recovery-file recovery.txt\n  find . -name '*.pdf' | p2pshare pin -",
-		Args:    console.ExpectArgs("a WHAT", 1, 1),
+With --sealed, the file and its name are encrypted, so members can't read them.
+Only this device, devices named with --reader and the owner of the recovery
+phrase can open it.`,
+		Example: `  p2pshare pin report.pdf --wait     # return when the copies exist
+  p2pshare pin report.pdf --replace  # pin a new version
+  p2pshare pin taxes --sealed        # encrypt it first
+  p2pshare pin photos --replicas all --expire 30d
+  p2pshare pin taxes --sealed --recovery-file recovery.txt
+  find . -name '*.pdf' | p2pshare pin -`,
+		Args: console.ExpectArgs("a WHAT", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if req.Copies > 0 {
 				req.Wait = true
@@ -87,19 +95,18 @@ this device, devices named with --reader and the owner of the recovery phrase ca
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&replicas, "replicas", "", "how many copies the group keeps, `N` or all for one on every member (default 3)")
-	flags.BoolVar(&req.Wait, "wait", false, "wait until the copies are there and verified")
-	flags.IntVar(&req.Copies, "copies", 0, "wait only until `K` copies are there and verified")
+	flags.StringVar(&replicas, "replicas", "", "keep `N` copies, or all for one on every member (default 3)")
+	flags.BoolVar(&req.Wait, "wait", false, "wait until the copies are made and verified")
+	flags.IntVar(&req.Copies, "copies", 0, "like --wait, but only for the first `K` copies")
 	flags.BoolVar(&req.Hidden, "hidden", false, "include hidden files, also in later versions")
 	flags.BoolVar(&req.Adopt, "adopt", false, "count the file that this device shares as its copy")
 	flags.BoolVar(&req.Replace, "replace", false, "pin it even if the name means another file in the group")
 	flags.BoolVar(&req.AllowEmpty, "allow-empty", false, "with --replace: let a folder without files replace one with files")
-	console.AddSpanFlag(cmd, &expire, "expire", "unpin it after this `SPAN`, for example 12h or 30d; if a file has several names, the longest counts")
+	console.AddSpanFlag(cmd, &expire, "expire", "unpin it after this `SPAN`, such as 12h or 30d")
 	flags.BoolVar(&req.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
 	addGroupFlag(cmd, &req.Group)
 	sealed.addFlagsTo(cmd)
 	config.AddPartialOKFlag(cmd)
-	console.HideRareFlags(cmd, "partial-ok", "allow-empty")
 	return cmd
 }
 

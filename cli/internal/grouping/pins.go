@@ -29,7 +29,11 @@ func PinsCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "pins [NAME]",
 		Short: "List what the group has pinned, and the state of the copies",
-		Long: `  ok 3/3        all copies are there and verified
+		Long: `Each pin has a state such as "ok 3/3", which means that all three copies are
+verified. With NAME it lists the versions of that pin, and the members that have
+each.
+
+  ok 3/3        all copies are verified
   copying 62 %  copies are being made
   only 2/3      copies are missing, and none is being made: a member is offline,
                 its disk fails, or the group has too few members;
@@ -40,10 +44,12 @@ func PinsCommand(con *console.Console) *cobra.Command {
                 in a pipe and with -v, this is called unknown
 
 The list is sorted by name, a very long one in parts of about 10,000 lines.
-With NAME it lists the versions of that pin, and the members that have each.
 
 Without a quorum it prints a note and the last known state. --fresh refuses that,
 and --stale does not ask the other members.`,
+		Example: `  p2pshare pins             # all pins
+  p2pshare pins report.pdf  # the versions of one pin
+  p2pshare pins --explain   # which members keep the copies`,
 		Args: console.ExpectArgs("at most one NAME", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {

@@ -31,9 +31,9 @@ type sealFlags struct {
 }
 
 func (f *sealFlags) addFlagsTo(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.on, "sealed", false, "encrypt it, so that members can't read what they store")
+	cmd.Flags().BoolVar(&f.on, "sealed", false, "encrypt it, so that members can't read it")
 	console.AddListFlag(cmd, &f.readers, "reader", "let only this `DEVICE` and your own open it: a device ID or a contact (repeatable: name all readers; none: only your own; default: as before)")
-	cmd.Flags().StringVar(&f.recoveryFile, "recovery-file", "", "save the recovery phrase for sealed files in `FILE`, or use the one that FILE has")
+	cmd.Flags().StringVar(&f.recoveryFile, "recovery-file", "", "save the recovery phrase of --sealed in `FILE`, or use the one that FILE has")
 }
 
 func (f *sealFlags) isGiven() bool { return f.on || len(f.readers) > 0 || f.recoveryFile != "" }

@@ -26,7 +26,7 @@ type sealedRestoreFlags struct {
 }
 
 func (r *sealedRestoreFlags) addFlagsTo(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&r.on, "sealed", false, "download your sealed files with their recovery phrase")
+	cmd.Flags().BoolVar(&r.on, "sealed", false, "download your encrypted pins with their recovery phrase")
 	cmd.Flags().BoolVar(&r.check, "check", false, "with --sealed: download and verify everything, but save nothing")
 	cmd.Flags().StringVarP(&r.dir, "output", "o", "", "with --sealed: save the files in `DIR` (default: the current folder)")
 	console.AddAtFlag(cmd, "with --sealed: restore each file or folder")

@@ -24,7 +24,9 @@ func statusCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show each group: who is online, and whether it works",
-		Args:  console.ExpectArgs("", 0, 0),
+		Example: `  p2pshare group status                 # all groups of this device
+  p2pshare group status --group office  # one of them`,
+		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
 				defer printDeviceProblems(ctx, con, use)

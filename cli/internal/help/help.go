@@ -1,8 +1,8 @@
 // Package help explains the commands: it has the commands help, man and completion, and answers a shell that completes
 // a line. It takes the texts from the commands themselves and from package manual, and imports no other command.
 //
-// A new command needs an entry in commandGroups in this file. If the daemon can suggest its arguments, it also gets a row in
-// complete.go.
+// A new command needs an entry in commandGroups in this file. If it has many flags, it gets a row in command.go, and if the
+// daemon can suggest its arguments, one in complete.go.
 package help
 
 import (
@@ -29,7 +29,7 @@ func AddTo(con *console.Console, root *cobra.Command) {
 	})
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
 		if cmd.HasParent() {
-			writeHelp(cmd.OutOrStdout(), con, cmd, false)
+			writeShortHelp(cmd.OutOrStdout(), con, cmd)
 			return
 		}
 		fmt.Fprint(cmd.OutOrStdout(), con.OutStyle().Commands(firstScreen))
@@ -54,7 +54,7 @@ func helpCommand(con *console.Console) *cobra.Command {
 		Long: `Without arguments it lists the commands. p2pshare help manual lists the pages of
 the manual, and p2pshare help settings the settings. If a page has the
 name of a command, p2pshare help manual PAGE shows the page.`,
-		Args: console.ExpectArgs("[COMMAND [SUBCOMMAND]]", 0, 2),
+		Args: console.ExpectArgs("[COMMAND [SUBCOMMAND]]", 0, commandWordsMax),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && !cmd.Parent().HasParent() {
 				switch args[0] {
@@ -80,7 +80,11 @@ name of a command, p2pshare help manual PAGE shows the page.`,
 			if len(rest) > 0 {
 				return console.RejectUnknownSubcommand(topic, rest)
 			}
-			writeHelp(con.Out, con, topic, all || topic.HasParent())
+			if topic.HasParent() {
+				writeFullHelp(con.Out, con, topic)
+			} else {
+				writeCommandList(con.Out, con, topic, all)
+			}
 			return nil
 		},
 	}
@@ -89,6 +93,9 @@ name of a command, p2pshare help manual PAGE shows the page.`,
 }
 
 const helpColumns = 80
+
+// commandWordsMax is the length of the longest commands, such as "group plan leave".
+const commandWordsMax = 3
 
 // firstScreen is the output of p2pshare without a command. It fits a terminal of 24 lines.
 const firstScreen = `p2pshare sends files directly from one device to another: to one person, or
@@ -125,7 +132,7 @@ var commandGroups = []commandGroup{
 	{"Get help", "", "help version completion man"},
 }
 
-// subcommandGroups orders the subcommands of the commands that have many.
+// subcommandGroups orders the subcommands of the commands that have many. --help lists only the first group.
 var subcommandGroups = map[string][]commandGroup{"group": {
 	{"Every day", "create invite join status leave", ""},
 	{"Members and settings", "members remove grant revoke set plan log", ""},
@@ -167,64 +174,6 @@ func isListedCommand(name string) bool {
 	return false
 }
 
-// writeHelp writes the help of cmd. If all is true, it includes the details and the rarely used flags, and for the root
-// command also the pages of the manual and the exit codes.
-func writeHelp(w io.Writer, con *console.Console, cmd *cobra.Command, all bool) {
-	style := con.OutStyle()
-	if !cmd.HasParent() {
-		writeCommandList(w, con, cmd, all)
-		return
-	}
-	cmd.InitDefaultHelpFlag()
-	fmt.Fprintf(w, "%s\n\nUsage:\n  %s\n", cmd.Short, style.Bold(cmd.UseLine()))
-	if cmd.HasExample() {
-		fmt.Fprintf(w, "\nExamples:\n%s\n", style.Bold(cmd.Example))
-	}
-	if cmd.Long != "" {
-		fmt.Fprint(w, "\n"+reflowText(cmd.Long))
-	}
-	name := commandName(cmd)
-	details := manual.Details(name)
-	if all && details != "" {
-		fmt.Fprint(w, "\nDetails:\n\n"+reflowText(details))
-	}
-	if cmd.HasAvailableSubCommands() {
-		groups, ok := subcommandGroups[name]
-		if !ok {
-			groups = []commandGroup{{commands: strings.Join(console.SubcommandNames(cmd), " ")}}
-		}
-		if ok && !all && con.IsBrief() { // the rest would push the everyday commands off the screen
-			writeCommands(w, con, cmd, groups[:1], true)
-			fmt.Fprintf(w, "\nAll commands: %s\n", style.Bold("p2pshare help "+name))
-			return
-		}
-		writeCommands(w, con, cmd, groups, true)
-	}
-	global := cmd.Root().PersistentFlags()
-	var flags []*pflag.Flag
-	for _, f := range append(listFlags(cmd.LocalFlags()), listFlags(cmd.InheritedFlags())...) {
-		if global.Lookup(f.Name) != f && (all || !console.IsRareFlag(f)) {
-			flags = append(flags, f)
-		}
-	}
-	writeFlags(w, "Flags", flags)
-	if all {
-		writeFlags(w, "Global flags", listFlags(global))
-		if _, ok := manual.Page(name); ok {
-			fmt.Fprintf(w, "\nThe manual has a page with the same name: %s\n", pageCommand(name))
-		}
-		return
-	}
-	if details == "" {
-		fmt.Fprintf(w, "\nAll flags:    p2pshare help %s\n", name)
-	} else {
-		fmt.Fprintf(w, "\nAll flags and more details: p2pshare help %s\n", name)
-	}
-	if cmd.Flags().Lookup("max-repair") != nil {
-		fmt.Fprint(w, "All settings: p2pshare help settings\n")
-	}
-}
-
 // commandName returns the words of a command without the program's name, such as "group recover".
 func commandName(cmd *cobra.Command) string {
 	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
@@ -263,7 +212,7 @@ func writeCommandList(w io.Writer, con *console.Console, root *cobra.Command, al
 	if !all {
 		fmt.Fprint(w, con.OutStyle().Commands(`
 More help:
-  p2pshare help COMMAND   how to use a command
+  p2pshare help COMMAND   all about a command; COMMAND --help is shorter
   p2pshare help manual    the pages of the manual
   p2pshare help drive     shared files in a file manager or a player
   p2pshare help settings  the settings
@@ -295,8 +244,8 @@ func writeSettingsHelp(w io.Writer) {
 	fmt.Fprint(w, `Every command that runs p2pshare takes these flags. While a daemon runs, the
 commands use it, and its settings count.
 
-To keep a setting, write it into config.toml, for example max_up = "10M", and
-restart the daemon. p2pshare config prints the path of that file and all values;
+To keep a setting, save it in config.toml, as in p2pshare config set max_up 10M.
+p2pshare config prints the path of that file and all values, and
 p2pshare config KEY explains a setting. A flag overrides the environment
 (P2PSHARE_MAX_UP=10M), and that overrides config.toml.
 `)

@@ -23,7 +23,7 @@ func ManCommand(con *console.Console) *cobra.Command {
 		Long: `The pages are for man(1). With --dir it writes the pages of all commands into an
 existing folder, for example share/man/man1.`,
 		Example: "  p2pshare man get | man -l -\n  p2pshare man --dir ~/.local/share/man/man1",
-		Args:    console.ExpectArgs("[COMMAND [SUBCOMMAND]]", 0, 2),
+		Args:    console.ExpectArgs("[COMMAND [SUBCOMMAND]]", 0, commandWordsMax),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if dir != "" && len(args) > 0 {
 				return console.UsageError(cmd, "--dir writes the pages of all commands")

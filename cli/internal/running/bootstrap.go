@@ -21,13 +21,15 @@ func BootstrapCommand(con *console.Console) *cobra.Command {
 		Short: "Run a public device through which others find each other",
 		Long: `It prints which port to open, and the line to type on each device. It runs until
 Ctrl-C or SIGTERM; p2pshare service install bootstrap starts it at each boot.
-It keeps the port of --listen for later starts.
+Without --closed, everybody who knows its address can use it.
 
-It is a DHT server, and tests for others whether they can be reached. It also carries
-files between devices that can't connect directly, 512 KiB a second unless --relay says
-otherwise. Without --closed, everybody who knows its address can use it.`,
-		Example: "  p2pshare bootstrap --closed --listen 4001\n  p2pshare bootstrap --relay 10M --relay-daily 20G",
-		Args:    console.ExpectArgs("", 0, 0),
+It is a DHT server, and tests for others whether they can be reached. It also
+relays files between devices that can't connect directly, 512 KiB a second
+unless --relay says otherwise. It keeps the port of --listen for later starts.`,
+		Example: `  p2pshare bootstrap --closed --listen 4001  # only for your devices
+  p2pshare bootstrap --line                  # print the line again
+  p2pshare bootstrap --relay 10M             # relay files faster`,
+		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !onlyLine {
 				return runBootstrapPeer(con, cmd, closed)

@@ -35,9 +35,12 @@ func DaemonCommand(con *console.Console) *cobra.Command {
 	var background bool
 	cmd := &cobra.Command{
 		Use:   "daemon",
-		Short: "Run a device until it is stopped",
+		Short: "Keep p2pshare running, for your shares, folders and groups",
 		Long: `It runs until Ctrl-C, p2pshare stop or SIGTERM. It serves your shares, keeps them announced, and does
 the work of all other commands with the same data directory (--home).`,
+		Example: `  p2pshare daemon               # in this terminal
+  p2pshare daemon --background  # without a terminal
+  p2pshare daemon --internet    # also find devices on other networks`,
 		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if background {

@@ -24,6 +24,9 @@ func DoctorCommand(con *console.Console) *cobra.Command {
 the DHT, the NAT, the disk, the clock, the shares, and the groups. Each problem
 is listed with a remedy. A ? marks what was not tested. The exit code is 1 if a check
 fails.`,
+		Example: `  p2pshare doctor
+  p2pshare doctor --internet  # without a daemon: also test the public networks
+  p2pshare doctor --json      # for a script`,
 		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {

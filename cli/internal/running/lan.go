@@ -34,9 +34,11 @@ get, ls, follow and pin take a listed name, DEVICE/NAME, or the short ID.
 
 If the network blocks multicast, --probe contacts each address of a range in this
 device's own networks, and --peer IP:PORT a single device. p2pshare doctor detects this.`,
-		Example: "  p2pshare lan\n  p2pshare lan --watch\n  p2pshare lan --probe 192.168.1.0/24",
-		Args:    console.ExpectArgs("", 0, 0),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runLAN(con, cmd, req) },
+		Example: `  p2pshare lan
+  p2pshare lan --watch                 # also show later changes
+  p2pshare lan --probe 192.168.1.0/24  # if the network blocks multicast`,
+		Args: console.ExpectArgs("", 0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runLAN(con, cmd, req) },
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&req.Watch, "watch", false, "keep running, and show devices that arrive, change or leave")

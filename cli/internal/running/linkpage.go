@@ -23,8 +23,8 @@ func WebCommand(con *console.Console) *cobra.Command {
 		Use:   "web -o DIR",
 		Short: "Write the page for links, to host (ui opens the web interface)",
 		Long: `Copy the files in DIR to any web host with https://, and write the address into
-config.toml, as the command prints it. From then on send, serve-link and add --link
-print links that work in every browser, without p2pshare.
+config.toml, as the command prints it. From then on send and add --link print
+links that work in every browser, without p2pshare.
 
 The page is a single file, index.html. The others are only for phones: with them, the
 page can be added to the home screen. The web host sees neither your files nor the

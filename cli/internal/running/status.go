@@ -26,7 +26,12 @@ func StatusCommand(con *console.Console) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of this device at a glance",
-		Args:  console.ExpectArgs("", 0, 0),
+		Long: `It shows whether p2pshare runs, and names each problem. To test the network, run
+p2pshare doctor.`,
+		Example: `  p2pshare status
+  p2pshare status -v      # with more details
+  p2pshare status --json  # for a script`,
+		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return connect.RunCommand(con, cmd, connect.NeedStatus, func(ctx context.Context, use *connect.Session) error {
 				if err := printStatus(ctx, con, use); err != nil || !con.IsInteractive() { // a finding names the shares that wait
@@ -175,7 +180,9 @@ func PeersCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "peers",
 		Short: "List the connected devices",
-		Args:  console.ExpectArgs("", 0, 0),
+		Long: `It includes connections to other networks. To see the devices on the local
+network and their shares, use p2pshare lan.`,
+		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
 				return listPeers(ctx, con, use)

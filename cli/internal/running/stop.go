@@ -38,6 +38,7 @@ func StopCommand(con *console.Console) *cobra.Command {
 synced folders and groups continue when a daemon runs again.
 
 A command such as add or send ends with Ctrl-C in its own terminal.`,
+		Example: "  p2pshare stop",
 		Args: func(cmd *cobra.Command, args []string) error {
 			return console.WithHint(console.ExpectArgs("", 0, 0)(cmd, args),
 				"p2pshare rm NAME stops sharing a file\np2pshare sync --stop DIR stops syncing a folder", fault.Usage)

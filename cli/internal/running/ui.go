@@ -30,9 +30,12 @@ are also saved there, unless you choose another place.
 
 --send and --open are for the menus of the desktop. They start a daemon in the
 background if none runs. Nothing is sent or downloaded before you click.`,
-		Example: "  p2pshare ui\n  p2pshare ui --no-browser\n  p2pshare ui --menus=on\n  p2pshare ui --send talk.mp4",
-		Args:    f.checkArgs,
-		RunE:    func(cmd *cobra.Command, args []string) error { return f.run(con, cmd, args) },
+		Example: `  p2pshare ui
+  p2pshare ui --no-browser  # only print the address
+  p2pshare ui --menus=on    # add p2pshare to the menus of the desktop
+  p2pshare ui --send talk.mp4`,
+		Args: f.checkArgs,
+		RunE: func(cmd *cobra.Command, args []string) error { return f.run(con, cmd, args) },
 	}
 	cmd.Flags().BoolVar(&f.noBrowser, "no-browser", false, "only print the address")
 	cmd.Flags().BoolVar(&f.send, "send", false, "open it with these files chosen for sending")

@@ -17,7 +17,8 @@ func UninstallCommand(con *console.Console) *cobra.Command {
 		Short: "Show how to remove p2pshare from this computer",
 		Long: `It prints the steps with the paths of this computer. It removes nothing itself,
 because the data directory may have the only key to files in a group.`,
-		Args: console.ExpectArgs("", 0, 0),
+		Example: "  p2pshare uninstall",
+		Args:    console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			home, err := config.FindHome(con, cmd)
 			if err != nil {

@@ -26,7 +26,10 @@ func InboxCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "inbox",
 		Short: "List, accept or decline what others send to this device",
-		Long: `Others send files to this device with p2pshare send --to. Accepted files are saved in
+		Long: `It manages the offers of a daemon, for example in a script. To wait for an offer
+and accept it, use p2pshare receive.
+
+Others send files to this device with p2pshare send --to. Accepted files are saved in
 the folder for received files, or with -o in another one. A daemon downloads
 them as soon as the sender can be reached. The setting inbox decides whose offers are
 accepted or refused automatically.`,

@@ -45,22 +45,28 @@ func ReceiveCommand(con *console.Console) *cobra.Command {
 	var f receiveFlags
 	cmd := &cobra.Command{
 		Use:   "receive [CODE]",
-		Short: "Receive what somebody sends to you",
-		Long: `With the code that p2pshare send printed it does the same as p2pshare get CODE.
-Without a code it waits for what others send to this device by its name, and asks
-whether to accept it. The answer a also accepts everything that this sender offers
-later, until you block the sender. The command ends after the first download,
-unless more offers are waiting.
+		Short: "Receive the files that another device sends to you",
+		Long: `It waits for files that others send with p2pshare send --to, asks whether to
+accept them, and saves them in the current folder. It ends after the first
+download, unless more offers are waiting.
 
-With --link it prints a code and a link for somebody who sends files to you, once.
-The link opens in any browser; with p2pshare, the code works in p2pshare send --to.
-What arrives is saved without asking.
+With the code that p2pshare send printed it does the same as p2pshare get CODE.
 
-Files are saved in the current folder. If a name is taken by another file, a
-number is added, as in photo (2).jpg. For a single file you are then asked whether
-it replaces the other one; --force does that without asking. A text is printed.`,
-		Example: "  p2pshare receive 4821-guitar-river-lamp\n  p2pshare receive\n  p2pshare receive --link -o ~/Downloads",
-		Args:    console.ExpectArgs("one CODE", 0, -1),
+The answer "a" to the question also accepts everything that this sender offers
+later, until you block the sender.
+
+With --link it prints a code and a link for a person who sends files to you,
+once. The link opens in any browser; with p2pshare, the code works in p2pshare
+send --to. The files are saved without asking.
+
+If a name is taken by another file, a number is added, as in photo (2).jpg. For
+a single file you are then asked whether it replaces the other one; --force does
+that without asking. A text is printed.`,
+		Example: `  p2pshare receive                       # wait for an offer
+  p2pshare receive --yes -o ~/Downloads  # accept it without asking
+  p2pshare receive --link                # let a phone or browser send files
+  p2pshare receive 4821-guitar-river-lamp`,
+		Args: console.ExpectArgs("one CODE", 0, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.link {
 				return requestFiles(con, cmd, args, f)
@@ -77,11 +83,11 @@ it replaces the other one; --force does that without asking. A text is printed.`
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVarP(&f.Output, "output", "o", "", "save as this `PATH`, or inside it if it is a folder; - is stdout")
+	flags.StringVarP(&f.Output, "output", "o", "", "save as `PATH`, or in that folder; - is stdout")
 	flags.BoolVar(&f.Force, "force", false, "replace files that have the same names")
 	flags.BoolVar(&f.Background, "background", false, "with a code or --link: let the daemon download it, and return at once")
 	flags.BoolVar(&f.yes, "yes", false, "without a code: accept everything without asking")
-	flags.BoolVar(&f.link, "link", false, "print a link with which somebody can send files to you")
+	flags.BoolVar(&f.link, "link", false, "print a link with which a person sends you files")
 	flags.IntVar(&f.Senders, "senders", 1, "with --link: `NUMBER` of people that may use it")
 	f.expire = time.Hour
 	console.AddSpanFlag(cmd, &f.expire, "expire", "with --link: end it after this `SPAN`, for example 10m or 3d (default 1h)")
@@ -89,7 +95,6 @@ it replaces the other one; --force does that without asking. A text is printed.`
 	flags.StringVar(&f.Address, "address", "", "with --link: `IP` address of this device for browsers (default: its first private one)")
 	config.AddObsoleteSyncFlag(cmd)
 	config.AddPartialOKFlag(cmd)
-	console.HideRareFlags(cmd, "sync", "partial-ok")
 	config.AddNetworkFlags(cmd)
 	return cmd
 }

@@ -45,22 +45,25 @@ func SendCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "send PATH…",
 		Short: "Send files, folders or a text to one person",
-		Long: `It prints a code, for example 4821-guitar-river-lamp. Tell it to the other person,
-who types p2pshare get and the code. The code works once, and each device can try three
-wrong codes. The command waits until everything has arrived; Ctrl-C ends the offer.
+		Long: `It prints a code, which the other person types after p2pshare get, and a QR code
+for phones. The offer works once. The command waits until everything has
+arrived; Ctrl-C ends the offer. A folder is sent with its hidden files.
 
-A folder is sent with its hidden files, such as .env and .git. --exclude, or a
-.p2pignore file in the folder, leaves files out. Both follow the rules of .gitignore.
+A code looks like 4821-guitar-river-lamp, and each device can try three wrong
+ones. A PATH of - is standard input.
 
-With --to it sends to a device without a code: a contact, the name of a device that
-p2pshare lan lists, its IP or IP:PORT, or a device ID. Somebody accepts the offer there:
-in the web interface, with p2pshare receive, or with p2pshare inbox. If a contact is
-offline, the offer waits. With the code that p2pshare receive --link printed there,
-nobody has to accept it.
+Hidden files include .env and .git. --exclude, or a .p2pignore file in the
+folder, leaves files out. Both follow the rules of .gitignore.
 
-On a terminal it also prints a QR code for phones without p2pshare. Whoever scans it
-on this network gets the files in the browser, over plain HTTP. --no-link turns this
-off. A PATH of - is standard input.
+With --to it sends to a device without a code: a contact, the name of a device
+that p2pshare lan lists, its IP or IP:PORT, or a device ID. The receiver accepts
+the offer with p2pshare receive, or in the web interface. If a contact is
+offline, the offer waits. With the code that p2pshare receive --link printed
+there, the offer is accepted automatically.
+
+The QR code appears only in a terminal. A phone on this network that scans it
+needs no p2pshare, and downloads the files in the browser, over plain HTTP.
+--no-link turns this off.
 
 With the setting web_page it also prints a link that opens in any browser, on any
 network. Like the code, it works once.
@@ -68,26 +71,30 @@ network. Like the code, it works once.
 With --leave it copies everything, encrypted, to a device that stays on. You can then
 switch this one off, and the code still works, for 30 days at most. That device can't
 read the files. Wrong codes do not end such an offer.`,
-		Example: "  p2pshare send photo.jpg\n  p2pshare send --to ann holiday report.pdf\n  p2pshare send film.mp4 --leave 3d\n  tar c . | p2pshare send - --name work.tar\n  p2pshare send --text 'see you at eight'",
-		Args:    console.ExpectArgs("PATHs", 0, -1),
-		RunE:    func(cmd *cobra.Command, args []string) error { return runSend(con, cmd, args, f) },
+		Example: `  p2pshare send photo.jpg               # to the person who gets the code
+  p2pshare send --to ann photos a.pdf   # to a device, without a code
+  p2pshare send talk.mp4 --receivers 5  # to five people
+  p2pshare send film.mp4 --leave 3d
+  tar c . | p2pshare send - --name work.tar
+  p2pshare send --text 'see you at eight'`,
+		Args: console.ExpectArgs("PATHs", 0, -1),
+		RunE: func(cmd *cobra.Command, args []string) error { return runSend(con, cmd, args, f) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.To, "to", "", "send to `WHO`: a contact, a device's name, address or ID, or the code of receive --link")
 	flags.StringVar(&f.Text, "text", "", "send this `TEXT`, alone or with files")
 	flags.StringVar(&f.name, "name", "", "`NAME` for standard input (default: stdin)")
-	console.AddListFlag(cmd, &f.exclude, "exclude", "leave out this path, or what matches this `GLOB` (repeatable)")
+	console.AddListFlag(cmd, &f.exclude, "exclude", "leave out this path or `PATTERN` (repeatable)")
 	flags.IntVar(&f.Receivers, "receivers", 1, "`NUMBER` of people that may use the code")
 	f.expire = time.Hour
-	console.AddSpanFlag(cmd, &f.expire, "expire", "end the offer after this `SPAN`, for example 10m or 3d (default 1h)")
-	console.AddSpanFlag(cmd, &f.leave, "leave", "leave it at a device that stays on, for this `SPAN`, for example 12h or 3d")
+	console.AddSpanFlag(cmd, &f.expire, "expire", "end it after this `SPAN`, such as 3d (default 1h)")
+	console.AddSpanFlag(cmd, &f.leave, "leave", "leave it at a device that stays on, for this `SPAN`")
 	flags.StringVar(&f.At, "at", "", "with --leave: leave it at `WHO` (default: a contact, or a member of a group)")
 	flags.BoolVar(&f.background, "background", false, "let the daemon send it, and return at once")
 	flags.BoolVar(&f.Link, "link", false, "also let browsers on this network download it (default: on a terminal, without --to)")
 	flags.BoolVar(&f.noLink, "no-link", false, "let no browser download it")
 	flags.StringVar(&f.Address, "address", "", "`IP` address of this device for browsers (default: its first private one)")
 	config.AddPartialOKFlag(cmd)
-	console.HideRareFlags(cmd, "partial-ok")
 	config.AddNetworkFlags(cmd)
 	return cmd
 }

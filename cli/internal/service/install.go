@@ -26,7 +26,7 @@ Install it again to change the settings, or after you have replaced the program.
 
 With the word bootstrap, the service is a bootstrap peer. The command then prints
 the line to type on each device.`,
-		Example: "  p2pshare service install --ipfs --max-up 10M\n  sudo p2pshare service install --system\n  sudo p2pshare service install --system bootstrap --closed --listen 443",
+		Example: "  p2pshare service install --internet --max-up 10M\n  sudo p2pshare service install --system\n  sudo p2pshare service install --system bootstrap --closed --listen 443",
 		Args:    console.ExpectArgs("nothing, or the word bootstrap", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			inst, err := installationFromFlags(con, cmd)
@@ -66,7 +66,6 @@ the line to type on each device.`,
 	cmd.Flags().BoolVar(&noStart, "no-start", false, "write the unit file, and do not call systemctl")
 	config.AddClosedFlag(cmd, &closed)
 	config.AddDaemonAndRelayFlags(cmd)
-	config.HideFlags(cmd, "internet", "ipfs", "folder", "listen", "relay")
 	return cmd
 }
 

@@ -40,27 +40,35 @@ func AddCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add PATH…",
 		Short: "Share files or folders where they are",
-		Long: `Nothing is copied. If a daemon runs, the command returns when the files are
-hashed and recorded. Otherwise it shares them until Ctrl-C, and shows who
-downloads them; with --exit it only records them, for a daemon that starts later.
-Announcing many names to other networks takes longer, and a note says so.
-With -v it always prints the link and the content ID.
-After Ctrl-C, only daemon, bootstrap and ui share the files again, and no farther
-than before. p2pshare rm removes a share permanently.
+		Long: `Others download the files with p2pshare get NAME. Nothing is copied. The command
+shares them until Ctrl-C. If a daemon runs, they stay shared until you run
+p2pshare rm.
 
-A share that is "on this network" is suspended after a move, and stays local if the
-device joins a wider network. It goes farther only if you agree, or use --extend.
+If a daemon runs, the command returns when the files are hashed and recorded.
+Otherwise it shows who downloads them; with --exit it only records them, for a
+daemon that starts later. Announcing many names to other networks takes longer,
+and a note says so. With -v it always prints the link and the content ID. After
+Ctrl-C, only daemon, bootstrap and ui share the files again, and no farther than
+before. p2pshare rm removes a share permanently.
 
-Files that can't be shared, or are for fewer people, are left out and listed, and
-the exit code is 12. Files left out by --exclude or by a .p2pignore file do not count
-as errors. Both follow the rules of .gitignore, including ** and !.
+A share that is "on this network" is suspended while the device is on another
+network, and stays local if the device joins a wider network. It goes farther
+only if you agree, or use --extend.
+
+A folder is shared without its hidden files. Files that can't be shared, or that
+are restricted to fewer people, are left out and listed, and the exit code is
+12. Files left out by --exclude or by a .p2pignore file do not count as errors.
+Both follow the rules of .gitignore, including ** and !.
 
 With --watch the share follows the disk: when files are edited, moved, added or
 deleted, others get the new version under the same name. This takes seconds where
 the system reports changes. The daemon keeps watching, also after a restart, until
 you add the path without --watch, or remove it.`,
-		Example: "  p2pshare add talk.mp4\n  p2pshare add --name holiday --exclude '*.tmp' ~/pictures/2024\n  p2pshare add --watch ~/papers",
-		Args:    checkAddArgs,
+		Example: `  p2pshare add talk.mp4             # for everybody who can reach this device
+  p2pshare add --to ann report.pdf  # only for one device
+  p2pshare add --watch ~/papers     # a folder, with its later changes
+  p2pshare add --name holiday --exclude '*.tmp' ~/pictures/2024`,
+		Args: checkAddArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("extend") {
 				return runExtend(con, cmd, f.extend)
@@ -72,20 +80,19 @@ you add the path without --watch, or remove it.`,
 	flags.StringVar(&f.Name, "name", "", "share under this `NAME` instead of the path's own")
 	flags.BoolVar(&f.exit, "exit", false, "record the files and return; a daemon shares them later")
 	flags.BoolVar(&f.Hidden, "hidden", false, "include hidden files and folders")
-	console.AddListFlag(cmd, &f.Exclude, "exclude", "leave out this path, or what matches this `GLOB` (repeatable)")
+	console.AddListFlag(cmd, &f.Exclude, "exclude", "leave out this path or `PATTERN` (repeatable)")
 	console.AddListFlag(cmd, &f.Mirrors, "mirror", "tell others that this `URL` also has the file (repeatable)")
 	flags.StringVar(&f.Note, "note", "", "one line of `TEXT` that others see beside the name")
 	flags.BoolVar(&f.Scope.LANOnly, "lan-only", false, "announce and serve on the local network only")
 	console.AddListFlag(cmd, &f.To, "to", "share only with `WHO`: a contact, a device on this network, or a device ID (repeatable)")
 	flags.BoolVar(&f.Scope.Unlisted, "unlisted", false, "list it nowhere: others need its exact name or ID")
-	console.AddSpanFlag(cmd, &f.expire, "expire", "remove the share after this `SPAN`, for example 1h or 3d")
+	console.AddSpanFlag(cmd, &f.expire, "expire", "remove the share after this `SPAN`, such as 3d")
 	flags.BoolVar(&f.dropsRestrictions, "drop-restrictions", false, "do not keep the earlier --to, --lan-only, --unlisted, --expire and --exclude")
-	flags.StringVar(&f.extend, "extend", "", "without PATH: say `WHERE` waiting shares may go too: here, anywhere or no")
-	flags.BoolVar(&f.Watch, "watch", false, "keep the share as it is on the disk")
+	flags.StringVar(&f.extend, "extend", "", "without PATH: `WHERE` suspended and local shares may also go: here, anywhere or no")
+	flags.BoolVar(&f.Watch, "watch", false, "also share later changes")
 	flags.BoolVar(&f.link, "link", false, "also print a link that opens in any browser; needs the setting web_page")
 	config.AddPartialOKFlag(cmd)
 	config.AddNetworkFlags(cmd)
-	console.HideRareFlags(cmd, "extend") // the question and the finding name it
 	return cmd
 }
 

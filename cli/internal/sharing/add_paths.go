@@ -225,7 +225,7 @@ func (p *pathAdder) reportAdded(ctx context.Context, req control.AddRequest, add
 		p.count++
 		p.printAdded(added, req.WebPage != "")
 		if added.Count > 0 {
-			con.ReportPartial(share.Escape(req.Path), added.Problems, "leave out files with --exclude GLOB, or in a .p2pignore file", s.PartialOK)
+			con.ReportPartial(share.Escape(req.Path), added.Problems, "leave out files with --exclude PATTERN, or in a .p2pignore file", s.PartialOK)
 		}
 	case ctx.Err() != nil:
 		return ctx.Err()

@@ -27,11 +27,12 @@ func FindCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "find WORD…",
 		Short: "Search for shared files by words of their names",
-		Long: `It searches the shares of this device, of its neighbors and of its contacts, and
-the pins of its groups, also inside folders. Of other devices it finds only the names
-of shares, through the DHT. A name must contain all words, or one if its folders
-have the others; case and accents do not matter. The best results come first, each
-with the word that get takes.
+		Long: `It searches this device, the local network, your contacts and your groups, also
+inside folders. Case and accents do not matter. The best results come first,
+each with the word that p2pshare get takes.
+
+Of other devices it finds only the names of shares, through the DHT. A name must
+contain all words, or one if its folders have the others.
 
   -WORD           leave out names with this word; --without WORD does the same
   "final report"  these words in this order; there are no operators in quotes
@@ -40,8 +41,11 @@ with the word that get takes.
 
 If something could not be searched, the error or a line that begins with "partial"
 says what. Without a result, the exit code is 7 if a device or pin was left out.`,
-		Example: "  p2pshare find report 2024\n  p2pshare find report -draft ext:pdf 'size:>1M'\n  p2pshare find '\"final report\"'",
-		Args:    console.ExpectArgs("a WORD", 1, -1),
+		Example: `  p2pshare find report 2024            # names with both words
+  p2pshare find report -draft ext:pdf  # PDFs without the word draft
+  p2pshare find holiday 'size:>100M'   # large files
+  p2pshare find '"final report"'`,
+		Args: console.ExpectArgs("a WORD", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if refusal := console.RefuseWebAddress(strings.Join(args, " ")); refusal != nil {
 				return refusal

@@ -23,7 +23,7 @@ func FollowCommand(con *console.Console) *cobra.Command {
 	var stop, accept bool
 	cmd := &cobra.Command{
 		Use:   "follow [WHAT DIR]",
-		Short: "Keep your copy of somebody's folder up to date",
+		Short: "Keep your copy of another device's folder up to date",
 		Long: `WHAT is the folder of a publisher (ann/photos) or of a group (@team/photos), or a
 link that its publisher has made. DIR gets its files, and then each change: within
 seconds while the publisher is connected, and otherwise within ten minutes. Only

@@ -46,7 +46,10 @@ func GetCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get WHAT…",
 		Short: "Download a file or folder, and verify it",
-		Long: `WHAT is one of
+		Long: `WHAT is a name, a code, a link or a content ID. The download is saved in the
+current folder. After an interruption, the same command resumes it.
+
+These are all forms of WHAT:
 
   talk.mp4               a name
   talk.mp4#9f3c21ab      a name, and the beginning of its content ID
@@ -60,24 +63,28 @@ func GetCommand(con *console.Console) *cobra.Command {
   @office                all that the group has pinned
   b3:9f3c21ab…           a content ID, which is what b3sum prints
   p2pshare:NAME/CODE     a link, which add -v prints
-  https://…/#…           a link for any browser
+  https://…/#…           a link for browsers; for a plain link of the local
+                         network, get prints the line for curl
   4821-guitar-river-lamp a code, which send prints; hyphens and capitals are
                          optional
 
 If several publishers use a name, your earlier choice counts first, then groups,
 then contacts, then strangers. If they still disagree, you choose.
 
-The file is saved under its name in the current folder. After an interruption
-the partial file stays, and the same command resumes the download. With -o DIR a
-folder is saved as DIR, or inside DIR if that exists. -o DIR/ makes the folder.
-Your earlier copy of a folder is updated, and your edits in it stay. If something
-else has the name, get offers another one. What comes by a code is saved beside
-your copy, as in photos (2); with --force it updates that copy.
+With -o DIR a folder is saved as DIR, or inside DIR if that exists. -o DIR/
+makes the folder. Your earlier copy of a folder is updated, and your edits in it
+stay. If something else has the name, get offers another one. A download by a
+code is saved beside your copy, as in photos (2); with --force it updates that
+copy.
 
 If some files of a folder can't be saved, they are listed, the others are saved,
 and the exit code is 12.`,
-		Example: "  p2pshare get talk.mp4\n  p2pshare get talk.mp4 -o - | mpv -\n  p2pshare get photos/a.jpg photos/b.jpg -o new/",
-		Args:    func(cmd *cobra.Command, args []string) error { return checkGetArgs(con, cmd, args) },
+		Example: `  p2pshare get talk.mp4                   # a shared file, by its name
+  p2pshare get 4821-guitar-river-lamp     # files that were sent to you
+  p2pshare get ann/photos -o ~/pictures/  # a folder that ann shares
+  p2pshare get talk.mp4 -o - | mpv -
+  p2pshare get photos/a.jpg photos/b.jpg -o new/`,
+		Args: func(cmd *cobra.Command, args []string) error { return checkGetArgs(con, cmd, args) },
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if len(args) == 0 {
 				if args, err = askCode(con, cmd); err != nil {
@@ -103,27 +110,26 @@ and the exit code is 12.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVarP(&f.output, "output", "o", "", "save as this `PATH`, or inside it if it is a folder; - is stdout")
+	flags.StringVarP(&f.output, "output", "o", "", "save as `PATH`, or in that folder; - is stdout")
 	flags.BoolVar(&f.Force, "force", false, "replace files that differ; those in a folder are kept in .p2pshare-old")
 	console.AddListFlag(cmd, &f.seedFrom, "seed-from", "copy parts that this `DIR` has instead of downloading them (repeatable)")
 	flags.StringVar(&f.From, "from", "", "accept only files of this `DEVICE`: a device ID or a contact")
 	flags.StringVar(&f.Path, "path", "", "download only this `PATH` in the folder")
 	console.AddAtFlag(cmd, "download a pin")
-	console.AddListFlag(cmd, &f.Include, "include", "download only files in the folder that match this `GLOB` (repeatable)")
+	console.AddListFlag(cmd, &f.Include, "include", "download only the files that match this `PATTERN` (repeatable)")
 	flags.BoolVar(&f.Strict, "strict", false, "refuse a name that only strangers publish")
 	flags.BoolVar(&f.Any, "any", false, "ask strangers if the group or the trusted publisher of a name can't be reached")
 	flags.BoolVar(&f.AcceptChange, "accept-change", false, "accept that a group or trusted publisher now means another file by this name")
 	flags.BoolVar(&f.Explain, "explain", false, "show the search: the name's key, who was asked, and the signed JSON")
 	console.AddListFlag(cmd, &f.Mirrors, "mirror", "also download from this `URL` of the file (repeatable)")
 	flags.BoolVar(&f.AnyMirrors, "mirrors", false, "also download from mirrors that only strangers name")
-	flags.BoolVar(&f.NoServe, "no-serve", false, "do not share the download from the daemon")
-	flags.StringVar(&f.serve, "serve", "", "stay, and pass it on until nobody has asked for this `DURATION`, for example 30s")
+	flags.BoolVar(&f.NoServe, "no-serve", false, "do not let the daemon seed the download")
+	flags.StringVar(&f.serve, "serve", "", "keep running, and seed it until no device has asked for this `DURATION`, such as 30s")
 	flags.BoolVar(&f.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
 	config.AddObsoleteSyncFlag(cmd)
 	config.AddPartialOKFlag(cmd)
 	flags.BoolVar(&f.background, "background", false, "let the daemon download it, and return at once")
-	console.HideRareFlags(cmd, "seed-from", "mirror", "mirrors", "literal", "sync", "partial-ok")
-	config.AddNetworkFlags(cmd, "max_down")
+	config.AddNetworkFlags(cmd)
 	return cmd
 }
 

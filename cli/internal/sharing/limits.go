@@ -18,10 +18,9 @@ func LimitsCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "limits",
 		Short: "Show or change the rates and the cache size of the daemon",
-		Long: `A change applies at once, also to transfers in progress, and lasts until the device
-stops. If the cache is larger than the new size, the rest is deleted. To keep a
-limit, set max_up, max_down or cache_max in config.toml: p2pshare config explains
-them.
+		Long: `A change applies at once, also to transfers in progress, and lasts until the
+daemon stops. If the cache is larger than the new size, the rest is deleted. To
+keep a limit, use p2pshare config set with max_up, max_down or cache_max.
 
 The space for copies that this device keeps for groups is not changed here, because
 the groups plan with it: p2pshare group set --capacity changes it permanently.`,

@@ -28,6 +28,9 @@ func LsCommand(con *console.Console) *cobra.Command {
 the disk. With WHAT it lists the files in that folder, which this device or
 another one shares. With a device or @GROUP it lists its shares or pins. In a terminal,
 downloads are summed up; -v lists each.`,
+		Example: `  p2pshare ls             # your shares
+  p2pshare ls ann         # the shares of another device
+  p2pshare ls ann/photos  # the files in a shared folder`,
 		Args: console.ExpectArgs("at most one WHAT", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := config.Read(con, cmd)

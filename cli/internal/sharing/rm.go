@@ -21,12 +21,18 @@ func RmCommand(con *console.Console) *cobra.Command {
 		Use:   "rm WHAT…",
 		Short: "Stop sharing; the files stay where they are",
 		Long: `WHAT is a path or, if there is no such file, a name, a content ID or a link.
-If only the receivers of offers could get it, they no longer can.
+People who have downloaded the files keep their copies.
+
+The links for browsers and the unfinished pins of that path also end. Its open
+offers stay, and are named. If you have only sent the path, rm takes it out of
+its offers.
 
 The name is also withdrawn: devices that ask for it as published by this device learn
 that it is no longer shared. This takes effect the next time that a device with this
 data directory is connected to the DHT.`,
-		Example: "  p2pshare rm talk.mp4\n  p2pshare rm ./talk.mp4",
+		Example: `  p2pshare rm talk.mp4  # by its name
+  p2pshare rm ~/papers  # by its path
+  p2pshare rm --all     # all shares`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if !all {
 				return console.ExpectArgs("at least one WHAT", 1, -1)(cmd, args)

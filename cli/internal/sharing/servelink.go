@@ -30,12 +30,14 @@ func ServeLinkCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve-link [WHAT]",
 		Short: "Share a file with browsers on the local network, by a link",
-		Long: `It serves a file or folder as a web page until Ctrl-C, or until the link
-expires. Everyone on the local network who has the link can open it in a browser,
-without p2pshare. The part behind the # is a secret that browsers send to no other
-server. The page is plain HTTP: whoever can listen on the network can read it all.
-A local file that is not shared yet is shared by the link only. curl, wget,
-players and WebDAV clients send the secret as their password.
+		Long: `It makes a link that any number of people on the local network can open in a
+browser, over plain HTTP. For one person or a few, use p2pshare send.
+
+It serves a file or folder as a web page until Ctrl-C, or until the link
+expires. The part after the # is a secret that browsers send to no other server.
+The page is plain HTTP, so others on the network can read it. A link to a path
+has no hidden files, and changes no share. curl, wget, players and WebDAV
+clients send the secret as their password.
 
 With the setting web_page it also prints a link that opens in any browser, on any
 network, and is encrypted.

@@ -25,13 +25,17 @@ func TransfersCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "transfers",
 		Short: "List current and past transfers; pause, resume and cancel",
-		Long: `It lists what was last sent, received, uploaded and synced, also without a daemon,
-and then the running transfers. With --json it lists only the running ones, unless
-you add --history. A download is paused and resumed by its ID, and its partial file
-is kept. Background downloads (get --background) resume when the daemon restarts;
-paused ones stay paused.`,
-		Example: "  p2pshare get --background talk.mp4\n  p2pshare transfers\n  p2pshare transfers pause 1\n  p2pshare transfers --history",
-		Args:    console.RejectUnknownSubcommand,
+		Long: `It lists what was last sent, received, uploaded and synced, also without a
+daemon, and then the running transfers.
+
+With --json it lists only the running ones, unless you add --history. A download
+is paused and resumed by its ID, and its partial file is kept. Background
+downloads (get --background) resume when the daemon restarts; paused ones stay
+paused.`,
+		Example: `  p2pshare transfers            # recent and running transfers
+  p2pshare transfers pause 1    # pause the download with this ID
+  p2pshare transfers --history  # all past transfers`,
+		Args: console.RejectUnknownSubcommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if history && clearHistory {
 				return console.UsageError(cmd, "--history can't be combined with --clear-history")

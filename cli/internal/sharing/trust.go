@@ -28,21 +28,27 @@ func TrustCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "trust [DEVICE [--as NAME] [--accept] | DEVICE/NAME]",
 		Short: "Save a device as a contact, or list your contacts",
-		Long: `Without an argument it lists your contacts, the names for which you chose a
+		Long: `DEVICE is a device ID, a contact, or in a terminal a name that p2pshare lan
+lists. A new contact gets the device's own name, unless you pass --as.
+
+Without an argument it lists your contacts, the names for which you chose a
 file, and what you have blocked.
 
-With --as it saves the device with that ID as a contact. Its files are then
-called CONTACT/NAME, and for a plain NAME its word counts more than that of
-strangers.
+A contact's files are called CONTACT/NAME. For a plain NAME, they rank above the
+files of strangers.
 
-With --accept, what the contact sends is saved without asking. --accept=false
-takes that back.
+With --accept, the files that the contact sends are saved without asking.
+--accept=false takes that back.
 
 With DEVICE/NAME it decides that NAME alone means the file of that device,
-whatever others publish. DEVICE is a device ID or a contact.
+whatever others publish.
 
 Your contacts are in the file trust.txt in the data directory. You can edit it.`,
-		Example: "  p2pshare trust 12D3KooW… --as ann\n  p2pshare trust ann --accept\n  p2pshare trust ann/report.pdf",
+		Example: `  p2pshare trust ann           # save the device ann as a contact
+  p2pshare trust ann --accept  # also accept its files without asking
+  p2pshare trust               # list your contacts
+  p2pshare trust 12D3KooW… --as ann
+  p2pshare trust ann/report.pdf`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			err := console.ExpectArgs("at most one DEVICE or DEVICE/NAME", 0, 1)(cmd, args)
 			if len(args) == 2 { // the user forgot --as
@@ -114,12 +120,16 @@ func BlockCommand(con *console.Console) *cobra.Command {
 	return &cobra.Command{
 		Use:   "block WHAT",
 		Short: "Block a device, or a file",
-		Long: `WHAT is a device, by its ID or its name as a contact, or a content ID. A blocked device is not asked,
-not trusted and not served. Blocked content is neither downloaded nor served.
-Transfers in progress end. If you have chosen to accept all offers of the device,
-block cancels that choice, and unblock does not restore it.`,
-		Example: "  p2pshare block 12D3KooW…\n  p2pshare block b3:9f3c21ab…",
-		Args:    console.ExpectArgs("one WHAT", 1, 1),
+		Long: `WHAT is a device, by its ID or its name as a contact, or a content ID. A blocked
+device is not asked, not trusted and not served. Blocked content is neither
+downloaded nor served. Transfers in progress end.
+
+If you have chosen to accept all offers of the device, block cancels that
+choice, and unblock does not restore it.`,
+		Example: `  p2pshare block ann           # a device
+  p2pshare block b3:9f3c21ab…  # a file, by its content ID
+  p2pshare unblock ann         # remove the block`,
+		Args: console.ExpectArgs("one WHAT", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return changeTrust(con, cmd, "block", control.NamesRequest{What: args[0]})
 		},

@@ -30,29 +30,38 @@ func Command(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sync [CODE] [DIR]",
 		Short: "Keep a folder the same on several devices",
-		Long: `sync DIR begins to sync a folder, and prints a code for one more device. On that
-device, sync CODE DIR joins it. Files that are in DIR already are merged with the
-others; without DIR, a new folder in the setting folder is used. From then on, a
-change on any device reaches all others. Without arguments it lists the folders.
+		Long: `A change on any device reaches all others. If two devices edit a file at the
+same time, both versions stay. Without a daemon, the command runs until Ctrl-C.
 
-If two devices edit a file at the same time, both versions stay until you --keep one.
-For up to 30 days, --undo brings back what was deleted or overwritten. PATH is a synced
-folder, or anything that is or was in it.
+sync DIR begins to sync a folder, and prints a code for one more device. On that
+device, sync CODE DIR joins it. Files that are in DIR already are merged with
+the others; without DIR, a new folder in the setting folder is used. Without
+arguments it lists the folders.
+
+Both versions of a conflict stay until you --keep one. For up to 30 days, --undo
+brings back what was deleted or overwritten. The PATH after such a flag is a
+synced folder, or anything that is or was in it. To undo something other than
+the last step, name a STEP, a VERSION of a file or a TIME before PATH.
 
 A folder that is not up to date "waits", and names the file, the cause and the remedy.
 It "asks" if most files vanish, are emptied, or come from a backup. These changes do
 not spread until you answer with --restore or --accept.
 
-The daemon does this, also after a restart. Without a daemon the command runs until
-Ctrl-C, and makes a code only for the second device, or with --expire. With --exit
-it syncs once. For a one-way copy, use follow. See also p2pshare help syncing.`,
-		Example: "  p2pshare sync ~/notes\n  p2pshare sync 4821-guitar-river-lamp ~/notes\n  p2pshare sync\n  p2pshare sync --undo ~/notes/plan.txt\n  p2pshare sync --undo yesterday 18:00 ~/notes\n  p2pshare sync --remove old-laptop ~/notes",
-		Args:    f.checkArgs,
-		RunE:    func(cmd *cobra.Command, args []string) error { return runSync(con, cmd, args, f) },
+A daemon syncs all folders, also after a restart. Without a daemon the command
+makes a code only for the second device, or with --expire. With --exit it syncs
+DIR or all folders once, and the exit code is 0 only if no change is left. For a
+one-way copy, use follow. See also p2pshare help syncing.`,
+		Example: `  p2pshare sync ~/notes                         # begin, and print a code
+  p2pshare sync 4821-guitar-river-lamp ~/notes  # join on another device
+  p2pshare sync                                 # list the synced folders
+  p2pshare sync --undo ~/notes/plan.txt
+  p2pshare sync --undo yesterday 18:00 ~/notes
+  p2pshare sync --remove old-laptop ~/notes`,
+		Args: f.checkArgs,
+		RunE: func(cmd *cobra.Command, args []string) error { return runSync(con, cmd, args, f) },
 	}
 	f.addTo(cmd)
 	config.AddPartialOKFlag(cmd)
-	console.HideRareFlags(cmd, "partial-ok")
 	config.AddNetworkFlags(cmd)
 	return cmd
 }
