@@ -181,7 +181,7 @@ func (b *Beacon) readDatagrams(ctx context.Context, f *family, s *socket, handle
 			continue
 		}
 		from := s
-		if group {
+		if group || p.dst == loopbackBroadcast {
 			from = f.own
 		}
 		handle(Datagram{Data: buf[:p.n], From: p.src, Link: link, Group: group, answerFrom: from,
@@ -255,7 +255,7 @@ func (b *Beacon) Send(data []byte, to netip.AddrPort) error {
 }
 
 // Answer sends a datagram to the source of d. It uses the socket that has received d, so that the receiver's
-// firewall recognises the answer. An answer to a multicast uses the process's own socket.
+// firewall recognises the answer. An answer to a multicast or broadcast uses the process's own socket.
 func (b *Beacon) Answer(d Datagram, data []byte) error { return d.answerFrom.write(data, d.From, nil) }
 
 // Close closes the sockets. Run must have returned. It may be called twice.

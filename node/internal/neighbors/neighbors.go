@@ -11,6 +11,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"log/slog"
 	"net/netip"
 	"slices"
@@ -37,6 +38,8 @@ const (
 	// answerAgain is the least time between two answers to one sender. The same hello may arrive several
 	// times, over several interfaces and over IPv4 and IPv6.
 	answerAgain = 100 * time.Millisecond
+	// loopbackEchoMax is how long a multicast may take to return over loopback. It ends before Want repeats its question.
+	loopbackEchoMax = 50 * time.Millisecond
 )
 
 type Config struct {
@@ -175,9 +178,15 @@ func (l *Network) keepAnnouncing(ctx context.Context) {
 
 // sendPresenceToAll sends p to the groups on every link, with the addresses that are valid on that link. It also
 // sends p by unicast to neighbors from which no multicast arrives, because multicasts of this peer may not
-// reach them either.
+// reach them either. If multicast fails even on loopback, the other peers of this machine get a broadcast.
 func (l *Network) sendPresenceToAll(p presence) {
-	err := l.beacon.Multicast(func(link lan.Link) []byte { return l.fillAndSignPresence(p, link, lan.DatagramMax) })
+	build := func(link lan.Link) []byte { return l.fillAndSignPresence(p, link, lan.DatagramMax) }
+	awaitedSince := l.echoes.expectOnLoopback()
+	isLoopbackBlocked := time.Since(awaitedSince) > loopbackEchoMax
+	err := l.beacon.Multicast(build)
+	if isLoopbackBlocked {
+		err = errors.Join(err, l.beacon.BroadcastOnLoopback(build))
+	}
 	if err != nil {
 		l.config.Log.Debug("multicast", "type", p.Type, "err", err)
 	}
@@ -367,11 +376,23 @@ type echoTracker struct {
 	mu     sync.Mutex
 	heard  map[echoKey]time.Time // guarded by mu
 	others map[string]time.Time  // guarded by mu: when a multicast of another peer last arrived on each link
+
+	awaitedSince time.Time // guarded by mu: see expectOnLoopback; zero: the last multicast has returned
 }
 
 type echoKey struct {
 	link string
 	v6   bool
+}
+
+// expectOnLoopback must be called before each multicast. It returns since when multicasts have not returned over loopback.
+func (e *echoTracker) expectOnLoopback() time.Time {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.awaitedSince.IsZero() {
+		e.awaitedSince = time.Now()
+	}
+	return e.awaitedSince
 }
 
 func (e *echoTracker) recordOwnMulticast(d lan.Datagram) {
@@ -384,6 +405,9 @@ func (e *echoTracker) recordOwnMulticast(d lan.Datagram) {
 		e.heard = map[echoKey]time.Time{}
 	}
 	e.heard[echoKey{d.Link.Name, d.From.Addr().Is6()}] = time.Now()
+	if d.Link.Loopback {
+		e.awaitedSince = time.Time{}
+	}
 }
 
 func (e *echoTracker) recordOtherMulticast(link string, now time.Time) {
