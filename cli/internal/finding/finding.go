@@ -114,6 +114,12 @@ func IsAboutDamage(f api.Finding) bool {
 	return f.Check == AreaDamage || f.Check == AreaTrust || GroupDamaged.Is(f)
 }
 
+// IsAboutBeingAlone reports whether f only says that no other device is known, which is normal for a first device. A cause, such
+// as blocked multicast, has a finding of its own.
+func IsAboutBeingAlone(f api.Finding) bool {
+	return NoNeighbors.Is(f) || NoNeighborsOnLoopback.Is(f) || OnlyNearby.Is(f)
+}
+
 // IsAboutDevice reports whether f is about this device as a whole, and not about some of its shares, folders or groups.
 func IsAboutDevice(f api.Finding) bool {
 	return !slices.Contains([]string{AreaShare, AreaReach, AreaWatch, AreaFollow, AreaSync, AreaGroup}, f.Check)

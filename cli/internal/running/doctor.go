@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/cli/internal/service"
 )
@@ -68,11 +69,16 @@ func printFinding(con *console.Console, f control.Finding) {
 		state = "?"
 	}
 	emphasize := con.OutStyle().Dim
-	if f.State == control.Fail || f.State == control.Warn {
+	remedyLabel := "do"
+	switch {
+	case con.IsBrief() && finding.IsAboutBeingAlone(f):
+		state = "note"
+		remedyLabel = "to find others"
+	case f.State == control.Fail || f.State == control.Warn:
 		emphasize = con.OutStyle().Red
 	}
 	con.Printf("%s  %s: %s: %s\n", emphasize(fmt.Sprintf("%-4s", state)), f.Check, f.Subject, f.Message)
 	if f.Remedy != "" {
-		fmt.Fprintf(con.Out, "      do: %s\n", f.Remedy)
+		fmt.Fprintf(con.Out, "      %s: %s\n", remedyLabel, f.Remedy)
 	}
 }

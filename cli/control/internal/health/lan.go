@@ -48,7 +48,7 @@ func (p *Peer) ExamineBlockedLAN(since time.Time) (_ api.Finding, blocked bool) 
 	status := p.Node.LANStatus()
 	status.Links = status.MainLinks()
 	for _, f := range examineLAN(status, nil, since, p.listenPorts()) {
-		if f.State != api.OK && !finding.NoNeighbors.Is(f) && !finding.NoNeighborsOnLoopback.Is(f) {
+		if f.State != api.OK && !finding.IsAboutBeingAlone(f) {
 			return f, true
 		}
 	}
