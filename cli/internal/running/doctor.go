@@ -54,6 +54,7 @@ func printFindings(ctx context.Context, con *console.Console, use *connect.Sessi
 		printFinding(con, f)
 	}
 	if failed > 0 {
+		con.Out.Flush() // the error belongs below the findings
 		return fault.Errorf(fault.Failed, "%s failed", human.Plural(failed, "check")).WithHint("follow the remedies above, and run p2pshare doctor again")
 	}
 	return nil
