@@ -175,7 +175,7 @@ func (c *Client) Neighbors(ctx context.Context, req ProbeRequest) iter.Seq2[Neig
 	if req.Range != "" {
 		return api.ListOf[Neighbor](ctx, c.Client, http.MethodPost, pathNeighbors+"/probe", req)
 	}
-	query := url.Values{"watch": {strconv.FormatBool(req.Watch)}, "peer": strings.Fields(req.Peers)}
+	query := url.Values{"watch": {strconv.FormatBool(req.Watch)}, "self": {strconv.FormatBool(req.Self)}, "peer": strings.Fields(req.Peers)}
 	return api.List[Neighbor](ctx, c.Client, pathNeighbors+"?"+query.Encode())
 }
 

@@ -30,6 +30,8 @@ type ProbeRequest struct {
 	Watch bool   `json:"watch,omitempty"` // true: report each change until the connection closes, instead of one list
 	// further devices to list, for example in another subnet: IP:PORT or multiaddrs, with spaces between them
 	Peers string `json:"peers,omitempty" older:"omit"`
+	// true: the list begins with this peer, as its neighbors see it; no effect with watch
+	Self bool `json:"self,omitempty" older:"omit"`
 }
 
 // Neighbor is one line of GET /neighbors. With watch=true, it is an event, and State is set.
@@ -92,7 +94,7 @@ func (s *Server) listNeighbors(r *http.Request, out *api.Stream) error {
 	if watch {
 		api.DescribeTask(r.Context(), "watching the network", true)
 	}
-	return s.sendNeighbors(r, out, watch, netip.Prefix{}, r.URL.Query()["peer"])
+	return s.sendNeighbors(r, out, neighborQuery{watch: watch, self: api.QueryFlag(r, "self"), peers: r.URL.Query()["peer"]})
 }
 
 // probeNeighbors is like listNeighbors, but first sends a discovery message to each address in a range. It is
@@ -105,20 +107,26 @@ func (s *Server) probeNeighbors(r *http.Request, req ProbeRequest, out *api.Stre
 	if err != nil {
 		return nil, fault.Errorf(fault.Usage, "%s", fault.OneLine(err.Error()))
 	}
-	return nil, s.sendNeighbors(r, out, req.Watch, probe, strings.Fields(req.Peers))
+	return nil, s.sendNeighbors(r, out, neighborQuery{watch: req.Watch, self: req.Self, probe: probe, peers: strings.Fields(req.Peers)})
 }
 
-// sendNeighbors answers with the neighbors, and with the peers that the request or the settings name. If probe is valid, it
-// first sends a discovery message to each address in that range.
-func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, watch bool, probe netip.Prefix, peers []string) error {
-	named, err := share.ParsePeers(peers)
+// neighborQuery has the options of GET /neighbors and POST /neighbors/probe; see ProbeRequest.
+type neighborQuery struct {
+	watch, self bool
+	probe       netip.Prefix // if it is valid, each of its addresses first gets a discovery message
+	peers       []string
+}
+
+// sendNeighbors answers with the neighbors, and with the peers that the request or the settings name.
+func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, q neighborQuery) error {
+	named, err := share.ParsePeers(q.peers)
 	if err != nil {
 		return err
 	}
 	if err := s.cfg.Node.LANStatus().Err; err != nil {
 		return lanError(err)
 	}
-	if watch && api.WantsObject(r) {
+	if q.watch && api.WantsObject(r) {
 		return api.ErrEndless
 	}
 	out.Begin(api.ContentTypeLines)
@@ -126,13 +134,13 @@ func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, watch bool, pro
 	listening, over := context.WithCancel(ctx)
 	defer over()
 	g.Go(func() error {
-		if !watch {
+		if !q.watch {
 			defer over()
 		}
-		return s.discoverNeighbors(ctx, probe)
+		return s.discoverNeighbors(ctx, q.probe)
 	})
 	b := &neighborBrowser{server: s, known: map[peer.ID]*Neighbor{}, turn: map[peer.ID]int{}, tell: func(n *Neighbor) {
-		if watch {
+		if q.watch {
 			out.Send(n)
 		}
 	}}
@@ -142,7 +150,29 @@ func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, watch bool, pro
 	if err != nil {
 		return err
 	}
-	return api.SendLines(out, b.sortedNeighbors())
+	lines := b.sortedNeighbors()
+	if q.self && !q.watch {
+		lines = slices.Insert(lines, 0, s.describeSelf())
+	}
+	return api.SendLines(out, lines)
+}
+
+// describeSelf returns the line that a neighbor would list for this peer.
+func (s *Server) describeSelf() *Neighbor {
+	line := newNeighbor(node.Neighbor{ID: s.cfg.Node.ID(), Alias: s.cfg.Node.Alias(), Addrs: s.cfg.Node.Addrs(), Seen: time.Now()})
+	line.setShares(s.cfg.Library.ListNearby(firstMax))
+	return line
+}
+
+// setShares enters a peer's answer to the request for its shares.
+func (n *Neighbor) setShares(shared share.Shared, err error) {
+	if err != nil {
+		n.Problem, n.ProblemKey = neighborProblemText(err)
+	}
+	n.Shares = shared.Total
+	for _, sh := range shared.First {
+		n.First = append(n.First, Shared{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Note: sh.Note, Publisher: sh.Publisher, Watched: sh.Watched})
+	}
 }
 
 func lanError(err error) *fault.Error {
@@ -312,14 +342,8 @@ func (b *neighborBrowser) fetchAndReportShares(ctx context.Context, n node.Neigh
 	line := newNeighbor(n)
 	ctx, cancel := patience.WithTimeout(ctx, browseMax)
 	defer cancel()
-	shared, err := b.server.cfg.Library.SharesOf(ctx, peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}, firstMax)
-	if err != nil {
-		line.Problem, line.ProblemKey = neighborProblemText(err)
-	}
-	line.Shares, line.Blocked = shared.Total, b.server.isBlocked(n.ID)
-	for _, sh := range shared.First {
-		line.First = append(line.First, Shared{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Note: sh.Note, Publisher: sh.Publisher, Watched: sh.Watched})
-	}
+	line.setShares(b.server.cfg.Library.SharesOf(ctx, peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}, firstMax))
+	line.Blocked = b.server.isBlocked(n.ID)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.turn[n.ID] != turn {

@@ -189,6 +189,7 @@ var describedOperations = map[string]describedOperation{
 		params: []object{query("wait", "boolean", "true: until the network was entered, at most 5 s")}, answer: listAnswer{"PeerList"}, lines: []any{Conn{}}},
 	"GET " + pathNeighbors: {id: "listNeighbors", tag: "peer", about: "List who is on the local network, and what they share.",
 		params: []object{query("watch", "boolean", "of a stream: true: a line for each change, until the connection closes"),
+			query("self", "boolean", "true: the list begins with this peer, as its neighbors see it; no effect with watch"),
 			query("peer", "strings", "further devices to list: IP:PORT or multiaddrs")},
 		answer: listAnswer{"NeighborList"}, lines: []any{Neighbor{}}},
 	"POST " + pathNeighbors + "/probe": {id: "probeNeighbors", tag: "peer", about: "Say hello to each address of a range, and list who is on the local network.",

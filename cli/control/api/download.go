@@ -14,6 +14,8 @@ type Done struct {
 	Got
 	Path    string  `json:"path"`    // absolute path where the download was saved; "-" if it was streamed
 	Seconds float64 `json:"seconds"` // duration of the download
+	// true: the user has added this share on this peer, and no data came from others
+	OwnShare bool `json:"own_share,omitempty"`
 	Told
 }
 

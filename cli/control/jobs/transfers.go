@@ -223,7 +223,15 @@ func (s *Server) serveDownloadRequest(
 	if err != nil && !errors.Is(err, share.ErrPartial) {
 		return nil, s.cfg.Explain(r.Context(), t.what, err)
 	}
-	return api.NewDone(got), nil
+	done := api.NewDone(got)
+	done.OwnShare = got.BytesFetched == 0 && isOwnShare(s.cfg.Library, got)
+	return done, nil
+}
+
+// isOwnShare reports whether the user has added the content of a download under the same name.
+func isOwnShare(l *share.Library, got share.Got) bool {
+	shares, _ := l.Lookup(got.ID.String()) // after an error, there are none
+	return slices.ContainsFunc(shares, func(sh share.Share) bool { return sh.Name == got.Name && l.IsPublisherOf(sh) })
 }
 
 // withMeaning returns a request that has this meaning without asking a peer, so that a resumed download means the same file.

@@ -1,6 +1,7 @@
 package running
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -68,6 +69,7 @@ func runLAN(con *console.Console, cmd *cobra.Command, req control.ProbeRequest) 
 	ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)
 	defer cancel()
 	req.Peers = strings.Join(s.TakePeersForRequest(), " ")
+	req.Self = con.IsBrief()
 	if req.Watch {
 		con.PrintNote("watching until Ctrl-C")
 	}
@@ -98,6 +100,10 @@ func printNeighbors(con *console.Console, lines func(func(control.Neighbor, erro
 		if err != nil {
 			return err
 		}
+		if n.Peer == con.Self {
+			printThisDevice(con, n, &marks)
+			continue
+		}
 		none = false
 		switch {
 		case con.JSON && watch:
@@ -111,7 +117,11 @@ func printNeighbors(con *console.Console, lines func(func(control.Neighbor, erro
 			}
 		}
 	}
-	if none && !watch {
+	switch {
+	case !none || watch:
+	case con.IsBrief():
+		con.PrintNote("no other device answers; if you expect one, run p2pshare doctor")
+	default:
 		con.PrintNote("no device on the local network answers; p2pshare doctor finds out why")
 	}
 	return nil
@@ -149,6 +159,21 @@ func printNeighbor(con *console.Console, n control.Neighbor, marks *human.NameWa
 		name, id = con.Devices().Peer(n.Peer, n.Name), share.ShortPeer(n.Peer)
 	}
 	con.Printf("%s%s  %s  %s\n", stateMarks[n.State], name, style.Dim(id), what)
+	printShares(con, n, marks)
+}
+
+// printThisDevice prints what the neighbors see of this device, which may have further shares.
+func printThisDevice(con *console.Console, n control.Neighbor, marks *human.NameWarnings) {
+	what := human.Plural(n.Shares, "share")
+	if n.Shares == 0 {
+		what = "lists no shares here"
+	}
+	con.Printf("%s (this device)  %s  %s\n", human.QuoteAlias(n.Name), con.OutStyle().Dim(share.ShortPeer(n.Peer)), cmp.Or(n.Problem, what))
+	printShares(con, n, marks)
+}
+
+func printShares(con *console.Console, n control.Neighbor, marks *human.NameWarnings) {
+	style := con.OutStyle()
 	for _, sh := range n.First {
 		fmt.Fprintf(con.Out, "%11s  %s  %s%s\n", human.Size(sh.Size), style.Dim(sh.ID.Short()), human.Name(sh.Name, sh.Kind),
 			marks.Add(sh.Name)+human.NoteSuffix(sh.Note))
@@ -166,6 +191,8 @@ func suggestListing(con *console.Console, n control.Neighbor) string {
 	}
 	devices, word := con.Devices(), n.Peer.String()
 	switch quoted := fault.QuoteForShell(n.Name); {
+	case n.Peer == con.Self:
+		return ": p2pshare ls"
 	case devices.Petname(n.Peer) != "":
 		word = fault.QuoteForShell(string(devices.Petname(n.Peer)))
 	case human.NameArgument(n.Name) == quoted && !devices.ResemblesContact(n.Name):

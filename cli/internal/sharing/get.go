@@ -386,7 +386,12 @@ func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest
 	if !con.IsBrief() {
 		con.PrintInfo("verified  %s", con.FormatID(d.ID))
 	}
+	explainsOwnShare := con.IsBrief() && d.OwnShare
+	if explainsOwnShare {
+		con.PrintNote("this is your own share; to act as a second device, add --home FOLDER")
+	}
 	switch {
+	case explainsOwnShare && (d.Already || d.Kept): // nothing more is shared than before
 	case d.Kept:
 		con.PrintInfo("kept      for you only; p2pshare add %s shares it with everybody", fault.QuoteForShell(console.RelativePath(d.Path)))
 	case d.Shared != nil && !peerServes && !req.PassOn:

@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // A peer can ask for the list of the shares that it may know of, one page at a time. The catalog lists the
@@ -50,46 +51,69 @@ func (s *Server) answerList(ctx context.Context, w io.Writer, q wire.MetaRequest
 	return s.lists.answerExclusively(ctx, w, func(page io.Writer) error { return s.writePage(page, before, from, to, q.All) })
 }
 
-// writePage writes one page of the list: the shares that were added before the share with the given key, the
-// newest first. For wantsAll, see wire.MetaRequest.All.
+// ListNearby returns the newest shares that everybody on the local network can list, at most limit of the first page.
+func (s *Server) ListNearby(limit int) (report.Shared, error) {
+	if s.Visitor {
+		return report.Shared{}, nil
+	}
+	stranger := s.Access.NeighborAsker("stranger") // no real peer has this ID
+	page, end, err := s.readPage(catalog.NewestShare, stranger, stranger.Audiences(), false)
+	shared := report.Shared{Total: end.Total, More: end.Next != "" || len(page) > limit}
+	for _, r := range page[:min(len(page), limit)] {
+		shared.First = append(shared.First, report.Listed{Name: r.Name, ID: r.ID, Kind: r.Kind, Size: r.Size, Note: r.Note, Publisher: r.Envelope.Sender})
+	}
+	return shared, err
+}
+
+// writePage writes the page that readPage returns.
 func (s *Server) writePage(w io.Writer, before catalog.Key, from access.Asker, to []catalog.Audience, wantsAll bool) error {
+	page, end, err := s.readPage(before, from, to, wantsAll)
+	if err != nil {
+		return err
+	}
+	for _, r := range page {
+		if err := writeManifest(w, r, from); err != nil {
+			return err
+		}
+	}
+	return wire.WriteLine(w, end)
+}
+
+// readPage returns one page of the list, and its last line: the shares that were added before the share with the given key, the
+// newest first. For wantsAll, see wire.MetaRequest.All.
+func (s *Server) readPage(before catalog.Key, from access.Asker, to []catalog.Audience, wantsAll bool) (page []catalog.Record, end wire.MetaAnswer, _ error) {
 	validAt := time.Now()
 	if wantsAll {
 		validAt = time.Time{} // before any manifest expires
 	}
 	total, err := s.Catalog.CountListed(to, from.AllowsListed, validAt, wire.ListTotalMax)
 	if err != nil {
-		return err
+		return nil, end, err
 	}
-	end := wire.MetaAnswer{End: true}
+	end.End = true
 	if from.MayKnowAlias() && s.Node.HasLAN() {
 		end.Alias = s.Node.Alias()
 	}
-	shown := 0
 	for looked := 0; ; looked++ {
 		r, ok, err := s.Catalog.ListedBefore(to, before)
 		if err != nil {
-			return err
+			return nil, end, err
 		}
 		if !ok {
 			break
 		}
-		if shown == wire.MetaManifestsMax || looked == ListLooksMax {
+		if len(page) == wire.MetaManifestsMax || looked == ListLooksMax {
 			end.Next = s.cursors.formatCursor(before)
 			break
 		}
 		before = r.Key
 		isShown := isListedFor(r, from, validAt) && (wantsAll || s.Files.Servable(r))
-		if !isShown {
-			continue
+		if isShown {
+			page = append(page, r)
 		}
-		if err := writeManifest(w, r, from); err != nil {
-			return err
-		}
-		shown++
 	}
-	end.Total = max(total, shown) // shares may have been added since they were counted
-	return wire.WriteLine(w, end)
+	end.Total = max(total, len(page)) // shares may have been added since they were counted
+	return page, end, nil
 }
 
 func isListedFor(r catalog.Record, from access.Asker, validAt time.Time) bool {
