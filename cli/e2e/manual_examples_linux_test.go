@@ -175,6 +175,12 @@ func openShell(t *testing.T, netns, person string) *shell {
 	c.Dir = home
 	c.Env = []string{"HOME=" + home, "PATH=" + bin + ":" + os.Getenv("PATH"), "TERM=xterm", "LANG=C.UTF-8",
 		"PS1=" + shellPrompt, "P2PSHARE_ALIAS=" + person, "XDG_RUNTIME_DIR=" + t.TempDir(), "BASH_SILENCE_DEPRECATION_WARNING=1"}
+	return startShell(t, c, netns, home)
+}
+
+// startShell runs c on a terminal, and waits for shellPrompt.
+func startShell(t *testing.T, c *exec.Cmd, netns, home string) *shell {
+	t.Helper()
 	master, slave := lab.OpenTerminal(t, 200)
 	c.Stdin, c.Stdout, c.Stderr = slave, slave, slave
 	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
