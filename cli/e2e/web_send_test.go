@@ -39,7 +39,7 @@ func TestSendOnThePage(t *testing.T) {
 	checkAllLooks(b, "send")
 	code := strings.ToUpper(strings.ReplaceAll(b.Text(hers+`.querySelector('.code').textContent`), "-", " "))
 	b.Run(hers + `.querySelector('.give .row > :last-child').click()`)
-	b.Await("the picture", hers+`.querySelector('img.qr')?.naturalWidth > 0`)
+	scanQR(b, "#offers")
 	b.InTab(his, func() {
 		b.Await("his page", `document.querySelector('#line.on')`)
 		receiveOnWeb(b, code)
@@ -76,8 +76,8 @@ func TestSendOnThePage(t *testing.T) {
 	// The code in a link for files must also work in p2pshare.
 	b.InTab(his, func() {
 		b.Run(`document.getElementById('ask').click()`)
-		b.Await("the link and its picture", `/^http:..10\.77\.0\.1:.*#/.test(document.querySelector('#asked input')?.value) && document.querySelector('#asked img.qr').naturalWidth > 0`)
-		_, link, _ := strings.Cut(b.Text(`document.querySelector('#asked input').value`), "#")
+		b.Await("the link", `/^http:..10\.77\.0\.1:.*#/.test(document.querySelector('#asked input')?.value)`)
+		_, link, _ := strings.Cut(scanQR(b, "#asked"), "#")
 		code, _, _ := strings.Cut(link, "/")
 		lab.WriteRandom(t, filepath.Join(ann.Dir, "asked.jpg"), 300*lab.KiB, "asked")
 		ann.Run(t, "send", "asked.jpg", "--to", code)
@@ -110,8 +110,8 @@ func TestSendOnThePage(t *testing.T) {
 	b.DropFiles(ticket)
 	b.Await("what was dropped", `document.querySelectorAll('#chosen li').length === 1`)
 	b.Run(`document.querySelector('#send-terms [name=receivers]').value = 3; document.getElementById('send-link').click()`)
-	b.Await("the picture", `/ticket/.test(`+hers+`?.textContent) && `+hers+`.querySelector('img.qr')?.naturalWidth > 0`)
-	link := b.Text(`new URL(` + hers + `.querySelector('img.qr').src).searchParams.get('text')`)
+	b.Await("a link for three", `/ticket[^]*works 3 times[^]*Let any number of people/.test(`+hers+`?.innerText)`)
+	link := scanQR(b, "#offers")
 	downloads := t.TempDir()
 	b.Must("Browser.setDownloadBehavior", lab.Event{"behavior": "allow", "downloadPath": downloads, "eventsEnabled": true}, nil)
 	b.InTab(b.NewTab(link), func() {
@@ -121,8 +121,8 @@ func TestSendOnThePage(t *testing.T) {
 	})
 	b.AwaitSaved()
 	lab.CheckSameFile(t, ticket, filepath.Join(downloads, "ticket.bin"))
-	b.Await("the delivery", `/^Delivered to a browser · Waiting for 2 people$/.test(`+hers+`.querySelector('[role=status]').textContent)`)
-	b.Await("its address", hers+`.querySelector('.body').innerText.includes('browser at 10.77.0.1')`)
+	b.Await("the delivery", `/^Delivered to a browser$/.test(`+hers+`.querySelector('[role=status]').textContent)`)
+	b.Await("the details", `/Waiting for 2 people[^]*browser at 10.77.0.1/.test(`+hers+`.querySelector('.body').innerText)`)
 
 	// The dialog with a share's link must begin with the QR code for phones.
 	ann.Must(t, "add", photo)
@@ -133,4 +133,19 @@ func TestSendOnThePage(t *testing.T) {
 		/^http:..10\.77\.0\.1:/.test(new URL(document.querySelector('dialog img').src).searchParams.get('text'))`)
 	checkAllLooks(b, "link")
 	b.CheckNoProblems()
+}
+
+// scanQR opens and closes the QR code of a list's first row by keyboard, and returns its link.
+func scanQR(b *lab.Chromium, list string) (link string) {
+	b.T.Helper()
+	opener := `document.querySelector('` + list + ` [aria-haspopup=dialog]')`
+	b.Must("Page.bringToFront", nil, nil)
+	b.Await("a button in place of the QR code", opener+` && !document.querySelector('main img.qr')`)
+	b.Run(opener + `.focus()`)
+	b.Press("Enter")
+	b.Await("the dialog, with the focus", `document.activeElement.closest('dialog:modal')?.querySelector('img.qr').naturalWidth > 0`)
+	link = b.Text(`new URL(document.querySelector('dialog img.qr').src).searchParams.get('text')`)
+	b.Press("Escape")
+	b.Await("the focus on the button", `document.activeElement === `+opener)
+	return link
 }

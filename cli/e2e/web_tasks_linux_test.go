@@ -156,7 +156,9 @@ func (w *household) giveToPhone(t *testing.T) {
 	w.ann.check("first")
 	w.ann.chooseFiles("Choose files…", photo)
 	w.ann.press("Link")
-	w.ann.seesAtOnce("Scan this with a phone’s camera, or open the link on any device of this network.")
+	w.ann.seesAtOnce("Show QR code")
+	w.ann.press("Show QR code") // the delivery must close the dialog
+	w.ann.sees("Scan this with a phone’s camera, or open the link on any device of this network.")
 	w.ann.check("link-for-phone")
 	downloads := t.TempDir()
 	w.b.SaveTo(downloads)
@@ -171,7 +173,10 @@ func (w *household) giveToPhone(t *testing.T) {
 func (w *household) getFromPhone(t *testing.T) {
 	photos := []string{w.bob.write(t, 100*lab.KiB, "cake.jpg"), w.bob.write(t, 100*lab.KiB, "candles.jpg")}
 	w.ann.press("Get files from a phone or browser")
-	w.ann.seesAtOnce("Scan this with a phone’s camera, or send*")
+	w.ann.seesAtOnce("Show QR code")
+	w.ann.press("Show QR code")
+	w.ann.sees("Scan this with a phone’s camera, or send*")
+	w.ann.press("Close")
 	w.ann.check("ask")
 	phone := newUser(w.b, w.ann.habit, w.ann.readField("^http:"))
 	defer phone.leave()
@@ -412,8 +417,8 @@ func (w *household) fillDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	bob.press("Try again")
-	bob.at("film.mkv").seesAtOnce("passed on")
-	bob.at("passed on").unfold()
+	bob.at("film.mkv").seesAtOnce("Received~")
+	bob.at("Received~").unfold()
 	bob.at("film.mkv").sees("Others can download this from you too")
 	lab.CheckSameFile(t, w.ann.path("film.mkv"), filepath.Join(stick, "film.mkv"))
 }

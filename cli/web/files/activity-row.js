@@ -41,7 +41,6 @@ export function makeRow(row, remove) {
   const key = row.action === 'receive' && row.offer || row.id
   const text = h('div', { class: 'text' })
   const acts = h('div', { class: 'acts' })
-  const note = h('span', { class: 'meta note' })
   const menu = makeMenu(nameRow(row), () => [
     !isIncoming(row) && makeOpener(row),
     makeRevealer(row),
@@ -69,7 +68,7 @@ export function makeRow(row, remove) {
     fold.toggle.replaceChildren(row.items ? makeIcon(row, row.items[0]) : makeRowIcon('message'))
     text.replaceChildren(
       h('div', {}, h('h3', { class: 'title', tabindex: -1 }, name), ' ', h('span', { class: 'meta' }, describeAmount(row))),
-      h('div', {}, h('p', { class: 'result ' + chooseLook(row) }, describeResult(row)), ' ', note))
+      h('div', {}, h('p', { class: 'result ' + chooseLook(row) }, describeResult(row)), ' ', h('span', { class: 'meta hour' }, formatHour(row.time))))
     setChildren(acts, main, menu)
     setChildren(fold.body, message && messageBox(message), row.items && copier && h('p', { class: 'row' }, copier), ...describeFiles(row),
       makeNote(joinFacts(dayAndClock(row.time), describeAddress(row))), onward?.element)
@@ -80,13 +79,10 @@ export function makeRow(row, remove) {
     update(now) {
       row = now
       const first = row.items?.[0]
-      const facts = JSON.stringify([row, nameOtherSide(row), first && findFolderID(first), !!findSentFile(row.offer, first?.name), findOnward(row)?.id])
+      const facts = JSON.stringify([row, describeResult(row), first && findFolderID(first), !!findSentFile(row.offer, first?.name), findOnward(row)?.id])
       if (facts !== drawn) draw()
       drawn = facts
-      const isPassedOn = onward?.update()
-      setText(note, mayPoseAsContact(row) ? t.noContact : isPassedOn ? t.passedOn : formatHour(row.time))
-      note.classList.toggle('hour', !mayPoseAsContact(row) && !isPassedOn)
-      note.classList.toggle('stranger', mayPoseAsContact(row))
+      onward?.update()
       drawName()
       fold.setOpen(opened.has(key))
     },
@@ -102,7 +98,7 @@ function nameRow(row) {
 /** @type {(time: string) => string} */
 const formatHour = time => new Date(time).toLocaleTimeString(locale, { hour: '2-digit', minute: '2-digit' })
 
-/** @type {(row: Row) => boolean} */
+/** @type {(row: Row) => boolean} The status says so before the name, because a long name would push it out of the row. */
 const mayPoseAsContact = row => row.action === 'receive' && !!row.alias && !row.petname && petnames().length > 0
 
 /** @type {(row: Row) => string} */
@@ -151,19 +147,20 @@ export function describeResult(row) {
   if (row.outcome === 'unconfirmed' && row.items?.[0].kind === 'dir') return t.filesUploadedTo(who) // perhaps one file many times
   if (row.action === 'upload') return (row.outcome === 'partial' ? t.partlyUploadedTo : t.uploadedTo)(who)
   const part = describePart(row)
+  const from = mayPoseAsContact(row) ? t.fromNonContact : t.fromAddress
   const reason = t.activityReasons[row.reason] ?? row.cause
   if (row.outcome === 'left') return joinFacts(part, t.leftAt(who))
-  if (part) return joinFacts(who ? part + ' ' + (row.action === 'send' ? t.to : t.fromAddress)(who) : part, reason)
+  if (part) return joinFacts(who ? part + ' ' + (row.action === 'send' ? t.to : from)(who) : part, reason)
   if (row.outcome !== 'done') {
-    return joinFacts(t.activityOutcomes[row.outcome], row.action === 'send' ? t.offeredTo(who) : who && t.fromAddress(who), reason)
+    return joinFacts(t.activityOutcomes[row.outcome], row.action === 'send' ? t.offeredTo(who) : who && from(who), reason)
   }
   if (row.action === 'send') return who ? t.deliveredTo(who) : t.delivered
-  return t.receivedFrom(who)
+  return mayPoseAsContact(row) ? t.receivedFromNonContact(who) : t.receivedFrom(who)
 }
 
-/** @type {(row: Row) => string} */
+/** @type {(row: Row) => string} The bytes of an upload can exceed the size, because a player reads parts twice. */
 export function describeAmount({ action, outcome, bytes = 0, size: total, picked }) {
   if (picked) return t.ofTotal(size(picked.size), size(total))
-  if (action === 'upload') return outcome === 'partial' ? t.ofTotal(size(bytes), size(total)) : size(bytes)
+  if (action === 'upload' && outcome === 'partial') return t.ofTotal(size(bytes), size(total))
   return total ? size(total) : ''
 }

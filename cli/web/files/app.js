@@ -15,6 +15,7 @@ import * as followed from './followed.js'
 import * as groups from './groups.js'
 import { here, loadHere } from './here.js'
 import * as inbox from './inbox.js'
+import * as inView from './inview.js'
 import { t } from './lang.js'
 import * as library from './library.js'
 import * as links from './links.js'
@@ -23,6 +24,7 @@ import * as nearby from './nearby.js'
 import * as offers from './offers.js'
 import * as people from './people.js'
 import * as places from './places.js'
+import { closeEndedQR } from './qr.js'
 import * as questions from './questions.js'
 import * as reach from './reach.js'
 import * as receive from './receive.js'
@@ -36,7 +38,7 @@ import * as syncing from './syncing.js'
 import * as transfers from './transfers.js'
 
 async function start() {
-  for (const part of [send, receive, nearby, find, activity, asked, inbox, sharing, shares, links, syncing, groups, people, names, settings, answers, status, files]) part.start()
+  for (const part of [send, receive, inView, nearby, find, activity, asked, inbox, sharing, shares, links, syncing, groups, people, names, settings, answers, status, files]) part.start()
   links.onChange(shares.redraw)
   uploads.onChange(shares.redraw)
   names.onChange(drawPeople)
@@ -136,6 +138,7 @@ function listen() {
     offers(now) {
       offers.update(now)
       asked.update(now)
+      closeEndedQR()
     },
     inbox(now) {
       inbox.update(now)

@@ -5,8 +5,9 @@ import { $, act, button, h, keyed, setText, tell } from './dom.js'
 import { makeCodeFold, makeRowIcon } from './fold.js'
 import { here } from './here.js'
 import { t } from './lang.js'
-import { field, picture } from './links.js'
+import { field } from './links.js'
 import { makeRoom } from './now.js'
+import { makeQRButton } from './qr.js'
 import { visible } from './text.js'
 import { describeUses, makeLimitLifter, manyUses } from './uses.js'
 import { said, saidIn } from './words.js'
@@ -18,7 +19,7 @@ export function start() {
   $('ask').addEventListener('click', act(async () => {
     if (!here.folder) throw new Error(t.noFolderToSave)
     makeRoom()
-    $('offers').before($('asked')) // the newest QR code is on top
+    $('offers').before($('asked')) // the newest link is on top
     asking = true
     before = new Set($('asked').rows?.keys())
     await post('receive', { ask: true, senders: manyUses, dir: here.folder, detached: true }, line => line.event === 'warning' && tell(said(line)))
@@ -36,27 +37,39 @@ export function update({ offers }) {
 
 function makeRow(o) {
   const state = h('p', { class: 'meta', role: 'status' })
+  const terms = h('p', { class: 'meta terms' })
   const give = h('div', { class: 'give' })
   const end = button(t.cancel, t.endRequest, () => remove('offers', { id: o.id }))
   const lifter = makeLimitLifter(o.id)
   const fold = makeCodeFold(o, t.filesForYou, [h('div', { class: 'text' }, h('h3', {}, t.filesForYou), state), h('div', { class: 'acts' }, end)])
   fold.toggle.append(makeRowIcon('request'))
-  fold.body.append(give, h('p', { class: 'meta' }, t.savesInto(visible(o.dir))), lifter.element)
+  fold.body.append(terms, give, lifter.element)
   return {
     element: h('li', {}, fold.head, fold.body),
     update(now) {
       o = now
       const locked = o.state === 'locked'
-      setText(state, locked ? t.lockedRequest : !o.web_link ? t.linkIsGone : [describeUses(o), o.tries && t.wrongCodes(o.tries), saidIn(o, 'problem')].filter(Boolean).join(' · '))
+      const [status, ...others] = listStates(o)
+      setText(state, status)
+      setText(terms, [...others, t.savesInto(visible(o.dir))].join('\n'))
       end.hidden = locked
       lifter.update(o)
       if (locked || !o.web_link) give.replaceChildren()
-      else if (!give.childElementCount) give.append(...show(o.link || o.web_link))
+      else if (!give.childElementCount) give.append(showLink(o.link || o.web_link))
     },
   }
 }
 
-const show = link => [
-  picture(link, t.phoneQR),
-  h('div', {}, h('p', {}, t.sendHere), field(link, t.pageLink), link.startsWith('http:') && h('p', { class: 'quiet' }, t.linkOnlyNearby)),
-]
+/** @type {(o: any) => string[]} listStates returns the most urgent one first. */
+function listStates(o) {
+  if (o.state === 'locked') return [t.lockedRequest]
+  if (!o.web_link) return [t.linkIsGone]
+  return [saidIn(o, 'problem'), o.tries && t.wrongCodes(o.tries), describeUses(o)].filter(Boolean)
+}
+
+/** @type {(link: string) => HTMLElement} */
+const showLink = link => h('div', {},
+  h('p', {}, t.savesWithoutAsking),
+  field(link, t.pageLink),
+  link.startsWith('http:') && h('p', { class: 'quiet' }, t.linkOnlyNearby),
+  h('p', { class: 'row' }, makeQRButton(t.filesForYou, link, t.sendHere)))

@@ -12,9 +12,9 @@ const placeName = place => t.places[place.kind] ?? visible(place.name)
 
 // browse returns the chosen { path, name }, or null if the user cancels. With files, the user may also
 // choose a file. options is an element that is shown above the buttons. newName is its field for a new folder.
-// The dialog begins in the folder start, if that exists.
+// The dialog begins in the folder start, if that exists. With top, it lists only what is below that folder.
 /** @returns {Promise<{ path: string, name: string } | null>} */
-export async function browse(title, { files = false, options = undefined, newName = undefined, start = undefined } = {}) {
+export async function browse(title, { files = false, options = undefined, newName = undefined, top = undefined, start = top } = {}) {
   let current, chosen
   let currentName = ''
   let turn = 0 // number of the newest request
@@ -54,27 +54,27 @@ export async function browse(title, { files = false, options = undefined, newNam
     const page = await one('folders', path ? { path, files } : {})
     if (mine !== turn) return
     current = page.path
-    const steps = stepsTo(page)
-    trail.replaceChildren(...[{ name: t.allPlaces, path: undefined }, ...steps].flatMap((step, i) => [i ? '›' : '', makeStep(step.name, step.path)]))
+    const steps = top ? listStepsFrom(top, page) : [{ name: t.allPlaces, path: undefined }, ...stepsTo(page)]
+    trail.replaceChildren(...steps.flatMap((step, i) => [i ? '›' : '', makeStep(step.name, step.path)]))
     rows.replaceChildren()
     if (path) addEntries(page)
     else rows.append(...page.places.map(place => makeRow({ kind: 'dir' }, placeName(place), '', () => enter(place.path))))
     if (!rows.children.length) rows.append(h('li', { class: 'quiet' }, files ? t.emptyFolder : t.noFolderInside))
-    yes.hidden = !path
+    yes.hidden = !path || path === top
     currentName = steps.at(-1)?.name ?? ''
     nameChoice()
     rows.scrollTop = 0
     rows.focus()
   }
 
-  const typed = h('input', { name: 'path', required: true, autocomplete: 'off', spellcheck: 'false', placeholder: files && t.pathExample })
+  const typed = h('input', { name: 'path', value: top && pathIn(top, ''), required: true, autocomplete: 'off', spellcheck: 'false', placeholder: files && t.pathExample })
   const closed = openDialog(title, trail, rows, options,
     h('p', { class: 'row' }, yes, button(t.cancel, '', () => $('dialog').close())),
     h('details', {}, h('summary', {}, t.typePath), h('form', { class: 'row', onsubmit(event) {
       event.preventDefault()
       choose(typed.value.trim())
     } }, h('label', { class: 'grow' }, t.wholePath, typed), h('button', {}, t.choose))))
-  enter(start).catch(() => enter()).catch(alarm)
+  enter(start).catch(() => enter(top)).catch(alarm)
   await closed
   return chosen ?? null
 }
@@ -85,6 +85,9 @@ function stepsTo({ trail = [], places = [] }) {
   return trail.slice(Math.max(0, trail.findLastIndex(placeAt)))
     .map(step => ({ path: step.path, name: placeAt(step) ? placeName(placeAt(step)) : visible(step.name) }))
 }
+
+/** @type {(top: string, page: {trail: {path: string, name: string}[]}) => {path: string, name: string}[]} */
+const listStepsFrom = (top, { trail }) => trail.filter(step => step.path.startsWith(top)).map(step => ({ ...step, name: visible(step.name) }))
 
 /**
  * browseOrName returns the path of a folder that exists, or of a new one in it. It returns nothing if the user cancels.

@@ -102,8 +102,11 @@ const browserLink = l => h('div', { class: 'give' },
 
 const qrMax = 1200 // maximum length of a link in a QR code that phones can still read
 
+/** @type {(link: string) => boolean} */
+export const fitsQR = link => link.length <= qrMax
+
 // picture shows a link as a QR code, if phones can read it.
-export const picture = (link, alt) => link.length <= qrMax && h('img', { class: 'qr', alt, src: '/api/v1/qr?text=' + encodeURIComponent(link) })
+export const picture = (link, alt) => fitsQR(link) && h('img', { class: 'qr', alt, src: '/api/v1/qr?text=' + encodeURIComponent(link) })
 
 // field shows a link with a button that copies it.
 export const field = (link, label) => h('div', { class: 'row' },

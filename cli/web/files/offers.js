@@ -2,13 +2,14 @@
 
 import { post, remove } from './api.js'
 import { $, button, copier, h, pages, remover, setText, tell } from './dom.js'
-import { makeCodeFold, makeRowIcon } from './fold.js'
+import { makeCodeFold, makeFold, makeRowIcon } from './fold.js'
 import { codeReach } from './internet.js'
 import { t } from './lang.js'
-import { anyBrowser, field, picture } from './links.js'
+import { anyBrowser, field } from './links.js'
 import { runningList, subjectOf } from './now.js'
 import { thumbnail } from './pictures.js'
 import { isShown } from './places.js'
+import { makeQRButton } from './qr.js'
 import { describePart } from './tally.js'
 import { isInvitation, rate, setAlias, size, span, visible, who, whoOrAnother } from './text.js'
 import { describeUses, hasNoLimit, makeLimitLifter } from './uses.js'
@@ -31,7 +32,7 @@ export const findSentFile = (offer, name) => sentFiles.get(offer)?.find(sent => 
 export function made(offer, withLink, files = []) {
   if (withLink) byLink.add(offer.id)
   if (files.length) sentFiles.set(offer.id, files)
-  $('offers').after($('asked')) // the newest QR code is on top
+  $('offers').after($('asked')) // the newest link is on top
   offers = [offers.find(o => o.id === offer.id && !isOpen(o)) ?? { uses: offer.left, ...offer }, ...offers.filter(o => o.id !== offer.id)]
   draw()
   const row = $('offers').rows.get(offer.id)?.element
@@ -120,20 +121,25 @@ function makeRow(o) {
   const cancel = button(t.cancel, t.cancelSending(title(o)), () => remove('offers', { id: o.id }))
   const cross = remover(title(o), () => list.remove(o.id))
   const lifter = makeLimitLifter(o.id)
-  const addresses = h('p', { class: 'meta' })
+  const terms = h('p', { class: 'meta terms' })
   const icon = o.items?.[0] ? thumbnail({ name: o.items[0].name, kind: o.items[0].kind }) : makeRowIcon('message')
   const parts = [h('div', { class: 'text' }, h('h3', { tabindex: -1 }, h('bdi', {}, title(o))), meta, state, bar, numbers), h('div', { class: 'acts' }, cancel)]
-  const element = h('li', {}, o.code ? foldCode(o, icon, parts, [code, lifter.element, addresses]) : h('div', { class: 'item' }, icon, parts), cross)
+  const fold = o.code ? makeCodeFold(o, title(o), parts) : makeFold(title(o), parts)
+  fold.toggle.append(icon)
+  fold.body.append(terms, code, lifter.element)
+  const element = h('li', {}, fold.head, fold.body, cross)
   return {
     element,
     update(now) {
       o = now
       const open = isOpen(o)
       const lasts = open || o.state === 'left'
-      setText(meta, [o.to && o.state !== 'delivered' && t.to(who(o.to)), o.items?.length && (o.size || !o.hashing) ? size(o.size) : '', lasts && describeUses(o),
-        open && !o.sealed && o.items?.some(item => item.kind === 'dir') && t.noLaterFiles].filter(Boolean).join(' · '))
+      setText(meta, [o.to && o.state !== 'delivered' && t.to(who(o.to)), o.items?.length && (o.size || !o.hashing) ? size(o.size) : ''].filter(Boolean).join(' · '))
       const taking = (o.takers ?? []).filter(taker => taker.state === 'accepted')
-      setText(state, describe(o, open, taking))
+      const states = open ? listOpenStates(o, taking) : listEndStates(o)
+      const [status, ...details] = [...states, ...listTerms(o, lasts)]
+      setText(state, status)
+      setText(terms, details.join('\n'))
       state.className = o.state === 'locked' || o.problem || listParts(o).length ? 'warn' : o.state === 'delivered' ? 'good' : ''
       cancel.hidden = !lasts
       cross.hidden = lasts
@@ -142,35 +148,57 @@ function makeRow(o) {
       bar.hidden = numbers.hidden = !open || !taking.length
       meta.hidden = !bar.hidden && !!o.to // the other lines then have the receiver and the size
       if (!bar.hidden) drawProgress(bar, numbers, o, taking)
-      setText(addresses, (o.takers ?? []).filter(taker => !taker.peer).map(taker => t.browserAddress(visible(taker.alias ?? ''))).join(' · '))
       drawCode(code, lasts && o.code && o.left > 0 ? o : null)
     },
   }
 }
 
-/** @type {(o: any, icon: HTMLElement, parts: HTMLElement[], inside: HTMLElement[]) => HTMLElement[]} */
-function foldCode(o, icon, parts, inside) {
-  const fold = makeCodeFold(o, title(o), parts)
-  fold.toggle.append(icon)
-  fold.body.append(...inside)
-  return [fold.head, fold.body]
+/**
+ * listOpenStates returns the most urgent state first. It is the status of the row, and the others are among its details.
+ * @type {(o: any, taking: {peer?: string}[]) => string[]}
+ */
+function listOpenStates(o, taking) {
+  const browsing = (o.takers ?? []).filter(taker => taker.browsing && !taker.picked)
+  return [
+    o.problem && visible(saidIn(o, 'problem')),
+    ...listParts(o),
+    o.later_files && t.laterFiles(o.later_files),
+    taking.length && t.downloading(nameTakers(taking), taking.length),
+    describeDeliveries(o),
+    browsing.length && t.linkOpenedBy(nameTakers(browsing)),
+    o.tries && t.wrongCodes(o.tries),
+    !o.problem && describeWait(o, taking),
+  ].filter(Boolean)
 }
 
-function describe(o, open, taking) {
-  const have = (o.takers ?? []).filter(taker => (taker.state === 'delivered' || taker.tally) && !describePart(taker))
-  const results = [have.length && t.deliveredTo(nameTakers(have)), o.state === 'left' && ends.left, ...listParts(o)].filter(Boolean)
-  const browsing = (o.takers ?? []).filter(taker => taker.browsing && !taker.picked)
+/** @type {(o: any) => string[]} listEndStates is like listOpenStates, for an offer that has ended or was left elsewhere. */
+function listEndStates(o) {
+  const results = [...listParts(o), describeDeliveries(o), o.state === 'left' && ends.left].filter(Boolean)
   const isCancelled = o.state === 'declined' && o.takers?.some(taker => taker.cancelled)
-  if (!open) return results.join(' · ') || (isCancelled ? ends.ended : ends[o.state])
-  return [
-    ...results,
-    browsing.length && t.linkOpenedBy(nameTakers(browsing)),
-    taking.length && t.downloading(nameTakers(taking), taking.length),
-    o.problem ? visible(saidIn(o, 'problem')) : o.sealed && o.items?.length ? t.leaving : o.to ? !taking.length && (o.takers?.[0]?.stopped ? t.stoppedThere : t.mustAccept)
-      : o.left > 0 && !hasNoLimit(o) && (o.left > 1 || !o.takers?.some(taker => taker.browsing)) && t.waitingFor(o.left),
-    o.later_files && t.laterFiles(o.later_files),
-    o.tries && t.wrongCodes(o.tries),
-  ].filter(Boolean).join(' · ')
+  return results.length ? results : [isCancelled ? ends.ended : ends[o.state]]
+}
+
+/** @type {(o: any) => string} */
+function describeDeliveries(o) {
+  const complete = (o.takers ?? []).filter(taker => (taker.state === 'delivered' || taker.tally) && !describePart(taker))
+  return complete.length ? t.deliveredTo(nameTakers(complete)) : ''
+}
+
+/** @type {(o: any, taking: object[]) => string} */
+function describeWait(o, taking) {
+  if (o.sealed && o.items?.length) return t.leaving
+  if (o.to && taking.length) return ''
+  if (o.to) return o.takers?.[0]?.stopped ? t.stoppedThere : t.mustAccept
+  if (hasNoLimit(o)) return ''
+  const isLastGuestLooking = o.left === 1 && o.takers?.some(taker => taker.browsing)
+  return o.left > 0 && !isLastGuestLooking ? t.waitingFor(o.left) : ''
+}
+
+/** @type {(o: any, lasts: boolean) => string[]} listTerms also has the addresses of the browsers that have used the link. */
+function listTerms(o, lasts) {
+  const sendsFolder = isOpen(o) && !o.sealed && o.items?.some(item => item.kind === 'dir')
+  const browsers = (o.takers ?? []).filter(taker => !taker.peer).map(taker => t.browserAddress(visible(taker.alias ?? '')))
+  return [lasts && describeUses(o), sendsFolder && t.noLaterFiles, browsers.join(' · ')].filter(Boolean)
 }
 
 const sentBytes = new Map() // by offer and peer; NaN if unknown
@@ -208,7 +236,7 @@ function drawProgress(bar, numbers, o, taking) {
     speed && done < total && t.left(span((total - done) / speed))].filter(Boolean).join(' · '))
 }
 
-// drawCode shows the code of an offer, or its link with a QR code.
+// drawCode shows the code of an offer, or its link.
 function drawCode(box, o) {
   const shows = o ? [o.code, o.link, o.web_link, byLink.has(o.id)].join(' ') : ''
   if (box.shows === shows) return
@@ -230,6 +258,7 @@ const showCode = (o, other) => h('div', { class: 'give' },
   h('div', {}, h('p', { class: 'code' }, o.code), h('p', { class: 'row' }, copier(o.code, t.codeCopied, t.copyCode), other)),
   h('div', {}, h('p', {}, t.tellCode), !o.sealed && codeReach()))
 
-const showLink = (o, other) => h('div', { class: 'give' }, picture(o.link ?? o.web_link, t.phoneQR),
-  h('div', {}, o.link && [h('p', {}, t.scanToGet), field(o.link, t.browserLink)],
-    o.web_link && anyBrowser(o.web_link, t.opensOnce), h('p', { class: 'row' }, other)))
+const showLink = (o, other) => h('div', { class: 'give' }, h('div', {},
+  o.link && [field(o.link, t.browserLink), h('p', { class: 'quiet' }, t.linkOnlyNearby)],
+  o.web_link && anyBrowser(o.web_link, t.opensOnce),
+  h('p', { class: 'row' }, makeQRButton(title(o), o.link ?? o.web_link, o.link ? t.scanToGet : t.opensOnce), other)))

@@ -17,7 +17,7 @@ export function setDownloads(downloads) { complete = downloads.filter(one => one
 /** @type {(row: {action: string, items?: {path?: string}[]}) => Download | undefined} */
 export const findOnward = row => complete.find(one => row.action === 'download' && one.path === row.items[0].path)
 
-/** @type {(one: Download) => {element: HTMLElement, update: () => boolean}} update reports whether others can download the file. */
+/** @type {(one: Download) => {element: HTMLElement, update: () => void}} */
 export function makeOnward(one) {
   const box = h('input', { type: 'checkbox', onchange: act(async () => {
     const on = box.checked
@@ -39,7 +39,6 @@ export function makeOnward(one) {
       const share = library.at(one.path)
       if (share) element.hidden = !!share.kept // it stays when the user switches it off
       if (shared !== !!share) box.checked = shared = !!share
-      return shared && !share.kept
     },
   }
 }

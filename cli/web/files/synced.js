@@ -7,6 +7,7 @@ import { codeReach } from './internet.js'
 import { t } from './lang.js'
 import * as questions from './questions.js'
 import { makeConflicts } from './syncconflicts.js'
+import { makeExclusions } from './syncexclude.js'
 import { makeHistory } from './synchistory.js'
 import { makeDepartures, rememberDevices } from './syncleft.js'
 import { plain } from './syncparts.js'
@@ -124,7 +125,7 @@ function makeRow({ dir: path, name: given }) {
   }))
   const pause = makePause(path, name)
   const news = [makeQuestion, makeCode, makeDepartures, makeConflicts, makeKept, makeLost, makeProblems].map(make => make(path, name))
-  const rest = [makeDevices, makeHistory, makeTree, makeUpkeep].map(make => make(path, name))
+  const rest = [makeDevices, makeHistory, makeTree, makeExclusions, makeUpkeep].map(make => make(path, name))
   const details = h('div', { hidden: true },
     h('div', { class: 'item summary' }, meta, h('div', { class: 'acts' }, add, pause.element, revealer(() => path, name), stop)), rest.map(part => part.element))
   const toggle = plain(button(t.details, t.onThing(t.details, name), () => showDetails(details.hidden)))

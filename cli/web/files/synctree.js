@@ -4,11 +4,12 @@ import { all } from './api.js'
 import { alarm, ask, h, pages, setText, svg } from './dom.js'
 import { pathIn } from './here.js'
 import { t } from './lang.js'
+import { makePattern } from './syncexclude.js'
 import { buttonFor, isUsable, makeLoader, makeOutcome, plain } from './syncparts.js'
 import { among, size, visible } from './text.js'
 
 /** @typedef {{path: string, is_dir?: boolean, files: number, size: number, here: number, chosen: string}} Entry the folder itself has the path '' */
-/** @typedef {{dir: string, name: string, outcome: import('./syncparts.js').Outcome, refresh: () => void}} Tree */
+/** @typedef {{dir: string, name: string, exclude: string[], outcome: import('./syncparts.js').Outcome, refresh: () => void}} Tree */
 
 const entriesPerPage = 30
 
@@ -20,7 +21,7 @@ export function makeTree(dir, name) {
     whole.update(sumEntries(await level.load(), partial))
     top.hidden = false
   }, () => element.open)
-  const tree = { dir, name, outcome: makeOutcome(), refresh: loader.refresh }
+  const tree = { dir, name, exclude: [], outcome: makeOutcome(), refresh: loader.refresh }
   const whole = makeChoice(tree, t.wholeFolder)
   const level = makeLevel(tree, '')
   const top = h('div', { class: 'tree', hidden: true }, whole.element, level.element)
@@ -30,6 +31,7 @@ export function makeTree(dir, name) {
     element,
     update(folder) {
       partial = !!folder.partial
+      tree.exclude = folder.exclude ?? []
       const empty = folder.elsewhere > 0 && !folder.files && folder.state === 'current' // the user has joined, and wants to choose
       if (empty && !wasEmpty) element.open = wasEmpty = true
       loader.refresh()
@@ -56,7 +58,8 @@ function makeLevel(tree, path) {
   return {
     element: h('div', {}, list),
     async load() {
-      entries = await all('sync/entries', { path: pathIn(tree.dir, path) }, Infinity)
+      const listed = await all('sync/entries', { path: pathIn(tree.dir, path) }, Infinity)
+      entries = listed.filter(entry => !entry.is_dir || !tree.exclude.includes(makePattern(entry.path)))
       draw()
       for (const row of list.rows.values()) await row.load?.()
       return entries

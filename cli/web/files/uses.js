@@ -26,7 +26,7 @@ export function makeLimitLifter(id) {
     element,
     update(offer) {
       element.hidden = !offer.uses || hasNoLimit(offer)
-      setText(element, t.letWorkUntil(clock(offer.expires)))
+      setText(element, offer.uses > 1 ? t.liftLimit : t.letWorkUntil(clock(offer.expires)))
     },
   }
 }
