@@ -8,7 +8,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 )
 
-// TestPageExcludesASubfolder checks each sentence of the two dialogs. As a pattern, the subfolder's name would match "a b".
+// TestPageExcludesASubfolder checks the files on both devices. As a pattern, the subfolder's name would match "a b".
 func TestPageExcludesASubfolder(t *testing.T) {
 	t.Parallel()
 	const kept, deleted, hers, his = "[a] */kept", "[a] */deleted", "[a] */hers", "[a] */his"

@@ -48,7 +48,8 @@ async function excludeSubfolder(dir) {
   const chosen = await browse(t.chooseToExclude, { top: dir })
   if (!chosen) return
   const subfolder = await findSubfolder(dir, chosen.path)
-  await ask(t.excludeAsk(among(subfolder)), t.excludeMeans, t.exclude, () => setPattern(dir, makePattern(subfolder), true))
+  const effects = [h('p', {}, t.excludeMeans), h('p', { class: 'warn' }, t.excludeIsNotPrivate)]
+  await ask(t.excludeAsk(among(subfolder)), effects, t.exclude, () => setPattern(dir, makePattern(subfolder), true))
 }
 
 /** @type {(dir: string, path: string) => Promise<string>} findSubfolder checks a path, which may be typed, and makes it relative to dir. */
