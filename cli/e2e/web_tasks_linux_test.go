@@ -418,7 +418,7 @@ func (w *household) fillDisk(t *testing.T) {
 	}
 	bob.press("Try again")
 	bob.at("film.mkv").seesAtOnce("Received~")
-	bob.at("Received~").unfold()
+	bob.click("that opens the saved row", bob.lookUp(".past:has(.good) h3", "film.mkv"))
 	bob.at("film.mkv").sees("Others can download this from you too")
 	lab.CheckSameFile(t, w.ann.path("film.mkv"), filepath.Join(stick, "film.mkv"))
 }
