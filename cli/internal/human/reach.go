@@ -39,7 +39,7 @@ func QualifiedReach(plain string, where share.LinkReach, obstacles []api.Obstacl
 	case where == share.LinkAnywhere:
 		plain += ", but probably not on this network"
 	default:
-		plain = "probably nobody"
+		plain = "probably only this computer"
 	}
 	return plain + ": " + strings.Join(why, "; ")
 }
