@@ -69,6 +69,8 @@ type Config struct {
 	Offered func(id, path string, to peer.ID) bool
 	// Synced reports whether a peer is one of the devices of the synced folder at dir.
 	Synced func(dir string, with peer.ID) bool
+	// SyncExcludes reports whether the synced folder at dir excludes the file at an absolute path.
+	SyncExcludes func(dir, file string) bool
 	// FindSyncedDir returns the path of the synced folder with this ID.
 	FindSyncedDir func(id string) (dir string, ok bool)
 	Terms         *Terms

@@ -47,6 +47,10 @@ func (ru *Rules) Widens(dir report.Share, restriction report.Scope) bool {
 // DropWithheld returns found without the files that their directories must not give to the asker.
 func (ru *Rules) DropWithheld(found catalog.Holders, from Asker) (rest catalog.Holders) {
 	for i, r := range found.Shares {
+		asksAsDevice := r.Stage == catalog.StageSynced && ru.Synced(r.Path, from.ID) // strangers must not cause reading
+		if asksAsDevice && ru.SyncExcludes(r.Path, found.Files[i].Path) {
+			continue
+		}
 		if !ru.isWithheld(found, i) || ru.copiesPin(r, from) {
 			rest.Files, rest.Shares = append(rest.Files, found.Files[i]), append(rest.Shares, r)
 		}

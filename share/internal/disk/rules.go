@@ -50,6 +50,9 @@ func NewRules(root *os.Root, sys System, exclude []Pattern, problem func(report.
 	return r
 }
 
+// SetRoot replaces a root that was closed by another one for the same directory.
+func (r *Rules) SetRoot(root *os.Root) { r.walker.Root = root }
+
 // Excludes reports whether a path, or one of its parents, is excluded. It returns report.ErrIgnoreFile if that is unknown. An
 // ignore file is only excluded together with its directory.
 func (r *Rules) Excludes(local string, dir bool) (bool, error) {

@@ -209,6 +209,7 @@ func (b *board) listLost() {
 	for p, v := range b.store.state.GivenUp() {
 		switch {
 		case !v.GivenUp || v.Time <= b.store.record.LostSeen || b.isHidden(p):
+		case v.Withheld: // a device has it
 		case v.Cause == index.ByUndo: // an undo has lost no newest version
 		case v.Cause == index.ByCarrying && !renamedTo()[p]: // a user has changed the file at its old path meanwhile
 		default:

@@ -46,6 +46,7 @@ func (f *folder) changePatterns(exclude []string) error {
 		}
 	}
 	defer f.pauseLoop()()
+	defer f.holdings.recheckUploads()
 	return f.store.savePatterns(texts, patterns)
 }
 

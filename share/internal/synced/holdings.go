@@ -21,6 +21,8 @@ type holdings struct {
 	store  *store
 	hashes placing.Hashes
 
+	uploadRules uploadRules
+
 	// store.mu guards the fields below.
 	inOld      map[content.ID]string             // wanted contents that were found among the old versions, with their local paths
 	disclaimed map[names.Path]int                // see Handle.Disclaim
@@ -31,27 +33,40 @@ type holdings struct {
 	wasAsked   bool                              // see checkPromisedOldVersions
 }
 
-// selectPresent returns those of the contents that this device has. The caller holds mu.
-func (h *holdings) selectPresent(ids []content.ID) []content.ID {
+// selectPresent returns those of the contents that this device can send, and those that it has only in excluded files. The caller
+// holds mu.
+func (h *holdings) selectPresent(ids []content.ID) (present, withheld []content.ID) {
 	if len(ids) == 0 {
-		return nil
+		return nil, nil
 	}
-	present := map[content.ID]bool{}
+	isPresent, isHidden := map[content.ID]bool{}, map[content.ID]bool{}
 	for _, id := range ids {
-		present[id] = h.inOld[id] != ""
+		isPresent[id] = h.inOld[id] != ""
 	}
 	for p, file := range h.store.state.Here.All() {
-		if _, asked := present[file.ID]; asked && !h.goneRules[p] { // or two devices could wait for each other's rules
-			present[file.ID] = true
+		switch _, asked := isPresent[file.ID]; {
+		case !asked:
+		case h.goneRules[p]: // or two devices could wait for each other's rules
+		case h.store.state.IsHidden(p):
+			isHidden[file.ID] = true
+		default:
+			isPresent[file.ID] = true
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(ids), func(id content.ID) bool { return !present[id] })
+	for _, id := range ids {
+		if isPresent[id] {
+			present = append(present, id)
+		} else if isHidden[id] {
+			withheld = append(withheld, id)
+		}
+	}
+	return present, withheld
 }
 
 // listPresent is selectPresent for a caller that does not hold mu.
-func (h *holdings) listPresent(ids []content.ID) (present []content.ID) {
-	h.store.withLock(func() { present = h.selectPresent(ids) })
-	return present
+func (h *holdings) listPresent(ids []content.ID) (present, withheld []content.ID) {
+	h.store.withLock(func() { present, withheld = h.selectPresent(ids) })
+	return present, withheld
 }
 
 // noteFoundInOld records wanted contents that are among the old versions. found has them by their local paths.
@@ -189,4 +204,22 @@ type servedFiles struct {
 // shareFiles lets the other devices download these files.
 func (sf *servedFiles) shareFiles(ctx context.Context, files []catalog.HashedFile) error {
 	return disk.NoSpace(placing.ShareFiles(ctx, files, func(files []catalog.HashedFile) error { return sf.syncer.Catalog.ChangeSynced(sf.key, files, nil) }))
+}
+
+// unshareFiles takes the files at these local paths out of the catalog, until a scan sees them again.
+func (sf *servedFiles) unshareFiles(locals []string) error {
+	if sf.unshared == nil {
+		sf.unshared = map[string]bool{}
+	}
+	for batch := range slices.Chunk(locals, catalog.BatchMax) {
+		var paths []string
+		for _, local := range batch {
+			sf.unshared[local] = true
+			paths = append(paths, sf.makeAbsolute(local))
+		}
+		if err := sf.syncer.Catalog.ChangeSynced(sf.key, nil, paths); err != nil {
+			return disk.NoSpace(err)
+		}
+	}
+	return nil
 }

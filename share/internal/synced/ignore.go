@@ -40,6 +40,16 @@ func (ld *localDisk) newRules(root *os.Root, problem func(report.Problem)) *disk
 	return rules
 }
 
+// peekRules is newRules for other goroutines than the loop.
+func (st *store) peekRules(root *os.Root, system disk.System) *disk.Rules {
+	var patterns []disk.Pattern
+	st.withLock(func() { patterns = st.exclude })
+	ld := &localDisk{site: st.site, store: st, system: system, stignores: map[string]parsedStignore{}}
+	rules := disk.NewRules(root, ld.system, patterns, func(report.Problem) {})
+	rules.Original, rules.Foreign = findOriginal, ld.peekStignores
+	return rules
+}
+
 func findOriginal(local string) string { return string(index.FindOriginal(names.Path(local))) }
 
 func (u *update) isInMissingExcludedDir(p names.Path) bool {
@@ -54,7 +64,7 @@ func (u *update) isIncluded(p names.Path, id content.ID) bool {
 		u.unjudged[p] = true
 		u.Problems.Add(problems.Describe(u.state.FindLocalPath(p), err))
 	}
-	return !excluded && err == nil
+	return !excluded && err == nil && !u.state.IsHidden(p) // when a rule ends, a scan must first reclaim the file
 }
 
 // isIgnoreFileChanging reports whether an ignore file of a directory has just lost lines, as while an editor saves it,

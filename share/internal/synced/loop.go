@@ -197,6 +197,7 @@ func (l *loop) openRootAndLoadState() (root *os.Root, err error) {
 	}
 	if l.served.key == 0 {
 		l.disk.system = l.syncer.System.On(root)
+		l.scanner.holdings.uploadRules.setSystem(l.disk.system)
 		l.served.key, err = l.syncer.Catalog.OpenSynced(l.dir, l.syncer.Node.ID())
 	}
 	return root, disk.NoSpace(err)

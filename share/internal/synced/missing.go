@@ -20,7 +20,7 @@ import (
 
 // The index may want content that is in no folder any more. This has three causes. The only device with the content was killed
 // while it renamed the file. Or the user of that device edited the file again before a conflict copy was saved. Or that device
-// was removed.
+// was removed. Content that is only in excluded files is given up in the same way, and is reclaimed when the rule ends.
 
 // recoverOrGiveUpMissing looks for the contents that were not downloaded among the old versions, and gives up those
 // that no device has. It reports whether the index must be applied again.
@@ -53,7 +53,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 		return found
 	}
 	u.board.settle() // only now may other devices ask what this one has
-	lost := u.findLostVersions(ctx, unsaved)
+	lost, withheld := u.findLostVersions(ctx, unsaved)
 	if len(lost) == 0 {
 		return false
 	}
@@ -62,9 +62,10 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 		keepFiles := sync.OnceFunc(u.store.keepFilesOfFailedUndo)
 		for _, p := range unsaved {
 			if id, isLost := lost[p]; isLost && u.state.Get(p).ID == id {
-				u.syncer.Log.Warn("no device has this version any more", "dir", u.dir, "path", p, "id", id)
+				u.syncer.Log.Warn("no device can send this version any more", "dir", u.dir, "path", p, "id", id)
 				v := u.store.newVersionFromLocalFile(p)
 				v.GivenUp, v.Time, v.Cause = true, u.newDeletionVersion(id).Time, u.state.Get(p).Cause
+				v.Withheld = slices.Contains(withheld, id)
 				if u.state.Enter(p, v); isFailedUndo(v) {
 					keepFiles()
 				}
@@ -74,8 +75,8 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 	return true
 }
 
-// findLostVersions returns the contents that this device may give up at some of the paths.
-func (u *update) findLostVersions(ctx context.Context, paths []names.Path) map[names.Path]content.ID {
+// findLostVersions returns the contents that this device may give up at some of the paths, and those that a device withholds.
+func (u *update) findLostVersions(ctx context.Context, paths []names.Path) (map[names.Path]content.ID, []content.ID) {
 	asked := map[content.ID]bool{}
 	for _, p := range paths {
 		if len(asked)+2 > messages.AskedMax {
@@ -83,13 +84,14 @@ func (u *update) findLostVersions(ctx context.Context, paths []names.Path) map[n
 		}
 		asked[u.state.Get(p).ID], asked[u.store.findVersionToKeep(p)] = true, true
 	}
-	gone, lost := u.askWhichAreLost(ctx, slices.Collect(maps.Keys(asked))), map[names.Path]content.ID{}
+	gone, withheld := u.askWhichAreLost(ctx, slices.Collect(maps.Keys(asked)))
+	lost := map[names.Path]content.ID{}
 	for _, p := range paths {
 		if id := u.state.Get(p).ID; slices.Contains(gone, id) && slices.Contains(gone, u.store.findVersionToKeep(p)) {
 			lost[p] = id
 		}
 	}
-	return lost
+	return lost, withheld
 }
 
 // findVersionToKeep returns the content that no device may have before this one enters its own file at p. That is the wanted one, except
@@ -120,10 +122,13 @@ func (st *store) newVersionFromLocalFile(p names.Path) index.Version {
 }
 
 // reclaimGivenUp enters the files again that other devices have given up while this one, or its disk, was away. If somebody
-// has edited such a file since, that is a conflict. The caller holds mu.
+// has edited such a file since, that is a conflict. Hidden files wait for the end of their rule. The caller holds mu.
 func (st *store) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
 	displaced, keepFiles := sync.OnceValue(st.state.FindDisplacedFiles), sync.OnceFunc(st.keepFilesOfFailedUndo)
 	for p := range versions {
+		if st.state.IsHidden(p) {
+			continue
+		}
 		v, at := st.state.Get(p), p
 		id := v.FindGivenUp()
 		if st.state.Here.Get(p).ID != id && v.GivenUp {
@@ -152,6 +157,7 @@ func (st *store) keepPredecessor(p names.Path) {
 	if v.GivenUp && v.ID.IsZero() && index.IsFile(st.state.Here.Get(p).ID) && (dir == "." || st.state.Get(dir).ID == index.Dir) {
 		own := st.newVersionFromLocalFile(p)
 		own.Was, own.GivenUp, own.Time, own.Cause = v.Was, true, v.Time, v.Cause
+		own.Withheld = v.Withheld
 		st.state.Enter(p, own)
 	}
 }
@@ -182,28 +188,29 @@ func (u *update) restoreOldVersions(ctx context.Context) error {
 	return u.RestoreOld(ctx, u.holdings.inOld)
 }
 
-// askWhichAreLost returns those of the contents that no device has. It returns none unless all devices are online, have
-// looked at their disks, and know exactly what this one knows.
-func (u *update) askWhichAreLost(ctx context.Context, ids []content.ID) []content.ID {
+// askWhichAreLost returns those of the contents that no device can send, and those that a device withholds. It returns none unless
+// all devices are online, have looked at their disks, and know exactly what this one knows.
+func (u *update) askWhichAreLost(ctx context.Context, ids []content.ID) (lost, withheld []content.ID) {
 	before, online := u.exchange.getMembers(), u.exchange.listOnline()
 	if len(online) != len(before.ByPeer)-1 {
-		return nil
+		return nil, nil
 	}
-	had := u.holdings.listPresent(ids)
+	had, withheld := u.holdings.listPresent(ids)
 	if len(had) == len(ids) {
-		return nil
+		return nil, nil
 	}
 	for _, p := range online {
 		answer, err := u.exchange.askWhichArePresent(ctx, p, ids)
 		if err != nil || !maps.Equal(answer.IndexNews.Known, u.state.Known) {
-			return nil
+			return nil, nil
 		}
 		had = append(had, answer.IDs...)
+		withheld = append(withheld, answer.Withheld...)
 	}
 	if len(u.exchange.getMembers().Changes) != len(before.Changes) {
-		return nil
+		return nil, nil
 	}
-	return slices.DeleteFunc(ids, func(id content.ID) bool { return slices.Contains(had, id) })
+	return slices.DeleteFunc(ids, func(id content.ID) bool { return slices.Contains(had, id) }), withheld
 }
 
 func (x *exchange) askWhichArePresent(ctx context.Context, p peer.AddrInfo, ids []content.ID) (messages.Message, error) {

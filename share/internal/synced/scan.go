@@ -242,12 +242,11 @@ func (s *scan) findChanges(whole bool) error {
 		return err
 	}
 	s.guard.detectRestoredBackup(s.rewrites, s.joining)
+	if err := s.updateHidden(); err != nil {
+		return err
+	}
 	for p, was := range s.state.ListInScope(s.scope) {
-		isSeen := s.seen.Has(p)
-		if index.IsFile(was.ID) {
-			s.hideIfExcluded(p, isSeen)
-		}
-		if isSeen || was.ID.IsZero() {
+		if s.seen.Has(p) || was.ID.IsZero() {
 			continue
 		}
 		if local := s.state.FindLocalPath(p); !index.IsAtOrBelowAny(p, s.kept) {

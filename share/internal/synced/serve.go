@@ -118,6 +118,7 @@ func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, par
 		request.Op == messages.OpHas && !x.board.knowsOwnFiles():
 		return answer, news, messages.ErrBusy
 	case request.Op == messages.OpPull:
+		x.holdings.uploadRules.expire() // downloads follow
 		answer = x.board.tellProgress()
 		if d := x.devices[c.Conn().RemotePeer()]; d != nil {
 			d.learned, d.told = d.told, x.board.measureProgress()
@@ -127,7 +128,8 @@ func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, par
 		return answer, x.store.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, partLen), nil
 	case request.Op == messages.OpHas && len(request.IDs) <= messages.AskedMax:
 		x.holdings.noteAsked()
-		return messages.Summary{IDs: x.holdings.selectPresent(request.IDs)}, index.News{Known: maps.Clone(x.store.state.Known)}, nil
+		answer.IDs, answer.Withheld = x.holdings.selectPresent(request.IDs)
+		return answer, index.News{Known: maps.Clone(x.store.state.Known)}, nil
 	}
 	return answer, news, messages.ErrMalformed
 }

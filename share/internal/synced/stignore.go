@@ -30,7 +30,7 @@ func (ld *localDisk) loadStignores(dir string) (filters []disk.Filter, err error
 	return filters, err
 }
 
-// peekStignores is loadStignores for screens. It stores nothing and needs no state, so it works outside the loop.
+// peekStignores is loadStignores for screens and uploads. It stores nothing and needs no state, so it works outside the loop.
 func (ld *localDisk) peekStignores(dir string) (filters []disk.Filter, _ error) {
 	record := ld.store.getRecord()
 	for _, at := range excludes.ListStignoreDirs(ld.dir, dir) {

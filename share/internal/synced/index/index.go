@@ -42,6 +42,8 @@ type Version struct {
 	By    string      `json:"by,omitempty"`   // name of that device; untrusted
 	// GivenUp is true if no user has made the change: no device had the content Was any more.
 	GivenUp bool `json:"given_up,omitempty"`
+	// Withheld is true, with GivenUp, if a device still had that content, but excluded it.
+	Withheld bool `json:"withheld,omitempty"`
 	// Lacks is the content that was last given up at this path. Nobody has seen it before making this version.
 	Lacks content.ID `json:"lacks,omitzero"`
 	// Next is, in a deletion, the path to which the file was renamed.

@@ -97,7 +97,8 @@ type Summary struct {
 
 	Got index.Known `json:"-"` // in OpPull: see index.Parts; it has lines of its own, which count only for this message
 
-	IDs []content.ID `json:"ids,omitempty"` // in OpHas; in its answer: those that the device has
+	IDs      []content.ID `json:"ids,omitempty"`      // in OpHas; in its answer: those that the device has
+	Withheld []content.ID `json:"withheld,omitempty"` // in that answer: those that it has only in excluded files
 
 	Path   names.Path `json:"path,omitempty"`   // in OpVersions
 	Copies []Copy     `json:"copies,omitempty"` // in its answer: the newest CopiesMax

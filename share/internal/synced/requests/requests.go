@@ -33,6 +33,7 @@ var (
 	errBothHaveRules = report.WithKey(errors.New("the rules of a renamed copy would end; put all rules into one version, and keep that one"), "entry.both_have_rules", nil)
 	errPlaceTaken    = report.WithKey(errors.New("a newer file or folder is in its place"), "entry.place_taken", nil)
 	errNobodyHas     = report.WithKey(errors.New("no device has that version any more"), "entry.nobody_has", nil)
+	errWithheld      = report.WithKey(errors.New("the device that has it excludes it: end that rule there"), "entry.withheld", nil)
 	errMayBeRenamed  = report.WithKey(errors.New("it may be the successor of a file that can't be brought back"), "entry.may_be_renamed", nil)
 	errNotHere       = report.WithKey(errors.New("that version is not on this device; fetch it first"), "entry.not_here", nil)
 	errFreed         = report.WithKey(errors.New("it was freed meanwhile"), "entry.freed_meanwhile", nil)
@@ -150,6 +151,8 @@ func (r *request) dropDecided(s *state.Folder, pending map[names.Path]history.Ch
 			return s.Here.Get(p).ID == v.ID || s.IsAway(p) && doneElsewhere
 		case c.Describe().IsDir:
 			delete(r.changes, p)
+		case v.GivenUp && v.Withheld:
+			r.skipFile(p, errWithheld)
 		case v.GivenUp:
 			r.skipFile(p, errNobodyHas)
 			r.unrestored[p] = c.Now.Time

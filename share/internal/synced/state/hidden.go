@@ -8,7 +8,7 @@ type hiddenFiles struct {
 	files, size int64
 }
 
-// IsHidden reports whether CountShown leaves out the file at p.
+// IsHidden reports whether the last scan has found the file at p excluded. It is then neither counted, sent nor changed.
 func (s *Folder) IsHidden(p names.Path) bool { return s.hidden.paths[p] }
 
 // SetHidden changes the result of IsHidden.

@@ -70,6 +70,9 @@ func (s *Folder) GuardIgnoreFiles(restored bool, newVersion func(names.Path) ind
 			if !index.IsFile(here.ID) || v.ID == here.ID || dir.ID != index.Dir && index.Parent(p) != "." {
 				continue
 			}
+			if v.GivenUp && s.IsHidden(p) { // it is reclaimed when its directory is synced again
+				continue
+			}
 			madeAgain := dir.Stamp != was.dir && dir.Was != index.Dir
 			// A deletion without a mode is forgotten, or comes from the first release. It does not tell whether the directory went too.
 			unclear := v.Mode == 0 && index.Parent(p) != "."

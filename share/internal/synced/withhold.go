@@ -1,0 +1,79 @@
+package synced
+
+import (
+	"cmp"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+)
+
+// A device does not upload a file that it excludes. The scan takes such files out of the catalog; see hidden.go. Other devices may ask
+// before that scan, so each upload is also checked against the rules.
+
+// uploadRules are the rules of a folder for uploads. They are safe for concurrent use, and keep no directory open.
+type uploadRules struct {
+	areCurrent atomic.Bool
+	system     atomic.Pointer[disk.System] // nil until the loop has examined the disk
+
+	mu       sync.Mutex
+	rules    *disk.Rules
+	readDirs map[string]bool // rules needs no disk for the files in these
+	dirNames disk.NameCache
+}
+
+// expire makes the next upload read the rules again.
+func (u *uploadRules) expire() { u.areCurrent.Store(false) }
+
+func (u *uploadRules) setSystem(system disk.System) {
+	u.system.Store(&system)
+	u.expire()
+}
+
+// Excludes reports whether the folder at dir excludes the file at an absolute path, or its rules can't be read.
+func (s *Syncer) Excludes(dir, file string) bool {
+	f, err := s.findByDir(dir)
+	if err != nil {
+		return true
+	}
+	relative, err := filepath.Rel(dir, file)
+	return err != nil || f.holdings.excludesUpload(filepath.ToSlash(relative))
+}
+
+func (h *holdings) excludesUpload(local string) bool {
+	if strings.HasPrefix(local, disk.OldDir+"/") { // the catalog has only those that the index wants
+		return false
+	}
+	u := &h.uploadRules
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	wereCurrent := u.areCurrent.Swap(true)
+	if !wereCurrent {
+		u.rules, u.readDirs = nil, map[string]bool{}
+	}
+	if dir := path.Dir(local); !u.readDirs[dir] {
+		root, err := os.OpenRoot(h.dir)
+		if err != nil {
+			return true
+		}
+		defer root.Close()
+		if u.rules == nil {
+			u.rules = h.store.peekRules(root, *cmp.Or(u.system.Load(), &h.syncer.System))
+			u.rules.Names = &u.dirNames
+		}
+		u.rules.SetRoot(root)
+		u.readDirs[dir] = true
+	}
+	excluded, err := u.rules.Excludes(local, false)
+	return excluded || err != nil
+}
+
+// recheckUploads applies changed rules, also to the uploads that run.
+func (h *holdings) recheckUploads() {
+	h.uploadRules.expire()
+	h.syncer.Publisher.NotifyChange()
+}
