@@ -60,7 +60,7 @@ func (a *action) printHistory(ctx context.Context) error {
 func stepText(s share.SyncStep) string {
 	files := s.Added + s.Changed + s.Deleted + s.Renamed
 	if s.Cause == "lost" {
-		return "found that no device has the wanted version of " + filesText(files, s.First)
+		return "found that no device can send the wanted version of " + filesText(files, s.First)
 	}
 	var parts []string
 	if len(s.First) <= namedMax {

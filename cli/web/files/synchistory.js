@@ -91,7 +91,7 @@ const describeChange = ({ path, kind, to, is_dir: isDir }) =>
 
 /** @type {(step: Step) => string} */
 function describeStep(step) {
-  if (step.cause === 'lost') return t.onThing(t.lostFiles, countChanges(step) === 1 ? among(step.first[0].path) : t.files(countChanges(step)))
+  if (step.cause === 'lost') return t.onThing(t.unavailableVersions, countChanges(step) === 1 ? among(step.first[0].path) : t.files(countChanges(step)))
   if (countChanges(step) === 1) return describeChange(step.first[0])
   return Object.entries(t.changeKinds).filter(([kind]) => step[kind]).map(([kind, text]) => t.onThing(text, t.files(step[kind]))).join(' · ') || t.foldersChanged
 }
