@@ -304,7 +304,7 @@ func TestAnOfferToADeviceWaitsInItsInbox(t *testing.T) {
 
 	var warned []string
 	on, err := bob.Lib.Send(t.Context(), share.SendOptions{Paths: []string{filepath.Join(bob.Folder, "report.pdf")}, Warn: func(s string) { warned = append(warned, s) }})
-	if err != nil || !strings.Contains(strings.Join(warned, "\n"), "is for you only") {
+	if err != nil || !strings.Contains(strings.Join(warned, "\n"), "is meant for you only") {
 		t.Errorf("what came for this peer only is sent on: %+v, %v, warned %q", on, err, warned)
 	}
 
