@@ -38,8 +38,8 @@ var (
 		text:   "no neighbors found: there is no other device, or the network blocks multicast (guest Wi-Fi, client isolation, some switches)" + otherPortText,
 		remedy: "run p2pshare daemon on another device; if it is running there, try p2pshare lan --probe {subnet}, or connect to it with --peer IP:PORT"})
 	NoNeighborsOnLoopback = declare(Kind{area: AreaLAN, subject: "neighbors", key: api.KeyOnlyLoopback, weight: api.Warn,
-		text:   "no neighbors found: this device has only a loopback interface, or p2pshare listens only there" + otherPortText,
-		remedy: "connect a network, or run a second p2pshare on this device"})
+		text:   "no neighbors found: only the loopback interface of this device has multicast, or p2pshare listens only there" + otherPortText,
+		remedy: "connect a network, or run a second p2pshare on this device; without multicast, run p2pshare lan --probe"})
 	ClocksDiffer = declare(Kind{area: AreaLAN, subject: "clock", key: "doctor.clocks_differ", weight: api.Warn,
 		text:   "this device's clock and its neighbors' differ by {span}",
 		remedy: clockRemedy})
