@@ -287,7 +287,8 @@ func (l *Network) answerDatagram(what effect, h message, d lan.Datagram, now tim
 	reply := presence{Type: presenceHere, Echo: computeNonceEcho(h.Ask, h.sender)}
 	switch {
 	case h.Type == presenceHave || h.Type == presenceBye:
-		if h.Ask == "" || d.Group {
+		isNewProvider := h.Type == presenceHave && unknown && h.answers // verifying it gives the download its name
+		if d.Group || h.Ask == "" && !isNewProvider {
 			return
 		}
 	case h.Type == presenceWant:
