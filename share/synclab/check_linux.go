@@ -243,7 +243,7 @@ func (w *World) lacksNewest(local string) bool {
 
 // wasGivenUp reports whether a daemon has logged that no device has the newest version of a path.
 func (w *World) wasGivenUp(local string) bool {
-	line := regexp.MustCompile(`no device has this version.* path="?` + regexp.QuoteMeta(local) + `"? id=`)
+	line := regexp.MustCompile(`no device (has|can send) this version.* path="?` + regexp.QuoteMeta(local) + `"? id=`)
 	return slices.ContainsFunc(w.machines, func(m *machine) bool { return line.MatchString(m.ReadLog()) })
 }
 
