@@ -28,6 +28,8 @@ type Archive struct {
 	Wanted func() Contents
 	// Hashes may be nil.
 	Hashes *Hashes
+	// Withholds reports whether Find must pass over the old version at a path, which has a content that is looked for. It may be nil.
+	Withholds func(at string, id content.ID) bool
 
 	wanted   Contents
 	sizes    map[int64]int // number of the wanted contents of each size; nil until Wanted was called
@@ -62,6 +64,15 @@ func (v oldVersion) path() string { return oldPath(v.dir, v.local) }
 func splitOldPath(at string) (dir, local string) {
 	dir, local, _ = strings.Cut(strings.TrimPrefix(at, disk.OldDir+"/"), "/")
 	return dir, local
+}
+
+// FormerPath returns the path that an old version had in its folder. It returns other paths unchanged.
+func FormerPath(at string) string {
+	if !strings.HasPrefix(at, disk.OldDir+"/") {
+		return at
+	}
+	_, local := splitOldPath(at)
+	return local
 }
 
 // IsOwn reports whether a path is among the old versions that never expire.
@@ -124,11 +135,16 @@ func (a *Archive) Find(ctx context.Context, contents Contents) map[string]catalo
 				return
 			}
 			file, err := a.Hash(ctx, v.path())
-			if size, has := missing[file.Record.ID]; has && err == nil {
-				found[v.path()] = file
-				delete(missing, file.Record.ID)
-				sizes[size]--
+			size, isMissing := missing[file.Record.ID]
+			if !isMissing || err != nil {
+				return
 			}
+			if a.Withholds != nil && a.Withholds(v.path(), file.Record.ID) {
+				return
+			}
+			found[v.path()] = file
+			delete(missing, file.Record.ID)
+			sizes[size]--
 		})
 	}
 	return found

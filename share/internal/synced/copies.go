@@ -23,6 +23,15 @@ func (h Handle) ListCopies(ctx context.Context, device peer.ID, p names.Path) ([
 	return slices.DeleteFunc(answer.Copies, messages.Copy.IsInvalid), err
 }
 
+// listCopiesForOther answers messages.OpVersions. It lists no version that this device would refuse to send.
+func (h *holdings) listCopiesForOther(ctx context.Context, p names.Path) ([]messages.Copy, error) {
+	copies, err := h.listCopies(ctx, p)
+	if len(copies) > 0 && h.withholds(string(p)) {
+		return nil, err
+	}
+	return copies, err
+}
+
 // listCopies returns the versions of a file on this device. Of the kept files, it reveals only those that were once synced, because
 // ignored files are among them.
 func (h *holdings) listCopies(ctx context.Context, p names.Path) (copies []messages.Copy, err error) {

@@ -86,7 +86,7 @@ func (h *holdings) prepareAnswer(ctx context.Context, request messages.Message, 
 	case messages.OpLeftOut:
 		files, err = h.listLeftOut()
 	case messages.OpVersions:
-		answer.Copies, err = h.listCopies(ctx, request.Path)
+		answer.Copies, err = h.listCopiesForOther(ctx, request.Path)
 	}
 	answer.IndexNews = index.NewsOf(files)
 	return err

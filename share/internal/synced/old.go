@@ -84,20 +84,29 @@ func (o *oldVersions) findAndShare(ctx context.Context, root *os.Root, missing p
 	if len(missing) == 0 {
 		return nil
 	}
-	found := o.open(root).Find(ctx, missing)
+	archive, withheld := o.open(root), map[content.ID]bool{}
+	archive.Withholds = func(at string, id content.ID) bool {
+		withheld[id] = o.holdings.withholds(at)
+		return withheld[id]
+	}
+	o.holdings.uploadRules.expire()
+	found := archive.Find(ctx, missing)
 	o.holdings.noteFoundInOld(found)
 	if o.served.shareFiles(ctx, slices.Collect(maps.Values(found))) != nil {
 		return nil // the next update searches again
 	}
 	for id := range missing {
-		o.searched[id] = true
+		o.searched[id] = !withheld[id] // its rule may end
 	}
 	return slices.Collect(maps.Keys(found))
 }
 
-// isUnserved reports whether an old version that was found has left the disk or the catalog. If this device still claimed to have it,
-// all devices would wait for ever.
+// isUnserved reports whether an old version that was found has left the disk or the catalog, or is excluded by now. If this
+// device still claimed to have it, all devices would wait for ever.
 func (o *oldVersions) isUnserved(id content.ID, at string) bool {
+	if o.holdings.withholds(at) {
+		return true
+	}
 	shared, ok, _ := o.syncer.Catalog.File(o.served.key, o.makeAbsolute(at)) // after an error, it is searched again
 	now, err := disk.Identify(o.makeAbsolute(at))
 	return !ok || shared.Modified || shared.ID != id || err != nil || now.Like(shared.Identity) != shared.Identity

@@ -5,15 +5,15 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 )
 
-// A device does not upload a file that it excludes. The scan takes such files out of the catalog; see hidden.go. Other devices may ask
-// before that scan, so each upload is also checked against the rules.
+// A device does not upload a file that it excludes, nor its old versions. The scan takes such files out of the catalog; see hidden.go.
+// Other devices may ask before that scan, so each upload is also checked against the rules.
 
 // uploadRules are the rules of a folder for uploads. They are safe for concurrent use, and keep no directory open.
 type uploadRules struct {
@@ -41,13 +41,19 @@ func (s *Syncer) Excludes(dir, file string) bool {
 		return true
 	}
 	relative, err := filepath.Rel(dir, file)
-	return err != nil || f.holdings.excludesUpload(filepath.ToSlash(relative))
+	if err != nil {
+		return true
+	}
+	excluded, err := f.holdings.excludesUpload(filepath.ToSlash(relative))
+	return excluded || err != nil
 }
 
-func (h *holdings) excludesUpload(local string) bool {
-	if strings.HasPrefix(local, disk.OldDir+"/") { // the catalog has only those that the index wants
-		return false
+// excludesUpload applies the rules to a file of the folder, or to an old version.
+func (h *holdings) excludesUpload(at string) (bool, error) {
+	if placing.IsStaged(at) { // another device has sent it
+		return false, nil
 	}
+	local := placing.FormerPath(at)
 	u := &h.uploadRules
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -58,7 +64,7 @@ func (h *holdings) excludesUpload(local string) bool {
 	if dir := path.Dir(local); !u.readDirs[dir] {
 		root, err := os.OpenRoot(h.dir)
 		if err != nil {
-			return true
+			return false, err
 		}
 		defer root.Close()
 		if u.rules == nil {
@@ -68,8 +74,14 @@ func (h *holdings) excludesUpload(local string) bool {
 		u.rules.SetRoot(root)
 		u.readDirs[dir] = true
 	}
-	excluded, err := u.rules.Excludes(local, false)
-	return excluded || err != nil
+	return u.rules.Excludes(local, false)
+}
+
+// withholds reports whether a rule is known to exclude a file or an old version. While the rules can't be read, other devices must
+// wait for it, and not give it up.
+func (h *holdings) withholds(at string) bool {
+	excluded, _ := h.excludesUpload(at)
+	return excluded
 }
 
 // recheckUploads applies changed rules, also to the uploads that run.

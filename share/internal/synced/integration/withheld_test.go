@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -113,4 +114,22 @@ func TestFirstDeviceWithholdsExcludedNames(t *testing.T) {
 	awaitParts(t, ann, all, bob, filler)
 	ann.exclude("")
 	awaitFiles(t, all, ann, bob)
+}
+
+func TestOldVersionsOfExcludedFilesAreWithheld(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "waits until a version is given up")
+	before := with(photos, tree{"secret/s": "private"})
+	ann, bob := startPair(t, before)
+	quiet := time.Now()
+	ann.change(before, tree{"secret/s": "blank"}, ann, bob)
+	bob.free("secret", share.ChooseOptions{}) // so that he looks for old versions on behalf of others
+	bob.exclude("/secret/")
+	checkSkipped(t, ann.undo("secret/s", share.UndoOptions{Time: quiet}), "secret/s=nobody_has")
+	if ann.canDownload(bob, "private") {
+		t.Error("bob uploads an old version of an excluded file")
+	}
+	bob.exclude("")
+	checkSkipped(t, ann.undo("secret/s", share.UndoOptions{Time: quiet}), "")
+	ann.awaitText("secret/s", "private")
 }

@@ -32,7 +32,7 @@ var (
 	errHasRules      = report.WithKey(errors.New("its rules may keep files private; name this file itself to change it"), "entry.has_rules", nil)
 	errBothHaveRules = report.WithKey(errors.New("the rules of a renamed copy would end; put all rules into one version, and keep that one"), "entry.both_have_rules", nil)
 	errPlaceTaken    = report.WithKey(errors.New("a newer file or folder is in its place"), "entry.place_taken", nil)
-	errNobodyHas     = report.WithKey(errors.New("no device has that version any more"), "entry.nobody_has", nil)
+	errNobodyHas     = report.WithKey(errors.New("no device can send that version any more"), "entry.nobody_has", nil)
 	errWithheld      = report.WithKey(errors.New("the device that has it excludes it: end that rule there"), "entry.withheld", nil)
 	errMayBeRenamed  = report.WithKey(errors.New("it may be the successor of a file that can't be brought back"), "entry.may_be_renamed", nil)
 	errNotHere       = report.WithKey(errors.New("that version is not on this device; fetch it first"), "entry.not_here", nil)

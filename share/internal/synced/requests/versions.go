@@ -121,7 +121,7 @@ func (r *request) findNamedVersion(ctx context.Context, name string) (history.Pa
 			return history.Past{p: {File: v.File}}, nil
 		}
 	}
-	return nil, cmp.Or(err, newFailure(report.ErrNotFound, report.KeySyncVersionGone, "no device has a version %s of %s",
+	return nil, cmp.Or(err, newFailure(report.ErrNotFound, report.KeySyncVersionGone, "no device can send a version %s of %s",
 		names.EscapeCut(name, names.WhatShownMax), names.Escape(filepath.Join(r.Dir, r.Local))))
 }
 
