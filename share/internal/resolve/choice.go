@@ -196,3 +196,6 @@ func (s *tierSearch) describeSource(c Candidate) string {
 	}
 	return report.Count(len(c.Publishers), "publisher")
 }
+
+// contradictsChoice reports whether the sources disagree with what the user has once chosen for the name.
+func (f *Outcome) contradictsChoice() bool { return f.conflict != nil }

@@ -97,7 +97,8 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 		return Candidate{}, q.recordAndReportAmbiguity(f, found)
 	}
 	c := found[0]
-	if q.decided = f.choice; f.conflict != nil { // the sources contradict the user's earlier choice, so this choice did not decide the result
+	q.decided = f.choice
+	if f.contradictsChoice() { // then that choice did not decide the result
 		q.decided = nil
 	}
 	return c, q.reportAndCheckPublisher(c, trust)
@@ -144,7 +145,8 @@ func (q *Request) pickOrProbeCandidates(ctx context.Context, f *Outcome) ([]Cand
 		return found, nil
 	}
 	alive, err := q.Probe(ctx, found)
-	if strangers := found[0].Tier == report.TierStrangers && f.conflict == nil; strangers || ctx.Err() != nil {
+	nobodyIsTrusted := found[0].Tier == report.TierStrangers && !f.contradictsChoice()
+	if nobodyIsTrusted || ctx.Err() != nil {
 		return alive, err
 	}
 	// Return trusted candidates even if they can't be downloaded now.
@@ -241,8 +243,11 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 // download, and waits at most lanAfterFirst for more answers.
 func (q *Request) NoteDissent(ctx context.Context) {
 	f := q.outcome
-	if f.work == nil || len(f.Candidates) == 0 || q.options.From != "" || f.conflict != nil ||
-		f.Candidates[0].Tier == report.TierStrangers || q.meter.Messages == nil {
+	if f.work == nil || len(f.Candidates) == 0 || q.meter.Messages == nil {
+		return
+	}
+	wasChosenByTrust := q.options.From == "" && !f.contradictsChoice() && f.Candidates[0].Tier != report.TierStrangers
+	if !wasChosenByTrust {
 		return
 	}
 	late := make(chan struct{})
