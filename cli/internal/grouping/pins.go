@@ -129,14 +129,14 @@ func pinNameText(p groups.PinLine) string {
 
 // pinCopiesText returns the state of a pin's copies, padded to a width.
 func pinCopiesText(p groups.PinLine, width int, names memberNames) string {
-	state := pinStateText(p.PinState)
-	if copies, ok := strings.CutPrefix(state, "degraded "); ok && names.Brief {
-		state = "only " + copies
-	} else if copies, ok := strings.CutPrefix(state, "unknown "); ok && names.Brief {
-		state = "at least " + copies
+	health := coord.Health(p.Health)
+	if names.Brief && health == coord.HealthDegraded {
+		p.State = fmt.Sprintf("only %d/%d", p.Verified, p.Wanted)
+	} else if names.Brief && health == coord.HealthUnknown {
+		p.State = fmt.Sprintf("at least %d/%d", p.Verified, p.Wanted)
 	}
-	state = fmt.Sprintf("%-*s", width, state)
-	if strings.HasPrefix(state, "lost") {
+	state := fmt.Sprintf("%-*s", width, pinStateText(p.PinState))
+	if health == coord.HealthLost {
 		return names.style.Red(state)
 	}
 	return state
