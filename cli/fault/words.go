@@ -36,7 +36,7 @@ func explainHowToOpen(address *report.WebAddressError) string {
 	if runtime.GOOS == "windows" { // in PowerShell 5, curl is another command
 		curl = "curl.exe"
 	}
-	return "open it in a browser, or download its files with " + curl + " -fOJ " + QuoteForShell("http://x:"+address.Secret+"@"+address.Host+"/")
+	return "open it in a browser; if it offers files, you can also run " + curl + " -fOJ " + QuoteForShell("http://x:"+address.Secret+"@"+address.Host+"/")
 }
 
 // HintForPath returns the hint for a request dir/inside, if dir is neither a device nor a shared folder.
