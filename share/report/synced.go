@@ -55,6 +55,11 @@ type Synced struct {
 	Lost int64 `json:"lost,omitempty"`
 	// the first 20 of those, as paths in the folder
 	LostPaths []names.Path `json:"lost_paths,omitempty"`
+	// number of files whose newest version did not arrive, because the only device that had it excluded it; the answer dismiss
+	// takes them off the list
+	Withheld int64 `json:"withheld,omitempty"`
+	// the first 20 of those, as paths in the folder
+	WithheldPaths []names.Path `json:"withheld_paths,omitempty"`
 	// total size of the old versions in bytes, including the kept files
 	OldSize int64 `json:"old_size,omitempty"`
 	// when .p2pshare-old was found deleted, with the old versions in it; the answer dismiss clears this

@@ -121,7 +121,7 @@ func confirmLeaving(ctx context.Context, con *console.Console, use *connect.Sess
 	if sole.Files == 0 { // an earlier daemon frees no files, and the request itself reports other errors
 		return nil
 	}
-	warning := fmt.Sprintf("%s may be only on %s, because other devices keep only a part of the folder", human.Plural(int(sole.Files), "file"), share.Escape(cmp.Or(device, "this device")))
+	warning := fmt.Sprintf("%s may be only on %s, because other devices have only a part of the folder", human.Plural(int(sole.Files), "file"), share.Escape(cmp.Or(device, "this device")))
 	const remedy = "first run p2pshare sync --fetch with the path of the folder on a device that stays"
 	if !con.IsInteractive() {
 		return fault.Errorf(fault.Refused, "%s", warning).WithHint("%s, or add --yes", remedy)

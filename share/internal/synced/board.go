@@ -2,12 +2,10 @@ package synced
 
 import (
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
-	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -204,20 +202,26 @@ func (b *board) tellProgress() messages.Summary {
 func (b *board) listLost() {
 	b.store.mu.Lock()
 	defer b.store.mu.Unlock()
-	var lost []names.Path
-	renamedTo := sync.OnceValue(b.store.state.CollectNewPaths)
-	for p, v := range b.store.state.GivenUp() {
-		switch {
-		case !v.GivenUp || v.Time <= b.store.record.LostSeen || b.isHidden(p):
-		case v.Withheld: // a device has it
-		case v.Cause == index.ByUndo: // an undo has lost no newest version
-		case v.Cause == index.ByCarrying && !renamedTo()[p]: // a user has changed the file at its old path meanwhile
-		default:
-			lost, b.lostAt = append(lost, p), max(b.lostAt, v.Time)
+	var lost, withheld []names.Path
+	for p, v := range listUnseenLosses(b.store.state, b.store.record.LostSeen) {
+		if b.isHidden(p) || b.store.state.IsHidden(p) {
+			continue
+		}
+		b.lostAt = max(b.lostAt, v.Time)
+		if v.Withheld {
+			withheld = append(withheld, p)
+		} else {
+			lost = append(lost, p)
 		}
 	}
-	slices.Sort(lost)
-	b.status.Lost, b.status.LostPaths = int64(len(lost)), lost[:min(len(lost), pathsShown)]
+	b.status.Lost, b.status.LostPaths = countAndShorten(lost)
+	b.status.Withheld, b.status.WithheldPaths = countAndShorten(withheld)
+}
+
+// countAndShorten returns the number of paths, and those that a status shows.
+func countAndShorten(paths []names.Path) (int64, []names.Path) {
+	slices.Sort(paths)
+	return int64(len(paths)), paths[:min(len(paths), pathsShown)]
 }
 
 // forgetLost takes the lost files and old versions off the list.
@@ -225,5 +229,6 @@ func (b *board) forgetLost() error {
 	b.store.mu.Lock()
 	defer b.store.mu.Unlock()
 	b.status.Lost, b.status.LostPaths = 0, nil
+	b.status.Withheld, b.status.WithheldPaths = 0, nil
 	return b.store.saveLossesSeen(b.lostAt)
 }

@@ -25,6 +25,7 @@ type holdings struct {
 
 	// store.mu guards the fields below.
 	inOld      map[content.ID]string             // wanted contents that were found among the old versions, with their local paths
+	hiddenOld  map[content.ID]bool               // wanted contents that were found only among the old versions of excluded files
 	disclaimed map[names.Path]int                // see Handle.Disclaim
 	goneRules  map[names.Path]bool               // ignore files that the user has deleted, but that scan.holdsBack keeps in the index
 	excluded   []names.Path                      // the topmost entries that this device lacks because of a rule
@@ -42,6 +43,7 @@ func (h *holdings) selectPresent(ids []content.ID) (present, withheld []content.
 	isPresent, isHidden := map[content.ID]bool{}, map[content.ID]bool{}
 	for _, id := range ids {
 		isPresent[id] = h.inOld[id] != ""
+		isHidden[id] = h.hiddenOld[id]
 	}
 	for p, file := range h.store.state.Here.All() {
 		switch _, asked := isPresent[file.ID]; {
@@ -75,6 +77,19 @@ func (h *holdings) noteFoundInOld(found map[string]catalog.HashedFile) {
 	defer h.store.mu.Unlock()
 	for at, file := range found {
 		h.inOld[file.Record.ID] = at
+	}
+}
+
+// noteHiddenOld records which of the contents that were looked for are only among the old versions of excluded files.
+func (h *holdings) noteHiddenOld(sought placing.Contents, isHidden map[content.ID]bool) {
+	h.store.mu.Lock()
+	defer h.store.mu.Unlock()
+	for id := range sought {
+		if isHidden[id] {
+			h.hiddenOld[id] = true
+		} else {
+			delete(h.hiddenOld, id)
+		}
 	}
 }
 

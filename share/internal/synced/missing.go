@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -119,6 +120,23 @@ func (st *store) newVersionFromLocalFile(p names.Path) index.Version {
 		}
 	}
 	return v
+}
+
+// listUnseenLosses returns the versions that have given up the newest content of a file, after the time up to which the user has
+// dismissed them.
+func listUnseenLosses(s *state.Folder, seenUntil int64) Files {
+	unseen := Files{}
+	renamedTo := sync.OnceValue(s.CollectNewPaths)
+	for p, v := range s.GivenUp() {
+		switch {
+		case !v.GivenUp || v.Time <= seenUntil:
+		case v.Cause == index.ByUndo: // an undo has lost no newest version
+		case v.Cause == index.ByCarrying && !renamedTo()[p]: // a user has changed the file at its old path meanwhile
+		default:
+			unseen[p] = v
+		}
+	}
+	return unseen
 }
 
 // reclaimGivenUp enters the files again that other devices have given up while this one, or its disk, was away. If somebody

@@ -125,11 +125,44 @@ func TestOldVersionsOfExcludedFilesAreWithheld(t *testing.T) {
 	ann.change(before, tree{"secret/s": "blank"}, ann, bob)
 	bob.free("secret", share.ChooseOptions{}) // so that he looks for old versions on behalf of others
 	bob.exclude("/secret/")
-	checkSkipped(t, ann.undo("secret/s", share.UndoOptions{Time: quiet}), "secret/s=nobody_has")
+	checkSkipped(t, ann.undo("secret/s", share.UndoOptions{Time: quiet}), "secret/s=withheld")
 	if ann.canDownload(bob, "private") {
 		t.Error("bob uploads an old version of an excluded file")
 	}
 	bob.exclude("")
 	checkSkipped(t, ann.undo("secret/s", share.UndoOptions{Time: quiet}), "")
 	ann.awaitText("secret/s", "private")
+}
+
+func TestWithheldFilesStillCount(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "needs three devices")
+	ann, bob := startPair(t, photos)
+	bob.free("2025", share.ChooseOptions{})
+	ann.exclude("/2025/rome")
+	cat := newDevice(t, "cat", nil)
+	cat.join(ann, share.SyncOptions{})
+	for _, d := range []*device{cat, bob} {
+		d.awaitStatus("the withheld file", func(s share.Synced) bool {
+			return fmt.Sprint(s.WithheldPaths) == "[2025/rome/a]" && s.State == share.FollowCurrent
+		})
+	}
+	ann.settle(time.Time{})
+	for _, c := range []struct {
+		on      *device
+		leaving string
+		want    int64
+	}{{ann, "", 1}, {cat, "ann", 1}, {cat, "bob", 0}, {cat, "", 0}} {
+		if n, err := c.on.Lib.CountSoleFiles(t.Context(), c.on.dir, c.leaving); n != c.want || err != nil {
+			t.Errorf("if %q leaves %s, %d files are at risk (%v), want %d", c.leaving, c.on.dir, n, err, c.want)
+		}
+	}
+	for local, want := range map[string]string{".": "2025/rome/a=withheld", "2025/rome/a": "2025/rome/a=withheld", "2026": ""} {
+		r, err := bob.Lib.FetchSynced(t.Context(), bob.path(local), share.ChooseOptions{})
+		must(t, err)
+		checkSkipped(t, r, want)
+	}
+	ann.exclude("")
+	awaitFiles(t, photos, ann, bob, cat)
+	cat.awaitStatus("an empty list", func(s share.Synced) bool { return s.Withheld == 0 })
 }

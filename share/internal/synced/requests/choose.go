@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/synced"
 	"github.com/p2pshare/p2pshare/share/internal/synced/history"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
@@ -82,8 +83,13 @@ func Fetch(ctx context.Context, h synced.Handle, o ChooseOptions) (report.SyncRe
 	if err := h.CatchUp(ctx); err != nil {
 		return r.result, err
 	}
+	_, missed := h.ListWithheld()
 	err := h.Edit(ctx, func(e synced.Editor) error {
 		top, err := findExisting(e.State, h.Dir, h.Local)
+		skippedAny := r.skipWithheld(missed, top)
+		if err != nil && skippedAny { // the index has no entry for a withheld file
+			return nil
+		}
 		if err != nil {
 			return err
 		}
@@ -93,6 +99,18 @@ func Fetch(ctx context.Context, h synced.Handle, o ChooseOptions) (report.SyncRe
 		err = r.awaitChanges(ctx, o.Detached)
 	}
 	return r.summarize(), err
+}
+
+// skipWithheld reports those of the withheld files that are at or below top.
+func (r *request) skipWithheld(withheld map[names.Path]content.ID, top names.Path) (skippedAny bool) {
+	scope := map[names.Path]bool{top: true}
+	for p := range withheld {
+		if index.IsAtOrBelowAny(p, scope) {
+			r.skipFile(p, errWithheld)
+			skippedAny = true
+		}
+	}
+	return skippedAny
 }
 
 func (r *request) startFetching(e synced.Editor, top names.Path) error {

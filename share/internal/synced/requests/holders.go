@@ -96,7 +96,8 @@ func verifyByDownload(ctx context.Context, h synced.Handle, device peer.ID, file
 			}
 		}
 	})
-	present, verified := askWhichArePresent(ctx, h, device, slices.Collect(maps.Keys(paths))), synced.Files{}
+	present, _ := askWhichArePresent(ctx, h, device, slices.Collect(maps.Keys(paths)))
+	verified := synced.Files{}
 	sources := h.Syncer.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseFetching))
 	defer sources.Close()
 	sources.DropLocal()
@@ -115,13 +116,13 @@ func verifyByDownload(ctx context.Context, h synced.Handle, device peer.ID, file
 	return verified
 }
 
-// askWhichArePresent returns the contents that a device has by its records, as far as it answers.
-func askWhichArePresent(ctx context.Context, h synced.Handle, device peer.ID, ids []content.ID) (present []content.ID) {
+// askWhichArePresent returns the contents that a device can send by its records, and those that it withholds, as far as it answers.
+func askWhichArePresent(ctx context.Context, h synced.Handle, device peer.ID, ids []content.ID) (present, withheld []content.ID) {
 	for batch := range slices.Chunk(ids, messages.AskedMax) {
-		var had []content.ID
+		var had, hidden []content.ID
 		err := messages.ErrBusy
 		for range retry.Attempts(ctx, retry.Plan{Min: time.Second / 4, Max: time.Second, Tries: askTries}) {
-			if had, err = h.AskWhichArePresent(ctx, device, batch); !errors.Is(err, messages.ErrBusy) {
+			if had, hidden, err = h.AskWhichArePresent(ctx, device, batch); !errors.Is(err, messages.ErrBusy) {
 				break
 			}
 		}
@@ -129,30 +130,48 @@ func askWhichArePresent(ctx context.Context, h synced.Handle, device peer.ID, id
 			break
 		}
 		present = append(present, had...)
+		withheld = append(withheld, hidden...)
 	}
-	return present
+	return present, withheld
 }
 
 // CountSoleFiles returns how many files the folder may lose with a device, because the others have freed them or never fetched them.
-// Devices that are offline do not count as having them.
-func CountSoleFiles(ctx context.Context, h synced.Handle, leaving peer.ID) (int64, error) {
+// That includes the files which it withholds by now. Devices that are offline do not count as having them.
+func CountSoleFiles(ctx context.Context, h synced.Handle, leaving peer.ID) (count int64, err error) {
 	folder, isSelf := h.Describe(), leaving == h.Syncer.Node.ID()
 	staying := slices.DeleteFunc(folder.Devices, func(d report.SyncedDevice) bool { return d.Peer == leaving })
-	if slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Current && keepsAll(d) }) || !isSelf && folder.Elsewhere == 0 ||
-		isSelf && !slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Partial }) {
+	if isSelf && !slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Partial }) {
 		return 0, nil
 	}
-	files, count := map[content.ID]int64{}, int64(0)
-	err := h.Read(func(s *state.Folder) {
-		for p, v := range s.All() {
-			if index.IsFile(v.ID) && s.IsAway(p) != isSelf {
-				files[v.ID]++
+	files, isWithheld := map[content.ID]int64{}, map[content.ID]bool{}
+	own, withheld := h.ListWithheld()
+	if isSelf {
+		withheld = own
+	}
+	for _, id := range withheld {
+		files[id]++
+		isWithheld[id] = true
+	}
+	otherHasAll := slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Current && keepsAll(d) })
+	thisHasAll := !isSelf && folder.Elsewhere == 0
+	if !otherHasAll && !thisHasAll {
+		err = h.Read(func(s *state.Folder) {
+			for p, v := range s.All() {
+				if index.IsFile(v.ID) && s.IsAway(p) != isSelf {
+					files[v.ID]++
+				}
 			}
-		}
-	})
+		})
+	}
 	for _, d := range listOnline(report.Synced{Devices: staying}) {
-		for _, id := range askWhichArePresent(ctx, h, d.Peer, slices.Collect(maps.Keys(files))) {
+		present, hidden := askWhichArePresent(ctx, h, d.Peer, slices.Collect(maps.Keys(files)))
+		for _, id := range present {
 			delete(files, id)
+		}
+		for _, id := range hidden {
+			if isWithheld[id] { // so another device than the leaving one has it
+				delete(files, id)
+			}
 		}
 	}
 	for _, n := range files {
