@@ -15,6 +15,13 @@ func (d *device) exclude(pattern string) {
 	must(d.t, err)
 }
 
+// awaitReconnection waits for the other device, which is offline for a moment after its patterns have changed. A request would
+// not wait for it.
+func (d *device) awaitReconnection(hasRules bool) {
+	d.t.Helper()
+	d.awaitStatus("the other device", func(s share.Synced) bool { return s.Devices[0].Online && s.Devices[0].MayExclude == hasRules })
+}
+
 // startWithMissedFiles returns two devices. Bob is stopped, and has missed the files.
 func startWithMissedFiles(t *testing.T, before, missed tree) (ann, bob *device) {
 	ann, bob = startPair(t, before)
@@ -95,6 +102,7 @@ func TestFreedFileReturnsWhenItsHolderEndsTheRule(t *testing.T) {
 	ann, bob := startPair(t, photos)
 	bob.free("2025", share.ChooseOptions{})
 	ann.exclude("/2025/rome")
+	bob.awaitReconnection(true)
 	r, err := bob.Lib.FetchSynced(t.Context(), bob.path("2025"), share.ChooseOptions{})
 	must(t, err)
 	checkSkipped(t, r, "2025/rome/a=withheld")
@@ -125,11 +133,13 @@ func TestOldVersionsOfExcludedFilesAreWithheld(t *testing.T) {
 	ann.change(before, tree{"secret/s": "blank"}, ann, bob)
 	bob.free("secret", share.ChooseOptions{}) // so that he looks for old versions on behalf of others
 	bob.exclude("/secret/")
+	ann.awaitReconnection(true)
 	checkSkipped(t, ann.undo("secret/s", share.UndoOptions{Time: quiet}), "secret/s=withheld")
 	if ann.canDownload(bob, "private") {
 		t.Error("bob uploads an old version of an excluded file")
 	}
 	bob.exclude("")
+	ann.awaitReconnection(false)
 	checkSkipped(t, ann.undo("secret/s", share.UndoOptions{Time: quiet}), "")
 	ann.awaitText("secret/s", "private")
 }
