@@ -55,8 +55,7 @@ type Synced struct {
 	Lost int64 `json:"lost,omitempty"`
 	// the first 20 of those, as paths in the folder
 	LostPaths []names.Path `json:"lost_paths,omitempty"`
-	// number of files whose newest version did not arrive, because the only device that had it excluded it; the answer dismiss
-	// takes them off the list
+	// number of files whose newest version is missing here because its only source has excluded the file; sync --dismiss clears them
 	Withheld int64 `json:"withheld,omitempty"`
 	// the first 20 of those, as paths in the folder
 	WithheldPaths []names.Path `json:"withheld_paths,omitempty"`
