@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinning"
-	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // This file describes the replicas of a pin for its user.
@@ -48,20 +48,29 @@ func (job *PinJob) setHealth(p Pin, h PinHealth, anyStoresNothing bool) {
 	job.Holders = append([]Peer{}, p.Holders...)
 	job.State, job.Verified, job.Wanted = h.String(), h.Verified, h.Wanted
 	job.Expires = p.Expiry().UTC()
-	job.Remedy, _ = SuggestRemedy(p, h, anyStoresNothing)
+	job.remedy, _ = SuggestRemedy(p, h, anyStoresNothing)
+	job.Remedy = job.remedy.String()
 }
 
 // SuggestRemedy returns what the user can do for a pin that does not get its replicas automatically. anyStoresNothing is true if
 // some member is set to store no replicas.
 //
 // It is for p2pshare itself, and may change.
-func SuggestRemedy(p Pin, h PinHealth, anyStoresNothing bool) (text, key string) {
+func SuggestRemedy(p Pin, h PinHealth, anyStoresNothing bool) (_ sharereport.Sentence, key string) {
 	if h.DiskFull != "" {
-		return "free space on the disk of " + share.Escape(string(h.DiskFull)) + " (replication then continues automatically), or invite another member", "group.disk_full"
+		member := sharereport.MentionMember(string(h.DiskFull))
+		return sharereport.Sentencef("free space on the disk of %s (replication then continues automatically), or invite another member", member), "group.disk_full"
 	}
 	if h.DiskBroken != "" {
-		return "on " + share.Escape(string(h.DiskBroken)) + ", " + RepairDiskRemedy, "group.disk_broken"
+		member := sharereport.MentionMember(string(h.DiskBroken))
+		return sharereport.Sentencef("on %s, %s", member, RepairDiskRemedy), "group.disk_broken"
 	}
+	text, key := suggestGroupRemedy(p, h, anyStoresNothing)
+	return sharereport.Sentencef("%s", text), key
+}
+
+// suggestGroupRemedy is SuggestRemedy for a pin whose holders have working disks.
+func suggestGroupRemedy(p Pin, h PinHealth, anyStoresNothing bool) (text, key string) {
 	switch h.Health {
 	case HealthOK:
 		if h.Verified < p.Wanted { // a group of two; only JSON shows this

@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/seal"
 )
 
@@ -112,7 +113,8 @@ type PinJob struct {
 	here   pinnedHere
 	checks originalChecks
 	owned  ownedPin
-	before Versions // what the members had when the name was replaced
+	before Versions             // what the members had when the name was replaced
+	remedy sharereport.Sentence // Remedy with its values
 }
 
 func (pn *Pinner) beginPinOfPath(ctx context.Context, group GroupID, req PinOrder) (*PinJob, error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // This file collects the facts from which package pinning judges whether the user can delete the original of a pin.
@@ -35,7 +36,7 @@ func (job *PinJob) recordVerdict() {
 //
 // It is for p2pshare itself, and may change.
 func JudgeOldAnswer(p Pinned, sealed *SealedOrder, mayGo, waited bool) report.Verdict {
-	job := PinJob{Pinned: p, order: PinOrder{Sealed: sealed}}
+	job := PinJob{Pinned: p, order: PinOrder{Sealed: sealed}, remedy: sharereport.Sentencef("%s", p.Remedy)}
 	hasProofs := mayGo || job.InPlace || job.OnlyHere
 	if hasProofs || waited || job.Verified >= max(1, job.Wanted) {
 		job.checks.proved = &Proved{Copies: job.Verified, Elsewhere: job.Verified}
@@ -60,7 +61,7 @@ func (job *PinJob) listFacts() pinning.Facts {
 		Proved:       job.checks.proved,
 		HasNoHolder:  job.State != "" && len(job.Holders) == 0, // without a state, the group has not answered
 		HasSettled:   job.checks.hasSettled,
-		Remedy:       job.Remedy,
+		Remedy:       job.remedy,
 		Expires:      job.Expires,
 		WasEdited:    job.Edited != "",
 		IsUncompared: job.checks.isUncompared,

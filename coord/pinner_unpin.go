@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // This file removes names and earlier versions, unless they are the last version of another device.
@@ -27,12 +28,12 @@ type UnpinOrder struct {
 //
 // It is for p2pshare itself, and may change.
 type Unpinned struct {
-	Index       uint64     // log index of the change
-	ID          content.ID // content that is not pinned any more; zero: it has another name, or is unknown
-	Others      string     // other peers that have pinned the content under the removed names
-	Silent      []Peer     // members that did not answer, and delete their replicas later
-	IsEarlier   bool       // an earlier version was deleted, and the name stays pinned
-	EarlierStay bool       // earlier versions stay for a day despite Now, because this peer is no admin
+	Index       uint64               // log index of the change
+	ID          content.ID           // content that is not pinned any more; zero: it has another name, or is unknown
+	Others      sharereport.Sentence // other peers that have pinned the content under the removed names
+	Silent      []Peer               // members that did not answer, and delete their replicas later
+	IsEarlier   bool                 // an earlier version was deleted, and the name stays pinned
+	EarlierStay bool                 // earlier versions stay for a day despite Now, because this peer is no admin
 }
 
 // UnpinContent removes all names of a content.
@@ -47,7 +48,7 @@ func (pn *Pinner) UnpinContent(ctx context.Context, cl *Client, id content.ID, r
 			return nil, err
 		}
 	}
-	done := &Unpinned{Others: pn.otherPinnersText(cl, names, id)}
+	done := &Unpinned{Others: pn.mentionOtherPinners(cl, names, id)}
 	if done.Index, err = cl.UnpinContent(ctx, id, ExpectAny); err != nil {
 		return nil, err
 	}
@@ -64,7 +65,7 @@ func (pn *Pinner) UnpinName(ctx context.Context, cl *Client, name share.Name, ex
 	if h := cl.History(string(name)); len(h) > 0 {
 		id = h[0].ID
 	}
-	others := pn.otherPinnersText(cl, []string{string(name)}, id)
+	others := pn.mentionOtherPinners(cl, []string{string(name)}, id)
 	if done.Index, err = cl.Unpin(ctx, string(name), expect); err != nil || id.IsZero() {
 		return done, err
 	}
@@ -206,18 +207,23 @@ func (pn *Pinner) checkMayDelete(ctx context.Context, g Known, cl *Client, versi
 	return nil
 }
 
-// otherPinnersText lists the other peers that have pinned a content under these names.
-func (pn *Pinner) otherPinnersText(cl *Client, names []string, id content.ID) string {
-	var list []string
+// mentionOtherPinners lists the other peers that have pinned a content under these names.
+func (pn *Pinner) mentionOtherPinners(cl *Client, names []string, id content.ID) (list sharereport.Sentence) {
+	listed := map[Peer]bool{}
 	for _, name := range names {
 		if second, _ := pinning.ParseSecondName(name); second.IsKept() {
 			continue // the device that has given this name does not rely on it
 		}
 		for _, p := range pinning.ListPinners(cl.History(name), id) {
-			if text := pn.peerDisplayName(p).String(); !pn.isSelf(p) && !slices.Contains(list, text) {
-				list = append(list, text)
+			if pn.isSelf(p) || listed[p] {
+				continue
 			}
+			listed[p] = true
+			if len(list) > 0 {
+				list = append(list, sharereport.SentencePart{Text: ", "})
+			}
+			list = append(list, pn.peerDisplayName(p)...)
 		}
 	}
-	return strings.Join(list, ", ")
+	return list
 }

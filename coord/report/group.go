@@ -135,4 +135,6 @@ type Plan struct {
 	Unsafe string
 	// MoreAdmins means that the change would be safe if the group had one more admin.
 	MoreAdmins bool
+	// Sentences has the values of Warnings.
+	Sentences Sentences `json:",omitempty"`
 }

@@ -114,4 +114,6 @@ type Verdict struct {
 	// asked to prove replicas yet
 	Message string   `json:"message,omitempty"`
 	Advice  []string `json:"advice,omitempty"` // what the user should do; control characters are escaped
+
+	Sentences Sentences `json:"sentences,omitempty"` // the values of Advice, for a terminal; left out: no member is mentioned
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // Examine returns the findings of all groups.
@@ -21,10 +22,15 @@ func (s *Server) Examine(ctx context.Context) (findings []api.Finding) {
 	return append(findings, s.reportLeftOut()...)
 }
 
-// judgeGroup returns the problems of a group, or else one finding that all is well.
+// judgeGroup returns the problems of a group, or else one finding that all is well. It also adds the problems to the
+// warnings of g.
 func judgeGroup(g *GroupStatus, pins weakPins) (findings []api.Finding) {
 	add := func(kind finding.Kind, values share.Values) {
-		findings = append(findings, kind.About(share.Escape(g.Group)).Report(values))
+		f := kind.About(share.Escape(g.Group)).Report(values)
+		findings = append(findings, f)
+		if f.State != api.OK && f.Message != g.Problem {
+			g.addWarning(f.Key, g.Sentences.Add(kind.WordWarning(values)))
+		}
 	}
 	add(judgeQuorum(g), share.Values{"up": g.VotersUp, "voters": g.Voters, "spare": g.CanLose})
 	if len(pins.lost) > 0 {
@@ -109,11 +115,14 @@ type weakPins struct {
 	found       time.Time
 }
 
-type weakPin struct{ name, remedy string }
+type weakPin struct {
+	name   string
+	remedy sharereport.Sentence
+}
 
 // namePins returns the name and the remedy of the first pin.
 func namePins(pins []weakPin) finding.Cause {
-	cause := finding.Cause{Text: pins[0].name, Remedy: pins[0].remedy}
+	cause := finding.Cause{Text: pins[0].name}.WithRemedy(pins[0].remedy)
 	if len(pins) > 1 {
 		cause.Text += " and other pins"
 	}

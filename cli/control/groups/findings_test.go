@@ -6,10 +6,12 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/internal/findingtest"
+	"github.com/p2pshare/p2pshare/coord"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 func TestGroupIsAsHealthyAsItsWorstPart(t *testing.T) {
-	alone, one := GroupStatus{Group: "a", Leader: "x", Voters: 1, VotersUp: 1}, []weakPin{{"thesis.pdf", "start a member"}}
+	alone, one := GroupStatus{Group: "a", Leader: "x", Voters: 1, VotersUp: 1}, []weakPin{{"thesis.pdf", sharereport.Sentencef("start a member")}}
 	for name, c := range map[string]struct {
 		group GroupStatus
 		pins  weakPins
@@ -41,6 +43,22 @@ func TestGroupIsAsHealthyAsItsWorstPart(t *testing.T) {
 		}
 		if strings.Contains(f.Remedy, "identity.key") {
 			t.Errorf("%s: %q, although no twin was seen", name, f.Remedy)
+		}
+	}
+}
+
+func TestWarningsKeepTheirMembers(t *testing.T) {
+	const nas = "12D3KooWGao1MmQGD67A1z3MZaVSuWeHeCZvw4gxmRHKkXhj76C5"
+	g := GroupStatus{Leader: nas, Voters: 1, VotersUp: 1, Members: []GroupMember{{Peer: nas, DiskFull: true}}}
+	remedy, _ := coord.SuggestRemedy(coord.Pin{}, coord.PinHealth{DiskFull: nas}, false)
+	findings := judgeGroup(&g, weakPins{short: []weakPin{{"thesis.pdf", remedy}}})
+	if len(findings) != 2 || len(g.Warnings) != 2 {
+		t.Fatalf("findings %+v, warnings %q; want two of each", findings, g.Warnings)
+	}
+	for i, f := range findings {
+		s := g.Sentences.Find(g.Warnings[i])
+		if s.IsPlain() || s.String() != f.Message+"; "+f.Remedy {
+			t.Errorf("the warning for %+v is %#v, want the same words, with the member as a value", f, s)
 		}
 	}
 }

@@ -50,6 +50,8 @@ type PinLine struct {
 	// space)
 	Lack string `json:"lack,omitempty"`
 
+	Sentences report.Sentences `json:"sentences,omitempty"` // the values of Remedy, for a terminal; left out: no member is mentioned
+
 	Holders []PinHolder  `json:"holders,omitempty"` // only with explain=true: members that are planned to store a replica, in order of preference
 	Reserve []coord.Peer `json:"reserve,omitempty"` // only with explain=true: members that would replace a holder, in order
 	Why     string       `json:"why,omitempty"`     // only with explain=true: reason why these holders were chosen
@@ -197,7 +199,8 @@ func pinLines(p coord.Pin, holdings map[coord.Peer]coord.Holding, page coord.Pin
 	h := coord.HealthOf(p, holdings)
 	line := PinLine{ID: p.ID, Kind: share.Kind(p.Kind.String()), Size: p.Size, Replicas: p.Replicas, PinState: pinState(h),
 		Copies: []PinCopy{}, Doubted: p.Unproven, Absent: p.Absent, Unknown: p.Unknown, Lack: p.Lack, By: p.By, Index: p.Index, Stale: how.Stale, Cut: page.Cut}
-	line.Remedy, line.RemedyKey = coord.SuggestRemedy(p, h, how.idle)
+	remedy, key := coord.SuggestRemedy(p, h, how.idle)
+	line.Remedy, line.RemedyKey = line.Sentences.Add(remedy), key
 	if p.Replicas == coord.ReplicasAll {
 		line.Replicas, line.All = p.Wanted, true
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/internal/groupsafety"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -39,6 +40,8 @@ type PlanDone struct {
 	Counted   bool       `json:"counted"`               // false: not all pins could be checked, so Pins and Moves are too low
 	Warnings  []string   `json:"warnings,omitempty"`    // warnings for the user; control characters are escaped
 	Unsafe    string     `json:"unsafe,omitempty"`      // reason why the change is refused unless the request has force; left out: the change is safe
+
+	Sentences report.Sentences `json:"sentences,omitempty"` // the values of Warnings, for a terminal; left out: no member is mentioned
 }
 
 func (*PlanDone) Event() string { return "plan" }
@@ -72,7 +75,7 @@ func (s *Server) planGroupChange(r *http.Request, req PlanRequest) (api.Event, e
 		return nil, err
 	}
 	done := &PlanDone{Group: g.Name, Op: req.Op, Before: convertQuorumForAPI(plan.Before), After: convertQuorumForAPI(plan.After), NewLeader: plan.NewLeader,
-		Unsafe: fault.OneLine(plan.Unsafe)}
+		Unsafe: fault.OneLine(plan.Unsafe), Sentences: plan.Sentences}
 	for _, w := range plan.Warnings {
 		done.Warnings = append(done.Warnings, fault.OneLine(w))
 	}

@@ -63,7 +63,7 @@ func TestFailedGrantIsReported(t *testing.T) {
 func TestRemedyForLostSealedPin(t *testing.T) {
 	for name, sealed := range map[string]bool{"taxes": false, seal.PinPrefix + strings.Repeat("a", 26): true} {
 		text, _ := coord.SuggestRemedy(coord.Pin{Names: []string{name}}, coord.PinHealth{Health: coord.HealthLost}, false)
-		if strings.Contains(text, "--sealed") != sealed {
+		if strings.Contains(text.String(), "--sealed") != sealed {
 			t.Errorf("%s: %s", name, text)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 )
 
 // GroupStatus is one line of GET /groups.
@@ -44,6 +45,8 @@ type GroupStatus struct {
 	ProblemKey   string   `json:"problem_key,omitempty"`   // key of Problem, for programs that show their own messages
 
 	Findings []api.Finding `json:"findings,omitempty"` // what GET /doctor reports about the group
+
+	Sentences report.Sentences `json:"sentences,omitempty"` // the values of Warnings, for a terminal; left out: no member is mentioned
 
 	LedElsewhere bool `json:"-"` // true: other members have a leader, but this peer has none
 
@@ -115,11 +118,6 @@ func (g *GroupStatus) setProblem(err error) {
 func (s *Server) pollGroupStatus(ctx context.Context, g coord.Known) *GroupStatus {
 	line := s.pollMembers(ctx, g)
 	line.Findings = judgeGroup(line, s.findWeakPins(ctx, g, line))
-	for _, f := range line.Findings {
-		if f.State != api.OK && f.Message != line.Problem {
-			line.addWarning(f.Key, f.Message+"; "+f.Remedy)
-		}
-	}
 	return line
 }
 

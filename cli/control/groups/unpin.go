@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -28,6 +29,8 @@ type Unpinned struct {
 
 	IsEarlier   bool `json:"is_earlier,omitempty"`   // true: the request has named an earlier version, which was deleted; the name stays pinned
 	EarlierStay bool `json:"earlier_stay,omitempty"` // with the request field "now": true if earlier versions stay for a day, because this peer is no admin
+
+	Sentences report.Sentences `json:"sentences,omitempty"` // the values of Others, for a terminal; left out: no member is mentioned
 }
 
 func (*Unpinned) Event() string { return "unpinned" }
@@ -54,8 +57,10 @@ func (s *Server) removePin(r *http.Request, req PinRequest) (api.Event, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Unpinned{Group: g.Name, What: req.What, Index: u.Index, ID: u.ID, Others: u.Others, Silent: u.Silent,
-		IsEarlier: u.IsEarlier, EarlierStay: u.EarlierStay}, nil
+	done := &Unpinned{Group: g.Name, What: req.What, Index: u.Index, ID: u.ID, Silent: u.Silent,
+		IsEarlier: u.IsEarlier, EarlierStay: u.EarlierStay}
+	done.Others = done.Sentences.Add(u.Others)
+	return done, nil
 }
 
 func (s *Server) findAndUnpin(ctx context.Context, g coord.Known, cl *coord.Client, what share.What, req PinRequest) (*coord.Unpinned, error) {

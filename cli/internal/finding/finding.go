@@ -7,10 +7,13 @@ package finding
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // The areas, which are the values of api.Finding.Check. Each has the title "check.AREA" in cli/language.
@@ -57,6 +60,16 @@ type Kind struct {
 // Cause is a problem that another part of the program has already put into words. Its text replaces the placeholder {cause}.
 type Cause struct {
 	Key, Text, Remedy string
+
+	remedyParts *report.Sentence // Remedy with its values; may be nil
+}
+
+// WithRemedy returns c with a remedy that may mention devices.
+func (c Cause) WithRemedy(s report.Sentence) Cause {
+	if len(s) > 0 {
+		c.Remedy, c.remedyParts = s.String(), &s
+	}
+	return c
 }
 
 // declared has all kinds. It does not change after the variables of this package are initialized. It begins in a static array,
@@ -95,6 +108,20 @@ func (k Kind) Report(values share.Values) api.Finding {
 		Message:  k.fill(k.text, values),
 		Remedy:   cmp.Or(k.cause.Remedy, k.fill(k.remedy, values)),
 	}
+}
+
+// WordWarning returns the message and the remedy of Report as one sentence, in which the members of a group stay values.
+func (k Kind) WordWarning(values share.Values) report.Sentence {
+	f := k.Report(values)
+	message, remedy := report.Sentencef("%s", f.Message), report.Sentencef("%s", f.Remedy)
+	if before, after, hasMember := strings.Cut(k.text, "{member}"); hasMember {
+		member := report.MentionMember(fmt.Sprint(values["member"]))
+		message = report.Sentencef("%s%s%s", k.fill(before, values), member, k.fill(after, values))
+	}
+	if k.cause.remedyParts != nil {
+		remedy = *k.cause.remedyParts
+	}
+	return report.Sentencef("%s; %s", message, remedy)
 }
 
 // Is reports whether f is of this kind, or of another one with the same area and key. It also works for a finding that has

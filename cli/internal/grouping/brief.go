@@ -1,22 +1,24 @@
 package grouping
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
+	"github.com/spf13/cobra"
 )
 
 // memberNames names the members of a group in the output of one command.
@@ -30,26 +32,39 @@ func readMemberNames(con *console.Console) memberNames {
 }
 
 // nameMember returns the name of a member in brief output, and otherwise its ID.
-func (n memberNames) nameMember(member coord.Peer) string { return n.nameIDs(string(member)) }
+func (n memberNames) nameMember(member coord.Peer) string {
+	if p, err := share.ParsePeerID(string(member)); err == nil && n.Brief {
+		return n.Name(p)
+	}
+	return share.Escape(string(member))
+}
 
-// nameIDs escapes a text of the group. In brief output it replaces the peer IDs by names, except in addresses and in a
-// command at the end.
-func (n memberNames) nameIDs(text string) string { return n.nameIDsInEscaped(share.Escape(text)) }
+// wordSentence returns the text of a sentence. In brief output its members have names.
+func (n memberNames) wordSentence(s sharereport.Sentence) string {
+	if !n.Brief {
+		return fault.OneLine(s.String())
+	}
+	var b strings.Builder
+	for _, part := range s.Brief() {
+		if part.Device != "" {
+			part.Text = n.Name(part.Device)
+		}
+		b.WriteString(part.Text)
+	}
+	return fault.OneLine(b.String())
+}
 
-// nameIDsInEscaped is like nameIDs, for a text that is escaped already.
-func (n memberNames) nameIDsInEscaped(text string) string {
-	words := strings.Split(text, " ")
-	for i, word := range words {
-		if !n.Brief || word == "p2pshare" {
-			break
-		}
-		id := strings.Trim(word, "(),:;")
-		if p, err := share.ParsePeerID(id); err == nil {
-			words[i] = strings.Replace(word, id, n.Name(p), 1)
-		}
+// nameSubject returns what a change in the log is about.
+func (n memberNames) nameSubject(c groups.ChangeLine) string {
+	words := strings.Split(share.Escape(cmp.Or(c.Subject, "-")), " ")
+	if i, hasMember := memberPositions[c.What]; hasMember && i < len(words) {
+		words[i] = n.nameMember(coord.Peer(words[i]))
 	}
 	return strings.Join(words, " ")
 }
+
+// memberPositions has, for each kind of change that is about a member, the index of its ID among the words that the log stores.
+var memberPositions = map[string]int{"member": 0, "remove": 0, "join": 0, "grant": 1, "revoke": 1, "away": 1}
 
 // petnameSuffix returns the petname for a line that has the member's ID. It comes last, because scripts count the columns.
 func (n memberNames) petnameSuffix(member coord.Peer) string {

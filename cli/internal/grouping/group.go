@@ -276,9 +276,9 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 	case d.Everyone:
 		con.PrintInfo("%s  %s  everyone", did, d.Role)
 	case d.Role != "":
-		con.PrintInfo("%s  %s  %s", did, d.Role, readMemberNames(con).nameIDs(fmt.Sprint(d.Peer)))
+		con.PrintInfo("%s  %s  %s", did, d.Role, readMemberNames(con).nameMember(coord.Peer(d.Peer.String())))
 	case d.Peer != "":
-		con.PrintInfo("%s  %s", did, readMemberNames(con).nameIDs(fmt.Sprint(d.Peer)))
+		con.PrintInfo("%s  %s", did, readMemberNames(con).nameMember(coord.Peer(d.Peer.String())))
 	default:
 		con.PrintInfo("%s  %s%s", did, name, id)
 	}

@@ -202,7 +202,7 @@ func printVerdict(con *console.Console, d *groups.Pinned, waited bool) {
 		}
 	}
 	for _, advice := range verdict.Advice {
-		con.PrintNote("%s", names.nameIDsInEscaped(advice))
+		con.PrintNote("%s", names.wordSentence(verdict.Sentences.Find(advice)))
 	}
 }
 

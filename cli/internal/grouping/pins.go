@@ -107,7 +107,7 @@ func pinRow(p groups.PinLine, names memberNames) []string {
 		remarks = append(remarks, earlierVersionText(*p.Earlier))
 	}
 	if p.Health != string(coord.HealthOK) {
-		remarks = append(remarks, names.nameIDs(p.Remedy))
+		remarks = append(remarks, names.wordSentence(p.Sentences.Find(p.Remedy)))
 	}
 	name := pinNameText(p)
 	if p.Name == "" {
@@ -165,7 +165,7 @@ func pinLine(p groups.PinLine, names memberNames) string {
 		fmt.Fprintf(&b, "\n    %s", earlierVersionText(*p.Earlier))
 	}
 	if p.Remedy != "" && p.Health != string(coord.HealthOK) {
-		fmt.Fprintf(&b, "\n    hint: %s", names.nameIDs(p.Remedy))
+		fmt.Fprintf(&b, "\n    hint: %s", names.wordSentence(p.Sentences.Find(p.Remedy)))
 	}
 	for _, h := range p.Holders {
 		fmt.Fprintf(&b, "\n    holder   %s  %s", names.nameMember(h.Peer), share.Escape(holderText(h, p.Size)))
@@ -179,7 +179,7 @@ func pinLine(p groups.PinLine, names memberNames) string {
 		}
 	}
 	if p.Why != "" {
-		fmt.Fprintf(&b, "\n    why      %s", names.nameIDs(p.Why))
+		fmt.Fprintf(&b, "\n    why      %s", share.Escape(p.Why))
 	}
 	for i := range p.Scores {
 		fmt.Fprintf(&b, "\n    score    %s", scoreText(p, i, names))

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/spf13/cobra"
 )
 
 func planCommand(con *console.Console) *cobra.Command {
@@ -83,10 +83,10 @@ func printPlan(con *console.Console, p *groups.PlanDone) {
 		con.Printf("versions   the member has %s\n", human.Plural(p.Versions, "earlier version"))
 	}
 	for _, w := range p.Warnings {
-		con.Printf("warning    %s\n", readMemberNames(con).nameIDs(w))
+		con.Printf("warning    %s\n", readMemberNames(con).wordSentence(p.Sentences.Find(w)))
 	}
 	if p.Unsafe != "" {
-		con.Printf("unsafe     %s; this needs --force\n", readMemberNames(con).nameIDs(p.Unsafe))
+		con.Printf("unsafe     %s; this needs --force\n", fault.OneLine(p.Unsafe))
 	}
 }
 

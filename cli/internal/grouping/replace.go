@@ -46,7 +46,7 @@ func pinOrAsk(ctx context.Context, con *console.Console, use *connect.Session, r
 }
 
 func askAfterRefusal(ctx context.Context, con *console.Console, refusal *fault.Error, question string) bool {
-	con.PrintNote("%s", readMemberNames(con).nameIDsInEscaped(refusal.Message))
+	con.PrintNote("%s", readMemberNames(con).wordSentence(refusal.Sentence()))
 	agrees, _ := con.AskForConsent(ctx, question)
 	return agrees
 }

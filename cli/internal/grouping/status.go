@@ -1,7 +1,6 @@
 package grouping
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -71,7 +70,7 @@ func groupText(g groups.GroupStatus, names memberNames) string {
 		b.WriteString(fullStateText(g, names))
 	}
 	for _, w := range g.Warnings {
-		fmt.Fprintf(&b, "\n  %s %s", names.style.Red("warning:"), names.nameIDs(w))
+		fmt.Fprintf(&b, "\n  %s %s", names.style.Red("warning:"), names.wordSentence(g.Sentences.Find(w)))
 	}
 	return b.String()
 }
@@ -270,7 +269,7 @@ change, and the change. The group keeps the last 10,000 changes.`,
 }
 
 func formatChange(c groups.ChangeLine, names memberNames) (line string, cells []string) {
-	at, by, what, subject := c.Time.Local(), names.nameMember(c.By), share.Escape(c.What), names.nameIDs(cmp.Or(c.Subject, "-"))
+	at, by, what, subject := c.Time.Local(), names.nameMember(c.By), share.Escape(c.What), names.nameSubject(c)
 	return fmt.Sprintf("%6d  %s  %s  %-8s  %s", c.Index, at.Format(time.DateTime), by, what, subject),
 		[]string{fmt.Sprint(c.Index), at.Format("2006-01-02 15:04"), by, what + " " + subject}
 }

@@ -67,7 +67,7 @@ func unpinOrAsk(ctx context.Context, con *console.Console, use *connect.Session,
 
 func noteUnpinned(con *console.Console, d *groups.Unpinned, now bool) {
 	if d.Others != "" {
-		con.PrintNote("also pinned by %s, who may rely on the copies", readMemberNames(con).nameIDs(d.Others))
+		con.PrintNote("also pinned by %s, who may rely on the copies", readMemberNames(con).wordSentence(d.Sentences.Find(d.Others)))
 	}
 	if d.EarlierStay {
 		con.PrintNote("its earlier versions go after a day; only an admin can delete them at once")

@@ -6,6 +6,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/report"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // Proposal has the same fields as coord.Proposal, which documents them.
@@ -36,7 +37,7 @@ func PlanFor(v View, p Proposal) report.Plan {
 	case p.Admit != 0:
 		plan.planAdmission(v, p.Admit)
 	case i < 0 && p.Role == 0:
-		plan.addWarning("%s is not a member", p.Peer)
+		plan.addWarning("%s is not a member", sharereport.MentionMember(string(p.Peer)))
 		return report.Plan(plan)
 	case p.Vote:
 		plan.planLossOfVote(v, v.Members[i])
@@ -179,13 +180,13 @@ func (plan *draftPlan) addVoterWarnings(v View) {
 	}
 	for _, m := range v.Members {
 		if m.Vote == pinset.Voter && !v.Up[m.Peer] {
-			plan.addWarning("voter %s is down now", m.Peer)
+			plan.addWarning("voter %s is down now", sharereport.MentionMember(string(m.Peer)))
 		}
 	}
 }
 
 func (plan *draftPlan) addWarning(format string, args ...any) {
-	plan.Warnings = append(plan.Warnings, fmt.Sprintf(format, args...))
+	plan.Warnings = append(plan.Warnings, plan.Sentences.Add(sharereport.Sentencef(format, args...)))
 }
 
 func (plan *draftPlan) markUnsafe(format string, args ...any) {

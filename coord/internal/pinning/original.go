@@ -11,12 +11,12 @@
 package pinning
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // Facts describe a pin and its original, which is the user's file or folder. A new reason to keep the original is a field
@@ -26,12 +26,12 @@ type Facts struct {
 	IsSealed bool
 	Replaces bool // the request may replace a version, so its next run may replace this one
 
-	Verified, Wanted int            // numbers of replicas, according to the group
-	Proved           *report.Proved // nil: the members were not asked for proofs, because they are still copying
-	HasNoHolder      bool           // the group has planned no member for a replica
-	HasSettled       bool           // the wait has ended with fewer replicas than wanted, because no member can store more
-	Remedy           string         // what the user can do about missing replicas; may be empty
-	Expires          time.Time      // zero: never
+	Verified, Wanted int                  // numbers of replicas, according to the group
+	Proved           *report.Proved       // nil: the members were not asked for proofs, because they are still copying
+	HasNoHolder      bool                 // the group has planned no member for a replica
+	HasSettled       bool                 // the wait has ended with fewer replicas than wanted, because no member can store more
+	Remedy           sharereport.Sentence // what the user can do about missing replicas; may be empty
+	Expires          time.Time            // zero: never
 
 	WasEdited      bool // the original has changed since it was pinned
 	IsUncompared   bool // the original could not be read again, so it may have changed or have further files
@@ -43,8 +43,13 @@ type Facts struct {
 // JudgeOriginal decides whether the user can delete the original of a pin.
 func JudgeOriginal(f Facts) report.Verdict {
 	v := report.Verdict{Reason: f.findReason()}
-	if f.Verified < f.Wanted && f.Remedy != "" && v.Reason != report.ReasonNoHolder {
-		v.Advice = append(v.Advice, "fewer copies than wanted: "+f.Remedy)
+	hasRemedy := len(f.Remedy) > 0
+	if hasRemedy && v.Reason == report.ReasonNoHolder {
+		v.Advice = append(v.Advice, v.Sentences.Add(sharereport.Sentencef("no member can keep a copy: %s", f.Remedy)))
+		return v
+	}
+	if hasRemedy && f.Verified < f.Wanted {
+		v.Advice = append(v.Advice, v.Sentences.Add(sharereport.Sentencef("fewer copies than wanted: %s", f.Remedy)))
 	}
 	if f.Proved == nil {
 		v.Advice = append(v.Advice, f.explainBeforeProofs(v.Reason))
@@ -147,7 +152,7 @@ func (f Facts) explain(r report.Reason) (meaning, advice string) {
 func (f Facts) explainBeforeProofs(r report.Reason) string {
 	switch r {
 	case report.ReasonNoHolder:
-		return "no member can keep a copy: " + cmp.Or(f.Remedy, "p2pshare pins shows why")
+		return "no member can keep a copy: p2pshare pins shows why"
 	case report.ReasonLacksFiles:
 		return "the copies will lack some files: keep your folder"
 	case report.ReasonExpires:

@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/report"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // Each case changes the facts of a file with three proved replicas.
 func TestJudgeOriginal(t *testing.T) {
+	invite := sharereport.Sentencef("invite")
 	noon := time.Date(2030, 5, 1, 12, 0, 0, 0, time.Local)
 	haveTwo := func(f *Facts) { f.Verified, f.Proved = 2, &report.Proved{Copies: 2, Elsewhere: 1} }
 	beginCopying := func(f *Facts) { f.Verified, f.Proved = 0, nil }
@@ -24,12 +26,12 @@ func TestJudgeOriginal(t *testing.T) {
 		{"a hostile path", func(f *Facts) { f.Path = "/a\nb" }, report.ReasonSafe, `/a\x0ab`},
 		{"the awaited two", haveTwo, report.ReasonSafe, "2 of 3 are verified: you can delete /taxes"},
 		{"a spare replica fails", func(f *Facts) { f.Verified = 4 }, report.ReasonSafe, "you can delete /taxes"},
-		{"a remedy for a third replica", func(f *Facts) { haveTwo(f); f.Wanted, f.Remedy = 2, "invite" }, report.ReasonSafe, "you can delete /taxes"},
+		{"a remedy for a third replica", func(f *Facts) { haveTwo(f); f.Wanted, f.Remedy = 2, invite }, report.ReasonSafe, "you can delete /taxes"},
 
 		{"edited", func(f *Facts) { f.WasEdited = true }, report.ReasonEdited, "pin it again with --replace"},
 		{"edited and sealed", func(f *Facts) { f.WasEdited, f.IsSealed = true, true }, report.ReasonEdited, "with --sealed --replace"},
 		{"adopted", func(f *Facts) { f.Proved.InPlace = 1 }, report.ReasonInPlace, "your own file: keep it"},
-		{"only here", func(f *Facts) { f.Verified, f.Proved, f.Remedy = 1, &report.Proved{Copies: 1}, "invite" }, report.ReasonOnlyHere,
+		{"only here", func(f *Facts) { f.Verified, f.Proved, f.Remedy = 1, &report.Proved{Copies: 1}, invite }, report.ReasonOnlyHere,
 			"none on another device: keep your file / fewer copies than wanted: invite"},
 		{"hidden files", func(f *Facts) { f.LacksFiles = true }, report.ReasonLacksFiles, "keep your folder"},
 		{"no role for the phrase", func(f *Facts) { f.CannotRestore = true }, report.ReasonUnrestorable, "keep the original"},
@@ -38,7 +40,7 @@ func TestJudgeOriginal(t *testing.T) {
 		{"one of two proofs fails", func(f *Facts) { haveTwo(f); f.Proved.Copies = 1 }, report.ReasonUnproved, "waits for them"},
 		{"no replica is wanted", func(f *Facts) { f.Verified, f.Wanted, f.Proved = 0, 0, &report.Proved{} }, report.ReasonUnproved, "waits for them"},
 		{"unreadable now", func(f *Facts) { f.IsUncompared = true }, report.ReasonUncompared, "/taxes could not be compared with them: keep it, if you still have it"},
-		{"too few members", func(f *Facts) { haveTwo(f); f.HasSettled, f.Remedy = true, "invite" }, report.ReasonTooFew,
+		{"too few members", func(f *Facts) { haveTwo(f); f.HasSettled, f.Remedy = true, invite }, report.ReasonTooFew,
 			"unless so few are enough for you / fewer copies than wanted: invite"},
 		{"replaces", func(f *Facts) { f.Replaces = true }, report.ReasonReplaceable, "they match /taxes"},
 		{"replaces, too few members", func(f *Facts) { f.Replaces, f.HasSettled = true, true }, report.ReasonTooFew, "keep your file"},
@@ -48,7 +50,7 @@ func TestJudgeOriginal(t *testing.T) {
 		{"copied, but not asked", func(f *Facts) { f.Proved = nil }, report.ReasonCopying, "pin --wait waits for it"},
 		{"copying without hidden files", func(f *Facts) { beginCopying(f); f.LacksFiles = true }, report.ReasonLacksFiles, "will lack some files: keep your folder"},
 		{"copying for a time", func(f *Facts) { beginCopying(f); f.Expires = noon }, report.ReasonExpires, "2030-05-01 12:00; p2pshare pins shows their progress"},
-		{"no member stores", func(f *Facts) { beginCopying(f); f.HasNoHolder, f.Remedy = true, "invite" }, report.ReasonNoHolder, "no member can keep a copy: invite"},
+		{"no member stores", func(f *Facts) { beginCopying(f); f.HasNoHolder, f.Remedy = true, invite }, report.ReasonNoHolder, "no member can keep a copy: invite"},
 	} {
 		f := Facts{Path: "/taxes", Verified: 3, Wanted: 3, Proved: &report.Proved{Copies: 3, Elsewhere: 2}}
 		x.change(&f)
