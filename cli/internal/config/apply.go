@@ -136,7 +136,7 @@ func printSaved(con *console.Console, row setting, value any, before []string) {
 	}
 	con.PrintResult(result, "%s", con.OutStyle().Rows(share.Escape(text)))
 	if con.IO.Env(row.envName()) != "" {
-		con.PrintNote("warning: the variable %s overrides %s in this shell", row.envName(), FileName)
+		con.PrintWarning("the variable %s overrides %s in this shell", row.envName(), FileName)
 	}
 }
 
@@ -200,7 +200,7 @@ func applyByRestart(con *console.Console, cmd *cobra.Command, client *control.Cl
 		row := findSetting(key)
 		theirs, known := running[key]
 		if v := (Value{from: parseOrigin(theirs.From)}); v.IsExplicit() {
-			con.PrintNote("warning: the running p2pshare (process %d) does not use it, because it was started with %s", hello.PID, v.from.name)
+			con.PrintWarning("the running p2pshare (process %d) does not use it, because it was started with %s", hello.PID, v.from.name)
 			return true
 		}
 		return slices.Contains(commandSettings, key) || known && s.isForPeer(row) && key != "bootstrap" && !s.differsFromPeer(row, theirs)
@@ -218,7 +218,7 @@ func applyByRestart(con *console.Console, cmd *cobra.Command, client *control.Cl
 	} else if hello.Temporary {
 		how = endCommandsHint
 	}
-	con.PrintNote("warning: the running p2pshare (process %d) uses %s only after a restart: %s", hello.PID, strings.Join(keys, " and "), how)
+	con.PrintWarning("the running p2pshare (process %d) uses %s only after a restart: %s", hello.PID, strings.Join(keys, " and "), how)
 	return nil
 }
 

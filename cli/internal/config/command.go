@@ -192,7 +192,7 @@ func warnAboutRunningPeer(ctx context.Context, con *console.Console, s *Settings
 		defer client.Close()
 		if running, err := client.Config(ctx); err == nil && client.Hello().Service > api.ServiceHome {
 			if keys := s.ListIgnoredSettings(running, false); len(keys) > 0 {
-				con.PrintNote("warning: the running p2pshare (process %d) does not use %s; to change that, %s", client.Hello().PID,
+				con.PrintWarning("the running p2pshare (process %d) does not use %s; to change that, %s", client.Hello().PID,
 					strings.Join(s.NameSources(keys), ", "), s.HowToApply(keys, running, client.Hello().Temporary))
 			}
 		}

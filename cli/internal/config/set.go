@@ -227,7 +227,7 @@ func joinNetwork(con *console.Console, cmd *cobra.Command, line string) error {
 	err = changeSettings(con, cmd, j.Values(), func() error {
 		changes, err := j.RememberPeers(s.Home)
 		for _, c := range changes {
-			con.PrintNote("warning: %s; the new one is expected from now on", control.DescribeBootstrapChange(c))
+			con.PrintWarning("%s; the new one is expected from now on", control.DescribeBootstrapChange(c))
 		}
 		for _, p := range j.Answered {
 			text := "has answered; its network is open to everybody"

@@ -134,7 +134,7 @@ func askToJoinIPFS(ctx context.Context, con *console.Console, use *Session, save
 		return false
 	}
 	if err = JoinIPFS(ctx, con, use, req); err != nil {
-		con.PrintNote("warning: the internet is not searched: %s", fault.Of(err).Message)
+		con.PrintWarning("the internet is not searched: %s", fault.Of(err).Message)
 	}
 	return err == nil
 }

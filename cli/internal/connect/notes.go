@@ -130,7 +130,7 @@ func PrintServingNotice(ctx context.Context, con *console.Console, use *Session)
 // NoteBrokenTrustBook warns if the trust book in the data directory home is so damaged that a peer stops all transfers.
 func NoteBrokenTrustBook(con *console.Console, home string) {
 	if err := share.CheckTrust(home); errors.Is(err, share.ErrBadBook) {
-		con.PrintNote("warning: this device stops all transfers: %s; %s", fault.OneLine(err.Error()), fault.Of(err).Hint)
+		con.PrintWarning("this device stops all transfers: %s; %s", fault.OneLine(err.Error()), fault.Of(err).Hint)
 	}
 }
 

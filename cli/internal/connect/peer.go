@@ -77,7 +77,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		return nil, err
 	}
 	for _, f := range missing {
-		con.PrintNote("warning: %s", f.Message)
+		con.PrintWarning("%s", f.Message)
 		if err := f.LeaveNote(s.Home); err != nil {
 			return nil, err
 		}

@@ -77,7 +77,7 @@ func AnswerReachQuestion(ctx context.Context, con *console.Console, use *Session
 		return err
 	}
 	for _, t := range answered.TakenOut {
-		con.PrintNote("warning: %s is now shared without the download %s, and has a new link", share.Escape(t.Dir), share.Escape(t.Download))
+		con.PrintWarning("%s is now shared without the download %s, and has a new link", share.Escape(t.Dir), share.Escape(t.Download))
 	}
 	result := struct {
 		Event string          `json:"event"`

@@ -39,7 +39,7 @@ func RunWithRestarts(con *console.Console, cmd *cobra.Command, run RunPeerFunc) 
 		case next != nil:
 			s, earlier = next, same
 		case !up && err != nil && earlier != nil:
-			con.PrintNote("warning: the device keeps its earlier settings, because it can't start with the new ones: %s", fault.Of(err).Message)
+			con.PrintWarning("the device keeps its earlier settings, because it can't start with the new ones: %s", fault.Of(err).Message)
 			s, earlier = earlier, nil
 		default:
 			return err

@@ -42,7 +42,7 @@ func reconcileSettings(ctx context.Context, con *console.Console, use *Session, 
 		}
 	}
 	if len(ignored) > 0 && con.IsFirstTime("ignored settings") {
-		con.PrintNote("warning: %s ignored: the running p2pshare (process %d) has its own settings; to change them, %s",
+		con.PrintWarning("%s ignored: the running p2pshare (process %d) has its own settings; to change them, %s",
 			strings.Join(s.NameSources(ignored), ", "), hello.PID, s.HowToApply(ignored, running, hello.Temporary))
 	}
 	return running

@@ -58,7 +58,7 @@ func (c *Console) noteExclusion(typed string, isException bool, effect share.Exc
 	}
 	switch {
 	case !effect.Matches:
-		c.PrintNote("warning: %s %s nothing", flag, verb)
+		c.PrintWarning("%s %s nothing", flag, verb)
 	case !c.JSON: // a script may expect the result as the only line
 		c.PrintNote("%s %s %s", flag, verb, strings.Join(parts, " and "))
 	}

@@ -115,12 +115,29 @@ func (c *Console) PrintNote(format string, args ...any) {
 
 // PrintEventAsNote prints text as a note or, with --json, the event that it describes.
 func (c *Console) PrintEventAsNote(e api.Event, text string) {
+	c.printRemark(e, c.errStyle.noteLine(text))
+}
+
+// warningMark begins the message of an api.Note that is a warning. It is part of the JSON that scripts and daemons know.
+const warningMark = "warning: "
+
+// PrintWarning is PrintNote for a warning.
+func (c *Console) PrintWarning(format string, args ...any) {
+	c.PrintEventAsWarning(&api.Note{Message: warningMark + fmt.Sprintf(format, args...)}, c.errStyle.Sprintf(format, args...))
+}
+
+// PrintEventAsWarning is PrintEventAsNote for a warning.
+func (c *Console) PrintEventAsWarning(e api.Event, text string) {
+	c.printRemark(e, c.errStyle.warningLine(text))
+}
+
+func (c *Console) printRemark(e api.Event, text string) {
 	switch {
 	case c.Quiet:
 	case c.JSON:
 		c.EmitJSON(e)
 	default:
-		text = c.formatNote(text)
+		text = fitTo(c.IO.Err, text)
 		c.NoteRows += human.CountRows(strings.Split(text, "\n"))
 		fmt.Fprintln(c.IO.Err, text)
 	}

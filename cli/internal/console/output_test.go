@@ -11,7 +11,7 @@ import (
 // A warning must stay on the terminal, so it counts among the rows that are in use.
 func TestNotesTakeRows(t *testing.T) {
 	c := &Console{IO: IO{Err: io.Discard}}
-	c.PrintNote("warning: %s", strings.Repeat("x", human.ScreenColumns))
+	c.PrintWarning("%s", strings.Repeat("x", human.ScreenColumns))
 	if c.NoteRows != 2 {
 		t.Errorf("a note of %d columns takes %d rows, want 2", human.ScreenColumns+9, c.NoteRows)
 	}

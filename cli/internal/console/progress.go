@@ -2,6 +2,7 @@ package console
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -54,11 +55,14 @@ func (p *Progress) PrintEvent(e api.Event) {
 	case *api.Source:
 		p.PrintLine(human.TriedSource(e, p.con.HasBriefErrors()))
 	case *api.Note:
-		if text := p.con.wordNote(e); text != "" {
+		text, isWarning := strings.CutPrefix(p.con.wordNote(e), warningMark)
+		if isWarning {
+			p.PrintLine(p.con.errStyle.warningLine(text))
+		} else if text != "" {
 			p.PrintLine(p.con.errStyle.noteLine(text))
 		}
 	case *api.Warning:
-		p.PrintLine(p.con.errStyle.noteLine("warning: " + e.Message))
+		p.PrintLine(p.con.errStyle.warningLine(e.Message))
 	}
 }
 

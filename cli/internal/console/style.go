@@ -112,9 +112,5 @@ func (s Style) styleHint(hint string) string {
 	return s.Commands(hint[:at[1]]) + hint[at[1]:]
 }
 
-func (s Style) noteLine(text string) string {
-	if warning, ok := strings.CutPrefix(text, "warning: "); ok {
-		return s.Red("warning:") + " " + warning
-	}
-	return s.Dim("note:") + " " + text
-}
+func (s Style) noteLine(text string) string    { return s.Dim("note:") + " " + text }
+func (s Style) warningLine(text string) string { return s.Red("warning:") + " " + text }

@@ -7,8 +7,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 )
 
-func (c *Console) formatNote(text string) string { return fitTo(c.IO.Err, c.errStyle.noteLine(text)) }
-
 // fitTo breaks the lines of a text between words if the stream is a terminal. A pipe gets them as they are.
 func fitTo(stream io.Writer, text string) string {
 	if !IsTerminal(stream) {

@@ -286,7 +286,7 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 		con.PrintNote("that device keeps the copies that it has, and can still read those that are not sealed")
 	}
 	if d.Warning != "" {
-		con.PrintNote("warning: %s", d.Warning)
+		con.PrintWarning("%s", d.Warning)
 	}
 	if d.Copies > 0 {
 		con.PrintNote("this device still has and serves %s of the group, %s: p2pshare gc lists them", human.Copies(d.Copies), human.Size(d.CopiesSize))

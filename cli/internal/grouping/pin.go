@@ -139,7 +139,7 @@ func printPinEvent(con *console.Console, e api.Event) {
 	case *groups.Sealed:
 		printSealed(con, e)
 	case *api.Warning:
-		con.PrintEventAsNote(e, "warning: "+e.Message)
+		con.PrintEventAsWarning(e, e.Message)
 	case *groups.Copied:
 		con.PrintEventAsNote(e, copyProgressText(e, readMemberNames(con)))
 	}
@@ -178,7 +178,7 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		con.PrintNote("%s", d.Assumed)
 	}
 	if d.Unverified != "" {
-		con.PrintNote("warning: unverified name: %s; the group vouches for it from now on", d.Unverified)
+		con.PrintWarning("unverified name: %s; the group vouches for it from now on", d.Unverified)
 	}
 	noteReplacement(con, d)
 	if d.Expiry != "" {

@@ -100,7 +100,7 @@ func noteFormerReaders(con *console.Console, d *groups.Pinned) {
 		return
 	}
 	for _, p := range d.Earlier.FormerReaders {
-		con.PrintNote("warning: %s is no longer a reader, but can open this version; later ones stay closed to that device", readMemberNames(con).nameMember(coord.Peer(p.String())))
+		con.PrintWarning("%s is no longer a reader, but can open this version; later ones stay closed to that device", readMemberNames(con).nameMember(coord.Peer(p.String())))
 	}
 }
 
@@ -134,7 +134,7 @@ func noteKept(con *console.Console, d *groups.Pinned) {
 				share.Escape(nameForUser(d)), readMemberNames(con).nameMember(k.Device), share.Escape(second))
 			continue
 		}
-		con.PrintNote("warning: most of %s was deleted or emptied, so the version before stays pinned as %s; to agree: p2pshare unpin %s --group %s",
+		con.PrintWarning("most of %s was deleted or emptied, so the version before stays pinned as %s; to agree: p2pshare unpin %s --group %s",
 			share.Escape(nameForUser(d)), share.Escape(second), fault.QuoteForShell(second), fault.QuoteForShell(d.Group))
 	}
 }

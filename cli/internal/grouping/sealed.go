@@ -131,7 +131,7 @@ func pinWithNewRecoveryPhrase(ctx context.Context, con *console.Console, use *co
 		on(e)
 	})
 	if err != nil && !stored && !errors.Is(err, coord.ErrUnsure) {
-		con.PrintNote("warning: this recovery phrase was not stored, so it restores nothing: throw it away")
+		con.PrintWarning("this recovery phrase was not stored, so it restores nothing: throw it away")
 	}
 	if e := fault.Of(err); e != nil && e.Kind == groups.KindOtherOwner { // another command has just printed and stored a key
 		req.Sealed.Owner = nil
@@ -178,13 +178,13 @@ func printSealed(con *console.Console, d *groups.Sealed) {
 		con.PrintNote("no longer a reader: %s", p)
 	}
 	if d.Sealed.Count > 0 {
-		con.PrintNote("warning: not sealed, and in no copy: %s", human.Problems(d.Sealed.Problems, human.ProblemsShown))
+		con.PrintWarning("not sealed, and in no copy: %s", human.Problems(d.Sealed.Problems, human.ProblemsShown))
 	}
 	if d.Sealed.Ungranted != "" {
-		con.PrintNote("warning: the recovery phrase can't restore it yet; an admin of the group has to run p2pshare group grant %s reader", d.Sealed.Ungranted)
+		con.PrintWarning("the recovery phrase can't restore it yet; an admin of the group has to run p2pshare group grant %s reader", d.Sealed.Ungranted)
 	}
 	if !d.Sealed.Readable.IsZero() {
-		con.PrintNote("warning: %s is also pinned without --sealed, so members can read those copies; to remove them, run p2pshare unpin %s --now --group %s",
+		con.PrintWarning("%s is also pinned without --sealed, so members can read those copies; to remove them, run p2pshare unpin %s --now --group %s",
 			share.Escape(string(d.Sealed.Name)), d.Sealed.Readable, fault.QuoteForShell(d.Group))
 	}
 }

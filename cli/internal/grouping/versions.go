@@ -133,7 +133,7 @@ func earlierVersionText(v groups.PinVersion) string {
 // noteRetention says which earlier versions of a replaced name stay.
 func noteRetention(con *console.Console, d *groups.Pinned) {
 	for _, date := range d.Evicted {
-		con.PrintNote("warning: the members that are online have deleted the version of %s for lack of room", formatVersionDate(date))
+		con.PrintWarning("the members that are online have deleted the version of %s for lack of room", formatVersionDate(date))
 	}
 	rule := "one version a day for a week, and one a week for a month"
 	if d.KeepsYear {

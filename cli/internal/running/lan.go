@@ -59,7 +59,7 @@ func runLAN(con *console.Console, cmd *cobra.Command, req control.ProbeRequest) 
 			return console.UsageError(cmd, "--probe %s", err).WithHint("write it like 192.168.1.0/24")
 		}
 		if probed = r; isBeyondOwnNetworks(r) {
-			con.PrintNote("warning: %s reaches beyond this device's own networks, and devices behind a router do not answer a probe; for them, use --peer IP:PORT or a bootstrap peer", r)
+			con.PrintWarning("%s reaches beyond this device's own networks, and devices behind a router do not answer a probe; for them, use --peer IP:PORT or a bootstrap peer", r)
 		}
 	}
 	s, err := config.Read(con, cmd)

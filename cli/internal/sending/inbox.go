@@ -184,7 +184,7 @@ func changeOffers(con *console.Console, cmd *cobra.Command, need connect.Need, i
 			default:
 				con.PrintInfo("%-8s  %s", changed.State, offerText(changed.Offer))
 				if changed.State == share.OfferEnded && changed.Problem != "" {
-					con.PrintNote("warning: %s", fault.OneLine(changed.Problem))
+					con.PrintWarning("%s", fault.OneLine(changed.Problem))
 				}
 			}
 		}

@@ -277,7 +277,7 @@ func (p *pathAdder) printAdded(e *control.Added, wantsWebLink bool) {
 		con.PrintNote("no link for the web page: browsers can't download this from here now")
 	}
 	if scripts := share.MixedScripts(string(e.Name)); scripts != nil {
-		con.PrintNote("warning: the name mixes %s letters; others see a warning that it may imitate another name", strings.Join(scripts, ", "))
+		con.PrintWarning("the name mixes %s letters; others see a warning that it may imitate another name", strings.Join(scripts, ", "))
 	}
 }
 

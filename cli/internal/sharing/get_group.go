@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-const unconfirmedPinsWarning = "warning: too few members are online to confirm the list, so newer pins may be missing"
+const unconfirmedPinsWarning = "too few members are online to confirm the list, so newer pins may be missing"
 
 // cutWholeGroup returns the name in @GROUP. @GROUP/ lacks its NAME, as in a script with an empty variable.
 func cutWholeGroup(text string) (group string, ok bool) {
@@ -66,7 +66,7 @@ func listPinRequests(con *console.Console, cmd *cobra.Command, group string) (al
 		return nil
 	})
 	if isUnconfirmed {
-		con.PrintNote(unconfirmedPinsWarning)
+		con.PrintWarning(unconfirmedPinsWarning)
 	}
 	if unopened > 0 {
 		con.PrintNote("left out: %s that this device can't open now; %s", human.Plural(unopened, "sealed pin"), groups.AdviseRestore(time.Time{}))
@@ -107,7 +107,7 @@ func listWholeGroup(con *console.Console, cmd *cobra.Command, group string) erro
 		})
 	})
 	if isUnconfirmed {
-		con.PrintNote(unconfirmedPinsWarning)
+		con.PrintWarning(unconfirmedPinsWarning)
 	}
 	if hasUnopened {
 		con.Out.Flush() // the note belongs below the list

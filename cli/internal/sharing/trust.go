@@ -218,10 +218,10 @@ func printTrustChange(ctx context.Context, con *console.Console, use *connect.Se
 		noteSharesFor(ctx, con, use, done.Peer)
 	}
 	if done.Mixed != "" {
-		con.PrintNote("warning: the name mixes %s letters, and may look like another", done.Mixed)
+		con.PrintWarning("the name mixes %s letters, and may look like another", done.Mixed)
 	}
 	if done.Like != "" {
-		con.PrintNote("warning: the name %s", human.LookalikeWarning(done.Like))
+		con.PrintWarning("the name %s", human.LookalikeWarning(done.Like))
 	}
 }
 

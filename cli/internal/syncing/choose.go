@@ -102,7 +102,7 @@ func warnOfUnknownChoices(ctx context.Context, con *console.Console, use *connec
 	for _, local := range only {
 		for _, err := range listAtPath[share.SyncEntry](ctx, &action{use: use, path: filepath.Join(dir, local)}, syncfiles.PathEntries) {
 			if e := fault.Of(err); e != nil && e.Key == report.KeySyncNoSuchEntry {
-				con.PrintNote("warning: %v; p2pshare sync --list %s shows what --fetch can get", err, con.FolderArgument(dir))
+				con.PrintWarning("%v; p2pshare sync --list %s shows what --fetch can get", err, con.FolderArgument(dir))
 			}
 		}
 	}

@@ -47,7 +47,7 @@ func printState(con *console.Console, d *control.SyncedDir) {
 func printNewPatterns(con *console.Console, d *control.SyncedDir) {
 	printState(con, d)
 	if d.OnlyHere > 0 && len(d.Exclude) > 0 {
-		con.PrintNote("warning: no other device keeps %s of this folder, so an excluded file that you delete here may be on no device", human.Plural(int(d.OnlyHere), "file"))
+		con.PrintWarning("no other device keeps %s of this folder, so an excluded file that you delete here may be on no device", human.Plural(int(d.OnlyHere), "file"))
 	}
 }
 

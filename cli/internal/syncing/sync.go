@@ -312,7 +312,7 @@ func noteTemporaryNetworkSettings(ctx context.Context, con *console.Console, use
 		lines = append(lines, key+" = true")
 	}
 	if len(lines) > 0 {
-		con.PrintNote("warning: devices on other networks are found only until p2pshare stops; to keep them in sync, write %s into %s",
+		con.PrintWarning("devices on other networks are found only until p2pshare stops; to keep them in sync, write %s into %s",
 			strings.Join(lines, " and "), share.Escape(s.FilePath()))
 	}
 }

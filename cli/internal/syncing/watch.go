@@ -152,7 +152,7 @@ func (w *folderWatcher) printInvitationNews(dirs []*control.SyncedDir) (stillOpe
 		now.Code, now.Expires, now.Devices, w.invited = before.Code, before.Expires, before.Devices, &now
 		if now.CodeProblem != "" && now.CodeProblem != before.CodeProblem {
 			warning := offers.MeetingWarning(now.CodeProblem, now.CodeProblemKey)
-			con.PrintEventAsNote(warning, "warning: "+warning.Message)
+			con.PrintEventAsWarning(warning, warning.Message)
 		}
 		if now.Reach != before.Reach || !slices.EqualFunc(now.Obstacles, before.Obstacles, api.SameObstacle) {
 			con.PrintInfo("reach     %s", human.Reach(now.Reach, now.Obstacles))
@@ -171,6 +171,6 @@ func (w *folderWatcher) joinIPFSPermanently(ctx context.Context) {
 	w.lines = nil
 	w.con.PrintInfo("reach     on this network; entering the networks of IPFS and BitTorrent")
 	if err := connect.JoinIPFS(ctx, w.con, w.use, control.IPFSRequest{Now: true, Mainline: true, On: new(true)}); err != nil && ctx.Err() == nil {
-		w.con.PrintNote("warning: %s", fault.Of(err).Message)
+		w.con.PrintWarning("%s", fault.Of(err).Message)
 	}
 }
