@@ -9,18 +9,16 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gofrs/flock"
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
 )
 
 const (
@@ -109,11 +107,12 @@ func startDaemon(ctx context.Context, s *config.Settings, variables []string, is
 	if err != nil {
 		return err
 	}
-	var stderr bytes.Buffer
-	daemon := exec.Command(program, "--home", s.Home, "daemon")
+	var events, stderr bytes.Buffer
+	daemon := exec.Command(program, "--home", s.Home, "daemon", "--json")
 	daemon.Env = slices.Concat(variables, os.Environ(), own)
 	daemon.Dir = s.Home // a file manager starts programs in the folder that it shows, whose disk must stay free to eject
-	daemon.Stderr, daemon.SysProcAttr = &stderr, detachedProcess()
+	daemon.Stdout, daemon.Stderr = &events, &stderr
+	daemon.SysProcAttr = detachedProcess()
 	if err := daemon.Start(); err != nil {
 		return err
 	}
@@ -128,10 +127,21 @@ func startDaemon(ctx context.Context, s *config.Settings, variables []string, is
 			if isRunning() { // a daemon from elsewhere was faster
 				return nil
 			}
-			why, hint, _ := strings.Cut(strings.TrimSpace(strings.ReplaceAll(stderr.String(), "p2pshare: ", "")), "\nhint: ")
-			return fault.Errorf(fault.Failed, "the daemon did not start: %s", fault.OneLine(cmp.Or(why, daemon.ProcessState.String()))).
-				WithHint("%s", cmp.Or(hint, "run p2pshare daemon in a terminal"))
+			return explainFailedStart(events.Bytes(), cmp.Or(stderr.String(), daemon.ProcessState.String()))
 		}
 	}
 	return nil
+}
+
+// explainFailedStart returns the error among the events of a daemon that has ended. After a crash there are only its last words.
+func explainFailedStart(events []byte, lastWords string) error {
+	cause := &fault.Error{Message: fault.OneLine(lastWords)}
+	for line := range bytes.Lines(events) {
+		event, _ := api.DecodeEvent(line, cause) // a crash may cut a line
+		if e, isError := event.(*fault.Error); isError {
+			cause = e
+		}
+	}
+	return fault.Errorf(fault.Failed, "the daemon did not start: %s", cause.Message).
+		WithHint("%s", cmp.Or(cause.Hint, "run p2pshare daemon in a terminal"))
 }

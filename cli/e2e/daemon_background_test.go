@@ -1,0 +1,22 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+)
+
+func TestBackgroundDaemonSaysWhyItDoesNotStart(t *testing.T) {
+	t.Parallel()
+	ann := lab.NewPeer(t)
+	dir := filepath.Join(ann.Dir, "logs")
+	lab.NoError(t, os.Mkdir(dir, 0o755))
+	r := ann.RunPlain(t, "daemon", "--background", "--log-file", dir)
+	why, hint, _ := strings.Cut(r.Stderr, "\n")
+	if r.Code != 1 || !strings.HasPrefix(why, "p2pshare: the daemon did not start: log: ") || !strings.HasPrefix(hint, "hint: choose a file") {
+		t.Errorf("exit %d, want 1 with the daemon's error and hint:\n%s", r.Code, r.Stderr)
+	}
+}
