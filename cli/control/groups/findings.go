@@ -75,10 +75,26 @@ func judgeQuorum(g *GroupStatus) finding.Kind {
 		return finding.GroupElecting
 	case g.Leader == "":
 		return finding.GroupWithoutLeader
+	case g.isPair && g.VotersUp == g.Voters:
+		return finding.GroupAtRisk.Because(finding.Cause{Remedy: "add a third member with a vote: p2pshare group invite"})
 	case g.Voters > 1 && g.CanLose == 0:
 		return finding.GroupAtRisk
 	}
 	return finding.GroupWorks
+}
+
+// isPair reports whether a group has two voters, or will have them as soon as a new member has caught up, and expects no third.
+func isPair(members []coord.Member) bool {
+	certain, possible := 0, 0
+	for _, m := range members {
+		switch {
+		case m.Vote == coord.Voter, m.MayVote && m.AtOnce:
+			certain++
+		case m.MayVote:
+			possible++
+		}
+	}
+	return certain == 2 && possible == 0
 }
 
 func (m GroupMember) judgeDisk() (_ finding.Kind, hasProblem bool) {

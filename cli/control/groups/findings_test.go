@@ -62,3 +62,29 @@ func TestWarningsKeepTheirMembers(t *testing.T) {
 		}
 	}
 }
+
+func TestSecondVoterIsARiskFromTheMomentItJoins(t *testing.T) {
+	for name, c := range map[string]struct {
+		second   coord.Member
+		isOnline bool
+		remedy   string
+	}{
+		"catches up":        {coord.Member{MayVote: true, AtOnce: true}, true, "add a third member"},
+		"votes":             {coord.Member{Vote: coord.Voter}, true, "add a third member"},
+		"is offline":        {coord.Member{Vote: coord.Voter}, false, "start the offline members"},
+		"waits for a third": {coord.Member{MayVote: true}, true, ""},
+		"only stores":       {coord.Member{}, true, ""},
+	} {
+		c.second.Peer = "bob"
+		answered := map[coord.Peer]coord.Status{"ann": {}}
+		if c.isOnline {
+			answered["bob"] = coord.Status{}
+		}
+		g := GroupStatus{Leader: "ann"}
+		g.addMembers([]coord.Member{{Peer: "ann", Vote: coord.Voter}, c.second}, answered, "ann", false)
+		f := judgeGroup(&g, weakPins{})[0]
+		if !strings.HasPrefix(f.Remedy, c.remedy) || (f.State == api.OK) != (c.remedy == "") {
+			t.Errorf("the second member %s: %+v, want the remedy %q", name, f, c.remedy)
+		}
+	}
+}

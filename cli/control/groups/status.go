@@ -50,6 +50,7 @@ type GroupStatus struct {
 
 	LedElsewhere bool `json:"-"` // true: other members have a leader, but this peer has none
 
+	isPair  bool     // see the function isPair
 	cramped []string // see coord.Status.Cramped
 	damaged []string // see coord.Status.Damaged
 }
@@ -234,6 +235,7 @@ func (line *GroupStatus) addMembers(members []coord.Member, answered map[coord.P
 			}
 		}
 	}
+	line.isPair = isPair(members)
 	line.CanLose = coord.Quorum{Voters: line.Voters, Up: deciding}.CanLose()
 }
 
