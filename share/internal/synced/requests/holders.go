@@ -135,13 +135,19 @@ func askWhichArePresent(ctx context.Context, h synced.Handle, device peer.ID, id
 	return present, withheld
 }
 
+// SoleFiles are the numbers of files that may be on one device alone.
+type SoleFiles struct {
+	All      int64
+	Withheld int64 // the part of All that the device excludes, so that no other one can fetch it
+}
+
 // CountSoleFiles returns how many files the folder may lose with a device, because the others have freed them or never fetched them.
 // That includes the files which it withholds by now. Devices that are offline do not count as having them.
-func CountSoleFiles(ctx context.Context, h synced.Handle, leaving peer.ID) (count int64, err error) {
+func CountSoleFiles(ctx context.Context, h synced.Handle, leaving peer.ID) (count SoleFiles, err error) {
 	folder, isSelf := h.Describe(), leaving == h.Syncer.Node.ID()
 	staying := slices.DeleteFunc(folder.Devices, func(d report.SyncedDevice) bool { return d.Peer == leaving })
 	if isSelf && !slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Partial }) {
-		return 0, nil
+		return count, nil
 	}
 	files, isWithheld := map[content.ID]int64{}, map[content.ID]bool{}
 	own, withheld := h.ListWithheld()
@@ -174,8 +180,11 @@ func CountSoleFiles(ctx context.Context, h synced.Handle, leaving peer.ID) (coun
 			}
 		}
 	}
-	for _, n := range files {
-		count += n
+	for id, n := range files {
+		count.All += n
+		if isWithheld[id] {
+			count.Withheld += n
+		}
 	}
 	return count, errors.Join(err, ctx.Err())
 }
