@@ -176,3 +176,23 @@ func TestWithheldFilesStillCount(t *testing.T) {
 	awaitFiles(t, photos, ann, bob, cat)
 	cat.awaitStatus("an empty list", func(s share.Synced) bool { return s.Withheld == 0 })
 }
+
+func TestFreedFileCountsAfterItsFetchHasFailed(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, photos)
+	bob.free("2025", share.ChooseOptions{})
+	ann.exclude("/2025/rome")
+	ann.settle(time.Time{})
+	bob.awaitReconnection(true)
+	_, err := bob.Lib.FetchSynced(t.Context(), bob.path("2025"), share.ChooseOptions{})
+	must(t, err)
+	bob.awaitStatus("the withheld file", func(s share.Synced) bool { return s.Withheld == 1 && s.State == share.FollowCurrent })
+	bob.write(tree{"later": "news"})
+	ann.awaitText("later", "news") // so she knows all that bob has entered
+	ann.awaitStatus("that bob keeps all files", func(s share.Synced) bool { return !s.Devices[0].Partial })
+	for on, leaving := range map[*device]string{ann: "", bob: "ann"} {
+		if n, err := on.Lib.CountSoleFiles(t.Context(), on.dir, leaving); n != 1 || err != nil {
+			t.Errorf("if %q leaves %s, %d files are at risk (%v), want 1", leaving, on.dir, n, err)
+		}
+	}
+}

@@ -146,7 +146,7 @@ type SoleFiles struct {
 func CountSoleFiles(ctx context.Context, h synced.Handle, leaving peer.ID) (count SoleFiles, err error) {
 	folder, isSelf := h.Describe(), leaving == h.Syncer.Node.ID()
 	staying := slices.DeleteFunc(folder.Devices, func(d report.SyncedDevice) bool { return d.Peer == leaving })
-	if isSelf && !slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Partial }) {
+	if isSelf && len(staying) == 0 { // nobody will miss a file
 		return count, nil
 	}
 	files, isWithheld := map[content.ID]int64{}, map[content.ID]bool{}
@@ -160,7 +160,8 @@ func CountSoleFiles(ctx context.Context, h synced.Handle, leaving peer.ID) (coun
 	}
 	otherHasAll := slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Current && keepsAll(d) })
 	thisHasAll := !isSelf && folder.Elsewhere == 0
-	if !otherHasAll && !thisHasAll {
+	othersWantAll := isSelf && !slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Partial })
+	if !otherHasAll && !thisHasAll && !othersWantAll {
 		err = h.Read(func(s *state.Folder) {
 			for p, v := range s.All() {
 				if index.IsFile(v.ID) && s.IsAway(p) != isSelf {
