@@ -135,6 +135,8 @@ type Plan struct {
 	Unsafe string
 	// MoreAdmins means that the change would be safe if the group had one more admin.
 	MoreAdmins bool
+	// LeavesNoAdmin means that other members would stay without an admin. The group refuses that, even if the user insists.
+	LeavesNoAdmin bool `json:",omitempty"`
 	// Sentences has the values of Warnings.
 	Sentences Sentences `json:",omitempty"`
 }

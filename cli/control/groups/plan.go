@@ -41,6 +41,8 @@ type PlanDone struct {
 	Warnings  []string   `json:"warnings,omitempty"`    // warnings for the user; control characters are escaped
 	Unsafe    string     `json:"unsafe,omitempty"`      // reason why the change is refused unless the request has force; left out: the change is safe
 
+	LeavesNoAdmin bool `json:"leaves_no_admin,omitempty"` // true: the change is refused even with force, because no admin would be left
+
 	Sentences report.Sentences `json:"sentences,omitempty"` // the values of Warnings, for a terminal; left out: no member is mentioned
 }
 
@@ -75,7 +77,7 @@ func (s *Server) planGroupChange(r *http.Request, req PlanRequest) (api.Event, e
 		return nil, err
 	}
 	done := &PlanDone{Group: g.Name, Op: req.Op, Before: convertQuorumForAPI(plan.Before), After: convertQuorumForAPI(plan.After), NewLeader: plan.NewLeader,
-		Unsafe: fault.OneLine(plan.Unsafe), Sentences: plan.Sentences}
+		Unsafe: fault.OneLine(plan.Unsafe), LeavesNoAdmin: plan.LeavesNoAdmin, Sentences: plan.Sentences}
 	for _, w := range plan.Warnings {
 		done.Warnings = append(done.Warnings, fault.OneLine(w))
 	}

@@ -85,7 +85,12 @@ func printPlan(con *console.Console, p *groups.PlanDone) {
 	for _, w := range p.Warnings {
 		con.Printf("warning    %s\n", readMemberNames(con).wordSentence(p.Sentences.Find(w)))
 	}
-	if p.Unsafe != "" {
+	if p.Before.VotersUp <= p.Before.Voters/2 {
+		con.Printf("warning    the group can't make this change until more than half of its voters are online\n")
+	}
+	if p.LeavesNoAdmin {
+		con.Printf("unsafe     %s; first add another admin: p2pshare group grant DEVICE admin\n", fault.OneLine(p.Unsafe))
+	} else if p.Unsafe != "" {
 		con.Printf("unsafe     %s; this needs --force\n", fault.OneLine(p.Unsafe))
 	}
 }

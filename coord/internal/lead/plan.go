@@ -56,6 +56,7 @@ func PlanFor(v View, p Proposal) report.Plan {
 	case admins == v.Admins:
 	case admins == 0:
 		plan.markUnsafe("the group would be left without an admin, which it does not allow")
+		plan.LeavesNoAdmin = len(v.Members) > 1
 	case p.Role == 0 && len(v.Members) == 2: // one member remains, so do not ask for a second admin
 	case v.countAdminsUp(p.Peer) == 0:
 		plan.markUnsafe("no admin would be left that answers")
