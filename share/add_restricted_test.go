@@ -91,8 +91,8 @@ func TestSentFolderLeavesOutWhatIsRestricted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, problems, _, err := ann.lib.sealSelection(t.Context(), docs, sealing.Selection{Check: check}, io.Discard, nil)
-	if err != nil || len(problems) != 1 || problems[0].Path != "letter.txt" {
+	_, problems, err := sealing.SealAsShared(t.Context(), ann.lib.catalog, docs, sealing.Selection{Check: check}, io.Discard, nil)
+	if err != nil || len(problems.First) != 1 || problems.First[0].Path != "letter.txt" {
 		t.Errorf("sealing left out %v, %v, want the letter", problems, err)
 	}
 }
@@ -110,8 +110,8 @@ func TestSealedFolderLeavesOutARestrictedFileButNotItsCopy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, problems, _, err := ann.lib.sealSelection(t.Context(), docs, sealing.Selection{Check: check}, io.Discard, nil)
-	if err != nil || len(problems) != 1 || problems[0].Path != "moved.txt" {
+	_, problems, err := sealing.SealAsShared(t.Context(), ann.lib.catalog, docs, sealing.Selection{Check: check}, io.Discard, nil)
+	if err != nil || len(problems.First) != 1 || problems.First[0].Path != "moved.txt" {
 		t.Errorf("sealing left out %v, %v, want moved.txt", problems, err)
 	}
 }

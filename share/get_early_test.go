@@ -15,7 +15,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // TestBulkConnectionsOpenBeforeTheData: the source sends nothing but the listing of a directory before there is a bulk
@@ -48,7 +47,7 @@ func TestBulkConnectionsOpenBeforeTheData(t *testing.T) {
 			go func() {
 				var err error
 				if offered {
-					item := download.Item{OfferItem: report.OfferItem{ID: dir.ID, Name: "album", Kind: names.KindDir, Size: 10_000_000}}
+					item := download.Item{ID: dir.ID, Name: "album", Kind: names.KindDir, Size: 10_000_000}
 					_, err = getter.lib.downloader.GetItem(t.Context(), item, o)
 				} else {
 					_, err = getter.lib.Get(t.Context(), names.What{ID: dir.ID, Name: "album", Kind: names.KindDir}, o)

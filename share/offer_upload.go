@@ -18,19 +18,7 @@ func (l *Library) ReceiveForRequest(id, address, name string, in io.Reader, size
 	if err := l.life.Err(); err != nil {
 		return "", 0, err
 	}
-	dir, sizeMax, end, err := l.offers.AdmitUpload(id, size)
-	if err != nil {
-		return "", 0, err
-	}
-	if err = l.MayReceive(dir, name, size); err == nil {
-		saved, savedSize, err = l.ReceiveFromBrowser(address, dir, name, in, sizeMax)
-	}
-	if err != nil {
-		end(0)
-		return "", 0, err
-	}
-	end(savedSize)
-	return saved, savedSize, nil
+	return l.office.SaveUploadForRequest(id, address, name, in, size)
 }
 
 // OfferLacks records that a guest lacks files of an offer, because they were changed or deleted.

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/internal/reader"
 	"github.com/p2pshare/p2pshare/share/internal/sealing"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -39,7 +38,11 @@ func SealPath(ctx context.Context, l *Library, path string, w io.Writer, progres
 //
 // It is for p2pshare itself, and may change.
 func SealPathHidden(ctx context.Context, l *Library, path string, includeHidden bool, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
-	return l.sealSelection(ctx, path, sealing.Selection{Hidden: includeHidden}, w, progress)
+	h, left, err := sealing.SealAsShared(ctx, l.catalog, path, sealing.Selection{Hidden: includeHidden}, w, progress)
+	if err != nil {
+		return h, nil, 0, err
+	}
+	return h, left.First, left.Count, nil
 }
 
 // SealForPin is like SealPathHidden, but one bad file fails alone. It begins again if a file changes, so w must be io.Discard or an
@@ -49,7 +52,7 @@ func SealPathHidden(ctx context.Context, l *Library, path string, includeHidden 
 // It is for p2pshare itself, and may change.
 func (l *Library) SealForPin(ctx context.Context, path string, includeHidden bool, readers []peer.ID, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
 	err = callIfOpen(l, func() error {
-		chosen, err := l.completeSelection(path, sealing.Selection{Hidden: includeHidden})
+		chosen, err := sealing.Selection{Hidden: includeHidden}.AddOptionsOfShare(l.catalog, path)
 		if err != nil {
 			return err
 		}
@@ -73,25 +76,4 @@ func (l *Library) newReaderCheck(ctx context.Context, path string, readers []pee
 		return nil, err
 	}
 	return l.adder.NewReaderCheck(ctx, path, Scope{}.LimitTo(others...))
-}
-
-// completeSelection adds the options with which path is shared.
-func (l *Library) completeSelection(path string, chosen sealing.Selection) (sealing.Selection, error) {
-	old, _, err := l.catalog.ByPath(path)
-	how, _ := add.OptionsOf(old)
-	chosen.Hidden = chosen.Hidden || how.Hidden
-	chosen.ExcludedByShare = how.Exclude
-	return chosen, err
-}
-
-// sealSelection completes chosen with the options with which path is shared, and seals path.
-func (l *Library) sealSelection(ctx context.Context, path string, chosen sealing.Selection, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
-	if chosen, err = l.completeSelection(path, chosen); err != nil {
-		return h, nil, 0, err
-	}
-	h, left, err := sealing.Seal(ctx, path, chosen, w, progress)
-	if err != nil {
-		return h, nil, 0, err
-	}
-	return h, left.First, left.Count, nil
 }

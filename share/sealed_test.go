@@ -38,10 +38,10 @@ func sealFilm(t *testing.T, plain []byte) (seal.Head, []byte) {
 // startSealed downloads and decrypts the file data with this ID from the given peers.
 func (p *testPeer) startSealed(ctx context.Context, h seal.Head, data content.ID, o GetOptions, from ...peer.AddrInfo) <-chan running {
 	o.Dir, o.Peers = p.dir, from
-	item := report.OfferItem{Name: h.Name, Kind: h.Kind, Size: h.Size, ID: h.ID}
+	item := download.Item{Name: h.Name, Kind: h.Kind, Size: h.Size, ID: h.ID, Sealed: &download.SealedItem{Data: data, Head: h}}
 	c := make(chan running, 1)
 	go func() {
-		got, err := p.lib.downloader.GetItem(ctx, download.Item{OfferItem: item, Sealed: &download.SealedItem{Data: data, Head: h}}, o)
+		got, err := p.lib.downloader.GetItem(ctx, item, o)
 		c <- running{got, err}
 	}()
 	return c

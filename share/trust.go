@@ -32,11 +32,7 @@ func (l *Library) Trust() (Trust, error) { return returnResultIfOpen(l, l.book.A
 // ParsePublisher returns the peer for a peer ID, or for a petname in the trust book. Its error matches
 // ErrBadWho.
 func (l *Library) ParsePublisher(s string) (peer.ID, error) {
-	said, err := l.book.View()
-	if err := cmp.Or(l.life.Err(), err); err != nil {
-		return "", err
-	}
-	return said.ParsePublisher(s)
+	return returnResultIfOpen(l, func() (peer.ID, error) { return l.book.ParsePublisher(s) })
 }
 
 // ParseBlocked parses what the user wants to block: a peer, by its ID or petname, or a content ID. Its error

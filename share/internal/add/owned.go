@@ -197,3 +197,12 @@ func (t *turns) takeTurn(ctx context.Context, owner report.Owner, path string) (
 		}
 	}
 }
+
+// LoadOwned returns the owner's record of path, or report.ErrNotShared.
+func (ad *Adder) LoadOwned(owner report.Owner, path string) (catalog.Record, error) {
+	r, ok, err := ad.Catalog.ByOwner(owner, path)
+	if err == nil && !ok {
+		err = fmt.Errorf("%s: %w", names.Escape(path), report.ErrNotShared)
+	}
+	return r, err
+}

@@ -103,7 +103,7 @@ func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err erro
 	differs := len(found.Different)+len(found.Outdated) > 0 || found.Obstacle != nil
 	isPartial := !differs && (found.IsAlike || visibleExtra == "")
 	facts := saving.FolderFacts{Partial: isPartial, Differs: differs, Recorded: recorded, Unrelated: kin == saving.KinUnrelated,
-		Offered: f.isOffered, Force: f.options.Force}
+		Offered: f.isDirect, Force: f.options.Force}
 	plan = saving.Plan{Outdated: found.Outdated, KeepOutdated: kin.KeepsOutdated(f.options.Force)}
 	switch saving.JudgeFolder(facts) {
 	case saving.FolderRefusedForeign:
@@ -189,7 +189,7 @@ func (f *folder) refuse(why error) error {
 // isUpdatableCopy reports whether path is an earlier copy that this download would update without a question.
 func (f *folder) isUpdatableCopy(path string) bool {
 	saved, ok := f.findRecord(path)
-	if !ok || f.isOffered || saved.Born != readBirthTime(path) {
+	if !ok || f.isDirect || saved.Born != readBirthTime(path) {
 		return false
 	}
 	shares, err := f.findOwnShares(path, f.origin.ID)

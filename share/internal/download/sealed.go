@@ -14,13 +14,13 @@ import (
 	"github.com/p2pshare/p2pshare/share/seal"
 )
 
-// sealedKind is the Kind of a download whose content is encrypted, in the replica of a group or in an offer that was
+// sealedKind is the Kind of a download whose content is encrypted, in the replica of a group or in an Item that was
 // left at another peer. It replaces the methods that read data. The kind that it wraps saves the files.
 type sealedKind struct {
 	Kind
 	d       *Download
 	head    seal.Head
-	data    reader.Resolved      // the encrypted file; set by GetItem for an offer, and by SaveContent for a group's replica
+	data    reader.Resolved      // the encrypted file; set by GetItem, or by SaveContent for a group's replica
 	plain   *seal.ReaderAt       // the decrypted bytes; nil when a single file is saved, because package saving then decrypts it
 	offsets map[content.ID]int64 // for a directory: offset of each file in plain
 }

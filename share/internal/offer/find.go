@@ -82,6 +82,25 @@ type codeSearch struct {
 	slots    chan struct{}
 }
 
+// FindOptions are the options of FindWithProgress; see share.ReceiveOptions.
+type FindOptions struct {
+	Peers    []peer.AddrInfo
+	Progress func(report.Progress)
+	Missed   func(*node.NoRouteError)
+}
+
+// FindWithProgress is like Find, and reports the phases of the search.
+func (d *Desk) FindWithProgress(ctx context.Context, code names.Code, o FindOptions) (report.Offer, error) {
+	enter := func(phase report.Phase) {
+		if o.Progress != nil {
+			o.Progress(report.Progress{Phase: phase})
+		}
+	}
+
+	enter(report.PhaseLAN)
+	return d.Find(ctx, code, o.Peers, SearchNews{Searching: func() { enter(report.PhaseDHT) }, Missed: o.Missed})
+}
+
 // Find finds the peer that has an offer with the number of this code, proves to it that this peer knows the
 // words, and returns its offer. It sends nothing that could be used later to test guesses of the words. The
 // given peers are asked first. The search continues until ctx ends. Then Find returns the refusal that it received, or

@@ -106,9 +106,9 @@ func NewResolved(n names.Name, id content.ID, k names.Kind, size int64, peers ..
 	return Resolved{Name: n, ID: id, Kind: k, Size: size, origin: origin{peers: peers}}
 }
 
-// ResolvedFromOffer returns a Resolved for a file that one peer has offered to this one. Nobody else is asked for it. If the
+// ResolvedFromSender returns a Resolved for a file that one peer has offered to this one. Nobody else is asked for it. If the
 // peer can't be reached any more, readers wait for it for as long as patience.
-func ResolvedFromOffer(id content.ID, from []peer.AddrInfo, patience time.Duration, scope report.Scope) Resolved {
+func ResolvedFromSender(id content.ID, from []peer.AddrInfo, patience time.Duration, scope report.Scope) Resolved {
 	return Resolved{ID: id, Kind: names.KindFile, Size: -1, origin: origin{peers: from, offered: patience, Scope: &scope}}
 }
 

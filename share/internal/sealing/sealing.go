@@ -17,6 +17,8 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/add"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -33,6 +35,24 @@ type Selection struct {
 	Check func(local string, isDir bool) error
 	// Tally, if set, is increased by the sealed files, and by the entries that were left out.
 	Tally *report.Tally
+}
+
+// AddOptionsOfShare returns s with the options with which the user shares path, if it is shared.
+func (s Selection) AddOptionsOfShare(c *catalog.Catalog, path string) (Selection, error) {
+	shared, _, err := c.ByPath(path)
+	how, _ := add.OptionsOf(shared)
+	s.Hidden = s.Hidden || how.Hidden
+	s.ExcludedByShare = how.Exclude
+	return s, err
+}
+
+// SealAsShared is like Seal, but leaves out the same files as the user's share of path, if there is one.
+func SealAsShared(ctx context.Context, c *catalog.Catalog, path string, chosen Selection, w io.Writer, progress func(report.Progress)) (seal.Head, *report.Problems, error) {
+	chosen, err := chosen.AddOptionsOfShare(c, path)
+	if err != nil {
+		return seal.Head{}, nil, err
+	}
+	return Seal(ctx, path, chosen, w, progress)
 }
 
 // Seal encrypts the file or directory at path, and writes the sealed data to w. The name in the returned head

@@ -243,3 +243,12 @@ func linesToTrust(lines []bookLine) (t report.Trust) {
 	}
 	return t
 }
+
+// ParsePublisher returns the peer for a peer ID, or for a petname in the book. Its error matches names.ErrBadWho.
+func (b *Book) ParsePublisher(s string) (peer.ID, error) {
+	said, err := b.View()
+	if err != nil {
+		return "", err
+	}
+	return said.ParsePublisher(s)
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
@@ -15,50 +16,58 @@ import (
 	"github.com/p2pshare/p2pshare/share/seal"
 )
 
-// Item is a file or directory of an offer.
+// Item is a file or directory that one peer gives to this one directly. That peer has described it, so nothing is searched for.
 type Item struct {
-	report.OfferItem
-	Offer  report.Offer
-	Sender string      // the sender's name, for messages to the user
-	Number int         // number in the file name, as in "talk (2).mp4"; 0 or 1: none
-	Sealed *SealedItem // nil: the item is not encrypted
+	ID         content.ID
+	Name       names.Name
+	Kind       names.Kind
+	Size       int64      // in bytes; the sender must not send more
+	Attrs      content.ID // of the times and modes of a directory's files; zero: unknown
+	Private    bool       // only its owner may read the original
+	Executable bool
 
-	picked pickedPart
+	From   peer.ID     // the peer that has made the item; empty: unknown
+	Sender string      // the name of the peer that sends it, for messages to the user
+	Number int         // number in the file name, as in "talk (2).mp4"; 0 or 1: none
+	InHome bool        // it may be saved in the data directory
+	Sealed *SealedItem // nil: the item is not encrypted
+	Picked PickedPart
+
+	// AdmitEntries, if set, is called with the number of entries that a directory will create. An error refuses the directory.
+	AdmitEntries func(int) error
 }
 
-// SealedItem is the encrypted file that has an item of a sealed offer.
+// SealedItem is the encrypted file that has an Item.
 type SealedItem struct {
 	Data content.ID
 	Head seal.Head
 }
 
-// GetItem downloads one item of an offer from o.Peers. The copy is for this peer alone.
+// GetItem downloads an item from o.Peers. The copy is for this peer alone.
 func (dl *Downloader) GetItem(ctx context.Context, item Item, o Options) (Got, error) {
 	d := dl.NewDownload(names.What{ID: item.ID, Kind: item.Kind}, o) // without the name, because the user has not chosen it
-	d.sizeExact = true                                               // a sender must not send more than it has offered
-	d.copyNumber, d.inHome = item.Number, dl.isHolder(item.Offer)
-	d.isOffered = true
-	if item.Sealed == nil { // a sealed offer comes from its holder
-		d.sender = item.Offer.From
-	}
-	var kind Kind = offerKind{PlainKind{d}, item}
+	d.sizeExact = true
+	d.copyNumber = item.Number
+	d.inHome = item.InHome
+	d.isDirect = true
+	d.sender = item.From
+
+	var kind Kind = directKind{PlainKind{d}, item}
 	if s := item.Sealed; s != nil {
-		kind = &sealedKind{Kind: kind, d: d, head: s.Head, data: reader.ResolvedFromOffer(s.Data, o.Peers, d.sources.Patience, d.selfOnlyScope())}
+		data := reader.ResolvedFromSender(s.Data, o.Peers, d.sources.Patience, d.selfOnlyScope())
+		kind = &sealedKind{Kind: kind, d: d, head: s.Head, data: data}
 	}
 	return d.Run(ctx, kind)
 }
 
-// isHolder reports whether o is a sealed offer that this peer only stores for others, in its data directory.
-func (dl *Downloader) isHolder(o report.Offer) bool { return o.Holder == dl.Node.ID() }
-
-// offerKind is the Kind of the download of an Item.
-type offerKind struct {
+// directKind is the Kind of the download of an Item.
+type directKind struct {
 	PlainKind
 	item Item
 }
 
-// FindContent does not search, because the only source is the sender of the offer.
-func (o offerKind) FindContent(ctx context.Context) (c resolve.Candidate, err error) {
+// FindContent does not search, because the only source is the sender.
+func (o directKind) FindContent(ctx context.Context) (c resolve.Candidate, err error) {
 	if err := o.Book.Usable(); err != nil {
 		return c, err
 	}
@@ -74,22 +83,22 @@ func (o offerKind) FindContent(ctx context.Context) (c resolve.Candidate, err er
 	return resolve.Candidate{ID: o.item.ID, Name: o.item.Name, Kind: o.item.Kind, Size: o.item.Size}, nil
 }
 
-func (o offerKind) ChooseScope(ctx context.Context, _ resolve.Candidate) (report.Scope, error) {
+func (o directKind) ChooseScope(ctx context.Context, _ resolve.Candidate) (report.Scope, error) {
 	return o.selfOnlyScope(), ctx.Err()
 }
 
 // SaveFile gives a file that was picked from a directory its time and mode.
-func (o offerKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) error {
-	attrs, err := o.item.picked.fetchAttrs(ctx, o.Download)
+func (o directKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) error {
+	attrs, err := o.item.Picked.fetchAttrs(ctx, o.Download)
 	if err != nil {
 		return err
 	}
 	return o.saveFileWithAttrs(ctx, c, attrs, got)
 }
 
-// SaveDir refuses a directory that is larger than it was offered. Without Force, it adds no files to an existing
+// SaveDir refuses a directory that is larger than its sender has said. Without Force, it adds no files to an existing
 // directory, except to an earlier download of the same one.
-func (o offerKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *Got) error {
+func (o directKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *Got) error {
 	t, err := saving.Survey(o.NewJob(), list, o.options.Path, nil)
 	if err != nil {
 		return err
@@ -105,12 +114,14 @@ func (o offerKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listi
 	if !o.options.Force && at.isTaken() && o.Catalog.CompareWithSaved(at.path, at.name, c.ID) != catalog.SameCopy {
 		return o.offerOtherName(fmt.Errorf("%s: %w", names.Escape(at.path), report.ErrExists), at.path, nil)
 	}
-	if err := o.Offers.AdmitEntries(o.item.Offer, t.Created); err != nil {
-		return err
+	if o.item.AdmitEntries != nil {
+		if err := o.item.AdmitEntries(t.Created); err != nil {
+			return err
+		}
 	}
 	return o.saveAndReshareTree(ctx, c, list, t, at, got)
 }
 
-func (o offerKind) FetchAttrs(ctx context.Context, _ resolve.Candidate, checked *listing.File) (*listing.File, error) {
+func (o directKind) FetchAttrs(ctx context.Context, _ resolve.Candidate, checked *listing.File) (*listing.File, error) {
 	return o.fetchAttrsByID(ctx, o.item.Attrs, checked)
 }

@@ -1,0 +1,100 @@
+package send
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/share/internal/activity"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// receiveSpare is how many bytes must remain free on the disk after a file from another person is saved.
+const receiveSpare = 32 << 20
+
+// SaveStream saves a stream of at most max bytes in dir, under a name that may be hostile; see share.Library.Receive.
+func (of *Office) SaveStream(dir, name string, in io.Reader, max int64) (saved string, size int64, err error) {
+	n, err := of.checkTargetNameAndDir(dir, name)
+	if err != nil {
+		return "", 0, err
+	}
+
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return "", 0, err
+	}
+	defer root.Close()
+
+	saved, size, err = saving.Receive(root, of.System, saving.IncomingFile{Path: names.Path(n), Size: -1, Max: max}, true, in)
+	if saved != "" {
+		saved = filepath.Join(dir, saved)
+	}
+	return saved, size, err
+}
+
+// SaveUpload is like SaveStream, and adds the result to the activity list, with the IP address of the browser.
+func (of *Office) SaveUpload(address, dir, name string, in io.Reader, max int64) (saved string, size int64, err error) {
+	saved, size, err = of.SaveStream(dir, name, in, max)
+	if !errors.Is(err, names.ErrBadName) { // such a name may have any length
+		of.Activity.Add(activity.DescribeBrowserFile(address, cmp.Or(saved, filepath.Join(dir, name)), size, err))
+	}
+	return saved, size, err
+}
+
+// SaveUploadForRequest is like SaveUpload, but saves the file in the directory of a request, and within its limits.
+// A negative size is unknown.
+func (of *Office) SaveUploadForRequest(id, address, name string, in io.Reader, size int64) (saved string, savedSize int64, err error) {
+	dir, sizeMax, end, err := of.Desk.AdmitUpload(id, size)
+	if err != nil {
+		return "", 0, err
+	}
+
+	if err = of.CheckUpload(dir, name, size); err == nil {
+		saved, savedSize, err = of.SaveUpload(address, dir, name, in, sizeMax)
+	}
+	if err != nil {
+		end(0)
+		return "", 0, err
+	}
+
+	end(savedSize)
+	return saved, savedSize, nil
+}
+
+// CheckUpload returns the error that SaveStream would return for a file of this name and size.
+func (of *Office) CheckUpload(dir, name string, size int64) error {
+	if _, err := of.checkTargetNameAndDir(dir, name); err != nil {
+		return err
+	}
+	if free := disk.FreeSpace(dir); free >= 0 && size > free-receiveSpare {
+		err := fmt.Errorf("%d bytes are to come, and %d are free, but %d MiB must stay free: %w", size, free, receiveSpare>>20, report.ErrNoSpace)
+		return report.WithKey(err, "error.space", report.Values{"needed_bytes": size, "free_bytes": free})
+	}
+	return nil
+}
+
+// checkTargetNameAndDir returns the parsed name if a file with this name may be saved in dir.
+func (of *Office) checkTargetNameAndDir(dir, name string) (names.Name, error) {
+	n, err := names.ParseName(name)
+	if err := cmp.Or(of.Life.Err(), err); err != nil {
+		return "", err
+	}
+	if disk.HasPartialName(string(n)) || strings.HasPrefix(string(n), ".") {
+		return "", fmt.Errorf("%s: names that begin with a dot are not accepted: %w", names.Escape(name), names.ErrBadName)
+	}
+
+	if err := of.Mounts.Check(dir); err != nil {
+		return "", err
+	}
+	if inside, err := disk.InsideHome(dir, of.Home.SameFile); err != nil || inside {
+		return "", errors.Join(err, fmt.Errorf("%s: files can't be saved in a p2pshare data directory: %w", names.Escape(dir), report.ErrRefused))
+	}
+	return n, nil
+}
