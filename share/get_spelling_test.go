@@ -62,6 +62,7 @@ func TestSavedUnderTheRulesOfEachSystem(t *testing.T) {
 		t.Run(on.what, func(t *testing.T) {
 			p, _ := startPeer(t, node.Config{NoDHT: true})
 			p.lib.downloader.System = on.sys
+			p.lib.office.System = on.sys
 			from := GetOptions{Peers: []peer.AddrInfo{sharer.AddrInfo()}}
 			for range 2 { // the second time, all files exist already
 				if _, err := p.get(t, "album", from); err != nil {

@@ -51,7 +51,7 @@ func TestSyncMapsNamesBack(t *testing.T) {
 	}
 	linux, _ := startPeerWith(t, node.Config{NoDHT: true}, Config{DeleteAfter: time.Millisecond})
 	windows, _ := startPeerWith(t, node.Config{NoDHT: true}, Config{DeleteAfter: time.Millisecond})
-	windows.lib.downloader.System = disk.SystemOf("windows")
+	windows.lib.syncer.System = disk.SystemOf("windows")
 	for name, text := range map[string]string{"Test": "1", "test": "2", "a>b": "3", "a_b": "4", "CON/x?": "5", "case": "6"} {
 		linux.write(t, name, []byte(text))
 	}

@@ -27,7 +27,7 @@ import (
 func (k *followKind) checkCircle(c content.ID, publisher *listing.File) error {
 	f, wasNested := k.record, k.record.Nested
 	f.Nested = false
-	for r, err := range k.Catalog.Shares() {
+	for r, err := range k.follower.Catalog.Shares() {
 		if err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ type overlap struct {
 // openOverlap reads the listing of a share. The caller must close the field list.
 func (k *followKind) openOverlap(r catalog.Record) (o overlap, err error) {
 	o = overlap{share: r, entries: map[string]content.ID{}, followed: pathPrefix(r.Path, k.record.Dir), watched: pathPrefix(k.record.Dir, r.Path)}
-	if o.list, err = k.Listings.Open(r.ID); err != nil {
+	if o.list, err = k.follower.Listings.Open(r.ID); err != nil {
 		return o, err
 	}
 	for e, err := range o.list.Entries() {
@@ -108,7 +108,7 @@ func (o overlap) pathInShare(p names.Path) (string, bool) {
 // So the user has written it, or it is a conflict copy of this peer. The result is "" if there is none.
 func (k *followKind) findReturnedFile(o overlap, publisher *listing.File) (names.Path, error) {
 	saved := map[names.Path][]content.ID{}
-	for w, err := range k.Catalog.FollowedFiles(k.record.Key) {
+	for w, err := range k.follower.Catalog.FollowedFiles(k.record.Key) {
 		if err != nil {
 			return "", err
 		}
@@ -132,7 +132,7 @@ func (k *followKind) findReturnedFile(o overlap, publisher *listing.File) (names
 func (k *followKind) isStillShared(r catalog.Record, at string) bool {
 	file := filepath.Join(r.Path, filepath.FromSlash(at))
 	info, statErr := disk.Stat(file)
-	known, ok, err := k.Catalog.File(r.Key, file)
+	known, ok, err := k.follower.Catalog.File(r.Key, file)
 	if statErr != nil || err != nil || !ok {
 		return false
 	}

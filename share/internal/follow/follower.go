@@ -22,10 +22,16 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/download"
+	"github.com/p2pshare/p2pshare/share/internal/listing"
+	"github.com/p2pshare/p2pshare/share/internal/publish"
+	"github.com/p2pshare/p2pshare/share/internal/resolve"
+	"github.com/p2pshare/p2pshare/share/internal/trust"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
@@ -46,10 +52,22 @@ const (
 // keepOldDefault is the default of Config.KeepOld.
 const keepOldDefault = 30 * 24 * time.Hour
 
+// Config has the settings of a Follower, and the parts of a peer that it uses.
 type Config struct {
-	*download.Downloader
+	System  disk.System   // the rules for names of saved files
 	KeepOld time.Duration // how long replaced and removed files are kept
 	Log     *slog.Logger
+
+	Node       *node.Node
+	Mounts     *disk.Mounts
+	Catalog    *catalog.Catalog
+	Listings   *listing.Dir
+	Access     *access.Rules
+	Book       *trust.Book
+	Publisher  *publish.Publisher
+	Resolver   *resolve.Resolver
+	Downloader *download.Downloader
+
 	// Updated, if set, is called after each attempt to save a new version, with the directory, its source and its size.
 	Updated func(report.Followed, error)
 }

@@ -104,7 +104,7 @@ func (fo *Follower) updateOrGiveWay(ctx context.Context, f *catalog.Followed, ra
 		return got, nil
 	}
 	d := fo.prepareDownload(*f, progress)
-	k := &followKind{PlainKind: download.PlainKind{Download: d}, record: f, root: root}
+	k := &followKind{PlainKind: download.PlainKind{Download: d}, follower: fo, record: f, root: root}
 	k.onlyTakesRights = !needsUpdate && f.Attrs.IsZero()
 	if slow != nil {
 		k.slow = fo.linkSlowDownloads(ctx, slow, *f)
@@ -120,11 +120,11 @@ func (fo *Follower) updateOrGiveWay(ctx context.Context, f *catalog.Followed, ra
 }
 
 func (fo *Follower) prepareDownload(f catalog.Followed, progress func(report.Progress)) *download.Download {
-	d := fo.NewDownload(requestFor(f), download.Options{AcceptChange: true, InBackground: true, Peers: f.Peers, Patience: -1, Progress: progress, Note: func(text string) {
+	d := fo.Downloader.NewDownload(requestFor(f), download.Options{AcceptChange: true, InBackground: true, Peers: f.Peers, Patience: -1, Progress: progress, Note: func(text string) {
 		fo.Log.Debug("following a directory", "dir", f.Dir, "note", text)
 	}})
 	d.Seeds = saving.SeedsForUpdate(f.Dir)
-	share, _, err := d.Catalog.ByPath(f.Dir)
+	share, _, err := fo.Catalog.ByPath(f.Dir)
 	d.Folder = f.Dir
 	d.IsUnserved = err != nil || d.WillReshare() && isUnserved(&f, share)
 	return d
@@ -173,9 +173,10 @@ func isFirstUpdate(f *catalog.Followed) bool { return f.Version.IsZero() && !f.U
 // followKind is the download.Kind of a followed directory. It saves the publisher's version by an Update.
 type followKind struct {
 	download.PlainKind
-	record *catalog.Followed
-	root   *os.Root
-	slow   *slowLink // may be nil
+	follower *Follower
+	record   *catalog.Followed
+	root     *os.Root
+	slow     *slowLink // may be nil
 	// onlyTakesRights is true if an earlier release has saved this version already.
 	onlyTakesRights bool
 
@@ -202,12 +203,12 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	if k.slow != nil {
 		k.slow.scope = k.Scope
 	}
-	defer k.Access.RecordArrival(f.Dir, k.Scope)()
-	if k.share, _, err = k.Catalog.ByPath(f.Dir); err != nil {
+	defer k.follower.Access.RecordArrival(f.Dir, k.Scope)()
+	if k.share, _, err = k.follower.Catalog.ByPath(f.Dir); err != nil {
 		return err
 	}
 	if k.share.Key != 0 && k.share.ID == f.Version {
-		if k.saved.Attrs, err = k.Listings.Open(k.share.Attrs); err == nil {
+		if k.saved.Attrs, err = k.follower.Listings.Open(k.share.Attrs); err == nil {
 			defer k.saved.Attrs.Close()
 		}
 	}
@@ -221,8 +222,8 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	if isFirstUpdate(f) || f.Refetch {
 		narrowIfEmpty(k.root, attrs.DirMode(""))
 	}
-	k.content, k.now, k.system = c, Version{list, attrs}, k.System.On(k.root)
-	if k.applied, err = k.Listings.Open(cmp.Or(f.Attrs, f.LimitedTo)); err == nil { // they are kept only as long as a share has them
+	k.content, k.now, k.system = c, Version{list, attrs}, k.follower.System.On(k.root)
+	if k.applied, err = k.follower.Listings.Open(cmp.Or(f.Attrs, f.LimitedTo)); err == nil { // they are kept only as long as a share has them
 		defer k.applied.Close()
 	}
 	if k.onlyTakesRights && c.ID == f.Version {
@@ -273,7 +274,7 @@ func (k *followKind) checkOlderVersion(ctx context.Context, m report.Manifest) e
 	if question == nil || f.Group != "" || m.Seq >= f.Seq {
 		return question
 	}
-	if newest, err := k.Resolver.Newest(ctx, f.Publisher, f.Name); err == nil && newest.ID == m.ID {
+	if newest, err := k.follower.Resolver.Newest(ctx, f.Publisher, f.Name); err == nil && newest.ID == m.ID {
 		return question
 	}
 	return fmt.Errorf("only an older version was found: %w", report.ErrUnreachable)
@@ -288,11 +289,11 @@ func (k *followKind) updateAll(ctx context.Context) (u *Update, err error) {
 	if !k.WillReshare() || isUnserved(f, k.share) {
 		return u, k.runUpdate(ctx, u, k.now)
 	}
-	if u.Key, err = k.Catalog.Begin(f.Dir); err != nil {
+	if u.Key, err = k.follower.Catalog.Begin(f.Dir); err != nil {
 		return u, err
 	}
 	if err = k.runUpdate(ctx, u, k.now); u.Tree == nil {
-		return u, errors.Join(err, k.Catalog.Remove(u.Key))
+		return u, errors.Join(err, k.follower.Catalog.Remove(u.Key))
 	}
 	// Also share an incomplete version, so that the next update need not hash its files again.
 	return u, errors.Join(err, k.replaceShare(context.WithoutCancel(ctx), u))
@@ -306,13 +307,13 @@ func (k *followKind) updateChanged(ctx context.Context, m report.Manifest) (u *U
 	if !hasAttrs || !sameShare || !allowsIncrementalUpdate(k.record, k.root, k.system) {
 		return nil, errWhole
 	}
-	if k.saved.List, err = k.Listings.Open(k.share.ID); err != nil {
+	if k.saved.List, err = k.follower.Listings.Open(k.share.ID); err != nil {
 		return nil, errWhole
 	}
 	defer k.saved.List.Close()
 	var part Version
 	for _, file := range []**listing.File{&part.List, &part.Attrs} {
-		if *file, err = k.Listings.Create(); err != nil {
+		if *file, err = k.follower.Listings.Create(); err != nil {
 			return nil, err
 		}
 		defer (*file).Discard()
@@ -330,8 +331,8 @@ func (k *followKind) updateChanged(ctx context.Context, m report.Manifest) (u *U
 
 func (k *followKind) newUpdate() *Update {
 	f := k.record
-	who := cmp.Or(f.Group, string(k.Book.Petname(f.Publisher)), nameStranger(f.Publisher))
-	return &Update{Catalog: k.Catalog, Record: f, Batch: placing.Batch{Archive: placing.Archive{Root: k.root}, Now: time.Now(), Foreign: true},
+	who := cmp.Or(f.Group, string(k.follower.Book.Petname(f.Publisher)), nameStranger(f.Publisher))
+	return &Update{Catalog: k.follower.Catalog, Record: f, Batch: placing.Batch{Archive: placing.Archive{Root: k.root}, Now: time.Now(), Foreign: true},
 		System: k.system, Who: who, Meter: k.Meter, Attrs: findAttrs(k.content), Modes: modeChanges{k.applied, k.now},
 		Since: download.OpenManifest(k.content).Since, slow: k.slow}
 }
@@ -365,7 +366,7 @@ func (k *followKind) askAboutEdits(ctx context.Context) func(was, now content.ID
 		if !mayAnswer {
 			return false
 		}
-		isEdit, err := k.Resolver.ConfirmEdit(ctx, k.record.Publisher, was, now)
+		isEdit, err := k.follower.Resolver.ConfirmEdit(ctx, k.record.Publisher, was, now)
 		mayAnswer = err == nil
 		return isEdit
 	}
@@ -376,19 +377,19 @@ func (k *followKind) replaceShare(ctx context.Context, u *Update) error {
 	attrs, rest, err := u.Tree.Keep(ctx)
 	if err == nil {
 		r := k.newShareRecord(u, u.Key, k.record.Dir, attrs)
-		err = k.Publisher.Replace(k.share, func() error { return k.Catalog.Finish(&r, rest...) })
+		err = k.follower.Publisher.Replace(k.share, func() error { return k.follower.Catalog.Finish(&r, rest...) })
 	}
 	if err != nil {
-		return errors.Join(err, k.Catalog.Remove(u.Key))
+		return errors.Join(err, k.follower.Catalog.Remove(u.Key))
 	}
-	return k.Publisher.AnnounceLater(k.record.Dir)
+	return k.follower.Publisher.AnnounceLater(k.record.Dir)
 }
 
 // reviseShare changes the existing share to the new version. It replaces only the records of the listing, the
 // attributes, and the files that u has visited.
 func (k *followKind) reviseShare(ctx context.Context, u *Update) error {
 	old, changed := k.share, u.Shared
-	gone := []string{k.Listings.Path(old.ID), k.Listings.Path(old.Attrs)}
+	gone := []string{k.follower.Listings.Path(old.ID), k.follower.Listings.Path(old.Attrs)}
 	for _, p := range u.Changed.Paths {
 		gone = append(gone, filepath.Join(old.Path, filepath.FromSlash(string(p))))
 	}
@@ -399,7 +400,7 @@ func (k *followKind) reviseShare(ctx context.Context, u *Update) error {
 		}
 		changed = append(changed, kept)
 	}
-	return k.Publisher.Revise(old, k.newShareRecord(u, old.Key, old.Path, changed[len(changed)-1].Record.ID), changed, gone)
+	return k.follower.Publisher.Revise(old, k.newShareRecord(u, old.Key, old.Path, changed[len(changed)-1].Record.ID), changed, gone)
 }
 
 func (k *followKind) newShareRecord(u *Update, key catalog.Key, path string, attrs content.ID) catalog.Record {
