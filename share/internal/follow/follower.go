@@ -4,7 +4,7 @@
 // saved beside it. Files that the publisher has replaced or removed are moved to the directory .p2pshare-old,
 // where they are kept for some time.
 //
-// Begin with Follower.Run in this file, which decides when a directory is updated. version.go finds the
+// Begin with Follower.Run in this file, which decides when a directory is updated; begin.go adds one. version.go finds the
 // publisher's version, and runs a download (package download) of its own kind. update.go has the steps of an update.
 // It compares the files (examine.go, writes.go), and package placing saves new ones and keeps old ones. survey.go counts what the
 // user has changed here, and verify.go finds what the disk has damaged. slow.go keeps large files from holding up other changes.
@@ -25,6 +25,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/access"
+	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/download"
@@ -66,8 +67,11 @@ type Config struct {
 	Book       *trust.Book
 	Publisher  *publish.Publisher
 	Resolver   *resolve.Resolver
+	Adder      *add.Adder
 	Downloader *download.Downloader
 
+	// CheckNotSynced returns an error if a directory overlaps a synced folder.
+	CheckNotSynced func(dir string) error
 	// Updated, if set, is called after each attempt to save a new version, with the directory, its source and its size.
 	Updated func(report.Followed, error)
 }
@@ -154,6 +158,15 @@ func (fo *Follower) List() []report.Followed {
 		status.FollowedHere = j.surveys.result
 		status.Kept, status.KeptPaths = j.kept.count, j.kept.first
 		list = append(list, status)
+	}
+	return list
+}
+
+// ListWithPetnames is like List, and adds the names that the user has given to the publishers.
+func (fo *Follower) ListWithPetnames() []report.Followed {
+	list := fo.List()
+	for i := range list {
+		list[i].Petname = fo.Book.Petname(list[i].Publisher)
 	}
 	return list
 }
@@ -250,9 +263,9 @@ func notFollowedError(dir string) error {
 	return fmt.Errorf("%s: %w", names.Escape(dir), report.ErrNotFollowed)
 }
 
-// SetProgress sets the function that is called while a directory is updated; nil: none. The previous function is
-// not called after SetProgress has returned.
-func (fo *Follower) SetProgress(dir string, fn func(report.Progress)) {
+// setProgress sets the function that is called while a directory is updated; nil: none. The previous function is
+// not called after setProgress has returned.
+func (fo *Follower) setProgress(dir string, fn func(report.Progress)) {
 	fo.mu.Lock()
 	j := fo.findJob(dir)
 	fo.mu.Unlock()

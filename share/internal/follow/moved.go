@@ -8,9 +8,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
-// TakeOverMoved checks whether f.Dir is a followed directory that the user has moved or renamed. If so, it stops following the old
+// takeOverMoved checks whether f.Dir is a followed directory that the user has moved or renamed. If so, it stops following the old
 // path, lets f continue with what was known there, and returns that path. Call it before Add.
-func (fo *Follower) TakeOverMoved(f *catalog.Followed) (oldDir string, err error) {
+func (fo *Follower) takeOverMoved(f *catalog.Followed) (oldDir string, err error) {
 	j := fo.findMoved(*f)
 	if j == nil {
 		return "", nil

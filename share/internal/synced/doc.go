@@ -60,7 +60,6 @@
 //	messages               the lines of the protocol
 //	plainjson              writes and reads the most common lines of messages and journals quickly
 //	readings               the queue of the files that are hashed beside the loop
-//	inuse                  finds writers, lock files, the logs of SQLite, and files that are still growing
 //	excludes, stignore     read the patterns of a device, and the ignore files of Syncthing
 //	gitfile                reads the index and the logs of git
 //	modes                  computes with permissions

@@ -25,8 +25,8 @@ type ChooseOptions struct {
 	Progress func(report.Progress)
 }
 
-// ParseOnly returns the paths in a directory that the user has chosen, or ErrRefused.
-func ParseOnly(texts []string) (map[names.Path]bool, error) {
+// parseOnly returns the paths in a directory that the user has chosen, or ErrRefused.
+func parseOnly(texts []string) (map[names.Path]bool, error) {
 	only := map[names.Path]bool{}
 	for _, text := range texts {
 		p, err := names.ParsePath(path.Clean(filepath.ToSlash(text)))

@@ -1,8 +1,8 @@
-// Package requests carries out what the user asks of a synced folder: undo changes, settle conflicts, and choose the files that
-// this device keeps. A request changes the index or the choices, and package synced then makes the disks follow. So the files that a
-// request replaces become old versions on this device too.
+// Package requests carries out what the user asks of a synced folder: begin or join it, undo changes, settle conflicts, and choose
+// the files that this device keeps. A request changes the index or the choices, and package synced then makes the disks follow. So the
+// files that a request replaces become old versions on this device too.
 //
-// Each request has a file: undo.go with versions.go, conflicts.go, choose.go, free.go and verify.go.
+// Each request has a file: begin.go, wait.go, undo.go with versions.go, conflicts.go, choose.go, free.go and verify.go.
 // This file has what they share.
 package requests
 

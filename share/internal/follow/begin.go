@@ -1,0 +1,118 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// Options has the same fields as share.FollowOptions, which documents them.
+type Options struct {
+	Peers    []peer.AddrInfo
+	Detached bool
+	Progress func(report.Progress)
+}
+
+// Begin lets dir follow the directory w, and waits for the first update; see share.Library.Follow.
+func (fo *Follower) Begin(ctx context.Context, w names.What, dir string, o Options) (report.Followed, error) {
+	f, err := fo.newRecord(ctx, w, dir, o.Peers)
+	if err != nil {
+		return report.Followed{}, err
+	}
+	if err := fo.CheckNotSynced(f.Dir); err != nil {
+		return report.Followed{}, err
+	}
+
+	if err := fo.forgetOldPath(&f); err != nil {
+		return report.Followed{}, err
+	}
+	if err := fo.Add(f); err != nil {
+		return report.Followed{}, err
+	}
+
+	fo.setProgress(f.Dir, o.Progress)
+	defer fo.setProgress(f.Dir, nil)
+	return fo.awaitFirstUpdate(ctx, f.Dir, o.Detached)
+}
+
+// newRecord returns the record with which dir would follow w, or ErrRefused if w can't be followed.
+func (fo *Follower) newRecord(ctx context.Context, w names.What, dir string, peers []peer.AddrInfo) (f catalog.Followed, err error) {
+	f = catalog.Followed{
+		Dir:       disk.ResolveExistingLinks(dir), // so that it can't be followed twice, under different paths
+		Name:      w.Name,
+		Publisher: w.Publisher,
+		Group:     w.Group,
+		Peers:     append(w.Peers, peers...),
+	}
+
+	isLink := !w.ID.IsZero() && len(w.Peers) > 0
+	if isLink { // it names the peer that made it
+		f.Publisher = w.Peers[0].ID
+	}
+	if w.Petname != "" {
+		f.Publisher, err = fo.Book.ParsePublisher(string(w.Petname))
+		if err != nil {
+			return f, err
+		}
+	}
+
+	switch {
+	case f.Publisher == fo.Node.ID():
+		return f, fmt.Errorf("%s: this device is its publisher: %w", names.Escape(string(w.Name)), report.ErrRefused)
+	case w.Name == "" || (f.Publisher == "" && f.Group == ""):
+		return f, fmt.Errorf("%s: only the folder of a publisher or a group can be followed, such as ann/photos or @team/photos: %w",
+			names.Escape(w.String()), report.ErrRefused)
+	case isLink && fo.Resolver.HasLostName(ctx, w):
+		return f, fmt.Errorf("its publisher now shares another folder as %q, so this one can only be downloaded with get: %w",
+			names.Escape(string(w.Name)), report.ErrRefused)
+	}
+	return f, nil
+}
+
+// forgetOldPath forgets the old path of a followed directory that the user has moved to f.Dir.
+func (fo *Follower) forgetOldPath(f *catalog.Followed) error {
+	oldDir, err := fo.takeOverMoved(f)
+	if oldDir == "" {
+		return err
+	}
+
+	r, isShared, err := fo.Catalog.ByPath(oldDir)
+	if isShared && r.IsDownload() {
+		_, err = fo.Adder.End(r, report.StateRemoved)
+	}
+	return err
+}
+
+// awaitFirstUpdate waits until dir is no longer in the state FollowUpdating. If isDetached is true, it returns at once.
+func (fo *Follower) awaitFirstUpdate(ctx context.Context, dir string, isDetached bool) (report.Followed, error) {
+	for {
+		changed := fo.Changed()
+		list := fo.ListWithPetnames()
+		i := slices.IndexFunc(list, func(f report.Followed) bool { return f.Dir == dir })
+		if i < 0 {
+			return report.Followed{}, fmt.Errorf("%s %w any more", names.Escape(dir), report.ErrNotFollowed)
+		}
+
+		f := list[i]
+		if nested, isNested := errors.AsType[*NestedError](f.Err); isNested && f.Changed.IsZero() {
+			_, err := fo.Remove(dir) // nothing was saved yet
+			return report.Followed{}, errors.Join(nested, err)
+		}
+		if f.State != report.FollowUpdating || isDetached {
+			return f, nil
+		}
+
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return f, ctx.Err()
+		}
+	}
+}
