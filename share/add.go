@@ -81,8 +81,8 @@ type AddOutcome struct {
 // changing, ErrBadName for a name that can't be published, ErrBadNote for an invalid note, and the system's
 // errors for a path that can't be read. After an error the previous share of path remains.
 func (l *Library) Add(ctx context.Context, path string, o AddOptions) (report.Share, error) {
-	defer l.scheduleExpiry(o.Term)
-	defer l.scheduleSettling(o.Area)
+	defer l.cleaner.ScheduleExpiry(o.Term)
+	defer l.areas.ScheduleSettling(o.Area)
 	return runUntilClose(ctx, l, func(ctx context.Context) (report.Share, error) { return l.adder.Add(ctx, path, add.Options(o)) })
 }
 
@@ -95,8 +95,8 @@ func (l *Library) AddMany(ctx context.Context, paths []string, o AddOptions) []A
 		return slices.Repeat([]AddOutcome{{Err: err}}, len(paths))
 	}
 	defer end(&err)
-	defer l.scheduleExpiry(o.Term)
-	defer l.scheduleSettling(o.Area)
+	defer l.cleaner.ScheduleExpiry(o.Term)
+	defer l.areas.ScheduleSettling(o.Area)
 	added := make([]AddOutcome, len(paths))
 	for i, a := range l.adder.AddMany(ctx, paths, add.Options(o)) {
 		if a.Err != nil && context.Cause(ctx) == ErrClosed {

@@ -2,14 +2,10 @@ package share
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net/netip"
 
-	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/internal/access"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/reach"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -38,7 +34,7 @@ const (
 )
 
 // ErrOutdatedQuestion is returned for the answer to a ReachQuestion whose shares or networks have changed.
-var ErrOutdatedQuestion = errors.New("the shares or the network have changed since the question")
+var ErrOutdatedQuestion = reach.ErrOutdatedQuestion
 
 // AreaHere returns the local networks and the tunnels that this machine is on, for AddOptions.Area. Without a local network,
 // the result stands for the first one that the machine joins.
@@ -66,55 +62,14 @@ func TunnelsOf(a Area) []netip.Prefix { return access.TunnelsOf(a) }
 // servers that the user has chosen answer.
 //
 // It is for p2pshare itself, and may change.
-func (l *Library) ReachesFar(t Term) bool {
-	if l.StandingOf(Share{Term: t}) == StandingNearby {
-		return false
-	}
-	return l.sharesGoFar() || node.Anywhere(l.node.LinkAddrs())
-}
-
-// sharesGoFar reports whether the user has chosen to make shares available to other networks. Unlike GoesFar, it is false
-// for a peer that has entered a public network only to send or to download.
-func (l *Library) sharesGoFar() bool {
-	if l.node.HasIPFS() && l.SharesInIPFS() {
-		return true
-	}
-	return l.hasWayInFromAfar() || l.node.AsksRouter() && !l.node.HasIPFS()
-}
-
-func (l *Library) hasWayInFromAfar() bool {
-	return l.node.BootstrapPeers() > 0 || l.node.Role() == node.RoleHelper || l.node.AnnouncesPublicAddr()
-}
+func (l *Library) ReachesFar(t Term) bool { return l.areas.ReachesFar(t) }
 
 // OpenReachQuestions returns what the user must be asked, because this peer is on another local network than some of its
 // shares, or reaches farther than they do.
 //
 // It is for p2pshare itself, and may change.
-func (l *Library) OpenReachQuestions() (open []ReachQuestion, _ error) {
-	if err := l.life.Err(); err != nil || l.SharesPaused() {
-		return nil, err
-	}
-	now := l.terms.Now()
-	state := reachState{fmt.Sprint(now.Networks), l.sharesGoFar(), now.Resumes, now.Changes, len(now.Commands)}
-	if last := l.withoutQuestions.Load(); last != nil && *last == state {
-		return nil, nil
-	}
-	for _, to := range []Extension{ExtendHere, ExtendAnywhere} {
-		if to == ExtendAnywhere && !state.goesFar {
-			continue
-		}
-		q, err := l.ReachQuestionAbout(to, false)
-		if err != nil {
-			return nil, err
-		}
-		if q.Count > 0 {
-			open = append(open, q)
-		}
-	}
-	if open == nil {
-		l.withoutQuestions.Store(&state)
-	}
-	return open, nil
+func (l *Library) OpenReachQuestions() ([]ReachQuestion, error) {
+	return returnResultIfOpen(l, l.areas.ListOpenQuestions)
 }
 
 // ListReachLimits is like OpenReachQuestions, but for reports. The suspended shares come first, in an entry of their own,
@@ -122,35 +77,7 @@ func (l *Library) OpenReachQuestions() (open []ReachQuestion, _ error) {
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) ListReachLimits() ([]ReachQuestion, error) {
-	open, err := l.OpenReachQuestions()
-	if err != nil {
-		return nil, err
-	}
-	now := l.terms.Now()
-	isSuspended := func(r catalog.Record, _ Extension) bool { return now.IsSuspended(r) }
-	waitsOtherwise := func(r catalog.Record, to Extension) bool { return now.AwaitsAnswer(r, to) && !now.IsSuspended(r) }
-	suspended, err := now.Ask(ExtendHere, l.catalog.Shares(), isSuspended)
-	if err != nil || suspended.Count == 0 {
-		return open, err
-	}
-	all := []ReachQuestion{suspended}
-	for _, q := range open {
-		others, err := now.Ask(q.To, l.catalog.Shares(), waitsOtherwise)
-		if err != nil {
-			return nil, err
-		}
-		if others.Count > 0 {
-			all = append(all, others)
-		}
-	}
-	return all, nil
-}
-
-// reachState has all that can open a ReachQuestion. A new share opens none, so the catalog need not be read after each Add.
-type reachState struct {
-	networks          string
-	goesFar, resumes  bool
-	changes, commands int
+	return returnResultIfOpen(l, l.areas.ListLimits)
 }
 
 // ReachQuestionAbout returns the question about the shares that an extension would take farther. It includes those for
@@ -158,13 +85,7 @@ type reachState struct {
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) ReachQuestionAbout(to Extension, withDeclined bool) (ReachQuestion, error) {
-	return returnResultIfOpen(l, func() (ReachQuestion, error) {
-		now := l.terms.Now()
-		if withDeclined {
-			return now.Ask(to, l.catalog.Shares(), now.CanExtend)
-		}
-		return now.Ask(to, l.catalog.Shares(), now.AwaitsAnswer)
-	})
+	return returnResultIfOpen(l, func() (ReachQuestion, error) { return l.areas.MakeQuestion(to, withDeclined) })
 }
 
 // AnswerReachQuestion extends the areas of a question's shares, or records that the user has declined that. It returns
@@ -172,103 +93,5 @@ func (l *Library) ReachQuestionAbout(to Extension, withDeclined bool) (ReachQues
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) AnswerReachQuestion(ctx context.Context, q ReachQuestion, agrees bool) ([]TakenOut, error) {
-	return returnResultIfOpen(l, func() ([]TakenOut, error) {
-		now := l.terms.Now()
-		for _, concerns := range []func(catalog.Record, Extension) bool{now.AwaitsAnswer, now.CanExtend} {
-			present, err := now.Ask(q.To, l.catalog.Shares(), concerns)
-			if err != nil {
-				return nil, err
-			}
-			if present.Token != q.Token {
-				continue
-			}
-			if agrees {
-				return nil, l.extendAreas(now, q.To, concerns)
-			}
-			return nil, l.declineExtension(now, q.To, concerns)
-		}
-		return nil, ErrOutdatedQuestion
-	})
-}
-
-func (l *Library) declineExtension(now access.Situation, to Extension, concerns func(catalog.Record, Extension) bool) error {
-	defer l.publisher.NotifyChange()
-	return l.catalog.ChangeAreas(func(r catalog.Record) Area {
-		if concerns(r, to) {
-			return now.Decline(r.Area, to)
-		}
-		return r.Area
-	})
-}
-
-func (l *Library) extendAreas(now access.Situation, to Extension, concerns func(catalog.Record, Extension) bool) error {
-	defer l.reconsiderShares()
-	var commands []string // of the shares that may go anywhere now
-	err := l.catalog.ChangeAreas(func(r catalog.Record) Area {
-		if !concerns(r, to) {
-			return r.Area
-		}
-		if to == ExtendAnywhere {
-			commands = append(commands, r.Term.Commands...)
-		}
-		return now.Extend(r.Area, to)
-	})
-	for _, command := range commands {
-		if err == nil {
-			err = l.RecordFarReach(command)
-		}
-	}
-	return err
-}
-
-// reconsiderShares must be called when the standing of any share may have changed.
-func (l *Library) reconsiderShares() {
-	l.terms.Reconsider()
-	l.publisher.NotifyChange()
-}
-
-// followLocalNetworks stops and resumes uploads and announcements when the machine moves, until ctx ends.
-func (l *Library) followLocalNetworks(ctx context.Context) error {
-	isFirst := true
-	for range l.node.WatchLocalNetworks(ctx) {
-		if !isFirst {
-			l.reconsiderShares()
-		}
-		isFirst = false
-	}
-	return nil
-}
-
-// keepSettlingAreas binds each share with Scope.LANOnly that has no area to the network in which it is first served. Earlier
-// versions recorded such shares, and so does a peer that serves nothing. It also binds the shares that were added offline.
-func (l *Library) keepSettlingAreas(ctx context.Context) error {
-	for range retry.OnChange(ctx, l.terms.Widened.Next) {
-		if err := l.settleAreas(l.terms.Now()); err != nil && ctx.Err() == nil {
-			l.log.Warn("recording the network of shares failed", "err", err)
-		}
-	}
-	return nil
-}
-
-// scheduleSettling must be called after a share is stored, because its first network may have appeared while it was hashed.
-func (l *Library) scheduleSettling(a Area) {
-	if access.AwaitsFirstNetwork(a) && len(l.node.LocalNetworks()) > 0 {
-		l.terms.Widened.Ring()
-	}
-}
-
-func (l *Library) settleAreas(now access.Situation) error {
-	if now.ServesNothing() {
-		return nil
-	}
-	for r, err := range l.catalog.Shares() { // usually nothing needs to be written
-		if err != nil {
-			return err
-		}
-		if now.SettleRecord(r) != r.Area {
-			defer l.reconsiderShares()
-			return l.catalog.ChangeAreas(now.SettleRecord)
-		}
-	}
-	return nil
+	return nil, callIfOpen(l, func() error { return l.areas.AnswerQuestion(q, agrees) })
 }

@@ -79,7 +79,7 @@ func (l *Library) FindMovedShares() func(path string) (Share, bool) {
 	}
 	var all []lost
 	for r, err := range l.catalog.Shares() {
-		if err != nil || !l.restrictsMovedFiles(r) || l.files.StateForPeer(r) != StateMissing {
+		if err != nil || !l.adder.RestrictsMovedFiles(r) || l.files.StateForPeer(r) != StateMissing {
 			continue
 		}
 		for f, err := range l.catalog.FilesFrom(r.Key, r.Path) {
@@ -98,11 +98,4 @@ func (l *Library) FindMovedShares() func(path string) (Share, bool) {
 		}
 		return Share{}, false
 	}
-}
-
-// restrictsMovedFiles reports whether r has limits that still apply if its files are added at another path.
-func (l *Library) restrictsMovedFiles(r catalog.Record) bool {
-	how, _ := add.OptionsOf(r)
-	isOpen := r.Scope.Public() && r.HeldBack == "" && r.Term.Until.IsZero() && len(how.Exclude) == 0
-	return !isOpen && !l.Kept(r.Scope)
 }

@@ -32,3 +32,10 @@ func (a *addJob) checkMovedSharePublishable(s report.Share) error {
 	}
 	return err
 }
+
+// RestrictsMovedFiles reports whether r has limits that still apply if its files are added at another path.
+func (ad *Adder) RestrictsMovedFiles(r catalog.Record) bool {
+	how, _ := OptionsOf(r)
+	isOpen := r.Scope.Public() && r.HeldBack == "" && r.Term.Until.IsZero() && len(how.Exclude) == 0
+	return !isOpen && !ad.Access.IsPrivate(r.Scope)
+}
