@@ -118,21 +118,41 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 	if r.records, err = r.openOrReplaceStore(); err != nil {
 		return nil, err
 	}
+
 	r.addrs = newAddrBook(namespace.Wrap(r.records, datastore.NewKey("/addrs")))
 	if err := r.addrs.loadAndPrune(ctx, r.Host.Peerstore(), time.Now()); err != nil {
 		return nil, errors.Join(err, r.records.Close())
 	}
+
+	if r.Dual, err = r.newDualDHT(); err != nil {
+		return nil, errors.Join(fmt.Errorf("start DHT: %w", err), r.records.Close())
+	}
+	r.watchRoutingTable(r.Dual.WAN)
+	r.watchRoutingTable(r.Dual.LAN)
+
+	if c.Role == Peer {
+		if r.sweep, err = newSweeper(r); err != nil {
+			return nil, errors.Join(err, r.Close(), r.CloseStore())
+		}
+	}
+	return r, nil
+}
+
+// newDualDHT configures kad-dht for the public DHT and the LAN DHT.
+func (r *DHT) newDualDHT() (*dual.DHT, error) {
 	mode := dht.ModeAuto
-	switch c.Role {
+	switch r.Role {
 	case Server:
 		mode = dht.ModeServer
 	case Visitor:
 		mode = dht.ModeClient
 	}
+
 	validators := record.NamespacedValidator{}
-	for ns, v := range c.Values {
+	for ns, v := range r.Config.Values {
 		validators[ns] = &thriftyValidator{ValueValidator: v}
 	}
+
 	common := []dht.Option{
 		dht.Concurrency(lookupRequests),
 		dht.Resiliency(3),
@@ -143,44 +163,48 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 			r.filterAndStoreProviderAddrs(ctx, s, request)
 			r.storeOwnRecord(ctx, request)
 		}),
-		dht.BootstrapPeersFunc(c.Entries),
+		dht.BootstrapPeersFunc(r.Entries),
 		// kad-dht would dial the members of an earlier run, although the user may have removed the bootstrap peer since.
 		dht.RoutingTablePersistence(0),
 	}
-	r.Dual, err = dual.New(directHost{r.Host},
+
+	return dual.New(directHost{r.Host},
 		dual.DHTOption(common...),
-		dual.WanDHTOption(dht.ProtocolPrefix(ProtocolPrefix), dht.Mode(mode),
-			dht.RoutingTableFilter(mayEnterWANTable), dht.RoutingTablePeerDiversityFilter(newDiversityFilter(r.Host)),
-			dht.Datastore(namespace.Wrap(r.records, datastore.NewKey("/wan")))),
-		dual.LanDHTOption(dht.ProtocolPrefix(ProtocolPrefix), dht.ProtocolExtension(dual.LanExtension),
-			dht.AddressFilter(netaddr.PreferNonLoopback), dht.RoutingTableFilter(mayEnterLANTable),
-			dht.Datastore(namespace.Wrap(r.records, datastore.NewKey("/lan")))),
+		dual.WanDHTOption(
+			dht.ProtocolPrefix(ProtocolPrefix),
+			dht.Mode(mode),
+			dht.RoutingTableFilter(mayEnterWANTable),
+			dht.RoutingTablePeerDiversityFilter(newDiversityFilter(r.Host)),
+			dht.Datastore(namespace.Wrap(r.records, datastore.NewKey("/wan"))),
+		),
+		dual.LanDHTOption(
+			dht.ProtocolPrefix(ProtocolPrefix),
+			dht.ProtocolExtension(dual.LanExtension),
+			dht.AddressFilter(netaddr.PreferNonLoopback),
+			dht.RoutingTableFilter(mayEnterLANTable),
+			dht.Datastore(namespace.Wrap(r.records, datastore.NewKey("/lan"))),
+		),
 	)
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("start DHT: %w", err), r.records.Close())
-	}
-	for _, d := range []*dht.IpfsDHT{r.Dual.WAN, r.Dual.LAN} {
-		table := d.RoutingTable()
-		added, removed := table.PeerAdded, table.PeerRemoved
-		var size tableGrowth // needs no lock, because the table calls PeerAdded and PeerRemoved under its own lock
-		table.PeerAdded = func(p peer.ID) {
-			added(p)
-			r.joinOnce.Do(func() { close(r.joined) })
-			if size.countAddedPeer() || c.IsEntry(p) {
-				c.Entered()
-			}
-		}
-		table.PeerRemoved = func(p peer.ID) {
-			removed(p)
-			size.countRemovedPeer()
+}
+
+// watchRoutingTable closes r.joined and calls Config.Entered as peers enter the routing table of d.
+func (r *DHT) watchRoutingTable(d *dht.IpfsDHT) {
+	table := d.RoutingTable()
+	added, removed := table.PeerAdded, table.PeerRemoved
+	var size tableGrowth // needs no lock, because the table calls PeerAdded and PeerRemoved under its own lock
+
+	table.PeerAdded = func(p peer.ID) {
+		added(p)
+		r.joinOnce.Do(func() { close(r.joined) })
+		hasGrown := size.countAddedPeer()
+		if hasGrown || r.IsEntry(p) {
+			r.Entered()
 		}
 	}
-	if c.Role == Peer {
-		if r.sweep, err = newSweeper(r); err != nil {
-			return nil, errors.Join(err, r.Close(), r.CloseStore())
-		}
+	table.PeerRemoved = func(p peer.ID) {
+		removed(p)
+		size.countRemovedPeer()
 	}
-	return r, nil
 }
 
 // directHost gives up at once on a server that only a relay reaches, as on an intranet. libp2p would wait for a hole punch, and
@@ -193,6 +217,7 @@ func (h directHost) NewStream(ctx context.Context, p peer.ID, protocols ...proto
 			return nil, err
 		}
 	}
+
 	if h.Network().Connectedness(p) == network.Limited {
 		return nil, network.ErrLimitedConn
 	}
@@ -207,14 +232,18 @@ func mayEnterLANTable(d any, p peer.ID) bool {
 	if !ok {
 		return false
 	}
+
 	conns := h.Host().Network().ConnsToPeer(p)
-	if slices.ContainsFunc(conns, func(c network.Conn) bool { return netaddr.ViaConn(c) == netaddr.ViaLAN }) {
+	isOverLAN := func(c network.Conn) bool { return netaddr.ViaConn(c) == netaddr.ViaLAN }
+	if slices.ContainsFunc(conns, isOverLAN) {
 		return true
 	}
-	return dht.PrivateRoutingTableFilter(d, p) && !slices.ContainsFunc(conns, func(c network.Conn) bool {
+
+	isOverCarrier := func(c network.Conn) bool {
 		ip, _ := netaddr.IPOf(c.RemoteMultiaddr())
 		return netaddr.CarrierSpace.Contains(ip)
-	})
+	}
+	return dht.PrivateRoutingTableFilter(d, p) && !slices.ContainsFunc(conns, isOverCarrier)
 }
 
 // mayEnterWANTable reports whether a peer may enter the public DHT's table. Either kad-dht considers the peer
@@ -224,10 +253,12 @@ func mayEnterWANTable(d any, p peer.ID) bool {
 	if dht.PublicRoutingTableFilter(d, p) {
 		return true
 	}
-	h, ok := d.(*dht.IpfsDHT)
-	return ok && slices.ContainsFunc(h.Host().Network().ConnsToPeer(p), func(c network.Conn) bool {
+
+	isDialledOnInternet := func(c network.Conn) bool {
 		return netaddr.IsOnInternet(c.RemoteMultiaddr()) && c.Stat().Direction == network.DirOutbound
-	})
+	}
+	h, ok := d.(*dht.IpfsDHT)
+	return ok && slices.ContainsFunc(h.Host().Network().ConnsToPeer(p), isDialledOnInternet)
 }
 
 // filterAndStoreProviderAddrs stores the addresses of a peer that announces itself to this server. It removes very long
@@ -236,9 +267,11 @@ func (r *DHT) filterAndStoreProviderAddrs(ctx context.Context, s network.Stream,
 	if request.GetType() != pb.Message_ADD_PROVIDER {
 		return
 	}
+
 	for _, p := range request.GetProviderPeers() {
 		p.Addrs = slices.DeleteFunc(p.Addrs, func(a []byte) bool { return len(a) > addrLenMax })
 	}
+
 	for _, p := range pb.PBPeersToPeerInfos(request.GetProviderPeers()) {
 		if p.ID != s.Conn().RemotePeer() || len(p.Addrs) == 0 {
 			continue // a peer can only announce itself
@@ -279,8 +312,11 @@ func (r *DHT) CountConnected() int {
 	if r == nil {
 		return 0
 	}
+
 	members := r.tablePeers()
-	maps.DeleteFunc(members, func(p peer.ID, _ bool) bool { return r.Host.Network().Connectedness(p) != network.Connected })
+	maps.DeleteFunc(members, func(p peer.ID, _ bool) bool {
+		return r.Host.Network().Connectedness(p) != network.Connected
+	})
 	return len(members)
 }
 
@@ -326,7 +362,8 @@ func (g *tableGrowth) countAddedPeer() (reannounce bool) {
 }
 
 func (g *tableGrowth) countRemovedPeer() {
-	if g.now = max(g.now-1, 0); g.now == 0 {
+	g.now = max(g.now-1, 0)
+	if g.now == 0 {
 		g.most = 0
 	}
 }

@@ -51,14 +51,19 @@ func (r *DHT) FindProvidersWithin(ctx context.Context, key mh.Multihash, closest
 		if r == nil {
 			return
 		}
+
 		var searches []lifecycle.Search[peer.AddrInfo]
 		for _, l := range []*Lookup{
 			{DHT: r.Dual.WAN, Protocol: protocolWAN, Accept: publicAddrs},
 			{DHT: r.Dual.LAN, Protocol: protocolLAN, Accept: netaddr.PreferNonLoopback},
 		} {
-			l.Key, l.Closest, l.Parallel, l.sent = key, closest, lookupParallel, sent
+			l.Key = key
+			l.Closest = closest
+			l.Parallel = lookupParallel
+			l.sent = sent
 			searches = append(searches, l.Run)
 		}
+
 		seen := map[peer.ID]bool{r.Host.ID(): true}
 		for p := range lifecycle.Gather(ctx, searches...) {
 			if seen[p.ID] {
@@ -114,10 +119,12 @@ const (
 // again, it begins with the servers that are already known.
 func (l *Lookup) Run(ctx context.Context, found func(peer.AddrInfo)) {
 	l.resetAndSeedServers()
+
 	own, _ := l.DHT.ProviderStore().GetProviders(ctx, l.Key)
 	for _, p := range own {
 		found(p)
 	}
+
 	var asks sync.WaitGroup
 	defer asks.Wait()
 	news := make(chan struct{}, 1)
@@ -126,13 +133,20 @@ func (l *Lookup) Run(ctx context.Context, found func(peer.AddrInfo)) {
 		for _, p := range next {
 			asks.Go(func() {
 				defer lifecycle.Signal(news)
-				patience.AfterFunc(lookupWait, func() { l.markServerLate(p); lifecycle.Signal(news) })
+				patience.AfterFunc(lookupWait, func() {
+					l.markServerLate(p)
+					lifecycle.Signal(news)
+				})
 				for _, p := range l.askServerAndUpdateState(ctx, p) {
 					found(p)
 				}
 			})
 		}
-		if len(next)+awaited == 0 || chans.Await(ctx, news) != nil {
+
+		if len(next)+awaited == 0 {
+			return
+		}
+		if chans.Await(ctx, news) != nil {
 			return
 		}
 	}
@@ -141,15 +155,19 @@ func (l *Lookup) Run(ctx context.Context, found func(peer.AddrInfo)) {
 func (l *Lookup) resetAndSeedServers() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if l.state == nil {
-		l.state, l.stored = map[peer.ID]peerState{}, map[peer.ID]bool{}
+		l.state = map[peer.ID]peerState{}
+		l.stored = map[peer.ID]bool{}
 	}
+
 	clear(l.stored)
 	for p, s := range l.state {
 		if s == stateAnswered {
 			l.state[p] = stateKnown
 		}
 	}
+
 	for _, p := range l.DHT.RoutingTable().NearestPeers(kb.ConvertKey(string(l.Key)), lookupPeersMax) {
 		if _, known := l.state[p]; !known {
 			l.state[p] = stateKnown
@@ -179,6 +197,7 @@ func (l *Lookup) markServerLate(p peer.ID) {
 func (l *Lookup) claimNextServers() (next []peer.ID, awaited int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	room := l.Parallel
 	for _, s := range l.state {
 		switch s {
@@ -189,15 +208,21 @@ func (l *Lookup) claimNextServers() (next []peer.ID, awaited int) {
 			awaited++
 		}
 	}
+
 	for _, p := range l.closestServers() {
-		ask := l.state[p] == stateKnown || l.state[p] == stateAnswered && l.Record != nil && !l.stored[p]
-		if ask && len(next) < room && !l.over {
-			if l.over = l.sent != nil && !l.sent(); l.over {
-				break
-			}
-			l.state[p] = stateAsked
-			next = append(next, p)
+		lacksRecord := l.state[p] == stateAnswered && l.Record != nil && !l.stored[p]
+		needsRequest := l.state[p] == stateKnown || lacksRecord
+		hasRoom := len(next) < room && !l.over
+		if !needsRequest || !hasRoom {
+			continue
 		}
+
+		if l.sent != nil && !l.sent() {
+			l.over = true
+			break
+		}
+		l.state[p] = stateAsked
+		next = append(next, p)
 	}
 	return next, awaited
 }
@@ -210,6 +235,7 @@ func (l *Lookup) closestServers() []peer.ID {
 			alive = append(alive, p)
 		}
 	}
+
 	alive = kb.SortClosestPeers(alive, kb.ConvertKey(string(l.Key)))
 	return alive[:min(len(alive), l.Closest)]
 }
@@ -233,16 +259,20 @@ func (l *Lookup) askServerAndUpdateState(ctx context.Context, p peer.ID) (provid
 	}
 	ctx, cancel := patience.WithTimeout(ctx, wait)
 	defer cancel()
+
 	providers, closer, err := l.getProvidersAndStoreRecord(ctx, p)
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.state[p] = stateAnswered
 	if err != nil {
 		l.state[p] = stateFailed
 	}
+
 	for _, q := range closer[:min(len(closer), lookupPeersMax)] {
 		addrs := l.Accept(q.Addrs)
-		if _, known := l.state[q.ID]; known || q.ID == h.ID() || len(addrs) == 0 {
+		_, known := l.state[q.ID]
+		if known || q.ID == h.ID() || len(addrs) == 0 {
 			continue
 		}
 		l.state[q.ID] = stateKnown
@@ -260,6 +290,7 @@ func (l *Lookup) getProvidersAndStoreRecord(ctx context.Context, p peer.ID) (pro
 	end := s.Reset
 	defer func() { end() }()
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
+
 	if err := writeKadMessage(s, pb.NewMessage(pb.Message_GET_PROVIDERS, l.Key, 0)); err != nil {
 		return nil, nil, err
 	}
@@ -267,6 +298,7 @@ func (l *Lookup) getProvidersAndStoreRecord(ctx context.Context, p peer.ID) (pro
 	if err != nil {
 		return nil, nil, fmt.Errorf("answer of %s: %w", p, err)
 	}
+
 	if l.shouldStoreRecordAt(p) {
 		record := pb.NewMessage(pb.Message_ADD_PROVIDER, l.Key, 0)
 		record.ProviderPeers = pb.RawPeerInfosToPBPeers([]peer.AddrInfo{{ID: l.DHT.PeerID(), Addrs: l.Record()}})
@@ -274,10 +306,12 @@ func (l *Lookup) getProvidersAndStoreRecord(ctx context.Context, p peer.ID) (pro
 			return nil, nil, err
 		}
 		end = s.Close // a reset could discard the record
+
 		l.mu.Lock()
 		l.stored[p] = true
 		l.mu.Unlock()
 	}
+
 	return addrInfos(answer.GetProviderPeers()), addrInfos(answer.GetCloserPeers()), nil
 }
 
@@ -300,10 +334,12 @@ func readKadMessage(r *bufio.Reader) (*pb.Message, error) {
 	if size > lookupAnswerMax {
 		return nil, fmt.Errorf("%w: it has %d bytes", errKadMessage, size)
 	}
+
 	var b bytes.Buffer // grows with the data, not with the announced size
 	if _, err := io.CopyN(&b, r, int64(size)); err != nil {
 		return nil, err
 	}
+
 	var m pb.Message
 	if err := pb.Unmarshal(b.Bytes(), &m); err != nil {
 		return nil, fmt.Errorf("%w: %w", errKadMessage, err)

@@ -61,6 +61,7 @@ func (r *DHT) CountWaitingKeys(ctx context.Context) (waiting int64, err error) {
 	if r == nil || r.sweep == nil {
 		return 0, nil
 	}
+
 	for _, sweep := range r.sweep.each {
 		s, err := sweep.Stats(ctx)
 		if err != nil {
@@ -77,13 +78,15 @@ func (r *DHT) CountWaitingKeys(ctx context.Context) (waiting int64, err error) {
 // runs. If ctx ends early, the set is incomplete.
 func (r *DHT) ResetProviding(ctx context.Context, keys iter.Seq[mh.Multihash]) error {
 	if r != nil && r.Role == Server {
-		if r.own.keys.Clear(); keys != nil {
+		r.own.keys.Clear()
+		if keys != nil {
 			r.own.add(keys)
 		}
 	}
 	if r == nil || r.sweep == nil {
 		return nil
 	}
+
 	if err := ResetKeys(ctx, r.sweep.keys, keys); err != nil {
 		return err
 	}
@@ -108,12 +111,14 @@ func ResetKeys(ctx context.Context, store *keystore.ResettableKeystore, keys ite
 			}
 		}
 	})
+
 	// If the start of a reset is cancelled, the keystore of kad-dht 0.42.2 waits for ever when it closes. So
 	// ctx does not cancel the reset, which ends when feed closes.
 	err := store.ResetCids(context.WithoutCancel(ctx), feed)
 	for range feed { // after an error, read the remaining keys, so that the sending goroutine ends
 	}
 	fed.Wait()
+
 	if err != nil {
 		return fmt.Errorf("reset provided keys: %w", err)
 	}
@@ -127,7 +132,10 @@ func (r *DHT) Provide(ctx context.Context, key mh.Multihash, reach Reach) (sent 
 		if len(addrs) == 0 {
 			return ErrNoAddress // servers silently drop a record without addresses
 		}
-		return r.sendUnlessRepeated(ctx, d, outgoingRecord{key: string(key), content: addrs,
+
+		return r.sendUnlessRepeated(ctx, d, outgoingRecord{
+			key:           string(key),
+			content:       addrs,
 			lookUpAndSend: func() error { return r.lookUpAndProvide(ctx, d, key) },
 			sendTo: func(m *pb.ProtocolMessenger, p peer.ID) error {
 				return m.PutProviderAddrs(ctx, p, key, peer.AddrInfo{ID: r.Host.ID(), Addrs: addrs})
@@ -141,6 +149,7 @@ func (r *DHT) lookUpAndProvide(ctx context.Context, d *dht.IpfsDHT, key mh.Multi
 	defer early.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	early.Go(func() { r.sendToEntriesIfLate(ctx, d, key) })
 	return d.Provide(ctx, KeyCID(key), true)
 }
@@ -151,6 +160,7 @@ func (r *DHT) sendToEntriesIfLate(ctx context.Context, d *dht.IpfsDHT, key mh.Mu
 	if lifecycle.Sleep(ctx, lookupWait) != nil {
 		return
 	}
+
 	var sends sync.WaitGroup
 	for _, p := range d.RoutingTable().NearestPeers(kb.ConvertKey(string(key)), correctorCopies) {
 		if r.IsEntry(p) {
@@ -170,6 +180,7 @@ func (r *DHT) sendToEachDHT(reach Reach, send func(*dht.IpfsDHT) error) (sent in
 		wg.Go(func() { errs[i] = send(d) })
 	}
 	wg.Wait()
+
 	failed := slices.DeleteFunc(errs, func(err error) bool { return err == nil })
 	if len(failed) == len(targets) {
 		return 0, errors.Join(failed...)
@@ -184,12 +195,14 @@ func (r *DHT) Providers(key mh.Multihash) lifecycle.Search[peer.AddrInfo] {
 		if r == nil {
 			return
 		}
+
 		if findQueryWatcher(ctx) != nil { // the dual DHT drops the last events of a lookup
 			for p := range lifecycle.Gather(ctx, SearchProviders(r.Dual.WAN, key), SearchProviders(r.Dual.LAN, key)) {
 				found(p)
 			}
 			return
 		}
+
 		for p := range r.Dual.FindProvidersAsync(ctx, KeyCID(key), 0) {
 			if p.ID != r.Host.ID() {
 				found(p)
