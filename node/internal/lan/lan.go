@@ -101,8 +101,15 @@ type sendKey struct {
 // DefaultPort. The function usable reports whether other machines may send to an address of this machine.
 // Only interfaces with such an address are used.
 func Open(m netaddr.Machine, port int, usable func(netip.Addr) bool) (*Beacon, error) {
-	b := &Beacon{machine: m, system: WatchChanges(m), port: cmp.Or(port, DefaultPort), usable: usable,
-		changed: make(chan struct{}, 1), failed: map[sendKey]error{}}
+	b := &Beacon{
+		machine: m,
+		system:  WatchChanges(m),
+		port:    cmp.Or(port, DefaultPort),
+		usable:  usable,
+		changed: make(chan struct{}, 1),
+		failed:  map[sendKey]error{},
+	}
+
 	v4, err4 := b.openIPv4()
 	v6, err6 := b.openIPv6()
 	if err4 != nil && err6 != nil {
@@ -110,6 +117,7 @@ func Open(m netaddr.Machine, port int, usable func(netip.Addr) bool) (*Beacon, e
 	}
 	b.families = slices.DeleteFunc([]*family{v4, v6}, func(f *family) bool { return f == nil })
 	b.missing4, b.missing6 = err4, err6
+
 	b.rescanAndJoinGroups()
 	select {
 	case <-b.changed: // the links at the start do not count as a change
@@ -156,6 +164,7 @@ func (b *Beacon) Run(ctx context.Context, handle func(Datagram)) {
 			defer s.interruptReads()
 		}
 	}
+
 	for lifecycle.Sleep(ctx, rescanEvery) == nil {
 		b.rescanAndJoinGroups()
 	}
@@ -172,6 +181,7 @@ func (b *Beacon) readDatagrams(ctx context.Context, f *family, s *socket, handle
 		if p.n > DatagramMax {
 			continue // the datagram was truncated
 		}
+
 		group := f.isSentToMulticastGroup(s, p.dst)
 		if p.dst.IsMulticast() && !group {
 			continue // the datagram was sent to another multicast group, which another program on this machine has joined
@@ -180,29 +190,38 @@ func (b *Beacon) readDatagrams(ctx context.Context, f *family, s *socket, handle
 		if !ok {
 			continue
 		}
+
 		from := s
 		if group || p.dst == loopbackBroadcast {
 			from = f.own
 		}
-		handle(Datagram{Data: buf[:p.n], From: p.src, Link: link, Group: group, answerFrom: from,
-			Own: p.src.Port() == f.port && link.hasAddr(p.src.Addr())})
+		handle(Datagram{
+			Data:       buf[:p.n],
+			From:       p.src,
+			Link:       link,
+			Group:      group,
+			Own:        p.src.Port() == f.port && link.hasAddr(p.src.Addr()),
+			answerFrom: from,
+		})
 	}
 }
 
 // isSentToMulticastGroup reports whether a datagram on s was sent to the multicast group. If the system does not report
 // its destination, isSentToMulticastGroup returns true for each datagram on the group's port.
 func (f *family) isSentToMulticastGroup(s *socket, dst netip.Addr) bool {
-	return dst == f.address || !dst.IsValid() && s == f.group
+	return dst == f.address || (!dst.IsValid() && s == f.group)
 }
 
 // findArrivalLink returns the link on which p arrived, or false if the source address of p does not belong to this
 // link.
 func (b *Beacon) findArrivalLink(p packet) (Link, bool) {
 	for _, l := range b.Links() {
-		if (p.ifIndex == 0 || l.Index == p.ifIndex) && l.OnLink(p.src.Addr()) {
+		mayHaveArrivedHere := p.ifIndex == 0 || l.Index == p.ifIndex
+		if mayHaveArrivedHere && l.OnLink(p.src.Addr()) {
 			return l, true
 		}
 	}
+
 	// A datagram of this machine to one of its own addresses arrives over loopback. Return the link that has
 	// its source address.
 	for _, l := range b.Links() {
@@ -226,6 +245,7 @@ func (b *Beacon) Multicast(build func(Link) []byte) error {
 			if data == nil {
 				continue
 			}
+
 			err := f.own.write(data, netip.AddrPortFrom(f.address, uint16(b.port)), &l)
 			b.mu.Lock()
 			b.failed[sendKey{l.Index, f.address.Is6()}] = err
@@ -261,6 +281,7 @@ func (b *Beacon) Answer(d Datagram, data []byte) error { return d.answerFrom.wri
 // Close closes the sockets. Run must have returned. It may be called twice.
 func (b *Beacon) Close() error {
 	b.system.Close()
+
 	var errs []error
 	for _, f := range b.families {
 		for _, s := range append([]*socket{f.own}, f.joined.sockets...) {
@@ -278,6 +299,7 @@ func (b *Beacon) rescanAndJoinGroups() {
 	for _, l := range b.Links() {
 		before[l.key()] = l
 	}
+
 	if b.system.Any() || b.found == nil {
 		var err error
 		if b.found, err = usableLinks(b.machine, b.usable); err != nil {
@@ -285,30 +307,41 @@ func (b *Beacon) rescanAndJoinGroups() {
 		}
 	}
 	found := slices.Clone(b.found)
-	news, again := false, time.Since(b.joinedAt) > rejoinEvery
-	if again {
+
+	rejoin := time.Since(b.joinedAt) > rejoinEvery
+	if rejoin {
 		b.joinedAt = time.Now()
 	}
+
+	hasChanged := false
 	for i := range found {
 		l := &found[i]
 		old, known := before[l.key()]
 		delete(before, l.key())
+
 		l.join4, l.join6 = cmp.Or(b.missing4, errNotTried), cmp.Or(b.missing6, errNotTried)
 		if known {
 			l.join4, l.join6 = old.join4, old.join6
 		}
 		for _, f := range b.families {
-			b.updateMulticastMembership(l, f, again)
+			b.updateMulticastMembership(l, f, rejoin)
 		}
-		news = news || !known || !old.hasSameAddrsAndGroups(*l)
+
+		if !known || !old.hasSameAddrsAndGroups(*l) {
+			hasChanged = true
+		}
 	}
+
 	for _, gone := range before {
+		isRenamed := slices.ContainsFunc(found, func(l Link) bool { return l.Index == gone.Index })
+		if isRenamed {
+			continue
+		}
 		for _, f := range b.families {
-			if !slices.ContainsFunc(found, func(l Link) bool { return l.Index == gone.Index }) { // else it was only renamed
-				f.joined.leave(gone.netInterface())
-			}
+			f.joined.leave(gone.netInterface())
 		}
 	}
+
 	b.mu.Lock()
 	b.links = found
 	for _, gone := range before {
@@ -316,7 +349,8 @@ func (b *Beacon) rescanAndJoinGroups() {
 		delete(b.failed, sendKey{gone.Index, true})
 	}
 	b.mu.Unlock()
-	if news {
+
+	if hasChanged {
 		lifecycle.Signal(b.changed)
 	}
 }
@@ -327,12 +361,15 @@ func (b *Beacon) rescanAndJoinGroups() {
 func (b *Beacon) updateMulticastMembership(l *Link, f *family, rejoin bool) {
 	state := l.joinErrorField(f.isIPv6())
 	hasAddr := l.sourceAddr(f.isIPv6()).IsValid()
-	if *state != nil || rejoin || !hasAddr {
+	mustJoin := *state != nil || rejoin
+
+	if mustJoin || !hasAddr {
 		f.joined.leave(l.netInterface())
 	}
+
 	if !hasAddr {
 		*state = ErrNoAddress
-	} else if *state != nil || rejoin {
+	} else if mustJoin {
 		*state = f.joined.join(l.netInterface())
 	}
 }

@@ -100,16 +100,24 @@ func Open(c Config) (*Network, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	now := time.Now()
 	l := &Network{
-		config: c, self: self, start: now, boot: now.UnixMilli(), requests: make(chan presenceType, 8),
-		table: newTable(), answered: map[peerRun]time.Time{},
+		config:    c,
+		self:      self,
+		start:     now,
+		boot:      now.UnixMilli(),
+		requests:  make(chan presenceType, 8),
+		table:     newTable(),
+		answered:  map[peerRun]time.Time{},
 		wants:     map[*wantCall]struct{}{},
-		outsiders: map[peer.ID]outsider{}, overheard: make(chan peer.ID, foundMax),
+		outsiders: map[peer.ID]outsider{},
+		overheard: make(chan peer.ID, foundMax),
 	}
 	l.alias.Store(&c.Alias)
 	l.limits.init()
 	rand.Read(l.secret[:]) // it never fails
+
 	l.beacon, err = lan.Open(c.Machine, c.Port, l.listensOn)
 	return l, err
 }
@@ -120,6 +128,7 @@ func (l *Network) Run(ctx context.Context) error {
 	announcing.Go(func() { l.keepAnnouncing(ctx) })
 	l.beacon.Run(ctx, l.processReceivedDatagram)
 	announcing.Wait()
+
 	if l.isAnnouncing() {
 		l.sendPresenceToAll(presence{Type: presenceBye})
 	}
@@ -140,21 +149,25 @@ func (l *Network) isAnnouncing() bool { return !l.config.Visitor }
 // that don't know this peer yet.
 func (l *Network) keepAnnouncing(ctx context.Context) {
 	plan := newSchedule(l.isAnnouncing(), time.Now())
-	next, tick := time.NewTimer(0), time.NewTicker(tickEvery)
+	next := time.NewTimer(0)
 	defer next.Stop()
+	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
+
 	for {
 		if plan.due.IsZero() {
 			next.Stop()
 		} else {
 			next.Reset(time.Until(plan.due))
 		}
+
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 			l.expireNeighbors(time.Now())
-			if l.limits.detectFloodEnd(time.Now()) && l.isAnnouncing() {
+			hasFloodEnded := l.limits.detectFloodEnd(time.Now())
+			if hasFloodEnded && l.isAnnouncing() {
 				plan.startHellos(time.Now()) // find neighbors that started during a flood of datagrams, when messages of unknown peers were refused
 			}
 		case <-l.beacon.Changed():
@@ -183,6 +196,7 @@ func (l *Network) sendPresenceToAll(p presence) {
 	build := func(link lan.Link) []byte { return l.fillAndSignPresence(p, link, lan.DatagramMax) }
 	awaitedSince := l.echoes.expectOnLoopback()
 	isLoopbackBlocked := time.Since(awaitedSince) > loopbackEchoMax
+
 	err := l.beacon.Multicast(build)
 	if isLoopbackBlocked {
 		err = errors.Join(err, l.beacon.BroadcastOnLoopback(build))
@@ -190,6 +204,7 @@ func (l *Network) sendPresenceToAll(p presence) {
 	if err != nil {
 		l.config.Log.Debug("multicast", "type", p.Type, "err", err)
 	}
+
 	l.mu.Lock()
 	deaf := l.table.addrsNeedingUnicast(time.Now())
 	l.mu.Unlock()
@@ -211,11 +226,15 @@ func (l *Network) sendPresence(p presence, to netip.AddrPort, link lan.Link) {
 // fillAndSignPresence fills in the fields that all datagrams have, with the addresses that are valid on the given
 // network interface. It returns the signed datagram, or nil if that fails.
 func (l *Network) fillAndSignPresence(p presence, link lan.Link, max int) []byte {
-	p.Boot, p.N, p.Time, p.Rev = l.boot, l.count.Add(1), time.Now(), l.rev.Load()
+	p.Boot = l.boot
+	p.N = l.count.Add(1)
+	p.Time = time.Now()
+	p.Rev = l.rev.Load()
 	if l.isAnnouncing() {
 		p.Alias = *l.alias.Load()
 		p.Addrs = l.dialableAddrsOnLink(link)
 	}
+
 	data, err := p.signDroppingExcessAddrs(l.config.Key, max-l.config.NetworkKey.Overhead())
 	if err != nil {
 		l.config.Log.Warn("sign a datagram", "err", err)
@@ -224,18 +243,21 @@ func (l *Network) fillAndSignPresence(p presence, link lan.Link, max int) []byte
 	return l.config.NetworkKey.Seal(data)
 }
 
+// processReceivedDatagram verifies a datagram, applies it to the table of neighbors, and answers it if necessary.
 func (l *Network) processReceivedDatagram(d lan.Datagram) {
 	now := time.Now()
 	if d.Own {
 		l.echoes.recordOwnMulticast(d)
 		return
 	}
+
 	l.mu.Lock()
 	known := l.table.byIP[d.From.Addr()] > 0
 	l.mu.Unlock()
 	if !l.limits.admitDatagram(d.From.Addr(), known, now) {
 		return
 	}
+
 	data, ok := l.config.NetworkKey.Open(d.Data)
 	if !ok {
 		l.overhear(d, now)
@@ -249,14 +271,25 @@ func (l *Network) processReceivedDatagram(d lan.Datagram) {
 		l.warnIfDuplicateIdentity(p, d.From.Addr(), now)
 		return
 	}
-	h := message{sender: sender, presence: p, from: d.From, link: d.Link.Name, group: d.Group, addrs: addrsOnArrivalLink(p, d),
-		proven: l.isFreshEcho(p.Echo, sender, now), answers: l.isFreshEcho(p.Echo, "", now)}
+
+	h := message{
+		sender:   sender,
+		presence: p,
+		from:     d.From,
+		link:     d.Link.Name,
+		group:    d.Group,
+		addrs:    addrsOnArrivalLink(p, d),
+		proven:   l.isFreshEcho(p.Echo, sender, now),
+		answers:  l.isFreshEcho(p.Echo, "", now),
+	}
+
 	l.mu.Lock()
 	what := l.table.applyMessage(h, now)
 	if what >= effectChanged {
 		l.change.Ring()
 	}
 	l.mu.Unlock()
+
 	if d.Group && len(h.addrs) > 0 {
 		l.echoes.recordOtherMulticast(d.Link.Name, now)
 	}
@@ -264,6 +297,7 @@ func (l *Network) processReceivedDatagram(d lan.Datagram) {
 	if what == effectNone || what == effectLeft {
 		return
 	}
+
 	if p.Type == presenceHave && (h.proven || h.answers) {
 		l.deliverAnswer(h, now)
 	}
@@ -284,31 +318,29 @@ func (l *Network) logNeighborChange(what effect, h message) {
 // The reply to an unverified sender also asks for an echo.
 func (l *Network) answerDatagram(what effect, h message, d lan.Datagram, now time.Time) {
 	unknown := what == effectUnverified
-	reply := presence{Type: presenceHere, Echo: computeNonceEcho(h.Ask, h.sender)}
-	switch {
-	case h.Type == presenceHave || h.Type == presenceBye:
-		isNewProvider := h.Type == presenceHave && unknown && h.answers // verifying it gives the download its name
-		if d.Group || h.Ask == "" && !isNewProvider {
-			return
-		}
-	case h.Type == presenceWant:
-		reply.Type = presenceHave
-	case d.Group && !unknown && len(h.Addrs) > 0:
-		return // both peers are already neighbors, so no answer is needed
-	case !d.Group && h.Ask == "" && !(unknown && h.answers):
-		return // the datagram asks for nothing, and its sender need not be verified
+	if !needsAnswer(h, unknown) {
+		return
 	}
+
+	reply := presence{Type: presenceHere, Echo: computeNonceEcho(h.Ask, h.sender)}
+	if h.Type == presenceWant {
+		reply.Type = presenceHave
+	}
+
 	if !l.isAnnouncing() && reply.Type != presenceHave && len(h.Addrs) == 0 {
 		return // neither this peer nor the sender can become a neighbor
 	}
 	if unknown && !l.allowUnverifiedAnswer(h, now) {
 		return
 	}
+
 	if h.Type == presenceWant {
-		if reply.Want = l.providedKeyPrefixes(h); len(reply.Want) == 0 {
+		reply.Want = l.providedKeyPrefixes(h)
+		if len(reply.Want) == 0 {
 			return
 		}
 	}
+
 	max := lan.DatagramMax
 	if unknown {
 		max = min(max, answerGrowth*len(d.Data))
@@ -316,12 +348,32 @@ func (l *Network) answerDatagram(what effect, h message, d lan.Datagram, now tim
 			reply.Ask = l.currentNonce(h.sender, now)
 		}
 	}
+
 	data := l.fillAndSignPresence(reply, d.Link, max)
 	if data == nil {
 		return
 	}
 	if err := l.beacon.Answer(d, data); err != nil {
 		l.config.Log.Debug("answer on the local network", "type", reply.Type, "to", d.From, "err", err)
+	}
+}
+
+// needsAnswer reports whether a message calls for a reply. unknown is true if its sender is not verified yet.
+func needsAnswer(h message, unknown bool) bool {
+	asksForEcho := h.Ask != ""
+	isUnverifiedAnswer := unknown && h.answers
+
+	switch {
+	case h.Type == presenceWant:
+		return true
+	case h.Type == presenceHave || h.Type == presenceBye:
+		isNewProvider := h.Type == presenceHave && isUnverifiedAnswer // verifying it gives the download its name
+		return !h.group && (asksForEcho || isNewProvider)
+	case h.group:
+		areNeighborsAlready := !unknown && len(h.Addrs) > 0
+		return !areNeighborsAlready
+	default:
+		return asksForEcho || isUnverifiedAnswer // such a sender must be verified
 	}
 }
 
@@ -334,12 +386,14 @@ func (l *Network) allowUnverifiedAnswer(h message, now time.Time) bool {
 	if h.Type == presenceWant || !h.group {
 		return true // answerAgain only limits answers to multicast announcements
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	who := peerRun{h.sender, h.Boot, h.from.Addr()}
 	if now.Sub(l.answered[who]) < answerAgain {
 		return false
 	}
+
 	if len(l.answered) >= neighborsMax {
 		clear(l.answered)
 	}
@@ -354,6 +408,7 @@ func (l *Network) expireNeighbors(now time.Time) {
 		l.change.Ring()
 	}
 	l.mu.Unlock()
+
 	for _, p := range gone {
 		l.config.Log.Info("neighbor left", "peer", p)
 	}
@@ -400,6 +455,7 @@ func (e *echoTracker) recordOwnMulticast(d lan.Datagram) {
 	if !d.Group {
 		return
 	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.heard == nil {
@@ -454,8 +510,17 @@ func (l *Network) Status() LANStatus {
 			if i < 0 {
 				continue
 			}
-			s.Links = append(s.Links, LANLink{Name: link.Name, V6: v6, Loopback: link.Loopback, NoCarrier: link.NoCarrier, Addr: link.Prefixes[i],
-				Joined: link.Joined(v6), Sent: l.beacon.SendError(link, v6), Echo: l.echoes.lastOwnMulticast(link.Name, v6)})
+
+			s.Links = append(s.Links, LANLink{
+				Name:      link.Name,
+				V6:        v6,
+				Loopback:  link.Loopback,
+				NoCarrier: link.NoCarrier,
+				Addr:      link.Prefixes[i],
+				Joined:    link.Joined(v6),
+				Sent:      l.beacon.SendError(link, v6),
+				Echo:      l.echoes.lastOwnMulticast(link.Name, v6),
+			})
 		}
 	}
 	return s

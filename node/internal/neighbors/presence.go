@@ -80,14 +80,24 @@ var errBadPresence = errors.New("bad presence")
 // signDroppingExcessAddrs encodes and signs p. If the datagram is longer than max bytes, signDroppingExcessAddrs
 // removes addresses from the end of the list.
 func (p presence) signDroppingExcessAddrs(key crypto.PrivKey, max int) ([]byte, error) {
-	j := presenceJSON{V: presenceVersion, Type: string(p.Type), Boot: p.Boot, N: p.N,
-		Time: p.Time.UTC().Format(time.RFC3339), Alias: p.Alias, Rev: p.Rev, Ask: p.Ask, Echo: p.Echo}
+	j := presenceJSON{
+		V:     presenceVersion,
+		Type:  string(p.Type),
+		Boot:  p.Boot,
+		N:     p.N,
+		Time:  p.Time.UTC().Format(time.RFC3339),
+		Alias: p.Alias,
+		Rev:   p.Rev,
+		Ask:   p.Ask,
+		Echo:  p.Echo,
+	}
 	for _, w := range p.Want {
 		j.Want = append(j.Want, hex.EncodeToString(w[:]))
 	}
 	for _, a := range p.Addrs[:min(len(p.Addrs), presenceAddrsMax)] {
 		j.Addrs = append(j.Addrs, a.String())
 	}
+
 	for {
 		content, err := json.Marshal(j)
 		if err != nil {
@@ -97,6 +107,7 @@ func (p presence) signDroppingExcessAddrs(key crypto.PrivKey, max int) ([]byte, 
 		if err != nil {
 			return nil, err
 		}
+
 		data := e.Encode()
 		if len(data) <= max || len(j.Addrs) == 0 {
 			return data, nil
@@ -114,6 +125,7 @@ func verifyAndDecodePresence(data []byte) (sender peer.ID, p presence, err error
 	if err != nil {
 		return "", p, err
 	}
+
 	p, err = decodePresence(content)
 	return e.Sender, p, err
 }
@@ -134,16 +146,19 @@ func decodePresence(content []byte) (presence, error) {
 	if err := strictjson.Decode(content, &j); err != nil {
 		return presence{}, err
 	}
+
 	p := presence{Type: presenceType(j.Type), Boot: j.Boot, N: j.N, Alias: j.Alias, Rev: j.Rev, Ask: j.Ask, Echo: j.Echo}
 	if err := j.validate(); err != nil {
 		return p, fmt.Errorf("%w: %w", errBadPresence, err)
 	}
+
 	if j.Time != "" {
 		var err error
 		if p.Time, err = time.Parse(time.RFC3339, j.Time); err != nil {
 			return p, fmt.Errorf("%w: time %.40q", errBadPresence, j.Time)
 		}
 	}
+
 	for _, s := range j.Addrs {
 		if len(s) > presenceAddrMax {
 			return p, fmt.Errorf("%w: an address of %d characters", errBadPresence, len(s))
@@ -152,6 +167,7 @@ func decodePresence(content []byte) (presence, error) {
 			p.Addrs = append(p.Addrs, a)
 		}
 	}
+
 	for _, s := range j.Want {
 		raw, err := hex.DecodeString(s)
 		if err != nil || len(raw) != len(keyPrefix{}) {
@@ -168,6 +184,7 @@ func (j *presenceJSON) validate() error {
 	default:
 		return fmt.Errorf("type %.40q", j.Type)
 	}
+
 	switch {
 	case j.V != presenceVersion:
 		return fmt.Errorf("version %d, not %d", j.V, presenceVersion)
@@ -200,7 +217,8 @@ func CutAlias(s string) string {
 func (l *Network) listensOn(a netip.Addr) bool {
 	return slices.ContainsFunc(l.config.Listens(), func(m ma.Multiaddr) bool {
 		on, ok := netaddr.IPOf(m)
-		return ok && on.Is4() == a.Is4() && (on == a.WithZone("") || on.IsUnspecified())
+		isSameFamily := ok && on.Is4() == a.Is4()
+		return isSameFamily && (on == a.WithZone("") || on.IsUnspecified())
 	})
 }
 
@@ -212,17 +230,22 @@ func (l *Network) dialableAddrsOnLink(link lan.Link) []ma.Multiaddr {
 		if !ok {
 			continue
 		}
+
 		for _, p := range link.Prefixes {
 			ip := p.Addr()
-			if ip.Is4() != on.Is4() || !on.IsUnspecified() && on != ip || ip.Is6() && ip.IsLinkLocalUnicast() {
-				continue // this peer does not listen on ip, or libp2p does not dial ip because it is link-local
+			listensOnIP := ip.Is4() == on.Is4() && (on.IsUnspecified() || on == ip)
+			if listensOnIP && !isLinkLocal6(ip) {
+				addrs = append(addrs, netaddr.WithIP(m, ip))
 			}
-			addrs = append(addrs, netaddr.WithIP(m, ip))
 		}
 	}
+
 	slices.SortStableFunc(addrs, func(a, b ma.Multiaddr) int { return netaddr.DialClass(a) - netaddr.DialClass(b) })
 	return addrs
 }
+
+// isLinkLocal6 reports whether ip is in fe80::/10. libp2p does not dial such addresses.
+func isLinkLocal6(ip netip.Addr) bool { return ip.Is6() && ip.IsLinkLocalUnicast() }
 
 // addrsOnArrivalLink returns the addresses in a datagram that are in the network from which the datagram came. An
 // unspecified address is replaced by the datagram's source.
@@ -234,10 +257,12 @@ func addrsOnArrivalLink(p presence, d lan.Datagram) []ma.Multiaddr {
 		if !ok || netaddr.DialClass(m) == netaddr.ClassOther || netaddr.Relayed(m) {
 			continue
 		}
+
 		if ip.IsUnspecified() && ip.Is4() == source.Is4() {
-			m, ip = netaddr.WithIP(m, source), source
+			m = netaddr.WithIP(m, source)
+			ip = source
 		}
-		if ip.IsLinkLocalUnicast() && ip.Is6() || !d.Link.OnLink(ip) {
+		if isLinkLocal6(ip) || !d.Link.OnLink(ip) {
 			continue
 		}
 		addrs = append(addrs, m)
@@ -272,9 +297,11 @@ func (l *Network) isFreshEcho(echo string, asked peer.ID, now time.Time) bool {
 	if echo == "" {
 		return false
 	}
+
 	bucket := l.noncePeriodIndex(now)
 	return slices.ContainsFunc([]int64{bucket, bucket - 1}, func(b int64) bool {
-		return hmac.Equal([]byte(echo), []byte(computeNonceEcho(l.deriveNonce(asked, b), l.self)))
+		expected := computeNonceEcho(l.deriveNonce(asked, b), l.self)
+		return hmac.Equal([]byte(echo), []byte(expected))
 	})
 }
 
@@ -314,10 +341,14 @@ func (t *twinDetector) detectDuplicateIdentity(p presence, from netip.Addr, star
 	if p.Time.Before(start.Truncate(time.Second)) {
 		return false // the datagram was sent before this process started
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	if p.Boot != t.boot {
-		t.boot, t.count, t.first = p.Boot, p.N, now
+		t.boot = p.Boot
+		t.count = p.N
+		t.first = now
 		return false
 	}
 	if p.Type == presenceBye {
@@ -327,20 +358,25 @@ func (t *twinDetector) detectDuplicateIdentity(p presence, from netip.Addr, star
 	if p.N <= t.count || now.Sub(t.first) < twinAfter {
 		return false
 	}
+
 	newlyDetected = now.Sub(t.found.Seen) > twinLasts
-	t.count, t.found = p.N, Twin{From: from, Alias: p.Alias, Seen: now}
+	t.count = p.N
+	t.found = Twin{From: from, Alias: p.Alias, Seen: now}
 	return newlyDetected
 }
 
 // warnIfDuplicateIdentity processes a datagram that is signed with this peer's key. If the datagram reveals a
 // new Twin, it logs a warning and sends a hello.
 func (l *Network) warnIfDuplicateIdentity(p presence, from netip.Addr, now time.Time) {
-	if !l.twins.detectDuplicateIdentity(p, from, l.start, l.boot, l.count.Load(), now) {
+	isNewTwin := l.twins.detectDuplicateIdentity(p, from, l.start, l.boot, l.count.Load(), now)
+	if !isNewTwin {
 		return
 	}
+
 	l.config.Log.Warn("another machine runs with the same identity: others find only one of the two. Its data directory is a copy, and needs an identity of its own",
 		"from", from, "alias", p.Alias)
 	l.scheduleAnnouncement(presenceHello) // the other machine then also detects the problem
+
 	l.mu.Lock()
 	l.change.Ring()
 	l.mu.Unlock()

@@ -32,6 +32,7 @@ func (l *Network) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.
 		if l == nil || len(w.prefixes) == 0 {
 			return
 		}
+
 		l.mu.Lock()
 		l.wants[w] = struct{}{}
 		asked := l.snapshotNeighborRevisions()
@@ -41,10 +42,12 @@ func (l *Network) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.
 			delete(l.wants, w)
 			l.mu.Unlock()
 		}()
+
 		seen := map[peer.ID]bool{}
 		times := 0
 		next := time.NewTimer(0)
 		defer next.Stop()
+
 		for {
 			change := l.NextChange()
 			select {
@@ -60,7 +63,8 @@ func (l *Network) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.
 				}
 			case <-next.C:
 				l.sendPresenceToAll(presence{Type: presenceWant, Want: w.prefixes, Ask: l.currentNonce("", time.Now())})
-				if times++; times < len(wantAt) {
+				times++
+				if times < len(wantAt) {
 					next.Reset(wantAt[times] - wantAt[times-1])
 				}
 				if times == 2 && len(seen) == 0 {
@@ -106,6 +110,7 @@ func (l *Network) snapshotNeighborRevisions() map[peer.ID]neighborRev {
 func (l *Network) askChangedNeighbors(w *wantCall, asked map[peer.ID]neighborRev) map[peer.ID]neighborRev {
 	var to []netip.AddrPort
 	now := time.Now()
+
 	l.mu.Lock()
 	revs := l.snapshotNeighborRevisions()
 	for id, r := range revs {
@@ -120,8 +125,10 @@ func (l *Network) askChangedNeighbors(w *wantCall, asked map[peer.ID]neighborRev
 		to = append(to, from)
 	}
 	l.mu.Unlock()
+
 	for _, a := range to {
-		l.sendPresence(presence{Type: presenceWant, Want: w.prefixes, Ask: l.currentNonce("", time.Now())}, a, l.beacon.LinkTo(a.Addr()))
+		question := presence{Type: presenceWant, Want: w.prefixes, Ask: l.currentNonce("", time.Now())}
+		l.sendPresence(question, a, l.beacon.LinkTo(a.Addr()))
 	}
 	return revs
 }
@@ -131,13 +138,20 @@ func (l *Network) deliverAnswer(h message, now time.Time) {
 	if len(h.addrs) == 0 {
 		return
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	k := l.table.byID[h.sender]
 	for w := range l.wants {
 		asked := slices.ContainsFunc(h.Want, func(p keyPrefix) bool { return slices.Contains(w.prefixes, p) })
+		if !asked {
+			continue
+		}
+
 		// A full channel drops the answer, because the caller of Want has enough unread ones.
-		if asked && chans.TrySend(w.found, peer.AddrInfo{ID: h.sender, Addrs: h.addrs}) && k != nil {
+		isDelivered := chans.TrySend(w.found, peer.AddrInfo{ID: h.sender, Addrs: h.addrs})
+		if isDelivered && k != nil {
 			k.useful = now
 		}
 	}
