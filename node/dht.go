@@ -34,7 +34,12 @@ const (
 
 // createDHTs creates this peer's membership in the two DHTs. The peer enters them when Run starts.
 func (n *Node) createDHTs(ctx context.Context) (err error) {
-	role := map[Role]kademlia.Role{RolePeer: kademlia.Peer, RoleVisitor: kademlia.Visitor, RoleHelper: kademlia.Server}[n.cfg.Role]
+	role := map[Role]kademlia.Role{
+		RolePeer:    kademlia.Peer,
+		RoleVisitor: kademlia.Visitor,
+		RoleHelper:  kademlia.Server,
+	}[n.cfg.Role]
+
 	// Return no bootstrap peers before the listeners are open. A dial before that would not use the listening
 	// port, and other peers would learn a wrong address of this peer.
 	entries := func() []peer.AddrInfo {
@@ -43,8 +48,19 @@ func (n *Node) createDHTs(ctx context.Context) (err error) {
 		}
 		return n.bootstrapper.knownPeers()
 	}
-	n.dht, err = kademlia.New(ctx, kademlia.Config{Host: n.host, Role: role, Dir: n.home.Dir(), ClosedNetwork: n.Network(), Values: n.cfg.Values,
-		Entries: entries, IsEntry: n.bootstrapper.isBootstrapPeer, Entered: n.signalJoined, IsSimulated: n.cfg.Machine != nil, Log: n.log})
+
+	n.dht, err = kademlia.New(ctx, kademlia.Config{
+		Host:          n.host,
+		Role:          role,
+		Dir:           n.home.Dir(),
+		ClosedNetwork: n.Network(),
+		Values:        n.cfg.Values,
+		Entries:       entries,
+		IsEntry:       n.bootstrapper.isBootstrapPeer,
+		Entered:       n.signalJoined,
+		IsSimulated:   n.cfg.Machine != nil,
+		Log:           n.log,
+	})
 	n.bootstrapper.dht = n.dht
 	return err
 }
@@ -76,15 +92,18 @@ func (n *Node) BootstrapPeers() int { return len(n.cfg.Bootstrap) }
 func (n *Node) WaitDHT(ctx context.Context) bool {
 	ctx, cancel := n.life.Within(ctx)
 	defer cancel()
+
 	client := n.ipfs.Load()
 	if client == nil {
 		return n.bootstrapper.waitDHT(ctx)
 	}
+
 	own := make(chan bool, 1)
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
 	defer cancel()
 	waiting.Go(func() { own <- n.bootstrapper.waitDHT(ctx) })
+
 	select {
 	case <-client.Entered():
 		return true
@@ -162,9 +181,12 @@ func (n *Node) FindProviders(ctx context.Context, key mh.Multihash) iter.Seq[pee
 	return func(yield func(peer.AddrInfo) bool) {
 		located := map[peer.ID]bool{} // for each peer that was found, whether it has an address
 		for p := range runSearches(n, ctx, n.dht.Providers(key), n.ipfs.Load().Providers(key)) {
-			if known, seen := located[p.ID]; known || seen && len(p.Addrs) == 0 {
+			wasLocated, seen := located[p.ID]
+			isNews := !seen || (!wasLocated && len(p.Addrs) > 0)
+			if !isNews {
 				continue
 			}
+
 			located[p.ID] = len(p.Addrs) > 0
 			if !yield(p) {
 				return

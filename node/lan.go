@@ -87,15 +87,24 @@ func (n *Node) openLAN() *neighbors.Network {
 	if n.cfg.NoMulticast || n.cfg.Offline || n.cfg.Host != nil {
 		return nil
 	}
+
 	l, err := neighbors.Open(neighbors.Config{
-		Port: n.cfg.LANPort, Key: n.key, NetworkKey: n.cfg.NetworkKey, Alias: n.Alias(), Visitor: n.cfg.Role == RoleVisitor,
-		Listens: n.host.Network().ListenAddresses, Match: n.match, Machine: n.cfg.Machine, Log: n.log,
+		Port:       n.cfg.LANPort,
+		Key:        n.key,
+		NetworkKey: n.cfg.NetworkKey,
+		Alias:      n.Alias(),
+		Visitor:    n.cfg.Role == RoleVisitor,
+		Listens:    n.host.Network().ListenAddresses,
+		Match:      n.match,
+		Machine:    n.cfg.Machine,
+		Log:        n.log,
 	})
 	if err != nil {
 		n.log.Warn("no local network", "err", err)
 		n.lanErr.Store(&err)
 		return nil
 	}
+
 	n.lan.Store(l)
 	return l
 }
@@ -159,7 +168,9 @@ func (n *Node) HandleWant(fn func(asker peer.ID, prefix []byte) bool) {
 //
 // The answers are hints, because any peer can claim to have anything.
 func (n *Node) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.AddrInfo] {
-	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[peer.AddrInfo] { return n.lan.Load().Want(ctx, keys...) })
+	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[peer.AddrInfo] {
+		return n.lan.Load().Want(ctx, keys...)
+	})
 }
 
 // Twin returns another machine on the local network with this peer's identity, if any.
@@ -181,9 +192,11 @@ func (n *Node) Probe(ctx context.Context, r netip.Prefix) (err error) {
 		return err
 	}
 	defer end(&err)
+
 	if err := CheckProbe(r); err != nil {
 		return err
 	}
+
 	l := n.lan.Load()
 	if l == nil {
 		return n.LANStatus().Err

@@ -257,17 +257,20 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 			n.Close()
 		}
 	}()
+
 	n.SetAlias(cfg.Alias)
 	n.streams = serving.New(n.log)
 	n.ports.init(func() netip.Addr { return n.punch.IP4() })
 	n.outside.announced = cfg.Announce
-	n.ownAddrs.Machine, n.ownAddrs.Announced = cfg.Machine, cfg.Announce
+	n.ownAddrs.Machine = cfg.Machine
+	n.ownAddrs.Announced = cfg.Announce
 	n.moves.init()
 	n.localNetworks.Machine = cfg.Machine
 
 	if n.InClosedNetwork() && cfg.IPFS {
 		return nil, ErrClosedNetwork
 	}
+
 	if cfg.Dir != "" {
 		if n.home, err = home.Open(cfg.Dir); err != nil {
 			return nil, err
@@ -277,6 +280,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if n.key, err = loadOrCreateKey(cfg.Host, n.home); err != nil {
 		return nil, err
 	}
+
 	n.transports = transports.New(n.key, cfg.Proxy)
 	if n.host, err = n.newHost(); err != nil {
 		return nil, err
@@ -285,10 +289,24 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if n.bulk, err = transports.NewBulk(n.host, n.transports, n.streams, n.log); err != nil {
 		return nil, err
 	}
+
 	n.checker = liveness.New(n.host, !cfg.hasRealSockets(), cfg.Machine, cfg.Proxy, n.bulk.MovesContent, n.log)
-	n.bootstrapper = newBootstrapper(bootstrapperConfig{Host: n.host, Key: n.key, Peers: cfg.Bootstrap, Checker: n.checker, UntilMove: n.moves.contextUntilNextMove,
-		Dir: n.home.Dir(), Proxy: cfg.Proxy, DialPlain: n.cfg.dialPlain, IDChanged: cfg.BootstrapChanged, CompareKeys: n.awaitKeyComparison,
-		Entered: n.signalJoined, Changed: n.NextChange, Log: n.log})
+	n.bootstrapper = newBootstrapper(bootstrapperConfig{
+		Host:        n.host,
+		Key:         n.key,
+		Peers:       cfg.Bootstrap,
+		Checker:     n.checker,
+		UntilMove:   n.moves.contextUntilNextMove,
+		Dir:         n.home.Dir(),
+		Proxy:       cfg.Proxy,
+		DialPlain:   n.cfg.dialPlain,
+		IDChanged:   cfg.BootstrapChanged,
+		CompareKeys: n.awaitKeyComparison,
+		Entered:     n.signalJoined,
+		Changed:     n.NextChange,
+		Log:         n.log,
+	})
+
 	n.punch = punch.New(n.host, n.transports, n.webrtc, n.streams, n.bulk.MovesContent, n.log)
 	if cfg.Host == nil {
 		if err := n.addCircuitTransport(); err != nil {
@@ -304,6 +322,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 			return nil, err
 		}
 	}
+
 	if !cfg.NoDHT && !cfg.Offline {
 		if err = n.createDHTs(ctx); err != nil {
 			return nil, err
@@ -317,6 +336,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 			return nil, err
 		}
 	}
+
 	if len(cfg.Bootstrap) > 0 || n.cfg.usesIPFS() {
 		if err = n.startAutoRelay(); err != nil {
 			return nil, err
@@ -335,9 +355,11 @@ func loadOrCreateKey(h host.Host, in *home.Home) (crypto.PrivKey, error) {
 		}
 		return key, nil
 	}
+
 	if in != nil {
 		return home.LoadIdentity(in.Dir())
 	}
+
 	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
 	return key, err
 }
@@ -348,6 +370,7 @@ func (n *Node) Listen() error {
 	if err := n.life.Err(); err != nil {
 		return err
 	}
+
 	n.opening.Do(func() {
 		if !n.cfg.Offline && n.cfg.Host == nil {
 			n.openErr = errors.Join(n.listenOnMachine(), n.setInitialReachability())
@@ -367,10 +390,12 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	}
 	defer end(&err)
 	defer n.opened.Do(func() { close(n.listening) })
+
 	if err := n.Listen(); err != nil {
 		return err
 	}
 	n.bulk.Listen()
+
 	closeUnidentified, err := n.checker.WatchUnidentified()
 	if err != nil {
 		return err
@@ -379,9 +404,11 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+
 	l := n.openLAN()
 	n.listenedAt = time.Now()
 	n.opened.Do(func() { close(n.listening) })
+
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return closeUnidentified(ctx) })
 	g.Go(func() error { return recordCallers(ctx) })
@@ -389,6 +416,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	if l != nil {
 		g.Go(func() error { return l.Run(ctx) })
 	}
+
 	if n.cfg.canMapPorts() {
 		g.Go(func() error {
 			if !n.AsksRouter() && chans.Await(ctx, n.joinedIPFS) != nil {
@@ -397,6 +425,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 			return n.ports.run(ctx, n)
 		})
 	}
+
 	if n.dht != nil {
 		g.Go(func() error { return n.dht.Run(ctx) })
 		g.Go(func() error { return n.runMainline(ctx) })
@@ -407,6 +436,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		}
 		return n.ipfs.Load().Run(ctx)
 	})
+
 	if !n.cfg.Offline {
 		n.bootstrapper.keepBootstrapPeersConnected(ctx, g)
 		g.Go(func() error { return n.announceAddrChanges(ctx) })
@@ -418,11 +448,13 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		g.Go(func() error { return n.recoverFromNetworkChanges(ctx) })
 		g.Go(func() error { return n.checker.WatchTwins(ctx) })
 	}
+
 	g.Go(func() error {
 		<-ctx.Done()
 		n.streams.Drain()
 		return nil
 	})
+
 	err = g.Wait()
 	if errors.Is(err, context.Canceled) {
 		return nil
@@ -446,6 +478,7 @@ func (n *Node) announceAddrChanges(ctx context.Context) error {
 		return fmt.Errorf("watch own addresses: %w", err)
 	}
 	defer sub.Close()
+
 	settle := time.NewTimer(addrSettle)
 	settle.Stop()
 	public := hasPublicAddr(n.host)
@@ -454,12 +487,14 @@ func (n *Node) announceAddrChanges(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case e := <-sub.Out():
-			if met, isOtherPeer := e.(event.EvtPeerIdentificationCompleted); !isOtherPeer || n.isNearRelay(met.Peer) {
+			met, isOtherPeer := e.(event.EvtPeerIdentificationCompleted)
+			if !isOtherPeer || n.isNearRelay(met.Peer) {
 				settle.Reset(addrSettle)
 			}
 		case <-settle.C:
 			had := public
-			if public = hasPublicAddr(n.host); public != had {
+			public = hasPublicAddr(n.host)
+			if public != had {
 				n.updateReachabilityAndAddrs() // the router may have started or stopped forwarding a port
 			}
 			n.signalAddrsChanged()
@@ -492,6 +527,7 @@ func (n *Node) Close() error {
 		if n.relay != nil {
 			n.relay.Close()
 		}
+
 		var errs []error
 		if n.autoRelay != nil {
 			errs = append(errs, n.autoRelay.Close())
@@ -502,6 +538,7 @@ func (n *Node) Close() error {
 		if n.dht != nil {
 			errs = append(errs, n.dht.Close())
 		}
+
 		if n.host != nil {
 			errs = append(errs, n.host.Close())
 		}

@@ -62,22 +62,28 @@ func (n *Node) Open(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOpt
 		return nil, err
 	}
 	defer end(&err)
+
 	if err := n.checkProtocolAllowed(p, proto); err != nil {
 		return nil, err
 	}
+
 	if o.Redial {
 		ctx = network.WithForceDirectDial(ctx, "redial")
 	}
 	if o.Relay {
 		return n.markConnUsed(n.host.NewStream(network.WithAllowLimitedConn(ctx, "metadata"), p, proto))
 	}
+
 	if n.host.Network().Connectedness(p) == network.Limited {
-		if err := n.punch.AwaitDirect(ctx, p); errors.Is(err, ErrRelayOnly) {
+		err := n.punch.AwaitDirect(ctx, p)
+		if errors.Is(err, ErrRelayOnly) {
 			return nil, fmt.Errorf("no connection between the two networks: %w", err)
-		} else if err != nil {
+		}
+		if err != nil {
 			return nil, Errorf("open %s to %s: %w", proto, p, err)
 		}
 	}
+
 	return n.markConnUsed(n.host.NewStream(ctx, p, proto))
 }
 
@@ -98,17 +104,20 @@ func (n *Node) DialStream(ctx context.Context, p peer.AddrInfo, proto protocol.I
 		return nil, err
 	}
 	defer end(&err)
+
 	if p, err = n.Learn(ctx, p); err != nil {
 		return nil, err
 	}
 	if err := n.connectPeer(ctx, p, n.dht != nil, n.connectWithoutIdentify); err != nil {
 		return nil, err
 	}
+
 	ctx = network.WithNoDial(network.WithAllowLimitedConn(ctx, "metadata"), "connected")
 	s, err := n.markConnUsed(n.host.Network().NewStream(ctx, p.ID))
 	if err != nil {
 		return nil, err
 	}
+
 	if err := s.SetProtocol(proto); err != nil {
 		s.Reset()
 		return nil, err
@@ -211,7 +220,10 @@ func (n *Node) EndSilent(ctx context.Context, to peer.AddrInfo) { n.checker.EndS
 
 // mustKeepIdleConn reports whether an idle connection to p must stay open.
 func (n *Node) mustKeepIdleConn(p peer.ID) bool {
-	return n.dht.Knows(p) || n.bootstrapper.isBootstrapPeer(p) || n.lan.Load().Has(p) || !n.meetings.knownSince(p).IsZero()
+	return n.dht.Knows(p) ||
+		n.bootstrapper.isBootstrapPeer(p) ||
+		n.lan.Load().Has(p) ||
+		!n.meetings.knownSince(p).IsZero()
 }
 
 // ErrClosed is returned by methods of a Node, Library or Coord after Close, or when Close interrupts them. It
