@@ -40,100 +40,189 @@ type ReceiveRequest struct {
 	AskRequest
 }
 
-// receiveFiles answers POST /receive. It finds the sender by the code, reports the offer, and downloads it.
+// receiveFiles answers POST /receive. It checks the request, begins the answer, and chooses among the four ways to receive.
 func (s *Server) receiveFiles(ctx context.Context, g *errgroup.Group, r *http.Request, req ReceiveRequest, out *api.Stream) (api.Event, error) {
 	code, options, err := s.parseReceive(req)
-	if err == nil {
-		err = s.cfg.Folder.Make(req.Dir)
-	}
-	if err == nil && req.Detached {
-		_, err = os.Stat(req.Dir) // refuse a missing directory now, because every attempt in the background would fail
-	}
 	if err != nil {
 		return nil, err
 	}
-	if req.Ask {
-		api.DescribeTask(r.Context(), "waiting for files", false)
-	} else {
-		api.DescribeTask(r.Context(), "downloading by a code", !req.Stream)
+	if err := s.prepareReceiveDir(req); err != nil {
+		return nil, err
 	}
-	contentType := api.ContentTypeLines
-	if req.Stream {
-		contentType = api.ContentTypeFrames
-	}
-	out.Begin(contentType)
-	options.Progress, options.Missed = out.Progress, offers.WarnOfMisses(func(w *api.Warning) { out.Send(w) })
-	if req.Ask {
+
+	beginReceiveAnswer(r, req, out)
+	options.Progress = out.Progress
+	options.Missed = offers.WarnOfMisses(func(w *api.Warning) { out.Send(w) })
+
+	if req.Ask { // may outlast the HTTP request, so it applies the timeout itself
 		return s.requestAndReceiveFiles(ctx, g, r, req, out)
 	}
+
 	ctx, cancel := api.WithTimeout(r.Context(), req.Timeout)
 	defer cancel()
-	begun := time.Now()
-	var offer share.Offer
-	if req.Offer == "" {
-		offer, err = s.cfg.Offers.Find(ctx, code, options, out.Note)
-		if errors.Is(err, share.ErrNotFound) && strings.Contains(req.Code, "p2pshare --") {
-			err = fault.Of(err).AddHint("the flags in the pasted line were not used: run that line as a command, or put them into the settings")
-		}
-	} else if _, active := s.activeOffers.LoadOrStore(req.Offer, true); active {
-		err = fault.Errorf(fault.Refused, "this offer is being got already").WithKey("error.running", nil).WithHint("p2pshare transfers shows how far it is")
-	} else {
-		defer s.activeOffers.Delete(req.Offer)
-		offer, err = s.cfg.Offers.Accept(offers.InboxRequest{ID: req.Offer, Dir: req.Dir, Always: req.Always})
-		defer s.cfg.Library.ReleaseOffer(req.Offer) // if the download fails, the user must accept the offer again; it does not continue in the background
+
+	switch {
+	case req.Offer != "":
+		return s.receiveFromInbox(ctx, req, out)
+	case req.Detached:
+		return s.receiveInBackground(ctx, req, code, options, out)
+	default:
+		return s.receiveByCode(ctx, req, code, options, out)
 	}
-	if err == nil && req.Detached {
-		offer, err = s.cfg.Library.KeepOffer(offer, req.Dir)
-	}
-	if err != nil || req.Detached {
-		return &offers.Offered{Offer: offer}, err
-	}
-	out.Send(&offers.Offered{Offer: offer})
-	tally, err := s.downloadOfferForClient(ctx, out, req, offer)
-	if err != nil {
-		switch {
-		case req.Code == "":
-		case errors.Is(err, share.ErrSenderStopped):
-			err = fault.Of(err).WithHint("ask for a new code")
-		case errors.Is(err, share.ErrNotFound):
-			err = fault.Of(err).WithHint("the files were moved or deleted there: ask the sender to send them again")
-		case errors.Is(err, node.ErrRelayOnly): // the hint of this error names the ways out
-		case errors.Is(err, share.ErrUnreachable):
-			err = fault.Of(err).WithHint("run the same command again later, or ask for a new code")
-		}
-		return nil, err
-	}
-	return &api.Received{Path: cmp.Or(req.Target, req.Dir, "-"), Size: offer.Size, From: offer.From.String(),
-		Alias: offer.Alias, Items: offer.Count, Tally: tally, Seconds: api.Seconds(time.Since(begun))}, nil
 }
 
 func (s *Server) parseReceive(req ReceiveRequest) (code share.Code, o share.ReceiveOptions, err error) {
-	if err := req.AskRequest.checkFields(req); err != nil {
+	if err := req.checkCombination(); err != nil {
 		return code, o, err
-	}
-	switch {
-	case req.Ask && !req.Stream:
-	case (req.Code == "") == (req.Offer == ""):
-		return code, o, fault.Errorf(fault.Usage, "either a code or an offer is needed")
-	case req.Detached && (req.Offer != "" || req.Dir == "" || req.Target != "" || req.Force):
-		return code, o, fault.Errorf(fault.Usage, "detached goes with a code and a dir, and nothing that exists is replaced")
-	case req.Stream == (req.Dir != "" || req.Target != ""):
-		return code, o, fault.Errorf(fault.Usage, "it is either saved in a dir or streamed")
 	}
 	for _, path := range []string{req.Dir, req.Target} {
 		if path != "" && !filepath.IsAbs(path) {
 			return code, o, fault.Errorf(fault.Usage, "%s is not absolute", osfile.Quote(path)).OfKind("relative_path")
 		}
 	}
+
 	var link share.CodeLink
 	if req.Code != "" {
 		if link, err = share.ParseCodeLink(req.Code); err != nil {
 			return code, o, err
 		}
 	}
+
 	o.Peers, err = share.ParsePeers(req.Peers)
 	o.Peers = slices.Concat(link.Peers, o.Peers, s.cfg.Peers)
 	return link.Code, o, err
+}
+
+// checkCombination returns an error if the fields of a request contradict each other.
+func (r ReceiveRequest) checkCombination() error {
+	if err := r.AskRequest.checkFields(r); err != nil {
+		return err
+	}
+
+	hasCode := r.Code != ""
+	hasOffer := r.Offer != ""
+	saves := r.Dir != "" || r.Target != ""
+
+	switch {
+	case r.Ask && !r.Stream: // checkFields has checked the rest
+	case hasCode == hasOffer:
+		return fault.Errorf(fault.Usage, "either a code or an offer is needed")
+	case r.Detached && (hasOffer || r.Dir == "" || r.Target != "" || r.Force):
+		return fault.Errorf(fault.Usage, "detached goes with a code and a dir, and nothing that exists is replaced")
+	case r.Stream == saves:
+		return fault.Errorf(fault.Usage, "it is either saved in a dir or streamed")
+	}
+	return nil
+}
+
+func (s *Server) prepareReceiveDir(req ReceiveRequest) error {
+	if err := s.cfg.Folder.Make(req.Dir); err != nil {
+		return err
+	}
+	if !req.Detached {
+		return nil
+	}
+
+	_, err := os.Stat(req.Dir) // refuse a missing directory now, because every attempt in the background would fail
+	return err
+}
+
+func beginReceiveAnswer(r *http.Request, req ReceiveRequest, out *api.Stream) {
+	if req.Ask {
+		api.DescribeTask(r.Context(), "waiting for files", false)
+	} else {
+		api.DescribeTask(r.Context(), "downloading by a code", !req.Stream)
+	}
+
+	contentType := api.ContentTypeLines
+	if req.Stream {
+		contentType = api.ContentTypeFrames
+	}
+	out.Begin(contentType)
+}
+
+// receiveFromInbox accepts an offer that waits in the inbox, and downloads it.
+func (s *Server) receiveFromInbox(ctx context.Context, req ReceiveRequest, out *api.Stream) (api.Event, error) {
+	begun := time.Now()
+
+	if _, active := s.activeOffers.LoadOrStore(req.Offer, true); active {
+		return nil, fault.Errorf(fault.Refused, "this offer is being got already").
+			WithKey("error.running", nil).
+			WithHint("p2pshare transfers shows how far it is")
+	}
+	defer s.activeOffers.Delete(req.Offer)
+
+	offer, err := s.cfg.Offers.Accept(offers.InboxRequest{ID: req.Offer, Dir: req.Dir, Always: req.Always})
+	// If the download fails, the user must accept the offer again. It does not continue in the background.
+	defer s.cfg.Library.ReleaseOffer(req.Offer)
+	if err != nil {
+		return nil, err
+	}
+	out.Send(&offers.Offered{Offer: offer})
+
+	tally, err := s.downloadOfferForClient(ctx, out, req, offer)
+	if err != nil {
+		return nil, err
+	}
+	return describeReceived(req, offer, tally, begun), nil
+}
+
+// receiveInBackground finds the offer of a code, and leaves its download to downloadAcceptedOffers.
+func (s *Server) receiveInBackground(
+	ctx context.Context, req ReceiveRequest, code share.Code, options share.ReceiveOptions, out *api.Stream,
+) (api.Event, error) {
+	offer, err := s.cfg.Offers.Find(ctx, code, options, out.Note)
+	if err != nil {
+		return nil, addPastedFlagsHint(err, req.Code)
+	}
+
+	offer, err = s.cfg.Library.KeepOffer(offer, req.Dir)
+	if err != nil {
+		return nil, err
+	}
+	return &offers.Offered{Offer: offer}, nil
+}
+
+// receiveByCode finds the offer of a code, reports it, and downloads it.
+func (s *Server) receiveByCode(
+	ctx context.Context, req ReceiveRequest, code share.Code, options share.ReceiveOptions, out *api.Stream,
+) (api.Event, error) {
+	begun := time.Now()
+
+	offer, err := s.cfg.Offers.Find(ctx, code, options, out.Note)
+	if err != nil {
+		return nil, addPastedFlagsHint(err, req.Code)
+	}
+	out.Send(&offers.Offered{Offer: offer})
+
+	tally, err := s.downloadOfferForClient(ctx, out, req, offer)
+	if err != nil {
+		return nil, addCodeDownloadHint(err)
+	}
+	return describeReceived(req, offer, tally, begun), nil
+}
+
+// addPastedFlagsHint explains a failed search if the user has pasted a whole command line, with flags, as the code.
+func addPastedFlagsHint(err error, typed string) error {
+	if errors.Is(err, share.ErrNotFound) && strings.Contains(typed, "p2pshare --") {
+		return fault.Of(err).AddHint("the flags in the pasted line were not used: run that line as a command, or put them into the settings")
+	}
+	return err
+}
+
+// addCodeDownloadHint says what the user can do after a download by a code has failed.
+func addCodeDownloadHint(err error) error {
+	switch {
+	case errors.Is(err, share.ErrSenderStopped):
+		return fault.Of(err).WithHint("ask for a new code")
+	case errors.Is(err, share.ErrNotFound):
+		return fault.Of(err).WithHint("the files were moved or deleted there: ask the sender to send them again")
+	case errors.Is(err, node.ErrRelayOnly):
+		return err // the hint of this error names the ways out
+	case errors.Is(err, share.ErrUnreachable):
+		return fault.Of(err).WithHint("run the same command again later, or ask for a new code")
+	}
+	return err
 }
 
 // downloadOfferForClient downloads an offer for a request, and sends an event to out for each item that is complete.
@@ -141,17 +230,40 @@ func (s *Server) downloadOfferForClient(ctx context.Context, out *api.Stream, re
 	if offer.Count > 1 && (req.Stream || req.Target != "") {
 		return share.Tally{}, fault.Errorf(fault.Refused, "%d things can't be saved as one file", offer.Count).WithHint("name an existing folder: -o DIR")
 	}
+
 	t := newOfferDownload(offer, req.Dir)
 	t.req.Stream = req.Stream
 	if err := s.transfers.add(t); err != nil {
 		return share.Tally{}, err
 	}
 	defer s.transfers.dropTransfer(t)
-	options := share.TakeOptions{Target: req.Target, Force: req.Force, Sync: req.Sync, Progress: out.Progress, NoteMessage: out.NoteMessage,
-		Taken: func(g share.Got) { out.Send(api.NewDone(g)) }}
+
+	options := share.TakeOptions{
+		Target:      req.Target,
+		Force:       req.Force,
+		Sync:        req.Sync,
+		Progress:    out.Progress,
+		NoteMessage: out.NoteMessage,
+		Taken:       func(g share.Got) { out.Send(api.NewDone(g)) },
+	}
 	if req.Stream {
 		options.Output = out
 	}
-	_, err := s.transfers.runPausable(ctx, t, func(ctx context.Context) (share.Got, error) { return s.attemptOfferDownload(ctx, t, options) })
+
+	_, err := s.transfers.runPausable(ctx, t, func(ctx context.Context) (share.Got, error) {
+		return s.attemptOfferDownload(ctx, t, options)
+	})
 	return t.tally, err
+}
+
+func describeReceived(req ReceiveRequest, offer share.Offer, tally share.Tally, begun time.Time) *api.Received {
+	return &api.Received{
+		Path:    cmp.Or(req.Target, req.Dir, "-"),
+		Size:    offer.Size,
+		From:    offer.From.String(),
+		Alias:   offer.Alias,
+		Items:   offer.Count,
+		Tally:   tally,
+		Seconds: api.Seconds(time.Since(begun)),
+	}
 }
