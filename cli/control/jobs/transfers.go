@@ -173,8 +173,13 @@ func (s *Server) serveDownloadRequest(
 	if err != nil {
 		return nil, err
 	}
+
 	m, err := s.cfg.Library.Interpret(r.Context(), req.What, share.InterpretOptions{
-		Literal: req.Literal, Inside: req.Path, Peers: options.Peers, Strict: req.Strict, KeepsLink: true,
+		Literal:   req.Literal,
+		Inside:    req.Path,
+		Peers:     options.Peers,
+		Strict:    req.Strict,
+		KeepsLink: true,
 	})
 	if err != nil {
 		return nil, err
@@ -182,12 +187,14 @@ func (s *Server) serveDownloadRequest(
 	if m.What, err = api.SelectByTime(m.What, req.At); err != nil {
 		return nil, err
 	}
+
 	if err := s.cfg.Folder.Make(req.Dir); err != nil {
 		return nil, err
 	}
 	api.DescribeTask(r.Context(), "downloading "+share.Escape(req.What), !req.Stream)
 	options.Path = m.Inside
 	t := &transfer{req: req.withMeaning(m), what: m.What}
+
 	if req.Detached {
 		if err := s.transfers.add(t); err != nil {
 			return nil, err
@@ -196,33 +203,42 @@ func (s *Server) serveDownloadRequest(
 		g.Go(func() error { return s.runDetachedTransfer(ctx, t, options) })
 		return &Accepted{ID: t.id, What: req.What, Note: m.Doubt}, nil
 	}
+
 	contentType := api.ContentTypeLines
 	if req.Stream {
-		contentType, options.Output = api.ContentTypeFrames, out
+		contentType = api.ContentTypeFrames
+		options.Output = out
 	}
 	out.Begin(contentType)
 	if m.Doubt != "" {
 		out.NoteMessage(m.DescribeDoubt().AsMessage())
 	}
-	options.Progress, options.NoteMessage = out.Progress, out.NoteMessage
+
+	options.Progress = out.Progress
+	options.NoteMessage = out.NoteMessage
 	if req.Explain {
 		options.Tried = out.Tried
 	}
+
 	if err := s.transfers.add(t); err != nil {
 		return nil, err
 	}
 	defer s.transfers.dropTransfer(t)
+
 	whole, cancel := api.WithTimeout(r.Context(), req.Timeout)
 	defer cancel()
 	got, err := s.transfers.runPausable(whole, t, func(ctx context.Context) (share.Got, error) {
 		return s.cfg.Library.Get(ctx, t.what, s.transfers.withProgressTracking(t, options))
 	})
-	if s.removePartialIfRequested(t) && errors.Is(err, errCancelled) {
+
+	isRemovalRequested := s.removePartialIfRequested(t)
+	if isRemovalRequested && errors.Is(err, errCancelled) {
 		err = errGivenUp
 	}
 	if err != nil && !errors.Is(err, share.ErrPartial) {
 		return nil, s.cfg.Explain(r.Context(), t.what, err)
 	}
+
 	done := api.NewDone(got)
 	done.OwnShare = got.BytesFetched == 0 && isOwnShare(s.cfg.Library, got)
 	return done, nil
@@ -240,7 +256,9 @@ func (r GetRequest) withMeaning(m share.Meaning) GetRequest {
 	if err == nil && typed.What.String() == m.What.String() && typed.What.ID == m.What.ID {
 		return r
 	}
-	r.What, r.Path = m.What.String(), string(m.Inside)
+
+	r.What = m.What.String()
+	r.Path = string(m.Inside)
 	r.Literal = r.What == string(m.What.Name) && m.What.ID.IsZero()
 	if !m.What.ID.IsZero() {
 		r.What = share.Link{ID: m.What.ID, Name: m.What.Name, Kind: m.What.Kind}.String()
@@ -256,7 +274,8 @@ func (r GetRequest) parse() (share.Meaning, error) {
 func (s *Server) parseGet(req GetRequest) (share.What, share.GetOptions, error) {
 	m, badWhat := req.parse()
 	options, err := s.parseGetOptions(req)
-	options.Path, m.What.At = m.Inside, req.At
+	options.Path = m.Inside
+	m.What.At = req.At
 	return m.What, options, cmp.Or(badWhat, err)
 }
 
@@ -276,10 +295,27 @@ func (s *Server) parseGetOptions(req GetRequest) (o share.GetOptions, err error)
 			return o, fault.Errorf(fault.Usage, "seed_from %s is not an absolute path", osfile.Quote(dir))
 		}
 	}
-	o = share.GetOptions{Dir: req.Dir, Target: req.Target, Force: req.Force, SeedFrom: req.SeedFrom,
-		Include: req.Include, Strict: req.Strict, Any: req.Any, NoServe: req.NoServe, InBackground: req.Unhurried, PassOn: req.PassOn, Sync: req.Sync,
-		AcceptChange: req.AcceptChange, Pick: req.Pick, Command: req.Command, RateMax: req.MaxDown,
-		Mirrors: req.Mirrors, AnyMirrors: req.AnyMirrors}
+
+	o = share.GetOptions{
+		Dir:          req.Dir,
+		Target:       req.Target,
+		Force:        req.Force,
+		SeedFrom:     req.SeedFrom,
+		Include:      req.Include,
+		Strict:       req.Strict,
+		Any:          req.Any,
+		NoServe:      req.NoServe,
+		InBackground: req.Unhurried,
+		PassOn:       req.PassOn,
+		Sync:         req.Sync,
+		AcceptChange: req.AcceptChange,
+		Pick:         req.Pick,
+		Command:      req.Command,
+		RateMax:      req.MaxDown,
+		Mirrors:      req.Mirrors,
+		AnyMirrors:   req.AnyMirrors,
+	}
+
 	if req.From != "" {
 		if o.From, err = s.cfg.Library.ParsePublisher(req.From); err != nil {
 			return o, err
@@ -305,12 +341,14 @@ func (s *Server) runDetachedTransfer(ctx context.Context, t *transfer, o share.G
 		s.removePartialIfRequested(t) // delete the partial file now, because cancelled transfers are not recorded for the next run
 		return nil
 	}
+
 	if err != nil {
 		s.cfg.Log.Warn("background download failed", "what", share.Escape(t.req.What), "err", fault.OneLine(err.Error()))
 		err = s.cfg.Explain(ctx, t.what, err)
 	} else {
 		s.cfg.Log.Info("background download complete", "id", got.ID, "bytes", got.BytesFetched, "took", got.Took)
 	}
+
 	s.removePartialIfRequested(t)
 	s.transfers.recordEnd(t, got, err)
 	s.saveTransferList()
@@ -323,8 +361,17 @@ func (s *Server) listTransfers(*http.Request) ([]*Transfer, error) {
 	lines := s.transfers.describeAll()
 	uploads, err := s.cfg.Library.Uploads()
 	for _, u := range uploads {
-		lines = append(lines, &Transfer{Direction: DirectionUp, Name: string(u.Name), Content: u.ID,
-			State: TransferRunning, Peer: u.Peer, Via: u.Via, Done: u.Bytes, Rate: u.Rate, Yielding: u.Yielding})
+		lines = append(lines, &Transfer{
+			Direction: DirectionUp,
+			Name:      string(u.Name),
+			Content:   u.ID,
+			State:     TransferRunning,
+			Peer:      u.Peer,
+			Via:       u.Via,
+			Done:      u.Bytes,
+			Rate:      u.Rate,
+			Yielding:  u.Yielding,
+		})
 	}
 	return lines, err
 }
@@ -332,11 +379,13 @@ func (s *Server) listTransfers(*http.Request) ([]*Transfer, error) {
 // changeTransfer answers POST /transfers/pause, resume, cancel and again. A transfer that is started again
 // runs in a goroutine of g until ctx ends.
 func (s *Server) changeTransfer(ctx context.Context, g *errgroup.Group, op string, req TransferRequest) (changed api.Event, err error) {
-	if req.Remove && op != "cancel" || req.AgainRequest != (AgainRequest{}) && op != "again" {
+	hasAgainFields := req.AgainRequest != AgainRequest{}
+	if (req.Remove && op != "cancel") || (hasAgainFields && op != "again") {
 		return nil, fault.Errorf(fault.Usage, "the request has a field that %s does not support", share.Escape(op))
 	}
+
 	old, _ := s.transfers.findRetryable(req.ID) // nil if the transfer has not failed
-	if op == "again" || op == "resume" && old != nil {
+	if op == "again" || (op == "resume" && old != nil) {
 		changed, err = s.restartTransfer(ctx, g, req)
 	} else {
 		changed, err = s.transfers.changeState(op, req)
@@ -344,6 +393,7 @@ func (s *Server) changeTransfer(ctx context.Context, g *errgroup.Group, op strin
 	if err != nil {
 		return nil, err
 	}
+
 	if req.Remove && old != nil { // a running transfer deletes its partial file when it has stopped
 		s.removePartial(old.path)
 	}
@@ -366,7 +416,8 @@ func (s *Server) Moving() any {
 	m := &Moving{Transfers: all}
 	if n := len(m.Transfers); n > movingMax {
 		slices.SortStableFunc(m.Transfers, func(a, b *Transfer) int { return a.sortRank() - b.sortRank() })
-		m.Transfers, m.More = m.Transfers[:movingMax], n-movingMax
+		m.Transfers = m.Transfers[:movingMax]
+		m.More = n - movingMax
 	}
 	return m
 }

@@ -91,15 +91,18 @@ and the exit code is 12.`,
 					return err
 				}
 			}
-			if what := strings.Join(args, " "); !f.Literal && share.LooksLikeCode(what) {
+			what := strings.Join(args, " ")
+			if !f.Literal && share.LooksLikeCode(what) {
 				return getByCode(con, cmd, what, f)
 			}
+
 			if f.At, err = con.ReadAtFlag(cmd); err != nil {
 				return err
 			}
 			if !f.Literal {
 				args = joinBrokenLink(args)
 			}
+
 			if len(args) > 1 {
 				return getSeveral(con, cmd, args, f)
 			}
@@ -109,6 +112,7 @@ and the exit code is 12.`,
 			return runGet(con, cmd, args[0], f)
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.StringVarP(&f.output, "output", "o", "", "save as `PATH`, or in that folder; - is stdout")
 	flags.BoolVar(&f.Force, "force", false, "replace files that differ; those in a folder are kept in .p2pshare-old")
@@ -137,9 +141,12 @@ and the exit code is 12.`,
 // argument may be missing, because askCode asks for it.
 func checkGetArgs(con *console.Console, cmd *cobra.Command, args []string) error {
 	literal, _ := cmd.Flags().GetBool("literal")
-	if len(args) > 1 && !literal && console.IsTypedCode(args) || len(args) == 0 && con.IsInteractive() {
+	isCodeInWords := len(args) > 1 && !literal && console.IsTypedCode(args)
+	willAskForCode := len(args) == 0 && con.IsInteractive()
+	if isCodeInWords || willAskForCode {
 		return nil
 	}
+
 	if !literal && share.LooksLikeCode(strings.Join(args, " ")) {
 		return console.ExpectArgs("one WHAT", 1, 1)(cmd, args)
 	}
@@ -170,7 +177,8 @@ var flagsNotForCodes = []string{"seed-from", "from", "path", "at", "include", "s
 func getByCode(con *console.Console, cmd *cobra.Command, code string, f getFlags) error {
 	for _, name := range flagsNotForCodes {
 		if cmd.Flags().Changed(name) {
-			return console.UsageError(cmd, "--%s makes no sense with a code", name).WithHint("to download a file with this name, use --literal")
+			return console.UsageError(cmd, "--%s makes no sense with a code", name).
+				WithHint("to download a file with this name, use --literal")
 		}
 	}
 	return sending.ReceiveCode(con, cmd, code, sending.DownloadFlags{Output: f.output, Force: f.Force, Background: f.background})
@@ -184,11 +192,13 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) (
 	if f.From, err = con.ExpandDevice(f.From); err != nil {
 		return err
 	}
+
 	undo, err := console.MakeOutputDir(s.Home, f.output)
 	if err != nil {
 		return err
 	}
 	defer undo(&err)
+
 	req, err := f.makeRequest(cmd, s, what)
 	if err != nil {
 		return console.ExplainUnmountedTarget(s.Home, f.output, err)
@@ -197,24 +207,32 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) (
 	if err != nil {
 		return err
 	}
-	s.SharesNothing, req.PassOn = true, idle > 0
+
+	s.SharesNothing = true
+	req.PassOn = idle > 0
 	if req.PassOn {
 		req.Command = rand.Text()
 	}
 	if s.MaxDown > 0 && s.Values["max_down"].IsFromFlag() {
-		s.LimitsItself, req.MaxDown = true, s.MaxDown
+		s.LimitsItself = true
+		req.MaxDown = s.MaxDown
 	}
-	req.Peers, req.Sync = s.TakePeersForRequest(), s.Sync
+	req.Peers = s.TakePeersForRequest()
+	req.Sync = s.Sync
+
 	timeout := s.Timeout
 	if f.Explain && timeout > 0 { // the peer applies the timeout itself, so that it can still report what it has tried
-		req.Timeout, timeout = timeout.Seconds(), timeout+connect.ExplainMax
+		req.Timeout = timeout.Seconds()
+		timeout += connect.ExplainMax
 	}
+
 	attempt := func() error {
 		ctx, cancel := connect.WithTimeout(cmd.Context(), timeout)
 		defer cancel()
 		if f.background {
 			return getInBackground(ctx, con, s, req)
 		}
+
 		download := newDownloadAttempt(con, s, req)
 		if req.PassOn { // the timeout limits only the download
 			return downloadAndPassOn(cmd.Context(), con, s, req.Command, idle, func(running context.Context, use *connect.Session) (bool, error) {
@@ -228,19 +246,29 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) (
 			return err
 		})
 	}
+
 	err = attempt()
+
 	typed := what
 	if name := askForSimilarName(cmd.Context(), con, what, err); name != "" {
-		req.What, req.Literal, typed = name, true, name
+		req.What = name
+		req.Literal = true
+		typed = name
 		err = attempt()
 	}
-	if req.Pick, err = askWhichCandidate(cmd.Context(), con, err); err == nil && !req.Pick.IsZero() {
+
+	req.Pick, err = askWhichCandidate(cmd.Context(), con, err)
+	if err == nil && !req.Pick.IsZero() {
 		err = attempt() // the second attempt has a new timeout, because choosing takes time
 	}
+
 	if other := askForOtherName(cmd.Context(), con, err); other != "" {
-		req.Dir, req.Target, req.Force = "", other, false
+		req.Dir = ""
+		req.Target = other
+		req.Force = false
 		err = attempt()
 	}
+
 	err = console.WithOtherNameHint(err, cmd, typed, f.typedName(req))
 	return console.WithResumeHint(err, req.Stream)
 }
@@ -262,7 +290,9 @@ func askForOtherName(ctx context.Context, con *console.Console, err error) strin
 	if e == nil || e.Beside == "" || !con.IsInteractive() {
 		return ""
 	}
-	if !con.Confirm(ctx, fmt.Sprintf("%s\nSave the download as %q?", e.Message, console.RelativePath(e.Beside))) {
+
+	question := fmt.Sprintf("%s\nSave the download as %q?", e.Message, console.RelativePath(e.Beside))
+	if !con.Confirm(ctx, question) {
 		return ""
 	}
 	return e.Beside
@@ -275,6 +305,7 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what stri
 	if f.isGroup && isRequestByID(req) {
 		req.At = time.Time{}
 	}
+
 	if err := checkNameLinkOrID(cmd, what, f.Literal); err != nil {
 		return req, err
 	}
@@ -290,6 +321,7 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what stri
 			return req, err
 		}
 	}
+
 	for _, dir := range f.seedFrom {
 		abs, err := console.AbsolutePath(dir)
 		if err != nil {
@@ -300,10 +332,12 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what stri
 		}
 		req.SeedFrom = append(req.SeedFrom, abs)
 	}
+
 	err := checkMirrors(cmd, f.Mirrors, share.ParseSignedMirror)
 	if err != nil {
 		return req, err
 	}
+
 	switch f.output {
 	case console.ToStdout:
 		if f.background {
@@ -329,19 +363,23 @@ func newDownloadAttempt(con *console.Console, s *config.Settings, req jobs.GetRe
 		if use.Own != nil { // the peer has the limit, and p2pshare limits can change it
 			req.MaxDown = 0
 		}
+
 		show := con.NewProgress()
 		show.Streaming = req.Stream
 		absence := &publisherAbsence{con: con, progress: show}
 		got, err := use.Get(ctx, req, out, absence.printEvent)
 		show.EraseBar()
+
 		err = absence.explain(req.What, err)
-		if connect.IsDaemonStopped(err) && out.Written > 0 && !isRequestByID(req) {
+		isStreamBroken := connect.IsDaemonStopped(err) && out.Written > 0
+		if isStreamBroken && !isRequestByID(req) {
 			return false, fault.Errorf(fault.Failed, "the running p2pshare stopped in the middle of the stream").
 				WithHint("run the same command again; a download by b3:HASH would have continued")
 		}
 		if err != nil {
 			return false, err
 		}
+
 		printDownload(con, s, req, got, use.Hello().ServesShares())
 		if got.ProblemCount > 0 {
 			con.ReportPartial(share.Escape(got.Path), got.Unsaved(), adviseOnUnsaved(got.Problems), s.PartialOK)
@@ -366,13 +404,15 @@ func getInBackground(ctx context.Context, con *console.Console, s *config.Settin
 	req.Unhurried = true
 	return connect.RunInBackground(ctx, con, s, func(client *control.Client) error {
 		accepted, err := client.GetDetached(ctx, req)
-		if err == nil && accepted.Note != "" && !con.JSON {
+		if err != nil {
+			return err
+		}
+
+		if accepted.Note != "" && !con.JSON {
 			con.PrintNote("%s", accepted.Note)
 		}
-		if err == nil {
-			con.PrintResult(accepted, "begun  %s in the background, as transfer %s", share.Escape(accepted.What), accepted.ID)
-		}
-		return err
+		con.PrintResult(accepted, "begun  %s in the background, as transfer %s", share.Escape(accepted.What), accepted.ID)
+		return nil
 	})
 }
 
@@ -383,6 +423,7 @@ func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest
 	if req.Stream || con.JSON || !isExact {
 		return
 	}
+
 	if !con.IsBrief() {
 		con.PrintInfo("verified  %s", con.FormatID(d.ID))
 	}
@@ -390,6 +431,9 @@ func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest
 	if explainsOwnShare {
 		con.PrintNote("this is your own share; to act as a second device, add --home FOLDER")
 	}
+
+	// Earlier versions of the daemon do not report what they share, so a missing d.Shared proves nothing.
+	isSurelyUnshared := !peerServes || req.NoServe || req.Path != "" || len(req.Include) > 0
 	switch {
 	case explainsOwnShare && (d.Already || d.Kept): // nothing more is shared than before
 	case d.Kept:
@@ -401,7 +445,7 @@ func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest
 	case d.Shared != nil:
 		con.PrintInfo("shared    with %s", describePassingOn(s, req, d))
 	case con.IsBrief(): // people expect that a download is not shared
-	case !peerServes || req.NoServe || req.Path != "" || len(req.Include) > 0: // print this only if it is certain, because earlier versions of the daemon do not report what they share
+	case isSurelyUnshared:
 		con.PrintInfo("unshared  others can't download it from you")
 	}
 }
@@ -423,6 +467,7 @@ func describePassingOn(s *config.Settings, req jobs.GetRequest, d *api.Done) str
 	if d.Shared.To != "" { // the user has shared that path before
 		who = d.Shared.Who()
 	}
+
 	if !d.SharedUntil.IsZero() {
 		who += ", until " + offers.Clock(d.SharedUntil, time.Now())
 	}
@@ -435,6 +480,7 @@ func askForSimilarName(ctx context.Context, con *console.Console, what string, e
 	if err == nil || !con.IsInteractive() {
 		return ""
 	}
+
 	intro := fmt.Sprintf("%q was not found, but this network has a similar name.\n", what)
 	for _, name := range fault.Of(err).Similar {
 		if ctx.Err() == nil && con.Confirm(ctx, fmt.Sprintf("%sDownload %q?", intro, name)) {
@@ -455,11 +501,13 @@ func askWhichCandidate(ctx context.Context, con *console.Console, err error) (pi
 	if e.Code != fault.Ambiguous || len(e.Candidates) == 0 {
 		return pick, err
 	}
+
 	shown := e.Candidates[:min(len(e.Candidates), human.CandidatesShownMax)]
 	con.PrintOnStderr("%s", e.Message)
 	con.PrintCandidates(e.Candidates)
 	asked := *e
 	asked.Candidates = nil // already printed
+
 	in := bufio.NewReaderSize(io.LimitReader(con.IO.In, answersMax*console.AnswerMax), console.AnswerMax)
 	for range answersMax {
 		answer, err := con.Ask(ctx, in, fmt.Sprintf("which one? [1-%d, or nothing for none] ", len(shown)))
