@@ -211,6 +211,7 @@ func (s *Server) addShare(r *http.Request, req AddRequest, out *api.Stream) (api
 	if err := cmp.Or(err, api.CheckPage(req.WebPage)); err != nil {
 		return nil, err
 	}
+
 	out.Begin(api.ContentTypeLines)
 	return s.sharePath(r.Context(), req, terms, out)
 }
@@ -223,17 +224,26 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, terms checkedTer
 	if err := s.folder.Sync(req.Path); err != nil {
 		return nil, err
 	}
+
 	scope, err := s.addNamedPeersToScope(ctx, req.Scope, req.To)
 	if err != nil {
 		return nil, err
 	}
 	options, kept, err := s.applyTerms(terms, req.Path, share.AddOptions{
-		Name: req.Name, Hidden: req.Hidden, Exclude: req.Exclude, Scope: scope, Mirrors: req.Mirrors, Note: req.Note, Watch: req.Watch,
-		Progress: skipProgressIfQuick(out.Progress), WarnMessage: out.WarnMessage,
+		Name:        req.Name,
+		Hidden:      req.Hidden,
+		Exclude:     req.Exclude,
+		Scope:       scope,
+		Mirrors:     req.Mirrors,
+		Note:        req.Note,
+		Watch:       req.Watch,
+		Progress:    skipProgressIfQuick(out.Progress),
+		WarnMessage: out.WarnMessage,
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	added, err := s.cfg.Library.Add(ctx, req.Path, options)
 	if err != nil {
 		return nil, err
@@ -244,10 +254,12 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, terms checkedTer
 	if added.Files >= manyFiles {
 		defer debug.FreeOSMemory()
 	}
+
 	announced := share.AnnouncedNone
 	if s.servesShares() {
 		announced = s.cfg.Library.Announce(ctx, added)
 	}
+
 	link, reach := s.awaitShareLink(ctx, added)
 	s.recordReach(req.Command, reach)
 	s.adviseIfUnreachable(added, out)
@@ -284,12 +296,29 @@ func (s *Server) adviseIfUnreachable(added share.Share, out *api.Stream) {
 
 func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced share.Announced, link share.Link, reach share.LinkReach, webPage string) *Added {
 	mayGoFar := reach == share.LinkNetwork && !sh.Scope.LANOnly && sh.Area.IsZero()
-	return &Added{Name: sh.Name, ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Files: sh.Files, Flags: s.flagsToFindShare(sh),
-		Announced: announced, Link: link.String(), Reach: reach, Path: sh.Path, Scope: sh.Scope, Watched: sh.Watched,
-		Until: sh.Term.Until, HeldBack: sh.HeldBack != "",
-		GoesFar: mayGoFar, ViaBootstrap: mayGoFar && s.cfg.Node.HasNearBootstrapPeer(),
-		AmbiguousSubnets: s.formatSubnets(share.AmbiguousSubnets(sh.Area)), Tunnels: s.listTunnels(sh),
-		WebLink: s.links.ShareOnPage(sh, webPage), Problems: api.ProblemsOf(sh), Obstacles: s.findShareObstacles(ctx, sh, reach)}
+	return &Added{
+		Name:             sh.Name,
+		ID:               sh.ID,
+		Kind:             sh.Kind,
+		Size:             sh.Size,
+		Files:            sh.Files,
+		Flags:            s.flagsToFindShare(sh),
+		Announced:        announced,
+		Link:             link.String(),
+		Reach:            reach,
+		Path:             sh.Path,
+		Scope:            sh.Scope,
+		Watched:          sh.Watched,
+		Until:            sh.Term.Until,
+		HeldBack:         sh.HeldBack != "",
+		GoesFar:          mayGoFar,
+		ViaBootstrap:     mayGoFar && s.cfg.Node.HasNearBootstrapPeer(),
+		AmbiguousSubnets: s.formatSubnets(share.AmbiguousSubnets(sh.Area)),
+		Tunnels:          s.listTunnels(sh),
+		WebLink:          s.links.ShareOnPage(sh, webPage),
+		Problems:         api.ProblemsOf(sh),
+		Obstacles:        s.findShareObstacles(ctx, sh, reach),
+	}
 }
 
 // quickAdd is how long sharing a file may take before its progress is reported.

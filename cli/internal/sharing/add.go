@@ -76,6 +76,7 @@ you add the path without --watch, or remove it.`,
 			return runAdd(con, cmd, args, f)
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&f.Name, "name", "", "share under this `NAME` instead of the path's own")
 	flags.BoolVar(&f.exit, "exit", false, "record the files and return; a daemon shares them later")
@@ -106,12 +107,14 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 	if err != nil {
 		return err
 	}
+
 	if err := f.moveKnownRecipientsToScope(cmd, share.ReadTrust(s.Home)); err != nil {
 		return err
 	}
 	if err := f.setTerms(con, cmd); err != nil {
 		return err
 	}
+
 	requests, err := f.makeRequests(cmd, paths)
 	if err != nil {
 		return err
@@ -121,24 +124,28 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 	}
 	if f.link {
 		if s.WebPage == "" {
-			return console.UsageError(cmd, "--link needs a web page that opens links").WithHint("p2pshare web writes one for your web host; on this network, p2pshare serve-link works without")
+			return console.UsageError(cmd, "--link needs a web page that opens links").
+				WithHint("p2pshare web writes one for your web host; on this network, p2pshare serve-link works without")
 		}
 		for i := range requests {
 			requests[i].WebPage = s.TakeWebPageForRequest()
 		}
 	}
+
 	connect.NoteBrokenTrustBook(con, s.Home)
 	show := &servingPrinter{con: con, progress: con.NewProgress(), devices: con.Devices()}
 	added := map[string]bool{}
 	for _, req := range requests {
 		added[req.Path] = true
 	}
+
 	s.AddsShares = true
 	adder := &pathAdder{con: con, settings: s, pending: requests, shared: map[string]bool{}}
 	show.shared = adder.shared
 	if f.exit {
 		return connect.Run(cmd.Context(), con, s, connect.NeedHome, adder.addPending)
 	}
+
 	adder.command = rand.Text()
 	return connect.RunAndStay(cmd.Context(), con, s, &connect.StayingCommand{
 		Need:    connect.NeedSharing,
@@ -148,9 +155,11 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 			if err != nil {
 				return err
 			}
-			if con.ExitCode != fault.Done && con.ExitCode != fault.Partial {
+			hasFailed := con.ExitCode != fault.Done && con.ExitCode != fault.Partial
+			if hasFailed {
 				return connect.ErrNothingToStayFor
 			}
+
 			err = connect.AskOpenReachQuestions(ctx, con, use)
 			if ctx.Err() != nil && use.Hello().Temporary { // the result is printed, so Ctrl-C is the normal end
 				return nil
@@ -164,6 +173,7 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 			if !adder.last.Scope.LANOnly {
 				show.reach = adder.last.Reach
 			}
+
 			if con.IsBrief() { // printHowToGet has said it
 				return nil
 			}
@@ -191,8 +201,10 @@ func (f *addFlags) setTerms(con *console.Console, cmd *cobra.Command) error {
 	case con.IsInteractive():
 		f.IfRestricted = control.RefuseIfRestricted
 	default:
-		f.IfRestricted, f.OnlyUnnamed = control.KeepRestrictions, true
+		f.IfRestricted = control.KeepRestrictions
+		f.OnlyUnnamed = true
 	}
+
 	if !cmd.Flags().Changed("expire") {
 		return nil
 	}
@@ -209,6 +221,7 @@ func (f *addFlags) moveKnownRecipientsToScope(cmd *cobra.Command, trust share.Tr
 	if len(f.To) > share.SharePeopleMax {
 		return console.UsageError(cmd, "--to is given %d times; a share can be for at most %d people", len(f.To), share.SharePeopleMax)
 	}
+
 	var known []peer.ID
 	var others []string
 	for _, who := range f.To {
@@ -221,7 +234,9 @@ func (f *addFlags) moveKnownRecipientsToScope(cmd *cobra.Command, trust share.Tr
 			others = append(others, who)
 		}
 	}
-	f.Scope, f.To = f.Scope.LimitTo(known...), others
+
+	f.Scope = f.Scope.LimitTo(known...)
+	f.To = others
 	return nil
 }
 
@@ -234,18 +249,21 @@ func (f *addFlags) makeRequests(cmd *cobra.Command, paths []string) ([]control.A
 			return nil, err
 		}
 	}
+
 	if len(f.Mirrors) > 0 && len(paths) > 1 {
 		return nil, console.UsageError(cmd, "--mirror needs exactly one PATH, not %d", len(paths))
 	}
 	if err := checkMirrors(cmd, f.Mirrors, share.ParseMirror); err != nil {
 		return nil, err
 	}
+
 	if err := console.CheckUnquotedPath(cmd, paths); err != nil {
 		return nil, err
 	}
 	if _, err := share.ParseNote(f.Note); err != nil {
 		return nil, err
 	}
+
 	requests := make([]control.AddRequest, 0, len(paths))
 	var here console.WorkingDir
 	for _, path := range paths {
@@ -253,8 +271,10 @@ func (f *addFlags) makeRequests(cmd *cobra.Command, paths []string) ([]control.A
 			return nil, console.UsageError(cmd, "an empty PATH")
 		}
 		if meansStdin(path) {
-			return nil, console.UsageError(cmd, "add shares files where they are, and can't read standard input").WithHint("p2pshare send - does that")
+			return nil, console.UsageError(cmd, "add shares files where they are, and can't read standard input").
+				WithHint("p2pshare send - does that")
 		}
+
 		req := f.AddRequest
 		var err error
 		if req.Path, err = here.AbsolutePath(path); err != nil {
@@ -270,6 +290,7 @@ func applyExcludeFlags(ctx context.Context, con *console.Console, typed []string
 	if len(typed) == 0 {
 		return requests, nil
 	}
+
 	var paths []string
 	for _, req := range requests {
 		paths = append(paths, req.Path)
@@ -278,6 +299,7 @@ func applyExcludeFlags(ctx context.Context, con *console.Console, typed []string
 	if err != nil {
 		return nil, err
 	}
+
 	for _, req := range requests {
 		if own, isKept := patterns[req.Path]; isKept {
 			req.Exclude = own

@@ -62,6 +62,7 @@ func (p *pathAdder) addPending(ctx context.Context, use *connect.Session) error 
 	defer p.noteAmbiguousNetwork()
 	defer p.printHeldNotes()
 	defer p.printHowToGet(use.Hello())
+
 	for {
 		err := p.sendPending(ctx, use)
 		switch {
@@ -83,6 +84,7 @@ func (p *pathAdder) addPending(ctx context.Context, use *connect.Session) error 
 func (p *pathAdder) askAboutName(ctx context.Context) error {
 	first := p.takingName[0]
 	p.takingName = p.takingName[1:]
+
 	question := fmt.Sprintf("%s.\nGive the name to %s? [y/N] ", first.refusal.Message, share.Escape(first.request.Path))
 	answer, err := p.con.Ask(ctx, bufio.NewReaderSize(p.con.IO.In, console.AnswerMax), question)
 	switch {
@@ -110,6 +112,7 @@ func (p *pathAdder) askAboutRestrictions(ctx context.Context) error {
 		}
 	}
 	p.restricted = others
+
 	what := share.Escape(filepath.Base(first.request.Path))
 	if len(p.pending) > 1 {
 		what += fmt.Sprintf(" and %d more", len(p.pending)-1)
@@ -120,13 +123,16 @@ func (p *pathAdder) askAboutRestrictions(ctx context.Context) error {
 		keep = "Keep that in addition to your --to?"
 	}
 	question := fmt.Sprintf("%s: %s.\n%s [Y/n] ", what, first.soFar, keep)
+
 	answer, _ := p.con.Ask(ctx, bufio.NewReaderSize(p.con.IO.In, console.AnswerMax), question) // only a clear no drops them
 	choice := control.KeepRestrictions
 	if slices.Contains([]string{"n", "no"}, strings.ToLower(answer)) {
 		choice = ""
 	}
+
 	for i := range p.pending {
-		p.pending[i].IfRestricted, p.pending[i].AddsPeople = choice, namesPeople
+		p.pending[i].IfRestricted = choice
+		p.pending[i].AddsPeople = namesPeople
 	}
 	return ctx.Err()
 }
@@ -135,6 +141,7 @@ func (p *pathAdder) askAboutRestrictions(ctx context.Context) error {
 func (p *pathAdder) sendPending(ctx context.Context, use *connect.Session) error {
 	ctx, cancel := connect.WithTimeout(ctx, p.settings.Timeout)
 	defer cancel()
+
 	command := p.command
 	if !use.Hello().Temporary {
 		command = "" // a daemon takes the shares over
@@ -142,12 +149,14 @@ func (p *pathAdder) sendPending(ctx context.Context, use *connect.Session) error
 	for i := range p.pending {
 		p.pending[i].Command = command
 	}
+
 	hasOwnPatterns := func(req control.AddRequest) bool { return !slices.Equal(req.Exclude, p.pending[0].Exclude) }
 	if len(p.pending) > 1 && !slices.ContainsFunc(p.pending, hasOwnPatterns) {
 		if err := p.addTogether(ctx, use); !errors.Is(err, api.ErrNotOffered) {
 			return err
 		} // a daemon of an earlier version can't add several paths at once, so add them one by one
 	}
+
 	for len(p.pending) > 0 {
 		show := p.con.NewProgress()
 		added, err := use.Add(ctx, p.pending[0], func(e api.Event) { p.printOrHold(show, e) })
@@ -165,14 +174,29 @@ func (p *pathAdder) addTogether(ctx context.Context, use *connect.Session) error
 	con := p.con
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	first := p.pending[0]
-	req := control.AddManyRequest{Hidden: first.Hidden, Exclude: first.Exclude, Scope: first.Scope, To: first.To,
-		Note: first.Note, Watch: first.Watch, WebPage: first.WebPage, AddTerms: first.AddTerms}
+	req := control.AddManyRequest{
+		Hidden:   first.Hidden,
+		Exclude:  first.Exclude,
+		Scope:    first.Scope,
+		To:       first.To,
+		Note:     first.Note,
+		Watch:    first.Watch,
+		WebPage:  first.WebPage,
+		AddTerms: first.AddTerms,
+	}
 	for _, r := range p.pending {
 		req.Paths = append(req.Paths, r.Path)
 	}
+
 	show := con.NewProgress()
-	defer func() { con.More = false; con.Out.Flush(); show.EraseBar() }()
+	defer func() {
+		con.More = false
+		con.Out.Flush()
+		show.EraseBar()
+	}()
+
 	var failed error // an error that affects the remaining paths as well
 	var added func(line []byte, more bool)
 	if con.JSON {
@@ -186,6 +210,7 @@ func (p *pathAdder) addTogether(ctx context.Context, use *connect.Session) error
 			}
 		}
 	}
+
 	_, err := use.AddMany(ctx, req, func(e api.Event, more bool) {
 		con.More = more
 		o, ok := e.(*control.AddOutcome)
@@ -199,13 +224,15 @@ func (p *pathAdder) addTogether(ctx context.Context, use *connect.Session) error
 			if o.Error != nil {
 				err = o.Error
 			}
-			if failed = p.reportAdded(ctx, p.pending[0], o.Added, err); failed != nil {
+			failed = p.reportAdded(ctx, p.pending[0], o.Added, err)
+			if failed != nil {
 				cancel()
 				return
 			}
 			p.pending = p.pending[1:]
 		}
 	}, added)
+
 	isInterrupted := errors.Is(ctx.Err(), context.Canceled)
 	if isInterrupted && len(p.pending) == 0 && use.Hello().Temporary { // all results are printed, so Ctrl-C is the normal end
 		return failed
@@ -240,6 +267,7 @@ func (p *pathAdder) reportAdded(ctx context.Context, req control.AddRequest, add
 	default:
 		con.ReportError(err)
 	}
+
 	if len(p.pending) > 1 { // those of the last path follow the lines for all paths
 		p.printHeldNotes()
 	}
@@ -260,7 +288,9 @@ func (p *pathAdder) printAdded(e *control.Added, wantsWebLink bool) {
 		con.EmitJSON(e)
 		return
 	}
-	audience := p.settings.DescribeAudience(e.Scope, e.Scope.WhoNamed(func(to peer.ID) string { return con.Devices().PetnameOrName(to) }))
+
+	who := e.Scope.WhoNamed(func(to peer.ID) string { return con.Devices().PetnameOrName(to) })
+	audience := p.settings.DescribeAudience(e.Scope, who)
 	if e.HeldBack {
 		audience = "another closed network, so it is held back here"
 	}
@@ -269,10 +299,12 @@ func (p *pathAdder) printAdded(e *control.Added, wantsWebLink bool) {
 	} else {
 		p.printInFull(e, audience, wantsWebLink)
 	}
+
 	if e.Announced == share.AnnouncedPending {
 		p.unannounced++
 		p.staysNear = e.Reach == share.LinkNetwork && !e.ViaBootstrap
 	}
+
 	if wantsWebLink && e.WebLink == "" {
 		con.PrintNote("no link for the web page: browsers can't download this from here now")
 	}
@@ -293,6 +325,7 @@ func (p *pathAdder) printInFull(e *control.Added, audience string, wantsWebLink 
 	if !e.Until.IsZero() {
 		text += "\nuntil  " + offers.Clock(e.Until, time.Now())
 	}
+
 	p.con.PrintRows(text)
 	p.con.PrintRemedies(e.Obstacles)
 }
