@@ -4,20 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"iter"
 	"math"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/manifest"
-	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
 )
@@ -50,61 +44,6 @@ const (
 // chooseWordsAfter is the delay before the words to announce are chosen again, if a new share has brought
 // more words than can be announced. If many shares are added one after another, this happens only once.
 const chooseWordsAfter = 10 * time.Minute
-
-// Keys are the DHT keys under which one share is found.
-type Keys struct {
-	First []multihash.Multihash // keys of the name and of the content ID, which are announced immediately
-	Words []multihash.Multihash // keys of the words in the name, which package node announces later
-	Pairs []names.WordPair      // pairs of words in the name, which package node announces later
-	Files []multihash.Multihash // keys of the files in a directory, which package node announces later
-	Reach node.Reach
-
-	record *nameRecord // the signed record of the name, or nil; see sign.go
-
-	publisher peer.ID // publisher of the manifest; empty if not everybody may see the manifest
-	name      names.Name
-
-	share catalog.Key
-	scope report.Scope
-}
-
-func (pb *Publisher) KeysOf(r catalog.Record) (Keys, error) {
-	k, err := pb.keysWithoutDirFiles(r)
-	if err != nil || len(k.First) == 0 || r.Kind != names.KindDir || r.Scope.To != "" {
-		return k, err // do not announce the files of a share for one peer, because other peers would learn which files that peer gets
-	}
-	largest := catalog.NewTopList(catalog.FilesAnnouncedMax)
-	err = pb.Catalog.ContentsOfShare(r.Key, func(id content.ID, size int64) {
-		if id != r.ID && id != r.Attrs {
-			largest.Offer(id, size)
-		}
-	})
-	for _, id := range largest.IDs() {
-		k.Files = append(k.Files, id.Multihash())
-	}
-	return k, err
-}
-
-// keysWithoutDirFiles is like KeysOf, but without the keys of the files in a directory.
-func (pb *Publisher) keysWithoutDirFiles(r catalog.Record) (k Keys, err error) {
-	r = pb.asAnnounced(r)
-	if !r.IsAnnounced() {
-		return k, nil
-	}
-	k = Keys{First: firstKeys(r), Reach: r.Reach(), record: pb.nameRecordForShare(r), publisher: publicManifestPublisher(r), name: r.Name,
-		share: r.Key, scope: r.Scope}
-	k.Pairs = r.SweptPairs()
-	k.Words, err = pb.Catalog.WordKeysOf(r)
-	return k, err
-}
-
-// firstKeys returns Keys.First. The key of the content ID comes last.
-func firstKeys(r catalog.Record) []multihash.Multihash {
-	if r.Scope.ByID {
-		return []multihash.Multihash{r.ID.Multihash()}
-	}
-	return []multihash.Multihash{r.Name.Key(), r.ID.Multihash()}
-}
 
 // Announce implements Library.Announce of package share.
 func (pb *Publisher) Announce(ctx context.Context, s report.Share) Announced {
@@ -225,29 +164,6 @@ func (pb *Publisher) AnnounceLater(path string) error {
 	return nil
 }
 
-// WithdrawModified stops announcing a share that consists of one file, because the file was modified. A
-// directory stays announced, because its other files can still be downloaded.
-func (pb *Publisher) WithdrawModified(r catalog.Record) {
-	if r.Kind != names.KindFile {
-		return
-	}
-	k, err := pb.KeysOf(r)
-	if err == nil {
-		if _, stored, _ := pb.Catalog.Replicas.GetStored(r.ID); stored && len(k.First) > 0 {
-			k.First = k.First[:len(k.First)-1] // continue to announce the ID, because this peer still has a replica of the content
-		}
-		err = pb.Node.StopProviding(k.First...)
-	}
-	if err != nil {
-		pb.Log.Warn("withdrawing a changed file failed", "path", r.Path, "err", err)
-	}
-}
-
-// WithdrawKeys stops announcing keys, except those that a share or a replica needs.
-func (pb *Publisher) WithdrawKeys(k []multihash.Multihash) error {
-	return pb.stopProvidingUnneeded(Keys{First: k})
-}
-
 // provideAndPutRecord announces a share's name and ID, and publishes the record of its name.
 func (pb *Publisher) provideAndPutRecord(ctx context.Context, k Keys) (sent int, err error) {
 	if len(k.First) == 0 {
@@ -268,113 +184,6 @@ func (pb *Publisher) provideAndPutRecord(ctx context.Context, k Keys) (sent int,
 	})
 	err = g.Wait()
 	return slices.Min(counts), err
-}
-
-// scheduleReannouncing makes package node announce the keys of shares regularly. It leaves out LAN-only shares,
-// because package node announces all keys in all networks.
-func (pb *Publisher) scheduleReannouncing(shares ...Keys) {
-	var all, ipfs multihashes // collect all keys first, because each call of KeepProviding writes to the disk
-	for _, k := range shares {
-		if k.Reach != node.ReachAll {
-			continue
-		}
-		all.add(k.First...)
-		all.add(k.Files...)
-		if pb.inIPFS.Load() {
-			ipfs.add(k.ipfsKeys()...)
-		}
-		if pb.wordCount.Add(int64(len(k.Words))) <= catalog.WordsMax {
-			all.add(k.Words...)
-		} else {
-			chans.TrySend(pb.wordLimitReached, struct{}{}) // runAnnounceLoop later chooses again which words are announced
-		}
-		if pb.pairCount.Add(int64(len(k.Pairs))) <= catalog.PairsMax {
-			all.add(names.PairKeys(k.Pairs)...)
-		}
-	}
-	err := errors.Join(pb.Node.KeepProviding(all.list...), pb.Node.KeepProvidingIPFS(ipfs.list...))
-	stop, outdated := pb.OutdatedKeys(shares)
-	if err = errors.Join(err, outdated, pb.Node.StopProviding(stop...)); err != nil {
-		pb.Log.Warn("announcing shares failed", "err", err)
-	}
-}
-
-type multihashes struct {
-	list []multihash.Multihash
-	seen map[string]bool
-}
-
-func (m *multihashes) add(keys ...multihash.Multihash) {
-	if m.seen == nil {
-		m.seen = map[string]bool{}
-	}
-	for _, k := range keys {
-		if !m.seen[string(k)] {
-			m.seen[string(k)] = true
-			m.list = append(m.list, k)
-		}
-	}
-}
-
-// stopProvidingUnneeded stops announcing the keys of a share, except those that another share needs.
-func (pb *Publisher) stopProvidingUnneeded(k Keys) error {
-	stop, err := pb.UnneededKeys(k)
-	if err != nil {
-		return err
-	}
-	return pb.Node.StopProviding(stop...)
-}
-
-// UnneededKeys returns the keys in k that no share needs any more.
-func (pb *Publisher) UnneededKeys(k Keys) ([]multihash.Multihash, error) {
-	var stop []multihash.Multihash
-	for _, key := range slices.Concat(k.First, k.Words, k.Files) {
-		needed, err := pb.mustAnnounceKey(key)
-		if err != nil {
-			return nil, err
-		}
-		if !needed {
-			stop = append(stop, key)
-		}
-	}
-	for _, p := range k.Pairs {
-		needed, err := pb.Catalog.NeedsPair(p)
-		if err != nil {
-			return nil, err
-		}
-		if !needed {
-			stop = append(stop, p.Key())
-		}
-	}
-	word, err := pb.unneededPublisherNameKey(k)
-	return append(stop, word...), err
-}
-
-// mustAnnounceKey reports whether package node must regularly announce a key for any share. LAN-only shares do not
-// count.
-func (pb *Publisher) mustAnnounceKey(key multihash.Multihash) (bool, error) {
-	var shares []catalog.Record
-	if id, err := content.FromMultihash(key); err == nil {
-		if _, stored, err := pb.Catalog.Replicas.GetStored(id); stored || err != nil {
-			return stored, err
-		}
-		if _, shares, err = pb.Catalog.Files(id); err != nil {
-			return false, err
-		}
-	} else {
-		d, err := multihash.Decode(key)
-		if err != nil {
-			return false, err
-		}
-		if needed, err := pb.Catalog.NeedsWord([32]byte(d.Digest)); needed || err != nil {
-			return needed, err
-		}
-		if shares, err = pb.Catalog.ByName([32]byte(d.Digest), catalog.LookupMax); err != nil {
-			return false, err
-		}
-		shares = slices.DeleteFunc(shares, func(r catalog.Record) bool { return r.Scope.ByID })
-	}
-	return slices.ContainsFunc(shares, pb.isSwept), nil
 }
 
 // keepAnnouncing renews manifests, and announces the shares whenever the peer enters a network, until ctx ends.
@@ -434,86 +243,6 @@ func (pb *Publisher) runAnnounceLoop(ctx context.Context, refresh repeatSchedule
 	}
 }
 
-// resetAnnouncedKeys makes package node regularly announce the keys of the catalog, and no others. Keys that
-// package node has stored in an earlier run may be outdated.
-func (pb *Publisher) resetAnnouncedKeys(ctx context.Context) error {
-	var failed error
-	err := pb.Node.ResetProviding(ctx, pb.SweptKeys(&failed))
-	return errors.Join(err, failed)
-}
-
-// SweptKeys yields all keys that package node must announce regularly. If an error occurs, it stops, and
-// stores the error in *failed.
-func (pb *Publisher) SweptKeys(failed *error) iter.Seq[multihash.Multihash] {
-	return func(yield func(multihash.Multihash) bool) {
-		if !pb.Terms.Now().ServesNothing() {
-			for key := range pb.shareKeys(failed) {
-				if !yield(key) {
-					return
-				}
-			}
-		}
-		for key, err := range pb.ReplicaKeys() {
-			if err != nil {
-				*failed = err
-			}
-			if *failed != nil || !yield(key) {
-				return
-			}
-		}
-	}
-}
-
-// shareKeys is like SweptKeys, but without the keys of replicas.
-func (pb *Publisher) shareKeys(failed *error) iter.Seq[multihash.Multihash] {
-	return func(yield func(multihash.Multihash) bool) {
-		for r := range pb.sweptShares(failed) {
-			k, err := pb.KeysOf(r)
-			if err != nil {
-				*failed = err
-				return
-			}
-			for _, key := range append(k.First, k.Files...) {
-				if !yield(key) {
-					return
-				}
-			}
-		}
-		if *failed != nil {
-			return
-		}
-		words, err := pb.Catalog.SweptWords(catalog.WordsMax)
-		pairs, pairsErr := pb.Catalog.SweptPairs(catalog.PairsMax)
-		if err = errors.Join(err, pairsErr); err != nil {
-			*failed = err
-			return
-		}
-		pb.wordCount.Store(int64(len(words)))
-		pb.pairCount.Store(int64(len(pairs)))
-		for _, key := range slices.Concat(words, names.PairKeys(pairs)) {
-			if !yield(key) {
-				return
-			}
-		}
-	}
-}
-
-// sweptShares yields the shares that are announced regularly. If an error occurs, it stops, and stores the error in
-// *failed.
-func (pb *Publisher) sweptShares(failed *error) iter.Seq[catalog.Record] {
-	return func(yield func(catalog.Record) bool) {
-		for r, err := range pb.Catalog.SharesAndPins() {
-			if err != nil {
-				*failed = err
-				return
-			}
-			if pb.isSwept(r) && !yield(r) {
-				return
-			}
-		}
-	}
-}
-
 func (pb *Publisher) announceNewestShares(ctx context.Context) error {
 	var keys []catalog.Key
 	for r, err := range pb.Catalog.SharesAndPins() {
@@ -544,46 +273,6 @@ func (pb *Publisher) announceShare(ctx context.Context, key catalog.Key) error {
 	}
 	if _, err := pb.provideAndPutRecord(ctx, k); err != nil {
 		pb.Log.Debug("announce", "name", r.Name, "err", err)
-	}
-	return nil
-}
-
-// needsRenewal reports whether the manifest of r has less than half of its lifetime left, or would be refused
-// by other peers.
-func needsRenewal(r catalog.Record, now time.Time) bool {
-	return r.Expires.Sub(now) <= manifest.Life/2 || !isAcceptedSeq(r.Seq, now)
-}
-
-// Renew signs this peer's manifests again where necessary. The new signature makes a share the newest one of
-// its name. So if there are newer shares of the same name, Renew then signs their manifests again as well,
-// and the newest share stays the newest.
-func (pb *Publisher) Renew(ctx context.Context) error {
-	for r, err := range pb.Catalog.Shares() {
-		if err != nil {
-			return err
-		}
-		if ctx.Err() != nil {
-			return nil
-		}
-		if !r.Own || !needsRenewal(r, time.Now()) {
-			continue
-		}
-		if now, ok, err := pb.Catalog.Share(r.Key); err != nil {
-			return err
-		} else if !ok || !needsRenewal(now, time.Now()) {
-			continue // it was renewed together with another share of the same name
-		}
-		same, err := pb.Catalog.ByName(r.Name.Digest(), catalog.LookupMax)
-		if err != nil {
-			return err
-		}
-		same = slices.DeleteFunc(same, func(s catalog.Record) bool { return !s.Own || s.Seq < r.Seq })
-		slices.SortFunc(same, func(a, b catalog.Record) int { return cmp.Compare(a.Seq, b.Seq) })
-		for _, s := range same {
-			if err := pb.renewManifest(s); err != nil {
-				return err
-			}
-		}
 	}
 	return nil
 }

@@ -52,20 +52,6 @@ func (pb *Publisher) signAndRecord(r *catalog.Record, record func() error) error
 	return record()
 }
 
-// renewManifest signs a new manifest for a share that was published before. It reads the share again after it has
-// locked the name, because the share's scope may just have changed.
-func (pb *Publisher) renewManifest(s catalog.Record) error {
-	defer pb.LockName(s.Name.Digest())()
-	now, ok, err := pb.Catalog.Share(s.Key)
-	if err != nil || !ok {
-		return err
-	}
-	if err := pb.signWithNextSeq(&now); err != nil {
-		return err
-	}
-	return pb.Catalog.Update(now)
-}
-
 // signWithNextSeq signs a new manifest of this peer for r. Its sequence number (seq) is higher than those of all
 // earlier manifests for the name, and of its withdrawal. The caller has locked the name with LockName.
 func (pb *Publisher) signWithNextSeq(r *catalog.Record) error {

@@ -1,0 +1,66 @@
+package publish
+
+import (
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multihash"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// Keys are the DHT keys under which one share is found.
+type Keys struct {
+	First []multihash.Multihash // keys of the name and of the content ID, which are announced immediately
+	Words []multihash.Multihash // keys of the words in the name, which package node announces later
+	Pairs []names.WordPair      // pairs of words in the name, which package node announces later
+	Files []multihash.Multihash // keys of the files in a directory, which package node announces later
+	Reach node.Reach
+
+	record *nameRecord // the signed record of the name, or nil; see sign.go
+
+	publisher peer.ID // publisher of the manifest; empty if not everybody may see the manifest
+	name      names.Name
+
+	share catalog.Key
+	scope report.Scope
+}
+
+func (pb *Publisher) KeysOf(r catalog.Record) (Keys, error) {
+	k, err := pb.keysWithoutDirFiles(r)
+	if err != nil || len(k.First) == 0 || r.Kind != names.KindDir || r.Scope.To != "" {
+		return k, err // do not announce the files of a share for one peer, because other peers would learn which files that peer gets
+	}
+	largest := catalog.NewTopList(catalog.FilesAnnouncedMax)
+	err = pb.Catalog.ContentsOfShare(r.Key, func(id content.ID, size int64) {
+		if id != r.ID && id != r.Attrs {
+			largest.Offer(id, size)
+		}
+	})
+	for _, id := range largest.IDs() {
+		k.Files = append(k.Files, id.Multihash())
+	}
+	return k, err
+}
+
+// keysWithoutDirFiles is like KeysOf, but without the keys of the files in a directory.
+func (pb *Publisher) keysWithoutDirFiles(r catalog.Record) (k Keys, err error) {
+	r = pb.asAnnounced(r)
+	if !r.IsAnnounced() {
+		return k, nil
+	}
+	k = Keys{First: firstKeys(r), Reach: r.Reach(), record: pb.nameRecordForShare(r), publisher: publicManifestPublisher(r), name: r.Name,
+		share: r.Key, scope: r.Scope}
+	k.Pairs = r.SweptPairs()
+	k.Words, err = pb.Catalog.WordKeysOf(r)
+	return k, err
+}
+
+// firstKeys returns Keys.First. The key of the content ID comes last.
+func firstKeys(r catalog.Record) []multihash.Multihash {
+	if r.Scope.ByID {
+		return []multihash.Multihash{r.ID.Multihash()}
+	}
+	return []multihash.Multihash{r.Name.Key(), r.ID.Multihash()}
+}

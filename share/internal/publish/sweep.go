@@ -1,0 +1,228 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"slices"
+
+	"github.com/multiformats/go-multihash"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// The sweep is the regular announcement of keys by package node. This file adds keys to it, removes those that no
+// share needs any more, and rebuilds the whole set from the catalog.
+
+// scheduleReannouncing makes package node announce the keys of shares regularly. It leaves out LAN-only shares,
+// because package node announces all keys in all networks.
+func (pb *Publisher) scheduleReannouncing(shares ...Keys) {
+	var all, ipfs multihashes // collect all keys first, because each call of KeepProviding writes to the disk
+	for _, k := range shares {
+		if k.Reach != node.ReachAll {
+			continue
+		}
+		all.add(k.First...)
+		all.add(k.Files...)
+		if pb.inIPFS.Load() {
+			ipfs.add(k.ipfsKeys()...)
+		}
+		if pb.wordCount.Add(int64(len(k.Words))) <= catalog.WordsMax {
+			all.add(k.Words...)
+		} else {
+			chans.TrySend(pb.wordLimitReached, struct{}{}) // runAnnounceLoop later chooses again which words are announced
+		}
+		if pb.pairCount.Add(int64(len(k.Pairs))) <= catalog.PairsMax {
+			all.add(names.PairKeys(k.Pairs)...)
+		}
+	}
+	err := errors.Join(pb.Node.KeepProviding(all.list...), pb.Node.KeepProvidingIPFS(ipfs.list...))
+	stop, outdated := pb.OutdatedKeys(shares)
+	if err = errors.Join(err, outdated, pb.Node.StopProviding(stop...)); err != nil {
+		pb.Log.Warn("announcing shares failed", "err", err)
+	}
+}
+
+type multihashes struct {
+	list []multihash.Multihash
+	seen map[string]bool
+}
+
+func (m *multihashes) add(keys ...multihash.Multihash) {
+	if m.seen == nil {
+		m.seen = map[string]bool{}
+	}
+	for _, k := range keys {
+		if !m.seen[string(k)] {
+			m.seen[string(k)] = true
+			m.list = append(m.list, k)
+		}
+	}
+}
+
+// WithdrawModified stops announcing a share that consists of one file, because the file was modified. A
+// directory stays announced, because its other files can still be downloaded.
+func (pb *Publisher) WithdrawModified(r catalog.Record) {
+	if r.Kind != names.KindFile {
+		return
+	}
+	k, err := pb.KeysOf(r)
+	if err == nil {
+		if _, stored, _ := pb.Catalog.Replicas.GetStored(r.ID); stored && len(k.First) > 0 {
+			k.First = k.First[:len(k.First)-1] // continue to announce the ID, because this peer still has a replica of the content
+		}
+		err = pb.Node.StopProviding(k.First...)
+	}
+	if err != nil {
+		pb.Log.Warn("withdrawing a changed file failed", "path", r.Path, "err", err)
+	}
+}
+
+// WithdrawKeys stops announcing keys, except those that a share or a replica needs.
+func (pb *Publisher) WithdrawKeys(k []multihash.Multihash) error {
+	return pb.stopProvidingUnneeded(Keys{First: k})
+}
+
+// stopProvidingUnneeded stops announcing the keys of a share, except those that another share needs.
+func (pb *Publisher) stopProvidingUnneeded(k Keys) error {
+	stop, err := pb.UnneededKeys(k)
+	if err != nil {
+		return err
+	}
+	return pb.Node.StopProviding(stop...)
+}
+
+// UnneededKeys returns the keys in k that no share needs any more.
+func (pb *Publisher) UnneededKeys(k Keys) ([]multihash.Multihash, error) {
+	var stop []multihash.Multihash
+	for _, key := range slices.Concat(k.First, k.Words, k.Files) {
+		needed, err := pb.mustAnnounceKey(key)
+		if err != nil {
+			return nil, err
+		}
+		if !needed {
+			stop = append(stop, key)
+		}
+	}
+	for _, p := range k.Pairs {
+		needed, err := pb.Catalog.NeedsPair(p)
+		if err != nil {
+			return nil, err
+		}
+		if !needed {
+			stop = append(stop, p.Key())
+		}
+	}
+	word, err := pb.unneededPublisherNameKey(k)
+	return append(stop, word...), err
+}
+
+// mustAnnounceKey reports whether package node must regularly announce a key for any share. LAN-only shares do not
+// count.
+func (pb *Publisher) mustAnnounceKey(key multihash.Multihash) (bool, error) {
+	var shares []catalog.Record
+	if id, err := content.FromMultihash(key); err == nil {
+		if _, stored, err := pb.Catalog.Replicas.GetStored(id); stored || err != nil {
+			return stored, err
+		}
+		if _, shares, err = pb.Catalog.Files(id); err != nil {
+			return false, err
+		}
+	} else {
+		d, err := multihash.Decode(key)
+		if err != nil {
+			return false, err
+		}
+		if needed, err := pb.Catalog.NeedsWord([32]byte(d.Digest)); needed || err != nil {
+			return needed, err
+		}
+		if shares, err = pb.Catalog.ByName([32]byte(d.Digest), catalog.LookupMax); err != nil {
+			return false, err
+		}
+		shares = slices.DeleteFunc(shares, func(r catalog.Record) bool { return r.Scope.ByID })
+	}
+	return slices.ContainsFunc(shares, pb.isSwept), nil
+}
+
+// resetAnnouncedKeys makes package node regularly announce the keys of the catalog, and no others. Keys that
+// package node has stored in an earlier run may be outdated.
+func (pb *Publisher) resetAnnouncedKeys(ctx context.Context) error {
+	var failed error
+	err := pb.Node.ResetProviding(ctx, pb.SweptKeys(&failed))
+	return errors.Join(err, failed)
+}
+
+// SweptKeys yields all keys that package node must announce regularly. If an error occurs, it stops, and
+// stores the error in *failed.
+func (pb *Publisher) SweptKeys(failed *error) iter.Seq[multihash.Multihash] {
+	return func(yield func(multihash.Multihash) bool) {
+		if !pb.Terms.Now().ServesNothing() {
+			for key := range pb.shareKeys(failed) {
+				if !yield(key) {
+					return
+				}
+			}
+		}
+		for key, err := range pb.ReplicaKeys() {
+			if err != nil {
+				*failed = err
+			}
+			if *failed != nil || !yield(key) {
+				return
+			}
+		}
+	}
+}
+
+// shareKeys is like SweptKeys, but without the keys of replicas.
+func (pb *Publisher) shareKeys(failed *error) iter.Seq[multihash.Multihash] {
+	return func(yield func(multihash.Multihash) bool) {
+		for r := range pb.sweptShares(failed) {
+			k, err := pb.KeysOf(r)
+			if err != nil {
+				*failed = err
+				return
+			}
+			for _, key := range append(k.First, k.Files...) {
+				if !yield(key) {
+					return
+				}
+			}
+		}
+		if *failed != nil {
+			return
+		}
+		words, err := pb.Catalog.SweptWords(catalog.WordsMax)
+		pairs, pairsErr := pb.Catalog.SweptPairs(catalog.PairsMax)
+		if err = errors.Join(err, pairsErr); err != nil {
+			*failed = err
+			return
+		}
+		pb.wordCount.Store(int64(len(words)))
+		pb.pairCount.Store(int64(len(pairs)))
+		for _, key := range slices.Concat(words, names.PairKeys(pairs)) {
+			if !yield(key) {
+				return
+			}
+		}
+	}
+}
+
+// sweptShares yields the shares that are announced regularly. If an error occurs, it stops, and stores the error in
+// *failed.
+func (pb *Publisher) sweptShares(failed *error) iter.Seq[catalog.Record] {
+	return func(yield func(catalog.Record) bool) {
+		for r, err := range pb.Catalog.SharesAndPins() {
+			if err != nil {
+				*failed = err
+				return
+			}
+			if pb.isSwept(r) && !yield(r) {
+				return
+			}
+		}
+	}
+}
