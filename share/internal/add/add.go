@@ -229,19 +229,6 @@ type addJob struct {
 	linked          bool              // true if the walk has followed a symbolic link to a directory in the share
 }
 
-// reportProblem records an entry that is not shared, and warns about it. It may be called from several
-// goroutines.
-func (a *addJob) reportProblem(p report.Problem) {
-	if p.Why == disk.Circle {
-		return
-	}
-	a.problems.Add(p)
-	a.warn(p.Warning())
-}
-
-// warnedMax is the maximum number of warnings in addJob.warned. The next run may repeat all further warnings.
-const warnedMax = 1000
-
 // readAndShare reads the file or directory at a.path, and shares it in place of the previous share of this path.
 func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	if a.options.Watch {
@@ -393,40 +380,6 @@ func (a *addJob) hashContent(ctx context.Context, s *report.Share, info fs.FileI
 		err = a.hashSingleFile(ctx, s, info)
 	}
 	return cmp.Or(a.refused, err)
-}
-
-func (a *addJob) warnf(key, format string, args ...any) {
-	a.warn(report.Message{Text: fmt.Sprintf(format, args...), Key: key})
-}
-
-// warn passes a warning to the user, unless the first run of the job, which only compares the files, has
-// already done so. It may be called from several goroutines.
-func (a *addJob) warn(m report.Message) {
-	if a.options.Warn == nil && a.options.WarnMessage == nil {
-		return
-	}
-	line := m.Text
-	a.progress.Exclusive(func() {
-		if a.warned[line] {
-			return
-		}
-		if a.compare && len(a.warned) < warnedMax {
-			if a.warned == nil {
-				a.warned = map[string]bool{}
-			}
-			a.warned[line] = true
-		}
-		SendWarning(m, a.options.WarnMessage, a.options.Warn)
-	})
-}
-
-// SendWarning passes m to the first of the two functions that is not nil.
-func SendWarning(m report.Message, warnMessage func(report.Message), warn func(string)) {
-	if warnMessage != nil {
-		warnMessage(m)
-	} else if warn != nil {
-		warn(m.Text)
-	}
 }
 
 // keepPreviousShare ends a scan that has found no changed file, and returns the previous share. If the scan has found other
