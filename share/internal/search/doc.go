@@ -2,10 +2,10 @@
 // shares of one peer ([Searcher.SharesOf]). It does not decide which content a whole name means: package
 // resolve does.
 //
-// A search asks this peer's catalog, the pins of groups (pins.go), the local network, and the peers that the DHTs
-// name for the rarest words (dht.go). The number of messages is limited (budget.go). Neighbors and contacts
-// (near.go) are also asked to scan the insides of their directories (scan.go). What several peers
-// report about one content becomes one [report.Hit]; hit.go ranks them. Begin with search.go.
+// A search asks this peer's catalog and the local network (sources.go), the pins of groups (pins.go), and the peers that
+// the DHTs name for the rarest words (dht.go). The number of messages is limited (budget.go). Neighbors and contacts
+// (near.go) are also asked to scan the insides of their directories (scan.go). What several peers report about one
+// content becomes one [report.Hit] (results.go); hit.go ranks them. Begin with search.go.
 package search
 
 import (

@@ -14,22 +14,29 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
+// All reports about one content are merged into one hit, as they arrive. At the end, a search leaves out the outdated
+// hits, ranks the others (hit.go), and probes the best ones.
+
+// publishedName is a name of one publisher, in its lookup form.
 type publishedName struct {
 	publisher peer.ID
 	lookup    string
 }
 
+// publishedVersion is a name with the sequence number of one of its manifests.
 type publishedVersion struct {
 	publishedName
 	seq int64
 }
 
+// addPeerReports merges the claims of one peer into the results, and reports each changed result once.
 func (s *search) addPeerReports(claims []peerReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	var changed []*hit
-	for _, t := range claims {
-		m := t.manifest
+	for _, claim := range claims {
+		m := claim.manifest
 		if s.searcher.Book.Blocked(m.Publisher, m.ID) {
 			continue
 		}
@@ -37,66 +44,94 @@ func (s *search) addPeerReports(claims []peerReport) {
 		if h == nil {
 			continue
 		}
-		h.addReport(t)
-		h.isLoose = !s.query.Match(h.Name, h.Size)
-		k := publishedName{m.Publisher, m.Name.Lookup()}
-		s.newest[k] = max(s.newest[k], m.Seq)
-		h.current = h.current || t.by.ID == m.Publisher || t.where == whereLocal
-		if len(h.versions) < hitPublishersMax {
-			h.versions = append(h.versions, publishedVersion{k, m.Seq})
-		}
-		h.Verified = h.Verified || t.where == whereLocal
+		s.mergeClaim(h, claim)
 		changed = appendIfNew(changed, h)
 	}
+
 	for _, h := range changed {
 		s.reportHit(h)
 	}
 }
 
-func (s *search) addGroupHit(e report.Indexed) {
-	s.trail.Note("group "+names.Escape(e.Group), func(t *report.Tried) { t.Count++ })
+// mergeClaim adds a claim to its result, and records the version of the name for isOutdated. The caller holds s.mu.
+func (s *search) mergeClaim(h *hit, claim peerReport) {
+	h.addReport(claim)
+	h.isLoose = !s.query.Match(h.Name, h.Size)
+
+	m := claim.manifest
+	name := publishedName{m.Publisher, m.Name.Lookup()}
+	s.newest[name] = max(s.newest[name], m.Seq)
+	if len(h.versions) < hitPublishersMax {
+		h.versions = append(h.versions, publishedVersion{name, m.Seq})
+	}
+
+	isFromPublisher := claim.by.ID == m.Publisher
+	isLocal := claim.where == whereLocal
+	h.current = h.current || isFromPublisher || isLocal
+	h.Verified = h.Verified || isLocal
+}
+
+// addGroupHit merges a pin of a group into the results.
+func (s *search) addGroupHit(pin report.Indexed) {
+	s.trail.Note("group "+names.Escape(pin.Group), func(t *report.Tried) { t.Count++ })
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	h := s.getOrAddHit(e.ID)
-	if h == nil || s.searcher.Book.Blocked("", e.ID) {
+	h := s.getOrAddHit(pin.ID)
+	if h == nil || s.searcher.Book.Blocked("", pin.ID) {
 		return
 	}
-	h.Kind, h.Size, h.Tier = e.Kind, e.Size, min(h.Tier, report.TierGroups)
-	h.Where = appendIfNew(h.Where, whereGroup+e.Group)
+
+	h.Kind, h.Size = pin.Kind, pin.Size
+	h.Tier = min(h.Tier, report.TierGroups)
+	h.Where = appendIfNew(h.Where, whereGroup+pin.Group)
 	if h.Name == "" {
-		h.voteForName(e.Name, netip.Prefix{})
+		h.voteForName(pin.Name, netip.Prefix{})
 	}
-	h.holders = append(h.holders, e.Holders[:min(len(e.Holders), hitHoldersMax-min(len(h.holders), hitHoldersMax))]...)
-	h.Reachable = h.Reachable || len(h.holders) > 0 && !h.failed
+
+	room := max(hitHoldersMax-len(h.holders), 0)
+	h.holders = append(h.holders, pin.Holders[:min(len(pin.Holders), room)]...)
+	if len(h.holders) > 0 && !h.failed {
+		h.Reachable = true
+	}
+
 	s.reportHit(h)
 }
 
 // getOrAddHit finds or creates the result for id. It returns nil if the search already has hitsMax other results.
 // The caller holds s.mu.
 func (s *search) getOrAddHit(id content.ID) *hit {
-	h := s.hits[id]
-	if h == nil && len(s.hits) == hitsMax {
+	if h := s.hits[id]; h != nil {
+		return h
+	}
+	if len(s.hits) == hitsMax {
 		s.full = true
 		return nil
 	}
-	if h == nil {
-		h = &hit{Hit: report.Hit{ID: id, Tier: report.TierStrangers, Words: append([]string{}, s.query.Words...),
-			Publishers: []peer.ID{}, Where: []string{}}}
-		s.hits[id] = h
-	}
+
+	h := &hit{Hit: report.Hit{
+		ID:         id,
+		Tier:       report.TierStrangers,
+		Words:      append([]string{}, s.query.Words...),
+		Publishers: []peer.ID{},
+		Where:      []string{},
+	}}
+	s.hits[id] = h
 	return h
 }
 
-// The caller holds s.mu.
+// reportHit passes a copy of h to Options.Found. The caller holds s.mu.
 func (s *search) reportHit(h *hit) {
 	if s.options.Found != nil {
 		s.options.Found(h.clone().Hit)
 	}
 }
 
+// rankedHits returns copies of the results that are not outdated, the best first.
 func (s *search) rankedHits() []hit {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	hits := make([]hit, 0, len(s.hits))
 	for _, h := range s.hits {
 		if !s.isOutdated(h) {
@@ -110,19 +145,22 @@ func (s *search) rankedHits() []hit {
 // isOutdated reports whether every publisher of h has replaced it with a newer version, so that only other
 // peers still report h. The caller holds s.mu.
 func (s *search) isOutdated(h *hit) bool {
-	return !h.current && h.Tier != report.TierGroups && len(h.versions) > 0 &&
-		!slices.ContainsFunc(h.versions, func(v publishedVersion) bool { return v.seq == s.newest[v.publishedName] })
+	if h.current || h.Tier == report.TierGroups || len(h.versions) == 0 {
+		return false
+	}
+	isNewest := func(v publishedVersion) bool { return v.seq == s.newest[v.publishedName] }
+	return !slices.ContainsFunc(h.versions, isNewest)
 }
 
 // probeWait is the maximum time for all probes of results; see probeBestHits.
 const probeWait = 2 * time.Second
 
 // probeBestHits asks the holders of the best results whether they serve them. It downloads nothing, because the holder's
-// user would take that for a delivery. If no holder serves a result, it gets a lower rank. If only the time runs out while a
-// holder can send, the result stays reachable, because a download waits longer than probeWait before it uses a relay.
+// user would take that for a delivery.
 func (s *search) probeBestHits(ctx context.Context, hits []hit) {
 	ctx, cancel := patience.WithTimeout(ctx, probeWait)
 	defer cancel()
+
 	var g sync.WaitGroup
 	probed := 0
 	for _, h := range hits {
@@ -133,20 +171,28 @@ func (s *search) probeBestHits(ctx context.Context, hits []hit) {
 			break
 		}
 		probed++
+
 		holders := h.holders[:min(len(h.holders), probeHoldersMax)]
 		s.budget.countProbe(len(holders))
-		g.Go(func() {
-			err := s.searcher.Engine.CheckHeld(ctx, h.ID, holders, s.trail)
-			if err != nil && ctx.Err() != nil && slices.ContainsFunc(holders, s.mayTransferFrom) {
-				return
-			}
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			kept := s.hits[h.ID]
-			kept.Reachable, kept.failed = err == nil, err != nil
-		})
+		g.Go(func() { s.probeHit(ctx, h.ID, holders) })
 	}
 	g.Wait()
+}
+
+// probeHit gives a result a lower rank if none of the holders serves it. If only the time runs out while a holder can
+// send, the result stays reachable, because a download waits longer than probeWait before it uses a relay.
+func (s *search) probeHit(ctx context.Context, id content.ID, holders []peer.AddrInfo) {
+	err := s.searcher.Engine.CheckHeld(ctx, id, holders, s.trail)
+	timedOut := err != nil && ctx.Err() != nil
+	if timedOut && slices.ContainsFunc(holders, s.mayTransferFrom) {
+		return
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	h := s.hits[id]
+	h.Reachable = err == nil
+	h.failed = err != nil
 }
 
 // mayTransferFrom reports whether a connection to p may carry content, directly or through a relay.

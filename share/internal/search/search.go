@@ -41,7 +41,8 @@ type Options struct {
 // GroupsFunc calls found() for each name in this peer's groups that match() accepts.
 type GroupsFunc func(ctx context.Context, match func(names.Name, int64) bool, found func(report.Indexed)) error
 
-// Search implements Library.Search of package share.
+// Search implements Library.Search of package share. Each round asks all sources (sources.go), and merges their
+// answers into ranked results (results.go).
 func (r *Searcher) Search(ctx context.Context, q names.Query, o Options) (report.SearchResult, error) {
 	if err := q.Check(); err != nil {
 		return report.SearchResult{}, err
@@ -50,12 +51,16 @@ func (r *Searcher) Search(ctx context.Context, q names.Query, o Options) (report
 	if err != nil {
 		return report.SearchResult{}, err
 	}
+
 	var result report.SearchResult
 	trail := report.NewTrail()
-	err = fetch.RepeatSearch(ctx, r.SearchMax, report.NewMeter(o.Progress, report.PhaseLocal), func(round fetch.Round) (err error) {
-		result, err = r.searchOnce(ctx, q, o, trust, round, trail)
+	meter := report.NewMeter(o.Progress, report.PhaseLocal)
+	err = fetch.RepeatSearch(ctx, r.SearchMax, meter, func(round fetch.Round) (err error) {
+		s := r.newSearch(q, o, trust, trail, round.Meter)
+		result, err = s.run(ctx, round.Max)
 		return err
 	})
+
 	if o.Tried != nil {
 		for _, t := range trail.All() {
 			o.Tried(t)
@@ -64,43 +69,7 @@ func (r *Searcher) Search(ctx context.Context, q names.Query, o Options) (report
 	return result, err
 }
 
-func (r *Searcher) searchOnce(ctx context.Context, q names.Query, o Options, trust report.Trust, round fetch.Round, trail *report.Trail) (report.SearchResult, error) {
-	s := &search{searcher: r, query: q, options: o, trust: trust, trail: trail, meter: round.Meter,
-		budget: newBudget(), slots: make(chan struct{}, manifest.AskParallel),
-		hits: map[content.ID]*hit{}, newest: map[publishedName]int64{}, asked: map[peer.ID]bool{r.Node.ID(): true}, networks: map[netip.Prefix]int{},
-		providers: map[peer.ID]bool{}, gaps: map[peer.ID]gap{}, missed: map[peer.ID]gap{}, unsearchedPins: map[string]bool{}, matcher: names.NewMatcher(q)}
-	whole := ctx
-	ctx, cancel := patience.WithTimeout(ctx, round.Max)
-	defer cancel()
-	s.first = sync.OnceFunc(func() { patience.AfterFunc(seekAfterFirst, cancel) })
-	if err := s.searchOwnShares(ctx); err != nil {
-		return report.SearchResult{}, err
-	}
-	listening, stopListening := patience.WithTimeout(ctx, fetch.LANSearchMax)
-	defer stopListening()
-	s.listening, s.firstOnLAN = listening, sync.OnceFunc(func() { patience.AfterFunc(lanSeekAfterFirst, stopListening) })
-	absent := s.askAllSourcesAndCallRoll(ctx)
-	if whole.Err() != nil {
-		return report.SearchResult{}, whole.Err()
-	}
-	hits := s.rankedHits()
-	s.probeBestHits(whole, hits)
-	result := report.SearchResult{Hits: []report.Hit{}, Asked: s.report.Asked, Messages: s.budget.sentCount() + int(s.nearMessages.Load())}
-	for _, h := range s.rankedHits() {
-		result.Hits = append(result.Hits, h.Hit)
-	}
-	result.Hits = append(result.Hits, s.rankedEntries()...)
-	result.Partial, result.PartialKeys = s.whyIncomplete()
-	if whole.Err() != nil {
-		return report.SearchResult{}, whole.Err()
-	}
-	if len(result.Hits) == 0 {
-		return result, fmt.Errorf("\"%s\": %w", names.EscapeCut(cmp.Or(o.Typed, q.String()), 80), s.explainNoResult(absent))
-	}
-	return result, nil
-}
-
-// search is one running Search. Many peers may have matching shares, so only some are asked: they are chosen
+// search is one round of Search. Many peers may have matching shares, so only some are asked: they are chosen
 // by their networks, within a budget of messages. In contrast, package resolve searches for a whole name, and
 // asks all peers that have it, up to a limit.
 type search struct {
@@ -141,31 +110,111 @@ type search struct {
 	unsearchedPins map[string]bool // as a message names them
 }
 
+func (r *Searcher) newSearch(q names.Query, o Options, trust report.Trust, trail *report.Trail, meter *report.Meter) *search {
+	return &search{
+		searcher: r,
+		query:    q,
+		matcher:  names.NewMatcher(q),
+		options:  o,
+		trust:    trust,
+		trail:    trail,
+		meter:    meter,
+		budget:   newBudget(),
+		slots:    make(chan struct{}, manifest.AskParallel),
+
+		hits:           map[content.ID]*hit{},
+		newest:         map[publishedName]int64{},
+		providers:      map[peer.ID]bool{},
+		asked:          map[peer.ID]bool{r.Node.ID(): true},
+		networks:       map[netip.Prefix]int{},
+		gaps:           map[peer.ID]gap{},
+		missed:         map[peer.ID]gap{},
+		unsearchedPins: map[string]bool{},
+	}
+}
+
+// run asks all sources until they have answered or the limit has passed, and then probes the best results. Finding
+// nothing is an error.
+func (s *search) run(ctx context.Context, limit time.Duration) (report.SearchResult, error) {
+	asking, stopAsking := patience.WithTimeout(ctx, limit)
+	defer stopAsking()
+	s.first = sync.OnceFunc(func() { patience.AfterFunc(seekAfterFirst, stopAsking) })
+
+	if err := s.searchOwnShares(asking); err != nil {
+		return report.SearchResult{}, err
+	}
+
+	listening, stopListening := patience.WithTimeout(asking, fetch.LANSearchMax)
+	defer stopListening()
+	s.listening = listening
+	s.firstOnLAN = sync.OnceFunc(func() { patience.AfterFunc(lanSeekAfterFirst, stopListening) })
+
+	absent := s.askAllSourcesAndCallRoll(asking)
+	if ctx.Err() != nil {
+		return report.SearchResult{}, ctx.Err()
+	}
+
+	s.probeBestHits(ctx, s.rankedHits())
+	result := s.buildResult()
+	if ctx.Err() != nil {
+		return report.SearchResult{}, ctx.Err()
+	}
+
+	if len(result.Hits) == 0 {
+		typed := cmp.Or(s.options.Typed, s.query.String())
+		return result, fmt.Errorf("\"%s\": %w", names.EscapeCut(typed, 80), s.explainNoResult(absent))
+	}
+	return result, nil
+}
+
+// buildResult lists whole shares first, and then the entries inside directories.
+func (s *search) buildResult() report.SearchResult {
+	result := report.SearchResult{
+		Hits:     []report.Hit{},
+		Asked:    s.report.Asked,
+		Messages: s.budget.sentCount() + int(s.nearMessages.Load()),
+	}
+
+	for _, h := range s.rankedHits() {
+		result.Hits = append(result.Hits, h.Hit)
+	}
+	result.Hits = append(result.Hits, s.rankedEntries()...)
+
+	result.Partial, result.PartialKeys = s.whyIncomplete()
+	return result
+}
+
+// whyIncomplete returns the reasons why there may be further matches, and the message key of each reason.
 func (s *search) whyIncomplete() (why, keys []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	addReason := func(key, text string) {
+		why = append(why, text)
+		keys = append(keys, key)
+	}
+
 	for _, gap := range s.describeGaps() {
-		why, keys = append(why, gap.Text), append(keys, gap.Key)
+		addReason(gap.Key, gap.Text)
 	}
 	if n := len(s.failures); n > 0 {
-		why = append(why, report.Count(n, "device")+" did not respond")
-		keys = append(keys, "search.no_answer")
+		addReason("search.no_answer", report.Count(n, "device")+" did not respond")
 	}
+
 	cut := s.cut
 	if s.isOwnCut {
 		cut++
 	}
 	if cut > 0 {
-		why = append(why, report.Count(cut, "device")+" had more matches than fit in one response: add a word")
-		keys = append(keys, "search.many")
+		addReason("search.many", report.Count(cut, "device")+" had more matches than fit in one response: add a word")
 	}
 	if s.full {
-		why = append(why, fmt.Sprintf("there are more than %d matches", hitsMax))
-		keys = append(keys, "search.many")
+		addReason("search.many", fmt.Sprintf("there are more than %d matches", hitsMax))
 	}
-	if len(s.hits)+len(s.entries) == 0 && s.report.DHT && s.searcher.Node.BootstrapPeers() > 0 {
-		why = append(why, "beyond neighbors and contacts, only the names of shares were searched, with their accents")
-		keys = append(keys, "search.far")
+
+	foundNothing := len(s.hits)+len(s.entries) == 0
+	if foundNothing && s.report.DHT && s.searcher.Node.BootstrapPeers() > 0 {
+		addReason("search.far", "beyond neighbors and contacts, only the names of shares were searched, with their accents")
 	}
 	return why, keys
 }
@@ -174,13 +223,16 @@ func (s *search) whyIncomplete() (why, keys []string) {
 func (s *search) explainNoResult(absent node.Absent) error {
 	var unanswered []error
 	for _, f := range s.failures {
-		if !slices.ContainsFunc(absent.Neighbors, func(n node.Neighbor) bool { return n.ID == f.peer }) {
+		isAbsent := slices.ContainsFunc(absent.Neighbors, func(n node.Neighbor) bool { return n.ID == f.peer })
+		if !isAbsent {
 			unanswered = append(unanswered, f.err)
 		}
 	}
+
 	s.mu.Lock()
 	gaps := s.describeGaps()
 	s.mu.Unlock()
+
 	if len(gaps) > 0 {
 		return fmt.Errorf("not found, but %w", &report.UnaskedError{Absent: absent, Peers: unanswered, Gaps: gaps})
 	}

@@ -18,15 +18,19 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
+// A search reads this peer's own shares first. Then it asks the other sources at the same time: the peers that the
+// user has named, contacts (near.go), groups (pins.go), the local network, and the DHTs (dht.go).
+
 // lanSeekMax is how many neighbors one search asks.
 const lanSeekMax = 16
 
+// searchOwnShares records this peer's matching shares, and the matching entries of its directories.
 func (s *search) searchOwnShares(ctx context.Context) error {
-	self := peer.AddrInfo{ID: s.searcher.Node.ID()}
 	found, more, err := s.searcher.Catalog.SearchShares(s.query, nil, access.Any, time.Now(), hitsMax)
 	if err != nil {
 		return err
 	}
+
 	scanned, err := s.scanOwnShares(ctx)
 	if err != nil {
 		return err
@@ -37,38 +41,58 @@ func (s *search) searchOwnShares(ctx context.Context) error {
 			found = append(found, r)
 		}
 	}
+
 	for _, r := range found {
-		m, err := manifest.Open(*r.Envelope, time.Now())
-		if err != nil || !s.searcher.Servable(r) {
-			continue
-		}
-		tier := s.trust.Tier(m.Publisher)
-		if m.Publisher == self.ID {
-			tier = report.TierBook
-		}
-		s.trail.Note("this machine", func(e *report.Tried) { e.Count, e.Issued, e.Via = e.Count+1, m.Issued, report.ViaLocal })
-		s.addPeerReports([]peerReport{{manifest: m, by: self, where: whereLocal, tier: tier}})
+		s.addOwnShare(r)
 	}
 	return nil
+}
+
+// addOwnShare records a share of this peer as a result, unless its manifest is invalid or it can't be served.
+func (s *search) addOwnShare(r catalog.Record) {
+	m, err := manifest.Open(*r.Envelope, time.Now())
+	if err != nil || !s.searcher.Servable(r) {
+		return
+	}
+
+	self := peer.AddrInfo{ID: s.searcher.Node.ID()}
+	tier := s.trust.Tier(m.Publisher)
+	if m.Publisher == self.ID {
+		tier = report.TierBook
+	}
+
+	s.trail.Note("this machine", func(e *report.Tried) {
+		e.Count++
+		e.Issued = m.Issued
+		e.Via = report.ViaLocal
+	})
+	s.addPeerReports([]peerReport{{manifest: m, by: self, where: whereLocal, tier: tier}})
 }
 
 // scanOwnShares records the matching entries of this peer's directories.
 func (s *search) scanOwnShares(ctx context.Context) (Scanned, error) {
 	listed := func(yield func(catalog.Record, error) bool) {
 		for r, err := range s.searcher.Catalog.Newest() {
-			if (err != nil || r.Listable()) && !yield(r, err) {
+			if err == nil && !r.Listable() {
+				continue
+			}
+			if !yield(r, err) {
 				return
 			}
 		}
 	}
+
 	self := s.searcher.Node.ID()
-	scanned, err := Scan{Query: s.query, Listings: s.searcher.Listings, Shares: listed, MayOpen: s.searcher.Servable, MayGet: mayGetAll}.Run(ctx)
+	scan := Scan{Query: s.query, Listings: s.searcher.Listings, Shares: listed, MayOpen: s.searcher.Servable, MayGet: mayGetAll}
+	scanned, err := scan.Run(ctx)
 	if scanned.IsUnfinished {
 		s.recordGap(self, gapUnfinished)
 	}
+
 	for _, dir := range scanned.Dirs {
 		namesakes, _ := s.searcher.Catalog.ByName(dir.Name.Digest(), 2) // after an error, the result has a short ID
-		s.addEntries(self, whereLocal, dir.Envelope.Sender, wire.DirOf(dir.ID, dir.Name, len(namesakes) != 1, dir.Entries))
+		hasNamesake := len(namesakes) != 1
+		s.addEntries(self, whereLocal, dir.Envelope.Sender, wire.DirOf(dir.ID, dir.Name, hasNamesake, dir.Entries))
 	}
 	return scanned, err
 }
@@ -80,9 +104,11 @@ func mayGetAll(catalog.Record, names.Entry) bool { return true }
 func (s *search) askAllSourcesAndCallRoll(ctx context.Context) node.Absent {
 	var late sync.WaitGroup
 	defer late.Wait()
+
+	askAll := func() { s.askAllSources(ctx) }
 	hasResult := func() bool { return len(s.rankedHits())+len(s.rankedEntries()) > 0 }
-	return fetch.AskAndCallRoll(ctx, s.searcher.Node, s.neighborKeys(), func() { s.askAllSources(ctx) }, hasResult,
-		func(p peer.AddrInfo) { s.askNeighbor(ctx, p, &late) })
+	askLate := func(p peer.AddrInfo) { s.askNeighbor(ctx, p, &late) }
+	return fetch.AskAndCallRoll(ctx, s.searcher.Node, s.neighborKeys(), askAll, hasResult, askLate)
 }
 
 // askAllSources asks all sources except this peer, until they have answered or ctx ends.
@@ -105,6 +131,7 @@ func (s *search) askNamedPeer(ctx context.Context, p peer.AddrInfo) {
 		return
 	}
 	s.trail.Found(p, report.FoundNamed)
+
 	if !s.markAsked(p.ID) {
 		return
 	}
@@ -112,6 +139,7 @@ func (s *search) askNamedPeer(ctx context.Context, p peer.AddrInfo) {
 		s.countSkippedPeer()
 		return
 	}
+
 	s.askReservedPeer(ctx, p, wherePeer)
 }
 
@@ -120,11 +148,13 @@ func (s *search) askLAN(ctx context.Context, g *sync.WaitGroup) {
 	if !s.searcher.Node.HasLAN() {
 		return
 	}
+
 	s.mu.Lock()
 	s.report.LAN = true
 	s.mu.Unlock()
 	s.meter.Begin(report.PhaseLAN, 0)
 	s.trail.Note("local network", func(*report.Tried) {})
+
 	g.Go(func() { s.askAllNeighbors(ctx, g) })
 	for p := range s.searcher.Node.Want(s.listening, s.neighborKeys()...) {
 		s.firstOnLAN()
@@ -139,10 +169,13 @@ func (s *search) askNeighbor(ctx context.Context, p peer.AddrInfo, g *sync.WaitG
 		return
 	}
 	s.meter.Sources(s.countFoundPeer(p.ID))
-	if s.neighbors.Add(1) > lanSeekMax || !s.budget.reservePeerQuery() {
+
+	count := s.neighbors.Add(1)
+	if count > lanSeekMax || !s.budget.reservePeerQuery() {
 		s.countSkippedPeer()
 		return
 	}
+
 	s.trail.Found(p, report.FoundLAN)
 	g.Go(func() { s.askReservedPeer(ctx, p, whereLAN) })
 }
@@ -154,6 +187,7 @@ func (s *search) askReservedPeer(ctx context.Context, p peer.AddrInfo, where str
 		s.trail.Peer(p.ID, func(e *report.Tried) { e.Error = "it is blocked" })
 		return
 	}
+
 	select {
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()
@@ -162,6 +196,7 @@ func (s *search) askReservedPeer(ctx context.Context, p peer.AddrInfo, where str
 		s.recordFailure(p.ID, ctx.Err())
 		return
 	}
+
 	s.dialAndAsk(ctx, p, where, s.budget.recordDialResult)
 }
 
@@ -200,6 +235,7 @@ type failure struct {
 // recordFailure records that a peer did not answer, or gave an invalid answer.
 func (s *search) recordFailure(p peer.ID, err error) {
 	s.trail.Reached(s.searcher.Node, p, "", err)
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if bad, ok := errors.AsType[*report.CorruptError](err); ok {
