@@ -63,6 +63,7 @@ func ParsePath(s string) (Path, error) {
 	if strings.HasPrefix(s, "/") {
 		return "", &NameError{Name: s, Reason: "begins with '/'"}
 	}
+
 	number := 0
 	for part := range strings.SplitSeq(s, "/") {
 		number++
@@ -70,7 +71,9 @@ func ParsePath(s string) (Path, error) {
 			return "", &NameError{Name: s, Reason: fmt.Sprintf("has a component (number %d) that %s", number, reason)}
 		}
 	}
-	if s = Normalize(s); len(s) > pathBytesMax { // no character combines with a slash
+
+	s = Normalize(s) // no character combines with a slash
+	if len(s) > pathBytesMax {
 		return "", &NameError{Name: s, Reason: tooLongReason(pathBytesMax)}
 	}
 	return Path(s), nil
@@ -90,6 +93,7 @@ func displayForm(s string) (form, reason string) {
 	if !utf8.ValidString(s) {
 		return "", "is not valid UTF-8"
 	}
+
 	given := s
 	s = Normalize(s)
 	switch {
@@ -102,15 +106,19 @@ func displayForm(s string) (form, reason string) {
 	case len(s) > NameBytesMax:
 		return "", tooLongReason(NameBytesMax)
 	}
+
 	visible := false
 	for _, r := range s {
-		if what := describeForbiddenRune(r); r == '/' || r == '\\' {
+		what := describeForbiddenRune(r)
+		if r == '/' || r == '\\' {
 			return "", "contains " + what
-		} else if what != "" {
+		}
+		if what != "" {
 			return "", fmt.Sprintf("contains %s (U+%04X)", what, r)
 		}
 		visible = visible || !isIgnorable(r)
 	}
+
 	// Reject invisible names, because their lookup form is empty.
 	if !visible {
 		return "", "has only invisible characters"
