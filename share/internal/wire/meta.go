@@ -35,6 +35,14 @@ const (
 	PeerAddrsMax     = 4        // addresses per peer
 )
 
+// MetaRequest is a request of the meta protocol. A peer sends it as one line of JSON ([WriteLine]), and then reads lines
+// ([ReadLine]) with a [MetaAnswer] each, until one has End:
+//
+//	→ {"op":"name","key":"1220…"}
+//	← {"manifest":{…}}
+//	← {"end":true}
+//
+// Read of package manifest asks, and Server.AnswerMeta of package serve answers.
 type MetaRequest struct {
 	Op    string       `json:"op"`
 	Key   string       `json:"key,omitempty"`   // for OpName
@@ -103,6 +111,7 @@ func ReadLine(r *bufio.Reader) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	return line[:len(line)-1], nil
 }
 

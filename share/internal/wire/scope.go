@@ -42,17 +42,22 @@ func ScopeOf(c *report.Scope, asker peer.ID) *Scope {
 	if c == nil {
 		return nil
 	}
+
 	t := &Scope{LANOnly: c.LANOnly, Unlisted: c.Unlisted}
 	if c.To != "" {
 		t.To = asker.String()
 	}
+
 	if area := c.Bounds.Area; !area.IsZero() {
-		t.Area, t.LANOnly, t.Extensible = areaElsewhere, true, !c.LANOnly
+		t.Area = areaElsewhere
+		t.LANOnly = true
+		t.Extensible = !c.LANOnly
 		if addr, ok := area.Around(); ok {
 			text, _ := addr.MarshalText() // it never fails, and is empty for the zero address
 			t.Area, t.Asker = areaHere, string(text)
 		}
 	}
+
 	if until := c.Bounds.Until; !until.IsZero() {
 		t.EndsIn = max(1, int64(time.Until(until)/time.Second))
 	}
@@ -64,15 +69,18 @@ func (t *Scope) Parse() (*report.Scope, error) {
 	if t == nil {
 		return nil, nil
 	}
+
 	c := &report.Scope{LANOnly: t.LANOnly, Unlisted: t.Unlisted, Bounds: t.parseBounds()}
 	if t.Extensible && t.Area != "" {
 		c.LANOnly = false
 	}
+
 	if t.To == "" {
 		return c, nil
 	}
 	var err error
-	if c.To, err = names.DecodePeerID(t.To); err != nil {
+	c.To, err = names.DecodePeerID(t.To)
+	if err != nil {
 		return nil, errors.New("invalid peer ID in the scope")
 	}
 	return c, nil
@@ -87,6 +95,7 @@ func (t *Scope) parseBounds() (b report.Bounds) {
 	default:
 		b.Area = report.AreaElsewhere
 	}
+
 	if t.EndsIn != 0 {
 		left := time.Duration(min(max(t.EndsIn, 0), endsInMax)) * time.Second
 		b.Until = time.Now().Add(left).UTC().Truncate(time.Second)
