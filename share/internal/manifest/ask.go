@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -43,7 +44,8 @@ type Answer struct {
 // least all that p itself has published.
 func (a Answer) CheckUsable(p peer.ID) error {
 	for publisher, err := range a.passed {
-		if publisher == p && !a.read[p] || len(a.read) == 0 {
+		skippedAllOwn := publisher == p && !a.read[p]
+		if skippedAllOwn || len(a.read) == 0 {
 			return &report.CorruptError{Peer: p, Reason: err.Error(), NotNow: true}
 		}
 	}
@@ -70,6 +72,7 @@ func Ask(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.MetaRequest,
 		if isFirst {
 			attempt.Pause = 0
 		}
+
 		err = n.Connect(ctx, p)
 		switch {
 		case err == nil:
@@ -100,12 +103,15 @@ func AskConnected(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.Met
 		return Answer{}, err
 	}
 	defer s.Reset()
+
 	via := node.ViaStream(s)
 	stop := context.AfterFunc(ctx, func() { s.Reset() })
 	defer stop()
+
 	end, err := Read(s, q, func(m report.Manifest, e node.Envelope, scope *report.Scope) error {
 		return fn(m, e, Provenance{via, scope})
 	})
+
 	bad, corrupt := errors.AsType[*report.CorruptError](err)
 	if corrupt {
 		bad.Peer = p.ID
@@ -125,37 +131,19 @@ func Read(s io.ReadWriter, q wire.MetaRequest, fn func(report.Manifest, node.Env
 	if err := wire.WriteLine(s, q); err != nil {
 		return end, err
 	}
-	end.read, end.passed = map[peer.ID]bool{}, map[peer.ID]error{}
+
+	end.read = map[peer.ID]bool{}
+	end.passed = map[peer.ID]error{}
 	in := wire.NewLineReader(s)
 	for count := 0; ; count++ {
-		line, err := wire.ReadLine(in)
-		if err != nil && !errors.Is(err, wire.ErrLineTooLong) && !errors.Is(err, io.ErrUnexpectedEOF) {
-			return end, err // the connection failed, so do not report the answer as corrupt
-		}
-		var a wire.MetaAnswer
-		if err == nil {
-			a, err = wire.DecodeMetaAnswer(line)
-		}
+		a, scope, err := readAnswerLine(in)
 		if err != nil {
-			return end, &report.CorruptError{Reason: err.Error()}
+			return end, err
 		}
-		scope, err := a.Scope.Parse()
-		if err != nil {
-			return end, &report.CorruptError{Reason: err.Error()}
-		}
+
 		if a.End {
-			if wire.BusyAfter(a.Error) > 0 {
-				return end, ErrBusy
-			}
-			if a.Error != "" {
-				end.Error = a.Error
-				return end, fmt.Errorf("device responded: %q", names.Escape(a.Error[:min(len(a.Error), wire.ErrorTextMax)]))
-			}
-			if err := a.CheckDirs(); err != nil {
-				return end, &report.CorruptError{Reason: err.Error()}
-			}
-			end.MetaAnswer = a
-			return end, nil
+			err := end.takeLastLine(a)
+			return end, err
 		}
 		if count == wire.MetaManifestsMax {
 			return end, &report.CorruptError{Reason: "its response is too long"}
@@ -163,19 +151,8 @@ func Read(s io.ReadWriter, q wire.MetaRequest, fn func(report.Manifest, node.Env
 		if a.Manifest == nil {
 			continue // skip a line that only later versions understand
 		}
-		if len(a.Manifest) > RecordMax { // refuse it now, because the caller may keep many manifests in memory
-			return end, &report.CorruptError{Reason: "its manifest is too large"}
-		}
-		e, err := node.DecodeEnvelope(a.Manifest)
-		if err != nil {
-			return end, &report.CorruptError{Reason: err.Error()}
-		}
-		m, err := OpenAnytime(e)
-		// A request by ID already names the content, and a whole list only says what the peer has, so an expired manifest does no harm.
-		isTimeless := q.Op == wire.OpID || q.All
-		if err == nil && !isTimeless {
-			m, err = Open(e, time.Now())
-		}
+
+		m, e, err := openAnswered(a.Manifest, q)
 		if errors.Is(err, ErrNotNow) {
 			end.passed[e.Sender] = cmp.Or(end.passed[e.Sender], err)
 			continue
@@ -183,11 +160,72 @@ func Read(s io.ReadWriter, q wire.MetaRequest, fn func(report.Manifest, node.Env
 		if err != nil {
 			return end, &report.CorruptError{Reason: err.Error()}
 		}
+
 		end.read[e.Sender] = true
 		if err := fn(m, e, m.Allowed(scope)); err != nil {
 			return end, err
 		}
 	}
+}
+
+// readAnswerLine returns the next line of an answer, and its scope. The error for an invalid line is a
+// *report.CorruptError.
+func readAnswerLine(in *bufio.Reader) (wire.MetaAnswer, *report.Scope, error) {
+	line, err := wire.ReadLine(in)
+	if errors.Is(err, wire.ErrLineTooLong) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return wire.MetaAnswer{}, nil, &report.CorruptError{Reason: err.Error()}
+	}
+	if err != nil {
+		return wire.MetaAnswer{}, nil, err // the connection failed, so do not report the answer as corrupt
+	}
+
+	a, err := wire.DecodeMetaAnswer(line)
+	if err != nil {
+		return wire.MetaAnswer{}, nil, &report.CorruptError{Reason: err.Error()}
+	}
+	scope, err := a.Scope.Parse()
+	if err != nil {
+		return wire.MetaAnswer{}, nil, &report.CorruptError{Reason: err.Error()}
+	}
+	return a, scope, nil
+}
+
+// takeLastLine stores the line that ends an answer. It returns an error if the peer has refused the request, or the line
+// is invalid.
+func (a *Answer) takeLastLine(last wire.MetaAnswer) error {
+	if wire.BusyAfter(last.Error) > 0 {
+		return ErrBusy
+	}
+	if last.Error != "" {
+		a.Error = last.Error
+		text := last.Error[:min(len(last.Error), wire.ErrorTextMax)]
+		return fmt.Errorf("device responded: %q", names.Escape(text))
+	}
+
+	if err := last.CheckDirs(); err != nil {
+		return &report.CorruptError{Reason: err.Error()}
+	}
+	a.MetaAnswer = last
+	return nil
+}
+
+// openAnswered decodes and verifies a manifest in the answer to q. With ErrNotNow, it also returns the envelope.
+func openAnswered(encoded []byte, q wire.MetaRequest) (report.Manifest, node.Envelope, error) {
+	if len(encoded) > RecordMax { // refuse it now, because the caller may keep many manifests in memory
+		return report.Manifest{}, node.Envelope{}, errors.New("its manifest is too large")
+	}
+	e, err := node.DecodeEnvelope(encoded)
+	if err != nil {
+		return report.Manifest{}, node.Envelope{}, err
+	}
+
+	m, err := OpenAnytime(e)
+	// A request by ID already names the content, and a whole list only says what the peer has, so an expired manifest does no harm.
+	isTimeless := q.Op == wire.OpID || q.All
+	if err == nil && !isTimeless {
+		m, err = Open(e, time.Now())
+	}
+	return m, e, err
 }
 
 // FindRecord searches the DHTs for a publisher's value record of a name. It calls fn with each record that is

@@ -36,13 +36,14 @@ var ErrBadNote = fmt.Errorf("a note must be one line of at most %d bytes", NoteM
 // ParseNote implements ParseNote of package share.
 func ParseNote(text string) (string, error) {
 	text = strings.TrimSpace(text)
-	bad := func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control) }
+	isControl := func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control) }
+
 	switch {
 	case len(text) > NoteMax:
 		return "", fmt.Errorf("the note has %d bytes: %w", len(text), ErrBadNote)
 	case !utf8.ValidString(text):
 		return "", fmt.Errorf("the note is not UTF-8: %w", ErrBadNote)
-	case strings.ContainsFunc(text, bad):
+	case strings.ContainsFunc(text, isControl):
 		return "", fmt.Errorf("the note has control characters: %w", ErrBadNote)
 	}
 	return text, nil
@@ -52,7 +53,11 @@ func ParseNote(text string) (string, error) {
 // has used for the name, or 0.
 func New(s report.Share, publisher peer.ID, previous int64, now time.Time) report.Manifest {
 	return report.Manifest{
-		V: version, Name: s.Name, ID: s.ID, Kind: s.Kind, Size: s.Size,
+		V:          version,
+		Name:       s.Name,
+		ID:         s.ID,
+		Kind:       s.Kind,
+		Size:       s.Size,
 		Media:      names.MediaOf(s.Name, s.Kind),
 		Publisher:  publisher,
 		Seq:        max(previous+1, now.UnixMilli()),
@@ -68,6 +73,7 @@ func New(s report.Share, publisher peer.ID, previous int64, now time.Time) repor
 	}
 }
 
+// Sign encodes m as JSON, and signs exactly these bytes.
 func Sign(m report.Manifest, key crypto.PrivKey) (node.Envelope, error) {
 	body, err := json.Marshal(m)
 	if err != nil {
@@ -122,6 +128,7 @@ func verifyAndDecodeEnvelope(e node.Envelope, kind node.Kind, v any) error {
 	if err != nil {
 		return err
 	}
+
 	// Three fields are decoded first: the version, because the meaning of all other fields depends on it; and
 	// the two fields with peer IDs, as text, because an ID has several spellings, and a long text takes very
 	// long to decode.
@@ -133,6 +140,7 @@ func verifyAndDecodeEnvelope(e node.Envelope, kind node.Kind, v any) error {
 	if err := strictjson.Decode(body, &head); err != nil {
 		return fmt.Errorf("%w: %w", ErrBadManifest, err)
 	}
+
 	if head.V > version {
 		return notNow(fmt.Sprintf("version %d is not supported (supported: %d)", head.V, version))
 	}
@@ -145,6 +153,7 @@ func verifyAndDecodeEnvelope(e node.Envelope, kind node.Kind, v any) error {
 	if _, err := head.Scope.Parse(); err != nil {
 		return fmt.Errorf("%w: %w", ErrBadManifest, err)
 	}
+
 	if err := strictjson.Decode(body, v); err != nil {
 		return fmt.Errorf("%w: %w", ErrBadManifest, err)
 	}
@@ -156,6 +165,7 @@ func whyInvalid(m report.Manifest) string {
 	if reason := whyNameOrSeqInvalid(m.Name, m.Seq); reason != "" {
 		return reason
 	}
+
 	switch {
 	case m.ID.IsZero():
 		return "no content ID"
@@ -168,6 +178,7 @@ func whyInvalid(m report.Manifest) string {
 	case m.Kind != names.KindDir && !m.Attrs.IsZero():
 		return "only a folder has attributes"
 	}
+
 	if err := names.CheckMirrors(m.Kind, m.Mirrors); err != nil {
 		return err.Error()
 	}
@@ -191,7 +202,9 @@ func whyNameOrSeqInvalid(n names.Name, seq int64) string {
 // checkTimes returns an error that matches ErrBadManifest, unless a document with these values is valid at
 // the given time.
 func checkTimes(seq int64, issued, expires, now time.Time) error {
-	here := func() string { return "; by this device's clock it is " + now.UTC().Format(time.DateOnly) } // the error names the local date, because this clock may be wrong
+	// The error names the local date, because this clock may be wrong.
+	here := func() string { return "; by this device's clock it is " + now.UTC().Format(time.DateOnly) }
+
 	switch {
 	case seq > now.Add(ClockSkew).UnixMilli():
 		return notNow(fmt.Sprintf("sequence number %d is from the future%s", seq, here()))
