@@ -79,19 +79,27 @@ var serveBatches = sync.Pool{New: func() any { return new([serveBatch]byte) }}
 func (s *Server) ServeData(ctx context.Context, stream node.Stream) error {
 	s.uploads.beginStream(stream.Peer(), stream.Via())
 	defer s.uploads.endStream(stream.Peer())
+
 	windowed := s.paths.Wrap(stream)
 	stream, stop := s.Limit.PaceUp(ctx, windowed)
 	defer stop()
+
 	from := s.Access.Asker(stream.Peer(), stream.Via())
 	d := &dataServer{
-		server: s, stream: stream, from: from, allow: s.Access.MayDownload(from),
-		queue: make(chan taggedRequest, wire.RequestsOpenMax), open: map[uint32]bool{},
-		compressor: compression.NewSender(s.encoders), windowed: windowed,
+		server:     s,
+		stream:     stream,
+		from:       from,
+		allow:      s.Access.MayDownload(from),
+		queue:      make(chan taggedRequest, wire.RequestsOpenMax),
+		open:       map[uint32]bool{},
+		compressor: compression.NewSender(s.encoders),
+		windowed:   windowed,
 	}
 	d.sent.Store(new(time.Now()))
 	defer d.releaseBuffer()
 	defer d.closeContent()
 	defer d.reportTallies()
+
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		defer close(d.queue)
@@ -118,11 +126,14 @@ func (d *dataServer) readRequests(ctx context.Context) error {
 	in := bufio.NewReader(d.stream)
 	buf := make([]byte, wire.RequestMax)
 	for {
-		if err := d.awaitRequest(in); errors.Is(err, io.EOF) {
+		err := d.awaitRequest(in)
+		if errors.Is(err, io.EOF) {
 			return nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
+
 		h, payload, err := wire.ReadFrame(in, buf)
 		if err != nil {
 			return err
@@ -133,6 +144,7 @@ func (d *dataServer) readRequests(ctx context.Context) error {
 			}
 			continue
 		}
+
 		q, err := wire.DecodeDataRequest(h.Kind, payload)
 		if err != nil {
 			return err
@@ -143,6 +155,7 @@ func (d *dataServer) readRequests(ctx context.Context) error {
 		if q.Kind == wire.FrameCancel {
 			continue
 		}
+
 		if q.Compress {
 			d.lineRate.Store(q.LineRate)
 		}
@@ -165,8 +178,10 @@ func (d *dataServer) reportYielding() error {
 	if d.isYielding == d.windowed.IsYielding() {
 		return nil
 	}
+	d.isYielding = !d.isYielding
+
 	kind := wire.FrameFullSpeed
-	if d.isYielding = !d.isYielding; d.isYielding {
+	if d.isYielding {
 		kind = wire.FrameYielding
 	}
 	_, err := d.stream.Write(wire.AppendHeader(nil, kind, 0, 0))
@@ -177,7 +192,8 @@ func (d *dataServer) reportYielding() error {
 // timeout while a request is unanswered or an answer is being sent, because sending to a slow peer can take
 // minutes.
 func (d *dataServer) awaitRequest(in *bufio.Reader) error {
-	for deadline := time.Now().Add(DataIdle); ; {
+	deadline := time.Now().Add(DataIdle)
+	for {
 		if err := d.stream.SetReadDeadline(deadline); err != nil {
 			return err
 		}
@@ -188,11 +204,16 @@ func (d *dataServer) awaitRequest(in *bufio.Reader) error {
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			return err
 		}
+
 		now := time.Now()
-		if deadline = now.Add(DataIdle); d.countUnanswered() == 0 && !d.sending.Load() {
-			if deadline = d.sent.Load().Add(DataIdle); !deadline.After(now) {
-				return err
-			}
+		isAnswering := d.countUnanswered() > 0 || d.sending.Load()
+		if isAnswering {
+			deadline = now.Add(DataIdle)
+			continue
+		}
+		deadline = d.sent.Load().Add(DataIdle)
+		if !deadline.After(now) {
+			return err
 		}
 	}
 }
@@ -207,6 +228,7 @@ func (d *dataServer) countUnanswered() int {
 func (d *dataServer) registerOrCancelTag(tag uint32, kind wire.FrameType) (accepted bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	_, known := d.open[tag]
 	if kind == wire.FrameCancel {
 		if known {
@@ -214,6 +236,7 @@ func (d *dataServer) registerOrCancelTag(tag uint32, kind wire.FrameType) (accep
 		}
 		return true
 	}
+
 	if known {
 		return false
 	}
@@ -236,13 +259,16 @@ func (d *dataServer) releaseTag(tag uint32) {
 func (d *dataServer) answerQueuedRequests(ctx context.Context) error {
 	for {
 		var err error
-		if d.batch, err = d.awaitBatch(ctx); err != nil {
+		d.batch, err = d.awaitBatch(ctx)
+		if err != nil {
 			return err
 		}
 		if len(d.batch) == 0 {
 			return d.flush()
 		}
-		d.found, d.workBegan = nil, time.Now()
+
+		d.found = nil
+		d.workBegan = time.Now()
 		for _, q := range d.batch {
 			err := d.answerRequest(ctx, q)
 			if refused, ok := errors.AsType[*refusal](err); ok {
@@ -275,11 +301,13 @@ func (d *dataServer) awaitBatch(ctx context.Context) (batch []taggedRequest, err
 		if len(batch) > 0 {
 			return batch, nil
 		}
+
 		// The queue is empty, so send the buffered frames.
 		if err := d.flush(); err != nil {
 			return nil, err
 		}
 		d.releaseBuffer()
+
 		asked := node.Resting(ctx)
 		q, ok := <-d.queue
 		asked()
@@ -297,16 +325,19 @@ func (d *dataServer) queueFrame(kind wire.FrameType, tag uint32, head, body []by
 	if kind != wire.FrameData {
 		d.releaseTag(tag)
 	}
+
 	n := wire.HeaderLen + len(head) + len(body)
 	if err := d.ensureBufferSpace(n); err != nil {
 		return err
 	}
+
 	if kind == wire.FrameError || kind == wire.FrameSize {
 		d.server.Limit.Admit(d.stream.Peer(), len(head)+len(body)) // small answers count towards the upload limit, but are never refused
 	}
 	if kind != wire.FrameError {
 		d.server.uploads.countSent(d.stream.Peer(), d.id, len(body), d.isFile)
 	}
+
 	b := wire.AppendHeader(d.out[:d.used], kind, tag, len(head)+len(body))
 	b = append(b, head...)
 	copy(d.out[len(b):], body)
@@ -328,11 +359,13 @@ func (d *dataServer) reserveGroup() (*[content.GroupSize]byte, error) {
 
 // queueGroup adds a frame to the next write, with the chunk group of n bytes that is in the place from reserveGroup.
 func (d *dataServer) queueGroup(q taggedRequest, index int64, n int) {
-	kind, length := wire.FrameData, n
+	kind := wire.FrameData
 	if index == q.First+q.Count-1 {
 		kind = wire.FrameLast
 		d.releaseTag(q.tag)
 	}
+
+	length := n
 	if q.Compress && !d.server.NoCompression {
 		rate := compression.Rate(d.lineRate.Load()).LimitedTo(d.server.Limit.Rate())
 		length = d.compressor.Shrink(d.out[d.used+groupOffset:][:n], rate, d.workBegan)
@@ -341,10 +374,12 @@ func (d *dataServer) queueGroup(q taggedRequest, index int64, n int) {
 	if length < n {
 		kind |= wire.FrameCompressed
 	}
+
 	b := wire.AppendHeader(d.out[:d.used], kind, q.tag, 8+length)
 	binary.BigEndian.PutUint64(d.out[len(b):], uint64(index))
 	d.used += groupOffset + length
 	d.saved += n - length
+
 	d.tally.countQueued(n)
 	d.server.uploads.countSent(d.stream.Peer(), d.id, n, d.isFile)
 	d.server.uploads.servingReports.countSent(d.stream.Peer(), d.stream.Via(), d.id, n)
@@ -356,7 +391,10 @@ func (d *dataServer) ensureBufferSpace(n int) error {
 	if d.out == nil {
 		d.out = serveBatches.Get().(*[serveBatch]byte)
 	}
-	if d.used+d.saved+n > serveBatch || d.saved > content.GroupSize/2 && d.server.Limit.Limits() {
+
+	isFull := d.used+d.saved+n > serveBatch
+	hasSavedMuch := d.saved > content.GroupSize/2
+	if isFull || (hasSavedMuch && d.server.Limit.Limits()) {
 		return d.flush()
 	}
 	return nil
@@ -370,10 +408,13 @@ func (d *dataServer) flush() error {
 	if d.used == 0 {
 		return nil
 	}
+
 	fetch.AwaitUpload(d.stream, (d.used+d.saved)/limitedGainMax-d.used)
-	if err := d.stream.SetWriteDeadline(time.Now().Add(writeStall + time.Duration(d.used)*time.Second/writeRate)); err != nil {
+	timeout := writeStall + time.Duration(d.used)*time.Second/writeRate
+	if err := d.stream.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
+
 	d.sending.Store(true)
 	err := d.reportYielding()
 	if err == nil {
@@ -381,10 +422,12 @@ func (d *dataServer) flush() error {
 	}
 	d.sent.Store(new(time.Now()))
 	d.sending.Store(false)
+
 	if err == nil {
 		d.countWritten()
 	}
-	d.used, d.saved, d.workBegan = 0, 0, time.Now()
+	d.used, d.saved = 0, 0
+	d.workBegan = time.Now()
 	return err
 }
 

@@ -19,9 +19,11 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
+// serveMeta answers the requests of a meta stream, one line of JSON each, until the stream ends.
 func (s *Server) serveMeta(ctx context.Context, stream network.Stream) error {
 	in, out := wire.NewLineReader(stream), bufio.NewWriter(stream)
 	from := s.Access.Asker(stream.Conn().RemotePeer(), node.ViaStream(stream))
+
 	for {
 		if err := stream.SetReadDeadline(time.Now().Add(metaIdle)); err != nil {
 			return err
@@ -35,11 +37,13 @@ func (s *Server) serveMeta(ctx context.Context, stream network.Stream) error {
 		if err != nil {
 			return err
 		}
+
 		if err := stream.SetWriteDeadline(time.Now().Add(writeStall)); err != nil {
 			return err
 		}
 		if s.Book.Blocked(stream.Conn().RemotePeer(), content.ID{}) {
-			return wire.WriteLine(stream, wire.MetaAnswer{End: true, Error: wire.ErrorRefused}) // return no error, because the stream would then be reset, and the answer lost
+			// Return no error, because the stream would then be reset, and the answer lost.
+			return wire.WriteLine(stream, wire.MetaAnswer{End: true, Error: wire.ErrorRefused})
 		}
 		if err := errors.Join(s.AnswerMeta(ctx, out, line, from), out.Flush()); err != nil {
 			return err
@@ -47,6 +51,7 @@ func (s *Server) serveMeta(ctx context.Context, stream network.Stream) error {
 	}
 }
 
+// AnswerMeta writes the answer to one line of a request. A refusal is an answer, and not an error.
 func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from access.Asker) error {
 	q, err := wire.DecodeMetaRequest(line)
 	switch {
@@ -65,10 +70,17 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 	case q.Op == wire.OpID || q.Op == wire.OpNewest:
 		from = from.ByID()
 	}
+	return s.answerWithManifests(ctx, w, q, from)
+}
+
+// answerWithManifests answers a request by name or by ID. It writes a line for each requested share that the peer may
+// download, and then the last line.
+func (s *Server) answerWithManifests(ctx context.Context, w io.Writer, q wire.MetaRequest, from access.Asker) error {
 	records, err := s.requestedShares(q)
 	if err != nil {
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: err.Error()})
 	}
+
 	end := wire.MetaAnswer{End: true}
 	for _, r := range records {
 		if s.Access.WithholdsListing(r, from) {
@@ -78,10 +90,15 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 			end.Kind = r.Kind
 			continue
 		}
-		if !from.Allows(r) || s.Book.Blocked("", r.ID) || r.Envelope == nil || time.Until(r.Expires) < 0 {
+		if !from.Allows(r) || s.Book.Blocked("", r.ID) {
 			continue
 		}
-		r, state := s.lendOrExamine(ctx, r, from, q.Op != wire.OpID)
+		if r.Envelope == nil || time.Until(r.Expires) < 0 {
+			continue
+		}
+
+		mayAdvance := q.Op != wire.OpID
+		r, state := s.lendOrExamine(ctx, r, from, mayAdvance)
 		if state != report.StateShared {
 			isEdited := r.Own && r.Kind == names.KindFile
 			end.Edited = end.Edited || isEdited
@@ -91,13 +108,17 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 			return err
 		}
 	}
+
 	if id, err := content.Parse(q.ID); q.Op == wire.OpID && err == nil {
 		scope, err := s.Access.ScopeFor(id, from)
 		if err != nil {
 			return err
 		}
 		end.Scope = wire.ScopeOf(scope, from.ID)
-		if h, ok, err := s.Store.Get(id); ok && err == nil && !h.Adopted && s.Access.MayReadReplica(id, from) {
+
+		h, ok, err := s.Store.Get(id)
+		hasReplica := ok && err == nil && !h.Adopted
+		if hasReplica && s.Access.MayReadReplica(id, from) {
 			end.Kind = h.Kind // a replica has no manifest, and any peer that knows the ID may learn its kind
 		}
 	}
@@ -111,6 +132,7 @@ func (s *Server) confirmsEdit(q wire.MetaRequest, from access.Asker) bool {
 	if wasErr != nil || nowErr != nil || s.Book.Blocked("", now) {
 		return false
 	}
+
 	scope, err := s.Access.ScopeFor(now, from)
 	return err == nil && scope != nil && s.Files.Watcher.Lineage.IsEdit(was, now)
 }
@@ -120,12 +142,15 @@ func (s *Server) confirmsEdit(q wire.MetaRequest, from access.Asker) bool {
 func (s *Server) lendOrExamine(ctx context.Context, r catalog.Record, from access.Asker, mayAdvance bool) (catalog.Record, report.State) {
 	isLent := s.Files.Lend(ctx, r, from.ID)
 	state := s.Files.StateForPeer(r)
+
 	if r.Watch != nil && mayAdvance {
 		now, _, _ := s.Catalog.ByPath(r.Path) // after an error, r counts
-		if now.Seq > r.Seq && now.Own && now.Name == r.Name && from.Allows(now) {
+		isNextVersion := now.Seq > r.Seq && now.Own && now.Name == r.Name
+		if isNextVersion && from.Allows(now) {
 			return s.lendOrExamine(ctx, now, from, false)
 		}
 	}
+
 	if isLent && state == report.StateModified {
 		state = report.StateShared
 	}
@@ -144,6 +169,7 @@ func (s *Server) requestedShares(q wire.MetaRequest) ([]catalog.Record, error) {
 			return nil, errors.New("key is no name's")
 		}
 		return s.Catalog.ByName([32]byte(d.Digest), wire.MetaManifestsMax)
+
 	case wire.OpID, wire.OpNewest:
 		id, err := content.Parse(q.ID)
 		if err != nil {
