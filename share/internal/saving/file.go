@@ -66,6 +66,7 @@ func (s *File) saveFile(ctx context.Context) error {
 		if same, err := s.adoptOrCheckTarget(ctx); same || err != nil {
 			return err
 		}
+
 		p, err := openPartial(ctx, s.Root, s.Name, s.Meter)
 		if err == nil {
 			err = s.completePartialAndRename(ctx, p)
@@ -88,11 +89,14 @@ func (s *File) adoptOrCheckTarget(ctx context.Context) (same bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if info.Mode().IsRegular() && (s.Size < 0 || s.Size == info.Size()) {
-		if same, err = s.adoptTargetIfEqual(ctx, info); same || err != nil {
+
+	sizeFits := s.Size < 0 || s.Size == info.Size()
+	if info.Mode().IsRegular() && sizeFits {
+		if same, err := s.adoptTargetIfEqual(ctx, info); same || err != nil {
 			return same, err
 		}
 	}
+
 	if s.Given { // the user did not choose this name, so do not replace a file with a similar name
 		if own := s.Job.System.OtherSpelling(s.Root, s.Name); own != "" {
 			return false, InTheWay(fmt.Sprintf("%s exists, and this disk treats it as the same name as %s", names.Escape(own), names.Escape(s.Name)))
@@ -129,24 +133,31 @@ func (s *File) adoptTargetIfEqual(ctx context.Context, info fs.FileInfo) (bool, 
 		return false, err
 	}
 	defer f.Close()
+
 	if !s.justRead {
 		disk.DropFromCache(f)
 	}
 	s.Meter.Begin(report.PhaseVerifying, info.Size())
 	start := time.Now()
 	id, o, err := disk.Hash(ctx, f, info.Size(), true, func(n int) { s.Meter.Add(int64(n)) })
-	if errors.Is(err, report.ErrModified) || errors.Is(err, errno.DiskError) && s.Replace { // on Linux, reading may fail after the disk has refused a write
+	isUnreadable := errors.Is(err, errno.DiskError) // on Linux, reading may fail after the disk has refused a write
+	if errors.Is(err, report.ErrModified) || (isUnreadable && s.Replace) {
 		return false, nil
 	}
 	if err != nil || id != s.ID {
 		return false, err
 	}
+
 	if s.tree == nil { // sync a single file now, because the sender may delete its copy soon
 		if err := disk.SyncOpen(f); err != nil {
 			return false, err
 		}
 	}
-	s.Already, s.Size, s.identity, s.outboard = true, info.Size(), disk.IdentityOf(info).Settled(start), o
+
+	s.Already = true
+	s.Size = info.Size()
+	s.identity = disk.IdentityOf(info).Settled(start)
+	s.outboard = o
 	if s.tree != nil && !s.tree.inPlace { // an earlier download has saved the file, and not the user
 		s.serveSaved()
 	}
@@ -156,25 +167,8 @@ func (s *File) adoptTargetIfEqual(ctx context.Context, info fs.FileInfo) (bool, 
 // completePartialAndRename completes the partial file p and moves it to the target. After an error, p is kept for the
 // next download unless it is empty.
 func (s *File) completePartialAndRename(ctx context.Context, p *partialFile) error {
-	p.room, p.attrs, p.foreign = s.Room, s.Attrs, s.Job.Foreign
-	if s.Attrs.Path != "" {
-		p.mode = s.Attrs.FileMode(s.Attrs.Mode&0o100 != 0)
-	} else if s.Private {
-		p.mode = s.Attrs.FileMode(s.Executable) & 0o700
-	} else if s.Executable {
-		p.mode = s.Attrs.FileMode(true)
-	}
-	if s.tree != nil {
-		p.mode = s.Attrs.FileMode(s.Executable)
-		if s.tree.inPlace {
-			p.guardReplace = func(rename func() error) error { return s.tree.replaceKeepingOld(ctx, s.Name, s.ID, rename) }
-		} else {
-			p.tree, p.reading = s.tree.disk, &s.tree.reading
-		}
-	}
-	if s.CheckReplace != nil {
-		p.guardReplace = s.replaceIfAllowed
-	}
+	s.configurePartial(ctx, p)
+
 	p.local = &localGroups{target: s, ctx: ctx}
 	seeded, err := s.copyFromSeed(ctx, p)
 	switch {
@@ -184,33 +178,71 @@ func (s *File) completePartialAndRename(ctx context.Context, p *partialFile) err
 	case s.Job.Plain != nil:
 		err = s.copyDecryptedFile(ctx, p)
 	default:
-		f := &fetch.Fetch{Sources: s.Job.Sources, Meter: s.Meter, ID: s.ID, Size: s.Size, Hint: s.Hint, Sink: p,
-			Seeding: s.Job.Seeding, Entry: s.tree.pathInFolder(s.Path, s.Name)}
+		f := &fetch.Fetch{
+			Sources: s.Job.Sources,
+			Meter:   s.Meter,
+			ID:      s.ID,
+			Size:    s.Size,
+			Hint:    s.Hint,
+			Sink:    p,
+			Seeding: s.Job.Seeding,
+			Entry:   s.tree.pathInFolder(s.Path, s.Name),
+		}
 		defer f.StopServing()
 		s.Size, err = f.Run(ctx)
 		s.outboard = f.Outboard
 	}
 	p.local.close() // p.local may have the old target open, and on Windows some disks can't replace an open file
+
 	if err == nil {
 		s.Meter.Phase(report.PhaseWriting)
 		err = s.moveToTarget(ctx, p)
 	}
 	if err == nil {
 		s.serveSaved()
-	}
-	if err == nil && s.Already {
-		p.removeAndClose()
-		return nil
-	}
-	if err == nil {
+		if s.Already {
+			p.removeAndClose()
+			return nil
+		}
 		s.identity, err = disk.IdentifyOpen(p.file)
 	}
+
 	if err != nil && p.fresh && p.written.Load() == 0 {
 		p.removeAndClose()
 		return err
 	}
 	p.close()
 	return err
+}
+
+// configurePartial sets the limits and the mode of p, and how it replaces an existing file.
+func (s *File) configurePartial(ctx context.Context, p *partialFile) {
+	p.room = s.Room
+	p.attrs = s.Attrs
+	p.foreign = s.Job.Foreign
+
+	switch {
+	case s.tree != nil:
+		p.mode = s.Attrs.FileMode(s.Executable)
+	case s.Attrs.Path != "":
+		p.mode = s.Attrs.FileMode(s.Attrs.Mode&0o100 != 0)
+	case s.Private:
+		p.mode = s.Attrs.FileMode(s.Executable) & 0o700
+	case s.Executable:
+		p.mode = s.Attrs.FileMode(true)
+	}
+
+	if s.tree != nil {
+		if s.tree.inPlace {
+			p.guardReplace = func(rename func() error) error { return s.tree.replaceKeepingOld(ctx, s.Name, s.ID, rename) }
+		} else {
+			p.tree = s.tree.disk
+			p.reading = &s.tree.reading
+		}
+	}
+	if s.CheckReplace != nil {
+		p.guardReplace = s.replaceIfAllowed
+	}
 }
 
 func (s *File) replaceIfAllowed(rename func() error) error {
@@ -220,6 +252,7 @@ func (s *File) replaceIfAllowed(rename func() error) error {
 	if !s.KeepReplaced || !s.Replace {
 		return rename()
 	}
+
 	info, err := s.Root.Lstat(s.Name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return rename()
@@ -227,6 +260,7 @@ func (s *File) replaceIfAllowed(rename func() error) error {
 	if err != nil {
 		return err
 	}
+
 	var aside setAsideFiles
 	err = aside.replaceFile(s.Root, s.Name, info, rename)
 	s.SetAsideIn = aside.dir
@@ -239,17 +273,20 @@ func (s *File) copyFromSeed(ctx context.Context, p *partialFile) (copied bool, e
 	if s.Job.Seeds == nil || size < 1 || size > content.GroupSize {
 		return false, nil
 	}
+
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	defer disk.GroupBuffers.Put(buf)
 	if !s.Job.Seeds.readSmallFile(ctx, s.ID, size, buf) || content.VerifyData(s.ID, buf[:size]) != nil {
 		return false, ctx.Err()
 	}
+
 	if err := p.file.Truncate(size); err != nil {
 		return false, err
 	}
 	if err := p.Write(0, buf[:size]); err != nil {
 		return false, err
 	}
+
 	s.Size = size
 	s.Job.countCopied(size)
 	return true, nil
