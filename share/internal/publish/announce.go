@@ -45,7 +45,8 @@ const (
 // more words than can be announced. If many shares are added one after another, this happens only once.
 const chooseWordsAfter = 10 * time.Minute
 
-// Announce implements Library.Announce of package share.
+// Announce implements Library.Announce of package share. It adds the keys of the share (keys.go) to the sweep
+// (sweep.go), and sends those of its name and its ID to the DHTs at once.
 func (pb *Publisher) Announce(ctx context.Context, s report.Share) Announced {
 	r, ok, err := pb.Catalog.ByPath(s.Path)
 	if err != nil || !ok || pb.IsPaused() {
@@ -55,6 +56,7 @@ func (pb *Publisher) Announce(ctx context.Context, s report.Share) Announced {
 	if err != nil {
 		return AnnouncedNone
 	}
+
 	pb.scheduleReannouncing(k)
 	return pb.announceNowOrQueue(ctx, r.Key, k)
 }
@@ -80,9 +82,11 @@ func (pb *Publisher) announceNowOrQueue(ctx context.Context, key catalog.Key, k 
 			return AnnouncedPending
 		}
 	}
+
 	wait, _ := ctx.Value(announceWaitKey{}).(time.Duration)
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(wait, announceWait))
 	defer cancel()
+
 	lan := len(pb.Node.Neighbors()) > 0
 	var sent int
 	var err error
@@ -92,6 +96,7 @@ func (pb *Publisher) announceNowOrQueue(ctx context.Context, key catalog.Key, k 
 	if sent > 0 && ctx.Err() != nil { // some of the records may be missing
 		pb.later.add(key)
 	}
+
 	switch {
 	case sent > 0 && lan:
 		return AnnouncedBoth
@@ -115,16 +120,19 @@ func (pb *Publisher) AnnounceMany(ctx context.Context, shares []catalog.Key) []A
 	if pb.IsPaused() {
 		return results
 	}
-	var at []int
+
+	var at []int // positions of the keys that are not 0
 	var found []catalog.Key
 	for i, key := range shares {
 		if key != 0 {
-			at, found = append(at, i), append(found, key)
+			at = append(at, i)
+			found = append(found, key)
 		}
 	}
 	if pb.Node.HasDHT() || pb.Node.HasIPFS() {
 		pb.toProvide.add(found...)
 	}
+
 	first := min(len(at), announceParallel)
 	var g sync.WaitGroup
 	for _, i := range at[:first] {
@@ -139,9 +147,11 @@ func (pb *Publisher) AnnounceMany(ctx context.Context, shares []catalog.Key) []A
 		})
 	}
 	g.Wait()
+
 	for _, i := range at[first:] {
 		// If there is no network for the first share, there is none for the others.
-		if results[i] = results[at[0]]; results[i] != AnnouncedNone && results[i] != AnnouncedLAN {
+		results[i] = results[at[0]]
+		if results[i] != AnnouncedNone && results[i] != AnnouncedLAN {
 			pb.later.add(shares[i])
 			results[i] = AnnouncedPending
 		}
@@ -159,6 +169,7 @@ func (pb *Publisher) AnnounceLater(path string) error {
 	if err != nil {
 		return err
 	}
+
 	pb.scheduleReannouncing(k)
 	pb.later.add(r.Key)
 	return nil
@@ -169,6 +180,7 @@ func (pb *Publisher) provideAndPutRecord(ctx context.Context, k Keys) (sent int,
 	if len(k.First) == 0 {
 		return 0, nil
 	}
+
 	counts := make([]int, len(k.First))
 	g, ctx := errgroup.WithContext(ctx)
 	for i, key := range k.First {
@@ -182,6 +194,7 @@ func (pb *Publisher) provideAndPutRecord(ctx context.Context, k Keys) (sent int,
 		pb.putNameRecord(ctx, k)
 		return nil
 	})
+
 	err = g.Wait()
 	return slices.Min(counts), err
 }
@@ -192,10 +205,12 @@ func (pb *Publisher) keepAnnouncing(ctx context.Context) error {
 	if err := pb.Renew(ctx); err != nil {
 		return err
 	}
+
 	var repeating sync.WaitGroup
 	defer repeating.Wait()
 	repeating.Go(func() { pb.keepPuttingWithdrawals(ctx) })
 	repeating.Go(func() { pb.keepRepeatingRecords(ctx) })
+
 	pb.runAnnounceLoop(ctx, repeatSchedule{last: begun})
 	return nil
 }
@@ -205,6 +220,7 @@ func (pb *Publisher) runAnnounceLoop(ctx context.Context, refresh repeatSchedule
 	clock := time.Tick(clockLook)
 	var choose <-chan time.Time // fires when the words to announce must be chosen again; nil: not planned
 	var keep debouncer          // fires when package node must get the keys of new shares
+
 	for {
 		var err error
 		select {
@@ -228,8 +244,8 @@ func (pb *Publisher) runAnnounceLoop(ctx context.Context, refresh repeatSchedule
 			choose = nil
 			err = pb.resetAnnouncedKeys(ctx)
 		case now := <-clock:
-			due, set := refresh.startRoundIfDue(now)
-			if due || set {
+			due, clockChanged := refresh.startRoundIfDue(now)
+			if due || clockChanged {
 				err = pb.Renew(ctx)
 			}
 			if due {
@@ -237,6 +253,7 @@ func (pb *Publisher) runAnnounceLoop(ctx context.Context, refresh repeatSchedule
 				chans.TrySend(pb.roundDue, struct{}{})
 			}
 		}
+
 		if err != nil && ctx.Err() == nil {
 			pb.Log.Warn("announce", "err", err)
 		}
@@ -253,7 +270,9 @@ func (pb *Publisher) announceNewestShares(ctx context.Context) error {
 			keys = append(keys, r.Key)
 		}
 	}
-	return pb.announceSharesConcurrently(ctx, keys[max(len(keys)-announceFirst, 0):])
+
+	newest := keys[max(len(keys)-announceFirst, 0):]
+	return pb.announceSharesConcurrently(ctx, newest)
 }
 
 const announceParallel = 4
@@ -263,6 +282,7 @@ const announceParallel = 4
 func (pb *Publisher) announceShare(ctx context.Context, key catalog.Key) error {
 	ctx, cancel := context.WithTimeout(ctx, announceMax)
 	defer cancel()
+
 	r, ok, err := pb.Catalog.Share(key)
 	if err != nil || !ok {
 		return err
@@ -271,6 +291,7 @@ func (pb *Publisher) announceShare(ctx context.Context, key catalog.Key) error {
 	if err != nil {
 		return err
 	}
+
 	if _, err := pb.provideAndPutRecord(ctx, k); err != nil {
 		pb.Log.Debug("announce", "name", r.Name, "err", err)
 	}

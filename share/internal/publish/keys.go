@@ -27,11 +27,16 @@ type Keys struct {
 	scope report.Scope
 }
 
+// KeysOf returns the keys of a share, or none if it is not announced. Keys.Files has only the largest files of a directory.
 func (pb *Publisher) KeysOf(r catalog.Record) (Keys, error) {
 	k, err := pb.keysWithoutDirFiles(r)
-	if err != nil || len(k.First) == 0 || r.Kind != names.KindDir || r.Scope.To != "" {
-		return k, err // do not announce the files of a share for one peer, because other peers would learn which files that peer gets
+	if err != nil || len(k.First) == 0 || r.Kind != names.KindDir {
+		return k, err
 	}
+	if r.Scope.To != "" {
+		return k, nil // do not announce the files of a share for one peer, because other peers would learn which files that peer gets
+	}
+
 	largest := catalog.NewTopList(catalog.FilesAnnouncedMax)
 	err = pb.Catalog.ContentsOfShare(r.Key, func(id content.ID, size int64) {
 		if id != r.ID && id != r.Attrs {
@@ -50,8 +55,16 @@ func (pb *Publisher) keysWithoutDirFiles(r catalog.Record) (k Keys, err error) {
 	if !r.IsAnnounced() {
 		return k, nil
 	}
-	k = Keys{First: firstKeys(r), Reach: r.Reach(), record: pb.nameRecordForShare(r), publisher: publicManifestPublisher(r), name: r.Name,
-		share: r.Key, scope: r.Scope}
+
+	k = Keys{
+		First:     firstKeys(r),
+		Reach:     r.Reach(),
+		record:    pb.nameRecordForShare(r),
+		publisher: publicManifestPublisher(r),
+		name:      r.Name,
+		share:     r.Key,
+		scope:     r.Scope,
+	}
 	k.Pairs = r.SweptPairs()
 	k.Words, err = pb.Catalog.WordKeysOf(r)
 	return k, err

@@ -24,11 +24,15 @@ func (pb *Publisher) Renew(ctx context.Context) error {
 		if !r.Own || !needsRenewal(r, time.Now()) {
 			continue
 		}
-		if now, ok, err := pb.Catalog.Share(r.Key); err != nil {
+
+		current, ok, err := pb.Catalog.Share(r.Key)
+		if err != nil {
 			return err
-		} else if !ok || !needsRenewal(now, time.Now()) {
+		}
+		if !ok || !needsRenewal(current, time.Now()) {
 			continue // it was renewed together with another share of the same name
 		}
+
 		same, err := pb.Catalog.ByName(r.Name.Digest(), catalog.LookupMax)
 		if err != nil {
 			return err
@@ -58,6 +62,7 @@ func (pb *Publisher) renewManifest(s catalog.Record) error {
 	if err != nil || !ok {
 		return err
 	}
+
 	if err := pb.signWithNextSeq(&now); err != nil {
 		return err
 	}

@@ -29,6 +29,7 @@ func (pb *Publisher) signAndMakeLive(r catalog.Record, rest ...catalog.HashedFil
 	if err != nil || old == 0 {
 		return err
 	}
+
 	// The new share r is already visible to other peers. If the removal of the old share fails, the next
 	// start repeats it.
 	if err := pb.Remove(old); err != nil {
@@ -45,6 +46,7 @@ func (pb *Publisher) signAndRecord(r *catalog.Record, record func() error) error
 		r.Kept = !r.IsForPin()
 		return record()
 	}
+
 	defer pb.LockName(r.Name.Digest())()
 	if err := pb.signWithNextSeq(r); err != nil {
 		return err
@@ -59,26 +61,31 @@ func (pb *Publisher) signWithNextSeq(r *catalog.Record) error {
 	if err != nil {
 		return err
 	}
-	previous, now := int64(0), time.Now()
-	after := func(seq int64) {
+
+	var previous int64
+	now := time.Now()
+	outrank := func(seq int64) {
 		if isAcceptedSeq(seq, now) {
 			previous = max(previous, seq)
 		}
 	}
-	after(r.Seq)
-	after(withdrawal.Seq)
+	outrank(r.Seq)
+	outrank(withdrawal.Seq)
+
 	same, err := pb.Catalog.ByName(r.Name.Digest(), wire.MetaManifestsMax)
 	if err != nil {
 		return err
 	}
 	for _, s := range same {
 		if s.Own {
-			after(s.Seq)
+			outrank(s.Seq)
 		}
 	}
+
 	return pb.signManifest(r, previous)
 }
 
+// signManifest signs a manifest for r whose sequence number is higher than previous, and stores it in r.
 func (pb *Publisher) signManifest(r *catalog.Record, previous int64) error {
 	m := manifest.New(r.Share, pb.Node.ID(), previous, time.Now())
 	r.Since = cmp.Or(r.Since, m.Seq)
@@ -86,11 +93,15 @@ func (pb *Publisher) signManifest(r *catalog.Record, previous int64) error {
 	if r.Kind == names.KindDir || r.Watch != nil {
 		m.Watched = new(r.Watch != nil)
 	}
+
 	e, err := manifest.Sign(m, pb.Node.Key())
 	if err != nil {
 		return fmt.Errorf("sign manifest of %q: %w", r.Name, err)
 	}
-	r.Envelope, r.Own, r.Seq, r.Expires = &e, true, m.Seq, m.Expires
+
+	r.Envelope = &e
+	r.Own = true
+	r.Seq, r.Expires = m.Seq, m.Expires
 	r.Kept = r.Scope.IsOnlyFor(pb.Node.ID())
 	return nil
 }
@@ -117,6 +128,7 @@ func (pb *Publisher) Republish(r, old catalog.Record) (report.Share, error) {
 			return old.Share, err
 		}
 	}
+
 	renew := func() error { return pb.signAndRecord(&r, func() error { return pb.Catalog.Renew(r) }) }
 	if r.Scope != old.Scope {
 		return r.Share, pb.Replace(old, renew)
@@ -136,6 +148,7 @@ func (pb *Publisher) Revise(old, r catalog.Record, changed []catalog.HashedFile,
 		dropped, err = pb.Catalog.Revise(r, changed, gone)
 		return err
 	}
+
 	var err error
 	if old.Own {
 		r.Since, r.After = 0, old.Since
@@ -147,6 +160,15 @@ func (pb *Publisher) Revise(old, r catalog.Record, changed []catalog.HashedFile,
 		return err
 	}
 	pb.NotifyChange()
+
+	if err := pb.announceRevision(old, r, changed, dropped); err != nil { // only log it, because the new version is already published
+		pb.Log.Warn("withdrawing the previous version failed", "path", r.Path, "err", err)
+	}
+	return nil
+}
+
+// announceRevision announces the directory r and its changed files. It withdraws the dropped files and the listing of old.
+func (pb *Publisher) announceRevision(old, r catalog.Record, changed []catalog.HashedFile, dropped []catalog.FileRecord) error {
 	k, err := pb.keysWithoutDirFiles(r)
 	k.Words, k.Pairs = nil, nil // they are the same as before
 	if len(k.First) > 0 && r.Scope.To == "" {
@@ -158,14 +180,12 @@ func (pb *Publisher) Revise(old, r catalog.Record, changed []catalog.HashedFile,
 	}
 	pb.scheduleReannouncing(k)
 	pb.later.add(r.Key)
+
 	var outdated []multihash.Multihash
 	for _, f := range dropped {
 		outdated = append(outdated, f.ID.Multihash())
 	}
-	if err = errors.Join(err, pb.WithdrawKeys(outdated), pb.DropListing(old.Share)); err != nil { // only log it, because the new version is already published
-		pb.Log.Warn("withdrawing the previous version failed", "path", r.Path, "err", err)
-	}
-	return nil
+	return errors.Join(err, pb.WithdrawKeys(outdated), pb.DropListing(old.Share))
 }
 
 // IsCurrent reports whether the share needs no new manifest, unless its name was withdrawn. This is so if the
@@ -173,9 +193,13 @@ func (pb *Publisher) Revise(old, r catalog.Record, changed []catalog.HashedFile,
 // enough.
 func (pb *Publisher) IsCurrent(r, old catalog.Record) bool {
 	r.Since, r.After = old.Since, old.After
-	r.Stage, r.Added, r.Kept = old.Stage, old.Added, r.Scope.IsOnlyFor(pb.Node.ID())
-	r.Envelope, r.Own, r.Seq, r.Expires = old.Envelope, old.Own, old.Seq, old.Expires
-	signed := old.Own && old.Envelope != nil && old.Envelope.Sender == pb.Node.ID() // false if an earlier identity of this peer signed the manifest
+	r.Stage, r.Added = old.Stage, old.Added
+	r.Envelope, r.Own = old.Envelope, old.Own
+	r.Seq, r.Expires = old.Seq, old.Expires
+	r.Kept = r.Scope.IsOnlyFor(pb.Node.ID())
+
+	// An earlier identity of this peer may have signed the manifest.
+	signed := old.Own && old.Envelope != nil && old.Envelope.Sender == pb.Node.ID()
 	return signed && !needsRenewal(old, time.Now()) && reflect.DeepEqual(r, old)
 }
 
@@ -186,6 +210,7 @@ func (pb *Publisher) PublishNew(ctx context.Context, batch []*catalog.NewFile) e
 		digests = append(digests, f.Record.Name.Digest())
 	}
 	defer pb.signing.lockNames(digests...)()
+
 	var g errgroup.Group
 	g.SetLimit(runtime.GOMAXPROCS(0))
 	for _, f := range batch {
@@ -194,6 +219,7 @@ func (pb *Publisher) PublishNew(ctx context.Context, batch []*catalog.NewFile) e
 	if err := g.Wait(); err != nil {
 		return err
 	}
+
 	return pb.Catalog.AddNew(batch)
 }
 
@@ -214,14 +240,17 @@ func (pb *Publisher) Replace(old catalog.Record, publish func() error) error {
 func (pb *Publisher) Retire(old catalog.Record, change func() error) (done bool, err error) {
 	var outdated Keys
 	if old.Key != 0 {
-		if outdated, err = pb.KeysOf(old); err != nil {
+		outdated, err = pb.KeysOf(old)
+		if err != nil {
 			return false, err
 		}
 	}
+
 	if err := change(); err != nil {
 		return false, err
 	}
 	pb.NotifyChange()
+
 	if old.Key == 0 {
 		return true, nil
 	}
@@ -271,7 +300,8 @@ func (pb *Publisher) putNameRecord(ctx context.Context, k Keys) {
 	if k.record == nil {
 		return
 	}
-	if _, err := pb.Node.PutValue(ctx, k.record.key, k.record.value, k.Reach); err != nil && ctx.Err() == nil {
+	_, err := pb.Node.PutValue(ctx, k.record.key, k.record.value, k.Reach)
+	if err != nil && ctx.Err() == nil {
 		pb.Log.Debug("publishing a name failed", "err", err)
 	}
 }

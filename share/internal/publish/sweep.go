@@ -25,27 +25,34 @@ func (pb *Publisher) scheduleReannouncing(shares ...Keys) {
 		if k.Reach != node.ReachAll {
 			continue
 		}
+
 		all.add(k.First...)
 		all.add(k.Files...)
 		if pb.inIPFS.Load() {
 			ipfs.add(k.ipfsKeys()...)
 		}
-		if pb.wordCount.Add(int64(len(k.Words))) <= catalog.WordsMax {
+
+		words := pb.wordCount.Add(int64(len(k.Words)))
+		if words <= catalog.WordsMax {
 			all.add(k.Words...)
 		} else {
 			chans.TrySend(pb.wordLimitReached, struct{}{}) // runAnnounceLoop later chooses again which words are announced
 		}
-		if pb.pairCount.Add(int64(len(k.Pairs))) <= catalog.PairsMax {
+		pairs := pb.pairCount.Add(int64(len(k.Pairs)))
+		if pairs <= catalog.PairsMax {
 			all.add(names.PairKeys(k.Pairs)...)
 		}
 	}
+
 	err := errors.Join(pb.Node.KeepProviding(all.list...), pb.Node.KeepProvidingIPFS(ipfs.list...))
-	stop, outdated := pb.OutdatedKeys(shares)
-	if err = errors.Join(err, outdated, pb.Node.StopProviding(stop...)); err != nil {
+	stop, outdatedErr := pb.OutdatedKeys(shares)
+	err = errors.Join(err, outdatedErr, pb.Node.StopProviding(stop...))
+	if err != nil {
 		pb.Log.Warn("announcing shares failed", "err", err)
 	}
 }
 
+// multihashes is a list of keys without duplicates.
 type multihashes struct {
 	list []multihash.Multihash
 	seen map[string]bool
@@ -69,6 +76,7 @@ func (pb *Publisher) WithdrawModified(r catalog.Record) {
 	if r.Kind != names.KindFile {
 		return
 	}
+
 	k, err := pb.KeysOf(r)
 	if err == nil {
 		if _, stored, _ := pb.Catalog.Replicas.GetStored(r.ID); stored && len(k.First) > 0 {
@@ -107,6 +115,7 @@ func (pb *Publisher) UnneededKeys(k Keys) ([]multihash.Multihash, error) {
 			stop = append(stop, key)
 		}
 	}
+
 	for _, p := range k.Pairs {
 		needed, err := pb.Catalog.NeedsPair(p)
 		if err != nil {
@@ -116,6 +125,7 @@ func (pb *Publisher) UnneededKeys(k Keys) ([]multihash.Multihash, error) {
 			stop = append(stop, p.Key())
 		}
 	}
+
 	word, err := pb.unneededPublisherNameKey(k)
 	return append(stop, word...), err
 }
@@ -123,27 +133,39 @@ func (pb *Publisher) UnneededKeys(k Keys) ([]multihash.Multihash, error) {
 // mustAnnounceKey reports whether package node must regularly announce a key for any share. LAN-only shares do not
 // count.
 func (pb *Publisher) mustAnnounceKey(key multihash.Multihash) (bool, error) {
-	var shares []catalog.Record
 	if id, err := content.FromMultihash(key); err == nil {
-		if _, stored, err := pb.Catalog.Replicas.GetStored(id); stored || err != nil {
-			return stored, err
-		}
-		if _, shares, err = pb.Catalog.Files(id); err != nil {
-			return false, err
-		}
-	} else {
-		d, err := multihash.Decode(key)
-		if err != nil {
-			return false, err
-		}
-		if needed, err := pb.Catalog.NeedsWord([32]byte(d.Digest)); needed || err != nil {
-			return needed, err
-		}
-		if shares, err = pb.Catalog.ByName([32]byte(d.Digest), catalog.LookupMax); err != nil {
-			return false, err
-		}
-		shares = slices.DeleteFunc(shares, func(r catalog.Record) bool { return r.Scope.ByID })
+		return pb.mustAnnounceContent(id)
 	}
+
+	d, err := multihash.Decode(key)
+	if err != nil {
+		return false, err
+	}
+	return pb.mustAnnounceWordOrName([32]byte(d.Digest))
+}
+
+func (pb *Publisher) mustAnnounceContent(id content.ID) (bool, error) {
+	if _, stored, err := pb.Catalog.Replicas.GetStored(id); stored || err != nil {
+		return stored, err
+	}
+
+	_, shares, err := pb.Catalog.Files(id)
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(shares, pb.isSwept), nil
+}
+
+func (pb *Publisher) mustAnnounceWordOrName(digest [32]byte) (bool, error) {
+	if needed, err := pb.Catalog.NeedsWord(digest); needed || err != nil {
+		return needed, err
+	}
+
+	shares, err := pb.Catalog.ByName(digest, catalog.LookupMax)
+	if err != nil {
+		return false, err
+	}
+	shares = slices.DeleteFunc(shares, func(r catalog.Record) bool { return r.Scope.ByID })
 	return slices.ContainsFunc(shares, pb.isSwept), nil
 }
 
@@ -166,6 +188,7 @@ func (pb *Publisher) SweptKeys(failed *error) iter.Seq[multihash.Multihash] {
 				}
 			}
 		}
+
 		for key, err := range pb.ReplicaKeys() {
 			if err != nil {
 				*failed = err
@@ -195,14 +218,16 @@ func (pb *Publisher) shareKeys(failed *error) iter.Seq[multihash.Multihash] {
 		if *failed != nil {
 			return
 		}
+
 		words, err := pb.Catalog.SweptWords(catalog.WordsMax)
 		pairs, pairsErr := pb.Catalog.SweptPairs(catalog.PairsMax)
-		if err = errors.Join(err, pairsErr); err != nil {
+		if err := errors.Join(err, pairsErr); err != nil {
 			*failed = err
 			return
 		}
 		pb.wordCount.Store(int64(len(words)))
 		pb.pairCount.Store(int64(len(pairs)))
+
 		for _, key := range slices.Concat(words, names.PairKeys(pairs)) {
 			if !yield(key) {
 				return
