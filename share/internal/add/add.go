@@ -49,7 +49,8 @@ type Options struct {
 // Add shares the file or directory at path; see Library.Add of package share.
 func (ad *Adder) Add(ctx context.Context, path string, o Options) (report.Share, error) {
 	o.Lstat = nil
-	s, _, err := (&addJob{adder: ad, path: path, options: o.readExclusionsFor(path)}).addPathForUser(ctx)
+	job := &addJob{adder: ad, path: path, options: o.readExclusionsFor(path)}
+	s, _, err := job.addPathForUser(ctx)
 	return s, err
 }
 
@@ -68,18 +69,20 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 		return report.Share{}, 0, fmt.Errorf("an empty path: %w", report.ErrNotShareable)
 	}
 	a.path, err = filepath.Abs(a.path)
-	if err == nil {
-		err = a.checkRequest()
-	}
 	if err != nil {
 		return report.Share{}, 0, err
 	}
+	if err := a.checkRequest(); err != nil {
+		return report.Share{}, 0, err
+	}
+
 	a.path = a.adder.Catalog.SpellPath(a.path)
 	holder, isNameTaken := a.adder.FindNameHolder(a.path, a.options)
 	a, s, err := a.runWithRetries(ctx)
 	if err != nil {
 		return s, 0, err
 	}
+
 	if isNameTaken {
 		a.warnf("add.name_taken", "the name %s now means %s, and no longer %s; --name gives it another name",
 			names.Escape(string(s.Name)), names.Escape(s.Path), names.Escape(holder.Path))
@@ -90,6 +93,7 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 	if a.options.Watch || a.previous.Watch != nil {
 		a.adder.Watcher.Reload()
 	}
+
 	if a.compare {
 		unchangedKey = a.previous.Key
 	}
@@ -101,6 +105,7 @@ func (a *addJob) checkRequest() error {
 	if a.options.Scope.ByID && a.owner.Kind != report.OwnerPin {
 		return fmt.Errorf("only pinned content is shared by its ID alone: %w", report.ErrRefused)
 	}
+
 	people := a.options.Scope.People()
 	if len(people) > report.SharePeopleMax {
 		return fmt.Errorf("a share can be for at most %d people, not for %d", report.SharePeopleMax, len(people))
@@ -110,7 +115,9 @@ func (a *addJob) checkRequest() error {
 			return fmt.Errorf("invalid device ID to share with: %w", err)
 		}
 	}
-	if strings.Contains(a.path+string(filepath.Separator), string(filepath.Separator)+disk.OldDir+string(filepath.Separator)) {
+
+	const sep = string(filepath.Separator)
+	if strings.Contains(a.path+sep, sep+disk.OldDir+sep) {
 		return fmt.Errorf("old versions of a followed folder may be restricted, so copy them to another folder to share them: %w", report.ErrNotShareable)
 	}
 	if !utf8.ValidString(a.path) { // the catalog stores paths as JSON, which would change this path
@@ -138,15 +145,17 @@ func (a *addJob) republishOrRehash(ctx context.Context) (*addJob, report.Share, 
 	if err != nil {
 		return a, report.Share{}, err
 	}
+
 	begin := func(compare bool) (report.Share, error) {
-		a = &addJob{adder: a.adder, path: a.path, options: a.options, ownership: a.ownership, updatedKey: a.updatedKey, seq: a.seq, editedUnlisted: a.editedUnlisted, enter: a.enter, movedID: a.movedID,
-			compare: compare, reading: a.reading, warned: a.warned, progress: report.NewMeter(a.options.Progress, report.PhaseHashing)}
+		a = a.newRun(compare)
 		if compare {
 			a.known, a.previous = &known, known.Share
 		}
 		return a.readAndShare(ctx)
 	}
-	s, err := begin(known.Share.Key != 0)
+
+	hasPrevious := known.Share.Key != 0
+	s, err := begin(hasPrevious)
 	if errors.Is(err, catalog.ErrChanged) && a.compare {
 		s, err = begin(false)
 	}
@@ -155,6 +164,7 @@ func (a *addJob) republishOrRehash(ctx context.Context) (*addJob, report.Share, 
 		// all files.
 		s, err = begin(false)
 	}
+
 	if err != nil {
 		if inner, ok := errors.AsType[*fs.PathError](err); ok && inner.Path == a.path {
 			return a, report.Share{}, err // the error already contains the path
@@ -162,6 +172,25 @@ func (a *addJob) republishOrRehash(ctx context.Context) (*addJob, report.Share, 
 		return a, report.Share{}, fmt.Errorf("%s: %w", names.Escape(a.path), err)
 	}
 	return a, s, nil
+}
+
+// newRun returns a job with the same task as a. Of the results of a, it keeps only the warnings that were already given.
+func (a *addJob) newRun(compare bool) *addJob {
+	return &addJob{
+		adder:          a.adder,
+		path:           a.path,
+		options:        a.options,
+		ownership:      a.ownership,
+		updatedKey:     a.updatedKey,
+		seq:            a.seq,
+		editedUnlisted: a.editedUnlisted,
+		enter:          a.enter,
+		movedID:        a.movedID,
+		compare:        compare,
+		reading:        a.reading,
+		warned:         a.warned,
+		progress:       report.NewMeter(a.options.Progress, report.PhaseHashing),
+	}
 }
 
 // addJob adds a file or directory for the user, scans a watched share, or refreshes a share.
@@ -234,6 +263,7 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	if a.options.Watch {
 		a.watch = &catalog.WatchRecord{Scanned: time.Now().UnixNano(), HowAdded: a.describeOptions()}
 	}
+
 	s, info, err := a.checkAndDescribeShare()
 	if err != nil {
 		return report.Share{}, err
@@ -241,19 +271,23 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	if err := a.loadAndCheckPreviousShare(info); err != nil {
 		return report.Share{}, err
 	}
+
 	a.isDir = info.IsDir()
 	if err := a.loadRestrictions(); err != nil {
 		return report.Share{}, err
 	}
 	s.Term = a.adder.Access.Terms.Now().KeepRunningCommands(a.previous.Term, s.Term)
 	if a.options.Narrow {
-		if why, err := a.findPathRestriction(a.path); err != nil {
+		why, err := a.findPathRestriction(a.path)
+		if err != nil {
 			return report.Share{}, err
-		} else if why != nil {
+		}
+		if why != nil {
 			a.refuseRestrictedEntry(a.path, why)
 			return report.Share{}, a.refused
 		}
 	}
+
 	if a.watch != nil {
 		a.watch.Disk = catalog.MarkDisk(a.path, info)
 	}
@@ -264,6 +298,7 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 		}
 		defer end()
 	}
+
 	if a.limits != nil {
 		return a.publishChangedFiles(ctx, s)
 	}
@@ -277,17 +312,30 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 // shared.
 func (a *addJob) checkAndDescribeShare() (s report.Share, info fs.FileInfo, err error) {
 	s = report.Share{
-		Path: a.path, Owner: a.owner, Kind: names.KindFile, Files: 1,
-		State: report.StateShared, Scope: a.options.Scope, Added: time.Now().UTC().Truncate(time.Second),
-		Mirrors: a.options.Mirrors, Watched: a.options.Watch, HeldBack: a.options.HeldBack, Term: a.options.Term, Area: a.options.Area,
+		Path:     a.path,
+		Owner:    a.owner,
+		Kind:     names.KindFile,
+		Files:    1,
+		State:    report.StateShared,
+		Scope:    a.options.Scope,
+		Added:    time.Now().UTC().Truncate(time.Second),
+		Mirrors:  a.options.Mirrors,
+		Watched:  a.options.Watch,
+		HeldBack: a.options.HeldBack,
+		Term:     a.options.Term,
+		Area:     a.options.Area,
 	}
 	s.Area = a.adder.Access.Terms.Now().SettleArea(s)
-	if s.Name, err = names.ParseName(cmp.Or(a.options.Name, filepath.Base(a.path))); err != nil {
+
+	s.Name, err = names.ParseName(cmp.Or(a.options.Name, filepath.Base(a.path)))
+	if err != nil {
 		return s, nil, err
 	}
-	if s.Note, err = manifest.ParseNote(a.options.Note); err != nil {
+	s.Note, err = manifest.ParseNote(a.options.Note)
+	if err != nil {
 		return s, nil, err
 	}
+
 	lstat := disk.Lstat
 	if a.options.Lstat != nil {
 		lstat = a.options.Lstat
@@ -295,17 +343,21 @@ func (a *addJob) checkAndDescribeShare() (s report.Share, info fs.FileInfo, err 
 	info, err = lstat(a.path)
 	plain := err == nil && osfile.IsRegular(info)
 	if !plain {
-		if info, err = disk.Stat(a.path); err != nil {
+		info, err = disk.Stat(a.path)
+		if err != nil {
 			return s, nil, err
 		}
 	}
 	if !info.IsDir() && !osfile.IsRegular(info) {
 		return s, nil, fmt.Errorf("it is %s: %w", disk.DescribeMode(info.Mode()), report.ErrNotShareable)
 	}
+
 	if info.IsDir() {
 		s.Kind, s.Files = names.KindDir, 0
 	}
-	s.Private, s.Executable = disk.IsPrivateFile(info), disk.IsExecutableFile(info)
+	s.Private = disk.IsPrivateFile(info)
+	s.Executable = disk.IsExecutableFile(info)
+
 	if err := names.CheckMirrors(s.Kind, a.options.Mirrors); err != nil {
 		return s, nil, err
 	}
@@ -322,7 +374,9 @@ func (a *addJob) loadAndCheckPreviousShare(info fs.FileInfo) (err error) {
 	if err != nil || a.updatedKey == 0 {
 		return err
 	}
-	if a.previous.Key != a.updatedKey || a.seq != 0 && a.previous.Seq != a.seq {
+
+	optionsMayBeOutdated := a.seq != 0 && a.previous.Seq != a.seq
+	if a.previous.Key != a.updatedKey || optionsMayBeOutdated {
 		return catalog.ErrReplaced
 	}
 	return a.adder.Catalog.CheckAway(a.previous, info)
@@ -332,24 +386,32 @@ func (a *addJob) loadAndCheckPreviousShare(info fs.FileInfo) (err error) {
 func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.FileInfo) (report.Share, error) {
 	if info.IsDir() { // a single file needs no key yet, because it is recorded together with its share
 		var err error
-		if a.key, err = a.adder.Catalog.Begin(a.path); err != nil {
+		a.key, err = a.adder.Catalog.Begin(a.path)
+		if err != nil {
 			return report.Share{}, err
 		}
 	}
+
 	err := a.hashContent(ctx, &s, info)
 	if err == nil {
 		err = cmp.Or(ctx.Err(), a.checkMovedSharePublishable(s)) // the hashing of small files does not check whether ctx has ended
 	}
+
 	old := a.previous
-	if err == nil && a.updatedKey != 0 && a.key != 0 && s.ID == old.ID && s.Attrs == old.Attrs && a.hashedFiles.Load()+a.movedFiles.Load() == 0 {
+	updatesDir := a.updatedKey != 0 && a.key != 0
+	isSameContent := s.ID == old.ID && s.Attrs == old.Attrs
+	hasNewRecords := a.hashedFiles.Load()+a.movedFiles.Load() != 0
+	if err == nil && updatesDir && isSameContent && !hasNewRecords {
 		// All changed files are unreadable at the moment, so keep the previous share.
 		if err := a.adder.Remove(a.key); err != nil {
 			return report.Share{}, err
 		}
 		return a.keepPreviousShare(s)
 	}
+
 	if a.editedUnlisted && s.ID != old.ID {
-		s.Scope.Unlisted, s.Mirrors = true, nil // remove the mirrors, because they have the previous content
+		s.Scope.Unlisted = true
+		s.Mirrors = nil // remove the mirrors, because they have the previous content
 	}
 	if err == nil {
 		r := catalog.Record{Share: s, Watch: a.watch, How: a.optionsToRecord(s), Key: a.key, Instead: a.updatedKey, InsteadSeq: a.seq}
@@ -361,6 +423,7 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 		}
 		return report.Share{}, errors.Join(err, a.adder.Publisher.DropListing(s))
 	}
+
 	if old.Key != 0 && old.Name != "" && old.Name != s.Name {
 		a.warnf("add.renamed", "its previous name %s is no longer shared", names.Escape(string(old.Name)))
 	}
@@ -387,6 +450,7 @@ func (a *addJob) hashContent(ctx context.Context, s *report.Share, info fs.FileI
 func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 	a.unchanged = true
 	a.progress.Flush()
+
 	old := a.previous
 	a.problemsChanged = !slices.Equal(old.Problems, s.Problems) || old.ProblemCount != s.ProblemCount
 	watched := a.watch != nil && old.Watch != nil // false if this is the refresh of a share that is not watched
@@ -394,6 +458,7 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 	if isRecordCurrent && (!watched || hasSameSurroundings(old.Watch, a.watch)) {
 		return old.Share, nil
 	}
+
 	var now report.Share // returned instead of old.Share, because the scope may have changed during the scan
 	err := a.adder.Catalog.Amend(old.Key, func(r *catalog.Record) {
 		r.Problems, r.ProblemCount = s.Problems, s.ProblemCount
@@ -401,7 +466,8 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 			how.ByPlace = true
 		}
 		if watched && r.Watch != nil {
-			r.Watch.Disk, r.Watch.Mounts, r.Watch.MountIDs = a.watch.Disk, a.watch.Mounts, a.watch.MountIDs
+			r.Watch.Disk = a.watch.Disk
+			r.Watch.Mounts, r.Watch.MountIDs = a.watch.Mounts, a.watch.MountIDs
 			r.Watch.Ignores = a.watch.Ignores
 		}
 		now = r.Share
@@ -409,6 +475,7 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 	if err != nil {
 		return report.Share{}, err
 	}
+
 	a.adder.Publisher.NotifyChange()
 	return now, nil
 }

@@ -49,9 +49,11 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 		return err
 	}
 	defer root.Close()
+
 	if a.compare {
 		return a.compareDir(ctx, s, root)
 	}
+
 	list, err := a.adder.Listings.Create()
 	if err != nil {
 		return err
@@ -66,7 +68,9 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 	if err := a.hashTreeIntoListing(ctx, s, root, list, attrs); err != nil {
 		return err
 	}
-	if s.ID, err = a.storeListing(ctx, list); err == nil && attrs.Size() > 0 {
+
+	s.ID, err = a.storeListing(ctx, list)
+	if err == nil && attrs.Size() > 0 {
 		s.Attrs, err = a.storeListing(ctx, attrs)
 	}
 	// The listing and the attributes must be recorded before Discard, because after that, listings without a
@@ -83,6 +87,7 @@ func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root 
 	if a.limits != nil {
 		maps.Copy(a.ignores.Sizes, a.previous.Watch.Ignores) // the walk does not reach all of them
 	}
+
 	g, working := errgroup.WithContext(ctx) // the new context ends when g.Wait returns, so use ctx after that
 	jobs := make(chan treeJob, queueMax)
 	ordered := make(chan treeJob, queueMax)
@@ -93,12 +98,7 @@ func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root 
 	})
 	for range runtime.GOMAXPROCS(0) {
 		g.Go(func() error {
-			files := treeOpener{root: root}
-			defer files.close()
-			for j := range jobs {
-				f, err := a.hashEntry(working, &files, j.entry)
-				j.result <- treeResult{file: f, err: err}
-			}
+			a.hashQueuedEntries(working, root, jobs)
 			return nil
 		})
 	}
@@ -110,10 +110,21 @@ func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root 
 		}
 		return working.Err()
 	})
+
 	if err := errors.Join(g.Wait(), attrs.EndAttrs()); err != nil {
 		return err
 	}
 	return a.checkIgnoresUnchanged(ctx, root)
+}
+
+// hashQueuedEntries hashes files until jobs is closed. The error of a file is a part of its result.
+func (a *addJob) hashQueuedEntries(ctx context.Context, root *os.Root, jobs <-chan treeJob) {
+	files := treeOpener{root: root}
+	defer files.close()
+	for j := range jobs {
+		f, err := a.hashEntry(ctx, &files, j.entry)
+		j.result <- treeResult{file: f, err: err}
+	}
 }
 
 // storeListing stores a listing, or attributes, and records it with the next batch.
@@ -134,6 +145,7 @@ func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.WalkEn
 		a.progress.Add(now.Size)
 		return catalog.HashedFile{}, err
 	}
+
 	h, known, err := a.findAndVerifyRecord(ctx, path, now)
 	if !known && err == nil {
 		h, known = a.keepVersionBeforeGrowth(ctx, path, now)
@@ -147,16 +159,19 @@ func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.WalkEn
 		a.progress.Add(now.Size)
 		return h, err
 	}
+
 	open := func(flag int) (*os.File, error) { return files.open(e, flag) }
 	h, found, err := a.findMovedFile(ctx, path, e.Info, open)
 	if found || err != nil {
 		a.progress.Add(now.Size)
 	} else {
-		h, err = a.hashWithRetries(ctx, path, e.Info.Size() >= parallelFrom, open)
+		parallel := e.Info.Size() >= parallelFrom
+		h, err = a.hashWithRetries(ctx, path, parallel, open)
 	}
 	if err != nil {
 		return h, err
 	}
+
 	if err := a.checkRestriction(path, now, &h); err != nil {
 		if found {
 			a.movedFiles.Add(-1)
@@ -181,6 +196,7 @@ func (t *treeOpener) open(e disk.WalkEntry, flag int) (*os.File, error) {
 	if e.Link || dir == "" {
 		return t.root.OpenFile(dir+name, flag, 0) // a link may lead to another directory below root, so don't use t.in
 	}
+
 	if t.in == nil || t.dir != dir {
 		t.close()
 		in, err := t.root.OpenRoot(dir)
@@ -199,36 +215,21 @@ func (t *treeOpener) close() {
 	}
 }
 
+// walkAndQueueEntries walks the directory root, and passes each entry that is shared to queueEntry.
 func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, ordered chan<- treeJob) error {
 	defer func() {
 		if a.previousListing != nil {
 			a.previousListing.close()
 		}
 	}()
+
 	w, err := a.newWalker(root)
 	if err != nil {
 		return err
 	}
-	w.Problem, w.Ignores = a.reportProblem, a.ignores
-	w.Visit = func(e disk.WalkEntry) error {
-		j := treeJob{e, make(chan treeResult, 1)}
-		if e.Dir {
-			j.result <- treeResult{}
-		} else {
-			a.progress.Expect(e.Info.Size())
-			select {
-			case jobs <- j:
-			case <-ctx.Done():
-				return ctx.Err()
-			}
-		}
-		select {
-		case ordered <- j:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+	w.Problem = a.reportProblem
+	w.Ignores = a.ignores
+	w.Visit = func(e disk.WalkEntry) error { return a.queueEntry(ctx, e, jobs, ordered) }
 	if a.updatedKey != 0 && a.owner.IsZero() { // a comparison must walk as Record has, which keeps nothing
 		w.Keep = func(l disk.UnreadableEntry) (bool, error) { return a.keepPreviousEntries(ctx, ordered, l) }
 	}
@@ -239,27 +240,56 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 		w.Enter = func(local string) { a.enter(filepath.Join(a.path, filepath.FromSlash(local))) }
 	}
 	w.Meant = a.checkSubdirectory
-	if a.updatedKey != 0 && a.previous.Watch != nil {
+
+	wasWatched := a.updatedKey != 0 && a.previous.Watch != nil
+	if wasWatched {
 		w.Mounted = a.previous.Watch.Mounts
 	}
 	if a.watch != nil {
 		a.watch.MountIDs = map[string]string{}
-		if a.updatedKey != 0 && a.previous.Watch != nil {
+		if wasWatched {
 			maps.Copy(a.watch.MountIDs, a.previous.Watch.MountIDs)
 		}
 		w.Disk = a.checkAndRecordMount
 	}
+
 	err = w.Walk(ctx)
 	a.linked = w.HasLinkedDirs()
 	if err == nil && w.HiddenCount > 0 {
-		a.warn(report.Message{Text: fmt.Sprintf("hidden files and folders that are left out: %d; --hidden includes them", w.HiddenCount),
-			Key: "add.hidden", Values: report.Values{"n": w.HiddenCount}})
+		a.warn(report.Message{
+			Text:   fmt.Sprintf("hidden files and folders that are left out: %d; --hidden includes them", w.HiddenCount),
+			Key:    "add.hidden",
+			Values: report.Values{"n": w.HiddenCount},
+		})
 	}
 	if a.watch != nil {
 		slices.Sort(w.Mounts)
-		a.watch.Mounts, a.diskMissing = w.Mounts, w.Away
+		a.watch.Mounts = w.Mounts
+		a.diskMissing = w.Away
 	}
 	return err
+}
+
+// queueEntry passes a file to the hashers, and any entry to the listing.
+func (a *addJob) queueEntry(ctx context.Context, e disk.WalkEntry, jobs, ordered chan<- treeJob) error {
+	j := treeJob{e, make(chan treeResult, 1)}
+	if e.Dir {
+		j.result <- treeResult{}
+	} else {
+		a.progress.Expect(e.Info.Size())
+		select {
+		case jobs <- j:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+
+	select {
+	case ordered <- j:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // writeListingEntry waits for the hash of one entry and writes it to the listing. If a file can't be read, or keeps
@@ -274,6 +304,7 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 	if r.kept != nil {
 		return a.writeAndRecordFile(s, list, attrs, *r.kept, r.file, r.attrs)
 	}
+
 	if r.err != nil {
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -284,6 +315,7 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 		if disk.IsGone(filepath.Join(a.path, filepath.FromSlash(j.entry.Local))) {
 			return nil
 		}
+
 		p := report.ProblemOf(j.entry.Local, r.err)
 		r.file, p.Kept = a.previousRecordAfterError(j, r.err)
 		a.reportProblem(p)
@@ -291,6 +323,7 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 			return nil
 		}
 	}
+
 	e := names.Entry{Path: j.entry.Path, Kind: names.KindDir}
 	if j.entry.Dir {
 		if err := attrs.WriteAttrs(disk.DirAttrs(e.Path, j.entry.Info.Mode())); err != nil || j.entry.Passing {
@@ -298,9 +331,12 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 		}
 		return list.Write(e)
 	}
-	e.Kind, e.ID, e.Size = names.KindFile, r.file.Record.ID, r.file.Record.Identity.Size
+
+	e.Kind = names.KindFile
+	e.ID, e.Size = r.file.Record.ID, r.file.Record.Identity.Size
 	e.Executable = j.entry.Info.Mode()&0o100 != 0
-	return a.writeAndRecordFile(s, list, attrs, e, r.file, disk.AttrsOf(e.Path, j.entry.Info, r.file.Record.Identity))
+	fileAttrs := disk.AttrsOf(e.Path, j.entry.Info, r.file.Record.Identity)
+	return a.writeAndRecordFile(s, list, attrs, e, r.file, fileAttrs)
 }
 
 // writeAndRecordFile writes the entry e to the listing. It also records the file h that belongs to e, unless h is
@@ -310,6 +346,7 @@ func (a *addJob) writeAndRecordFile(s *report.Share, list, attrs *listing.File, 
 		s.Size += e.Size
 		s.Files++
 		a.progress.File(string(e.Path))
+
 		if h.Path != "" {
 			if err := a.addToBatch(h); err != nil {
 				return err
@@ -342,8 +379,13 @@ func (a *addJob) checkIgnoresUnchanged(ctx context.Context, root *os.Root) error
 	if a.watch != nil {
 		a.watch.Ignores = maps.Clone(a.ignores.Sizes)
 	}
-	if err := a.ignores.CheckUnchanged(ctx, root); err != nil || a.updatedKey == 0 || a.previous.Watch == nil || !a.ignores.Shrunk(a.previous.Watch.Ignores) {
+	if err := a.ignores.CheckUnchanged(ctx, root); err != nil {
 		return err
+	}
+
+	wasWatched := a.updatedKey != 0 && a.previous.Watch != nil
+	if !wasWatched || !a.ignores.Shrunk(a.previous.Watch.Ignores) {
+		return nil
 	}
 	chans.Await(ctx, time.After(ignoreLess))
 	return a.ignores.CheckUnchanged(ctx, root)

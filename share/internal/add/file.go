@@ -22,7 +22,8 @@ import (
 // hashSingleFile hashes the single file at a.path. If the catalog has a record of the unchanged file, it does not open
 // the file.
 func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.FileInfo) error {
-	if now := disk.IdentityOf(info); !now.Settable() && !a.isInDataDir(now) { // for a settable identity, hashWithRetries also compares a part of the data
+	// For a settable identity, hashWithRetries also compares a part of the data.
+	if now := disk.IdentityOf(info); !now.Settable() && !a.isInDataDir(now) {
 		h, ok, err := a.findUnchangedRecord(a.path, now)
 		if err != nil {
 			return err
@@ -33,11 +34,13 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 			return a.addToBatch(h)
 		}
 	}
+
 	end, err := a.acquireReadSlot(ctx, info.Size())
 	if err != nil {
 		return err
 	}
 	defer end()
+
 	if a.updatedKey != 0 && !a.compare { // a scan may keep the previous version without reading the file
 		now, err := disk.Identify(a.path)
 		if err != nil {
@@ -51,13 +54,16 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 			return err
 		}
 	}
-	h, err := a.hashWithRetries(ctx, a.path, true, func(flag int) (*os.File, error) { return osfile.OpenFile(a.path, flag, 0) })
+
+	open := func(flag int) (*os.File, error) { return osfile.OpenFile(a.path, flag, 0) }
+	h, err := a.hashWithRetries(ctx, a.path, true, open)
 	if err == nil && !a.isTypedByUser() {
 		err = a.checkRestriction(a.path, h.Record.Identity, &h)
 	}
 	if err != nil {
 		return err
 	}
+
 	s.ID, s.Size = h.Record.ID, h.Record.Identity.Size
 	return a.addToBatch(h)
 }
@@ -67,15 +73,18 @@ func (a *addJob) findUnchangedRecord(path string, identity disk.Identity) (h cat
 	if a.previous.Key == 0 {
 		return catalog.HashedFile{}, false, nil
 	}
+
 	var was catalog.FileRecord
 	if a.known != nil && a.previous.Kind == names.KindFile {
-		was, ok = a.known.File, !a.known.File.ID.IsZero()
+		was = a.known.File
+		ok = !was.ID.IsZero()
 	} else {
 		was, ok, err = a.adder.Catalog.File(a.previous.Key, path)
 	}
 	if err != nil || !ok || !was.Identity.SameVersion(identity) || was.Modified {
 		return catalog.HashedFile{}, false, err
 	}
+
 	was.Identity = identity // the device number may be new
 	return catalog.HashedFile{Path: path, Record: was, Watched: a.watch != nil}, true, nil
 }
@@ -97,6 +106,7 @@ func (a *addJob) verifyRecord(ctx context.Context, key catalog.Key, h catalog.Ha
 	if !now.Settable() {
 		return h, true, nil
 	}
+
 	groups := local.SampleGroups(now.Size)
 	switch {
 	case a.enter != nil:
@@ -106,11 +116,13 @@ func (a *addJob) verifyRecord(ctx context.Context, key catalog.Key, h catalog.Ha
 	case path != a.path:
 		groups = local.FirstAndLastGroup(now.Size)
 	}
+
 	file, _, err := disk.OpenSharedPath(path)
 	if err != nil {
 		return h, false, nil // the caller then tries to hash the file and returns the error
 	}
 	defer file.Close()
+
 	f := catalog.File{FileRecord: h.Record, Path: path, Share: key}
 	err = a.adder.Files.Compare(ctx, &f, file, now, groups)
 	return h, err == nil, ctx.Err()
@@ -126,6 +138,7 @@ func (a *addJob) reuseRecordIfSameData(ctx context.Context, path string, file *o
 	if !ok || f.Modified || f.Identity.Size != now.Size || f.Identity.Mtime != now.Mtime {
 		return catalog.HashedFile{}, catalog.ErrChanged
 	}
+
 	h := catalog.File{FileRecord: f, Path: path, Share: a.previous.Key}
 	switch {
 	case f.Identity == now: // findAndVerifyRecord has doubted the identity, because programs can restore it on this disk
@@ -138,6 +151,7 @@ func (a *addJob) reuseRecordIfSameData(ctx context.Context, path string, file *o
 	if errors.Is(err, report.ErrModified) || errors.Is(err, catalog.ErrNoOutboard) {
 		return catalog.HashedFile{}, catalog.ErrChanged
 	}
+
 	a.progress.Add(now.Size)
 	return catalog.HashedFile{Path: path, Record: h.FileRecord, Watched: a.watch != nil}, err
 }
@@ -151,22 +165,27 @@ func (a *addJob) hashWithRetries(ctx context.Context, path string, parallel bool
 		if err == nil && a.watch != nil && a.hashedFiles.Load() <= restlessPerScan {
 			a.adder.Files.KeepIfRestless(ctx, h)
 		}
-		if err == nil || try == hashTries || a.updatedKey != 0 || !errors.Is(err, report.ErrModified) { // a scan does not hash the file again, because the next scan will
+
+		mayRetry := try < hashTries && a.updatedKey == 0 // a scan does not hash the file again, because the next scan will
+		if !mayRetry || !errors.Is(err, report.ErrModified) {
 			return h, err
 		}
 	}
 }
 
+// openAndHashFile returns the record of a file. It hashes the file only if no existing record is valid for it.
 func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool, open func(flag int) (*os.File, error)) (catalog.HashedFile, error) {
 	f, info, err := disk.OpenShared(open)
 	if err != nil {
 		return catalog.HashedFile{}, err
 	}
 	defer f.Close()
+
 	before := disk.IdentityOf(info)
 	if a.isInDataDir(disk.AddNumber(before, f)) {
 		return catalog.HashedFile{}, fmt.Errorf("it is in a p2pshare data directory: %w", report.ErrNotShareable)
 	}
+
 	if h, ok, err := a.findAndVerifyRecord(ctx, path, before); ok || err != nil {
 		a.progress.Add(before.Size)
 		return h, err
@@ -181,11 +200,20 @@ func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool
 		a.progress.Add(before.Size)
 		return h, err
 	}
-	start, written := time.Now(), disk.HasWriter(f)
+
+	return a.hashOpenFile(ctx, path, f, before, parallel)
+}
+
+// hashOpenFile reads and hashes f, which had the identity before when it was opened. It returns report.ErrModified if
+// the file changes meanwhile, unless it has only grown and may be shared without the appended data.
+func (a *addJob) hashOpenFile(ctx context.Context, path string, f *os.File, before disk.Identity, parallel bool) (catalog.HashedFile, error) {
+	start := time.Now()
+	written := disk.HasWriter(f)
 	if written && a.isStillBeingWritten(ctx, path, before) {
 		a.grows.Store(true)
 		return catalog.HashedFile{}, errBeingWritten
 	}
+
 	id, outboard, err := disk.Hash(ctx, f, before.Size, parallel, func(n int) {
 		a.hashed.Add(int64(n))
 		a.adder.Files.Hashed.Add(int64(n))
@@ -194,26 +222,40 @@ func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool
 	if err != nil && !errors.Is(err, report.ErrModified) {
 		return catalog.HashedFile{}, err
 	}
-	growing := false
-	shorter, longer := err != nil, err == nil && disk.HasMore(f, before.Size)
+	shorter := err != nil
+	longer := err == nil && disk.HasMore(f, before.Size)
+
 	after, err := disk.StatOpen(f)
 	if err != nil {
 		return catalog.HashedFile{}, err
 	}
-	switch now := disk.IdentityOf(after); {
-	case now != before && !shorter && before.MayHaveGrown(now) && a.mayShareWithoutAppended(ctx, path, before) && samplesStillMatch(f, id, before.Size, outboard):
-		growing = true
-	case now != before:
+	now := disk.IdentityOf(after)
+	changed := now != before
+	mayHaveGrown := changed && !shorter && before.MayHaveGrown(now)
+	growing := mayHaveGrown && a.mayShareWithoutAppended(ctx, path, before) && samplesStillMatch(f, id, before.Size, outboard)
+	switch {
+	case growing:
+	case changed:
 		return catalog.HashedFile{}, fmt.Errorf("it changed while it was being read: %w", report.ErrModified)
-	case shorter || longer:
-		than := map[bool]string{true: "more", false: "fewer"}[longer]
-		return catalog.HashedFile{}, fmt.Errorf("its disk reports %d bytes, but it has %s: copy it to another disk and share the copy: %w", before.Size, than, report.ErrNotShareable)
+	case shorter:
+		return catalog.HashedFile{}, newWrongSizeError(before.Size, "fewer")
+	case longer:
+		return catalog.HashedFile{}, newWrongSizeError(before.Size, "more")
 	}
-	if a.updatedKey == 0 && (growing || written && changedWithin(before, growthRest)) { // otherwise a program only has it open, such as a database
+
+	// Without a recent change, a program only has the file open, such as a database.
+	isBeingWritten := growing || (written && changedWithin(before, growthRest))
+	if a.updatedKey == 0 && isBeingWritten {
 		a.warnf("add.being_written", "%s is being written to; the version shared has %d bytes", names.Escape(path), before.Size)
 	}
+
 	a.hashedFiles.Add(1)
-	return catalog.HashedFile{Path: path, Record: catalog.FileRecord{ID: id, Identity: before.SettledInPlace(written, start)}, Outboard: outboard, Watched: a.watch != nil}, nil
+	record := catalog.FileRecord{ID: id, Identity: before.SettledInPlace(written, start)}
+	return catalog.HashedFile{Path: path, Record: record, Outboard: outboard, Watched: a.watch != nil}, nil
+}
+
+func newWrongSizeError(reported int64, moreOrFewer string) error {
+	return fmt.Errorf("its disk reports %d bytes, but it has %s: copy it to another disk and share the copy: %w", reported, moreOrFewer, report.ErrNotShareable)
 }
 
 // errBeingWritten is the reason why a scan leaves a file out, or keeps its previous version.
@@ -230,6 +272,7 @@ func (a *addJob) isStillBeingWritten(ctx context.Context, path string, now disk.
 	if a.updatedKey == 0 || a.watch == nil {
 		return false
 	}
+
 	rest := newFileRest
 	if _, known, err := a.adder.Catalog.File(a.previous.Key, path); err == nil && known {
 		rest = growthRest
@@ -237,6 +280,7 @@ func (a *addJob) isStillBeingWritten(ctx context.Context, path string, now disk.
 	if !changedWithin(now, rest) {
 		return false
 	}
+
 	_, grew := a.previousIfOnlyGrown(ctx, path, now)
 	return !grew
 }
@@ -249,6 +293,7 @@ func changedWithin(f disk.Identity, last time.Duration) bool {
 func samplesStillMatch(r io.ReaderAt, id content.ID, size int64, o *content.Outboard) bool {
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	defer disk.GroupBuffers.Put(buf)
+
 	for i := range local.SampleGroups(size) {
 		if err := disk.ReadGroup(r, size, i, buf); err != nil {
 			return false
@@ -272,9 +317,13 @@ func (a *addJob) addToBatch(h catalog.HashedFile) error {
 	if a.compare {
 		return nil // this run only compares, so the existing records stay
 	}
+
 	a.batch = append(a.batch, h)
 	a.batchBytes += 32 * content.GroupCount(h.Record.Identity.Size) // size of the outboard
-	if a.limits != nil || len(a.batch) < min(max(catalog.BatchMax, a.recorded/batchPart), batchMost) && a.batchBytes < batchBytes {
+
+	filesMax := min(max(catalog.BatchMax, a.recorded/batchPart), batchMost)
+	hasRoom := len(a.batch) < filesMax && a.batchBytes < batchBytes
+	if a.limits != nil || hasRoom {
 		return nil
 	}
 	return a.flushBatch()
@@ -284,6 +333,7 @@ func (a *addJob) flushBatch() error {
 	if len(a.batch) == 0 {
 		return nil
 	}
+
 	err := a.adder.Catalog.PutFiles(a.key, a.batch)
 	a.recorded += len(a.batch)
 	clear(a.batch) // frees the memory of the hash trees

@@ -26,6 +26,7 @@ func (ad *Adder) Scan(ctx context.Context, path string, files []string, enter fu
 	if r.HeldBack != "" { // a scan could take files of this network into the other one
 		return result, errors.New("it belongs to a closed network that this device has left")
 	}
+
 	var a *addJob
 	var s report.Share
 	if files != nil {
@@ -33,17 +34,23 @@ func (ad *Adder) Scan(ctx context.Context, path string, files []string, enter fu
 	} else {
 		o, _ := OptionsOf(r)
 		o.Progress = progress
-		a, s, err = (&addJob{adder: ad, path: path, updatedKey: r.Key, seq: r.Seq, enter: enter, options: o}).runWithRetries(ctx)
+		job := &addJob{adder: ad, path: path, updatedKey: r.Key, seq: r.Seq, enter: enter, options: o}
+		a, s, err = job.runWithRetries(ctx)
 	}
 	if err != nil {
 		return result, err
 	}
-	result.Share, result.Hashed, result.Moved, result.Away = s, a.hashed.Load(), a.movedFiles.Load(), a.diskMissing
+
+	result.Share = s
+	result.Hashed = a.hashed.Load()
+	result.Moved = a.movedFiles.Load()
+	result.Away = a.diskMissing
 	result.News = a.problemsChanged || !a.unchanged
 	result.Divisible = s.Kind == names.KindDir && !a.linked && !a.diskMissing && len(a.watch.Mounts) == 0
 	if a.grows.Load() {
 		result.Again = growthRest
 	}
+
 	if s.ProblemCount > 0 && result.News {
 		ad.Log.Warn("some files of a watched share can't be shared", "path", path, "count", s.ProblemCount, "first", s.Problems[0].String())
 	}

@@ -30,6 +30,7 @@ func (a *addJob) warn(m report.Message) {
 	if a.options.Warn == nil && a.options.WarnMessage == nil {
 		return
 	}
+
 	line := m.Text
 	a.progress.Exclusive(func() {
 		if a.warned[line] {
