@@ -138,6 +138,7 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 	if err != nil {
 		return nil, err
 	}
+
 	asksTooMany := req.Replicas > coord.ReplicasMax && req.Replicas != coord.ReplicasAll
 	if req.Copies < 0 || req.Replicas < 0 || asksTooMany {
 		return nil, fault.Errorf(fault.Usage, "the number of replicas must be 1 to %d, or all", coord.ReplicasMax)
@@ -145,6 +146,7 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 	if !req.Expires.IsZero() {
 		req.Expires = req.Expires.Add(clockOffsetFromClient(r, time.Now()))
 	}
+
 	if req.Sealed != nil {
 		return s.sealAndPin(r.Context(), c, req, out)
 	}
@@ -171,6 +173,7 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	if err != nil {
 		return nil, err
 	}
+
 	if pin, ok := s.findSealedSecondName(ctx, g, req.parseName()); ok {
 		req.What = string(pin)
 	}
@@ -181,6 +184,7 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	if err != nil {
 		return nil, err
 	}
+
 	order := req.makeOrder(target.PinTarget, out)
 	order.MayMeanPath = target.Path == "" && req.mayMeanPath(target.Content.Name)
 	job, err := s.pinner.BeginPin(ctx, g, order)
@@ -188,6 +192,7 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 		return nil, err
 	}
 	defer job.Close(ctx)
+
 	var earlier *EarlierSealed
 	goesBack := req.Replace && job.Path == ""
 	if goesBack && sealed.IsSealed(job.Name) && s.cfg.Sealed != nil {
@@ -195,20 +200,32 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 			return nil, err
 		}
 	}
+
 	if req.Wait {
 		out.Begin(api.ContentTypeLines)
 	}
 	if err := job.Complete(ctx); err != nil {
 		return nil, err
 	}
+
 	done := encodePinned(g, job.Pinned, nil)
-	done.Unverified, done.Assumed, done.Earlier = target.unverified, cmp.Or(target.assumed, job.Assumed), earlier
+	done.Unverified = target.unverified
+	done.Assumed = cmp.Or(target.assumed, job.Assumed)
+	done.Earlier = earlier
 	return done, nil
 }
 
 func (r PinRequest) makeOrder(target coord.PinTarget, out *api.Stream) coord.PinOrder {
-	o := coord.PinPathOptions{Replicas: r.Replicas, Expires: r.Expires, Replace: r.Replace, AllowEmpty: r.AllowEmpty,
-		Hidden: r.Hidden, Adopt: r.Adopt, Wait: r.Wait, Copies: r.Copies}
+	o := coord.PinPathOptions{
+		Replicas:   r.Replicas,
+		Expires:    r.Expires,
+		Replace:    r.Replace,
+		AllowEmpty: r.AllowEmpty,
+		Hidden:     r.Hidden,
+		Adopt:      r.Adopt,
+		Wait:       r.Wait,
+		Copies:     r.Copies,
+	}
 	o.Progress = func(p report.PinProgress) {
 		out.Send(&Copied{ID: p.ID, PinState: pinState(p.PinHealth), Silent: p.Silent})
 	}
@@ -217,11 +234,37 @@ func (r PinRequest) makeOrder(target coord.PinTarget, out *api.Stream) coord.Pin
 
 func encodePinned(g coord.Known, p coord.Pinned, plain *SealedPin) *Pinned {
 	return &Pinned{
-		Group: g.Name, Sealed: plain, MayGo: p.Verdict.Reason == report.ReasonSafe,
-		Name: p.Name, ID: p.ID, Kind: p.Kind, Index: p.Index, Expires: p.Expires, Expiry: p.Expiry, Listed: p.Listed,
-		Holders: p.Holders, State: p.State, Verified: p.Verified, Wanted: p.Wanted, Remedy: p.Remedy, InPlace: p.InPlace, OnlyHere: p.OnlyHere,
-		Path: p.Path, Shared: p.Shared, Edited: p.Edited, Renewed: p.Renewed, LeftOut: p.LeftOut, Problems: p.Problems, Omitted: p.Omitted,
-		Replaced: p.Replaced, Replacement: p.Replacement, Verdict: p.Verdict,
+		Group:   g.Name,
+		Name:    p.Name,
+		ID:      p.ID,
+		Kind:    p.Kind,
+		Index:   p.Index,
+		Expires: p.Expires,
+		Expiry:  p.Expiry,
+		Listed:  p.Listed,
+		Sealed:  plain,
+
+		Holders:  p.Holders,
+		State:    p.State,
+		Verified: p.Verified,
+		Wanted:   p.Wanted,
+		Remedy:   p.Remedy,
+		InPlace:  p.InPlace,
+		OnlyHere: p.OnlyHere,
+
+		Path:     p.Path,
+		Shared:   p.Shared,
+		Edited:   p.Edited,
+		Renewed:  p.Renewed,
+		LeftOut:  p.LeftOut,
+		Problems: p.Problems,
+		Omitted:  p.Omitted,
+
+		Replaced:    p.Replaced,
+		Replacement: p.Replacement,
+
+		Verdict: p.Verdict,
+		MayGo:   p.Verdict.Reason == report.ReasonSafe,
 	}
 }
 
@@ -231,8 +274,22 @@ func (d *Pinned) ReadVerdict(waited bool) report.Verdict {
 	if d.Verdict.Reason != "" {
 		return d.Verdict
 	}
-	p := coord.Pinned{Holders: d.Holders, State: d.State, Verified: d.Verified, Wanted: d.Wanted, Remedy: d.Remedy, Expires: d.Expires,
-		InPlace: d.InPlace, OnlyHere: d.OnlyHere, Path: d.Path, Edited: d.Edited, LeftOut: d.LeftOut, Omitted: d.Omitted}
+
+	p := coord.Pinned{
+		Holders:  d.Holders,
+		State:    d.State,
+		Verified: d.Verified,
+		Wanted:   d.Wanted,
+		Remedy:   d.Remedy,
+		Expires:  d.Expires,
+		InPlace:  d.InPlace,
+		OnlyHere: d.OnlyHere,
+		Path:     d.Path,
+		Edited:   d.Edited,
+		LeftOut:  d.LeftOut,
+		Omitted:  d.Omitted,
+	}
+
 	var order *coord.SealedOrder
 	if d.Sealed != nil {
 		order = &coord.SealedOrder{LeftOut: d.Sealed.Count, CannotRestore: d.Sealed.Ungranted != ""}

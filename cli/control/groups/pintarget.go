@@ -36,6 +36,7 @@ func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.C
 			return toPin{PinTarget: coord.PinTarget{Content: o, IsInGroup: true}}, err
 		}
 	}
+
 	if target := s.findPathToPin(req); target.Path != "" {
 		return toPin{PinTarget: target}, nil
 	}
@@ -77,9 +78,11 @@ func (s *Server) findAddedShares(what string) []share.Share {
 // lookUpShares finds none for DEVICE/NAME, because that means what the device shares now.
 func (s *Server) lookUpShares(text string) ([]share.Share, error) {
 	what, _ := share.ParseWhat(text) // zero for a path
-	if what.Petname != "" || what.Publisher != "" && what.Publisher != s.cfg.Node.ID() {
+	namesOtherPublisher := what.Publisher != "" && what.Publisher != s.cfg.Node.ID()
+	if what.Petname != "" || namesOtherPublisher {
 		return nil, share.ErrNotShared
 	}
+
 	found, err := s.cfg.Library.Lookup(text)
 	isOfOtherCommand := func(sh share.Share) bool { return !sh.Owner.IsZero() && sh.Owner.Kind != report.OwnerPin }
 	return slices.DeleteFunc(found, isOfOtherCommand), err
@@ -95,7 +98,9 @@ var pinKinds = map[share.Kind]coord.Kind{share.KindFile: coord.KindFile, share.K
 
 // resolvePinTarget finds a share of this peer, or else one of another peer.
 func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, error) {
-	notHere := fault.Errorf(fault.NotFound, "%s is not shared by this device", share.Escape(req.What)).WithHint("add or download it first, or pin it by name").OfKind(fault.KindNotShared)
+	notHere := fault.Errorf(fault.NotFound, "%s is not shared by this device", share.Escape(req.What)).
+		WithHint("add or download it first, or pin it by name").OfKind(fault.KindNotShared)
+
 	if o, found, err := s.findOwnPinTarget(req.What); found || err != nil {
 		return o, err
 	}
@@ -103,6 +108,7 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, e
 		return toPin{}, fault.Errorf(fault.NotFound, `there is no file or folder "%s" here, so nothing new was pinned`, share.Escape(req.What)).
 			WithHint("check its path, and that its disk is mounted").OfKind(fault.KindNotShared)
 	}
+
 	m, err := s.cfg.Library.Interpret(ctx, req.What, share.InterpretOptions{Literal: req.Literal, Peers: s.cfg.Peers})
 	switch {
 	case err != nil:
@@ -112,6 +118,7 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, e
 	case m.What.Name == "":
 		return toPin{}, notHere
 	}
+
 	what := m.What
 	if !what.ID.IsZero() {
 		what.Prefix = what.ID.Hex() // the name may stand for other contents too
@@ -130,6 +137,7 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, e
 		return toPin{}, fault.Errorf(fault.Refused, "%q is not shared with everybody, but group members serve pinned files to everybody who has the ID", share.Escape(string(what.Name))).
 			WithHint("ask its publisher to pin it")
 	}
+
 	o := toPin{assumed: m.Doubt}
 	o.Content = coord.PinOptions{Name: found[0].Name, ID: found[0].ID, Kind: pinKinds[found[0].Kind], Size: found[0].Size}
 	o.IsUnlisted = found[0].Unlisted()
@@ -148,6 +156,7 @@ func (s *Server) findOwnPinTarget(what string) (o toPin, found bool, _ error) {
 	case err != nil || len(here) == 0:
 		return o, false, nil // another peer may have it
 	}
+
 	o.PinTarget, err = s.pinner.TargetOf(here[0])
 	return o, true, err
 }
@@ -159,6 +168,7 @@ func (s *Server) localSharesForPin(what string) ([]share.Share, error) {
 	if err != nil || slices.ContainsFunc(here, func(sh share.Share) bool { return sh.ID != here[0].ID }) {
 		return here, err
 	}
+
 	for _, sh := range here {
 		if _, err := s.pinner.TargetOf(sh); err == nil {
 			return []share.Share{sh}, nil
@@ -173,6 +183,7 @@ func (s *Server) findPathToPin(req PinRequest) coord.PinTarget {
 	if path := req.findLocalPath(); path != "" {
 		return coord.PinTarget{Path: path}
 	}
+
 	found, _ := s.lookUpShares(req.What) // empty after an error
 	namesOneShare := len(found) == 1 && found[0].Owner.IsZero() && req.parseName().ID.IsZero()
 	if !namesOneShare || isMissing(found[0].Path) {

@@ -29,6 +29,7 @@ func PinCommand(con *console.Console) *cobra.Command {
 	var expire time.Duration
 	var replicas string
 	var sealed sealFlags
+
 	cmd := &cobra.Command{
 		Use:   "pin WHAT",
 		Short: "Let the group keep copies of a file, under its name",
@@ -65,21 +66,25 @@ phrase can open it.`,
 			if cmd.Flags().Changed("copies") && req.Copies < 1 {
 				return console.UsageError(cmd, "--copies must be 1 or more")
 			}
+
 			if expire > 0 {
 				req.Expires = time.Now().Add(expire).UTC()
 			} else if cmd.Flags().Changed("expire") && !con.JSON {
 				con.PrintNote("--expire 0 means that the pin does not expire")
 			}
+
 			var err error
 			if req.Replicas, err = parseReplicas(cmd, replicas); err != nil {
 				return err
 			}
+
 			if sealed.isGiven() {
 				return pinSealed(con, cmd, req, sealed, args[0])
 			}
 			if args[0] == console.FromStdin && !req.Literal {
 				return pinFromStdin(con, cmd, req)
 			}
+
 			if req, err = makePinRequest(req, args[0]); err != nil {
 				return err
 			}
@@ -94,6 +99,7 @@ phrase can open it.`,
 			})
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&replicas, "replicas", "", "keep `N` copies, or all for one on every member (default 3)")
 	flags.BoolVar(&req.Wait, "wait", false, "wait until the copies are made and verified")
@@ -122,7 +128,8 @@ func makePinRequest(req groups.PinRequest, what string) (_ groups.PinRequest, er
 
 // parseReplicas returns 0, which means the default, for an empty text.
 func parseReplicas(cmd *cobra.Command, text string) (int, error) {
-	switch n, err := strconv.Atoi(text); {
+	n, err := strconv.Atoi(text)
+	switch {
 	case text == "":
 		return 0, nil
 	case text == "all":
@@ -147,11 +154,12 @@ func printPinEvent(con *console.Console, e api.Event) {
 
 func copyProgressText(c *groups.Copied, names memberNames) string {
 	text := pinStateText(c.PinState)
-	if c.DiskFull != "" {
+	switch {
+	case c.DiskFull != "":
 		text += ": the disk of " + names.nameMember(c.DiskFull) + " is too full for it"
-	} else if c.DiskBroken != "" {
+	case c.DiskBroken != "":
 		text += ": the disk of " + names.nameMember(c.DiskBroken) + " fails, is read-only or is not mounted"
-	} else if c.Silent != "" {
+	case c.Silent != "":
 		text += ": " + names.nameMember(c.Silent) + " does not answer; switch it on, or wait for fewer copies with --copies"
 	}
 	return text
@@ -162,24 +170,29 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		con.EmitJSON(d)
 		return
 	}
+
 	if d.Sealed == nil { // otherwise printSealed has printed these lines
-		con.PrintInfo("pinned  %s  %s  in %s%s", share.Escape(cmp.Or(nameForUser(d), "(no name)")), con.FormatID(d.ID), share.Escape(d.Group), con.Detail(" at log index %d", d.Index))
+		name := share.Escape(cmp.Or(nameForUser(d), "(no name)"))
+		con.PrintInfo("pinned  %s  %s  in %s%s", name, con.FormatID(d.ID), share.Escape(d.Group), con.Detail(" at log index %d", d.Index))
 		if con.IsBrief() && d.Name != "" {
 			con.PrintInfo("get it  %s", "p2pshare get "+fault.QuoteForShell("@"+d.Group+"/"+nameForUser(d)))
 		}
 	}
+
 	switch {
 	case d.Again:
 		con.PrintNote("%s was edited, and is now shared in its new version", share.Escape(d.Shared))
 	case d.Shared != "" && !waited:
 		con.PrintNote("%s is now shared with devices that know its ID, until the members have their copies", share.Escape(d.Shared))
 	}
+
 	if d.Assumed != "" {
 		con.PrintNote("%s", d.Assumed)
 	}
 	if d.Unverified != "" {
 		con.PrintWarning("unverified name: %s; the group vouches for it from now on", d.Unverified)
 	}
+
 	noteReplacement(con, d)
 	if d.Expiry != "" {
 		con.PrintNote("%s", d.Expiry)
@@ -188,12 +201,15 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 		con.PrintNote("it was unlisted: everybody who can see the pins of %s now sees its name", share.Escape(d.Group))
 	}
 	noteOmitted(con, d)
+
 	printVerdict(con, d, waited)
 }
 
 // printVerdict prints whether the user can delete the original. Until replicas are proved, it lists their planned holders.
 func printVerdict(con *console.Console, d *groups.Pinned, waited bool) {
-	verdict, names := d.ReadVerdict(waited), readMemberNames(con)
+	verdict := d.ReadVerdict(waited)
+	names := readMemberNames(con)
+
 	if verdict.Message != "" {
 		con.PrintInfo("copies  %s", verdict.Message)
 	} else {
@@ -201,6 +217,7 @@ func printVerdict(con *console.Console, d *groups.Pinned, waited bool) {
 			con.PrintInfo("holder  %s%s", names.nameMember(h), names.petnameSuffix(h))
 		}
 	}
+
 	for _, advice := range verdict.Advice {
 		con.PrintNote("%s", names.wordSentence(verdict.Sentences.Find(advice)))
 	}
@@ -210,6 +227,7 @@ func noteOmitted(con *console.Console, d *groups.Pinned) {
 	if len(d.Omitted) == 0 {
 		return
 	}
+
 	list := strings.Join(d.Omitted, ", ")
 	if len(d.Omitted) >= share.ProblemsMax {
 		list += " and perhaps more"
@@ -227,7 +245,8 @@ func listUnreadable(d *groups.Pinned) api.Problems {
 // reportUnreadable makes the command fail like add if files were left out.
 func reportUnreadable(con *console.Console, use *connect.Session, d *groups.Pinned) {
 	if problems := listUnreadable(d); problems.Count > 0 {
-		con.ReportPartialUpTo(share.ProblemsMax, share.Escape(d.Path), problems, "the other files are pinned; when that is solved, pin it again with --replace", use.Settings.PartialOK)
+		const advice = "the other files are pinned; when that is solved, pin it again with --replace"
+		con.ReportPartialUpTo(share.ProblemsMax, share.Escape(d.Path), problems, advice, use.Settings.PartialOK)
 	}
 }
 
@@ -250,6 +269,7 @@ func pinFromStdin(con *console.Console, cmd *cobra.Command, req groups.PinReques
 	lines := bufio.NewScanner(con.IO.In)
 	lines.Buffer(nil, pinLineMax)
 	lines.Split(scanTextLines)
+
 	t := pinTally{con: con, printed: time.Now()}
 	var list []string // lines without a result yet; if the daemon stops, connect.RunCommand repeats the function below, which then pins them
 	err := connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
@@ -260,12 +280,15 @@ func pinFromStdin(con *console.Console, cmd *cobra.Command, req groups.PinReques
 			}
 			return use.Pin(ctx, one, func(api.Event) {})
 		}
+
 		for more := true; more || len(list) > 0; {
 			for len(list) < connect.BatchMax && more {
-				if more = lines.Scan(); more && strings.TrimSpace(lines.Text()) != "" {
+				more = lines.Scan()
+				if more && strings.TrimSpace(lines.Text()) != "" {
 					list = append(list, strings.TrimSuffix(lines.Text(), "\r"))
 				}
 			}
+
 			n, err := connect.RunConcurrently(ctx, list, pin, func(what string, done *groups.Pinned, err error) error {
 				if ctx.Err() != nil {
 					return ctx.Err()
@@ -275,13 +298,15 @@ func pinFromStdin(con *console.Console, cmd *cobra.Command, req groups.PinReques
 				}
 				return t.reportResult(what, done, err)
 			})
-			if list = list[n:]; err != nil {
+			list = list[n:]
+			if err != nil {
 				return err
 			}
 		}
 		return nil
 	})
 	t.printTotals()
+
 	switch {
 	case errors.Is(lines.Err(), bufio.ErrTooLong):
 		return fault.Errorf(fault.Usage, "a line of standard input has more than %d bytes", pinLineMax)
@@ -313,6 +338,7 @@ func (t *pinTally) reportResult(what string, done *groups.Pinned, err error) (fa
 		if e.Code == fault.NoQuorum || connect.IsDaemonStopped(err) {
 			return err
 		}
+
 		t.failed++
 		e = e.About(share.Escape(what), "")
 		isFirstLine := t.pinned+t.failed == 1
@@ -321,6 +347,7 @@ func (t *pinTally) reportResult(what string, done *groups.Pinned, err error) (fa
 		}
 		t.con.ReportError(e)
 	}
+
 	if time.Since(t.printed) >= console.LineInterval {
 		t.printTotals()
 	}
