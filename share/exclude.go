@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // Exclusions is the meaning of the texts that a person has typed to leave files out of some paths.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // restore replaces the directory to by a copy of backup.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // MoveShares updates the shares whose files were moved from one directory to another. Both paths are absolute. It considers the

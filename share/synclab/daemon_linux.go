@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // This file has what happens to the daemons of RunFaults, to their clocks, and to their membership.

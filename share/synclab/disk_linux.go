@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"golang.org/x/sys/unix"
 )
 

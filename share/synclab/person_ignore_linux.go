@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // People keep secrets in projects. Each secret has an ignore rule of its own, which is written first. Nobody

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // This file has the checks of RunRequests.

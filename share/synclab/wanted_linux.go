@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // This file decides which texts a person would want back. It knows only what people did, what the screens said and what is on the

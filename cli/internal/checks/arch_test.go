@@ -36,7 +36,7 @@ var exclusiveImports = []struct{ imported, only string }{
 	{"github.com/hashicorp/raft-wal", "coord/internal/raftlog"},
 	{"lukechampine.com/blake3", "share/content share/content/internal/wide"},
 	{"github.com/gtank/ristretto255", "share/internal/cpace"},
-	{"golang.org/x/image", "share/internal/thumbnail"},
+	{"golang.org/x/image", "share/internal/system/thumbnail"},
 	{"github.com/klauspost/compress", "share/internal/compression"},
 	{"github.com/godbus/dbus", "cli/internal/desktop/shell_bus.go cli/internal/desktop/tray_bus.go"},
 	{"github.com/tc-hib/winres", "cli/release/windows.go"},
@@ -47,7 +47,7 @@ var exclusiveImports = []struct{ imported, only string }{
 }
 
 // pure lists packages that only compute: they use no goroutines, clocks, files, sockets, locks or loggers.
-var pure = []string{"share/content", "node/limit", "share/internal/bitfield", "share/internal/cpace", "share/internal/fetch/picker", "coord/internal/pinset"}
+var pure = []string{"share/content", "node/limit", "share/internal/system/bitfield", "share/internal/cpace", "share/internal/fetch/picker", "coord/internal/pinset"}
 
 // impure lists packages that a pure package must not import, and impureCalls functions that it must not call.
 // For example, it may use the types of package time, but not the clock.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
-	"github.com/p2pshare/p2pshare/share/internal/jsonlog"
+	"github.com/p2pshare/p2pshare/share/internal/system/jsonlog"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 

@@ -4,7 +4,7 @@ import (
 	"io/fs"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // recordEditIfTimeStayed is called for a file that was just hashed; see watch.Lineage. It ignores errors of the catalog, after which

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // otherRecords are the records that may have hashes for the files of a job: those at, above and below its path.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"go.etcd.io/bbolt"
 )
 

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/bitfield"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/bitfield"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // After an interrupted download of a sparse image, the zeros that have arrived are not downloaded again, and

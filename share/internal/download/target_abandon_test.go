@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 func TestAbandonRemovesWhatAGetHasLeft(t *testing.T) {

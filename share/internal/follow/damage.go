@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/jsonlog"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/jsonlog"
 	"golang.org/x/sync/singleflight"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // checkLeftOut adds a directory, and checks which entries it leaves out.

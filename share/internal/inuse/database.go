@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // SQLite keeps up to three logs beside a database. They are never synced, because they would damage a database that is not from

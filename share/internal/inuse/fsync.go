@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // writtenWithin is longer than systems keep written data only in memory.

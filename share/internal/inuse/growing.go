@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // The system does not reveal every writer, and some programs close a file after each part. Such a file waits until it is at rest.

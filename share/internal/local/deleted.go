@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // IsDeleted reports whether the path of r is missing although its disk is certainly there. homeDev is the device number of the

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // A large file may be read for an hour. Other peers do not wait for it.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // memoryCopy is a Content that stays the same when its file changes. Any number of goroutines may read it.

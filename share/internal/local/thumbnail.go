@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/thumbnail"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/thumbnail"
 )
 
 // ErrNotAccepted is returned by Thumbnail for data that the user has neither shared nor saved.

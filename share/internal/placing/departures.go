@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"os"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // Departures are the files that another device has removed. One of them may have been damaged and renamed there. If Newcomers can't

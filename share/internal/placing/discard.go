@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // discardedPath is where Discard checks a file for the last time. It needs no new directory, because the disk may be full.

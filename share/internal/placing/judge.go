@@ -3,7 +3,7 @@ package placing
 import (
 	"errors"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // oldFacts are what decides whether an old version may go. The user's own files in OwnDir never go.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // A version that was current for longer than briefLife is what undoing a step brings back.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // TestExpireDoesNotTrustTheClock deletes old versions after 30 days, but not because the clock is wrong.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // oldVersionTimestamp returns the time to record for old versions that are moved now. Expire compares this time with

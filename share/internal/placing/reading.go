@@ -2,7 +2,7 @@ package placing
 
 import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // A disk may change the bytes of a file without a trace in its times. Only a verification finds that. The damaged file then counts as

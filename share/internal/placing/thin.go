@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // The old versions of a file from one day are in the directories "DATE", "DATE (2)" and so on, the oldest first. If there are too

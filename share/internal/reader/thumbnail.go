@@ -13,7 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/thumbnail"
+	"github.com/p2pshare/p2pshare/share/internal/system/thumbnail"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/report"
 )

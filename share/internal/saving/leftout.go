@@ -8,7 +8,7 @@ import (
 	"syscall"
 
 	"github.com/p2pshare/p2pshare/node/errno"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 func TestLargeDownloadLeavesTheCache(t *testing.T) {

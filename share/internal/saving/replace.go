@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // Plan says what a download may do to the files of an existing directory. With the zero value, it only adds files.

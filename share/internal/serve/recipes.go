@@ -14,8 +14,8 @@ import (
 	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/node/pace"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/recipe"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 )
 

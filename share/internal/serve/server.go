@@ -29,7 +29,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/local"
 	"github.com/p2pshare/p2pshare/share/internal/publish"
 	"github.com/p2pshare/p2pshare/share/internal/replicas"
-	"github.com/p2pshare/p2pshare/share/internal/thumbnail"
+	"github.com/p2pshare/p2pshare/share/internal/system/thumbnail"
 	"github.com/p2pshare/p2pshare/share/internal/trust"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/internal/yielding"

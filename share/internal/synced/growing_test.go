@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 func TestGrowingFilesWait(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 func checkVerdicts[Facts, Verdict comparable](t *testing.T, judge func(Facts) Verdict, table map[Facts]Verdict) {

@@ -7,7 +7,7 @@ import (
 	"syscall"
 
 	"github.com/fsnotify/fsnotify"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // dirEvents requests the system's notifications of changes in up to dirsMax directories. Only the watcher's

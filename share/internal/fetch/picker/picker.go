@@ -39,7 +39,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/bitfield"
+	"github.com/p2pshare/p2pshare/share/internal/system/bitfield"
 )
 
 // Source identifies a source. The caller assigns a different number to each.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/bitfield"
+	"github.com/p2pshare/p2pshare/share/internal/system/bitfield"
 )
 
 func TestOnDemandRequestsOnlyWantedGroups(t *testing.T) {

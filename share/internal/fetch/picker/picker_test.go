@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/bitfield"
+	"github.com/p2pshare/p2pshare/share/internal/system/bitfield"
 )
 
 // serve lets each source deliver the requested groups at its rate, in groups per second, until nothing more

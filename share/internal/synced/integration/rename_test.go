@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )

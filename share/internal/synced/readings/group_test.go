@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 func TestGroupHasExactlyTheFilesThatWereRead(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"sync"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // ErrReading is the result for a file that is not read yet.

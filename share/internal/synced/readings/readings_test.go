@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 func TestResultsAreListedInOrderUntilTheyAreTaken(t *testing.T) {

@@ -1,6 +1,6 @@
 package state
 
-import "github.com/p2pshare/p2pshare/share/internal/disk"
+import "github.com/p2pshare/p2pshare/share/internal/system/disk"
 
 // RewriteCount recognizes a folder that was restored, together with the data directory, while this peer did not run.
 type RewriteCount struct {

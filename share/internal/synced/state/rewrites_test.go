@@ -3,7 +3,7 @@ package state
 import (
 	"testing"
 
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 func TestRestoredFolderIsRecognized(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"os"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/bitfield"
+	"github.com/p2pshare/p2pshare/share/internal/system/bitfield"
 )
 
 // A sparse disk image consists mostly of holes, which read as zeros and use no space. Zeros are therefore not

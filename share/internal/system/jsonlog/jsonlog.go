@@ -15,7 +15,7 @@ import (
 	"sync"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
-	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // File is the place of a log, which only its owner can read. One goroutine at a time may write to it.
