@@ -11,7 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/serve"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
-	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 )
 
 // A receiver with a slow connection sends several requests ahead, and then none for minutes.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/manifest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 )
 
 func TestRenewSignsAgainAtHalfOfTheLife(t *testing.T) {

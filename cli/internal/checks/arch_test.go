@@ -37,17 +37,17 @@ var exclusiveImports = []struct{ imported, only string }{
 	{"lukechampine.com/blake3", "share/content share/content/internal/wide"},
 	{"github.com/gtank/ristretto255", "share/internal/cpace"},
 	{"golang.org/x/image", "share/internal/system/thumbnail"},
-	{"github.com/klauspost/compress", "share/internal/compression"},
+	{"github.com/klauspost/compress", "share/internal/transfer/compression"},
 	{"github.com/godbus/dbus", "cli/internal/desktop/shell_bus.go cli/internal/desktop/tray_bus.go"},
 	{"github.com/tc-hib/winres", "cli/release/windows.go"},
 	{"filippo.io/age", "share/seal"},
 	{"github.com/spf13/cobra", "cli cli/internal/console cli/internal/config cli/internal/service cli/internal/help cli/internal/connect cli/internal/grouping cli/internal/sending cli/internal/syncing cli/internal/sharing cli/internal/running"},
 	{"github.com/BurntSushi/toml", "cli/internal/config/toml.go"},
-	{"net/http", "cli/control cli/control/access cli/control/doors cli/control/localfiles cli/control/syncfiles cli/control/metrics cli/control/api cli/control/folder cli/control/groups cli/control/links cli/control/offers cli/control/jobs cli/fault cli/gateway share/internal/fetch/webfile node/internal/portmap/upnp.go"},
+	{"net/http", "cli/control cli/control/access cli/control/doors cli/control/localfiles cli/control/syncfiles cli/control/metrics cli/control/api cli/control/folder cli/control/groups cli/control/links cli/control/offers cli/control/jobs cli/fault cli/gateway share/internal/transfer/fetch/webfile node/internal/portmap/upnp.go"},
 }
 
 // pure lists packages that only compute: they use no goroutines, clocks, files, sockets, locks or loggers.
-var pure = []string{"share/content", "node/limit", "share/internal/system/bitfield", "share/internal/cpace", "share/internal/fetch/picker", "coord/internal/pinset"}
+var pure = []string{"share/content", "node/limit", "share/internal/system/bitfield", "share/internal/cpace", "share/internal/transfer/fetch/picker", "coord/internal/pinset"}
 
 // impure lists packages that a pure package must not import, and impureCalls functions that it must not call.
 // For example, it may use the types of package time, but not the clock.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/manifest"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 )
 
 // Renew signs this peer's manifests again where necessary. The new signature makes a share the newest one of

@@ -5,9 +5,9 @@ import (
 	"io"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/fetch"
-	"github.com/p2pshare/p2pshare/share/internal/recipe"
 	"github.com/p2pshare/p2pshare/share/internal/system/bitfield"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/recipe"
 )
 
 // newAssembly returns the assembly of the wanted file from its old version, or false if there is no old version. Call it

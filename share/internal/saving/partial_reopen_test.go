@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/share/internal/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 )
 
 // lockedOut simulates a file on an SMB share that is locked through another descriptor.

@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/recipe"
 	"github.com/p2pshare/p2pshare/share/internal/system/bitfield"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/recipe"
 )
 
 // localGroups finds chunk groups of the wanted file that are already on this machine, so that they are copied

@@ -3,7 +3,7 @@ package saving
 import (
 	"path/filepath"
 
-	"github.com/p2pshare/p2pshare/share/internal/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 

@@ -17,11 +17,11 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/compression"
-	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/local"
-	"github.com/p2pshare/p2pshare/share/internal/wire"
-	"github.com/p2pshare/p2pshare/share/internal/yielding"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/compression"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/yielding"
 	"golang.org/x/sync/errgroup"
 )
 

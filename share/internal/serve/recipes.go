@@ -14,9 +14,9 @@ import (
 	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/node/pace"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/recipe"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
-	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/recipe"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 )
 
 const (

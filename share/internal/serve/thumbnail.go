@@ -9,7 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/system/thumbnail"
-	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 )
 
 // thumbnailStreamsMax and thumbnailStreamsInAll are how many streams are served at the same time, for one peer and for all peers.
