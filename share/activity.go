@@ -14,7 +14,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/share/internal/activity"
+	"github.com/p2pshare/p2pshare/share/internal/store/activity"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/netip"
 
-	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/reach"
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 

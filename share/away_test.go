@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/report"
 )

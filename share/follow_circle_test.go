@@ -11,8 +11,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/follow"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 )
 
 // ring is peers that watch a directory "d", and follow that of the next peer.

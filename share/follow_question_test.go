@@ -12,8 +12,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/follow"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 )
 
 // TestFollowAsksBeforeItRemovesMuch removes most files of the publisher.

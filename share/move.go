@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/add"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 

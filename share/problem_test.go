@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/testset"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 )
 
 // RepairCatalog makes a new catalog of the readable parts of a damaged one in the data directory dir. It keeps the

@@ -12,9 +12,9 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/access"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/listing"
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/add"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/local"
 	"github.com/p2pshare/p2pshare/share/internal/publish"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/report"
 )

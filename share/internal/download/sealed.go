@@ -5,10 +5,10 @@ import (
 	"io"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/internal/reader"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
-	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/internal/store/listing"
+	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/seal"

@@ -2,8 +2,8 @@ package follow
 
 import (
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 )
 
 // A file that the publisher has removed may be the last intact version of a new one, or may have changed here.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/listing"
+	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 

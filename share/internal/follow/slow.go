@@ -14,7 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
-	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 )
 
 // If two times have monotonic readings, Go compares only those. After the clock was set back, old versions would get its time,

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 )
 
 // Move is a complete file in disk.OldDir, and the target that it is about to become.

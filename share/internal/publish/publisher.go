@@ -19,9 +19,9 @@ import (
 
 	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share/internal/access"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/listing"
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 )
 

@@ -5,7 +5,7 @@ import (
 	"os"
 	"path"
 
-	"github.com/p2pshare/p2pshare/share/internal/listing"
+	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 

@@ -11,8 +11,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/access"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/report"
 )

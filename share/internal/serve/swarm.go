@@ -12,7 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/access"
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/swarm"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"golang.org/x/sync/errgroup"

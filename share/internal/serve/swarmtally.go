@@ -2,7 +2,7 @@ package serve
 
 import (
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/share/internal/access"
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/report"
 )

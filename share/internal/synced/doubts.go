@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/losses"
+	"github.com/p2pshare/p2pshare/share/internal/store/losses"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"

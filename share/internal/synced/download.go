@@ -13,7 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
-	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/problems"

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/losses"
+	"github.com/p2pshare/p2pshare/share/internal/store/losses"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"

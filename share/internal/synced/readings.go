@@ -6,9 +6,9 @@ import (
 	"os"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/readings"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"

@@ -2,8 +2,8 @@ package synced
 
 import (
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/losses"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/store/losses"
 	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/internal/inuse"
-	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )

@@ -6,7 +6,7 @@ import (
 	"path"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/losses"
+	"github.com/p2pshare/p2pshare/share/internal/store/losses"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/pathtree"

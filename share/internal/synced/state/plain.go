@@ -3,7 +3,7 @@ package state
 import (
 	"strconv"
 
-	"github.com/p2pshare/p2pshare/share/internal/losses"
+	"github.com/p2pshare/p2pshare/share/internal/store/losses"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/plainjson"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"

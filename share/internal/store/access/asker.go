@@ -1,0 +1,179 @@
+package access
+
+import (
+	"net/netip"
+	"slices"
+	"sync"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// Asker describes a peer that sent a request, and its connection to this peer.
+type Asker struct {
+	ID  peer.ID
+	Via node.Via
+	// IsOutsider is true if this peer belongs to a closed network, and the asker does not. It then gets only what was
+	// shared with it by name.
+	IsOutsider bool
+
+	// Each function may be nil, which means false. They are called only when needed, because they may wait.
+	isProxied func() bool // the connection seems local, but comes through a port proxy
+	isMember  func() bool // the peer is in a group with this one
+	wasCalled func() bool // this peer has dialled it, or a relay has brought the two together
+
+	// addrs returns the IP addresses of the peer's connections. It is nil for a question by multicast.
+	addrs func() []netip.Addr
+	// tunnels returns the subnets of this machine's tunnels. It is nil for a question by multicast.
+	tunnels func() []netip.Prefix
+
+	terms   *Terms // may be nil
+	knowsID bool   // see ByID
+}
+
+// Asker returns the asker for a request that has arrived over a connection.
+func (ru *Rules) Asker(p peer.ID, via node.Via) Asker {
+	a := ru.NeighborAsker(p)
+	a.Via, a.IsOutsider = via, ru.Node.IsOutsider(p)
+	a.isProxied = sync.OnceValue(func() bool { return !ru.Node.IsLocal(p) })
+	a.isMember = sync.OnceValue(func() bool { return ru.IsMember != nil && ru.IsMember(p) })
+	a.wasCalled = sync.OnceValue(func() bool { return ru.wasCalled(p) })
+	a.addrs = sync.OnceValue(func() []netip.Addr { return ru.listAddrs(p) })
+	a.tunnels = ru.Node.Tunnels
+	return a
+}
+
+// wasCalled reports whether p has not simply dialled an address of this peer.
+func (ru *Rules) wasCalled(p peer.ID) bool {
+	isCall := func(c node.Conn) bool { return c.Peer == p && c.Inbound }
+	return ru.Node.WasRelayed(p) || !slices.ContainsFunc(ru.Node.Conns(), isCall)
+}
+
+func (ru *Rules) listAddrs(p peer.ID) (all []netip.Addr) {
+	for _, c := range ru.Node.Conns() {
+		if addr, ok := node.IPOf(c.Addr); ok && c.Peer == p && c.Via != node.ViaRelay {
+			all = append(all, addr)
+		}
+	}
+	return all
+}
+
+// NeighborAsker returns the asker for a request that has arrived by multicast.
+func (ru *Rules) NeighborAsker(p peer.ID) Asker {
+	return Asker{ID: p, Via: node.ViaLAN, terms: ru.Terms}
+}
+
+// ByID returns the asker for a request that names a content ID. The members of this peer's groups get answers to such
+// requests even for a paused or stopped share, because they copy pinned files from shares.
+func (a Asker) ByID() Asker {
+	a.knowsID = true
+	return a
+}
+
+// Allows reports whether the asker may learn that a share exists.
+func (a Asker) Allows(r catalog.Record) bool {
+	return a.isInScope(r.Scope) && a.isServed(r)
+}
+
+// AllowsListed is Allows for a share that is listed for one of the asker's audiences. It needs only the term, the area
+// and Scope.LANOnly.
+func (a Asker) AllowsListed(s report.Share) bool {
+	return a.isServed(catalog.Record{Share: s, Own: true})
+}
+
+// ScopeToTell returns the restrictions that the asker's copy of a share must have.
+func (a Asker) ScopeToTell(r catalog.Record) *report.Scope {
+	if r.Area.IsZero() && a.terms.Now().Judge(r.Share) == report.StandingNearby && a.isLocal() {
+		r.Scope.LANOnly = true
+	}
+	scope := r.ScopeOfCopies()
+	switch {
+	case r.Area.IsZero():
+	case a.isLocal():
+		scope.Bounds.Area = report.AreaAround(a.addrIn(a.terms.Now(), r.Area))
+	default:
+		scope.Bounds.Area = report.AreaElsewhere
+	}
+	return scope
+}
+
+func (a Asker) isInScope(s report.Scope) bool {
+	switch {
+	case a.IsOutsider && s.To == "":
+		return false
+	case s.ByID && !a.knowsID:
+		return false
+	}
+	return s.Includes(a.ID) && (!s.LANOnly || a.isLocal())
+}
+
+func (a Asker) isServed(r catalog.Record) bool {
+	now := a.terms.Now().forRecord(r)
+	if r.Scope.LANOnly && a.mayUseForeignTunnel(now, r.Area) && !a.mayCopyPins() {
+		return false
+	}
+	switch now.JudgeRecord(r) {
+	case report.StandingServed:
+		return r.Area.IsZero() || a.mayHaveAddress() || a.mayCopyPins()
+	case report.StandingNearby:
+		return a.isLocal() && a.isIn(now, r.Area) || a.mayCopyPins()
+	case report.StandingPaused, report.StandingStopped, report.StandingResting:
+		return a.mayCopyPins()
+	}
+	return false
+}
+
+// mayUseForeignTunnel reports whether the asker may be behind a tunnel that an area lacks.
+func (a Asker) mayUseForeignTunnel(now Situation, area report.Area) bool {
+	if a.tunnels == nil || area.IsZero() {
+		return false
+	}
+	tunnels := a.tunnels()
+	isClear := func(addr netip.Addr) bool { return now.isClearOfTunnels(area, tunnels, addr) }
+	return len(tunnels) > 0 && !slices.ContainsFunc(a.addrs(), isClear)
+}
+
+// mayHaveAddress reports whether the asker is near, or may have been given this peer's address by its user. A far peer that this
+// one has dialled, for example for a link, was not.
+func (a Asker) mayHaveAddress() bool { return a.Via == node.ViaLAN || !isTrue(a.wasCalled) }
+
+// isIn reports whether the asker is in an area. That is in doubt only while this peer is also on a network outside it.
+func (a Asker) isIn(now Situation, area report.Area) bool {
+	return a.addrs == nil || len(now.networksOutside(area)) == 0 || a.addrIn(now, area).IsValid()
+}
+
+// addrIn returns the asker's address in an area, or the zero address.
+func (a Asker) addrIn(now Situation, area report.Area) netip.Addr {
+	if a.addrs == nil {
+		return netip.Addr{}
+	}
+	for _, addr := range a.addrs() {
+		if now.isInArea(area, addr) {
+			return addr
+		}
+	}
+	return netip.Addr{}
+}
+
+// Audiences returns the audiences of the catalog's lists that the asker belongs to.
+func (a Asker) Audiences() []catalog.Audience {
+	if a.terms.Now().IsPaused && !a.mayCopyPins() {
+		return nil
+	}
+	to := []catalog.Audience{{}, {To: a.ID}}
+	if a.isLocal() {
+		to = append(to, catalog.Audience{LAN: true}, catalog.Audience{LAN: true, To: a.ID})
+	}
+	if a.IsOutsider {
+		return slices.DeleteFunc(to, func(audience catalog.Audience) bool { return audience.To == "" })
+	}
+	return to
+}
+
+func (a Asker) mayCopyPins() bool { return a.knowsID && isTrue(a.isMember) }
+
+func (a Asker) isLocal() bool { return a.Via == node.ViaLAN && !isTrue(a.isProxied) }
+
+func isTrue(fact func() bool) bool { return fact != nil && fact() }

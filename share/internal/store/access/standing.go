@@ -1,0 +1,116 @@
+package access
+
+import (
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// Situation is what a peer is doing at one moment. Its maps are never changed.
+type Situation struct {
+	Now      time.Time
+	IsPaused bool
+	Resumes  bool // it also serves the shares of commands that have ended, as a daemon does
+	GoesFar  bool // it uses a bootstrap peer, the IPFS network, or a port of the router
+
+	Networks []node.LocalNetwork // the local networks that its machine is on
+	Changes  int                 // number of calls of Terms.Reconsider
+
+	Commands map[string]Command
+	PassedOn map[string][]string // the commands that pass on a download, by its path
+}
+
+// Command is what is known about an entry of report.Term.Commands. The zero value allows the least.
+type Command struct {
+	IsRunning  bool
+	MayGoFar   bool // its first peer went far when it began
+	ReachedFar bool // its user was told that its shares can be downloaded from anywhere
+}
+
+// Judge decides whether a share is served. Every answer to another peer, and every announcement, depends on it.
+func (s Situation) Judge(share report.Share) report.Standing {
+	inArea := s.judgeArea(share.Area)
+	switch {
+	case share.HeldBack != "":
+		return report.StandingHeldBack
+	case share.Term.HasExpired(s.Now):
+		return report.StandingExpired
+	case len(s.PassedOn[share.Path]) > 0:
+		return inArea
+	case s.hasStopped(share.Term):
+		return report.StandingStopped
+	case s.IsPaused:
+		return report.StandingPaused
+	case inArea != report.StandingServed:
+		return inArea
+	case s.HasReachedFar(share.Term) || s.anyCommand(share.Term, s.keepsItsNetworks):
+		return report.StandingServed
+	}
+	return report.StandingNearby
+}
+
+// JudgeRecord is Judge for a share, a saved download, or a running one.
+func (s Situation) JudgeRecord(r catalog.Record) report.Standing {
+	s = s.forRecord(r)
+	standing := s.Judge(r.Share)
+	if r.Stage == stageDownloading && standing == report.StandingPaused {
+		standing = s.judgeArea(r.Area)
+	}
+	if standing == report.StandingServed && !r.Own && !r.Area.IsZero() { // only the publisher may give its address to others
+		return report.StandingNearby
+	}
+	return standing
+}
+
+func (s Situation) hasStopped(t report.Term) bool {
+	if len(t.Commands) == 0 || s.Resumes {
+		return false
+	}
+	return !s.anyCommand(t, func(c Command) bool { return c.IsRunning })
+}
+
+// HasReachedFar reports whether a share may leave the local network after its commands have ended.
+func (s Situation) HasReachedFar(t report.Term) bool {
+	return len(t.Commands) == 0 || s.anyCommand(t, func(c Command) bool { return c.ReachedFar })
+}
+
+// keepsItsNetworks reports whether a command runs, and no other one has taken its peer to the internet.
+func (s Situation) keepsItsNetworks(c Command) bool {
+	return c.IsRunning && (c.MayGoFar || !s.GoesFar)
+}
+
+func (s Situation) anyCommand(t report.Term, has func(Command) bool) bool {
+	return slices.ContainsFunc(t.Commands, func(id string) bool { return has(s.Commands[id]) })
+}
+
+// ServesNothing reports whether Judge refuses every share.
+func (s Situation) ServesNothing() bool { return s.IsPaused && len(s.PassedOn) == 0 }
+
+// AsAnnounced returns r with the restrictions that apply to its announcements now. The result must not be stored.
+func (s Situation) AsAnnounced(r catalog.Record) catalog.Record {
+	switch s.JudgeRecord(r) {
+	case report.StandingServed:
+	case report.StandingNearby:
+		r.Scope.LANOnly = true
+	default:
+		r.Kept, r.Scope.Unlisted = true, true
+	}
+	return r
+}
+
+// KeepRunningCommands returns the term of a path that another command adds again. The share must not stop while the screen of
+// an earlier command still promises it.
+func (s Situation) KeepRunningCommands(earlier, now report.Term) report.Term {
+	if len(now.Commands) == 0 {
+		return now
+	}
+	for _, id := range earlier.Commands {
+		if s.Commands[id].IsRunning && !slices.Contains(now.Commands, id) {
+			now.Commands = append(slices.Clip(now.Commands), id)
+		}
+	}
+	return now
+}

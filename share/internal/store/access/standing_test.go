@@ -1,0 +1,57 @@
+package access
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+func TestCommandsDecideHowFarAShareIsServed(t *testing.T) {
+	t.Parallel()
+	commands := map[string]Command{"runs": {IsRunning: true}, "ipfs": {IsRunning: true, MayGoFar: true}, "far": {ReachedFar: true}}
+	for name, c := range map[string]struct {
+		now      Situation
+		commands string
+		want     report.Standing
+	}{
+		"its add runs":                {Situation{}, "runs", report.StandingServed},
+		"its add has ended":           {Situation{}, "far", report.StandingStopped},
+		"one of two adds has ended":   {Situation{}, "ended runs", report.StandingServed},
+		"resumed":                     {Situation{Resumes: true}, "ended", report.StandingNearby},
+		"resumed, and was anywhere":   {Situation{Resumes: true}, "far", report.StandingServed},
+		"another command joined IPFS": {Situation{GoesFar: true}, "runs", report.StandingNearby},
+		"its own command joined IPFS": {Situation{GoesFar: true}, "ipfs", report.StandingServed},
+		"from an earlier version":     {Situation{GoesFar: true}, "", report.StandingServed},
+	} {
+		c.now.Commands = commands
+		if got := c.now.Judge(report.Share{Term: report.Term{Commands: strings.Fields(c.commands)}}); got != c.want {
+			t.Errorf("%s: the share is %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestSeedingIgnoresAPauseButNotTheArea(t *testing.T) {
+	t.Parallel()
+	lan := node.LocalNetwork{Router: "aa", Subnets: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")}}
+	now := Situation{IsPaused: true, Networks: []node.LocalNetwork{lan}, PassedOn: map[string][]string{"file": {"get"}}}
+	for _, r := range []catalog.Record{recordOfScope(forAll), {Share: report.Share{Path: "file"}}} {
+		unlimited := now.JudgeRecord(r)
+		r.Area = report.AreaElsewhere
+		if outside := now.JudgeRecord(r); unlimited != report.StandingServed || outside != report.StandingResting {
+			t.Errorf("stage %q: the download is %s without an area, and %s outside its area", r.Stage, unlimited, outside)
+		}
+	}
+}
+
+func TestAddingAgainKeepsOnlyRunningCommands(t *testing.T) {
+	t.Parallel()
+	now := Situation{Commands: map[string]Command{"runs": {IsRunning: true}, "far": {ReachedFar: true}}}
+	got := now.KeepRunningCommands(report.Term{Commands: []string{"runs", "far"}}, report.Term{Commands: []string{"new"}})
+	if strings.Join(got.Commands, " ") != "new runs" {
+		t.Errorf("the commands are %q, want new and runs", got.Commands)
+	}
+}

@@ -1,0 +1,190 @@
+package saving
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// filesParallel is how many files of a directory are downloaded at a time. Their requests are sent on the
+// same streams without waiting for earlier answers.
+const filesParallel = 32
+
+// Save saves the directory as parent/base. The parameter target is the full path of the result.
+func (t *Tree) Save(ctx context.Context, parent *os.Root, base, target string) error {
+	t.parent, t.base, t.Target = parent, base, target
+	if s := t.job.Seeding; s != nil {
+		s.Folder = target
+	}
+	return t.run(ctx)
+}
+
+func (t *Tree) run(ctx context.Context) error {
+	info, err := t.parent.Lstat(t.base)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && len(t.include) == 0:
+		return t.buildUnderTempName(ctx)
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return err
+	case !info.IsDir():
+		return InTheWay(fmt.Sprintf("%s is %s, but a folder is needed there", names.Escape(t.Target), disk.DescribeMode(info.Mode())))
+	}
+	t.inPlace = true
+	root, err := t.openOrCreateTargetDir()
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	if err := t.setRootAndOpenSync(root, math.MaxInt64); err != nil { // MaxInt64 as the number of files makes TreeSync sync the whole file system, including new directory entries
+		return err
+	}
+	defer t.disk.Close()
+	if t.plan, err = t.Review(ctx); err != nil {
+		return err
+	}
+	if err := t.saveFilesIntoDir(ctx, root); err != nil {
+		return err
+	}
+	t.job.Meter.Phase(report.PhaseWriting)
+	return Explain(t.Target, t.disk.Sync()) // also sync existing files, because the program that wrote them may not have done so
+}
+
+// buildUnderTempName creates the directory under a temporary name beside the target, and renames it when it is
+// complete.
+func (t *Tree) buildUnderTempName(ctx context.Context) error {
+	temp := tempName(t.parent, t.base)
+	if err := checkPartialType(t.parent, temp, fs.FileMode.IsDir); err != nil {
+		return err
+	}
+	lock, err := openPartial(ctx, t.parent, temp, t.job.Meter) // a file beside the directory, because Windows can't lock directories
+	if errors.Is(err, fs.ErrExist) {
+		return t.run(ctx) // another download of the directory has just stopped
+	}
+	if err != nil {
+		return Explain(t.Target, disk.NoSpace(err))
+	}
+	if _, err := t.parent.Lstat(t.base); err == nil { // another download has completed the directory in the meantime
+		lock.removeAndClose()
+		return t.run(ctx)
+	}
+	defer lock.removeAndClose()
+	return t.fillAndRenameTempDir(ctx, temp, lock.file)
+}
+
+func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.File) error {
+	err := t.parent.Mkdir(temp, 0o700)
+	if err != nil && !errors.Is(err, fs.ErrExist) {
+		return Explain(t.Target, disk.NoSpace(err))
+	}
+	t.fresh = err == nil
+	disk.SetHidden(t.parent, temp, true)
+	root, err := t.parent.OpenRoot(temp)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	if err := t.setRootAndOpenSync(root, t.Files); err != nil {
+		return err
+	}
+	defer t.disk.Close()
+	if !t.fresh {
+		if err := t.removeUnlistedFiles(ctx, root); err != nil {
+			return err
+		}
+	} else if t.job.Seeds == nil && !t.duplicates.hasRepeated() { // copies of local files may share disk space with their originals, so check the free space only if nothing can be copied
+		if err := disk.CheckSpace(lock, t.Size); err != nil {
+			t.parent.Remove(temp) // it is empty
+			return err
+		}
+	}
+	if err := t.saveFilesIntoDir(ctx, root); err != nil {
+		return err
+	}
+	if t.Problems.Count > 0 && t.Problems.Count == t.Files {
+		if hasData(root) {
+			return t.noneSavedError() // the next download resumes from the partial data
+		}
+		return errors.Join(t.noneSavedError(), t.parent.RemoveAll(temp))
+	}
+	t.job.Meter.Phase(report.PhaseWriting)
+	if err := t.disk.Sync(); err != nil {
+		return Explain(t.Target, err)
+	}
+	mode, err := disk.NewDirMode(t.parent, ".", t.Attrs.DirMode(t.sub))
+	if err != nil {
+		return Explain(t.Target, err)
+	}
+	if err = root.Chmod(".", mode); errors.Is(err, fs.ErrPermission) && mode&fs.ModeSetgid != 0 {
+		err = root.Chmod(".", mode.Perm()) // systemd forbids the setgid bit for a service with DynamicUser
+	}
+	if err != nil && !disk.RefusesModes(err) {
+		return err
+	}
+	if _, err := t.parent.Lstat(t.base); err == nil {
+		return fmt.Errorf("%s: %w", names.Escape(t.Target), report.ErrExists)
+	}
+	t.disk.Close()
+	root.Close()
+	disk.SetHidden(t.parent, temp, false)
+	rename := func() error { return t.reading.renameDir(t.parent, temp, t.base) }
+	if err := t.job.Seeding.MoveDir(filepath.Join(t.parent.Name(), t.base), rename); err != nil {
+		return err
+	}
+	return disk.SyncRoot(t.parent, ".")
+}
+
+// hasData reports whether any file in root has data, or may have data that can't be read.
+func hasData(root *os.Root) (some bool) {
+	err := fs.WalkDir(root.FS(), ".", func(_ string, d fs.DirEntry, err error) error {
+		if err != nil || !d.Type().IsRegular() {
+			return err
+		}
+		info, err := d.Info()
+		if some = err == nil && info.Size() > 0; some {
+			return fs.SkipAll
+		}
+		return err
+	})
+	return some || err != nil
+}
+
+// NoteDifferences tells the user which properties of the original could not be preserved.
+func (t *Tree) NoteDifferences() {
+	if t.renamed > 1 {
+		t.job.Note("%d of its files were saved under other names", t.renamed)
+	}
+	if n := t.wrongTimes.Load(); n > 0 {
+		t.job.Note("%d of its files have another modification time, because this disk does not support the original one", n)
+	}
+}
+
+// WasComplete reports whether the directory was complete before the download.
+func (t *Tree) WasComplete() bool { return t.written == 0 && t.inPlace }
+
+// Keep stores the listing and the attributes of a saved directory. It returns the attributes' ID and the
+// files that still have to be added to the catalog.
+func (t *Tree) Keep(ctx context.Context) (attrs content.ID, rest []catalog.HashedFile, err error) {
+	kept, err := t.listing.Keep(ctx)
+	if err != nil {
+		return attrs, nil, err
+	}
+	rest = append(t.batch, kept)
+	if t.Attrs == nil {
+		return attrs, rest, nil
+	}
+	if kept, err = t.Attrs.Keep(ctx); err != nil {
+		return attrs, nil, err
+	}
+	return kept.Record.ID, append(rest, kept), nil
+}
