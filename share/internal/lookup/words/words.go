@@ -24,9 +24,9 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share/internal/reader"
-	"github.com/p2pshare/p2pshare/share/internal/resolve"
-	"github.com/p2pshare/p2pshare/share/internal/search"
+	"github.com/p2pshare/p2pshare/share/internal/lookup/reader"
+	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
+	"github.com/p2pshare/p2pshare/share/internal/lookup/search"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/trust"
 	"github.com/p2pshare/p2pshare/share/names"
