@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/netip"
 
-	"github.com/p2pshare/p2pshare/share/internal/reach"
+	"github.com/p2pshare/p2pshare/share/internal/shares/reach"
 	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/report"
 )

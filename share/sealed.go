@@ -8,7 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/reader"
-	"github.com/p2pshare/p2pshare/share/internal/sealing"
+	"github.com/p2pshare/p2pshare/share/internal/shares/sealing"
 	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/seal"
 )

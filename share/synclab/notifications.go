@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/fsnotify/fsnotify"
-	"github.com/p2pshare/p2pshare/share/internal/watch"
+	"github.com/p2pshare/p2pshare/share/internal/shares/watch"
 )
 
 // SilenceNotifications lets watched and synced folders run in virtual time, which stops while a goroutine waits for the system.

@@ -13,7 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
-	"github.com/p2pshare/p2pshare/share/internal/serve"
+	"github.com/p2pshare/p2pshare/share/internal/shares/serve"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/recipe"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/p2pshare/p2pshare/share/internal/shares/watch"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
-	"github.com/p2pshare/p2pshare/share/internal/watch"
 )
 
 // schedule says what the loop has to do next, and when. It reads no clock.
