@@ -35,7 +35,7 @@ var exclusiveImports = []struct{ imported, only string }{
 	{"github.com/hashicorp/raft", "coord/internal/raftlog coord/internal/raftnode"},
 	{"github.com/hashicorp/raft-wal", "coord/internal/raftlog"},
 	{"lukechampine.com/blake3", "share/content share/content/internal/wide"},
-	{"github.com/gtank/ristretto255", "share/internal/cpace"},
+	{"github.com/gtank/ristretto255", "share/internal/send/cpace"},
 	{"golang.org/x/image", "share/internal/system/thumbnail"},
 	{"github.com/klauspost/compress", "share/internal/transfer/compression"},
 	{"github.com/godbus/dbus", "cli/internal/desktop/shell_bus.go cli/internal/desktop/tray_bus.go"},
@@ -47,7 +47,7 @@ var exclusiveImports = []struct{ imported, only string }{
 }
 
 // pure lists packages that only compute: they use no goroutines, clocks, files, sockets, locks or loggers.
-var pure = []string{"share/content", "node/limit", "share/internal/system/bitfield", "share/internal/cpace", "share/internal/transfer/fetch/picker", "coord/internal/pinset"}
+var pure = []string{"share/content", "node/limit", "share/internal/system/bitfield", "share/internal/send/cpace", "share/internal/transfer/fetch/picker", "coord/internal/pinset"}
 
 // impure lists packages that a pure package must not import, and impureCalls functions that it must not call.
 // For example, it may use the types of package time, but not the clock.

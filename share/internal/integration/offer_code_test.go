@@ -14,8 +14,8 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
-	"github.com/p2pshare/p2pshare/share/internal/offer"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
+	"github.com/p2pshare/p2pshare/share/internal/send/offer"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
 )

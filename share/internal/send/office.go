@@ -11,7 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/lookup/publish"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/reader"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/words"
-	"github.com/p2pshare/p2pshare/share/internal/offer"
+	"github.com/p2pshare/p2pshare/share/internal/send/offer"
 	"github.com/p2pshare/p2pshare/share/internal/shares/add"
 	"github.com/p2pshare/p2pshare/share/internal/shares/download"
 	"github.com/p2pshare/p2pshare/share/internal/shares/local"

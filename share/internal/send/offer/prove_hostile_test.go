@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/share/internal/cpace"
+	"github.com/p2pshare/p2pshare/share/internal/send/cpace"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 )

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/share/internal/cpace"
+	"github.com/p2pshare/p2pshare/share/internal/send/cpace"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 )
 
