@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/testset"
-	"github.com/p2pshare/p2pshare/share/internal/follow"
+	"github.com/p2pshare/p2pshare/share/internal/folders/follow"
 )
 
 // randomEdits changes a directory at random.

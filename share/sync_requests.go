@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/synced"
-	"github.com/p2pshare/p2pshare/share/internal/synced/members"
-	"github.com/p2pshare/p2pshare/share/internal/synced/requests"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/requests"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 

@@ -1,7 +1,7 @@
 // Package synclab lets random people work in a folder while things go wrong, and checks the promises of sync and follow. It is only
 // for the tests of this repository, and runs on Linux.
 //
-// The same people and checks meet two kinds of Device: simulated ones in share/internal/synced/simulation, and real processes in
+// The same people and checks meet two kinds of Device: simulated ones in share/internal/folders/synced/simulation, and real processes in
 // cli/e2e. Begin with World in world_linux.go. Each of its methods whose name begins with Run tells one kind of history.
 //
 //	device_linux.go, rest_linux.go   what a test has to provide; waiting for the devices

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/synced/state"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
 )
 
 // RunTightDisks lets a person overwrite, rename, delete, undo, free and fetch photos, while disks have room for only a few more,

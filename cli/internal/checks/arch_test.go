@@ -241,7 +241,7 @@ func within(imported, prefix string) bool {
 
 // TestFoldersAreChangedThroughTheGate checks that the simulation of sync sees each change in a synced or followed folder.
 func TestFoldersAreChangedThroughTheGate(t *testing.T) {
-	changesFolders := regexp.MustCompile(`^share/internal/(synced|placing|follow)`)
+	changesFolders := regexp.MustCompile(`^share/internal/folders/`)
 	bypasses := regexp.MustCompile(`^osfile\.RenameIn$|[rR]oot\.(Remove|Mkdir|Chmod|Chtimes|Link|WriteFile)`)
 	for _, s := range parseModule(t) {
 		if s.test || !changesFolders.MatchString(s.pkg) {

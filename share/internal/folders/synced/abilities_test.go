@@ -1,0 +1,67 @@
+package synced
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
+)
+
+func TestUnknownFieldsAreStoredAndPassedOn(t *testing.T) {
+	const later = `"link":"a\",}:b","attrs":{"user.x":[1,{"id":2}]},`
+	c, _ := openText(strings.Replace(validAnswer, `"size":3,`, ` "\u0078":1, `+later+`"size" : 3,`, 1))
+	m, err := c.ReadMessage(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	root, err := os.OpenRoot(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer root.Close()
+	s, j := state.New(), &state.Journal{Name: "journal"}
+	s.Learn(m.IndexNews)
+	if err := j.StoreState(root, "folder", s); err != nil {
+		t.Fatal(err)
+	}
+	next, text := openText("")
+	next.WriteMessage(messages.Summary{}, members.Set{}, j.LoadState(root, "folder").NewsFor(index.Known{}, 0))
+	sent := text.String()
+	if got, err := next.ReadMessage(1); err != nil || !strings.Contains(sent, later) || got.IndexNews.Versions.Get("dir/a") != m.IndexNews.Versions.Get("dir/a") {
+		t.Errorf("the next device gets %s (%v), want the fields %s", sent, err, later)
+	}
+
+	c, _ = openText(strings.Replace(validAnswer, `"size"`, `"long":"`+strings.Repeat("x", messages.UnknownBytesMax)+`","size"`, 1))
+	if _, err := c.ReadMessage(1); !errors.Is(err, messages.ErrMalformed) {
+		t.Errorf("ReadMessage of a long unknown field = %v, want ErrMalformed", err)
+	}
+}
+
+func TestFirstReleaseIsOutdatedOnlyIfTheFolderNeedsMore(t *testing.T) {
+	f, first, present := newTestLoop(t, "").exchange, &device{greeted: true}, &device{greeted: true, Contact: state.Contact{Can: members.Abilities}}
+	if f.isOutdated(first) {
+		t.Error("the first release is outdated in a usual folder")
+	}
+	if f.members.Changes = make([]members.Change, members.FirstChangesMax+1); !f.isOutdated(first) || f.isOutdated(present) {
+		t.Errorf("with many changes, outdated: the first release %t, this one %t", f.isOutdated(first), f.isOutdated(present))
+	}
+	if err := f.noteAbilities("", messages.Summary{Needs: []string{members.CanReadNeeds, "links"}}); err != messages.ErrOutdatedHere {
+		t.Errorf("noteAbilities with an unknown need = %v, want ErrOutdatedHere", err)
+	}
+}
+
+func TestManyNewRunsAreRefusedForAWhile(t *testing.T) {
+	d, now := &device{}, time.Now()
+	if d.admitRuns(members.FirstRunsMax, now) || !d.admitRuns(runsBurst, now) || d.admitRuns(runsBurst, now) || !d.admitRuns(0, now) {
+		t.Error("a device may not report exactly one burst of runs")
+	}
+	if d.refusal = errTooManyRuns; !d.admitRuns(2*runsBurst, now.Add(2*runsBurst*runEvery)) {
+		t.Error("a device that passes on more than one burst is refused for ever")
+	}
+}

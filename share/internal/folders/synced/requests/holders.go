@@ -1,0 +1,191 @@
+package requests
+
+import (
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+const (
+	// A device may take verifyMin to verify some files, and a further second for each verifyBytesPerSecond.
+	verifyMin            = 2 * time.Minute
+	verifyBytesPerSecond = 256 << 10
+	// askTries is how often a busy device is asked which contents it has.
+	askTries = 5
+)
+
+// holder is another device that has just verified some files.
+type holder struct {
+	report.SyncedDevice
+	apart   bool // its files are known to be other ones than those here
+	doubted bool // one of them has vanished together with the one here
+}
+
+// findHolders returns a holder for each of the files that has one, and why the others have none.
+func findHolders(ctx context.Context, h synced.Handle, files synced.Files) (holders map[names.Path]*holder, whyNone error) {
+	holders, whyNone = map[names.Path]*holder{}, errOnlyHere
+	open := maps.Clone(files)
+	for _, d := range listOnline(h.Describe()) {
+		if len(open) == 0 {
+			break
+		}
+		verified, apart, err := askToVerify(ctx, h, d.Peer, open)
+		if errors.Is(err, messages.ErrSameFolder) {
+			whyNone = errSameFolder
+		}
+		found := &holder{SyncedDevice: d, apart: apart}
+		for p, v := range open {
+			if verified[p].ID == v.ID {
+				holders[p] = found
+				delete(open, p)
+			}
+		}
+	}
+	return holders, whyNone
+}
+
+func askToVerify(ctx context.Context, h synced.Handle, device peer.ID, files synced.Files) (verified synced.Files, apart bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, verifyMin+time.Duration(sumSizes(files)/verifyBytesPerSecond)*time.Second)
+	defer cancel()
+	verified, apart, err = h.AskToVerify(ctx, device, files)
+	if errors.Is(err, messages.ErrOutdated) {
+		return verifyByDownload(ctx, h, device, files), false, nil
+	}
+	return verified, apart, err
+}
+
+// confirmCopy is called when a file has left its path here. If no mark has shown that the holder has other files, because of its release
+// or a full disk, it must verify the first such file once more.
+func (d *holder) confirmCopy(ctx context.Context, h synced.Handle, p names.Path, v index.Version) error {
+	if !d.apart && !d.doubted {
+		verified, _, _ := askToVerify(ctx, h, d.Peer, synced.Files{p: v}) // after an error, it has verified nothing
+		d.doubted = verified[p].ID != v.ID
+		d.apart = !d.doubted && v.Size > 0 // an empty file needs no download
+	}
+	if d.doubted {
+		return errOnlyHere
+	}
+	return nil
+}
+
+// verifyByDownload returns the files that a device of an earlier release sends whole. Such a device does not say at which path it has a
+// content. So equal files are left out: it may have only one of them, which a user may delete.
+func verifyByDownload(ctx context.Context, h synced.Handle, device peer.ID, files synced.Files) synced.Files {
+	paths := map[content.ID]int{}
+	for _, v := range files {
+		paths[v.ID] = 0
+	}
+	h.Read(func(s *state.Folder) { // after an error, no content has exactly one path
+		for _, v := range s.All() {
+			if n, asked := paths[v.ID]; asked {
+				paths[v.ID] = n + 1
+			}
+		}
+	})
+	present, _ := askWhichArePresent(ctx, h, device, slices.Collect(maps.Keys(paths)))
+	verified := synced.Files{}
+	sources := h.Syncer.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseFetching))
+	defer sources.Close()
+	sources.DropLocal()
+	sources.Private = true
+	sources.Scoped.Store(true)
+	sources.TryPeer(ctx, peer.AddrInfo{ID: device})
+	for p, v := range files {
+		if paths[v.ID] != 1 || !slices.Contains(present, v.ID) {
+			continue
+		}
+		download := &fetch.Fetch{Sources: sources, Meter: sources.Meter, ID: v.ID, Size: v.Size, Sink: &fetch.OrderedSink{Out: io.Discard}, Window: fetch.OrderedWindow}
+		if _, err := download.Run(ctx); err == nil {
+			verified[p] = v
+		}
+	}
+	return verified
+}
+
+// askWhichArePresent returns the contents that a device can send by its records, and those that it withholds, as far as it answers.
+func askWhichArePresent(ctx context.Context, h synced.Handle, device peer.ID, ids []content.ID) (present, withheld []content.ID) {
+	for batch := range slices.Chunk(ids, messages.AskedMax) {
+		var had, hidden []content.ID
+		err := messages.ErrBusy
+		for range retry.Attempts(ctx, retry.Plan{Min: time.Second / 4, Max: time.Second, Tries: askTries}) {
+			if had, hidden, err = h.AskWhichArePresent(ctx, device, batch); !errors.Is(err, messages.ErrBusy) {
+				break
+			}
+		}
+		if err != nil {
+			break
+		}
+		present = append(present, had...)
+		withheld = append(withheld, hidden...)
+	}
+	return present, withheld
+}
+
+// SoleFiles are the numbers of files that may be on one device alone.
+type SoleFiles struct {
+	All      int64
+	Withheld int64 // the part of All that the device excludes, so that no other one can fetch it
+}
+
+// CountSoleFiles returns how many files the folder may lose with a device, because the others have freed them or never fetched them.
+// That includes the files which it withholds by now. Devices that are offline do not count as having them.
+func CountSoleFiles(ctx context.Context, h synced.Handle, leaving peer.ID) (count SoleFiles, err error) {
+	folder, isSelf := h.Describe(), leaving == h.Syncer.Node.ID()
+	staying := slices.DeleteFunc(folder.Devices, func(d report.SyncedDevice) bool { return d.Peer == leaving })
+	if isSelf && len(staying) == 0 { // nobody will miss a file
+		return count, nil
+	}
+	files, isWithheld := map[content.ID]int64{}, map[content.ID]bool{}
+	own, withheld := h.ListWithheld()
+	if isSelf {
+		withheld = own
+	}
+	for _, id := range withheld {
+		files[id]++
+		isWithheld[id] = true
+	}
+	otherHasAll := slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Current && keepsAll(d) })
+	thisHasAll := !isSelf && folder.Elsewhere == 0
+	othersWantAll := isSelf && !slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Partial })
+	if !otherHasAll && !thisHasAll && !othersWantAll {
+		err = h.Read(func(s *state.Folder) {
+			for p, v := range s.All() {
+				if index.IsFile(v.ID) && s.IsAway(p) != isSelf {
+					files[v.ID]++
+				}
+			}
+		})
+	}
+	for _, d := range listOnline(report.Synced{Devices: staying}) {
+		present, hidden := askWhichArePresent(ctx, h, d.Peer, slices.Collect(maps.Keys(files)))
+		for _, id := range present {
+			delete(files, id)
+		}
+		for _, id := range hidden {
+			if isWithheld[id] { // so another device than the leaving one has it
+				delete(files, id)
+			}
+		}
+	}
+	for id, n := range files {
+		count.All += n
+		if isWithheld[id] {
+			count.Withheld += n
+		}
+	}
+	return count, errors.Join(err, ctx.Err())
+}

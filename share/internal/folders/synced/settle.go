@@ -1,0 +1,374 @@
+package synced
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// A settlement covers the changes that exist when it begins. This device scans once, and asks each device that is online to do
+// the same (messages.OpSettle). It then applies their changes, and waits until they have each other's (messages.OpApply).
+// settle_here.go has the steps on one device.
+
+const (
+	settleEvery = 100 * time.Millisecond // how often a folder that settles is checked
+	// meetMax is how long a device waits for the first other one, which may be started at about the same time.
+	meetMax = 10 * time.Second
+	// restMax is how long a folder waits for a dial, or for the news that a device has announced.
+	restMax = dialMax + catchUpMax
+	// stallMax is how long a device without members.CanApply may take while it downloads nothing that it lacks.
+	stallMax = time.Minute
+	// farewellMax is how long the other devices get to learn the result.
+	farewellMax = 2 * time.Second
+)
+
+// standing is what a device has said about itself.
+type standing struct {
+	known               index.Known
+	behind, waits, asks bool
+}
+
+// hasAll reports whether the device has the changes with these stamps on its disk.
+func (s standing) hasAll(stamps index.Known) bool { return !s.behind && s.known.Covers(stamps) }
+
+// reply is the result of asking a device. Its stamps are nil if the device has said nothing.
+type reply struct {
+	standing
+	answered bool        // false: the standing comes from a pull
+	scanned  index.Known // the stamps in its first answer, which this device must get
+}
+
+// settlement is one call of Syncer.Settle.
+type settlement struct {
+	*folder
+	since     time.Time
+	countSent func() int64
+	replies   map[peer.ID]reply
+}
+
+// Settle exchanges the changes that the folder at dir has now, here and on the devices that are online. In the result, the
+// devices count as online that have answered after since, even if they have gone again. countSent returns the bytes that this peer
+// has uploaded.
+func (s *Syncer) Settle(ctx context.Context, dir string, since time.Time, countSent func() int64) (report.Synced, error) {
+	f, err := s.findByDir(dir)
+	if err != nil {
+		return report.Synced{}, err
+	}
+	if f.checkRunning() != nil {
+		return f.describeFolder(), nil
+	}
+	st := &settlement{folder: f, since: since, countSent: countSent, replies: map[peer.ID]reply{}}
+	return st.run(ctx)
+}
+
+func (st *settlement) run(ctx context.Context) (s report.Synced, err error) {
+	if err := st.meetDevices(ctx); err != nil {
+		return s, err
+	}
+	held, err := st.applyAndScan(ctx, st.collectStamps())
+	if err != nil {
+		return s, err
+	}
+	st.askAllToScan(ctx)
+	applied, err := st.applyChanges(ctx, st.collectStamps())
+	if err != nil {
+		return s, err
+	}
+	st.askAllToApply(ctx, applied.known)
+	s = st.describeSettled(held, applied)
+	st.addSoleFiles(ctx, &s)
+	st.addStandings(&s, applied.known)
+	st.awaitFarewell(ctx)
+	return s, ctx.Err()
+}
+
+// applyAndScan applies the changes of other devices before it enters its own, which may wait for an ignore file among those.
+func (f *folder) applyAndScan(ctx context.Context, stamps index.Known) (held *report.Problems, err error) {
+	if _, err := f.applyChanges(ctx, stamps); err != nil {
+		return held, err
+	}
+	return f.enterPresentChanges(ctx)
+}
+
+// meetDevices waits until it is known which devices are online.
+func (st *settlement) meetDevices(ctx context.Context) error {
+	if err := st.awaitIndex(ctx); err != nil { // no device is asked before the state is loaded
+		return err
+	}
+	for p := range st.exchange.getMembers().ByPeer {
+		st.exchange.signalDeviceSeen(p, "") // dials it now, or tests its connection
+	}
+	meetUntil := time.Now().Add(meetMax)
+	return st.awaitDevices(ctx, func() bool { return st.hasDialledAll(meetUntil) })
+}
+
+// awaitIndex waits until the state is loaded. A device that joins also waits for the first index, as long as another device
+// answers. That one may have to read all of its files first.
+func (f *folder) awaitIndex(ctx context.Context) error {
+	for {
+		if err := f.inspectLoop(ctx, "", nil); err != nil {
+			return err
+		}
+		var lacksIndex bool
+		f.store.withLock(func() { lacksIndex = f.store.record.Joining && !f.exchange.heard && f.exchange.mayDeviceAnswerSoon() })
+		if !lacksIndex || f.describeFolder().State != report.FollowUpdating {
+			return nil
+		}
+		if err := chans.Await(ctx, time.After(settleEvery)); err != nil {
+			return err
+		}
+	}
+}
+
+// awaitDevices waits until isReady holds, but at most for restMax. isReady is called with mu held.
+func (f *folder) awaitDevices(ctx context.Context, isReady func() bool) error {
+	for began := time.Now(); time.Since(began) < restMax; {
+		var ready bool
+		f.store.withLock(func() { ready = isReady() })
+		if ready || chans.Await(ctx, time.After(settleEvery)) != nil {
+			break
+		}
+	}
+	return ctx.Err()
+}
+
+// hasDialledAll reports whether no further device is expected. The caller holds mu.
+func (st *settlement) hasDialledAll(meetUntil time.Time) bool {
+	metAny := len(st.exchange.devices) == 0
+	for _, d := range st.exchange.devices {
+		met := d.pulledAt.After(st.since)
+		if !met && d.isConnecting() {
+			return false
+		}
+		metAny = metAny || met || d.online || d.paused
+	}
+	return metAny || time.Now().After(meetUntil)
+}
+
+// collectStamps returns the stamps that the online devices have reported.
+func (st *settlement) collectStamps() index.Known {
+	st.store.mu.Lock()
+	defer st.store.mu.Unlock()
+	all := index.Known{}
+	for p, d := range st.exchange.devices {
+		if d.online {
+			all.Add(d.known.Beyond(all)...)
+			all.Add(st.replies[p].known.Beyond(all)...)
+		}
+	}
+	return all
+}
+
+// askAllToScan asks each device once, including those that come online meanwhile.
+func (st *settlement) askAllToScan(ctx context.Context) {
+	wasAsked := func(d peer.AddrInfo) bool {
+		_, asked := st.replies[d.ID]
+		return asked
+	}
+	for {
+		devices := slices.DeleteFunc(st.exchange.listOnline(), wasAsked)
+		if len(devices) == 0 {
+			return
+		}
+		for i, r := range st.askEach(ctx, devices, messages.OpSettle, st.cloneKnown()) {
+			st.replies[devices[i].ID] = r
+		}
+	}
+}
+
+// askAllToApply waits for the devices that lacked some of these stamps in their replies.
+func (st *settlement) askAllToApply(ctx context.Context, stamps index.Known) {
+	devices := slices.DeleteFunc(st.exchange.listOnline(), func(d peer.AddrInfo) bool { return st.replies[d.ID].hasAll(stamps) })
+	for i, later := range st.askEach(ctx, devices, messages.OpApply, stamps) {
+		if later.known == nil {
+			continue
+		}
+		r := st.replies[devices[i].ID]
+		r.known, r.behind, r.asks = later.known, later.behind, later.asks
+		r.waits = r.waits || later.waits && !r.answered
+		st.replies[devices[i].ID] = r
+	}
+}
+
+// askEach asks the devices at the same time.
+func (st *settlement) askEach(ctx context.Context, devices []peer.AddrInfo, op string, stamps index.Known) []reply {
+	replies := make([]reply, len(devices))
+	var asking sync.WaitGroup
+	for i, d := range devices {
+		asking.Go(func() {
+			switch {
+			case st.exchange.isAble(d.ID, members.CanApply):
+				replies[i] = st.sendRequest(ctx, d.ID, op, stamps)
+			case op == messages.OpSettle && st.exchange.isAble(d.ID, members.CanSettle):
+				replies[i] = st.askEarlierRelease(ctx, d.ID, stamps)
+			default:
+				replies[i].standing = st.watchPulls(ctx, d.ID, stamps)
+			}
+		})
+	}
+	asking.Wait()
+	return replies
+}
+
+func (st *settlement) sendRequest(ctx context.Context, p peer.ID, op string, stamps index.Known) reply {
+	answer, err := st.exchange.inquire(ctx, p, members.CanSettle, messages.Summary{Op: op}, index.News{Known: stamps}, 0)
+	if err != nil {
+		return reply{} // the result names the device
+	}
+	return reply{standing{answer.IndexNews.Known, answer.Behind, answer.Waits, answer.Asks}, true, answer.IndexNews.Known}
+}
+
+// askEarlierRelease limits the wait for a device that answers messages.OpSettle only when its folder has stopped changing.
+func (st *settlement) askEarlierRelease(ctx context.Context, p peer.ID, stamps index.Known) reply {
+	ctx, cancel := context.WithCancel(ctx)
+	var pulled standing
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		defer cancel()
+		pulled = st.watchPulls(ctx, p, stamps)
+		chans.Await(ctx, time.After(stallMax)) // the answer ends the wait
+	})
+	r := st.sendRequest(ctx, p, messages.OpSettle, stamps)
+	cancel()
+	watching.Wait()
+	if !r.answered {
+		r.standing = pulled
+	}
+	return r
+}
+
+// watchPulls waits for a device that only says whether it is behind, and not whether it still works. Uploads prolong the wait,
+// until each device could have got the whole folder.
+func (st *settlement) watchPulls(ctx context.Context, p peer.ID, stamps index.Known) (last standing) {
+	s, sent, sentAt := st.describeFolder(), st.countSent(), time.Now()
+	sentMax := sent + s.Size*int64(len(s.Devices))
+	for time.Since(sentAt) < stallMax {
+		var online bool
+		st.store.withLock(func() {
+			if d := st.exchange.devices[p]; d != nil {
+				last, online = d.getStanding(), d.online
+			}
+		})
+		if !online {
+			return standing{}
+		}
+		if last.hasAll(stamps) || last.asks || chans.Await(ctx, time.After(settleEvery)) != nil {
+			break
+		}
+		if now := min(st.countSent(), sentMax); now != sent {
+			sent, sentAt = now, time.Now()
+		}
+	}
+	return last
+}
+
+// addSoleFiles asks the devices what they leave out. If one does not answer, s keeps the last count.
+func (st *settlement) addSoleFiles(ctx context.Context, s *report.Synced) {
+	count, known := st.exchange.countSoleFiles(ctx, map[peer.ID]map[names.Path]bool{})
+	if known {
+		st.exchange.storeSoleFiles(count.onlyHere)
+		s.OnlyHere, s.OnlyHerePaths = count.onlyHere, count.onlyHerePaths
+	}
+}
+
+// addStandings adds what the devices have said during this settlement about the changes with these stamps.
+func (st *settlement) addStandings(s *report.Synced, stamps index.Known) {
+	st.store.mu.Lock()
+	defer st.store.mu.Unlock()
+	for i := range s.Devices {
+		shown := &s.Devices[i]
+		r, d := st.replies[shown.Peer], st.exchange.devices[shown.Peer]
+		if d == nil {
+			continue // it was removed a moment ago
+		}
+		met := r.answered || r.known != nil
+		if d.pulledAt.After(st.since) && !(met && r.hasAll(stamps)) {
+			r.standing, met = d.getStanding(), true
+		}
+		hasScanned := r.answered || d.scannedAt.After(st.since)
+		shown.Online, shown.Connecting, shown.Unchecked = met, false, met && !hasScanned
+		shown.Current = met && r.hasAll(stamps) && stamps.Covers(r.scanned)
+		shown.Waits, shown.Asks = r.waits, r.asks
+	}
+}
+
+func (f *folder) cloneKnown() (known index.Known) {
+	f.store.withLock(func() {
+		if f.store.state != nil {
+			known = maps.Clone(f.store.state.Known)
+		}
+	})
+	return known
+}
+
+// getStanding returns what the device has said in its answer to the last pull.
+func (d *device) getStanding() standing { return standing{d.known, d.behind, d.waits, d.asks} }
+
+// awaitFarewell waits until the online devices have learned the progress of this one, which may stop afterwards. They may be
+// settling too, and could not tell otherwise that all is the same.
+func (st *settlement) awaitFarewell(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, farewellMax)
+	defer cancel()
+	for !st.exchange.haveAllLearnedProgress() {
+		st.board.news.Ring() // only the next pull proves that an answer has arrived
+		if chans.Await(ctx, time.After(settleEvery/5)) != nil {
+			return
+		}
+	}
+}
+
+func (x *exchange) haveAllLearnedProgress() bool {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	now := x.board.measureProgress()
+	for _, d := range x.devices {
+		if d.online && d.learned != now {
+			return false
+		}
+	}
+	return true
+}
+
+// settleForDevice answers messages.OpSettle and messages.OpApply.
+func (x *exchange) settleForDevice(ctx context.Context, p peer.ID, request messages.Message, answer *messages.Message) error {
+	f, err := x.syncer.findByDir(x.dir)
+	if err != nil || f.checkRunning() != nil {
+		return messages.ErrBusy
+	}
+	isOnline := func() bool { return x.devices[p] == nil || x.devices[p].online }
+	if err := f.awaitDevices(ctx, isOnline); err != nil { // files are only downloaded from devices that are online
+		return err
+	}
+	held := new(report.Problems)
+	if request.Op == messages.OpSettle {
+		x.noteScanOf(p)
+		held, err = f.applyAndScan(ctx, request.IndexNews.Known)
+		if err != nil {
+			return err
+		}
+	}
+	applied, err := f.applyChanges(ctx, request.IndexNews.Known)
+	s := f.describeSettled(held, applied)
+	answer.IndexNews.Known = applied.known
+	answer.Waits, answer.Asks = s.Held > 0, s.State == report.FollowAsking
+	answer.Behind = applied.reason != nil || s.State == report.FollowWaiting && !answer.Waits
+	return err
+}
+
+func (x *exchange) noteScanOf(p peer.ID) {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	if d := x.devices[p]; d != nil {
+		d.scannedAt = time.Now()
+	}
+}

@@ -1,0 +1,65 @@
+package state
+
+import (
+	"strings"
+
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// Intent is a rename that an update is about to make. Only the intents of a journal's last commit count. Earlier releases ignore them.
+type Intent struct {
+	Path names.Path `json:"path"`           // gets the version that the index has for it
+	From string     `json:"from,omitempty"` // local path of the file in disk.OldDir that moves there
+	Dir  names.Path `json:"dir,omitempty"`  // instead of From: the directory that is renamed
+}
+
+func (i Intent) isInvalid() bool {
+	return !messages.IsValidPath(i.Path) || !messages.IsValidPath(i.Dir) && (i.Dir != "" || !strings.HasPrefix(i.From, disk.OldDir+"/"))
+}
+
+// intentions is the part of a Folder that has the intents. Only its loop may use it.
+type intentions struct {
+	intents     []Intent
+	unsaved     bool
+	uncommitted []Intent // while the journal is loaded
+}
+
+// Intents returns the renames whose results are not recorded yet.
+func (s *Folder) Intents() []Intent { return s.intents }
+
+// SetIntents replaces the result of Intents.
+func (s *Folder) SetIntents(intents []Intent) {
+	s.unsaved = s.unsaved || len(s.intents)+len(intents) > 0
+	s.intents = intents
+}
+
+// HasUnsaved reports whether the journal lacks a record or an intent.
+func (s *Folder) HasUnsaved() bool { return s.Unsaved.Len() > 0 || s.unsaved }
+
+// MarkSaved is called when the journals are up to date.
+func (s *Folder) MarkSaved() {
+	s.Unsaved.Clear()
+	s.unsaved = false
+}
+
+// splitIntents yields groups that fit into a line, even if JSON needs six bytes for each byte of their paths.
+func (s *Folder) splitIntents(yield func([]Intent) bool) {
+	const bytesMax, fieldBytes = wire.MetaLineMax / 8, 4
+	start, size := 0, 0
+	for i, intent := range s.intents {
+		more := len(intent.Path) + len(intent.From) + len(intent.Dir) + fieldBytes
+		if size+more > bytesMax && i > start {
+			if !yield(s.intents[start:i]) {
+				return
+			}
+			start, size = i, 0
+		}
+		size += more
+	}
+	if size > 0 {
+		yield(s.intents[start:])
+	}
+}
