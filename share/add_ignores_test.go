@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 // Some editors empty an ignore file, or rename it, before they write it again. Ignored files must not be

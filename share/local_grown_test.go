@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 // If each new line of a large log gave a new version, no version would last long enough to be downloaded.

@@ -25,7 +25,7 @@ const root = "../../.."
 const osfile = "node/osfile"
 
 // testHelpers lists packages that all tests may import.
-var testHelpers = []string{"share/synclab", "cli/control/internal/findingtest", "node/testset", "node/nodetest", "node/internal/ipfstest", "share/internal/sharetest", "share/internal/peertest", "share/internal/librarytest", "cli/e2e/lab",
+var testHelpers = []string{"share/synclab", "cli/control/internal/findingtest", "node/testset", "node/nodetest", "node/internal/ipfstest", "share/internal/tests/sharetest", "share/internal/tests/peertest", "share/internal/tests/librarytest", "cli/e2e/lab",
 	"cli/internal/household", "cli/internal/household/wires"}
 
 // exclusiveImports lists the packages or files that may import a large module. imported is the path of the

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/internal/send/cpace"
-	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 

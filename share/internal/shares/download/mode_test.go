@@ -13,9 +13,9 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/librarytest"
-	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/tests/librarytest"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 // The permissions of a downloaded file are those of the file that it replaces, or those of a new file in that

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/testset"
-	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"golang.org/x/text/unicode/norm"
 )
 

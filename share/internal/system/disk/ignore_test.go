@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 

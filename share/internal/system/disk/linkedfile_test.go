@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node/testset"
-	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 // What is left out is left out under the names of links to it, too.

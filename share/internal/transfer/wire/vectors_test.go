@@ -9,7 +9,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/compression"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 )

@@ -18,7 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/internal/librarytest"
+	"github.com/p2pshare/p2pshare/share/internal/tests/librarytest"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 

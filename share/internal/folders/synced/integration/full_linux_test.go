@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 func TestFreeNeedsNoRoom(t *testing.T) {

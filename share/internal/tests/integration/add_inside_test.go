@@ -1,0 +1,135 @@
+package integration
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/tests/librarytest"
+)
+
+// checkLeftOut adds a directory, and checks which entries it leaves out.
+func checkLeftOut(t *testing.T, p *librarytest.Peer, dir string, o share.AddOptions, want ...string) {
+	t.Helper()
+	var got []string
+	for _, problem := range p.Add(t, dir, o).Problems {
+		got = append(got, problem.Path)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("with %+v, the folder leaves out %q, want %q", o, got, want)
+	}
+}
+
+func TestRestrictionSurvivesARenameAndAnEdit(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	dir := filepath.Dir(ann.Write(t, "docs/flyer", []byte("flyer")))
+	info, _ := disk.Lstat(dir)
+	if _, known := disk.BirthTime(dir, info); !known {
+		t.Skip("needs a disk that records when a file was created")
+	}
+	private := share.AddOptions{Scope: share.Scope{Unlisted: true}}
+	ann.Add(t, ann.Write(t, "docs/tax", []byte("tax")), private)
+	ann.Add(t, filepath.Dir(ann.Write(t, "docs/bank/2025", []byte("2025"))), private)
+	checkLeftOut(t, ann, dir, share.AddOptions{}, "bank", "tax")
+
+	for _, name := range []string{"bank", "tax"} {
+		if err := os.Rename(filepath.Join(dir, name), filepath.Join(dir, name+"-final")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	tax := ann.Write(t, "docs/tax-final", []byte("corrected"))
+	ann.Write(t, "docs/bank-final/2026", []byte("2026"))
+	checkLeftOut(t, ann, dir, share.AddOptions{}, "bank-final", "tax-final")
+	ann.Add(t, tax, share.AddOptions{})
+	checkLeftOut(t, ann, dir, share.AddOptions{}, "bank-final")
+}
+
+func TestFolderKeepsTheExcludesOfAShareInside(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	for _, name := range []string{"work/key", "work/site/key", "work/site/raw/1", "work/site/page"} {
+		ann.Write(t, name, []byte(name))
+	}
+	ann.Add(t, filepath.Join(ann.Folder, "work/site"), share.AddOptions{Exclude: []string{"key", "/raw/"}})
+	checkLeftOut(t, ann, filepath.Join(ann.Folder, "work"), share.AddOptions{}, "site/key", "site/raw")
+}
+
+func TestFolderGoesWholeBeyondTheBoundsOfItsDownloads(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	inAnHour, inAMinute := share.Term{Until: time.Now().Add(time.Hour)}, share.Term{Until: time.Now().Add(time.Minute)}
+	dir := filepath.Dir(bob.Write(t, "in/own", []byte("own")))
+	for name, o := range map[string]share.AddOptions{"near": {Area: ann.Lib.AreaHere()}, "unserved": {Area: ann.Lib.AreaHere()}, "brief": {Term: inAnHour}, "free": {}} {
+		ann.Add(t, ann.Write(t, name, []byte(name)), o)
+		if _, err := bob.Get(t, name, share.GetOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}, Target: dir, NoServe: name == "unserved"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	checkLeftOut(t, bob, dir, share.AddOptions{})
+	checkLeftOut(t, bob, dir, share.AddOptions{Area: bob.Lib.AreaHere()})
+	checkLeftOut(t, bob, dir, share.AddOptions{Area: bob.Lib.AreaHere(), Term: inAMinute})
+}
+
+func TestShareThatLosesItsNameIsNoLongerWatched(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	first := ann.Add(t, filepath.Dir(ann.Write(t, "2025/photos/a", []byte("a"))), share.AddOptions{Watch: true, Exclude: []string{"*.raw"}})
+	ann.Add(t, filepath.Dir(ann.Write(t, "2026/photos/b", []byte("b"))), share.AddOptions{})
+	if now, known := ann.Lib.AddOptionsOf(first.Path); !known || now.Watch || len(now.Exclude) != 1 {
+		t.Errorf("the first folder has the options %+v, want its patterns and no watching", now)
+	}
+}
+
+func TestPrivateDownloadStaysOutUntilItIsMovedToAnotherFolder(t *testing.T) {
+	t.Parallel()
+	net := librarytest.StartNetwork(t, 2)
+	ann, bob := net[1], net[2]
+	docs := filepath.Dir(bob.Write(t, "docs/flyer", []byte("flyer")))
+	info, _ := disk.Lstat(docs)
+	if _, known := disk.BirthTime(docs, info); !known {
+		t.Skip("needs a disk that records when a file was created")
+	}
+	for _, name := range []string{"pay", "tax", "photo"} {
+		ann.Add(t, ann.Write(t, name, []byte(name)), share.AddOptions{Scope: share.Scope{To: bob.ID()}})
+		if _, err := bob.Get(t, name, share.GetOptions{Dir: docs}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	album := filepath.Dir(bob.Write(t, "album/cover", []byte("cover")))
+	papers := docs + "-2026"
+	err := errors.Join(
+		os.Rename(filepath.Join(docs, "tax"), filepath.Join(docs, "tax-final")),
+		os.Rename(filepath.Join(docs, "photo"), filepath.Join(album, "photo")),
+		os.Rename(docs, papers))
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkLeftOut(t, bob, papers, share.AddOptions{}, "pay", "tax-final")
+	checkLeftOut(t, bob, album, share.AddOptions{})
+}
+
+func TestRestrictedSourceCompletesAFolderWhosePublicCopyWasEdited(t *testing.T) {
+	t.Parallel()
+	net := librarytest.StartNetwork(t, 3)
+	ann, bob, cat := net[1], net[2], net[3]
+	var album share.Share
+	for p, scope := range map[*librarytest.Peer]share.Scope{ann: {To: bob.ID()}, cat: {}} {
+		p.Write(t, "album/cover", []byte("cover"))
+		album = p.Add(t, filepath.Dir(p.Write(t, "album/photo", []byte("photo"))), share.AddOptions{Scope: scope})
+	}
+	cat.Write(t, "album/photo", []byte("cut"))
+	got, err := bob.Get(t, album.ID.String(), share.GetOptions{Dir: t.TempDir(), Peers: []peer.AddrInfo{cat.AddrInfo(), ann.AddrInfo()}})
+	photo, _ := os.ReadFile(filepath.Join(got.Path, "photo"))
+	if err != nil || string(photo) != "photo" || got.Shared != nil {
+		t.Errorf("Get = %+v, %v, with the photo %q, want a whole copy that is not seeded", got, err, photo)
+	}
+}
