@@ -1,4 +1,4 @@
-// Package system is the floor that answers: how do the systems and their file formats differ?
+// Package system is the floor that answers: how are disks and file formats used, on each operating system?
 // It imports no other floor.
-// Begin with disk.Walk in disk/walk.go.
+// Begin with disk/doc.go.
 package system
