@@ -226,6 +226,14 @@ func (cl *Client) Members(ctx context.Context, o ReadOptions) ([]Member, Freshne
 	}
 }
 
+// AnyMemberStoresNothing reports whether any member stores no replicas, as far as this peer knows.
+//
+// It is for p2pshare itself, and may change.
+func (cl *Client) AnyMemberStoresNothing(ctx context.Context) bool {
+	members, _, err := cl.Members(ctx, ReadOptions{Stale: true})
+	return err == nil && slices.ContainsFunc(members, func(m Member) bool { return m.NoStore })
+}
+
 // History returns the latest bindings of a name, newest first, as far as this member knows. A removal has no content
 // ID. If this peer is no member, there are none.
 func (cl *Client) History(name string) (list []Binding) {

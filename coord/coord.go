@@ -38,7 +38,7 @@
 //
 //	cli/internal/grouping/pin.go the command sends the pin to this peer's daemon
 //	cli/control/groups/pins.go   the daemon finds what the text means
-//	pinner_job.go                Pinner.BeginPin records the files, and protects the version that they replace
+//	internal/pinning/job.go      Pinner.BeginPin records the files, and protects the version that they replace
 //	client_write.go              Client.Pin creates the request
 //	client.go                    Client.sendWithRetries finds the leader
 //	internal/ask/links.go        sends the request to a member
@@ -51,6 +51,7 @@
 //	internal/replica/fetch.go    they download it
 //	internal/replica/report.go   they report it to the leader
 //	internal/lead/copies.go      the leader commits the report, and the replica counts
+//	internal/pinning/wait.go     the pinning device sees that, and asks the members for proofs
 //
 // # What is where
 //
@@ -59,7 +60,7 @@
 //	group_     one membership: its states, damage and connections
 //	serve_     admitting other peers, and answering their requests
 //	client_    sending requests to a group
-//	pinner_    the life of a pin on the device that makes it
+//	pinner     forwarding to internal/pinning
 //	start.go   connecting the groups with a library
 //	join.go    becoming a member
 //	follow.go  reading a group without being a member
@@ -77,7 +78,7 @@
 //	record    group.json, the group's ID, and the records that begin epochs
 //	wire      requests, answers and errors between members and clients
 //	replica   this peer's replicas
-//	pinning   the decisions of the device that pins
+//	pinning   the life of a pin on the device that makes it
 //	lead      the work of the leader
 //	answer    permissions and answers that only need the state
 //	ask       streams of requests to members

@@ -15,13 +15,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// Known is a group that this peer is a member of, or follows.
-type Known struct {
-	ID      GroupID
-	Name    string // the local name, as in @name
-	Follows bool   // true: this peer reads the group without being a member
-}
-
 // Known returns the groups that this peer follows, is a member of or was a member of, sorted by local name.
 // If two groups have the same name, the group that this peer is no longer a member of comes last.
 func (c *Coord) Known() []Known {

@@ -24,6 +24,7 @@ type (
 	Health    = report.Health    // the state of a pin's replicas in one word
 	Holding   = report.Holding   // what a member reports about its own replica of some content
 	Kind      = report.Kind      // a file or a directory
+	Known     = report.Known     // a group that this peer is a member of, or follows
 	Member    = report.Member    // a member of the group
 	Op        = report.Op        // the kind of a change
 	Peer      = report.Peer      // a peer ID as text
@@ -41,6 +42,11 @@ type (
 	Versions  = report.Versions  // what the members have answered about a name
 	Vote      = report.Vote      // whether a member is a voter or a learner, which does not vote
 )
+
+// Unpinned is the result of an UnpinOrder. Package coord/report shows its fields.
+//
+// It is for p2pshare itself, and may change.
+type Unpinned = report.Unpinned
 
 // Change is an entry in the group's log of changes.
 type Change struct {

@@ -2,30 +2,55 @@ package coord
 
 import (
 	"context"
-	"path/filepath"
-	"strconv"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
 	sharereport "github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/seal"
 )
 
+// This file only forwards to package pinning, which has the life of a pin.
+
+// PinPathOptions are the options of Client.PinPath. The zero value pins a new name, and does not wait.
+type PinPathOptions struct {
+	Replicas int       // 0: 3 for a new name, and no change for an existing one; ReplicasAll: one on each member
+	Expires  time.Time // zero: never
+	Hidden   bool      // include the hidden files of a directory, also in later versions
+	Adopt    bool      // the files themselves count as this peer's replica
+
+	Replace    bool // the name may get a new version, fewer replicas or an earlier end
+	AllowEmpty bool // with Replace: a directory without files may replace one with files
+
+	Wait     bool                     // return only when the members have proved their replicas
+	Copies   int                      // with Wait: number of replicas to wait for; 0: all
+	Progress func(report.PinProgress) // with Wait: is called after each change; may be nil
+}
+
+// PinPath pins a file or directory as it is now, with its modes and times, like the command p2pshare pin. If files change before
+// the members have copied them, the peer pins their new state. If the name has the last version of another device or path, that
+// version stays pinned under a second name. The Coord must come from Start.
+//
+// Errors: ErrConflict if the name has another content and o.Replace is false; share.ErrRefused for a restricted share, and for an
+// empty directory that would replace a full one; share.ErrNoSpace if the wait ends with too few replicas; and those of Pin.
+func (cl *Client) PinPath(ctx context.Context, path string, o PinPathOptions) (_ Pinned, err error) {
+	ctx, end, err := cl.c.life.Use(ctx)
+	if err != nil {
+		return Pinned{}, err
+	}
+	defer end(&err)
+
+	return cl.c.pinner.pins.PinPath(ctx, cl.group, path, pinning.PathOptions(o))
+}
+
 // Pinner looks after the pins of this peer: it records a path, protects the versions that it replaces, waits for the replicas,
-// and pins files again that change too early. Package internal/pinning has the decisions. Begin reading at BeginPin. Other
-// programs call Client.PinPath.
+// and pins files again that change too early. Package internal/pinning does the work. Other programs call Client.PinPath.
 //
 // It is for p2pshare itself, and may change.
-type Pinner struct {
-	c       *Coord
-	cfg     PinnerConfig
-	records share.Records
-	running runningPins
-	wake    chan struct{} // wakes Run; capacity 1
-	owned   ownedPins
-	origins originStore
-}
+type Pinner struct{ pins *pinning.Pinner }
 
 // PinnerConfig has what a Pinner needs besides the groups. Only Library must be set.
 //
@@ -51,48 +76,142 @@ type PinnerConfig struct {
 // It is for p2pshare itself, and may change.
 type PinError = pinning.Error
 
-// The values of PinError.Kind that clients act on.
-const (
-	kindOtherDevice = "pin_other_device"
-	kindOtherPath   = "pin_other_path"
-	kindEmpty       = "pin_empty"
-	kindPinConflict = "pin_conflict"
-	kindDenied      = "denied"
-)
-
-// pinsWait is the time limit for a fresh answer about some pins. It is enough for an election.
-const pinsWait = 4 * time.Second
-
 func newPinner(c *Coord) *Pinner {
-	return &Pinner{c: c, wake: make(chan struct{}, 1), owned: ownedPins{byName: map[ownedKey]*ownedPin{}},
-		origins: originStore{dir: filepath.Join(c.config.Dir, "pin-origins")}}
+	return &Pinner{pinning.NewPinner(pinningGroups{c}, c.me, c.config.Dir)}
 }
 
 // ConfigurePinner returns the one Pinner of c. Call it before the Pinner is used or runs.
 //
 // It is for p2pshare itself, and may change.
 func (c *Coord) ConfigurePinner(cfg PinnerConfig) *Pinner {
-	if cfg.Quote == nil {
-		cfg.Quote = strconv.Quote
-	}
-	c.pinner.cfg, c.pinner.records = cfg, share.RecordsOf(cfg.Library)
+	c.pinner.pins.Configure(pinning.Config(cfg))
 	return c.pinner
 }
 
-func (pn *Pinner) self() Peer { return pn.c.me }
+// Run looks after the pins that have no copies yet, and ends the records that pins no longer need, until ctx ends. This includes
+// those of earlier runs.
+func (pn *Pinner) Run(ctx context.Context) { pn.pins.Run(ctx) }
 
-func (pn *Pinner) isSelf(p Peer) bool { return p == pn.self() }
+// PinOrder is a request to pin something.
+//
+// It is for p2pshare itself, and may change.
+type PinOrder struct {
+	PinPathOptions
+	Target PinTarget
+	Sealed *SealedOrder // nil: the members can read the target
+	Ask    bool         // fail instead of taking the name from another device or path, so that the user can be asked
+	Brief  bool         // without Wait: leave the replicas and the verdict out of the result, which is then faster
 
-// peerDisplayName returns the name of a peer for messages: its ID, after the petname if the user has given it one.
-func (pn *Pinner) peerDisplayName(p Peer) sharereport.Sentence {
-	if pn.isSelf(p) {
-		return sharereport.Sentencef("this device")
-	}
-	member := sharereport.MentionMember(string(p))
-	if id, err := peer.Decode(string(p)); err == nil {
-		if trust, err := pn.cfg.Library.Trust(); err == nil && trust.Petname(id) != "" {
-			return sharereport.Sentencef("%s (%s)", trust.Who(id), member).Briefly(member)
-		}
-	}
-	return member
+	MayMeanPath bool // the target is a content, but the user's text may be that of a path that is gone
 }
+
+// PinTarget is a path, or else a content.
+//
+// It is for p2pshare itself, and may change.
+type PinTarget struct {
+	Path       string     // absolute
+	Name       share.Name // for Path; empty: the name that the user has given it with add, or else its last component
+	Content    PinOptions
+	IsInGroup  bool // the content is a pin of the group, or an earlier version
+	IsUnlisted bool // peers find the content only by its exact name or ID
+}
+
+// SealedOrder describes the user's file or directory, if the target is its encrypted form.
+//
+// It is for p2pshare itself, and may change.
+type SealedOrder struct {
+	Path          string
+	Head          seal.Head
+	Seen          Expect               // log index of the name's binding before the sealing; no other version is replaced
+	LeftOut       int64                // number of files that could not be sealed
+	CannotRestore bool                 // the recovery phrase may not read the group; may be set until PinJob.Complete
+	Progress      func(share.Progress) // of the comparison after the wait
+}
+
+// PinJob is a request whose pin exists, but may have no replicas yet. Complete waits for them, and Close ends the job. Its
+// fields are:
+//
+//	Pinned   the result, as far as it is known
+//	Assumed  a note for the user about how the order was understood; may be empty
+//
+// It is for p2pshare itself, and may change.
+type PinJob = pinning.Job
+
+// BeginPin pins the target. After a success, the caller must close the job.
+func (pn *Pinner) BeginPin(ctx context.Context, g Known, o PinOrder) (*PinJob, error) {
+	return pn.pins.BeginPin(ctx, g, pinning.Order{
+		PathOptions: pinning.PathOptions(o.PinPathOptions),
+		Target: pinning.Target{
+			Path:       o.Target.Path,
+			Name:       o.Target.Name,
+			Content:    pinning.PinOptions(o.Target.Content),
+			IsInGroup:  o.Target.IsInGroup,
+			IsUnlisted: o.Target.IsUnlisted,
+		},
+		Sealed:      (*pinning.SealedOrder)(o.Sealed), // no copy, because the caller may still set CannotRestore
+		Ask:         o.Ask,
+		Brief:       o.Brief,
+		MayMeanPath: o.MayMeanPath,
+	})
+}
+
+// TargetOf returns the content of a share as a target, or an error if only some peers may download it.
+func (pn *Pinner) TargetOf(sh share.Share) (PinTarget, error) {
+	t, err := pn.pins.TargetOf(sh)
+	return PinTarget{Content: PinOptions(t.Content), IsUnlisted: t.IsUnlisted}, err
+}
+
+// RefuseIfNameSealed returns an error if the owner has a sealed pin with the same base name as what.
+func (pn *Pinner) RefuseIfNameSealed(ctx context.Context, g Known, what string) error {
+	return pn.pins.RefuseIfNameSealed(ctx, g, what)
+}
+
+// ListLeftOut yields the local name of a group and an absolute path for the first files that were left out of each pin, because
+// they kept changing.
+func (pn *Pinner) ListLeftOut(yield func(group, path string) bool) { pn.pins.ListLeftOut(yield) }
+
+// UnpinOrder has the options of a request that unpins something.
+//
+// It is for p2pshare itself, and may change.
+type UnpinOrder struct {
+	What string // the user's text, for messages
+	Now  bool   // delete the replicas now, instead of after a day
+	Ask  bool   // as in PinOrder
+}
+
+// UnpinName removes a name from the group.
+func (pn *Pinner) UnpinName(ctx context.Context, cl *Client, name share.Name, expect Expect, o UnpinOrder) (*Unpinned, error) {
+	return pn.pins.UnpinName(ctx, pinningClient{cl}, name, expect, pinning.UnpinOrder(o))
+}
+
+// UnpinContent removes all names of a content.
+func (pn *Pinner) UnpinContent(ctx context.Context, cl *Client, id content.ID, o UnpinOrder) (*Unpinned, error) {
+	return pn.pins.UnpinContent(ctx, pinningClient{cl}, id, pinning.UnpinOrder(o))
+}
+
+// DeleteEarlierVersion answers a request for NAME#ID if that is not the current version. It returns unknown if there is no
+// such version.
+func (pn *Pinner) DeleteEarlierVersion(ctx context.Context, g Known, what share.What, unknown error, o UnpinOrder) (*Unpinned, error) {
+	return pn.pins.DeleteEarlierVersion(ctx, g, what, unknown, pinning.UnpinOrder(o))
+}
+
+// JudgeOldAnswer returns the verdict for the answer of a daemon that sends none. mayGo is that daemon's own opinion, and waited
+// is true if the request has waited for the replicas.
+//
+// It is for p2pshare itself, and may change.
+func JudgeOldAnswer(p Pinned, sealed *SealedOrder, mayGo, waited bool) report.Verdict {
+	return pinning.JudgeOldAnswer(p, (*pinning.SealedOrder)(sealed), mayGo, waited)
+}
+
+// SuggestRemedy returns what the user can do for a pin that does not get its replicas automatically. anyStoresNothing is true if
+// some member is set to store no replicas.
+//
+// It is for p2pshare itself, and may change.
+func SuggestRemedy(p Pin, h PinHealth, anyStoresNothing bool) (_ sharereport.Sentence, key string) {
+	return pinning.SuggestRemedy(p, h, anyStoresNothing)
+}
+
+// RepairDiskRemedy is the remedy on a member whose disk fails, is read-only or is not mounted.
+//
+// It is for p2pshare itself, and may change.
+const RepairDiskRemedy = pinning.RepairDiskRemedy

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -32,8 +33,8 @@ func startGroupOfOne(t *testing.T) *Client {
 func TestBindReplacesOnlyTheVersionThatWasSeen(t *testing.T) {
 	cl := startGroupOfOne(t)
 	bindText := func(text string, seen Expect, replace bool) (Expect, error) {
-		o := PinOptions{Name: "taxes", ID: content.Root([]byte(text)), Kind: KindFile, Size: int64(len(text))}
-		index, _, err := pinName(t.Context(), cl, o, seen, true, replace, func(context.Context, Binding) error { return nil })
+		o := pinning.PinOptions{Name: "taxes", ID: content.Root([]byte(text)), Kind: KindFile, Size: int64(len(text))}
+		index, _, err := pinning.PinName(t.Context(), pinningClient{cl}, o, seen, true, replace, func(context.Context, Binding) error { return nil })
 		return Expect(index), err
 	}
 	first, err := bindText("1", ExpectNone, false)

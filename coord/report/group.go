@@ -140,3 +140,10 @@ type Plan struct {
 	// Sentences has the values of Warnings.
 	Sentences Sentences `json:",omitempty"`
 }
+
+// Known is a group that this peer is a member of, or follows.
+type Known struct {
+	ID      GroupID
+	Name    string // the local name, as in @name
+	Follows bool   // true: this peer reads the group without being a member
+}

@@ -117,3 +117,15 @@ type Verdict struct {
 
 	Sentences Sentences `json:"sentences,omitempty"` // the values of Advice, for a terminal; left out: no member is mentioned
 }
+
+// Unpinned is the result of unpinning a name, a content or an earlier version.
+//
+// It is for p2pshare itself, and may change.
+type Unpinned struct {
+	Index       uint64               // log index of the change
+	ID          content.ID           // content that is not pinned any more; zero: it has another name, or is unknown
+	Others      sharereport.Sentence // other peers that have pinned the content under the removed names
+	Silent      []Peer               // members that did not answer, and delete their replicas later
+	IsEarlier   bool                 // an earlier version was deleted, and the name stays pinned
+	EarlierStay bool                 // earlier versions stay for a day despite Now, because this peer is no admin
+}

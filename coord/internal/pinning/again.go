@@ -11,19 +11,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// Options has the fields of PinOptions in package coord, which documents them.
-type Options struct {
-	Name     share.Name
-	ID       content.ID
-	Kind     report.Kind
-	Size     int64
-	Replicas int
-	Expires  time.Time
-	Source   *report.Source
-	Expect   report.Expect
-	Original share.Original
-}
-
 // Existing is a pin whose name already refers to the content that a request pins.
 type Existing struct {
 	Pin     report.Pin
@@ -34,7 +21,7 @@ type Existing struct {
 // PinAgain returns the options that update an existing pin. isNeeded is false if the pin is as requested and this peer has
 // pinned it before. If only other peers have pinned it, the pin is repeated, so that the history of the name shows that this
 // peer also needs the content.
-func PinAgain(o Options, old Existing, isSharedHere, replace bool) (_ Options, isNeeded bool) {
+func PinAgain(o PinOptions, old Existing, isSharedHere, replace bool) (_ PinOptions, isNeeded bool) {
 	pinners := append(ListPinners(old.History, o.ID), old.Binding.By)
 	isNewPinner := o.Source != nil && !slices.Contains(pinners, o.Source.Peer)
 	stored := old.Pin.Source.OriginalOf(o.Name)
@@ -65,11 +52,11 @@ func ListPinners(history []report.Binding, id content.ID) (list []report.Peer) {
 }
 
 // ChangesTerms reports whether a request that replaces a pin gives it another number of replicas or another end.
-func ChangesTerms(o Options, old report.Pin) bool { return adaptToOldPin(&o, old, true) }
+func ChangesTerms(o PinOptions, old report.Pin) bool { return adaptToOldPin(&o, old, true) }
 
 // adaptToOldPin adapts o to an existing pin, and reports whether that pin would change. Unless replace is true, a pin
 // never gets fewer replicas or an earlier expiry.
-func adaptToOldPin(o *Options, old report.Pin, replace bool) (pinChanges bool) {
+func adaptToOldPin(o *PinOptions, old report.Pin, replace bool) (pinChanges bool) {
 	expires := old.Expiry()
 	if o.Replicas == 0 || !replace {
 		o.Replicas = max(o.Replicas, old.Replicas)
@@ -85,7 +72,7 @@ func expiresLater(a, b time.Time) bool { return !b.IsZero() && (a.IsZero() || a.
 
 // ExplainExpiry returns a note for the user if a pin lasts longer than its user has requested. This happens if a
 // content is pinned under several names, because all of them end at the latest expiry time.
-func ExplainExpiry(o Options, old report.Pin) string {
+func ExplainExpiry(o PinOptions, old report.Pin) string {
 	others := slices.DeleteFunc(slices.Clone(old.Names), func(name string) bool {
 		form, err := share.LookupForm(name)
 		return err == nil && form == o.Name.Lookup()

@@ -39,7 +39,7 @@ func TestPinnedAgainIsKeptForLongerAndNotForLess(t *testing.T) {
 		if x.expires != 0 {
 			old.Expires = at(x.expires).UnixMilli()
 		}
-		o := Options{Replicas: int(x.ask), Expires: at(x.until)}
+		o := PinOptions{Replicas: int(x.ask), Expires: at(x.until)}
 		anew := adaptToOldPin(&o, old, x.replace)
 		if o.Replicas != int(x.replicas2) || !o.Expires.Equal(at(x.expire2)) {
 			t.Errorf("%s: %d copies until %v, want %d until %v", x.name, o.Replicas, o.Expires, x.replicas2, at(x.expire2))
@@ -66,7 +66,7 @@ func TestPinIsRepeatedForANewPinner(t *testing.T) {
 		{"before another content", []report.Binding{{ID: other, By: "ann"}, {ID: film, By: "bob"}}, "bob", true},
 	} {
 		old := Existing{Pin: report.Pin{Replicas: 3}, Binding: ann, History: append([]report.Binding{ann}, x.earlier...)}
-		o, isNeeded := PinAgain(Options{ID: film, Source: &report.Source{Peer: x.pinner}}, old, false, false)
+		o, isNeeded := PinAgain(PinOptions{ID: film, Source: &report.Source{Peer: x.pinner}}, old, false, false)
 		if isNeeded != x.want || o.Expect != 7 || o.Source != nil {
 			t.Errorf("%s: PinAgain = %+v, %t; want %t, log index 7 and no new source", x.name, o, isNeeded, x.want)
 		}
@@ -85,7 +85,7 @@ func TestExplainExpiry(t *testing.T) {
 		{report.Pin{Names: []string{"film", "movie"}}, may, "as movie, permanently, so this name does not expire earlier"},
 		{report.Pin{Expires: may.UnixMilli()}, time.Time{}, "as its ID, until 2030-05-01 12:00:00: that pin now also stays permanently"},
 	} {
-		got := ExplainExpiry(Options{Name: "film", Expires: x.expires}, x.old)
+		got := ExplainExpiry(PinOptions{Name: "film", Expires: x.expires}, x.old)
 		if !strings.Contains(got, x.want) || (got == "") != (x.want == "") {
 			t.Errorf("ExplainExpiry beside %+v = %q, want %q", x.old, got, x.want)
 		}

@@ -18,6 +18,15 @@ type Error struct {
 	Values    share.Values
 }
 
+// The values of Error.Kind that clients act on.
+const (
+	kindOtherDevice = "pin_other_device"
+	kindOtherPath   = "pin_other_path"
+	kindEmpty       = "pin_empty"
+	kindPinConflict = "pin_conflict"
+	kindDenied      = "denied"
+)
+
 // Errorf returns an Error without a hint. Text from other peers in args must be escaped.
 func Errorf(cause error, format string, args ...any) *Error {
 	return &Error{Cause: cause, Message: fmt.Sprintf(format, args...), Parts: sharereport.Sentencef(format, args...)}

@@ -1,13 +1,3 @@
-// Package pinning has the decisions about a pin, as functions of plain values. The Pinner of package coord collects the facts,
-// and acts on the results. Package pinset plans which members store a replica.
-//
-//	verdict.go      may the user delete the file that was pinned? Begin here
-//	waitstep.go     when does the wait for the replicas end?
-//	again.go        what changes if a content is pinned again?
-//	precautions.go  what must happen before a name gets a new version, or is unpinned?
-//	changes.go      what does a new version add and remove?
-//	secondname.go   under which name does a replaced version stay pinned?
-//	duty.go         what does the pinning device do until the members have copies?
 package pinning
 
 import (

@@ -1,11 +1,11 @@
-package coord
+package pinning
 
 import (
 	"cmp"
 	"context"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
@@ -19,30 +19,30 @@ const (
 	filesCheckAgain = 2 * time.Second // shortest pause between two searches for changed files
 )
 
-// awaitProvenReplicas waits for the replicas of a pin, until a pinning.Wait ends. It records their state in job.
-func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *PinJob) error {
-	cl, req := job.client, job.order
-	wait := pinning.Wait{Copies: req.Copies, Replicas: req.Replicas, Replaces: req.Replace, IsSealed: req.Sealed != nil, HasSource: job.here.path != ""}
+// awaitProvenReplicas waits for the replicas of a pin, until a Wait ends. It records their state in job.
+func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *Job) error {
+	cl, order := job.client, job.order
+	wait := Wait{Copies: order.Copies, Replicas: order.Replicas, Replaces: order.Replace, IsSealed: order.Sealed != nil, HasSource: job.here.path != ""}
 	tick := time.Tick(copiesPoll)
 	var last report.PinProgress
 	var nextCheck time.Time
 	for {
 		p, holdings, err := job.readPinStatus(ctx)
-		if err != nil && (!Unavailable(err) || ctx.Err() != nil) {
+		if err != nil && (!wire.Unavailable(err) || ctx.Err() != nil) {
 			return err
 		}
 		if err == nil {
 			round := wait.NewRound(p, holdings, time.Now())
 			now := report.PinProgress{ID: job.ID, PinHealth: round.Health, Silent: findSilentHolder(p, holdings)}
-			if now != last && req.Progress != nil {
-				req.Progress(now)
+			if now != last && order.Progress != nil {
+				order.Progress(now)
 				last = now
 			}
 			hasEnded, err := job.takeStep(ctx, cl, &wait, round)
 			if hasEnded {
 				return err
 			}
-			if !round.At.Before(nextCheck) && pn.judgeDuty(p, holdings) == pinning.CheckFiles {
+			if !round.At.Before(nextCheck) && pn.judgeDuty(p, holdings) == CheckFiles {
 				if err := pn.renewAwaitedPin(ctx, job, p); err != nil {
 					return err
 				}
@@ -56,44 +56,44 @@ func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *PinJob) error {
 }
 
 // renewAwaitedPin lets the wait go on with the new state of the files, if they have changed.
-func (pn *Pinner) renewAwaitedPin(ctx context.Context, job *PinJob, p Pin) error {
+func (pn *Pinner) renewAwaitedPin(ctx context.Context, job *Job, p report.Pin) error {
 	renewed, err := pn.renewIfChanged(ctx, &job.owned, p)
 	if renewed != nil {
 		job.continueWith(renewed)
 	}
-	if Unavailable(err) && ctx.Err() == nil {
+	if wire.Unavailable(err) && ctx.Err() == nil {
 		return nil // the next check tries again
 	}
 	return err
 }
 
 // takeStep does what wait decides for one round.
-func (job *PinJob) takeStep(ctx context.Context, cl *Client, wait *pinning.Wait, r pinning.Round) (hasEnded bool, _ error) {
+func (job *Job) takeStep(ctx context.Context, cl Client, wait *Wait, r Round) (hasEnded bool, _ error) {
 	step := wait.Decide(r)
-	if step == pinning.Prove {
+	if step == Prove {
 		r.Proved = requestProofs(ctx, cl, r.Pin)
 		step = wait.Decide(r)
 	}
-	if step == pinning.Continue {
+	if step == Continue {
 		return false, nil
 	}
-	job.setHealth(r.Pin, r.Health, step != pinning.Finish && cl.AnyMemberStoresNothing(ctx))
-	job.checks.proved, job.checks.hasSettled = r.Proved, step == pinning.Settle
+	job.setHealth(r.Pin, r.Health, step != Finish && cl.AnyMemberStoresNothing(ctx))
+	job.checks.proved, job.checks.hasSettled = r.Proved, step == Settle
 	switch step {
-	case pinning.FailLost:
-		return true, pinning.Errorf(share.ErrNotFound, "the members have lost the copies of %s", share.Escape(string(job.order.Sealed.Head.Name))).
+	case FailLost:
+		return true, Errorf(share.ErrNotFound, "the members have lost the copies of %s", share.Escape(string(job.order.Sealed.Head.Name))).
 			WithHint("run the same command again: it makes new ones")
-	case pinning.FailFew:
+	case FailFew:
 		return true, wait.ExplainTooFew(r, job.Remedy)
 	}
 	return true, nil
 }
 
-func (job *PinJob) readPinStatus(ctx context.Context) (p Pin, h map[Peer]Holding, err error) {
+func (job *Job) readPinStatus(ctx context.Context) (p report.Pin, h map[report.Peer]report.Holding, err error) {
 	cl, id := job.client, job.ID
 	ctx, cancel := context.WithTimeout(ctx, copiesWait)
 	defer cancel()
-	pins, _, err := cl.PinsOf(ctx, []content.ID{id}, ReadOptions{}, false)
+	pins, err := cl.PinsOf(ctx, []content.ID{id}, wire.ReadFresh)
 	if err != nil {
 		return p, h, err
 	}
@@ -104,19 +104,19 @@ func (job *PinJob) readPinStatus(ctx context.Context) (p Pin, h map[Peer]Holding
 }
 
 // explainEndOfPin returns the error for a content that was replaced or unpinned during the wait.
-func (job *PinJob) explainEndOfPin(ctx context.Context) error {
+func (job *Job) explainEndOfPin(ctx context.Context) error {
 	what := share.Escape(cmp.Or(job.Path, job.Name, job.ID.Short()))
-	b, _, err := job.client.Resolve(ctx, job.Name, ReadOptions{})
+	b, err := job.client.Resolve(ctx, job.Name, wire.ReadFresh)
 	if err != nil {
-		return pinning.Errorf(share.ErrNotFound, "%s is no longer pinned", what)
+		return Errorf(share.ErrNotFound, "%s is no longer pinned", what)
 	}
-	by := job.client.c.pinner.peerDisplayName(b.By)
-	return pinning.Errorf(share.ErrNotFound, "%s has pinned a newer version of %s before this one had its copies", by, what).
+	by := job.pinner.peerDisplayName(b.By)
+	return Errorf(share.ErrNotFound, "%s has pinned a newer version of %s before this one had its copies", by, what).
 		WithHint("p2pshare pins shows the copies of the newer version")
 }
 
 // findSilentHolder returns a member that should store a replica of p and has not answered, or "".
-func findSilentHolder(p Pin, answers map[Peer]Holding) Peer {
+func findSilentHolder(p report.Pin, answers map[report.Peer]report.Holding) report.Peer {
 	for _, holder := range p.Holders {
 		if _, answered := answers[holder]; !answered {
 			return holder
@@ -125,6 +125,6 @@ func findSilentHolder(p Pin, answers map[Peer]Holding) Peer {
 	return ""
 }
 
-func askIfAttrsAwaited(ctx context.Context, cl *Client, p Pin) bool {
-	return p.Kind == KindDir && pinning.AwaitsAttrs(p, cl.Holdings(ctx, []Pin{p})[p.ID])
+func askIfAttrsAwaited(ctx context.Context, cl Client, p report.Pin) bool {
+	return p.Kind == report.KindDir && AwaitsAttrs(p, cl.Holdings(ctx, []report.Pin{p})[p.ID])
 }

@@ -1,4 +1,4 @@
-package coord
+package pinning
 
 import (
 	"context"
@@ -9,10 +9,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/p2pshare/p2pshare/coord/internal/record"
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/report"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // Each request that pins a path makes its own record of it, from which the members copy the files. This file ends these records
@@ -29,7 +32,7 @@ type runningPins struct {
 	paths sync.Map // by report.Owner
 }
 
-func (r *runningPins) has(owner report.Owner) bool {
+func (r *runningPins) has(owner sharereport.Owner) bool {
 	_, ok := r.paths.Load(owner)
 	return ok
 }
@@ -44,13 +47,13 @@ func (r *runningPins) hasPath(path string) bool {
 }
 
 // mayBeFor reports whether a record is that of a pin in a group. Those of earlier releases may be for any group.
-func mayBeFor(record share.Share, group GroupID) bool {
+func mayBeFor(record share.Share, group report.GroupID) bool {
 	o := record.Owner
-	return o.Kind == report.OwnerPin && (o.Group == "" || o.Group == group.String())
+	return o.Kind == sharereport.OwnerPin && (o.Group == "" || o.Group == group.String())
 }
 
 // listRecords returns the records of a path for a group, the oldest first.
-func (pn *Pinner) listRecords(group GroupID, path string) []share.Share {
+func (pn *Pinner) listRecords(group report.GroupID, path string) []share.Share {
 	all, _ := pn.records.At(path) // empty after an error
 	return slices.DeleteFunc(all, func(r share.Share) bool { return !mayBeFor(r, group) })
 }
@@ -99,7 +102,7 @@ func (pn *Pinner) listUntendedRecords(ctx context.Context) []share.Share {
 
 // finishRecord is called at the end of a pin request, which has failed if err is not nil. hasCopies is true if it has waited for
 // them. If a record can't be removed here, Run tries again.
-func (pn *Pinner) finishRecord(ctx context.Context, here pinnedHere, hasCopies bool, err error) {
+func (pn *Pinner) finishRecord(ctx context.Context, here pathRecord, hasCopies bool, err error) {
 	if here.owner.IsZero() {
 		return
 	}
@@ -121,12 +124,12 @@ func (pn *Pinner) finishRecord(ctx context.Context, here pinnedHere, hasCopies b
 
 // isCertainFailure reports whether a change has failed, and can't take effect later either.
 func isCertainFailure(ctx context.Context, err error) bool {
-	return err != nil && ctx.Err() == nil && !errors.Is(err, ErrUnsure)
+	return err != nil && ctx.Err() == nil && !errors.Is(err, wire.ErrUnsure)
 }
 
 func (pn *Pinner) endUnneededRecords(ctx context.Context, records []share.Share) {
 	records = slices.DeleteFunc(records, pn.records.IsReplica)
-	for _, g := range pn.c.Known() {
+	for _, g := range pn.groups.Known() {
 		records = pn.leaveOutNeeded(ctx, g.ID, records)
 	}
 	for _, r := range records {
@@ -136,7 +139,7 @@ func (pn *Pinner) endUnneededRecords(ctx context.Context, records []share.Share)
 
 // leaveOutNeeded returns the records that a group does not need. A group that does not answer needs all that were made for it,
 // because their pins may still take effect.
-func (pn *Pinner) leaveOutNeeded(ctx context.Context, group GroupID, records []share.Share) []share.Share {
+func (pn *Pinner) leaveOutNeeded(ctx context.Context, group report.GroupID, records []share.Share) []share.Share {
 	if len(records) == 0 {
 		return nil
 	}
@@ -144,13 +147,13 @@ func (pn *Pinner) leaveOutNeeded(ctx context.Context, group GroupID, records []s
 	for _, sh := range records {
 		ids = append(ids, sh.ID)
 	}
-	cl := pn.c.Client(group)
+	cl := pn.groups.Client(group)
 	fresh, cancel := context.WithTimeout(ctx, pinsWait)
 	defer cancel()
-	pins, _, err := cl.PinsOf(fresh, ids, ReadOptions{}, false)
-	if err != nil && !errors.Is(err, ErrRemoved) && !errors.Is(err, ErrDenied) {
+	pins, err := cl.PinsOf(fresh, ids, wire.ReadFresh)
+	if err != nil && !errors.Is(err, record.ErrRemoved) && !errors.Is(err, wire.ErrDenied) {
 		records = slices.DeleteFunc(records, func(sh share.Share) bool { return mayBeFor(sh, group) })
-		pins, _, _ = cl.PinsOf(ctx, ids, ReadOptions{Stale: true}, false) // empty after an error
+		pins, _ = cl.PinsOf(ctx, ids, wire.ReadStale) // empty after an error
 	}
 	for _, p := range pins {
 		records = slices.DeleteFunc(records, func(sh share.Share) bool { return sh.ID == p.ID && needsSource(ctx, cl, p, sh.Path) })
@@ -159,7 +162,7 @@ func (pn *Pinner) leaveOutNeeded(ctx context.Context, group GroupID, records []s
 }
 
 // needsSource reports whether members may still copy a pin from path.
-func needsSource(ctx context.Context, cl *Client, p Pin, path string) bool {
+func needsSource(ctx context.Context, cl Client, p report.Pin, path string) bool {
 	if len(p.Copies) == 0 {
 		return true
 	}

@@ -1,4 +1,4 @@
-package coord
+package pinning
 
 import (
 	"context"
@@ -9,37 +9,34 @@ import (
 	"path"
 	"slices"
 
-	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
-// This file collects the facts from which package pinning judges whether the user can delete the original of a pin.
+// This file collects the facts from which JudgeOriginal judges whether the user can delete the original of a pin.
 
 // originalChecks are the facts about an original that the answer has no fields for.
 type originalChecks struct {
-	proved       *Proved // nil: the members were not asked
+	proved       *report.Proved // nil: the members were not asked
 	hasSettled   bool
 	isUncompared bool
 }
 
 // recordVerdict completes the answer after all checks.
-func (job *PinJob) recordVerdict() {
+func (job *Job) recordVerdict() {
 	f := job.listFacts()
-	job.Verdict = pinning.JudgeOriginal(f)
+	job.Verdict = JudgeOriginal(f)
 	job.InPlace, job.OnlyHere = f.IsInPlace(), f.IsOnlyHere()
 }
 
 // JudgeOldAnswer returns the verdict for the answer of a daemon that sends none. mayGo is that daemon's own opinion, and waited
 // is true if the request has waited for the replicas.
-//
-// It is for p2pshare itself, and may change.
-func JudgeOldAnswer(p Pinned, sealed *SealedOrder, mayGo, waited bool) report.Verdict {
-	job := PinJob{Pinned: p, order: PinOrder{Sealed: sealed}, remedy: sharereport.Sentencef("%s", p.Remedy)}
+func JudgeOldAnswer(p report.Pinned, sealed *SealedOrder, mayGo, waited bool) report.Verdict {
+	job := Job{Pinned: p, order: Order{Sealed: sealed}, remedy: sharereport.Sentencef("%s", p.Remedy)}
 	hasProofs := mayGo || job.InPlace || job.OnlyHere
 	if hasProofs || waited || job.Verified >= max(1, job.Wanted) {
-		job.checks.proved = &Proved{Copies: job.Verified, Elsewhere: job.Verified}
+		job.checks.proved = &report.Proved{Copies: job.Verified, Elsewhere: job.Verified}
 	}
 	if job.InPlace {
 		job.checks.proved.InPlace = 1
@@ -49,11 +46,11 @@ func JudgeOldAnswer(p Pinned, sealed *SealedOrder, mayGo, waited bool) report.Ve
 	}
 	f := job.listFacts()
 	f.HasOtherReason = !mayGo
-	return pinning.JudgeOriginal(f)
+	return JudgeOriginal(f)
 }
 
-func (job *PinJob) listFacts() pinning.Facts {
-	f := pinning.Facts{
+func (job *Job) listFacts() Facts {
+	f := Facts{
 		Path:         job.Path,
 		Replaces:     job.order.Replace,
 		Verified:     job.Verified,
@@ -79,16 +76,16 @@ func (job *PinJob) listFacts() pinning.Facts {
 }
 
 // requestProofs asks the members to prove their replicas. After an error, no replica counts as proved.
-func requestProofs(ctx context.Context, cl *Client, p Pin) *Proved {
+func requestProofs(ctx context.Context, cl Client, p report.Pin) *report.Proved {
 	proved, err := cl.Prove(ctx, p)
 	if err != nil {
-		return &Proved{}
+		return &report.Proved{}
 	}
 	return &proved
 }
 
 // compareWithRecord records in job if its path has changed during the wait.
-func (pn *Pinner) compareWithRecord(ctx context.Context, job *PinJob) {
+func (pn *Pinner) compareWithRecord(ctx context.Context, job *Job) {
 	record := pn.findPinnedVersion(job)
 	isUnchanged, err := pn.records.IsUnchanged(ctx, record)
 	switch {
@@ -100,7 +97,7 @@ func (pn *Pinner) compareWithRecord(ctx context.Context, job *PinJob) {
 }
 
 // findPinnedVersion returns the record of the version that job describes, or the zero value.
-func (pn *Pinner) findPinnedVersion(job *PinJob) share.Share {
+func (pn *Pinner) findPinnedVersion(job *Job) share.Share {
 	for _, r := range slices.Backward(pn.listRecords(job.here.group, job.here.path)) {
 		if r.ID == job.ID {
 			return r
@@ -110,7 +107,7 @@ func (pn *Pinner) findPinnedVersion(job *PinJob) share.Share {
 }
 
 // compareWithSeal records in job if its path differs from what was sealed.
-func (pn *Pinner) compareWithSeal(ctx context.Context, job *PinJob) {
+func (pn *Pinner) compareWithSeal(ctx context.Context, job *Job) {
 	h := job.order.Sealed.Head
 	now, _, _, err := pn.cfg.Library.SealForPin(ctx, job.Path, h.Original.Hidden, h.Readers, io.Discard, job.order.Sealed.Progress)
 	hasLostEntry := errors.Is(err, fs.ErrNotExist) && !isMissing(job.Path)
@@ -130,7 +127,7 @@ func isMissing(path string) bool {
 }
 
 // findOmitted records the entries of the user's directory that the replicas lack.
-func (pn *Pinner) findOmitted(ctx context.Context, job *PinJob) {
+func (pn *Pinner) findOmitted(ctx context.Context, job *Job) {
 	switch sealed := job.order.Sealed; {
 	case sealed != nil && sealed.Head.Kind == share.KindDir:
 		job.recordOmitted(pn.cfg.Library.OmittedFromSeal(ctx, job.Path, sealed.Head.Original.Hidden))
@@ -143,7 +140,7 @@ func (pn *Pinner) findOmitted(ctx context.Context, job *PinJob) {
 const oldVersionsDir = ".p2pshare-old"
 
 // recordOmitted takes the result of a search for the entries that the replicas of a directory lack.
-func (job *PinJob) recordOmitted(omitted []string, err error) {
+func (job *Job) recordOmitted(omitted []string, err error) {
 	job.Omitted = slices.DeleteFunc(omitted, func(entry string) bool {
 		isLeftByRestore := job.order.Replace && path.Base(entry) == oldVersionsDir
 		return isLeftByRestore || slices.Contains(job.here.restless, share.Path(entry))

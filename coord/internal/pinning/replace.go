@@ -1,4 +1,4 @@
-package coord
+package pinning
 
 import (
 	"cmp"
@@ -8,13 +8,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
-// This file collects the facts from which package pinning judges a new version of a name, and takes the precautions.
+// This file collects the facts from which JudgeReplacement judges a new version of a name, and takes the precautions.
 
 // replaceWait is how long a sleeping member may delay a new version.
 const replaceWait = 1500 * time.Millisecond
@@ -22,20 +21,20 @@ const replaceWait = 1500 * time.Millisecond
 // replacer protects the versions that one request replaces.
 type replacer struct {
 	pinner *Pinner
-	group  GroupID
-	client *Client
-	order  PinOrder
-	here   pinnedHere
+	group  report.GroupID
+	client Client
+	order  Order
+	here   pathRecord
 	new    version
 
 	polls    sync.WaitGroup
-	versions func() Versions // waits for the members' answers; nil until protect is called
-	other    *otherFolder    // set by collectFacts; nil: there is none
+	versions func() report.Versions // waits for the members' answers; nil until protect is called
+	other    *otherFolder           // set by collectFacts; nil: there is none
 	result   report.Replacement
 }
 
 // protect is called before the name moves away from the binding b.
-func (r *replacer) protect(ctx context.Context, b Binding) error {
+func (r *replacer) protect(ctx context.Context, b report.Binding) error {
 	r.askForVersions(ctx)
 	current, err := readBoundVersion(ctx, r.client, r.new.Name, b)
 	if err != nil {
@@ -45,13 +44,13 @@ func (r *replacer) protect(ctx context.Context, b Binding) error {
 	if err != nil {
 		return err
 	}
-	precautions := pinning.JudgeReplacement(facts)
+	precautions := JudgeReplacement(facts)
 	switch precautions.Objection {
-	case pinning.EmptyDir:
+	case EmptyDir:
 		return r.explainEmpty()
-	case pinning.OtherDevice:
+	case OtherDevice:
 		return r.pinner.explainOtherDevice(r.nameForUser(), facts.Others[0])
-	case pinning.OtherPath:
+	case OtherPath:
 		return r.explainOtherPath()
 	}
 	r.result = report.Replacement{Changes: facts.Changes}
@@ -71,7 +70,7 @@ func (r *replacer) protect(ctx context.Context, b Binding) error {
 
 // askForVersions asks the members while the request goes on. A brief request asks only if it needs the answer.
 func (r *replacer) askForVersions(ctx context.Context) {
-	ask := sync.OnceValue(func() Versions {
+	ask := sync.OnceValue(func() report.Versions {
 		ctx, cancel := context.WithTimeout(ctx, replaceWait)
 		defer cancel()
 		versions, _ := r.client.Versions(ctx, r.new.Name) // without an answer, nothing is promised
@@ -80,27 +79,27 @@ func (r *replacer) askForVersions(ctx context.Context) {
 	if !r.order.Brief {
 		r.polls.Go(func() { ask() })
 	}
-	r.versions = func() Versions {
+	r.versions = func() report.Versions {
 		r.polls.Wait() // waiting inside ask would stop the virtual time of tests
 		return ask()
 	}
 }
 
-func (r *replacer) collectFacts(ctx context.Context, b Binding, current version) (f pinning.Replacement, err error) {
+func (r *replacer) collectFacts(ctx context.Context, b report.Binding, current version) (f Replacement, err error) {
 	pn := r.pinner
-	if second, _ := pinning.ParseSecondName(b.Name); second.IsKept() && !second.IsKeptFor(pn.self()) {
-		return f, pinning.Errorf(share.ErrRefused, "%q is the last version of another device", share.Escape(b.Name)).WithHint("rename yours and pin it again")
+	if second, _ := ParseSecondName(b.Name); second.IsKept() && !second.IsKeptFor(pn.self) {
+		return f, Errorf(share.ErrRefused, "%q is the last version of another device", share.Escape(b.Name)).WithHint("rename yours and pin it again")
 	}
-	f = pinning.Replacement{CurrentSize: current.Size, MayAsk: r.order.Ask, AllowsEmpty: r.order.AllowEmpty}
+	f = Replacement{CurrentSize: current.Size, MayAsk: r.order.Ask, AllowsEmpty: r.order.AllowEmpty}
 	others, isBaseOwn := pn.listOtherPinners(r.client, b)
-	f.Others = slices.DeleteFunc(others, r.client.hasLeft)
+	f.Others = slices.DeleteFunc(others, r.client.HasLeft)
 	f.IsEditedDownload = len(f.Others) > 0 && r.isEditedDownload(ctx, b, current)
 	base := current
 	switch {
 	case f.IsEditedDownload:
 		isBaseOwn = true
 	case !isBaseOwn:
-		kept, found, err := findKept(ctx, r.client, current.Name, pn.self())
+		kept, found, err := findKept(ctx, r.client, current.Name, pn.self)
 		if err != nil {
 			return f, err
 		}
@@ -109,7 +108,7 @@ func (r *replacer) collectFacts(ctx context.Context, b Binding, current version)
 		}
 	}
 	if len(r.new.sources) == 0 { // the name may go back to an earlier version
-		r.new.sources = pinning.ListCopies(r.versions(), r.new.ID)
+		r.new.sources = ListCopies(r.versions(), r.new.ID)
 	}
 	r.other = nil
 	var ofSamePath version
@@ -125,11 +124,11 @@ func (r *replacer) collectFacts(ctx context.Context, b Binding, current version)
 	case f.IsOtherFolder:
 		base = current
 	case isBaseOwn && !base.hasCopies:
-		if complete, found := pinning.FindLastComplete(r.versions(), pn.self()); found {
+		if complete, found := FindLastComplete(r.versions(), pn.self); found {
 			base = describeEarlier(complete, current)
 		}
 	}
-	var files pinning.Inventory
+	var files Inventory
 	f.Difference, files = pn.compareVersions(ctx, base, r.new)
 	f.IsEmptyDir = files != nil && len(files) == 0
 	f.IsBaseCurrent = base.ID == current.ID
@@ -138,7 +137,7 @@ func (r *replacer) collectFacts(ctx context.Context, b Binding, current version)
 
 // isEditedDownload reports whether the current version was downloaded to the path of the request. The share of a download
 // shows that until it is replaced. The activity list shows it for longer, but has no content IDs.
-func (r *replacer) isEditedDownload(ctx context.Context, b Binding, current version) bool {
+func (r *replacer) isEditedDownload(ctx context.Context, b report.Binding, current version) bool {
 	path := r.pathForUser()
 	if path == "" {
 		return false
@@ -174,24 +173,24 @@ func (r *replacer) nameForUser() string {
 }
 
 func (r *replacer) explainEmpty() error {
-	return pinning.Errorf(share.ErrRefused, "%s has no files to pin, but the group's version has some", share.Escape(cmp.Or(r.pathForUser(), r.nameForUser()))).
+	return Errorf(share.ErrRefused, "%s has no files to pin, but the group's version has some", share.Escape(cmp.Or(r.pathForUser(), r.nameForUser()))).
 		WithHint("check that its disk is mounted; if it is meant to be empty, add --allow-empty").OfKind(kindEmpty)
 }
 
 // explainOtherDevice returns the error that makes a client ask. owner is empty if it is unknown.
-func (pn *Pinner) explainOtherDevice(name string, owner Peer) error {
-	return pinning.Errorf(share.ErrRefused, "%q belongs to %s", share.Escape(name), pn.describeOwner(owner)).
+func (pn *Pinner) explainOtherDevice(name string, owner report.Peer) error {
+	return Errorf(share.ErrRefused, "%q belongs to %s", share.Escape(name), pn.describeOwner(owner)).
 		OfKind(kindOtherDevice).WithKey("", pn.ownerValues(owner))
 }
 
-func (pn *Pinner) describeOwner(owner Peer) sharereport.Sentence {
+func (pn *Pinner) describeOwner(owner report.Peer) sharereport.Sentence {
 	if owner == "" {
 		return sharereport.Sentencef("a device that is no member")
 	}
 	return pn.peerDisplayName(owner)
 }
 
-func (pn *Pinner) ownerValues(owner Peer) share.Values {
+func (pn *Pinner) ownerValues(owner report.Peer) share.Values {
 	return share.Values{"peer": string(owner), "device": cmp.Or(share.Escape(pn.aliasOf(owner)), pn.describeOwner(owner).String())}
 }
 
@@ -204,7 +203,7 @@ func (r *replacer) describe(ctx context.Context) report.Replacement {
 	result.Kept = append(result.Kept, releaseIfCurrent(ctx, r.client, r.new.Name, r.new.ID)...)
 	if r.versions != nil && !r.order.Brief {
 		versions := r.versions()
-		result.KeepsVersions, result.Outdated = pinning.MayPromiseVersions(versions), versions.Outdated
+		result.KeepsVersions, result.Outdated = MayPromiseVersions(versions), versions.Outdated
 	}
 	return result
 }

@@ -1,4 +1,4 @@
-package coord
+package pinning
 
 import (
 	"cmp"
@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -20,14 +21,14 @@ const listingWait = 2 * time.Second
 type version struct {
 	PinOptions // with the main name, even if the version has only a second one
 
-	sources   []Peer // devices that have it now
-	hasCopies bool   // also true if they are offline
+	sources   []report.Peer // devices that have it now
+	hasCopies bool          // also true if they are offline
 }
 
 // readBoundVersion describes the content of a binding.
-func readBoundVersion(ctx context.Context, cl *Client, name share.Name, b Binding) (version, error) {
-	pins, _, err := cl.PinsOf(ctx, []content.ID{b.ID}, ReadOptions{}, false)
-	p := Pin{ID: b.ID, Kind: b.Kind, Size: b.Size} // it may just have been unpinned
+func readBoundVersion(ctx context.Context, cl Client, name share.Name, b report.Binding) (version, error) {
+	pins, err := cl.PinsOf(ctx, []content.ID{b.ID}, wire.ReadFresh)
+	p := report.Pin{ID: b.ID, Kind: b.Kind, Size: b.Size} // it may just have been unpinned
 	if len(pins) > 0 {
 		p = pins[0]
 	}
@@ -35,14 +36,14 @@ func readBoundVersion(ctx context.Context, cl *Client, name share.Name, b Bindin
 }
 
 // describePinned describes a version of name that is pinned as boundName.
-func describePinned(name, boundName share.Name, p Pin) version {
+func describePinned(name, boundName share.Name, p report.Pin) version {
 	o := PinOptions{Name: name, ID: p.ID, Kind: p.Kind, Size: p.Size, Replicas: p.Replicas, Expires: p.Expiry(),
 		Source: p.Source, Original: p.Source.OriginalOf(boundName)}
-	return version{o, p.Copies, pinning.HasAnyCopy(p)}
+	return version{o, p.Copies, HasAnyCopy(p)}
 }
 
 // describeEarlier describes a version that is not pinned. It gets the number of replicas and the expiry of current.
-func describeEarlier(v Version, current version) version {
+func describeEarlier(v report.Version, current version) version {
 	o := PinOptions{Name: current.Name, ID: v.ID, Kind: v.Kind, Size: v.Size, Replicas: current.Replicas, Expires: current.Expires,
 		Original: v.ParseOriginal()}
 	return version{o, v.Copies, len(v.Copies) > 0}
@@ -50,7 +51,7 @@ func describeEarlier(v Version, current version) version {
 
 // openVersion returns the files of a version as the user sees them, so it opens a sealed one.
 func (pn *Pinner) openVersion(ctx context.Context, v version) (share.Indexed, error) {
-	e := share.Indexed{Name: v.Name, ID: v.ID, Kind: share.Kind(cmp.Or(v.Kind, KindFile).String()), Size: v.Size}
+	e := share.Indexed{Name: v.Name, ID: v.ID, Kind: share.Kind(cmp.Or(v.Kind, report.KindFile).String()), Size: v.Size}
 	if e.Kind == share.KindFile {
 		return e, nil
 	}
@@ -62,7 +63,7 @@ func (pn *Pinner) openVersion(ctx context.Context, v version) (share.Indexed, er
 			e.Holders = append(e.Holders, peer.AddrInfo{ID: id})
 		}
 	}
-	if !pinning.IsSealed(string(v.Name)) || pn.cfg.Sealed == nil {
+	if !IsSealed(string(v.Name)) || pn.cfg.Sealed == nil {
 		return e, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, listingWait)
@@ -82,14 +83,14 @@ func (pn *Pinner) readEntries(ctx context.Context, v version) iter.Seq2[share.En
 }
 
 // readInventory returns nil if the files of the version can't be listed now.
-func (pn *Pinner) readInventory(ctx context.Context, v version) pinning.Inventory {
-	return pinning.ReadInventory(pn.readEntries(ctx, v))
+func (pn *Pinner) readInventory(ctx context.Context, v version) Inventory {
+	return ReadInventory(pn.readEntries(ctx, v))
 }
 
 // compareVersions also returns the inventory of the later version, or nil.
-func (pn *Pinner) compareVersions(ctx context.Context, earlier, later version) (pinning.Difference, pinning.Inventory) {
+func (pn *Pinner) compareVersions(ctx context.Context, earlier, later version) (Difference, Inventory) {
 	files := pn.readInventory(ctx, later)
-	difference := pinning.Compare(pn.readInventory(ctx, earlier), files)
+	difference := Compare(pn.readInventory(ctx, earlier), files)
 	difference.EarlierSize, difference.Size = earlier.Size, later.Size
 	return difference, files
 }

@@ -1,4 +1,4 @@
-package coord
+package pinning
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -21,7 +21,7 @@ import (
 
 const originsBytesMax = 1 << 20
 
-// originStore has a file with the pinning.Origins of each name.
+// originStore has a file with the Origins of each name.
 type originStore struct {
 	dir string
 
@@ -34,9 +34,9 @@ func (st *originStore) fileOf(key ownedKey) string {
 	return filepath.Join(st.dir, fmt.Sprintf("%x", sum[:16]))
 }
 
-func (st *originStore) read(key ownedKey) (origins pinning.Origins) {
+func (st *originStore) read(key ownedKey) (origins Origins) {
 	if osfile.ReadJSON(st.fileOf(key), originsBytesMax, &origins) != nil {
-		return pinning.Origins{} // the next version begins a new file
+		return Origins{} // the next version begins a new file
 	}
 	return origins
 }
@@ -105,8 +105,8 @@ func (pn *Pinner) sweepOrigins(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, sweepWait)
 	defer cancel()
-	for _, g := range pn.c.Known() {
-		for p, err := range pn.c.Client(g.ID).Pins(ctx, ReadOptions{}) {
+	for _, g := range pn.groups.Known() {
+		for p, err := range pn.groups.Client(g.ID).Pins(ctx, wire.ReadFresh) {
 			if err != nil && !pn.hasLeftGroup(g.ID, err) {
 				return
 			}
@@ -135,18 +135,18 @@ func (r *replacer) findOtherFolder(ctx context.Context, last version) (_ *otherF
 		return nil, own, nil
 	}
 	if !last.hasCopies && isMissing(lastPath) { // it will never get any
-		complete, found := pinning.FindLastComplete(r.versions(), r.pinner.self())
+		complete, found := FindLastComplete(r.versions(), r.pinner.self)
 		if found && origins.PathOf(complete.ID) == lastPath {
 			last = describeEarlier(complete, last)
 		}
 	}
 	other := &otherFolder{last, lastPath, origins.NameKept(last.Name, lastPath)}
-	b, _, err := r.client.Resolve(ctx, string(origins.NameKept(last.Name, path)), ReadOptions{})
+	b, err := r.client.Resolve(ctx, string(origins.NameKept(last.Name, path)), wire.ReadFresh)
 	if err == nil { // the two paths take turns
 		own, err = readBoundVersion(ctx, r.client, last.Name, b)
 		return other, own, err
 	}
-	if !errors.Is(err, ErrNotFound) {
+	if !errors.Is(err, wire.ErrNotFound) {
 		return nil, own, err
 	}
 	if difference, _ := r.pinner.compareVersions(ctx, last, r.new); difference.IsMostSame() {
@@ -163,5 +163,5 @@ func (r *replacer) recordOrigin() {
 }
 
 func (r *replacer) explainOtherPath() error {
-	return pinning.Errorf(share.ErrRefused, "%q was pinned from another path, %s", share.Escape(r.nameForUser()), share.Escape(r.other.path)).OfKind(kindOtherPath)
+	return Errorf(share.ErrRefused, "%q was pinned from another path, %s", share.Escape(r.nameForUser()), share.Escape(r.other.path)).OfKind(kindOtherPath)
 }

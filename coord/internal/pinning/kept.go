@@ -1,4 +1,4 @@
-package coord
+package pinning
 
 import (
 	"context"
@@ -6,14 +6,13 @@ import (
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/coord/internal/pinning"
-	"github.com/p2pshare/p2pshare/coord/internal/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// This file gives versions their second names, and removes those that are not needed any more. Package pinning explains them.
+// This file gives versions their second names, and removes those that are not needed any more. secondname.go explains them.
 
 // keptPin is the last version of a device under its second name.
 type keptPin struct {
@@ -23,13 +22,13 @@ type keptPin struct {
 
 // findKept returns false if no version of name is kept for a device. It looks at all pins, because the second name has the alias
 // of the device, which may have changed.
-func findKept(ctx context.Context, cl *Client, name share.Name, device Peer) (_ keptPin, found bool, _ error) {
-	for p, err := range cl.Pins(ctx, ReadOptions{}) {
+func findKept(ctx context.Context, cl Client, name share.Name, device report.Peer) (_ keptPin, found bool, _ error) {
+	for p, err := range cl.Pins(ctx, wire.ReadFresh) {
 		if err != nil {
 			return keptPin{}, false, err
 		}
 		for _, text := range p.Names {
-			second, ok := pinning.ParseSecondName(text)
+			second, ok := ParseSecondName(text)
 			if ok && second.IsKeptFor(device) && second.BelongsTo(name) {
 				return keptPin{share.Name(text), describePinned(name, share.Name(text), p)}, true, nil
 			}
@@ -40,31 +39,31 @@ func findKept(ctx context.Context, cl *Client, name share.Name, device Peer) (_ 
 
 // isKeptForSelf reports whether text is the second name of this device's last version of name.
 func (pn *Pinner) isKeptForSelf(text string, name share.Name) bool {
-	second, _ := pinning.ParseSecondName(text)
-	return second.IsKeptFor(pn.self()) && second.BelongsTo(name)
+	second, _ := ParseSecondName(text)
+	return second.IsKeptFor(pn.self) && second.BelongsTo(name)
 }
 
-// listOtherPinners is pinning.ListOtherPinners, except that a kept version is never that of the device that has bound it.
-func (pn *Pinner) listOtherPinners(cl *Client, b Binding) (others []Peer, isOwn bool) {
-	if second, _ := pinning.ParseSecondName(b.Name); second.IsKept() {
-		return nil, second.IsKeptFor(pn.self())
+// listOtherPinners is ListOtherPinners, except that a kept version is never that of the device that has bound it.
+func (pn *Pinner) listOtherPinners(cl Client, b report.Binding) (others []report.Peer, isOwn bool) {
+	if second, _ := ParseSecondName(b.Name); second.IsKept() {
+		return nil, second.IsKeptFor(pn.self)
 	}
-	return pinning.ListOtherPinners(b, cl.History(b.Name), pn.self())
+	return ListOtherPinners(b, cl.History(b.Name), pn.self)
 }
 
 // keepForDevice pins v as the last version of a device, in place of an earlier such version.
-func (pn *Pinner) keepForDevice(ctx context.Context, cl *Client, v version, device Peer) (report.KeptVersion, error) {
+func (pn *Pinner) keepForDevice(ctx context.Context, cl Client, v version, device report.Peer) (report.KeptVersion, error) {
 	kept, found, err := findKept(ctx, cl, v.Name, device)
 	if err != nil {
 		return report.KeptVersion{}, err
 	}
 	if !found {
-		kept.name = pinning.NameKept(v.Name, device, pn.aliasOf(device))
+		kept.name = NameKept(v.Name, device, pn.aliasOf(device))
 	}
 	return report.KeptVersion{Name: string(kept.name), ID: v.ID, Device: device}, pinUnderSecondName(ctx, cl, v, kept.name)
 }
 
-func (pn *Pinner) aliasOf(device Peer) string {
+func (pn *Pinner) aliasOf(device report.Peer) string {
 	if pn.cfg.Aliases == nil {
 		return ""
 	}
@@ -72,21 +71,21 @@ func (pn *Pinner) aliasOf(device Peer) string {
 	return pn.cfg.Aliases()[id]
 }
 
-func pinUnderSecondName(ctx context.Context, cl *Client, v version, second share.Name) error {
+func pinUnderSecondName(ctx context.Context, cl Client, v version, second share.Name) error {
 	o := v.PinOptions
-	o.Name, o.Expect = second, ExpectAny
+	o.Name, o.Expect = second, report.ExpectAny
 	_, err := cl.Pin(ctx, o)
 	return err
 }
 
 // listHeld returns the versions of a name that release 0.3.0 has kept pinned because of a loss of files.
-func listHeld(ctx context.Context, cl *Client, name share.Name) (held []report.KeptVersion, _ error) {
-	for _, second := range pinning.ListLossNames(name) {
-		b, _, err := cl.Resolve(ctx, string(second), ReadOptions{Stale: true})
+func listHeld(ctx context.Context, cl Client, name share.Name) (held []report.KeptVersion, _ error) {
+	for _, second := range ListLossNames(name) {
+		b, err := cl.Resolve(ctx, string(second), wire.ReadStale)
 		switch {
 		case err == nil:
 			held = append(held, report.KeptVersion{Name: string(second), ID: b.ID})
-		case !errors.Is(err, ErrNotFound):
+		case !errors.Is(err, wire.ErrNotFound):
 			return nil, err
 		}
 	}
@@ -94,7 +93,7 @@ func listHeld(ctx context.Context, cl *Client, name share.Name) (held []report.K
 }
 
 // releaseIfCurrent removes the name for a loss that the version id has undone. It returns the versions that are still held.
-func releaseIfCurrent(ctx context.Context, cl *Client, name share.Name, id content.ID) (rest []report.KeptVersion) {
+func releaseIfCurrent(ctx context.Context, cl Client, name share.Name, id content.ID) (rest []report.KeptVersion) {
 	held, _ := listHeld(ctx, cl, name) // after an error, the next version reports them
 	for _, k := range held {
 		if k.ID != id || unpinIfBoundTo(ctx, cl, k.Name, id) != nil {
@@ -104,26 +103,26 @@ func releaseIfCurrent(ctx context.Context, cl *Client, name share.Name, id conte
 	return rest
 }
 
-func unpinIfBoundTo(ctx context.Context, cl *Client, name string, id content.ID) error {
-	b, _, err := cl.Resolve(ctx, name, ReadOptions{})
+func unpinIfBoundTo(ctx context.Context, cl Client, name string, id content.ID) error {
+	b, err := cl.Resolve(ctx, name, wire.ReadFresh)
 	if err == nil && b.ID == id {
-		_, err = cl.Unpin(ctx, name, Expect(b.Index))
+		_, err = cl.Unpin(ctx, name, report.Expect(b.Index))
 	}
 	return err
 }
 
 // hasHadOtherPinner reports whether a version of this device may be kept under a second name, as far as this member knows.
-func (pn *Pinner) hasHadOtherPinner(cl *Client, name share.Name) bool {
-	return slices.ContainsFunc(cl.History(string(name)), func(b Binding) bool { return !pn.isSelf(b.By) })
+func (pn *Pinner) hasHadOtherPinner(cl Client, name share.Name) bool {
+	return slices.ContainsFunc(cl.History(string(name)), func(b report.Binding) bool { return !pn.isSelf(b.By) })
 }
 
 // releaseOwnKept removes this device's second name, because its new version p has copies.
-func (pn *Pinner) releaseOwnKept(ctx context.Context, cl *Client, name share.Name, p Pin) error {
-	kept, found, err := findKept(ctx, cl, name, pn.self())
+func (pn *Pinner) releaseOwnKept(ctx context.Context, cl Client, name share.Name, p report.Pin) error {
+	kept, found, err := findKept(ctx, cl, name, pn.self)
 	if !found {
 		return err
 	}
-	current, _, err := cl.Resolve(ctx, string(name), ReadOptions{}) // after findKept, because another device first keeps and then replaces
+	current, err := cl.Resolve(ctx, string(name), wire.ReadFresh) // after findKept, because another device first keeps and then replaces
 	isBeingReplaced := kept.ID == p.ID && isBoundAfter(ctx, cl, kept.name, current.Index)
 	if err != nil || current.ID != p.ID || isBeingReplaced {
 		return err
@@ -131,33 +130,24 @@ func (pn *Pinner) releaseOwnKept(ctx context.Context, cl *Client, name share.Nam
 	return unpinIfBoundTo(ctx, cl, string(kept.name), kept.ID)
 }
 
-// hasLeft reports whether a device has left the group by its own request, and can pin no more. Only a member knows that.
-func (cl *Client) hasLeft(device Peer) (hasLeft bool) {
-	cl.viewOwnState(func(s *pinset.State) {
-		removal, isRemoved := s.Tombstone(device)
-		hasLeft = isRemoved && removal.By == device && !s.Roles(device).Has(RoleWriter)
-	})
-	return hasLeft
-}
-
 // releaseKeptOfLeavers removes the second names of name that are kept for devices that have left. After an error, the next
 // version tries again.
-func releaseKeptOfLeavers(ctx context.Context, cl *Client, name share.Name) {
-	var leavers []Peer
+func releaseKeptOfLeavers(ctx context.Context, cl Client, name share.Name) {
+	var leavers []report.Peer
 	for _, b := range cl.History(string(name)) {
-		if cl.hasLeft(b.By) {
+		if cl.HasLeft(b.By) {
 			leavers = append(leavers, b.By)
 		}
 	}
 	if len(leavers) == 0 {
 		return
 	}
-	for p, err := range cl.Pins(ctx, ReadOptions{}) {
+	for p, err := range cl.Pins(ctx, wire.ReadFresh) {
 		if err != nil {
 			return
 		}
 		for _, text := range p.Names {
-			second, _ := pinning.ParseSecondName(text)
+			second, _ := ParseSecondName(text)
 			if second.IsKept() && second.BelongsTo(name) && slices.ContainsFunc(leavers, second.IsKeptFor) {
 				unpinIfBoundTo(ctx, cl, text, p.ID)
 			}
@@ -166,14 +156,14 @@ func releaseKeptOfLeavers(ctx context.Context, cl *Client, name share.Name) {
 }
 
 // isBoundAfter reports whether a name was bound after a log index. After an error it was.
-func isBoundAfter(ctx context.Context, cl *Client, name share.Name, index uint64) bool {
-	b, _, err := cl.Resolve(ctx, string(name), ReadOptions{})
+func isBoundAfter(ctx context.Context, cl Client, name share.Name, index uint64) bool {
+	b, err := cl.Resolve(ctx, string(name), wire.ReadFresh)
 	return err != nil || b.Index > index
 }
 
 // underMainName turns the options of a pin with a second name into those that give the main name back to that version.
-func underMainName(ctx context.Context, cl *Client, o PinOptions) PinOptions {
-	second, _ := pinning.ParseSecondName(string(o.Name))
+func underMainName(ctx context.Context, cl Client, o PinOptions) PinOptions {
+	second, _ := ParseSecondName(string(o.Name))
 	if main, ok := second.MainName(); ok {
 		o.Name, o.Original = main, cl.OriginalOf(ctx, o.Name)
 	}

@@ -1,4 +1,4 @@
-package coord
+package pinning
 
 import (
 	"cmp"
@@ -10,47 +10,37 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/report"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // This file turns the target of a request into the content that the group is to keep.
 
-// PinTarget is a path, or else a content.
-//
-// It is for p2pshare itself, and may change.
-type PinTarget struct {
-	Path       string     // absolute
-	Name       share.Name // for Path; empty: the name that the user has given it with add, or else its last component
-	Content    PinOptions
-	IsInGroup  bool // the content is a pin of the group, or an earlier version
-	IsUnlisted bool // peers find the content only by its exact name or ID
-}
-
 // prepareTarget returns a target with a content. The caller must pass the record to finishRecord, also after an error.
-func (pn *Pinner) prepareTarget(ctx context.Context, g Known, req PinOrder) (PinTarget, pinnedHere, error) {
-	t := req.Target
+func (pn *Pinner) prepareTarget(ctx context.Context, g report.Known, order Order) (Target, pathRecord, error) {
+	t := order.Target
 	if t.Path != "" {
-		return pn.recordForPin(ctx, g, req, t.Path)
+		return pn.recordForPin(ctx, g, order, t.Path)
 	}
-	if t.IsInGroup && req.Replace {
-		cl := pn.c.Client(g.ID)
+	if t.IsInGroup && order.Replace {
+		cl := pn.groups.Client(g.ID)
 		t.Content = underMainName(ctx, cl, t.Content)
 		t.Content.Original.Hidden = t.Content.Original.Hidden || pn.replacesOwnHidden(ctx, cl, t.Content)
 	}
-	return t, pinnedHere{}, nil
+	return t, pathRecord{}, nil
 }
 
 // checkWithoutPath is for a request that replaces a name, and has found no path of that name. A nightly job whose folder is gone
 // must not look like a success, so the request has to change the pin.
-func (job *PinJob) checkWithoutPath(ctx context.Context, o PinOptions) error {
-	pins, _, err := job.client.PinsOf(ctx, []content.ID{o.ID}, ReadOptions{}, false)
+func (job *Job) checkWithoutPath(ctx context.Context, o PinOptions) error {
+	pins, err := job.client.PinsOf(ctx, []content.ID{o.ID}, wire.ReadFresh)
 	if err != nil || len(pins) == 0 || !slices.Contains(pins[0].Names, string(o.Name)) {
 		return err
 	}
-	origin := job.client.c.pinner.origins.read(ownedKey{job.client.group, o.Name.Lookup()}).LastPath()
+	origin := job.pinner.origins.read(ownedKey{job.client.GroupID(), o.Name.Lookup()}).LastPath()
 	isOriginGone := origin != "" && isMissing(origin)
 	end := pins[0].Expiry()
 	postponesEnd := !end.IsZero() && o.Expires.After(end)
@@ -58,22 +48,22 @@ func (job *PinJob) checkWithoutPath(ctx context.Context, o PinOptions) error {
 		o.Expires = end // a job with --expire asks for a later end each night, so that is no change
 	}
 	missing := fmt.Sprintf("there is no file or folder %q here", share.Escape(string(o.Name)))
-	if job.order.Adopt || pinning.ChangesTerms(pinning.Options(o), pins[0]) {
+	if job.order.Adopt || ChangesTerms(o, pins[0]) {
 		job.Assumed = missing + ", so the group keeps the version that it has"
 		return nil
 	}
-	return pinning.Errorf(share.ErrNotFound, "%s, so nothing new was pinned", missing).
+	return Errorf(share.ErrNotFound, "%s, so nothing new was pinned", missing).
 		WithHint("check its path, and that its disk is mounted; for the version that the group has, leave out --replace")
 }
 
 // TargetOf returns the content of a share as a target, or an error if only some peers may download it.
-func (pn *Pinner) TargetOf(sh share.Share) (PinTarget, error) {
-	return PinTarget{Content: pn.describeForPin(sh), IsUnlisted: isUnlisted(sh.Scope)}, pn.checkPinnable(sh)
+func (pn *Pinner) TargetOf(sh share.Share) (Target, error) {
+	return Target{Content: pn.describeForPin(sh), IsUnlisted: isUnlisted(sh.Scope)}, pn.checkPinnable(sh)
 }
 
 func (pn *Pinner) describeForPin(sh share.Share) PinOptions {
-	o := pn.c.PinOf(sh)
-	if !pinning.IsSealed(string(o.Name)) { // its head has the times and modes
+	o := pn.groups.PinOf(sh)
+	if !IsSealed(string(o.Name)) { // its head has the times and modes
 		o.Original = pn.cfg.Library.OriginalOf(sh)
 	}
 	return o
@@ -84,11 +74,11 @@ func isUnlisted(scope share.Scope) bool { return scope.Unlisted && !scope.ByID }
 
 // replacesOwnHidden reports whether o takes the place of a version that this device has pinned with its hidden files. That choice
 // holds for later versions. If another device has made it, that device's kept version records it.
-func (pn *Pinner) replacesOwnHidden(ctx context.Context, cl *Client, o PinOptions) bool {
-	if o.Kind != KindDir || o.Name == "" {
+func (pn *Pinner) replacesOwnHidden(ctx context.Context, cl Client, o PinOptions) bool {
+	if o.Kind != report.KindDir || o.Name == "" {
 		return false
 	}
-	current, _, err := cl.Resolve(ctx, string(o.Name), ReadOptions{})
+	current, err := cl.Resolve(ctx, string(o.Name), wire.ReadFresh)
 	replacesOwn := err == nil && current.ID != o.ID && pn.isSelf(current.By)
 	return replacesOwn && cl.OriginalOf(ctx, o.Name).Hidden
 }
@@ -115,13 +105,13 @@ func (pn *Pinner) restrictedShareError(why, path string) error {
 	if info, err := os.Stat(path); err == nil && !info.IsDir() {
 		hint += "; to pin it anyway, share it with everybody first: p2pshare add " + pn.cfg.Quote(path) + " --drop-restrictions"
 	}
-	return pinning.Errorf(share.ErrRefused, "%s, but group members serve pinned files to everybody who has the ID", why).WithHint("%s", hint).OfKind("pin_for_few")
+	return Errorf(share.ErrRefused, "%s, but group members serve pinned files to everybody who has the ID", why).WithHint("%s", hint).OfKind("pin_for_few")
 }
 
-// pinnedHere is the record that a pin request has made. The zero value means that there is none.
-type pinnedHere struct {
-	owner    report.Owner
-	group    GroupID
+// pathRecord is the record that a pin request has made. The zero value means that there is none.
+type pathRecord struct {
+	owner    sharereport.Owner
+	group    report.GroupID
 	path     string
 	anew     bool            // no share of the path has this version
 	leftOut  int64           // number of files in a directory that could not be recorded
@@ -132,7 +122,7 @@ type pinnedHere struct {
 }
 
 // leaveOutRestless records files that the record excludes.
-func (h *pinnedHere) leaveOutRestless(paths []share.Path) {
+func (h *pathRecord) leaveOutRestless(paths []share.Path) {
 	h.restless = paths
 	h.leftOut += int64(len(paths))
 	for _, path := range paths {
@@ -142,39 +132,39 @@ func (h *pinnedHere) leaveOutRestless(paths []share.Path) {
 }
 
 // recordForPin records path as it is now. The caller must pass the result to finishRecord, also after an error.
-func (pn *Pinner) recordForPin(ctx context.Context, g Known, req PinOrder, path string) (PinTarget, pinnedHere, error) {
+func (pn *Pinner) recordForPin(ctx context.Context, g report.Known, order Order, path string) (Target, pathRecord, error) {
 	var shared share.Share
 	if found, _ := pn.cfg.Library.Lookup(path); len(found) == 1 && found[0].Owner.IsZero() { // Make reports an error
 		shared = found[0]
 		path = shared.Path
 	}
 	if err := pn.checkPinnable(shared); err != nil {
-		return PinTarget{}, pinnedHere{}, err
+		return Target{}, pathRecord{}, err
 	}
-	here := pinnedHere{owner: report.Owner{Kind: report.OwnerPin, ID: rand.Text(), Group: g.ID.String()}, group: g.ID, path: filepath.Clean(path)}
+	here := pathRecord{owner: sharereport.Owner{Kind: sharereport.OwnerPin, ID: rand.Text(), Group: g.ID.String()}, group: g.ID, path: filepath.Clean(path)}
 	if !pn.cfg.Library.IsPublisherOf(shared) {
 		here.downloaded = shared.ID
-		shared.Name = req.Target.Name // a download does not name the pin of its path
+		shared.Name = order.Target.Name // a download does not name the pin of its path
 	}
 	pn.running.paths.Store(here.owner, here.path)
-	hidden := req.Hidden || req.renewedName == "" && pn.pinHasHiddenFiles(ctx, g, path, shared)
-	now, err := pn.records.Make(ctx, here.owner, path, hidden, pinning.Exclude(req.leftOut))
+	hidden := order.Hidden || order.renewedName == "" && pn.pinHasHiddenFiles(ctx, g, path, shared)
+	now, err := pn.records.Make(ctx, here.owner, path, hidden, Exclude(order.leftOut))
 	if errors.Is(err, share.ErrRefused) {
 		err = pn.restrictedShareError(err.Error(), path)
 	}
 	if err != nil {
-		return PinTarget{}, here, err
+		return Target{}, here, err
 	}
-	now.Name = cmp.Or(req.Target.Name, now.Name)
+	now.Name = cmp.Or(order.Target.Name, now.Name)
 	here.anew = now.ID != shared.ID
 	here.leftOut, here.problems = now.ProblemCount, now.Problems
-	here.leaveOutRestless(req.leftOut)
-	return PinTarget{Content: pn.describeForPin(now), IsUnlisted: isUnlisted(shared.Scope)}, here, nil
+	here.leaveOutRestless(order.leftOut)
+	return Target{Content: pn.describeForPin(now), IsUnlisted: isUnlisted(shared.Scope)}, here, nil
 }
 
 // pinHasHiddenFiles reports whether the version of a directory that the group has includes hidden files. If one is kept
 // for this device, that one counts. It is also true if the user shares them with everybody.
-func (pn *Pinner) pinHasHiddenFiles(ctx context.Context, g Known, path string, shared share.Share) bool {
+func (pn *Pinner) pinHasHiddenFiles(ctx context.Context, g report.Known, path string, shared share.Share) bool {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return false
 	}
@@ -183,9 +173,9 @@ func (pn *Pinner) pinHasHiddenFiles(ctx context.Context, g Known, path string, s
 	if pn.records.OptionsOf(shared).Hidden {
 		return true
 	}
-	cl := pn.c.Client(g.ID)
+	cl := pn.groups.Client(g.ID)
 	if history := cl.History(string(name)); len(history) > 0 && !pn.isSelf(history[0].By) {
-		if kept, found, _ := findKept(ctx, cl, name, pn.self()); found { // after an error, the pin fails anyway
+		if kept, found, _ := findKept(ctx, cl, name, pn.self); found { // after an error, the pin fails anyway
 			return kept.Original.Hidden
 		}
 	}
@@ -194,12 +184,12 @@ func (pn *Pinner) pinHasHiddenFiles(ctx context.Context, g Known, path string, s
 
 // RefuseIfNameSealed returns an error if the owner has a sealed pin with the same base name as what. This check keeps members
 // from reading the next version if the user forgets the flag --sealed.
-func (pn *Pinner) RefuseIfNameSealed(ctx context.Context, g Known, what string) error {
+func (pn *Pinner) RefuseIfNameSealed(ctx context.Context, g report.Known, what string) error {
 	name, err := share.ParseName(filepath.Base(what))
 	if err != nil || pn.cfg.Sealed == nil || !pn.cfg.Sealed.HasOwn(ctx, g.Name, name) {
 		return nil
 	}
 	text := share.Escape(string(name))
-	return pinning.Errorf(share.ErrRefused, "%s is sealed in %s, and members could read it if it is pinned without --sealed", text, share.Escape(g.Name)).WithKey("error.is_sealed", nil).
+	return Errorf(share.ErrRefused, "%s is sealed in %s, and members could read it if it is pinned without --sealed", text, share.Escape(g.Name)).WithKey("error.is_sealed", nil).
 		WithHint("add --sealed; if members may read it, run p2pshare unpin %s first", pn.cfg.Quote(string(name)))
 }

@@ -1,11 +1,11 @@
-package coord
+package pinning
 
 import (
 	"cmp"
 	"context"
 	"slices"
 
-	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -13,14 +13,14 @@ import (
 // This file pins the new state of files that have changed before the members could copy them.
 
 // renewIfChanged updates o. It returns nil if the files are not the reason why the members fail.
-func (pn *Pinner) renewIfChanged(ctx context.Context, o *ownedPin, p Pin) (*PinJob, error) {
+func (pn *Pinner) renewIfChanged(ctx context.Context, o *ownedPin, p report.Pin) (*Job, error) {
 	sh, ok := pn.findRecord(*o)
 	if !ok {
 		return nil, nil
 	}
 	path := share.Escape(o.path)
 	if isMissing(o.path) {
-		return nil, pinning.Errorf(share.ErrNotFound, "%s was moved or deleted before the members could copy it", path).WithHint("bring it back, or pin it from its new place")
+		return nil, Errorf(share.ErrNotFound, "%s was moved or deleted before the members could copy it", path).WithHint("bring it back, or pin it from its new place")
 	}
 	isUnchanged, err := pn.records.IsUnchanged(ctx, sh)
 	if err != nil || isUnchanged && sh.ID == o.id {
@@ -30,22 +30,22 @@ func (pn *Pinner) renewIfChanged(ctx context.Context, o *ownedPin, p Pin) (*PinJ
 }
 
 // renewPin pins the present state of the files in place of p, unless the name has got another version. It updates o.
-func (pn *Pinner) renewPin(ctx context.Context, o *ownedPin, p Pin) (*PinJob, error) {
+func (pn *Pinner) renewPin(ctx context.Context, o *ownedPin, p report.Pin) (*Job, error) {
 	if o.renewals.IsHopeless() {
-		return nil, pinning.Errorf(nil, "%s keeps changing, so the members can't copy it", share.Escape(o.path)).WithHint("close the program that writes it, and pin it again with --replace")
+		return nil, Errorf(nil, "%s keeps changing, so the members can't copy it", share.Escape(o.path)).WithHint("close the program that writes it, and pin it again with --replace")
 	}
-	cl := pn.c.Client(o.group)
+	cl := pn.groups.Client(o.group)
 	name := cmp.Or(pn.findBoundName(p, o.name), o.name)
-	b, _, err := cl.Resolve(ctx, string(name), ReadOptions{})
+	b, err := cl.Resolve(ctx, string(name), wire.ReadFresh)
 	if err != nil {
 		return nil, err
 	}
 	if _, isOwn := pn.listOtherPinners(cl, b); b.ID != o.id || !isOwn {
-		return nil, pinning.Errorf(share.ErrRefused, "%s was changed before the members could copy it, and %s has pinned another version since", share.Escape(o.path), pn.peerDisplayName(b.By))
+		return nil, Errorf(share.ErrRefused, "%s was changed before the members could copy it, and %s has pinned another version since", share.Escape(o.path), pn.peerDisplayName(b.By))
 	}
 	before := pn.readInventory(ctx, pn.describeShared(*o, p))
-	order := PinOrder{Target: PinTarget{Path: o.path}, renewedName: name, renewedIndex: Expect(b.Index), leftOut: o.renewals.ListRestless()}
-	order.PinPathOptions = PinPathOptions{Replicas: p.Replicas, Expires: p.Expiry(), Hidden: p.Source.OriginalOf(name).Hidden, Adopt: pn.isAdopted(p.ID)}
+	order := Order{Target: Target{Path: o.path}, renewedName: name, renewedIndex: report.Expect(b.Index), leftOut: o.renewals.ListRestless()}
+	order.PathOptions = PathOptions{Replicas: p.Replicas, Expires: p.Expiry(), Hidden: p.Source.OriginalOf(name).Hidden, Adopt: pn.isAdopted(p.ID)}
 	job, err := pn.beginPinOfPath(ctx, o.group, order)
 	if err != nil {
 		return nil, err
@@ -60,11 +60,11 @@ func (pn *Pinner) renewPin(ctx context.Context, o *ownedPin, p Pin) (*PinJob, er
 }
 
 // describeShared describes the version that o has now, as this device shares it. p is the pin of any of its versions.
-func (pn *Pinner) describeShared(o ownedPin, p Pin) version {
-	return version{PinOptions: PinOptions{Name: o.name, ID: o.id, Kind: p.Kind}, sources: []Peer{pn.self()}}
+func (pn *Pinner) describeShared(o ownedPin, p report.Pin) version {
+	return version{PinOptions: PinOptions{Name: o.name, ID: o.id, Kind: p.Kind}, sources: []report.Peer{pn.self}}
 }
 
-func (pn *Pinner) listChanged(ctx context.Context, before pinning.Inventory, now version) (paths []share.Path) {
+func (pn *Pinner) listChanged(ctx context.Context, before Inventory, now version) (paths []share.Path) {
 	for e, err := range pn.readEntries(ctx, now) {
 		if err != nil {
 			break
@@ -77,7 +77,7 @@ func (pn *Pinner) listChanged(ctx context.Context, before pinning.Inventory, now
 }
 
 // continueWith makes job describe the renewed pin, and keeps what the request itself has replaced and shared.
-func (job *PinJob) continueWith(renewed *PinJob) {
+func (job *Job) continueWith(renewed *Job) {
 	job.Renewed = job.Renewed || renewed.ID != job.ID
 	job.ID, job.Index, job.Kind = renewed.ID, renewed.Index, renewed.Kind
 	job.LeftOut, job.Problems, job.here.restless = renewed.LeftOut, renewed.Problems, renewed.here.restless

@@ -1,4 +1,4 @@
-package coord
+package pinning
 
 import (
 	"context"
@@ -11,7 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/internal/record"
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -27,19 +29,19 @@ const (
 )
 
 type ownedKey struct {
-	group  GroupID
+	group  report.GroupID
 	lookup string
 }
 
 // ownedPin is not modified while it is in ownedPins.
 type ownedPin struct {
-	group    GroupID
+	group    report.GroupID
 	name     share.Name
 	id       content.ID
 	path     string // of the user's files; empty: they can't change, or are not here
 	tookName bool   // it has replaced another device's version
 
-	renewals pinning.Renewals
+	renewals Renewals
 	leftOut  []share.Path // files that the version lacks because they kept changing
 }
 
@@ -90,8 +92,8 @@ func (ps *ownedPins) listPaths() map[string]bool {
 	return paths
 }
 
-func newOwnedPin(group GroupID, name share.Name, id content.ID, path string) ownedPin {
-	if pinning.IsSealed(string(name)) {
+func newOwnedPin(group report.GroupID, name share.Name, id content.ID, path string) ownedPin {
+	if IsSealed(string(name)) {
 		path = ""
 	}
 	return ownedPin{group: group, name: name, id: id, path: path}
@@ -112,9 +114,9 @@ func (pn *Pinner) ownPin(ctx context.Context, o ownedPin, hasCopies bool) {
 // resumeOwnedPin owns the pins of a record from an earlier run. The first check drops those that do not exist.
 func (pn *Pinner) resumeOwnedPin(sh share.Share) {
 	how := pn.records.OptionsOf(sh)
-	for _, g := range pn.c.Known() {
+	for _, g := range pn.groups.Known() {
 		o := newOwnedPin(g.ID, sh.Name, sh.ID, sh.Path)
-		o.renewals = pinning.ResumeRenewals(how.Exclude)
+		o.renewals = ResumeRenewals(how.Exclude)
 		o.leftOut = o.renewals.ListRestless()
 		if mayBeFor(sh, g.ID) && pn.owned.get(o.key()) == nil {
 			pn.owned.put(o)
@@ -123,7 +125,7 @@ func (pn *Pinner) resumeOwnedPin(sh share.Share) {
 }
 
 func (pn *Pinner) tendOwnedPins(ctx context.Context) {
-	byGroup := map[GroupID][]*ownedPin{}
+	byGroup := map[report.GroupID][]*ownedPin{}
 	for _, o := range pn.owned.list() {
 		if !pn.running.hasPath(o.path) {
 			byGroup[o.group] = append(byGroup[o.group], o)
@@ -137,22 +139,22 @@ func (pn *Pinner) tendOwnedPins(ctx context.Context) {
 }
 
 // tendPins does what is due for some pins of one group. If the group does not answer, the next call tries again.
-func (pn *Pinner) tendPins(ctx context.Context, group GroupID, batch []*ownedPin) {
-	cl := pn.c.Client(group)
+func (pn *Pinner) tendPins(ctx context.Context, group report.GroupID, batch []*ownedPin) {
+	cl := pn.groups.Client(group)
 	var ids []content.ID
 	for _, o := range batch {
 		ids = append(ids, o.id)
 	}
 	fresh, cancel := context.WithTimeout(ctx, pinsWait)
 	defer cancel()
-	pins, _, err := cl.PinsOf(fresh, ids, ReadOptions{}, false)
+	pins, err := cl.PinsOf(fresh, ids, wire.ReadFresh)
 	if err != nil && !pn.hasLeftGroup(group, err) {
 		return
 	}
-	uncopied := slices.DeleteFunc(slices.Clone(pins), func(p Pin) bool { return pn.judgeDuty(p, nil) == pinning.LetGo })
+	uncopied := slices.DeleteFunc(slices.Clone(pins), func(p report.Pin) bool { return pn.judgeDuty(p, nil) == LetGo })
 	holdings := cl.Holdings(ctx, uncopied)
 	for _, o := range batch {
-		i := slices.IndexFunc(pins, func(p Pin) bool { return p.ID == o.id && pn.findBoundName(p, o.name) != "" })
+		i := slices.IndexFunc(pins, func(p report.Pin) bool { return p.ID == o.id && pn.findBoundName(p, o.name) != "" })
 		if i < 0 {
 			pn.owned.swap(o, pn.followRecord(*o))
 			continue
@@ -161,14 +163,14 @@ func (pn *Pinner) tendPins(ctx context.Context, group GroupID, batch []*ownedPin
 	}
 }
 
-func (pn *Pinner) hasLeftGroup(group GroupID, err error) bool {
-	isKnown := slices.ContainsFunc(pn.c.Known(), func(g Known) bool { return g.ID == group })
-	return !isKnown || errors.Is(err, ErrRemoved) || errors.Is(err, ErrDenied)
+func (pn *Pinner) hasLeftGroup(group report.GroupID, err error) bool {
+	isKnown := slices.ContainsFunc(pn.groups.Known(), func(g report.Known) bool { return g.ID == group })
+	return !isKnown || errors.Is(err, record.ErrRemoved) || errors.Is(err, wire.ErrDenied)
 }
 
 // findBoundName returns name if p has it. If another device has taken it, the result is the second name under which p is kept
 // for this device. Otherwise it is "".
-func (pn *Pinner) findBoundName(p Pin, name share.Name) (bound share.Name) {
+func (pn *Pinner) findBoundName(p report.Pin, name share.Name) (bound share.Name) {
 	for _, text := range p.Names {
 		if share.Name(text).Lookup() == name.Lookup() {
 			return name
@@ -191,8 +193,8 @@ func (pn *Pinner) followRecord(o ownedPin) *ownedPin {
 	return &o
 }
 
-func (pn *Pinner) judgeDuty(p Pin, holdings map[Peer]Holding) pinning.Duty {
-	return pinning.JudgeDuty(p, holdings, pn.self(), pn.isAdopted(p.ID))
+func (pn *Pinner) judgeDuty(p report.Pin, holdings map[report.Peer]report.Holding) Duty {
+	return JudgeDuty(p, holdings, pn.self, pn.isAdopted(p.ID))
 }
 
 func (pn *Pinner) isAdopted(id content.ID) bool {
@@ -202,25 +204,25 @@ func (pn *Pinner) isAdopted(id content.ID) bool {
 
 // tendPin returns what to own afterwards, or nil. After an error, the findings of the group show a pin without copies, and
 // the next check tries again.
-func (pn *Pinner) tendPin(ctx context.Context, cl *Client, o ownedPin, p Pin, holdings map[Peer]Holding) *ownedPin {
+func (pn *Pinner) tendPin(ctx context.Context, cl Client, o ownedPin, p report.Pin, holdings map[report.Peer]report.Holding) *ownedPin {
 	switch duty := pn.judgeDuty(p, holdings); {
-	case duty == pinning.CheckFiles:
+	case duty == CheckFiles:
 		pn.renewIfChanged(ctx, &o, p)
-	case duty == pinning.Watch:
+	case duty == Watch:
 	case len(o.leftOut) > 0:
 		pn.retryLeftOut(ctx, &o, p)
 	case !o.tookName && !pn.hasHadOtherPinner(cl, o.name):
 		return nil
-	case !pinning.HasCopyElsewhere(p, pn.self()):
+	case !HasCopyElsewhere(p, pn.self):
 		o.path = "" // only the second name is left to remove
-	case !Unavailable(pn.releaseOwnKept(ctx, cl, o.name, p)):
+	case !wire.Unavailable(pn.releaseOwnKept(ctx, cl, o.name, p)):
 		return nil
 	}
 	return &o
 }
 
 // retryLeftOut pins the directory with the files that were left out, if they have come to rest.
-func (pn *Pinner) retryLeftOut(ctx context.Context, o *ownedPin, p Pin) {
+func (pn *Pinner) retryLeftOut(ctx context.Context, o *ownedPin, p report.Pin) {
 	isRestless := func(path share.Path) bool {
 		info, err := os.Stat(filepath.Join(o.path, filepath.FromSlash(string(path))))
 		return !errors.Is(err, fs.ErrNotExist) && (err != nil || time.Since(info.ModTime()).Abs() < restedAfter)
@@ -235,7 +237,7 @@ func (pn *Pinner) retryLeftOut(ctx context.Context, o *ownedPin, p Pin) {
 // they kept changing.
 func (pn *Pinner) ListLeftOut(yield func(group, path string) bool) {
 	for _, o := range pn.owned.list() {
-		g, err := pn.c.FindKnown(o.group.String())
+		g, err := pn.groups.FindKnown(o.group.String())
 		if err != nil {
 			continue
 		}

@@ -1,11 +1,13 @@
-package coord
+package pinning
 
 import (
 	"context"
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/internal/replica"
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share/content"
 	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
@@ -13,8 +15,8 @@ import (
 // This file describes the replicas of a pin for its user.
 
 // readHealth records the state of a pin that was just made. It records nothing if the group does not answer.
-func (job *PinJob) readHealth(ctx context.Context, cl *Client, willWait bool) {
-	pins, _, err := cl.PinsOf(ctx, []content.ID{job.ID}, ReadOptions{}, false)
+func (job *Job) readHealth(ctx context.Context, cl Client, willWait bool) {
+	pins, err := cl.PinsOf(ctx, []content.ID{job.ID}, wire.ReadFresh)
 	if err != nil || len(pins) != 1 {
 		return
 	}
@@ -27,25 +29,25 @@ func (job *PinJob) readHealth(ctx context.Context, cl *Client, willWait bool) {
 	}
 }
 
-// roomWait is how long the holders of a new pin may take to report whether their disks have room for it.
-const roomWait = 500 * time.Millisecond
+// diskPollWait is how long the holders of a new pin may take to report whether their disks have room for it.
+const diskPollWait = 500 * time.Millisecond
 
 // pollExpectedHealth returns the expected state of a new pin. The group plans with the capacity that each member has
 // promised, but a member's disk may have less space or be broken. So pollExpectedHealth asks the members about
 // their disks. It also returns the members that try to store the pin although the plan has no room.
-func pollExpectedHealth(ctx context.Context, cl *Client, p Pin) (_ PinHealth, volunteers []Peer) {
-	ctx, cancel := context.WithTimeout(ctx, roomWait)
+func pollExpectedHealth(ctx context.Context, cl Client, p report.Pin) (_ report.PinHealth, volunteers []report.Peer) {
+	ctx, cancel := context.WithTimeout(ctx, diskPollWait)
 	defer cancel()
-	holdings := cl.Holdings(ctx, []Pin{p})[p.ID]
-	h, volunteers := HealthOf(p, holdings), ListVolunteers(p, holdings)
+	holdings := cl.Holdings(ctx, []report.Pin{p})[p.ID]
+	h, volunteers := replica.HealthOf(p, holdings), replica.ListVolunteers(p, holdings)
 	if h.DiskFull != "" || h.DiskBroken != "" || len(volunteers) > 0 {
 		return h, volunteers
 	}
-	return HealthOf(p, nil), nil
+	return replica.HealthOf(p, nil), nil
 }
 
-func (job *PinJob) setHealth(p Pin, h PinHealth, anyStoresNothing bool) {
-	job.Holders = append([]Peer{}, p.Holders...)
+func (job *Job) setHealth(p report.Pin, h report.PinHealth, anyStoresNothing bool) {
+	job.Holders = append([]report.Peer{}, p.Holders...)
 	job.State, job.Verified, job.Wanted = h.String(), h.Verified, h.Wanted
 	job.Expires = p.Expiry().UTC()
 	job.remedy, _ = SuggestRemedy(p, h, anyStoresNothing)
@@ -54,9 +56,7 @@ func (job *PinJob) setHealth(p Pin, h PinHealth, anyStoresNothing bool) {
 
 // SuggestRemedy returns what the user can do for a pin that does not get its replicas automatically. anyStoresNothing is true if
 // some member is set to store no replicas.
-//
-// It is for p2pshare itself, and may change.
-func SuggestRemedy(p Pin, h PinHealth, anyStoresNothing bool) (_ sharereport.Sentence, key string) {
+func SuggestRemedy(p report.Pin, h report.PinHealth, anyStoresNothing bool) (_ sharereport.Sentence, key string) {
 	if h.DiskFull != "" {
 		member := sharereport.MentionMember(string(h.DiskFull))
 		return sharereport.Sentencef("free space on the disk of %s (replication then continues automatically), or invite another member", member), "group.disk_full"
@@ -70,19 +70,19 @@ func SuggestRemedy(p Pin, h PinHealth, anyStoresNothing bool) (_ sharereport.Sen
 }
 
 // suggestGroupRemedy is SuggestRemedy for a pin whose holders have working disks.
-func suggestGroupRemedy(p Pin, h PinHealth, anyStoresNothing bool) (text, key string) {
+func suggestGroupRemedy(p report.Pin, h report.PinHealth, anyStoresNothing bool) (text, key string) {
 	switch h.Health {
-	case HealthOK:
+	case report.HealthOK:
 		if h.Verified < p.Wanted { // a group of two; only JSON shows this
 			return "for a third copy, invite another member: p2pshare group invite --role storage", "pin.members"
 		}
-	case HealthLost:
+	case report.HealthLost:
 		again := "pin it again"
-		if slices.ContainsFunc(p.Names, pinning.IsSealed) {
+		if slices.ContainsFunc(p.Names, IsSealed) {
 			again = "pin it again with --sealed"
 		}
 		return "start a member that has a replica, or " + again + " on a device that has the file", "pin.lost"
-	case HealthDegraded:
+	case report.HealthDegraded:
 		if len(p.Holders) >= h.Wanted && len(p.Absent) == 0 { // the missing copies are planned
 			return "", ""
 		}
@@ -95,21 +95,11 @@ func suggestGroupRemedy(p Pin, h PinHealth, anyStoresNothing bool) (text, key st
 		if p.Lack == "members" {
 			return "invite another member: p2pshare group invite --role storage", "pin.members"
 		}
-	case HealthNoRoom:
+	case report.HealthNoRoom:
 		return "raise a member's capacity: p2pshare group set --capacity SIZE; or remove pins, or invite another member", "pin.room"
 	}
 	return "", ""
 }
 
 // RepairDiskRemedy is the remedy on a member whose disk fails, is read-only or is not mounted.
-//
-// It is for p2pshare itself, and may change.
 const RepairDiskRemedy = "repair the disk with its replicas, mount it, or make it writable; replication then continues automatically"
-
-// AnyMemberStoresNothing reports whether any member stores no replicas, as far as this peer knows.
-//
-// It is for p2pshare itself, and may change.
-func (cl *Client) AnyMemberStoresNothing(ctx context.Context) bool {
-	members, _, err := cl.Members(ctx, ReadOptions{Stale: true})
-	return err == nil && slices.ContainsFunc(members, func(m Member) bool { return m.NoStore })
-}

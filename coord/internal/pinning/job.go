@@ -1,0 +1,235 @@
+package pinning
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
+)
+
+// Job is a request whose pin exists, but may have no replicas yet.
+type Job struct {
+	report.Pinned        // as far as it is known
+	Assumed       string // a note for the user about how the order was understood; may be empty
+
+	pinner *Pinner
+	client Client
+	order  Order
+	here   pathRecord
+	checks originalChecks
+	owned  ownedPin
+	before report.Versions      // what the members had when the name was replaced
+	remedy sharereport.Sentence // Remedy with its values
+}
+
+// PinPath does all steps of a job for a file or directory. Client.PinPath in package coord documents it.
+func (pn *Pinner) PinPath(ctx context.Context, group report.GroupID, path string, o PathOptions) (report.Pinned, error) {
+	if pn.cfg.Library == nil {
+		return report.Pinned{}, errors.New("coord: PinPath needs a Coord from Start")
+	}
+	if path == "" || o.Copies < 0 {
+		return report.Pinned{}, fmt.Errorf("the path is empty, or the number of copies is negative: %w", wire.ErrInvalid)
+	}
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return report.Pinned{}, err
+	}
+	job, err := pn.beginPinOfPath(ctx, group, Order{PathOptions: o, Target: Target{Path: path}})
+	if err != nil {
+		return report.Pinned{}, err
+	}
+	defer job.Close(ctx)
+	err = job.Complete(ctx)
+	return job.Pinned, err
+}
+
+func (pn *Pinner) beginPinOfPath(ctx context.Context, group report.GroupID, order Order) (*Job, error) {
+	g, err := pn.groups.FindKnown(group.String())
+	if err != nil {
+		return nil, err
+	}
+	if err := pn.RefuseIfNameSealed(ctx, g, order.Target.Path); err != nil {
+		return nil, err
+	}
+	return pn.BeginPin(ctx, g, order)
+}
+
+// BeginPin pins the target. After a success, the caller must close the job.
+func (pn *Pinner) BeginPin(ctx context.Context, g report.Known, order Order) (_ *Job, err error) {
+	if order.Adopt && g.Follows {
+		return nil, Errorf(wire.ErrInvalid, "this device is not a member of %q, so its copy can't count as a replica", share.Escape(g.Name))
+	}
+	job := &Job{pinner: pn, client: pn.groups.Client(g.ID), order: order}
+	if order.Sealed != nil && order.Target.IsInGroup {
+		err = job.repeatSealedPin(ctx)
+	} else {
+		err = pn.recordAndPin(ctx, g, job)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if order.Sealed != nil {
+		job.Path, job.Shared = order.Sealed.Path, "" // the path of the encrypted files does not help the user
+		pn.findOmitted(ctx, job)
+	}
+	return job, nil
+}
+
+// repeatSealedPin updates the pin of sealed files that have not changed.
+func (job *Job) repeatSealedPin(ctx context.Context) error {
+	o := job.order.Target.Content
+	o.Replicas, o.Expires = job.order.Replicas, job.order.Expires
+	refuse := func(context.Context, report.Binding) error { return wire.ErrConflict }
+	index, _, err := PinName(ctx, job.client, o, job.order.seenIndex(), false, job.order.Replace, refuse)
+	job.recordPin(o, index)
+	job.owned = newOwnedPin(job.client.GroupID(), o.Name, o.ID, "")
+	job.Kept, _ = listHeld(ctx, job.client, o.Name) // after an error, the next version reports them
+	return err
+}
+
+func (pn *Pinner) recordAndPin(ctx context.Context, g report.Known, job *Job) error {
+	order := job.order
+	target, here, err := pn.prepareTarget(ctx, g, order)
+	if err != nil {
+		pn.finishRecord(ctx, here, false, err)
+		return err
+	}
+	job.here = here
+	o := target.Content
+	o.Name = cmp.Or(order.renewedName, o.Name)
+	o.Replicas, o.Expires = order.Replicas, order.Expires
+	o.Source = pn.groups.PinOf(share.Share{}).Source
+	if order.Replace && order.MayMeanPath {
+		if err := job.checkWithoutPath(ctx, o); err != nil {
+			return err
+		}
+	}
+	if order.Adopt {
+		pn.groups.WillAdopt(o.ID)
+	}
+	if !order.Brief || !order.Expires.IsZero() {
+		job.Expiry = explainExpiry(ctx, job.client, o)
+	}
+	r := &replacer{pinner: pn, group: g.ID, client: job.client, order: order, here: here, new: version{PinOptions: o}}
+	defer r.polls.Wait()
+	previous, err := pn.bindName(ctx, job, r)
+	if err != nil {
+		pn.finishRecord(ctx, here, false, err)
+		return r.explainConflict(err)
+	}
+	if previous != o.ID {
+		job.Replaced, job.Listed = previous, target.IsUnlisted
+	}
+	if !job.Replaced.IsZero() {
+		releaseKeptOfLeavers(ctx, job.client, o.Name)
+	}
+	if order.Adopt {
+		if err := pn.groups.Adopt(ctx, g.ID, o.ID, o.Kind); err != nil {
+			pn.finishRecord(ctx, here, false, nil)
+			return err
+		}
+	}
+	if !order.Brief || order.Wait {
+		job.readHealth(ctx, job.client, order.Wait)
+	}
+	job.Replacement = r.describe(ctx)
+	if r.versions != nil && !order.Brief {
+		job.before = r.versions()
+	}
+	return nil
+}
+
+func explainExpiry(ctx context.Context, cl Client, o PinOptions) string {
+	pins, err := cl.PinsOf(ctx, []content.ID{o.ID}, wire.ReadFresh)
+	if err != nil || len(pins) != 1 {
+		return ""
+	}
+	return ExplainExpiry(o, pins[0])
+}
+
+// bindName gives the name to the new version of r. If the result is unknown, Run looks after the pin.
+func (pn *Pinner) bindName(ctx context.Context, job *Job, r *replacer) (previous content.ID, _ error) {
+	o := r.new.PinOptions
+	isSharedHere, _ := pn.cfg.Library.Shares(o.ID) // false after an error
+	if isSharedHere {
+		r.new.sources = []report.Peer{pn.self}
+	}
+	index, previous, err := PinName(ctx, job.client, o, job.order.seenIndex(), isSharedHere, job.order.Replace, r.protect)
+	if isCertainFailure(ctx, err) {
+		return previous, err
+	}
+	r.recordOrigin()
+	job.owned = newOwnedPin(r.group, o.Name, o.ID, job.here.path)
+	if err != nil && pn.owned.get(job.owned.key()) == nil {
+		pn.ownPin(ctx, job.owned, false)
+	}
+	job.owned.tookName = len(r.result.Kept) > 0
+	job.recordPin(o, index)
+	return previous, err
+}
+
+func (job *Job) recordPin(o PinOptions, index uint64) {
+	job.Name, job.ID, job.Index = string(o.Name), o.ID, index
+	job.Kind = share.Kind(cmp.Or(o.Kind, report.KindFile).String())
+	job.Holders = []report.Peer{}
+	job.Path, job.LeftOut, job.Problems = job.here.path, job.here.leftOut, job.here.problems
+	if job.here.anew {
+		job.Shared = job.here.path
+	}
+}
+
+// Complete waits for the replicas if the order asks for that, and judges whether the user can delete the original.
+func (job *Job) Complete(ctx context.Context) error {
+	pn := job.pinner
+	if job.order.Wait {
+		if err := pn.awaitProvenReplicas(ctx, job); err != nil {
+			return err
+		}
+	}
+	switch {
+	case job.order.Sealed != nil:
+		pn.compareWithSeal(ctx, job)
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+	case job.order.Wait && job.Path != "":
+		pn.compareWithRecord(ctx, job)
+	}
+	pn.findOmitted(ctx, job) // files may have been created during the wait
+	if job.order.Wait || !job.order.Brief {
+		job.readRetention(ctx)
+		job.recordVerdict()
+	}
+	return nil
+}
+
+// readRetention asks which earlier versions stay. Only after the wait for replicas, the members know how much a directory adds.
+func (job *Job) readRetention(ctx context.Context) {
+	if job.Replaced.IsZero() {
+		return
+	}
+	versions, err := job.client.GlanceAtVersions(ctx, share.Name(job.Name))
+	if err != nil {
+		return // nothing is promised then
+	}
+	mayBeOld := func(holder report.Peer) bool { return !slices.Contains(versions.Copying, holder) }
+	job.KeepsYear = len(job.Holders) > 0 && !slices.ContainsFunc(job.Holders, mayBeOld)
+	job.Cramped = versions.LacksRoom()
+	job.Evicted = ListEvicted(job.before, versions)
+}
+
+// Close hands the pin over to Pinner.Run. It must be called even if ctx has ended.
+func (job *Job) Close(ctx context.Context) {
+	pn := job.pinner
+	hasCopies := job.checks.proved != nil && job.checks.proved.Copies > 0
+	pn.ownPin(ctx, job.owned, hasCopies)
+	pn.finishRecord(ctx, job.here, hasCopies, nil)
+}

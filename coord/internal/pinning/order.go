@@ -1,0 +1,83 @@
+package pinning
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/seal"
+)
+
+// The structs of this file have twins in package coord, which documents their exported fields.
+
+// Order is a request to pin something. Its twin is PinOrder.
+type Order struct {
+	PathOptions
+	Target      Target
+	Sealed      *SealedOrder // nil: the members can read the target
+	Ask         bool
+	Brief       bool
+	MayMeanPath bool
+
+	// These fields are set if this peer pins the new state of changed files.
+	renewedName  share.Name
+	renewedIndex report.Expect // log index of the version that is renewed
+	leftOut      []share.Path  // files of the directory that keep changing
+}
+
+// seenIndex returns the argument seen of PinName.
+func (o Order) seenIndex() report.Expect {
+	if o.Sealed != nil {
+		return o.Sealed.Seen
+	}
+	return cmp.Or(o.renewedIndex, report.ExpectAny)
+}
+
+// PathOptions are the user's choices for a pin. Their twin is PinPathOptions.
+type PathOptions struct {
+	Replicas int
+	Expires  time.Time
+	Hidden   bool
+	Adopt    bool
+
+	Replace    bool
+	AllowEmpty bool
+
+	Wait     bool
+	Copies   int
+	Progress func(report.PinProgress)
+}
+
+// Target is a path, or else a content. Its twin is PinTarget.
+type Target struct {
+	Path       string
+	Name       share.Name
+	Content    PinOptions
+	IsInGroup  bool
+	IsUnlisted bool
+}
+
+// SealedOrder describes the user's file or directory, if the target is its encrypted form.
+type SealedOrder struct {
+	Path          string
+	Head          seal.Head
+	Seen          report.Expect
+	LeftOut       int64
+	CannotRestore bool
+	Progress      func(share.Progress)
+}
+
+// PinOptions describe one write of a pin to the group's list.
+type PinOptions struct {
+	Name     share.Name
+	ID       content.ID
+	Kind     report.Kind
+	Size     int64
+	Replicas int
+	Expires  time.Time
+	Source   *report.Source
+	Expect   report.Expect
+	Original share.Original
+}

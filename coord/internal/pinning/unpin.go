@@ -1,0 +1,216 @@
+package pinning
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
+)
+
+// This file removes names and earlier versions, unless they are the last version of another device.
+
+// UnpinOrder has the fields of UnpinOrder in package coord, which documents them.
+type UnpinOrder struct {
+	What string
+	Now  bool
+	Ask  bool
+}
+
+// UnpinContent removes all names of a content.
+func (pn *Pinner) UnpinContent(ctx context.Context, cl Client, id content.ID, order UnpinOrder) (_ *report.Unpinned, err error) {
+	pins, _ := cl.PinsOf(ctx, []content.ID{id}, wire.ReadStale) // empty after an error
+	var names []string
+	if len(pins) > 0 {
+		names = pins[0].Names
+	}
+	for _, name := range names {
+		if err := pn.checkMayUnpin(ctx, cl, name, order); err != nil && !errors.Is(err, wire.ErrNotFound) {
+			return nil, err
+		}
+	}
+	done := &report.Unpinned{Others: pn.mentionOtherPinners(cl, names, id)}
+	if done.Index, err = cl.UnpinContent(ctx, id, report.ExpectAny); err != nil {
+		return nil, err
+	}
+	return done, pn.completeUnpin(ctx, cl, id, names, order.Now, done)
+}
+
+// UnpinName removes a name from the group.
+func (pn *Pinner) UnpinName(ctx context.Context, cl Client, name share.Name, expect report.Expect, order UnpinOrder) (_ *report.Unpinned, err error) {
+	done := &report.Unpinned{}
+	if err := pn.checkMayUnpin(ctx, cl, string(name), order); err != nil {
+		return done, err
+	}
+	var id content.ID // zero if this peer is no member
+	if h := cl.History(string(name)); len(h) > 0 {
+		id = h[0].ID
+	}
+	others := pn.mentionOtherPinners(cl, []string{string(name)}, id)
+	if done.Index, err = cl.Unpin(ctx, string(name), expect); err != nil || id.IsZero() {
+		return done, err
+	}
+	done.Others = others
+	return done, pn.completeUnpin(ctx, cl, id, []string{string(name)}, order.Now, done)
+}
+
+// checkMayUnpin returns an error if the name belongs to another device, and the user must be asked or has no right to it.
+func (pn *Pinner) checkMayUnpin(ctx context.Context, cl Client, name string, order UnpinOrder) error {
+	second, _ := ParseSecondName(name)
+	if !order.Ask && !second.IsKept() {
+		return nil
+	}
+	b, err := cl.Resolve(ctx, name, wire.ReadFresh)
+	if err != nil {
+		return err
+	}
+	members, _ := cl.Members(ctx, wire.ReadStale) // after an error, this peer is no admin
+	r := Removal{IsKept: second.IsKept(), IsAdmin: pn.isAdminAmong(members), MayAsk: order.Ask}
+	owner := b.By
+	_, r.IsOwn = pn.listOtherPinners(cl, b)
+	if second.IsKept() {
+		owner = findKeeper(members, second)
+	}
+	switch JudgeRemoval(r) {
+	case NeedsAdmin:
+		return Errorf(share.ErrRefused, "%q is the last version of %s", share.Escape(name), pn.describeOwner(owner)).
+			WithHint("only that device or an admin can unpin it").OfKind(kindDenied)
+	case OtherDevice:
+		return pn.explainOtherDevice(order.What, owner)
+	}
+	return nil
+}
+
+// findKeeper returns the member for which a version is kept, or "".
+func findKeeper(members []report.Member, second SecondName) report.Peer {
+	for _, m := range members {
+		if second.IsKeptFor(m.Peer) {
+			return m.Peer
+		}
+	}
+	return ""
+}
+
+func (pn *Pinner) isAdminAmong(members []report.Member) bool {
+	return slices.ContainsFunc(members, func(m report.Member) bool { return pn.isSelf(m.Peer) && m.Roles.Has(report.RoleAdmin) })
+}
+
+func (pn *Pinner) isAdmin(ctx context.Context, cl Client) bool {
+	members, _ := cl.Members(ctx, wire.ReadStale) // empty after an error
+	return pn.isAdminAmong(members)
+}
+
+// completeUnpin is called after names of a content were removed. If the content is not pinned any more, it records the ID in
+// done. With deleteNow, it makes the members delete their replicas, and for an admin also the earlier versions of the names.
+func (pn *Pinner) completeUnpin(ctx context.Context, cl Client, id content.ID, names []string, deleteNow bool, done *report.Unpinned) error {
+	for _, name := range names {
+		pn.origins.remove(ownedKey{cl.GroupID(), share.Name(name).Lookup()})
+	}
+	var unneeded []content.ID
+	pins, err := cl.PinsOf(ctx, []content.ID{id}, wire.ReadStale)
+	if err == nil && len(pins) == 0 { // after an error, the names are removed anyway
+		done.ID, unneeded = id, []content.ID{id}
+	}
+	if !deleteNow {
+		return nil
+	}
+	earlier := listEarlierVersions(ctx, cl, names, id)
+	if pn.isAdmin(ctx, cl) {
+		unneeded = append(unneeded, earlier...)
+	} else {
+		done.EarlierStay = len(earlier) > 0
+	}
+	for batch := range slices.Chunk(unneeded, idsPerRequest) {
+		if done.Silent, err = cl.Discard(ctx, batch, done.Index); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listEarlierVersions returns the contents other than last that some names had, and that members may still store.
+func listEarlierVersions(ctx context.Context, cl Client, names []string, last content.ID) (ids []content.ID) {
+	const onlyPinAndRemoval = 2
+	for _, name := range names {
+		if len(cl.History(name)) == onlyPinAndRemoval {
+			continue
+		}
+		versions, _ := cl.Versions(ctx, share.Name(name)) // after an error, they go after a day
+		for _, v := range versions.List {
+			if v.ID != last && !slices.Contains(ids, v.ID) {
+				ids = append(ids, v.ID)
+			}
+		}
+	}
+	return ids
+}
+
+// DeleteEarlierVersion answers a request for NAME#ID if that is not the current version. It returns unknown if there is no
+// such version.
+func (pn *Pinner) DeleteEarlierVersion(ctx context.Context, g report.Known, what share.What, unknown error, order UnpinOrder) (*report.Unpinned, error) {
+	cl, name := pn.groups.Client(g.ID), what.Name
+	versions, _ := cl.Versions(ctx, name) // empty after an error
+	var ids []content.ID
+	for _, v := range versions.List {
+		files, _ := pn.openVersion(ctx, describeEarlier(v, version{PinOptions: PinOptions{Name: name}})) // one that can't be opened has only its own ID
+		matches := strings.HasPrefix(v.ID.Hex(), what.Prefix) || !files.ID.IsZero() && strings.HasPrefix(files.ID.Hex(), what.Prefix)
+		if matches && !v.IsCurrent && !slices.Contains(ids, v.ID) {
+			ids = append(ids, v.ID)
+		}
+	}
+	if len(ids) == 0 {
+		return nil, unknown
+	}
+	if err := pn.checkMayDelete(ctx, g, cl, versions, ids, order.What); err != nil {
+		return nil, err
+	}
+	silent, err := cl.Discard(ctx, ids, 0)
+	return &report.Unpinned{IsEarlier: true, Silent: silent}, err
+}
+
+// checkMayDelete returns an error if the members would not delete these earlier versions.
+func (pn *Pinner) checkMayDelete(ctx context.Context, g report.Known, cl Client, versions report.Versions, ids []content.ID, typed string) error {
+	typed = share.Escape(typed)
+	pins, err := cl.PinsOf(ctx, ids, wire.ReadFresh)
+	switch {
+	case err != nil:
+		return err
+	case len(pins) > 0:
+		other := cmp.Or(cmp.Or(pins[0].Names...), pins[0].ID.String())
+		return Errorf(share.ErrRefused, "%s is also pinned as %s", typed, share.Escape(other)).WithHint("first run p2pshare unpin %s", pn.cfg.Quote(other))
+	case !pn.isAdmin(ctx, cl):
+		forMembers := share.What{Name: share.Name(versions.List[0].Name), Prefix: ids[0].Short()} // an admin may not know a sealed name
+		return Errorf(share.ErrRefused, "%s is an earlier version, which only an admin can delete", typed).
+			WithHint("an admin can run p2pshare unpin %s --group %s", pn.cfg.Quote(forMembers.String()), pn.cfg.Quote(g.Name)).OfKind(kindDenied)
+	case HasNewestComplete(versions, ids):
+		return Errorf(share.ErrRefused, "%s is the newest version that has copies", typed).WithHint("wait until the current one has copies, or unpin the whole name")
+	}
+	return nil
+}
+
+// mentionOtherPinners lists the other peers that have pinned a content under these names.
+func (pn *Pinner) mentionOtherPinners(cl Client, names []string, id content.ID) (list sharereport.Sentence) {
+	listed := map[report.Peer]bool{}
+	for _, name := range names {
+		if second, _ := ParseSecondName(name); second.IsKept() {
+			continue // the device that has given this name does not rely on it
+		}
+		for _, p := range ListPinners(cl.History(name), id) {
+			if pn.isSelf(p) || listed[p] {
+				continue
+			}
+			listed[p] = true
+			if len(list) > 0 {
+				list = append(list, sharereport.SentencePart{Text: ", "})
+			}
+			list = append(list, pn.peerDisplayName(p)...)
+		}
+	}
+	return list
+}
