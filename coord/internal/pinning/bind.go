@@ -35,21 +35,29 @@ type protectFunc func(context.Context, report.Binding) error
 func tryPinName(ctx context.Context, cl Client, o PinOptions, seen report.Expect, isSharedHere, replace bool, protect protectFunc) (index uint64, previous content.ID, err error) {
 	index, err = cl.Pin(ctx, o)
 	var conflict *wire.AnswerError
-	taken := errors.Is(err, wire.ErrConflict) && errors.As(err, &conflict)
-	switch {
-	case taken && conflict.Binding != nil && conflict.Binding.ID == o.ID:
+	isTaken := errors.Is(err, wire.ErrConflict) && errors.As(err, &conflict)
+	if !isTaken {
+		return index, previous, err
+	}
+
+	if conflict.Binding != nil && conflict.Binding.ID == o.ID {
 		index, err = updateExistingPin(ctx, cl, o, *conflict.Binding, isSharedHere, replace)
 		return index, o.ID, err
-	case taken && (seen == report.ExpectAny && replace || seen == report.Expect(conflict.Current)):
-		if conflict.Binding != nil {
-			previous = conflict.Binding.ID
-			if err := protect(ctx, *conflict.Binding); err != nil {
-				return 0, previous, err
-			}
-		}
-		o.Expect = report.Expect(conflict.Current) // Pin fails if another client has changed the name in the meantime
-		index, err = pinNewVersion(ctx, cl, o, previous)
 	}
+
+	mayReplace := (seen == report.ExpectAny && replace) || seen == report.Expect(conflict.Current)
+	if !mayReplace {
+		return index, previous, err
+	}
+	if conflict.Binding != nil {
+		previous = conflict.Binding.ID
+		if err := protect(ctx, *conflict.Binding); err != nil {
+			return 0, previous, err
+		}
+	}
+
+	o.Expect = report.Expect(conflict.Current) // Pin fails if another client has changed the name in the meantime
+	index, err = pinNewVersion(ctx, cl, o, previous)
 	return index, previous, err
 }
 
@@ -74,6 +82,7 @@ func updateExistingPin(ctx context.Context, cl Client, o PinOptions, old report.
 	if err != nil || len(pins) == 0 {
 		return old.Index, err
 	}
+
 	existing := Existing{Pin: pins[0], Binding: old, History: cl.History(old.Name)}
 	again, isNeeded := PinAgain(o, existing, isSharedHere, replace)
 	if !isNeeded {
@@ -83,12 +92,14 @@ func updateExistingPin(ctx context.Context, cl Client, o PinOptions, old report.
 }
 
 func (r *replacer) explainConflict(err error) error {
-	pn, o := r.pinner, r.new
+	pn := r.pinner
 	var conflict *wire.AnswerError
 	if !errors.Is(err, wire.ErrConflict) || !errors.As(err, &conflict) || conflict.Binding == nil {
 		return err
 	}
-	b, hint := conflict.Binding, "pin the new version with --replace; to keep both pinned, rename this one"
+
+	b := conflict.Binding
+	hint := "pin the new version with --replace; to keep both pinned, rename this one"
 	var owner share.Values
 	if !pn.isSelf(b.By) {
 		hint = "to keep both, rename yours and pin it again; --replace takes the name"
@@ -97,6 +108,9 @@ func (r *replacer) explainConflict(err error) error {
 		}
 		owner = pn.ownerValues(b.By)
 	}
-	return Errorf(wire.ErrConflict, "%q already refers to %s in the group (since log index %d): %s pinned it on %s", share.Escape(string(o.Name)),
-		b.ID.Short(), b.Index, pn.peerDisplayName(b.By), time.UnixMilli(b.At).Local().Format("2006-01-02 15:04")).WithHint("%s", hint).OfKind(kindPinConflict).WithKey("", owner)
+
+	pinnedAt := time.UnixMilli(b.At).Local().Format("2006-01-02 15:04")
+	return Errorf(wire.ErrConflict, "%q already refers to %s in the group (since log index %d): %s pinned it on %s",
+		share.Escape(string(r.new.Name)), b.ID.Short(), b.Index, pn.peerDisplayName(b.By), pinnedAt).
+		WithHint("%s", hint).OfKind(kindPinConflict).WithKey("", owner)
 }

@@ -42,11 +42,13 @@ func (pn *Pinner) PinPath(ctx context.Context, group report.GroupID, path string
 	if err != nil {
 		return report.Pinned{}, err
 	}
+
 	job, err := pn.beginPinOfPath(ctx, group, Order{PathOptions: o, Target: Target{Path: path}})
 	if err != nil {
 		return report.Pinned{}, err
 	}
 	defer job.Close(ctx)
+
 	err = job.Complete(ctx)
 	return job.Pinned, err
 }
@@ -59,6 +61,7 @@ func (pn *Pinner) beginPinOfPath(ctx context.Context, group report.GroupID, orde
 	if err := pn.RefuseIfNameSealed(ctx, g, order.Target.Path); err != nil {
 		return nil, err
 	}
+
 	return pn.BeginPin(ctx, g, order)
 }
 
@@ -67,6 +70,7 @@ func (pn *Pinner) BeginPin(ctx context.Context, g report.Known, order Order) (_ 
 	if order.Adopt && g.Follows {
 		return nil, Errorf(wire.ErrInvalid, "this device is not a member of %q, so its copy can't count as a replica", share.Escape(g.Name))
 	}
+
 	job := &Job{pinner: pn, client: pn.groups.Client(g.ID), order: order}
 	if order.Sealed != nil && order.Target.IsInGroup {
 		err = job.repeatSealedPin(ctx)
@@ -76,8 +80,10 @@ func (pn *Pinner) BeginPin(ctx context.Context, g report.Known, order Order) (_ 
 	if err != nil {
 		return nil, err
 	}
+
 	if order.Sealed != nil {
-		job.Path, job.Shared = order.Sealed.Path, "" // the path of the encrypted files does not help the user
+		job.Path = order.Sealed.Path // the path of the encrypted files does not help the user
+		job.Shared = ""
 		pn.findOmitted(ctx, job)
 	}
 	return job, nil
@@ -86,15 +92,19 @@ func (pn *Pinner) BeginPin(ctx context.Context, g report.Known, order Order) (_ 
 // repeatSealedPin updates the pin of sealed files that have not changed.
 func (job *Job) repeatSealedPin(ctx context.Context) error {
 	o := job.order.Target.Content
-	o.Replicas, o.Expires = job.order.Replicas, job.order.Expires
+	o.Replicas = job.order.Replicas
+	o.Expires = job.order.Expires
+
 	refuse := func(context.Context, report.Binding) error { return wire.ErrConflict }
 	index, _, err := PinName(ctx, job.client, o, job.order.seenIndex(), false, job.order.Replace, refuse)
+
 	job.recordPin(o, index)
 	job.owned = newOwnedPin(job.client.GroupID(), o.Name, o.ID, "")
 	job.Kept, _ = listHeld(ctx, job.client, o.Name) // after an error, the next version reports them
 	return err
 }
 
+// recordAndPin records the files of the target, and gives them their name in the group.
 func (pn *Pinner) recordAndPin(ctx context.Context, g report.Known, job *Job) error {
 	order := job.order
 	target, here, err := pn.prepareTarget(ctx, g, order)
@@ -103,40 +113,57 @@ func (pn *Pinner) recordAndPin(ctx context.Context, g report.Known, job *Job) er
 		return err
 	}
 	job.here = here
+
 	o := target.Content
 	o.Name = cmp.Or(order.renewedName, o.Name)
-	o.Replicas, o.Expires = order.Replicas, order.Expires
+	o.Replicas = order.Replicas
+	o.Expires = order.Expires
 	o.Source = pn.groups.PinOf(share.Share{}).Source
+
 	if order.Replace && order.MayMeanPath {
 		if err := job.checkWithoutPath(ctx, o); err != nil {
 			return err
 		}
 	}
+
 	if order.Adopt {
 		pn.groups.WillAdopt(o.ID)
 	}
+
 	if !order.Brief || !order.Expires.IsZero() {
 		job.Expiry = explainExpiry(ctx, job.client, o)
 	}
-	r := &replacer{pinner: pn, group: g.ID, client: job.client, order: order, here: here, new: version{PinOptions: o}}
+
+	r := &replacer{
+		pinner: pn,
+		group:  g.ID,
+		client: job.client,
+		order:  order,
+		here:   here,
+		new:    version{PinOptions: o},
+	}
 	defer r.polls.Wait()
 	previous, err := pn.bindName(ctx, job, r)
 	if err != nil {
 		pn.finishRecord(ctx, here, false, err)
 		return r.explainConflict(err)
 	}
+
 	if previous != o.ID {
-		job.Replaced, job.Listed = previous, target.IsUnlisted
+		job.Replaced = previous
+		job.Listed = target.IsUnlisted
 	}
 	if !job.Replaced.IsZero() {
 		releaseKeptOfLeavers(ctx, job.client, o.Name)
 	}
+
 	if order.Adopt {
 		if err := pn.groups.Adopt(ctx, g.ID, o.ID, o.Kind); err != nil {
 			pn.finishRecord(ctx, here, false, nil)
 			return err
 		}
 	}
+
 	if !order.Brief || order.Wait {
 		job.readHealth(ctx, job.client, order.Wait)
 	}
@@ -162,25 +189,33 @@ func (pn *Pinner) bindName(ctx context.Context, job *Job, r *replacer) (previous
 	if isSharedHere {
 		r.new.sources = []report.Peer{pn.self}
 	}
+
 	index, previous, err := PinName(ctx, job.client, o, job.order.seenIndex(), isSharedHere, job.order.Replace, r.protect)
 	if isCertainFailure(ctx, err) {
 		return previous, err
 	}
+
 	r.recordOrigin()
 	job.owned = newOwnedPin(r.group, o.Name, o.ID, job.here.path)
 	if err != nil && pn.owned.get(job.owned.key()) == nil {
 		pn.ownPin(ctx, job.owned, false)
 	}
+
 	job.owned.tookName = len(r.result.Kept) > 0
 	job.recordPin(o, index)
 	return previous, err
 }
 
 func (job *Job) recordPin(o PinOptions, index uint64) {
-	job.Name, job.ID, job.Index = string(o.Name), o.ID, index
+	job.Name = string(o.Name)
+	job.ID = o.ID
+	job.Index = index
 	job.Kind = share.Kind(cmp.Or(o.Kind, report.KindFile).String())
 	job.Holders = []report.Peer{}
-	job.Path, job.LeftOut, job.Problems = job.here.path, job.here.leftOut, job.here.problems
+
+	job.Path = job.here.path
+	job.LeftOut = job.here.leftOut
+	job.Problems = job.here.problems
 	if job.here.anew {
 		job.Shared = job.here.path
 	}
@@ -194,6 +229,7 @@ func (job *Job) Complete(ctx context.Context) error {
 			return err
 		}
 	}
+
 	switch {
 	case job.order.Sealed != nil:
 		pn.compareWithSeal(ctx, job)
@@ -204,6 +240,7 @@ func (job *Job) Complete(ctx context.Context) error {
 		pn.compareWithRecord(ctx, job)
 	}
 	pn.findOmitted(ctx, job) // files may have been created during the wait
+
 	if job.order.Wait || !job.order.Brief {
 		job.readRetention(ctx)
 		job.recordVerdict()
@@ -220,6 +257,7 @@ func (job *Job) readRetention(ctx context.Context) {
 	if err != nil {
 		return // nothing is promised then
 	}
+
 	mayBeOld := func(holder report.Peer) bool { return !slices.Contains(versions.Copying, holder) }
 	job.KeepsYear = len(job.Holders) > 0 && !slices.ContainsFunc(job.Holders, mayBeOld)
 	job.Cramped = versions.LacksRoom()

@@ -102,8 +102,10 @@ func newOwnedPin(group report.GroupID, name share.Name, id content.ID, path stri
 // ownPin hands a pin over to Run. If the request has seen its copies, little is left to do, so that is done at once.
 func (pn *Pinner) ownPin(ctx context.Context, o ownedPin, hasCopies bool) {
 	if hasCopies {
-		o.path, o.leftOut = "", nil // the answer has named what is missing
+		o.path = ""
+		o.leftOut = nil // the answer has named what is missing
 	}
+
 	pn.owned.put(o)
 	if owned := pn.owned.get(o.key()); hasCopies && owned != nil {
 		pn.tendPins(ctx, o.group, []*ownedPin{owned})
@@ -131,6 +133,7 @@ func (pn *Pinner) tendOwnedPins(ctx context.Context) {
 			byGroup[o.group] = append(byGroup[o.group], o)
 		}
 	}
+
 	for group, all := range byGroup {
 		for batch := range slices.Chunk(all, idsPerRequest) {
 			pn.tendPins(ctx, group, batch)
@@ -145,14 +148,17 @@ func (pn *Pinner) tendPins(ctx context.Context, group report.GroupID, batch []*o
 	for _, o := range batch {
 		ids = append(ids, o.id)
 	}
+
 	fresh, cancel := context.WithTimeout(ctx, pinsWait)
 	defer cancel()
 	pins, err := cl.PinsOf(fresh, ids, wire.ReadFresh)
 	if err != nil && !pn.hasLeftGroup(group, err) {
 		return
 	}
+
 	uncopied := slices.DeleteFunc(slices.Clone(pins), func(p report.Pin) bool { return pn.judgeDuty(p, nil) == LetGo })
 	holdings := cl.Holdings(ctx, uncopied)
+
 	for _, o := range batch {
 		i := slices.IndexFunc(pins, func(p report.Pin) bool { return p.ID == o.id && pn.findBoundName(p, o.name) != "" })
 		if i < 0 {
@@ -227,6 +233,7 @@ func (pn *Pinner) retryLeftOut(ctx context.Context, o *ownedPin, p report.Pin) {
 		info, err := os.Stat(filepath.Join(o.path, filepath.FromSlash(string(path))))
 		return !errors.Is(err, fs.ErrNotExist) && (err != nil || time.Since(info.ModTime()).Abs() < restedAfter)
 	}
+
 	if _, ok := pn.findRecord(*o); ok && !slices.ContainsFunc(o.leftOut, isRestless) {
 		o.renewals = o.renewals.Forgive()
 		pn.renewPin(ctx, o, p)

@@ -47,8 +47,8 @@ func (r *runningPins) hasPath(path string) bool {
 }
 
 // mayBeFor reports whether a record is that of a pin in a group. Those of earlier releases may be for any group.
-func mayBeFor(record share.Share, group report.GroupID) bool {
-	o := record.Owner
+func mayBeFor(sh share.Share, group report.GroupID) bool {
+	o := sh.Owner
 	return o.Kind == sharereport.OwnerPin && (o.Group == "" || o.Group == group.String())
 }
 
@@ -73,12 +73,14 @@ func (pn *Pinner) Run(ctx context.Context) {
 	for _, r := range slices.Backward(pn.listUntendedRecords(ctx)) {
 		pn.resumeOwnedPin(r)
 	}
+
 	sweep := time.After(sweepFirst)
 	for pause := time.Duration(0); chans.Await(ctx, time.After(recordsSoon)) == nil; {
 		pn.tendOwnedPins(ctx)
 		for batch := range slices.Chunk(pn.listUntendedRecords(ctx), recordsBatch) {
 			pn.endUnneededRecords(ctx, batch)
 		}
+
 		select {
 		case <-pn.wake:
 			pause = 0
@@ -107,16 +109,19 @@ func (pn *Pinner) finishRecord(ctx context.Context, here pathRecord, hasCopies b
 		return
 	}
 	defer chans.TrySend(pn.wake, struct{}{})
+
 	if isCertainFailure(ctx, err) {
 		pn.records.End(here.owner, here.path)
 	}
 	pn.running.paths.Delete(here.owner)
+
 	finished := slices.DeleteFunc(pn.listRecords(here.group, here.path), func(r share.Share) bool {
 		return pn.running.has(r.Owner) || r.Owner.Group == ""
 	})
 	for ; len(finished) > 1; finished = finished[1:] { // the newest version has replaced them
 		pn.records.End(finished[0].Owner, here.path)
 	}
+
 	if hasCopies && !pn.running.hasPath(here.path) {
 		pn.endUnneededRecords(ctx, finished)
 	}
@@ -143,10 +148,12 @@ func (pn *Pinner) leaveOutNeeded(ctx context.Context, group report.GroupID, reco
 	if len(records) == 0 {
 		return nil
 	}
+
 	var ids []content.ID
 	for _, sh := range records {
 		ids = append(ids, sh.ID)
 	}
+
 	cl := pn.groups.Client(group)
 	fresh, cancel := context.WithTimeout(ctx, pinsWait)
 	defer cancel()
@@ -155,6 +162,7 @@ func (pn *Pinner) leaveOutNeeded(ctx context.Context, group report.GroupID, reco
 		records = slices.DeleteFunc(records, func(sh share.Share) bool { return mayBeFor(sh, group) })
 		pins, _ = cl.PinsOf(ctx, ids, wire.ReadStale) // empty after an error
 	}
+
 	for _, p := range pins {
 		records = slices.DeleteFunc(records, func(sh share.Share) bool { return sh.ID == p.ID && needsSource(ctx, cl, p, sh.Path) })
 	}

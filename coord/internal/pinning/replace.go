@@ -36,6 +36,7 @@ type replacer struct {
 // protect is called before the name moves away from the binding b.
 func (r *replacer) protect(ctx context.Context, b report.Binding) error {
 	r.askForVersions(ctx)
+
 	current, err := readBoundVersion(ctx, r.client, r.new.Name, b)
 	if err != nil {
 		return err
@@ -44,6 +45,7 @@ func (r *replacer) protect(ctx context.Context, b report.Binding) error {
 	if err != nil {
 		return err
 	}
+
 	precautions := JudgeReplacement(facts)
 	switch precautions.Objection {
 	case EmptyDir:
@@ -53,6 +55,7 @@ func (r *replacer) protect(ctx context.Context, b report.Binding) error {
 	case OtherPath:
 		return r.explainOtherPath()
 	}
+
 	r.result = report.Replacement{Changes: facts.Changes}
 	for _, device := range precautions.KeepFor {
 		kept, err := r.pinner.keepForDevice(ctx, r.client, current, device)
@@ -61,6 +64,7 @@ func (r *replacer) protect(ctx context.Context, b report.Binding) error {
 		}
 		r.result.Kept = append(r.result.Kept, kept)
 	}
+
 	if r.other == nil {
 		return nil
 	}
@@ -76,6 +80,7 @@ func (r *replacer) askForVersions(ctx context.Context) {
 		versions, _ := r.client.Versions(ctx, r.new.Name) // without an answer, nothing is promised
 		return versions
 	})
+
 	if !r.order.Brief {
 		r.polls.Go(func() { ask() })
 	}
@@ -87,13 +92,16 @@ func (r *replacer) askForVersions(ctx context.Context) {
 
 func (r *replacer) collectFacts(ctx context.Context, b report.Binding, current version) (f Replacement, err error) {
 	pn := r.pinner
-	if second, _ := ParseSecondName(b.Name); second.IsKept() && !second.IsKeptFor(pn.self) {
+	second, _ := ParseSecondName(b.Name)
+	if second.IsKept() && !second.IsKeptFor(pn.self) {
 		return f, Errorf(share.ErrRefused, "%q is the last version of another device", share.Escape(b.Name)).WithHint("rename yours and pin it again")
 	}
+
 	f = Replacement{CurrentSize: current.Size, MayAsk: r.order.Ask, AllowsEmpty: r.order.AllowEmpty}
 	others, isBaseOwn := pn.listOtherPinners(r.client, b)
 	f.Others = slices.DeleteFunc(others, r.client.HasLeft)
 	f.IsEditedDownload = len(f.Others) > 0 && r.isEditedDownload(ctx, b, current)
+
 	base := current
 	switch {
 	case f.IsEditedDownload:
@@ -104,20 +112,25 @@ func (r *replacer) collectFacts(ctx context.Context, b report.Binding, current v
 			return f, err
 		}
 		if found {
-			base, isBaseOwn = kept.version, true
+			base = kept.version
+			isBaseOwn = true
 		}
 	}
+
 	if len(r.new.sources) == 0 { // the name may go back to an earlier version
 		r.new.sources = ListCopies(r.versions(), r.new.ID)
 	}
+
 	r.other = nil
 	var ofSamePath version
 	if isBaseOwn && !f.IsEditedDownload {
-		if r.other, ofSamePath, err = r.findOtherFolder(ctx, base); err != nil {
+		r.other, ofSamePath, err = r.findOtherFolder(ctx, base)
+		if err != nil {
 			return f, err
 		}
 	}
 	f.IsOtherFolder = r.other != nil
+
 	switch {
 	case !ofSamePath.ID.IsZero():
 		base = ofSamePath
@@ -128,6 +141,7 @@ func (r *replacer) collectFacts(ctx context.Context, b report.Binding, current v
 			base = describeEarlier(complete, current)
 		}
 	}
+
 	var files Inventory
 	f.Difference, files = pn.compareVersions(ctx, base, r.new)
 	f.IsEmptyDir = files != nil && len(files) == 0
@@ -145,6 +159,7 @@ func (r *replacer) isEditedDownload(ctx context.Context, b report.Binding, curre
 	if r.here.downloaded == current.ID {
 		return true
 	}
+
 	files, err := r.pinner.openVersion(ctx, current)
 	if err != nil {
 		return false
@@ -197,13 +212,15 @@ func (pn *Pinner) ownerValues(owner report.Peer) share.Values {
 // describe is called when the name has the content of the request. It returns the second names even if the content is not new.
 func (r *replacer) describe(ctx context.Context) report.Replacement {
 	result := r.result
-	if r.new.Name == "" || r.order.Brief && r.versions == nil {
+	if r.new.Name == "" || (r.order.Brief && r.versions == nil) {
 		return result
 	}
+
 	result.Kept = append(result.Kept, releaseIfCurrent(ctx, r.client, r.new.Name, r.new.ID)...)
 	if r.versions != nil && !r.order.Brief {
 		versions := r.versions()
-		result.KeepsVersions, result.Outdated = MayPromiseVersions(versions), versions.Outdated
+		result.KeepsVersions = MayPromiseVersions(versions)
+		result.Outdated = versions.Outdated
 	}
 	return result
 }

@@ -25,6 +25,7 @@ func (pn *Pinner) prepareTarget(ctx context.Context, g report.Known, order Order
 	if t.Path != "" {
 		return pn.recordForPin(ctx, g, order, t.Path)
 	}
+
 	if t.IsInGroup && order.Replace {
 		cl := pn.groups.Client(g.ID)
 		t.Content = underMainName(ctx, cl, t.Content)
@@ -40,6 +41,7 @@ func (job *Job) checkWithoutPath(ctx context.Context, o PinOptions) error {
 	if err != nil || len(pins) == 0 || !slices.Contains(pins[0].Names, string(o.Name)) {
 		return err
 	}
+
 	origin := job.pinner.origins.read(ownedKey{job.client.GroupID(), o.Name.Lookup()}).LastPath()
 	isOriginGone := origin != "" && isMissing(origin)
 	end := pins[0].Expiry()
@@ -47,6 +49,7 @@ func (job *Job) checkWithoutPath(ctx context.Context, o PinOptions) error {
 	if isOriginGone && postponesEnd {
 		o.Expires = end // a job with --expire asks for a later end each night, so that is no change
 	}
+
 	missing := fmt.Sprintf("there is no file or folder %q here", share.Escape(string(o.Name)))
 	if job.order.Adopt || ChangesTerms(o, pins[0]) {
 		job.Assumed = missing + ", so the group keeps the version that it has"
@@ -92,6 +95,7 @@ func (pn *Pinner) checkPinnable(sh share.Share) error {
 	if sh.Scope.To == "" && !sh.Scope.LANOnly {
 		return nil
 	}
+
 	who := sh.Scope.Who()
 	if pn.cfg.Library.Kept(sh.Scope) {
 		who = "you only"
@@ -134,20 +138,27 @@ func (h *pathRecord) leaveOutRestless(paths []share.Path) {
 // recordForPin records path as it is now. The caller must pass the result to finishRecord, also after an error.
 func (pn *Pinner) recordForPin(ctx context.Context, g report.Known, order Order, path string) (Target, pathRecord, error) {
 	var shared share.Share
-	if found, _ := pn.cfg.Library.Lookup(path); len(found) == 1 && found[0].Owner.IsZero() { // Make reports an error
+	found, _ := pn.cfg.Library.Lookup(path) // Make reports an error
+	if len(found) == 1 && found[0].Owner.IsZero() {
 		shared = found[0]
 		path = shared.Path
 	}
 	if err := pn.checkPinnable(shared); err != nil {
 		return Target{}, pathRecord{}, err
 	}
-	here := pathRecord{owner: sharereport.Owner{Kind: sharereport.OwnerPin, ID: rand.Text(), Group: g.ID.String()}, group: g.ID, path: filepath.Clean(path)}
+
+	here := pathRecord{
+		owner: sharereport.Owner{Kind: sharereport.OwnerPin, ID: rand.Text(), Group: g.ID.String()},
+		group: g.ID,
+		path:  filepath.Clean(path),
+	}
 	if !pn.cfg.Library.IsPublisherOf(shared) {
 		here.downloaded = shared.ID
 		shared.Name = order.Target.Name // a download does not name the pin of its path
 	}
 	pn.running.paths.Store(here.owner, here.path)
-	hidden := order.Hidden || order.renewedName == "" && pn.pinHasHiddenFiles(ctx, g, path, shared)
+
+	hidden := order.Hidden || (order.renewedName == "" && pn.pinHasHiddenFiles(ctx, g, path, shared))
 	now, err := pn.records.Make(ctx, here.owner, path, hidden, Exclude(order.leftOut))
 	if errors.Is(err, share.ErrRefused) {
 		err = pn.restrictedShareError(err.Error(), path)
@@ -155,9 +166,11 @@ func (pn *Pinner) recordForPin(ctx context.Context, g report.Known, order Order,
 	if err != nil {
 		return Target{}, here, err
 	}
+
 	now.Name = cmp.Or(order.Target.Name, now.Name)
 	here.anew = now.ID != shared.ID
-	here.leftOut, here.problems = now.ProblemCount, now.Problems
+	here.leftOut = now.ProblemCount
+	here.problems = now.Problems
 	here.leaveOutRestless(order.leftOut)
 	return Target{Content: pn.describeForPin(now), IsUnlisted: isUnlisted(shared.Scope)}, here, nil
 }
@@ -168,11 +181,13 @@ func (pn *Pinner) pinHasHiddenFiles(ctx context.Context, g report.Known, path st
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return false
 	}
+
 	name, _ := share.ParseName(filepath.Base(path)) // an invalid name is refused later
 	name = cmp.Or(shared.Name, name)
 	if pn.records.OptionsOf(shared).Hidden {
 		return true
 	}
+
 	cl := pn.groups.Client(g.ID)
 	if history := cl.History(string(name)); len(history) > 0 && !pn.isSelf(history[0].By) {
 		if kept, found, _ := findKept(ctx, cl, name, pn.self); found { // after an error, the pin fails anyway
@@ -189,6 +204,7 @@ func (pn *Pinner) RefuseIfNameSealed(ctx context.Context, g report.Known, what s
 	if err != nil || pn.cfg.Sealed == nil || !pn.cfg.Sealed.HasOwn(ctx, g.Name, name) {
 		return nil
 	}
+
 	text := share.Escape(string(name))
 	return Errorf(share.ErrRefused, "%s is sealed in %s, and members could read it if it is pinned without --sealed", text, share.Escape(g.Name)).WithKey("error.is_sealed", nil).
 		WithHint("add --sealed; if members may read it, run p2pshare unpin %s first", pn.cfg.Quote(string(name)))

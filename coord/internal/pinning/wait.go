@@ -21,34 +21,47 @@ const (
 
 // awaitProvenReplicas waits for the replicas of a pin, until a Wait ends. It records their state in job.
 func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *Job) error {
-	cl, order := job.client, job.order
-	wait := Wait{Copies: order.Copies, Replicas: order.Replicas, Replaces: order.Replace, IsSealed: order.Sealed != nil, HasSource: job.here.path != ""}
+	order := job.order
+	wait := Wait{
+		Copies:    order.Copies,
+		Replicas:  order.Replicas,
+		Replaces:  order.Replace,
+		IsSealed:  order.Sealed != nil,
+		HasSource: job.here.path != "",
+	}
+
 	tick := time.Tick(copiesPoll)
 	var last report.PinProgress
 	var nextCheck time.Time
 	for {
 		p, holdings, err := job.readPinStatus(ctx)
-		if err != nil && (!wire.Unavailable(err) || ctx.Err() != nil) {
+		mayRetry := wire.Unavailable(err) && ctx.Err() == nil
+		if err != nil && !mayRetry {
 			return err
 		}
+
 		if err == nil {
 			round := wait.NewRound(p, holdings, time.Now())
-			now := report.PinProgress{ID: job.ID, PinHealth: round.Health, Silent: findSilentHolder(p, holdings)}
-			if now != last && order.Progress != nil {
-				order.Progress(now)
-				last = now
+			progress := report.PinProgress{ID: job.ID, PinHealth: round.Health, Silent: findSilentHolder(p, holdings)}
+			if progress != last && order.Progress != nil {
+				order.Progress(progress)
+				last = progress
 			}
-			hasEnded, err := job.takeStep(ctx, cl, &wait, round)
+
+			hasEnded, err := job.takeStep(ctx, &wait, round)
 			if hasEnded {
 				return err
 			}
-			if !round.At.Before(nextCheck) && pn.judgeDuty(p, holdings) == CheckFiles {
+
+			isCheckDue := !round.At.Before(nextCheck)
+			if isCheckDue && pn.judgeDuty(p, holdings) == CheckFiles {
 				if err := pn.renewAwaitedPin(ctx, job, p); err != nil {
 					return err
 				}
 				nextCheck = time.Now().Add(max(filesCheckAgain, 2*time.Since(round.At)))
 			}
 		}
+
 		if err := chans.Await(ctx, tick); err != nil {
 			return err
 		}
@@ -61,6 +74,7 @@ func (pn *Pinner) renewAwaitedPin(ctx context.Context, job *Job, p report.Pin) e
 	if renewed != nil {
 		job.continueWith(renewed)
 	}
+
 	if wire.Unavailable(err) && ctx.Err() == nil {
 		return nil // the next check tries again
 	}
@@ -68,17 +82,21 @@ func (pn *Pinner) renewAwaitedPin(ctx context.Context, job *Job, p report.Pin) e
 }
 
 // takeStep does what wait decides for one round.
-func (job *Job) takeStep(ctx context.Context, cl Client, wait *Wait, r Round) (hasEnded bool, _ error) {
+func (job *Job) takeStep(ctx context.Context, wait *Wait, r Round) (hasEnded bool, _ error) {
 	step := wait.Decide(r)
 	if step == Prove {
-		r.Proved = requestProofs(ctx, cl, r.Pin)
+		r.Proved = requestProofs(ctx, job.client, r.Pin)
 		step = wait.Decide(r)
 	}
 	if step == Continue {
 		return false, nil
 	}
-	job.setHealth(r.Pin, r.Health, step != Finish && cl.AnyMemberStoresNothing(ctx))
-	job.checks.proved, job.checks.hasSettled = r.Proved, step == Settle
+
+	anyStoresNothing := step != Finish && job.client.AnyMemberStoresNothing(ctx)
+	job.setHealth(r.Pin, r.Health, anyStoresNothing)
+	job.checks.proved = r.Proved
+	job.checks.hasSettled = step == Settle
+
 	switch step {
 	case FailLost:
 		return true, Errorf(share.ErrNotFound, "the members have lost the copies of %s", share.Escape(string(job.order.Sealed.Head.Name))).
@@ -90,17 +108,17 @@ func (job *Job) takeStep(ctx context.Context, cl Client, wait *Wait, r Round) (h
 }
 
 func (job *Job) readPinStatus(ctx context.Context) (p report.Pin, h map[report.Peer]report.Holding, err error) {
-	cl, id := job.client, job.ID
 	ctx, cancel := context.WithTimeout(ctx, copiesWait)
 	defer cancel()
-	pins, err := cl.PinsOf(ctx, []content.ID{id}, wire.ReadFresh)
+
+	pins, err := job.client.PinsOf(ctx, []content.ID{job.ID}, wire.ReadFresh)
 	if err != nil {
 		return p, h, err
 	}
 	if len(pins) == 0 {
 		return p, h, job.explainEndOfPin(ctx)
 	}
-	return pins[0], cl.Holdings(ctx, pins)[id], nil
+	return pins[0], job.client.Holdings(ctx, pins)[job.ID], nil
 }
 
 // explainEndOfPin returns the error for a content that was replaced or unpinned during the wait.
@@ -110,6 +128,7 @@ func (job *Job) explainEndOfPin(ctx context.Context) error {
 	if err != nil {
 		return Errorf(share.ErrNotFound, "%s is no longer pinned", what)
 	}
+
 	by := job.pinner.peerDisplayName(b.By)
 	return Errorf(share.ErrNotFound, "%s has pinned a newer version of %s before this one had its copies", by, what).
 		WithHint("p2pshare pins shows the copies of the newer version")
