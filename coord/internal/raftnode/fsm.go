@@ -39,7 +39,13 @@ type FSM struct {
 
 // NewFSM returns an empty state for a group.
 func NewFSM(group pinset.Digest) *FSM {
-	return &FSM{group: group, committed: func(uint64) {}, onMembers: func() {}, failed: make(chan struct{}), state: pinset.New()}
+	return &FSM{
+		group:     group,
+		committed: func(uint64) {},
+		onMembers: func() {},
+		failed:    make(chan struct{}),
+		state:     pinset.New(),
+	}
 }
 
 // ErrDiffers means that this member's state differs from the leader's. It is unknown which of the two is
@@ -53,7 +59,6 @@ func (f *FSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 // configuration, or an error.
 func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	results := make([]any, len(logs))
-	members := false
 	if f.durable != nil {
 		if err := f.durable(logs[len(logs)-1].Index); err != nil {
 			for i := range results { // apply nothing, because the log has stopped and this member will stop
@@ -65,6 +70,8 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 			return results
 		}
 	}
+
+	members := false
 	f.mu.Lock()
 	for i, l := range logs {
 		members = members || l.Type == raft.LogConfiguration || mayChangeMembers(l.Data)
@@ -73,6 +80,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	last := f.applied
 	f.rise.Ring()
 	f.mu.Unlock()
+
 	f.committed(last)
 	if members {
 		f.onMembers()
@@ -89,6 +97,7 @@ func (f *FSM) applyLogEntry(l *raft.Log) any {
 		f.applied = max(f.applied, l.Index)
 		return nil
 	}
+
 	result, err := f.state.Apply(l.Index, l.Data)
 	if err == nil && result.Differs {
 		err = ErrDiffers
@@ -98,6 +107,7 @@ func (f *FSM) applyLogEntry(l *raft.Log) any {
 		close(f.failed)
 		return f.broken
 	}
+
 	f.applied = max(f.applied, l.Index)
 	return result
 }
@@ -113,6 +123,7 @@ func (f *FSM) CatchUp(log raft.LogStore, committed uint64) error {
 	}
 	var next uint64
 	f.View(func(s *pinset.State) { next = max(first, s.Index()+1) })
+
 	// Reading and applying take about the same time, so do them in parallel.
 	var reading errgroup.Group
 	batches := make(chan []*raft.Log, 4)
@@ -130,6 +141,7 @@ func (f *FSM) CatchUp(log raft.LogStore, committed uint64) error {
 		}
 		return nil
 	})
+
 	for batch := range batches {
 		f.ApplyBatch(batch)
 	}
@@ -174,6 +186,7 @@ func (f *FSM) Wait(ctx context.Context, index uint64) error {
 		}
 		rise := f.rise.Next()
 		f.mu.Unlock()
+
 		if err := chans.Await(ctx, rise); err != nil {
 			return err
 		}
@@ -232,11 +245,13 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 // snapshot can't be decoded although its checksum is correct, the old state is lost, and the FSM is broken.
 func (f *FSM) Restore(r io.ReadCloser) error {
 	defer r.Close()
+
 	f.mu.Lock()
 	if f.broken != nil {
 		defer f.mu.Unlock()
 		return f.broken
 	}
+
 	f.state = nil
 	state, err := pinset.Decode(r)
 	if err == nil {
@@ -251,9 +266,12 @@ func (f *FSM) Restore(r io.ReadCloser) error {
 		close(f.failed)
 		return f.broken
 	}
-	f.state, f.applied = state, state.Index()
+
+	f.state = state
+	f.applied = state.Index()
 	f.rise.Ring()
 	f.mu.Unlock()
+
 	f.onMembers()
 	return nil
 }
@@ -331,10 +349,13 @@ func raiseStaleTerm(log *raftlog.Log, snapshots *raftlog.Snapshots) error {
 	if err != nil {
 		return err
 	}
+
 	var last raft.Log
-	if index, err := log.LastIndex(); err != nil {
+	index, err := log.LastIndex()
+	if err != nil {
 		return err
-	} else if index > 0 {
+	}
+	if index > 0 {
 		if err := log.GetLog(index, &last); err != nil {
 			return err
 		}
@@ -343,6 +364,7 @@ func raiseStaleTerm(log *raftlog.Log, snapshots *raftlog.Snapshots) error {
 	if err != nil {
 		return err
 	}
+
 	term := max(last.Term, newest.Term)
 	if term <= stored {
 		return nil

@@ -69,6 +69,7 @@ const proposeWait = 10 * time.Second
 func (n *Node) Propose(frame []byte, done func(pinset.Result, error)) {
 	p := &proposal{frame: frame, done: done}
 	q := &n.proposals
+
 	q.mu.Lock()
 	if q.inFlight {
 		q.waiting = append(q.waiting, p)
@@ -81,6 +82,7 @@ func (n *Node) Propose(frame []byte, done func(pinset.Result, error)) {
 	}
 	q.inFlight = true
 	q.mu.Unlock()
+
 	n.commitOrRefuseBatch([]*proposal{p})
 }
 
@@ -96,6 +98,7 @@ func (n *Node) commitOrRefuseBatch(batch []*proposal) {
 			n.startBatchCommit(batch)
 			return
 		}
+
 		for _, p := range batch {
 			p.deliverFirstResult(pinset.Result{}, refused)
 		}
@@ -110,6 +113,7 @@ func (n *Node) startBatchCommit(batch []*proposal) {
 	for i, p := range batch {
 		futures[i] = n.Raft.Apply(p.frame, enqueueTimeout)
 	}
+
 	next := sync.OnceFunc(func() { n.commitOrRefuseBatch(n.proposals.takeBatch()) })
 	late := time.AfterFunc(proposeWait, func() {
 		for _, p := range batch {
@@ -117,6 +121,7 @@ func (n *Node) startBatchCommit(batch []*proposal) {
 		}
 		next()
 	})
+
 	// This goroutine ends when all futures are done, at the latest when Raft is shut down.
 	go func() {
 		outcomes := make([]outcome, len(futures))
@@ -124,10 +129,12 @@ func (n *Node) startBatchCommit(batch []*proposal) {
 			outcomes[i] = n.awaitApplyOutcome(f)
 		}
 		late.Stop()
+
 		full := n.proposals.beginBatchWait(len(batch))
 		for i, o := range outcomes {
 			batch[i].deliverFirstResult(o.result, o.err)
 		}
+
 		if full != nil {
 			select {
 			case <-full:
@@ -145,6 +152,7 @@ func (n *Node) startBatchCommit(batch []*proposal) {
 func (q *proposals) beginBatchWait(lastBatchSize int) (full chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+
 	g := &q.gather
 	if g.skip > 0 {
 		g.skip--
@@ -153,7 +161,9 @@ func (q *proposals) beginBatchWait(lastBatchSize int) (full chan struct{}) {
 	if lastBatchSize+len(q.waiting) < 2 {
 		return nil
 	}
-	g.want, g.full = lastBatchSize+len(q.waiting), make(chan struct{})
+
+	g.want = lastBatchSize + len(q.waiting)
+	g.full = make(chan struct{})
 	return g.full
 }
 
@@ -162,11 +172,13 @@ func (q *proposals) beginBatchWait(lastBatchSize int) (full chan struct{}) {
 func (q *proposals) endBatchWait() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+
 	g := &q.gather
 	if g.want == 0 {
 		g.fails = 0
 		return
 	}
+
 	if 4*len(q.waiting) < 3*g.want {
 		g.fails = min(g.fails+1, 6)
 		g.skip = 1 << g.fails
@@ -178,7 +190,8 @@ func (q *proposals) takeBatch() []*proposal {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	batch := q.waiting
-	q.waiting, q.inFlight = nil, len(batch) > 0
+	q.waiting = nil
+	q.inFlight = len(batch) > 0
 	return batch
 }
 
@@ -190,15 +203,18 @@ func (n *Node) awaitApplyOutcome(f raft.ApplyFuture) outcome {
 		}
 		return outcome{err: HandedOnError{f.Response().(error)}} // for a command, the FSM returns either a pinset.Result or an error
 	}
+
 	if strings.Contains(err.Error(), ErrDiskFull.Error()) {
 		err = ErrDiskFull // Raft returns the log's errors only as text
 	}
+
 	// After these errors, the command was not added to the log.
 	refused := matchesAnyError(err, raft.ErrNotLeader, raft.ErrLeadershipTransferInProgress, raft.ErrEnqueueTimeout, ErrDiskFull)
 	if stopped := n.Log.Err(); stopped != nil {
 		err = stopped // Raft returns the log's errors only as text
 	}
-	if err = wrapLostLeadership(err); !refused {
+	err = wrapLostLeadership(err)
+	if !refused {
 		err = HandedOnError{err}
 	}
 	return outcome{err: err}
@@ -273,11 +289,13 @@ func (n *Node) TermOf(index uint64) uint64 {
 func (n *Node) AwaitEntry(ctx context.Context, index, term uint64) {
 	ctx, cancel := context.WithTimeout(ctx, entryWait)
 	defer cancel()
+
 	for ctx.Err() == nil && n.FSM.View(nil) < index && n.FSM.Err() == nil {
-		if term == 0 || n.TermOf(index) == term && n.FSM.CatchUp(n.recent, index) != nil {
+		if term == 0 || (n.TermOf(index) == term && n.FSM.CatchUp(n.recent, index) != nil) {
 			n.FSM.Wait(ctx, index)
 			return
 		}
+
 		soon, stop := context.WithTimeout(ctx, entryAgain)
 		n.FSM.Wait(soon, index)
 		stop()
@@ -295,6 +313,7 @@ func (n *Node) Plan() (*pinset.State, *pinset.Plan) {
 	p := &n.planner
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	s := n.FSM.Clone()
 	switch {
 	case p.last == nil:

@@ -118,63 +118,91 @@ type Node struct {
 
 // Open opens the stores and starts Raft. The error may wrap a *raftlog.DamagedError.
 func Open(c Config) (*Node, error) {
-	n := &Node{Carrier: c.Carrier, config: c, acks: newAckCarrier(c.Carrier),
-		fencing: make(chan struct{}, 1), ended: make(chan error, 1)}
+	n := &Node{
+		Carrier: c.Carrier,
+		config:  c,
+		acks:    newAckCarrier(c.Carrier),
+		fencing: make(chan struct{}, 1),
+		ended:   make(chan error, 1),
+	}
+
 	files := c.Raftlog
-	files.Log, files.OnSlow = c.Log, func() { n.acks.Mute(muteTime) }
+	files.Log = c.Log
+	files.OnSlow = func() { n.acks.Mute(muteTime) }
 	log, snapshots, err := raftlog.Open(c.Dir, files)
 	if err != nil {
 		return nil, errors.Join(err, n.acks.Close())
 	}
-	n.Log, n.Kept = log, log.Committed()
+	n.Log = log
+	n.Kept = log.Committed()
 	n.End, _ = log.LastIndex() // after an error, Raft does not start
 	n.acks.synced = log.Synced
+
 	n.FSM = NewFSM(c.Group)
-	n.FSM.committed, n.FSM.onMembers, n.FSM.durable = log.SetCommitted, c.OnMembers, log.AwaitSynced
-	config := raftConfig(c)
-	own := &leaderLog{replacedLog: replacedLog{log, snapshots, n.ended}, stored: n.acks.onEntryStored}
-	n.acks.raft = &own.raft
-	recent, err := raft.NewLogCache(RecentLogs, own)
-	n.recent = recent
-	if err == nil {
-		err = raiseStaleTerm(log, snapshots)
-	}
-	if err == nil {
-		err = n.bootstrapIfNew(c, config, snapshots)
-	}
-	if err == nil {
-		n.Raft, err = raft.NewRaft(config, n.FSM, recent, stableStore{log}, comparedSnapshots{snapshots, n}, learnerCarrier{n.acks, c.Votes})
-	}
-	if err == nil {
-		own.raft.Store(n.Raft)
-		n.Raft.RegisterObserver(n.acks.roleObserver())
-		n.Raft.RegisterObserver(n.reign.newObserver())
-		err = n.FSM.CatchUp(log, log.Committed())
-	}
-	if err != nil {
+	n.FSM.committed = log.SetCommitted
+	n.FSM.onMembers = c.OnMembers
+	n.FSM.durable = log.AwaitSynced
+
+	if err := n.startRaft(snapshots); err != nil {
 		if n.Raft != nil {
 			err = errors.Join(err, n.Raft.Shutdown().Error())
 		}
 		return nil, errors.Join(err, n.acks.Close(), log.Close())
 	}
+
 	if !n.HasOtherVoters() { // there is no leader to wait for
 		n.checkLeaderNow()
 	}
 	return n, nil
 }
 
+// startRaft sets n.Raft, and applies the entries that are known to be committed. After an error, the caller shuts n.Raft down if
+// it is set.
+func (n *Node) startRaft(snapshots *raftlog.Snapshots) error {
+	config := raftConfig(n.config)
+	own := &leaderLog{replacedLog: replacedLog{n.Log, snapshots, n.ended}, stored: n.acks.onEntryStored}
+	n.acks.raft = &own.raft
+	recent, err := raft.NewLogCache(RecentLogs, own)
+	if err != nil {
+		return err
+	}
+	n.recent = recent
+
+	if err := raiseStaleTerm(n.Log, snapshots); err != nil {
+		return err
+	}
+	if err := n.bootstrapIfNew(n.config, config, snapshots); err != nil {
+		return err
+	}
+
+	transport := learnerCarrier{n.acks, n.config.Votes}
+	n.Raft, err = raft.NewRaft(config, n.FSM, recent, stableStore{n.Log}, comparedSnapshots{snapshots, n}, transport)
+	if err != nil {
+		return err
+	}
+	own.raft.Store(n.Raft)
+	n.Raft.RegisterObserver(n.acks.roleObserver())
+	n.Raft.RegisterObserver(n.reign.newObserver())
+
+	return n.FSM.CatchUp(n.Log, n.Log.Committed())
+}
+
 func raftConfig(c Config) *raft.Config {
 	config := raft.DefaultConfig()
 	config.LocalID = raft.ServerID(c.Carrier.LocalAddr())
+
 	config.HeartbeatTimeout = electionTimeout
 	config.ElectionTimeout = electionTimeout
 	config.LeaderLeaseTimeout = leaseTimeout
+
 	// In an idle group, CommitTimeout is also the interval at which a member that is behind gets the next
 	// appendEntriesMax entries.
 	config.CommitTimeout = commitPause
+
 	config.SnapshotInterval = snapshotInterval
 	config.SnapshotThreshold = cmp.Or(c.SnapshotThreshold, snapshotThreshold)
 	config.TrailingLogs = cmp.Or(c.TrailingLogs, trailingLogs)
+
 	config.MaxAppendEntries = appendEntriesMax
 	config.BatchApplyCh = true
 	config.ShutdownOnRemove = false // the caller stops the Node instead
@@ -190,6 +218,7 @@ func (n *Node) bootstrapIfNew(c Config, config *raft.Config, snapshots raft.Snap
 	if has, err := raft.HasExistingState(n.Log, n.Log, snapshots); has || err != nil {
 		return err
 	}
+
 	self := raft.Server{ID: config.LocalID, Address: n.acks.LocalAddr()}
 	return raft.BootstrapCluster(config, n.Log, n.Log, snapshots, n.acks,
 		raft.Configuration{Servers: []raft.Server{self}})
@@ -202,8 +231,10 @@ func (n *Node) Run(ctx context.Context) error {
 	defer watching.Wait()
 	running, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	watching.Go(func() { n.watchLeader(running) })
 	go func() { ended <- n.RunLog(running) }()
+
 	var err error
 	select {
 	case err = <-ended:
@@ -213,6 +244,7 @@ func (n *Node) Run(ctx context.Context) error {
 	case err = <-n.ended:
 	case <-ctx.Done():
 	}
+
 	cancel()
 	return errors.Join(err, <-ended)
 }
@@ -243,11 +275,13 @@ func (n *Node) stopRaftAndCloseLog(handOver bool) error {
 		awaitFutureWithTimeout(handOverTimeout, n.Raft.LeadershipTransfer())
 	}
 	n.Log.SetCommitted(n.Raft.AppliedIndex())
+
 	// Close the streams first. Otherwise Raft waits for other members before it ends.
 	n.acks.Close()
 	shutdown := n.Raft.Shutdown()
 	down := awaitFutureWithTimeout(shutdownTimeout, shutdown)
 	n.acks.Close() // closes streams that were opened in the meantime
+
 	if n.Log.Err() != nil && (down != nil || !n.awaitLogStopped(shutdownTimeout)) {
 		// A write hangs, and Log.Close waits for it. So close the log in the background. The process is about
 		// to exit.
@@ -264,7 +298,11 @@ func (n *Node) stopRaftAndCloseLog(handOver bool) error {
 // awaitLogStopped waits for all calls of Log.Run and reports whether they have returned in time.
 func (n *Node) awaitLogStopped(atMost time.Duration) (inTime bool) {
 	ended := make(chan struct{})
-	go func() { n.logRuns.Wait(); close(ended) }() // this goroutine ends with the hanging write or with the process
+	go func() { // this goroutine ends with the hanging write or with the process
+		n.logRuns.Wait()
+		close(ended)
+	}()
+
 	select {
 	case <-ended:
 		return true
@@ -304,19 +342,21 @@ const (
 
 // Configure commits one change of the configuration.
 func (n *Node) Configure(ctx context.Context, c Change, p pinset.Peer) error {
-	id, address, wait := raft.ServerID(p), raft.ServerAddress(p), changeTimeout
+	id := raft.ServerID(p)
+	address := raft.ServerAddress(p)
 	var f raft.IndexFuture
 	switch c {
 	case AddLearner:
-		f = n.Raft.AddNonvoter(id, address, 0, wait)
+		f = n.Raft.AddNonvoter(id, address, 0, changeTimeout)
 	case AddVoter:
-		f = n.Raft.AddVoter(id, address, 0, wait)
+		f = n.Raft.AddVoter(id, address, 0, changeTimeout)
 	case Demote:
-		f = n.Raft.DemoteVoter(id, 0, wait)
+		f = n.Raft.DemoteVoter(id, 0, changeTimeout)
 	case Remove:
-		f = n.Raft.RemoveServer(id, 0, wait)
+		f = n.Raft.RemoveServer(id, 0, changeTimeout)
 	}
-	ctx, cancel := context.WithTimeout(ctx, wait)
+
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	return wrapLostLeadership(awaitFuture(ctx, f))
 }
@@ -336,6 +376,7 @@ func (n *Node) TransferLeadershipToAny(ctx context.Context) error {
 		return errors.New("there is no other voter")
 	}
 	to := voters[rand.IntN(len(voters))]
+
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	defer n.acks.markTransferRunning()()
@@ -354,6 +395,7 @@ func (n *Node) Servers() []Server {
 	if f.Error() != nil {
 		return nil
 	}
+
 	var list []Server
 	for _, s := range f.Configuration().Servers {
 		list = append(list, Server{pinset.Peer(s.ID), s.Suffrage == raft.Voter})
