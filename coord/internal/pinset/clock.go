@@ -38,6 +38,7 @@ func byteSharePerReplicaCount(classes []class) (mix []class) {
 	for _, c := range classes {
 		sum += c.bytes
 	}
+
 	for _, c := range classes {
 		if parts := (mulDivCapped(c.bytes, 2*mixParts, max(1, sum)) + 1) / 2; parts > 0 {
 			mix = append(mix, class{c.copies, parts})
@@ -47,7 +48,12 @@ func byteSharePerReplicaCount(classes []class) (mix []class) {
 }
 
 func newClocks(seeds []uint64, capacities []int64, mix []class) *clocks {
-	c := &clocks{seeds: seeds, mix: mix, levels: computeFairLoadLevels(capacities, mix), periods: make([]uint64, len(seeds))}
+	c := &clocks{
+		seeds:   seeds,
+		mix:     mix,
+		levels:  computeFairLoadLevels(capacities, mix),
+		periods: make([]uint64, len(seeds)),
+	}
 	for _, l := range c.levels {
 		c.computeClockPeriods(l, capacities[l.first:l.end])
 	}
@@ -63,28 +69,35 @@ func (c *clocks) computeClockPeriods(l level, capacities []int64) {
 	for _, capacity := range capacities {
 		sum += uint64(capacity)
 	}
+
 	var classes []levelClass
 	for _, m := range c.mix {
-		switch copies, weight := m.copies-l.first, m.bytes*(one/parts); {
+		copies := m.copies - l.first
+		weight := m.bytes * (one / parts)
+		switch {
 		case copies >= len(capacities):
 			always += weight // each member of the level stores all content of this replication factor
 		case copies > 0:
 			classes = append(classes, levelClass{copies, weight})
 		}
 	}
+
 	rates := make([]uint64, len(capacities))
 	for i, capacity := range capacities {
 		share := mulDivCapped(l.share*(one/parts), uint64(capacity), sum)
 		rates[i] = max(share, always+1) - always
 	}
+
 	// Without fitClockRates, large members would get less data than they should: see fit.go.
 	if n := len(classes); n > 0 && classes[n-1].copies > 1 && rates[0] != rates[len(rates)-1] {
 		rates = fitClockRates(rates, classes)
 	}
+
 	greatest := slices.Max(rates)
 	for i, r := range rates {
 		c.periods[l.first+i] = mulDivCapped(one, max(1, greatest), max(1, r))
 	}
+
 	periods := c.periods[l.first:l.end]
 	shift := min(20, bits.LeadingZeros64(slices.Max(periods))) // large numbers make the rounding in mulHigh insignificant
 	for i := range periods {
@@ -120,8 +133,12 @@ type ringTime struct {
 }
 
 func (o *order) reset(c *clocks, id *content.ID) {
-	o.clocks, o.id = c, binary.BigEndian.Uint64(id[:])
-	o.yielded, o.level, o.rings, o.sorted = o.yielded[:0], 0, o.rings[:0], false
+	o.clocks = c
+	o.id = binary.BigEndian.Uint64(id[:])
+	o.yielded = o.yielded[:0]
+	o.level = 0
+	o.rings = o.rings[:0]
+	o.sorted = false
 }
 
 func (o *order) nthRankedMember(i int) (member, bool) {
@@ -140,9 +157,11 @@ func (o *order) scheduleNextLevel() (found bool) {
 	if o.level == len(o.clocks.levels) {
 		return false
 	}
+
 	l := o.clocks.levels[o.level]
 	o.level++
 	o.sorted = false
+
 	for i := l.first; i < l.end; i++ {
 		// -log2 of a random number between 0 and 1 is exponentially distributed.
 		age := uint64(64)<<fractionBits - log2(mixBits(o.id^o.clocks.seeds[i])|3)
@@ -158,6 +177,7 @@ func (o *order) yieldNextMember() {
 		slices.SortFunc(o.rings, func(a, b ringTime) int { return -compareRingTimes(a, b) })
 		o.sorted = true
 	}
+
 	first := len(o.rings) - 1
 	if !o.sorted {
 		for i := range o.rings {
@@ -166,6 +186,7 @@ func (o *order) yieldNextMember() {
 			}
 		}
 	}
+
 	last := len(o.rings) - 1
 	o.yielded = append(o.yielded, o.rings[first].member)
 	o.rings[first] = o.rings[last]

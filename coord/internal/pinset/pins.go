@@ -26,13 +26,14 @@ func (s *State) findNameHistory(lookup string) *nameHistory {
 // matchesIndex reports whether a binding or pin is the expected one. current is the log index of the binding or
 // pin, or 0 if there is none.
 func matchesIndex(e Expect, current uint64) bool {
-	return e == ExpectAny || e >= 0 && uint64(e) == current
+	return e == ExpectAny || (e >= 0 && uint64(e) == current)
 }
 
 func (c *SetPin) applyTo(s *State) (_ outcome, subject string) {
 	if !s.Roles(c.By).Has(RoleWriter) {
 		return refusedOutcome(Denied, needsWriter), ""
 	}
+
 	old, pinned := s.findPin(c.ID)
 	var bound *name
 	if c.Name != "" {
@@ -42,28 +43,42 @@ func (c *SetPin) applyTo(s *State) (_ outcome, subject string) {
 		return o, ""
 	}
 
-	p := &pin{kind: c.Kind, size: c.Size, replicas: uint8(c.Replicas), index: s.applied,
-		origin: s.internPinOrigin(c), bare: c.Name == ""}
+	p := &pin{
+		kind:     c.Kind,
+		size:     c.Size,
+		replicas: uint8(c.Replicas),
+		index:    s.applied,
+		origin:   s.internPinOrigin(c),
+		bare:     c.Name == "",
+	}
 	p.setExpires(c.Expires)
 	if pinned {
-		p.inheritFrom(old, bound != nil && bound.id() == c.ID, c.Source != nil)
+		nameWasBound := bound != nil && bound.id() == c.ID
+		p.inheritFrom(old, nameWasBound, c.Source != nil)
 	} else {
 		p.ref = new(c.ID) // a copy, so that c is not kept in memory
 	}
+
 	if c.Name == "" {
 		s.putPin(p, old)
 		return done, c.ID.String()
 	}
+
 	if bound != nil {
 		s.addToHistory(bound, nil)
 	} else if past := s.findNameHistory(c.Lookup); past != nil {
 		s.putHistory(past, past.versions, 0)
 	}
+
 	n := newName(c.Lookup, c.Name)
-	n.ref, n.at, n.index, n.by = p.ref, c.At, s.applied, p.origin.Value().by
+	n.ref = p.ref
+	n.at = c.At
+	n.index = s.applied
+	n.by = p.origin.Value().by
 	putRecord(s, &s.names, n)
 	p.addName(n)
 	s.putPin(p, old)
+
 	if bound != nil && bound.id() != c.ID {
 		s.removeNameOrDropPin(bound)
 	}
@@ -83,6 +98,7 @@ func (s *State) internPinOrigin(c *SetPin) unique.Handle[origin] {
 		}
 	}
 	s.scratch.b = key
+
 	o, known := s.origins[string(key)]
 	if !known {
 		if s.origins == nil || len(s.origins) == originsMax {
@@ -131,17 +147,23 @@ func (p *pin) inheritFrom(old *pin, nameWasBound, hasSource bool) {
 	if nameWasBound {
 		others--
 	}
+
 	expires := p.expiresAt()
 	if others > 0 {
 		p.replicas = max(p.replicas, old.replicas)
-		if old.expiresAt() == 0 || expires != 0 && old.expiresAt() > expires {
+		if old.expiresAt() == 0 || (expires != 0 && old.expiresAt() > expires) {
 			expires = old.expiresAt()
 		}
 	}
+
 	if !hasSource {
 		p.origin = newOrigin(p.origin.Value().by, old.origin.Value().source)
 	}
-	p.ref, p.first, p.inline, p.extras = old.ref, old.first, old.inline, old.extras
+
+	p.ref = old.ref
+	p.first = old.first
+	p.inline = old.inline
+	p.extras = old.extras
 	p.setExpires(expires)
 	p.bare = p.bare || old.bare
 }
@@ -176,6 +198,7 @@ func (s *State) removeNameOrDropPin(n *name) {
 		s.dropPin(old)
 		return
 	}
+
 	p := *old
 	p.setNames(slices.DeleteFunc(old.boundNames(), func(x *name) bool { return compareNames(x, n) == 0 }))
 	s.putPin(&p, old)
@@ -185,6 +208,7 @@ func (s *State) removeNameOrDropPin(n *name) {
 func (s *State) unbindName(n *name, h *Header) {
 	s.addToHistory(n, &version{display: n.displayForm(), at: h.At, index: s.applied, by: internPeer(h.By)})
 	dropRecord(s, &s.names, n)
+
 	if s.unbound.length > UnboundMax {
 		oldest, _ := s.unbound.firstRecord()
 		dropRecord(s, &s.pasts, oldest)
@@ -199,9 +223,18 @@ func (s *State) addToHistory(n *name, end *version) {
 	if p == nil {
 		p = &nameHistory{lookup: n.lookupForm()}
 	}
+
 	b := s.makeBinding(n)
-	versions := append(slices.Clone(p.versions), version{display: n.displayForm(),
-		id: n.id(), kind: b.Kind, size: b.Size, at: n.at, index: n.index, by: n.by})
+	versions := append(slices.Clone(p.versions), version{
+		display: n.displayForm(),
+		id:      n.id(),
+		kind:    b.Kind,
+		size:    b.Size,
+		at:      n.at,
+		index:   n.index,
+		by:      n.by,
+	})
+
 	if end == nil {
 		s.putHistory(p, versions, 0)
 		return
@@ -216,6 +249,7 @@ func (s *State) putHistory(old *nameHistory, versions []version, unbound uint64)
 	if old.unbound > 0 {
 		s.unbound.remove(0, func(x *nameHistory) int { return compareByUnbindIndex(x, old) })
 	}
+
 	most := HistoryMax
 	if unbound == 0 {
 		most--
@@ -234,6 +268,7 @@ func (c *Unpin) applyTo(s *State) (_ outcome, subject string) {
 	if c.ID != nil {
 		return s.unpinID(c)
 	}
+
 	n, bound := s.findName(c.Lookup)
 	if !bound {
 		return refusedOutcome(NotFound, nameUnbound), ""
@@ -241,6 +276,7 @@ func (c *Unpin) applyTo(s *State) (_ outcome, subject string) {
 	if !matchesIndex(c.Expect, n.index) {
 		return s.nameConflictOutcome(n), ""
 	}
+
 	s.unbindName(n, &c.Header)
 	s.removeNameOrDropPin(n)
 	return done, n.displayForm()
@@ -254,6 +290,7 @@ func (s *State) unpinID(c *Unpin) (_ outcome, subject string) {
 	if !matchesIndex(c.Expect, p.index) {
 		return outcome{code: Conflict, reason: pinnedOtherwise, current: p.index}, ""
 	}
+
 	s.dropPinAndNames(p, &c.Header)
 	return done, p.id().String()
 }
@@ -269,6 +306,7 @@ func (c *Expire) applyTo(s *State) (_ outcome, subject string) {
 	if !s.isVoter(c.By) {
 		return refusedOutcome(Denied, needsVoter), ""
 	}
+
 	o := done
 	for work := 0; ; {
 		p, found := s.expiries.firstRecord()
@@ -279,10 +317,12 @@ func (c *Expire) applyTo(s *State) (_ outcome, subject string) {
 			o.more = true
 			break
 		}
+
 		work += 1 + p.nameCount()
 		s.dropPinAndNames(p, &c.Header)
 		o.dropped++
 	}
+
 	o.dropped += s.expireTokens(c.At)
 	if o.dropped == 0 {
 		return o, ""

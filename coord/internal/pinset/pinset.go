@@ -173,7 +173,9 @@ func (s *State) Clone() *State {
 	c.expiries = s.expiries.clone()
 	c.unbound = s.unbound.clone()
 	c.byClient = s.byClient.clone()
-	c.scratch, c.origins = new(codec), nil
+
+	c.scratch = new(codec)
+	c.origins = nil
 	return &c
 }
 
@@ -187,11 +189,13 @@ func (s *State) Apply(index uint64, cmd []byte) (Result, error) {
 	if index <= s.applied || index > IntMax {
 		return Result{}, fmt.Errorf("%w: %d after %d", ErrIndex, index, s.applied)
 	}
+
 	c, err := DecodeCommand(cmd)
 	if err != nil {
 		return Result{}, fmt.Errorf("log index %d: %w", index, err)
 	}
 	s.applied = index
+
 	if text := checkCommand(c); text != "" {
 		return Result{Code: Invalid, Index: index, Text: text}, nil
 	}
@@ -199,12 +203,14 @@ func (s *State) Apply(index uint64, cmd []byte) (Result, error) {
 	if before, repeated := s.findStoredResult(h.Client, h.Seq); repeated {
 		return before.toResult(), nil
 	}
+
 	m, isMark := c.(*Mark)
 	differs := isMark && s.divergedAtLastComparison(m)
 	outcome, subject := s.executeCommand(c)
 	if outcome.code == OK && subject != "" {
 		s.logChange(h, c.Op(), subject)
 	}
+
 	result := s.saveResult(h, outcome)
 	result.Differs = differs && outcome.code == OK
 	return result, nil
@@ -229,8 +235,10 @@ func (s *State) saveResult(h *Header, o outcome) Result {
 	if o != done {
 		x.outcome = &o
 	}
+
 	putRecord(s, &s.sessions, x)
 	s.byClient.set(x)
+
 	if s.sessions.length > SessionsMax {
 		old, _ := s.sessions.firstRecord()
 		dropRecord(s, &s.sessions, old)
@@ -287,7 +295,8 @@ func (s *State) Hash() Digest {
 }
 
 func (s *State) hashRecord(r record) [sha256.Size]byte {
-	s.scratch.b, s.scratch.slots = s.scratch.b[:0], s.slots
+	s.scratch.b = s.scratch.b[:0]
+	s.scratch.slots = s.slots
 	s.scratch.writeRecord(r)
 	return sha256.Sum256(s.scratch.b)
 }

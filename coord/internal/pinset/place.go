@@ -41,7 +41,9 @@ func newProgress(members int) placementProgress {
 
 func (p *placementProgress) clone() placementProgress {
 	c := *p
-	c.loads, c.classes, c.bounds = slices.Clone(p.loads), slices.Clone(p.classes), slices.Clone(p.bounds)
+	c.loads = slices.Clone(p.loads)
+	c.classes = slices.Clone(p.classes)
+	c.bounds = slices.Clone(p.bounds)
 	return c
 }
 
@@ -68,8 +70,14 @@ type placer struct {
 }
 
 func newPlacer(p *Plan) *placer {
-	w := &placer{plan: p, capacities: memberCapacities(p.planned), placementProgress: &p.end,
-		chosen: make([]bool, len(p.planned)), banned: make([]bool, len(p.planned))}
+	w := &placer{
+		plan:              p,
+		capacities:        memberCapacities(p.planned),
+		placementProgress: &p.end,
+		chosen:            make([]bool, len(p.planned)),
+		banned:            make([]bool, len(p.planned)),
+	}
+
 	byName := map[string]int{}
 	zones := make([]int, len(p.planned))
 	for i, m := range p.planned {
@@ -82,8 +90,10 @@ func newPlacer(p *Plan) *placer {
 		}
 		zones[i] = z
 	}
+
 	if w.zoneCount < len(zones) {
-		w.zones, w.inZone = zones, make([]int, w.zoneCount)
+		w.zones = zones
+		w.inZone = make([]int, w.zoneCount)
 	}
 	return w
 }
@@ -110,6 +120,7 @@ func (w *placer) updateClocks(at int) {
 	if len(mix) == 0 {
 		return // nothing is placed yet; the method placePin makes the first clocks (see clock.go)
 	}
+
 	clocks := w.plan.clocks
 	if n := len(clocks); n > 0 && slices.Equal(clocks[n-1].mix, mix) {
 		return
@@ -121,11 +132,13 @@ func (w *placer) updateLoadBounds() {
 	if w.placed == 0 {
 		return
 	}
+
 	deviations := deviation * squareRoot(w.squares.hi, w.squares.lo)
 	var once uint64 // total size of the content, not multiplied by the number of replicas
 	for _, c := range w.classes {
 		once += c.bytes
 	}
+
 	for i, share := range fairShares(w.capacities, w.classes) {
 		part := mulDivCapped(share, one, once) // fraction of the content that the member stores
 		part = mulFractions(part, one-min(part, one))
@@ -136,20 +149,24 @@ func (w *placer) updateLoadBounds() {
 	}
 }
 
+// placePin appends the members that will store x to holders.
 func (w *placer) placePin(x *pin, holders []member) []member {
 	copies := min(w.plan.wantedReplicas(x), len(w.capacities))
 	if copies == 0 {
 		return holders
 	}
+
 	if len(w.plan.clocks) == 0 {
 		mix := []class{{copies, mixParts}}
 		w.plan.clocks = append(w.plan.clocks, startedClocks{len(w.plan.entries), newClocks(w.seeds, w.capacities, mix)})
 	}
+
 	w.setUnprovenExcluded(x, true)
 	w.order.reset(w.plan.clocks[len(w.plan.clocks)-1].clocks, x.placementKey())
 	from := len(holders)
 	holders = w.chooseHolders(x.size, copies, holders)
 	w.setUnprovenExcluded(x, false)
+
 	w.addLoads(x.size, holders[from:])
 	return holders
 }
@@ -175,6 +192,7 @@ func (w *placer) chooseHolders(size int64, copies int, list []member) []member {
 	if w.zones != nil {
 		quota = (copies + w.zoneCount - 1) / w.zoneCount
 	}
+
 	for ; ; quota++ {
 		for _, bounded := range [2]bool{true, false} {
 			for i := 0; len(list)-from < copies; i++ {
@@ -182,8 +200,8 @@ func (w *placer) chooseHolders(size int64, copies int, list []member) []member {
 				if !more {
 					break
 				}
-				if w.chosen[m] || w.banned[m] || w.zones != nil && w.inZone[w.zones[m]] >= quota ||
-					!w.hasSpaceFor(m, size, all, bounded) {
+				isZoneFull := w.zones != nil && w.inZone[w.zones[m]] >= quota
+				if w.chosen[m] || w.banned[m] || isZoneFull || !w.hasSpaceFor(m, size, all, bounded) {
 					continue
 				}
 				list = append(list, m)
@@ -194,6 +212,7 @@ func (w *placer) chooseHolders(size int64, copies int, list []member) []member {
 			break
 		}
 	}
+
 	for _, m := range list[from:] {
 		w.markChosen(m, false)
 	}
@@ -220,6 +239,7 @@ func (w *placer) hasSpaceFor(m member, size int64, totalBytes uint64, bounded bo
 	if size > w.capacities[m]-load {
 		return false
 	}
+
 	b := &w.bounds[m]
 	fair := mulHigh(b.fair, totalBytes)
 	return !bounded || uint64(load) <= fair || uint64(load+size) <= fair+b.slack
@@ -229,6 +249,7 @@ func (w *placer) addLoads(size int64, holders []member) {
 	if len(holders) == 0 {
 		return
 	}
+
 	for _, m := range holders {
 		w.loads[m] += size
 	}
@@ -271,6 +292,7 @@ func computeFairLoadLevels(capacities []int64, classes []class) (levels []level)
 		}
 		return sum
 	}
+
 	for first := 0; first < len(capacities); {
 		best := level{first: first}
 		var bestCapacity, capacity uint64
@@ -278,9 +300,12 @@ func computeFairLoadLevels(capacities []int64, classes []class) (levels []level)
 			capacity += uint64(capacities[end-1])
 			share := room(end) - room(first)
 			if best.end == 0 || isRatioLess(share, capacity, best.share, bestCapacity) {
-				best.end, best.share, bestCapacity = end, share, capacity
+				best.end = end
+				best.share = share
+				bestCapacity = capacity
 			}
 		}
+
 		levels = append(levels, best)
 		first = best.end
 	}
@@ -324,18 +349,22 @@ func addBytesByReplicaCount(classes []class, copies int, bytes uint64) []class {
 func diffTables[T comparable](was, is *table[T]) (gone, came []T) {
 	a, b := rootAsSlice(was.root), rootAsSlice(is.root)
 	da, db := depthBelow(was.root), depthBelow(is.root)
+
 	for da > 0 || db > 0 {
 		if da == db {
 			a, b = symmetricDifference(a, b)
 		}
 		deepA, deepB := da >= db, db >= da
 		if deepA {
-			a, da = collectChildNodes(a), da-1
+			a = collectChildNodes(a)
+			da--
 		}
 		if deepB {
-			b, db = collectChildNodes(b), db-1
+			b = collectChildNodes(b)
+			db--
 		}
 	}
+
 	a, b = symmetricDifference(a, b)
 	return symmetricDifference(collectLeafItems(a), collectLeafItems(b))
 }
@@ -374,6 +403,7 @@ func symmetricDifference[T comparable](a, b []T) (onlyA, onlyB []T) {
 	for _, x := range a {
 		in[x] = true
 	}
+
 	for _, x := range b {
 		if in[x] {
 			delete(in, x)
@@ -381,6 +411,7 @@ func symmetricDifference[T comparable](a, b []T) (onlyA, onlyB []T) {
 			onlyB = append(onlyB, x)
 		}
 	}
+
 	for _, x := range a {
 		if in[x] {
 			onlyA = append(onlyA, x)

@@ -218,11 +218,19 @@ func (p *Plan) appendPins(pins []agedPin) {
 			p.saved = append(p.saved, p.end.clone())
 		}
 		w.recalibrateIfDue(at)
+
 		from := len(p.holders)
 		p.holders = w.placePin(a.pin, p.holders)
+
 		count := len(p.holders) - from
 		isShortDir := a.pin.kind == KindDir && count < min(p.wantedReplicas(a.pin), len(p.planned))
-		p.entries = append(p.entries, entry{a.pin.ref, a.index, uint32(from), uint16(count), isShortDir})
+		p.entries = append(p.entries, entry{
+			id:         a.pin.ref,
+			index:      a.index,
+			from:       uint32(from),
+			count:      uint16(count),
+			isShortDir: isShortDir,
+		})
 	}
 }
 
@@ -237,18 +245,22 @@ func (p *Plan) Update(s *State) *Plan {
 	if !slices.EqualFunc(p.planned, members, leavesPlanUnchanged) {
 		return NewPlan(s)
 	}
+
 	gone, came := diffTables(&p.state.pins, &s.pins)
 	gone, came = dropPlanNeutralPins(p.state, s, gone, came)
 	u := *p
-	u.state, u.planned = s, members
+	u.state = s
+	u.planned = members
 	if len(gone)+len(came) == 0 {
 		return &u
 	}
+
 	first := len(p.entries)
 	for _, x := range slices.Concat(gone, came) {
 		at, _ := p.findEntryIndex(x)
 		first = min(first, at)
 	}
+
 	fresh := make([]agedPin, 0, len(came))
 	for _, x := range came {
 		fresh = append(fresh, agedPin{x.index, x})
@@ -258,6 +270,7 @@ func (p *Plan) Update(s *State) *Plan {
 	} else {
 		u.end = p.end.clone()
 	}
+
 	slices.SortFunc(fresh, comparePinsByAge)
 	u.appendPins(fresh)
 	return &u
@@ -269,6 +282,7 @@ func (p *Plan) Update(s *State) *Plan {
 func (p *Plan) rewindTo(first int, gone []*pin) (stay []agedPin) {
 	at := first / savedEvery
 	first = at * savedEvery
+
 	went := map[content.ID]bool{}
 	for _, x := range gone {
 		went[x.id()] = true
@@ -278,6 +292,7 @@ func (p *Plan) rewindTo(first int, gone []*pin) (stay []agedPin) {
 			stay = append(stay, agedPin{e.index, x})
 		}
 	}
+
 	p.end = p.saved[at].clone()
 	p.holders = slices.Clone(p.holders[:p.entries[first].from])
 	p.entries = slices.Clone(p.entries[:first])
@@ -300,6 +315,7 @@ func dropPlanNeutralPins(was, is *State, gone, came []*pin) (_, _ []*pin) {
 	for _, x := range gone {
 		before[x.id()] = x
 	}
+
 	came = slices.DeleteFunc(came, func(x *pin) bool {
 		y := before[x.id()]
 		same := y != nil && x.index == y.index && x.size == y.size && x.replicas == y.replicas &&
@@ -309,6 +325,7 @@ func dropPlanNeutralPins(was, is *State, gone, came []*pin) (_, _ []*pin) {
 		}
 		return same
 	})
+
 	gone = slices.DeleteFunc(gone, func(x *pin) bool { return before[x.id()] == nil })
 	return gone, came
 }
@@ -335,12 +352,14 @@ func (p *Plan) Place(id content.ID) (Placement, bool) {
 	if !pinned {
 		return Placement{}, false
 	}
+
 	at, _ := p.findEntryIndex(x)
 	holders := p.plannedHolders(&p.entries[at])
 	w := Placement{Wanted: p.wantedReplicas(x)}
 	for _, m := range holders {
 		w.Holders = append(w.Holders, p.planned[m].Peer)
 	}
+
 	o := p.newOrder(x, at)
 	for i := range p.planned {
 		m, _ := o.nthRankedMember(i)
@@ -348,6 +367,7 @@ func (p *Plan) Place(id content.ID) (Placement, bool) {
 			w.Reserve = append(w.Reserve, p.planned[m].Peer)
 		}
 	}
+
 	switch {
 	case len(w.Holders) >= w.Wanted && len(p.planned) > 0: // ReplicasAll wants none if no member stores anything
 	case len(w.Reserve) == 0:
@@ -405,11 +425,14 @@ func (p *Plan) Loads() []Load {
 		contents[m]++
 	}
 	fair := fairShares(memberCapacities(p.planned), p.end.classes)
+
 	var list []Load
 	for m := range p.state.members.all() {
 		l := Load{Member: *m, Out: p.state.placementExclusionReason(m)}
 		if at, planned := p.byPeer[m.Peer]; planned {
-			l.Contents, l.Bytes, l.Share = contents[at], p.end.loads[at], int64(fair[at])
+			l.Contents = contents[at]
+			l.Bytes = p.end.loads[at]
+			l.Share = int64(fair[at])
 		}
 		list = append(list, l)
 	}
@@ -430,16 +453,20 @@ func (p *Plan) Moves(to *Plan) (contents int, bytes int64) {
 			j++
 			continue
 		}
-		i, j = i+1, j+1
+		i++
+		j++
+
 		fresh := int64(0)
 		for _, m := range to.plannedHolders(f) {
 			if was, planned := p.byPeer[to.planned[m].Peer]; !planned || !slices.Contains(p.plannedHolders(e), was) {
 				fresh++
 			}
 		}
+
 		if fresh > 0 || e.count > f.count {
 			x, _ := to.state.findPin(*f.id)
-			contents, bytes = contents+1, bytes+fresh*x.size
+			contents++
+			bytes += fresh * x.size
 		}
 	}
 	return contents, bytes
