@@ -63,11 +63,13 @@ func (cl *Client) sendWithRetries(ctx context.Context, r wire.Request) (_ wire.A
 		return wire.Answer{}, err
 	}
 	defer end(&err)
+
 	if _, bounded := ctx.Deadline(); !bounded {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, callWait)
 		defer cancel()
 	}
+
 	if g, err := cl.c.groupByID(cl.group); err == nil && cl.groupFollower() == nil {
 		if why := g.groupFile().WhyInactive(); why != nil {
 			return wire.Answer{}, why
@@ -77,13 +79,16 @@ func (cl *Client) sendWithRetries(ctx context.Context, r wire.Request) (_ wire.A
 		}
 	}
 	cl.awaitLogLoaded(ctx)
+
 	maybeDone := false // true if r is a write that a member may have executed
 	var a wire.Answer
 	for range retry.Attempts(ctx, retry.Plan{Min: retryWait, Max: retryMax}) {
-		if a, err = cl.askEachMember(ctx, r, &maybeDone); !errors.Is(err, ErrNoLeader) {
+		a, err = cl.askEachMember(ctx, r, &maybeDone)
+		if !errors.Is(err, ErrNoLeader) {
 			break
 		}
 	}
+
 	if r.Seq > 0 && maybeDone && !wire.IsFinal(err) {
 		err = wire.Unsure(err)
 	}
@@ -98,11 +103,13 @@ const startWait = 3 * time.Second
 // member online.
 func (cl *Client) awaitLogLoaded(ctx context.Context) {
 	cl.c.mu.Lock()
-	g, runs := cl.c.groups[cl.group], cl.c.runs[cl.group]
+	g := cl.c.groups[cl.group]
+	runs := cl.c.runs[cl.group]
 	cl.c.mu.Unlock()
 	if g == nil || !runs {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
 	for range retry.Attempts(ctx, retry.Plan{Min: retryWait}) {
@@ -119,10 +126,12 @@ func (cl *Client) askEachMember(ctx context.Context, r wire.Request, maybeDone *
 	var errs []error
 	leaderNamed := false
 	answered := false
+
 	for hops := 0; len(targets) > 0 && ctx.Err() == nil; {
 		to := targets[0]
 		targets = targets[1:]
 		a, err := cl.askMemberBriefly(ctx, to, len(targets) > 0, o, r, maybeDone)
+
 		if err == nil && a.Error == wire.WordNotLeader && hops < hopsMax {
 			if leader, bad := (record.KnownMember{Peer: a.Leader, Addrs: a.Addrs}).Info(); bad == nil {
 				hops++
@@ -131,16 +140,21 @@ func (cl *Client) askEachMember(ctx context.Context, r wire.Request, maybeDone *
 				continue
 			}
 		}
+
 		if err == nil {
-			if err = a.Err(); err == nil {
+			err = a.Err()
+			if err == nil {
 				return a, nil
 			}
 		}
+
 		if later := wire.EpochOf(err); later > o.Epoch && cl.groupFollower() != nil && hops < hopsMax {
 			hops++
-			o.Epoch, targets = later, append([]peer.AddrInfo{to}, targets...)
+			o.Epoch = later
+			targets = append([]peer.AddrInfo{to}, targets...)
 			continue
 		}
+
 		answered = answered || wire.IsAnswer(err) || wire.IsRefusal(err)
 		switch {
 		case errors.Is(err, ErrNoLeader):
@@ -153,6 +167,7 @@ func (cl *Client) askEachMember(ctx context.Context, r wire.Request, maybeDone *
 		}
 		errs = append(errs, sharereport.Errorf("%s: %w", to.ID, err))
 	}
+
 	if leaderNamed && ctx.Err() == nil {
 		return wire.Answer{}, ErrNoLeader // the leader does not answer: Client.sendWithRetries retries until a new one is elected
 	}
@@ -179,10 +194,12 @@ func (cl *Client) listMembersToAsk() ([]peer.AddrInfo, wire.Opening) {
 		members, opening := f.Targets()
 		return cl.c.links.SortSilentLast(members), opening
 	}
+
 	g, err := cl.c.groupByID(cl.group)
 	if err != nil {
 		return cl.c.links.SortSilentLast(cl.via), wire.Opening{Group: cl.group, Epoch: 1}
 	}
+
 	var list []peer.AddrInfo
 	if _, err := g.activeNode(); err == nil {
 		list = append(list, peer.AddrInfo{ID: cl.c.node.ID()})
@@ -194,28 +211,31 @@ func (cl *Client) listMembersToAsk() ([]peer.AddrInfo, wire.Opening) {
 // the same member is asked again over a new connection, without the short timeout. The old connection may hang
 // after a network outage.
 func (cl *Client) askMemberBriefly(ctx context.Context, to peer.AddrInfo, othersRemain bool, o wire.Opening, r wire.Request, maybeDone *bool) (wire.Answer, error) {
-	one := func(ctx context.Context) (wire.Answer, error) {
+	askOnce := func(ctx context.Context) (wire.Answer, error) {
 		a, err := cl.askMember(ctx, to, o, r)
 		*maybeDone = *maybeDone || wire.MayBeDone(a, err)
 		return a, err
 	}
 	if to.ID == cl.c.node.ID() {
-		return one(ctx)
+		return askOnce(ctx)
 	}
+
 	wait, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	a, err := one(wait)
+	a, err := askOnce(wait)
 	if err == nil || othersRemain || ctx.Err() != nil || wait.Err() == nil {
 		return a, err
 	}
+
 	cl.c.node.EndSilent(ctx, to)
-	return one(ctx)
+	return askOnce(ctx)
 }
 
 func (cl *Client) askMember(ctx context.Context, to peer.AddrInfo, o wire.Opening, r wire.Request) (wire.Answer, error) {
 	if to.ID != cl.c.node.ID() {
 		return cl.c.links.Ask(ctx, to, o, r)
 	}
+
 	g, err := cl.c.groupByID(cl.group)
 	if err != nil {
 		return wire.Answer{}, err
@@ -247,10 +267,12 @@ func (cl *Client) Link(ctx context.Context) (Link, error) {
 	if err != nil {
 		return Link{}, err
 	}
+
 	status, _, err := cl.Status(ctx)
 	if err != nil {
 		return Link{}, err
 	}
+
 	l := Link{Group: cl.group, Epoch: status.Epoch, Name: status.Name}
 	// Put voters first, because they can admit a peer.
 	slices.SortStableFunc(members, func(a, b Member) int { return int(b.Vote) - int(a.Vote) })

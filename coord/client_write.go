@@ -53,15 +53,24 @@ func (c *Coord) PinOf(s share.Share) PinOptions {
 
 // Pin pins content, and binds a name to it. It returns the log index of this change.
 func (cl *Client) Pin(ctx context.Context, o PinOptions) (index uint64, err error) {
-	r := wire.Request{Op: wire.OpPin, ID: &o.ID, Kind: cmp.Or(o.Kind, KindFile), Size: o.Size,
-		Replicas: int64(cmp.Or(o.Replicas, replica.ReplicasDefault)), Source: cl.sourceWithOriginals(o), Expect: o.Expect}
+	r := wire.Request{
+		Op:       wire.OpPin,
+		ID:       &o.ID,
+		Kind:     cmp.Or(o.Kind, KindFile),
+		Size:     o.Size,
+		Replicas: int64(cmp.Or(o.Replicas, replica.ReplicasDefault)),
+		Source:   cl.sourceWithOriginals(o),
+		Expect:   o.Expect,
+	}
 	if !o.Expires.IsZero() {
 		r.Expires = o.Expires.UnixMilli()
 		r.TTL = max(0, r.Expires-cl.c.wall().UnixMilli())
 	}
 	if o.Name != "" {
-		r.Name, r.Lookup = string(o.Name), o.Name.Lookup()
+		r.Name = string(o.Name)
+		r.Lookup = o.Name.Lookup()
 	}
+
 	a, err := cl.sendChange(ctx, r)
 	return a.Index, err
 }
@@ -300,11 +309,13 @@ func (cl *Client) sendChange(ctx context.Context, r wire.Request) (wire.Answer, 
 func (cl *Client) writeAtMostOnce(ctx context.Context, w ask.Write) (wire.Answer, ask.Write, error) {
 	asked := w.Request
 	key := ask.LazyKey(func() content.ID { return ask.WriteID(cl.group, asked) })
+
 	before, again := cl.c.unsettled.Get(key)
 	var done wire.Answer
 	if again {
 		var err error
-		if done, err = cl.sendAndTrackWrite(ctx, key, before); !wire.IsFinal(err) {
+		done, err = cl.sendAndTrackWrite(ctx, key, before)
+		if !wire.IsFinal(err) {
 			return done, before, err
 		}
 		if err == nil && (w.Op == wire.OpInvite || w.Op == wire.OpLeave || cl.stateHasRequestedSettings(w.Request)) {
@@ -312,6 +323,7 @@ func (cl *Client) writeAtMostOnce(ctx context.Context, w ask.Write) (wire.Answer
 		}
 		again = err == nil
 	}
+
 	w.Client, w.Seq = cl.id, cl.seq.Add(1)
 	a, err := cl.sendAndTrackWrite(ctx, key, w)
 	if again && isRefusedAsDuplicate(w.Request, before.Request, done, err) {
@@ -333,6 +345,7 @@ func (cl *Client) sendAndTrackWrite(ctx context.Context, key ask.LazyKey, w ask.
 			err = wire.Unsure(err)
 		}
 	}
+
 	if err == nil && w.Op != wire.OpLeave {
 		cl.awaitApplied(ctx, a)
 	}

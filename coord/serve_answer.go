@@ -23,6 +23,7 @@ type server struct{ *Group }
 func (g server) serveRequest(ctx context.Context, from pinset.Peer, streamNonce wire.Nonce, r wire.Request) wire.Answer {
 	ctx, cancel := context.WithTimeout(ctx, wire.RequestWait)
 	defer cancel()
+
 	a, err := g.dispatchRequest(ctx, from, streamNonce, r)
 	if err != nil {
 		a = wire.ErrorAnswer(err)
@@ -37,6 +38,7 @@ func (g server) dispatchRequest(ctx context.Context, from pinset.Peer, streamNon
 	if err != nil {
 		return wire.Answer{}, err
 	}
+
 	origin := requestOrigin{peer: from, nonce: streamNonce}
 	if r.Origin != "" {
 		if err := g.checkMayForward(ctx, n, from); err != nil {
@@ -44,6 +46,7 @@ func (g server) dispatchRequest(ctx context.Context, from pinset.Peer, streamNon
 		}
 		origin = requestOrigin{peer: r.Origin, forwarded: true, via: from}
 	}
+
 	switch r.Op {
 	case wire.OpStatus:
 		return g.answerStatus(n, origin)
@@ -55,6 +58,7 @@ func (g server) dispatchRequest(ctx context.Context, from pinset.Peer, streamNon
 	if r.Read == wire.ReadStale && answer.IsRead(r.Op) {
 		return g.answerRead(n, origin, r)
 	}
+
 	if !n.Leads() {
 		return g.forwardToLeader(ctx, n, origin, r)
 	}
@@ -96,6 +100,7 @@ func (g server) memberVote(n *raftnode.Node, p pinset.Peer) pinset.Vote {
 func (g server) forwardToLeader(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (wire.Answer, error) {
 	ctx, stop := n.UntilLeaderChanges(ctx)
 	defer stop()
+
 	leader := n.Leader()
 	if leader == "" || leader == g.c.node.ID() {
 		return wire.Answer{}, g.noLeaderError()
@@ -104,6 +109,7 @@ func (g server) forwardToLeader(ctx context.Context, n *raftnode.Node, origin re
 		k := record.NewKnownMember(g.memberAddrInfo(leader))
 		return wire.Answer{}, &wire.NotLeaderError{Leader: k.Peer, Addrs: k.Addrs}
 	}
+
 	if r.Op == wire.OpJoin {
 		if err := g.verifyJoinSignature(origin, r); err != nil {
 			return wire.Answer{}, err
@@ -112,6 +118,7 @@ func (g server) forwardToLeader(ctx context.Context, n *raftnode.Node, origin re
 	if origin.peer != g.c.selfPeer() {
 		r.Origin = origin.peer
 	}
+
 	// Give up early if the leader does not answer. Then the client retries with another member or the next
 	// leader. A write is still executed only once.
 	ctx, cancel := context.WithTimeout(ctx, wire.ForwardWait)
@@ -123,6 +130,7 @@ func (g server) forwardToLeader(ctx context.Context, n *raftnode.Node, origin re
 	if a.Error == wire.WordNotLeader || a.Error == wire.WordStopped {
 		return wire.Answer{}, ErrNoLeader // the leader has changed, or will change soon
 	}
+
 	if a.Error == "" && r.Seq > 0 {
 		n.AwaitEntry(ctx, a.Index, a.Term)
 	}
@@ -136,18 +144,22 @@ func (g server) forwardToLeader(ctx context.Context, n *raftnode.Node, origin re
 // serveFastPath handles a pin or unpin, and passes the answer to a callback. In two cases the caller has to
 // call serveRequest instead: if taken is false, and if the callback gets again = true.
 func (g server) serveFastPath(from pinset.Peer, r wire.Request, answered func(a wire.Answer, again bool)) (taken bool) {
-	if r.Op != wire.OpPin && r.Op != wire.OpUnpin || r.Read != wire.ReadFresh {
+	isPinOrUnpin := r.Op == wire.OpPin || r.Op == wire.OpUnpin
+	if !isPinOrUnpin || r.Read != wire.ReadFresh {
 		return false
 	}
 	n, err := g.activeNode()
 	if err != nil || !n.Leads() || !n.Fenced() {
 		return false
 	}
+
 	by := cmp.Or(r.Origin, from)
-	c, err := answer.Command(pinset.Header{Client: r.Client, Seq: r.Seq, By: by, At: max(1, g.c.wall().UnixMilli())}, r)
+	h := pinset.Header{Client: r.Client, Seq: r.Seq, By: by, At: max(1, g.c.wall().UnixMilli())}
+	c, err := answer.Command(h, r)
 	if err != nil {
 		return false
 	}
+
 	plain := false
 	n.FSM.View(func(s *pinset.State) {
 		if r.Origin != "" {
@@ -161,10 +173,12 @@ func (g server) serveFastPath(from pinset.Peer, r wire.Request, answered func(a 
 	if !plain {
 		return false
 	}
+
 	frame, err := pinset.EncodeCommand(c)
 	if err != nil {
 		return false
 	}
+
 	tag := r.Tag
 	n.Propose(frame, func(result pinset.Result, err error) {
 		switch {
@@ -177,7 +191,8 @@ func (g server) serveFastPath(from pinset.Peer, r wire.Request, answered func(a 
 			answered(a, false)
 		case wire.IsHandedOn(err), errors.Is(err, raftnode.ErrNotLeader):
 			a := wire.ErrorAnswer(err)
-			a.Tag, a.Undone = tag, !wire.IsHandedOn(err)
+			a.Tag = tag
+			a.Undone = !wire.IsHandedOn(err)
 			answered(a, false)
 		default:
 			answered(wire.Answer{}, true)
@@ -190,13 +205,16 @@ func (g server) executeWrite(ctx context.Context, n *raftnode.Node, origin reque
 	if err := n.Fence(ctx); err != nil {
 		return wire.Answer{}, err
 	}
+
 	self := g.c.selfPeer()
-	leaves := r.Op == wire.OpLeave && origin.peer == self || r.Op == wire.OpRemove && r.Peer == self
-	if leaves || r.Op == wire.OpUnvote && r.Peer == self {
+	leaves := (r.Op == wire.OpLeave && origin.peer == self) || (r.Op == wire.OpRemove && r.Peer == self)
+	losesVote := r.Op == wire.OpUnvote && r.Peer == self
+	if leaves || losesVote {
 		if err := g.leader.PromoteSuccessor(ctx, n, origin.peer, leaves); err != nil {
 			return wire.Answer{}, err
 		}
 	}
+
 	result, err := g.commitUnlessRepeated(ctx, n, origin, r)
 	if errors.Is(err, ErrDiskFull) && g.diskFull.shouldTransferLeadership(time.Now()) && n.HasOtherVoters() {
 		g.log.Warn("this member's disk is full: it hands over the lead")
@@ -207,13 +225,16 @@ func (g server) executeWrite(ctx context.Context, n *raftnode.Node, origin reque
 	if err != nil {
 		return wire.Answer{}, err
 	}
+
 	a := wire.ResultAnswer(result)
 	if origin.peer != g.c.selfPeer() {
 		a.Term = n.TermOf(a.Index)
 	}
+
 	if r.Op == wire.OpJoin && result.Code == pinset.OK {
 		f := g.groupFile()
-		a.Record, a.Epochs = &f.Record, f.Epochs
+		a.Record = &f.Record
+		a.Epochs = f.Epochs
 		n.FSM.View(func(s *pinset.State) {
 			answer.AddJoinMembers(&a, s, origin.peer)
 		})
@@ -227,6 +248,7 @@ func (g server) commitUnlessRepeated(ctx context.Context, n *raftnode.Node, orig
 	if repeated {
 		return result, nil
 	}
+
 	h := pinset.Header{Client: r.Client, Seq: r.Seq, By: origin.peer, At: max(1, g.c.wall().UnixMilli())}
 	if r.Op == wire.OpJoin && r.Token != nil {
 		h.At = g.leader.TimeOf(n, *r.Token, h.At)
@@ -239,6 +261,7 @@ func (g server) commitUnlessRepeated(ctx context.Context, n *raftnode.Node, orig
 	if err != nil {
 		return result, err
 	}
+
 	if err := g.checkMayWrite(n, origin, r, c); err != nil {
 		return result, err
 	}
@@ -265,6 +288,7 @@ func (g server) answerRead(n *raftnode.Node, origin requestOrigin, r wire.Reques
 			answer.AddChanges(&a, s, r.After, answer.Limited(r.Limit))
 		}
 	})
+
 	// Pins and members depend on the plan, which is computed without holding the state's lock.
 	if err == nil && (r.Op == wire.OpPins || r.Op == wire.OpMembers) {
 		state, plan := n.Plan()
@@ -275,6 +299,7 @@ func (g server) answerRead(n *raftnode.Node, origin requestOrigin, r wire.Reques
 			answer.AddMembers(&a, state, plan, heard.Silent, r.Peer, answer.Limited(r.Limit))
 		}
 	}
+
 	if r.Read == wire.ReadStale {
 		a.Stale = !n.Leads()
 		a.Age = n.Age().Milliseconds()
@@ -285,16 +310,25 @@ func (g server) answerRead(n *raftnode.Node, origin requestOrigin, r wire.Reques
 // answerStatus returns the status of this member, and the group's state as this member knows it. It needs no
 // quorum.
 func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answer, error) {
-	st := &Status{Group: g.id, Voters: n.Voters(), Peer: g.c.selfPeer(), Term: n.Term(), Commit: n.CommitIndex(),
-		DiskFull: g.c.isDiskFull(), DiskAway: g.c.copies != nil && g.c.copies.IsUnmounted()}
+	st := &Status{
+		Group:    g.id,
+		Voters:   n.Voters(),
+		Peer:     g.c.selfPeer(),
+		Term:     n.Term(),
+		Commit:   n.CommitIndex(),
+		DiskFull: g.c.isDiskFull(),
+		DiskAway: g.c.copies != nil && g.c.copies.IsUnmounted(),
+	}
 	if r := g.replicator.Load(); r != nil {
 		st.DiskBroken = !st.DiskAway && r.HasProblem(report.ProblemDisk)
 		state := n.FSM.Clone()
-		st.Cramped, st.Damaged = r.ListCramped(state), r.ListDamagedNames(state)
+		st.Cramped = r.ListCramped(state)
+		st.Damaged = r.ListDamagedNames(state)
 	}
 	if l := n.Leader(); l != "" {
 		st.Leader = pinset.Peer(l.String())
 	}
+
 	var err error
 	n.FSM.View(func(s *pinset.State) {
 		info, founded := s.Group()
@@ -305,10 +339,18 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 		if !known {
 			err = g.checkMayRead(s, origin)
 		}
+
 		counts := s.Counts()
-		st.Name, st.Epoch, st.Pins, st.Names, st.Members = info.Name, info.Epoch, counts.Pins, counts.Names, counts.Members
-		st.Admins, st.Open, st.Grace = counts.Admins, s.ReadingOpen(), s.Grace().Milliseconds()
+		st.Name = info.Name
+		st.Epoch = info.Epoch
+		st.Pins = counts.Pins
+		st.Names = counts.Names
+		st.Members = counts.Members
+		st.Admins = counts.Admins
+		st.Open = s.ReadingOpen()
+		st.Grace = s.Grace().Milliseconds()
 	})
+
 	st.Applied = n.AppliedIndex()
 	st.LastTerm, st.Last = n.LastEntry()
 	if err != nil {

@@ -19,6 +19,7 @@ func (l *Leader) HandleReport(n *raftnode.Node, from pinset.Peer, r wire.Request
 	if p == nil || len(p.Held)+len(p.Gone)+len(p.Spare) > wire.ReportMax || len(p.Accused) > wire.AccusationMax {
 		return wire.Answer{}, wire.Errorf(wire.WordInvalid, "a report tells of at most %d contents", wire.ReportMax)
 	}
+
 	var changes reportChanges
 	var err error
 	n.FSM.View(func(s *pinset.State) {
@@ -32,6 +33,7 @@ func (l *Leader) HandleReport(n *raftnode.Node, from pinset.Peer, r wire.Request
 	if err != nil {
 		return wire.Answer{}, err
 	}
+
 	l.reports.storeReport(from, changes)
 	for _, id := range changes.claims {
 		l.queueSuspectReplica(suspicion{from, id, true})
@@ -39,6 +41,7 @@ func (l *Leader) HandleReport(n *raftnode.Node, from pinset.Peer, r wire.Request
 	for _, a := range p.Accused {
 		l.queueSuspectReplica(suspicion{a.Peer, a.ID, false})
 	}
+
 	if l.reports.isCommitDue(time.Now()) {
 		l.Wake()
 	}
@@ -62,6 +65,7 @@ func findReplicaChanges(s *pinset.State, from pinset.Peer, p *wire.Report) (chan
 			changes.stored = append(changes.stored, id)
 		}
 	}
+
 	for _, id := range p.Gone {
 		if pin, pinned := s.Pin(id); pinned && slices.Contains(pin.Copies, from) {
 			changes.gone = append(changes.gone, id)
@@ -76,6 +80,7 @@ func (l *Leader) findSurplusReplicas(s *pinset.State, member pinset.Peer, ids []
 	if len(ids) == 0 {
 		return nil
 	}
+
 	sound := replica.ReliableMembers(s)
 	holders := 0
 	for _, m := range s.Holders() {
@@ -83,20 +88,24 @@ func (l *Leader) findSurplusReplicas(s *pinset.State, member pinset.Peer, ids []
 			holders++
 		}
 	}
+
 	for p := range sound {
 		sound[p] = sound[p] && l.reports.reportedRecently(p, s.Grace())
 	}
+
 	for _, id := range ids {
 		pin, pinned := s.Pin(id)
 		if !pinned || !slices.Contains(pin.Copies, member) {
 			continue
 		}
+
 		others := 0
 		for _, p := range pin.Copies {
 			if p != member && sound[p] {
 				others++
 			}
 		}
+
 		want := pin.Replicas
 		if want == pinset.ReplicasAll {
 			want = max(1, holders)
@@ -126,6 +135,7 @@ func (l *Leader) makeReplicaCommands(of pinset.Peer, changes copyChanges) (list 
 	for id, c := range changes {
 		ids[c] = append(ids[c], id)
 	}
+
 	for change, all := range ids {
 		for part := range slices.Chunk(all, pinset.CopiesMax) {
 			c := &pinset.Copies{Header: pinset.Header{By: of}, Peer: of}
@@ -135,9 +145,11 @@ func (l *Leader) makeReplicaCommands(of pinset.Peer, changes copyChanges) (list 
 			case stored:
 				c.Held = part
 			case proven:
-				c.By, c.Held = l.Self, part
+				c.By = l.Self
+				c.Held = part
 			case unproven:
-				c.By, c.Unproven = l.Self, part
+				c.By = l.Self
+				c.Unproven = part
 			}
 			list = append(list, c)
 		}
@@ -148,6 +160,7 @@ func (l *Leader) makeReplicaCommands(of pinset.Peer, changes copyChanges) (list 
 func (l *Leader) commitAbsencesAndReturns(ctx context.Context, n *raftnode.Node) error {
 	c := &pinset.Away{}
 	defer l.reports.markMembersSeen()
+
 	n.FSM.View(func(s *pinset.State) {
 		grace := s.Grace()
 		for _, x := range s.Members() {
@@ -165,6 +178,7 @@ func (l *Leader) commitAbsencesAndReturns(ctx context.Context, n *raftnode.Node)
 	if len(c.Away)+len(c.Back) == 0 {
 		return nil
 	}
+
 	for _, p := range c.Away {
 		l.Log.Warn("a member has been offline for longer than the grace time: other members replace its replicas", "peer", p)
 	}

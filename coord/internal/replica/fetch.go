@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
+// startFetches starts the downloads in r.queue, as long as there are free slots.
 func (r *Replicator) startFetches(ctx context.Context) {
 	for len(r.queue) > 0 && ctx.Err() == nil {
 		id := r.queue[0]
@@ -25,6 +26,7 @@ func (r *Replicator) startFetches(ctx context.Context) {
 			r.queue = r.queue[1:]
 			continue
 		}
+
 		m, ok := r.Copies.beginFetch(id)
 		if !ok && r.Copies.areSlotsFull() {
 			return
@@ -33,9 +35,16 @@ func (r *Replicator) startFetches(ctx context.Context) {
 		if !ok {
 			continue // another group of this peer is already downloading this content
 		}
-		o := share.HoldOptions{Kind: share.Kind(pin.Kind.String()), Size: pin.Size, Sources: r.listDownloadSources(r.State, r.plan, pin), Adopt: r.Member.Adopts() || r.Copies.isAdoptionPending(id)}
-		o.Previous = r.findPreviousVersion(r.State, id)
-		o.InBackground = isRepair(pin)
+
+		o := share.HoldOptions{
+			Kind:         share.Kind(pin.Kind.String()),
+			Size:         pin.Size,
+			Sources:      r.listDownloadSources(r.State, r.plan, pin),
+			Adopt:        r.Member.Adopts() || r.Copies.isAdoptionPending(id),
+			Previous:     r.findPreviousVersion(r.State, id),
+			InBackground: isRepair(pin),
+		}
+
 		fetchCtx, cancel := context.WithCancel(ctx)
 		r.active[id] = cancel
 		r.fetches.Go(func() { r.fetchReplica(fetchCtx, pin, o, m) })
@@ -63,10 +72,12 @@ func (r *Replicator) findPreviousVersion(state *pinset.State, id content.ID) con
 func (r *Replicator) fetchReplica(ctx context.Context, pin pinset.Pin, o share.HoldOptions, m *share.Progress) {
 	ctx, cancel := r.watchProgress(ctx, &o, m)
 	defer cancel()
+
 	err := r.holdContent(ctx, pin.ID, o)
 	if err == nil && pin.Kind == pinset.KindDir {
 		err = r.fetchAttrs(ctx, pin, o)
 	}
+
 	r.Copies.Refresh(pin.ID)
 	r.results <- fetchResult{pin.ID, err}
 }
@@ -75,6 +86,7 @@ func (r *Replicator) fetchReplica(ctx context.Context, pin pinset.Pin, o share.H
 func (r *Replicator) watchProgress(ctx context.Context, o *share.HoldOptions, m *share.Progress) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stall := time.AfterFunc(fetchStall, cancel)
+
 	var done, checked int64
 	o.Progress = func(p share.Progress) {
 		if p.Done != done || p.Checked != checked { // this needs no lock, because Progress is not called concurrently
@@ -83,6 +95,7 @@ func (r *Replicator) watchProgress(ctx context.Context, o *share.HoldOptions, m 
 		}
 		r.Copies.setProgress(m, p)
 	}
+
 	return ctx, func() {
 		stall.Stop()
 		cancel()
@@ -94,6 +107,7 @@ func (r *Replicator) holdContent(ctx context.Context, id content.ID, o share.Hol
 	if r.Copies.Has(id) {
 		return nil
 	}
+
 	start := time.Now()
 	_, err := r.Copies.Store.Hold(ctx, id, o)
 	r.Log.Debug("a replica was downloaded", "id", id, "bytes", o.Size, "took", time.Since(start), "err", err)
@@ -126,11 +140,13 @@ func (r *Replicator) recordFetchResult(f fetchResult) {
 	r.Copies.endFetch(f.id)
 	r.active[f.id]()
 	delete(r.active, f.id)
+
 	if f.err == nil {
 		r.retries.recordSuccess(f.id, time.Now())
 	} else {
 		r.retries.recordFailure(f.id, time.Now())
 	}
+
 	problem := classifyFetchError(f.err)
 	if problem == report.ProblemRoom {
 		problem = r.answerLackOfRoom(f)
@@ -149,6 +165,7 @@ func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
 	case r.Copies.requestRoom(f.err, pin.Size, time.Now()):
 		return ""
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.diskFull[f.id] = !errors.Is(f.err, share.ErrOverQuota)
@@ -162,9 +179,10 @@ func (r *Replicator) AddDiskState(x *report.Holding, state *pinset.State, pin pi
 		pin.Size = 0
 	}
 	MarkIfDiskFull(x, pin.Size, free)
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	x.DiskFull = x.DiskFull || x.Problem == report.ProblemRoom && r.diskFull[pin.ID]
+	x.DiskFull = x.DiskFull || (x.Problem == report.ProblemRoom && r.diskFull[pin.ID])
 }
 
 func classifyFetchError(err error) report.Problem {
@@ -230,17 +248,19 @@ func (r *Replicator) listDownloadSources(state *pinset.State, plan *pinset.Plan,
 			list = append(list, info)
 		}
 	}
+
 	sound := ReliableMembers(state)
-	for _, there := range []bool{true, false} { // the second pass adds members that were offline or failed proofs, because they may have the content now
+	for _, reliable := range []bool{true, false} { // the second pass adds members that were offline or failed proofs, because they may have the content now
 		for _, p := range pin.Copies {
-			if sound[p] == there {
+			if sound[p] == reliable {
 				add(p, nil)
 			}
 		}
-		if there && pin.Source != nil {
+		if reliable && pin.Source != nil {
 			add(pin.Source.Peer, pin.Source.Addrs)
 		}
 	}
+
 	if plan != nil {
 		place, _ := plan.Place(pin.ID)
 		for _, p := range place.Holders {
@@ -291,6 +311,7 @@ func (t *retries) listDueDownloads(missing []content.ID, now time.Time) []conten
 			again = append(again, id)
 		}
 	}
+
 	slices.SortStableFunc(again, func(a, b content.ID) int { return t.tries[a].after.Compare(t.tries[b].after) })
 	return append(list, again...)
 }
@@ -307,6 +328,7 @@ func (t *retries) recordFailure(id content.ID, now time.Time) {
 	if x.count == 1 {
 		return
 	}
+
 	t.lastSlot = laterTime(t.lastSlot, now).Add(retrySpacing)
 	if last := now.Add(time.Duration(len(t.tries)) * retrySpacing); t.lastSlot.After(last) {
 		t.lastSlot = last // limit the delay, because some of the reserved times are for content that is no longer needed
@@ -329,6 +351,7 @@ func (t *retries) recordSuccess(id content.ID, now time.Time) {
 		return
 	}
 	delete(t.tries, id)
+
 	for range retriesHastened {
 		next, found := content.ID{}, false
 		for id, x := range t.tries {
@@ -339,6 +362,7 @@ func (t *retries) recordSuccess(id content.ID, now time.Time) {
 		if !found {
 			return
 		}
+
 		x := t.tries[next]
 		x.after = now
 		t.tries[next] = x

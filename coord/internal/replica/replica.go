@@ -144,18 +144,33 @@ func Open(ctx context.Context, c Config) *Replicator {
 			return nil
 		}
 	}
+
 	c.Regret = cmp.Or(c.Regret, RegretFor)
-	return &Replicator{Config: c, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), results: make(chan fetchResult, FetchesMax), retries: retries{tries: map[content.ID]retryState{}}, reported: map[content.ID]time.Time{},
-		active: map[content.ID]context.CancelFunc{}, problems: map[content.ID]report.Problem{}, attrs: knownAttrs{stored: map[content.ID][]content.ID{}},
-		unpinned: map[content.ID]ending{}, discards: map[content.ID]discardRequest{}, declined: map[content.ID]uint64{}, diskFull: map[content.ID]bool{},
-		proofs: map[content.ID]proofState{}, toProve: make(chan content.ID, proofsPending),
+	return &Replicator{
+		Config:    c,
+		wake:      make(chan struct{}, 1),
+		urgent:    make(chan struct{}, 1),
+		results:   make(chan fetchResult, FetchesMax),
+		retries:   retries{tries: map[content.ID]retryState{}},
+		reported:  map[content.ID]time.Time{},
+		active:    map[content.ID]context.CancelFunc{},
+		problems:  map[content.ID]report.Problem{},
+		attrs:     knownAttrs{stored: map[content.ID][]content.ID{}},
+		unpinned:  map[content.ID]ending{},
+		discards:  map[content.ID]discardRequest{},
+		declined:  map[content.ID]uint64{},
+		diskFull:  map[content.ID]bool{},
+		proofs:    map[content.ID]proofState{},
+		toProve:   make(chan content.ID, proofsPending),
 		deletions: readDeletions(c),
 		reviews:   reviews{wake: make(chan struct{}, 1), offered: map[string]bool{}},
-		copying:   versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}}}
+		copying:   versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}},
+	}
 }
 
 func (r *Replicator) Run(ctx context.Context) error {
 	defer r.Copies.setExpendable(r.Group, nil)
+
 	tasks, ctx := errgroup.WithContext(ctx)
 	tasks.Go(func() error { return r.runReconcileLoop(ctx) })
 	tasks.Go(func() error { return r.sendHeartbeats(ctx) })
@@ -173,12 +188,14 @@ func (r *Replicator) Wake() { chans.TrySend(r.wake, struct{}{}) }
 func (r *Replicator) runReconcileLoop(ctx context.Context) error {
 	defer r.collectFinishedFetches()
 	defer r.fetches.Wait()
+
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var changed <-chan struct{}
 	var notBefore time.Time
 	var steps stepTimes
 	soon := func() { timer.Reset(max(0, time.Until(notBefore))) }
+
 	for {
 		select {
 		case <-changed:
@@ -211,12 +228,14 @@ type stepTimes struct{ last time.Duration }
 // choosePauses returns the shortest and the regular pause after a step. It goes by the faster of the last two steps.
 // Otherwise one stall of the machine or its disk would stop the replication for many times as long.
 func (s *stepTimes) choosePauses(settled bool, took time.Duration) (least, regular time.Duration) {
-	took, s.last = min(took, s.last), took
+	faster := min(took, s.last)
+	s.last = took
+
 	factor := time.Duration(busyPauseFactor)
 	if settled {
 		factor = idlePauseFactor
 	}
-	return max(ReplicateLeast, busyPauseFactor*took), max(ReplicateEvery, factor*took)
+	return max(ReplicateLeast, busyPauseFactor*faster), max(ReplicateEvery, factor*faster)
 }
 
 // reconcileStore does everything that is due. It returns whether the store matches the group's state (settled), and how
@@ -225,19 +244,26 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	now := time.Now()
 	r.collectFinishedFetches()
 	r.Member.SettleQuota()
+
 	state, plan := r.Raft.Plan()
 	if _, member := state.Member(r.Self); !member {
 		return false, 0
 	}
+
 	have := r.Copies.Snapshot()
 	d := compareWithStore(state, plan, r.Self, have)
 	r.addVolunteered(&d, plan)
 	incomplete := slices.Concat(d.missing, r.findMissingAttrs(state, have, d))
 	took = time.Since(now)
-	r.State, r.plan, r.epoch, r.queue = state, plan, EpochOfState(state), r.retries.listDueDownloads(incomplete, now)
+
+	r.State = state
+	r.plan = plan
+	r.epoch = EpochOfState(state)
+	r.queue = r.retries.listDueDownloads(incomplete, now)
 	r.forgetPinnedEndings(now)
 	r.recordPurposes(d.listWanted(state)) // do this before the download, because a replica without a recorded group is never deleted after it is unpinned
 	r.cancelUnplannedDownloads(d)
+
 	for _, id := range r.Copies.Partials() {
 		if !d.planned[id] {
 			d.drop = append(d.drop, id)
@@ -245,15 +271,20 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	}
 	r.deleteUnneededReplicas(ctx, d.drop, now) // before the downloads, which may need the space
 	r.startFetches(ctx)
+
 	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.checkOrRequestProofs(id, now) })
 	r.reportChangesToLeader(ctx, d, now)
 	r.setRepairQueue(append(d.repair, r.listDamagedVersions(have)...))
+
 	r.awaitsPins.Store(r.isAnyUntried(d.missing))
 	if !r.awaitsPins.Load() {
 		chans.TrySend(r.reviews.wake, struct{}{})
 	}
 	r.leader = r.Raft.Leader()
-	return len(d.missing)+len(d.gone)+len(d.stored)+len(d.spare)+len(d.repair) == 0 && len(d.drop) <= len(r.unpinned)+r.pinnedVersions, took
+
+	differences := len(d.missing) + len(d.gone) + len(d.stored) + len(d.spare) + len(d.repair)
+	settled = differences == 0 && len(d.drop) <= len(r.unpinned)+r.pinnedVersions
+	return settled, took
 }
 
 func (r *Replicator) cancelUnplannedDownloads(d storeDiff) {
@@ -263,6 +294,7 @@ func (r *Replicator) cancelUnplannedDownloads(d storeDiff) {
 		}
 	}
 	maps.DeleteFunc(r.retries.tries, func(id content.ID, _ retryState) bool { return !d.planned[id] })
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	maps.DeleteFunc(r.problems, func(id content.ID, _ report.Problem) bool { return !d.planned[id] })
