@@ -1,7 +1,6 @@
 package fetch
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,16 +62,6 @@ type Remote struct {
 	adjusting         bool           // guarded by mu: adjustLaneCount is running
 	requestMin        int            // guarded by mu: minimum number of chunk groups to request so that no connection is idle; 0: no minimum
 }
-
-const (
-	// BulkLanes is the number of bulk connections to one source at first. Over TCP, two take a tenth less processor time than a
-	// libp2p stream and are 1.1 times as fast on two cores. More are not faster.
-	BulkLanes = 2
-	// bulkMin is the number of expected or received bytes above which bulk connections are worth opening.
-	// bulkMinFar is the number of expected bytes for a distant source.
-	bulkMin    = 8 << 20
-	bulkMinFar = 2 << 20
-)
 
 // OpenRemote opens a data stream to a peer that is connected or has known addresses. Downloads are limited by
 // e.Down and by the argument pace, which may be nil. The caller must close the result.
@@ -285,79 +274,11 @@ func (r *Remote) timeWaitingForData() time.Duration {
 	return silent
 }
 
-// countBytesAndAddLanes counts received bytes, and opens the bulk connections when the source has sent enough data.
-func (r *Remote) countBytesAndAddLanes(ctx context.Context, id content.ID, bytes int64) {
-	r.mu.Lock()
-	r.received += bytes
-	r.flow.addBytes(bytes, time.Now())
-	much := r.received >= r.widenFrom && (r.wasUseful || r.received >= bulkMin) // wasUseful: the source has already sent much data over an earlier connection
-	r.startAdjustingLanes(ctx, id)
-	r.mu.Unlock()
-	if much {
-		r.OpenBulkConns(ctx, id)
-	}
-}
-
-// bulkThreshold returns the number of expected bytes above which bulk connections are worth opening. Before the
-// first answer, each source outside the local network counts as distant.
-func (r *Remote) bulkThreshold() int64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if trip := r.minRoundTrip(); trip >= farRTT || trip == 0 && r.main.stream.Via() != node.ViaLAN {
-		return bulkMinFar
-	}
-	return bulkMin
-}
-
-// OpenBulkConns opens the bulk connections, unless it was called before. The peer may accept none, because it is busy or can't
-// be reached. A later call then tries again, once the number of received bytes has more than doubled. OpenBulkConns
-// does not wait. The argument id names content that the source has, or is zero.
-func (r *Remote) OpenBulkConns(ctx context.Context, id content.ID) {
-	lanes := BulkLanes
-	if r.lanes != nil {
-		lanes = r.lanes()
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.openBulk == nil || r.received < r.widenFrom || r.closed {
-		return
-	}
-	r.widenFrom, r.lanesPlanned = math.MaxInt64, lanes
-	ctx = r.contextUntilClose(ctx)
-	replaced := r.replaced
-	r.opening.Go(func() {
-		r.setLaneCount(ctx, id, lanes)
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if len(r.bulk) == 0 && r.replaced == replaced {
-			r.widenFrom = 2*r.received + bulkMin
-		}
-	})
-}
-
 // contextUntilClose returns a context that ends when r is closed. The caller holds r.mu.
 func (r *Remote) contextUntilClose(ctx context.Context) context.Context {
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	r.stops = append(r.stops, stop)
 	return ctx
-}
-
-// openLane opens one bulk connection, or returns nil. The connection is used only after the peer has answered a first
-// request on it, because only then is it certain that the peer has accepted the connection.
-func (r *Remote) openLane(ctx context.Context, id content.ID) *lane {
-	s, err := r.openBulk(ctx)
-	if err != nil {
-		return nil // the main connection still works
-	}
-	l := r.opener.startLane(s)
-	ctx, cancel := context.WithTimeout(ctx, RequestWrite)
-	defer cancel()
-	err = l.askAndWait(ctx, wire.DataRequest{Kind: wire.FrameInfo, ID: id}, func(wire.DataAnswer) error { return nil })
-	if err != nil && !errors.Is(err, ErrNotHeld) {
-		l.close()
-		return nil
-	}
-	return l
 }
 
 // disconnectWithoutWaiting resets all connections, which cancels all requests. r can't be used afterwards.
@@ -382,59 +303,4 @@ func (r *Remote) Close() {
 	for _, l := range slices.Concat(r.bulk, r.broken) {
 		l.close()
 	}
-}
-
-// maxPendingRequests returns how many requests, each for a range of chunk groups, may be pending at the source. They
-// cover twice the amount of data that is in transit on the path. If bulk connections are open, requests that are
-// still pending on the libp2p stream are added.
-func (r *Remote) maxPendingRequests() int {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	trip := r.main.minRoundTripTime()
-	depth := 0
-	if len(r.bulk) > 0 {
-		depth = int(r.main.pendingBytes.Load() / spanBytes)
-	}
-	for _, l := range r.bulk {
-		if t := l.minRoundTripTime(); t > 0 {
-			trip = min(trip, t)
-		}
-	}
-	return max(min(spansMax, depth+r.flow.maxPendingRequests(trip)), r.requestMin)
-}
-
-// flowMeter measures the rate of received data.
-type flowMeter struct {
-	since time.Time // start of the current measurement
-	bytes int64
-	rate  float64 // bytes per second in the last measurement; 0: none yet
-}
-
-const (
-	flowEvery = 50 * time.Millisecond
-	// flowFirst is the assumed rate before the first measurement, in bytes per second.
-	flowFirst = 400e6
-	// spanBytes is the approximate size of one requested range of chunk groups.
-	spanBytes = wire.SpanCountMax / 4 * content.GroupSize
-	// spansMin and spansMax bound the number of pending requests, of 4 MiB each, to one source. 16 MiB are
-	// twice what a path of 1 Gb/s at 60 ms holds, and 128 MiB are enough for 6 Gb/s at 80 ms. This data is in
-	// transit and takes no memory on this machine.
-	spansMin, spansMax = 4, 32
-)
-
-func (f *flowMeter) addBytes(bytes int64, now time.Time) {
-	if f.bytes += bytes; f.since.IsZero() {
-		f.since, f.bytes = now, 0
-	}
-	if took := now.Sub(f.since); took >= flowEvery {
-		f.rate = float64(f.bytes) / took.Seconds()
-		f.since, f.bytes = now, 0
-	}
-}
-
-// maxPendingRequests returns how many ranges of chunk groups to request at a time: twice the bandwidth-delay product.
-// If more requests increase the measured rate, the next result is larger.
-func (f *flowMeter) maxPendingRequests(roundTrip time.Duration) int {
-	underWay := cmp.Or(f.rate, flowFirst) * roundTrip.Seconds()
-	return max(spansMin, min(spansMax, int(2*underWay/spanBytes)+1))
 }

@@ -1,0 +1,90 @@
+package fetch
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
+)
+
+const (
+	// BulkLanes is the number of bulk connections to one source at first. Over TCP, two take a tenth less processor time than a
+	// libp2p stream and are 1.1 times as fast on two cores. More are not faster.
+	BulkLanes = 2
+	// bulkMin is the number of expected or received bytes above which bulk connections are worth opening.
+	// bulkMinFar is the number of expected bytes for a distant source.
+	bulkMin    = 8 << 20
+	bulkMinFar = 2 << 20
+)
+
+// countBytesAndAddLanes counts received bytes, and opens the bulk connections when the source has sent enough data.
+func (r *Remote) countBytesAndAddLanes(ctx context.Context, id content.ID, bytes int64) {
+	r.mu.Lock()
+	r.received += bytes
+	r.flow.addBytes(bytes, time.Now())
+	much := r.received >= r.widenFrom && (r.wasUseful || r.received >= bulkMin) // wasUseful: the source has already sent much data over an earlier connection
+	r.startAdjustingLanes(ctx, id)
+	r.mu.Unlock()
+	if much {
+		r.OpenBulkConns(ctx, id)
+	}
+}
+
+// bulkThreshold returns the number of expected bytes above which bulk connections are worth opening. Before the
+// first answer, each source outside the local network counts as distant.
+func (r *Remote) bulkThreshold() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if trip := r.minRoundTrip(); trip >= farRTT || trip == 0 && r.main.stream.Via() != node.ViaLAN {
+		return bulkMinFar
+	}
+	return bulkMin
+}
+
+// OpenBulkConns opens the bulk connections, unless it was called before. The peer may accept none, because it is busy or can't
+// be reached. A later call then tries again, once the number of received bytes has more than doubled. OpenBulkConns
+// does not wait. The argument id names content that the source has, or is zero.
+func (r *Remote) OpenBulkConns(ctx context.Context, id content.ID) {
+	lanes := BulkLanes
+	if r.lanes != nil {
+		lanes = r.lanes()
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.openBulk == nil || r.received < r.widenFrom || r.closed {
+		return
+	}
+	r.widenFrom, r.lanesPlanned = math.MaxInt64, lanes
+	ctx = r.contextUntilClose(ctx)
+	replaced := r.replaced
+	r.opening.Go(func() {
+		r.setLaneCount(ctx, id, lanes)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if len(r.bulk) == 0 && r.replaced == replaced {
+			r.widenFrom = 2*r.received + bulkMin
+		}
+	})
+}
+
+// openLane opens one bulk connection, or returns nil. The connection is used only after the peer has answered a first
+// request on it, because only then is it certain that the peer has accepted the connection.
+func (r *Remote) openLane(ctx context.Context, id content.ID) *lane {
+	s, err := r.openBulk(ctx)
+	if err != nil {
+		return nil // the main connection still works
+	}
+	l := r.opener.startLane(s)
+	ctx, cancel := context.WithTimeout(ctx, RequestWrite)
+	defer cancel()
+	err = l.askAndWait(ctx, wire.DataRequest{Kind: wire.FrameInfo, ID: id}, func(wire.DataAnswer) error { return nil })
+	if err != nil && !errors.Is(err, ErrNotHeld) {
+		l.close()
+		return nil
+	}
+	return l
+}
