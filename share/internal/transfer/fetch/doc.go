@@ -4,7 +4,8 @@
 //	                 peers, dials them, and drops those that send wrong data
 //	fetch.go         a [Fetch] downloads one file or listing from its SourceSet into a [Sink];
 //	                 an [Engine] has the common state of all downloads of this peer
-//	remote*.go       another peer as a [Source]; lane*.go has its connections
+//	remote*.go       another peer as a [Source]; remote_lanes.go has the set of its
+//	                 connections, and lane*.go one connection
 //	mirror.go        an HTTP server as a [Source]; package webfile sends the requests
 //	prove.go         gets the size and the outboard (hash tree) before the download
 //	picker           decides which source is asked for which chunk groups

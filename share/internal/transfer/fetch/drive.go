@@ -127,7 +127,7 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 		join = f.download.JoinGuessed
 	}
 	join(p.number)
-	if p.remote != nil && p.remote.wasUseful { // the peer has reconnected and will report its chunk groups soon, so restart newsTimeout
+	if p.remote != nil && p.remote.monitor.wasUseful { // the peer has reconnected and will report its chunk groups soon, so restart newsTimeout
 		f.lastNews = f.elapsedTime()
 	}
 	f.mu.Unlock()

@@ -54,7 +54,7 @@ func (ss *SourceSet) AwaitBusy(ctx context.Context, s Source, err error) {
 func (r *Remote) IsDistant() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.main.stream.Via() != node.ViaLAN && r.minRoundTrip() >= farRTT
+	return r.lanes.main.stream.Via() != node.ViaLAN && r.lanes.minRoundTrip() >= farRTT
 }
 
 // RecipeStream is a stream of wire.RecipeProtocol with the rate limits and deadlines of a data stream. Only one goroutine
@@ -77,7 +77,7 @@ func (r *Remote) OpenRecipeStream(ctx context.Context) (*RecipeStream, error) {
 		return nil, err
 	}
 	paced := r.opener.paced(node.StreamOf(s))
-	return &RecipeStream{PassedOn: r.willBeReshared(), in: patientReader{stream: paced, begun: time.Now()},
+	return &RecipeStream{PassedOn: r.resharing.isPassedOn(), in: patientReader{stream: paced, begun: time.Now()},
 		stop: context.AfterFunc(ctx, func() { paced.Reset() })}, nil
 }
 

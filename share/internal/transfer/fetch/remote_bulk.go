@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
@@ -21,15 +22,32 @@ const (
 	bulkMinFar = 2 << 20
 )
 
+// bulkOpener opens the bulk connections of a Remote.
+type bulkOpener struct {
+	open     func(context.Context) (node.Stream, error) // nil: bulk connections are not available
+	count    func() int                                 // returns how many to open at first; nil: BulkLanes
+	overQUIC atomic.Bool                                // the newest one runs over QUIC
+}
+
+// countAtFirst may lock the SourceSet, so the caller must not hold the lock of the Remote.
+func (o *bulkOpener) countAtFirst() int {
+	if o.count == nil {
+		return BulkLanes
+	}
+	return o.count()
+}
+
 // countBytesAndAddLanes counts received bytes, and opens the bulk connections when the source has sent enough data.
 func (r *Remote) countBytesAndAddLanes(ctx context.Context, id content.ID, bytes int64) {
 	r.mu.Lock()
 	r.received += bytes
 	r.flow.addBytes(bytes, time.Now())
-	much := r.received >= r.widenFrom && (r.wasUseful || r.received >= bulkMin) // wasUseful: the source has already sent much data over an earlier connection
+	hasSentMuch := r.received >= bulkMin || r.monitor.wasUseful // a useful source has done so over an earlier connection
+	shouldOpen := hasSentMuch && r.received >= r.width.opensFrom
 	r.startAdjustingLanes(ctx, id)
 	r.mu.Unlock()
-	if much {
+
+	if shouldOpen {
 		r.OpenBulkConns(ctx, id)
 	}
 }
@@ -39,7 +57,10 @@ func (r *Remote) countBytesAndAddLanes(ctx context.Context, id content.ID, bytes
 func (r *Remote) bulkThreshold() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if trip := r.minRoundTrip(); trip >= farRTT || trip == 0 && r.main.stream.Via() != node.ViaLAN {
+
+	trip := r.lanes.minRoundTrip()
+	isFar := trip >= farRTT || (trip == 0 && r.lanes.main.stream.Via() != node.ViaLAN)
+	if isFar {
 		return bulkMinFar
 	}
 	return bulkMin
@@ -49,24 +70,25 @@ func (r *Remote) bulkThreshold() int64 {
 // be reached. A later call then tries again, once the number of received bytes has more than doubled. OpenBulkConns
 // does not wait. The argument id names content that the source has, or is zero.
 func (r *Remote) OpenBulkConns(ctx context.Context, id content.ID) {
-	lanes := BulkLanes
-	if r.lanes != nil {
-		lanes = r.lanes()
-	}
+	count := r.bulkOpener.countAtFirst()
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.openBulk == nil || r.received < r.widenFrom || r.closed {
+	if r.bulkOpener.open == nil || r.received < r.width.opensFrom || r.closed {
 		return
 	}
-	r.widenFrom, r.lanesPlanned = math.MaxInt64, lanes
+	r.width.opensFrom = math.MaxInt64
+	r.width.planned = count
+
 	ctx = r.contextUntilClose(ctx)
-	replaced := r.replaced
+	generation := r.lanes.generation
 	r.opening.Go(func() {
-		r.setLaneCount(ctx, id, lanes)
+		r.setLaneCount(ctx, id, count)
+
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if len(r.bulk) == 0 && r.replaced == replaced {
-			r.widenFrom = 2*r.received + bulkMin
+		if len(r.lanes.bulk) == 0 && r.lanes.generation == generation {
+			r.width.opensFrom = 2*r.received + bulkMin
 		}
 	})
 }
@@ -74,11 +96,12 @@ func (r *Remote) OpenBulkConns(ctx context.Context, id content.ID) {
 // openLane opens one bulk connection, or returns nil. The connection is used only after the peer has answered a first
 // request on it, because only then is it certain that the peer has accepted the connection.
 func (r *Remote) openLane(ctx context.Context, id content.ID) *lane {
-	s, err := r.openBulk(ctx)
+	s, err := r.bulkOpener.open(ctx)
 	if err != nil {
 		return nil // the main connection still works
 	}
 	l := r.opener.startLane(s)
+
 	ctx, cancel := context.WithTimeout(ctx, RequestWrite)
 	defer cancel()
 	err = l.askAndWait(ctx, wire.DataRequest{Kind: wire.FrameInfo, ID: id}, func(wire.DataAnswer) error { return nil })

@@ -14,17 +14,19 @@ import (
 func (r *Remote) maxPendingRequests() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	trip := r.main.minRoundTripTime()
-	depth := 0
-	if len(r.bulk) > 0 {
-		depth = int(r.main.pendingBytes.Load() / spanBytes)
-	}
-	for _, l := range r.bulk {
+
+	trip := r.lanes.main.minRoundTripTime()
+	for _, l := range r.lanes.bulk {
 		if t := l.minRoundTripTime(); t > 0 {
 			trip = min(trip, t)
 		}
 	}
-	return max(min(spansMax, depth+r.flow.maxPendingRequests(trip)), r.requestMin)
+
+	requests := r.flow.maxPendingRequests(trip)
+	if len(r.lanes.bulk) > 0 {
+		requests += int(r.lanes.main.pendingBytes.Load() / spanBytes)
+	}
+	return max(min(spansMax, requests), r.width.requestMin)
 }
 
 // flowMeter measures the rate of received data.
@@ -47,9 +49,11 @@ const (
 )
 
 func (f *flowMeter) addBytes(bytes int64, now time.Time) {
-	if f.bytes += bytes; f.since.IsZero() {
+	f.bytes += bytes
+	if f.since.IsZero() {
 		f.since, f.bytes = now, 0
 	}
+
 	if took := now.Sub(f.since); took >= flowEvery {
 		f.rate = float64(f.bytes) / took.Seconds()
 		f.since, f.bytes = now, 0

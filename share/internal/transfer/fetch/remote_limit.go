@@ -27,16 +27,13 @@ func (r *Remote) recordResetAtStreamLimit(l *lane) bool {
 		return false
 	}
 	others := r.opener.node.StreamsTo(r.id, wire.DataProtocol)
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.closed || l != r.main {
+	if r.closed || l != r.lanes.main {
 		return false
 	}
-	if r.resetsInRow++; others > 0 {
-		r.resetsInRow = 0
-	}
-	r.atLimit = r.resetsInRow <= turnedAwayMax
-	return r.atLimit
+	return r.renewals.recordReset(others)
 }
 
 func (l *lane) wasResetAtOnce() bool {

@@ -19,7 +19,7 @@ func (r *Remote) recallRequests() {
 func (r *Remote) listLanes() []*lane {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return append([]*lane{r.main}, r.bulk...)
+	return r.lanes.listInUse()
 }
 
 func (l *lane) recallRequests() {

@@ -28,8 +28,8 @@ func TestRenewalUsesABetterConnectionAfterAFailedDial(t *testing.T) {
 	r := NewRemote(id, node.StreamOf(ours), nil)
 	defer r.Close()
 	r.opener = &streamOpener{node: self, to: id, reopening: make(chan struct{}, 1)}
-	r.atLimit = true // so that the connection may be renewed
-	lost := r.main
+	r.renewals.atLimit = true // so that the connection may be renewed
+	lost := r.lanes.main
 	lost.addrs = []ma.Multiaddr{at}
 	theirs.Reset()
 	<-lost.done
@@ -41,7 +41,7 @@ func TestRenewalUsesABetterConnectionAfterAFailedDial(t *testing.T) {
 	}
 	better, _ := peertest.NewPipe()
 	r.mu.Lock()
-	r.main = newLane(node.StreamOf(better), nil, nil)
+	r.lanes.main = newLane(node.StreamOf(better), nil, nil)
 	r.mu.Unlock()
 	dial.Close()
 	l.Close()

@@ -18,10 +18,10 @@ func (r *Remote) maxPendingFiles() int {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.minRoundTrip() < farRTT {
+	if r.lanes.minRoundTrip() < farRTT {
 		return smallWindowMax
 	}
-	return smallWindowMax * max(len(r.bulk), 1)
+	return smallWindowMax * max(len(r.lanes.bulk), 1)
 }
 
 // maxRequestsOnLanes returns how many requests a guide may advise for r at a time. It is more than smallWindowMax for each
@@ -29,7 +29,7 @@ func (r *Remote) maxPendingFiles() int {
 func (r *Remote) maxRequestsOnLanes() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return smallWindowMax * 3 / 2 * max(len(r.bulk), 1)
+	return smallWindowMax * 3 / 2 * max(len(r.lanes.bulk), 1)
 }
 
 // lacksRequests reports whether the limit of maxPendingFiles holds back a download with this rate. It does if most of what was
@@ -39,12 +39,12 @@ func (r *Remote) lacksRequests(rate float64) bool {
 	defer r.mu.Unlock()
 	var requests int
 	var bytes int64
-	for _, l := range r.bulk {
+	for _, l := range r.lanes.bulk {
 		requests += l.countRequests()
 		bytes += l.pendingBytes.Load()
 	}
-	isAtLimit := requests >= len(r.bulk)*smallWindowMax/2
-	return isAtLimit && float64(bytes) < requestedTrips*rate*r.minRoundTrip().Seconds()
+	isAtLimit := requests >= len(r.lanes.bulk)*smallWindowMax/2
+	return isAtLimit && float64(bytes) < requestedTrips*rate*r.lanes.minRoundTrip().Seconds()
 }
 
 // requestedTrips is for how many round trips small files should be requested ahead, so that the source never waits.
@@ -64,7 +64,7 @@ func (r *Remote) requestSmallFiles(ctx context.Context, files []*SmallFile, answ
 		}
 		return func() {}
 	}
-	passedOn := r.willBeReshared()
+	passedOn := r.resharing.isPassedOn()
 	var cancels []func()
 	for l, assigned := range r.spreadOverLanes(files) {
 		cancels = append(cancels, l.requestSmallFiles(assigned, passedOn, func(f *SmallFile, data []byte, err error) {
@@ -104,9 +104,9 @@ func (r *Remote) emptiestLane() *lane { return slices.MinFunc(r.measureLoads(), 
 
 func (r *Remote) measureLoads() []*laneLoad {
 	r.mu.Lock()
-	lanes := slices.Clone(r.bulk)
+	lanes := slices.Clone(r.lanes.bulk)
 	if len(lanes) == 0 {
-		lanes = []*lane{r.main}
+		lanes = []*lane{r.lanes.main}
 	}
 	r.mu.Unlock()
 	loads := make([]*laneLoad, len(lanes))

@@ -36,7 +36,7 @@ func TestSmallFilesComeOverAllBulkConnections(t *testing.T) {
 	if !maps.EqualFunc(contents, saved, bytes.Equal) || len(lost) > 0 {
 		t.Errorf("%d of %d files were saved, and %d lost", len(saved), len(contents), len(lost))
 	}
-	for _, l := range r.bulk {
+	for _, l := range r.lanes.bulk {
 		if n := l.pendingBytes.Load(); n != 0 {
 			t.Errorf("%d bytes count as pending at the end", n)
 		}
@@ -48,7 +48,7 @@ func TestSmallFilesComeOverAllBulkConnections(t *testing.T) {
 
 func TestSmallFilesGoToTheLeastBusyConnections(t *testing.T) {
 	main := &lane{}
-	r := &Remote{main: main}
+	r := &Remote{lanes: laneSet{main: main}}
 	made := files(10)
 	for _, f := range made {
 		f.Entry.Size = 100
@@ -56,12 +56,12 @@ func TestSmallFilesGoToTheLeastBusyConnections(t *testing.T) {
 	if got := r.spreadOverLanes(made[:3]); len(got[main]) != 3 {
 		t.Errorf("the main connection gets %v of 3 files without bulk connections", got[main])
 	}
-	r.bulk = []*lane{{}, {}, {}}
-	r.bulk[0].pendingBytes.Store(700)
-	r.bulk[1].pendingBytes.Store(200)
+	r.lanes.bulk = []*lane{{}, {}, {}}
+	r.lanes.bulk[0].pendingBytes.Store(700)
+	r.lanes.bulk[1].pendingBytes.Store(200)
 	got := r.spreadOverLanes(made)
 	for i, want := range []int{0, 4, 6} { // then the others have 600 pending bytes each
-		if n := len(got[r.bulk[i]]); n != want {
+		if n := len(got[r.lanes.bulk[i]]); n != want {
 			t.Errorf("connection %d gets %d files, want %d", i, n, want)
 		}
 	}
@@ -69,8 +69,8 @@ func TestSmallFilesGoToTheLeastBusyConnections(t *testing.T) {
 
 // Tiny files weigh nothing beside large ones, but a peer takes only so many requests on one connection.
 func TestNoConnectionGetsTooManySmallFiles(t *testing.T) {
-	r := &Remote{main: &lane{}, bulk: []*lane{{}, {}}}
-	r.bulk[0].pendingBytes.Store(1 << 30)
+	r := &Remote{lanes: laneSet{main: &lane{}, bulk: []*lane{{}, {}}}}
+	r.lanes.bulk[0].pendingBytes.Store(1 << 30)
 	for _, assigned := range r.spreadOverLanes(files(2 * smallWindowMax)) {
 		if len(assigned) != smallWindowMax {
 			t.Errorf("a connection gets %d files, want %d", len(assigned), smallWindowMax)
@@ -80,7 +80,7 @@ func TestNoConnectionGetsTooManySmallFiles(t *testing.T) {
 
 func TestEachConnectionToADistantSourceHasItsOwnSmallFiles(t *testing.T) {
 	for trip, want := range map[time.Duration]int{time.Millisecond: smallWindowMax, 80 * time.Millisecond: 3 * smallWindowMax} {
-		r := &Remote{main: &lane{rtt: trip}, bulk: []*lane{{}, {}, {}}}
+		r := &Remote{lanes: laneSet{main: &lane{rtt: trip}, bulk: []*lane{{}, {}, {}}}}
 		if got := r.maxPendingFiles(); got != want {
 			t.Errorf("with a round trip of %v, %d files are requested at a time, want %d", trip, got, want)
 		}
@@ -97,8 +97,8 @@ func TestSmallFilesOfBrokenConnections(t *testing.T) {
 	if !maps.EqualFunc(contents, saved, bytes.Equal) || len(lost) > 0 {
 		t.Errorf("%d of %d files were saved, and %d lost", len(saved), len(contents), len(lost))
 	}
-	if len(r.broken) != BulkLanes {
-		t.Errorf("%d connections have broken, want %d", len(r.broken), BulkLanes)
+	if len(r.lanes.broken) != BulkLanes {
+		t.Errorf("%d connections have broken, want %d", len(r.lanes.broken), BulkLanes)
 	}
 }
 
@@ -118,7 +118,7 @@ func TestSmallFilesAfterTheirConnectionWasClosed(t *testing.T) {
 			t.Errorf("%d of %d files were saved, and %d lost", len(saved), len(contents), len(lost))
 		}
 		(<-opened).Reset()
-		<-r.main.done
+		<-r.lanes.main.done
 	}
 }
 
@@ -134,7 +134,7 @@ func TestManyTinyFilesDoNotRetireTheirConnection(t *testing.T) {
 			f.Entry.Size = size
 		}
 		busy.requestSmallFiles(made, false, func(*SmallFile, []byte, error) {})
-		r := &Remote{bulk: []*lane{{}, busy}}
+		r := &Remote{lanes: laneSet{bulk: []*lane{{}, busy}}}
 		if got := r.retireBusiestLane(rate); got != want {
 			t.Errorf("a connection with 100 pending files of %d bytes is retired: %v, want %v", size, got, want)
 		}
@@ -197,8 +197,8 @@ func TestLargeDownloadsOpenBulkConnectionsAtOnce(t *testing.T) {
 				r := live[len(live)-1].(*Remote)
 				r.mu.Lock()
 				defer r.mu.Unlock()
-				if r.lanesPlanned != want {
-					t.Errorf("%d connections are opened for %d bytes, want %d; size known early: %v", r.lanesPlanned, bytes, want, early)
+				if r.width.planned != want {
+					t.Errorf("%d connections are opened for %d bytes, want %d; size known early: %v", r.width.planned, bytes, want, early)
 				}
 			})
 		}
@@ -223,7 +223,7 @@ func TestBulkConnectionsToDistantSourcesAreWorthOpeningEarlier(t *testing.T) {
 		{node.ViaDirect, 0, bulkMinFar},
 		{node.ViaDirect, farRTT / 2, bulkMin},
 	} {
-		r := &Remote{main: &lane{stream: viaStream{via: test.via}, rtt: test.trip}}
+		r := &Remote{lanes: laneSet{main: &lane{stream: viaStream{via: test.via}, rtt: test.trip}}}
 		if got := r.bulkThreshold(); got != test.want {
 			t.Errorf("the threshold for a source via %s at %s is %d bytes, want %d", test.via, test.trip, got, test.want)
 		}

@@ -2,7 +2,6 @@ package fetch
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -18,7 +17,7 @@ const (
 )
 
 func (r *Remote) mayHaveStuckLane() bool {
-	return r.overQUIC.Load() && r.timeWaitingForData() > lookMin
+	return r.bulkOpener.overQUIC.Load() && r.timeWaitingForData() > lookMin
 }
 
 // replaceStuckLanes is called when the peer has answered a small request within roundTrip. It replaces lanes again only after data
@@ -38,19 +37,15 @@ func (r *Remote) replaceStuckLanes(ctx context.Context, id content.ID, roundTrip
 func (r *Remote) takeStuckLanes(silence time.Duration) (stuck []*lane, lanes int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.received == r.receivedWhenStuck {
-		return nil, len(r.bulk)
+
+	lanes = len(r.lanes.bulk)
+	if r.received == r.width.receivedWhenStuck {
+		return nil, lanes
 	}
-	lanes = len(r.bulk)
-	r.bulk = slices.DeleteFunc(r.bulk, func(l *lane) bool {
-		silent, isWaiting := l.measureSilence()
-		if isWaiting && silent > silence {
-			stuck = append(stuck, l)
-		}
-		return slices.Contains(stuck, l)
-	})
+
+	stuck = r.lanes.retireSilent(silence)
 	if len(stuck) > 0 {
-		r.broken, r.receivedWhenStuck = append(r.broken, stuck...), r.received
+		r.width.receivedWhenStuck = r.received
 	}
 	return stuck, lanes
 }

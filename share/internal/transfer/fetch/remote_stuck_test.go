@@ -42,7 +42,7 @@ func TestStuckLanesOverQUICAreReplacedSoon(t *testing.T) {
 			return connect(1 << 30), nil
 		})
 		defer r.Close()
-		r.overQUIC.Store(true)
+		r.bulkOpener.overQUIC.Store(true)
 		r.OpenBulkConns(t.Context(), l.ID)
 		r.opening.Wait()
 		began := time.Now()

@@ -31,7 +31,7 @@ func openSource(t *testing.T, n *node.Node) *Remote {
 		t.Fatal(err)
 	}
 	t.Cleanup(r.Close)
-	r.adjusting = true // prevents a call of adjustLaneCount, because a busy machine looks like a long line
+	r.width.adjusting = true // prevents a call of adjustLaneCount, because a busy machine looks like a long line
 	return r
 }
 
@@ -73,8 +73,8 @@ func TestSpansComeOverBulkConnections(t *testing.T) {
 	b := &peertest.BulkServer{Liar: peertest.NewLiar(t, data, peertest.NoLie)}
 	b.Stream = func(node.Stream) error { return errors.New("nothing is to come this way") }
 	r := openWide(t, peertest.StartBulk(t, b), b.ID)
-	if len(r.bulk) != BulkLanes {
-		t.Fatalf("there are %d bulk connections, want %d", len(r.bulk), BulkLanes)
+	if len(r.lanes.bulk) != BulkLanes {
+		t.Fatalf("there are %d bulk connections, want %d", len(r.lanes.bulk), BulkLanes)
 	}
 	mustBring(t, r, b.ID, data)
 	// Small requests also use them once the first stream has broken.
@@ -107,8 +107,8 @@ func TestBrokenBulkConnectionsAreReplaced(t *testing.T) {
 	b.Bulk = func(s node.Stream) error { return b.Answer(&cutStream{s, 5 << 20}) }
 	r := openWide(t, peertest.StartBulk(t, b), b.ID)
 	mustBring(t, r, b.ID, data)
-	if len(r.bulk) > 0 || len(r.broken) != BulkLanes {
-		t.Errorf("%d connections are left and %d broken, want all broken", len(r.bulk), len(r.broken))
+	if len(r.lanes.bulk) > 0 || len(r.lanes.broken) != BulkLanes {
+		t.Errorf("%d connections are left and %d broken, want all broken", len(r.lanes.bulk), len(r.lanes.broken))
 	}
 }
 
@@ -125,13 +125,13 @@ func TestRefusedBulkConnectionsAreTriedAgain(t *testing.T) {
 	r := openWide(t, peertest.StartBulk(t, b), b.ID)
 	r.OpenBulkConns(t.Context(), b.ID) // has no effect so soon
 	r.opening.Wait()
-	if n := asked.Load(); n != BulkLanes || len(r.bulk) > 0 {
-		t.Errorf("%d connections were tried, and %d work, want %d and none", n, len(r.bulk), BulkLanes)
+	if n := asked.Load(); n != BulkLanes || len(r.lanes.bulk) > 0 {
+		t.Errorf("%d connections were tried, and %d work, want %d and none", n, len(r.lanes.bulk), BulkLanes)
 	}
 	mustBring(t, r, b.ID, data)
 	r.opening.Wait()
-	if len(r.bulk) != BulkLanes {
-		t.Errorf("%d connections work at the end, want %d", len(r.bulk), BulkLanes)
+	if len(r.lanes.bulk) != BulkLanes {
+		t.Errorf("%d connections work at the end, want %d", len(r.lanes.bulk), BulkLanes)
 	}
 }
 
@@ -147,14 +147,14 @@ func TestBulkConnectionsAreOpenedAfterReplacement(t *testing.T) {
 	})
 	defer r.Close()
 	r.OpenBulkConns(t.Context(), content.ID{})
-	old := r.main
+	old := r.lanes.main
 	if !r.replaceMainConn(t.Context(), old, newLane(node.StreamOf(second), nil, nil)) || !r.replaceMainConn(t.Context(), old, newLane(node.StreamOf(third), nil, nil)) {
 		t.Error("there is no usable connection after the replacement")
 	}
 	close(replaced)
 	r.opening.Wait()
-	if r.widenFrom != 0 {
-		t.Errorf("bulk connections are only opened after %d bytes, want at once", r.widenFrom)
+	if r.width.opensFrom != 0 {
+		t.Errorf("bulk connections are only opened after %d bytes, want at once", r.width.opensFrom)
 	}
 }
 
@@ -181,8 +181,8 @@ func TestOpeningConnectionsAreCounted(t *testing.T) {
 		}
 		close(gate)
 		r.opening.Wait()
-		if len(r.bulk) != BulkLanes || r.bulkOpening != 0 {
-			t.Errorf("%d bulk connections are open, and %d count as being opened, want %d and none", len(r.bulk), r.bulkOpening, BulkLanes)
+		if len(r.lanes.bulk) != BulkLanes || r.lanes.opening != 0 {
+			t.Errorf("%d bulk connections are open, and %d count as being opened, want %d and none", len(r.lanes.bulk), r.lanes.opening, BulkLanes)
 		}
 		r.Close()
 	})
@@ -204,7 +204,7 @@ func TestIdleConnectionsAreRenewedAFewTimes(t *testing.T) {
 			}
 			return
 		}
-		<-r.main.done
+		<-r.lanes.main.done
 	}
 }
 
@@ -225,7 +225,7 @@ func TestConnectionsToABusySourceAreRenewed(t *testing.T) {
 		if _, err := r.Size(t.Context(), b.ID); !errors.Is(err, ErrBusy) {
 			t.Fatalf("request %d: %v, want busy", n, err)
 		}
-		<-r.main.done
+		<-r.lanes.main.done
 	}
 }
 

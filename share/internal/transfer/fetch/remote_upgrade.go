@@ -112,10 +112,9 @@ func (l *lane) pingWithin(ctx context.Context, within time.Duration) bool {
 	return ctx.Err() == nil && !l.isBroken()
 }
 
-// setAndWatchMainConn makes l the main connection for requests, and starts watching for a better one. The caller holds
-// r.mu.
-func (r *Remote) setAndWatchMainConn(ctx context.Context, l *lane) {
-	r.main = l
+// watchMainConn starts watching for a better connection than the main one. The caller holds r.mu.
+func (r *Remote) watchMainConn(ctx context.Context) {
+	l := r.lanes.main
 	if l.stream.Via() == node.ViaLAN {
 		return // a connection over the local network is already the best one
 	}
@@ -149,67 +148,104 @@ func (r *Remote) upgradeConn(ctx context.Context, l *lane) {
 // already replaced, it closes l. It reports whether there is a usable main connection.
 func (r *Remote) replaceMainConn(ctx context.Context, old, l *lane) (hasMainConn bool) {
 	r.mu.Lock()
-	if r.closed || r.main != old {
+	if r.closed || r.lanes.main != old {
 		usable := !r.closed
 		r.mu.Unlock()
 		l.close()
 		return usable
 	}
-	retired := append(r.bulk, old)
-	r.broken = append(r.broken, retired...)
-	r.bulk, r.bulkOpening, r.widenFrom = nil, 0, 0
-	r.replaced++
-	r.setAndWatchMainConn(ctx, l)
+
+	retired := r.lanes.replaceAll(l)
+	r.width.opensFrom = 0
+	r.watchMainConn(ctx)
 	r.mu.Unlock()
+
 	for _, o := range retired {
 		o.drainAndClose()
 	}
 	return true
 }
 
-// renewMainConn opens a new main connection after the last one was lost, in these cases:
-//   - A relay closed the connection, and data arrived since the last renewal.
-//   - No data has arrived at all. This is accepted once, because if two hole punches
-//     succeed at the same time, one of the connections is closed.
-//   - The peer was at its stream limit, or closed the idle connection to make room. Without data or a "busy"
-//     answer in between, the peer may close at most turnedAwayMax connections.
-//
-// It reports whether another main connection has replaced the lost one.
+// renewMainConn opens a new main connection after the last one was lost, if the renewalBudget allows it. It reports
+// whether another main connection has replaced the lost one.
 func (r *Remote) renewMainConn(ctx context.Context, lost *lane) (renewed bool) {
 	if r.opener == nil || !r.opener.lockReopening(ctx) {
 		return false
 	}
 	defer r.opener.unlockReopening()
+
 	if r.claimMainConnRenewal(lost) {
 		if l, err := r.opener.reopenLane(ctx, lost, node.OpenOptions{Relay: true}); err == nil {
 			r.mu.Lock()
-			r.receivedAtRenewal = r.received
-			r.renewedInRow++
+			r.renewals.recordRenewal(r.received)
 			r.mu.Unlock()
 			r.replaceMainConn(ctx, lost, l)
 		}
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return !r.closed && r.main != lost // even if no connection could be opened, upgradeConn may have replaced lost
+	return !r.closed && r.lanes.main != lost // even if no connection could be opened, upgradeConn may have replaced lost
 }
 
-// claimMainConnRenewal reports whether one of the cases of renewMainConn applies. It uses up the cases that
-// allow only one attempt.
+// claimMainConnRenewal reports whether lost is still the main connection, and may be renewed.
 func (r *Remote) claimMainConnRenewal(lost *lane) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.closed || r.main != lost {
+	if r.closed || r.lanes.main != lost {
 		return false
 	}
-	early := !r.renewedEarly && r.received == 0 && lost.stream.Via() == node.ViaDirect
-	came := lost.stream.Via() == node.ViaRelay && r.received > r.receivedAtRenewal
-	if r.received > r.receivedAtRenewal {
-		r.renewedInRow = 0
+	return r.renewals.claim(lost, r.received)
+}
+
+// renewalBudget decides whether a Remote opens a new main connection after the last one was lost. It does in these cases:
+//   - No data has arrived at all. This is accepted once, because if two hole punches
+//     succeed at the same time, one of the connections is closed.
+//   - A relay closed the connection, and data arrived since the last renewal.
+//   - The peer was at its stream limit, or closed the idle connection to make room. Without data or a "busy"
+//     answer in between, the peer may close at most turnedAwayMax connections.
+//
+// The lock of the Remote guards it.
+type renewalBudget struct {
+	receivedBefore int64 // number of bytes received before the last renewal
+	renewedInRow   int   // number of renewals since data arrived
+	renewedEarly   bool  // a lost connection was replaced before any data arrived
+	resetsInRow    int   // consecutive connections that the peer reset immediately
+	atLimit        bool  // the last connection was reset because the peer was at its stream limit
+}
+
+// claim reports whether one of the cases applies, after the given number of bytes in all. It uses up the cases that
+// allow only one attempt.
+func (b *renewalBudget) claim(lost *lane, received int64) bool {
+	hasNewData := received > b.receivedBefore
+	if hasNewData {
+		b.renewedInRow = 0
 	}
-	again := r.atLimit || lost.wasClosedWhenIdle() && (lost.busy.Load() || r.renewedInRow < turnedAwayMax)
-	r.renewedEarly, r.atLimit = r.renewedEarly || early, false
-	return early || came || again
+
+	isEarly := !b.renewedEarly && received == 0 && lost.stream.Via() == node.ViaDirect
+	isEndOfRelay := lost.stream.Via() == node.ViaRelay && hasNewData
+	isCrowded := b.atLimit || (lost.wasClosedWhenIdle() && (lost.busy.Load() || b.renewedInRow < turnedAwayMax))
+
+	b.renewedEarly = b.renewedEarly || isEarly
+	b.atLimit = false
+	return isEarly || isEndOfRelay || isCrowded
+}
+
+func (b *renewalBudget) recordRenewal(received int64) {
+	b.receivedBefore = received
+	b.renewedInRow++
+}
+
+// recordReset records that the peer has reset a new connection immediately, while it had this number of other
+// streams from this peer. It reports whether the peer counts as being at its stream limit.
+func (b *renewalBudget) recordReset(otherStreams int) (atLimit bool) {
+	b.resetsInRow++
+	if otherStreams > 0 {
+		b.resetsInRow = 0
+	}
+
+	b.atLimit = b.resetsInRow <= turnedAwayMax
+	return b.atLimit
 }
 
 // drainAndClose asks the peer to end all pending answers early, and then closes the connection. The missing chunk

@@ -31,34 +31,35 @@ const (
 	groupsPerLane = 2
 )
 
+// widthState is what a Remote needs to open its bulk connections and to adjust their number. The lock of the
+// Remote guards it.
+type widthState struct {
+	opensFrom         int64 // OpenBulkConns has no effect before this number of bytes was received
+	planned           int   // number of bulk connections opened at first
+	adjusting         bool  // adjustLaneCount is running
+	requestMin        int   // minimum number of chunk groups to request so that no connection is idle; 0: no minimum
+	receivedWhenStuck int64 // number of bytes received before stuck lanes were last replaced
+}
+
 // startAdjustingLanes starts to adjust the number of bulk connections, if it can matter. It does on a long path, and
 // over QUIC, which gives way to a housemate's TCP more than it should. The caller holds r.mu.
 func (r *Remote) startAdjustingLanes(ctx context.Context, id content.ID) {
-	if r.adjusting || r.closed || len(r.bulk) == 0 {
+	if r.width.adjusting || r.closed || len(r.lanes.bulk) == 0 {
 		return
 	}
-	isReady := r.minRoundTrip() >= farRTT
-	if r.overQUIC.Load() {
-		isReady = r.bulkOpening == 0 // so that adjustLaneCount can close the second one
+
+	isReady := r.lanes.minRoundTrip() >= farRTT
+	if r.bulkOpener.overQUIC.Load() {
+		isReady = r.lanes.opening == 0 // so that adjustLaneCount can close the second one
 	}
 	if !isReady {
 		return
 	}
-	r.adjusting = true
-	r.setMinGroupsInFlight(r.flow.rate, len(r.bulk))
+
+	r.width.adjusting = true
+	r.width.setMinGroupsInFlight(r.flow.rate, len(r.lanes.bulk))
 	ctx = r.contextUntilClose(ctx)
 	r.opening.Go(func() { r.adjustLaneCount(ctx, id) })
-}
-
-// minRoundTrip returns the shortest round trip to r, or 0. The caller holds r.mu.
-func (r *Remote) minRoundTrip() time.Duration {
-	trip := r.main.minRoundTripTime()
-	for _, l := range r.bulk {
-		if t := l.minRoundTripTime(); t > 0 && (trip == 0 || t < trip) {
-			trip = t
-		}
-	}
-	return trip
 }
 
 // adjustLaneCount adds and removes bulk connections while data arrives. The type width decides how many
@@ -66,27 +67,32 @@ func (r *Remote) minRoundTrip() time.Duration {
 func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 	r.mu.Lock()
 	w := r.newWidthTuner()
-	every := min(max(lookRTTs*r.minRoundTrip(), lookMin), lookMax)
+	every := min(max(lookRTTs*r.lanes.minRoundTrip(), lookMin), lookMax)
 	r.mu.Unlock()
 	defer func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.adjusting, r.requestMin = false, 0
+		r.width.adjusting = false
+		r.width.requestMin = 0
 	}()
-	if r.overQUIC.Load() {
+
+	if r.bulkOpener.overQUIC.Load() {
 		r.setLaneCount(ctx, id, w.lanes)
 	}
+
 	tick := time.Tick(every)
 	before := r.countTraffic()
 	for idle := 0; idle < idleLooksMax || r.mayHaveStuckLane(); {
 		if chans.Await(ctx, tick) != nil {
 			return
 		}
+
 		r.reopenMainConnIfLost(ctx)
 		probed, known := r.probeCongestion(ctx, id)
-		if known && r.overQUIC.Load() {
+		if known && r.bulkOpener.overQUIC.Load() {
 			r.replaceStuckLanes(ctx, id, probed.roundTrip)
 		}
+
 		now := r.countTraffic()
 		seconds := now.at.Sub(before.at).Seconds()
 		g := measurement{rate: float64(now.received-before.received) / seconds, saved: float64(now.saved-before.saved) / seconds}
@@ -98,18 +104,21 @@ func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 		if g.lanes == 0 {
 			return // a new main connection has replaced the bulk connections, or they were all lost
 		}
-		if idle++; !g.idle {
+
+		idle++
+		if !g.idle {
 			idle = 0
 		} else if known && g.rate > 0 && r.retireBusiestLane(g.rate) {
 			r.setLaneCount(ctx, id, g.lanes)
 		}
+
 		n := w.chooseConnCount(g)
 		changes := n != g.lanes && !g.idle
 		if changes {
 			r.setLaneCount(ctx, id, n)
 		}
 		r.mu.Lock()
-		r.setMinGroupsInFlight(g.rate, len(r.bulk))
+		r.width.setMinGroupsInFlight(g.rate, len(r.lanes.bulk))
 		r.mu.Unlock()
 		if changes {
 			before = r.countTraffic()
@@ -120,14 +129,14 @@ func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 // newWidthTuner begins with one lane over QUIC. A second one would use no other core there, and behind a short queue it would only
 // take from others. The caller holds r.mu.
 func (r *Remote) newWidthTuner() widthTuner {
-	w := widthTuner{least: r.lanesPlanned, most: lanesMax, lanes: len(r.bulk), isNear: r.minRoundTrip() < farRTT}
-	if r.lanesPlanned < BulkLanes {
+	w := widthTuner{least: r.width.planned, most: lanesMax, lanes: len(r.lanes.bulk), isNear: r.lanes.minRoundTrip() < farRTT}
+	if r.width.planned < BulkLanes {
 		w.most = lanesMaxShared
 	}
-	if r.overQUIC.Load() {
+	if r.bulkOpener.overQUIC.Load() {
 		w.least, w.claimsShare = 1, r.opener.hasWindowInForeground()
 	}
-	if w.lanes <= r.lanesPlanned { // more have proved useful before a pause
+	if w.lanes <= r.width.planned { // more have proved useful before a pause
 		w.lanes = min(w.lanes, w.least)
 	}
 	return w
@@ -140,23 +149,27 @@ func (r *Remote) reopenMainConnIfLost(ctx context.Context) {
 		return
 	}
 	defer r.opener.unlockReopening()
+
 	r.mu.Lock()
-	lost := r.main
+	lost := r.lanes.main
 	r.mu.Unlock()
 	if !lost.isBroken() {
 		return
 	}
+
 	l, err := r.opener.reopenLane(ctx, lost, node.OpenOptions{})
 	if err != nil {
 		return
 	}
+
 	r.mu.Lock()
-	usable := !r.closed && r.main == lost
+	usable := !r.closed && r.lanes.main == lost
 	if usable {
-		r.broken = append(r.broken, lost)
-		r.setAndWatchMainConn(ctx, l)
+		r.lanes.replaceMain(l)
+		r.watchMainConn(ctx)
 	}
 	r.mu.Unlock()
+
 	if !usable {
 		l.close()
 	}
@@ -172,7 +185,7 @@ func (r *Remote) countTraffic() traffic {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	sum := traffic{at: time.Now()}
-	for _, l := range slices.Concat([]*lane{r.main}, r.bulk, r.broken) {
+	for _, l := range slices.Concat([]*lane{r.lanes.main}, r.lanes.bulk, r.lanes.broken) {
 		sum.received += l.in.received.Load()
 		sum.saved += l.saved.Load()
 	}
@@ -182,7 +195,7 @@ func (r *Remote) countTraffic() traffic {
 func (r *Remote) laneStatus() (lanes int, anyIdle bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.bulk), slices.ContainsFunc(r.bulk, func(l *lane) bool { return l.pendingBytes.Load() == 0 })
+	return len(r.lanes.bulk), slices.ContainsFunc(r.lanes.bulk, func(l *lane) bool { return l.pendingBytes.Load() == 0 })
 }
 
 // retireBusiestLane is called while a bulk connection is idle, for example because it has just replaced a lost
@@ -191,20 +204,15 @@ func (r *Remote) laneStatus() (lanes int, anyIdle bool) {
 // on the other connections. retireBusiestLane reports whether it has closed a connection.
 func (r *Remote) retireBusiestLane(rate float64) (retired bool) {
 	r.mu.Lock()
-	var most *lane
-	for _, l := range r.bulk {
-		if most == nil || l.pendingBytes.Load() > most.pendingBytes.Load() {
-			most = l
-		}
-	}
-	if most == nil || float64(most.pendingBytes.Load()) < rate*relieveAfter.Seconds() {
+	busiest := r.lanes.findBusiest()
+	if busiest == nil || float64(busiest.pendingBytes.Load()) < rate*relieveAfter.Seconds() {
 		r.mu.Unlock()
 		return false
 	}
-	r.bulk = slices.DeleteFunc(r.bulk, func(l *lane) bool { return l == most })
-	r.broken = append(r.broken, most)
+	r.lanes.retire(busiest)
 	r.mu.Unlock()
-	most.drainAndClose()
+
+	busiest.drainAndClose()
 	return true
 }
 
@@ -219,7 +227,7 @@ type probe struct {
 // or a busy machine. The result answered is false if the peer did not answer in time.
 func (r *Remote) probeCongestion(ctx context.Context, id content.ID) (p probe, answered bool) {
 	r.mu.Lock()
-	trip, main := r.minRoundTrip(), r.main
+	trip, main := r.lanes.minRoundTrip(), r.lanes.main
 	r.mu.Unlock()
 	ctx, cancel := patience.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -243,46 +251,44 @@ func (r *Remote) probeCongestion(ctx context.Context, id content.ID) (p probe, a
 // The peer may accept fewer than n.
 func (r *Remote) setLaneCount(ctx context.Context, id content.ID, n int) {
 	r.mu.Lock()
-	retired := slices.Clone(r.bulk[min(n, len(r.bulk)):])
-	r.bulk = slices.Delete(r.bulk, len(r.bulk)-len(retired), len(r.bulk))
-	r.broken = append(r.broken, retired...)
-	more, replaced := max(0, n-len(r.bulk)-r.bulkOpening), r.replaced
-	r.bulkOpening += more
+	retired, missing := r.lanes.resize(n)
+	generation := r.lanes.generation
 	r.mu.Unlock()
+
 	for _, l := range retired {
 		l.drainAndClose()
 	}
+
 	var opening sync.WaitGroup
 	defer opening.Wait()
-	for range more {
-		opening.Go(func() { r.addLane(r.openLane(ctx, id), replaced) })
+	for range missing {
+		opening.Go(func() { r.addLane(r.openLane(ctx, id), generation) })
 	}
 }
 
 // addLane adds a bulk connection that setLaneCount has opened. It closes the connection if replaceMainConn has been
 // called since then, because the connection may use the previous path to the peer. l is nil if no connection
 // could be opened.
-func (r *Remote) addLane(l *lane, replacedAtDial int) {
+func (r *Remote) addLane(l *lane, generationAtDial int) {
 	r.mu.Lock()
-	current := r.replaced == replacedAtDial
-	if current {
-		r.bulkOpening--
-	}
-	wanted := current && l != nil && !r.closed
+	isCurrent := r.lanes.endOpening(generationAtDial)
+	wanted := isCurrent && l != nil && !r.closed
 	if wanted {
-		r.bulk = append(r.bulk, l)
+		r.lanes.bulk = append(r.lanes.bulk, l)
 	}
 	r.mu.Unlock()
+
 	if !wanted && l != nil {
 		l.close()
 	}
 }
 
 // setMinGroupsInFlight sets the minimum number of chunk groups to keep requested, so that no connection is idle.
-// There is no minimum if the source is too slow to keep all its connections busy. The caller holds r.mu.
-func (r *Remote) setMinGroupsInFlight(rate float64, lanes int) {
-	if r.requestMin = 0; rate == 0 || rate >= laneRateMin*float64(lanes) {
-		r.requestMin = groupsPerLane * lanes
+// There is no minimum if the source is too slow to keep all its connections busy.
+func (w *widthState) setMinGroupsInFlight(rate float64, lanes int) {
+	w.requestMin = 0
+	if rate == 0 || rate >= laneRateMin*float64(lanes) {
+		w.requestMin = groupsPerLane * lanes
 	}
 }
 
@@ -291,11 +297,11 @@ func (r *Remote) setMinGroupsInFlight(rate float64, lanes int) {
 func (r *Remote) minGroupsInFlight() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.requestMin == 0 {
+	if r.width.requestMin == 0 {
 		return 0
 	}
-	groups := r.requestMin + r.main.countPendingGroups()
-	for _, l := range r.bulk {
+	groups := r.width.requestMin + r.lanes.main.countPendingGroups()
+	for _, l := range r.lanes.bulk {
 		groups += max(0, l.countPendingGroups()-groupsPerLane)
 	}
 	return groups

@@ -253,9 +253,10 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 		r, err = ss.engine.openCountedRemote(ctx, p.ID, ss.Pace, &ss.Received, ss.chooseConfirmTerms())
 	}
 	if err == nil {
-		r.lanes, r.wasUseful, r.removed = ss.bulkConnsPerSource, wasUseful, make(chan struct{})
+		r.bulkOpener.count = ss.bulkConnsPerSource
+		r.monitor = monitorState{wasUseful: wasUseful, removed: make(chan struct{})}
 		if ss.engine.node.Speaks(p.ID, wire.PassedOnProtocol) {
-			r.passedOn, r.refused = ss.mayShareWithAll, func() { ss.restricted.Store(true) }
+			r.resharing = reshareTerms{passedOn: ss.mayShareWithAll, refused: func() { ss.restricted.Store(true) }}
 		}
 		ss.Meter.Waiting(false)
 		ss.Trail.Reached(ss.engine.node, p.ID, r.Via(), nil)

@@ -51,13 +51,14 @@ func (ss *SourceSet) removeSource(s Source, err error) (removed bool) {
 		if g := r.guide.Load(); g != nil { // the download must not give up before the guide has handed them over
 			ss.fallbacks = append(ss.fallbacks, g.listConnectedHolders()...)
 		}
-		if r.toRedial = ss.shouldRedial(r, err); r.toRedial {
+		r.monitor.toRedial = ss.shouldRedial(r, err)
+		if r.monitor.toRedial {
 			ss.pending++ // until redialSource calls endAddingSources
 		} else if !r.hasAnswered() {
 			ss.interrupted.recordFailure(r.id, err, true)
 		}
-		if r.removed != nil {
-			close(r.removed)
+		if r.monitor.removed != nil {
+			close(r.monitor.removed)
 		}
 	}
 	ss.changed.Ring()

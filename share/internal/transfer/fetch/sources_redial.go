@@ -36,6 +36,13 @@ const (
 
 var errSilent = fmt.Errorf("it no longer responds: %w", report.ErrUnreachable)
 
+// monitorState is what a SourceSet records in a Remote in order to redial the peer.
+type monitorState struct {
+	wasUseful bool          // the peer was a useful source before, over another connection
+	removed   chan struct{} // closed when the SourceSet drops the source; nil: the source is not monitored
+	toRedial  bool          // whether to redial the peer; set before close(removed)
+}
+
 // keepSourceConnected redials a connected source when the connection breaks, until the source is dropped permanently or
 // ctx ends. r is nil if the peer was not reached.
 func (ss *SourceSet) keepSourceConnected(ctx context.Context, p peer.AddrInfo, r *Remote) {
@@ -59,8 +66,8 @@ func (ss *SourceSet) monitorUntilDropped(ctx context.Context, r *Remote) (redial
 	connected := false // there was a libp2p connection when the source became silent
 	for {
 		select {
-		case <-r.removed:
-			return r.toRedial
+		case <-r.monitor.removed:
+			return r.monitor.toRedial
 		case <-ss.closing:
 			return false
 		case <-ctx.Done():
@@ -91,7 +98,7 @@ func (ss *SourceSet) monitorUntilDropped(ctx context.Context, r *Remote) (redial
 // shouldRedial reports whether to redial a source after err. This is the case if the source was useful and
 // only the connection broke. The caller holds ss.mu.
 func (ss *SourceSet) shouldRedial(r *Remote, err error) bool {
-	if ss.closed || ss.Patience <= 0 || !r.wasUseful && !r.hasAnswered() {
+	if ss.closed || ss.Patience <= 0 || (!r.monitor.wasUseful && !r.hasAnswered()) {
 		return false
 	}
 	return !isFinal(err)

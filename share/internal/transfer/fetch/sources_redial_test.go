@@ -93,7 +93,7 @@ func TestSourceWithoutPowerIsDroppedSoon(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.removed = make(chan struct{})
+	r.monitor.removed = make(chan struct{})
 	r.OpenBulkConns(t.Context(), b.ID)
 	r.opening.Wait()
 	c := getter.NewSourceSet(report.NewMeter(nil, report.PhaseFetching))
@@ -103,7 +103,7 @@ func TestSourceWithoutPowerIsDroppedSoon(t *testing.T) {
 	cut()
 	err = r.Span(t.Context(), b.ID, int64(len(data)), content.Span{Count: 1}, func(int64, []byte) error { return nil })
 	select {
-	case <-r.removed:
+	case <-r.monitor.removed:
 	default:
 		t.Errorf("the source was not dropped before its connections timed out: %v", err)
 	}
@@ -122,7 +122,7 @@ func TestPauseAfterAnIdleConnectionWasClosed(t *testing.T) {
 		ours, theirs := peertest.NewPipe()
 		defer theirs.Reset()
 		r := NewRemote(other.ID(), node.StreamOf(ours), nil)
-		r.removed = make(chan struct{})
+		r.monitor.removed = make(chan struct{})
 		c := NewEngine(self, func(peer.ID) bool { return false }, func(bool) Source { return &madeSource{id: self.ID()} }).NewSourceSet(report.NewMeter(nil, report.PhaseFetching))
 		defer c.Close()
 		c.live = append(c.live, r)

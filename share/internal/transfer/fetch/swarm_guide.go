@@ -71,7 +71,7 @@ func (ss *SourceSet) followGuide(download context.Context, r *Remote, share wire
 	ss.group.Go(func() {
 		defer cancel()
 		select {
-		case <-r.removed:
+		case <-r.monitor.removed:
 		case <-ss.closing:
 		case <-ctx.Done():
 		}

@@ -121,8 +121,8 @@ func (ss *SourceSet) dialHolder(ctx context.Context, id, namedBy peer.ID) (*Remo
 	}
 	r.mu.Lock() // its connection is already being watched
 	defer r.mu.Unlock()
-	r.passedOn = ss.mayShareWithAll
-	r.openBulk = nil // the many holders keep the line and the processors busy without them
+	r.resharing.passedOn = ss.mayShareWithAll
+	r.bulkOpener.open = nil // the many holders keep the line and the processors busy without them
 	return r, nil
 }
 

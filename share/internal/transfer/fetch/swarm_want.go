@@ -141,7 +141,7 @@ func (g *guide) requestGroup(ctx context.Context, m wire.SwarmMessage, frames ma
 	w.mu.Lock()
 	w.cancelRequest = func() { a.lane.cancelRequests(asked, tag) }
 	w.mu.Unlock()
-	q := wire.DataRequest{Kind: wire.FrameSpan, ID: w.id, First: w.index, Count: 1, PassedOn: r.willBeReshared()}
+	q := wire.DataRequest{Kind: wire.FrameSpan, ID: w.id, First: w.index, Count: 1, PassedOn: r.resharing.isPassedOn()}
 	frames[a.lane] = a.lane.allowCompression(q).Append(frames[a.lane], tag)
 }
 
@@ -225,8 +225,8 @@ func (a *attempt) recordFailure(err error) {
 	case a.lane.isConnectionError(err), errors.Is(err, errRetired):
 		a.remote.dropBrokenLane(a.lane)
 		err = errRecalled
-	case errors.Is(err, errRestricted) && a.remote.refused != nil:
-		a.remote.refused()
+	default:
+		a.remote.resharing.recordRefusal(err)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -214,8 +214,8 @@ func TestLanesAreAddedSoonIfALineThatWasFullBeginsToLosePackets(t *testing.T) {
 func TestANewLaneGetsRequestsBesideABusyOne(t *testing.T) {
 	busy := &lane{}
 	busy.pendingBytes.Store(20 * content.GroupSize)
-	r := &Remote{main: &lane{}, bulk: []*lane{busy, {}}}
-	r.setMinGroupsInFlight(1e6, len(r.bulk))
+	r := &Remote{lanes: laneSet{main: &lane{}, bulk: []*lane{busy, {}}}}
+	r.width.setMinGroupsInFlight(1e6, len(r.lanes.bulk))
 	if got := r.minGroupsInFlight(); got != 20+groupsPerLane {
 		t.Errorf("%d chunk groups may be requested, want %d more than the 20 that are", got, groupsPerLane)
 	}
