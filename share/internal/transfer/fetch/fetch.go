@@ -95,10 +95,13 @@ type Fetch struct {
 // copies the data from that download. It only uses the sources if that download fails. It returns
 // names.ErrBadListing if the size in the listing is wrong.
 func (f *Fetch) Run(ctx context.Context) (int64, error) {
-	f.begun, f.Dials = time.Now(), cmp.Or(f.Dials, ctx)
+	f.begun = time.Now()
+	f.Dials = cmp.Or(f.Dials, ctx)
+
 	if f.OnDemand { // package reader itself reads from other downloads, so f need not copy from them
 		return f.Size, f.downloadFromSources(ctx)
 	}
+
 	for {
 		t := f.joinOrRegisterTransfer(ctx)
 		if t == nil {
@@ -106,6 +109,7 @@ func (f *Fetch) Run(ctx context.Context) (int64, error) {
 			f.endTransfer(err)
 			return f.Size, err
 		}
+
 		whole, err := f.copyFromDownload(ctx, t)
 		t.Release()
 		if whole || err != nil {
@@ -123,16 +127,19 @@ func (f *Fetch) downloadFromSources(ctx context.Context) error {
 		fetches.Add(1)
 		defer fetches.Add(-1)
 	}
+
 	if f.Have != nil { // keep the chunk groups copied from another download
 		if err := f.startPicker(); err != nil {
 			return err
 		}
 		return f.downloadMissingGroups(ctx, nil)
 	}
+
 	opener, proved, err := f.openWithProof(ctx)
 	if err != nil {
 		return err
 	}
+
 	if err := f.prepareSink(); err != nil {
 		return err
 	}
@@ -141,9 +148,11 @@ func (f *Fetch) downloadFromSources(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if err := f.startPicker(); err != nil {
 		return err
 	}
+
 	// Write the chunk group that proved the size, so that it is not requested again.
 	last := f.Have.Len() - 1
 	if !f.Have.Has(last) && (f.Window == 0 || last == 0) {
@@ -151,16 +160,19 @@ func (f *Fetch) downloadFromSources(ctx context.Context) error {
 			return err
 		}
 	}
+
 	return f.downloadMissingGroups(ctx, opener)
 }
 
 func (f *Fetch) prepareSink() (err error) {
-	if f.Have, err = f.Sink.Prepare(f.Size, f.Outboard); err != nil {
+	f.Have, err = f.Sink.Prepare(f.Size, f.Outboard)
+	if err != nil {
 		return err
 	}
 	if f.Have == nil {
 		f.Have = bitfield.New(content.GroupCount(f.Size))
 	}
+
 	f.Meter.Begin(report.PhaseFetching, f.Size)
 	for i := f.Have.NextSet(0); i < f.Have.Len(); i = f.Have.NextSet(i + 1) {
 		f.Meter.Held(int64(content.GroupLen(f.Size, i)))
@@ -176,11 +188,14 @@ func (f *Fetch) startPicker() error {
 	if f.Opened != nil {
 		f.Opened()
 	}
-	if err := f.offerGroupsToDownloads(); err != nil || !f.seeds() {
+
+	if err := f.offerGroupsToDownloads(); err != nil {
 		return err
 	}
-	for i := f.Have.NextSet(0); i < f.Have.Len(); i = f.Have.NextSet(i + 1) {
-		f.Sources.announceGroup(f.ID, i)
+	if f.seeds() {
+		for i := f.Have.NextSet(0); i < f.Have.Len(); i = f.Have.NextSet(i + 1) {
+			f.Sources.announceGroup(f.ID, i)
+		}
 	}
 	return nil
 }
@@ -226,16 +241,19 @@ func (f *Fetch) writeGroupIfNew(s Source, number picker.Source, index int64, dat
 	if !fresh {
 		return err
 	}
+
 	if err := f.Sink.Write(index, data); err != nil {
 		f.mu.Lock()
 		f.sinkErr = err
 		f.mu.Unlock()
 		return err
 	}
+
 	f.live.MarkWritten(index)
 	if f.seeds() {
 		f.Sources.announceGroup(f.ID, index)
 	}
+
 	f.Sources.CountReceived(s, int64(len(data)))
 	f.Meter.Add(int64(len(data)))
 	return nil
@@ -262,8 +280,14 @@ type Engine struct {
 // here(false) returns a source with this peer's own files, and here(true) one with only the files that every
 // peer may download. Equal calls must return equal sources, because a SourceSet compares them.
 func NewEngine(n *node.Node, blocked func(peer.ID) bool, here func(unscoped bool) Source) *Engine {
-	return &Engine{began: time.Now(), node: n, blocked: blocked, local: here, Distrusted: newDistrustList(),
-		Transfers: Transfers{byID: map[content.ID]*Transfer{}}}
+	return &Engine{
+		Transfers:  Transfers{byID: map[content.ID]*Transfer{}},
+		Distrusted: newDistrustList(),
+		began:      time.Now(),
+		node:       n,
+		blocked:    blocked,
+		local:      here,
+	}
 }
 
 // Learn returns p with its peer ID. If the ID was unknown, Learn shows it to the user, because only the user
@@ -273,6 +297,7 @@ func (e *Engine) Learn(ctx context.Context, p peer.AddrInfo, m *report.Meter) (p
 	if err != nil || p.ID != "" {
 		return known, err
 	}
+
 	if _, at, err := manet.DialArgs(known.Addrs[0]); err == nil {
 		m.NoteOncef("device %s is %s", names.Escape(at), known.ID)
 	}

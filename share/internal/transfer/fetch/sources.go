@@ -101,7 +101,8 @@ type dialLimiter struct {
 // NewSourceSet returns a SourceSet with only this peer's own files. The caller must close it.
 func (e *Engine) NewSourceSet(m *report.Meter) *SourceSet {
 	return &SourceSet{
-		engine: e, Meter: m,
+		Meter:     m,
+		engine:    e,
 		live:      []Source{e.local(false)},
 		stats:     map[peer.ID]*report.SourceStat{},
 		seen:      map[peer.ID]bool{e.node.ID(): true},
@@ -120,10 +121,15 @@ func (e *Engine) NewSourceSet(m *report.Meter) *SourceSet {
 // SourceSetOf returns a SourceSet of these sources that does not search for more. Tests use it without an Engine.
 func SourceSetOf(id content.ID, sources ...Source) *SourceSet {
 	return &SourceSet{
-		Meter: report.NewMeter(nil, report.PhaseLocal), live: sources,
-		stats: map[peer.ID]*report.SourceStat{}, seen: map[peer.ID]bool{}, addrsOf: map[peer.ID][]ma.Multiaddr{},
-		right: map[peer.ID]int{}, wrong: map[peer.ID]int{},
-		searched: map[content.ID]bool{id: true}, farDials: dialLimiter{slots: make(chan struct{}, dialParallel)},
+		Meter:    report.NewMeter(nil, report.PhaseLocal),
+		live:     sources,
+		stats:    map[peer.ID]*report.SourceStat{},
+		seen:     map[peer.ID]bool{},
+		addrsOf:  map[peer.ID][]ma.Multiaddr{},
+		searched: map[content.ID]bool{id: true},
+		right:    map[peer.ID]int{},
+		wrong:    map[peer.ID]int{},
+		farDials: dialLimiter{slots: make(chan struct{}, dialParallel)},
 	}
 }
 
@@ -161,7 +167,8 @@ func (ss *SourceSet) Current() (live []Source, more bool, changed <-chan struct{
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	changed = ss.changed.Next()
-	return slices.DeleteFunc(slices.Clone(ss.live), ss.isLeftToGuideLocked), ss.pending > 0, changed
+	live = slices.DeleteFunc(slices.Clone(ss.live), ss.isLeftToGuideLocked)
+	return live, ss.pending > 0, changed
 }
 
 // startAddingSources starts fn, which searches for sources or dials them. The download expects more sources until fn
@@ -197,6 +204,7 @@ func (ss *SourceSet) CountReceived(s Source, bytes int64) {
 		ss.Meter.Gave(report.SourceKey{Mirror: m.URL()}, report.ViaMirror, bytes)
 		return
 	}
+
 	ss.mu.Lock()
 	st := ss.stats[s.Peer()]
 	if st == nil {
@@ -207,7 +215,9 @@ func (ss *SourceSet) CountReceived(s Source, bytes int64) {
 	st.Via = s.Via() // a better connection may have replaced the first one
 	ss.right[s.Peer()]++
 	ss.mu.Unlock()
-	ss.Meter.Gave(report.SourceKey{Peer: s.Peer()}, s.Via(), bytes) // this may wait for the function that receives progress reports, so ss.mu is not held
+
+	// This may wait for the function that receives progress reports, so ss.mu is not held.
+	ss.Meter.Gave(report.SourceKey{Peer: s.Peer()}, s.Via(), bytes)
 }
 
 // Report returns the bytes from each source, most first, and the peers and mirrors that were dropped for
@@ -215,6 +225,7 @@ func (ss *SourceSet) CountReceived(s Source, bytes int64) {
 func (ss *SourceSet) Report() (stats []report.SourceStat, corrupt []peer.ID, mirrors []string) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
+
 	for _, m := range ss.mirrors {
 		if n := m.usedBytes.Load(); n > 0 {
 			stats = append(stats, report.SourceStat{Mirror: m.URL(), Bytes: n, Via: report.ViaMirror})
@@ -226,6 +237,7 @@ func (ss *SourceSet) Report() (stats []report.SourceStat, corrupt []peer.ID, mir
 		}
 	}
 	slices.SortFunc(stats, func(a, b report.SourceStat) int { return int(b.Bytes - a.Bytes) })
+
 	for _, e := range slices.Concat(ss.corrupt, ss.earlierFaults) {
 		if e.Mirror != "" {
 			mirrors = append(mirrors, e.Mirror)
@@ -262,11 +274,14 @@ func (ss *SourceSet) Close() {
 	}
 	ss.closed = true
 	ss.mu.Unlock()
+
 	ss.group.Wait()
+
 	ss.mu.Lock()
 	live, dropped := ss.live, ss.dropped
 	ss.live, ss.dropped = nil, nil
 	ss.mu.Unlock()
+
 	for _, s := range live {
 		s.Close()
 	}

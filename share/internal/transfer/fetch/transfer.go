@@ -100,7 +100,9 @@ func (ts *Transfers) FindAccepted(id content.ID, accept func(*Transfer) bool) (f
 func (ts *Transfers) acquireAll(id content.ID) []*Transfer {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	all, first := ts.listSaved(id), ts.byID[id]
+
+	all := ts.listSaved(id)
+	first := ts.byID[id]
 	for _, s := range ts.seedings {
 		if t := s.running[id]; t != nil && t != first {
 			all = append(all, t)
@@ -109,6 +111,7 @@ func (ts *Transfers) acquireAll(id content.ID) []*Transfer {
 	if first != nil {
 		all = append(all, first)
 	}
+
 	return slices.DeleteFunc(all, func(t *Transfer) bool { return !t.acquireIfBegun() })
 }
 
@@ -135,14 +138,17 @@ func (t *Transfer) acquireIfBegun() bool {
 func (ts *Transfers) ListByPrefix(prefix []byte) []*Transfer {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	all := slices.Collect(maps.Values(ts.byID))
+
 	var key idPrefix
 	copy(key[:], prefix)
+
+	all := slices.Collect(maps.Values(ts.byID))
 	for _, s := range ts.seedings {
 		if f := s.saved[key]; f != nil {
 			all = append(all, f.newTransfer())
 		}
 	}
+
 	return slices.DeleteFunc(all, func(t *Transfer) bool { return !bytes.HasPrefix(t.ID[:], prefix) })
 }
 
@@ -156,6 +162,7 @@ func (ts *Transfers) End(t *Transfer) {
 		return
 	}
 	ts.forgetTransfer(t)
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.ended = true
@@ -166,6 +173,7 @@ func (ts *Transfers) End(t *Transfer) {
 func (ts *Transfers) forgetTransfer(t *Transfer) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
+
 	if ts.byID[t.ID] == t { // otherwise another Transfer has replaced t
 		delete(ts.byID, t.ID)
 	}
@@ -197,10 +205,15 @@ func (t *Transfer) closeFileIfUnused() {
 func (t *Transfer) Begin(size int64, o *content.Outboard, file GroupFile, have *bitfield.Bitfield) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.size, t.outboard, t.file, t.have = size, o, file, have
+
+	t.size = size
+	t.outboard = o
+	t.file = file
+	t.have = have
 	if o != nil {
 		t.segments = sync.OnceValue(o.Segments)
 	}
+
 	t.changed.Ring()
 }
 
@@ -216,6 +229,7 @@ func (t *Transfer) Scope() *report.Scope {
 	if s := t.Seeding; s != nil && s.IsRevoked != nil && s.IsRevoked() {
 		return nil
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.scope
@@ -240,6 +254,7 @@ func (t *Transfer) MarkWritten(index int64) {
 	if t == nil {
 		return
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.have.Set(index)
@@ -278,6 +293,7 @@ func (t *Transfer) IsComplete() bool {
 func (t *Transfer) Ranges(first int64, n int) (runs [][2]int64, more int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	for i := t.have.NextSet(first); i < t.have.Len(); {
 		if len(runs) == n {
 			return runs, i
@@ -302,6 +318,7 @@ func (t *Transfer) Ended() bool {
 	if t.saved != nil {
 		return t.saved.isForgotten()
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.ended
@@ -323,6 +340,7 @@ func (t *Transfer) readAndVerify(index int64, buf *[content.GroupSize]byte) ([]b
 	if err := disk.ReadGroup(t.file, t.size, index, buf); err != nil {
 		return nil, err
 	}
+
 	data := buf[:content.GroupLen(t.size, index)]
 	if disk.VerifyGroup(t.ID, t.outboard, index, data) != nil {
 		return nil, fmt.Errorf("chunk group %d of a partial file: %w", index, report.ErrModified)
@@ -368,24 +386,36 @@ func (o *OrderedSink) Prepare(int64, *content.Outboard) (*bitfield.Bitfield, err
 func (o *OrderedSink) Write(index int64, data []byte) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+
 	if index != o.next {
 		buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
-		o.waiting[index] = earlyGroup{buf, copy(buf[:], data)}
+		n := copy(buf[:], data)
+		o.waiting[index] = earlyGroup{buf: buf, len: n}
 		return nil
 	}
+
 	if _, err := o.Out.Write(data); err != nil {
 		return err
 	}
-	for o.next++; ; o.next++ {
+	o.next++
+
+	return o.writeWaitingGroups()
+}
+
+// writeWaitingGroups writes the early groups whose turn has come. The caller holds o.mu.
+func (o *OrderedSink) writeWaitingGroups() error {
+	for {
 		e, ok := o.waiting[o.next]
 		if !ok {
 			return nil
 		}
+
 		if _, err := o.Out.Write(e.buf[:e.len]); err != nil {
 			return err
 		}
 		delete(o.waiting, o.next)
 		disk.GroupBuffers.Put(e.buf)
+		o.next++
 	}
 }
 
@@ -401,6 +431,7 @@ func IsNullWriter(out io.Writer) bool {
 	if out == io.Discard {
 		return true
 	}
+
 	f, ok := out.(*os.File)
 	if !ok {
 		return false
@@ -409,6 +440,7 @@ func IsNullWriter(out io.Writer) bool {
 	if err != nil {
 		return false
 	}
+
 	null, err := os.Stat(os.DevNull)
 	return err == nil && os.SameFile(info, null)
 }
