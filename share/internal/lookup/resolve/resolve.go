@@ -21,6 +21,7 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 	if err := q.resolver.Book.Usable(); err != nil {
 		return Candidate{}, err
 	}
+
 	if !q.what.ID.IsZero() {
 		if q.resolver.Book.Blocked("", q.what.ID) {
 			return Candidate{}, report.Errorf("%s is blocked: %w", q.what.ID, report.ErrRefused)
@@ -30,6 +31,7 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 		}
 		return q.ResolveID(ctx)
 	}
+
 	c, err := q.resolveName(ctx)
 	if err != nil {
 		return c, err
@@ -37,11 +39,13 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 	if c.Sealed() != nil {
 		return c, nil // no other peer may learn the ID of the plain bytes
 	}
+
 	needsSources := c.Size < 0 || c.Size > content.GroupSize || len(c.Holders) == 0
 	if needsSources {
 		q.sources.SearchLAN(ctx, c.ID)
 	}
 	q.addMirrorsIfTrusted(c.manifest)
+
 	peers := c.Holders
 	if len(peers) == 0 { // no peer has reported that it has the content, so try the peers that the request names
 		peers = slices.Concat(q.options.Peers, q.what.Peers)
@@ -49,9 +53,11 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 	for _, p := range peers {
 		q.sources.TryPeer(ctx, p)
 	}
+
 	if needsSources {
 		q.sources.SearchDHT(ctx, c.ID) // find more sources, except for a small content, which is complete before this search ends
 	}
+
 	if c.Kind == "" {
 		return c, q.AskKind(ctx, &c)
 	}
@@ -64,27 +70,16 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 	f, err := q.resolver.Search(ctx, q.what, q.options.FindOptions, q.meter, q.trail)
 	q.outcome = f
 	trust, bookErr := q.resolver.Book.View()
-	if err = errors.Join(err, bookErr); err != nil {
+	err = errors.Join(err, bookErr)
+	if err != nil {
 		return Candidate{}, err
 	}
+
 	if f.work != nil {
 		q.options.From = f.work.options.From // if the request has a petname, this is the publisher's ID that Search has found for it
 	}
-	for _, path := range trust.Damaged {
-		q.meter.Note("a damaged trust.txt was saved as %s and is ignored: correct it and move it back, or delete it", names.Escape(path))
-	}
-	for _, problem := range trust.Problems {
-		q.meter.Note("trust.txt, %s: this line is ignored until it is corrected", problem)
-	}
-	for _, note := range f.notes {
-		q.meter.NoteMessage(note)
-	}
-	if f.Partial {
-		q.meter.Note("partial: too many devices claim this name, so not all of them were asked")
-	}
-	if f.silent > 0 {
-		q.meter.Note("%d more devices claim this name but did not respond in time", f.silent)
-	}
+	q.noteSearchProblems(f, trust)
+
 	found, err := q.pickOrProbeCandidates(ctx, f)
 	if err != nil {
 		return Candidate{}, err
@@ -96,12 +91,33 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 	if len(found) > 1 {
 		return Candidate{}, q.recordAndReportAmbiguity(f, found)
 	}
+
 	c := found[0]
 	q.decided = f.choice
 	if f.contradictsChoice() { // then that choice did not decide the result
 		q.decided = nil
 	}
 	return c, q.reportAndCheckPublisher(c, trust)
+}
+
+// noteSearchProblems tells the user what the search has ignored or missed.
+func (q *Request) noteSearchProblems(f *Outcome, trust report.Trust) {
+	for _, path := range trust.Damaged {
+		q.meter.Note("a damaged trust.txt was saved as %s and is ignored: correct it and move it back, or delete it", names.Escape(path))
+	}
+	for _, problem := range trust.Problems {
+		q.meter.Note("trust.txt, %s: this line is ignored until it is corrected", problem)
+	}
+
+	for _, note := range f.notes {
+		q.meter.NoteMessage(note)
+	}
+	if f.Partial {
+		q.meter.Note("partial: too many devices claim this name, so not all of them were asked")
+	}
+	if f.silent > 0 {
+		q.meter.Note("%d more devices claim this name but did not respond in time", f.silent)
+	}
 }
 
 // IsUnconfirmed reports whether c, the result of Resolve, is only what a name meant at an earlier download, and no other peer has
@@ -112,6 +128,7 @@ func (q *Request) IsUnconfirmed(c Candidate) bool {
 	if isSelected || c.indexed != nil || q.outcome.work == nil || slices.Contains(c.Publishers, self) {
 		return false
 	}
+
 	confirms := func(k Candidate) bool {
 		return k.ID == c.ID && slices.ContainsFunc(k.Holders, func(p peer.AddrInfo) bool { return p.ID != self })
 	}
@@ -119,13 +136,16 @@ func (q *Request) IsUnconfirmed(c Candidate) bool {
 		last, _ := q.outcome.work.lastDownloadedFrom(publisher) // the search has logged an error
 		return last != nil && last.ID == c.ID
 	}
+
 	isOnlyInDHT := len(c.Holders) == 0 && c.knownSince.IsZero()
 	isNews := isOnlyInDHT && !slices.ContainsFunc(c.Publishers, isLastDownload)
+
 	<-q.outcome.work.groups
 	isPinned := slices.ContainsFunc(q.outcome.work.indexed, func(k Candidate) bool { return k.ID == c.ID })
 	if confirms(c) || isNews || isPinned {
 		return false
 	}
+
 	<-q.outcome.work.strangers
 	return !slices.ContainsFunc(q.outcome.work.search.buildCandidates(anyPublisher, c.Tier), confirms)
 }
@@ -141,14 +161,18 @@ func (q *Request) pickOrProbeCandidates(ctx context.Context, f *Outcome) ([]Cand
 		}
 		return found[i : i+1], nil
 	}
-	if len(found) == 1 || slices.ContainsFunc(found, func(c Candidate) bool { return c.Sealed() != nil }) {
+
+	isSealed := func(c Candidate) bool { return c.Sealed() != nil }
+	if len(found) == 1 || slices.ContainsFunc(found, isSealed) {
 		return found, nil
 	}
+
 	alive, err := q.Probe(ctx, found)
 	nobodyIsTrusted := found[0].Tier == report.TierStrangers && !f.contradictsChoice()
 	if nobodyIsTrusted || ctx.Err() != nil {
 		return alive, err
 	}
+
 	// Return trusted candidates even if they can't be downloaded now.
 	for i := range found {
 		found[i].Reachable = slices.ContainsFunc(alive, func(c Candidate) bool { return c.ID == found[i].ID })
@@ -158,6 +182,7 @@ func (q *Request) pickOrProbeCandidates(ctx context.Context, f *Outcome) ([]Cand
 
 func (q *Request) recordAndReportAmbiguity(f *Outcome, found []Candidate) error {
 	slices.SortStableFunc(found, compareCandidates)
+
 	var ids []content.ID
 	for _, c := range found[:min(len(found), SeenMax)] {
 		ids = append(ids, c.ID)
@@ -169,7 +194,14 @@ func (q *Request) recordAndReportAmbiguity(f *Outcome, found []Candidate) error 
 	for i := range found {
 		found[i].FirstSeen = seen[found[i].ID]
 	}
-	return &AmbiguousError{Name: q.what.Name, Candidates: found, Conflict: f.conflict.String(), conflictParts: f.conflict, Partial: f.Partial || f.silent > 0}
+
+	return &AmbiguousError{
+		Name:          q.what.Name,
+		Candidates:    found,
+		Conflict:      f.conflict.String(),
+		conflictParts: f.conflict,
+		Partial:       f.Partial || f.silent > 0,
+	}
 }
 
 // SeenMax is how many contents one search records as seen for a name. Without this limit, a flood of
@@ -190,12 +222,14 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 		q.meter.Note("warning: the name %s looks like %s (%s) in trust.txt, but is a different name", names.Escape(string(c.Name)),
 			names.Escape(string(c.Like)), strings.Join(names.Scripts(string(c.Like)), ", "))
 	}
+
 	if q.outcome.work != nil {
 		if err := q.tellUserOfNewVersion(c, q.outcome.work.search, trust); err != nil {
 			return err
 		}
 	}
-	strange := c.Tier == report.TierStrangers || q.decided != nil && trust.Strange(*q.decided)
+
+	strange := c.Tier == report.TierStrangers || (q.decided != nil && trust.Strange(*q.decided))
 	switch {
 	case c.indexed != nil:
 		q.meter.Note("%s", describeOrigin(c.indexed, trust))
@@ -203,7 +237,7 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 			q.meter.Note("%s", version)
 		}
 		return nil
-	case q.options.From != "" || len(c.Publishers) == 1 && c.Publishers[0] == q.resolver.Node.ID():
+	case q.options.From != "" || (len(c.Publishers) == 1 && c.Publishers[0] == q.resolver.Node.ID()):
 		return nil
 	case !strange:
 		if q.decided == nil {
@@ -211,6 +245,7 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 		}
 		return nil
 	}
+
 	if n := len(q.what.Prefix); n > 0 {
 		if n >= StrictDigits {
 			return nil // a prefix of this length proves which content the user means
@@ -220,6 +255,13 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 	if q.options.Strict {
 		return fmt.Errorf("%q: only unknown publishers use this name (%s): %w", names.Escape(string(c.Name)), report.Count(len(c.Publishers), "publisher"), report.ErrRefused)
 	}
+
+	q.noteUnverifiedName(c, trust)
+	return nil
+}
+
+// noteUnverifiedName tells the user that only unknown publishers use the name of c.
+func (q *Request) noteUnverifiedName(c Candidate, trust report.Trust) {
 	how := string(c.via)
 	switch c.via {
 	case node.ViaLAN:
@@ -227,16 +269,17 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 	case "":
 		how = "not reached yet"
 	}
+
 	since := ""
 	if q.decided != nil {
 		since = ", as chosen on " + q.decided.Since.Local().Format(time.DateOnly)
 	}
+
 	claim := report.Sentencef("unverified name: claimed by %s (%s, %s)%s", describePublishers(c), names.ShortPeer(c.publisherForChoice(trust)), how, since)
 	if len(c.Publishers) == 1 { // a brief result names the device, in the quotes of a stranger
 		claim = claim.AsDetail()
 	}
 	q.meter.NoteMessage(claim.AsMessage())
-	return nil
 }
 
 // NoteDissent tells the user which publishers use the same name for different content. It is called after the
@@ -250,6 +293,7 @@ func (q *Request) NoteDissent(ctx context.Context) {
 	if !wasChosenByTrust {
 		return
 	}
+
 	late := make(chan struct{})
 	patience.AfterFunc(q.resolver.LANAfterFirst, func() { close(late) })
 	select {
@@ -258,18 +302,24 @@ func (q *Request) NoteDissent(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	told, flag := 0, ""
+
+	flag := ""
 	if f.Candidates[0].Group != "" {
 		flag = " --any" // without it, NAME#PREFIX means a version of the pin
 	}
+
+	told := 0
 	for _, c := range f.work.search.buildCandidates(anyPublisher, report.TierStrangers) {
 		if slices.ContainsFunc(f.Candidates, func(k Candidate) bool { return k.ID == c.ID }) {
 			continue
 		}
-		if told++; told > dissentMax {
+
+		told++
+		if told > dissentMax {
 			q.meter.Note("and others")
 			return
 		}
+
 		verb := "say"
 		if len(c.Publishers) == 1 {
 			verb = "says"

@@ -84,10 +84,25 @@ func (q *question) wasInterrupted() bool {
 
 func (r *Resolver) newSearch(name names.Name, m *report.Meter, t *report.Trail) *search {
 	return &search{
-		resolver: r, trail: t, name: name, meter: m, first: func() {}, onClaim: func() {}, providers: map[peer.ID]bool{},
-		newest: map[peer.ID][]claim{}, selected: map[peer.ID]claim{}, replaced: map[peer.ID]report.Manifest{}, outdated: map[peer.ID]int{}, withdrawn: map[peer.ID]int64{}, answered: map[peer.ID]bool{}, itself: map[peer.ID][]claim{},
-		asked: map[peer.ID]*question{}, inquiries: map[peer.ID]inquiry{},
-		wide: askLimiter{slots: make(chan struct{}, manifest.AskParallel)}, near: askLimiter{slots: make(chan struct{}, report.AskedMax)},
+		resolver: r,
+		trail:    t,
+		name:     name,
+		meter:    m,
+		first:    func() {},
+		onClaim:  func() {},
+
+		newest:    map[peer.ID][]claim{},
+		selected:  map[peer.ID]claim{},
+		replaced:  map[peer.ID]report.Manifest{},
+		outdated:  map[peer.ID]int{},
+		answered:  map[peer.ID]bool{},
+		withdrawn: map[peer.ID]int64{},
+		itself:    map[peer.ID][]claim{},
+		asked:     map[peer.ID]*question{},
+		providers: map[peer.ID]bool{},
+		inquiries: map[peer.ID]inquiry{},
+		wide:      askLimiter{slots: make(chan struct{}, manifest.AskParallel)},
+		near:      askLimiter{slots: make(chan struct{}, report.AskedMax)},
 	}
 }
 
@@ -98,13 +113,19 @@ func (s *search) startSearchDeadlines(ctx context.Context) (strangers context.Co
 	lan, lanEnd := context.WithCancel(strangers)
 	finding, findingEnd := context.WithCancel(lan)
 	s.lan, s.finding = lan, finding
+
 	s.first = sync.OnceFunc(func() { patience.AfterFunc(s.resolver.AfterFirst, cancel) })
 	s.onClaim = sync.OnceFunc(func() {
 		wait := s.resolver.LANAfterFirst
 		patience.AfterFunc(wait, findingEnd)
 		patience.AfterFunc(max(wait, lanAnswerMax), lanEnd)
 	})
-	return strangers, func() { findingEnd(); lanEnd(); cancel() }
+
+	return strangers, func() {
+		findingEnd()
+		lanEnd()
+		cancel()
+	}
 }
 
 // askAllSources asks this peer's catalog, the peers that the request names, the local network and the DHTs,
@@ -114,14 +135,17 @@ func (s *search) askAllSources(ctx context.Context) error {
 	if err := s.searchOwnShares(); err != nil {
 		return err
 	}
+
 	var late sync.WaitGroup
 	defer late.Wait()
-	absent := fetch.AskAndCallRoll(s.finding, s.resolver.Node, []mh.Multihash{s.name.Key()}, func() { s.askTwiceIfNeeded(ctx) }, s.isDecided,
-		func(p peer.AddrInfo) {
-			if !s.wasAsked(p.ID) {
-				s.askNeighbor(p, &late)
-			}
-		})
+	askAll := func() { s.askTwiceIfNeeded(ctx) }
+	askLateNeighbor := func(p peer.AddrInfo) {
+		if !s.wasAsked(p.ID) {
+			s.askNeighbor(p, &late)
+		}
+	}
+	absent := fetch.AskAndCallRoll(s.finding, s.resolver.Node, []mh.Multihash{s.name.Key()}, askAll, s.isDecided, askLateNeighbor)
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.absent = absent
@@ -148,16 +172,20 @@ func (s *search) wasAsked(p peer.ID) bool {
 func (s *search) askTwiceIfNeeded(ctx context.Context) {
 	again := time.After(fetch.SearchAgain)
 	s.askPeersLANAndDHT(ctx)
-	if s.shouldRepeatSearch() {
-		select {
-		case <-again:
-			before := s.resetReportAndAskedPeers()
-			s.askPeersLANAndDHT(ctx)
-			if ctx.Err() != nil {
-				s.restoreReportIfBetter(before)
-			}
-		case <-ctx.Done():
-		}
+	if !s.shouldRepeatSearch() {
+		return
+	}
+
+	select {
+	case <-again:
+	case <-ctx.Done():
+		return
+	}
+
+	before := s.resetReportAndAskedPeers()
+	s.askPeersLANAndDHT(ctx)
+	if ctx.Err() != nil {
+		s.restoreReportIfBetter(before)
 	}
 }
 
@@ -166,19 +194,36 @@ func (s *search) searchOwnShares() error {
 	if err != nil {
 		return err
 	}
+
 	self := peer.AddrInfo{ID: s.resolver.Node.ID()}
 	for _, r := range records {
 		if r.Envelope == nil || !s.resolver.Servable(r) {
 			continue
 		}
 		m, err := manifest.Open(*r.Envelope, time.Now())
-		if err == nil && (s.from == "" || m.Publisher == s.from) {
-			s.trail.Note("this machine", func(e *report.Tried) { e.Count, e.Issued, e.Via = e.Count+1, m.Issued, report.ViaLocal })
-			s.recordClaim(claim{manifest: m, envelope: *r.Envelope, holders: []peer.AddrInfo{self}, via: report.ViaLocal, scope: m.Allowed(r.ScopeOfCopies()), itself: m.Publisher == self.ID})
+		if err != nil || !s.acceptsPublisher(m.Publisher) {
+			continue
 		}
+
+		s.trail.Note("this machine", func(e *report.Tried) {
+			e.Count++
+			e.Issued = m.Issued
+			e.Via = report.ViaLocal
+		})
+		s.recordClaim(claim{
+			manifest: m,
+			envelope: *r.Envelope,
+			holders:  []peer.AddrInfo{self},
+			via:      report.ViaLocal,
+			scope:    m.Allowed(r.ScopeOfCopies()),
+			itself:   m.Publisher == self.ID,
+		})
 	}
 	return nil
 }
+
+// acceptsPublisher reports whether the request names p as the publisher, or names none.
+func (s *search) acceptsPublisher(p peer.ID) bool { return s.from == "" || s.from == p }
 
 func (s *search) askPeersLANAndDHT(ctx context.Context) {
 	var g sync.WaitGroup
@@ -202,11 +247,13 @@ func (s *search) askLAN(g *sync.WaitGroup) {
 	if !s.resolver.Node.HasLAN() {
 		return
 	}
+
 	s.mu.Lock()
 	s.report.LAN = true
 	s.mu.Unlock()
 	s.beginPhase(report.PhaseLAN)
 	s.trail.Note("local network", s.addKey)
+
 	ctx, cancel := patience.WithTimeout(s.finding, fetch.LANSearchMax)
 	defer cancel()
 	for p := range s.resolver.Node.Want(ctx, s.name.Key()) {
@@ -222,6 +269,7 @@ func (s *search) askNeighbor(p peer.AddrInfo, g *sync.WaitGroup) bool {
 	if !s.countAndAdmitProvider(p.ID, &s.near) {
 		return false
 	}
+
 	s.trail.Found(p, report.FoundLAN)
 	g.Go(func() { s.askPeer(s.lan, p, true, &s.near) })
 	return true
@@ -232,7 +280,8 @@ func (s *search) askNeighbor(p peer.AddrInfo, g *sync.WaitGroup) bool {
 func (s *search) shouldRepeatSearch() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.report.DHT && len(s.newest) == 0 && len(s.report.Corrupt) == 0 && !errors.Is(s.report.DialErr, node.ErrNoAnswer)
+	foundNothing := len(s.newest) == 0 && len(s.report.Corrupt) == 0
+	return s.report.DHT && foundNothing && !errors.Is(s.report.DialErr, node.ErrNoAnswer)
 }
 
 // resetReportAndAskedPeers resets the results before the second call of askPeersLANAndDHT, and returns the
@@ -240,9 +289,12 @@ func (s *search) shouldRepeatSearch() bool {
 func (s *search) resetReportAndAskedPeers() (before report.SearchReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	before = s.report
-	s.report, s.wide.named, s.near.named = report.SearchReport{}, 0, 0
-	s.asked, s.providers = map[peer.ID]*question{}, map[peer.ID]bool{}
+	s.report = report.SearchReport{}
+	s.wide.named, s.near.named = 0, 0
+	s.asked = map[peer.ID]*question{}
+	s.providers = map[peer.ID]bool{}
 	return before
 }
 
@@ -251,7 +303,10 @@ func (s *search) resetReportAndAskedPeers() (before report.SearchReport) {
 func (s *search) restoreReportIfBetter(before report.SearchReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r := s.report; (before.Announced > 0 || before.Asked > 0) && r.Announced == 0 && r.Asked == 0 && len(r.Corrupt) == 0 {
+
+	firstFoundPeers := before.Announced > 0 || before.Asked > 0
+	secondFoundNone := s.report.Announced == 0 && s.report.Asked == 0 && len(s.report.Corrupt) == 0
+	if firstFoundPeers && secondFoundNone {
 		s.report = before
 	}
 }
@@ -261,10 +316,12 @@ func (s *search) restoreReportIfBetter(before report.SearchReport) {
 func (s *search) countUnanswered() (n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	for _, q := range s.asked {
 		select {
 		case <-q.done:
-			if q.found && (errors.Is(q.err, context.Canceled) || errors.Is(q.err, context.DeadlineExceeded)) {
+			wasTooLate := errors.Is(q.err, context.Canceled) || errors.Is(q.err, context.DeadlineExceeded)
+			if q.found && wasTooLate {
 				n++
 			}
 		default: // a request of askKnownPublishers that is still running; do not count it
@@ -277,10 +334,12 @@ func (s *search) countUnanswered() (n int) {
 func (s *search) countAndAdmitProvider(p peer.ID, a *askLimiter) (mayAsk bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	a.named++
 	s.providers[p] = true
 	s.report.Announced = len(s.providers)
 	s.report.Partial = s.report.Partial || a.named > report.AskedMax
+
 	if !s.settled.Load() {
 		s.meter.Sources(s.report.Announced)
 	}
@@ -305,6 +364,7 @@ func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *as
 		q, other = s.registerPeerRequest(p, found, other)
 	}
 	defer close(q.done)
+
 	if p.ID == s.resolver.Node.ID() {
 		return nil
 	}
@@ -313,6 +373,7 @@ func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *as
 		q.err = report.ErrBlocked
 		return q.err
 	}
+
 	if a != nil {
 		select {
 		case a.slots <- struct{}{}:
@@ -323,7 +384,9 @@ func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *as
 			return q.err
 		}
 	}
+
 	s.resolver.Engine.LeaveRelay(ctx, p.ID)
+
 	within := manifest.AskMax
 	if a == &s.near {
 		within = neighborAskMax
@@ -340,9 +403,11 @@ func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *as
 func (s *search) registerPeerRequest(p peer.AddrInfo, found bool, failed *question) (mine, other *question) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if q := s.asked[p.ID]; q != failed {
 		return nil, q
 	}
+
 	q := &question{located: len(p.Addrs) > 0, found: found, done: make(chan struct{})}
 	s.asked[p.ID] = q
 	return q, nil
@@ -358,30 +423,28 @@ func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bo
 		if m.Name.Lookup() != s.name.Lookup() {
 			return &report.CorruptError{ID: m.ID, Peer: p.ID, Reason: "it sent a manifest for another name"}
 		}
+
 		s.trail.Told(p.ID, m.Issued)
-		if s.from == "" || m.Publisher == s.from {
-			claims = append(claims, claim{manifest: m, envelope: e, holders: []peer.AddrInfo{p}, via: how.Via, scope: how.Scope, itself: m.Publisher == p.ID})
+		if s.acceptsPublisher(m.Publisher) {
+			claims = append(claims, claim{
+				manifest: m,
+				envelope: e,
+				holders:  []peer.AddrInfo{p},
+				via:      how.Via,
+				scope:    how.Scope,
+				itself:   m.Publisher == p.ID,
+			})
 		}
 		return nil
 	})
 	unread := told.CheckUsable(p.ID)
 	s.trail.Reached(s.resolver.Node, p.ID, reached, cmp.Or(err, unread))
+
 	if err == nil { // use the manifests only if the whole answer is valid
-		claims = s.limitClaims(claims)
-		network := node.NetworkOf(s.resolver.Node.AddrOf(p.ID))
-		counts := false
-		for _, c := range claims {
-			c.networks = []netip.Prefix{network}
-			counts = s.recordClaim(c) && strings.HasPrefix(c.manifest.ID.Hex(), s.prefix) || counts
-		}
-		if counts {
-			s.onClaim()
-			if found {
-				s.first()
-			}
-		}
+		s.recordClaimsOfPeer(p.ID, claims, found)
 		err = unread
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var bad *report.CorruptError
@@ -395,7 +458,7 @@ func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bo
 		}
 	default:
 		s.report.Asked++
-		if told.Edited && (s.from == "" || s.from == p.ID) {
+		if told.Edited && s.acceptsPublisher(p.ID) {
 			s.edited = append(s.edited, p.ID)
 		}
 		if !s.settled.Load() {
@@ -405,19 +468,48 @@ func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bo
 	return err
 }
 
+// recordClaimsOfPeer records the valid answer of p. If a claim matches the request, the search ends soon; see
+// startSearchDeadlines. The argument found is that of askPeer.
+func (s *search) recordClaimsOfPeer(p peer.ID, claims []claim, found bool) {
+	claims = s.limitClaims(claims)
+	network := node.NetworkOf(s.resolver.Node.AddrOf(p))
+
+	anyMatches := false
+	for _, c := range claims {
+		c.networks = []netip.Prefix{network}
+		accepted := s.recordClaim(c)
+		if accepted && strings.HasPrefix(c.manifest.ID.Hex(), s.prefix) {
+			anyMatches = true
+		}
+	}
+	if !anyMatches {
+		return
+	}
+
+	s.onClaim()
+	if found {
+		s.first()
+	}
+}
+
 func (s *search) askDHT(ctx context.Context, g *sync.WaitGroup) {
 	if !s.resolver.Node.WaitDHT(ctx) {
 		return
 	}
+
 	s.beginPhase(report.PhaseDHT)
 	s.mu.Lock()
-	s.report.DHT, s.report.DHTPeers = true, s.resolver.Node.DHTPeers()+s.resolver.Node.IPFSPeers()
+	s.report.DHT = true
+	s.report.DHTPeers = s.resolver.Node.DHTPeers() + s.resolver.Node.IPFSPeers()
 	s.mu.Unlock()
-	if s.from != "" && s.resolver.Node.HasIPFS() { // also ask the peers that have announced in the IPFS DHT that they have the publisher's manifest for this name
+
+	// Also ask the peers that have announced in the IPFS DHT that they have the publisher's manifest for this name.
+	if s.from != "" && s.resolver.Node.HasIPFS() {
 		g.Go(func() {
 			s.askProviders(ctx, g, s.resolver.Node.FindProvidersIPFS(ctx, manifest.NameRecordKey(s.from, s.name)))
 		})
 	}
+
 	s.trail.Note("DHT", s.addKey)
 	lookup := ctx
 	if s.trail != nil {
@@ -432,6 +524,7 @@ func (s *search) askProviders(ctx context.Context, g *sync.WaitGroup, named iter
 		if !s.countAndAdmitProvider(p.ID, &s.wide) {
 			break
 		}
+
 		s.trail.Found(p, report.FoundDHT)
 		g.Go(func() { s.askPeer(ctx, p, true, &s.wide) })
 	}
@@ -445,7 +538,9 @@ func (s *search) askNamedPeer(ctx context.Context, p peer.AddrInfo) {
 		s.askPeer(ctx, p, false, &s.wide)
 		return
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.report.DialErr, s.report.Unanswered = err, append(s.report.Unanswered, err)
+	s.report.DialErr = err
+	s.report.Unanswered = append(s.report.Unanswered, err)
 }
