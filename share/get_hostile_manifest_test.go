@@ -19,6 +19,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
 	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -217,7 +218,7 @@ func TestGetDoesNotPickWhatAFloodOfClaimsLeavesOver(t *testing.T) {
 	honest := claim(content.Root([]byte("never had its turn")))
 	found = append(found, honest)
 
-	sources := getter.lib.engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal))
+	sources := getter.lib.engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal), fetch.SourceOptions{})
 	defer sources.Close()
 	request := getter.lib.resolver.NewRequest(names.What{Name: "x"}, resolve.Options{}, sources)
 	alive, err := request.Probe(t.Context(), found)

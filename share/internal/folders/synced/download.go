@@ -211,13 +211,14 @@ func (up *updater) stageTargets(ctx context.Context, dir *os.Root, how *saving.J
 	for _, t := range targets {
 		size += t.Entry.Size
 	}
-	crowd := up.syncer.Engine.NewSourceSet(meter)
-	defer crowd.Close()
 	source, copies := up.syncer.Files.CopiesForSynced(up.served.key)
-	crowd.UseOnly(source)
-	crowd.Private = true
-	crowd.InBackground = true
-	crowd.Scoped.Store(true)
+	crowd := up.syncer.Engine.NewSourceSet(meter, fetch.SourceOptions{
+		Private:      true,
+		Audience:     fetch.Audience{IsScoped: true},
+		OwnFiles:     source,
+		InBackground: true,
+	})
+	defer crowd.Close()
 	crowd.ExpectBytes(ctx, size)
 	var offering sync.WaitGroup
 	defer offering.Wait()

@@ -240,7 +240,7 @@ func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookO
 func (op *Opener) resolveName(ctx context.Context, w names.What, o lookOptions) (Resolved, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	m := report.NewMeter(o.progress, report.PhaseLocal)
-	sources := op.Engine.NewSourceSet(m)
+	sources := op.Engine.NewSourceSet(m, fetch.SourceOptions{})
 	q := op.Resolver.NewRequest(w, resolve.Options{
 		FindOptions: resolve.FindOptions{Peers: o.Peers, From: o.From, Any: o.Any, AcceptChange: o.AcceptChange},
 		Strict:      o.Strict, Pick: o.Pick,

@@ -125,15 +125,14 @@ func (e *cacheEntry) runSession(ctx context.Context, s *session) {
 func (e *cacheEntry) serveReaders(ctx context.Context, s *session) error {
 	c := e.cache
 	ctx, cancel := context.WithCancel(ctx)
-	sources := c.opener.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal))
 	e.mu.Lock()
 	to := e.allowedScope()
-	sources.Private, sources.Patience = e.origin.offered > 0, e.origin.offered
+	options := fetch.SourceOptions{Private: e.origin.offered > 0, Patience: e.origin.offered}
 	e.mu.Unlock()
 	if to != nil && to.To != c.opener.Node.ID() { // this peer will pass the content on, so do not take it from sources that restrict it
-		sources.Scoped.Store(to.LANOnly)
-		sources.LeaveOutScoped()
+		options.Audience = fetch.Audience{IncludesOthers: true, IsScoped: to.LANOnly}
 	}
+	sources := c.opener.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal), options)
 	var watching sync.WaitGroup
 	watching.Go(func() { e.stopSessionWhenIdle(ctx, s) })
 	ask := sync.OnceFunc(func() { watching.Go(func() { e.askSourcesForScope(ctx, sources) }) })

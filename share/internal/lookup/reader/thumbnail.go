@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/system/thumbnail"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -80,7 +81,7 @@ func (op *Opener) findHolders(ctx context.Context, m Resolved) iter.Seq[peer.ID]
 
 // searchHolders passes each source of a content to yield, until that returns false. It returns these sources, the last one first.
 func (op *Opener) searchHolders(ctx context.Context, id content.ID, first []peer.AddrInfo, yield func(peer.ID) bool) (found []peer.ID) {
-	sources := op.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal))
+	sources := op.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal), fetch.SourceOptions{})
 	defer sources.Close()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -96,7 +96,7 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 		q.meter.Begin(report.PhaseLAN, 0)
 	}
 	if c.Kind == names.KindFile {
-		q.sources.About = c.ID // set this before a source is dialled, so that peers that have sent invalid data for this file are skipped
+		q.sources.ExpectFile(c.ID)
 	}
 	q.sources.SearchLAN(ctx, c.ID)
 	peers := slices.Concat(q.options.Peers, q.what.Peers)
@@ -133,7 +133,7 @@ func (r *Resolver) FindManifest(ctx context.Context, w names.What, peers []peer.
 // newQuietRequest returns a request that no download follows, and the context for it. The caller must call end.
 func (r *Resolver) newQuietRequest(ctx context.Context, w names.What, peers []peer.AddrInfo) (_ context.Context, q *Request, end func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	sources := r.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal))
+	sources := r.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal), fetch.SourceOptions{})
 	return ctx, r.NewRequest(w, Options{FindOptions: FindOptions{Peers: peers}}, sources), func() {
 		cancel()
 		sources.Close()

@@ -94,7 +94,7 @@ type Request struct {
 // NewRequest returns a request that adds the sources it finds to the set of one download.
 // It also reports its progress through this set. The caller closes the request.
 func (r *Resolver) NewRequest(w names.What, o Options, sourceSet *fetch.SourceSet) *Request {
-	return &Request{resolver: r, what: w, options: o, meter: sourceSet.Meter, sources: sourceSet, trail: sourceSet.Trail,
+	return &Request{resolver: r, what: w, options: o, meter: sourceSet.Meter, sources: sourceSet, trail: sourceSet.Trail(),
 		mirrors: map[content.ID][]string{}, outcome: &Outcome{}}
 }
 

@@ -54,7 +54,7 @@ func (dl *Downloader) GetItem(ctx context.Context, item Item, o Options) (Got, e
 
 	var kind Kind = directKind{PlainKind{d}, item}
 	if s := item.Sealed; s != nil {
-		data := reader.ResolvedFromSender(s.Data, o.Peers, d.sources.Patience, d.selfOnlyScope())
+		data := reader.ResolvedFromSender(s.Data, o.Peers, d.sources.Patience(), d.selfOnlyScope())
 		kind = &sealedKind{Kind: kind, d: d, head: s.Head, data: data}
 	}
 	return d.Run(ctx, kind)
@@ -75,7 +75,7 @@ func (o directKind) FindContent(ctx context.Context) (c resolve.Candidate, err e
 		return c, report.Errorf("%s is blocked: %w", o.item.ID, report.ErrRefused)
 	}
 	o.private, o.executable = o.item.Private, o.item.Executable
-	o.sources.Private, o.sources.Called = true, o.item.Sender
+	o.sources.RestrictToSender(o.item.Sender)
 	o.sources.ExpectBytes(ctx, o.item.Size)
 	for _, p := range o.options.Peers {
 		o.sources.TryPeer(ctx, p)

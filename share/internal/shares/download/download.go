@@ -146,21 +146,25 @@ const patienceDefault = 5 * time.Minute
 func (dl *Downloader) NewDownload(w names.What, o Options) *Download {
 	m := report.NewMeter(o.Progress, report.PhaseLocal)
 	m.Messages = report.NoteReceiver(o.NoteMessage, o.Note)
-	sourceSet := dl.Engine.NewSourceSet(m)
-	sourceSet.InBackground = o.InBackground
-	sourceSet.Patience = cmp.Or(o.Patience, patienceDefault)
-	if o.RateMax > 0 {
-		sourceSet.Pace = new(fetch.Limiter)
-		sourceSet.Pace.SetRate(max(o.RateMax, fetch.LimitMin))
-	}
-	if o.Tried != nil {
-		sourceSet.Trail = report.NewTrail()
-	}
+	sourceSet := dl.Engine.NewSourceSet(m, chooseSourceOptions(o))
 	request := dl.Resolver.NewRequest(w, resolve.Options{
 		FindOptions: resolve.FindOptions{Peers: o.Peers, From: o.From, Any: o.Any, AcceptChange: o.AcceptChange},
 		Strict:      o.Strict, Pick: o.Pick, Mirrors: o.Mirrors, AnyMirrors: o.AnyMirrors,
 	}, sourceSet)
 	return &Download{Downloader: dl, Meter: m, Seeds: saving.NewSeeds(o.SeedFrom), what: w, options: o, sources: sourceSet, request: request}
+}
+
+// chooseSourceOptions leaves the audience open, because downloadContent only learns it from the sources.
+func chooseSourceOptions(o Options) fetch.SourceOptions {
+	chosen := fetch.SourceOptions{Patience: cmp.Or(o.Patience, patienceDefault), InBackground: o.InBackground}
+	if o.RateMax > 0 {
+		chosen.Pace = new(fetch.Limiter)
+		chosen.Pace.SetRate(max(o.RateMax, fetch.LimitMin))
+	}
+	if o.Tried != nil {
+		chosen.Trail = report.NewTrail()
+	}
+	return chosen
 }
 
 // Run downloads the content in the way of the given kind. See share.Library.Get for its errors.
@@ -243,10 +247,10 @@ func (d *Download) downloadContent(ctx context.Context, c resolve.Candidate) (go
 	if d.Scope, err = d.Kind.ChooseScope(ctx, c); err != nil {
 		return got, err
 	}
-	d.sources.Scoped.Store(d.Scope.To != "" || d.Scope.LANOnly)
-	if d.isDownloadableByOthers() {
-		d.sources.LeaveOutScoped()
-	}
+	d.sources.SetAudience(fetch.Audience{
+		IncludesOthers: d.isDownloadableByOthers(),
+		IsScoped:       d.Scope.To != "" || d.Scope.LANOnly,
+	})
 	if d.options.Path == "" {
 		if err := names.CheckSignedMirrors(c.Kind, d.options.Mirrors); err != nil {
 			return got, err
@@ -351,8 +355,8 @@ func (d *Download) addSourcesToResult(got *Got) {
 		got.BytesReceived = d.sources.Received.Load()
 	}
 	if d.options.Tried != nil {
-		d.sources.Trail.Gave(got.Sources, d.sources.Faults())
-		for _, t := range d.sources.Trail.All() {
+		d.sources.Trail().Gave(got.Sources, d.sources.Faults())
+		for _, t := range d.sources.Trail().All() {
 			d.options.Tried(t)
 		}
 	}

@@ -34,7 +34,7 @@ func (s *sealedKind) SaveContent(ctx context.Context, c resolve.Candidate) (got 
 	d.Meter.Phase(report.PhaseFetching)
 	d.options.NoServe, d.sizeExact, d.openPlain = true, true, s.openPlaintextFile
 	if replica := c.Sealed(); replica != nil {
-		if s.data, err = d.Opener.DataOf(ctx, replica, c.Holders, reader.Options{StallMax: d.sources.Patience}); err != nil {
+		if s.data, err = d.Opener.DataOf(ctx, replica, c.Holders, reader.Options{StallMax: d.sources.Patience()}); err != nil {
 			return got, err
 		}
 	}
@@ -68,7 +68,7 @@ func (s *sealedKind) downloadDir(ctx context.Context, c resolve.Candidate) (Got,
 // openDecryptedData sets s.plain, which can be read until the caller closes the result.
 func (s *sealedKind) openDecryptedData(ctx context.Context) (data *reader.Reader, err error) {
 	s.d.readsThroughCache = true
-	s.plain, data, err = s.d.Opener.OpenData(ctx, s.head, s.data, reader.Options{StallMax: s.d.sources.Patience})
+	s.plain, data, err = s.d.Opener.OpenData(ctx, s.head, s.data, reader.Options{StallMax: s.d.sources.Patience()})
 	return data, err
 }
 

@@ -110,10 +110,11 @@ func (s *Store) fetchReplica(ctx context.Context, id, attrs content.ID, o Option
 	whole := ctx
 	ctx, cancel := context.WithCancel(ctx)
 	m := report.NewMeter(o.Progress, report.PhaseLocal)
-	sources := s.Engine.NewSourceSet(m)
-	sources.Pace = &s.rate
-	sources.InBackground = o.InBackground
-	sources.LeaveOutScoped() // exclude restricted files, because every peer that knows the ID can download the replica
+	sources := s.Engine.NewSourceSet(m, fetch.SourceOptions{
+		Audience:     fetch.Audience{IncludesOthers: true}, // exclude restricted files, because every peer that knows the ID can download the replica
+		InBackground: o.InBackground,
+		Pace:         &s.rate,
+	})
 	h := &replicaDownload{store: s, id: id, attrs: attrs, options: o, dir: s.incompleteDir(id), job: &saving.Job{
 		Sources: sources, Meter: m, Note: func(string, ...any) {}, Here: s.Here, System: disk.SystemOf(runtime.GOOS),
 		Seeding: s.Engine.Transfers.BeginSeeding(fetch.ForReplica, &report.Scope{Unlisted: true}, ""),

@@ -174,9 +174,10 @@ func (s *scrubRun) findIntactGroups(ctx context.Context, p catalog.Part, o *cont
 // sourcesForRepair returns the sources from which damaged data is downloaded again.
 func (s *scrubRun) sourcesForRepair(ctx context.Context) *fetch.SourceSet {
 	if s.sourceSet == nil {
-		s.sourceSet = s.store.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseDialling))
-		s.sourceSet.Pace = &s.store.rate
-		s.sourceSet.InBackground = true
+		s.sourceSet = s.store.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseDialling), fetch.SourceOptions{
+			InBackground: true,
+			Pace:         &s.store.rate,
+		})
 		for _, p := range s.options.Sources {
 			s.sourceSet.TryPeer(ctx, p)
 		}

@@ -189,10 +189,8 @@ func TestSwarmOfAPrivateDownloadHasNoStranger(t *testing.T) {
 				return nil
 			})
 			engine := fetch.NewEngine(getter.Node, func(peer.ID) bool { return false }, func(bool) fetch.Source { return nil })
-			sources := engine.NewSourceSet(report.NewMeter(nil, report.PhaseFetching))
+			sources := engine.NewSourceSet(report.NewMeter(nil, report.PhaseFetching), fetch.SourceOptions{Private: isPrivate, SkipsOwnFiles: true})
 			defer sources.Close()
-			sources.DropLocal()
-			sources.Private = isPrivate
 			sources.JoinSwarm(t.Context(), wire.ShareRef{Folder: "folder"})
 			sources.TryPeer(t.Context(), guide.AddrInfo())
 			time.Sleep(10 * time.Second)

@@ -168,9 +168,8 @@ func TestUnfinishedDeviceDoesNotSpoilRecipes(t *testing.T) {
 	opener.awaitServed(t, 1)
 
 	engine := fetch.NewEngine(getter.Node, func(peer.ID) bool { return false }, func(bool) fetch.Source { return opener.remote })
-	sources := engine.NewSourceSet(report.NewMeter(nil, report.PhaseFetching))
+	sources := engine.NewSourceSet(report.NewMeter(nil, report.PhaseFetching), fetch.SourceOptions{Private: true})
 	defer sources.Close()
-	sources.Private = true
 	port, err := complete.AddrInfo().Addrs[0].ValueForProtocol(ma.P_TCP)
 	must(t, err)
 	proxy := sharetest.StartDelayProxy(t, "127.0.0.1:"+port, 100*time.Millisecond)

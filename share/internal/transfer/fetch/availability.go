@@ -38,7 +38,7 @@ const (
 
 // shouldAskAvailability reports whether sources are asked which chunk groups they have.
 func (f *Fetch) shouldAskAvailability() bool {
-	return f.Sources.engine != nil && !f.Sources.Private && content.GroupCount(f.Size) >= HavesMin
+	return f.Sources.engine != nil && !f.Sources.private && content.GroupCount(f.Size) >= HavesMin
 }
 
 // pollGroupsAndPeers repeatedly asks the source which chunk groups it has, until the source is removed. It also dials

@@ -63,13 +63,13 @@ func (f *Fetch) mayCopyRestricted(t *Transfer) bool {
 	if f.Seeding != nil && f.Seeding.Purpose == ForSync {
 		return t.Seeding != nil && t.Seeding.Purpose == ForSync && t.Seeding.Folder == f.Seeding.Folder
 	}
-	return !f.Sources.unscoped.Load()
+	return !f.Sources.forOthers.Load()
 }
 
 // isRestricted reports whether access to the content of t is restricted. The caller holds t.mu.
 func (t *Transfer) isRestricted() bool {
 	if t.sources != nil {
-		return t.sources.Scoped.Load()
+		return t.sources.scoped.Load()
 	}
 	return t.scope == nil || t.scope.To != "" || t.scope.LANOnly
 }

@@ -39,7 +39,7 @@ func TestFaultsExpire(t *testing.T) {
 // A source that sends only wrong data is dropped, even if it is asked for different contents.
 func TestSourceOfWrongDataIsDropped(t *testing.T) {
 	_, getter := startEngine(t)
-	c := getter.NewSourceSet(report.NewMeter(nil, report.PhaseFetching))
+	c := getter.NewSourceSet(report.NewMeter(nil, report.PhaseFetching), SourceOptions{})
 	end, _ := peertest.NewPipe()
 	s := NewRemote("rubbish", node.StreamOf(end), nil)
 	c.live = append(c.live, s)

@@ -215,7 +215,7 @@ func TestFetchTriesSparePeers(t *testing.T) {
 	id, _ := peertest.HashOf(t, data)
 	honest := peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: peertest.NewLiar(t, data, peertest.NoLie).Serve})
 	ctx, cancel := context.WithCancel(t.Context())
-	c := getter.NewSourceSet(report.NewMeter(nil, report.PhaseLocal))
+	c := getter.NewSourceSet(report.NewMeter(nil, report.PhaseLocal), SourceOptions{})
 	defer func() {
 		cancel()
 		c.Close()

@@ -107,7 +107,7 @@ func (ss *SourceSet) chooseConfirmTerms() *confirmTerms {
 	if ss.engine.NoYielding {
 		return nil
 	}
-	return &confirmTerms{ss.engine.began, ss.InBackground, ss.Meter}
+	return &confirmTerms{ss.engine.began, ss.inBackground, ss.Meter}
 }
 
 // hasWindowInForeground reports whether a person waits for the download, and the peer keeps all lanes together within one window of

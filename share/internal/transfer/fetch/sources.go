@@ -19,35 +19,28 @@ import (
 const SourcesMax = 8
 
 // SourceSet is the set of sources for one download: peers, mirrors, and this peer's own files. Sources are added
-// and removed during the download. A dropped source is not added again, unless only its connection broke. Set
-// the exported fields before the first TryPeer. The methods are safe for concurrent use.
+// and removed during the download. A dropped source is not added again, unless only its connection broke. The
+// methods are safe for concurrent use, except those that must be called before the first TryPeer.
 type SourceSet struct {
 	Meter *report.Meter
-	Pace  *Limiter      // limits the data from peers, in addition to the limit for all downloads of this peer; may be nil
-	Trail *report.Trail // records the sources that are tried; may be nil
-	About content.ID    // ID of the file, if the download is a single file; otherwise zero
-	// Private restricts the download to the peers passed to TryPeer. Nothing is searched for, and no other peer
-	// learns about the download.
-	Private bool
-	// Called is the name of the peer in messages to the user, if Private restricts the download to one peer.
-	// Empty: its peer ID.
-	Called string
-	// Patience is how long to wait for a useful source that went offline. 0: do not wait, and do not redial
-	// peers that can't be reached at first.
-	Patience time.Duration
-	// InBackground means that nobody waits for the download, so it leaves most of a busy line to others.
-	InBackground bool
-
-	// Scoped is true if not all peers may download this content. It is set before the download starts, or by
-	// AcceptScoped.
-	Scoped atomic.Bool
 
 	// Received counts the bytes that this download has read from peers and mirrors, as they were on the wire. Code that
 	// reads from a stream of its own must add to it.
 	Received atomic.Int64
 
-	engine   *Engine     // nil in tests that use only the initial sources
-	unscoped atomic.Bool // see LeaveOutScoped
+	engine *Engine // nil in tests that use only the initial sources
+
+	// These fields do not change after the first TryPeer. SourceOptions explains those that have no comment.
+	private      bool
+	patience     time.Duration
+	inBackground bool
+	pace         *Limiter
+	trail        *report.Trail
+	called       string     // see RestrictToSender; empty: messages use the peer ID
+	about        content.ID // see ExpectFile; zero: the download may be more than a single file
+
+	scoped    atomic.Bool // Audience.IsScoped; also set by AcceptScoped
+	forOthers atomic.Bool // Audience.IncludesOthers
 
 	membership atomic.Pointer[membership] // nil before JoinSwarm
 
@@ -98,12 +91,19 @@ type dialLimiter struct {
 	tried int           // guarded by SourceSet.mu
 }
 
-// NewSourceSet returns a SourceSet with only this peer's own files. The caller must close it.
-func (e *Engine) NewSourceSet(m *report.Meter) *SourceSet {
-	return &SourceSet{
-		Meter:     m,
-		engine:    e,
-		live:      []Source{e.local(false)},
+// NewSourceSet returns a SourceSet that has no peers or mirrors yet. The caller must close it.
+func (e *Engine) NewSourceSet(m *report.Meter, o SourceOptions) *SourceSet {
+	ss := &SourceSet{
+		Meter:  m,
+		engine: e,
+
+		private:      o.Private,
+		patience:     o.Patience,
+		inBackground: o.InBackground,
+		pace:         o.Pace,
+		trail:        o.Trail,
+
+		live:      e.listOwnSources(o),
 		stats:     map[peer.ID]*report.SourceStat{},
 		seen:      map[peer.ID]bool{e.node.ID(): true},
 		addrsOf:   map[peer.ID][]ma.Multiaddr{},
@@ -116,6 +116,19 @@ func (e *Engine) NewSourceSet(m *report.Meter) *SourceSet {
 		farDials:  dialLimiter{slots: make(chan struct{}, dialParallel)},
 		lanDials:  dialLimiter{slots: make(chan struct{}, dialParallel)},
 	}
+
+	ss.SetAudience(o.Audience)
+	return ss
+}
+
+func (e *Engine) listOwnSources(o SourceOptions) []Source {
+	switch {
+	case o.SkipsOwnFiles:
+		return nil
+	case o.OwnFiles != nil:
+		return []Source{o.OwnFiles}
+	}
+	return []Source{e.local(false)}
 }
 
 // SourceSetOf returns a SourceSet of these sources that does not search for more. Tests use it without an Engine.
@@ -132,34 +145,6 @@ func SourceSetOf(id content.ID, sources ...Source) *SourceSet {
 		farDials: dialLimiter{slots: make(chan struct{}, dialParallel)},
 	}
 }
-
-// LeaveOutScoped excludes content that only certain peers may download, even if this peer already has it. Use
-// it if the downloaded content will be shared with other peers.
-func (ss *SourceSet) LeaveOutScoped() {
-	ss.unscoped.Store(true)
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-	if i := slices.Index(ss.live, ss.engine.local(false)); i >= 0 {
-		ss.live[i] = ss.engine.local(true)
-	}
-}
-
-// UseOnly replaces the source of this peer's own files. Call it before the first TryPeer.
-func (ss *SourceSet) UseOnly(local Source) { ss.live[0] = local }
-
-// DropLocal makes ss ignore this peer's own files. Call it before the first TryPeer.
-func (ss *SourceSet) DropLocal() { ss.live = nil }
-
-// Restricted reports whether a source refused a request because it allows this peer to download the content,
-// but not to share it with others.
-func (ss *SourceSet) Restricted() bool { return ss.restricted.Load() }
-
-// AcceptScoped allows ss to download content that this peer must not share with everybody. It returns false if
-// no source has refused to send the content for this reason, or if AcceptScoped was called before.
-func (ss *SourceSet) AcceptScoped() bool { return ss.Restricted() && !ss.Scoped.Swap(true) }
-
-// mayShareWithAll reports whether the downloaded content may be shared with every peer.
-func (ss *SourceSet) mayShareWithAll() bool { return ss.unscoped.Load() && !ss.Scoped.Load() }
 
 // Current returns the current sources, whether more may be added, and a channel that is closed when either
 // changes. It leaves out the sources that are only asked on the advice of a guide.

@@ -124,13 +124,13 @@ func (ss *SourceSet) startDialingPeer(ctx context.Context, p peer.AddrInfo, neig
 	delete(ss.interrupted.hasHungUp, p.ID)
 	ss.seen[p.ID] = true
 	ss.addrsOf[p.ID] = append(ss.addrsOf[p.ID], p.Addrs...)
-	ss.Trail.Found(p, where)
+	ss.trail.Found(p, where)
 	if ss.engine != nil {
 		if ss.engine.blocked(p.ID) {
-			ss.Trail.Reached(ss.engine.node, p.ID, "", report.ErrBlocked)
+			ss.trail.Reached(ss.engine.node, p.ID, "", report.ErrBlocked)
 			return
 		}
-		if bad := ss.engine.Distrusted.Fault(p.ID, ss.About); bad != nil {
+		if bad := ss.engine.Distrusted.Fault(p.ID, ss.about); bad != nil {
 			ss.earlierFaults = append(ss.earlierFaults, bad)
 			return
 		}
@@ -250,7 +250,7 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 	wasConnected := err == nil
 	var r *Remote
 	if wasConnected {
-		r, err = ss.engine.openCountedRemote(ctx, p.ID, ss.Pace, &ss.Received, ss.chooseConfirmTerms())
+		r, err = ss.engine.openCountedRemote(ctx, p.ID, ss.pace, &ss.Received, ss.chooseConfirmTerms())
 	}
 	if err == nil {
 		r.bulkOpener.count = ss.bulkConnsPerSource
@@ -259,9 +259,9 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 			r.resharing = reshareTerms{passedOn: ss.mayShareWithAll, refused: func() { ss.restricted.Store(true) }}
 		}
 		ss.Meter.Waiting(false)
-		ss.Trail.Reached(ss.engine.node, p.ID, r.Via(), nil)
+		ss.trail.Reached(ss.engine.node, p.ID, r.Via(), nil)
 	} else {
-		ss.Trail.Reached(ss.engine.node, p.ID, "", err)
+		ss.trail.Reached(ss.engine.node, p.ID, "", err)
 	}
 	if wasUseful && errors.Is(err, node.ErrRelayDailyLimit) {
 		ss.limitNoted.Do(func() { ss.Meter.Note("%s; the download can resume within 24 hours", node.ErrRelayDailyLimit) })
@@ -292,7 +292,7 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 		case ss.hinted[p.ID]: // the source that reported p may have had a wrong address, so accept p again from another source
 			delete(ss.hinted, p.ID)
 			delete(ss.seen, p.ID)
-		case !wasUseful && ss.Patience > 0 && !errors.Is(err, node.ErrSlow):
+		case !wasUseful && ss.patience > 0 && !errors.Is(err, node.ErrSlow):
 			ss.unreached = append(ss.unreached, p)
 		}
 		return nil, err
@@ -337,8 +337,7 @@ func (e *Engine) CheckHeld(ctx context.Context, id content.ID, holders []peer.Ad
 // askSources opens f with the given holders as its sources.
 func (e *Engine) askSources(ctx context.Context, f *Fetch, holders []peer.AddrInfo, t *report.Trail) error {
 	ctx, cancel := context.WithCancel(ctx)
-	sources := e.NewSourceSet(report.NewMeter(nil, report.PhaseDialling))
-	sources.Trail = t
+	sources := e.NewSourceSet(report.NewMeter(nil, report.PhaseDialling), SourceOptions{Trail: t})
 	for _, p := range holders {
 		sources.TryPeer(ctx, p)
 	}

@@ -44,7 +44,7 @@ func (ss *SourceSet) removeSource(s Source, err error) (removed bool) {
 	if bad == nil && s.Via() != report.ViaLocal && s.Via() != report.ViaMirror {
 		ss.failedDials++
 		ss.dialErr = report.Errorf("%s: %w", s.Peer(), err)
-		ss.Trail.Failed(s.Peer(), err)
+		ss.trail.Failed(s.Peer(), err)
 	}
 	if r, ok := s.(*Remote); ok {
 		ss.dropped = append(ss.dropped, r)

@@ -55,8 +55,7 @@ func inAwayNet(t *testing.T, sharers int, fn func(t *testing.T, ctx context.Cont
 		here := &emptyLibrary{madeSource{id: n.ID(), notHeld: true}}
 		a.getter = NewEngine(n, func(peer.ID) bool { return false }, func(bool) Source { return here })
 		ctx, cancel := context.WithCancel(t.Context())
-		a.sources = a.getter.NewSourceSet(report.NewMeter(nil, report.PhaseLocal))
-		a.sources.Patience = time.Hour
+		a.sources = a.getter.NewSourceSet(report.NewMeter(nil, report.PhaseLocal), SourceOptions{Patience: time.Hour})
 		defer a.sources.Close()
 		defer cancel()
 		fn(t, ctx, a)

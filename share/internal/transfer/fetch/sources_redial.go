@@ -12,8 +12,8 @@ import (
 )
 
 // A useful source may go offline during a download, because its machine or this one changes networks, sleeps
-// or restarts. The SourceSet then dials it repeatedly and searches for other sources, for as long as Patience
-// allows. The download resumes when there is a source again.
+// or restarts. The SourceSet then dials it repeatedly and searches for other sources, for as long as
+// SourceOptions.Patience allows. The download resumes when there is a source again.
 
 const (
 	// checkInterval is how often a connected source is checked.
@@ -98,7 +98,7 @@ func (ss *SourceSet) monitorUntilDropped(ctx context.Context, r *Remote) (redial
 // shouldRedial reports whether to redial a source after err. This is the case if the source was useful and
 // only the connection broke. The caller holds ss.mu.
 func (ss *SourceSet) shouldRedial(r *Remote, err error) bool {
-	if ss.closed || ss.Patience <= 0 || (!r.monitor.wasUseful && !r.hasAnswered()) {
+	if ss.closed || ss.patience <= 0 || (!r.monitor.wasUseful && !r.hasAnswered()) {
 		return false
 	}
 	return !isFinal(err)
@@ -130,7 +130,7 @@ func (ss *SourceSet) redialSource(ctx context.Context, p peer.AddrInfo, lastData
 		if r, _ := ss.dialSource(ctx, p, true); r != nil {
 			return r
 		}
-		if ctx.Err() != nil || time.Since(lastData) > ss.Patience || ss.engine.blocked(p.ID) || ss.isActiveSource(p.ID) { // isActiveSource: another dial has reached the peer
+		if ctx.Err() != nil || time.Since(lastData) > ss.patience || ss.engine.blocked(p.ID) || ss.isActiveSource(p.ID) { // isActiveSource: another dial has reached the peer
 			ss.Meter.Waiting(false)
 			return nil
 		}
@@ -158,11 +158,11 @@ func (ss *SourceSet) reportWaiting(p peer.ID, r *Remote) {
 	}
 	ss.Meter.Waiting(true)
 	long := ""
-	if ss.Patience < 24*time.Hour {
-		long = fmt.Sprintf(" up to %.0f minutes", ss.Patience.Minutes())
+	if ss.patience < 24*time.Hour {
+		long = fmt.Sprintf(" up to %.0f minutes", ss.patience.Minutes())
 	}
-	if ss.Called != "" {
-		ss.Meter.NoteOncef("%s does not respond: waiting%s", ss.Called, long)
+	if ss.called != "" {
+		ss.Meter.NoteOncef("%s does not respond: waiting%s", ss.called, long)
 		return
 	}
 	ss.Meter.NoteOncef("%s does not respond: waiting%s for it or for another source; downloaded data is kept", p, long)

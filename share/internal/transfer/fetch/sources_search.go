@@ -41,7 +41,7 @@ func (ss *SourceSet) SeekMoreSources(ctx context.Context, id content.ID) (starte
 	ss.mu.Lock()
 	done := ss.searched[id]
 	ss.mu.Unlock()
-	if ss.Private {
+	if ss.private {
 		return false
 	}
 	if done {
@@ -57,7 +57,7 @@ func (ss *SourceSet) SeekMoreSources(ctx context.Context, id content.ID) (starte
 func (ss *SourceSet) SearchLAN(ctx context.Context, id content.ID) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	if ss.closed || ss.Private || ss.listening[id] || len(ss.listening) >= listeningMax || !ss.engine.node.HasLAN() {
+	if ss.closed || ss.private || ss.listening[id] || len(ss.listening) >= listeningMax || !ss.engine.node.HasLAN() {
 		return
 	}
 	ss.listening[id] = true
@@ -76,7 +76,7 @@ func (ss *SourceSet) SearchLAN(ctx context.Context, id content.ID) {
 func (ss *SourceSet) SearchDHT(ctx context.Context, id content.ID) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	if ss.closed || ss.Private || ss.searched[id] {
+	if ss.closed || ss.private || ss.searched[id] {
 		return
 	}
 	ss.searched[id] = true
@@ -106,7 +106,7 @@ func (ss *SourceSet) findAndDialProviders(ctx context.Context, id content.ID) (a
 	}
 	for p := range ss.engine.node.FindProviders(search, id.Multihash()) {
 		found = true
-		ss.Trail.Found(p, report.FoundDHT)
+		ss.trail.Found(p, report.FoundDHT)
 		ss.TryPeer(ctx, p) // dials may outlast the search, so they use ctx
 	}
 	return true, found

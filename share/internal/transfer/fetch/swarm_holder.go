@@ -91,12 +91,12 @@ func (ss *SourceSet) keepHolderConnected(ctx context.Context, h *holder) {
 func isDirect(r *Remote) bool { return !r.isDisconnected() && r.Via() != node.ViaRelay }
 
 func (ss *SourceSet) mayUseHolder(id peer.ID) bool {
-	if ss.engine.blocked(id) || ss.engine.Distrusted.Fault(id, ss.About) != nil {
+	if ss.engine.blocked(id) || ss.engine.Distrusted.Fault(id, ss.about) != nil {
 		return false
 	}
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	return !ss.Private || ss.seen[id]
+	return !ss.private || ss.seen[id]
 }
 
 // dialHolder finds the peer on the local network or in the DHT. A relay only helps to punch a hole.
@@ -111,7 +111,7 @@ func (ss *SourceSet) dialHolder(ctx context.Context, id, namedBy peer.ID) (*Remo
 	if err := e.node.ConnectIntroduced(bounded, id, namedBy); err != nil {
 		return nil, err
 	}
-	r, err := e.openCountedRemote(ctx, id, ss.Pace, &ss.Received, ss.chooseConfirmTerms())
+	r, err := e.openCountedRemote(ctx, id, ss.pace, &ss.Received, ss.chooseConfirmTerms())
 	if err != nil {
 		return nil, err
 	}

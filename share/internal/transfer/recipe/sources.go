@@ -45,7 +45,7 @@ func (s *search) searchWithAnyPeer(ctx context.Context, first fetch.Source) {
 			chans.Await(ctx, changed)
 			continue
 		}
-		expectsDevice := len(peers) == 0 && more && wasRefused && s.Sources.Private
+		expectsDevice := len(peers) == 0 && more && wasRefused && s.Sources.IsPrivate()
 		if expectsDevice {
 			select {
 			case <-changed:

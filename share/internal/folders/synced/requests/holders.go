@@ -98,11 +98,12 @@ func verifyByDownload(ctx context.Context, h synced.Handle, device peer.ID, file
 	})
 	present, _ := askWhichArePresent(ctx, h, device, slices.Collect(maps.Keys(paths)))
 	verified := synced.Files{}
-	sources := h.Syncer.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseFetching))
+	sources := h.Syncer.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseFetching), fetch.SourceOptions{
+		Private:       true,
+		Audience:      fetch.Audience{IsScoped: true},
+		SkipsOwnFiles: true,
+	})
 	defer sources.Close()
-	sources.DropLocal()
-	sources.Private = true
-	sources.Scoped.Store(true)
 	sources.TryPeer(ctx, peer.AddrInfo{ID: device})
 	for p, v := range files {
 		if paths[v.ID] != 1 || !slices.Contains(present, v.ID) {
