@@ -146,12 +146,25 @@ const patienceDefault = 5 * time.Minute
 func (dl *Downloader) NewDownload(w names.What, o Options) *Download {
 	m := report.NewMeter(o.Progress, report.PhaseLocal)
 	m.Messages = report.NoteReceiver(o.NoteMessage, o.Note)
+
 	sourceSet := dl.Engine.NewSourceSet(m, chooseSourceOptions(o))
 	request := dl.Resolver.NewRequest(w, resolve.Options{
 		FindOptions: resolve.FindOptions{Peers: o.Peers, From: o.From, Any: o.Any, AcceptChange: o.AcceptChange},
-		Strict:      o.Strict, Pick: o.Pick, Mirrors: o.Mirrors, AnyMirrors: o.AnyMirrors,
+		Strict:      o.Strict,
+		Pick:        o.Pick,
+		Mirrors:     o.Mirrors,
+		AnyMirrors:  o.AnyMirrors,
 	}, sourceSet)
-	return &Download{Downloader: dl, Meter: m, Seeds: saving.NewSeeds(o.SeedFrom), what: w, options: o, sources: sourceSet, request: request}
+
+	return &Download{
+		Downloader: dl,
+		Meter:      m,
+		Seeds:      saving.NewSeeds(o.SeedFrom),
+		what:       w,
+		options:    o,
+		sources:    sourceSet,
+		request:    request,
+	}
 }
 
 // chooseSourceOptions leaves the audience open, because downloadContent only learns it from the sources.
@@ -174,27 +187,25 @@ func (d *Download) Run(whole context.Context, kind Kind) (Got, error) {
 	ctx, cancel := context.WithCancel(whole)
 	var ticking sync.WaitGroup
 	ticking.Go(func() { d.Meter.TickUntil(ctx) })
+
 	got, err := d.findAndDownload(ctx)
 	d.seeding.End()
 	if err == nil {
-		d.request.NoteDissent(ctx)
+		d.noteAfterSuccess(ctx, got)
 	}
-	if err == nil && d.renamedNote != "" {
-		d.Meter.Note("%s", d.renamedNote)
-	}
-	if err == nil && d.outdatedShare != "" && !got.Already {
-		d.Meter.Note("your share %s has changed: add it again to share the new version", names.Escape(d.outdatedShare))
-	}
+
 	cancel()
 	d.request.Close()
 	d.sources.Close()
 	d.Seeds.Close()
+
 	if err != nil && whole.Err() != nil {
 		err = whole.Err() // the end of the context has caused err
 	}
 	if errors.Is(err, report.ErrCorrupt) && got.Name != "" {
 		err = fmt.Errorf("%s: %w", names.Escape(string(got.Name)), err)
 	}
+
 	ticking.Wait()
 	d.Meter.Flush()
 
@@ -209,6 +220,17 @@ func (d *Download) Run(whole context.Context, kind Kind) (Got, error) {
 	return got, err
 }
 
+// noteAfterSuccess gives the user the notes that only matter if the download has succeeded.
+func (d *Download) noteAfterSuccess(ctx context.Context, got Got) {
+	d.request.NoteDissent(ctx)
+	if d.renamedNote != "" {
+		d.Meter.Note("%s", d.renamedNote)
+	}
+	if d.outdatedShare != "" && !got.Already {
+		d.Meter.Note("your share %s has changed: add it again to share the new version", names.Escape(d.outdatedShare))
+	}
+}
+
 func (d *Download) findAndDownload(ctx context.Context) (got Got, err error) {
 	if d.options.Output == nil { // a stream does not wait, because its reader needs the bytes now
 		leave, err := d.queue.AwaitTurn(ctx, d.Meter)
@@ -217,9 +239,11 @@ func (d *Download) findAndDownload(ctx context.Context) (got Got, err error) {
 		}
 		defer leave()
 	}
+
 	if err := cmp.Or(d.Seeds.Open(), names.CheckSignedMirrors(names.KindFile, d.options.Mirrors)); err != nil {
 		return got, err
 	}
+
 	c, err := d.Kind.FindContent(ctx)
 	if err != nil {
 		return got, err
@@ -229,10 +253,12 @@ func (d *Download) findAndDownload(ctx context.Context) (got Got, err error) {
 	if isUnconfirmed && d.options.Force {
 		return got, fmt.Errorf("%q: %s: %w", names.Escape(d.what.String()), report.UnconfirmedText, report.ErrUnreachable)
 	}
+
 	err = d.Book.UntilBlocked(ctx, c.ID, func(ctx context.Context) (err error) {
 		got, err = d.downloadContent(ctx, c)
 		return err
 	})
+
 	if err == nil || errors.Is(err, report.ErrPartial) {
 		d.request.Remember(c)
 		got.Unconfirmed = isUnconfirmed
@@ -244,24 +270,28 @@ func (d *Download) findAndDownload(ctx context.Context) (got Got, err error) {
 }
 
 func (d *Download) downloadContent(ctx context.Context, c resolve.Candidate) (got Got, err error) {
-	if d.Scope, err = d.Kind.ChooseScope(ctx, c); err != nil {
+	d.Scope, err = d.Kind.ChooseScope(ctx, c)
+	if err != nil {
 		return got, err
 	}
 	d.sources.SetAudience(fetch.Audience{
 		IncludesOthers: d.isDownloadableByOthers(),
 		IsScoped:       d.Scope.To != "" || d.Scope.LANOnly,
 	})
+
 	if d.options.Path == "" {
 		if err := names.CheckSignedMirrors(c.Kind, d.options.Mirrors); err != nil {
 			return got, err
 		}
 	}
+
 	if d.options.Resolved != nil {
 		d.options.Resolved(c.Name, c.ID)
 	}
 	if d.willSeed() {
 		d.sources.JoinSwarm(ctx, d.nameShare(c))
 	}
+
 	return d.Kind.SaveContent(ctx, c)
 }
 
@@ -273,16 +303,19 @@ func (d *Download) downloadDir(ctx context.Context, c resolve.Candidate) (Got, e
 		return got, err
 	}
 	defer list.Discard()
+
 	e, err := d.Kind.FetchListing(ctx, c.ID, list)
 	if err != nil {
 		return got, err
 	}
+
 	if e != nil {
 		if err := d.fetchSelectedAttrs(ctx, c, e.Path); err != nil {
 			return got, err
 		}
 		return d.streamOrSaveFile(ctx, resolve.Candidate{ID: e.ID, Name: baseName(e.Path), Kind: names.KindFile, Size: e.Size})
 	}
+
 	err = d.Kind.SaveDir(ctx, c, list, &got)
 	return got, err
 }
@@ -306,6 +339,7 @@ func (d *Download) streamOrSaveFile(ctx context.Context, c resolve.Candidate) (g
 	if err := d.request.OfferMirrors(ctx, c.ID, c.Size); err != nil {
 		return got, err
 	}
+
 	if d.options.Output == nil && isDevice(d.options.Target) {
 		device, err := openDevice(ctx, d.options.Target)
 		if err != nil {
@@ -316,6 +350,7 @@ func (d *Download) streamOrSaveFile(ctx context.Context, c resolve.Candidate) (g
 		defer context.AfterFunc(ctx, func() { device.SetWriteDeadline(time.Now()) })()
 		d.options.Output = device
 	}
+
 	if d.options.Output != nil {
 		got.Size, err = d.Kind.StreamFile(ctx, c)
 	} else {
@@ -328,11 +363,21 @@ func (d *Download) streamOrSaveFile(ctx context.Context, c resolve.Candidate) (g
 func (d *Download) NewJob() *saving.Job {
 	d.seeding.End()
 	d.seeding = d.Engine.Transfers.BeginSeeding(fetch.ForCopy, nil, d.Folder)
+
 	j := &saving.Job{
-		Sources: d.sources, Meter: d.Meter, Note: d.Meter.Note, Seeds: d.Seeds, Here: d.Files.Copies(d.isDownloadableByOthers()), System: d.System,
-		Seeding: d.seeding, Plain: d.openPlain, Foreign: true,
+		Sources: d.sources,
+		Meter:   d.Meter,
+		Note:    d.Meter.Note,
+		Seeds:   d.Seeds,
+		Here:    d.Files.Copies(d.isDownloadableByOthers()),
+		System:  d.System,
+		Seeding: d.seeding,
+		Plain:   d.openPlain,
+		Foreign: true,
 	}
-	if !d.options.NoServe && !d.IsUnserved { // even a node with node.RoleVisitor shares data while it arrives, so that many such nodes can supply each other
+
+	// Even a node with node.RoleVisitor shares data while it arrives, so that many such nodes can supply each other.
+	if !d.options.NoServe && !d.IsUnserved {
 		j.Seeding.Scope = new(d.Scope)
 		j.Seeding.IsRevoked = d.sources.Restricted // the publisher may restrict the share during the download
 	}
@@ -350,10 +395,12 @@ func (d *Download) addSourcesToResult(got *Got) {
 			got.Corrupt = append(got.Corrupt, p)
 		}
 	}
+
 	got.BytesFetched = d.sources.FetchedBytes()
 	if !d.readsThroughCache {
 		got.BytesReceived = d.sources.Received.Load()
 	}
+
 	if d.options.Tried != nil {
 		d.sources.Trail().Gave(got.Sources, d.sources.Faults())
 		for _, t := range d.sources.Trail().All() {

@@ -26,12 +26,14 @@ type PlainKind struct{ *Download }
 // FindContent searches for the content. If a group stores it encrypted, the download continues as a sealed one.
 func (p PlainKind) FindContent(ctx context.Context) (resolve.Candidate, error) {
 	c, err := p.request.Resolve(ctx)
+
 	asked, _ := p.what.AsVersion()
 	namesVersion := asked.Prefix != "" || !asked.At.IsZero()
 	p.keepsReplaced = namesVersion || c.IsEarlierVersion()
 	if c.IsEarlierVersion() {
 		p.options.NoServe = true // this peer would offer it under the name
 	}
+
 	if replica := c.Sealed(); err == nil && replica != nil {
 		p.Kind = &sealedKind{Kind: p.Kind, d: p.Download, head: replica.Head}
 		p.isRestore = replica.Own
@@ -60,13 +62,14 @@ func (p PlainKind) SaveContent(ctx context.Context, c resolve.Candidate) (Got, e
 // as a file with the text of its listing, and both can be shared. So the ID does not reveal the kind; the
 // manifests do. If the manifests disagree, a content that is a valid listing is saved as a directory.
 func (p PlainKind) downloadFileOrDir(ctx context.Context, c resolve.Candidate) (Got, error) {
-	sure := p.what.Kind != "" || p.what.Name != "" && !c.Disputed()
+	sure := p.what.Kind != "" || (p.what.Name != "" && !c.Disputed())
 	if c.Disputed() {
 		c = c.As(names.KindDir)
 	}
 	if c.Kind != names.KindDir {
 		return p.downloadFile(ctx, c)
 	}
+
 	got, err := p.downloadDir(ctx, c)
 	if !errors.Is(err, names.ErrBadListing) {
 		return got, err
@@ -74,6 +77,7 @@ func (p PlainKind) downloadFileOrDir(ctx context.Context, c resolve.Candidate) (
 	if !sure {
 		return p.downloadFile(ctx, c.As(names.KindFile)) // without a valid listing, the content can only be a file
 	}
+
 	// The data matches the ID, so the manifest that calls the content a directory is wrong.
 	return got, &report.CorruptError{ID: c.ID, Peer: c.Envelope.Sender, Reason: err.Error()}
 }
@@ -88,9 +92,19 @@ func (p PlainKind) expectedSize(c resolve.Candidate) int64 {
 
 func (p PlainKind) StreamFile(ctx context.Context, c resolve.Candidate) (int64, error) {
 	p.Access.RememberRead(c.ID, p.Scope)
-	f := &fetch.Fetch{Sources: p.sources, Meter: p.Meter, ID: c.ID, Size: p.expectedSize(c), Hint: max(c.Size, c.Hint), Sink: &fetch.OrderedSink{Out: p.options.Output}, Window: fetch.OrderedWindow}
+
+	f := &fetch.Fetch{
+		Sources: p.sources,
+		Meter:   p.Meter,
+		ID:      c.ID,
+		Size:    p.expectedSize(c),
+		Hint:    max(c.Size, c.Hint),
+		Sink:    &fetch.OrderedSink{Out: p.options.Output},
+		Window:  fetch.OrderedWindow,
+	}
 	if fetch.IsNullWriter(p.options.Output) {
-		f.Sink, f.Window = fetch.Discard{}, 0
+		f.Sink = fetch.Discard{}
+		f.Window = 0
 	}
 	return f.Run(ctx)
 }
@@ -114,13 +128,30 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 		return err
 	}
 	defer at.close()
-	got.Path, got.Size = at.path, max(0, c.Size) // the expected size, in case the download fails
-	f := &saving.File{Job: p.NewJob(), Root: at.parent, Name: at.base, ID: c.ID, Size: p.expectedSize(c), Meter: p.Meter,
-		Path: names.Path(at.base), Hint: max(c.Size, c.Hint), Given: at.path != p.options.Target, Sealed: p.sealedFile,
-		Private: p.private || mayBePrivate(c), Executable: p.executable || OpenManifest(c).Executable, Attrs: attrs, KeepReplaced: p.keepsReplaced}
+
+	got.Path = at.path
+	got.Size = max(0, c.Size) // the expected size, in case the download fails
+
+	f := &saving.File{
+		Job:          p.NewJob(),
+		Root:         at.parent,
+		Name:         at.base,
+		ID:           c.ID,
+		Size:         p.expectedSize(c),
+		Meter:        p.Meter,
+		Path:         names.Path(at.base),
+		Hint:         max(c.Size, c.Hint),
+		Given:        at.path != p.options.Target,
+		Sealed:       p.sealedFile,
+		Private:      p.private || mayBePrivate(c),
+		Executable:   p.executable || OpenManifest(c).Executable,
+		Attrs:        attrs,
+		KeepReplaced: p.keepsReplaced,
+	}
 	if err := p.saveFileAt(ctx, f, at, c); err != nil {
 		return p.offerOtherName(err, at.path, nil)
 	}
+
 	if f.SetAsideIn != "" {
 		got.SetAside.Add(at.base)
 		got.SetAsideIn = filepath.Join(filepath.Dir(at.path), filepath.FromSlash(f.SetAsideIn))
@@ -130,16 +161,21 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 			return err
 		}
 	}
+
+	// Sync the directory in parallel with the write to the catalog.
 	named := make(chan error, 1)
-	go func() { named <- disk.SyncRoot(at.parent, path.Dir(at.base)) }() // sync the directory in parallel with the write to the catalog
+	go func() { named <- disk.SyncRoot(at.parent, path.Dir(at.base)) }()
 	defer func() { err = errors.Join(err, <-named) }()
-	got.Size, got.Already = f.Size, f.Already
+
+	got.Size = f.Size
+	got.Already = f.Already
 	if !f.Already {
 		p.Catalog.PutSavedFile(at.path, c.ID) // after an error, the file counts as the user's, which is the safe side
 	}
 	if c.Size >= 0 && c.Name != "" && c.Size != f.Size {
 		p.Meter.Note("the manifest gives a size of %d bytes, but the content has %d", c.Size, f.Size)
 	}
+
 	if !p.WillReshare() {
 		return nil
 	}
@@ -151,6 +187,7 @@ func (d *Download) saveFileAt(ctx context.Context, f *saving.File, at target, c 
 	shared := d.checkFileTarget(ctx, at, c)
 	f.Replace = d.options.Force && shared == nil
 	f.CheckReplace = func() error { return d.checkFileTarget(ctx, at, c) } // the user may share or edit the file meanwhile
+
 	if f.Replace || !at.isTaken() {
 		if shared != nil {
 			return shared
@@ -160,6 +197,7 @@ func (d *Download) saveFileAt(ctx context.Context, f *saving.File, at target, c 
 		}
 		return CheckArrived(at.parent, at.base, at.path, f.Run(ctx))
 	}
+
 	// The existing file stays. It gets the scope of the download only if it has the same content.
 	err := CheckArrived(at.parent, at.base, at.path, f.Run(ctx))
 	if errors.Is(err, report.ErrExists) {
@@ -187,6 +225,7 @@ func (d *Download) findSelectedFile(ctx context.Context, find func(context.Conte
 	if p == "" {
 		return nil, nil
 	}
+
 	e, found, err := find(ctx, p)
 	switch {
 	case err != nil:
@@ -204,6 +243,7 @@ func (p PlainKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listi
 	if err != nil {
 		return err
 	}
+
 	at, err := p.openDirTarget(c)
 	if err == nil && p.options.Force && p.isInsideCopy(at, list) {
 		at.close()
@@ -214,6 +254,7 @@ func (p PlainKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listi
 		return err
 	}
 	defer at.close()
+
 	return p.saveAndReshareTree(ctx, c, list, t, at, got)
 }
 
@@ -222,12 +263,14 @@ func (p PlainKind) FetchAttrs(ctx context.Context, c resolve.Candidate, checked 
 	if id := c.Original().Attrs; !id.IsZero() {
 		return p.fetchAttrsByID(ctx, id, checked)
 	}
+
 	if c.Envelope.Sender == "" {
 		c.Envelope = p.request.ManifestOf(ctx, c.ID)
 	}
 	if c.Envelope.Sender == "" {
 		p.Meter.Note("the original times and modes of its files are unknown: they have those of new files, and only you can open a new folder")
 	}
+
 	if m := OpenManifest(c); m.ID == c.ID {
 		return p.fetchAttrsByID(ctx, m.Attrs, checked)
 	}
