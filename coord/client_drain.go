@@ -63,7 +63,7 @@ func (cl *Client) Drain(ctx context.Context, progress func(Draining)) (_ Drainin
 			} else if stuck.IsZero() {
 				stuck = time.Now()
 			}
-			if d.Contents == 0 || !stuck.IsZero() && time.Since(stuck) >= drainStuck {
+			if d.Contents == 0 || (!stuck.IsZero() && time.Since(stuck) >= drainStuck) {
 				return d, nil
 			}
 		}

@@ -103,7 +103,7 @@ func (cl *Client) findLastPinned(ctx context.Context, of peer.ID) (LastCopies, e
 func (cl *Client) mayHaveReplica(member peer.ID, p Pin) bool {
 	text := Peer(member.String())
 	return slices.Contains(p.Copies, text) || slices.Contains(p.Unknown, text) || slices.Contains(p.Absent, text) ||
-		member == cl.c.node.ID() && cl.c.copies != nil && cl.c.copies.Has(p.ID)
+		(member == cl.c.node.ID() && cl.c.copies != nil && cl.c.copies.Has(p.ID))
 }
 
 func (cl *Client) challengeOtherHolders(ctx context.Context, except peer.ID, p Pin) (anyProved bool) {

@@ -163,7 +163,7 @@ func (cl *Client) pinPages(ctx context.Context, o ReadOptions, forCache bool) it
 					cl.c.log.Warn("caching the pins of a followed group failed", "err", err)
 				}
 			}
-			if !yield(PinPage{Pins: a.Pins, Freshness: a.Freshness()}, nil) || last || cached && forCache {
+			if !yield(PinPage{Pins: a.Pins, Freshness: a.Freshness()}, nil) || last || (cached && forCache) {
 				return
 			}
 		}
@@ -269,7 +269,7 @@ func (c *Coord) IsPinnedWith(p peer.ID, id content.ID) (found bool) {
 		g.viewState(func(s *pinset.State) {
 			_, isMember := s.Member(pinset.Peer(p.String()))
 			_, isPinned := s.Pin(id)
-			found = found || isMember && isPinned
+			found = found || (isMember && isPinned)
 		})
 	}
 	return found
@@ -384,7 +384,7 @@ func idsToAskPerMember(pins []Pin, allMembers []Peer) map[Peer][]content.ID {
 	ask := map[Peer][]content.ID{}
 	for _, p := range pins {
 		members := slices.Concat(p.Copies, p.Unknown, p.Holders)
-		if len(members) == 0 || p.Lack == "room" && p.Kind == KindDir {
+		if len(members) == 0 || (p.Lack == "room" && p.Kind == KindDir) {
 			members = slices.Clone(allMembers)
 		}
 		slices.Sort(members)

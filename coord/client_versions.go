@@ -244,7 +244,7 @@ func (p *versionPoll) addAnswer(member Peer, a wire.Answer, isValid bool) (found
 		if x.Verified > 0 && (isCurrent || !a.KeepsVersions) {
 			p.addCopy(Version{Binding: b, Original: x.LastSource.OriginalOf(share.Name(b.Name)).String()}, member)
 		}
-		p.foundCurrent = p.foundCurrent || isCurrent && x.Verified > 0
+		p.foundCurrent = p.foundCurrent || (isCurrent && x.Verified > 0)
 	}
 	return p.foundCurrent
 }

@@ -54,7 +54,7 @@ func (g *Group) checkEpoch(p peer.ID, o wire.Opening) (a wire.Admission, refused
 		// connect again.
 		chans.TrySend(g.greetQueue, p)
 	}
-	if !g.isOrWasInGroup(f, p) || f.Asks && !g.mayRevealNewEpoch(p) {
+	if !g.isOrWasInGroup(f, p) || (f.Asks && !g.mayRevealNewEpoch(p)) {
 		return a, true
 	}
 	a.Records = f.EpochRecords()

@@ -30,7 +30,7 @@ type Standing struct {
 // isBehind reports whether the log of s is older than that of o, by the rule of Raft's elections (Ongaro's
 // dissertation, §3.6.1).
 func (s Standing) isBehind(o Standing) bool {
-	return s.LastTerm < o.LastTerm || s.LastTerm == o.LastTerm && s.Last < o.Last
+	return s.LastTerm < o.LastTerm || (s.LastTerm == o.LastTerm && s.Last < o.Last)
 }
 
 // Survey describes the members and logs of a group that may have lost its quorum, as far as one member can

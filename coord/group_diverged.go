@@ -122,7 +122,7 @@ func (g *Group) keepCheckingNewLeaders(ctx context.Context, n *raftnode.Node) er
 // isComparisonFinal reports whether a comparison has succeeded or was refused by the leader. In both cases,
 // repeating the comparison is useless.
 func isComparisonFinal(err error) bool {
-	return err == nil || wire.IsAnswer(err) && !Unavailable(err) && !errors.Is(err, ErrStopped)
+	return err == nil || (wire.IsAnswer(err) && !Unavailable(err) && !errors.Is(err, ErrStopped))
 }
 
 // checkLeaderHasLastChange returns ErrDiverged if the leader lacks this member's last change up to the given log index.
@@ -141,14 +141,14 @@ func (g *Group) checkLeaderHasLastChange(ctx context.Context, n *raftnode.Node, 
 			return a, cmp.Or(err, a.Err())
 		}
 		there, err := next(last.Index - 1)
-		if err != nil || len(there.Changes) > 0 && isSameChange(there.Changes[0], last) {
+		if err != nil || (len(there.Changes) > 0 && isSameChange(there.Changes[0], last)) {
 			return err
 		}
 		if read == wire.ReadStale && there.Index < last.Index {
 			continue
 		}
 		oldest, err := next(0)
-		if err != nil || len(oldest.Changes) > 0 && oldest.Changes[0].Index > last.Index {
+		if err != nil || (len(oldest.Changes) > 0 && oldest.Changes[0].Index > last.Index) {
 			return err // the leader no longer has changes that old, so nothing can be compared
 		}
 		break
@@ -253,7 +253,7 @@ func (g *Group) deleteDivergedMarker() error {
 // listLostPinOptions returns the options for pinning p again: one PinOptions for each name that the group may have
 // lost. The argument since is the log index of the first lost change, or 0 if there is none.
 func (g *Group) listLostPinOptions(own *pinset.State, p pinset.Pin, since uint64) (list []PinOptions) {
-	if since == 0 || p.Expires > 0 && p.Expires <= g.c.wall().UnixMilli() {
+	if since == 0 || (p.Expires > 0 && p.Expires <= g.c.wall().UnixMilli()) {
 		return nil
 	}
 	o := PinOptions{ID: p.ID, Kind: p.Kind, Size: p.Size, Replicas: p.Replicas, Source: p.Source}

@@ -141,7 +141,7 @@ func (t *problem) recordState(hasProblem bool, now time.Time) (logBegin, logEnd 
 		t.since = now
 	}
 	lasted = now.Sub(t.since)
-	if lasted < problemLogAfter || !t.loggedAt.IsZero() && now.Sub(t.loggedAt) < problemLogAgain {
+	if lasted < problemLogAfter || (!t.loggedAt.IsZero() && now.Sub(t.loggedAt) < problemLogAgain) {
 		return false, false, lasted
 	}
 	t.loggedAt = now

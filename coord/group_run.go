@@ -291,7 +291,7 @@ func (g *Group) redialUnresponsiveMembers(ctx context.Context, n *raftnode.Node)
 		for _, p := range g.findUnresponsiveMembers(n) {
 			mu.Lock()
 			at, waits := next[p]
-			due := !waits || !at.IsZero() && time.Now().After(at)
+			due := !waits || (!at.IsZero() && time.Now().After(at))
 			if due {
 				next[p] = time.Time{}
 			}
@@ -323,7 +323,7 @@ func (g *Group) findUnresponsiveMembers(n *raftnode.Node) (list []peer.ID) {
 		return nil
 	}
 	for _, s := range n.Servers() {
-		if s.ID == g.c.selfPeer() || !leads && !s.Votes || leads && time.Since(n.LastAcked(s.ID)) <= over {
+		if s.ID == g.c.selfPeer() || (!leads && !s.Votes) || (leads && time.Since(n.LastAcked(s.ID)) <= over) {
 			continue
 		}
 		if p, err := peer.Decode(string(s.ID)); err == nil {

@@ -292,7 +292,7 @@ func (c *Coord) askToJoin(ctx context.Context, t Token, o MemberOptions) (wire.A
 	// Only a learner may continue an earlier join. A voter that has lost its log must be removed from the
 	// group first.
 	joined := func(m Member) bool { return m.Peer == self && m.Vote == Learner }
-	if err == nil && slices.ContainsFunc(a.Members, joined) || err != nil && !wire.IsFinal(err) {
+	if (err == nil && slices.ContainsFunc(a.Members, joined)) || (err != nil && !wire.IsFinal(err)) {
 		return a, err
 	}
 	// The answer was about an earlier attempt, and may be outdated. Ask again with a new client ID.

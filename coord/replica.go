@@ -289,7 +289,7 @@ func (c *Coord) DropLeftovers(ctx context.Context, ids []content.ID) (dropped []
 		return nil, err
 	}
 	for _, l := range list {
-		if ids != nil && !slices.Contains(ids, l.ID) || !c.isReplicaUnwanted(l.ID) {
+		if (ids != nil && !slices.Contains(ids, l.ID)) || !c.isReplicaUnwanted(l.ID) {
 			continue
 		}
 		if err := c.copies.DropLeftover(ctx, l.ID); err != nil {

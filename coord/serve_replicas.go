@@ -69,7 +69,7 @@ func (q replicaQuery) describeHolding(id content.ID) Holding {
 		return x
 	}
 	pin, pinned := q.state.Pin(id)
-	x.Volunteers = !pinned && q.isBehind || q.replicator.Volunteers(q.plan, id)
+	x.Volunteers = (!pinned && q.isBehind) || q.replicator.Volunteers(q.plan, id)
 	if x.Verified == 0 {
 		x.Problem = q.replicator.Problem(id)
 		if q.usage.NotMounted != nil {

@@ -37,7 +37,7 @@ func (n *Node) IsLocal(p peer.ID) bool {
 		if netaddr.ViaConn(c) != ViaLAN {
 			return false
 		}
-		return c.Stat().Direction == network.DirOutbound || !n.isRouter(c.RemoteMultiaddr()) && !n.callers.hasDialedPublicAddr(c)
+		return c.Stat().Direction == network.DirOutbound || (!n.isRouter(c.RemoteMultiaddr()) && !n.callers.hasDialedPublicAddr(c))
 	})
 }
 
@@ -116,7 +116,7 @@ func (cs *privateCallers) recordDialedAddr(c network.Conn, dialed ma.Multiaddr) 
 		cs.public = map[network.Conn]bool{}
 	}
 	maps.DeleteFunc(cs.public, func(c network.Conn, _ bool) bool { return c.IsClosed() })
-	cs.public[c] = cs.public[c] || ip.IsValid() && netaddr.IsPublic(ip) && ip != own
+	cs.public[c] = cs.public[c] || (ip.IsValid() && netaddr.IsPublic(ip) && ip != own)
 	cs.changed.Ring()
 }
 

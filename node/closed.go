@@ -133,7 +133,7 @@ func (n *Node) awaitKeyComparison(ctx context.Context, p peer.ID) error {
 // checkProtocolAllowed returns an error with a KeyMismatch if p is in another network, and proto is only for members.
 func (n *Node) checkProtocolAllowed(p peer.ID, proto protocol.ID) error {
 	err := n.compareKeys(p)
-	if err == nil || n.gate != nil && n.gate.AdmitsOutsiders(proto) || n.gate == nil && n.Speaks(p, proto) {
+	if err == nil || (n.gate != nil && n.gate.AdmitsOutsiders(proto)) || (n.gate == nil && n.Speaks(p, proto)) {
 		return nil
 	}
 	return Errorf("the device %s %w", p, err)

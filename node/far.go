@@ -68,7 +68,7 @@ func judgeFarReach(f farFacts) FarReach {
 		Way:           way,
 		ByCode:        byCode,
 		NeedsPunching: byCode && !hasOwnRelay && !f.hasOpenPort(),
-		ByLink:        canBeDialedDirectly(f.linkAddrs) || canBeDialedAtRelay(f.linkAddrs) && !f.hasLostBootstrap,
+		ByLink:        canBeDialedDirectly(f.linkAddrs) || (canBeDialedAtRelay(f.linkAddrs) && !f.hasLostBootstrap),
 	}
 }
 

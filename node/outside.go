@@ -174,7 +174,7 @@ func (n *Node) Reachability() network.Reachability {
 // a relay address in the first second. If this peer has a public address, setInitialReachability only sets the
 // reachability to unknown, because home routers may block inbound IPv6. AutoNAT corrects wrong assumptions after 17 s.
 func (n *Node) setInitialReachability() error {
-	if n.cfg.Role != RolePeer || n.cfg.Host != nil || len(n.cfg.Bootstrap) == 0 && !n.HasIPFS() {
+	if n.cfg.Role != RolePeer || n.cfg.Host != nil || (len(n.cfg.Bootstrap) == 0 && !n.HasIPFS()) {
 		return nil
 	}
 	assumed := network.ReachabilityPrivate

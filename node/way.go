@@ -45,7 +45,7 @@ const (
 // allowsFileTransfer reports whether content may be transferred over the connection c.
 func (n *Node) allowsFileTransfer(c network.Conn) bool {
 	limit, _ := c.Stat().Extra[client.StatLimitData].(uint64) // announced by the relay, in bytes for each direction
-	return !netaddr.Relayed(c.RemoteMultiaddr()) || !n.cfg.NoRelay && limit >= CarriedMin
+	return !netaddr.Relayed(c.RemoteMultiaddr()) || (!n.cfg.NoRelay && limit >= CarriedMin)
 }
 
 // routeRank returns the rank of a route; 0 is the best.
@@ -222,7 +222,7 @@ func (n *Node) AwaitBetter(ctx context.Context, s Stream) (err error) {
 	}
 	for ctx.Err() == nil {
 		near := n.lan.Load().NextChange()
-		if via, ok := n.ContentVia(p); ok && routeRank(via) < routeRank(than) || than != ViaLAN && n.findLANDialAddr(p) != nil {
+		if via, ok := n.ContentVia(p); (ok && routeRank(via) < routeRank(than)) || (than != ViaLAN && n.findLANDialAddr(p) != nil) {
 			return nil
 		}
 		select {

@@ -121,7 +121,7 @@ func (l *Library) recordActivity(a Activity) {
 
 // recordUpload implements serve.Config.Uploaded. It leaves out encrypted data and replicas.
 func (l *Library) recordUpload(to peer.ID, s report.Share, bytes, fromOthers int64) {
-	if strings.HasPrefix(s.Path, filepath.Join(l.dir, "sealed")) || l.cfg.IsPinnedWith != nil && l.cfg.IsPinnedWith(to, s.ID) {
+	if strings.HasPrefix(s.Path, filepath.Join(l.dir, "sealed")) || (l.cfg.IsPinnedWith != nil && l.cfg.IsPinnedWith(to, s.ID)) {
 		return
 	}
 	a := activity.DescribeUpload(to, "", s, bytes)

@@ -198,7 +198,7 @@ func (c *Client) ChangeGroup(ctx context.Context, op string, req groups.GroupReq
 // markUnsureIfInterrupted adds coord.ErrUnsure to the error of a request if the caller or the peer stopped before there
 // was an answer. The requested change may then have been made. Other errors are returned unchanged.
 func markUnsureIfInterrupted(ctx context.Context, err error) error {
-	if ended := ctx.Err(); ended != nil && errors.Is(err, ended) || errors.Is(err, fault.ErrGone) {
+	if ended := ctx.Err(); (ended != nil && errors.Is(err, ended)) || errors.Is(err, fault.ErrGone) {
 		return errors.Join(coord.ErrUnsure, err)
 	}
 	return err

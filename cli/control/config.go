@@ -32,7 +32,7 @@ func (s *Server) listConfig(*http.Request) (all []*ConfigValue, _ error) {
 		if text, changes := now[v.Key]; changes {
 			v.Values = slices.DeleteFunc([]string{text}, func(text string) bool { return text == "" || text == "0" })
 		}
-		if v.Key == "ipfs" || v.Key == "internet" && s.cfg.Node.WantsMainline() {
+		if v.Key == "ipfs" || (v.Key == "internet" && s.cfg.Node.WantsMainline()) {
 			s.updateIPFSValue(&v)
 		}
 		all = append(all, &v)

@@ -131,7 +131,7 @@ func (s *Server) describeSettings(r *http.Request) (now *Settings, err error) {
 	now.Alias, now.Folder, now.Language = s.readAlias(), s.folder.Path(), *s.language.Load()
 	now.MaxUp, now.MaxDown = s.cfg.Library.Limits()
 	now.Activity, now.Notifications = s.cfg.Library.RecordsActivity(), !s.Doors.Muted.Load()
-	now.NeedsRestart = now.NeedsRestart || now.IPFS != s.cfg.Node.HasIPFS() && s.cfg.Node.HasDHT()
+	now.NeedsRestart = now.NeedsRestart || (now.IPFS != s.cfg.Node.HasIPFS() && s.cfg.Node.HasDHT())
 	now.CanRestart, now.Local = s.cfg.PrepareStop != nil, access.IsLocalClient(r)
 	now.CanShow = now.Local && s.cfg.ShowFile != nil
 	return now, nil
@@ -250,7 +250,7 @@ func (s *Server) setDownloadFolder(dir string) {
 
 func (r SettingsRequest) startsMainline() bool { return r.Internet != nil && *r.Internet }
 
-func (r SettingsRequest) startsIPFS() bool { return r.IPFS != nil && *r.IPFS || r.startsMainline() }
+func (r SettingsRequest) startsIPFS() bool { return (r.IPFS != nil && *r.IPFS) || r.startsMainline() }
 
 // joinIPFS calls use, which makes the node a client of the public IPFS network.
 func (s *Server) joinIPFS(ctx context.Context, use func(context.Context) error) error {

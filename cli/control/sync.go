@@ -153,7 +153,7 @@ func (req SyncRequest) checkFields() error {
 	switch answer := share.SyncAnswer(req.Answer); {
 	case len(actions) > 1:
 		return fault.Errorf(fault.Usage, "code, answer, remove, pause, resume and settle exclude each other")
-	case (len(req.Only) > 0 || req.ChooseLater) && req.Code == "" || req.PauseFor != 0 && !req.Pause:
+	case ((len(req.Only) > 0 || req.ChooseLater) && req.Code == "") || (req.PauseFor != 0 && !req.Pause):
 		return fault.Errorf(fault.Usage, "only needs code, and pause_s needs pause")
 	case req.PauseFor != 0 && (req.PauseFor < 1 || req.PauseFor > api.TimeoutMax.Seconds()):
 		return fault.Errorf(fault.Usage, "a pause lasts for a second to a year")

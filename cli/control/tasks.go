@@ -143,7 +143,7 @@ func (*Replaced) Event() string { return "replaced" }
 
 // serveReplaceRequest answers POST /replace.
 func (s *Server) serveReplaceRequest(_ *http.Request, req ReplaceRequest) (api.Event, error) {
-	if !s.cfg.Temporary || req.Service < s.cfg.Service || req.Service == s.cfg.Service && !req.Stays {
+	if !s.cfg.Temporary || req.Service < s.cfg.Service || (req.Service == s.cfg.Service && !req.Stays) {
 		return &Replaced{}, nil // this peer can do it itself
 	}
 	return s.tasks.stopIfTasksCanMove(), nil

@@ -460,7 +460,7 @@ func Nearest(word string, names []string) (near []string) {
 		if len(word) > 2 && strings.HasPrefix(name, word) {
 			d = min(d, 1)
 		}
-		if d > best || len(word) <= 3 && !strings.HasPrefix(name, word[:min(1, len(word))]) {
+		if d > best || (len(word) <= 3 && !strings.HasPrefix(name, word[:min(1, len(word))])) {
 			continue
 		}
 		if d < best {

@@ -49,7 +49,7 @@ func mapCharacters(text string, replace func(c string, printable bool) string) s
 	mayJoin := false
 	for c := range strings.SplitSeq(text, "") {
 		isJoiner := utf8.ValidString(c) && strings.Contains("\u200c\u200d\ufe0e\ufe0f", c)
-		printable := share.Escape(c) == c || c == `\` || isJoiner && mayJoin
+		printable := share.Escape(c) == c || c == `\` || (isJoiner && mayJoin)
 		mayJoin = printable && len(c) > 1
 		b.WriteString(replace(c, printable))
 	}

@@ -163,7 +163,7 @@ func evaluatePreconditions(r *http.Request, tag string) (status int) {
 // extend to the end; for others the client gets the whole archive, which HTTP allows.
 func resumeOffset(r *http.Request, tag string, length int64) int64 {
 	header, ok := strings.CutPrefix(r.Header.Get("Range"), "bytes=")
-	if same := r.Header.Get("If-Range"); !ok || same != "" && same != tag {
+	if same := r.Header.Get("If-Range"); !ok || (same != "" && same != tag) {
 		return 0
 	}
 	first, rest, _ := strings.Cut(header, "-")

@@ -211,7 +211,7 @@ func (d *davDir) walkEntries(visit func(string, *davNode) bool) error {
 // the aliases of peers may.
 func sanitizeDAVName(s string) string {
 	s = strings.Map(func(r rune) rune {
-		if r < ' ' || r == 0x7f || r == '/' || r == '\\' || r >= 0xfffe && r <= 0xffff {
+		if r < ' ' || r == 0x7f || r == '/' || r == '\\' || (r >= 0xfffe && r <= 0xffff) {
 			return '_'
 		}
 		return r

@@ -153,7 +153,7 @@ func forEachChild(entries iter.Seq2[share.Entry, error], in share.Path, fn func(
 			return err
 		}
 		name, _, below := strings.Cut(relativeTo(in, e.Path), "/")
-		if name == "" || below && name == last {
+		if name == "" || (below && name == last) {
 			continue // skip the directory itself, which has an entry if it is empty, and subdirectories that were already reported
 		}
 		if below {

@@ -83,7 +83,7 @@ func chooseListCacheTime(dir *davDir) time.Duration {
 // IsDrive reports whether a request is for the WebDAV drive. Windows first sends OPTIONS and PROPFIND for the root of
 // the server, and connects no drive unless the answers are those of a WebDAV server.
 func IsDrive(r *http.Request) bool {
-	return r.URL.Path == "/" && (r.Method == http.MethodOptions || r.Method == "PROPFIND") || r.URL.Path == drivePath || strings.HasPrefix(r.URL.Path, drivePath+"/")
+	return (r.URL.Path == "/" && (r.Method == http.MethodOptions || r.Method == "PROPFIND")) || r.URL.Path == drivePath || strings.HasPrefix(r.URL.Path, drivePath+"/")
 }
 
 func (d *drive) serveFile(w http.ResponseWriter, r *http.Request, at string, n *davNode) error {

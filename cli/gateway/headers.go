@@ -101,14 +101,14 @@ func filenameParams(r *http.Request, name share.Name) string {
 	isCurl := strings.HasPrefix(r.UserAgent(), "curl/")
 	plain := strings.Map(func(r rune) rune {
 		isAmbiguous := r > '~' || r == '%'
-		if r < ' ' || strings.ContainsRune(`"\`, r) || isAmbiguous && !isCurl {
+		if r < ' ' || strings.ContainsRune(`"\`, r) || (isAmbiguous && !isCurl) {
 			return '_'
 		}
 		return r
 	}, string(name))
 	var b strings.Builder
 	for _, c := range []byte(name) {
-		if c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.IndexByte("!#$&+-.^_`|~", c) >= 0 {
+		if (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || strings.IndexByte("!#$&+-.^_`|~", c) >= 0 {
 			b.WriteByte(c)
 		} else {
 			fmt.Fprintf(&b, "%%%02X", c)
@@ -134,7 +134,7 @@ func dropWrongCharset(kind string, file io.ReadSeeker) string {
 	}
 	start := make([]byte, charsetSample)
 	n, err := io.ReadFull(file, start)
-	if _, back := file.Seek(0, io.SeekStart); back != nil || err != nil && err != io.EOF && err != io.ErrUnexpectedEOF || !looksLikeUTF8(start[:n], n == len(start)) {
+	if _, back := file.Seek(0, io.SeekStart); back != nil || (err != nil && err != io.EOF && err != io.ErrUnexpectedEOF) || !looksLikeUTF8(start[:n], n == len(start)) {
 		return base
 	}
 	return kind

@@ -123,10 +123,10 @@ func (p part) licenceTexts() (string, error) {
 		}
 		for _, e := range entries {
 			licence := licenceName.MatchString(e.Name())
-			if !e.Type().IsRegular() || !licence && !noticeName.MatchString(e.Name()) || filepath.Ext(e.Name()) == ".go" {
+			if !e.Type().IsRegular() || (!licence && !noticeName.MatchString(e.Name())) || filepath.Ext(e.Name()) == ".go" {
 				continue
 			}
-			licensed = licensed || licence && dir == p.root
+			licensed = licensed || (licence && dir == p.root)
 			data, err := os.ReadFile(filepath.Join(dir, e.Name()))
 			if err != nil {
 				return "", err

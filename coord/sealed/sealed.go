@@ -342,7 +342,7 @@ func (x *Index) openMatchingPins(ctx context.Context, pins []share.Indexed, matc
 
 // isForOthers reports whether an error of Open means that the content is not meant for this peer.
 func isForOthers(err error) bool {
-	return errors.Is(err, seal.ErrNotReader) || errors.Is(err, seal.ErrBadHead) && !errors.Is(err, seal.ErrNewVersion)
+	return errors.Is(err, seal.ErrNotReader) || (errors.Is(err, seal.ErrBadHead) && !errors.Is(err, seal.ErrNewVersion))
 }
 
 // staleAfter is how long a member may not have heard from the group's leader before its state counts as

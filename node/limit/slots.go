@@ -144,11 +144,11 @@ func (q *Queue) rotateSlots(now time.Time) {
 	q.queueFlowsForSlots()
 	waiting := len(s.line)
 	for _, f := range slices.Clone(s.held) {
-		if now.Sub(f.seat.since) < slice || waiting == 0 && len(s.away) == 0 {
+		if now.Sub(f.seat.since) < slice || (waiting == 0 && len(s.away) == 0) {
 			continue
 		}
 		f.seat.slices++
-		f.seat.leaving = f.seat.leaving || f.seat.slices >= tenure && q.countLeavingFlows() < len(s.away)
+		f.seat.leaving = f.seat.leaving || (f.seat.slices >= tenure && q.countLeavingFlows() < len(s.away))
 		if waiting == 0 {
 			f.seat.since = now
 			continue
@@ -180,7 +180,7 @@ func (q *Queue) dropIdleFlows(now time.Time) {
 		if f.seat.idle.IsZero() {
 			f.seat.idle = now
 		}
-		if idle := now.Sub(f.seat.idle); idle >= idleMax || f.seat.leaving && idle >= drained {
+		if idle := now.Sub(f.seat.idle); idle >= idleMax || (f.seat.leaving && idle >= drained) {
 			s.held = withoutItem(s.held, f)
 			f.seat.admitted, f.seat.leaving, f.seat.since = false, false, time.Time{}
 		}

@@ -88,12 +88,12 @@ func IsHidden(info os.FileInfo) bool { return readAttributes(info)&windows.FILE_
 // IsRegular is like info.Mode().IsRegular, but true also for files in OneDrive folders, whose mode has
 // fs.ModeIrregular because their data may have to be downloaded first. Junctions have that mode as well.
 func IsRegular(info os.FileInfo) bool {
-	return info.Mode().IsRegular() || info.Mode().Type() == os.ModeIrregular && readAttributes(info)&windows.FILE_ATTRIBUTE_DIRECTORY == 0
+	return info.Mode().IsRegular() || (info.Mode().Type() == os.ModeIrregular && readAttributes(info)&windows.FILE_ATTRIBUTE_DIRECTORY == 0)
 }
 
 // IsLink reports whether info is that of a symbolic link or a junction.
 func IsLink(info os.FileInfo) bool {
-	return info.Mode()&os.ModeSymlink != 0 || info.Mode().Type() == os.ModeIrregular && !IsRegular(info)
+	return info.Mode()&os.ModeSymlink != 0 || (info.Mode().Type() == os.ModeIrregular && !IsRegular(info))
 }
 
 func readAttributes(info os.FileInfo) uint32 {

@@ -383,7 +383,7 @@ func addJSONFields(fields map[string]jsonField, t reflect.Type, outer []reflect.
 			embedded = embedded.Elem()
 		}
 		isStruct := f.Anonymous && embedded.Kind() == reflect.Struct
-		if tag == "-" || !f.IsExported() && !isStruct {
+		if tag == "-" || (!f.IsExported() && !isStruct) {
 			continue
 		}
 		name, _, _ := strings.Cut(tag, ",")

@@ -297,7 +297,7 @@ func resemblesCode(text string) bool {
 		return len(s.possibleCodes()) > 0
 	}
 	return IsCodeNumber(s.number) && (resemblesCodeWords(s.words, codeWordCount, codeWordCount) || resemblesCodeWords(s.words, longCodeWordCount, 1) ||
-		len(s.words) == longCodeWordCount-1 && resemblesCodeWords(s.words, len(s.words), 1)) // a missing word
+		(len(s.words) == longCodeWordCount-1 && resemblesCodeWords(s.words, len(s.words), 1))) // a missing word
 }
 
 // resemblesCodeWords reports whether the typed text can be n code words with a few wrong letters. At most wrongPartsMax parts of
@@ -308,11 +308,11 @@ func resemblesCodeWords(typed []string, n, wrongPartsMax int) bool {
 		return n == 0
 	}
 	for k := 1; k <= n-len(typed)+1; k++ {
-		exact := k == 1 && fullCodeWord(typed[0]) != "" || k > 1 && len(splitCodeWords(typed[0], k)) > 0
+		exact := (k == 1 && fullCodeWord(typed[0]) != "") || (k > 1 && len(splitCodeWords(typed[0], k)) > 0)
 		if exact && resemblesCodeWords(typed[1:], n-k, wrongPartsMax) {
 			return true
 		}
-		near := wrongPartsMax > 0 && !exact && (k == 1 && resemblesCodeWord(typed[0]) || k > 1 && resemblesJoinedWords(typed[0], k))
+		near := wrongPartsMax > 0 && !exact && ((k == 1 && resemblesCodeWord(typed[0])) || (k > 1 && resemblesJoinedWords(typed[0], k)))
 		if near && resemblesCodeWords(typed[1:], n-k, wrongPartsMax-1) {
 			return true
 		}
@@ -334,12 +334,12 @@ func resemblesJoinedWords(s string, n int) bool {
 	}
 	splits := func(parts ...string) bool { return len(splitCodeWords(strings.Join(parts, ""), n)) > 0 }
 	for i := range len(s) + 1 {
-		if i < len(s) && splits(s[:i], s[i+1:]) ||
-			i+1 < len(s) && splits(s[:i], s[i+1:i+2], s[i:i+1], s[i+2:]) {
+		if (i < len(s) && splits(s[:i], s[i+1:])) ||
+			(i+1 < len(s) && splits(s[:i], s[i+1:i+2], s[i:i+1], s[i+2:])) {
 			return true
 		}
 		for c := 'a'; c <= 'z'; c++ {
-			if splits(s[:i], string(c), s[i:]) || i < len(s) && splits(s[:i], string(c), s[i+1:]) {
+			if splits(s[:i], string(c), s[i:]) || (i < len(s) && splits(s[:i], string(c), s[i+1:])) {
 				return true
 			}
 		}

@@ -54,7 +54,7 @@ func isLinkSafeName(name string) bool {
 
 // isLinkRune reports whether r is in the base64url alphabet.
 func isLinkRune(r rune) bool {
-	return r < unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r)) || r == '-' || r == '_'
+	return (r < unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r))) || r == '-' || r == '_'
 }
 
 // isLongLink reports whether s, a link without its scheme, has the form of earlier versions or has "&peer=…"
@@ -197,7 +197,7 @@ func unwrapRedirectLink(s string) string {
 	}
 	for _, values := range u.Query() {
 		inner := values[0]
-		if len(inner) > len(linkScheme) && strings.EqualFold(inner[:len(linkScheme)], linkScheme) || isWebAddress(inner) && strings.Contains(inner, "#") {
+		if (len(inner) > len(linkScheme) && strings.EqualFold(inner[:len(linkScheme)], linkScheme)) || (isWebAddress(inner) && strings.Contains(inner, "#")) {
 			return inner
 		}
 	}

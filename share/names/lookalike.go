@@ -94,7 +94,7 @@ const lookalikesMax = 20_000
 func (l *Lookalikes) Add(name string) {
 	for _, key := range confusableSkeletons(name) {
 		same := l.bySkeleton[key]
-		if len(same) == 2 || len(same) == 1 && lookupForm(same[0]) == lookupForm(name) || len(l.bySkeleton) >= lookalikesMax {
+		if len(same) == 2 || (len(same) == 1 && lookupForm(same[0]) == lookupForm(name)) || len(l.bySkeleton) >= lookalikesMax {
 			continue
 		}
 		if l.bySkeleton == nil {

@@ -114,7 +114,7 @@ func (w word) isIn(form string) bool {
 // isWordBoundary reports whether a word may begin or end at this byte of a text.
 func isWordBoundary(text string, at int) bool {
 	continuesWord := func(r rune) bool {
-		isPart := unicode.IsLetter(r) || unicode.IsNumber(r) || unicode.IsMark(r) && !unicode.Is(unicode.Inherited, r)
+		isPart := unicode.IsLetter(r) || unicode.IsNumber(r) || (unicode.IsMark(r) && !unicode.Is(unicode.Inherited, r))
 		return isPart && (r < utf8.RuneSelf || !isUnspacedScript(r))
 	}
 	before, _ := utf8.DecodeLastRuneInString(text[:at])

@@ -118,7 +118,7 @@ func whyURLPartsInvalid(u *url.URL) string {
 		return "it contains a user name"
 	case host == "" || u.Opaque != "":
 		return "it has no host"
-	case strings.HasSuffix(u.Host, ":") || u.Port() != "" && (err != nil || port == 0):
+	case strings.HasSuffix(u.Host, ":") || (u.Port() != "" && (err != nil || port == 0)):
 		return "its port is invalid"
 	}
 	return whyHostInvalid(host)
@@ -145,7 +145,7 @@ func whyHostInvalid(host string) string {
 	}
 	last := labels[len(labels)-1]
 	digits, hex := strings.CutPrefix(strings.ToLower(last), "0x")
-	if strings.Trim(last, "0123456789") == "" || hex && (digits == "" || isHex(digits)) {
+	if strings.Trim(last, "0123456789") == "" || (hex && (digits == "" || isHex(digits))) {
 		return "its host is an address in an unusual form"
 	}
 	return ""

@@ -76,7 +76,7 @@ func PastedID(s string) (id string, ok bool) {
 	if digits := strings.TrimPrefix(id, "B3:"); len(digits) < len(id) && LooksLikeID(digits) {
 		return digits, true
 	}
-	if strings.HasPrefix(id, "b3:") && isHex(id[len("b3:"):]) || LooksLikeID(id) {
+	if (strings.HasPrefix(id, "b3:") && isHex(id[len("b3:"):])) || LooksLikeID(id) {
 		return id, true
 	}
 	id = strings.TrimSpace(strings.TrimPrefix(s, ByteOrderMark))

@@ -270,7 +270,7 @@ func (q Query) matchName(n Name, size int64, beginnings bool) bool {
 	has := func(w string) bool { _, ok := slices.BinarySearch(words, w); return ok }
 	begins := func(w string) bool {
 		i, ok := slices.BinarySearch(words, w)
-		return ok || beginnings && utf8.RuneCountInString(w) >= beginningMin && i < len(words) && strings.HasPrefix(words[i], w)
+		return ok || (beginnings && utf8.RuneCountInString(w) >= beginningMin && i < len(words) && strings.HasPrefix(words[i], w))
 	}
 	occurs := func(text string) bool { return strings.Contains(form, text) }
 	ends := func(ext string) bool { return strings.HasSuffix(form, "."+ext) && len(form) > len(ext)+1 }

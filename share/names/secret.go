@@ -124,7 +124,7 @@ func hasExtension(text string) bool {
 	if dot < 0 || ext == "" || strings.ContainsFunc(ext, isTokenSeparator) {
 		return false
 	}
-	return mediaTypes["."+ext] != "" || len(ext) <= 5 && fullCodeWord(ext) == ""
+	return mediaTypes["."+ext] != "" || (len(ext) <= 5 && fullCodeWord(ext) == "")
 }
 
 // A recovery phrase has 12 code words. A text counts as one if phraseWordsMin of phraseLen words in a row are code words. In
@@ -186,7 +186,7 @@ func areCodeWords(tokens []string) bool {
 		return len(tokens[0]) >= joinedWordsMin && countCodeWords(tokens, 1) == codeWordCount
 	}
 	wrong := slices.DeleteFunc(slices.Clone(tokens), func(token string) bool { return !isNoCodeWord(token) })
-	return len(tokens) >= codeWordCount && (len(wrong) == 0 || len(wrong) == 1 && isMistypedCodeWord(wrong[0]))
+	return len(tokens) >= codeWordCount && (len(wrong) == 0 || (len(wrong) == 1 && isMistypedCodeWord(wrong[0])))
 }
 
 // joinedWordsMin keeps ordinary words such as "manageress" from counting as three code words.
@@ -219,7 +219,7 @@ func isNoCodeWord(token string) bool { return fullCodeWord(token) == "" }
 
 // cutTypedNumber returns the number with which the tokens begin. It may have gaps, and letters that look like digits.
 func cutTypedNumber(tokens []string) (number string, rest []string) {
-	for len(tokens) > 0 && (isNumber(tokens[0]) || strings.Trim(tokens[0], "oli") == "" && isNoCodeWord(tokens[0])) {
+	for len(tokens) > 0 && (isNumber(tokens[0]) || (strings.Trim(tokens[0], "oli") == "" && isNoCodeWord(tokens[0]))) {
 		number, tokens = number+tokens[0], tokens[1:]
 	}
 	return number, tokens

@@ -210,7 +210,7 @@ func unescapeName(s string) string {
 // LooksLikeID reports whether s is an ID without a prefix: 64 hex digits, or the CIDv1 of a BLAKE3-256
 // multihash, which always begins with the same letters.
 func LooksLikeID(s string) bool {
-	return len(s) == 64 && isHex(s) || len(s) == 59 && strings.HasPrefix(s, "bafkr4i")
+	return (len(s) == 64 && isHex(s)) || (len(s) == 59 && strings.HasPrefix(s, "bafkr4i"))
 }
 
 func isHex(s string) bool {
@@ -298,7 +298,7 @@ func EscapeCut(s string, charsMax int) string {
 			fmt.Fprintf(&b, `\x%02x`, s[i])
 		case r == '\\' && runtime.GOOS != "windows":
 			b.WriteString(`\\`)
-		case !isInvisible(r) || isEmojiStyleSelector(r) && unicode.Is(unicode.So, before):
+		case !isInvisible(r) || (isEmojiStyleSelector(r) && unicode.Is(unicode.So, before)):
 			b.WriteString(s[i : i+size])
 		case r < utf8.RuneSelf:
 			fmt.Fprintf(&b, `\x%02x`, r)

@@ -110,7 +110,7 @@ const (
 // Add counts a file, and names it if there is room.
 func (l *FileList) Add(path string) {
 	l.Count++
-	hasRoom := len(l.Names) < fileListAlways || len(l.Names) < fileListNamesMax && len(path) <= fileListShortName
+	hasRoom := len(l.Names) < fileListAlways || (len(l.Names) < fileListNamesMax && len(path) <= fileListShortName)
 	if hasRoom {
 		l.Names = append(l.Names, path)
 	}

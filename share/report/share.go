@@ -72,8 +72,8 @@ func Both(a, b *Scope) *Scope {
 // Wider reports whether c gives any peer more access than the scope old does.
 func (c Scope) Wider(old Scope) bool {
 	includesMore := old.To != "" && (c.To == "" || slices.ContainsFunc(c.People(), func(p peer.ID) bool { return !old.Includes(p) }))
-	isEasierToFind := c.To == "" && (old.Unlisted && !c.Unlisted || old.ByID && !c.ByID)
-	return includesMore || isEasierToFind || old.LANOnly && !c.LANOnly
+	isEasierToFind := c.To == "" && ((old.Unlisted && !c.Unlisted) || (old.ByID && !c.ByID))
+	return includesMore || isEasierToFind || (old.LANOnly && !c.LANOnly)
 }
 
 // Allows reports whether the peer p may download the share over a connection of the kind via.

@@ -133,7 +133,7 @@ func copyHashed(w io.Writer, r io.Reader, size int64) (content.ID, error) {
 // content ID. In that case, they have already been written to w.
 func Copy(w io.Writer, r io.Reader, size int64, id content.ID) error {
 	got, err := copyHashed(w, r, size)
-	if errors.Is(err, ErrChanged) || err == nil && got != id {
+	if errors.Is(err, ErrChanged) || (err == nil && got != id) {
 		return fmt.Errorf("%w: the plain bytes are not %s", ErrDamaged, id)
 	}
 	return err

@@ -62,7 +62,7 @@ func (m *machine) lookAt(local string) (it item, ok bool) {
 		return it, false
 	}
 	it = newItem(info)
-	if was := m.seen[it.inode]; info.IsDir() || was.changed == it.changed && was.size == it.size {
+	if was := m.seen[it.inode]; info.IsDir() || (was.changed == it.changed && was.size == it.size) {
 		it.text = was.text
 		return it, true
 	}
@@ -254,7 +254,7 @@ func (w *World) checkOldVersions(m *machine) {
 		delete(m.held, n)
 	}
 	for n := range m.held {
-		if m.Earlier || w.agreed[n] > 0 && !w.moved[n] {
+		if m.Earlier || (w.agreed[n] > 0 && !w.moved[n]) {
 			w.complain(n, "was on "+m.Name+", and is neither in its folder nor in its old versions")
 		}
 	}

@@ -149,7 +149,7 @@ func (m *machine) readQuestion() string {
 // answerQuestion accepts if a device asks about what its person has done on purpose. After a restored backup, the person wants the
 // newer files. A device joins again if the news of its departure have overtaken its new code.
 func (w *World) answerQuestion(m *machine) {
-	if !m.IsOn() || m.repair != nil && !m.tight {
+	if !m.IsOn() || (m.repair != nil && !m.tight) {
 		return
 	}
 	switch question := m.readQuestion(); {

@@ -97,7 +97,7 @@ func (w *followWorld) describeSurplus(m *follower, published, folder sums) strin
 	for local, sum := range folder {
 		_, isPublished := published[local]
 		_, isChanged := m.changes[stripCopyMarks(local)]
-		mayWait := m.held != nil || m.tight && !w.removed[local]
+		mayWait := m.held != nil || (m.tight && !w.removed[local])
 		isExplained := isPublished || isChanged || mayWait
 		if sum != noFile && !isExplained {
 			return fmt.Sprintf("%s keeps %s, which the publisher has deleted", m.Name, local)
@@ -123,6 +123,6 @@ func (w *followWorld) describeOpenRights(m *follower) string {
 // forgetEndedChanges forgets the missing and damaged files that the publisher's version has replaced.
 func (m *follower) forgetEndedChanges(published sums) {
 	maps.DeleteFunc(m.changes, func(local string, c ownChange) bool {
-		return hashFile(m.path(local)) != c.now || c.isDeletion() && published[local] != c.was
+		return hashFile(m.path(local)) != c.now || (c.isDeletion() && published[local] != c.was)
 	})
 }

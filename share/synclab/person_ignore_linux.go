@@ -40,7 +40,7 @@ func listSecrets(path string) (names []string) {
 // workOnProject does one thing with a project. Often another person hides a secret in it at the same moment.
 func (w *World) workOnProject(m *machine, resume func()) {
 	entries, _ := os.ReadDir(m.path(projects)) // a restored folder may lack it
-	if len(entries) == 0 || len(entries) < projectsMax && w.IntN(10) == 0 {
+	if len(entries) == 0 || (len(entries) < projectsMax && w.IntN(10) == 0) {
 		w.beginProject(m)
 		return
 	}

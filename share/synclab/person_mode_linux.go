@@ -145,7 +145,7 @@ func (w *World) checkModesHaveSpread(present map[text]int) {
 				w.complainOfMode(m, local, it, fmt.Sprintf("%s has %o", w.machines[0].Name, there.Perm()))
 			}
 			o := findOriginal(local, it)
-			if r := w.findRights(o); r != nil && (o.dir != "" || present[o.text] == 1 && w.agreed[o.text] == 1 && !w.moved[o.text]) {
+			if r := w.findRights(o); r != nil && (o.dir != "" || (present[o.text] == 1 && w.agreed[o.text] == 1 && !w.moved[o.text])) {
 				for by, taken := range r.taken {
 					if it.findOpenRights()&taken&^r.given != 0 {
 						w.complainOfMode(m, local, it, fmt.Sprintf("%s has taken %03o away", by.Name, taken))

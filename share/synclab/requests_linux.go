@@ -180,7 +180,7 @@ func (w *requestWorld) mustRequest(m *machine, kind, local string, body Request)
 	w.t.Helper()
 	r := w.startRequest(m, kind, local, body)
 	result, ok := r.awaitResult()
-	if !ok || kind != "fetch" && result.ProblemCount > 0 { // a person may have destroyed the only copy of a fetched file
+	if !ok || (kind != "fetch" && result.ProblemCount > 0) { // a person may have destroyed the only copy of a fetched file
 		w.t.Fatalf("step %d: %s answers %s %v with %+v, %v", w.step, m.Name, kind, body, r.result, r.err)
 	}
 	return result

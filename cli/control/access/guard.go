@@ -52,7 +52,7 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		own, inSession = g.sessions.findByKeyOrPass(r, time.Now())
 	}
 	if e := g.checkRequest(r, inSession); e != nil {
-		if e.status == http.StatusUnauthorized && (gateway.IsDrive(r) || takesPassword(r) && !isFromBrowser(r)) {
+		if e.status == http.StatusUnauthorized && (gateway.IsDrive(r) || (takesPassword(r) && !isFromBrowser(r))) {
 			w.Header().Set("WWW-Authenticate", `Basic realm="p2pshare: the password is the API's token, as in api.token", charset="UTF-8"`)
 		}
 		api.WriteErrorStatus(w, e.status, e.Error)
@@ -89,7 +89,7 @@ func (g *guard) checkRequest(r *http.Request, inSession bool) *refusal {
 			return e
 		}
 	}
-	if (r.Method == http.MethodPost || r.Method == http.MethodDelete && api.HasBody(r)) && !gateway.IsDrive(r) { // not for the WebDAV drive, which refuses these methods itself
+	if (r.Method == http.MethodPost || (r.Method == http.MethodDelete && api.HasBody(r))) && !gateway.IsDrive(r) { // not for the WebDAV drive, which refuses these methods itself
 		want := "application/json"
 		if isUpload(r) {
 			want = api.ContentTypeBytes
@@ -177,7 +177,7 @@ func (g *guard) needsNoToken(r *http.Request, isLocalHostHeader bool) bool {
 	}
 	mayBeProxy := isForwarded(r) || g.others.expectsProxy()
 	isLocal := isLocalHostHeader && isFromThisMachine(r) && !mayBeProxy
-	return r.URL.Path == "/" || isLocal && isPathBelow(r.URL.Path, "/b3/")
+	return r.URL.Path == "/" || (isLocal && isPathBelow(r.URL.Path, "/b3/"))
 }
 
 // isForwarded reports whether a request comes from a proxy, which may run on this machine while the client does not.
@@ -256,7 +256,7 @@ func requestToken(r *http.Request) string {
 // takesPassword reports whether a request only reads shared content, so that it may have the token as its password.
 func takesPassword(r *http.Request) bool {
 	isContent := isPathBelow(r.URL.Path, "/name/") || isPathBelow(r.URL.Path, "/b3/")
-	return gateway.IsDrive(r) || isContent && !IsMutatingRequest(r)
+	return gateway.IsDrive(r) || (isContent && !IsMutatingRequest(r))
 }
 
 // authorizationValue returns the value of the header Authorization without the given scheme, or "" if the header has
@@ -277,9 +277,9 @@ func GuardMetrics(l net.Listener, names []string, next http.Handler) http.Handle
 		// DNS name of this machine. They are recognized because they do not send Accept-Language. A page can
 		// make its browser send an empty value, but can't omit the header.
 		_, browser := r.Header["Accept-Language"]
-		named := slices.Contains(hosts, r.Host) || others.acceptsHost(r.Host) || others.open && !browser
+		named := slices.Contains(hosts, r.Host) || others.acceptsHost(r.Host) || (others.open && !browser)
 		site := r.Header.Get("Sec-Fetch-Site")
-		if !named || r.Header.Get("Origin") != "" || site != "" && site != "none" {
+		if !named || r.Header.Get("Origin") != "" || (site != "" && site != "none") {
 			http.Error(w, "the Host header must be "+strings.Join(hosts, " or ")+", and no page may ask", http.StatusMisdirectedRequest)
 			return
 		}

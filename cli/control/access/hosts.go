@@ -73,7 +73,7 @@ func (o otherHosts) acceptsHost(host string) bool {
 		return o.open
 	}
 	name = normalizeHostName(name)
-	return slices.Contains(o.names, name) || o.open && api.IsLocalName(name)
+	return slices.Contains(o.names, name) || (o.open && api.IsLocalName(name))
 }
 
 func normalizeHostName(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) }
@@ -81,7 +81,7 @@ func normalizeHostName(name string) string { return strings.ToLower(strings.Trim
 // CheckHostName returns an error if name is not a plain host name.
 func CheckHostName(name string) error {
 	other := func(r rune) bool {
-		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-._", r))
+		return !((r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') || strings.ContainsRune("-._", r))
 	}
 	if name == "" || len(name) > 253 || strings.ContainsFunc(name, other) {
 		return errors.New("not a host name alone, like files.example.org")
@@ -95,7 +95,7 @@ func isFromThisMachine(r *http.Request) bool {
 		return false
 	}
 	local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
-	return remote.Addr().Unmap().IsLoopback() || ok && local.AddrPort().Addr().Unmap() == remote.Addr().Unmap()
+	return remote.Addr().Unmap().IsLoopback() || (ok && local.AddrPort().Addr().Unmap() == remote.Addr().Unmap())
 }
 
 // IsLocalClient reports whether the client of a request runs on this machine.

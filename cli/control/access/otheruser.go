@@ -71,7 +71,7 @@ func findForbiddenFile(home string, unread []string) (found string) {
 		switch {
 		case err == nil && e.IsDir() && (name == "dht" || e.Name() == "lost+found"): // a peer replaces a DHT store that it can't open
 			return fs.SkipDir
-		case err != nil || slices.Contains(unread, name) || slices.Contains(secretNames, name) || !e.IsDir() && !e.Type().IsRegular():
+		case err != nil || slices.Contains(unread, name) || slices.Contains(secretNames, name) || (!e.IsDir() && !e.Type().IsRegular()):
 			return nil
 		case isForbidden(filepath.Join(home, name)):
 			found = name

@@ -34,7 +34,7 @@ func LoadOrCreateToken(home string) (string, error) {
 	}
 	defer f.Close()
 	info, err := f.Stat()
-	if err != nil || !info.Mode().IsRegular() || runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 {
+	if err != nil || !info.Mode().IsRegular() || (runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0) {
 		return createAndSaveToken(home)
 	}
 	text, err := io.ReadAll(io.LimitReader(f, 128))

@@ -24,7 +24,7 @@ func SuggestPetname(trust share.Trust, name string) share.Petname {
 	}
 	for n, text := 2, name; ; n, text = n+1, fmt.Sprintf("%s-%d", name, n) {
 		petname, err := share.ParsePetname(text)
-		if err != nil || !exact[share.Name(petname).Lookup()] && taken.Like(string(petname)) == "" {
+		if err != nil || (!exact[share.Name(petname).Lookup()] && taken.Like(string(petname)) == "") {
 			return petname
 		}
 	}

@@ -136,7 +136,7 @@ func (w *objectWriter) WriteHeader(status int) {
 
 // Write accepts complete lines only, unless w.through is true.
 func (w *objectWriter) Write(p []byte) (int, error) {
-	if w.through || !w.sent && w.Header().Get("Content-Type") != ContentTypeLines {
+	if w.through || (!w.sent && w.Header().Get("Content-Type") != ContentTypeLines) {
 		w.through = true
 		return w.ResponseWriter.Write(p)
 	}
@@ -194,7 +194,7 @@ func (w *objectWriter) sendBuffered(status int) error {
 }
 
 func (w *objectWriter) finishObject() {
-	if w.through || !w.sent && w.Header().Get("Content-Type") != ContentTypeLines {
+	if w.through || (!w.sent && w.Header().Get("Content-Type") != ContentTypeLines) {
 		return
 	}
 	status := http.StatusOK

@@ -16,13 +16,13 @@ import (
 // its way over the internet.
 func ParsePage(text string) (string, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
-	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
+	if err != nil || u.Host == "" || (u.Scheme != "https" && u.Scheme != "http") {
 		return "", errors.New("not a web address, like https://share.example/")
 	}
 	if u.User != nil || u.RawQuery != "" || u.ForceQuery || strings.Contains(text, "#") {
 		return "", errors.New("a web address without ?, # and a password is needed")
 	}
-	if addr, err := netip.ParseAddr(u.Hostname()); u.Scheme == "http" && (err == nil && !addr.IsPrivate() && !addr.IsLoopback() && !addr.IsLinkLocalUnicast() || err != nil && !IsLocalName(u.Hostname())) {
+	if addr, err := netip.ParseAddr(u.Hostname()); u.Scheme == "http" && ((err == nil && !addr.IsPrivate() && !addr.IsLoopback() && !addr.IsLinkLocalUnicast()) || (err != nil && !IsLocalName(u.Hostname()))) {
 		return "", errors.New("a page on the internet needs https://, because others could change it on its way")
 	}
 	u.Path = cmp.Or(u.Path, "/")

@@ -72,7 +72,7 @@ func AllowMove(ctx context.Context, canMove func() bool) (isMoved func() bool) {
 // CanMove reports whether the command continues with a peer that replaces this one now.
 func (t *Task) CanMove() bool {
 	canMove := t.canMove.Load()
-	return t.Resumes() || canMove != nil && (*canMove)()
+	return t.Resumes() || (canMove != nil && (*canMove)())
 }
 
 // Move records that another peer replaces this one.

@@ -54,7 +54,7 @@ func (s *Server) rememberReport(req PresenceRequest) {
 	}
 	s.forgetSilentPages()
 	last, isKnown := s.pages[req.Page]
-	fits := isKnown || len(s.pages) < pagesMax && len(req.Page) <= pageIDMax
+	fits := isKnown || (len(s.pages) < pagesMax && len(req.Page) <= pageIDMax)
 	if !fits || req.Number < last.Number {
 		return
 	}

@@ -350,7 +350,7 @@ func (b *uploadBatches) endUploadAndPrune(folder *os.Root, id, root, dir string,
 	if i >= 0 {
 		b.list[i].active--
 	}
-	if !failed || i >= 0 && b.list[i].active > 0 {
+	if !failed || (i >= 0 && b.list[i].active > 0) {
 		return
 	}
 	for ; folder.Remove(filepath.FromSlash(dir)) == nil; dir = path.Dir(dir) {

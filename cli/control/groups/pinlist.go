@@ -320,7 +320,7 @@ func (f *pinsFollowed) sendChangedGroupPins(ctx context.Context, g coord.Known, 
 	defer cancel()
 	cl := f.server.cfg.Coord.Client(g.ID)
 	st, _, err := cl.Status(reading)
-	if err != nil || st.Applied == told.index && !told.copying && time.Since(told.looked) < pinsAgain {
+	if err != nil || (st.Applied == told.index && !told.copying && time.Since(told.looked) < pinsAgain) {
 		return nil
 	}
 	page, err := readPinsToShow(reading, g, cl)

@@ -121,7 +121,7 @@ func ParseRecoveryKey(text string) (ed25519.PrivateKey, error) {
 		text, alone = text[at[1]:], false
 	}
 	found := recoveryDigits().FindStringSubmatch(text)
-	if found == nil || alone && strings.TrimSpace(text) != strings.TrimSpace(found[1]) {
+	if found == nil || (alone && strings.TrimSpace(text) != strings.TrimSpace(found[1])) {
 		return nil, fault.Errorf(fault.Usage, "invalid recovery key").WithHint("p2pshare group create prints one: 64 hex digits")
 	}
 	seed, err := hex.DecodeString(strings.Map(func(r rune) rune {

@@ -40,7 +40,7 @@ func (r AskRequest) checkFields(all ReceiveRequest) error {
 		return fault.Errorf(fault.Usage, "ask goes with a dir, and nothing that exists is replaced")
 	case r.Senders < 0 || r.Max < 0:
 		return fault.Errorf(fault.Usage, "senders and max can't be negative")
-	case r.Expire != 0 && expire < time.Second || r.Expire > api.TimeoutMax.Seconds():
+	case (r.Expire != 0 && expire < time.Second) || r.Expire > api.TimeoutMax.Seconds():
 		return fault.Errorf(fault.Usage, "a code lasts for a second to a year")
 	}
 	return api.CheckPage(r.WebPage)

@@ -243,7 +243,7 @@ func (ts *transfers) withProgressTracking(t *transfer, o share.GetOptions) share
 	o.Progress = func(p share.Progress) {
 		ts.mu.Lock()
 		t.progress, t.obstacle = p, nil
-		t.hasData = t.hasData || p.Phase == share.PhaseFetching && p.Done > 0
+		t.hasData = t.hasData || (p.Phase == share.PhaseFetching && p.Done > 0)
 		ts.mu.Unlock()
 		if tell != nil {
 			tell(p)

@@ -307,7 +307,7 @@ func (i *loadedItem) addReceived(r byteRange, size int64) {
 		}
 	}
 	i.got = joined[:min(len(joined), rangesMax)]
-	i.whole = i.whole || joined[0].first == 0 && joined[0].end >= size
+	i.whole = i.whole || (joined[0].first == 0 && joined[0].end >= size)
 }
 
 type loadWriter struct {

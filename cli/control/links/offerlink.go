@@ -204,7 +204,7 @@ func (l *servedLink) serveArchive(w http.ResponseWriter, r *http.Request) {
 		}
 		picks, _ := gateway.ParsePicks(r) // they are valid, because the archive was sent
 		for n := range g.items {
-			g.items[n].whole = g.items[n].whole || whole && sent.confirmed && picks.Includes(n)
+			g.items[n].whole = g.items[n].whole || (whole && sent.confirmed && picks.Includes(n))
 		}
 	})
 }

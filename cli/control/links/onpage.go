@@ -23,7 +23,7 @@ import (
 // peer that has the files, or if the code of the offer is used up.
 func (s *Server) OfferOnPage(o share.Offer, page string) string {
 	code, err := share.ParseCode(o.Code) // fails for a closed offer, which has only the number of its code
-	if page = cmp.Or(page, s.Cfg.WebPage); page == "" || err != nil || o.Left == 0 && !o.Sealed {
+	if page = cmp.Or(page, s.Cfg.WebPage); page == "" || err != nil || (o.Left == 0 && !o.Sealed) {
 		return ""
 	}
 	if peers := s.browserAddrs(o); len(peers) > 0 {
@@ -54,7 +54,7 @@ func (s *Server) browserAddrs(o share.Offer) []peer.AddrInfo {
 // made, or when the link works only on this network.
 func (s *Server) NewOfferOnPage(ctx context.Context, o share.Offer, page string, out *api.Stream) string {
 	page = cmp.Or(page, s.Cfg.WebPage)
-	if o.To != "" && !o.Sealed || page == "" {
+	if (o.To != "" && !o.Sealed) || page == "" {
 		return ""
 	}
 	near := strings.HasPrefix(page, "http:") // the page is on this network, and so are its visitors

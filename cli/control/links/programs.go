@@ -104,7 +104,7 @@ func (l *servedLink) describePassword() string {
 // describeCommand returns the command for a client without the secret. It must not name the files.
 func (l *servedLink) describeCommand() string {
 	address := "http://x:SECRET@" + l.host + "/"
-	if l.isRequest || l.offer == "" && len(l.items) == 0 {
+	if l.isRequest || (l.offer == "" && len(l.items) == 0) {
 		return "curl -fT FILE " + address
 	}
 	return "curl -fOJ " + address
@@ -126,7 +126,7 @@ func (l *servedLink) serveRoot(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case len(items) == 0:
 		l.serveText(w, r)
-	case len(items) > 1 || l.text != "" && !isFromPlayer(r):
+	case len(items) > 1 || (l.text != "" && !isFromPlayer(r)):
 		l.withActivity(l.serveArchive)(w, withQuery(r, nil))
 	default:
 		l.serveFound(w, r, gateway.Found{Item: items[0], Entry: items[0]})

@@ -247,9 +247,9 @@ func (l *servedLink) admitRequest(w http.ResponseWriter, r *http.Request) (admit
 	w.Header().Set("Referrer-Policy", "same-origin") // without this header, browsers do not send the origin of a form
 	w.Header().Set("Cache-Control", "no-store")
 	origin := r.Header.Values("Origin")
-	isForeign := len(origin) > 1 || len(origin) == 1 && origin[0] != "http://"+l.host
+	isForeign := len(origin) > 1 || (len(origin) == 1 && origin[0] != "http://"+l.host)
 	needsOrigin := r.Method != http.MethodGet && r.Method != http.MethodHead && !l.isFromProgram(r)
-	if !l.isOwnHost(r.Host) || isForeign || needsOrigin && len(origin) == 0 {
+	if !l.isOwnHost(r.Host) || isForeign || (needsOrigin && len(origin) == 0) {
 		http.Error(w, "p2pshare: requests from elsewhere are refused", http.StatusForbidden)
 		return false
 	}

@@ -229,7 +229,7 @@ func (s *Server) RunLink(ctx context.Context, l *servedLink) error {
 	api.Serve(ctx, g, netutil.LimitListener(api.LimitAddresses(l.listener, linkConnsEach), LinkConns), l)
 	err := g.Wait()
 	l.recordIncompleteDownloads()
-	if l.offer != "" || l.unshared.Load() && l.req.Port == 0 { // a port that the user has chosen must be free for the next link
+	if l.offer != "" || (l.unshared.Load() && l.req.Port == 0) { // a port that the user has chosen must be free for the next link
 		// If there are too many ended links, or this peer is stopping, browsers get no page which says that the link has ended.
 		chans.TrySend(s.ended, l)
 	}
@@ -397,4 +397,4 @@ func escapeForPage(name string) string {
 	return b.String()
 }
 
-func isEmoji(r rune) bool { return unicode.Is(unicode.So, r) || r >= 0x1f3fb && r <= 0x1f3ff }
+func isEmoji(r rune) bool { return unicode.Is(unicode.So, r) || (r >= 0x1f3fb && r <= 0x1f3ff) }

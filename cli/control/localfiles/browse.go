@@ -122,7 +122,7 @@ func scanFolder(dir string, withFiles bool, after string, entriesMax int) (keys 
 		if isDir {
 			key.kind = "d"
 		}
-		if (isDir || withFiles && isFile) && key.compare(last) > 0 {
+		if (isDir || (withFiles && isFile)) && key.compare(last) > 0 {
 			keys = append(keys, key)
 		}
 	}

@@ -63,7 +63,7 @@ func NearestExistingPath(path string) (string, error) {
 // directory may be a link to another place.
 func IsInDataDirectory(path string) bool {
 	real, err := filepath.EvalSymlinks(path) // Windows can't resolve paths on some disks
-	return isBelowDataDirectory(path) || err == nil && real != path && isBelowDataDirectory(real)
+	return isBelowDataDirectory(path) || (err == nil && real != path && isBelowDataDirectory(real))
 }
 
 func isBelowDataDirectory(path string) bool {

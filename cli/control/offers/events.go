@@ -184,7 +184,7 @@ func hasOnlyLooked(t share.OfferTaker) bool { return t.Peer == "" && t.Browsing 
 
 // hasStartedDownload reports whether a receiver has started to download an offer and has sent its name.
 func hasStartedDownload(t share.OfferTaker) bool {
-	return t.Peer != "" && (t.State == share.OfferAccepted && t.Alias != "" || t.State == share.OfferDelivered)
+	return t.Peer != "" && ((t.State == share.OfferAccepted && t.Alias != "") || t.State == share.OfferDelivered)
 }
 
 // disconnectTimes has the time at which each receiver has disconnected. An entry is removed when the receiver continues, or

@@ -109,7 +109,7 @@ func (s server) listVersions(r *http.Request) ([]share.FileVersion, error) {
 }
 
 func (s server) undoChanges(r *http.Request, req UndoRequest, out *api.Stream) (api.Event, error) {
-	if req.Step < 0 || req.Step > 0 && !req.Time.IsZero() {
+	if req.Step < 0 || (req.Step > 0 && !req.Time.IsZero()) {
 		return nil, fault.Errorf(fault.Usage, "give a positive step, or a time, but not both")
 	}
 	return runAtPath(r, out, req.Path, s.UndoSync, share.UndoOptions{Step: req.Step, Time: req.Time, Version: req.Version, Through: req.Through, DryRun: req.DryRun, Detached: req.Detached, Progress: out.Progress})

@@ -219,7 +219,7 @@ func (b *Chromium) handle(m cdpMessage) {
 func MayRequest(opened []string, page, address string) bool {
 	origin := originOf(strings.TrimPrefix(address, "blob:")) // a blob has the origin of the page that made it
 	return len(opened) == 0 || strings.HasPrefix(address, "data:") ||
-		slices.Contains(opened, origin) && originOf(page) == origin
+		(slices.Contains(opened, origin) && originOf(page) == origin)
 }
 
 // originOf returns the origin of a URL, or "" if it has none.

@@ -76,7 +76,7 @@ func (p *Peer) RunPlain(t testing.TB, args ...string) Result {
 	c.Stdout, c.Stderr = &out, &stderr
 	err := c.Run()
 	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) || ctx.Err() != nil {
+	if (err != nil && !errors.As(err, &exit)) || ctx.Err() != nil {
 		t.Fatalf("p2pshare %s: %v\n%s", strings.Join(args, " "), errors.Join(err, ctx.Err()), stderr.String())
 	}
 	r := Result{Code: c.ProcessState.ExitCode(), Stderr: stderr.String()}

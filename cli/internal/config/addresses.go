@@ -70,7 +70,7 @@ func parseAnnounce(text string) (ma.Multiaddr, error) {
 	}
 	tcp, _ := a.ValueForProtocol(ma.P_TCP)
 	udp, _ := a.ValueForProtocol(ma.P_UDP)
-	if ip, ok := node.IPOf(a); tcp == "0" || udp == "0" || ok && ip.IsUnspecified() {
+	if ip, ok := node.IPOf(a); tcp == "0" || udp == "0" || (ok && ip.IsUnspecified()) {
 		return nil, errors.New("others can't connect to that: use the address and port that they see")
 	}
 	return a, nil

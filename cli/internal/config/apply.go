@@ -89,7 +89,7 @@ func changeSettings(con *console.Console, cmd *cobra.Command, values map[string]
 		return nil
 	}
 	return applyByRestart(con, cmd, client, slices.DeleteFunc(keys, func(key string) bool {
-		return slices.Contains(applied, key) || values[key] == nil && before[key] == nil
+		return slices.Contains(applied, key) || (values[key] == nil && before[key] == nil)
 	}))
 }
 
@@ -203,7 +203,7 @@ func applyByRestart(con *console.Console, cmd *cobra.Command, client *control.Cl
 			con.PrintWarning("the running p2pshare (process %d) does not use it, because it was started with %s", hello.PID, v.from.name)
 			return true
 		}
-		return slices.Contains(commandSettings, key) || known && s.isForPeer(row) && key != "bootstrap" && !s.differsFromPeer(row, theirs)
+		return slices.Contains(commandSettings, key) || (known && s.isForPeer(row) && key != "bootstrap" && !s.differsFromPeer(row, theirs))
 	})
 	if len(keys) == 0 {
 		return nil
@@ -270,7 +270,7 @@ func askRestartedPeer(ctx context.Context, con *console.Console, home string, ol
 		return nil, false
 	}
 	defer client.Close()
-	if now := client.Hello(); now.Service < old.Service || !old.Started.IsZero() && now.Started.Equal(old.Started) {
+	if now := client.Hello(); now.Service < old.Service || (!old.Started.IsZero() && now.Started.Equal(old.Started)) {
 		return nil, false
 	}
 	running, err = client.Config(ctx)

@@ -79,7 +79,7 @@ func NoteIfAddrsPrivate(con *console.Console, addrs []string) {
 	for _, addr := range addrs {
 		m, err := ma.NewMultiaddr(addr)
 		ip, ok := node.IPOf(m)
-		if err != nil || !ok || !ip.IsPrivate() && !ip.IsLoopback() {
+		if err != nil || !ok || (!ip.IsPrivate() && !ip.IsLoopback()) {
 			return
 		}
 		onlyLoopback = onlyLoopback && ip.IsLoopback()

@@ -32,8 +32,8 @@ KEYs the command explains these settings; with -q it prints only their values.`,
   p2pshare config set max_up 10M  # limit the upload rate`,
 		Args: console.ExpectArgs("KEYs of settings", 0, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			isGet := len(args) > 1 && args[0] == "get"       // scripts read its lines, so they end with the origin of the value
-			if isGet || len(args) > 1 && args[0] == "show" { // accept these words, because git config has them
+			isGet := len(args) > 1 && args[0] == "get"         // scripts read its lines, so they end with the origin of the value
+			if isGet || (len(args) > 1 && args[0] == "show") { // accept these words, because git config has them
 				args = args[1:]
 				if len(args) == 2 {
 					args = []string{args[0] + "=" + args[1]}

@@ -93,7 +93,7 @@ func (s *Settings) includesValue(row setting, have, want []string) bool {
 func (s *Settings) differsFromPeer(row setting, running control.ConfigValue) bool {
 	mine := s.Values[row.key]
 	switch {
-	case !s.isForPeer(row) || mine.from == fromDefault && running.From != FileName:
+	case !s.isForPeer(row) || (mine.from == fromDefault && running.From != FileName):
 		return false
 	case !mine.IsExplicit() && running.From == FileName:
 		return !slices.Equal(s.comparableTexts(row, running.Values), s.comparableTexts(row, mine.Texts))
@@ -122,7 +122,7 @@ func (s *Settings) ListIgnoredSettings(running PeerSettings, onlyFlags bool) (ig
 // agreed only to another network, or has forbidden to ask the router.
 func (s *Settings) FindIPFSObstacle(ignored []string) error {
 	for _, key := range ignored {
-		if key == "ipfs_peer" || key == "mainline_nodes" || key == "open_router" && s.Router == node.RouterNever {
+		if key == "ipfs_peer" || key == "mainline_nodes" || (key == "open_router" && s.Router == node.RouterNever) {
 			return fault.Errorf(fault.Refused, "the running p2pshare would ignore %s", s.NameSources([]string{key})[0])
 		}
 	}
@@ -184,7 +184,7 @@ func (s *Settings) FindTakeoverObstacle(running PeerSettings, daemon bool) strin
 		case !known || s.includesValue(row, mine.Texts, theirs.Values):
 		case theirs.Needed && row.kind == secretSetting: // the next peer can't inherit it
 			with = append(with, row.envName())
-		case theirs.Needed && (daemon || mine.IsExplicit() && row.kind != listSetting):
+		case theirs.Needed && (daemon || (mine.IsExplicit() && row.kind != listSetting)):
 			with = append(with, flagWithValues(row, theirs))
 		case !daemon && !theirs.Needed && mine.IsExplicit() && slices.Contains(limitingSettings, row.key):
 			without = append(without, mine.from.name)
@@ -224,7 +224,7 @@ func (s *Settings) InheritSettings(earlier PeerSettings) (next *Settings, flags 
 	values := maps.Clone(s.Values)
 	for _, row := range settingTable {
 		mine, theirs := s.Values[row.key], earlier[row.key]
-		if !theirs.Needed || isInternetSwitch(row.key) || row.kind == secretSetting || s.includesValue(row, mine.Texts, theirs.Values) || mine.IsExplicit() && row.kind != listSetting {
+		if !theirs.Needed || isInternetSwitch(row.key) || row.kind == secretSetting || s.includesValue(row, mine.Texts, theirs.Values) || (mine.IsExplicit() && row.kind != listSetting) {
 			continue
 		}
 		texts := theirs.Values

@@ -122,7 +122,7 @@ func readValueArgs(con *console.Console, cmd *cobra.Command, row setting, args [
 			return nil, err
 		}
 		args = []string{text}
-	} else if text := strings.Join(args, " "); hasNetworkKey(text) || row.key == "api_token" && text != "" || row.key == "proxy" && strings.Contains(text, "@") {
+	} else if text := strings.Join(args, " "); hasNetworkKey(text) || (row.key == "api_token" && text != "") || (row.key == "proxy" && strings.Contains(text, "@")) {
 		con.PrintNote("other users of this device could see the secret while this command ran; with the value -, it is read from stdin")
 	}
 	if row.kind == listSetting {

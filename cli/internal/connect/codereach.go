@@ -55,6 +55,6 @@ func awaitPosting(ctx context.Context, readStatus func() (control.Status, error)
 
 // isPosting reports whether a peer's codes may soon work on other networks without any action of the user.
 func isPosting(status *control.Status) bool {
-	isLasting := func(o api.Obstacle) bool { return o.Key == api.KeyOnlyLoopback || !o.Local && o.Remedy != "" }
+	isLasting := func(o api.Obstacle) bool { return o.Key == api.KeyOnlyLoopback || (!o.Local && o.Remedy != "") }
 	return status.Mainline && status.Reach == share.LinkNetwork && !slices.ContainsFunc(status.Obstacles, isLasting)
 }

@@ -21,7 +21,7 @@ func JoinIPFS(ctx context.Context, con *console.Console, use *Session, req contr
 		return use.ipfsObstacle
 	}
 	before, err := use.SwitchIPFS(ctx, control.IPFSRequest{})
-	if err != nil || before.On && req.On == nil && !req.Mainline {
+	if err != nil || (before.On && req.On == nil && !req.Mainline) {
 		return err
 	}
 	if _, err := use.SwitchIPFS(ctx, req); err != nil {

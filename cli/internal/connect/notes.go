@@ -60,7 +60,7 @@ func NoteEarlierShares(ctx context.Context, con *console.Console, use *Session, 
 	}
 	far := false
 	names, err := namePublicShares(ctx, use.Client, func(l control.Listed) bool {
-		far = far || !except[l.Path] && !staysNear(l)
+		far = far || (!except[l.Path] && !staysNear(l))
 		return except[l.Path]
 	})
 	if s := use.Settings; far && (s.IPFS || len(s.Bootstrap) > 0 || s.Router == node.RouterAlways) {

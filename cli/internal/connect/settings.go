@@ -34,7 +34,7 @@ func reconcileSettings(ctx context.Context, con *console.Console, use *Session, 
 		ignored = slices.DeleteFunc(ignored, func(key string) bool { return key == "max_down" })
 	}
 	use.ipfsObstacle = s.FindIPFSObstacle(ignored)
-	joins := s.IPFS && use.ipfsObstacle == nil && (s.SharesNothing || s.Stays && hello.Temporary)
+	joins := s.IPFS && use.ipfsObstacle == nil && (s.SharesNothing || (s.Stays && hello.Temporary))
 	if joins {
 		ignored = slices.DeleteFunc(ignored, func(key string) bool { return key == "ipfs" || key == "internet" })
 		if err := JoinIPFS(ctx, con, use, control.IPFSRequest{Now: true, Mainline: s.Internet}); err != nil && s.Values["ipfs"].IsExplicit() {
@@ -51,7 +51,7 @@ func reconcileSettings(ctx context.Context, con *console.Console, use *Session, 
 // checkNetworkKey returns an error if the command would use the network through a peer that lacks its network key.
 func checkNetworkKey(ctx context.Context, use *Session, need Need) error {
 	s, hello := use.Settings, use.Hello()
-	if !s.IsClosed() || hello.Service == api.ServiceHome || need.service == api.ServiceHome && !s.AddsShares {
+	if !s.IsClosed() || hello.Service == api.ServiceHome || (need.service == api.ServiceHome && !s.AddsShares) {
 		return nil
 	}
 	running, err := use.Config(ctx)

@@ -80,7 +80,7 @@ func replaceTemporaryPeer(ctx context.Context, client *control.Client, s *config
 	}
 	answer, err := client.Replace(ctx, control.ReplaceRequest{Service: need.service, Stays: need.stays})
 	switch {
-	case errors.Is(err, fault.ErrGone) || err == nil && answer.Replaced: // the peer may stop before it has answered
+	case errors.Is(err, fault.ErrGone) || (err == nil && answer.Replaced): // the peer may stop before it has answered
 		return running, ""
 	case err == nil && answer.Busy != "":
 		return nil, answer.Busy + ", has ended"

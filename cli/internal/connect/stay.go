@@ -61,7 +61,7 @@ func RunAndStay(ctx context.Context, con *console.Console, s *config.Settings, c
 		}
 		return c.WithDaemon(ctx, use)
 	})
-	if errors.Is(err, ErrNothingToStayFor) || c.begun && errors.Is(ctx.Err(), context.Canceled) {
+	if errors.Is(err, ErrNothingToStayFor) || (c.begun && errors.Is(ctx.Err(), context.Canceled)) {
 		return nil
 	}
 	return err

@@ -32,7 +32,7 @@ func (c *Console) ReadExcludeFlags(ctx context.Context, typed, paths []string) (
 		}
 		isException := strings.HasPrefix(typed[i], "!")
 		c.noteExclusion(typed[i], isException, effect)
-		mayLeak = mayLeak || !effect.Matches && !isException
+		mayLeak = mayLeak || (!effect.Matches && !isException)
 	}
 	if mayLeak && c.IsInteractive() {
 		agrees, _ := c.AskForConsent(ctx, "Continue all the same?")

@@ -165,7 +165,7 @@ func (c *Console) PrintSaved(d *api.Done, stream bool) {
 	case !c.Quiet && !c.JSON:
 		c.PrintOnStderr("%s", c.errStyle.Rows(downloadLine(d, share.Escape(string(d.Name)))))
 	}
-	showsNoNotes := c.Quiet || c.JSON && stream
+	showsNoNotes := c.Quiet || (c.JSON && stream)
 	if d.Unconfirmed && showsNoNotes {
 		c.PrintOnStderr("warning: %s: %s", share.Escape(string(d.Name)), report.UnconfirmedText)
 	}

@@ -31,7 +31,7 @@ func AbsoluteIfPath(what string) (string, error) {
 	slashed := filepath.ToSlash(what)
 	isRelative := strings.HasPrefix(what, "./") || strings.HasPrefix(what, "../")
 	isWrittenAsPath := filepath.IsAbs(what) || slashed != what || isRelative
-	if isWrittenAsPath || strings.Contains(strings.TrimSuffix(what, "/"), "/") && PathExists(what) {
+	if isWrittenAsPath || (strings.Contains(strings.TrimSuffix(what, "/"), "/") && PathExists(what)) {
 		return AbsolutePath(what)
 	}
 	return what, nil

@@ -120,7 +120,7 @@ func splitShell(line, breaks string) (words []string, last shellWord) {
 		c := line[i]
 		switch {
 		case last.quote == '\'' && c != '\'':
-		case c == '\\' && (last.quote == 0 || i+1 < len(line) && strings.IndexByte("\"\\$`", line[i+1]) >= 0):
+		case c == '\\' && (last.quote == 0 || (i+1 < len(line) && strings.IndexByte("\"\\$`", line[i+1]) >= 0)):
 			begun = true
 			if i++; i == len(line) {
 				return words, last

@@ -103,7 +103,7 @@ func renderList(source []string, columns int) (block, rest []string) {
 			end++
 		}
 		source = source[end:]
-		spaced = spaced || len(source) > 0 && item[len(item)-1] == "" && listItemMarker(source[0]) != ""
+		spaced = spaced || (len(source) > 0 && item[len(item)-1] == "" && listItemMarker(source[0]) != "")
 		items, marks = append(items, item), append(marks, mark)
 	}
 	for i, item := range items {

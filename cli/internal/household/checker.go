@@ -191,7 +191,7 @@ func (k *checker) findPromiseFor(word string) (found *promise) {
 // isDue reports whether a device that has asked at some time can count on a promise.
 func (k *checker) isDue(p *promise, asker *device, at time.Time) bool {
 	holder := p.holder
-	isServed := slices.Contains(holder.listRunning(), p.command) || p.kind == ownShare && holder.hasDaemon()
+	isServed := slices.Contains(holder.listRunning(), p.command) || (p.kind == ownShare && holder.hasDaemon())
 	if p.kind == offer { // its command ends with the download
 		isServed = !p.command.isInterrupted && !p.command.hasEndedBefore(at)
 	}

@@ -87,7 +87,7 @@ func (f *family) readVerdict(j *job) {
 	if count := copiesPattern.FindStringSubmatch(verdict); count != nil {
 		j.copies, _ = strconv.Atoi(count[1]) // it consists of digits
 	}
-	hasCopyElsewhere := j.copies > 1 || j.copies == 1 && !j.owner.storesCopies
+	hasCopyElsewhere := j.copies > 1 || (j.copies == 1 && !j.owner.storesCopies)
 	j.isSafe = hasCopyElsewhere && j.command.exit == exitDone
 	if strings.Contains(verdict, "they match") {
 		j.isSafe, j.states = true, j.states[len(j.states)-1:]

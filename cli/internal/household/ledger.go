@@ -20,7 +20,7 @@ type ledger struct {
 
 // sharesNameWith reports whether two owners pin under the same name. A sealed name belongs to one recovery phrase.
 func (o *owner) sharesNameWith(other *owner) bool {
-	return o == other || o.folder == other.folder && !o.isSealing() && !other.isSealing()
+	return o == other || (o.folder == other.folder && !o.isSealing() && !other.isSealing())
 }
 
 func (l *ledger) listJobs(name *owner) []*job {
@@ -33,7 +33,7 @@ func (l *ledger) noteUnpinned(by *owner) {
 	for _, j := range slices.Backward(l.listJobs(by)) {
 		isLastOfOther := j.owner != by && !hasMetOther
 		j.isUnpinned = j.isUnpinned || !(isLastOfOther && hasTakenName)
-		hasTakenName = hasTakenName || j.owner == by && j.isSafe
+		hasTakenName = hasTakenName || (j.owner == by && j.isSafe)
 		hasMetOther = hasMetOther || j.owner != by
 	}
 }
@@ -97,7 +97,7 @@ func (l *ledger) checkVersions(c *command, name *owner, restored []snapshot) {
 
 // mayReplace reports whether a version may go once the group has that of a later job.
 func (l *ledger) mayReplace(later, j *job) bool {
-	if later.owner != j.owner || later.isAccident && !j.isAccident {
+	if later.owner != j.owner || (later.isAccident && !j.isAccident) {
 		return false
 	}
 	return l.isRoomScarce || later.command.typedAt.Format(time.DateOnly) == j.command.typedAt.Format(time.DateOnly)

@@ -112,7 +112,7 @@ func (p *promise) judge(asker *device, c content, at time.Time) FaultKind {
 		return p.explainWayTo(asker)
 	case p.terms.hasExpired(at):
 		return leakAfterExpiry
-	case p.isWithdrawn || p.endsWithCommand && p.hasCommandEnded(at):
+	case p.isWithdrawn || (p.endsWithCommand && p.hasCommandEnded(at)):
 		return leakAfterEnd
 	case limit != nil && !limit.includes(asker):
 		return leakThroughFolder

@@ -112,7 +112,7 @@ func (k *checker) readTerms(c *command, a added) *terms {
 	if strings.Contains(a.audience, " only") {
 		t.people = slices.DeleteFunc(slices.Clone(k.devices), func(d *device) bool {
 			isNamed := regexp.MustCompile(`\b` + d.name + `\b`).MatchString(a.audience) // a random ID may contain the letters
-			return d.id == "" || !strings.Contains(a.audience, d.id[:12]) && !isNamed
+			return d.id == "" || (!strings.Contains(a.audience, d.id[:12]) && !isNamed)
 		})
 	}
 	if span, err := time.ParseDuration(c.flagValue("--expire")); err == nil {
@@ -121,7 +121,7 @@ func (k *checker) readTerms(c *command, a added) *terms {
 		year, month, day := time.Now().Date()
 		t.until = time.Date(year, month, day, clock.Hour(), clock.Minute()+1, 0, 0, time.Local)
 	}
-	dropsFlag := c.flagValue("--to") != "" && t.people == nil || slices.Contains(c.args, "--lan-only") && !t.lanOnly
+	dropsFlag := (c.flagValue("--to") != "" && t.people == nil) || (slices.Contains(c.args, "--lan-only") && !t.lanOnly)
 	if dropsFlag {
 		k.story.fail(widerThanTyped, c, "%s shares it with %s", c, a.audience)
 	}

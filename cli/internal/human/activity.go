@@ -190,7 +190,7 @@ func formatPlace(items []share.ActivityItem, formatPath func(string) string) str
 		return "changed or replaced at " + formatPath(items[0].Path)
 	case len(items) == 1:
 		return formatPath(items[0].Path)
-	case slices.ContainsFunc(items, func(i share.ActivityItem) bool { return i.Gone || i.Path != "" && filepath.Dir(i.Path) != dir }):
+	case slices.ContainsFunc(items, func(i share.ActivityItem) bool { return i.Gone || (i.Path != "" && filepath.Dir(i.Path) != dir) }):
 		return ""
 	default:
 		return "in " + formatPath(dir)

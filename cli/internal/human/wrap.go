@@ -90,7 +90,7 @@ func countCommandWords(words []string) int {
 		quote = ""
 		mayEnd := program == "p2pshare" && i+1 >= commandWordsMin && !strings.HasPrefix(word, "-")
 		endsClause := strings.HasSuffix(word, ";") || strings.HasSuffix(word, ",")
-		if endsClause || mayEnd && beginsWithProse(words[i+1:]) {
+		if endsClause || (mayEnd && beginsWithProse(words[i+1:])) {
 			return i + 1
 		}
 	}

@@ -65,7 +65,7 @@ func runBootstrapPeer(con *console.Console, cmd *cobra.Command, closed bool) (er
 // script gets it only when the key is new, and a service of systemd never.
 func mayPrintKey(con *console.Console, isNew bool) bool {
 	isService := con.IO.Env("NOTIFY_SOCKET") != "" || con.IO.Env("SYSTEMD_EXEC_PID") == strconv.Itoa(os.Getpid())
-	return console.IsTerminal(con.IO.Out) || isNew && !isService
+	return console.IsTerminal(con.IO.Out) || (isNew && !isService)
 }
 
 func printBootstrapReady(con *console.Console, s *config.Settings, ready *control.Ready, isKeyNew bool) {

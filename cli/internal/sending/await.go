@@ -118,7 +118,7 @@ func (w *offerReceiver) isDone(ctx context.Context, use *connect.Session) (bool,
 		if err != nil {
 			return false, err
 		}
-		if o.State == share.OfferAccepted || o.State == share.OfferWaiting && w.states[o.ID] == "" {
+		if o.State == share.OfferAccepted || (o.State == share.OfferWaiting && w.states[o.ID] == "") {
 			return false, nil
 		}
 	}

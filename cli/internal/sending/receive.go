@@ -122,7 +122,7 @@ func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f Downlo
 	}
 	s.SharesNothing = true
 	req.Code, req.Peers, req.Sync = code, s.TakePeersForRequest(), s.Sync
-	if f.Background && req.Dir == "" || f.Background && f.Force {
+	if (f.Background && req.Dir == "") || (f.Background && f.Force) {
 		return console.UsageError(cmd, "--background can't be combined with --force, or with a file as -o")
 	}
 	timeout := s.Timeout

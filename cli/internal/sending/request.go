@@ -109,7 +109,7 @@ func (p *requestPrinter) printEvent(e api.Event) {
 	made, isOffer := e.(*offers.Offered)
 	p.asked = p.asked || isOffer
 	if con.JSON {
-		if !con.Quiet || isOffer && made.Receive {
+		if !con.Quiet || (isOffer && made.Receive) {
 			con.EmitJSON(e)
 		}
 		return

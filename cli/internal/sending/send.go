@@ -244,7 +244,7 @@ func makeSendRequest(ctx context.Context, con *console.Console, paths []string, 
 	clean = func() {}
 	req = f.SendRequest
 	showsQRCode := !con.JSON && !con.Quiet && console.IsTerminal(con.IO.Out)
-	req.Expire, req.Link = f.expire.Seconds(), f.Link || !f.noLink && f.To == "" && !f.Leave && showsQRCode
+	req.Expire, req.Link = f.expire.Seconds(), f.Link || (!f.noLink && f.To == "" && !f.Leave && showsQRCode)
 	if f.Leave {
 		req.Expire = f.leave.Seconds()
 	}

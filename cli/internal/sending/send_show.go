@@ -65,7 +65,7 @@ func (s *sendPrinter) printEvent(e api.Event) {
 		s.reach, s.taking = "", "" // another line follows them
 	}
 	if con.JSON {
-		if !isReach && !con.Quiet || isOffer {
+		if (!isReach && !con.Quiet) || isOffer {
 			con.EmitJSON(e)
 		}
 		return

@@ -93,7 +93,7 @@ func RemoveAbandonedSpools(parent string) {
 	dirs, _ := filepath.Glob(filepath.Join(parent, spoolPrefix+"*"))
 	for _, dir := range dirs {
 		path := filepath.Join(dir, spoolLock)
-		if info, err := os.Lstat(dir); err != nil || !info.IsDir() || runtime.GOOS != "windows" && console.FileOwnerUID(info) != os.Getuid() {
+		if info, err := os.Lstat(dir); err != nil || !info.IsDir() || (runtime.GOOS != "windows" && console.FileOwnerUID(info) != os.Getuid()) {
 			continue
 		}
 		if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {

@@ -118,7 +118,7 @@ func (s Autostart) isWrittenForThisDataDir() bool {
 
 // IsEnabled reports whether the system will start the daemon.
 func (s Autostart) IsEnabled() bool {
-	return s.always || s.Lock.By == "" && console.PathExists(cmp.Or(s.link, s.path))
+	return s.always || (s.Lock.By == "" && console.PathExists(cmp.Or(s.link, s.path)))
 }
 
 // Switch switches the autostart on or off. The future daemon gets the flags and environment variables of the running

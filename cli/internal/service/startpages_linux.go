@@ -21,7 +21,7 @@ func releaseProgramPages() {
 	}
 	for line := range strings.Lines(string(maps)) { // for example 00400000-0169f000 r-xp 00000000 fe:00 1234 /usr/bin/p2pshare
 		f := strings.Fields(line)
-		if len(f) < 6 || !strings.HasSuffix(strings.TrimSpace(line), program) || f[1] != "r-xp" && f[1] != "r--p" {
+		if len(f) < 6 || !strings.HasSuffix(strings.TrimSpace(line), program) || (f[1] != "r-xp" && f[1] != "r--p") {
 			continue // writable pages may have changed and can't be read again from the file
 		}
 		from, to, _ := strings.Cut(f[0], "-")

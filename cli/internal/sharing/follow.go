@@ -124,7 +124,7 @@ func printFollowedChanges(ctx context.Context, con *console.Console, use *connec
 				return err
 			}
 			before, known := printed[f.Dir]
-			if text := followedText(f); !known || f.State != share.FollowUpdating && before != text {
+			if text := followedText(f); !known || (f.State != share.FollowUpdating && before != text) {
 				printed[f.Dir] = text
 				if known {
 					printFollowed(con, f)

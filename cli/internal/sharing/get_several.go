@@ -55,7 +55,7 @@ func joinBrokenLink(args []string) []string {
 // hasNoName reports whether text is a content ID, or may be a short one.
 func hasNoName(text string) bool {
 	m, err := share.ParseTyped(text, share.InterpretOptions{})
-	return share.IsShortID(text) || err == nil && m.What.Name == "" && m.Inside == ""
+	return share.IsShortID(text) || (err == nil && m.What.Name == "" && m.Inside == "")
 }
 
 // findSameName returns two different arguments that have the same name at their end.

@@ -128,7 +128,7 @@ func listShares(ctx context.Context, con *console.Console, use *connect.Session,
 	}
 	columns := []human.Column{{Header: "NAME"}, {Header: "SIZE", IsNumber: true}, {Header: "STATE"}, {Header: "PATH"}, {Header: "NOTE", IsProse: true}}
 	err := console.PrintListing(con, shares, "nothing is shared; p2pshare add PATH shares a file", columns, func(l control.Listed) (string, []string) {
-		forOthers = forOthers || !l.Kept && !l.HeldBack
+		forOthers = forOthers || (!l.Kept && !l.HeldBack)
 		hasMissing = hasMissing || l.State == string(share.StateMissing)
 		remarks, warning, note := listShareRemarks(l, devices), marks.Add(l.Name), human.NoteSuffix(l.Note)
 		return shareLine(l, remarks, con.OutStyle()) + warning + note, []string{human.Name(l.Name, l.Kind), human.Size(l.Size),

@@ -122,7 +122,7 @@ func (o *singleSync) settleFolder(ctx context.Context, use *connect.Session, dir
 	printSynced(o.con, d, stateLine(o.con, d, true))
 	warnOfGapsIfQuiet(o.con, d)
 	failure := judgeSettled(d)
-	if failure == nil || failure.Code == fault.Partial && use.Settings.PartialOK {
+	if failure == nil || (failure.Code == fault.Partial && use.Settings.PartialOK) {
 		return nil
 	}
 	return failure

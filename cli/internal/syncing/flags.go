@@ -144,9 +144,9 @@ func splitSyncArgs(cmd *cobra.Command, args []string) (code, dir string, err err
 	switch {
 	case len(args) == 1 && (console.IsDir(last) || !share.LooksLikeCode(last)):
 		return "", last, nil
-	case isCode(all) && console.IsTypedCode(args) || share.LooksLikeCode(all) && !share.LooksLikeCode(front):
+	case (isCode(all) && console.IsTypedCode(args)) || (share.LooksLikeCode(all) && !share.LooksLikeCode(front)):
 		code = all
-	case front[0] >= '0' && front[0] <= '9' || share.LooksLikeCode(front):
+	case (front[0] >= '0' && front[0] <= '9') || share.LooksLikeCode(front):
 		code, dir = front, last
 	default:
 		if err := console.CheckUnquotedPath(cmd, args); err != nil {

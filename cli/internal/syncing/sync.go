@@ -233,7 +233,7 @@ func requestSync(ctx context.Context, con *console.Console, use *connect.Session
 	progress := con.NewProgress()
 	defer progress.EraseBar()
 	if req.Code == "" {
-		req.Detached = req.Detached || req.Answer == "" && !con.JSON // the result in JSON has the number of all files
+		req.Detached = req.Detached || (req.Answer == "" && !con.JSON) // the result in JSON has the number of all files
 		d, err = use.Sync(ctx, req, progress.PrintEvent)
 		if err == nil && req.Detached {
 			return awaitQuickScan(ctx, use, d)
@@ -277,7 +277,7 @@ const (
 func awaitQuickScan(ctx context.Context, use *connect.Session, d *control.SyncedDir) (*control.SyncedDir, error) {
 	for start := time.Now(); d.State == share.FollowUpdating; {
 		waited, isBusy := time.Since(start), d.Total > 0 || len(d.Devices) > 0
-		if waited > walkMax || waited > readMax && isBusy {
+		if waited > walkMax || (waited > readMax && isBusy) {
 			break
 		}
 		if err := chans.Await(ctx, time.After(10*time.Millisecond+waited/10)); err != nil {

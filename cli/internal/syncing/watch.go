@@ -142,7 +142,7 @@ func (w *folderWatcher) printInvitationNews(dirs []*control.SyncedDir) (stillOpe
 	i := slices.IndexFunc(dirs, func(d *control.SyncedDir) bool { return d.Dir == before.Dir })
 	switch {
 	case i >= 0 && len(devicesOnlyIn(dirs[i], before)) > 0:
-	case i < 0 || dirs[i].Code != before.Code && !dirs[i].Expires.After(before.Expires): // a later code hides this one
+	case i < 0 || (dirs[i].Code != before.Code && !dirs[i].Expires.After(before.Expires)): // a later code hides this one
 		if w.endedAt = cmp.Or(w.endedAt, time.Now()); time.Since(w.endedAt) < joinMax {
 			return true
 		}

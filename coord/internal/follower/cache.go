@@ -30,7 +30,7 @@ func (f *Follower) updateCache(changed bool, update func(*cachedAnswers)) {
 // CacheName caches the binding of a name, given its lookup form (see names.LookupForm). b is nil if the group
 // does not have the name.
 func (f *Follower) CacheName(lookup string, b *pinset.Binding, index uint64) {
-	if b != nil && !isPlausibleBinding(*b) || len(lookup) > pinset.LookupBytesMax {
+	if (b != nil && !isPlausibleBinding(*b)) || len(lookup) > pinset.LookupBytesMax {
 		return
 	}
 	f.mu.Lock()
@@ -39,7 +39,7 @@ func (f *Follower) CacheName(lookup string, b *pinset.Binding, index uint64) {
 	if b == nil && !known {
 		return // do not fill the cache with names that the group never had
 	}
-	changed := !known || (was.Binding == nil) != (b == nil) || b != nil && *was.Binding != *b
+	changed := !known || (was.Binding == nil) != (b == nil) || (b != nil && *was.Binding != *b)
 	f.updateCache(changed, func(k *cachedAnswers) {
 		k.add(lookup, cachedName{Binding: b, Index: index, At: time.Now().UnixMilli()})
 	})

@@ -81,7 +81,7 @@ type cachedPins struct {
 // cache covers the name.
 func resolveNameFromCache(names cachedAnswers, pins cachedPins, lookup string) (b pinset.Binding, index uint64, at int64, err error) {
 	n, asked := names.Names[lookup]
-	listed := pins.At > n.At || !asked && pins.At > 0
+	listed := pins.At > n.At || (!asked && pins.At > 0)
 	if listed {
 		i := slices.IndexFunc(pins.Pins, func(p report.Pin) bool { return findPinDisplayName(p, lookup) != "" })
 		switch {

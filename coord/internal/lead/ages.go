@@ -233,7 +233,7 @@ func (a *entryAges) isSaveDue(now time.Time) bool {
 func (a *entryAges) saveIfDue(force bool) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.Seen == 0 || !force && !a.isSaveDue(time.Now()) {
+	if a.Seen == 0 || (!force && !a.isSaveDue(time.Now())) {
 		return nil
 	}
 	a.saved = time.Now()

@@ -111,7 +111,7 @@ func (l *Leader) distrustIfMoreProofsFail(ctx context.Context, n *raftnode.Node,
 // mustDistrust reports whether to distrust all replicas of a member that failed a proof. asked and failed count
 // the further proofs that the leader has requested after this failure.
 func mustDistrust(asked, failed, failedEarlier int) bool {
-	return asked >= 2 && 2*failed > asked || failed == asked && 1+failed+failedEarlier >= judgeMore
+	return (asked >= 2 && 2*failed > asked) || (failed == asked && 1+failed+failedEarlier >= judgeMore)
 }
 
 func countUnprovenUpToLimit(state *pinset.State, p pinset.Peer) (n int) {

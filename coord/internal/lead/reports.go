@@ -193,7 +193,7 @@ func (r *reportTracker) addChangeLocked(p pinset.Peer, id content.ID, c copyChan
 		r.pending[p] = copyChanges{}
 	}
 	was := r.pending[p][id]
-	if was == unproven && c == gone || was >= proven && c == stored || len(r.pending[p]) >= copiesPendingMax {
+	if (was == unproven && c == gone) || (was >= proven && c == stored) || len(r.pending[p]) >= copiesPendingMax {
 		return
 	}
 	r.pending[p][id] = c

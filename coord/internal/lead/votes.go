@@ -151,7 +151,7 @@ func (l *Leader) PromoteSuccessor(ctx context.Context, n *raftnode.Node, by pins
 	n.FSM.View(func(s *pinset.State) {
 		self := l.Self
 		last := leaves && s.Counts().Admins == 1 && s.Roles(self).Has(pinset.RoleAdmin) // the last admin can't leave the group, so no successor is needed
-		if !last && (leaves && by == self || s.Roles(by).Has(pinset.RoleAdmin)) {
+		if !last && ((leaves && by == self) || s.Roles(by).Has(pinset.RoleAdmin)) {
 			members = s.Members()
 		}
 	})

@@ -31,7 +31,7 @@ func JudgeDuty(p report.Pin, holdings map[report.Peer]report.Holding, self repor
 		return problem == report.ProblemSource || problem == report.ProblemFailed
 	}
 	owners := listReplicaOwners(p)
-	hasStableCopy := slices.ContainsFunc(owners, isOther) || len(owners) > 0 && !isAdopted
+	hasStableCopy := slices.ContainsFunc(owners, isOther) || (len(owners) > 0 && !isAdopted)
 	switch {
 	case hasStableCopy || p.HasPlannedReplicas():
 		return LetGo

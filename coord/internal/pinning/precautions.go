@@ -47,7 +47,7 @@ func JudgeReplacement(r Replacement) Precautions {
 	if !r.IsEditedDownload {
 		p.KeepFor = r.Others
 	}
-	replacesFiles := r.removesAnything() || !r.IsBaseCurrent && r.Size < r.CurrentSize
+	replacesFiles := r.removesAnything() || (!r.IsBaseCurrent && r.Size < r.CurrentSize)
 	switch {
 	case r.IsEmptyDir && replacesFiles && !r.AllowsEmpty:
 		return Precautions{Objection: EmptyDir}

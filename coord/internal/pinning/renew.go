@@ -23,7 +23,7 @@ func (pn *Pinner) renewIfChanged(ctx context.Context, o *ownedPin, p report.Pin)
 		return nil, Errorf(share.ErrNotFound, "%s was moved or deleted before the members could copy it", path).WithHint("bring it back, or pin it from its new place")
 	}
 	isUnchanged, err := pn.records.IsUnchanged(ctx, sh)
-	if err != nil || isUnchanged && sh.ID == o.id {
+	if err != nil || (isUnchanged && sh.ID == o.id) {
 		return nil, nil // after an error, the next check tries again
 	}
 	return pn.renewPin(ctx, o, p)

@@ -159,7 +159,7 @@ func (pn *Pinner) DeleteEarlierVersion(ctx context.Context, g report.Known, what
 	var ids []content.ID
 	for _, v := range versions.List {
 		files, _ := pn.openVersion(ctx, describeEarlier(v, version{PinOptions: PinOptions{Name: name}})) // one that can't be opened has only its own ID
-		matches := strings.HasPrefix(v.ID.Hex(), what.Prefix) || !files.ID.IsZero() && strings.HasPrefix(files.ID.Hex(), what.Prefix)
+		matches := strings.HasPrefix(v.ID.Hex(), what.Prefix) || (!files.ID.IsZero() && strings.HasPrefix(files.ID.Hex(), what.Prefix))
 		if matches && !v.IsCurrent && !slices.Contains(ids, v.ID) {
 			ids = append(ids, v.ID)
 		}

@@ -70,7 +70,7 @@ func (c *codec) readOrWriteUint(v *uint64) {
 		return
 	}
 	x, n := binary.Uvarint(c.b)
-	if n <= 0 || n > 1 && c.b[n-1] == 0 { // the number is cut off, too long, or not in its shortest form
+	if n <= 0 || (n > 1 && c.b[n-1] == 0) { // the number is cut off, too long, or not in its shortest form
 		c.fail(errCanonical)
 		return
 	}
@@ -302,12 +302,12 @@ func hasValuesInRange(b []byte) bool {
 			}
 		case c == 'n':
 			return false
-		case c == '-' || '0' <= c && c <= '9':
+		case c == '-' || ('0' <= c && c <= '9'):
 			start := i
 			for i+1 < len(b) && '0' <= b[i+1] && b[i+1] <= '9' {
 				i++
 			}
-			if n := b[start : i+1]; len(n) > digitsMax || c == '-' && string(n) != "-1" {
+			if n := b[start : i+1]; len(n) > digitsMax || (c == '-' && string(n) != "-1") {
 				return false
 			}
 		}

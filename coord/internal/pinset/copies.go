@@ -95,7 +95,7 @@ func (p *pin) unprovenSlots() []slot {
 }
 
 func (p *pin) hasReplicaInfo() bool {
-	return p.inline[0] != 0 || p.extras != nil && len(p.extras.holders)+len(p.extras.unproven) > 0
+	return p.inline[0] != 0 || (p.extras != nil && len(p.extras.holders)+len(p.extras.unproven) > 0)
 }
 
 // setHolders sets the members that have a replica. It may keep the given slice, so the caller must not change
@@ -106,14 +106,14 @@ func (p *pin) setHolders(list []slot) {
 		copy(p.inline[:], list)
 		list = nil
 	}
-	if list != nil || p.extras != nil && p.extras.holders != nil {
+	if list != nil || (p.extras != nil && p.extras.holders != nil) {
 		p.editExtras(func(m *pinExtras) { m.holders = list })
 	}
 }
 
 // setUnproven is like setHolders, but for the members that failed to prove their replica.
 func (p *pin) setUnproven(list []slot) {
-	if len(list) > 0 || p.extras != nil && p.extras.unproven != nil {
+	if len(list) > 0 || (p.extras != nil && p.extras.unproven != nil) {
 		p.editExtras(func(m *pinExtras) { m.unproven = list })
 	}
 }

@@ -166,7 +166,7 @@ func (s *State) PinsAt(member Peer, here func(*content.ID) bool) iter.Seq[Pin] {
 	return func(yield func(Pin) bool) {
 		x := s.slots.findMemberSlot(member)
 		for p := range s.pins.all() {
-			if (x != 0 && slices.Contains(p.holderSlots(), x) || here(p.ref)) && !yield(s.exportPin(p)) {
+			if ((x != 0 && slices.Contains(p.holderSlots(), x)) || here(p.ref)) && !yield(s.exportPin(p)) {
 				return
 			}
 		}

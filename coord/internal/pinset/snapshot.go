@@ -227,8 +227,8 @@ func (s *State) deriveAndCheckIndexes() error {
 	s.admins = len(s.Admins())
 	newest, _ := s.sessions.lastRecord()
 	change, _ := s.changes.lastRecord()
-	if s.group != nil && s.admins == 0 ||
-		newest != nil && newest.index > s.applied || change != nil && change.Index > s.applied {
+	if (s.group != nil && s.admins == 0) ||
+		(newest != nil && newest.index > s.applied) || (change != nil && change.Index > s.applied) {
 		return errInconsistent
 	}
 	for x := range s.sessions.all() {
@@ -266,7 +266,7 @@ func (s *State) attachNamesToPins() (consistent bool) {
 			p.addName(names[0].name)
 			names = names[1:]
 		}
-		if n := p.nameCount(); n > NamesPerPinMax || n == 0 && !p.bare {
+		if n := p.nameCount(); n > NamesPerPinMax || (n == 0 && !p.bare) {
 			return false
 		}
 		if p.expiresAt() > 0 {
@@ -281,7 +281,7 @@ func (s *State) attachNamesToPins() (consistent bool) {
 func (s *State) rebuildUnboundIndex() (consistent bool) {
 	for p := range s.pasts.all() {
 		_, bound := s.findName(p.lookup)
-		if bound != (p.unbound == 0) || p.unbound > s.applied || bound && len(p.versions) >= HistoryMax {
+		if bound != (p.unbound == 0) || p.unbound > s.applied || (bound && len(p.versions) >= HistoryMax) {
 			return false
 		}
 		if !bound {
@@ -338,7 +338,7 @@ func (in *blockReader) readUvarint(most uint64) (v uint64, err error) {
 		}
 		v |= uint64(b[0]&0x7f) << shift
 		if b[0] < 0x80 {
-			if v > most || b[0] == 0 && shift > 0 {
+			if v > most || (b[0] == 0 && shift > 0) {
 				break
 			}
 			return v, nil

@@ -113,7 +113,7 @@ func newestCopy(kind byte, whole []byte) (seq uint64, payload []byte, err error)
 	switch {
 	case errA != nil && errB != nil:
 		return 0, nil, fmt.Errorf("neither copy is whole: %w", errA)
-	case errA != nil || errB == nil && b > a:
+	case errA != nil || (errB == nil && b > a):
 		return b, second, nil
 	}
 	return a, first, nil

@@ -132,7 +132,7 @@ func verifyLastSegment(b []byte, info types.SegmentInfo) (tail, error) {
 	)
 	for at := segmentHeader; ; {
 		kind, payload, ok := parseFrameAt(b, at)
-		if !ok || kind == frameCommit && crc32.Checksum(b[begin:at], castagnoli) != binary.LittleEndian.Uint32(b[at+4:]) {
+		if !ok || (kind == frameCommit && crc32.Checksum(b[begin:at], castagnoli) != binary.LittleEndian.Uint32(b[at+4:])) {
 			break
 		}
 		switch kind {

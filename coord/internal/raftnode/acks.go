@@ -105,7 +105,7 @@ func (t *ackCarrier) hasQuorumSince(voters []pinset.Peer, self raft.ServerID, te
 	acked := 0
 	for _, p := range voters {
 		id := raft.ServerID(p)
-		if a := t.acks[id]; id == self || a.term == term && !a.sent.Before(since) {
+		if a := t.acks[id]; id == self || (a.term == term && !a.sent.Before(since)) {
 			acked++
 		}
 	}

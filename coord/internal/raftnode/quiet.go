@@ -53,7 +53,7 @@ func (t *ackCarrier) awaitIdleUntil(index uint64, until time.Time) (stayedIdle b
 	t.mu.Lock()
 	next, busy := t.changed.Next(), t.stored > index || t.handing > 0
 	t.mu.Unlock()
-	if r := t.raft.Load(); busy || r != nil && r.State() != raft.Leader {
+	if r := t.raft.Load(); busy || (r != nil && r.State() != raft.Leader) {
 		return false
 	}
 	select {

@@ -79,7 +79,7 @@ func OpenEpoch(e node.Envelope, group GroupID, epoch uint64) (Epoch, error) {
 		return r, fmt.Errorf("%w: it is of version %d, group %s and epoch %d", ErrNotBelieved, r.V, r.Group, r.Epoch)
 	}
 	for i, m := range r.Members {
-		if !ValidPeer(m.Peer) || i > 0 && r.Members[i-1].Peer >= m.Peer {
+		if !ValidPeer(m.Peer) || (i > 0 && r.Members[i-1].Peer >= m.Peer) {
 			return r, fmt.Errorf("%w: its members are not devices, in order", ErrNotBelieved)
 		}
 	}

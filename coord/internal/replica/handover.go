@@ -120,7 +120,7 @@ func (r *Replicator) OfferEarlierCopies(ctx context.Context) (list []EarlierCopy
 		r.offerVersions(ctx, s, own)
 		for _, v := range slices.DeleteFunc(own, s.isPinned) {
 			isLast := len(slices.DeleteFunc(s.listCopies(v.ID), s.isLeaving)) == 0
-			isAwaited := len(s.listTakers(v, r.Self)) > 0 || isLast && s.isAnyHolderOffline()
+			isAwaited := len(s.listTakers(v, r.Self)) > 0 || (isLast && s.isAnyHolderOffline())
 			list = append(list, EarlierCopy{v, isLast, isAwaited})
 		}
 	}

@@ -38,7 +38,7 @@ func HealthOf(p report.Pin, has map[pinset.Peer]report.Holding) report.PinHealth
 			h.DiskBroken = holder
 		}
 		noSource = noSource || x.Problem == report.ProblemSource || x.Problem == report.ProblemDisk
-		downloading = downloading || x.Problem == "" || x.Fetching && x.Done > 0 // a retry without data is no progress
+		downloading = downloading || x.Problem == "" || (x.Fetching && x.Done > 0) // a retry without data is no progress
 	}
 	switch {
 	case h.Verified >= h.Wanted && h.Wanted > 0:
@@ -91,10 +91,10 @@ func isMissingEverywhere(p report.Pin, has map[pinset.Peer]report.Holding) bool 
 // even if no download was tried yet. free is in bytes.
 func MarkIfDiskFull(x *report.Holding, size, free int64) {
 	missing := size - x.Done
-	if free < 0 || x.Fetching && x.Done > 0 || x.Problem != report.ProblemRoom && x.Problem != "" {
+	if free < 0 || (x.Fetching && x.Done > 0) || (x.Problem != report.ProblemRoom && x.Problem != "") {
 		return
 	}
-	if x.DiskFull = missing > free || free < DiskLeast && x.Problem == report.ProblemRoom; x.DiskFull {
+	if x.DiskFull = missing > free || (free < DiskLeast && x.Problem == report.ProblemRoom); x.DiskFull {
 		x.Problem = report.ProblemRoom
 	}
 }

@@ -47,7 +47,7 @@ func (r *Replicator) reportChangesToLeader(ctx context.Context, d storeDiff, now
 	r.mu.Lock()
 	p.Accused, r.accused = r.accused, nil
 	r.mu.Unlock()
-	if room == wire.ReportMax && len(p.Accused) == 0 || !r.sendReport(ctx, leader, p) {
+	if (room == wire.ReportMax && len(p.Accused) == 0) || !r.sendReport(ctx, leader, p) {
 		return
 	}
 	for _, id := range slices.Concat(p.Gone, p.Held, p.Spare) {

@@ -69,7 +69,7 @@ func (rs *reviews) takeDue(now time.Time) (lookups []string) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	for lookup, x := range rs.byName {
-		if rs.offered[lookup] || !x.due.IsZero() && !now.Before(x.due) {
+		if rs.offered[lookup] || (!x.due.IsZero() && !now.Before(x.due)) {
 			lookups = append(lookups, lookup)
 		}
 	}
@@ -167,7 +167,7 @@ func (r *Replicator) reviewNames(ctx context.Context, plan *pinset.Plan, lookups
 		x, _ := r.reviews.get(lookup)
 		isDone := r.actOnSurvey(ctx, surveyor.surveyName(ctx, lookup), &x)
 		x.due = time.Time{}
-		if !isDone || surveyor.hasMissedMember && x.attempts < missedRetriesMax {
+		if !isDone || (surveyor.hasMissedMember && x.attempts < missedRetriesMax) {
 			x.due = time.Now().Add(doubleDelay(reviewRetry, x.attempts, r.Scrub))
 			x.attempts++
 		}

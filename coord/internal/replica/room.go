@@ -41,7 +41,7 @@ func (s space) displaces(x expendable, now time.Time) bool {
 	}
 	isDiskTight := s.Free >= 0 && s.Free < reserve
 	isOverQuota := s.Quota > 0 && s.Used > s.Quota && x.move != moving
-	return s.isRequested || (isDiskTight || isOverQuota) && now.Sub(x.since) >= RegretSoon
+	return s.isRequested || ((isDiskTight || isOverQuota) && now.Sub(x.since) >= RegretSoon)
 }
 
 // chooseDiskReserve returns the bytes of the disk that kept versions leave free.

@@ -50,7 +50,7 @@ func (r *Replicator) watchForDamagedReplicas(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			r.Log.Warn("reading the list of damaged replicas failed", "err", err)
 		}
-		if r.Copies.RefreshRecovered(ctx) || err == nil && r.Copies.refreshDamaged(ids) {
+		if r.Copies.RefreshRecovered(ctx) || (err == nil && r.Copies.refreshDamaged(ids)) {
 			r.Wake()
 		}
 		if r.Copies.forgetChangedAdoptions() {
@@ -138,7 +138,7 @@ func (r *Replicator) nextReplicaToScrub(retryAt map[content.ID]time.Time, now ti
 	}
 	id, oldest := r.Copies.leastRecentlyVerified(retryAt, now)
 	age := now.Sub(oldest)
-	return id, false, id.IsZero() || age < r.Scrub/2 || age < 3*r.Scrub/4 && r.Copies.isFetching()
+	return id, false, id.IsZero() || age < r.Scrub/2 || (age < 3*r.Scrub/4 && r.Copies.isFetching())
 }
 
 func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent bool) error {

@@ -36,7 +36,7 @@ type surveyor struct {
 func (r *Replicator) newSurveyor(plan *pinset.Plan) *surveyor {
 	s := &surveyor{member: r.Member, plan: plan}
 	for _, m := range plan.State().Members() {
-		if m.Peer == r.Self || m.Capacity > 0 && !m.Away {
+		if m.Peer == r.Self || (m.Capacity > 0 && !m.Away) {
 			s.online = append(s.online, m.Peer)
 		}
 	}

@@ -29,7 +29,7 @@ func (r *Replicator) Volunteers(plan *pinset.Plan, id content.ID) bool {
 	r.mu.Lock()
 	hasDeclined := r.declined[id] == pin.Index
 	r.mu.Unlock()
-	return r.Copies.Has(id) || isNeeded && !hasDeclined
+	return r.Copies.Has(id) || (isNeeded && !hasDeclined)
 }
 
 // addVolunteered adds to d the directories that this member volunteers for. Their downloads wait until the planned ones were

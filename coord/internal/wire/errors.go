@@ -158,7 +158,7 @@ func (e *NotLeaderError) Error() string { return fmt.Sprintf("%s leads the group
 // IsFinal reports whether err is final: the write was executed or refused.
 func IsFinal(err error) bool {
 	a, answered := errors.AsType[*AnswerError](err)
-	return err == nil || answered && slices.Contains(finalWords, a.Word)
+	return err == nil || (answered && slices.Contains(finalWords, a.Word))
 }
 
 var finalWords = []Word{

@@ -48,7 +48,7 @@ func (p *Client) loadSavedPeers() []peer.AddrInfo {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		p.Log.Warn("read the peers that were met", "err", err)
 	}
-	if err != nil || (p.private || kept.Private) && !slices.Equal(kept.Entries, bootstrapIDs(p.Entries)) {
+	if err != nil || ((p.private || kept.Private) && !slices.Equal(kept.Entries, bootstrapIDs(p.Entries))) {
 		return nil
 	}
 	var addrs []ma.Multiaddr

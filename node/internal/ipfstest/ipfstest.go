@@ -33,7 +33,7 @@ func Servers(t *testing.T, count int) (servers []*dht.IpfsDHT) {
 		}
 	}
 	for i, d := range servers { // a lookup finds only those that the first one knows
-		for d.RoutingTable().Size() == 0 || i == 0 && d.RoutingTable().Size() < min(count-1, bucketSize) {
+		for d.RoutingTable().Size() == 0 || (i == 0 && d.RoutingTable().Size() < min(count-1, bucketSize)) {
 			time.Sleep(time.Millisecond) // the routing table does not signal new entries
 		}
 	}

@@ -294,7 +294,7 @@ func (n *Checker) CloseIdle(ctx context.Context, keep func(peer.ID) bool) error 
 // connection manager protects its peer, for example as a relay.
 func (n *Checker) isInUse(c network.Conn) bool {
 	known := n.host.ConnManager().GetTagInfo(c.RemotePeer())
-	if known != nil && known.Value > 0 || n.host.ConnManager().IsProtected(c.RemotePeer(), "") {
+	if (known != nil && known.Value > 0) || n.host.ConnManager().IsProtected(c.RemotePeer(), "") {
 		return true
 	}
 	return slices.ContainsFunc(c.GetStreams(), func(s network.Stream) bool {

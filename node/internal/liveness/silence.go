@@ -148,7 +148,7 @@ func (n *Checker) DialAndExplain(ctx context.Context, p peer.ID, addrs []ma.Mult
 	if silent {
 		n.silences.recordResult(p, true)
 	}
-	if silent || errors.Is(err, swarm.ErrDialBackoff) && n.silences.wasSilentRecently(p) {
+	if silent || (errors.Is(err, swarm.ErrDialBackoff) && n.silences.wasSilentRecently(p)) {
 		err = fmt.Errorf("%w: %w", ErrNoAnswer, err)
 	}
 	if areAllOnOtherLANs(n.machine, n.host.Peerstore().Addrs(p)) {

@@ -138,7 +138,7 @@ func (f *Finder) recordLook(interfaces []netaddr.Interface, sys system, now time
 // completeNetwork records n, and returns it with what only its history shows. A network whose router goes off stays the
 // network that it was.
 func (h *linkHistory) completeNetwork(n Network, now time.Time) Network {
-	isQuiet := n.IsSilent || n.IsDirect && n.Router == ""
+	isQuiet := n.IsSilent || (n.IsDirect && n.Router == "")
 	if !isQuiet {
 		*h = linkHistory{answered: n}
 		return n

@@ -105,5 +105,5 @@ func (a *attendee) confirmNewOutsideAddr(ctx context.Context) bool {
 // isAsBefore reports whether a holder sees this peer where the lookup has found it.
 func (f found) isAsBefore(holder answer, seenAs netip.AddrPort) bool {
 	before := cmp.Or(holder.seenAs, f.outside)
-	return seenAs == before || f.isStrict && seenAs.Addr() == before.Addr()
+	return seenAs == before || (f.isStrict && seenAs.Addr() == before.Addr())
 }

@@ -318,7 +318,7 @@ func (t *table) remove(k *neighbor, now time.Time) {
 // table, and the datagram is a repeated or outdated one from before the removal.
 func (t *table) isReplay(h message) bool {
 	d, ok := t.gone[h.sender]
-	return ok && (h.Boot < d.boot && h.proven || h.Boot == d.boot && !d.window.acceptIfNew(h.N))
+	return ok && ((h.Boot < d.boot && h.proven) || (h.Boot == d.boot && !d.window.acceptIfNew(h.N)))
 }
 
 // evictNeighborIfFull removes a neighbor if there is no room for another one at ip. The neighbors are grouped by
@@ -339,10 +339,10 @@ func (t *table) evictNeighborIfFull(ip netip.Addr, now time.Time) {
 	var least *neighbor
 	for _, k := range t.byID {
 		s := sourceAddrPrefix(k.from.Addr())
-		if full && s != source || !full && t.bySource[s] < most {
+		if (full && s != source) || (!full && t.bySource[s] < most) {
 			continue
 		}
-		if least == nil || k.useful.Before(least.useful) || k.useful.Equal(least.useful) && k.First.After(least.First) {
+		if least == nil || k.useful.Before(least.useful) || (k.useful.Equal(least.useful) && k.First.After(least.First)) {
 			least = k
 		}
 	}

@@ -80,7 +80,7 @@ func HasHostName(a ma.Multiaddr) bool {
 // connection through a proxy has a host name.
 func IsOnInternet(remote ma.Multiaddr) bool {
 	s, _, direct := ScopeOf(remote)
-	return direct && s == ScopePublic || HasHostName(remote) && !Relayed(remote)
+	return (direct && s == ScopePublic) || (HasHostName(remote) && !Relayed(remote))
 }
 
 // OnlyLoopback reports whether all listen addresses are loopback addresses. It returns false for an empty

@@ -92,7 +92,7 @@ func addrOfNetlinkMessage(m *syscall.NetlinkMessage) (addr netip.Addr) {
 		return addr
 	}
 	for _, a := range attrs {
-		if a.Attr.Type == unix.IFA_LOCAL || a.Attr.Type == unix.IFA_ADDRESS && !addr.IsValid() {
+		if a.Attr.Type == unix.IFA_LOCAL || (a.Attr.Type == unix.IFA_ADDRESS && !addr.IsValid()) {
 			addr, _ = netip.AddrFromSlice(a.Value)
 		}
 	}

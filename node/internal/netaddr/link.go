@@ -153,7 +153,7 @@ func (o addrRoles) chooseAddrs(all []ma.Multiaddr) (chosen []ma.Multiaddr) {
 		if w.class == linkOther {
 			w.network = NetworkOf(a)
 		}
-		if slices.Contains(ways, w) || w.class >= linkContainer && len(ways) > 0 && ways[0].class != w.class {
+		if slices.Contains(ways, w) || (w.class >= linkContainer && len(ways) > 0 && ways[0].class != w.class) {
 			continue
 		}
 		ways = append(ways, w)

@@ -86,7 +86,7 @@ func returnFilesToOwner(dir string) {
 			return fs.SkipDir
 		}
 		info, err := entry.Info()
-		if err != nil || readOwner(info, nil).Uid != 0 || !info.IsDir() && !info.Mode().IsRegular() {
+		if err != nil || readOwner(info, nil).Uid != 0 || (!info.IsDir() && !info.Mode().IsRegular()) {
 			return nil
 		}
 		if imposed := name == "config.toml" && info.Mode()&0o004 != 0; !imposed { // an administrator's settings stay read-only
@@ -139,7 +139,7 @@ func giveFile(root *os.Root, name string, to *syscall.Stat_t) {
 	if err != nil || nameErr != nil || !os.SameFile(info, named) {
 		return
 	}
-	if now := readOwner(info, nil); now.Uid == 0 && (info.IsDir() || info.Mode().IsRegular() && now.Nlink == 1) {
+	if now := readOwner(info, nil); now.Uid == 0 && (info.IsDir() || (info.Mode().IsRegular() && now.Nlink == 1)) {
 		f.Chown(int(to.Uid), int(to.Gid))
 	}
 }

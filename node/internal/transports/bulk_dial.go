@@ -36,7 +36,7 @@ func (b *Bulk) Open(ctx context.Context, p peer.ID, proto protocol.ID) (*BulkCon
 	switch {
 	case !b.Available() || route.to == nil:
 		return overTCP(ctx)
-	case addr == nil || earlier != nil && earlier.IsQUIC():
+	case addr == nil || (earlier != nil && earlier.IsQUIC()):
 		return overQUIC(ctx)
 	case earlier != nil:
 		return overTCP(ctx)

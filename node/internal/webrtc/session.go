@@ -72,7 +72,7 @@ func (s *session) receivePacket(p []byte, from netip.AddrPort) {
 func isEncrypted(p []byte) bool {
 	const alert, data, header = 21, 23, 13
 	for len(p) > 0 {
-		if len(p) < header || p[0] != alert && p[0] != data {
+		if len(p) < header || (p[0] != alert && p[0] != data) {
 			return false
 		}
 		epoch, size := binary.BigEndian.Uint16(p[3:]), header+int(binary.BigEndian.Uint16(p[11:]))

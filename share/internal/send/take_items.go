@@ -62,7 +62,7 @@ func (t *offerDownload) downloadItems(ctx context.Context, parallel int, which f
 			}
 			if err != nil {
 				err = fmt.Errorf("%s: %w", names.Escape(string(item.Name)), err)
-				if whole.Err() != nil || !errors.Is(err, errItemGone) && !saving.ConcernsOneFile(err) {
+				if whole.Err() != nil || (!errors.Is(err, errItemGone) && !saving.ConcernsOneFile(err)) {
 					return err
 				}
 				t.setItemBytes(i, item.Size)
@@ -134,8 +134,8 @@ var errItemGone = fmt.Errorf("its sender no longer has it: %w", report.ErrNotFou
 func (t *offerDownload) downloadItem(ctx context.Context, i int) (report.Got, error) {
 	got, err := t.downloadToFreeName(ctx, i, t.items[i])
 	bad, _ := errors.AsType[*report.CorruptError](err)
-	outdated := errors.Is(err, report.ErrNotFound) || bad != nil && bad.Modified
-	if t.requestCurrent == nil || !outdated || t.options.Output != nil && got.BytesFetched > 0 {
+	outdated := errors.Is(err, report.ErrNotFound) || (bad != nil && bad.Modified)
+	if t.requestCurrent == nil || !outdated || (t.options.Output != nil && got.BytesFetched > 0) {
 		return got, err
 	}
 	items, currentErr := t.requestCurrent()

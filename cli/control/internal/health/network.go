@@ -55,7 +55,7 @@ const enterMax = 3 * time.Second
 
 // awaitDHTBriefly waits a short time for this peer to join the DHT, because it may have just started.
 func (p *Peer) awaitDHTBriefly(ctx context.Context) {
-	if !p.Node.HasDHT() || p.Node.BootstrapPeers() == 0 && !p.Node.HasIPFS() {
+	if !p.Node.HasDHT() || (p.Node.BootstrapPeers() == 0 && !p.Node.HasIPFS()) {
 		return
 	}
 	p.Node.EndDeadBootstrapConns(ctx)
@@ -177,7 +177,7 @@ func (p *Peer) examineNetwork(ctx context.Context) (findings []api.Finding) {
 	case !n.HasIPFS() || n.BootstrapPeers() > 0 || n.DHTPeers() > 0: // otherwise it uses only the public IPFS network, which examineIPFS checks
 		findings = append(findings, examineDHT(n.HasDHT(), n.BootstrapPeers(), n.DHTPeers()))
 	}
-	if n.DHTPeers() > 0 || n.Role() == node.RoleHelper && absent.Cause == nil { // otherwise the finding above says that none answers
+	if n.DHTPeers() > 0 || (n.Role() == node.RoleHelper && absent.Cause == nil) { // otherwise the finding above says that none answers
 		for ; len(absent.Bootstrap) > 0; absent = (node.Absent{Bootstrap: absent.Bootstrap[1:]}) {
 			findings = append(findings, describeAbsentBootstrap(absent, finding.BootstrapAbsent))
 		}

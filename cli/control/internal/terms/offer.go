@@ -31,7 +31,7 @@ func (o Offer) Check() (lifetime time.Duration, _ error) {
 	switch {
 	case !o.HasContent:
 		return 0, fault.Errorf(fault.Usage, "neither paths nor a text to send")
-	case o.Receivers < 0 || o.HasReceiver && o.Receivers > 1:
+	case o.Receivers < 0 || (o.HasReceiver && o.Receivers > 1):
 		return 0, fault.Errorf(fault.Usage, "give either a device or a number of receivers, not both")
 	case o.IsLeft && (o.HasReceiver || o.HasLink):
 		return 0, fault.Errorf(fault.Usage, "what is left at another device is for whoever has the code, and has no link for the local network")

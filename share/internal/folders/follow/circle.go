@@ -31,7 +31,7 @@ func (k *followKind) checkCircle(c content.ID, publisher *listing.File) error {
 		if err != nil {
 			return err
 		}
-		if r.Watch == nil || r.Kind != names.KindDir || !disk.IsWithin(r.Path, f.Dir) && !disk.IsWithin(f.Dir, r.Path) {
+		if r.Watch == nil || r.Kind != names.KindDir || (!disk.IsWithin(r.Path, f.Dir) && !disk.IsWithin(f.Dir, r.Path)) {
 			continue
 		}
 		if err := k.checkShareForCircle(r, c, publisher, wasNested); err != nil {

@@ -517,7 +517,7 @@ func (fo *Follower) awaitNewVersion(ctx context.Context, j *job, timeout time.Du
 			return
 		case <-ask:
 			news, heard := fo.CheckNews(ctx, j.record)
-			if news || heard && fo.recordConfirmation(j) {
+			if news || (heard && fo.recordConfirmation(j)) {
 				return
 			}
 		}

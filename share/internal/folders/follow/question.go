@@ -47,7 +47,7 @@ func (q *Question) errorUnlessAccepted(f *catalog.Followed) error {
 // or has edited an older one. The argument m is the manifest of the new version.
 func checkRollback(f *catalog.Followed, m report.Manifest) error {
 	edited := m.Since > f.Since && m.After != 0 && m.After < f.Since
-	if m.Since == 0 || m.Since >= f.Since && !edited {
+	if m.Since == 0 || (m.Since >= f.Since && !edited) {
 		return nil
 	}
 	return (&Question{Version: m.ID, Text: "the publisher has gone back to an older version, maybe from a backup"}).errorUnlessAccepted(f)

@@ -178,7 +178,7 @@ func (u *Update) mayHaveUnstoredQuestion() bool { return u.Record.Unfinished && 
 func (u *Update) storeHeldFiles(ctx context.Context, guard *losses.Guard, returned []*catalog.FollowedFile, next catalog.LossQuestion) (catalog.LossQuestion, error) {
 	open, isStillOpen := u.Record.Losses.Open, false
 	for p := range guard.Asked {
-		isStillOpen = isStillOpen || open.ID != "" && u.written[string(p)].Asked == open.ID
+		isStillOpen = isStillOpen || (open.ID != "" && u.written[string(p)].Asked == open.ID)
 	}
 	mark := nextQuestion
 	if !guard.IsAsking() {

@@ -126,13 +126,13 @@ func (fo *Follower) prepareDownload(f catalog.Followed, progress func(report.Pro
 	d.Seeds = saving.SeedsForUpdate(f.Dir)
 	share, _, err := fo.Catalog.ByPath(f.Dir)
 	d.Folder = f.Dir
-	d.IsUnserved = err != nil || d.WillReshare() && isUnserved(&f, share)
+	d.IsUnserved = err != nil || (d.WillReshare() && isUnserved(&f, share))
 	return d
 }
 
 // isUnserved reports whether the user has stopped sharing a followed directory, or publishes it as a share of their own.
 func isUnserved(f *catalog.Followed, share catalog.Record) bool {
-	return share.Own || !f.Version.IsZero() && share.Key == 0
+	return share.Own || (!f.Version.IsZero() && share.Key == 0)
 }
 
 // linkSlowDownloads prepares an update to the version f.Tried. The slow downloads that it starts run at most until ctx ends.

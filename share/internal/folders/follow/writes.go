@@ -51,7 +51,7 @@ func (u *Update) planFileWrites(ctx context.Context) error {
 		w := u.written[t.Local]
 		copied := slices.IndexFunc(u.beside[t.Local], func(w *catalog.FollowedFile) bool { return w.ID == t.Entry.ID && w.Damaged.IsZero() })
 		same := w != nil && w.ID == t.Entry.ID && w.Next.IsZero() // the publisher still has the version that was last written here
-		isDue := found.untouched || !found.exists && u.Record.Refetch
+		isDue := found.untouched || (!found.exists && u.Record.Refetch)
 		switch {
 		case found.exactly && found.id == t.Entry.ID && hasOtherFlagOrTime(t, w):
 			u.markAsLeaving(t.Local, found) // only the file's attributes have changed, so MoveLocal saves the file again with the new attributes
@@ -91,7 +91,7 @@ func (u *Update) planFileWrites(ctx context.Context) error {
 
 // hasOtherFlagOrTime reports whether the publisher has changed the time of a file, or whether it is executable.
 func hasOtherFlagOrTime(t *placing.Target, w *catalog.FollowedFile) bool {
-	return w.Executable != t.Entry.Executable || t.Attrs.Path != "" && w.Time != t.Attrs.Mtime
+	return w.Executable != t.Entry.Executable || (t.Attrs.Path != "" && w.Time != t.Attrs.Mtime)
 }
 
 // indexRemovedByLowerCase returns the files that the publisher no longer has, by their lower-case paths. The publisher
@@ -119,7 +119,7 @@ func (u *Update) reserveConflictCopyName(local string) string {
 			name = dir + disk.MarkedName(base, fmt.Sprintf("%s (%d)", mark, n))
 		}
 		_, err := u.Root.Lstat(name)
-		if err != nil && (!errors.Is(err, fs.ErrNotExist) || !u.isFile[name] && u.written[name] == nil) {
+		if err != nil && (!errors.Is(err, fs.ErrNotExist) || (!u.isFile[name] && u.written[name] == nil)) {
 			u.isFile[name] = true
 			return name // this name may be unusable; then saving the file reports the error
 		}

@@ -186,7 +186,7 @@ func rehashIfUnchanged(ctx context.Context, of catalog.HashedFile) (*content.Out
 	}
 	defer f.Close()
 	id, outboard, err := disk.Hash(ctx, f, info.Size(), true, func(int) {})
-	if errors.Is(err, report.ErrModified) || err == nil && id != of.Record.ID {
+	if errors.Is(err, report.ErrModified) || (err == nil && id != of.Record.ID) {
 		return nil, nil
 	}
 	return outboard, err

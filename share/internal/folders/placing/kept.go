@@ -38,7 +38,7 @@ func (k *KeptFiles) List(dir string, firstMax int) (count int64, first []string)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	isGone := func(local string) bool { return disk.IsGone(filepath.Join(dir, filepath.FromSlash(local))) }
-	if k.counted.IsZero() || k.count > 0 && time.Since(k.counted) > recountAfter || slices.ContainsFunc(k.first, isGone) {
+	if k.counted.IsZero() || (k.count > 0 && time.Since(k.counted) > recountAfter) || slices.ContainsFunc(k.first, isGone) {
 		k.recount(dir, firstMax)
 	}
 	for _, local := range k.first {

@@ -65,7 +65,7 @@ func (b *Batch) lookAtOldPlace(dir, local string) (info fs.FileInfo, usable bool
 func (b *Batch) findFreeDir(name string, number *int, local string) (string, error) {
 	for *number = max(*number, 1); ; *number++ {
 		dir := disk.NumberedName(name, *number)
-		if info, usable, err := b.lookAtOldPlace(dir, local); err != nil || usable && info == nil {
+		if info, usable, err := b.lookAtOldPlace(dir, local); err != nil || (usable && info == nil) {
 			return dir, err
 		}
 	}
@@ -127,7 +127,7 @@ func (b *Batch) listVersionsOfToday(local string) (dirs []string, kept []*oldVer
 		if err != nil {
 			return nil, nil, err
 		}
-		if !usable || info != nil && !osfile.IsRegular(info) {
+		if !usable || (info != nil && !osfile.IsRegular(info)) {
 			continue
 		}
 		if dirs = append(dirs, dir); info != nil {
@@ -143,7 +143,7 @@ func findShortestLived(kept []*oldVersion) (shortest int) {
 	shortest = 1
 	for i := 2; i < len(kept); i++ {
 		isShorter := kept[i].life.length() < kept[shortest].life.length()
-		if kept[shortest].facts.vital || isShorter && !kept[i].facts.vital {
+		if kept[shortest].facts.vital || (isShorter && !kept[i].facts.vital) {
 			shortest = i
 		}
 	}

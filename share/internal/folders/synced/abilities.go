@@ -47,9 +47,9 @@ func (d *device) lacks(ability string) bool {
 
 // isOutdated reports whether the folder has grown beyond what a device can do. The caller holds mu.
 func (x *exchange) isOutdated(d *device) bool {
-	return len(x.members.Changes) > members.FirstChangesMax && d.lacks(members.CanManyChanges) ||
-		x.store.state != nil && len(x.store.state.Known) > members.FirstRunsMax && d.lacks(members.CanManyRuns) ||
-		len(x.members.Unclear) > 0 && d.lacks(members.CanReadNeeds)
+	return (len(x.members.Changes) > members.FirstChangesMax && d.lacks(members.CanManyChanges)) ||
+		(x.store.state != nil && len(x.store.state.Known) > members.FirstRunsMax && d.lacks(members.CanManyRuns)) ||
+		(len(x.members.Unclear) > 0 && d.lacks(members.CanReadNeeds))
 }
 
 // checkRoomForDevice returns ErrRefused if this device or another one would not accept a further addition.

@@ -140,7 +140,7 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 			continue
 		}
 		switch {
-		case v.ID.IsZero() || v.ID == was.ID && !u.hasOtherMode(v, was) && !state.LacksTime(v, was):
+		case v.ID.IsZero() || (v.ID == was.ID && !u.hasOtherMode(v, was) && !state.LacksTime(v, was)):
 		case u.isIncluded(p, v.ID):
 			wanted = append(wanted, p)
 		case v.ID != was.ID:
@@ -151,7 +151,7 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 				excluded = append(excluded, p)
 			}
 		}
-		if (v.ID.IsZero() || !was.ID.IsZero() && index.IsFile(v.ID) != index.IsFile(was.ID)) && u.isIncluded(p, was.ID) {
+		if (v.ID.IsZero() || (!was.ID.IsZero() && index.IsFile(v.ID) != index.IsFile(was.ID))) && u.isIncluded(p, was.ID) {
 			gone = append(gone, p)
 		}
 	}
@@ -166,7 +166,7 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 func (u *update) mustWait(p names.Path) bool {
 	asked := u.guard.holds(p)
 	_, restored := u.restoredFiles[p]
-	return asked && u.state.Get(p).ID == u.state.Here.Get(p).ID || restored || u.unread.readings.Has(u.state.FindLocalPath(p))
+	return (asked && u.state.Get(p).ID == u.state.Here.Get(p).ID) || restored || u.unread.readings.Has(u.state.FindLocalPath(p))
 }
 
 // carryOut renames directories, and then saves and removes entries. It returns the differences that the renames have left.
@@ -298,7 +298,7 @@ func (u *update) isDirIntact(dir names.Path) bool {
 // checkReplaceable returns a file that is about to be replaced or removed, or nil if it is missing. It returns an error
 // unless the file is as the last scan has found it, and no program uses it.
 func (u *update) checkReplaceable(ctx context.Context, local string, was state.LocalFile) (*placing.Source, error) {
-	if was.ID.IsZero() && (u.fetches && !u.mayHaveLogs(local) || u.listParent(local).empty) {
+	if was.ID.IsZero() && ((u.fetches && !u.mayHaveLogs(local)) || u.listParent(local).empty) {
 		return nil, nil // placing a file never overwrites one
 	}
 	info, err := disk.LstatIn(u.Root, local)

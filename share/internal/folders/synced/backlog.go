@@ -51,7 +51,7 @@ func (u *update) postponeSurplus(wanted []names.Path) (now, postponed []names.Pa
 		p := wanted[(first+i)%len(wanted)]
 		switch v := u.state.Get(p); {
 		case !index.IsFile(v.ID) || v.Size > content.GroupSize || movable[v.ID] || d.failed[p] == v.ID || excludes.IsIgnoreFile(p),
-			!u.state.Here.Get(p).ID.IsZero() || fresh <= fewFiles && !before.Has(v.Stamp):
+			!u.state.Here.Get(p).ID.IsZero() || (fresh <= fewFiles && !before.Has(v.Stamp)):
 			now = append(now, p)
 		case room > 0:
 			now, room, u.backlog.last, d.resumes[p] = append(now, p), room-1, p, v.ID

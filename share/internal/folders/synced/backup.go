@@ -123,7 +123,7 @@ func (u *update) findRestoredFiles() doubts {
 			u.state.RestoreParents()
 		})
 	}
-	if u.guard.answering == Accept || u.guard.answering == Restore || len(files) == 0 && (u.exchange.knowsChangesOfAll() || time.Since(time.Unix(0, at)) > restoredFor) {
+	if u.guard.answering == Accept || u.guard.answering == Restore || (len(files) == 0 && (u.exchange.knowsChangesOfAll() || time.Since(time.Unix(0, at)) > restoredFor)) {
 		u.store.saveRestoredAt(0)
 		return nil
 	}

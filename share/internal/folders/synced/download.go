@@ -38,7 +38,7 @@ const (
 // wanted is sorted.
 func (u *update) cancelOutdated(wanted []names.Path) {
 	for p, c := range u.downloads.byPath {
-		if _, isWanted := slices.BinarySearch(wanted, p); u.state.IsAway(p) || c.job.large && (!isWanted || u.state.Get(p).ID != c.target.Entry.ID) {
+		if _, isWanted := slices.BinarySearch(wanted, p); u.state.IsAway(p) || (c.job.large && (!isWanted || u.state.Get(p).ID != c.target.Entry.ID)) {
 			c.job.cancelled = true
 			c.job.cancel()
 		}
@@ -57,7 +57,7 @@ func (u *update) startDownloads(ctx context.Context, postponed []names.Path) err
 	defer clear(d.begun)
 	u.Targets = slices.DeleteFunc(u.Targets, func(t *placing.Target) bool {
 		p := u.paths[t]
-		if c, claimed := d.byPath[p]; claimed && c.job.large || ending[t.Entry.ID] {
+		if c, claimed := d.byPath[p]; (claimed && c.job.large) || ending[t.Entry.ID] {
 			return true // that job is about to end
 		}
 		if earlier := d.begun[t.Entry.ID]; earlier != nil && d.resumes[p] != t.Entry.ID {
@@ -67,7 +67,7 @@ func (u *update) startDownloads(ctx context.Context, postponed []names.Path) err
 			u.Problems.Add(problem)
 			return true
 		}
-		u.unavailable[p] = d.failed[p] == t.Entry.ID || len(online) == 0 && !u.isOnThisMachine(t)
+		u.unavailable[p] = d.failed[p] == t.Entry.ID || (len(online) == 0 && !u.isOnThisMachine(t))
 		return u.unavailable[p]
 	})
 	maps.DeleteFunc(u.unavailable, func(_ names.Path, is bool) bool { return !is })

@@ -126,7 +126,7 @@ func (s *scan) keepOutdatedForEver() {
 func (s *scan) markRenamedCopiesGone() {
 	arrived := map[content.ID]bool{}
 	for _, e := range s.found {
-		arrived[e.now.ID] = arrived[e.now.ID] || index.IsFile(e.now.ID) && e.now.ID != s.state.Here.Get(e.path).ID
+		arrived[e.now.ID] = arrived[e.now.ID] || (index.IsFile(e.now.ID) && e.now.ID != s.state.Here.Get(e.path).ID)
 	}
 	for _, p := range s.state.Copies() {
 		was, local := s.state.Here.Get(p), s.state.FindLocalPath(p)
@@ -216,9 +216,9 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 	for _, g := range s.gone {
 		dir := index.Parent(g.path)
 		withDir := excludes.IsIgnoreFile(g.local) && dir != "." && (!s.seen.Has(dir) || files[dir])
-		waitsForOthers := waits[g.path] || withDir && waits[dir]
+		waitsForOthers := waits[g.path] || (withDir && waits[dir])
 		isDeletedFile := g.deleted && g.was.ID != index.Dir
-		if waitsForOthers || isDeletedFile && !isDue(g) {
+		if waitsForOthers || (isDeletedFile && !isDue(g)) {
 			waits[dir] = true
 			s.guard.noteDelay()
 			s.schedule.scanPath(g.local, false)
@@ -278,7 +278,7 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	if early && was.ID.IsZero() {
 		outdated = outdated || isOutdatedCopy(e, wanted, inIndex)
 	}
-	mayBeOnlyCopy := outdated || early && isEdit || was.Own && !changed
+	mayBeOnlyCopy := outdated || (early && isEdit) || (was.Own && !changed)
 	now.Own = mayBeOnlyCopy && now.Identity.Size > 0
 	switch {
 	case outdated:
@@ -286,11 +286,11 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 		v := index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Mode: mode, By: s.syncer.readName(),
 			Time: disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info)).Mtime}
 		v.Intact = e.intact
-		v.Redated = e.keptTimeInEdit || index.IsFile(was.ID) && mayPassForUnchanged(was.Identity, now.Identity)
+		v.Redated = e.keptTimeInEdit || (index.IsFile(was.ID) && mayPassForUnchanged(was.Identity, now.Identity))
 		if wanted.ID == was.ID && index.IsFile(was.ID) && now.Identity.Mtime == was.Identity.Mtime {
 			v.Time = wanted.Time // this disk may have rounded it, and earlier releases must see that it has stayed
 		}
-		if early && index.IsFile(wanted.ID) || s.guard.isAnswered(e.path) && s.store.hasRulesInIndex(e.path) {
+		if (early && index.IsFile(wanted.ID)) || (s.guard.isAnswered(e.path) && s.store.hasRulesInIndex(e.path)) {
 			v.Was = content.ID{} // it may be a damaged or outdated copy and no edit, so both stay
 		}
 		s.state.EnterEdit(e.path, was, now, v)

@@ -365,7 +365,7 @@ func (lg *lossGuard) isWantedBack(p names.Path) bool { return lg.answered[p] == 
 
 // findQuestion returns the question that holds back some files, or nil.
 func (lg *lossGuard) findQuestion() error {
-	if lg.fromBackup > 0 || lg.losses.IsAsking() && lg.ofBackup {
+	if lg.fromBackup > 0 || (lg.losses.IsAsking() && lg.ofBackup) {
 		differ := lg.fromBackup + losses.Count(lg.losses.Asked)
 		text := fmt.Sprintf("the folder seems to come from a backup, and differs from the other devices in %s", report.Count(int(differ), "file"))
 		return report.WithKey(question(text), report.KeySyncRestored, report.Values{"n": differ})

@@ -63,7 +63,7 @@ func (s *scan) mustHide(p names.Path, was state.LocalFile) bool {
 		return false
 	}
 	excluded, err := s.rules.Excludes(s.state.FindLocalPath(p), was.ID == index.Dir) // the walk reports the error
-	return excluded || err != nil && s.state.IsHidden(p)
+	return excluded || (err != nil && s.state.IsHidden(p))
 }
 
 // hideEntries ends the uploads of excluded entries. If no other device has ever joined, the index forgets them, so that not even

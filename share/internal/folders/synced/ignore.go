@@ -76,7 +76,7 @@ func (s *scan) isIgnoreFileChanging(in *os.Root, dir names.Path) bool {
 			return false
 		}
 		info, err := in.Lstat(s.state.FindLocalName(p))
-		return err != nil || osfile.IsRegular(info) && (wanted != was.ID || info.Size() < was.Identity.Size)
+		return err != nil || (osfile.IsRegular(info) && (wanted != was.ID || info.Size() < was.Identity.Size))
 	})
 }
 
@@ -105,7 +105,7 @@ func (s *scan) dropNewlyExcluded() {
 	rules := s.disk.newRules(s.root, func(report.Problem) {})
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
 		excluded, err := rules.Excludes(e.local, e.info.IsDir())
-		if excluded = excluded || err != nil && !excludes.IsIgnoreFile(e.local); excluded {
+		if excluded = excluded || (err != nil && !excludes.IsIgnoreFile(e.local)); excluded {
 			s.schedule.scanPath(e.local, s.scope[e.local])
 		}
 		return excluded

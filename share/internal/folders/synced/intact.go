@@ -109,7 +109,7 @@ func mayPassForUnchanged(was, now disk.Identity) bool {
 
 // readWitness returns what the version v of p says about the time of the content that it follows here.
 func readWitness(p names.Path, v index.Version, here content.ID) placing.Witness {
-	isDatedByWork := v.Staged != 0 || index.IsInGitDir(p) && path.Base(string(p)) == "packed-refs" // earlier releases do not say so
+	isDatedByWork := v.Staged != 0 || (index.IsInGitDir(p) && path.Base(string(p)) == "packed-refs") // earlier releases do not say so
 	switch {
 	case !v.Intact.IsZero() && v.Intact == here:
 		return placing.TimeStayed

@@ -150,7 +150,7 @@ func (s *Syncer) Invite(dir string, life time.Duration) error {
 		return err
 	}
 	switch now := f.describeFolder(); {
-	case now.Err == errStoredByLater || errors.Is(now.Err, report.ErrRefused) && f.exchange.isRemoved():
+	case now.Err == errStoredByLater || (errors.Is(now.Err, report.ErrRefused) && f.exchange.isRemoved()):
 		return now.Err
 	case now.Paused:
 		return f.checkRunning()

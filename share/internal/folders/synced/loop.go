@@ -269,7 +269,7 @@ func (l *loop) mergeReceivedNews() (heard bool) {
 		}
 		close(d.merged)
 	}
-	if len(inbox) > 0 || retry && l.updater.missing > 0 {
+	if len(inbox) > 0 || (retry && l.updater.missing > 0) {
 		l.schedule.applyAfresh()
 		l.updater.downloads.forgetFailures()
 	}

@@ -54,7 +54,7 @@ func (s *scan) enterFolderMode() {
 	if was.Identity.Ino != now.Ino || s.guard.answering != "" { // the folder may have been made again
 		was = state.LocalFile{}
 	}
-	if !s.disk.system.HasModes() || was.DiskMode == modes.OnDisk(s.rootInfo) && (wanted.ID == index.Dir || s.state.Files == 0) {
+	if !s.disk.system.HasModes() || (was.DiskMode == modes.OnDisk(s.rootInfo) && (wanted.ID == index.Dir || s.state.Files == 0)) {
 		return
 	}
 	entered, agreed := s.disk.describeDisk(s.root).followChmod(s.rootInfo, was, wanted)
@@ -115,7 +115,7 @@ func (u *update) findUnscannedChmod(local string) (taken fs.FileMode) {
 
 // hasOtherMode reports whether the mode of v is not on the disk yet.
 func (u *update) hasOtherMode(v index.Version, was state.LocalFile) bool {
-	return v.IsExecutable() != was.Executable || u.disk.system.HasModes() && was.Mode != 0 && modes.OfVersion(v) != was.Mode
+	return v.IsExecutable() != was.Executable || (u.disk.system.HasModes() && was.Mode != 0 && modes.OfVersion(v) != was.Mode)
 }
 
 // changeMode gives an entry the mode of the index. It keeps the recorded identity, so that the next scan reads the file. The user
@@ -124,7 +124,7 @@ func (u *update) changeMode(p names.Path, local string) error {
 	u.keepRestoredDirClosed(p)
 	v, now := u.state.Get(p), u.state.Here.Get(p)
 	info, err := u.Root.Lstat(local)
-	if err != nil || info.IsDir() != (v.ID == index.Dir) || !info.IsDir() && !info.Mode().IsRegular() || now.DiskMode != modes.OnDisk(info) {
+	if err != nil || info.IsDir() != (v.ID == index.Dir) || (!info.IsDir() && !info.Mode().IsRegular()) || now.DiskMode != modes.OnDisk(info) {
 		return problems.ErrUnscanned
 	}
 	set, own := info.Mode(), info.Mode()
@@ -214,7 +214,7 @@ func (d modeDisk) recordModes(info fs.FileInfo, was state.LocalFile, wanted inde
 		}
 	}
 	now.Mode = modes.SetExecutable(agreed, now.Executable)
-	if wanted.ID.IsZero() || !equal && (was.ID.IsZero() && d.hasModes || now.Executable != was.Executable) {
+	if wanted.ID.IsZero() || (!equal && ((was.ID.IsZero() && d.hasModes) || now.Executable != was.Executable)) {
 		return modes.SetExecutable(entered, now.Executable)
 	}
 	return modes.SetExecutable(entered, wanted.IsExecutable())

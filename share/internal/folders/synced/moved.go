@@ -38,7 +38,7 @@ func (f *folder) hasLeftFor(dir string) bool {
 		return false
 	}
 	entries, err := os.ReadDir(f.dir)
-	return err == nil && len(entries) == 0 || f.store.getRecord().Asked || state.ReadFolderID(dir) == f.id && disk.IsGone(f.makeAbsolute(disk.OldDir))
+	return (err == nil && len(entries) == 0) || f.store.getRecord().Asked || (state.ReadFolderID(dir) == f.id && disk.IsGone(f.makeAbsolute(disk.OldDir)))
 }
 
 // moveFolder replaces f by a folder at dir, and returns it. If dir does not have the journal of f, its files are merged as in a

@@ -157,7 +157,7 @@ const (
 // tendOldVersions lets old versions give way if the disk is nearly full, and records their size in the status.
 func (o *oldVersions) tendOldVersions(root *os.Root) {
 	start := time.Now()
-	if start.Before(o.measureAt) || !o.changed && start.Sub(o.measureAt) < measureEvery {
+	if start.Before(o.measureAt) || (!o.changed && start.Sub(o.measureAt) < measureEvery) {
 		return
 	}
 	o.changed = false

@@ -19,7 +19,7 @@ func (s *Syncer) SetPause(dir string, paused bool, until time.Time) error {
 	s.editing.Lock()
 	defer s.editing.Unlock()
 	f, err := s.findByDir(dir)
-	if err != nil || !paused && !f.store.getRecord().Paused {
+	if err != nil || (!paused && !f.store.getRecord().Paused) {
 		return err
 	}
 	defer f.pauseLoop()()

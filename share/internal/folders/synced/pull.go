@@ -210,7 +210,7 @@ func (x *exchange) deliverNews(d *device, c *messages.Conn, answer messages.Mess
 	} else if !changed {
 		return nil
 	}
-	x.heard, x.retry = x.heard || merged == nil && asked == x.store.state, true
+	x.heard, x.retry = x.heard || (merged == nil && asked == x.store.state), true
 	x.newsArrived.Ring()
 	x.wakeUp()
 	return merged

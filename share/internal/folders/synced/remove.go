@@ -35,7 +35,7 @@ func (u *update) splitRemovals(gone, wanted []names.Path) (first, last []names.P
 		}
 	}
 	for _, p := range gone {
-		if id := u.state.Here.Get(p).ID; index.IsFile(id) && contents[id] || index.IsAtOrBelowAny(p, inTheWay) {
+		if id := u.state.Here.Get(p).ID; (index.IsFile(id) && contents[id]) || index.IsAtOrBelowAny(p, inTheWay) {
 			first = append(first, p)
 		} else {
 			last = append(last, p)
@@ -67,7 +67,7 @@ func (u *update) removeEntry(ctx context.Context, p names.Path) error {
 	local, was := u.state.FindLocalPath(p), u.state.Here.Get(p)
 	switch {
 	case was.ID.IsZero() || u.isBehindLink(local): // it is not on the disk
-	case !u.isDirIntact(index.Parent(p)) || was.ID == index.Dir && !u.isDirIntact(p):
+	case !u.isDirIntact(index.Parent(p)) || (was.ID == index.Dir && !u.isDirIntact(p)):
 		return errLater
 	case was.ID == index.Dir:
 		if err := u.emptyAndRemoveDir(ctx, p, local); err != nil {
@@ -123,7 +123,7 @@ func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string
 		excluded, _ := u.rules.Excludes(local, info.IsDir()) // after an error it is not excluded, and stays
 		why := u.unread.problems[local].Key
 		staysLocal := excluded || inuse.IsDatabaseLog(u.Root, local) || why == report.ProblemKeyOf(names.ErrBadName) || why == problems.Describe(local, problems.ErrSameName).Key
-		if !staysLocal && (info.IsDir() || osfile.IsRegular(info)) || disk.IsWithin(u.syncer.Dir, u.makeAbsolute(local)) {
+		if (!staysLocal && (info.IsDir() || osfile.IsRegular(info))) || disk.IsWithin(u.syncer.Dir, u.makeAbsolute(local)) {
 			return problems.ErrUnscanned
 		}
 	}

@@ -162,7 +162,7 @@ func (u *update) renameDir(ctx context.Context, m move, entries []names.Path) (r
 			u.store.setLocalFile(m.to, state.LocalFile{})
 		}
 	}()
-	if !u.reserveName(m.to) || u.state.Here.Get(m.to).Name != "" && u.fsyncAndSaveState(ctx) != nil {
+	if !u.reserveName(m.to) || (u.state.Here.Get(m.to).Name != "" && u.fsyncAndSaveState(ctx) != nil) {
 		return false
 	}
 	to := u.state.FindLocalPath(m.to)
@@ -241,7 +241,7 @@ func (u *update) staysExcluded(from, to string) bool {
 		}
 		before, err1 := u.rules.Excludes(local, d.IsDir())
 		later, err2 := after.Excludes(to+local[len(from):], d.IsDir())
-		if err1 != nil || err2 != nil || before && !later {
+		if err1 != nil || err2 != nil || (before && !later) {
 			return errLater
 		}
 		if before && d.IsDir() {

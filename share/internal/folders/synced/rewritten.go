@@ -59,7 +59,7 @@ func (u *update) keepRulesIfRewritten(p names.Path, staged string) bool {
 			facts.common++
 		}
 		_, err := u.Root.Lstat(path.Join(path.Dir(local), rule))
-		facts.plausible = facts.plausible || err == nil || utf8.ValidString(rule) && strings.Contains(rule, "*")
+		facts.plausible = facts.plausible || err == nil || (utf8.ValidString(rule) && strings.Contains(rule, "*"))
 	}
 	verdict := judgeRewrite(facts)
 	if verdict == rewriteIsEdit {

@@ -234,7 +234,7 @@ func (s *scan) findChanges(whole bool) error {
 	s.rootInfo = info
 	if err == nil {
 		s.otherCopy = whole && s.isOtherCopy()
-		s.joining = s.joining || s.otherCopy && !s.store.getRecord().Asked // an open question stays for the missing files
+		s.joining = s.joining || (s.otherCopy && !s.store.getRecord().Asked) // an open question stays for the missing files
 		err = s.walkDir(place{path: ".", local: ".", info: info, whole: whole})
 		s.ahead.Wait()
 	}

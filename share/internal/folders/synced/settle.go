@@ -195,7 +195,7 @@ func (st *settlement) askAllToApply(ctx context.Context, stamps index.Known) {
 		}
 		r := st.replies[devices[i].ID]
 		r.known, r.behind, r.asks = later.known, later.behind, later.asks
-		r.waits = r.waits || later.waits && !r.answered
+		r.waits = r.waits || (later.waits && !r.answered)
 		st.replies[devices[i].ID] = r
 	}
 }
@@ -361,7 +361,7 @@ func (x *exchange) settleForDevice(ctx context.Context, p peer.ID, request messa
 	s := f.describeSettled(held, applied)
 	answer.IndexNews.Known = applied.known
 	answer.Waits, answer.Asks = s.Held > 0, s.State == report.FollowAsking
-	answer.Behind = applied.reason != nil || s.State == report.FollowWaiting && !answer.Waits
+	answer.Behind = applied.reason != nil || (s.State == report.FollowWaiting && !answer.Waits)
 	return err
 }
 

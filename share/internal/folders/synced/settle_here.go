@@ -194,13 +194,13 @@ func (c *unsavedChanges) conclude(l *loop, result *application) bool {
 	up, s := l.updater, l.store.state
 	isSaved := func(e unsavedEntry) bool {
 		now := s.Here.Get(e.path).ID
-		return !s.MayDiffer(e.path) || now != e.had && !now.IsZero()
+		return !s.MayDiffer(e.path) || (now != e.had && !now.IsZero())
 	}
 	for len(c.entries) > 0 && isSaved(c.entries[0]) {
 		c.entries = c.entries[1:]
 	}
 	isIdle := !up.isApplyDue() && !up.isWorking()
-	if len(c.entries) == 0 || isIdle && up.missing == 0 {
+	if len(c.entries) == 0 || (isIdle && up.missing == 0) {
 		result.reason = nil
 		return true
 	}

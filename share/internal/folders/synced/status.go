@@ -71,7 +71,7 @@ func (l *loop) reportUpdateResult(err error) {
 	o.settled = err == nil && !due && len(l.updater.downloads.jobs) == 0
 	o.reads = !l.unread.readings.IsEmpty()
 	awaitsDevice := err == errNoAnswer && l.exchange.mayDeviceAnswerSoon()
-	continues := err == nil && working || err == errInterrupted
+	continues := (err == nil && working) || err == errInterrupted
 	switch {
 	case asked != nil && l.board.answer == "":
 		o.state, o.reason = report.FollowAsking, asked
@@ -156,7 +156,7 @@ func (f *folder) describeFolder() report.Synced {
 		shown.Current = d.online && !d.behind && f.store.state != nil && d.known.Covers(f.store.state.Known)
 		shown.Waits, shown.Asks = d.online && d.waits, d.online && d.asks
 		shown.Reading = d.reading
-		if d.reading || d.answers && f.store.record.Joining && !f.exchange.heard { // its index is arriving, and this device has nothing to offer yet
+		if d.reading || (d.answers && f.store.record.Joining && !f.exchange.heard) { // its index is arriving, and this device has nothing to offer yet
 			shown.Online, shown.Current = true, true
 		}
 		shown.Connecting = isDialling && !shown.Online && d.isSought()

@@ -169,7 +169,7 @@ func (ld *localDisk) updateStignore(at string) ([][]string, error) {
 	record := ld.store.getRecord()
 	stored, before := record.Stignores[at], record.Includes[at]
 	lines, times, exists, err := excludes.ReadStignore(ld.dir, at, before.Times)
-	if err != nil || !exists || slices.Equal(lines, stored) && maps.Equal(times, before.Times) {
+	if err != nil || !exists || (slices.Equal(lines, stored) && maps.Equal(times, before.Times)) {
 		return appendList(before.Kept, stored), err
 	}
 	if len(lines) < len(stored) && ld.isRuleFileBeingSaved(at, times) {

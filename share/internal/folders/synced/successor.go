@@ -33,7 +33,7 @@ func (s *scan) findSuccessors() {
 			continue
 		}
 		g.next = e
-		moved := path.Base(g.local) == e.info.Name() || now.Size == g.was.Identity.Size && now.Mtime == g.was.Identity.Mtime
+		moved := path.Base(g.local) == e.info.Name() || (now.Size == g.was.Identity.Size && now.Mtime == g.was.Identity.Mtime)
 		if e.unread != nil && moved && (g.was.DiskMode == 0 || !isMoreOpen(e, g.was)) && s.state.Here.Get(e.path).ID.IsZero() && s.state.Get(e.path).ID.IsZero() {
 			e.now.ID, e.now.Identity = g.was.ID, g.was.Identity
 		}

@@ -67,7 +67,7 @@ func (s *scan) walkDir(dir place) error {
 		}
 		parsed, badName := names.ParseName(name)
 		at.path = s.state.FindIndexPath(dir.path, parsed)
-		if other := s.state.FindLocalName(at.path); badName == nil && (s.seen.Has(at.path) || other != name && !s.state.Here.Get(at.path).ID.IsZero() && slices.Contains(entries, other)) {
+		if other := s.state.FindLocalName(at.path); badName == nil && (s.seen.Has(at.path) || (other != name && !s.state.Here.Get(at.path).ID.IsZero() && slices.Contains(entries, other))) {
 			badName = problems.ErrSameName
 		}
 		if badName != nil {
@@ -106,7 +106,7 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 	excluded, err := s.rules.Excludes(at.local, isDir)
 	was, wanted := s.state.Here.Get(at.path), s.state.Get(at.path)
 	switch {
-	case !isDir && s.visitDatabaseLog(at.local) || excluded:
+	case (!isDir && s.visitDatabaseLog(at.local)) || excluded:
 		s.kept[at.path] = true
 		if _, named := s.scope[at.local]; named {
 			s.ignorable[at.local] = true
@@ -155,7 +155,7 @@ func (s *scan) mayHaveChanged(at place, was state.LocalFile) bool {
 	if !s.served.verified {
 		s.countRewrite(at, was.Identity)
 	}
-	if chmod || !placing.IsSame(was.Identity, now) || s.scope[at.local] && now.Settable() || s.unread.readings.Has(at.local) {
+	if chmod || !placing.IsSame(was.Identity, now) || (s.scope[at.local] && now.Settable()) || s.unread.readings.Has(at.local) {
 		return true
 	}
 	if !s.served.unshared[at.local] {

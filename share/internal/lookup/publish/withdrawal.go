@@ -87,7 +87,7 @@ func (pb *Publisher) renewIfStillShared(p pendingWithdrawal) (renewed bool, err 
 	same, err := pb.Catalog.ByName(p.Name.Digest(), catalog.LookupMax)
 	for _, r := range slices.Backward(same) { // the newest share stays the newest
 		r = pb.asAnnounced(r)
-		if err != nil || pb.nameRecordForShare(r) == nil || r.Scope.LANOnly && !p.LANOnly {
+		if err != nil || pb.nameRecordForShare(r) == nil || (r.Scope.LANOnly && !p.LANOnly) {
 			continue
 		}
 		err, renewed = pb.renewManifest(r), true
@@ -99,7 +99,7 @@ func (pb *Publisher) renewIfStillShared(p pendingWithdrawal) (renewed bool, err 
 // putWithdrawals publishes the withdrawals, the latest first, and removes expired ones. If a name is still shared, it renews
 // the shares of that name instead. It returns early if there is a new withdrawal, because the caller then calls it again.
 func (pb *Publisher) putWithdrawals(ctx context.Context) error {
-	if pb.IsPaused() || !pb.Node.HasDHT() && !pb.Node.HasIPFS() {
+	if pb.IsPaused() || (!pb.Node.HasDHT() && !pb.Node.HasIPFS()) {
 		return nil
 	}
 	pending, err := Withdrawals(pb.Catalog, time.Now())

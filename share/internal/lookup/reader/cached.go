@@ -178,7 +178,7 @@ func (e *cacheEntry) readDescription() (a aboutCached, o *content.Outboard, err 
 	if a.Scope != nil {
 		a.Scope.Bounds = a.Bounds
 	}
-	if a.V != 1 || content.CheckSize(a.Size) != nil || a.Kind != "" && a.Kind != names.KindFile && a.Kind != names.KindDir {
+	if a.V != 1 || content.CheckSize(a.Size) != nil || (a.Kind != "" && a.Kind != names.KindFile && a.Kind != names.KindDir) {
 		return a, nil, errors.New("cache: the about line makes no sense")
 	}
 	if content.GroupCount(a.Size) == 1 {

@@ -265,7 +265,7 @@ func (c Candidate) Unlisted() bool { return c.Scope != nil && c.Scope.Unlisted }
 // Unverified describes the publishers of the content if none of them is trusted. Otherwise, it returns an
 // empty string.
 func (c Candidate) Unverified() string {
-	if c.Tier != report.TierStrangers && !c.strange || len(c.Publishers) == 0 {
+	if (c.Tier != report.TierStrangers && !c.strange) || len(c.Publishers) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("claimed by %s (%s)", describePublishers(c), describeFirstPublisher(c))

@@ -26,7 +26,7 @@ func (s *tierSearch) resolveByChosenPublisher(f *Outcome, choice report.Choice) 
 	f.choice = &choice
 	var successors []Candidate
 	hasWithdrawn := s.search.hasGivenUpName(choice.Publisher, q)
-	if hasWithdrawn || !q.answered && !s.isHeldByOthers(choice.Publisher) {
+	if hasWithdrawn || (!q.answered && !s.isHeldByOthers(choice.Publisher)) {
 		<-s.strangers
 		successors = s.search.buildCandidates(func(p peer.ID) bool { return !of(p) }, report.TierStrangers)
 	}
@@ -88,7 +88,7 @@ func (s *tierSearch) reportSuccessors(f *Outcome, choice report.Choice, last Can
 func (s *search) hasGivenUpName(p peer.ID, q inquiry) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.withdrawn[p] > 0 && len(s.newest[p]) == 0 || q.answered && len(s.itself[p]) == 0 && s.outdated[p] == 0
+	return (s.withdrawn[p] > 0 && len(s.newest[p]) == 0) || (q.answered && len(s.itself[p]) == 0 && s.outdated[p] == 0)
 }
 
 // lastDownloadedOrChosen returns the content that this peer last downloaded from the chosen publisher, or else the

@@ -46,7 +46,7 @@ func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Met
 	if missing, ok := errors.AsType[*noVersionError](err); ok {
 		mayBeName = missing.oldest.Sealed == nil && missing.oldest.Unopened == nil // the members must not learn a sealed name
 	}
-	if len(found) > 0 || err != nil && !mayBeName {
+	if len(found) > 0 || (err != nil && !mayBeName) {
 		return found, err
 	}
 	if named, _ := r.findPinned(ctx, w, m); len(named) > 0 { // otherwise the first error says more
@@ -124,7 +124,7 @@ func describeOrigin(e *report.Indexed, trust report.Trust) report.Sentence {
 // peers send requests to a victim.
 func (q *Request) trustsPublisherMirrors(publisher peer.ID) bool {
 	return q.options.AnyMirrors || publisher == q.resolver.Node.ID() ||
-		publisher != "" && (publisher == q.options.From || publisher == q.what.Publisher)
+		(publisher != "" && (publisher == q.options.From || publisher == q.what.Publisher))
 }
 
 func (q *Request) addMirrorsIfTrusted(m report.Manifest) {

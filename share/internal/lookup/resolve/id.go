@@ -169,7 +169,7 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 			switch {
 			case errors.Is(err, network.ErrReset) || errors.Is(err, manifest.ErrBusy):
 				busy = append(busy, s.Peer())
-			case errors.Is(err, context.DeadlineExceeded) || fetch.MayBeClosing(err) && !q.resolver.Node.Connected(s.Peer()):
+			case errors.Is(err, context.DeadlineExceeded) || (fetch.MayBeClosing(err) && !q.resolver.Node.Connected(s.Peer())):
 				silent = append(silent, s.Peer())
 			default:
 				answered = true // also if it does not know, or does not speak this protocol
@@ -183,7 +183,7 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 			if known {
 				return nil
 			}
-			if kind == names.KindDir || kind == names.KindFile && held == "" {
+			if kind == names.KindDir || (kind == names.KindFile && held == "") {
 				held = kind
 			}
 		}
@@ -200,7 +200,7 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 			if !answered {
 				again = append(again, silent...)
 			}
-			if rounds++; c.Kind != "" || ctx.Err() != nil || answered && (len(again) == 0 || rounds == kindRounds) {
+			if rounds++; c.Kind != "" || ctx.Err() != nil || (answered && (len(again) == 0 || rounds == kindRounds)) {
 				return ctx.Err()
 			}
 			if len(again) == 0 || rounds == kindRounds {

@@ -74,7 +74,7 @@ func (r *Resolver) HasLostName(ctx context.Context, link names.What) bool {
 	}
 	linked := slices.Concat(r.askAboutID(ctx, publisher, wire.OpNewest, link.ID), r.askAboutID(ctx, publisher, wire.OpID, link.ID))
 	linked = slices.DeleteFunc(linked, func(m report.Manifest) bool { return m.Publisher != publisher })
-	hasName := func(m report.Manifest) bool { return m.ID == named.ID || m.Seq >= named.Seq && m.Name == named.Name }
+	hasName := func(m report.Manifest) bool { return m.ID == named.ID || (m.Seq >= named.Seq && m.Name == named.Name) }
 	return len(linked) > 0 && !slices.ContainsFunc(linked, hasName)
 }
 

@@ -40,7 +40,7 @@ func (q *Request) choosePublisher(c Candidate, trust report.Trust) peer.ID {
 // shows the error to the user.
 func (q *Request) Remember(c Candidate) {
 	if q.what.Name == "" || !q.what.ID.IsZero() || q.what.Group != "" ||
-		len(c.Publishers) == 1 && c.Publishers[0] == q.resolver.Node.ID() {
+		(len(c.Publishers) == 1 && c.Publishers[0] == q.resolver.Node.ID()) {
 		return
 	}
 	if err := q.recordVersionAndChoice(c); err != nil {
@@ -86,7 +86,7 @@ func (q *Request) recordVersionAndChoice(c Candidate) error {
 	next := report.Choice{Name: q.what.Name, Publisher: publisher, ID: c.ID, Tier: trust.Tier(publisher), Among: max(1, len(c.Publishers)), Since: nowInSeconds()}
 	if chosen && choice.Publisher == publisher {
 		next.Tier, next.Since = choice.Tier, choice.Since // keep the date of the choice, because the publisher is the same
-		if choice.ID == c.ID || q.decided != nil && !replace {
+		if choice.ID == c.ID || (q.decided != nil && !replace) {
 			next.Among = choice.Among
 		}
 	}

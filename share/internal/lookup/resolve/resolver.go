@@ -138,5 +138,5 @@ func (e *AmbiguousError) Sentence() report.Sentence {
 }
 
 func (e *AmbiguousError) Is(target error) bool {
-	return target == ErrAmbiguous || target == report.ErrChanged && e.Conflict != ""
+	return target == ErrAmbiguous || (target == report.ErrChanged && e.Conflict != "")
 }

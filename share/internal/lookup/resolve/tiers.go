@@ -87,7 +87,7 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 	if w, err = trust.Meant(w); err != nil {
 		return &Outcome{}, err
 	}
-	if o.From != "" && (w.Group != "" || w.Publisher != "" && w.Publisher != o.From) {
+	if o.From != "" && (w.Group != "" || (w.Publisher != "" && w.Publisher != o.From)) {
 		return &Outcome{}, report.Errorf("%w: %q names another publisher than %s", names.ErrBadWhat, names.Escape(w.String()), trust.Mention(o.From))
 	}
 	if w.Publisher != "" {
@@ -345,7 +345,7 @@ func (s *tierSearch) addFriendAnswers(f *Outcome) (missing []report.Friend, err 
 	for _, friend := range s.trust.Friends {
 		says := slices.ContainsFunc(f.Candidates, func(c Candidate) bool { return slices.Contains(c.Publishers, friend.Peer) })
 		q, refused := s.search.publisherInquiryResult(friend.Peer), s.search.hasOnlyOlderVersions(friend.Peer)
-		if says || q.answered && !refused || !slices.Contains(s.search.known, friend.Peer) {
+		if says || (q.answered && !refused) || !slices.Contains(s.search.known, friend.Peer) {
 			continue
 		}
 		held, err := s.lastDownloadedFrom(friend.Peer)

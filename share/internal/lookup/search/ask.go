@@ -54,7 +54,7 @@ func (s *search) dialAndAsk(ctx context.Context, p peer.AddrInfo, where string, 
 // offersNothing reports whether a query has failed because a peer has no shares for this one, as a bootstrap peer has none.
 func (s *search) offersNothing(p peer.ID, refusal string) bool {
 	n := s.searcher.Node
-	return refusal == wire.ErrorVisitor || refusal == wire.ErrorRefused || n.Connected(p) && !n.Speaks(p, wire.MetaProtocol)
+	return refusal == wire.ErrorVisitor || refusal == wire.ErrorRefused || (n.Connected(p) && !n.Speaks(p, wire.MetaProtocol))
 }
 
 func (s *search) takeAnswer(ctx context.Context, p peer.AddrInfo, where string, request wire.MetaRequest, manifests []report.Manifest, end wire.MetaAnswer) {

@@ -60,7 +60,7 @@ func (h *hit) addReport(t peerReport) {
 	if m.Note != "" && (h.Note == "" || t.tier < h.noteTier) {
 		h.Note, h.noteTier = m.Note, t.tier
 	}
-	if h.Watched == nil || m.Watched != nil && *m.Watched {
+	if h.Watched == nil || (m.Watched != nil && *m.Watched) {
 		h.Watched = m.Watched
 	}
 	if len(h.Publishers) < hitPublishersMax {

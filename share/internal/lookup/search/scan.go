@@ -124,7 +124,7 @@ func (sc *scanner) addEntry(dir catalog.Record, e names.Entry) bool {
 		sc.pathBytes += len(dir.Name)
 	}
 	isFull := sc.entries > wire.EntriesMax || sc.pathBytes > wire.PathBytesMax
-	if isFull || isNewDir && len(sc.Dirs) == wire.DirsMax {
+	if isFull || (isNewDir && len(sc.Dirs) == wire.DirsMax) {
 		return false
 	}
 	if isNewDir {

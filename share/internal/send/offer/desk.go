@@ -289,7 +289,7 @@ func (d *Desk) applyOfferDeadlines(now time.Time) (expired []*sentOffer, tick <-
 // the monotonic clock, or zero. Both clocks are checked, so that an offer does not last longer if the wall clock is set back or
 // the machine sleeps.
 func isDeadlinePassed(end, clock, now time.Time) bool {
-	return !now.Round(0).Before(end) || !clock.IsZero() && now.Sub(clock) >= end.Sub(clock.Round(0))
+	return !now.Round(0).Before(end) || (!clock.IsZero() && now.Sub(clock) >= end.Sub(clock.Round(0)))
 }
 
 // makeTimestamp returns the current time as offers show it.

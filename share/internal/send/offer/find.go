@@ -251,7 +251,7 @@ func (f *codeSearch) startAskingPeers(ctx context.Context, peers iter.Seq[peer.A
 func (f *codeSearch) markAskedIfAllowed(p peer.ID) (mayAsk bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.seen[p] && p != "" || len(f.seen) > askedMax || f.desk.cfg.Blocked(p) {
+	if (f.seen[p] && p != "") || len(f.seen) > askedMax || f.desk.cfg.Blocked(p) {
 		return false
 	}
 	f.seen[p] = true
@@ -299,7 +299,7 @@ func (f *codeSearch) recordResult(p peer.AddrInfo, o report.Offer, err error) (f
 		}
 	default:
 		f.desk.cfg.Log.Debug("a peer with the number of a code gives nothing", "peer", p.ID, "err", err)
-		return errors.Is(err, errNoCode) && f.note == nil || // a sealed offer may just be on its way to the peer
+		return (errors.Is(err, errNoCode) && f.note == nil) || // a sealed offer may just be on its way to the peer
 			errors.Is(err, errTooManyHave) || errors.Is(err, report.ErrCorrupt)
 	}
 	return true

@@ -58,7 +58,7 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 	refusal := ""
 	if r, ok := d.findOpenFileRequest(p); ok {
 		refusal = r.acceptOffer(&o) // the sender is told later when a text has arrived, too
-	} else if refusal = d.inboxRefusalReason(p, friend || always); always || friend && d.AcceptsFriends() {
+	} else if refusal = d.inboxRefusalReason(p, friend || always); always || (friend && d.AcceptsFriends()) {
 		o.State = report.OfferAccepted
 		if o.Count == 0 { // the text has arrived with the offer
 			o.State = report.OfferDelivered
@@ -111,7 +111,7 @@ func (d *Desk) inboxRefusalReason(p peer.ID, friend bool) string {
 			}
 		}
 	}
-	if all >= inboxAll || !friend && (each >= inboxEach || strangers >= inboxMax) {
+	if all >= inboxAll || (!friend && (each >= inboxEach || strangers >= inboxMax)) {
 		return "the receiver's inbox is full: try again after the receiver has answered some offers"
 	}
 	return ""

@@ -124,13 +124,13 @@ func (h *head) parseOffer() (report.Offer, error) {
 		fault = "it stands for no time that can be"
 	case h.Count < 0 || h.Count > report.OfferItemsMax || len(h.Items) != min(h.Count, report.OfferItemsShown):
 		fault = "it has an impossible number of items"
-	case h.Max < 0 || h.Receive && h.Count+len(h.Items) > 0:
+	case h.Max < 0 || (h.Receive && h.Count+len(h.Items) > 0):
 		fault = "it both asks for files and has some"
-	case len(h.Sealed) > seal.NoteTextMax || h.Sealed != "" && (h.Receive || h.Text != "" || h.Count > report.OfferItemsShown):
+	case len(h.Sealed) > seal.NoteTextMax || (h.Sealed != "" && (h.Receive || h.Text != "" || h.Count > report.OfferItemsShown)):
 		fault = "it can't be a sealed one"
 	case h.Sync != nil && (len(h.Sync.ID) > idMax || whyItemInvalid(report.OfferItem{Name: h.Sync.Name, Kind: names.KindDir}) != ""):
 		fault = "it invites to an impossible folder"
-	case h.Size < 0 || h.Count == 0 && (h.Text == "" && !h.Receive && h.Sealed == "" || h.Size != 0):
+	case h.Size < 0 || (h.Count == 0 && ((h.Text == "" && !h.Receive && h.Sealed == "") || h.Size != 0)):
 		fault = "nothing is in it"
 	}
 	for _, item := range h.Items {

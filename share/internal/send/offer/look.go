@@ -39,7 +39,7 @@ func (d *Desk) Look(ctx context.Context, id string, fresh bool) (report.Offer, [
 	}
 	o, items := t.Offer, t.looked
 	d.mu.Unlock()
-	if o.Count == 0 || items != nil && !fresh {
+	if o.Count == 0 || (items != nil && !fresh) {
 		return o, items, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, exchangeMax)

@@ -34,7 +34,7 @@ func (s *sentOffer) recordPosted() {
 // IsPosted reports whether a node of the Mainline DHT has confirmed a code. The empty code stands for all open ones.
 func (d *Desk) IsPosted(code string) bool {
 	return len(d.filterSentOffers(func(s *sentOffer) bool {
-		isMeant := code == "" && !s.Sealed || code == s.Code
+		isMeant := (code == "" && !s.Sealed) || code == s.Code
 		return isMeant && s.State.Open() && s.asKind().opensByCode() && !s.isPosted
 	})) == 0
 }

@@ -253,7 +253,7 @@ func (s *sentOffer) recordReceiverState(p peer.ID, alias string, state report.Of
 func (s *sentOffer) recordReport(p peer.ID, m message) {
 	alias, state := m.Alias, m.State
 	s.changeAndMaybeFinish(func() (end report.OfferState) {
-		if !s.State.Open() || !s.hasReceiver(p) && !(state == report.OfferDelivered && s.keepOrRegainSlot(p)) || !s.mayReceiverReport(state) {
+		if !s.State.Open() || (!s.hasReceiver(p) && !(state == report.OfferDelivered && s.keepOrRegainSlot(p))) || !s.mayReceiverReport(state) {
 			return ""
 		}
 		if s.findReceiver(p) == nil {
@@ -279,7 +279,7 @@ func (s *sentOffer) recordReport(p peer.ID, m message) {
 // mayReceiverReport reports whether a receiver may report this state. Only a holder reports that an offer has expired.
 func (s *sentOffer) mayReceiverReport(state report.OfferState) bool {
 	_, isDeposit := s.asKind().(deposit)
-	return state.Open() || state == report.OfferDelivered || state == report.OfferDeclined || isDeposit && state == report.OfferExpired
+	return state.Open() || state == report.OfferDelivered || state == report.OfferDeclined || (isDeposit && state == report.OfferExpired)
 }
 
 func setTakerState(t *report.OfferTaker, state report.OfferState) {

@@ -186,7 +186,7 @@ func (s *sentOffer) streamStateToWatcher(ctx context.Context, stream network.Str
 	s.desk.mu.Lock()
 	state := report.OfferEnded
 	switch {
-	case s.State.Open() && s.keepOrRegainSlot(p) || s.mayWatchState(p):
+	case (s.State.Open() && s.keepOrRegainSlot(p)) || s.mayWatchState(p):
 		state = s.stateForWatcher() // also a final state, because a short download may be complete before this request arrives
 	case findPeer(s.Former, p) != nil:
 		state = report.OfferWaiting // another peer downloads now, and p can ask again

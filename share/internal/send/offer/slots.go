@@ -73,7 +73,7 @@ func findPeer(list []report.OfferTaker, p peer.ID) *report.OfferTaker {
 func (s *sentOffer) findReceiver(p peer.ID) *report.OfferTaker { return findPeer(s.Takers, p) }
 
 func (s *sentOffer) hasReceiver(p peer.ID) bool {
-	return s.To == p && p != "" || s.findReceiver(p) != nil
+	return (s.To == p && p != "") || s.findReceiver(p) != nil
 }
 
 // hasAdmitted reports whether p has proved the code of the offer or request, and still uses it.

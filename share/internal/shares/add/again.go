@@ -24,7 +24,7 @@ import (
 func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs.FileInfo) (report.Share, error) {
 	ad, old := a.adder, a.previous
 	// If the share was not watched before, the inodes of its files must be recorded now.
-	if old.Key == 0 || old.Kind != s.Kind || old.Name != s.Name || a.watch != nil && old.Watch == nil {
+	if old.Key == 0 || old.Kind != s.Kind || old.Name != s.Name || (a.watch != nil && old.Watch == nil) {
 		return report.Share{}, catalog.ErrChanged
 	}
 	// If another share with this name is newer, this share must be recorded anew to become the newest.
@@ -210,7 +210,7 @@ func (a *addJob) findMovedFile(ctx context.Context, path string, info fs.FileInf
 				continue
 			}
 		}
-		if there, err := disk.Lstat(c.Path); c.Path == path || err == nil && disk.IdentityOf(there).SameFile(now) {
+		if there, err := disk.Lstat(c.Path); c.Path == path || (err == nil && disk.IdentityOf(there).SameFile(now)) {
 			continue // the old path still exists, so this is a hard link
 		}
 		if was.Ctime != now.Ctime && (a.enter == nil || !a.adder.Watcher.OnlyMoved(c, path, now.Ctime)) {

@@ -34,7 +34,7 @@ func (a *addJob) findRecordBeforeWrite(h catalog.HashedFile, info fs.FileInfo) (
 	for _, c := range candidates {
 		made, isKnown := disk.BirthTime(h.Path, info)
 		isSameFile := isKnown && made.Before(c.Scanned.Add(-disk.ClockTick)) // inode numbers are reused
-		if watcher.IsWritten(a.path, c.Path) || isWritten && isSameFile {
+		if watcher.IsWritten(a.path, c.Path) || (isWritten && isSameFile) {
 			return c.FileRecord, true
 		}
 	}

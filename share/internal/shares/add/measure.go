@@ -54,7 +54,7 @@ func (a *addJob) newWalker(root *os.Root) (*disk.Walker, error) {
 	w := &disk.Walker{
 		Root: root, Hidden: a.options.Hidden, Exclude: excluded,
 		Skip: func(local string, id disk.Identity, dir bool) bool {
-			return a.isInDataDir(id) || dir && node.IsHome(filepath.Join(a.path, filepath.FromSlash(local)))
+			return a.isInDataDir(id) || (dir && node.IsHome(filepath.Join(a.path, filepath.FromSlash(local))))
 		},
 	}
 	w.AlsoExclude, _ = disk.ReadPatterns(a.excludedByShare) // they were valid when the share was added

@@ -63,7 +63,7 @@ func (p *previousListing) entriesForUnreadablePath(l disk.UnreadableEntry) (entr
 	for err == nil && p.at.Path != "" && string(p.at.Path) < from {
 		err = p.readNextEntry()
 	}
-	for err == nil && (p.at.Path == l.Path && !l.Dir || l.Dir && strings.HasPrefix(string(p.at.Path), from)) {
+	for err == nil && ((p.at.Path == l.Path && !l.Dir) || (l.Dir && strings.HasPrefix(string(p.at.Path), from))) {
 		if !l.LeavesOut(p.at) {
 			entries = append(entries, p.at)
 		}

@@ -37,7 +37,7 @@ func (a *addJob) carryOverRestriction(path string) (*catalog.Restriction, error)
 	wasInside := strings.HasPrefix(earlier, a.path+string(filepath.Separator))
 	savedAt, err := ad.Catalog.LeftOutAt(mark.In(filepath.Dir(path)))
 	wasMovedIn := !wasInside && savedAt == ""
-	if err != nil || r.Cause != catalog.CauseUser && wasMovedIn {
+	if err != nil || (r.Cause != catalog.CauseUser && wasMovedIn) {
 		return nil, err
 	}
 	return r, ad.Access.RestrictPath(path, *r, nil)

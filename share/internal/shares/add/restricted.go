@@ -231,7 +231,7 @@ func (a *addJob) checkRestriction(path string, now disk.Identity, h *catalog.Has
 	known := false // true if a scan finds a file that the share has already
 	if a.updatedKey != 0 {
 		was, ok, err := ad.Catalog.File(a.previous.Key, path)
-		if err != nil || ok && h != nil && h.Record.ID == was.ID {
+		if err != nil || (ok && h != nil && h.Record.ID == was.ID) {
 			return err
 		}
 		known = ok
@@ -389,7 +389,7 @@ func (a *addJob) newEntryCheck(ctx context.Context) (func(local string, isDir bo
 // hasRestrictedShare reports whether the user shares anything with fewer people than everybody.
 func (ad *Adder) hasRestrictedShare() (bool, error) {
 	for r, err := range ad.Catalog.Shares() {
-		if err != nil || r.Own && !r.Scope.Public() && !r.Kept {
+		if err != nil || (r.Own && !r.Scope.Public() && !r.Kept) {
 			return true, err
 		}
 	}

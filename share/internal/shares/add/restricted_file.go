@@ -72,7 +72,7 @@ func (a *addJob) findSavedDownload(path string, id content.ID) (*catalog.Restric
 	for _, spelling := range []string{path, target} {
 		for _, place := range slices.AppendSeq([]string{spelling}, parentDirs(spelling)) {
 			r, err := a.adder.Access.RecordedRestriction(place)
-			if err != nil || r != nil && r.Cause != catalog.CauseUser {
+			if err != nil || (r != nil && r.Cause != catalog.CauseUser) {
 				return r, err
 			}
 		}

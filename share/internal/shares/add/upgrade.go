@@ -35,7 +35,7 @@ func (a *addJob) wasLeftOutBeforeUpgrade(path string) bool {
 func (a *addJob) keepLeftOut(path string, scope report.Scope) (*catalog.Restriction, error) {
 	r := catalog.Restriction{Scope: scope, Cause: catalog.CauseLeftOut}
 	earlier, err := a.adder.Access.RecordedRestriction(path)
-	if err != nil || earlier != nil && a.leavesOut(path, *earlier) {
+	if err != nil || (earlier != nil && a.leavesOut(path, *earlier)) {
 		return earlier, err
 	}
 	return &r, a.adder.Access.RestrictPath(path, r, nil)

@@ -34,7 +34,7 @@ type change struct {
 // isHarmedBy reports whether a change would replace the user's own part of a share. A share may get new downloads, and its
 // untouched earlier downloads may be updated.
 func (s ownShare) isHarmedBy(c change) bool {
-	return s.includesAny(c.own) || s.isFrozen && s.includesAny(c.written)
+	return s.includesAny(c.own) || (s.isFrozen && s.includesAny(c.written))
 }
 
 func (s ownShare) includesAny(locals []string) bool {
@@ -84,7 +84,7 @@ func (d *Download) findOwnShares(target string, id content.ID) (shares []ownShar
 		isAffected := false
 		if r.TargetInside == "" {
 			s.local = r.InsideTarget
-			s.isFrozen = s.isFrozen || isWatched && r.Scope.Wider(d.Scope) // a share above the target leaves such a download out
+			s.isFrozen = s.isFrozen || (isWatched && r.Scope.Wider(d.Scope)) // a share above the target leaves such a download out
 			isRestored := s.local == "." && r.ID == id
 			isAffected = !isRestored && (isWatched || !disk.IsGone(r.Path))
 		} else if !disk.IsGone(target) {
@@ -142,7 +142,7 @@ func (d *Download) offerOtherName(err error, path string, isCopy func(path strin
 	dir, base := filepath.Split(path)
 	for number := 2; number <= CopiesMax; number++ {
 		other := filepath.Join(dir, disk.NumberedName(base, number))
-		if d.isUnused(other) || isCopy != nil && isCopy(other) {
+		if d.isUnused(other) || (isCopy != nil && isCopy(other)) {
 			return &report.ExistsError{Err: err, Path: path, Beside: other}
 		}
 	}

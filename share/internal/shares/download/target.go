@@ -43,7 +43,7 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 	}
 	dir := cmp.Or(d.options.Target, d.options.Dir, ".")
 	if t := d.options.Target; t != "" {
-		if info, err := os.Stat(t); err != nil || !info.IsDir() || kind == names.KindDir && d.isEarlierDownload(t, name, id) {
+		if info, err := os.Stat(t); err != nil || !info.IsDir() || (kind == names.KindDir && d.isEarlierDownload(t, name, id)) {
 			dir, at.base = filepath.Dir(t), filepath.Base(t)
 		}
 	}

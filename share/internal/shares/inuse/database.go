@@ -49,7 +49,7 @@ func IsDatabaseLog(root *os.Root, local string) bool {
 	}
 	header, size, err := readFileStart(root, database, len(databaseMagic))
 	isBlank := strings.Trim(start, "\x00") == ""
-	return err == nil && (size == 0 || header == databaseMagic || isBlank && size%pageSizeMin == 0)
+	return err == nil && (size == 0 || header == databaseMagic || (isBlank && size%pageSizeMin == 0))
 }
 
 // ListLogNames returns the paths that the logs of a database would have.
@@ -92,7 +92,7 @@ func CheckDatabaseLog(root *os.Root, log string) error {
 	database, suffix := SplitLogName(log)
 	start, _, err := readFileStart(root, log, 1)
 	switch {
-	case suffix == shmSuffix || errors.Is(err, fs.ErrNotExist) || err == nil && (start == "" || start == "\x00"):
+	case suffix == shmSuffix || errors.Is(err, fs.ErrNotExist) || (err == nil && (start == "" || start == "\x00")):
 		return nil
 	case isHeld(root, database):
 		return ErrInUse
@@ -161,7 +161,7 @@ func listCommittedPages(log io.ReaderAt) (pageSize int64, pages map[int64]int64,
 func RemoveDatabaseLogs(root *os.Root, local string) error {
 	for _, suffix := range []string{walSuffix, shmSuffix} {
 		start, size, err := readFileStart(root, local+suffix, 4)
-		if slices.Contains(logMagics[suffix], start) || err == nil && size == 0 && IsDatabaseLog(root, local+suffix) {
+		if slices.Contains(logMagics[suffix], start) || (err == nil && size == 0 && IsDatabaseLog(root, local+suffix)) {
 			if err := disk.Remove(root, local+suffix); err != nil {
 				return err
 			}

@@ -69,7 +69,7 @@ func (g *GrowingFiles) CheckAtRest(local string, l Look, now time.Time) error {
 	defer g.mu.Unlock()
 	g.purgeOldEntries(now)
 	was, known := g.files[local]
-	if !known && (now.Sub(l.Written) >= restFor || !l.Hidden && l.Space < growthMin) {
+	if !known && (now.Sub(l.Written) >= restFor || (!l.Hidden && l.Space < growthMin)) {
 		return nil
 	}
 	is := was.advance(l, now)
@@ -89,8 +89,8 @@ func (g growth) advance(l Look, now time.Time) growth {
 	grows := continues && l.Space-g.base >= growthMin && (l.Hidden || l.Identity.Ino == g.last.Identity.Ino)
 	overdue := continues && !grows && now.Sub(g.baseAt) >= editsWaitMax
 	isCopied := grows && g.grew // a single step is an append, if its writer is seen to have closed the file
-	g.grew = grows || continues && g.grew
-	g.waits = !overdue && (isCopied || l.Hidden || continues && g.waits)
+	g.grew = grows || (continues && g.grew)
+	g.waits = !overdue && (isCopied || l.Hidden || (continues && g.waits))
 	if !continues || grows || !g.waits {
 		g.base, g.baseAt = l.Space, now
 	}

@@ -121,7 +121,7 @@ func (fl *Files) Run(ctx context.Context) error {
 func (fl *Files) CheckOpenFile(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity, patient bool) error {
 	grown, recorded := f.Identity.MayHaveGrown(now), now
 	recorded.Size = f.Identity.Size
-	if now.Size != f.Identity.Size && !grown || f.Modified && f.Identity.SameVersion(recorded) {
+	if (now.Size != f.Identity.Size && !grown) || (f.Modified && f.Identity.SameVersion(recorded)) {
 		return report.ErrModified
 	}
 	if f.Identity.SameVersion(now) {

@@ -121,7 +121,7 @@ func (fl *Files) openFirstAllowedCopy(ctx context.Context, id content.ID, found 
 		}
 		fl.doubt(found.Shares[i])
 		fl.Log.Info("shared file can't be served", "path", f.Path, "id", id, "err", err)
-		if errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) && fl.isDiskMounted(f) {
+		if errors.Is(err, report.ErrModified) || (errors.Is(err, fs.ErrNotExist) && fl.isDiskMounted(f)) {
 			fl.Publisher.WithdrawModified(found.Shares[i])
 		}
 	}

@@ -101,7 +101,7 @@ func (fl *Files) quickShareState(r catalog.Record, patience time.Duration) (repo
 	}
 	now := disk.IdentityOf(info)
 	switch {
-	case !ok || !osfile.IsRegular(info) || f.Modified && f.Identity.SameVersion(now):
+	case !ok || !osfile.IsRegular(info) || (f.Modified && f.Identity.SameVersion(now)):
 		return report.StateModified, nil
 	case f.Identity.MayHaveGrown(now) && fl.mayStillBeginWithContent(context.Background(), catalog.File{FileRecord: f, Path: r.Path, Share: r.Key}):
 		return stateTouched, nil

@@ -152,7 +152,7 @@ func (d *dataServer) answerOutboard(q taggedRequest, size int64) error {
 	if q.Level == 1 {
 		total = content.SegmentCount(size)
 	}
-	if q.First+q.Count > total || q.Level == 1 && total == 1 {
+	if q.First+q.Count > total || (q.Level == 1 && total == 1) {
 		return &refusal{wire.CodeMalformed, "range is not inside the content"}
 	}
 	if !d.server.Limit.Admit(d.stream.Peer(), int(32*q.Count)) {

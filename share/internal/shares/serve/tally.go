@@ -37,7 +37,7 @@ func (d *dataServer) chooseTally(id content.ID, found catalog.Holders) *tally {
 		case r.Kind == names.KindDir && r.ID == id:
 			d.server.uploads.recordListing(d.from.ID, id)
 		case r.Attrs == id || !strings.HasPrefix(found.Files[i].Path, r.Path): // it describes the directory, or an earlier version of it
-		case chosen == nil || chosen.ID != listed && (r.ID == listed || r.ID == id):
+		case chosen == nil || (chosen.ID != listed && (r.ID == listed || r.ID == id)):
 			chosen = r
 		}
 	}

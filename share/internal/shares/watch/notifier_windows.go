@@ -103,7 +103,7 @@ func (n *notifier) renewWatch(old *dirWatch, dir string, subtree bool) error {
 		}
 		defer old.stop() // not earlier, or another share would miss changes
 	}
-	w, err := openDirWatch(dir, subtree || old != nil && old.subtree)
+	w, err := openDirWatch(dir, subtree || (old != nil && old.subtree))
 	if err != nil {
 		return err
 	}

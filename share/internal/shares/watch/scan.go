@@ -159,7 +159,7 @@ func (w *Watcher) finishScan(r *root, took time.Duration, result Result, allRepo
 		w.Log.Warn("updating a watched share failed", "path", r.path, "problem", problem)
 	}
 	result.Err = err
-	if result.News || err != nil && another {
+	if result.News || (err != nil && another) {
 		w.broadcastChange(result.Change)
 	}
 }

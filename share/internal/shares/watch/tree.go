@@ -133,7 +133,7 @@ func (t *Tree) HasChanged(match func(local string) bool) bool {
 // files that the last scan has left.
 func (t *Tree) BeginScan(whole bool, files int64) {
 	t.dirs.BeginTree(t.root)
-	t.sifted, t.partial = false, t.partial && !whole || files > filesMax
+	t.sifted, t.partial = false, (t.partial && !whole) || files > filesMax
 	if files > filesMax { // the system keeps each of them open
 		for dir := range t.dirs.uses {
 			t.dirs.Release(dir)

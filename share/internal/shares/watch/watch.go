@@ -355,7 +355,7 @@ func (w *Watcher) markAllChanged() {
 // includesPath reports whether a scan reads a file, given its path inside the share.
 func (r *root) includesPath(rest string) bool {
 	name := filepath.Base(rest)
-	return rest == "" || !disk.HasPartialName(name) && (r.hidden || disk.IsIgnoreFile(name) || !strings.Contains(rest, string(filepath.Separator)+"."))
+	return rest == "" || (!disk.HasPartialName(name) && (r.hidden || disk.IsIgnoreFile(name) || !strings.Contains(rest, string(filepath.Separator)+".")))
 }
 
 func (r *root) markChanged(at time.Time) {

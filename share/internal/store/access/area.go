@@ -57,7 +57,7 @@ func hasNetwork(labels string, n node.LocalNetwork) bool {
 
 // mayHaveNetwork is like hasNetwork, but a router that is off counts as any router.
 func mayHaveNetwork(labels string, n node.LocalNetwork) bool {
-	return hasNetwork(labels, n) || n.IsSilent && len(routersOf(labels, n)) > 0
+	return hasNetwork(labels, n) || (n.IsSilent && len(routersOf(labels, n)) > 0)
 }
 
 // listSubnets returns the subnets of the labels of one kind.
@@ -176,7 +176,7 @@ func (s Situation) networksAround(addr netip.Addr) (around []node.LocalNetwork) 
 // isInArea reports whether an address belongs to this machine, or to networks of an area and to no others.
 func (s Situation) isInArea(a report.Area, addr netip.Addr) bool {
 	s.Networks = s.networksAround(addr)
-	return addr.IsLoopback() || len(s.Networks) > 0 && len(s.networksOutside(a)) == 0
+	return addr.IsLoopback() || (len(s.Networks) > 0 && len(s.networksOutside(a)) == 0)
 }
 
 // isClearOfTunnels reports whether an address can't be behind a tunnel that an area lacks. A tunnel may lead to any address,

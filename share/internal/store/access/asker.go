@@ -118,7 +118,7 @@ func (a Asker) isServed(r catalog.Record) bool {
 	case report.StandingServed:
 		return r.Area.IsZero() || a.mayHaveAddress() || a.mayCopyPins()
 	case report.StandingNearby:
-		return a.isLocal() && a.isIn(now, r.Area) || a.mayCopyPins()
+		return (a.isLocal() && a.isIn(now, r.Area)) || a.mayCopyPins()
 	case report.StandingPaused, report.StandingStopped, report.StandingResting:
 		return a.mayCopyPins()
 	}

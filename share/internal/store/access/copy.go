@@ -79,7 +79,7 @@ func (ru *Rules) hasOnlyEqualBytes(r catalog.Record, id content.ID, publisher pe
 }
 
 // mayBeCopiedOpenly reports whether a second copy of r on this machine may be passed on, within the bounds of r.
-func mayBeCopiedOpenly(r catalog.Record) bool { return IsPublicForGood(r) || IsPublic(r) && !r.Own }
+func mayBeCopiedOpenly(r catalog.Record) bool { return IsPublicForGood(r) || (IsPublic(r) && !r.Own) }
 
 // completeFromManifest adds to a reported scope what only the manifest reveals, because it came from a DHT, or from a peer of
 // an earlier version. The result is nil if the scope stays unknown.
@@ -170,7 +170,7 @@ func (ru *Rules) KeepRestriction(r catalog.Record) error {
 	if r.Own {
 		r.Scope.Bounds.Until = r.Term.Until
 	}
-	if !r.Owner.IsZero() || r.Scope.IsUnlimited() && !isClosed {
+	if !r.Owner.IsZero() || (r.Scope.IsUnlimited() && !isClosed) {
 		return nil
 	}
 	ids := []content.ID{r.ID}

@@ -76,7 +76,7 @@ func (ru *Rules) isWithheld(found catalog.Holders, i int) bool {
 // isRestrictedSincePin reports whether the user has added the path of a pin for fewer people. After an error it is true.
 func (ru *Rules) isRestrictedSincePin(pin catalog.Record) bool {
 	restriction, err := ru.restrictionAt(pin.Path)
-	return err != nil || restriction != nil && ru.Widens(pin.Share, *restriction)
+	return err != nil || (restriction != nil && ru.Widens(pin.Share, *restriction))
 }
 
 // WithholdsEntry reports whether the directory dir gives one of its entries to no asker, except for the members of a group.
@@ -186,5 +186,5 @@ func (ru *Rules) isRestrictedPart(id content.ID) bool {
 		return true
 	}
 	known, err := ru.Catalog.Restricted(id)
-	return err != nil || known != nil && ru.Widens(pin, *known)
+	return err != nil || (known != nil && ru.Widens(pin, *known))
 }

@@ -50,7 +50,7 @@ func (h NetworkHistory) judgeShare(r catalog.Record, last, now report.Network) c
 // EnterNetwork holds back the shares of other closed networks than now, and releases those of now.
 func EnterNetwork(c *catalog.Catalog, now report.Network, h NetworkHistory) error {
 	last, known, err := c.Network()
-	if err != nil || known && last == now {
+	if err != nil || (known && last == now) {
 		return err
 	}
 	if !known {

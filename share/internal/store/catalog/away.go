@@ -73,7 +73,7 @@ func (c *Catalog) CheckAway(r Record, info fs.FileInfo) error {
 	}
 	// A disk may have another device number after a restart. It is then recognised by its files.
 	there, other, err := c.AnyFileUnchanged(r)
-	if err != nil || there || !known && !other(now.Dev) {
+	if err != nil || there || (!known && !other(now.Dev)) {
 		return err
 	}
 	return fmt.Errorf("%w: another disk is mounted there, without the shared files; to share its files instead: p2pshare add --watch", ErrAway)
@@ -100,7 +100,7 @@ func (c *Catalog) AnyFileUnchanged(r Record) (there bool, other func(dev uint64)
 // device number of the disk at r.Path. Use it for disks without an ID. Their device number is not enough,
 // because a USB stick may get the number of an earlier stick.
 func (c *Catalog) MayBeSameDisk(r Record, dev uint64) (bool, error) {
-	if home, err := disk.Identify(c.db.Path()); err == nil && home.Dev == dev || !disk.IsRemovable(r.Path, dev) {
+	if home, err := disk.Identify(c.db.Path()); (err == nil && home.Dev == dev) || !disk.IsRemovable(r.Path, dev) {
 		return true, nil
 	}
 	return c.AnyFileExists(r)

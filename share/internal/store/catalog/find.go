@@ -21,7 +21,7 @@ func (c *Catalog) Shares() iter.Seq2[Record, error] { return c.iterateMatches(ni
 
 // SharesAndPins is like Shares, but also yields the records of pins. These are all that may be announced.
 func (c *Catalog) SharesAndPins() iter.Seq2[Record, error] {
-	return c.iterateMatches(nil, false, func(r Record) bool { return isLive(r) || r.isComplete() && r.IsForPin() })
+	return c.iterateMatches(nil, false, func(r Record) bool { return isLive(r) || (r.isComplete() && r.IsForPin()) })
 }
 
 func isLive(r Record) bool { return r.Stage == StageLive }
@@ -63,7 +63,7 @@ func iterateSharesInIndex(tx *bbolt.Tx, bucket, prefix []byte) iter.Seq2[Record,
 	return func(yield func(Record, error) bool) {
 		for key := range shareKeysNewestFirst(tx.Bucket(bucket), prefix) {
 			r, ok, err := shares.getInTx(tx, key)
-			if (err != nil || ok && r.Stage == StageLive) && !yield(r, err) {
+			if (err != nil || (ok && r.Stage == StageLive)) && !yield(r, err) {
 				return
 			}
 		}

@@ -250,7 +250,7 @@ func NewTopList(max int) *TopList { return &TopList{max: max, seen: map[content.
 
 // Offer adds a content ID if its size is one of the largest.
 func (l *TopList) Offer(id content.ID, size int64) {
-	if l.seen[id] || len(l.heap) == l.max && size <= l.heap[0].size {
+	if l.seen[id] || (len(l.heap) == l.max && size <= l.heap[0].size) {
 		return
 	}
 	if len(l.heap) == l.max {

@@ -160,5 +160,5 @@ func (c Charge) AtMost(d Charge) Charge {
 // Fits reports whether c is within a quota in bytes; 0 means that there is no quota. The overhead may exceed
 // the quota a little, so that files with exactly the size of the quota fit.
 func (c Charge) Fits(quota int64) bool {
-	return quota == 0 || c.Bytes <= quota && c.Cost <= quota+quota/128
+	return quota == 0 || (c.Bytes <= quota && c.Cost <= quota+quota/128)
 }

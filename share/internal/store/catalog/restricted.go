@@ -60,7 +60,7 @@ func restrictionKeyOfID(id content.ID) []byte { return append([]byte("id"), id[:
 // IDs. If path is empty, it records the scope only for the content IDs.
 func (c *Catalog) Restrict(path string, scope report.Scope, ids ...content.ID) error {
 	if path == "" && len(ids) == 1 { // reading a file calls Restrict each time, so write only if the scope changes
-		if old, err := c.Restricted(ids[0]); err != nil || old != nil && *report.Both(old, &scope) == *old {
+		if old, err := c.Restricted(ids[0]); err != nil || (old != nil && *report.Both(old, &scope) == *old) {
 			return err
 		}
 	}

@@ -25,7 +25,7 @@ func (c *Catalog) OpenSynced(dir string, self peer.ID) (Key, error) {
 // findSynced returns 0 if the folder has no key yet.
 func (c *Catalog) findSynced(dir string) (Key, error) {
 	for r, err := range shares.iterateRecords(c.db, nil, nil, false) {
-		if err != nil || r.Stage == StageSynced && r.Path == dir {
+		if err != nil || (r.Stage == StageSynced && r.Path == dir) {
 			return r.Key, err
 		}
 	}

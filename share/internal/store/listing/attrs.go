@@ -39,7 +39,7 @@ func (f *File) WriteAttrs(a disk.Attrs) error {
 // parameter next is the path of the next line, or empty after the last one.
 func (f *File) writeRootLineIfDue(next names.Path) error {
 	a := f.root
-	if a.Path == "" || next != "" && next < a.Path {
+	if a.Path == "" || (next != "" && next < a.Path) {
 		return nil
 	}
 	f.root = disk.Attrs{}

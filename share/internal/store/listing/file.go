@@ -211,7 +211,7 @@ var begin = []byte(`{"path":"`)
 // checkGroupIsListing returns an error for a chunk group that can't be part of a listing, so that a large file that
 // was announced as a directory is not downloaded completely.
 func checkGroupIsListing(index int64, data []byte) error {
-	if index == 0 && len(data) > 0 && !bytes.HasPrefix(data, begin) || bytes.IndexByte(data, 0) >= 0 {
+	if (index == 0 && len(data) > 0 && !bytes.HasPrefix(data, begin)) || bytes.IndexByte(data, 0) >= 0 {
 		return fmt.Errorf("%w: it has another type", names.ErrBadListing)
 	}
 	return nil

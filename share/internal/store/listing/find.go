@@ -71,7 +71,7 @@ func Within(r io.ReadSeeker, size int64, dir names.Path) iter.Seq2[names.Entry, 
 		}
 		inside := string(dir) + "/"
 		for e, err := range entriesFrom(r, size, inside) {
-			if err == nil && !strings.HasPrefix(string(e.Path), inside) || !yield(e, err) || err != nil {
+			if (err == nil && !strings.HasPrefix(string(e.Path), inside)) || !yield(e, err) || err != nil {
 				return
 			}
 		}
@@ -138,7 +138,7 @@ func seekNearPath(r io.ReadSeeker, size int64, p string, pathOf func(line []byte
 			return err
 		}
 		path := string(found)
-		if path <= before || after != "" && path >= after {
+		if path <= before || (after != "" && path >= after) {
 			return fmt.Errorf("%w: entries are out of order", names.ErrBadListing)
 		}
 		if path < p {

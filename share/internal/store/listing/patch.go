@@ -149,7 +149,7 @@ func findChangedPaths(old, now *File, max int, pathOf func(line []byte) (names.P
 		if len(paths) == max {
 			return nil, ErrManyChanges
 		}
-		if b.line == nil || a.line != nil && p < q {
+		if b.line == nil || (a.line != nil && p < q) {
 			paths = append(paths, p)
 			a.advance()
 			continue

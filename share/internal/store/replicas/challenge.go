@@ -110,7 +110,7 @@ func (c *challengeRun) sampleReplicaFiles(id content.ID) ([]catalog.Part, error)
 			if err != nil {
 				return nil, err
 			}
-			if len(parts) == challengePartsMax || start != from && bytes.Compare(p.ID[:], from[:]) >= 0 {
+			if len(parts) == challengePartsMax || (start != from && bytes.Compare(p.ID[:], from[:]) >= 0) {
 				return parts, nil
 			}
 			parts = append(parts, p)
@@ -172,7 +172,7 @@ func (c *challengeRun) loadOrFetchOutboard(ctx context.Context, f *fetch.Fetch) 
 			return nil, nil
 		}
 		o, err := c.store.Catalog.Outboard(f.ID, s.Size)
-		if err != nil || o != nil && o.Verify(f.ID) == nil {
+		if err != nil || (o != nil && o.Verify(f.ID) == nil) {
 			return o, err
 		}
 	}
@@ -209,7 +209,7 @@ func (s *Store) Prove(ctx context.Context, id content.ID) error {
 	switch {
 	case err != nil:
 		return err
-	case !ok || r.Stage != catalog.ReplicaComplete || r.Adopted && !s.Shares.Exists(id, r.Kind):
+	case !ok || r.Stage != catalog.ReplicaComplete || (r.Adopted && !s.Shares.Exists(id, r.Kind)):
 		return fmt.Errorf("%s: %w", id, report.ErrUnproven)
 	case r.Adopted:
 		return nil

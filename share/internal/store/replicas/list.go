@@ -16,7 +16,7 @@ import (
 // Get returns the replica of this content, or false if there is no complete one.
 func (s *Store) Get(id content.ID) (report.Held, bool, error) {
 	r, ok, err := s.Catalog.Replicas.Get(id)
-	if err != nil || !ok || r.Stage != catalog.ReplicaComplete || r.Adopted && !s.Shares.Exists(id, r.Kind) {
+	if err != nil || !ok || r.Stage != catalog.ReplicaComplete || (r.Adopted && !s.Shares.Exists(id, r.Kind)) {
 		return report.Held{}, false, err
 	}
 	h, err := s.describeReplica(id, r)

@@ -44,7 +44,7 @@ func (s *Store) Replicate(ctx context.Context, id content.ID, o Options) (report
 		known = false
 	}
 	if known && r.Stage == catalog.ReplicaComplete && (r.Kind == o.Kind || o.Kind == names.KindFile) &&
-		(!r.Adopted || o.Adopt && s.Shares.Exists(id, r.Kind)) {
+		(!r.Adopted || (o.Adopt && s.Shares.Exists(id, r.Kind))) {
 		if r.IsRecovered() {
 			r.Files = 1
 			if err := s.Catalog.Replicas.Put(id, r); err != nil {

@@ -75,7 +75,7 @@ func (t *Tree) Compare(ctx context.Context, known, found catalog.FileVersions) (
 				return err
 			case id == e.ID:
 				c.Equal++
-				c.IsAlike = c.IsAlike || e.Size > 0 && !IsHidden(local)
+				c.IsAlike = c.IsAlike || (e.Size > 0 && !IsHidden(local))
 				if !known.Has(relative, id) {
 					c.Found = append(c.Found, catalog.NewFileVersion(relative, id))
 				}

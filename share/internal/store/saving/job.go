@@ -62,7 +62,7 @@ func (j *Job) countCopied(bytes int64) { j.Sources.CountReceived(j.Here.Source()
 func Abandon(root *os.Root, name string) error {
 	temp := tempName(root, name)
 	info, err := root.Lstat(temp)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() && !info.Mode().IsRegular() {
+	if errors.Is(err, fs.ErrNotExist) || (err == nil && !info.IsDir() && !info.Mode().IsRegular()) {
 		return nil
 	}
 	if err != nil {

@@ -84,7 +84,7 @@ func ConcernsOneFile(err error) bool {
 // err also affects other files, skipFileOrFail returns it instead.
 func (t *Tree) skipFileOrFail(e names.Entry, err error) (fatal error) {
 	err = Explain(string(e.Path), err)
-	if t.store != nil && !t.SkipBad || !ConcernsOneFile(err) && !t.isFileUnavailable(err) {
+	if (t.store != nil && !t.SkipBad) || (!ConcernsOneFile(err) && !t.isFileUnavailable(err)) {
 		return t.addDirToExistsError(err)
 	}
 	why := err.Error()
@@ -97,7 +97,7 @@ func (t *Tree) skipFileOrFail(e names.Entry, err error) (fatal error) {
 		why = bad.Reason
 	}
 	t.Missing.Add(e.Size)
-	if t.listing != nil || bad == nil && !errors.Is(err, report.ErrNotFound) { // see NewTree
+	if t.listing != nil || (bad == nil && !errors.Is(err, report.ErrNotFound)) { // see NewTree
 		t.Problems.Add(report.Problem{Path: names.Escape(string(e.Path)), Why: why, Key: report.ProblemKeyOf(err)})
 	}
 	t.job.Meter.Held(e.Size)

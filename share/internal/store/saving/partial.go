@@ -88,7 +88,7 @@ func partialName(target string) string {
 	dir, base := path.Split(target)
 	if len(base) > nameMax-len(disk.PartialPrefix)-len(disk.PartialSuffix) {
 		base = base[:nameMax-len(disk.PartialPrefix)-len(disk.PartialSuffix)-17]
-		for len(base) > 0 && base[len(base)-1]&0xc0 == 0x80 || len(base) > 0 && base[len(base)-1] >= 0xc0 {
+		for (len(base) > 0 && base[len(base)-1]&0xc0 == 0x80) || (len(base) > 0 && base[len(base)-1] >= 0xc0) {
 			base = base[:len(base)-1] // do not cut a character in half
 		}
 		base += "~" + content.Root([]byte(target)).Hex()[:16]

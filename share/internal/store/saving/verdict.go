@@ -49,7 +49,7 @@ func JudgeKinship(saved, wanted catalog.FileVersions) Kinship {
 // KeepsOutdated reports whether untouched old versions are set aside before they are replaced. In a doubtful case Force keeps none,
 // because a nightly download of a single large file in a directory would fill the disk.
 func (k Kinship) KeepsOutdated(force bool) bool {
-	return k == KinUnrelated || k == KinDoubtful && !force
+	return k == KinUnrelated || (k == KinDoubtful && !force)
 }
 
 // FolderFacts decide what a download does in an existing directory.
@@ -78,7 +78,7 @@ func JudgeFolder(f FolderFacts) FolderVerdict {
 		return FolderForced
 	case f.Partial:
 		return FolderCompleted
-	case !f.Recorded || f.Offered && f.Differs:
+	case !f.Recorded || (f.Offered && f.Differs):
 		return FolderRefusedForeign
 	case f.Unrelated:
 		return FolderRefusedUnrelated

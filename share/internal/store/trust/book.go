@@ -171,7 +171,7 @@ func (b *Book) Blocked(p peer.ID, id content.ID) bool {
 	if b.fault != nil {
 		return true
 	}
-	return p != "" && b.blocks[report.Blocked{Peer: p}] || !id.IsZero() && b.blocks[report.Blocked{ID: id}]
+	return (p != "" && b.blocks[report.Blocked{Peer: p}]) || (!id.IsZero() && b.blocks[report.Blocked{ID: id}])
 }
 
 // escapeGlob returns a pattern that matches only path.

@@ -32,5 +32,5 @@ func DataRuns(f *os.File, size int64, fn func(start, end int64)) {
 // IsHole reports whether f certainly has no data between start and end.
 func IsHole(f *os.File, start, end int64) bool {
 	data, err := unix.Seek(int(f.Fd()), start, unix.SEEK_DATA)
-	return err == unix.ENXIO || err == nil && data >= end
+	return err == unix.ENXIO || (err == nil && data >= end)
 }

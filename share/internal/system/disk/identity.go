@@ -100,7 +100,7 @@ func (f Identity) lastChangeTime() int64 { return cmp.Or(f.Ctime, f.Mtime) }
 // Settable reports whether programs can probably restore both times of the file. This is the case if the
 // operating system has no ctime, or if the file system derives the ctime from the mtime, as FAT and exFAT do.
 func (f Identity) Settable() bool {
-	return f.Ctime == 0 || f.Ctime == f.Mtime && f.Ctime%int64(10*time.Millisecond) == 0
+	return f.Ctime == 0 || (f.Ctime == f.Mtime && f.Ctime%int64(10*time.Millisecond) == 0)
 }
 
 // timePrecision returns a duration that is longer than the time precision of the file's disk. It guesses the precision
@@ -137,7 +137,7 @@ func (f Identity) SettledInPlace(written bool, start time.Time) Identity {
 	if written {
 		from = start.Add(-mappedFor)
 	}
-	if at > from.UnixNano() && at < start.Add(clocksApart).UnixNano() || written && f.Size <= ReadWholeMax {
+	if (at > from.UnixNano() && at < start.Add(clocksApart).UnixNano()) || (written && f.Size <= ReadWholeMax) {
 		f.Ctime = CtimeUnknown
 	}
 	return f

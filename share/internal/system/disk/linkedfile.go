@@ -49,7 +49,7 @@ func (w *Walker) isRepeatedLink(local string) bool {
 // The caller has checked that no pattern excludes the directory.
 func (w *Walker) isReachedWithoutLinks(real string) bool {
 	_, err := names.ParsePath(real)
-	return err == nil && (w.Hidden || !strings.HasPrefix(real, ".") && !strings.Contains(real, "/."))
+	return err == nil && (w.Hidden || (!strings.HasPrefix(real, ".") && !strings.Contains(real, "/.")))
 }
 
 // isExcludedByRealPath reports whether patterns exclude an entry by its real path. The real path differs from the

@@ -34,7 +34,7 @@ func mapGroups(r io.ReaderAt, groups content.Span) *mapping {
 		return nil
 	}
 	info, err := f.Stat()
-	if user := os.Geteuid(); err != nil || user != 0 && user != readFileOwner(info).user {
+	if user := os.Geteuid(); err != nil || (user != 0 && user != readFileOwner(info).user) {
 		return nil
 	}
 	conn, err := f.SyscallConn()

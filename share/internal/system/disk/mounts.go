@@ -258,7 +258,7 @@ func InsideHome(path string, isOwn func(Identity) bool) (bool, error) {
 		real = path // Windows can't resolve paths on disks without a volume name, such as RAM disks
 	}
 	for {
-		if id, err := IdentifyNumbered(real); err == nil && isOwn(id) || node.IsHome(real) {
+		if id, err := IdentifyNumbered(real); (err == nil && isOwn(id)) || node.IsHome(real) {
 			return true, nil
 		}
 		parent := filepath.Dir(real)

@@ -217,7 +217,7 @@ func (t token) matchesExactly(r rune) bool {
 		return r != '/'
 	case tokenClass:
 		return r != '/' && t.not != slices.ContainsFunc(t.class, func(c runeRange) bool {
-			return c.named != nil && c.named(r) || c.named == nil && c.from <= r && r <= c.to
+			return (c.named != nil && c.named(r)) || (c.named == nil && c.from <= r && r <= c.to)
 		})
 	}
 	return false

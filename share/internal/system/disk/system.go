@@ -163,7 +163,7 @@ func (sys System) OtherSpelling(root *os.Root, name string) string {
 func isCaseInsensitiveDir(in *os.Root, names []string) bool {
 	for _, name := range names {
 		other := strings.Map(func(r rune) rune { // only ASCII letters, because some disks distinguish the case of all other letters
-			if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' {
+			if ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') {
 				return r ^ 0x20
 			}
 			return r
@@ -192,7 +192,7 @@ const OwnDir = "yours"
 // In a downloaded directory, such a name could collide with that of a real partial file.
 func HasPartialName(p string) bool {
 	for name := range strings.SplitSeq(p, "/") {
-		if strings.HasPrefix(name, PartialPrefix) && strings.HasSuffix(name, PartialSuffix) || strings.EqualFold(name, OldDir) {
+		if (strings.HasPrefix(name, PartialPrefix) && strings.HasSuffix(name, PartialSuffix)) || strings.EqualFold(name, OldDir) {
 			return true
 		}
 	}

@@ -45,7 +45,7 @@ var syncfsReports = sync.OnceValue(func() bool {
 		return false
 	}
 	fmt.Sscanf(unix.ByteSliceToString(uname.Release[:]), "%d.%d", &major, &minor)
-	return major > 5 || major == 5 && minor >= 8
+	return major > 5 || (major == 5 && minor >= 8)
 })
 
 // awaitWriteback waits for writes to a file that are in progress, and returns their error.

@@ -430,7 +430,7 @@ func (w *Walker) keepAndReportUnreadable(f sortedEntry, ignored *patterns) error
 	if w.Keep != nil {
 		kept, err := w.Keep(UnreadableEntry{Path: f.Path, Dir: f.last, leaveOut: func(p names.Path, dir bool) bool {
 			name := path.Base(string(p))
-			return !w.Hidden && isHidden(name) || IsIgnoreFile(name) || w.isExcluded(string(p), dir, ignored)
+			return (!w.Hidden && isHidden(name)) || IsIgnoreFile(name) || w.isExcluded(string(p), dir, ignored)
 		}})
 		if err != nil {
 			return err

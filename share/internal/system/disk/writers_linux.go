@@ -25,7 +25,7 @@ func LookForWriters(f *os.File) (found, hidden bool) {
 	}
 	err := tryReadLease(f)
 	found = errors.Is(err, unix.EAGAIN)
-	return found, err != nil && !found || kind == fuse && IsRemote(f.Name())
+	return found, (err != nil && !found) || (kind == fuse && IsRemote(f.Name()))
 }
 
 // tryReadLease takes a lease, and releases it immediately.

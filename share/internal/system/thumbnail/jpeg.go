@@ -73,7 +73,7 @@ func decodeJPEG(ctx context.Context, file []byte) (image.Image, []byte, error) {
 			return picture, j.exif, err
 		}
 	}
-	if int64(j.width)*int64(j.height) > meansPixelsMax || len(j.components) != 1 && len(j.components) != 3 {
+	if int64(j.width)*int64(j.height) > meansPixelsMax || (len(j.components) != 1 && len(j.components) != 3) {
 		return nil, nil, errHuge
 	}
 	for {

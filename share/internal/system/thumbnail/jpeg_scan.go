@@ -53,7 +53,7 @@ func (j *jpegReader) readScan(ctx context.Context, header []byte) error {
 func (j *jpegReader) readUnits(ctx context.Context, channels []channel, units image.Point) error {
 	var in bitReader
 	for n := range units.X * units.Y {
-		restarts := n == 0 || j.interval > 0 && n%j.interval == 0
+		restarts := n == 0 || (j.interval > 0 && n%j.interval == 0)
 		if restarts {
 			in = bitReader{data: j.takeInterval()}
 		}

@@ -18,7 +18,7 @@ const (
 
 // LimitedTo returns the rate that results from a user's limit in bytes per second; 0: no limit.
 func (r Rate) LimitedTo(limit int64) Rate {
-	if limit <= 0 || limit >= int64(fastLevelBelow) || r != RateUnknown && int64(r) < limit {
+	if limit <= 0 || limit >= int64(fastLevelBelow) || (r != RateUnknown && int64(r) < limit) {
 		return r
 	}
 	return Rate(limit)

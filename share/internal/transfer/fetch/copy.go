@@ -50,7 +50,7 @@ func (f *Fetch) joinTransfer(t *Transfer) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	isExhausted := t.OnDemand && f.Have != nil
-	if isExhausted || t.isRestricted() && !f.mayCopyRestricted(t) {
+	if isExhausted || (t.isRestricted() && !f.mayCopyRestricted(t)) {
 		return false
 	}
 	t.users++

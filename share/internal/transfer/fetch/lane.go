@@ -176,7 +176,7 @@ func (l *lane) deliverAndMeasure(h wire.Header, a wire.DataAnswer, began time.Ti
 	switch {
 	case l.gauge == nil && a.Compressed:
 		return fmt.Errorf("%w: compressed data was not requested", wire.ErrMalformed)
-	case l.gauge == nil || len(a.Data) == 0 && !a.Compressed:
+	case l.gauge == nil || (len(a.Data) == 0 && !a.Compressed):
 		return l.deliverFrame(h.Tag, a)
 	}
 	arrived := time.Now()

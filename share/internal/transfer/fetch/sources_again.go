@@ -17,7 +17,7 @@ import (
 // which hears late neighbors, and finds out who can't be asked. Until the search deadline of ctx, each further call
 // repeats the whole search. It returns false if nothing is left to try.
 func (ss *SourceSet) searchOnceMore(ctx context.Context, id content.ID) (started bool) {
-	if ss.engine == nil || ss.FetchedBytes() > 0 || len(ss.Faults()) > 0 || ss.Restricted() && !ss.scoped.Load() {
+	if ss.engine == nil || ss.FetchedBytes() > 0 || len(ss.Faults()) > 0 || (ss.Restricted() && !ss.scoped.Load()) {
 		return false
 	}
 	ss.mu.Lock()
@@ -26,7 +26,7 @@ func (ss *SourceSet) searchOnceMore(ctx context.Context, id content.ID) (started
 	if errors.Is(ss.dialErr, node.ErrNoAnswer) || errors.Is(ss.dialErr, context.DeadlineExceeded) {
 		need += DialMax
 	}
-	if ss.closed || again && !hasSearchTime(ctx, need) {
+	if ss.closed || (again && !hasSearchTime(ctx, need)) {
 		return false
 	}
 	ss.rollCalled = true

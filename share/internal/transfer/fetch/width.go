@@ -124,7 +124,7 @@ func (w *widthTuner) chooseConnCount(g measurement) int {
 		if w.congestedRow >= fullLooks && w.lanes > w.least && w.provedLeft <= 0 {
 			w.beginConnCountTrial(max(w.lanes/2, w.least), (g.rate+last)/2)
 		}
-	case g.rate > growing*last || w.lanes == w.least && g.rate < falling*last: // do not change the number of connections before their rate is stable
+	case g.rate > growing*last || (w.lanes == w.least && g.rate < falling*last): // do not change the number of connections before their rate is stable
 	case w.congestedLeft > 0 && max(g.rate, last) > halved*w.congestedRate:
 	case !w.isNear && w.lanes < w.most && g.rate >= laneRateMin*float64(w.lanes):
 		w.beginConnCountTrial(min(2*w.lanes, w.most), (g.rate+last)/2)

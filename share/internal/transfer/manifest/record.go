@@ -60,7 +60,7 @@ func (Validator) Select(key string, values [][]byte) (int, error) {
 		if err != nil {
 			continue
 		}
-		if best < 0 || w.Manifest.Seq > bestSeq || w.Manifest.Seq == bestSeq && bytes.Compare(v, values[best]) > 0 {
+		if best < 0 || w.Manifest.Seq > bestSeq || (w.Manifest.Seq == bestSeq && bytes.Compare(v, values[best]) > 0) {
 			best, bestSeq = i, w.Manifest.Seq
 		}
 	}

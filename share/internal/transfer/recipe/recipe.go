@@ -87,7 +87,7 @@ func decode(b []byte, groupLen int) ([]chunk, error) {
 	for i := range chunks {
 		chunks[i] = chunk(binary.BigEndian.Uint64(b[i*entryLen:]))
 		n := chunks[i].length()
-		if n == 0 || n > chunkMax || n < chunkMin && i < len(chunks)-1 {
+		if n == 0 || n > chunkMax || (n < chunkMin && i < len(chunks)-1) {
 			return nil, fmt.Errorf("%w: recipe with a chunk of %d bytes", wire.ErrMalformed, n)
 		}
 		total += n

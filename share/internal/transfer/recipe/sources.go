@@ -60,7 +60,7 @@ func (s *search) searchWithAnyPeer(ctx context.Context, first fetch.Source) {
 		}
 		peer, hadGroups, hadIndex := peers[0].(*fetch.Remote), s.have.Count(), s.old.index != nil
 		err := s.searchWithPeer(ctx, peer, s.searchAllGroups)
-		advanced := s.have.Count() > hadGroups || !hadIndex && s.old.index != nil
+		advanced := s.have.Count() > hadGroups || (!hadIndex && s.old.index != nil)
 		if err == nil || s.saveErr != nil || ctx.Err() != nil {
 			return
 		}

@@ -134,7 +134,7 @@ func (m *Member) Leave(now time.Duration, mayStay bool) {
 func (m *Member) chooseHolders(now time.Duration) []*device {
 	others := slices.DeleteFunc(m.swarm.listDevices(), func(dev *device) bool {
 		isGone := dev.members == 0 && now-dev.leftAt > goneAfter
-		return dev == m.device || isGone && m.findLink(dev.number) == nil
+		return dev == m.device || (isGone && m.findLink(dev.number) == nil)
 	})
 	distance := func(dev *device) uint64 {
 		random := mixBits(m.device.hash+dev.hash) >> 1

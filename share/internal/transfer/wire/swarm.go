@@ -118,7 +118,7 @@ func readSwarmMessage(r *bufio.Reader) (SwarmMessage, error) {
 	m := SwarmMessage{Kind: SwarmKind(b[0]), Holder: Holder(b[1])}
 	m.Key, m.Count = GroupKey(binary.BigEndian.Uint64(b[2:])), binary.BigEndian.Uint32(b[10:])
 	r.Discard(swarmMessageLen) // it can't fail after Peek
-	if m.Count > content.GroupSize || m.Kind == SwarmMeet && m.Count > peerIDMax {
+	if m.Count > content.GroupSize || (m.Kind == SwarmMeet && m.Count > peerIDMax) {
 		return m, fmt.Errorf("%w: count %d in message %#x", ErrMalformed, m.Count, byte(m.Kind))
 	}
 	if m.Kind != SwarmMeet {

@@ -34,7 +34,7 @@ func DateByLogs(root *os.Root, local string, isNew bool) (newest int64) {
 	dir, name := path.Split(local)
 	gitDir, branch, isBranch := strings.Cut(local, "/refs/heads/")
 	switch {
-	case strings.HasSuffix(local, "/logs/HEAD") || isBranch && path.Base(gitDir) == "logs":
+	case strings.HasSuffix(local, "/logs/HEAD") || (isBranch && path.Base(gitDir) == "logs"):
 		return dateLogFile(root, local)
 	case name == "packed-refs":
 		fs.WalkDir(root.FS(), dir+"logs/refs/heads", func(log string, d fs.DirEntry, err error) error { // ignore errors: logs are optional

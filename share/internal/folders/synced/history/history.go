@@ -114,7 +114,7 @@ func (l *Log) readFile(visit func(c Change, line []byte)) (h head, size int64, e
 		visit(c, line)
 		return nil
 	})
-	if err == jsonlog.ErrLineTooLong || err == nil && size == 0 {
+	if err == jsonlog.ErrLineTooLong || (err == nil && size == 0) {
 		err = state.ErrDamaged
 	}
 	return h, size, err

@@ -40,7 +40,7 @@ type contents struct{ before, after content.ID }
 // example, a file that is deleted soon after it was added would be in no step.
 func (s *openStep) canAdd(c Change) bool {
 	had, changed := s.paths[c.Path]
-	return !changed || had.after == c.Was.ID && had.before != c.Now.ID && index.IsFile(had.before) && index.IsFile(had.after) && index.IsFile(c.Now.ID)
+	return !changed || (had.after == c.Was.ID && had.before != c.Now.ID && index.IsFile(had.before) && index.IsFile(had.after) && index.IsFile(c.Now.ID))
 }
 
 // Record adds the result of s.SettleChanges, and waits until it is on the disk. self is the name of this device. The first call

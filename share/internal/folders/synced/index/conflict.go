@@ -22,7 +22,7 @@ import (
 // result is a new change, so that it replaces both on all devices.
 func (x *Index) resolveConflict(p names.Path, winner, loser Version) {
 	replaces := func(a, b Version) bool { return !a.Was.IsZero() && a.Was == b.ID && b.Was != a.ID }
-	if replaces(loser, winner) || !replaces(winner, loser) && winsConflict(loser, winner) {
+	if replaces(loser, winner) || (!replaces(winner, loser) && winsConflict(loser, winner)) {
 		winner, loser = loser, winner
 	}
 	if IsFile(winner.ID) && IsFile(loser.ID) {

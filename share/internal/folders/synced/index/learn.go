@@ -37,7 +37,7 @@ func (x *Index) NewsFor(known Known, digest uint64) News {
 // Parts.Got for the others.
 func (x *Index) NewsPartFor(known Known, digest uint64, got Known, limit int) News {
 	n := News{Known: maps.Clone(x.Known), Forgot: maps.Clone(x.Forgot)}
-	n.Complete = !known.Covers(x.Forgot) || digest != x.Digest && maps.Equal(known, x.Known)
+	n.Complete = !known.Covers(x.Forgot) || (digest != x.Digest && maps.Equal(known, x.Known))
 	if len(got) == 0 && !n.Complete {
 		got = known
 	}

@@ -22,5 +22,5 @@ func IsAtOrBelowAny[T ~string, V any](p T, set map[T]V) bool {
 
 // IsAtOrBelow reports whether p is top, or is in it. top may be ".".
 func IsAtOrBelow(p, top names.Path) bool {
-	return top == "." || p == top || len(p) > len(top) && p[len(top)] == '/' && p[:len(top)] == top
+	return top == "." || p == top || (len(p) > len(top) && p[len(top)] == '/' && p[:len(top)] == top)
 }

@@ -167,7 +167,7 @@ func (m Set) findMembers() {
 func (m Set) listAdditionsInForce() (inForce []Change) {
 	removals, counts := m.groupRemovals(), map[string]bool{}
 	for _, c := range m.Changes {
-		counts[c.ID] = c.Add != "" && (c.ID == m.FolderID || counts[c.As] && !slices.ContainsFunc(removals[c.As], c.isDroppedBy))
+		counts[c.ID] = c.Add != "" && (c.ID == m.FolderID || (counts[c.As] && !slices.ContainsFunc(removals[c.As], c.isDroppedBy)))
 		if counts[c.ID] && removals[c.ID] == nil {
 			inForce = append(inForce, c)
 		}

@@ -33,5 +33,5 @@ func (s *Marks) Add(p names.Path) {
 // Has reports whether p was added.
 func (s *Marks) Has(p names.Path) bool {
 	n, known := s.tree.findNumber(p)
-	return known && int(n/64) < len(s.bits) && s.bits[n/64]&(1<<(n%64)) != 0 || s.others[p]
+	return (known && int(n/64) < len(s.bits) && s.bits[n/64]&(1<<(n%64)) != 0) || s.others[p]
 }

@@ -169,7 +169,7 @@ func (r *Reader) readDigits(limit uint64) (n uint64) {
 		r.failed = r.failed || n > (limit-digit)/10
 		n = 10*n + digit
 	}
-	r.failed = r.failed || r.at == start || r.line[start] == '0' && r.at > start+1
+	r.failed = r.failed || r.at == start || (r.line[start] == '0' && r.at > start+1)
 	return n
 }
 

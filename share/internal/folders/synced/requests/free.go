@@ -199,7 +199,7 @@ type gitDirs map[string]bool
 // includes looks at dir and its parents up to top.
 func (g gitDirs) includes(dir, top string) bool {
 	if _, known := g[dir]; !known {
-		g[dir] = !disk.IsGone(filepath.Join(dir, ".git")) || len(dir) > len(top) && g.includes(filepath.Dir(dir), top)
+		g[dir] = !disk.IsGone(filepath.Join(dir, ".git")) || (len(dir) > len(top) && g.includes(filepath.Dir(dir), top))
 	}
 	return g[dir]
 }

@@ -148,7 +148,7 @@ func (r *request) dropDecided(s *state.Folder, pending map[names.Path]history.Ch
 		case r.fetches && s.IsAway(p):
 			r.skipFile(p, errFreed)
 		case v.ID == c.Now.ID:
-			return s.Here.Get(p).ID == v.ID || s.IsAway(p) && doneElsewhere
+			return s.Here.Get(p).ID == v.ID || (s.IsAway(p) && doneElsewhere)
 		case c.Describe().IsDir:
 			delete(r.changes, p)
 		case v.GivenUp && v.Withheld:

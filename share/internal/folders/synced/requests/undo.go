@@ -98,7 +98,7 @@ func (r *request) findPast(scope names.Path, o UndoOptions) (history.Past, error
 		return r.History.AtTime(o.Time, scope)
 	}
 	i := slices.IndexFunc(list.Steps, func(s report.SyncStep) bool {
-		return s.Number == o.Step || o.Step == 0 && s.Cause != history.CauseLost
+		return s.Number == o.Step || (o.Step == 0 && s.Cause != history.CauseLost)
 	})
 	if i < 0 {
 		return nil, newFailure(report.ErrNotFound, report.KeySyncNoSuchStep, "the history of %s has no such step", place)

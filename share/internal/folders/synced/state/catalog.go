@@ -20,7 +20,7 @@ func (s *Folder) CompareWithCatalog(c *catalog.Catalog, key catalog.Key, dir str
 		recorded := false
 		for _, p := range s.findByLocalPath(filepath.ToSlash(local)) {
 			here := s.Here.Get(p)
-			if recorded = recorded || inside && here != (LocalFile{}); inside && index.IsFile(here.ID) && here.ID == file.ID {
+			if recorded = recorded || (inside && here != (LocalFile{})); inside && index.IsFile(here.ID) && here.ID == file.ID {
 				shared++
 			}
 		}

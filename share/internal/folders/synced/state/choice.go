@@ -202,7 +202,7 @@ func (s *Folder) inheritChoices(changes []Replaced) {
 		case s.Get(p).ID.IsZero():
 			continue
 		case wasMoved && choice != Away:
-		case onDisk[s.Get(p).ID] || s.WantsChanges && index.IsFile(s.Get(p).ID):
+		case onDisk[s.Get(p).ID] || (s.WantsChanges && index.IsFile(s.Get(p).ID)):
 			choice = Wanted
 		case excludes.IsIgnoreFile(p) && !s.IsAway(dir):
 			choice = Wanted

@@ -39,7 +39,7 @@ func (s *Folder) EnterEdit(p names.Path, was, now LocalFile, v index.Version) {
 	if (disk.Attrs{Mtime: now.Git.Time}).Fits() {
 		v.Time = cmp.Or(now.Git.Time, v.Time)
 	}
-	v.Redated = v.Redated || now.Git.Time != 0 && now.Identity.Mtime != was.Identity.Mtime
+	v.Redated = v.Redated || (now.Git.Time != 0 && now.Identity.Mtime != was.Identity.Mtime)
 	v.Staged, v.Since = now.Git.Staged, now.Git.Since
 	switch current := s.Get(p); {
 	case was.Git.Staged == 0 || current.ID == was.ID:

@@ -155,7 +155,7 @@ func mayDiffer(v index.Version, here LocalFile) bool {
 	if v.ID.IsZero() {
 		return here != LocalFile{}
 	}
-	return v.ID != here.ID || LacksTime(v, here) || v.IsExecutable() != here.Executable || here.Mode != 0 && modes.OfVersion(v) != here.Mode
+	return v.ID != here.ID || LacksTime(v, here) || v.IsExecutable() != here.Executable || (here.Mode != 0 && modes.OfVersion(v) != here.Mode)
 }
 
 // Differing yields the paths whose record has another content or mode than the index, or is left of an entry that the index lacks.

@@ -67,7 +67,7 @@ func (s *Folder) GuardIgnoreFiles(restored bool, newVersion func(names.Path) ind
 		var doomed []names.Path
 		for p, was := range before {
 			here, v, dir := s.Here.Get(p), s.Get(p), s.Get(index.Parent(p))
-			if !index.IsFile(here.ID) || v.ID == here.ID || dir.ID != index.Dir && index.Parent(p) != "." {
+			if !index.IsFile(here.ID) || v.ID == here.ID || (dir.ID != index.Dir && index.Parent(p) != ".") {
 				continue
 			}
 			if v.GivenUp && s.IsHidden(p) { // it is reclaimed when its directory is synced again
@@ -81,7 +81,7 @@ func (s *Folder) GuardIgnoreFiles(restored bool, newVersion func(names.Path) ind
 			})
 			// The index may have been set back by another backup, and then never had the rules of this one.
 			unrelated := restored && v.Stamp != was.file && v.Was != here.ID && index.IsFile(v.ID)
-			if madeAgain || lostRules || unrelated || v.ID.IsZero() && (v.WithDir || unclear || v.Stamp != was.file && s.WasEmptied(index.Parent(p))) {
+			if madeAgain || lostRules || unrelated || (v.ID.IsZero() && (v.WithDir || unclear || (v.Stamp != was.file && s.WasEmptied(index.Parent(p))))) {
 				doomed = append(doomed, p)
 			}
 		}

@@ -17,7 +17,7 @@ type Intent struct {
 }
 
 func (i Intent) isInvalid() bool {
-	return !messages.IsValidPath(i.Path) || !messages.IsValidPath(i.Dir) && (i.Dir != "" || !strings.HasPrefix(i.From, disk.OldDir+"/"))
+	return !messages.IsValidPath(i.Path) || (!messages.IsValidPath(i.Dir) && (i.Dir != "" || !strings.HasPrefix(i.From, disk.OldDir+"/")))
 }
 
 // intentions is the part of a Folder that has the intents. Only its loop may use it.

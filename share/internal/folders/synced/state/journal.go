@@ -105,7 +105,7 @@ func (j *Journal) ReadHead(root *os.Root) (head JournalLine, size int64, err err
 // ReadMark returns the present state of the file.
 func (j *Journal) ReadMark(root *os.Root, folder string) JournalMark {
 	head, size, err := j.ReadHead(root)
-	if err != nil || head.Folder != folder && head.Folder != "" {
+	if err != nil || (head.Folder != folder && head.Folder != "") {
 		return JournalMark{}
 	}
 	return JournalMark{cmp.Or(head.Journal, "damaged"), size}
@@ -151,7 +151,7 @@ func verifyCommits(log jsonlog.File) (committed int64, changes uint64) {
 			return nil
 		}
 		var l JournalLine
-		if json.Unmarshal(text, &l) != nil || l.CRC != nil && *l.CRC != *newCommitLine(l.Commit, sum).CRC {
+		if json.Unmarshal(text, &l) != nil || (l.CRC != nil && *l.CRC != *newCommitLine(l.Commit, sum).CRC) {
 			return ErrDamaged
 		}
 		committed, changes, sum = offset, lines.Sum64(), 0
@@ -250,7 +250,7 @@ func (j *Journal) readCommitted(root *os.Root, folder string, apply func(Journal
 		j.Lines++
 		offset += int64(len(text))
 		l, valid := decodeJournalLine(text[:len(text)-1])
-		if !valid || offset > committed && l.CRC != nil {
+		if !valid || (offset > committed && l.CRC != nil) {
 			return ErrDamaged
 		}
 		if offset <= committed {
@@ -302,7 +302,7 @@ func (j *Journal) ReadLastCommit(root *os.Root) int64 {
 
 // isValidJournalLine checks a line, because anybody may have written the journal on a removable disk.
 func isValidJournalLine(l JournalLine) bool {
-	if l.Choice < Wanted || l.Choice > Partly || l.Choice == Away && l.Path == FolderEntry {
+	if l.Choice < Wanted || l.Choice > Partly || (l.Choice == Away && l.Path == FolderEntry) {
 		return false
 	}
 	if l.Here.Name != "" {
@@ -353,7 +353,7 @@ func (s *Folder) listAllPaths(yield func(names.Path) bool) {
 
 // StoreState brings the journal up to date, and waits until it is on the disk.
 func (j *Journal) StoreState(root *os.Root, folder string, s *Folder) error {
-	if !j.Current || j.Lines > 2*s.Len()+OutdatedMax && time.Since(j.Failed) > JournalRest {
+	if !j.Current || (j.Lines > 2*s.Len()+OutdatedMax && time.Since(j.Failed) > JournalRest) {
 		err := j.rewriteFile(root, folder, s)
 		if err == nil {
 			return nil

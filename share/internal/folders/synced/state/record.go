@@ -125,7 +125,7 @@ type Record struct {
 
 // IsPaused reports whether the folder is paused. The pause ends as soon as the wall clock or the monotonic clock says so.
 func (r Record) IsPaused(now time.Time) bool {
-	return r.Paused && (r.PausedUntil.IsZero() || now.Before(r.PausedUntil) && now.Round(0).Before(r.PausedUntil))
+	return r.Paused && (r.PausedUntil.IsZero() || (now.Before(r.PausedUntil) && now.Round(0).Before(r.PausedUntil)))
 }
 
 // LastContact returns until when the folder was last in sync with another device, or zero.

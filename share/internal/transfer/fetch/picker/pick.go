@@ -258,7 +258,7 @@ func (d *Download) pickDuplicateRequest(s Source, src *source, maxGroups int64, 
 	latest := 0.0
 	end := d.windowEnd()
 	for _, o := range d.pending {
-		if o.source == s || d.config.OnDemand && !d.overlapsWantedSpan(o.span) {
+		if o.source == s || (d.config.OnDemand && !d.overlapsWantedSpan(o.span)) {
 			continue
 		}
 		due := d.secondsUntilDone(o, now)

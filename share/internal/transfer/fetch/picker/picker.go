@@ -341,7 +341,7 @@ func (d *Download) TakeObsolete() (requests []Request) {
 	for _, o := range d.pending {
 		isMissing := bitfield.Next(o.span.First, o.span.End(), nil, d.have) < o.span.End()
 		isWanted := !d.config.OnDemand || d.overlapsWantedSpan(o.span)
-		if o.returned || isMissing && isWanted {
+		if o.returned || (isMissing && isWanted) {
 			continue
 		}
 		o.returned = true

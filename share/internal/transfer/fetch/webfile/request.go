@@ -108,7 +108,7 @@ func requestError(ctx, requestCtx context.Context, err error) error {
 // the request and accepts gzip.
 func (f *File) sendWithGzipFallback(ctx context.Context, first, length int64) (*http.Response, error) {
 	r, err := f.sendRequest(ctx, f.encoding, first, length)
-	if err != nil || f.encoding != asStored || r.StatusCode != http.StatusOK && r.StatusCode != http.StatusNotAcceptable {
+	if err != nil || f.encoding != asStored || (r.StatusCode != http.StatusOK && r.StatusCode != http.StatusNotAcceptable) {
 		return r, err
 	}
 	r.Body.Close() // the next request needs the only connection that the transport permits
@@ -147,7 +147,7 @@ func (f *File) checkHeaders(r *http.Response, first, length int64) (total, follo
 	switch r.StatusCode {
 	case http.StatusPartialContent:
 		version := r.Header.Get("ETag") + r.Header.Get("Last-Modified")
-		f.changed = f.changed || f.version != "" && version != f.version
+		f.changed = f.changed || (f.version != "" && version != f.version)
 		f.version = version
 	case http.StatusOK:
 		return 0, 0, errNoRanges
